@@ -96,13 +96,14 @@ Instance::~Instance() {
   if (runtime_ != nullptr) runtime_->Stop();
 }
 
-OrFailure<std::unique_ptr<Instance>> Instance::Start(const Setup& setup,
+OrFailure<std::unique_ptr<Instance>> Instance::Start(const Setup& setup, ReadSetup read_setup,
                                                      observability::LineLogger& logger,
                                                      const ServiceManager& manager) {
   auto certificates = CertificatesOf(setup);
   if (auto* failure = std::get_if<ExitError>(&certificates)) return std::move(*failure);
   if (auto taken = WhatIsTaken(setup.node)) return *std::move(taken);
   std::unique_ptr<Instance> instance(new Instance(setup, logger, manager));
+  instance->read_setup_ = std::move(read_setup);
   auto opened = instance->data_.Open();
   if (auto* failure = std::get_if<ExitError>(&opened)) return std::move(*failure);
   auto failure = instance->Serve(std::get<NodeData::Recovered>(std::move(opened)),
@@ -168,7 +169,11 @@ std::optional<ExitError> Instance::Serve(NodeData::Recovered recovered,
           .on_fatal = [this](const Status& status) { data_.Fail(status); },
           .on_condemned = [this](const std::string& why) { data_.Condemn(why); },
           .on_removed = [] { kill(getpid(), SIGTERM); },
-          .on_renew = [this] { data_.TryRenewal(); }},
+          .on_renew =
+              [this] {
+                if (data_.WhyNotRenew(read_setup_()).empty()) data_.TryRenewal();
+              },
+          .why_not_renew = [this] { return data_.WhyNotRenew(read_setup_()); }},
       data_.log(), data_.dir(), data_.machines(), clock_, logger_);
   Secure(certificates);
   server_ = std::make_unique<rpc::Server>(
@@ -424,7 +429,9 @@ void Instance::TellConfigured(bool reload_failed) {
   configured_ = {.rules_digest = security::DigestOfRules(file.tls.mode, setup_.node.uri_prefix,
                                                          file.auth.rules),
                  .users_digest = resp_ != nullptr ? security::DigestOfUsers(file.resp.users) : 0,
-                 .reload_failed = reload_failed};
+                 .reload_failed = reload_failed,
+                 .memory_needed_bytes = setup_.memory.needed_bytes,
+                 .memory_limit_bytes = setup_.memory.limit_bytes};
   PostConfigured();
 }
 

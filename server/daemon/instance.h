@@ -4,6 +4,7 @@
 // Threading: confined to the main thread.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -30,9 +31,13 @@ namespace kvd::daemon {
 
 class Instance {
  public:
+  // Reads the cluster file as a new process would. Called on any thread.
+  using ReadSetup = std::function<OrFailure<Setup>()>;
+
   // Checks the ports, then starts the node that `setup` describes. The instance reports its state
   // to the service manager. `logger` and `manager` must outlive the instance.
   [[nodiscard]] static OrFailure<std::unique_ptr<Instance>> Start(const Setup& setup,
+                                                                  ReadSetup read_setup,
                                                                   observability::LineLogger& logger,
                                                                   const ServiceManager& manager);
 
@@ -87,6 +92,7 @@ class Instance {
 
   runtime::OwnThread main_;
   Setup setup_;
+  ReadSetup read_setup_;
   observability::LineLogger& logger_;
   const ServiceManager& manager_;
   runtime::SteadyClock clock_;

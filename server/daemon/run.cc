@@ -235,7 +235,8 @@ int Serve(const NodeCommandLine& line, const Setup& setup, const OnStarted& star
   const auto manager = ServiceManager::FromEnvironment();
   auto made = [&] {
     const StopsWhileStarting stops(**logger);
-    return Instance::Start(setup, **logger, manager);
+    return Instance::Start(
+        setup, [line] { return MakeSetup(line); }, **logger, manager);
   }();
   if (const auto* failure = std::get_if<ExitError>(&made)) return Report(*failure);
   Instance& instance = *std::get<std::unique_ptr<Instance>>(made);

@@ -44,14 +44,10 @@ StatusOr<DiskWorker::Done> DiskWorker::Work(const node::DiskJobs& jobs) {
                     std::make_move_iterator(applied.end()));
   }
   for (const node::InstallJob& job : jobs.installs) KVD_RETURN_IF_ERROR(Install(job, done));
-  for (const node::ReadJob& job : jobs.reads) {
-    done.now.emplace_back(Read(job));
-    AfterRead(job, done.now);
-  }
+  for (const node::ReadJob& job : jobs.reads) done.now.emplace_back(Read(job));
   for (const node::FetchJob& job : jobs.fetches) KVD_RETURN_IF_ERROR(Fetch(job, done.now));
-  KVD_RETURN_IF_ERROR(Transfer(jobs, done.now));
+  KVD_RETURN_IF_ERROR(Transfer(jobs, done));
   for (const PartitionId partition : jobs.drops) {
-    BeforeReplacing(partition);
     KVD_RETURN_IF_ERROR(Annotate(transfers_.Drop(partition), "drop a removed replica's data"));
     done.after_flush.emplace_back(DropResult{partition});
   }
@@ -65,11 +61,11 @@ ReadResult DiskWorker::Read(const node::ReadJob& job) const {
 }
 
 Status DiskWorker::Install(const node::InstallJob& job, Done& done) {
-  BeforeReplacing(job.partition);
   auto keys = transfers_.Install(job.partition, job.snapshot);
-  // If the snapshot is missing or outdated, the leader sends another. Other errors are fatal.
+  // If the snapshot is missing, outdated or unreadable, the leader sends another.
   const StatusCode code = keys.status().code();
-  if (!keys.ok() && code != StatusCode::kNotFound && code != StatusCode::kFailedPrecondition) {
+  if (!keys.ok() && code != StatusCode::kNotFound && code != StatusCode::kFailedPrecondition &&
+      code != StatusCode::kDataLoss) {
     return Annotate(keys.status(), "install a snapshot");
   }
   Reports& reports = keys.ok() ? done.after_flush : done.now;
@@ -90,16 +86,19 @@ Status DiskWorker::Fetch(const node::FetchJob& job, Reports& reports) const {
   return OkStatus();
 }
 
-Status DiskWorker::Transfer(const node::DiskJobs& jobs, Reports& reports) {
+Status DiskWorker::Transfer(const node::DiskJobs& jobs, Done& done) {
   for (const node::ChunkRead& job : jobs.chunk_reads) {
-    reports.emplace_back(
-        ChunkResult{job.stream, transfers_.Read(job.stream, job.partition, job.max_bytes)});
+    done.chunk_reads.emplace_back([job, reader = transfers_.ReaderOf(job.stream, job.partition)] {
+      return ChunkResult{job.stream, reader.ok()
+                                         ? partition::Transfers::Read(**reader, job.max_bytes)
+                                         : reader.status()};
+    });
   }
   for (const partition::StreamId stream : jobs.chunk_closes) transfers_.Close(stream);
   for (const node::ChunkWrite& job : jobs.chunk_writes) {
     const Status written = transfers_.Write(job.peer, job.stream, job.partition, job.bytes);
     if (written.code() == StatusCode::kInternal) return Annotate(written, "receive a snapshot");
-    reports.emplace_back(WriteResult{job.stream, job.partition, job.peer, written.ok()});
+    done.now.emplace_back(WriteResult{job.stream, job.partition, job.peer, written.ok()});
   }
   return OkStatus();
 }

@@ -5,6 +5,7 @@
 // Pure but for the store and the log. Threading: confined to the thread that applies.
 #pragma once
 
+#include <functional>
 #include <span>
 #include <vector>
 
@@ -28,6 +29,8 @@ class DiskWorker {
     Reports now;
     // Results of installing snapshots and deleting replicas. Deliver them after the next flush.
     Reports after_flush;
+    // Reads of snapshots, which any thread may do.
+    std::vector<std::function<ChunkResult()>> chunk_reads;
   };
 
   // `machines` and `log` must outlive the worker.
@@ -43,25 +46,20 @@ class DiskWorker {
     return {job.partition, machines_.Sweep(job, after_key)};
   }
 
-  [[nodiscard]] ReadResult Read(const node::ReadJob& job) const;
-
  protected:
-  // Hooks that a subclass may override to measure, pace or observe the work.
+  // A subclass may override this to measure, pace or observe the work.
   [[nodiscard]] virtual StatusOr<std::vector<partition::Applied>> Apply(
       std::span<const partition::ApplyJob> jobs) {
     return machines_.Apply(jobs);
   }
-  // Called after each read has appended its result to `reports`. An override may take reports out.
-  virtual void AfterRead(const node::ReadJob& /*job*/, Reports& /*reports*/) {}
-  // Called before the partition's data is replaced by a snapshot, or deleted.
-  virtual void BeforeReplacing(PartitionId /*partition*/) {}
 
   [[nodiscard]] partition::StateMachines& machines() const { return machines_; }
 
  private:
+  [[nodiscard]] ReadResult Read(const node::ReadJob& job) const;
   [[nodiscard]] Status Install(const node::InstallJob& job, Done& done);
   [[nodiscard]] Status Fetch(const node::FetchJob& job, Reports& reports) const;
-  [[nodiscard]] Status Transfer(const node::DiskJobs& jobs, Reports& reports);
+  [[nodiscard]] Status Transfer(const node::DiskJobs& jobs, Done& done);
 
   partition::StateMachines& machines_;
   const storage::Log& log_;

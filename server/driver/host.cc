@@ -33,6 +33,7 @@ void CarryOutOnDisk(std::span<node::Effects> all, Host& host) {
   for (node::Effects& effects : all) {
     for (node::ScanJob& job : effects.scans) host.Scan(std::move(job));
     for (node::EventsJob& job : effects.event_reads) host.Scan(std::move(job));
+    for (node::CheckJob& job : effects.checks) host.Check(std::move(job));
   }
   auto& truncations = Collect(all, &node::Effects::truncations);
   if (!truncations.empty()) host.Write(std::move(truncations));

@@ -28,6 +28,9 @@ class Host {
   virtual void Scan(node::ScanJob job) = 0;
   virtual void Scan(node::EventsJob job) = 0;
 
+  // Queues a call of CheckReplica() (reads.h).
+  virtual void Check(node::CheckJob job) = 0;
+
   // Queues a call of Node::OnShardMessage().
   virtual void SendToShard(uint32_t shard, node::ShardMessage message) = 0;
 

@@ -62,6 +62,7 @@ struct Delivery {
     node.OnSwept(sweep.partition, std::move(sweep.swept), sweep.took, now);
   }
   void operator()(DropResult& dropped) const { node.OnDropped(dropped.partition, now); }
+  void operator()(node::CheckResult& checked) const { node.OnChecked(checked, now); }
   void operator()(Flushed& flushed) const { node.OnFlushed({flushed}, now); }
 };
 

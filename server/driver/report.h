@@ -82,7 +82,7 @@ using Flushed = partition::StateMachines::Truncation;
 
 using Report = std::variant<Durable, Stored, partition::Applied, ReadResult, ScanResult,
                             EventsResult, FetchResult, ChunkResult, WriteResult, InstallResult,
-                            SweepResult, DropResult, Flushed>;
+                            SweepResult, DropResult, Flushed, node::CheckResult>;
 using Reports = std::vector<Report>;
 
 // The shard that the report is for, in a node of `shards` shards.

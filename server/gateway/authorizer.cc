@@ -30,6 +30,9 @@ struct AccessRequestOf {
   }
   AccessRequest operator()(const node::ListJobs&) const { return {"list jobs", {}}; }
   AccessRequest operator()(const node::ListGroups&) const { return {"look at replicas", {}}; }
+  AccessRequest operator()(const node::VerifyPartition&) const {
+    return {"verify replicas", kAdmin};
+  }
   AccessRequest operator()(const node::PlanChange&) const { return {"plan a change", kAdmin}; }
   AccessRequest operator()(const node::AbortJob&) const { return {"abort a job", kAdmin}; }
   AccessRequest operator()(const node::StartChange& start) const {

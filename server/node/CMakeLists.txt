@@ -10,6 +10,7 @@ kvd_module(server/node
           locks/claim.cc locks/lock_table.cc
           peers/clocks.cc peers/cut_links.cc peers/heard_logs.cc peers/peer_incarnations.cc
           peers/peer_outbox.cc peers/peers.cc
+          repair/renewal_planner.cc repair/replica_checks.cc repair/verifier.cc
           replicas/damage.cc replicas/disk_space.cc replicas/follower_digests.cc
           replicas/group_members.cc
           replicas/kept_cuts.cc replicas/leader_selection.cc replicas/leadership.cc replicas/led_groups.cc

@@ -10,11 +10,12 @@ namespace {
 
 // The fields that peers act on. A change in them is sent even during a heartbeat pause.
 auto NewsIn(const Heartbeat& heartbeat) {
-  return std::tuple(
-      heartbeat.draining, heartbeat.unfit, heartbeat.weakened, heartbeat.takes_up_to.has_value(),
-      heartbeat.load.disk_stalled, heartbeat.load.disk_full, heartbeat.load.damaged,
-      IsCaughtUp(heartbeat.load.lag), heartbeat.watched, heartbeat.load.locks.is_used,
-      heartbeat.load.locks.oldest >= std::chrono::seconds(1), heartbeat.load.configured);
+  return std::tuple(heartbeat.draining, heartbeat.unfit, heartbeat.weakened,
+                    heartbeat.takes_up_to.has_value(), heartbeat.load.disk_stalled,
+                    heartbeat.load.disk_full, heartbeat.load.damaged,
+                    IsCaughtUp(heartbeat.load.lag), heartbeat.watched, heartbeat.load.locks.is_used,
+                    heartbeat.load.locks.oldest >= std::chrono::seconds(1),
+                    heartbeat.load.configured, heartbeat.load.damage);
 }
 
 }  // namespace
@@ -61,7 +62,8 @@ void Heartbeats::Refresh(Instant now) {
              .takes_up_to = disk_.headroom().takes_up_to,
              .weakened = replicas_->led().FindWeakened(),
              .hears = peers_->Heard(now),
-             .watched = recent_.is_polled()};
+             .watched = recent_.is_polled(),
+             .disk_delay = replicas_->disk_delay().Here(now)};
   clocks_.AddTo(common_);
   if (!peers_->pacer().is_enabled()) return;
   // A reachable member that seems silent has only paused its heartbeats. It reports its own clock.
@@ -92,7 +94,8 @@ Load Heartbeats::LoadAt(Instant now) const {
           .damaged = damage_.is_found(),
           .wall_clock_ahead = clocks_.WallClockLead(),
           .locks = locks_.Load(),
-          .configured = configured_};
+          .configured = configured_,
+          .damage = damage_.Report()};
 }
 
 // Uses the count that this shard last sent to its peers, not a fresh one, so that all nodes show

@@ -33,6 +33,7 @@ void Node::Advance(Instant now) {
   parts.expiry.Advance();
   parts.watches.Advance();
   parts.transactions.Advance();
+  if (!parts.verifier.is_idle()) parts.verifier.Advance();
   parts.cuts.Advance(parts.disk.headroom().full);
   if (!parts.context.departed.empty()) parts.membership.ForgetDeparted(now);
   parts.requests.Retry(now);
@@ -52,10 +53,11 @@ Instant Node::NextWakeAt() const {
       {parts.requests.NextWakeAt(), parts.gets.NextWakeAt(), parts.roll_calls.NextWakeAt()});
   if (parts.context.shard.is_first()) wake = std::min(wake, parts.founding.NextWakeAt());
   if (!parts.peers) return wake;
-  return std::min(
-      {wake, parts.peers->NextWakeAt(), parts.replicas->NextWakeAt(), parts.snapshots.NextWakeAt(),
-       parts.system.NextWakeAt(), parts.expiry.NextWakeAt(), parts.watches.NextWakeAt(),
-       parts.transactions.NextWakeAt(), parts.cuts.NextWakeAt(), parts.scans.local.NextWakeAt()});
+  return std::min({wake, parts.peers->NextWakeAt(), parts.replicas->NextWakeAt(),
+                   parts.snapshots.NextWakeAt(), parts.system.NextWakeAt(),
+                   parts.expiry.NextWakeAt(), parts.watches.NextWakeAt(),
+                   parts.transactions.NextWakeAt(), parts.cuts.NextWakeAt(),
+                   parts.scans.local.NextWakeAt(), parts.verifier.NextWakeAt()});
 }
 
 Effects Node::TakeEffects() {
@@ -107,7 +109,7 @@ void Node::OnShardMessage(ShardMessage message, Instant now) {
     parts.founding.TakeOver(*std::move(message.topology));
     parts.OnTopology(now);
   }
-  if (message.damaged) parts.damage.OnTold();
+  parts.damage.OnShardMessage(message);
   parts.scans.OnShardMessage(message);
   for (PollOrder& order : message.poll_orders) parts.requests.AskForWatch(std::move(order));
   for (PollResult& result : message.poll_results) parts.watches.clients.OnResult(std::move(result));
@@ -115,8 +117,9 @@ void Node::OnShardMessage(ShardMessage message, Instant now) {
   for (ErrandResult& result : message.errand_results)
     parts.transactions.OnResult(std::move(result));
   parts.cuts.Renew(message.cuts);
-  // Errands come from any shard, and may overtake the topology that the first one sends.
-  if (parts.membership.has_left() || (!parts.peers && !message.errand_orders.empty())) return;
+  // These come from any shard, and may overtake the topology that the first one sends.
+  const bool may_be_early = !message.errand_orders.empty() || message.damaged;
+  if (parts.membership.has_left() || (!parts.peers && may_be_early)) return;
   KVD_CHECK(parts.peers.has_value(), "the topology comes before what depends on it");
   if (message.incarnations) {
     parts.incarnations.TakeOver(*std::move(message.incarnations));
@@ -188,16 +191,21 @@ void Node::OnDurable(GroupId group, uint64_t number, Instant now) {
 void Node::OnApplied(const partition::Applied& applied, Instant now) {
   NodeParts& parts = At(now);
   if (parts.replicas->Find(applied.partition) == nullptr) return;  // The replica was removed.
+  if (!applied.damage.ok()) {
+    parts.damage.Note(applied.partition, applied.damage, Soundness::kHalted);
+    return parts.requests.OnReplicaRemoved(applied.partition);
+  }
   parts.replicas->SetSize(applied.partition, {.keys = applied.keys, .bytes = applied.bytes});
   const bool has_caught_up = parts.expiry.OnApplied(applied);
   parts.locks.OnApplied(applied.partition, applied.transactions);
   for (const partition::CutState& cut : applied.cuts) parts.cuts.Keep(applied.partition, cut);
+  for (const auto& check : applied.checks) parts.checks.OnApplied(applied.partition, check);
   parts.writes.OnApplied(applied);
   KVD_CHECK(!applied.outcomes.empty(), "a job applies at least one entry");
   const Index index = applied.outcomes.back().index;
   if (applied.history) parts.replicas->SetHistory(applied.partition, applied.history);
   parts.watches.polls.OnApplied(applied);
-  parts.replicas->OnApplied(applied.partition, {index, applied.time});
+  parts.replicas->OnApplied(applied.partition, {index, applied.time}, now);
   parts.gets.OnApplied(applied.partition, index);
   parts.transactions.OnApplied(applied);
   if (has_caught_up) parts.requests.RouteWaiting(applied.partition, now);
@@ -205,8 +213,8 @@ void Node::OnApplied(const partition::Applied& applied, Instant now) {
 
 void Node::OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredValue>> value, Instant now) {
   NodeParts& parts = At(now);
-  parts.damage.Note(value.status());
   if (Holds::IsOfHold(ticket)) return parts.transactions.holds().OnRead(ticket, std::move(value));
+  if (parts.damage.is_found() && parts.writes.OnProbed(ticket, value.status())) return;
   parts.gets.OnRead(ticket, std::move(value));
 }
 
@@ -244,11 +252,13 @@ void Node::OnFlushed(const std::vector<partition::StateMachines::Truncation>& fl
 void Node::OnChunkRead(partition::StreamId stream, StatusOr<partition::Transfers::Chunk> chunk,
                        Instant now) {
   NodeParts& parts = At(now);
-  if (!chunk.ok()) {
+  if (!chunk.ok() && chunk.status().code() != StatusCode::kDataLoss) {
     parts.effects.log.push_back(
         {LogLevel::kError, "node", "snapshot not sent: " + Message(chunk.status()), {}});
   }
-  parts.damage.Note(chunk.status());
+  if (const auto partition = parts.snapshots.PartitionOf(stream)) {
+    parts.damage.Note(*partition, chunk.status());
+  }
   parts.snapshots.OnChunkRead(stream, std::move(chunk), now);
 }
 
@@ -263,6 +273,7 @@ void Node::OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapsho
   NodeParts& parts = At(now);
   LocalReplica* replica = parts.replicas->Change(partition);
   if (replica == nullptr) return;
+  parts.damage.Note(partition, keys.status());
   if (!keys.ok()) return replica->raft().OnInstallFailed();
   parts.replicas->SetSize(partition, {.keys = *keys, .bytes = replica->size().bytes});
   parts.expiry.OnInstalled(partition);
@@ -281,7 +292,7 @@ void Node::OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapsho
 void Node::OnSwept(PartitionId partition, StatusOr<partition::Swept> swept, Duration took,
                    Instant now) {
   NodeParts& parts = At(now);
-  parts.damage.Note(swept.status());
+  parts.damage.Note(partition, swept.status());
   parts.expiry.OnSwept(partition, std::move(swept), took);
 }
 
@@ -297,7 +308,19 @@ void Node::OnDisk(uint64_t used_bytes, const topology::Disk& disk, const Headroo
 }
 
 void Node::OnDamage(const Status& status, Instant now) {
-  At(now).damage.Note(status);
+  if (topology() != nullptr) At(now).damage.Note(status);
+}
+
+void Node::OnChecked(const CheckResult& result, Instant now) {
+  At(now).checks.OnChecked(result);
+}
+
+bool Node::IsDamaged() const {
+  return parts_->damage.is_found();
+}
+
+void Node::SetRestartObstacle(std::string why) {
+  parts_->renewal.SetRestartObstacle(std::move(why));
 }
 
 StepResult Node::OnStep(const Step& step, Instant now) {

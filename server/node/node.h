@@ -111,6 +111,12 @@ class Node {
 
   // The store has found corruption by itself, outside any read that the node requested.
   void OnDamage(const Status& status, Instant now);
+  void OnChecked(const CheckResult& result, Instant now);
+
+  // A damaged node asks to start empty only after its first shard is told that nothing keeps the
+  // process from it. `why` is then empty.
+  [[nodiscard]] bool IsDamaged() const;
+  void SetRestartObstacle(std::string why);
 
   // Changes the members of a group that is led here. A step that is invalid or not possible now is
   // refused and changes nothing, except that a leader that is to be removed hands over leadership.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <utility>
 
 #include "common/hash.h"
@@ -35,7 +36,7 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
       incarnations(context, effects, outbox),
       routes(options.majority_timeout, context, peers, replicas),
       disk(context, outbox, peers, replicas, snapshots),
-      damage(context, effects, outbox),
+      damage(effects, outbox, replicas),
       leadership({.handback = options.handback,
                   .hand_back_every = options.replicas.rebalance_every,
                   .rank_delay = options.replicas.rank_delay,
@@ -47,7 +48,7 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
       table(context.shard, LastNumber(context)),
       admission(options.limits, context, founding),
       requests({.retry_every = options.retry_every, .client_id = ClientId(context)}, context, table,
-               answers, outbox, replicas, routes, admission, clocks, expiry, cuts),
+               answers, outbox, replicas, routes, admission, clocks, expiry, cuts, damage),
       lifecycle({.inquire_every = options.inquire_every, .reconciles = options.system.reconciles},
                 now, context, effects, outbox, peers, replicas, snapshots, routes, expiry,
                 requests),
@@ -74,6 +75,7 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
   if (founding.topology() != nullptr) Adopt(now);
   membership.TakeFoundingEffects();
   effects.shard_messages.clear();  // The other shards load the topology from disk.
+  if (damage.is_found()) outbox.TellShards([](ShardMessage& message) { message.damaged = true; });
 }
 
 void NodeParts::HearAgain(Instant now) {
@@ -93,10 +95,13 @@ void NodeParts::Adopt(Instant now) {
   options.replicas.seed ^= ClientId(context);
   replicas.emplace(options.replicas, context.self);
   LogReignsIfPermitted();
+  std::map<PartitionId, Status> damages;
   for (const RecoveredReplica& one : options.recovered) {
+    if (!one.damage.ok()) damages.emplace(one.partition, one.damage);
     locks.OnReplaced(one.partition, one.transactions);
   }
   lifecycle.Start(std::exchange(options.recovered, {}), options.tombstones, now);
+  for (const auto& [partition, why] : damages) damage.Note(partition, why, Soundness::kHalted);
   membership.Publish();
 }
 
@@ -181,18 +186,23 @@ void NodeParts::OnMembership(NodeId peer, const topology::Envelope& envelope,
   lifecycle.OnMembership(peer, message, now);
   system_client.OnMembership(peer, envelope, message);
   lifecycle.OnSteps(peer, envelope.epoch, message, now);
+  for (const CheckOrder& order : message.check_orders) checks.OnOrder(peer, envelope.epoch, order);
+  for (const CheckReport& report : message.check_reports) {
+    verifier.OnReport(peer, report);
+    renewal.OnReport(peer, report);
+  }
 }
 
 void NodeParts::Beat(Instant now) {
   leadership.SetRoundTrips(peers->RoundTrips());
+  replicas->disk_delay().SetOfPeers(peers->LongestDiskDelay());
   leadership.HandOver(now);
   disk.SpareFullDisks(now);
   heartbeats.Send(now);
   lifecycle.Inquire(now);
   membership.SeekSilent(now);
-  if (damage.is_found() && context.shard.is_first() && replicas->CountLed() == 0) {
-    damage.Tend(ViewCluster(now));
-  }
+  checks.ForgetOld();
+  if (renewal.HasWork()) renewal.Tend(ViewCluster(now));
 }
 
 void NodeParts::Settle() {

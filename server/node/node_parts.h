@@ -11,6 +11,7 @@
 //                          Heartbeats
 //   keys that expire       Clocks, Expiry
 //   this node's health     Leadership, DiskSpace, Damage
+//   repair                 ReplicaChecks, Verifier, RenewalPlanner
 //
 // The components share one Context, query each other through their public methods, and add the I/O
 // that they need to one Effects.
@@ -36,6 +37,9 @@
 #include "server/node/peers/peer_incarnations.h"
 #include "server/node/peers/peer_outbox.h"
 #include "server/node/peers/peers.h"
+#include "server/node/repair/renewal_planner.h"
+#include "server/node/repair/replica_checks.h"
+#include "server/node/repair/verifier.h"
 #include "server/node/replica_lifecycle.h"
 #include "server/node/replicas/damage.h"
 #include "server/node/replicas/disk_space.h"
@@ -113,9 +117,12 @@ struct NodeParts {
   FollowerDigests digests{replicas};
   RollCalls roll_calls;
   GetExecutor gets{context, effects, replicas, expiry, locks, roll_calls, requests};
-  WriteExecutor writes{context, replicas, routes, disk, expiry, locks, requests};
+  WriteExecutor writes{context, effects, replicas, routes, disk, expiry, locks, requests};
   CopyClaimExecutor claims{context, clocks, answers, requests};
-  AdminExecutor admin{context, system, claims, requests};
+  ReplicaChecks checks{context, effects, outbox, replicas, damage};
+  Verifier verifier{context, peers, checks, requests};
+  RenewalPlanner renewal{context, effects, peers, damage, checks, system_client};
+  AdminExecutor admin{context, system, claims, verifier, requests};
   ScanService scans;
   WatchService watches;
   Heartbeats heartbeats;

@@ -34,8 +34,8 @@ struct NodeOptions {
   // How long an operation waits for a majority that is not reachable before it is refused.
   Duration majority_timeout = std::chrono::milliseconds(200);
 
-  // If a log write takes longer than `stalled_after`, the node hands over all its leaderships and
-  // accepts none for `stall_pause`.
+  // If a log write takes longer than `stalled_after` plus the commits of its peers, the node hands
+  // over all its leaderships and accepts none for `stall_pause`.
   Duration stalled_after = std::chrono::milliseconds(500);
   Duration stall_pause = std::chrono::seconds(10);
 

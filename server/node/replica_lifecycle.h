@@ -80,6 +80,7 @@ class ReplicaLifecycle {
   void StartFounding(PartitionId partition, RecoveredReplica found, Instant now);
   void StartReplica(RecoveredReplica found, Instant now);
   void OnRemoval(const Removal& removal, Instant now);
+  [[nodiscard]] bool DropsLastSoundReplica(const Step& step) const;
   [[nodiscard]] bool IsDesired(const Removal& removal) const;
 
   const Options options_;

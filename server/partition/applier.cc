@@ -91,7 +91,7 @@ class Run {
 
   [[nodiscard]] const RunCounts& counts() const { return keys_.counts(); }
   [[nodiscard]] bool has_changed_transactions() const { return has_changed_transactions_; }
-  [[nodiscard]] const std::optional<Mark>& mark() const { return mark_; }
+  [[nodiscard]] const std::optional<Checkpoint>& checkpoint() const { return checkpoint_; }
 
  private:
   // The node shares the history, so a new one takes its place.
@@ -125,7 +125,8 @@ class Run {
       return phases_.Apply(*finish, outcome.index);
     if (const auto* decide = command.phase_as<Decide>()) return Execute(*decide, command, outcome);
     if (const auto* forget = command.phase_as<Forget>()) phases_.Apply(forget->attempts);
-    if (const auto* mark = command.phase_as<Mark>()) mark_ = *mark;
+    if (const auto* mark = command.phase_as<Mark>()) checkpoint_ = *mark;
+    if (const auto* check = command.phase_as<Check>()) checkpoint_ = *check;
     return OkStatus();
   }
 
@@ -178,7 +179,7 @@ class Run {
   PhaseApplier phases_;
   bool has_changed_transactions_ = false;
   bool has_begun_reign_ = false;
-  std::optional<Mark> mark_;
+  std::optional<Checkpoint> checkpoint_;
 };
 
 }  // namespace
@@ -210,12 +211,12 @@ StatusOr<std::vector<Outcome>> Applier::Apply(std::span<const storage::LogEntry>
                       fmt::format("apply partition {} index {}", partition_.value, entry.index));
     }
     outcomes.push_back(*std::move(outcome));
-    if (run.counts().touched_bytes >= kEnoughTouchedBytes || run.mark()) break;
+    if (run.counts().touched_bytes >= kEnoughTouchedBytes || run.checkpoint()) break;
   }
   applied_ = run.FlushTo(batch);
   counts_ = run.counts();
   has_changed_transactions_ = run.has_changed_transactions();
-  mark_ = run.mark();
+  checkpoint_ = run.checkpoint();
   return outcomes;
 }
 

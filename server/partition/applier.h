@@ -7,6 +7,7 @@
 #pragma once
 
 #include <span>
+#include <variant>
 #include <vector>
 
 #include <optional>
@@ -25,6 +26,9 @@
 
 namespace kvd::partition {
 
+// An entry at which each replica keeps its state.
+using Checkpoint = std::variant<Mark, Check>;
+
 class Applier {
  public:
   // A touch changes only a key's expiry time. Its log entry is tiny, but it rewrites the whole
@@ -42,8 +46,8 @@ class Applier {
   // adds nothing, and the applier must not be used again. REQUIRES: `entries` follow the last
   // applied entry without a gap.
   //
-  // Stops early, with fewer outcomes, once it has touched kEnoughTouchedBytes or applied a Mark.
-  // Adds each change of a key to `events`, unless that is null.
+  // Stops early, with fewer outcomes, once it has touched kEnoughTouchedBytes or applied a Mark
+  // or a Check. Adds each change of a key to `events`, unless that is null.
   [[nodiscard]] StatusOr<std::vector<Outcome>> Apply(std::span<const storage::LogEntry> entries,
                                                      const storage::Store& store,
                                                      storage::StoreBatch& batch,
@@ -53,14 +57,16 @@ class Applier {
   [[nodiscard]] const storage::AppliedRecord& applied() const { return applied_; }
   [[nodiscard]] const Sessions& sessions() const { return sessions_; }
   [[nodiscard]] ExpiryIndex& expiry_index() { return index_; }
+  [[nodiscard]] const ExpiryIndex& expiry_index() const { return index_; }
 
   [[nodiscard]] const Transactions& transactions() const { return open_; }
   [[nodiscard]] const SharedHistory& history() const { return history_; }
 
-  // Of the last Apply(): its counts, whether it changed transactions(), and the Mark that ended it.
+  // Of the last Apply(): its counts, whether it changed transactions(), and the Mark or Check that
+  // ended it.
   [[nodiscard]] const RunCounts& counts() const { return counts_; }
   [[nodiscard]] bool has_changed_transactions() const { return has_changed_transactions_; }
-  [[nodiscard]] const std::optional<Mark>& mark() const { return mark_; }
+  [[nodiscard]] const std::optional<Checkpoint>& checkpoint() const { return checkpoint_; }
 
  private:
   const PartitionId partition_;
@@ -72,7 +78,7 @@ class Applier {
   SharedHistory history_;
   RunCounts counts_;
   bool has_changed_transactions_ = false;
-  std::optional<Mark> mark_;
+  std::optional<Checkpoint> checkpoint_;
 };
 
 }  // namespace kvd::partition

@@ -46,6 +46,17 @@ void ExpiryIndex::Remove(storage::DueKey entry, storage::StoreBatch& batch) cons
   batch.Add(storage::StoreBatch::SetDue{partition_, generation_, std::move(entry), false});
 }
 
+void ExpiryIndex::Prefetch(const SweepJob& job, const storage::Store& store) const {
+  const auto entries = store.ScanDue(partition_, generation_, first_, job.now, kMaxEntries + 1);
+  if (!entries.ok()) return;
+  uint64_t value_bytes = 0;
+  for (const storage::DueKey& entry : *entries) {
+    if (entry.due > job.now || value_bytes >= kSweptValueBytes) return;
+    const auto head = store.Head(partition_, generation_, entry.key);
+    if (head.ok() && *head) value_bytes += (*head)->bytes;
+  }
+}
+
 StatusOr<Swept> ExpiryIndex::Sweep(const SweepJob& job, const storage::Store& store,
                                    storage::StoreBatch& batch, const AfterExpiredKey& after_key,
                                    const Transactions& open) {

@@ -65,6 +65,9 @@ class ExpiryIndex {
                                       storage::StoreBatch& batch, const AfterExpiredKey& after_key,
                                       const Transactions& open = {});
 
+  // Reads what Sweep() would read, so that it is cached. A copy may do this on another thread.
+  void Prefetch(const SweepJob& job, const storage::Store& store) const;
+
   // A lower bound on the due time of all entries.
   [[nodiscard]] UnixMillis next_due() const { return first_.due; }
 

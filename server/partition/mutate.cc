@@ -142,6 +142,10 @@ StatusOr<Decision> WriteOne(KeyWrite& write, Index index, KeySpace& keys) {
 
 }  // namespace
 
+bool ReadsItsKey(const KeyWrite& write) {
+  return NeedOf(write) != KeySpace::Need::kNothing;
+}
+
 StatusOr<std::optional<Decision>> WhyNotWrite(const Mutation& batch, const KeySpace& keys) {
   uint64_t touched_bytes = 0;
   for (uint32_t item = 0; item < batch.writes.size(); ++item) {

@@ -17,6 +17,9 @@ namespace kvd::partition {
 // out of `mutation`; if a condition fails, `mutation` keeps its keys.
 [[nodiscard]] StatusOr<Decision> Mutate(Mutation& mutation, Index index, KeySpace& keys);
 
+// Whether the outcome of `write` depends on what is stored. That of a plain put does not.
+[[nodiscard]] bool ReadsItsKey(const KeyWrite& write);
+
 // Returns why the batch must be rejected, or nullopt. It is rejected if a condition fails, or if
 // its touches (changes of expiry time, which rewrite the whole value) would rewrite too many bytes.
 [[nodiscard]] StatusOr<std::optional<Decision>> WhyNotWrite(const Mutation& batch,

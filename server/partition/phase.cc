@@ -37,6 +37,7 @@ struct PhaseWriter {
   void operator()(const Forget& forget) const { (*this)(forget.attempts); }
   void operator()(const Mark& mark) const { out.U64(mark.cut); }
   void operator()(const BeginReign& reign) const { out.U64(reign.nonce); }
+  void operator()(const Check& check) const { out.U64(check.id); }
 };
 
 Attempt TakeAttempt(ByteReader& in) {
@@ -95,6 +96,8 @@ std::optional<Phase> DecodePhase(ByteReader& in) {
       return Mark{in.U64().value_or(0)};
     case 5:
       return BeginReign{in.U64().value_or(0)};
+    case 6:
+      return Check{in.U64().value_or(0)};
     default:
       return std::nullopt;
   }

@@ -1,5 +1,5 @@
 // The log entries of transactions, which are committed in two phases. server/node/transactions/
-// README.md explains the protocol. Two further entries write no key either: Mark and BeginReign.
+// README.md explains the protocol. Mark, BeginReign and Check write no key either.
 //
 // Pure values.
 #pragma once
@@ -92,8 +92,15 @@ struct BeginReign {
   friend bool operator==(const BeginReign&, const BeginReign&) = default;
 };
 
+// Every replica keeps its state at this entry, to compare it with the others.
+struct Check {
+  uint64_t id = 0;
+
+  friend bool operator==(const Check&, const Check&) = default;
+};
+
 // The log stores the position of the alternative, so new ones go to the end.
-using Phase = std::variant<Prepare, Decide, Finish, Forget, Mark, BeginReign>;
+using Phase = std::variant<Prepare, Decide, Finish, Forget, Mark, BeginReign, Check>;
 
 void EncodePhase(const Phase& phase, ByteWriter& out);
 

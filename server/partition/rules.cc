@@ -10,4 +10,8 @@ bool IsBroken(ReadRule /*rule*/) {
   return false;
 }
 
+bool IsBroken(DamageRule /*rule*/) {
+  return false;
+}
+
 }  // namespace kvd::partition

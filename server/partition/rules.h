@@ -1,4 +1,4 @@
-// Switches that each break one rule of transactions or reads, to prove that the simulator notices.
+// Switches that each break one rule, to prove that the simulator notices.
 //
 // In kvd, IsBroken() is always false (rules.cc). The simulator links a definition of its own.
 #pragma once
@@ -31,9 +31,17 @@ enum class ReadRule : uint8_t {
   kAnyReignCounts,       // A cursor within the log is taken to be of this history.
   kRemovalsAreGuessed,   // A watcher that catches up is told of the last attempt to delete a key.
   kAsOfIsNow,            // An owner says that it has told all changes up to the present.
+  kReaderIgnoresGate,    // A lookup counts although its replica was replaced meanwhile.
+};
+
+enum class DamageRule : uint8_t {
+  kRenewUnverified,     // A damaged node starts empty without having the others verified.
+  kRenewOutOfTurn,      // It does so without asking the system group.
+  kFitnessOfNodesOnly,  // No replica on a damaged node takes over from a damaged replica.
 };
 
 [[nodiscard]] bool IsBroken(TransactionRule rule);
 [[nodiscard]] bool IsBroken(ReadRule rule);
+[[nodiscard]] bool IsBroken(DamageRule rule);
 
 }  // namespace kvd::partition

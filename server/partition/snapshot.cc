@@ -53,7 +53,7 @@ StatusOr<std::string> HistoryIn(const storage::PartitionSnapshot& stored) {
 }
 
 template <typename See>
-Status VisitAll(const storage::PartitionSnapshot& stored, See see) {
+Status VisitAllButValues(const storage::PartitionSnapshot& stored, See see) {
   KVD_ASSIGN_OR_RETURN(const auto transactions, TransactionsIn(stored));
   for (const storage::StoredTransaction& transaction : transactions) see(transaction);
   std::optional<uint64_t> client = 0;
@@ -62,12 +62,6 @@ Status VisitAll(const storage::PartitionSnapshot& stored, See see) {
     for (const storage::StoredSession& session : sessions) see(session);
     const bool end = sessions.size() < kReadAtOnce || sessions.back().client == ~uint64_t{0};
     client = end ? std::nullopt : std::optional(sessions.back().client + 1);
-  }
-  std::optional<std::string> key = "";
-  while (key) {
-    KVD_ASSIGN_OR_RETURN(const auto values, stored.Scan(*key, kReadAtOnce));
-    for (const storage::StoredKey& value : values) see(value);
-    key = values.size() < kReadAtOnce ? std::nullopt : std::optional(After(values.back().key));
   }
   return OkStatus();
 }
@@ -80,20 +74,16 @@ class Digest {
   void operator()(const storage::StoredTransaction& transaction) {
     Add(ByteWriter().U64(hash_).U64(transaction.index).String(transaction.state));
   }
-  void operator()(const storage::StoredKey& value) {
+  void operator()(const storage::RangeRecord& record) {
     Add(ByteWriter()
-            .U64(hash_)
-            .String(value.key)
-            .U64(value.value.version)
-            .U64(value.value.expires_at)
-            .String(value.value.value));
+            .Integers(hash_, record.head->version, record.head->expires_at, Hash64(record.value))
+            .String(record.key));
   }
-  // Omits the generation, `snapshot_index`, the removals and the exact key count, which differ
+  // Omits the generation, `snapshot_index`, the removals and the size estimate, which differ
   // between replicas.
   void operator()(const storage::AppliedRecord& applied) {
-    const storage::DataSize& sample = applied.size_estimate.sample;
-    Add(ByteWriter().U64(hash_).U64(applied.index).U64(applied.term).U64(sample.keys));
-    Add(ByteWriter().U64(hash_).U64(sample.bytes).U64(applied.floor).String(applied.configuration));
+    Add(ByteWriter().U64(hash_).U64(applied.index).U64(applied.term));
+    Add(ByteWriter().U64(hash_).U64(applied.floor).String(applied.configuration));
     Add(ByteWriter().U64(hash_).U64(applied.time));
     if (const auto& open = applied.transactions) {
       Add(ByteWriter().Integers(hash_, open->intents, open->records));
@@ -331,13 +321,27 @@ storage::AppliedRecord SnapshotWriter::received() const {
           .reign_nonce = reign_nonce_};
 }
 
-StatusOr<uint64_t> DigestOf(const storage::PartitionSnapshot& stored) {
+StatusOr<StateDigest> DigestOf(PartitionId partition, const storage::PartitionSnapshot& stored,
+                               const storage::IsCancelled& is_cancelled) {
   Digest digest;
   digest(stored.applied());
   KVD_ASSIGN_OR_RETURN(const std::string history, HistoryIn(stored));
   digest.AddHistory(history);
-  KVD_RETURN_IF_ERROR(VisitAll(stored, [&](const auto& record) { digest(record); }));
-  return digest.hash();
+  KVD_RETURN_IF_ERROR(VisitAllButValues(stored, [&](const auto& record) { digest(record); }));
+  storage::KeyCount keys;
+  uint64_t bytes = 0;
+  const auto add = [&](const storage::RangeRecord& record) {
+    if (record.head) {
+      digest(record);
+      keys.Add(record.key);
+      bytes += record.key.size() + record.value.size();
+    }
+    return !is_cancelled();
+  };
+  KVD_RETURN_IF_ERROR(stored.OpenRange({})->Visit(stored.applied().generation, add));
+  if (is_cancelled()) return MakeStatus(StatusCode::kCancelled, "the node stops");
+  KVD_RETURN_IF_ERROR(CheckComplete(partition, stored.applied(), keys));
+  return StateDigest{digest.hash(), {keys.all, bytes}};
 }
 
 }  // namespace kvd::partition

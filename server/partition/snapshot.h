@@ -160,9 +160,19 @@ class SnapshotWriter {
   std::optional<uint64_t> reign_nonce_;
 };
 
-// Returns a hash of a partition's replicated state: its applied record, values, versions, expiry
-// times, sessions, transactions and reigns. Barring collisions, two replicas are equal exactly if
-// their hashes are.
-[[nodiscard]] StatusOr<uint64_t> DigestOf(const storage::PartitionSnapshot& stored);
+// A hash of a partition's replicated state: its applied record, values, versions, expiry times,
+// sessions, transactions and reigns. Barring collisions, two replicas are equal exactly if their
+// hashes are.
+struct StateDigest {
+  uint64_t hash = 0;
+  storage::DataSize size = {};
+
+  friend bool operator==(const StateDigest&, const StateDigest&) = default;
+};
+
+// Reads all that a snapshot would send, and fails where that would.
+[[nodiscard]] StatusOr<StateDigest> DigestOf(
+    PartitionId partition, const storage::PartitionSnapshot& stored,
+    const storage::IsCancelled& is_cancelled = [] { return false; });
 
 }  // namespace kvd::partition

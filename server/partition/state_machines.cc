@@ -6,7 +6,9 @@
 #include <iterator>
 #include <utility>
 
+#include "common/bytes.h"
 #include "common/check.h"
+#include "common/hash.h"
 
 namespace kvd::partition {
 namespace {
@@ -56,9 +58,13 @@ Status ApplyAll(std::span<const storage::LogEntry> entries, Applier& applier, st
     done.filed += applier.counts().filed;
     done.touched_bytes += applier.counts().touched_bytes;
     has_changed_transactions = has_changed_transactions || applier.has_changed_transactions();
-    if (const std::optional<Mark>& mark = applier.mark()) {
+    if (const std::optional<Checkpoint>& at = applier.checkpoint()) {
       KVD_ASSIGN_OR_RETURN(auto snapshot, store.OpenSnapshot(done.partition));
-      done.cuts.push_back({mark->cut, std::move(snapshot)});
+      if (const auto* mark = std::get_if<Mark>(&*at)) {
+        done.cuts.push_back({mark->cut, std::move(snapshot)});
+      } else {
+        done.checks.push_back({std::get<Check>(*at).id, std::move(snapshot)});
+      }
     }
   } while (!entries.empty());
   if (has_changed_transactions) {
@@ -82,9 +88,15 @@ StatusOr<SharedHistory> LoadHistory(const storage::RangeReader& reader,
   return std::make_shared<const History>(std::move(history));
 }
 
-bool WasRemoved(PartitionId partition, std::span<const storage::GroupExtent> extents) {
-  const auto extent = std::ranges::find(extents, GroupOf(partition), &storage::GroupExtent::group);
-  return extent->replica == ReplicaId{} && extent->removed != ReplicaId{};
+// If damage hides which partitions have data, any that has a log may.
+StatusOr<std::vector<PartitionId>> PartitionsWithData(
+    const storage::Store& store, std::span<const storage::GroupExtent> extents) {
+  auto listed = store.Partitions();
+  if (listed.status().code() != StatusCode::kDataLoss) return listed;
+  std::vector<PartitionId> logged(extents.size());
+  std::ranges::transform(extents, logged.begin(),
+                         [](const storage::GroupExtent& one) { return PartitionOf(one.group); });
+  return logged;
 }
 
 }  // namespace
@@ -92,36 +104,78 @@ bool WasRemoved(PartitionId partition, std::span<const storage::GroupExtent> ext
 StatusOr<std::vector<StateMachines::Opened>> StateMachines::Open(
     std::span<const storage::GroupExtent> extents) {
   KVD_CHECK(appliers_.empty(), "Open() comes first and once");
-  KVD_ASSIGN_OR_RETURN(const auto partitions, store_.Partitions());
+  KVD_ASSIGN_OR_RETURN(const auto partitions, PartitionsWithData(store_, extents));
   KVD_RETURN_IF_ERROR(CheckLogsExist(partitions, extents));
   std::vector<Opened> opened;
   bool dropped = false;
   for (const PartitionId partition : partitions) {
-    if (WasRemoved(partition, extents)) {
+    const auto log = std::ranges::find(extents, GroupOf(partition), &storage::GroupExtent::group);
+    if (log->replica == ReplicaId{} && log->removed != ReplicaId{}) {
       KVD_RETURN_IF_ERROR(Drop(partition));
       dropped = true;
       continue;
     }
-    KVD_ASSIGN_OR_RETURN(auto record, store_.Applied(partition, storage::Store::Tier::kLatest));
-    auto applier = Load(partition, *record);
-    if (!applier.ok()) {
-      return Annotate(applier.status(), fmt::format("open partition {}", partition.value));
-    }
-    opened.push_back({.partition = partition, .clients = applier->sessions().clients()});
-    appliers_.try_emplace(partition, *std::move(applier));
+    KVD_RETURN_IF_ERROR(OpenOne(*log));
+    const auto it = appliers_.find(partition);
+    if (it != appliers_.end()) opened.push_back({partition, it->second.sessions().clients()});
   }
   if (dropped) KVD_RETURN_IF_ERROR(store_.Flush());
   return opened;
 }
 
+Status StateMachines::OpenOne(const storage::GroupExtent& log) {
+  const PartitionId partition = PartitionOf(log.group);
+  const auto record = store_.Applied(partition, storage::Store::Tier::kLatest);
+  if (record.ok() && !*record) return OkStatus();
+  auto applier = record.ok() ? Load(partition, **record) : record.status();
+  if (applier.ok()) {
+    Start(partition, *std::move(applier));
+    return OkStatus();
+  }
+  Status failed = Annotate(applier.status(), fmt::format("open partition {}", partition.value));
+  if (failed.code() != StatusCode::kDataLoss) return failed;
+  // Each new generation comes with a snapshot that moves the log on, so the log bounds them.
+  halted_[partition] = {failed, record.value_or(std::nullopt),
+                        record.ok() ? (*record)->generation : log.last + 2};
+  return OkStatus();
+}
+
+Applier& StateMachines::Start(PartitionId partition, Applier applier) {
+  gate_.Open(partition, applier.applied().generation);
+  return appliers_.try_emplace(partition, std::move(applier)).first->second;
+}
+
+void StateMachines::Stop(PartitionId partition) {
+  gate_.Shut(partition);
+  appliers_.erase(partition);
+  halted_.erase(partition);
+}
+
 const storage::AppliedRecord& StateMachines::applied(PartitionId partition) const {
   static const storage::AppliedRecord kNever;
   const auto it = appliers_.find(partition);
-  return it == appliers_.end() ? kNever : it->second.applied();
+  if (it != appliers_.end()) return it->second.applied();
+  const Halt* halted = halt(partition);
+  return halted != nullptr && halted->applied ? *halted->applied : kNever;
+}
+
+const StateMachines::Halt* StateMachines::halt(PartitionId partition) const {
+  const auto it = halted_.find(partition);
+  return it == halted_.end() ? nullptr : &it->second;
+}
+
+storage::Generation StateMachines::GenerationOf(PartitionId partition) const {
+  const Halt* halted = halt(partition);
+  return halted != nullptr ? halted->generation : applied(partition).generation;
+}
+
+const ExpiryIndex* StateMachines::expiry_index(PartitionId partition) const {
+  const auto it = appliers_.find(partition);
+  return it == appliers_.end() ? nullptr : &it->second.expiry_index();
 }
 
 SharedTransactions StateMachines::transactions(PartitionId partition) const {
-  if (!applied(partition).transactions) return nullptr;
+  if (!applied(partition).transactions || halted_.contains(partition)) return nullptr;
   return std::make_shared<const TransactionList>(appliers_.at(partition).transactions().list());
 }
 
@@ -151,7 +205,7 @@ Applier& StateMachines::ApplierOf(const ApplyJob& job) {
   if (it != appliers_.end()) return it->second;
   Applier blank = NewApplier(job.partition, {.index = job.first_index, .floor = job.first_index},
                              Sessions(job.first_index), {}, nullptr);
-  return appliers_.try_emplace(job.partition, std::move(blank)).first->second;
+  return Start(job.partition, std::move(blank));
 }
 
 StatusOr<Applier> StateMachines::Load(PartitionId partition,
@@ -190,12 +244,20 @@ StatusOr<std::vector<Applied>> StateMachines::Apply(std::span<const ApplyJob> jo
     });
     const std::span<const ApplyJob* const> of_one(begin, end);
     begin = end;
+    if (halted_.contains(partition)) continue;
     std::span<const storage::LogEntry> entries = of_one.front()->entries;
     std::vector<storage::LogEntry> joined;
     if (of_one.size() > 1) entries = joined = Join(of_one);
     done.push_back({.partition = partition, .outcomes = {}});
-    KVD_RETURN_IF_ERROR(ApplyAll(entries, ApplierOf(*of_one.front()), store_, after_key,
-                                 of_one.back()->is_watched, done.back()));
+    Status status = ApplyAll(entries, ApplierOf(*of_one.front()), store_, after_key,
+                             of_one.back()->is_watched, done.back());
+    if (status.ok()) continue;
+    if (status.code() != StatusCode::kDataLoss) return status;
+    // The applier's sessions and intents have changed already, so it is of no further use.
+    Halt halted{status, applied(partition), GenerationOf(partition)};
+    Stop(partition);
+    halted_.emplace(partition, std::move(halted));
+    done.back().damage = status;
   }
   return done;
 }
@@ -213,43 +275,46 @@ StatusOr<Swept> StateMachines::Sweep(const SweepJob& job, const AfterExpiredKey&
 
 StatusOr<std::optional<storage::StoredValue>> StateMachines::Read(PartitionId partition,
                                                                   std::string_view key) const {
+  if (const Halt* halted = halt(partition)) return halted->damage;
   const auto it = appliers_.find(partition);
   if (it == appliers_.end()) return std::optional<storage::StoredValue>();
   return store_.Get(partition, it->second.applied().generation, key);
 }
 
 StatusOr<SnapshotReader> StateMachines::ReadSnapshot(PartitionId partition) const {
+  if (const Halt* halted = halt(partition)) return halted->damage;
   KVD_ASSIGN_OR_RETURN(auto snapshot, store_.OpenSnapshot(partition));
   return SnapshotReader(partition, std::move(snapshot));
 }
 
 StatusOr<SnapshotWriter> StateMachines::WriteSnapshot(PartitionId partition) const {
-  SnapshotWriter writer(store_, partition, applied(partition).generation);
+  SnapshotWriter writer(store_, partition, GenerationOf(partition));
   KVD_RETURN_IF_ERROR(writer.Begin());
   return writer;
 }
 
 Status StateMachines::SwitchTo(PartitionId partition, const storage::AppliedRecord& received) {
   const storage::AppliedRecord& before = applied(partition);
-  if (received.index <= before.index || received.generation != before.generation + 1) {
+  const storage::Generation generation = GenerationOf(partition);
+  if (received.index <= before.index || received.generation != generation + 1) {
     return MakeStatus(StatusCode::kFailedPrecondition,
                       fmt::format("switch partition {} to the snapshot at index {}, generation {}: "
                                   "it is applied up to {} in generation {}",
                                   partition.value, received.index, received.generation,
-                                  before.index, before.generation));
+                                  before.index, generation));
   }
   KVD_ASSIGN_OR_RETURN(Applier applier, Load(partition, received));
   storage::StoreBatch batch;
   batch.Add(storage::StoreBatch::SetApplied{partition, received});
-  batch.Add(storage::StoreBatch::DropGeneration{partition, before.generation});
+  batch.Add(storage::StoreBatch::DropGeneration{partition, generation});
+  Stop(partition);
   KVD_RETURN_IF_ERROR(store_.Write(std::move(batch)));
-  appliers_.erase(partition);
-  appliers_.try_emplace(partition, std::move(applier));
+  Start(partition, std::move(applier));
   return OkStatus();
 }
 
 Status StateMachines::Drop(PartitionId partition) {
-  appliers_.erase(partition);
+  Stop(partition);
   storage::StoreBatch batch;
   batch.Add(storage::StoreBatch::DropPartition{partition});
   return store_.Write(std::move(batch));
@@ -257,7 +322,9 @@ Status StateMachines::Drop(PartitionId partition) {
 
 StatusOr<uint64_t> StateMachines::Digest(PartitionId partition) const {
   KVD_ASSIGN_OR_RETURN(const auto snapshot, store_.OpenSnapshot(partition));
-  return DigestOf(*snapshot);
+  KVD_ASSIGN_OR_RETURN(const StateDigest digest, DigestOf(partition, *snapshot));
+  const storage::DataSize& sample = snapshot->applied().size_estimate.sample;
+  return Hash64(ByteWriter().Integers(digest.hash, sample.keys, sample.bytes).bytes());
 }
 
 StatusOr<std::vector<StateMachines::Truncation>> StateMachines::Flush() {
@@ -268,8 +335,9 @@ StatusOr<std::vector<StateMachines::Truncation>> StateMachines::Flush() {
 StatusOr<std::vector<StateMachines::Truncation>> StateMachines::Flushed() const {
   std::vector<Truncation> truncations;
   for (const PartitionId partition : appliers_.SortedKeys()) {
-    KVD_ASSIGN_OR_RETURN(const auto record,
-                         store_.Applied(partition, storage::Store::Tier::kFlushed));
+    auto flushed = store_.Applied(partition, storage::Store::Tier::kFlushed);
+    if (flushed.status().code() == StatusCode::kDataLoss) continue;
+    KVD_ASSIGN_OR_RETURN(const auto record, std::move(flushed));
     if (record && record->index > record->snapshot_index)
       truncations.push_back({partition, record->index});
   }

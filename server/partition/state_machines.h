@@ -4,9 +4,13 @@
 // It has no thread, clock or disk of its own. The daemon runs it on RocksDB, and the simulator on
 // stores in memory.
 //
-// Threading: confined to the applier thread, except FlushData(), Peek() and store().
+// A partition *halts* if damage keeps it from being loaded, or from applying an entry. It then
+// applies nothing and cannot be read, until a snapshot replaces it or it is dropped.
+//
+// Threading: confined to the applier thread, except FlushData(), gate() and store().
 #pragma once
 
+#include <map>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -19,6 +23,7 @@
 #include "server/partition/applier.h"
 #include "server/partition/snapshot.h"
 #include "server/storage/log.h"
+#include "server/storage/read_gate.h"
 #include "server/storage/store.h"
 
 namespace kvd::partition {
@@ -39,6 +44,12 @@ struct CutState {
   std::shared_ptr<const storage::PartitionSnapshot> snapshot;
 };
 
+// A partition's state at a Check.
+struct CheckedState {
+  uint64_t id = 0;
+  std::shared_ptr<const storage::PartitionSnapshot> snapshot;
+};
+
 struct Applied {
   PartitionId partition;
   std::vector<Outcome> outcomes;
@@ -56,6 +67,10 @@ struct Applied {
   SharedTransactions transactions = {};  // The open ones afterwards; null if they did not change.
   SharedHistory history = {};            // The reigns afterwards; null if none began.
   std::vector<CutState> cuts = {};       // One for each Mark.
+  std::vector<CheckedState> checks = {};
+
+  // If not OK, the partition has halted, and all other fields but `partition` mean nothing.
+  Status damage = {};
 };
 
 class StateMachines {
@@ -66,8 +81,8 @@ class StateMachines {
 
   // Open() loads every partition of the store, and must be called once, first. Entries above the
   // applied index stay in the log until Raft commits them (see load_replica.h). `extents` come from
-  // the log. Leftover data of removed replicas is dropped. DATA_LOSS for damage, or if a partition
-  // has data but no log.
+  // the log. Leftover data of removed replicas is dropped. DATA_LOSS if a partition has data but
+  // no log.
   struct Opened {
     PartitionId partition;
     uint64_t clients = 0;  // The number of sessions loaded, which determines the recovery time.
@@ -75,7 +90,7 @@ class StateMachines {
   [[nodiscard]] StatusOr<std::vector<Opened>> Open(std::span<const storage::GroupExtent> extents);
 
   // Applies the entries with one store batch per partition, or several if they touch large values.
-  // After an error the node must stop.
+  // Skips partitions that have halted before. After an error the node must stop.
   [[nodiscard]] StatusOr<std::vector<Applied>> Apply(std::span<const ApplyJob> jobs,
                                                      const AfterExpiredKey& after_key = {});
 
@@ -86,20 +101,25 @@ class StateMachines {
   [[nodiscard]] StatusOr<std::optional<storage::StoredValue>> Read(PartitionId partition,
                                                                    std::string_view key) const;
 
-  // Like Store::Peek(). `generation` must be the partition's current generation throughout the
-  // call: the result is meaningless if SwitchTo() or Drop() runs concurrently.
-  // Threading: thread-safe.
-  [[nodiscard]] std::optional<storage::KnownValue> Peek(PartitionId partition,
-                                                        storage::Generation generation,
-                                                        std::string_view key) const {
-    return store_.Peek(partition, generation, key);
-  }
+  // Says when other threads may look up keys in store(). Threading: thread-safe.
+  [[nodiscard]] const storage::ReadGate& gate() const { return gate_; }
 
   // The underlying store, for scans by ReadPage() (scan_read.h). Threading: thread-safe.
   [[nodiscard]] const storage::Store& store() const { return store_; }
 
   // The partition's applied record; a default record if the partition was never applied.
   [[nodiscard]] const storage::AppliedRecord& applied(PartitionId partition) const;
+
+  struct Halt {
+    Status damage;
+    std::optional<storage::AppliedRecord> applied;  // nullopt if it is unreadable too.
+    storage::Generation generation = 0;             // Without `applied`, an upper bound.
+  };
+  // nullptr unless the partition has halted.
+  [[nodiscard]] const Halt* halt(PartitionId partition) const;
+
+  // nullptr if the partition was never applied, or has halted.
+  [[nodiscard]] const ExpiryIndex* expiry_index(PartitionId partition) const;
 
   // The partition's open transactions; null if it has never taken part in one.
   [[nodiscard]] SharedTransactions transactions(PartitionId partition) const;
@@ -120,14 +140,15 @@ class StateMachines {
   // Installs the snapshot `received` (see SnapshotWriter::received()) and drops the old state. The
   // caller resets the log after a later FlushData(); LoadReplica() recovers from a crash in
   // between. Fails with FAILED_PRECONDITION, changing nothing, if the partition is already applied
-  // that far or has changed its generation. After any other error the node must stop.
+  // that far or has changed its generation, and with DATA_LOSS if it meets damage. After any
+  // other error the node must stop.
   [[nodiscard]] Status SwitchTo(PartitionId partition, const storage::AppliedRecord& received);
 
   // Deletes all data of a partition, after the log has recorded the removal of its replica. Call
   // FlushData() before creating a new replica of it. No-op for a partition that was never applied.
   [[nodiscard]] Status Drop(PartitionId partition);
 
-  // A hash of the partition's state, for comparing replicas; see DigestOf() in snapshot.h.
+  // A hash of the partition's state, with the sample of its size; see DigestOf() in snapshot.h.
   [[nodiscard]] StatusOr<uint64_t> Digest(PartitionId partition) const;
 
   // Makes everything applied before the call durable. Slow; applying may continue meanwhile.
@@ -135,7 +156,8 @@ class StateMachines {
   [[nodiscard]] Status FlushData() { return store_.Flush(); }
 
   // Flushed() returns how far the log of each partition may be truncated, given the flushed data.
-  // It omits a partition that has just installed a snapshot, because that log must be reset first.
+  // It omits a partition that has just installed a snapshot, because that log must be reset first,
+  // and one that has halted or whose record is damaged.
   struct Truncation {
     PartitionId partition;
     Index through = 0;
@@ -145,6 +167,10 @@ class StateMachines {
   [[nodiscard]] StatusOr<std::vector<Truncation>> Flush();
 
  private:
+  [[nodiscard]] Status OpenOne(const storage::GroupExtent& log);
+  [[nodiscard]] storage::Generation GenerationOf(PartitionId partition) const;
+  Applier& Start(PartitionId partition, Applier applier);
+  void Stop(PartitionId partition);
   [[nodiscard]] Applier& ApplierOf(const ApplyJob& job);
   [[nodiscard]] StatusOr<Applier> Load(PartitionId partition,
                                        const storage::AppliedRecord& record) const;
@@ -155,6 +181,8 @@ class StateMachines {
   storage::Store& store_;
   const Index forget_after_;
   LookupMap<PartitionId, Applier> appliers_;
+  std::map<PartitionId, Halt> halted_;
+  storage::ReadGate gate_;  // Open for the partitions of `appliers_`.
 };
 
 }  // namespace kvd::partition

@@ -17,19 +17,20 @@ StatusOr<raft::SnapshotPoint> PointOf(const storage::AppliedRecord& record) {
 
 }  // namespace
 
-StatusOr<Transfers::Chunk> Transfers::Read(StreamId stream, PartitionId partition,
-                                           uint64_t max_bytes) {
-  auto at = outgoing_.find(stream);
-  if (at == outgoing_.end()) {
+StatusOr<std::shared_ptr<SnapshotReader>> Transfers::ReaderOf(StreamId stream,
+                                                              PartitionId partition) {
+  if (!outgoing_.contains(stream)) {
     KVD_ASSIGN_OR_RETURN(SnapshotReader reader, machines_.ReadSnapshot(partition));
-    at = outgoing_.emplace(stream, Outgoing{partition, std::move(reader)}).first;
+    outgoing_[stream] = {partition, std::make_shared<SnapshotReader>(std::move(reader))};
   }
-  SnapshotReader& reader = at->second.reader;
+  return outgoing_.at(stream).reader;
+}
+
+StatusOr<Transfers::Chunk> Transfers::Read(SnapshotReader& reader, uint64_t max_bytes) {
   Chunk chunk;
   KVD_ASSIGN_OR_RETURN(chunk.bytes, reader.Next(max_bytes));
   if (!reader.done()) return chunk;
   KVD_ASSIGN_OR_RETURN(chunk.complete, PointOf(reader.point()));
-  Close(stream);
   return chunk;
 }
 

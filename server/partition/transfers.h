@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -35,8 +36,12 @@ class Transfers {
     std::optional<raft::SnapshotPoint> complete = {};
   };
 
-  // Returns the stream's next chunk, of about `max_bytes`. The first call opens the stream.
-  [[nodiscard]] StatusOr<Chunk> Read(StreamId stream, PartitionId partition, uint64_t max_bytes);
+  // Returns the reader of a stream. The first call opens it.
+  [[nodiscard]] StatusOr<std::shared_ptr<SnapshotReader>> ReaderOf(StreamId stream,
+                                                                   PartitionId partition);
+
+  // Returns the next chunk, of about `max_bytes`. Threading: any thread.
+  [[nodiscard]] static StatusOr<Chunk> Read(SnapshotReader& reader, uint64_t max_bytes);
 
   void Close(StreamId stream);
 
@@ -56,7 +61,7 @@ class Transfers {
  private:
   struct Outgoing {
     PartitionId partition;
-    SnapshotReader reader;
+    std::shared_ptr<SnapshotReader> reader;
   };
   struct Incoming {
     NodeId peer;

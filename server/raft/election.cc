@@ -28,7 +28,7 @@ Instant Replica::State::NextWakeAt() const {
 // and the others may be unable to win without it. It does not count its own vote then (Ongaro's
 // dissertation, 4.2.2).
 bool Replica::State::CanCampaign() const {
-  return log.MayBeVoter(id()) && !log.IsInstalling();
+  return log.MayBeVoter(id()) && !log.IsInstalling() && log.KnowsConfiguration();
 }
 
 // Always true on a leader, which steps down by check-quorum if it loses its majority.

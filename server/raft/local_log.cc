@@ -25,6 +25,7 @@ LocalLog::LocalLog(const Replica::Options& options, const Restored& restored)
     : options_(options),
       entries_(restored, options.cache_bytes),
       configurations_(restored.applied, restored.configuration),
+      known_from_(restored.is_configuration_lost ? restored.applied + 1 : 0),
       durability_(restored.last),
       commit_(restored.applied),
       handed_out_(restored.applied) {

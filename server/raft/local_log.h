@@ -29,6 +29,7 @@ class LocalLog {
   [[nodiscard]] const Configuration& configuration() const { return configurations_.current(); }
   [[nodiscard]] Index configuration_index() const { return configurations_.index(); }
   [[nodiscard]] bool MayBeVoter(ReplicaId id) const { return configurations_.MayBeVoter(id); }
+  [[nodiscard]] bool KnowsConfiguration() const { return configuration_index() >= known_from_; }
 
   [[nodiscard]] const Durability& durability() const { return durability_; }
   [[nodiscard]] Durability& durability() { return durability_; }
@@ -74,6 +75,7 @@ class LocalLog {
   const Replica::Options& options_;
   EntryLog entries_;
   ConfigurationHistory configurations_;
+  const Index known_from_;  // A configuration below this index is a guess.
   Durability durability_;
   Index commit_;
   Index handed_out_;

@@ -359,6 +359,9 @@ std::optional<Term> Replica::TermAt(Index index) const {
 const Configuration& Replica::configuration() const {
   return state_->configuration();
 }
+bool Replica::KnowsConfiguration() const {
+  return state_->log.KnowsConfiguration();
+}
 Index Replica::configuration_index() const {
   return state_->log.configuration_index();
 }

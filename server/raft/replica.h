@@ -64,6 +64,10 @@ struct Restored {
 
   // The entries (applied, last].
   std::vector<storage::LogEntry> tail;
+
+  // `configuration` is a guess, because its record is damaged. The replica then does not campaign
+  // until its log has a configuration.
+  bool is_configuration_lost = false;
 };
 
 // A write that the caller must make durable, and then report with OnDurable(number). Numbers count
@@ -306,6 +310,9 @@ class Replica {
   [[nodiscard]] Index first() const;
   [[nodiscard]] std::optional<Term> TermAt(Index index) const;
   [[nodiscard]] const Configuration& configuration() const;  // The latest, committed or not.
+
+  // See Restored::is_configuration_lost.
+  [[nodiscard]] bool KnowsConfiguration() const;
 
   // Identifies the current configuration within one leader's term. It is the index of the
   // configuration's log entry. If that entry precedes the last snapshot installation or restart, it

@@ -34,11 +34,17 @@ ApplierThread::ApplierThread(partition::StateMachines& machines, const storage::
       clock_(clock),
       flush_every_(flush_every),
       callbacks_(std::move(callbacks)),
+      prefetcher_(machines),
+      readers_({.name = "kvd-prefetch",
+                .is_slow = [&machines] { return machines.store().is_slow(); },
+                .on_done = callbacks_.on_done},
+               clock),
       thread_([this] { Run(); }) {}
 
 ApplierThread::~ApplierThread() {
   jobs_.Close();
   thread_.join();
+  readers_.Stop();
 }
 
 void ApplierThread::Run() {
@@ -61,11 +67,22 @@ Status ApplierThread::WorkOff(std::vector<Queued> queued) {
   node::DiskJobs jobs;
   bool flush_ended = false;
   for (Queued& each : queued) {
-    if (each) driver::MoveJobs(*each, jobs);
-    flush_ended = flush_ended || !each;
+    if (auto* more = std::get_if<node::DiskJobs>(&each)) driver::MoveJobs(*more, jobs);
+    if (const auto* read = std::get_if<driver::Prefetcher::Place>(&each)) prefetcher_.OnRead(*read);
+    flush_ended = flush_ended || std::holds_alternative<FlushEnded>(each);
+  }
+  for (driver::Prefetcher::Prefetch& each : prefetcher_.Exchange(jobs)) {
+    readers_.Do([this, prefetch = std::move(each)](driver::Reports& /*reports*/) {
+      prefetch.read();
+      jobs_.Push(prefetch.place);
+    });
   }
   for (const node::ChunkWrite& job : jobs.chunk_writes) unmeasured_bytes_ += job.bytes.size();
   KVD_ASSIGN_OR_RETURN(Done done, Work(jobs));
+  for (auto& each : done.chunk_reads) {
+    readers_.Do(
+        [read = std::move(each)](driver::Reports& reports) { reports.emplace_back(read()); });
+  }
   for (driver::Report& report : done.after_flush) {
     const bool is_drop = std::holds_alternative<driver::DropResult>(report);
     report_at_ = std::min(report_at_, clock_.Now() + (is_drop ? kDropsWait : Duration::zero()));
@@ -107,24 +124,6 @@ StatusOr<std::vector<partition::Applied>> ApplierThread::Apply(
   return applied;
 }
 
-std::optional<storage::KnownValue> ApplierThread::Peek(const node::ReadJob& job) const {
-  auto found = gate_.Try(job.partition, [&](storage::Generation generation) {
-    return machines().Peek(job.partition, generation, job.key);
-  });
-  if (found && found->value && job.omit_value) found->value->value.clear();
-  return found;
-}
-
-void ApplierThread::AfterRead(const node::ReadJob& job, driver::Reports& reports) {
-  gate_.Open(job.partition, machines().applied(job.partition).generation);
-  const auto& value = std::get<driver::ReadResult>(reports.back()).value;
-  if (value.ok() && *value) unhandled_bytes_ += (*value)->value.size();
-  if (unhandled_bytes_ < kEnoughValueBytes) return;
-  callbacks_.on_done(std::exchange(reports, {}));
-  callbacks_.await_handled();
-  unhandled_bytes_ = 0;
-}
-
 // Measures the free disk space, periodically and after enough writes. A small disk can fill up
 // within a second, so the less space is free, the fewer bytes may be written between measurements.
 void ApplierThread::MeasureIfDue() {
@@ -154,7 +153,7 @@ void ApplierThread::FlushIfDue() {
   being_flushed_ = std::exchange(unflushed_, {});
   flushing_ = std::async(std::launch::async, [this] {
     Status flushed = machines().FlushData();
-    jobs_.Push(std::nullopt);
+    jobs_.Push(FlushEnded{});
     return flushed;
   });
 }

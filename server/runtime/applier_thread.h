@@ -1,26 +1,27 @@
-// The thread that runs the driver::DiskWorker, so that no shard waits for the disk. Shards read
-// values in memory themselves, because waking a thread costs more.
+// The thread that runs the driver::DiskWorker, so that no shard waits for the disk. It leaves
+// the reads of snapshots, and those of a driver::Prefetcher, to readers of its own.
 //
 // It also has the store flushed by another thread: after a number of bytes and at intervals, so
 // that the log can be truncated and a start after a crash has little to apply again, and after an
 // installed snapshot or a dropped replica. And it measures the free space of the disk.
 //
-// Owns: its thread, and one more during a flush. Threading: thread-safe.
+// Owns: its thread, its readers, and one more during a flush. Threading: thread-safe.
 #pragma once
 
 #include <functional>
 #include <future>
-#include <optional>
 #include <span>
 #include <thread>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "common/clock.h"
 #include "common/status.h"
 #include "server/driver/disk_worker.h"
+#include "server/driver/prefetcher.h"
 #include "server/runtime/queue.h"
-#include "server/runtime/read_gate.h"
+#include "server/runtime/reader_pool.h"
 #include "server/runtime/yielder.h"
 
 namespace kvd::runtime {
@@ -32,13 +33,10 @@ struct DiskUsage {
   Status damage = {};  // Not OK if the store has found corrupt data.
 };
 
-// A thread that has read about this many bytes of values stops reading until it has delivered them
-// to the node. This limits the memory that the values use.
-inline constexpr uint64_t kEnoughValueBytes = uint64_t{32} << 20U;
-
 class ApplierThread final : private driver::DiskWorker {
  public:
-  // Called on the applier thread. After on_fatal nothing more is applied.
+  // Called on the applier thread; on_done also by its readers. After on_fatal nothing more is
+  // applied.
   struct Callbacks {
     std::function<void(driver::Reports)> on_done;
     std::function<void(std::vector<driver::Flushed>)> on_flushed;
@@ -48,9 +46,6 @@ class ApplierThread final : private driver::DiskWorker {
 
     // Gets the time that it took to apply a batch of entries.
     std::function<void(Duration)> on_applied = {};
-
-    // Returns when the reports given to on_done have been handled.
-    std::function<void()> await_handled = [] {};
   };
 
   // The store is flushed and the log truncated after `interval` or `bytes`, whichever comes first.
@@ -63,24 +58,17 @@ class ApplierThread final : private driver::DiskWorker {
   ApplierThread(partition::StateMachines& machines, const storage::Log& log, const Clock& clock,
                 FlushEvery flush_every, Callbacks callbacks);
 
-  // Finishes the queued jobs, flushes, then ends the thread.
+  // Finishes the queued jobs that are not parked, flushes, then ends the thread.
   ~ApplierThread() override;
 
   void Do(node::DiskJobs jobs) { jobs_.Push(std::move(jobs)); }
 
-  // Reads a key from memory without blocking. The result reflects all entries reported as applied.
-  // If it returns nullopt, the caller must queue the read with Do(). Peek() succeeds for a
-  // partition only after such a queued read.
-  [[nodiscard]] std::optional<storage::KnownValue> Peek(const node::ReadJob& job) const;
-
  private:
-  // An element of the job queue. nullopt signals that a flush has finished.
-  using Queued = std::optional<node::DiskJobs>;
+  struct FlushEnded {};
+  using Queued = std::variant<node::DiskJobs, driver::Prefetcher::Place, FlushEnded>;
 
   StatusOr<std::vector<partition::Applied>> Apply(
       std::span<const partition::ApplyJob> jobs) override;
-  void AfterRead(const node::ReadJob& job, driver::Reports& reports) override;
-  void BeforeReplacing(PartitionId partition) override { gate_.Shut(partition); }
 
   void Run();
   [[nodiscard]] Status WorkOff(std::vector<Queued> queued);
@@ -95,13 +83,13 @@ class ApplierThread final : private driver::DiskWorker {
   const Clock& clock_;
   const FlushEvery flush_every_;
   const Callbacks callbacks_;
-  ReadGate gate_;
   Queue<Queued> jobs_;
+  driver::Prefetcher prefetcher_;
+  ReaderPool readers_;
   Instant measure_at_;                  // When the disk is measured next.
   uint64_t measure_after_ = 0;          // Measure early once this many bytes were written.
   uint64_t unmeasured_bytes_ = 0;       // Bytes written since the disk was last measured.
   uint64_t unflushed_bytes_ = 0;        // Bytes applied since the last flush began.
-  uint64_t unhandled_bytes_ = 0;        // Bytes of values read since the last await_handled().
   driver::Reports unflushed_;           // Job results that are reported after the next flush.
   Instant report_at_ = Instant::max();  // When to flush so that `unflushed_` can be reported.
   Instant truncate_at_;                 // When to flush next in order to truncate the log.

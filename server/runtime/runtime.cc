@@ -9,8 +9,10 @@
 #include "absl/time/clock.h"
 #include "common/check.h"
 #include "common/key_placement.h"
+#include "server/driver/reads.h"
 #include "server/runtime/effect_lock.h"
 #include "server/runtime/thread_name.h"
+#include "server/runtime/yielder.h"
 
 namespace kvd::runtime {
 namespace {
@@ -75,6 +77,9 @@ void Runtime::Stop() {
   if (!shards_.front()->thread.joinable()) return;
   for (const auto& shard : shards_) shard->mailbox.Close();
   for (const auto& shard : shards_) shard->thread.join();
+  is_stopping_ = true;
+  checker_.Stop();
+  readers_.Stop();
   scanner_.reset();
   applier_.reset();
   writer_.reset();
@@ -242,13 +247,36 @@ bool Runtime::AnswerFromMemory(node::Node& node, std::vector<node::ReadJob>& rea
   int misses = 0;
   return std::erase_if(reads, [&](const node::ReadJob& job) {
            if (value_bytes >= kEnoughValueBytes || misses >= kEnoughMisses) return false;
-           auto known = applier_->Peek(job);
+           auto known = driver::Peek(machines_, job);
            misses = known ? 0 : misses + 1;
            if (!known) return false;
            if (known->value) value_bytes += known->value->value.size();
            node.OnRead(job.ticket, std::move(known->value), now);
            return true;
          }) > 0;
+}
+
+void Runtime::Work(node::DiskJobs jobs) {
+  for (node::ReadJob& each : std::exchange(jobs.reads, {})) {
+    if (const auto pass = machines_.gate().Enter(each.partition)) {
+      readers_.Do([this, job = std::move(each), pass](driver::Reports& reports) {
+        reports.emplace_back(driver::LookUp(machines_, job, *pass, clock_.Now()));
+      });
+    } else {
+      jobs.reads.push_back(std::move(each));
+    }
+  }
+  if (!driver::IsEmpty(jobs)) applier_->Do(std::move(jobs));
+}
+
+void Runtime::Check(node::CheckJob job) {
+  checker_.Do([this, check = std::move(job)](driver::Reports& reports) {
+    Yielder yielder(clock_, clock_.Now());
+    reports.emplace_back(driver::CheckReplica(machines_.store(), check, [&] {
+      yielder.YieldIfDue();
+      return is_stopping_.load();
+    }));
+  });
 }
 
 void Runtime::Write(driver::LogJob job) {
@@ -281,28 +309,35 @@ ApplierThread::Callbacks Runtime::ApplierCallbacks() {
               [this](const std::vector<driver::Flushed>& flushed) {
                 Deliver({flushed.begin(), flushed.end()});
               },
-          .on_disk =
-              [this](const DiskUsage& disk) {
-                disk_full_ = disk.headroom.full;
-                PostToAll([disk](node::Node& node, Instant now) {
-                  node.OnDisk(disk.used_bytes, disk.disk, disk.headroom, now);
-                  if (node.shard().is_first()) node.OnDamage(disk.damage, now);
-                });
-              },
+          .on_disk = std::bind_front(&Runtime::OnDisk, this),
           .measure_disk = options_.measure_disk,
-          .on_fatal = [this](const Status& status) { OnApplierFailed(status); },
-          .on_applied = options_.on_applied,
+          .on_fatal = std::bind_front(&Runtime::Fatal, this),
+          .on_applied = options_.on_applied};
+}
+
+ReaderPool::Options Runtime::PoolOptions(const char* name, size_t max_threads) {
+  return {.name = name,
+          .max_threads = max_threads,
+          .is_slow = [this] { return machines_.store().is_slow(); },
+          .on_done = std::bind_front(&Runtime::Deliver, this),
           .await_handled = [this] { AwaitPosted(); }};
 }
 
-// If the applier stopped on corrupt data, the node gets time to hand over its leaderships and, if
-// the cluster can spare its data, to restart with an empty directory.
-void Runtime::OnApplierFailed(const Status& status) {
-  if (status.code() == StatusCode::kDataLoss) {
-    PostToFirst([status](node::Node& node, Instant now) { node.OnDamage(status, now); });
-    absl::SleepFor(absl::FromChrono(3 * node::kDamageAnnouncedFor));
-  }
-  Fatal(status);
+void Runtime::OnDisk(const DiskUsage& disk) {
+  disk_full_ = disk.headroom.full;
+  const auto ask_why_not_renew = [this](driver::Reports& /*reports*/) {
+    PostToFirst([why = options_.why_not_renew()](node::Node& node, Instant /*now*/) {
+      node.SetRestartObstacle(why);
+    });
+    is_asking_why_not_renew_ = false;
+  };
+  PostToAll([this, disk, ask_why_not_renew](node::Node& node, Instant now) {
+    node.OnDisk(disk.used_bytes, disk.disk, disk.headroom, now);
+    if (!node.shard().is_first()) return;
+    node.OnDamage(disk.damage, now);
+    if (node.IsDamaged() && !is_asking_why_not_renew_.exchange(true))
+      checker_.Do(ask_why_not_renew);
+  });
 }
 
 void Runtime::Fatal(const Status& status) {

@@ -2,7 +2,8 @@
 // and makes no decisions. README.md explains how the threads work together.
 //
 //   event loop, shard thread  --Post--> round: Node --appends--> log writer --durable--> Post
-//                                          |  |--applies, reads--> applier --done--> Post
+//                                          |  |--applies--> applier --done--> Post
+//                                          |  |--reads--> readers --done--> Post
 //                                          |--frames, answers--> Transport
 //
 // A thread that posts an event to a shard on which no thread is working runs the node itself, for
@@ -11,8 +12,8 @@
 // lock that the effects of a round need (effect_lock.h). If there are several shards, the event
 // loop leaves large rounds to their threads.
 //
-// Owns: a thread per shard, the log writer, the applier and the scan thread. Threading:
-// thread-safe, except Start() and Stop(), which one thread calls.
+// Owns: a thread per shard, the log writer, the applier, readers, and a thread each for scans
+// and checks. Threading: thread-safe, except Start() and Stop(), which one thread calls.
 #pragma once
 
 #include <atomic>
@@ -38,6 +39,7 @@
 #include "server/runtime/applier_thread.h"
 #include "server/runtime/log_writer.h"
 #include "server/runtime/mailbox.h"
+#include "server/runtime/reader_pool.h"
 #include "server/runtime/round_runner.h"
 #include "server/runtime/scan_thread.h"
 #include "server/storage/data_dir.h"
@@ -68,6 +70,10 @@ class Runtime final : public RoundRunner, private driver::Host {
 
     // Called on any thread if the data is corrupt and the node should restart empty.
     std::function<void()> on_renew = {};
+
+    // Why the process could not restart empty now; empty if it could. Called once a second while
+    // the data is damaged, on a thread that may wait.
+    std::function<std::string()> why_not_renew = [] { return std::string(); };
   };
 
   // All reference arguments must outlive the runtime. REQUIRES: `machines` has recovered.
@@ -174,13 +180,15 @@ class Runtime final : public RoundRunner, private driver::Host {
                                       Instant now);
   [[nodiscard]] bool HoldsFor(uint32_t shard,
                               const std::function<bool(const node::Node&)>& predicate);
-  void OnApplierFailed(const Status& status);
+  void OnDisk(const DiskUsage& disk);
+  [[nodiscard]] ReaderPool::Options PoolOptions(const char* name, size_t max_threads);
   void Fatal(const Status& status);
   [[nodiscard]] ApplierThread::Callbacks ApplierCallbacks();
 
   void Log(const LogLine& line) override { logger_.Write(line); }
   void Write(driver::LogJob job) override;
-  void Work(node::DiskJobs jobs) override { applier_->Do(std::move(jobs)); }
+  void Work(node::DiskJobs jobs) override;
+  void Check(node::CheckJob job) override;
   void Scan(node::ScanJob job) override { scanner_->Do(std::move(job)); }
   void Scan(node::EventsJob job) override { scanner_->Do(std::move(job)); }
   void SendToShard(uint32_t shard, node::ShardMessage message) override;
@@ -208,6 +216,10 @@ class Runtime final : public RoundRunner, private driver::Host {
   std::atomic<bool> disk_full_ = false;  // Set by the applier on a full disk, for the scan thread.
   std::unique_ptr<ApplierThread> applier_;
   std::unique_ptr<ScanThread> scanner_;
+  std::atomic<bool> is_stopping_ = false;
+  std::atomic<bool> is_asking_why_not_renew_ = false;
+  ReaderPool readers_{PoolOptions("kvd-read", ReaderPool::kMaxThreads), clock_};
+  ReaderPool checker_{PoolOptions("kvd-check", 1), clock_};
 };
 
 }  // namespace kvd::runtime

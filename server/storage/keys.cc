@@ -172,6 +172,16 @@ std::string_view UserKey(std::string_view data_key) {
   return data_key.substr(kDataPrefixBytes + 1);
 }
 
+std::optional<IndexEntry> ParseDataKey(std::string_view bytes) {
+  if (bytes.size() <= kDataPrefixBytes ||
+      bytes[kDataPrefixBytes] != static_cast<char>(DataSpace::kValues)) {
+    return std::nullopt;
+  }
+  return IndexEntry{.key = UserKey(bytes),
+                    .partition = PartitionId{ParseBigEndian<uint32_t>(bytes)},
+                    .generation = ParseBigEndian<Generation>(bytes.substr(sizeof(uint32_t)))};
+}
+
 std::optional<uint64_t> ClientOfSessionKey(std::string_view session_key) {
   if (session_key.size() != kDataPrefixBytes + 1 + 8) return std::nullopt;
   if (session_key[kDataPrefixBytes] != static_cast<char>(DataSpace::kSessions)) return std::nullopt;

@@ -62,6 +62,9 @@ namespace kvd::storage {
 // Extracts the client's key from a database key. REQUIRES: `data_key` was made by DataKey().
 [[nodiscard]] std::string_view UserKey(std::string_view data_key);
 
+// The parts of a key made by DataKey(), which refer to it; nullopt for any other key.
+[[nodiscard]] std::optional<IndexEntry> ParseDataKey(std::string_view bytes);
+
 // The client id in a key made by SessionKey(); nullopt for any other key.
 [[nodiscard]] std::optional<uint64_t> ClientOfSessionKey(std::string_view session_key);
 

@@ -10,6 +10,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -216,6 +217,9 @@ class StoreBatch {
   std::vector<Change> changes_;
 };
 
+// Asked now and then by a long read, which ends with CANCELLED if it returns true.
+using IsCancelled = std::function<bool()>;
+
 class IndexReader;
 class RangeReader;
 
@@ -293,7 +297,7 @@ class Store {
   [[nodiscard]] virtual StatusOr<std::unique_ptr<IndexReader>> OpenIndex(
       std::span<const PartitionId> partitions) const = 0;
 
-  // Every partition that has an applied record, in order.
+  // Every partition that has an applied record, in order. DATA_LOSS if damage hides any.
   [[nodiscard]] virtual StatusOr<std::vector<PartitionId>> Partitions() const = 0;
 
   enum class Tier { kLatest, kFlushed };
@@ -309,6 +313,16 @@ class Store {
 
   // Approximate size on disk.
   [[nodiscard]] virtual uint64_t disk_bytes() const = 0;
+
+  // Whether reads have had to wait for the disk lately. Never blocks.
+  [[nodiscard]] virtual bool is_slow() const { return false; }
+
+  // Verifies the checksums of the files that hold the partition, except those that an earlier call
+  // with the same `run` has verified. DATA_LOSS if any file is known to be damaged.
+  [[nodiscard]] virtual Status VerifyFiles(PartitionId /*partition*/, uint64_t /*run*/,
+                                           const IsCancelled& /*is_cancelled*/) const {
+    return OkStatus();
+  }
 };
 
 }  // namespace kvd::storage

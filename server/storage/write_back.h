@@ -64,6 +64,11 @@ class WriteBackStore final : public Store {
                                                                Tier tier) const override;
   [[nodiscard]] Status Flush() override;
   [[nodiscard]] uint64_t disk_bytes() const override { return behind_.disk_bytes(); }
+  [[nodiscard]] bool is_slow() const override { return behind_.is_slow(); }
+  [[nodiscard]] Status VerifyFiles(PartitionId partition, uint64_t run,
+                                   const IsCancelled& is_cancelled) const override {
+    return behind_.VerifyFiles(partition, run, is_cancelled);
+  }
 
   // Total bytes of keys and values put since the start, before any write amplification.
   [[nodiscard]] uint64_t put_bytes() const { return put_bytes_.load(std::memory_order_relaxed); }

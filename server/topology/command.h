@@ -48,12 +48,30 @@ struct StartReplace {
 };
 
 // Replaces the member `old` by the same node, which came back with an empty disk and hence a new
-// UUID. The name stays. The caller has checked that `old` is no longer heard (silence.h).
+// UUID. The name stays. The caller has checked that `old` is no longer heard, or that it
+// was its turn to start empty (silence.h).
 struct ReplaceWiped {
   NodeId old;
   NodeCard card;
 
   friend bool operator==(const ReplaceWiped&, const ReplaceWiped&) = default;
+};
+
+// Gives a damaged member its turn to start empty, or ends that turn unused. The turn is a job of
+// the kind kReplace that has no successor yet. It begins only while no other job runs, and
+// ReplaceWiped continues it. Both are refused unless the topology is still that of `epoch`, by
+// which the member has judged that the cluster can do without it.
+struct StartRenewal {
+  NodeId node;
+  Epoch epoch;
+
+  friend bool operator==(const StartRenewal&, const StartRenewal&) = default;
+};
+struct CancelRenewal {
+  NodeId node;
+  Epoch epoch;
+
+  friend bool operator==(const CancelRenewal&, const CancelRenewal&) = default;
 };
 
 // Starts a job that spreads the replicas over the members as evenly as their zones permit.
@@ -112,8 +130,8 @@ struct RaiseLevel {
   friend bool operator==(const RaiseLevel&, const RaiseLevel&) = default;
 };
 
-using Command =
-    std::variant<AddMembers, StartLeave, StartRemove, StartReplace, ReplaceWiped, StartRebalance,
-                 NoteCard, SetVoters, FinishJoin, FinishRemoval, FinishJob, StartAbort, RaiseLevel>;
+using Command = std::variant<AddMembers, StartLeave, StartRemove, StartReplace, ReplaceWiped,
+                             StartRebalance, NoteCard, SetVoters, FinishJoin, FinishRemoval,
+                             FinishJob, StartAbort, RaiseLevel, StartRenewal, CancelRenewal>;
 
 }  // namespace kvd::topology

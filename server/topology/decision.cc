@@ -213,6 +213,39 @@ Decision Apply(const Topology& now, Index at, const ReplaceWiped& command) {
                     {.asked_by = command.card.name, .asked_at = at});
 }
 
+Decision Apply(const Topology& now, Index at, const StartRenewal& command) {
+  if (command.epoch != now.epoch || !now.Permits(Feature::kReplicaChecks)) {
+    return Rejection{.why = Rejection::Why::kNothingToDo};
+  }
+  if (const auto rejection = CheckIdle(now, command.node)) return *rejection;
+  const auto other = std::ranges::find_if_not(now.jobs, &Job::HasEnded);
+  if (other != now.jobs.end()) {
+    return Rejection{.why = Rejection::Why::kBusy, .node = command.node, .job = other->id};
+  }
+  Topology next = NextOf(now);
+  Job job{.id = next.next_job,
+          .kind = JobKind::kReplace,
+          .asked_by = now.Find(command.node)->card.name,
+          .asked_at = at,
+          .nodes = {command.node}};
+  for (const std::vector<raft::ReplicaDescriptor>& list : now.ring) {
+    job.copies_to_add += std::ranges::count(list, command.node, &raft::ReplicaDescriptor::node);
+  }
+  ++next.next_job.value;
+  next.jobs.push_back(std::move(job));
+  return next;
+}
+
+Decision Apply(const Topology& now, Index /*at*/, const CancelRenewal& command) {
+  if (command.epoch != now.epoch || !now.AwaitsRenewalOf(command.node)) {
+    return Rejection{.why = Rejection::Why::kNothingToDo};
+  }
+  Topology next = NextOf(now);
+  JobOf(next, now.FindJobOf(command.node)->id).state = JobState::kAborted;
+  ForgetOldJobs(next);
+  return next;
+}
+
 Decision Apply(const Topology& now, Index at, const StartRebalance& command) {
   for (const Job& job : now.jobs) {
     if (job.kind != JobKind::kRebalance || job.HasEnded()) continue;
@@ -303,9 +336,10 @@ Decision Apply(const Topology& now, Index /*at*/, const FinishJob& command) {
   return next;
 }
 
-// Whether the job can be undone: it is no rebalance, and none of its nodes was removed or wiped.
+// Whether the job can be undone: it is no rebalance, and none of its nodes was removed or wiped,
+// or is about to be.
 bool HasWayBack(const Topology& now, const Job& job) {
-  if (job.kind == JobKind::kRebalance) return false;
+  if (job.kind == JobKind::kRebalance || job.AwaitsRenewal()) return false;
   std::set<std::string> names;
   return std::ranges::all_of(job.nodes, [&](NodeId node) {
     const Member* member = now.Find(node);

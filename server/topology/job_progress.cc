@@ -57,6 +57,7 @@ bool IsAsDesired(const std::vector<raft::ReplicaDescriptor>& desired, const Grou
 }
 
 bool IsDone(const Job& job, const Topology& topology, const Reports& reports) {
+  if (job.AwaitsRenewal()) return false;
   if (job.kind == JobKind::kRebalance) {
     return ForAllGroups(topology, reports, IsAsDesired);
   }
@@ -113,6 +114,10 @@ std::optional<RaiseLevel> RiseDue(const Topology& topology,
 JobProgress ProgressOf(const Job& job, const Topology& topology, const Reports& reports,
                        const Reconciliation& pass) {
   JobProgress progress{.job = job.id, .copies = job.copies_to_add, .waiting = std::nullopt};
+  if (job.AwaitsRenewal()) {
+    progress.copies_left = progress.copies;
+    return progress;
+  }
   for (uint32_t p = 0; p < topology.partitions(); ++p) {
     const PartitionId partition{p};
     const std::vector<raft::ReplicaDescriptor>& desired = topology.ring[p];

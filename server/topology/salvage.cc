@@ -22,7 +22,7 @@ constexpr Index kIndexesBeyond = Index{1} << 40U;
 
 bool IsBetter(const FoundReplica& a, const FoundReplica& b) {
   const auto rank = [](const FoundReplica& found) {
-    return std::tuple(found.last_term, found.last_index);
+    return std::tuple(found.last_term, found.last_index, !found.is_damaged);
   };
   return rank(a) != rank(b) ? rank(a) > rank(b) : a.replica.node < b.replica.node;
 }

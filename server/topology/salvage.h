@@ -40,6 +40,8 @@ struct FoundReplica {
   // True if the disk is an old copy, which may lack writes that the node acknowledged later. The
   // group may still continue from this replica, but the replica counts towards no majority.
   bool outdated = false;
+
+  bool is_damaged = false;  // A sound replica with the same log is preferred.
 };
 
 struct GroupSalvage {

@@ -122,7 +122,8 @@ ReturnDecision DecideReturn(const Topology& topology, const NodeCard& card,
     return Stranger{};
   }
   const auto silence = silences.find(namesake->id);
-  if (silence == silences.end() || silence->second < kDownAfter) {
+  const bool is_down = silence != silences.end() && silence->second >= kDownAfter;
+  if (!is_down && !topology.AwaitsRenewalOf(namesake->id)) {
     return Explain({.why = Rejection::Why::kNameInUse, .node = namesake->id}, topology);
   }
   ReplaceWiped command{namesake->id, card};

@@ -100,6 +100,11 @@ struct Job {
   }
   [[nodiscard]] bool Concerns(NodeId node) const;
 
+  // Whether this is a damaged node's turn to start empty, and it has not come back yet.
+  [[nodiscard]] bool AwaitsRenewal() const {
+    return kind == JobKind::kReplace && nodes.size() == 1 && !HasEnded();
+  }
+
   friend bool operator==(const Job&, const Job&) = default;
 };
 
@@ -174,6 +179,12 @@ struct Topology {
 
   // The unfinished job that includes `node`; nullptr if there is none.
   [[nodiscard]] const Job* FindJobOf(NodeId node) const;
+
+  // Whether it is the node's turn to start empty; see StartRenewal in command.h.
+  [[nodiscard]] bool AwaitsRenewalOf(NodeId node) const {
+    const Job* job = FindJobOf(node);
+    return job != nullptr && job->AwaitsRenewal();
+  }
 
   // Whether the ring or the system group should have a replica on the node.
   [[nodiscard]] bool IsDesiredOn(NodeId node) const;

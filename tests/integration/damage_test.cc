@@ -7,6 +7,7 @@
 #include <string>
 
 #include "tests/integration/support/traffic.h"
+#include "tests/support/binaries.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"
 #include "tests/support/noise.h"
@@ -72,6 +73,32 @@ TEST_F(DamageTest, WithoutAnotherReplicaWhatNeedsTheValueFailsAndTheRestIsServed
   EXPECT_THAT(cluster.Kvctl({"status"}).out, HasSubstr("the data of n1 is damaged"));
 }
 
+TEST_F(DamageTest, RecoverKeepsEveryReadableKeyOfALoneNodeAndListsTheRest) {
+  Cluster cluster({.nodes = 1, .partitions = 16});
+  PutKeys(cluster);
+  RestartWithDamage(cluster);
+  EXPECT_EQ(cluster.Kvctl({"verify"}).code, 11);
+  ASSERT_TRUE(cluster.ClientOf(1).Put("other", "only in the log").ok());
+  cluster.Kill(1);
+  Process::Options recover{.command = {KvdBinary(), "recover", "-d", cluster.data_dir(1)}};
+  EXPECT_THAT(RunToEnd(recover).err, HasSubstr("--unreadable"));
+
+  recover.command.emplace_back("--unreadable");
+  const Finished listed = RunToEnd(recover);
+  EXPECT_EQ(listed.code, 10) << listed;
+  EXPECT_THAT(listed.out, HasSubstr("are lost: 1\n  \"key\"\n"));
+  EXPECT_FALSE(std::filesystem::exists(cluster.data_dir(1) / "data.new"));
+
+  recover.command.emplace_back("--accept-data-loss");
+  ASSERT_EQ(RunToEnd(recover).code, 0);
+  EXPECT_TRUE(std::filesystem::exists(cluster.data_dir(1) / "data.damaged/CURRENT"));
+  cluster.Start(1);
+  cluster.AwaitReady();
+  EXPECT_EQ(cluster.Kvctl({"get", "other"}).out, "only in the log");
+  EXPECT_EQ(cluster.Kvctl({"count"}).out, "201\n");
+  EXPECT_EQ(cluster.Kvctl({"verify"}).code, 0);
+}
+
 TEST_F(DamageTest, WithThreeReplicasNobodyNoticesAndTheNodeCopiesItsDataAnew) {
   Cluster cluster({.partitions = 16});
   PutKeys(cluster);
@@ -96,13 +123,17 @@ TEST_F(DamageTest, WithThreeReplicasNobodyNoticesAndTheNodeCopiesItsDataAnew) {
   EXPECT_THAT(traffic.failures(), IsEmpty());
 }
 
-TEST_F(DamageTest, ANodeThatCannotApplyAWriteKeepsItsDataWhileAnotherIsDown) {
+TEST_F(DamageTest, ANodeThatCannotApplyAWriteKeepsItsDataAndItsVoteWhileAnotherIsDown) {
   Cluster cluster({.partitions = 16});
   PutKeys(cluster);
   RestartWithDamage(cluster);
   cluster.Kill(3);
   (void)cluster.KvctlAt(2, {"put", "key", "new", "--if-value", "old", "--timeout", "5s"});
-  EXPECT_EQ(cluster.AwaitEnd(1), 65);
+  EXPECT_TRUE(Eventually([&] {
+    return cluster.Kvctl({"status"}).out.find("anew yet: n3 is not up") != std::string::npos;
+  }));
+  EXPECT_TRUE(cluster.ClientOf(1).Put("key", "newer").ok());
+  EXPECT_EQ(cluster.Kvctl({"get", "key"}).out, "newer");
   EXPECT_FALSE(std::filesystem::exists(cluster.data_dir(1) / "DAMAGED"));
 }
 

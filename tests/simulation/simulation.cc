@@ -55,6 +55,12 @@ std::string_view FaultFor(const RunOptions& options) {
       return "expiry";
     case Sabotage::kRenewBase:
       return "aged";
+    case Sabotage::kReaderIgnoresGate:
+      return "slow-disks";
+    case Sabotage::kRenewUnverified:
+    case Sabotage::kRenewOutOfTurn:
+    case Sabotage::kFitnessOfNodesOnly:
+      return "damage";
     default:
       return options.fault;
   }
@@ -66,7 +72,8 @@ Swarm SwarmFor(const RunOptions& options, Random& random) {
   Swarm swarm = DrawSwarm(random, {.seed = options.seed,
                                    .nemesis = options.nemesis,
                                    .fault = FaultFor(options),
-                                   .is_long = options.is_long});
+                                   .is_long = options.is_long,
+                                   .spares_data = options.sabotage != Sabotage::kNone});
   const bool forgets = options.sabotage == Sabotage::kForgetPurposes;
   if (options.seed % 4 == 0) swarm.max_shards = 3;
   // A sabotage gets only the features that it needs, which keeps the search for its seed short.
@@ -145,6 +152,7 @@ class Simulation {
                      .fresh_cluster_id = {}},
         .others = [this](const Machine& one) { return operator_.OthersOf(one); },
         .on_start = [this](const Machine& one) { operator_.NoteStart(one); },
+        .on_renew = [this](Machine& one) { rot_.Renew(one); },
         .send_hello = [this, i](const auto& hello) { Carry(*machines_[i], hello); },
         .reconciler = {.on_report = [this](const auto& report) { oracle_.Hear(report); },
                        .on_answer = [this](const auto& answer) { oracle_.Hear(answer); }},
@@ -200,8 +208,9 @@ class Simulation {
   // Whole once is not enough: what was under way when the faults ended may still disturb.
   void Recover() {
     constexpr Duration kLookEvery = std::chrono::milliseconds(250);
-    const Duration within =
-        swarm_.operations.strikes() ? kMembersMustRecoverWithin : kMustRecoverWithin;
+    const Duration within = swarm_.operations.strikes() || swarm_.damage.strikes()
+                                ? kMembersMustRecoverWithin
+                                : kMustRecoverWithin;
     const Duration deadline = world_.now() + within;
     Duration whole_since = world_.now();
     while (!world_.failure()) {
@@ -268,7 +277,8 @@ class Simulation {
 
   // Behind each the cluster has to be whole again.
   void UnderTrial() {
-    for (const auto trial : {&Trials::CutPair, &Trials::LoseOwner, &Trials::StopWhenReady}) {
+    for (const auto trial :
+         {&Trials::CutPair, &Trials::LoseOwner, &Trials::StopWhenReady, &Trials::DamageSeveral}) {
       if (!world_.failure() && (trials_.*trial)()) Recover();
     }
   }
@@ -344,11 +354,12 @@ class Simulation {
   Watchers watchers_{around_, machines_, options_.seed};
   Transactors transactors_{around_, machines_, options_.seed};
   Overload overload_{around_, machines_};
-  Nemesis nemesis_{around_, machines_, overload_};
+  BitRot rot_{around_, machines_};
+  Nemesis nemesis_{around_, machines_, overload_, rot_};
   Oracle oracle_{around_, machines_};
   Operator operator_{around_, machines_};
   Wholeness wholeness_{around_, machines_};
-  Trials trials_{around_, machines_, clients_, overload_};
+  Trials trials_{around_, machines_, clients_, overload_, rot_};
 };
 
 }  // namespace

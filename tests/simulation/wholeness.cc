@@ -12,6 +12,15 @@ namespace {
 
 using topology::kSystemPartition;
 
+std::string WhyStillDamaged(const node::ClusterView& view) {
+  std::string text = view.self.name + " is damaged";
+  for (const node::NodeView& node : view.nodes) {
+    if (!node.load || !node.load->damaged) continue;
+    text += fmt::format("; {} waits: {}", node.card.name, node.load->damage.renewal_obstacle);
+  }
+  return text;
+}
+
 }  // namespace
 
 std::string Wholeness::WhatIsMissing() {
@@ -48,6 +57,7 @@ std::string Wholeness::WhatIsMissingOn(Machine& machine) {
   const node::Node& node = process.node();
   const node::ClusterView view = node.ViewCluster(process.Now());
   if (node.topology() == nullptr) return machine.name() + " has no topology: " + view.waiting_for;
+  if (machine.disk().damage_found_at() != Duration::max()) return WhyStillDamaged(view);
   if (node.topology()->epoch != newest_->epoch) {
     return fmt::format("{} is at epoch {}, others at {}", machine.name(),
                        node.topology()->epoch.value, newest_->epoch.value);

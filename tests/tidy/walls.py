@@ -45,7 +45,7 @@ WALLS = (
          r"|\b(clock_gettime|gettimeofday|timespec_get|absl::Now|GetCurrentTimeNanos)\b"
          r"|(?:\bstd::|(?<![\w.:>])|(?<!\w)::)time\s*\(\s*(?:nullptr|NULL|0|&)"
          r"|\b(sleep_for|sleep_until|usleep|nanosleep|SleepFor)\b",
-         only_in=LIVES_IN_TIME),
+         only_in=LIVES_IN_TIME + ("server/storage/rocks",)),
     Wall("a thread", r"thread|future|stop_token|pthread\.h",
          r"\bstd::(jthread|thread|async|future|promise|packaged_task|this_thread)\b"
          r"|\bthread_local\b|\bpthread_\w+",

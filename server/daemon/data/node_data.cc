@@ -4,14 +4,18 @@
 #include <unistd.h>
 
 #include <utility>
+#include <variant>
 
 #include "server/daemon/data/data_claim.h"
 #include "server/daemon/data/fitness.h"
 #include "server/daemon/process/timeout_extender.h"
+#include "server/daemon/setup/certificates.h"
 #include "server/daemon/setup/module_options.h"
 #include "server/daemon/setup/rights.h"
 #include "server/node/core/settings.h"
 #include "server/observability/line_writer.h"
+#include "server/storage/files.h"
+#include "server/storage/rocks/unreadable_store.h"
 #include "server/storage/segments/segment_log.h"
 #include "server/topology/salvage.h"
 
@@ -97,20 +101,54 @@ Status NodeData::OpenDatabases(bool was_clean) {
   if (opened.cut) logger_.Write({LogLevel::kWarn, "storage", *opened.cut, {}});
   log_ = std::move(opened.log);
   const uint64_t block_bytes = setup_.file.storage.block_cache / 4;  // 3/4 go to the value cache.
-  KVD_ASSIGN_OR_RETURN(
-      on_disk_,
+  auto rocks =
       storage::OpenRocksStore(dir_->data_path(), {.must_exist = bound,
                                                   .sizing = disk_->sizing(),
                                                   .free_bytes = disk_->volume().free_bytes,
                                                   .compression = setup_.file.storage.compression,
                                                   .block_cache_bytes = block_bytes,
-                                                  .on_fatal = fatal}));
+                                                  .scrub_every = setup_.file.storage.scrub_every,
+                                                  .on_fatal = fatal});
+  const bool is_unreadable = CanRunWithout(rocks.status());
+  if (is_unreadable) {
+    rocks = std::make_unique<storage::UnreadableStore>(rocks.status(),
+                                                       storage::FolderBytes(dir_->data_path()));
+  }
+  KVD_ASSIGN_OR_RETURN(on_disk_, std::move(rocks));
   store_ = std::make_unique<storage::WriteBackStore>(
       *on_disk_,
       storage::MemoryLimits{.dirty_bytes = disk_->sizing().write_buffer_bytes,
                             .cache_bytes = setup_.file.storage.block_cache - block_bytes});
-  machines_ = std::make_unique<partition::StateMachines>(*store_);
+  machines_ = std::make_unique<partition::StateMachines>(
+      is_unreadable ? static_cast<storage::Store&>(*on_disk_) : *store_);
   return OkStatus();
+}
+
+// A database that is missing altogether is more likely a person's mistake than damage.
+bool NodeData::CanRunWithout(const Status& store) const {
+  if (store.code() != StatusCode::kDataLoss) return false;
+  const auto topology = ReadTopology();
+  return topology && topology->replication >= node::kReplicasToRenew &&
+         topology->Permits(Feature::kReplicaChecks) &&
+         access((dir_->data_path() + "/CURRENT").c_str(), F_OK) == 0;
+}
+
+std::string NodeData::WhyNotRenew(const OrFailure<Setup>& next) const {
+  if (std::string why = renewal_->WhyNot(has_space_for_copy_); !why.empty()) return why;
+  const auto* setup = std::get_if<Setup>(&next);
+  if (setup == nullptr || std::holds_alternative<ExitError>(CertificatesOf(*setup))) {
+    return "it could not start with its cluster file; run kvd --check-config there";
+  }
+  const auto topology = ReadTopology();
+  const bool is_same =
+      topology && topology::CheckTerms(TermsOf(setup->file), *topology).ok() &&
+      setup->file.cluster.id.value_or(topology->cluster_id) == topology->cluster_id &&
+      setup->node.name == setup_.node.name && setup->node.data_dir == setup_.node.data_dir &&
+      setup->node.listen == setup_.node.listen &&
+      setup->node.peer_listen == setup_.node.peer_listen &&
+      setup->file.tls.mode == setup_.file.tls.mode;
+  return is_same ? ""
+                 : "its cluster file has changes that need a restart; undo them, or restart it";
 }
 
 StatusOr<node::Recovery> NodeData::Recover() {

@@ -66,7 +66,10 @@ class NodeData {
   [[nodiscard]] runtime::DiskUsage Measure();
 
   [[nodiscard]] const Renewal& renewal() const { return *renewal_; }
-  void TryRenewal() const { renewal_->Try(has_space_for_copy_); }
+  void TryRenewal() const { renewal_->Try(); }
+
+  // Why the process cannot restart empty, if it would read `next` from its cluster file; or empty.
+  [[nodiscard]] std::string WhyNotRenew(const OrFailure<Setup>& next) const;
 
   [[noreturn]] void Fail(const Status& status) const;
 
@@ -80,6 +83,7 @@ class NodeData {
  private:
   [[nodiscard]] StatusOr<node::Recovery> OpenAll();
   [[nodiscard]] Status OpenDatabases(bool was_clean);
+  [[nodiscard]] bool CanRunWithout(const Status& store) const;
   [[nodiscard]] StatusOr<node::Recovery> Recover();
   [[nodiscard]] Status CheckTopology(const topology::Topology& topology) const;
   [[nodiscard]] StatusOr<std::optional<topology::IncarnationTable>> ReadIncarnations(

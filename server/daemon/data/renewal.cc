@@ -65,8 +65,17 @@ StatusOr<std::unique_ptr<Renewal>> Renewal::Open(const storage::DataDir& dir, Lo
   return renewal;
 }
 
-void Renewal::Try(bool has_space) {
-  const Status why_not = SetAsideAndRestart(has_space);
+std::string Renewal::WhyNot(bool has_space) const {
+  if (!has_space) return "its disk has no room for a second copy";
+  const auto earlier = dir_.ReadSetAside();
+  if (!earlier.ok() || *earlier) return "its folder DAMAGED still holds earlier data";
+  const auto words = OwnCommandLine();
+  if (!words.ok() || access(OwnProgram().c_str(), X_OK) != 0) return "its program is gone";
+  return std::ranges::count(*words, "--dev") > 0 ? "a node of kvd --dev cannot start itself" : "";
+}
+
+void Renewal::Try() {
+  const Status why_not = SetAsideAndRestart();
   if (std::exchange(has_logged_, true)) return;
   logger_.Write({LogLevel::kError,
                  "daemon",
@@ -76,19 +85,8 @@ void Renewal::Try(bool has_space) {
                  {{"data_dir", dir_.path()}}});
 }
 
-Status Renewal::SetAsideAndRestart(bool has_space) const {
-  if (!has_space) {
-    return MakeStatus(StatusCode::kResourceExhausted, "the disk has no room for a second copy");
-  }
-  KVD_ASSIGN_OR_RETURN(const auto earlier, dir_.ReadSetAside());
-  if (earlier) {
-    return MakeStatus(StatusCode::kFailedPrecondition,
-                      "its folder DAMAGED still holds earlier data");
-  }
+Status Renewal::SetAsideAndRestart() const {
   KVD_ASSIGN_OR_RETURN(std::vector<std::string> words, OwnCommandLine());
-  if (std::ranges::find(words, "--dev") != words.end()) {
-    return MakeStatus(StatusCode::kFailedPrecondition, "a node of kvd --dev cannot start itself");
-  }
   KVD_RETURN_IF_ERROR(dir_.BeginSetAside());
   logger_.Write({LogLevel::kWarn,
                  "daemon",

@@ -10,6 +10,7 @@
 #include <future>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "common/log.h"
 #include "common/status.h"
@@ -31,9 +32,13 @@ class Renewal {
   // Whether data is set aside and its deletion has not begun.
   [[nodiscard]] bool is_in_progress() const { return is_in_progress_; }
 
+  // Why the process cannot restart empty now; empty if it can. `has_space`: the disk has space for
+  // a second copy of the data.
+  [[nodiscard]] std::string WhyNot(bool has_space) const;
+
   // Sets the data aside and restarts the process. Returns only on failure, and logs the reason
-  // once. `has_space`: the disk has space for a second copy of the data.
-  void Try(bool has_space);
+  // once. REQUIRES: WhyNot() is empty.
+  void Try();
 
   // Starts to delete the old data in the background once it is no longer needed: when topology
   // `now` lists `self` as an active member that no job concerns. REQUIRES: is_in_progress().
@@ -42,7 +47,7 @@ class Renewal {
  private:
   Renewal(const storage::DataDir& dir, Logger& logger) : dir_(dir), logger_(logger) {}
 
-  [[nodiscard]] Status SetAsideAndRestart(bool has_space) const;
+  [[nodiscard]] Status SetAsideAndRestart() const;
 
   const storage::DataDir& dir_;
   Logger& logger_;

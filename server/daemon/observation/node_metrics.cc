@@ -172,6 +172,8 @@ void AddPartitions(MetricsPage& page, const NodeFacts& facts) {
              each.load->lag.snapshots);
     AddGauge(page, "kvd_storage_damaged", "1 since the node has found damage in its data.",
              each.load->damaged ? 1 : 0);
+    AddGauge(page, "kvd_partition_damaged_replicas", "Replicas here that are known to be damaged.",
+             each.load->damage.replicas.size());
     page.AddGauge("kvd_node_wall_clock_ahead_seconds",
                   "How far the machine's clock is ahead of the one by which keys expire.",
                   Seconds(each.load->wall_clock_ahead));
@@ -247,6 +249,10 @@ void StorageMetrics::AddTo(MetricsPage& page, const storage::RocksFigures& rocks
   AddGauge(page, "kvd_storage_running_flushes", "Flushes now.", rocks.running_flushes);
   AddGauge(page, "kvd_storage_unindexed_partitions",
            "Partitions that the key index does not cover yet.", rocks.unindexed_partitions);
+  AddCounter(page, "kvd_storage_scrubbed_bytes_total",
+             "Bytes of files whose checksums were verified.", rocks.scrubbed_bytes);
+  AddGauge(page, "kvd_storage_scrub_backlog_bytes", "Bytes of files that are due to be verified.",
+           rocks.scrub_backlog_bytes);
   AddCounter(page, "kvd_storage_write_stalls_total",
              "How often writes to the data began to be slowed down or stopped.", rocks.stalls);
   page.AddCounter("kvd_storage_write_stall_seconds_total",

@@ -39,6 +39,11 @@ Example: of n1, n2 and n3 only n1 is left.
   kvd recover --data-dir /var/lib/kvd/n1 --config /etc/kvd/cluster.yaml \
     --accept-data-loss
 
+Example: the data of a lone node is damaged. List the keys that cannot be read,
+then keep all others. Both need room for a second copy of the data.
+  kvd recover --data-dir /var/lib/kvd/n1 --unreadable
+  kvd recover --data-dir /var/lib/kvd/n1 --unreadable --accept-data-loss
+
 Exit codes: 0 done, 10 not confirmed, 64 usage or nothing was lost, 65 data
 damaged, 74 I/O error, 75 a kvd runs on a directory, 77 another user's, 78 the
 directories do not belong together.)";
@@ -48,15 +53,15 @@ Ended Refused(const ExitError& failure) {
       .code = failure.code, .out = {}, .error = fmt::format("kvd recover: {}\n", failure.message)};
 }
 
-OrFailure<Survivors> OpenAll(const std::vector<std::string>& paths) {
+OrFailure<Survivors> OpenAll(const RecoverLine& line) {
   Survivors survivors;
   std::set<std::filesystem::path> seen;
-  for (const std::string& path : paths) {
+  for (const std::string& path : line.data_dirs) {
     std::error_code none;
     if (!seen.insert(std::filesystem::weakly_canonical(path, none)).second) {
       return ExitError{kUsage, fmt::format("{} is given twice", path)};
     }
-    auto opened = Survivor::Open(path);
+    auto opened = Survivor::Open(path, line.rescues);
     if (auto* failure = std::get_if<ExitError>(&opened)) return std::move(*failure);
     survivors.push_back(std::get<std::unique_ptr<Survivor>>(std::move(opened)));
   }
@@ -168,12 +173,50 @@ std::map<PartitionId, partition::SharedTransactions> OpenTransactions(
   return open;
 }
 
+// What the replicas that go on cannot read; nullopt if no directory is damaged.
+std::optional<ReadableCopy::Losses> Unreadable(const Gathered& gathered,
+                                               const topology::Salvage& salvage) {
+  std::optional<ReadableCopy::Losses> all;
+  for (const auto& [node, survivor] : gathered.nodes) {
+    if (survivor->is_damaged() && !all) all.emplace();
+    for (const auto& [partition, loss] : survivor->losses()) {
+      if (partition == topology::kSystemPartition) continue;  // Every disk has the topology.
+      if (salvage.groups.at(GroupOf(partition).value).replica.node == node)
+        all->emplace(partition, loss);
+    }
+  }
+  return all;
+}
+
+std::string DescribeSoundButOlder(const Gathered& gathered, const ReadableCopy::Losses& losses) {
+  const auto is_needed = [&](const topology::FoundReplica& replica) {
+    return !replica.is_damaged && losses.contains(PartitionOf(replica.group));
+  };
+  std::string out;
+  for (const auto& [node, survivor] : gathered.nodes) {
+    if (std::ranges::none_of(survivor->Replicas(node), is_needed)) continue;
+    out += fmt::format(
+        "WARNING: {} has sound replicas of these partitions, which are DELETED because they lack\n"
+        "the last writes. Keep a copy of it. If the nodes given are a majority, start them first, "
+        "so\n"
+        "that it catches up and no key is lost.\n",
+        survivor->path());
+  }
+  return out;
+}
+
 // Adds to `report` what shows only when the logs have been applied.
 Status CarryOut(const Gathered& gathered, const topology::Salvage& salvage, std::string& report) {
   for (const auto& [node, survivor] : gathered.nodes) {
     KVD_RETURN_IF_ERROR(Annotate(survivor->BindTo(salvage.topology.cluster_id), survivor->path()));
   }
   for (const auto& [node, survivor] : gathered.nodes) {
+    if (survivor->is_damaged()) {
+      KVD_ASSIGN_OR_RETURN(const std::string kept,
+                           survivor->ReplaceDatabase(salvage, node, report));
+      report +=
+          fmt::format("The damaged files are kept in {}, with this report as LOST_KEYS.\n", kept);
+    }
     KVD_RETURN_IF_ERROR(Annotate(survivor->Rewrite(salvage, node), survivor->path()));
   }
   report += DescribeTorn(salvage, OpenTransactions(gathered, salvage));
@@ -236,6 +279,8 @@ std::variant<RecoverLine, Ended> ParseRecoverLine(int argc, const char* const* a
       ->required();
   app.add_option("-c,--config", line.config, "The cluster file: is given the new cluster.id")
       ->option_text("FILE");
+  app.add_flag("--unreadable", line.rescues,
+               "Keep what can be read of damaged data; list the rest");
   app.add_flag("--accept-data-loss", line.accepts_data_loss,
                "Do it: writes that only lost nodes held are lost");
   try {
@@ -251,7 +296,7 @@ std::variant<RecoverLine, Ended> ParseRecoverLine(int argc, const char* const* a
 }
 
 Ended Recover(const RecoverLine& line) {
-  auto opened = OpenAll(line.data_dirs);
+  auto opened = OpenAll(line);
   if (const auto* failure = std::get_if<ExitError>(&opened)) return Refused(*failure);
   auto together = Gather(std::get<Survivors>(opened));
   if (const auto* failure = std::get_if<ExitError>(&together)) return Refused(*failure);
@@ -264,14 +309,17 @@ Ended Recover(const RecoverLine& line) {
     const Given given{
         .paths = PathsOf(gathered), .outdated = gathered.outdated, .forgetful = gathered.forgetful};
     salvage = Plan(gathered);
-    if (salvage.LosesNothing() && !unfinished) {
+    const auto unreadable = Unreadable(gathered, salvage);
+    if (salvage.LosesNothing() && !unfinished && !unreadable) {
       return Refused({kUsage, DescribeNoLoss(*gathered.newest, given)});
     }
     report = DescribeSalvage(salvage, *gathered.newest, given);
+    if (unreadable)
+      report += DescribeUnreadable(*unreadable) + DescribeSoundButOlder(gathered, *unreadable);
     if (unfinished) {
       report +=
           "An earlier kvd recover was begun here and not finished: what it has done already counts "
-          "as given.\n";
+          "as given.\nIf it had --unreadable, data.damaged/LOST_KEYS lists what that has cost.\n";
     }
   }
   const auto file = FileWithId(line.config, salvage.topology.cluster_id);

@@ -5,6 +5,7 @@
 //
 //   1. IDENTITY of every directory is bound to the new cluster. kvd now refuses to start on it.
 //   2. In every data store and log, each replica is deleted or becomes its group's only voter.
+//      Before that, a damaged store is replaced by a copy of what can be read of it.
 //   3. TOPOLOGY of every directory is replaced by the new topology. kvd now starts on it.
 //
 // Each step is durable everywhere before the next begins. If the process dies in between, kvd
@@ -26,6 +27,7 @@ struct RecoverLine {
   std::vector<std::string> data_dirs;
   std::string config;  // The cluster file to write the new cluster.id into; empty: none.
   bool accepts_data_loss = false;
+  bool rescues = false;  // --unreadable
 };
 
 // Parses the command line of `kvd recover`. `argv` begins with the word "recover".

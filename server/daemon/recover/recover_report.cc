@@ -173,6 +173,37 @@ std::string DescribeTorn(const topology::Salvage& salvage,
          keys;
 }
 
+std::string DescribeUnreadable(const std::map<PartitionId, partition::Loss>& losses) {
+  std::set<std::string> keys;
+  std::vector<GroupId> unnamed;
+  std::vector<GroupId> torn;
+  uint64_t kept = 0;
+  for (const auto& [partition, loss] : losses) {
+    keys.insert(loss.keys.begin(), loss.keys.end());
+    if (loss.may_lack_names) unnamed.push_back(GroupOf(partition));
+    if (loss.may_lack_names) kept += loss.kept_keys;
+    if (loss.has_lost_transactions) torn.push_back(GroupOf(partition));
+  }
+  std::string out = fmt::format(
+      "\nBeyond that, the data is damaged. Keys that cannot be read, and are lost: {}\n",
+      keys.size());
+  for (const std::string& key : keys) out += fmt::format("  {}\n", Quoted(key, key.size()));
+  if (!unnamed.empty()) {
+    out += fmt::format(
+        "Any number of further keys may be lost with their names: about {} keys are left in "
+        "partitions {}.\n",
+        kept, Listed(unnamed));
+  }
+  if (!torn.empty()) {
+    out += fmt::format(
+        "Open transactions may end half done, in partitions {}. If programs use transactions, "
+        "only\n"
+        "the restore of a backup gives a consistent state.\n",
+        Listed(torn));
+  }
+  return out;
+}
+
 std::string DescribeWhatNext(const topology::Topology& recovered,
                              const std::map<NodeId, std::string>& paths, const std::string& file) {
   std::string places;

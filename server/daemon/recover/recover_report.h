@@ -8,6 +8,7 @@
 #include <string>
 
 #include "common/types.h"
+#include "server/partition/rescue.h"
 #include "server/partition/transactions.h"
 #include "server/topology/salvage.h"
 
@@ -32,6 +33,9 @@ struct Given {
 [[nodiscard]] std::string DescribeTorn(
     const topology::Salvage& salvage,
     const std::map<PartitionId, partition::SharedTransactions>& open);
+
+// Lists the keys that damage has cost.
+[[nodiscard]] std::string DescribeUnreadable(const std::map<PartitionId, partition::Loss>& losses);
 
 // Describes how to start the recovered cluster. `file` is the cluster file into which the new
 // cluster id has been written; empty if there is no such file.

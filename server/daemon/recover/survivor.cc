@@ -49,7 +49,7 @@ ExitError FailureOf(const Status& status, const std::string& path) {
   if (const auto why = WhatIsAnothers(path)) return {kNoPermission, *why};
   ExitError failure = StorageFailure(status);
   if (failure.code == kDataDamaged)
-    failure.message += "; leave it out, or give an earlier copy of it";
+    failure.message += "; leave it out, or give an earlier copy of it, or restore a backup";
   return failure;
 }
 
@@ -122,19 +122,19 @@ storage::GroupWrite LogOf(const GroupSalvage& group) {
 
 }  // namespace
 
-OrFailure<std::unique_ptr<Survivor>> Survivor::Open(const std::string& path) {
+OrFailure<std::unique_ptr<Survivor>> Survivor::Open(const std::string& path, bool rescues) {
   if (auto obstacle = WhatIsInTheWay(path)) return *std::move(obstacle);
   auto dir = storage::DataDir::Open(path, storage::DataDir::Condemned::kTaken);
   if (!dir.ok()) return FailureOf(dir.status(), path);
   std::unique_ptr<Survivor> survivor(new Survivor());
   survivor->dir_ = *std::move(dir);
-  if (Status read = survivor->Read(); !read.ok()) {
+  if (Status read = survivor->Read(rescues); !read.ok()) {
     return FailureOf(Annotate(read, path), path);
   }
   return survivor;
 }
 
-Status Survivor::Read() {
+Status Survivor::Read(bool rescues) {
   KVD_ASSIGN_OR_RETURN(const auto kept, dir_->Read(storage::KeptRecord::kTopology));
   if (!dir_->identity() || !kept) return NoMember("its node never was a member of a cluster");
   KVD_ASSIGN_OR_RETURN(const topology::Topology topology, topology::DecodeTopology(*kept));
@@ -164,14 +164,65 @@ Status Survivor::Read() {
                        dir_->log_path(),
                        {.last_stop_was_clean = was_clean, .must_exist = true, .on_fatal = ignore}));
   log_ = std::move(opened.log);
+  if (identity().cluster_id != topology.cluster_id) {
+    KVD_RETURN_IF_ERROR(ReadableCopy::Resume(dir_->data_path()));
+  }
+  Status read = OpenStore(rescues);
+  if (read.ok()) read = CopyIfDamaged(rescues);
+  if (rescues || read.code() != StatusCode::kDataLoss) return read;
+  return MakeStatus(read.code(), Message(read) + "; --unreadable keeps what can be read of it");
+}
+
+Status Survivor::OpenStore(bool for_salvage) {
+  KVD_ASSIGN_OR_RETURN(const auto kept, dir_->Read(storage::KeptRecord::kTopology));
   KVD_ASSIGN_OR_RETURN(const storage::Volume disk, storage::VolumeOf(dir_->path()));
   KVD_ASSIGN_OR_RETURN(
-      store_, storage::OpenRocksStore(
-                  dir_->data_path(),
-                  {.must_exist = true, .free_bytes = disk.free_bytes, .on_fatal = ignore}));
+      store_, storage::OpenRocksStore(dir_->data_path(), {.must_exist = true,
+                                                          .free_bytes = disk.free_bytes,
+                                                          .for_salvage = for_salvage,
+                                                          .on_fatal = [](const Status&) {}}));
   machines_ = std::make_unique<partition::StateMachines>(*store_);
   KVD_ASSIGN_OR_RETURN(recovery_, node::Recover(*log_, *machines_, kept));
   return OkStatus();
+}
+
+// The other replicas of a group are deleted, so the one that stays must be known to be readable.
+Status Survivor::FindDamage() const {
+  for (const node::RecoveredReplica& replica : recovery_.replicas) {
+    KVD_RETURN_IF_ERROR(replica.damage);
+    KVD_RETURN_IF_ERROR(store_->VerifyFiles(replica.partition, /*run=*/1, [] { return false; }));
+    KVD_RETURN_IF_ERROR(machines_->Digest(replica.partition).status());
+  }
+  return OkStatus();
+}
+
+Status Survivor::CopyIfDamaged(bool rescues) {
+  Status damage = FindDamage();
+  if (!rescues || damage.code() != StatusCode::kDataLoss) return damage;
+  KVD_ASSIGN_OR_RETURN(
+      losses_, copy_.emplace(dir_->data_path()).Fill(*store_, *machines_, recovery_.replicas));
+  return OkStatus();
+}
+
+std::vector<storage::GroupWrite> Survivor::Removals(const topology::Salvage& salvage,
+                                                    NodeId self) const {
+  std::vector<storage::GroupWrite> logs;
+  for (const topology::FoundReplica& replica : Replicas(self)) {
+    if (salvage.groups[replica.group.value].replica == replica.replica) continue;
+    logs.push_back({.group = replica.group, .remove = replica.replica.id});
+  }
+  return logs;
+}
+
+// The replicas that do not go on are removed first: a second run would take their copies for sound.
+StatusOr<std::string> Survivor::ReplaceDatabase(const topology::Salvage& salvage, NodeId self,
+                                                const std::string& report) {
+  KVD_RETURN_IF_ERROR(log_->Append(Removals(salvage, self)));
+  machines_.reset();
+  store_.reset();
+  KVD_ASSIGN_OR_RETURN(std::string kept, copy_->TakePlace(report));
+  KVD_RETURN_IF_ERROR(OpenStore(/*for_salvage=*/false));
+  return kept;
 }
 
 Survivor::~Survivor() {
@@ -200,6 +251,7 @@ std::vector<topology::FoundReplica> Survivor::Replicas(NodeId self) const {
   std::vector<topology::FoundReplica> replicas;
   for (const node::RecoveredReplica& found : recovery_.replicas) {
     topology::FoundReplica replica = FoundReplicaOf(found, topology(), self);
+    replica.is_damaged = losses_.contains(found.partition);
     const bool is_of_cluster = replica.group.value <= topology().partitions();
     if (is_of_cluster && replica.replica.id != ReplicaId{}) replicas.push_back(std::move(replica));
   }
@@ -235,7 +287,8 @@ Status Survivor::Apply(const GroupSalvage& group, const std::string& record) {
     job.entries.push_back(
         {.index = last + 1, .term = group.term, .payload = partition::EncodeCommand(put)});
   }
-  KVD_RETURN_IF_ERROR(machines_->Apply(std::span(&job, 1)).status());
+  KVD_ASSIGN_OR_RETURN(const auto done, machines_->Apply(std::span(&job, 1)));
+  KVD_RETURN_IF_ERROR(done.front().damage);
   storage::AppliedRecord applied = machines_->applied(partition);
   applied.index = group.index;
   applied.term = group.term;
@@ -253,16 +306,12 @@ Status Survivor::Rewrite(const topology::Salvage& salvage, NodeId self) {
   const std::string record = topology::EncodeTopology(salvage.topology);
   std::vector<const GroupSalvage*> here;
   std::vector<storage::GroupWrite> beginnings;
-  std::vector<storage::GroupWrite> logs;
+  std::vector<storage::GroupWrite> logs = Removals(salvage, self);
   for (const GroupSalvage& group : salvage.groups) {
     if (group.replica.node != self) continue;
     here.push_back(&group);
     beginnings.push_back(BeginningOf(group));
     logs.push_back(LogOf(group));
-  }
-  for (const topology::FoundReplica& replica : Replicas(self)) {
-    if (salvage.groups[replica.group.value].replica == replica.replica) continue;
-    logs.push_back({.group = replica.group, .remove = replica.replica.id});
   }
   KVD_RETURN_IF_ERROR(log_->Append(beginnings));
   for (const GroupSalvage* group : here) KVD_RETURN_IF_ERROR(Apply(*group, record));

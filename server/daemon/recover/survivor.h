@@ -14,11 +14,11 @@
 
 #include "common/status.h"
 #include "server/daemon/process/failure.h"
+#include "server/daemon/recover/readable_copy.h"
 #include "server/node/replicas/recovery.h"
 #include "server/partition/state_machines.h"
 #include "server/storage/data_dir.h"
 #include "server/storage/log.h"
-#include "server/storage/store.h"
 #include "server/topology/incarnation_table.h"
 #include "server/topology/salvage.h"
 
@@ -27,8 +27,10 @@ namespace kvd::daemon {
 class Survivor {
  public:
   // Locks and reads the directory, and never creates it. Fails as a start of kvd would, and also if
-  // the directory belongs to another user or to a node that is not a cluster member.
-  [[nodiscard]] static OrFailure<std::unique_ptr<Survivor>> Open(const std::string& path);
+  // the directory belongs to another user or to a node that is not a cluster member. Damaged
+  // data is copied as far as it can be read if `rescues` is set, and refused otherwise.
+  [[nodiscard]] static OrFailure<std::unique_ptr<Survivor>> Open(const std::string& path,
+                                                                 bool rescues);
 
   // Marks the directory as cleanly stopped if it was before, or if Finish() succeeded.
   ~Survivor();
@@ -52,6 +54,14 @@ class Survivor {
   // The new cluster id that an interrupted recovery has bound this node to; nullopt if none.
   [[nodiscard]] std::optional<Uuid> successor() const;
 
+  // Whether the database is damaged, and what its replicas lose when a readable copy replaces it.
+  [[nodiscard]] bool is_damaged() const { return copy_.has_value(); }
+  [[nodiscard]] const ReadableCopy::Losses& losses() const { return losses_; }
+
+  // Returns where the damaged database is kept. REQUIRES: is_damaged(), and BindTo() came first.
+  [[nodiscard]] StatusOr<std::string> ReplaceDatabase(const topology::Salvage& salvage, NodeId self,
+                                                      const std::string& report);
+
   // `self` is this node's id.
   [[nodiscard]] std::vector<topology::FoundReplica> Replicas(NodeId self) const;
 
@@ -73,16 +83,23 @@ class Survivor {
 
  private:
   Survivor() = default;
-  [[nodiscard]] Status Read();
+  [[nodiscard]] Status Read(bool rescues);
+  [[nodiscard]] Status OpenStore(bool for_salvage);
+  [[nodiscard]] Status FindDamage() const;
+  [[nodiscard]] Status CopyIfDamaged(bool rescues);
   [[nodiscard]] const node::RecoveredReplica* Find(GroupId group) const;
   [[nodiscard]] Status Apply(const topology::GroupSalvage& group, const std::string& record);
+  [[nodiscard]] std::vector<storage::GroupWrite> Removals(const topology::Salvage& salvage,
+                                                          NodeId self) const;
   void Close();
 
   std::unique_ptr<storage::DataDir> dir_;
   std::unique_ptr<storage::Log> log_;
-  std::unique_ptr<storage::Store> store_;
+  std::unique_ptr<storage::StoreOnDisk> store_;
   std::unique_ptr<partition::StateMachines> machines_;
   node::Recovery recovery_;
+  std::optional<ReadableCopy> copy_;
+  ReadableCopy::Losses losses_;
   std::optional<topology::IncarnationTable> heard_;
   bool has_damaged_incarnations_ = false;
   bool clean_ = false;  // Whether the destructor marks the directory as cleanly stopped.

@@ -103,6 +103,12 @@ void SystemGroup::OnAnnounced(const topology::NodeCard& card, Instant now) {
   }
 }
 
+void SystemGroup::OnRenewalRequest(NodeId from, const RenewalRequest& request) {
+  if (!topology_) return;
+  if (request.withdraws) return Follow(topology::CancelRenewal{from, request.epoch});
+  Follow(topology::StartRenewal{from, request.epoch});
+}
+
 // Returns why joins and address changes must wait, or nullopt. The waiting requests stay queued.
 std::optional<Refusal> SystemGroup::WhyNotYet() const {
   if (version_ != 0 || halted_.empty()) return std::nullopt;
@@ -244,6 +250,9 @@ bool SystemGroup::DecideJoin(Instant now) {
 // Decides the changes that need no operator, one at a time. Returns whether one was proposed.
 bool SystemGroup::DecideWhatIsDue(Instant now) {
   const topology::Silences silences = AgreedSilences(now);
+  for (const NodeId down : topology::DownNodes(silences)) {
+    if (Decide(topology::CancelRenewal{down, topology_->epoch})) return true;
+  }
   if (auto voters = topology::VotersDue(*topology_, topology::DownNodes(silences))) {
     if (Decide(topology::SetVoters{*std::move(voters)})) return true;
   }

@@ -86,6 +86,8 @@ class SystemGroup {
   // Handles a node that introduced itself to a member, to join or to announce a new address.
   void OnAnnounced(const topology::NodeCard& card, Instant now);
 
+  void OnRenewalRequest(NodeId from, const RenewalRequest& request);
+
   // Queues an operator's request. Effects::told will answer it once. REQUIRES: this node leads.
   void OnAsked(Ticket ticket, Administer asked, Instant now);
 

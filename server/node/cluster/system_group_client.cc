@@ -7,9 +7,11 @@
 namespace kvd::node {
 
 void SystemGroupClient::OnLeaderChanged() {
-  const raft::Replica* replica = replicas_->Find(topology::kSystemPartition);
-  if (replica == nullptr || !replica->IsServing()) return system_.OnDeposed();
-  if (system_.term() != replica->term()) system_.OnLeading(replica->term());
+  const LocalReplica* replica = replicas_->Get(topology::kSystemPartition);
+  if (replica == nullptr || !replica->raft().IsServing() || !replica->is_sound()) {
+    return system_.OnDeposed();
+  }
+  if (system_.term() != replica->raft().term()) system_.OnLeading(replica->raft().term());
 }
 
 std::optional<NodeId> SystemGroupClient::Leader() const {
@@ -41,6 +43,7 @@ void SystemGroupClient::OnMembership(NodeId peer, const topology::Envelope& enve
     announcers_[card.uuid] = peer;
     system_.OnAnnounced(card, context_.now);
   }
+  if (membership.renewal) system_.OnRenewalRequest(peer, *membership.renewal);
   for (const JoinAnswer& answer : membership.join_answers) {
     founding_.SetJoinAnswer(answer.node, answer.refusal);
   }
@@ -61,6 +64,10 @@ void SystemGroupClient::Announce(const topology::NodeCard& card) {
   }
   announcers_[card.uuid] = context_.self;
   system_.OnAnnounced(card, context_.now);
+}
+
+void SystemGroupClient::Send(const RenewalRequest& request) {
+  if (const auto leader = Leader()) outbox_.MembershipTo(*leader).renewal = request;
 }
 
 void SystemGroupClient::SendJoinAnswer(JoinAnswer answer) {

@@ -47,6 +47,9 @@ class SystemGroupClient {
   // harmless, because that node repeats its request.
   void Announce(const topology::NodeCard& card);
 
+  // Sends this node's request to the leader, if one is known.
+  void Send(const RenewalRequest& request);
+
   // Why the system group's leader holds back a change, as it last reported; empty if it does not.
   [[nodiscard]] const std::string& halted() const { return halted_; }
 

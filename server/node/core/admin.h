@@ -108,9 +108,36 @@ struct ListCopyClaims {
   friend bool operator==(const ListCopyClaims&, const ListCopyClaims&) = default;
 };
 
+// See kvd.v1.Admin.VerifyPartition.
+struct VerifyPartition {
+  PartitionId partition;
+  uint64_t run = 0;
+
+  friend auto operator<=>(const VerifyPartition&, const VerifyPartition&) = default;
+};
+
+struct Verification {
+  enum class State : uint8_t { kReading = 1, kEqual, kDifferent, kDamaged, kMissing, kUnreachable };
+  struct Replica {
+    std::string node;
+    State state = State::kReading;
+    uint64_t keys = 0;
+    uint64_t bytes = 0;
+    bool has_damaged_files = false;
+
+    friend bool operator==(const Replica&, const Replica&) = default;
+  };
+
+  bool is_done = false;
+  std::vector<Replica> replicas = {};
+
+  friend bool operator==(const Verification&, const Verification&) = default;
+};
+
 // An operator's request. Idempotent: a change that is finished or in progress is not started again.
 struct Administer {
-  std::variant<ListJobs, PlanChange, StartChange, AbortJob, ListGroups, ClaimCopy, ListCopyClaims>
+  std::variant<ListJobs, PlanChange, StartChange, AbortJob, ListGroups, ClaimCopy, ListCopyClaims,
+               VerifyPartition>
       request;
 
   [[nodiscard]] bool is_of_copies() const {

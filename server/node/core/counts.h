@@ -1,4 +1,4 @@
-// Counters and timings that a node keeps for metrics. No decision depends on them.
+// Counters and timings that a node keeps for metrics and timeouts.
 //
 // Pure values.
 #pragma once
@@ -118,6 +118,11 @@ class Proposals {
     const auto it = std::ranges::lower_bound(in_flight_, index, {}, &One::index);
     if (it == in_flight_.end() || it->index != index) return std::nullopt;
     return *it;
+  }
+
+  // When the oldest entry was proposed; nullopt if there is none.
+  [[nodiscard]] std::optional<Instant> oldest() const {
+    return in_flight_.empty() ? std::nullopt : std::optional(in_flight_.front().proposed);
   }
 
   // Forgets all entries, because a deposed leader does not learn their outcome.

@@ -32,6 +32,7 @@ struct ReadJob {
   PartitionId partition;
   std::string key;
   bool omit_value = false;  // Only the version is asked for.
+  Instant deadline = Instant::max();
 };
 
 // Read the log entries that a follower lacks, then call OnFetched().
@@ -83,6 +84,7 @@ struct ShardMessage {
   std::optional<topology::IncarnationTable> incarnations;  // The peers' stored incarnations.
   Membership membership;
   bool damaged = false;  // The node's data is corrupt; see the class Damage.
+  bool outvoted = false;
   std::vector<ScanOrder> scan_orders = {};
   std::vector<ScanResult> scan_results = {};
   std::vector<PollOrder> poll_orders = {};
@@ -116,6 +118,7 @@ struct Effects : DiskJobs {
   // other disk work.
   std::vector<ScanJob> scans;
   std::vector<EventsJob> event_reads;
+  std::vector<CheckJob> checks;
 
   // The group leaders' replies to the membership changes that this node requested.
   std::vector<StepAnswer> step_answers;
@@ -142,7 +145,7 @@ struct Effects : DiskJobs {
   bool removed = false;
 
   // Set if the node should restart with an empty data directory, because its data is corrupt and
-  // the cluster can do without this copy. Set repeatedly while that holds.
+  // it is its turn (repair/renewal_planner.h). Set repeatedly while that holds.
   bool renew = false;
 
   // Set if the members changed: keep links with exactly these nodes. Apply this after delivering

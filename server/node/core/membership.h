@@ -20,6 +20,7 @@
 #include "common/refusal.h"
 #include "common/types.h"
 #include "server/node/core/liveness_reports.h"
+#include "server/node/core/replica_check.h"
 #include "server/raft/configuration.h"
 #include "server/topology/messages.h"
 #include "server/topology/reports.h"
@@ -145,11 +146,16 @@ struct Membership {
   std::optional<Incarnation> superseded_by = {};
   std::optional<ForgottenLog> forgotten = {};
 
+  std::vector<CheckOrder> check_orders = {};
+  std::vector<CheckReport> check_reports = {};
+  std::optional<RenewalRequest> renewal = {};
+
   [[nodiscard]] bool empty() const {
     return not_here.empty() && creates.empty() && inquiries.empty() && removals.empty() &&
            reports.empty() && steps.empty() && step_answers.empty() && !poll && !liveness_report &&
            !topology_wanted && topology.empty() && announced.empty() && join_answers.empty() &&
-           !superseded_by && !forgotten;
+           !superseded_by && !forgotten && check_orders.empty() && check_reports.empty() &&
+           !renewal;
   }
 
   friend bool operator==(const Membership&, const Membership&) = default;

@@ -86,6 +86,8 @@ struct Configured {
   uint64_t rules_digest = 0;  // Of the access rules in effect; 0: not reported.
   uint64_t users_digest = 0;  // Of the users for Redis clients; 0 also without a port for them.
   bool reload_failed = false;
+  uint64_t memory_needed_bytes = 0;
+  uint64_t memory_limit_bytes = 0;  // Of its cgroup; 0: none.
 
   friend bool operator==(const Configured&, const Configured&) = default;
 };
@@ -110,6 +112,7 @@ struct Load {
   std::chrono::milliseconds wall_clock_ahead = {};  // Wall clock minus the node's clock (Clocks).
   LockLoad locks = {};
   Configured configured = {};
+  DamageReport damage = {};
 };
 
 // One of the `count` shards of a node, see shard.h. REQUIRES: index < count.
@@ -185,6 +188,8 @@ struct Heartbeat {
   std::vector<NodeId> missed = {};
 
   bool watched = false;  // The sender has served a watch lately; see the class RecentEvents.
+
+  Duration disk_delay{};  // See DiskDelay::Here().
 };
 
 // A point in a partition's log: after the entry at `index`, the partition's time was `time`.

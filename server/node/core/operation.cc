@@ -56,6 +56,9 @@ struct FitsTo {
 
   bool operator()(const Administer& asked) const {
     if (asked.is_of_copies()) return std::holds_alternative<CopyClaims>(result);
+    if (std::holds_alternative<VerifyPartition>(asked.request)) {
+      return std::holds_alternative<Verification>(result);
+    }
     if (std::holds_alternative<PlanChange>(asked.request)) {
       return std::holds_alternative<PlanView>(result);
     }

@@ -77,9 +77,9 @@ inline constexpr uint64_t kOverheadPerKey = 512;
 [[nodiscard]] uint64_t SizeOf(const Operation& operation);
 
 // PlanChange is answered with a PlanView, ListGroups with Groups, the requests of copies with
-// CopyClaims, and other admin requests with Jobs.
+// CopyClaims, VerifyPartition with a Verification, and other admin requests with Jobs.
 using Result = std::variant<Found, Written, Absent, Refusal, Mismatch, PlanView, Jobs, Groups,
-                            ScanPage, WatchPage, Values, CutTokens, Held, CopyClaims>;
+                            ScanPage, WatchPage, Values, CutTokens, Held, CopyClaims, Verification>;
 
 [[nodiscard]] uint64_t DataBytesOf(std::span<const Found> values);
 

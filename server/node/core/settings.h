@@ -103,9 +103,6 @@ struct RequestLimits {
 // The lowest replication factor at which groups keep a majority while a node is wiped and refilled.
 inline constexpr uint32_t kReplicasToRenew = 3;
 
-// How long a node reports its damage before it wipes its data, so that no two do so at once.
-inline constexpr Duration kDamageAnnouncedFor = std::chrono::seconds(3);
-
 // The key under which the system group stores the newest topology.
 inline constexpr std::string_view kTopologyKey = "topology";
 

@@ -48,12 +48,13 @@ void SplitRollCall(const RollCall& message, uint32_t count, Parts& parts) {
 
 void SplitMembership(Membership& from, uint32_t count, Parts& parts) {
   const auto of_group = [count](const auto& one) { return ShardOf(one.group, count); };
-  const auto of_step = [count](const Step& step) { return ShardOf(step.partition, count); };
+  const auto of_partition = [count](const auto& one) { return ShardOf(one.partition, count); };
   Deal(from.not_here, of_group, &Membership::not_here, parts);
   Deal(from.creates, of_group, &Membership::creates, parts);
   Deal(from.inquiries, of_group, &Membership::inquiries, parts);
   Deal(from.removals, of_group, &Membership::removals, parts);
-  Deal(from.steps, of_step, &Membership::steps, parts);
+  Deal(from.steps, of_partition, &Membership::steps, parts);
+  Deal(from.check_orders, of_partition, &Membership::check_orders, parts);
   if (from.empty()) return;
   // Every shard leads groups, so each gets a request for reports. Other messages go to shard 0.
   for (uint32_t shard = 1; from.poll && shard < count; ++shard) {
@@ -65,6 +66,7 @@ void SplitMembership(Membership& from, uint32_t count, Parts& parts) {
   from.inquiries = std::move(first.inquiries);
   from.removals = std::move(first.removals);
   from.steps = std::move(first.steps);
+  from.check_orders = std::move(first.check_orders);
   first = std::move(from);
 }
 

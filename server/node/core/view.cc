@@ -72,6 +72,7 @@ void Merge(ClusterView& first, const ClusterView& other) {
     to.load->largest = std::max(to.load->largest, from.load->largest);
     to.load->lag = Worst(to.load->lag, from.load->lag);
     to.load->locks.Add(from.load->locks);
+    to.load->damage.Add(from.load->damage);
     to.load->disk_stalled = to.load->disk_stalled || from.load->disk_stalled;
   }
 }

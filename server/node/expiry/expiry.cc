@@ -104,7 +104,7 @@ UnixMillis Expiry::Now(PartitionId partition) const {
 
 UnixMillis Expiry::NowForReads(PartitionId partition) const {
   const UnixMillis now = Now(partition);
-  if (!partitions_.contains(partition) || Owns(partition)) return now;
+  if (!partitions_.contains(partition) || replicas_->Owns(partition)) return now;
   return std::max(now, MajorityTime(partition, clocks_.Of(context_.self).value_or(0)));
 }
 
@@ -125,10 +125,6 @@ std::optional<Refusal> Expiry::Refuse(PartitionId partition,
     }
   }
   return std::nullopt;
-}
-
-bool Expiry::Owns(PartitionId partition) const {
-  return replicas_->Find(partition)->role() == raft::Role::kLeader;
 }
 
 bool Expiry::IsInFlight(PartitionId partition, const Proposal& proposal) const {
@@ -152,7 +148,8 @@ Expiry::Proposal Expiry::Propose(PartitionId partition, std::vector<std::string>
 
 void Expiry::CatchUp(PartitionId partition, UnixMillis time) {
   const auto found = partitions_.find(partition);
-  if (found == partitions_.end() || found->second.time >= time || !Owns(partition)) return;
+  if (found == partitions_.end() || found->second.time >= time || !replicas_->Owns(partition))
+    return;
   Proposal& last = found->second.catching_up;
   if (!IsInFlight(partition, last)) last = Propose(partition, {});
 }
@@ -205,7 +202,7 @@ void Expiry::FindDue() {
     State& state = partitions_.at(partition);
     if (state.next_due == kNothingDue) continue;
     find_at_ = context_.now + kSweepEvery;
-    const UnixMillis due = state.next_due + (Owns(partition) ? 0 : kFollowerLagMs);
+    const UnixMillis due = state.next_due + (replicas_->Owns(partition) ? 0 : kFollowerLagMs);
     const UnixMillis now = Now(partition);
     if (state.next_due != 0 && due > now) continue;
     has_backlog = has_backlog || due + kBacklogMs < now;
@@ -226,7 +223,7 @@ void Expiry::Advance() {
     due_.pop_back();
     if (!partitions_.contains(partition)) continue;
     effects_.sweeps.push_back(
-        {.partition = partition, .now = Now(partition), .is_owner = Owns(partition)});
+        {.partition = partition, .now = Now(partition), .is_owner = replicas_->Owns(partition)});
     sweeping_since_ = context_.now;
   }
 }
@@ -252,12 +249,6 @@ void Expiry::OnSwept(PartitionId partition, StatusOr<partition::Swept> swept, Du
   State& state = found->second;
   if (!swept.ok()) {
     state.sweep_from = context_.now + kSweepAfterError;
-    effects_.log.push_back(
-        {LogLevel::kError,
-         "node",
-         fmt::format("expired keys are not cleared up: {}; replace the data of {}",
-                     Message(swept.status()), context_.card.name),
-         {{"partition", partition.value}}});
     return;
   }
   SetDue(state, swept->next_due);
@@ -274,7 +265,8 @@ void Expiry::AddTo(Counts& counts) const {
   counts.expired = expired_;
   for (const PartitionId partition : partitions_.SortedKeys()) {
     const State& state = partitions_.at(partition);
-    if (state.next_due == 0 || state.next_due == kNothingDue || !Owns(partition)) continue;
+    if (state.next_due == 0 || state.next_due == kNothingDue || !replicas_->Owns(partition))
+      continue;
     const UnixMillis now = Now(partition);
     counts.expiry_backlog_ms =
         std::max(counts.expiry_backlog_ms, now - std::min(now, state.next_due));

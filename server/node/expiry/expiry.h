@@ -95,7 +95,6 @@ class Expiry {
 
   [[nodiscard]] UnixMillis ExtrapolatedTime(const State& state) const;
   [[nodiscard]] UnixMillis MajorityTime(PartitionId partition, UnixMillis if_unknown) const;
-  [[nodiscard]] bool Owns(PartitionId partition) const;
   [[nodiscard]] bool IsInFlight(PartitionId partition, const Proposal& proposal) const;
   [[nodiscard]] Proposal Propose(PartitionId partition, std::vector<std::string> expired);
   void SetDue(State& state, UnixMillis due);

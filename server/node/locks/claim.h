@@ -48,7 +48,9 @@ struct Claim {
   State state = State::kWaiting;
   Index barrier = 0;
   Instant until = Instant::max();  // When a grant lapses.
-  UnixMillis first_expiry = 0;     // Of the values that a hold has returned; 0: none expires.
+  // Until then a lapsed hold stays. It keeps nobody waiting, and any writer of its keys breaks it.
+  Instant kept_until = Instant::min();
+  UnixMillis first_expiry = 0;  // Of the values that a hold has returned; 0: none expires.
 };
 
 }  // namespace kvd::node

@@ -94,7 +94,7 @@ bool LockTable::IsInTheWay(PartitionId partition, std::span<const KeyWrite> writ
 }
 
 void LockTable::Enqueue(PartitionId partition, Ticket ticket, Claim claim) {
-  KVD_CHECK(Owns(partition),
+  KVD_CHECK(replicas_->Owns(partition),
             fmt::format("only the owner queues for partition {}", partition.value));
   KVD_CHECK(claim.state == Claim::State::kWaiting, "a claim begins by waiting");
   Request* request = requests_.Find(ticket);
@@ -143,7 +143,7 @@ std::vector<std::pair<PartitionId, LockTable::Place>> LockTable::WaitingParts() 
 }
 
 Duration LockTable::lapse() const {
-  return std::chrono::milliseconds(300) + 2 * replicas_->longest_round_trip();
+  return std::chrono::milliseconds(300) + 2 * replicas_->Slack();
 }
 
 Instant LockTable::NextQuestion() const {
@@ -151,15 +151,10 @@ Instant LockTable::NextQuestion() const {
   return context_.now + kAskAfter + 2 * round_trip;
 }
 
-bool LockTable::Owns(PartitionId partition) const {
-  const raft::Replica* replica = replicas_->Find(partition);
-  return replica != nullptr && replica->role() == raft::Role::kLeader;
-}
-
 void LockTable::Tick() {
   for (auto& [id, partition] : partitions_) {
     if (!partition.queue.empty()) changed_.insert(id);
-    if (partition.inquiries.empty() || !Owns(id)) continue;
+    if (partition.inquiries.empty() || !replicas_->Owns(id)) continue;
     for (auto& [vote, inquiry] : partition.inquiries) {
       if (inquiry.ask_at <= context_.now)
         AskAbout(id, *partition.open.list().intents.at(vote), inquiry);
@@ -178,7 +173,7 @@ std::vector<LockTable::Turn> LockTable::TakeTurns() {
     const auto known = partitions_.find(id);
     if (known == partitions_.end()) continue;
     Partition& partition = known->second;
-    if (!partition.queue.empty() && Owns(id)) Review(id, partition, turns);
+    if (!partition.queue.empty() && replicas_->Owns(id)) Review(id, partition, turns);
     if (partition.queue.empty() && partition.open.counts() == storage::TransactionCounts{}) {
       partitions_.erase(known);
     }
@@ -191,6 +186,7 @@ std::vector<LockTable::Turn> LockTable::TakeTurns() {
 void LockTable::Review(PartitionId id, Partition& partition, std::vector<Turn>& turns) {
   Claims ahead;    // What a conflicting claim has to wait for.
   Claims writing;  // What breaks a conflicting hold.
+  std::vector<Place> lapsed;
   for (const auto& [place, claim] : partition.queue) {
     if (claim.state == Claim::State::kProposed) ahead.Add(claim);
   }
@@ -204,7 +200,7 @@ void LockTable::Review(PartitionId id, Partition& partition, std::vector<Turn>& 
     ++at;
     if (claim.state == Claim::State::kProposed) continue;
     if (claim.state == Claim::State::kGranted) {
-      ahead.Add(claim);
+      claim.until <= context_.now ? lapsed.push_back(place) : ahead.Add(claim);
       continue;
     }
     if (MeetsIntent(id, partition, place, claim) || is_overtaken || ahead.ConflictWith(claim)) {
@@ -220,10 +216,15 @@ void LockTable::Review(PartitionId id, Partition& partition, std::vector<Turn>& 
     }
     ahead.Add(claim);
   }
+  for (const Place& place : lapsed) {
+    if (writing.ConflictWith(partition.queue.at(place))) partition.queue.erase(place);
+  }
 }
 
 bool LockTable::IsOver(const Place& place, const Claim& claim) const {
-  if (claim.state == Claim::State::kGranted) return claim.until <= context_.now;
+  if (claim.state == Claim::State::kGranted) {
+    return std::max(claim.until, claim.kept_until) <= context_.now;
+  }
   return claim.state != Claim::State::kProposed && requests_.Find(place.second) == nullptr;
 }
 
@@ -270,7 +271,7 @@ bool LockTable::Grant(PartitionId id, Claim& claim) const {
 LockLoad LockTable::Load() const {
   LockLoad load{.is_used = is_used_};
   for (const auto& [id, partition] : partitions_) {
-    if (!Owns(id)) continue;
+    if (!replicas_->Owns(id)) continue;
     for (const auto& [place, claim] : partition.queue) {
       if (claim.state == Claim::State::kWaiting) ++load.waiters;
     }

@@ -87,7 +87,7 @@ class LockTable {
   // The waiting Prepares and holds, whose requests may keep keys of other partitions from use.
   [[nodiscard]] std::vector<std::pair<PartitionId, Place>> WaitingParts() const;
 
-  // How long a hold or a pause may keep writers waiting.
+  // How long a hold or a pause may keep writers waiting. It grows with distance and slow disks.
   [[nodiscard]] Duration lapse() const;
 
   // Lets grants lapse, and finds the intents to ask about. Call every few milliseconds.
@@ -118,7 +118,6 @@ class LockTable {
   [[nodiscard]] bool Grant(PartitionId id, Claim& claim) const;
   void AskAbout(PartitionId id, const partition::Intent& intent, Inquiry& inquiry);
   [[nodiscard]] Instant NextQuestion() const;
-  [[nodiscard]] bool Owns(PartitionId partition) const;
 
   const Context& context_;
   RequestTable& requests_;

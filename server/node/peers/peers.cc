@@ -6,6 +6,8 @@
 #include <utility>
 #include <variant>
 
+#include "server/partition/rules.h"
+
 namespace kvd::node {
 namespace {
 
@@ -204,6 +206,39 @@ bool Peers::IsFit(NodeId peer) const {
       it->second.told, [](const auto& each) { return each.second.draining || each.second.unfit; });
 }
 
+Fitness Peers::FitnessOf(NodeId peer, PartitionId partition) const {
+  if (MayLead(peer)) return Fitness::kFit;
+  if (!IsReachable(peer) || peers_.at(peer).told.empty()) return Fitness::kUnavailable;
+  if (partition::IsBroken(partition::DamageRule::kFitnessOfNodesOnly)) return Fitness::kUnavailable;
+  Fitness of_node = Fitness::kOnDamagedNode;
+  for (const auto& [shard, told] : peers_.at(peer).told) {
+    if (told.draining) return Fitness::kUnavailable;
+    const Load& load = told.load;
+    if (!load.damaged || load.disk_full || load.disk_stalled) of_node = Fitness::kOnUnfitNode;
+  }
+  return node::FitnessOf(SoundnessOf(peer, partition), of_node);
+}
+
+Soundness Peers::SoundnessOf(NodeId peer, PartitionId partition) const {
+  const auto it = peers_.find(peer);
+  if (it == peers_.end()) return Soundness::kSound;
+  for (const auto& [shard, told] : it->second.told) {
+    const auto found = told.load.damage.replicas.find(partition);
+    if (found != told.load.damage.replicas.end()) return found->second;
+  }
+  return Soundness::kSound;
+}
+
+Duration Peers::LongestDiskDelay() const {
+  Duration longest{};
+  for (const auto& [id, peer] : peers_) {
+    for (const auto& [shard, told] : peer.told) {
+      if (told.disk_delay > longest && IsReachable(id)) longest = told.disk_delay;
+    }
+  }
+  return longest;
+}
+
 // All shards of a peer report the same disk, so any heartbeat will do.
 std::optional<uint64_t> Peers::TakesUpTo(NodeId peer) const {
   const auto it = peers_.find(peer);
@@ -296,6 +331,7 @@ void Peers::Describe(NodeId peer, Instant now, NodeView& view) const {
     const bool stalled = view.load && view.load->disk_stalled;
     if (view.load) view.load->locks.Add(told.load.locks);
     if (!view.load) view.load = told.load;
+    view.load->damage.Add(told.load.damage);
     view.load->keys = keys + told.load.keys;
     view.load->largest = std::max(view.load->largest, told.load.largest);
     view.load->disk_stalled = stalled || told.load.disk_stalled;

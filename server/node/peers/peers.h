@@ -83,6 +83,13 @@ class Peers {
 
   [[nodiscard]] bool MayLead(NodeId peer) const { return IsReachable(peer) && IsFit(peer); }
 
+  // Of the peer's replica of the partition. One on a draining node is unavailable.
+  [[nodiscard]] Fitness FitnessOf(NodeId peer, PartitionId partition) const;
+  [[nodiscard]] Soundness SoundnessOf(NodeId peer, PartitionId partition) const;
+
+  // The longest Heartbeat::disk_delay of the reachable peers.
+  [[nodiscard]] Duration LongestDiskDelay() const;
+
   // The largest partition, in bytes, for which `peer` has disk space to take puts; nullopt: any.
   [[nodiscard]] std::optional<uint64_t> TakesUpTo(NodeId peer) const;
 

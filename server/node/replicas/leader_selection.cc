@@ -27,6 +27,7 @@ void LeaderSelection::CampaignWhereLeaderless(const IsAlive& may_lead, Instant n
 
 // Schedules a campaign, late enough for each preferred replica to have requested its votes first. A
 // replica on a node that is unfit to lead waits for all fit ones, and for unfit ones ahead of it.
+// A damaged replica comes last.
 void LeaderSelection::Campaign(const LocalReplica& replica, const IsAlive& may_lead, Instant now) {
   const NodeId self_node = replica.raft().self().node;
   const std::vector<raft::ReplicaDescriptor> ranked = replica.Ranked();
@@ -39,14 +40,17 @@ void LeaderSelection::Campaign(const LocalReplica& replica, const IsAlive& may_l
     delay += rank_delay_ + (far != round_trips_.end() ? far->second : Duration::zero());
   }
   if (!is_fit) delay += (1 + (self - ranked.begin())) * rank_delay_;
+  if (!replica.is_sound()) delay += std::ssize(ranked) * rank_delay_;
   replicas_->Campaign(replica.partition(), delay, now);
 }
 
-void LeaderSelection::GiveAway(const IsAlive& may_lead, Instant now) {
-  const auto is_fit = [&](const raft::ReplicaDescriptor& voter) { return may_lead(voter.node); };
+void LeaderSelection::GiveAway(const IsFitter& is_fitter, Instant now) {
   for (const auto& [partition, replica] : replicas_->all()) {
     if (replica.raft().role() != raft::Role::kLeader || replica.raft().IsTransferring()) continue;
-    const auto next = replica.NextLeader(is_fit);
+    const auto next =
+        replica.NextLeader([&, &leader = replica](const raft::ReplicaDescriptor& voter) {
+          return is_fitter(voter.node, leader);
+        });
     if (next) (void)replicas_->Transfer(partition, *next, now);
   }
 }

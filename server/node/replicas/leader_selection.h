@@ -6,6 +6,7 @@
 // Pure. Threading: confined to the node.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 
@@ -33,9 +34,10 @@ class LeaderSelection {
 
   void CampaignWhereLeaderless(const IsAlive& may_lead, Instant now);
 
-  // Transfers the leadership of each group to its most up-to-date voter on a fit node. Groups that
-  // cannot transfer now are retried by the next call.
-  void GiveAway(const IsAlive& may_lead, Instant now);
+  // Transfers the leadership of each group to its most up-to-date voter that is fitter. Groups
+  // that cannot transfer now are retried by the next call.
+  using IsFitter = std::function<bool(NodeId voter, const LocalReplica& leader)>;
+  void GiveAway(const IsFitter& is_fitter, Instant now);
 
   // For each group led here, transfers leadership to the first node in ring order that is fit to
   // lead, unless this node is ahead of it in that order.

@@ -36,7 +36,12 @@ bool Leadership::IsSettling(Instant now) const {
 }
 
 bool Leadership::IsFit(Instant now) const {
-  return !draining_ && !disk_.headroom().full && !damage_.is_found() && now >= stalled_until_;
+  return OwnFitness(now) == Fitness::kFit;
+}
+
+Fitness Leadership::OwnFitness(Instant now) const {
+  if (is_draining() || disk_.headroom().full || now < stalled_until_) return Fitness::kOnUnfitNode;
+  return damage_.is_found() ? Fitness::kOnDamagedNode : Fitness::kFit;
 }
 
 IsAlive Leadership::Campaigners(Instant now) const {
@@ -45,9 +50,10 @@ IsAlive Leadership::Campaigners(Instant now) const {
   };
 }
 
+// A disk that is only as slow as the others is not stalled: a handover would gain nothing.
 void Leadership::NoteStall(Instant now) {
   const auto oldest = replicas_->OldestWrite();
-  if (!oldest || now - *oldest <= options_.stalled_after) return;
+  if (!oldest || now - *oldest <= options_.stalled_after + peers_->LongestDiskDelay()) return;
   if (now >= stalled_until_) {
     effects_.log.push_back({LogLevel::kError,
                             "node",
@@ -63,7 +69,10 @@ void Leadership::NoteStall(Instant now) {
 void Leadership::HandOver(Instant now) {
   NoteStall(now);
   if (!IsFit(now)) {
-    return selection_.GiveAway([this](NodeId id) { return peers_->MayLead(id); }, now);
+    const auto is_fitter = [this, own = OwnFitness(now)](NodeId id, const LocalReplica& leader) {
+      return peers_->FitnessOf(id, leader.partition()) < FitnessOf(leader.soundness(), own);
+    };
+    return selection_.GiveAway(is_fitter, now);
   }
   if (now < hand_back_at_) return;
   hand_back_at_ = now + (now < settles_until_ ? kSettlingStep : options_.hand_back_every);

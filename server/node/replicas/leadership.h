@@ -1,7 +1,7 @@
 // Decides which of its partitions this node leads. A node that is draining, or whose disk is full,
-// stalled or damaged, is unfit to lead: it hands all partitions over to fit nodes, and campaigns
-// last. A fit node hands a partition over only to a node that the ring prefers and that has been up
-// for a while.
+// stalled or damaged, is unfit to lead: it hands each partition over to a replica of better
+// Fitness, and campaigns last. A fit node hands a partition over only to a node that the ring
+// prefers and that has been up for a while.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -62,7 +62,11 @@ class Leadership {
   [[nodiscard]] bool IsSettling(Instant now) const;
 
   void StartDraining() { draining_ = true; }
-  [[nodiscard]] bool is_draining() const { return draining_; }
+
+  // Whether the node is about to stop, or to start empty. REQUIRES: the cluster is founded.
+  [[nodiscard]] bool is_draining() const {
+    return draining_ || (damage_.is_found() && context_.topology->AwaitsRenewalOf(context_.self));
+  }
 
   [[nodiscard]] bool IsFit(Instant now) const;
 
@@ -93,6 +97,7 @@ class Leadership {
   // Selects the nodes that take turns to campaign: reachable peers, and this node unless it is
   // draining or its disk is full, stalled or damaged. In that case it campaigns after the others.
   [[nodiscard]] IsAlive Campaigners(Instant now) const;
+  [[nodiscard]] Fitness OwnFitness(Instant now) const;
   void NoteStall(Instant now);
 
   const Options options_;

@@ -87,6 +87,7 @@ void LocalReplica::OnSnapshotSent(ReplicaId follower, std::optional<raft::Snapsh
 }
 
 void LocalReplica::OnInstalled(const raft::SnapshotPoint& snapshot) {
+  soundness_ = Soundness::kSound;
   flushed_.clear();
   applied_ = snapshot.index;
   timeline_ = {};
@@ -122,13 +123,15 @@ raft::ReplicaEffects LocalReplica::TakeEffects(Instant now, GroupCounts& counts)
   }
   if (!wanted.committed.empty()) {
     proposals_.Commit(wanted.committed.back().index, now, counts.commits);
+    // Raft may then forget the entries. They stay in the log, because nothing is flushed.
+    if (is_halted()) raft_.OnApplied(std::exchange(wanted.committed, {}).back().index);
   }
   return wanted;
 }
 
 bool LocalReplica::NoteLeader(Instant now) {
   const auto leader = raft_.leader();
-  const bool serving = raft_.IsServing();
+  const bool serving = raft_.IsServing() && is_sound();
   if (leader == leader_ && serving == serving_) return false;
   if (leader_) {
     last_leader_ = leader_->node;
@@ -164,7 +167,8 @@ std::optional<Instant> LocalReplica::OldestWrite() const {
 
 bool LocalReplica::IsInTouch(Instant now, Duration timeout) const {
   if (raft_.role() == raft::Role::kLeader) return true;
-  const bool is_member = raft_.configuration().Contains(raft_.self().id);
+  const bool is_member =
+      raft_.KnowsConfiguration() && raft_.configuration().Contains(raft_.self().id);
   return is_member && now < heard_at_ + timeout;
 }
 

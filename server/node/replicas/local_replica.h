@@ -5,6 +5,7 @@
 // Pure. Threading: confined to the node.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -51,6 +52,15 @@ class LocalReplica {
 
   [[nodiscard]] Index applied() const { return applied_; }
 
+  // It only gets worse, until a snapshot is installed.
+  void Worsen(Soundness soundness) { soundness_ = std::max(soundness_, soundness); }
+  [[nodiscard]] Soundness soundness() const { return soundness_; }
+  [[nodiscard]] bool is_sound() const { return soundness_ == Soundness::kSound; }
+  [[nodiscard]] bool is_halted() const { return soundness_ == Soundness::kHalted; }
+
+  // Whether requests for the partition are executed here. A halted leader only hands over.
+  [[nodiscard]] bool Owns() const { return raft_.role() == raft::Role::kLeader && !is_halted(); }
+
   // The reigns of the applied entries. SetHistory() may run ahead of applied() within one event.
   void SetHistory(partition::SharedHistory history) { history_ = std::move(history); }
   [[nodiscard]] const partition::History& history() const;
@@ -77,14 +87,13 @@ class LocalReplica {
 
   // Whether this replica leads, and has applied an entry of its own term. It then knows all that
   // earlier leaders have committed.
-  [[nodiscard]] bool Reigns() const {
-    return raft_.role() == raft::Role::kLeader && raft_.TermAt(applied_) == raft_.term();
-  }
+  [[nodiscard]] bool Reigns() const { return Owns() && raft_.TermAt(applied_) == raft_.term(); }
 
   // The timings of an entry that was proposed here and is not applied yet; nullopt: unknown.
   [[nodiscard]] std::optional<Proposals::One> Trace(Index index) const {
     return proposals_.Find(index);
   }
+  [[nodiscard]] std::optional<Instant> OldestProposal() const { return proposals_.oldest(); }
 
   // These call the raft::Replica methods of the same names. OnSnapshotSent() fills in the initial
   // configuration if the snapshot has none, which means that it predates all membership changes.
@@ -126,7 +135,7 @@ class LocalReplica {
   // Whether this follower may serve stale reads. It normally must know how old its data is. A voter
   // that does not know serves them anyway if no majority of its group is alive.
   [[nodiscard]] bool ServesStaleReads(const IsAlive& is_alive) const {
-    return as_of_ || (Votes() && !HasMajority(is_alive));
+    return is_sound() && (as_of_ || (Votes() && !HasMajority(is_alive)));
   }
 
   // When the oldest log write in flight was issued; nullopt: there is none.
@@ -188,6 +197,7 @@ class LocalReplica {
   NodeId last_leader_;  // The node that led before `leader_`.
   Instant last_leader_until_ = Instant::min();
   Instant paused_until_ = Instant::min();
+  Soundness soundness_ = Soundness::kSound;
   bool serving_ = false;
   bool busy_ = true;  // Some follower may not have acknowledged the leader's latest state.
   Instant heard_at_;  // When the leader was last heard.

@@ -46,6 +46,10 @@ StatusOr<Recovery> Recover(storage::Log& log, partition::StateMachines& machines
     if (applied.index == 0 && extent.first > 1) {
       applied.index = recovery.topology->FirstIndexOf(extent.group);
     }
+    // Without its record, all that is known is that the entries before the log are committed.
+    const partition::StateMachines::Halt* halt = machines.halt(partition);
+    const bool is_record_lost = halt != nullptr && !halt->applied;
+    if (is_record_lost) applied = {.index = extent.first - 1, .term = extent.previous_term};
     KVD_ASSIGN_OR_RETURN(const raft::Configuration initial, ReadInitial(extent));
     auto loaded = partition::LoadReplica(log, extent, applied, initial);
     if (!loaded.ok()) {
@@ -54,6 +58,7 @@ StatusOr<Recovery> Recover(storage::Log& log, partition::StateMachines& machines
     if (loaded->reset) {
       KVD_RETURN_IF_ERROR(Annotate(log.Append(std::span(&*loaded->reset, 1)), "reset the log"));
     }
+    loaded->restored.is_configuration_lost = is_record_lost;
     recovery.entries += loaded->entries;
     recovery.bytes += loaded->bytes;
     recovery.replicas.push_back({.partition = partition,
@@ -63,7 +68,8 @@ StatusOr<Recovery> Recover(storage::Log& log, partition::StateMachines& machines
                                  .keys = applied.size_estimate.total().keys,
                                  .time = applied.time,
                                  .transactions = machines.transactions(partition),
-                                 .history = machines.history(partition)});
+                                 .history = machines.history(partition),
+                                 .damage = halt != nullptr ? halt->damage : OkStatus()});
   }
   return recovery;
 }

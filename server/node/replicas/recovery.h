@@ -30,6 +30,7 @@ struct RecoveredReplica {
   Index first_index = 0;  // The group's log starts after this index. Not set by Recover().
   partition::SharedTransactions transactions = {};
   partition::SharedHistory history = {};
+  Status damage = {};  // If not OK, the replica has halted.
 };
 
 struct Recovery {

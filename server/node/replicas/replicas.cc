@@ -167,8 +167,11 @@ void Replicas::OnLinkDown(NodeId peer) {
   }
 }
 
-void Replicas::OnApplied(PartitionId partition, LogTime applied) {
-  if (Get(partition) != nullptr) SlotOf(partition).replica->OnApplied(applied);
+void Replicas::OnApplied(PartitionId partition, LogTime applied, Instant now) {
+  if (Get(partition) == nullptr) return;
+  LocalReplica& replica = *SlotOf(partition).replica;
+  if (const auto proposed = replica.OldestProposal()) disk_delay_.Note(now - *proposed, now);
+  replica.OnApplied(applied);
 }
 
 void Replicas::SetSize(PartitionId partition, LocalReplica::Size size) {

@@ -20,6 +20,7 @@
 #include "server/node/core/effects.h"
 #include "server/node/core/messages.h"
 #include "server/node/core/settings.h"
+#include "server/node/replicas/disk_delay.h"
 #include "server/node/replicas/led_groups.h"
 #include "server/node/replicas/local_replica.h"
 #include "server/node/replicas/recovery.h"
@@ -61,6 +62,12 @@ class Replicas {
   [[nodiscard]] const LocalReplica* Get(PartitionId partition) const;
   [[nodiscard]] const raft::Replica* Find(PartitionId partition) const;
 
+  // See LocalReplica::Owns().
+  [[nodiscard]] bool Owns(PartitionId partition) const {
+    const LocalReplica* replica = Get(partition);
+    return replica != nullptr && replica->Owns();
+  }
+
   // Like Get(), but for modifying the replica. The next Collect() takes its effects.
   [[nodiscard]] LocalReplica* Change(PartitionId partition);
 
@@ -85,6 +92,11 @@ class Replicas {
   void SetRoundTrip(Duration longest);
   [[nodiscard]] Duration longest_round_trip() const { return longest_round_trip_; }
 
+  [[nodiscard]] DiskDelay& disk_delay() { return disk_delay_; }
+
+  // What distance and slow disks may add to a request that another node has to commit or read.
+  [[nodiscard]] Duration Slack() const { return longest_round_trip_ + disk_delay_.Anywhere(now_); }
+
   // See LocalReplica::Step(). Returns false if the addressed replica does not exist here.
   bool Step(NodeId peer, const GroupMessage& message, Instant settled, Instant now);
 
@@ -92,7 +104,7 @@ class Replicas {
 
   // These pass the store's reports to the LocalReplica methods of the same names, if the replica
   // still exists. They produce no effects for Collect().
-  void OnApplied(PartitionId partition, LogTime applied);
+  void OnApplied(PartitionId partition, LogTime applied, Instant now);
   void SetSize(PartitionId partition, LocalReplica::Size size);
   void SetHistory(PartitionId partition, partition::SharedHistory history);
   [[nodiscard]] Index OnFlushed(PartitionId partition, Index through, bool is_disk_full);
@@ -162,6 +174,7 @@ class Replicas {
   size_t writing_ = 0;                // The slots with `is_writing`.
   mutable std::optional<KeyTotals> key_totals_;  // Reset when a size changes.
   Duration longest_round_trip_{};
+  DiskDelay disk_delay_;
   Instant now_{};
   UnixMillis wall_clock_ = 0;
   GroupCounts counts_;

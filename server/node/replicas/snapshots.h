@@ -54,6 +54,12 @@ class Snapshots {
     acks_.emplace_back(peer, SnapshotAck{.stream = chunk.stream, .sequence = chunk.sequence});
   }
 
+  // nullopt if the stream has ended.
+  [[nodiscard]] std::optional<PartitionId> PartitionOf(partition::StreamId stream) const {
+    const auto at = outgoing_.find(stream);
+    return at == outgoing_.end() ? std::nullopt : std::optional(at->second.partition);
+  }
+
   void OnLinkDown(NodeId peer);
 
   // Cancel the partition's outgoing streams: all of them, or the one to `peer`.

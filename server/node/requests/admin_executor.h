@@ -13,14 +13,17 @@ namespace kvd::node {
 class AdminExecutor final : public Executor {
  public:
   AdminExecutor(const Context& context, SystemGroup& system, CopyClaimExecutor& claims,
-                RequestRouter& router)
-      : context_(context), system_(system), claims_(claims), router_(router) {}
+                Executor& verifier, RequestRouter& router)
+      : context_(context), system_(system), claims_(claims), verifier_(verifier), router_(router) {}
 
   void Execute(Ticket ticket, Request& request) override {
     if (!system_.term()) return router_.Wait(ticket, context_.now);
     router_.table().Move(ticket, Stage::kReading, context_.now);
     const auto& asked = std::get<Administer>(request.operation);
     if (asked.is_of_copies()) return claims_.Add(ticket);
+    if (std::holds_alternative<VerifyPartition>(asked.request)) {
+      return verifier_.Execute(ticket, request);
+    }
     system_.OnAsked(ticket, asked, context_.now);
   }
 
@@ -28,6 +31,7 @@ class AdminExecutor final : public Executor {
   const Context& context_;
   SystemGroup& system_;
   CopyClaimExecutor& claims_;
+  Executor& verifier_;
   RequestRouter& router_;
 };
 

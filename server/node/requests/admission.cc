@@ -138,6 +138,10 @@ std::optional<Refusal> RefuseTooNew(const Operation& operation,
   if (asked != nullptr && asked->is_of_copies() && !topology.Permits(Feature::kCopyClaims)) {
     return UntilUpgraded("claims of copies", Feature::kCopyClaims);
   }
+  if (asked != nullptr && std::holds_alternative<VerifyPartition>(asked->request) &&
+      !topology.Permits(Feature::kReplicaChecks)) {
+    return UntilUpgraded("checks of replicas", Feature::kReplicaChecks);
+  }
   const std::string_view name = NameIfOfTransactions(operation);
   if (!name.empty() && !topology.Permits(Feature::kTransactions)) {
     return UntilUpgraded(name, Feature::kTransactions);

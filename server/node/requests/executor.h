@@ -19,7 +19,8 @@ class Executor {
   // Serves a stale read from a follower replica on this node.
   virtual void ExecuteStale(Ticket ticket, Request& request) { Execute(ticket, request); }
 
-  // Called when the partition's local replica is removed. Must reroute the requests that await it.
+  // Called when the partition's local replica is removed or halts. Must reroute the requests that
+  // await it.
   virtual void OnReplicaRemoved(PartitionId /*partition*/) {}
 };
 

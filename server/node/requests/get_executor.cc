@@ -35,7 +35,7 @@ void GetExecutor::Confirm(Ticket ticket, Request& request) {
 
 void GetExecutor::OnRollCall(const RollCalls::Verdict& verdict, Request& request) {
   const raft::Replica* replica = replicas_->Find(request.partition);
-  if (request.answered || replica == nullptr || replica->role() != raft::Role::kLeader) {
+  if (request.answered || !replicas_->Owns(request.partition)) {
     return router_.RouteElsewhere(verdict.read, context_.now);
   }
   if (!verdict.is_confirmed) return confirmations_.Add(verdict.read);
@@ -133,14 +133,14 @@ void GetExecutor::ReadHere(Ticket ticket) {
     if (const auto* lock = open.LockOn(get.key)) request.awaited_home = lock->attempt.home;
     if (open.WriterOf(get.key) != nullptr) request.stale_by.reset();
   }
-  effects_.reads.push_back({ticket, request.partition, get.key, get.omit_value});
+  effects_.reads.push_back({ticket, request.partition, get.key, get.omit_value, request.deadline});
   requests_.Move(ticket, Stage::kReading, context_.now);
 }
 
 void GetExecutor::OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredValue>> value) {
   const Request* request = requests_.Find(ticket);
   if (request == nullptr) return;
-  if (!value.ok()) return router_.OnDamaged(ticket, value.status());
+  if (!value.ok()) return router_.OnUnread(ticket, request->partition, value.status());
   if (!value->has_value()) return router_.Finish(ticket, Absent{});
   storage::StoredValue& found = **value;
   if (found.expires_at != 0) return OnReadExpiring(ticket, std::move(found));
@@ -168,7 +168,7 @@ void GetExecutor::OnReadExpiring(Ticket ticket, storage::StoredValue found) {
                                         .expires_in_ms = now < end ? end - now : 1});
   }
   request.awaited_expiry = end;
-  if (replica->role() != raft::Role::kLeader || expiry_.TimeOf(request.partition) >= end) {
+  if (!replicas_->Owns(request.partition) || expiry_.TimeOf(request.partition) >= end) {
     return router_.RouteElsewhere(ticket, context_.now);
   }
   expiry_.CatchUp(request.partition, end);

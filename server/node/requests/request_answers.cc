@@ -73,7 +73,8 @@ void RequestAnswers::Advance(Instant now) {
 
 void RequestAnswers::NoteSlow(const Request& request, const Result& result) {
   if (request.waited + (context_.now - request.accepted) < admission_.limits().slow) return;
-  if (request.is_poll() || request.is_errand()) return;
+  if (request.is_poll() || request.is_errand() || std::holds_alternative<Verification>(result))
+    return;
   const auto* refusal = std::get_if<Refusal>(&result);
   const auto* origin = std::get_if<ForwardOrigin>(&request.origin);
   SlowLog::Answered answered{.request = request,

@@ -22,7 +22,9 @@ bool MayBeTriedAgain(const Request& request, Reason reason) {
   if (reason == Reason::kOverloaded) return request.is_scan_part() || request.is_poll();
   // Any replica may have a cut. This many attempts reach all of them.
   constexpr uint32_t kTriesForCut = 10;
-  if (reason == Reason::kNotFound) return request.cut() != nullptr && request.tries < kTriesForCut;
+  if (reason == Reason::kNotFound || reason == Reason::kDataDamaged) {
+    return request.cut() != nullptr && request.tries < kTriesForCut;
+  }
   return reason == Reason::kNotOwner || reason == Reason::kNodeDraining ||
          reason == Reason::kNodeJoining || reason == Reason::kNoMajority;
 }
@@ -114,14 +116,18 @@ void RequestRouter::Route(Ticket ticket, Instant now) {
   if (is_transaction && !command->id) AssignId(ticket, request);
   if (request.is_gathered()) return executor.Execute(ticket, request);
   if (request.cut() != nullptr) return RoutePageOfCut(ticket, request, now);
-  const raft::Replica* replica = replicas_->Find(request.partition);
-  if (replica != nullptr && replica->role() == raft::Role::kLeader) {
+  const LocalReplica* replica = replicas_->Get(request.partition);
+  if (replica != nullptr && replica->Owns()) {
     request.owner = context_.self;
     if (!request.is_poll()) expiry_.OnRequest();
     return executor.Execute(ticket, request);
   }
   if (request.is_system()) return Finish(ticket, routes_.NotOwner(request.partition));
-  if (request.is_stale_read() && request.awaited_expiry == 0 && !request.met_damage &&
+  if (replica != nullptr && replica->is_halted() && IsInCharge(request.partition)) {
+    return OnUnread(ticket, request.partition,
+                    MakeStatus(StatusCode::kDataLoss, "damage has halted its replica"));
+  }
+  if (request.is_stale_read() && request.awaited_expiry == 0 &&
       routes_.ServesStaleReads(request.partition)) {
     const auto as_of = replicas_->Get(request.partition)->applied_as_of();
     request.stale_by = as_of ? std::optional(now - *as_of) : std::nullopt;
@@ -139,7 +145,8 @@ void RequestRouter::Route(Ticket ticket, Instant now) {
 
 // If no other node can be asked, the executor reports the cut as lost.
 void RequestRouter::RoutePageOfCut(Ticket ticket, Request& request, Instant now) {
-  const bool is_here = cuts_.Find(request.partition, *request.cut()) != nullptr;
+  const bool is_here =
+      !request.met_damage && cuts_.Find(request.partition, *request.cut()) != nullptr;
   const auto way = is_here || request.is_forward() ? std::nullopt : routes_.FindWay(request);
   if (way) return SendForward(ticket, *way, now);
   executors_[request.operation.index()]->Execute(ticket, request);
@@ -347,15 +354,28 @@ void RequestRouter::AskForErrand(ErrandOrder order) {
   Route(requests_.Add(std::move(request)), context_.now);
 }
 
-void RequestRouter::OnDamaged(Ticket ticket, const Status& status) {
+// Whether the local replica leads, or is the only one.
+bool RequestRouter::IsInCharge(PartitionId partition) const {
+  const raft::Replica* replica = replicas_->Find(partition);
+  if (replica == nullptr) return false;
+  if (replica->leader()) return replica->role() == raft::Role::kLeader;
+  return context_.DesiredNodes(partition) == std::vector{context_.self};
+}
+
+void RequestRouter::OnUnread(Ticket ticket, PartitionId partition, const Status& status) {
+  if (status.code() == StatusCode::kAborted) return RouteElsewhere(ticket, context_.now);
+  damage_.Note(partition, status);
   Request& request = *requests_.Find(ticket);
-  if (!request.answered && routes_.HasSuccessor(request.partition)) {
-    request.met_damage = true;
-    return Wait(ticket, context_.now);
-  }
-  Finish(ticket, RefusalOf(Reason::kDataDamaged, request.partition,
-                           fmt::format("the disk of {0}: {1}; replace the data of {0}",
-                                       context_.card.name, Message(status))));
+  const bool another_may_serve =
+      request.cut() != nullptr ? !request.is_forward() && !std::exchange(request.met_damage, true)
+                               : !IsInCharge(partition) || routes_.HasSuccessor(partition);
+  if (another_may_serve && !request.answered) return Wait(ticket, context_.now);
+  const std::string what = fmt::format("{} cannot read partition {}: {}", context_.card.name,
+                                       partition.value, Message(status));
+  if (request.maybe_applied) return Finish(ticket, OutcomeUnknown(context_, request, what));
+  Finish(ticket, RefusalOf(Reason::kDataDamaged, partition,
+                           fmt::format("{}; not {}; see kvctl status", what,
+                                       request.would_write() ? "written" : "read")));
 }
 
 // Calls the executors in reverse order, so that writes are rerouted before reads.

@@ -25,6 +25,7 @@
 #include "server/node/expiry/expiry.h"
 #include "server/node/peers/clocks.h"
 #include "server/node/peers/peer_outbox.h"
+#include "server/node/replicas/damage.h"
 #include "server/node/replicas/kept_cuts.h"
 #include "server/node/replicas/replicas.h"
 #include "server/node/requests/admission.h"
@@ -47,7 +48,7 @@ class RequestRouter {
   RequestRouter(Options options, const Context& context, RequestTable& requests,
                 RequestAnswers& answers, PeerOutbox& outbox, std::optional<Replicas>& replicas,
                 RoutingTable& routes, const Admission& admission, const Clocks& clocks,
-                Expiry& expiry, const KeptCuts& cuts)
+                Expiry& expiry, const KeptCuts& cuts, Damage& damage)
       : options_(options),
         context_(context),
         requests_(requests),
@@ -58,7 +59,8 @@ class RequestRouter {
         admission_(admission),
         clocks_(clocks),
         expiry_(expiry),
-        cuts_(cuts) {}
+        cuts_(cuts),
+        damage_(damage) {}
 
   // Sets the executors, which must stay alive while the router is used. Call before any request.
   // `coordinator` gets the writes that span partitions.
@@ -105,8 +107,9 @@ class RequestRouter {
   // false if the deadline has passed already; the request is then gone.
   [[nodiscard]] bool Queue(Ticket ticket);
 
-  // For executors: the store could not be read. The request waits for another replica, if any.
-  void OnDamaged(Ticket ticket, const Status& status);
+  // For executors: the local replica of `partition` was not read. Records damage, and tries again
+  // if the read was aborted or another replica can serve it.
+  void OnUnread(Ticket ticket, PartitionId partition, const Status& status);
 
   void RouteWaiting(PartitionId partition, Instant now);
   void RouteWaiting(Instant now);
@@ -120,12 +123,15 @@ class RequestRouter {
   // Answers all requests as if they had timed out.
   void GiveUp() { Expire(Instant::max()); }
 
+  // Also call it when a replica has halted.
   void OnReplicaRemoved(PartitionId partition);
 
   // The partition's applied index on this node; without a local replica, the group's first index.
   [[nodiscard]] Index AppliedOf(PartitionId partition) const;
 
   [[nodiscard]] RequestTable& table() { return requests_; }
+  [[nodiscard]] const RoutingTable& routes() const { return routes_; }
+  [[nodiscard]] const Damage& damage() const { return damage_; }
 
   // The router's statistics. It counts only forwarded requests; the other fields stay 0.
   [[nodiscard]] const Counts& counts() const { return counts_; }
@@ -133,6 +139,7 @@ class RequestRouter {
  private:
   void Route(Ticket ticket, Instant now);
   void RoutePageOfCut(Ticket ticket, Request& request, Instant now);
+  [[nodiscard]] bool IsInCharge(PartitionId partition) const;
   void AssignId(Ticket ticket, Request& request);
   void RouteAll(const std::vector<Ticket>& tickets, Instant now);
   void SendForward(Ticket ticket, const RoutingTable::Way& way, Instant now);
@@ -152,6 +159,7 @@ class RequestRouter {
   const Clocks& clocks_;
   Expiry& expiry_;
   const KeptCuts& cuts_;
+  Damage& damage_;
 
   Executors executors_ = {};
   Executor* coordinator_ = nullptr;

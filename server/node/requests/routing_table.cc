@@ -99,11 +99,13 @@ RoutingTable::Server RoutingTable::GuessServer(PartitionId partition, bool stale
 // LocalReplica::NextLeader() would not do here: it considers only followers that have replied, and
 // a newly elected owner has not heard from any follower yet.
 bool RoutingTable::HasSuccessor(PartitionId partition) const {
-  const raft::Replica* replica = replicas_->Find(partition);
-  const auto may_lead = [this](const raft::ReplicaDescriptor& voter) {
-    return voter.node != context_.self && peers_->MayLead(voter.node);
+  const LocalReplica* replica = replicas_->Get(partition);
+  if (replica == nullptr) return false;
+  const Fitness own = FitnessOf(replica->soundness(), Fitness::kOnUnfitNode);
+  const auto is_fitter = [&](const raft::ReplicaDescriptor& voter) {
+    return peers_->FitnessOf(voter.node, partition) < own;
   };
-  return replica != nullptr && std::ranges::any_of(replica->configuration().voters, may_lead);
+  return std::ranges::any_of(replica->raft().configuration().voters, is_fitter);
 }
 
 bool RoutingTable::ServesStaleReads(PartitionId partition) const {

@@ -54,7 +54,8 @@ class RoutingTable {
   using Server = std::pair<NodeId, uint32_t>;
   [[nodiscard]] Server GuessServer(PartitionId partition, bool stale) const;
 
-  // Whether the local replica knows a voter on another node that could take over as the owner.
+  // Whether the local replica knows a voter on another node that would take over as the owner,
+  // because this replica is damaged or its node is unfit.
   [[nodiscard]] bool HasSuccessor(PartitionId partition) const;
 
   // Whether a follower on this node answers stale reads of the partition.

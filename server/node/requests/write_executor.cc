@@ -73,7 +73,7 @@ void WriteExecutor::Execute(Ticket ticket, Request& request) {
 void WriteExecutor::AwaitLock(Ticket ticket, Index vote) {
   if (!router_.Queue(ticket)) return;
   const Request& request = *router_.table().Find(ticket);
-  if (replicas_->Find(request.partition)->role() != raft::Role::kLeader) {
+  if (!replicas_->Owns(request.partition)) {
     return router_.RouteElsewhere(ticket, context_.now);
   }
   Claim claim = Claim::Of(Claim::Kind::kWrite, WritesOf(request.operation));
@@ -110,15 +110,36 @@ bool WriteExecutor::Admits(Ticket ticket, const Request& request,
     Refuse(ticket, request, *std::move(no_space));
   } else if (auto no_time = expiry_.Refuse(request.partition, mutation)) {
     Refuse(ticket, request, *std::move(no_time));
+  } else if (router_.damage().is_found() && request.probed < mutation.writes.size()) {
+    Probe(ticket, request);
   } else {
     return true;
   }
   return false;
 }
 
+void WriteExecutor::Probe(Ticket ticket, const Request& request) {
+  effects_.reads.push_back({ticket, request.partition,
+                            WritesOf(request.operation)[request.probed].key, /*omit_value=*/true,
+                            request.deadline});
+  router_.table().Move(ticket, Stage::kReading, context_.now);
+}
+
+bool WriteExecutor::OnProbed(Ticket ticket, const Status& status) {
+  Request* request = router_.table().Find(ticket);
+  if (request == nullptr || !request->would_write()) return false;
+  if (status.ok()) {
+    ++request->probed;
+    router_.RouteElsewhere(ticket, context_.now);
+  } else {
+    router_.OnUnread(ticket, request->partition, status);
+  }
+  return true;
+}
+
 bool WriteExecutor::IsUnhindered(const Request& request,
                                  const partition::Mutation& mutation) const {
-  return !locks_.IsInTheWay(request.partition, mutation.writes) &&
+  return !router_.damage().is_found() && !locks_.IsInTheWay(request.partition, mutation.writes) &&
          !disk_.Refuse(request, context_.now) && !expiry_.Refuse(request.partition, mutation);
 }
 
@@ -278,9 +299,8 @@ void WriteExecutor::GiveUp(Pending& pending, Index through) {
       request->maybe_applied = true;
       router_.RouteElsewhere(ticket, context_.now);
     } else {
-      router_.Finish(ticket,
-                     OutcomeUnknown(context_, *request,
-                                    "the owner was replaced, and a snapshot took its place"));
+      router_.Finish(ticket, OutcomeUnknown(context_, *request,
+                                            "the owner lost its replica while it worked on this"));
     }
   }
 }

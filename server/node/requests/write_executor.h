@@ -2,6 +2,9 @@
 // applied. A write whose entry was lost to another leader is routed again. A write that meets a
 // lock waits in the LockTable.
 //
+// An entry that meets damage halts its replica. A damaged node therefore probes the keys of a write
+// before it proposes it.
+//
 // Pure. Threading: confined to the node.
 #pragma once
 
@@ -22,10 +25,11 @@ namespace kvd::node {
 
 class WriteExecutor final : public Executor {
  public:
-  WriteExecutor(const Context& context, std::optional<Replicas>& replicas,
+  WriteExecutor(const Context& context, Effects& effects, std::optional<Replicas>& replicas,
                 const RoutingTable& routes, const DiskSpace& disk, const Expiry& expiry,
                 LockTable& locks, RequestRouter& router)
       : context_(context),
+        effects_(effects),
         replicas_(replicas),
         routes_(routes),
         disk_(disk),
@@ -37,6 +41,9 @@ class WriteExecutor final : public Executor {
   void OnReplicaRemoved(PartitionId partition) override;
 
   void OnTurn(Ticket ticket);
+
+  // Takes the result of a ReadJob if that was a probe, and returns whether it was.
+  [[nodiscard]] bool OnProbed(Ticket ticket, const Status& status);
 
   // Whether the disks and the clocks allow `mutation`. If not, the request is refused or waits.
   [[nodiscard]] bool Admits(Ticket ticket, const Request& request,
@@ -73,6 +80,7 @@ class WriteExecutor final : public Executor {
 
   [[nodiscard]] bool Stamp(Ticket ticket, Request& request);
   Index Propose(Ticket ticket, Request& request, Command& entry);
+  void Probe(Ticket ticket, const Request& request);
   void AwaitLock(Ticket ticket, Index vote);
   [[nodiscard]] std::optional<Refusal> RefuseBase(const Request& request) const;
   [[nodiscard]] std::string EncodeForLog(Command& command, PartitionId partition) const;
@@ -82,6 +90,7 @@ class WriteExecutor final : public Executor {
   void GiveUp(Pending& pending, Index through);
 
   const Context& context_;
+  Effects& effects_;
   std::optional<Replicas>& replicas_;
   const RoutingTable& routes_;
   const DiskSpace& disk_;

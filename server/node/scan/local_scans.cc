@@ -117,7 +117,7 @@ bool LocalScans::FindSources(Round& round) {
     }
     for (const auto& [partition, term, index] : answer.commits) {
       const LocalReplica* replica = replicas_->Get(partition);
-      if (replica == nullptr) continue;
+      if (replica == nullptr || !replica->is_sound()) continue;
       note(partition, index);
       // A follower would learn of the commit, and apply it, only with the next heartbeat.
       if (replica->applied() < index) replicas_->Change(partition)->raft().OnCommitted(index, term);

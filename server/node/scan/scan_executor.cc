@@ -66,7 +66,7 @@ std::optional<ScanExecutor::Source> ScanExecutor::Prepare(const ScanPart& asked,
   if (snapshot && snapshot->cut != 0) return Source{.partition = partition, .applied = 0};
   const LocalReplica* replica = replicas_->Get(partition);
   if (replica == nullptr) return std::nullopt;
-  if (replica->raft().role() != raft::Role::kLeader) {
+  if (!replica->Owns()) {
     const auto may_be_alive = [this](NodeId node) { return !peers_->IsDown(node, context_.now); };
     if (!asked.stale || !replica->ServesStaleReads(may_be_alive)) return std::nullopt;
     return Source{.partition = partition, .applied = router_.AppliedOf(partition)};
@@ -100,9 +100,22 @@ bool ScanExecutor::AwaitsLocks(const Part& part, const Source& source) const {
 }
 
 bool ScanExecutor::IsLost(const Source& source) const {
-  const raft::Replica* replica = replicas_->Find(source.partition);
-  return replica == nullptr || replica->role() != raft::Role::kLeader ||
-         replica->term() != source.term;
+  return !replicas_->Owns(source.partition) ||
+         replicas_->Find(source.partition)->term() != source.term;
+}
+
+std::optional<PartitionId> ScanExecutor::FindLostHome(const Part& part,
+                                                      const Request& request) const {
+  std::optional<PartitionId> lost;
+  const auto look = [&](std::string_view /*key*/, const partition::Intent& intent) {
+    const PartitionId home = intent.attempt.home;
+    if (!lost && router_.routes().LacksMajority(home, /*may_relay=*/true, context_.now))
+      lost = home;
+  };
+  const KeyRange& range = std::get<ScanPart>(request.operation).query.range;
+  for (const Source& source : part.sources)
+    locks_.Of(source.partition).ForEachWriterIn(range, look);
+  return lost;
 }
 
 void ScanExecutor::ReadReady() {
@@ -117,6 +130,11 @@ bool ScanExecutor::TryRead(Part& part) {
     DropClaims(part);
     (void)router_.table().Take(part.ticket);
     return true;
+  }
+  if (const auto home = part.age.stamp != 0 ? FindLostHome(part, request) : std::nullopt) {
+    request.awaited_home = home;
+    DropClaims(part);
+    return false;
   }
   for (; part.settled < part.sources.size(); ++part.settled) {
     const Source& source = part.sources[part.settled];
@@ -185,7 +203,14 @@ void ScanExecutor::OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read) 
     return Wait(std::move(part));
   }
   DropClaims(part);
-  if (!read.ok()) return router_.OnDamaged(ticket, read.status());
+  if (!read.ok()) {
+    if (part.sources.size() == 1) {
+      return router_.OnUnread(ticket, part.sources.front().partition, read.status());
+    }
+    // The damage is in any of them, or in the key index. The others are asked for one by one.
+    part.sources.resize(1);
+    return Wait(std::move(part));
+  }
   if (read->obstacle != partition::ScanRead::Obstacle::kNone) {
     return router_.Finish(ticket, SnapshotRefusal(read->obstacle, part.sources.front().partition,
                                                   context_.card.name));

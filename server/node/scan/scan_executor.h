@@ -8,7 +8,8 @@
 // advanced and the page is read again.
 //
 // If a transaction has locked a key of the page, the part claims its range in all its partitions,
-// which keeps younger transactions out, and is read again when the locks are gone.
+// which keeps younger transactions out, and is read again when the locks are gone. It gives up its
+// claims if a lock cannot go, because its home has no majority.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -89,6 +90,8 @@ class ScanExecutor final : public Executor {
   void Wait(Part part);
   [[nodiscard]] bool IsReady(const Source& source) const;
   [[nodiscard]] bool AwaitsLocks(const Part& part, const Source& source) const;
+  [[nodiscard]] std::optional<PartitionId> FindLostHome(const Part& part,
+                                                        const Request& request) const;
   [[nodiscard]] bool IsLost(const Source& source) const;
 
   // Starts the part's read, or reroutes or ends the part. Returns false if it still has to wait.

@@ -17,7 +17,7 @@ void Errands::Send(Errand errand, Instant deadline, Done done) {
 }
 
 void Errands::Send(Errand errand, Done done) {
-  const Duration patience = kPatience + 4 * shard_.replicas->longest_round_trip();
+  const Duration patience = kPatience + 4 * shard_.replicas->Slack();
   Send(std::move(errand), shard_.context.now + patience, std::move(done));
 }
 

@@ -59,8 +59,8 @@ void Holds::ReadOn() {
     const bool goes_on = is_held && reading.status.ok() && reading.held.bytes <= kMaxReadBytes;
     if (goes_on) {
       const Ticket read{std::exchange(next_read_, next_read_ + shard_.context.shard.count)};
-      shard_.effects.reads.push_back(
-          {read, request.partition, keys[reading.asked].key, HoldOf(request).omit_values});
+      shard_.effects.reads.push_back({read, request.partition, keys[reading.asked].key,
+                                      HoldOf(request).omit_values, request.deadline});
       reads_.emplace(read, std::pair(ticket, reading.asked++));
       ++reading.in_flight;
     }
@@ -96,6 +96,7 @@ void Holds::OnRead(Ticket read, StatusOr<std::optional<storage::StoredValue>> va
 
 void Holds::OnAllRead(Ticket ticket, Reading reading) {
   const Request& request = shard_.RequestOf(ticket);
+  shard_.replicas->disk_delay().Note(shard_.context.now - request.since, shard_.context.now);
   const Hold hold = HoldOf(request);
   const LockTable::Place place(hold.age, ticket);
   Claim* claim = shard_.locks.Find(request.partition, place);
@@ -103,7 +104,8 @@ void Holds::OnAllRead(Ticket ticket, Reading reading) {
   if (claim == nullptr || !shard_.Reigns(request.partition) || !reading.status.ok() ||
       request.answered) {
     shard_.locks.Remove(request.partition, place);
-    if (!reading.status.ok()) return shard_.router.OnDamaged(ticket, reading.status);
+    if (!reading.status.ok())
+      return shard_.router.OnUnread(ticket, request.partition, reading.status);
     return shard_.Reply(ticket, Broken{});
   }
   KVD_CHECK(claim->state == Claim::State::kGranted, "a hold reads only while it is granted");
@@ -111,6 +113,7 @@ void Holds::OnAllRead(Ticket ticket, Reading reading) {
   if (held.bytes > hold.max_bytes) held.values.clear();
   if (!JudgeExpiry(ticket, held, *claim)) return;
   claim->until = shard_.context.now + shard_.locks.lapse();
+  claim->kept_until = request.deadline;
   if (!hold.is_alone) return shard_.Reply(ticket, std::move(held));
   shard_.locks.Remove(request.partition, place);
   shard_.gets.AnswerIfOwner(ticket, std::move(held));

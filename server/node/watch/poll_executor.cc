@@ -54,11 +54,6 @@ const WatchPoll& PollExecutor::PollOf(Ticket ticket) {
   return std::get<WatchPoll>(router_.table().Find(ticket)->operation);
 }
 
-bool PollExecutor::Owns(PartitionId partition) const {
-  const raft::Replica* replica = replicas_->Find(partition);
-  return replica != nullptr && replica->role() == raft::Role::kLeader;
-}
-
 // A cursor beyond the applied entries is lost only if this owner is confirmed and has caught up.
 Verdict PollExecutor::Judge(const WatchCursor& cursor) const {
   const LocalReplica& replica = *replicas_->Get(cursor.partition);
@@ -109,8 +104,9 @@ void PollExecutor::Begin(Ticket ticket) {
   const WatchPoll& poll = PollOf(ticket);
   std::vector<WatchCursor> cursors;
   cursors.reserve(poll.cursors.size());
-  std::ranges::copy_if(poll.cursors, std::back_inserter(cursors),
-                       [this](const WatchCursor& cursor) { return Owns(cursor.partition); });
+  std::ranges::copy_if(
+      poll.cursors, std::back_inserter(cursors),
+      [this](const WatchCursor& cursor) { return replicas_->Owns(cursor.partition); });
   if (cursors.empty()) return router_.RouteElsewhere(ticket, context_.now);
   const auto needs_confirmation = [&](const WatchCursor& cursor) {
     return Judge(cursor) != Verdict::kSame ||
@@ -144,7 +140,8 @@ void PollExecutor::OnConfirmed(const raft::ConfirmedRead& read) {
 bool PollExecutor::TryServe(Confirming& poll) {
   const auto is_lost = [&](size_t i) {
     const PartitionId partition = poll.cursors[i].partition;
-    return !Owns(partition) || replicas_->Find(partition)->term() != poll.confirmations[i].term;
+    return !replicas_->Owns(partition) ||
+           replicas_->Find(partition)->term() != poll.confirmations[i].term;
   };
   const bool is_answered = router_.table().Find(poll.ticket)->answered;
   for (size_t i = 0; i < poll.cursors.size() && !is_answered; ++i) {
@@ -216,15 +213,24 @@ void PollExecutor::Serve(Ticket ticket, std::vector<WatchCursor> cursors, bool m
   page.as_of = AsOf(poll.query, cursors);
   page.cursors = std::move(cursors);
   if (!reads) return Answer(ticket, std::move(page));
+  // A damaged node reads one partition at a time, to know which one fails.
+  if (router_.damage().is_found() && on_disk.size() > 1) {
+    on_disk.resize(1);
+    page.behind = true;
+  }
+  const auto only = on_disk.size() == 1 ? std::optional(on_disk.front().partition) : std::nullopt;
   effects_.event_reads.push_back({ticket, poll.query, std::move(on_disk), poll.max_bytes - bytes,
                                   router_.table().Find(ticket)->deadline});
-  reading_.emplace(ticket, std::move(page));
+  reading_.emplace(ticket, Reading{std::move(page), only});
 }
 
 void PollExecutor::OnEventsRead(Ticket ticket, StatusOr<WatchPage> read) {
   KVD_CHECK(reading_.contains(ticket), "each read of events is answered once");
-  WatchPage page = std::move(reading_.extract(ticket).mapped());
-  if (!read.ok()) return router_.OnDamaged(ticket, read.status());
+  auto [page, only] = std::move(reading_.extract(ticket).mapped());
+  if (!read.ok()) {
+    return only ? router_.OnUnread(ticket, *only, read.status())
+                : router_.RouteElsewhere(ticket, context_.now);
+  }
   std::ranges::move(read->events, std::back_inserter(page.events));
   for (WatchCursor& moved : read->cursors) {
     WatchCursor& cursor = *CursorOf(moved.partition, page.cursors);
@@ -264,7 +270,7 @@ void PollExecutor::OnApplied(const partition::Applied& applied) {
     return;
   }
   // Leads() holds until OnLeaderChanged() has ended the polls that wait for the partition.
-  if (!Owns(partition) && !replicas_->Get(partition)->Leads()) return;
+  if (!replicas_->Owns(partition) && !replicas_->Get(partition)->Leads()) return;
   partition::EventBatch::Reader events(*applied.events);
   while (const auto event = events.Next()) {
     index_.ForEach(event->key,
@@ -284,7 +290,7 @@ void PollExecutor::NoteChange(Ticket ticket, PartitionId partition, Index index)
 }
 
 void PollExecutor::OnLeaderChanged(PartitionId partition) {
-  if (!Owns(partition)) WakeAllOf(partition);
+  if (!replicas_->Owns(partition)) WakeAllOf(partition);
 }
 
 void PollExecutor::OnReplicaRemoved(PartitionId partition) {

@@ -85,7 +85,6 @@ class PollExecutor final : public Executor {
   };
 
   [[nodiscard]] const WatchPoll& PollOf(Ticket ticket);
-  [[nodiscard]] bool Owns(PartitionId partition) const;
   [[nodiscard]] partition::History::Verdict Judge(const WatchCursor& cursor) const;
   void Stamp(WatchCursor& cursor, Index known_through) const;
   [[nodiscard]] UnixMillis AsOf(const WatchQuery& query,
@@ -117,7 +116,11 @@ class PollExecutor final : public Executor {
   // Each has one Raft read id per cursor. These are consecutive, and the first is the map's key.
   std::map<uint64_t, Confirming> confirming_;
   uint64_t next_read_id_ = kFirstReadId;
-  std::map<Ticket, WatchPage> reading_;  // What was found in memory, while the disk is read.
+  struct Reading {
+    WatchPage page;                   // What was found in memory.
+    std::optional<PartitionId> only;  // Set if one partition is read from the disk.
+  };
+  std::map<Ticket, Reading> reading_;
 
   LookupMap<Ticket, Waiting> waiting_;
   QueryIndex index_;

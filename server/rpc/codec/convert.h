@@ -91,6 +91,7 @@ using Asked = std::variant<node::Operation, Refusal>;
 [[nodiscard]] Asked FromProto(pb::AbortJobRequest& in);
 [[nodiscard]] Asked FromProto(pb::ListJobsRequest& in);
 [[nodiscard]] Asked FromProto(pb::ListGroupsRequest& in);
+[[nodiscard]] Asked FromProto(pb::VerifyPartitionRequest& in);
 [[nodiscard]] Asked FromProto(pb::ClaimCopyRequest& in);
 [[nodiscard]] Asked FromProto(pb::ListCopyClaimsRequest& in);
 [[nodiscard]] Asked PlanFromProto(pb::ChangeRequest& in);
@@ -112,6 +113,7 @@ void ToProto(node::Answer answer, pb::PlanResponse& out);
 void ToProto(node::Answer answer, pb::JobResponse& out);
 void ToProto(node::Answer answer, pb::ListJobsResponse& out);
 void ToProto(node::Answer answer, pb::ListGroupsResponse& out);
+void ToProto(node::Answer answer, pb::VerifyPartitionResponse& out);
 void ToProto(node::Answer answer, pb::ClaimCopyResponse& out);
 void ToProto(node::Answer answer, pb::ListCopyClaimsResponse& out);
 

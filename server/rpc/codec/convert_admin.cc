@@ -108,6 +108,10 @@ struct WriteRequest {
     out.mutable_groups();
     if (list.partition) out.mutable_groups()->set_partition(list.partition->value);
   }
+  void operator()(const node::VerifyPartition& verify) const {
+    out.mutable_verify()->set_partition(verify.partition.value);
+    out.mutable_verify()->set_run(verify.run);
+  }
   void operator()(const node::ClaimCopy& copy) const {
     WriteClaim(copy.claim, *out.mutable_claim()->mutable_claim());
     out.mutable_claim()->set_release(copy.release);
@@ -349,6 +353,9 @@ std::optional<node::Administer> ReadAdmin(const peer_pb::Forward::Administer& in
       return node::Administer{ReadList(in.list())};
     case Case::kGroups:
       return node::Administer{ReadList(in.groups())};
+    case Case::kVerify:
+      return node::Administer{
+          node::VerifyPartition{PartitionId{in.verify().partition()}, in.verify().run()}};
     case Case::kClaim:
       return ReadClaim(in.claim());
     case Case::kClaims:

@@ -8,6 +8,7 @@
 #include "common/check.h"
 #include "server/rpc/codec/convert.h"
 #include "server/rpc/codec/convert_frame.h"
+#include "server/rpc/codec/convert_repair.h"
 #include "server/rpc/codec/convert_transaction.h"
 #include "server/rpc/codec/convert_write.h"
 
@@ -354,6 +355,9 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
     status.mutable_load()->set_rules_variant(node.rules_variant);
     status.mutable_load()->set_users_variant(node.users_variant);
     status.mutable_load()->set_reload_failed(node.load->configured.reload_failed);
+    status.mutable_load()->set_memory_needed_bytes(node.load->configured.memory_needed_bytes);
+    status.mutable_load()->set_memory_limit_bytes(node.load->configured.memory_limit_bytes);
+    WriteDamage(node.load->damage, *status.mutable_load());
     if (node.load->locks != node::LockLoad())
       WriteLocks(node.load->locks, *status.mutable_load()->mutable_locks());
   }

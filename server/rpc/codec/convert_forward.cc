@@ -80,6 +80,7 @@ struct WriteResult {
   void operator()(const node::PlanView& plan) const { WriteAdmin(plan, *out.mutable_plan()); }
   void operator()(const node::Jobs& jobs) const { WriteAdmin(jobs, *out.mutable_jobs()); }
   void operator()(const node::Groups& groups) const { WriteAdmin(groups, *out.mutable_groups()); }
+  void operator()(const node::Verification& one) const { WriteAdmin(one, *out.mutable_verified()); }
   void operator()(const node::CopyClaims& all) const { WriteAdmin(all, *out.mutable_claims()); }
   void operator()(node::ScanPage& page) const { WriteScan(std::move(page), *out.mutable_page()); }
   void operator()(const node::WatchPage& page) const { WriteWatch(page, *out.mutable_watch()); }
@@ -112,6 +113,8 @@ std::optional<node::Result> ReadResult(peer_pb::ForwardReply& in) {
     case peer_pb::ForwardReply::kGroups:
       if (auto groups = ReadAdmin(in.groups())) return *std::move(groups);
       return std::nullopt;
+    case peer_pb::ForwardReply::kVerified:
+      return ReadAdmin(in.verified());
     case peer_pb::ForwardReply::kClaims:
       if (auto claims = ReadAdmin(in.claims())) return *std::move(claims);
       return std::nullopt;

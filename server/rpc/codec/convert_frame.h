@@ -29,6 +29,7 @@ namespace kvd::rpc {
 [[nodiscard]] node::PlanView ReadAdmin(const pb::PlanResponse& in);
 [[nodiscard]] std::optional<node::Jobs> ReadAdmin(const pb::ListJobsResponse& in);
 [[nodiscard]] std::optional<node::Groups> ReadAdmin(const pb::ListGroupsResponse& in);
+[[nodiscard]] node::Verification ReadAdmin(const pb::VerifyPartitionResponse& in);
 [[nodiscard]] std::optional<node::CopyClaims> ReadAdmin(const pb::ListCopyClaimsResponse& in);
 [[nodiscard]] std::optional<node::Membership> Read(const peer_pb::Membership& in);
 
@@ -59,6 +60,7 @@ void WriteAdmin(const node::Administer& in, peer_pb::Forward::Administer& out);
 void WriteAdmin(const node::PlanView& in, pb::PlanResponse& out);
 void WriteAdmin(const node::Jobs& in, pb::ListJobsResponse& out);
 void WriteAdmin(const node::Groups& in, pb::ListGroupsResponse& out);
+void WriteAdmin(const node::Verification& in, pb::VerifyPartitionResponse& out);
 void WriteAdmin(const node::CopyClaims& in, pb::ListCopyClaimsResponse& out);
 void Write(const node::Membership& in, peer_pb::Membership& out);
 

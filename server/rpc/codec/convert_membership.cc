@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/rpc/codec/convert_frame.h"
+#include "server/rpc/codec/convert_repair.h"
 
 namespace kvd::rpc {
 namespace {
@@ -211,6 +212,7 @@ std::optional<node::Membership> Read(const peer_pb::Membership& in) {
     out.step_answers.push_back(*answer);
   }
   if (!ReadNews(in, out)) return std::nullopt;
+  ReadRepair(in, out);
   return out;
 }
 
@@ -243,6 +245,7 @@ void Write(const node::Membership& in, peer_pb::Membership& out) {
   for (const node::Step& each : in.steps) Write(each, *out.add_steps());
   for (const node::StepAnswer& each : in.step_answers) Write(each, *out.add_step_answers());
   WriteNews(in, out);
+  WriteRepair(in, out);
 }
 
 }  // namespace kvd::rpc

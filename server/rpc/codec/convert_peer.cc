@@ -6,6 +6,7 @@
 #include "server/node/core/shard.h"
 #include "server/rpc/codec/convert.h"
 #include "server/rpc/codec/convert_frame.h"
+#include "server/rpc/codec/convert_repair.h"
 #include "server/rpc/codec/convert_transaction.h"
 
 namespace kvd::rpc {
@@ -115,7 +116,11 @@ std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
   out.load.locks = ReadLocks(in.locks());
   out.load.configured = {.rules_digest = in.rules_digest(),
                          .users_digest = in.users_digest(),
-                         .reload_failed = in.reload_failed()};
+                         .reload_failed = in.reload_failed(),
+                         .memory_needed_bytes = in.memory_needed_bytes(),
+                         .memory_limit_bytes = in.memory_limit_bytes()};
+  out.load.damage = ReadDamage(in);
+  out.disk_delay = FromMilliseconds(in.disk_delay_ms());
   out.clock = in.clock_ms();
   for (const auto& clock : in.silent_clocks()) {
     out.silent_clocks.emplace_back(NodeId{clock.node()}, clock.ms());
@@ -161,6 +166,10 @@ void Write(const node::Heartbeat& in, peer_pb::Heartbeat& out) {
   out.set_rules_digest(in.load.configured.rules_digest);
   out.set_users_digest(in.load.configured.users_digest);
   out.set_reload_failed(in.load.configured.reload_failed);
+  out.set_memory_needed_bytes(in.load.configured.memory_needed_bytes);
+  out.set_memory_limit_bytes(in.load.configured.memory_limit_bytes);
+  WriteDamage(in.load.damage, out);
+  out.set_disk_delay_ms(ToMilliseconds(in.disk_delay));
   out.set_clock_ms(in.clock);
   for (const auto& [member, time] : in.silent_clocks) {
     auto& clock = *out.add_silent_clocks();

@@ -83,6 +83,7 @@ void FrameQueue::TakeNewer(node::Membership& from) {
   if (!from.topology.empty()) membership_.topology = std::move(from.topology);
   if (from.superseded_by) membership_.superseded_by = from.superseded_by;
   if (from.forgotten) membership_.forgotten = from.forgotten;
+  if (from.renewal) membership_.renewal = from.renewal;
 }
 
 // Queues a heartbeat. Its `settled` timestamp vouches for the freshness of the Raft messages sent
@@ -123,6 +124,8 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame frame) {
   Append(membership_.step_answers, frame.membership.step_answers);
   Append(membership_.announced, frame.membership.announced);
   Append(membership_.join_answers, frame.membership.join_answers);
+  Append(membership_.check_orders, frame.membership.check_orders);
+  Append(membership_.check_reports, frame.membership.check_reports);
   TakeNewer(frame.membership);
   Append(cuts_, frame.cuts);
   if (roll_calls_.size() < kMaxRollCalls) Append(roll_calls_, frame.roll_calls);

@@ -98,6 +98,8 @@ void AdminService::Start() {
         {service_, service_.IndexOf("ListCopyClaims"), loop_}, &FromProto, port_);
     LogLevelCall::New({service_, service_.IndexOf("SetLogLevel"), loop_}, port_, tuning_);
   }
+  AdminCall<pb::VerifyPartitionRequest, pb::VerifyPartitionResponse>::New(
+      {service_, service_.IndexOf("VerifyPartition"), loop_}, &FromProto, port_);
 }
 
 }  // namespace kvd::rpc

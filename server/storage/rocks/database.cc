@@ -1,8 +1,11 @@
 #include "server/storage/rocks/database.h"
 
 #include <fmt/format.h>
+#include <rocksdb/cache.h>
+#include <rocksdb/convenience.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/statistics.h>
+#include <rocksdb/table.h>
 
 #include <algorithm>
 #include <atomic>
@@ -15,6 +18,8 @@
 #include "server/storage/files.h"
 #include "server/storage/first_error.h"
 #include "server/storage/rocks/owned_files.h"
+#include "server/storage/rocks/range_deletions.h"
+#include "server/storage/rocks/watched_reads.h"
 
 namespace kvd::storage {
 
@@ -65,6 +70,10 @@ rocksdb::ReadOptions Bounded(const rocksdb::Slice& lower, const rocksdb::Slice& 
   return options;
 }
 
+std::string DamageMarkIn(const std::string& folder) {
+  return folder + "/DAMAGE_FOUND";
+}
+
 std::string_view View(const rocksdb::Slice& slice) {
   return {slice.data(), slice.size()};
 }
@@ -89,7 +98,9 @@ class Errors : public rocksdb::EventListener {
   }
 
   FirstError fatal;
-  FirstError damage{nullptr};
+  FirstError damage{[this](const Status& found) {
+    ReplaceFile(DamageMarkIn(path_), Message(found) + "\n").IgnoreError();
+  }};
   std::atomic<bool> has_merge_failed = false;
 
  private:
@@ -170,8 +181,10 @@ StatusOr<std::unique_ptr<Database>> Database::Open(rocksdb::Options options,
   options.listeners.push_back(errors);
   options.listeners.push_back(event_counters);
   options.statistics = event_counters->statistics();
-  options.env = FilesOfTheOwner();
-  options.sst_file_manager.reset(rocksdb::NewSstFileManager(options.env));
+  auto env =
+      rocksdb::NewCompositeEnv(std::make_shared<WatchedReads>(FilesOfTheOwner()->GetFileSystem()));
+  options.env = env.get();
+  options.sst_file_manager.reset(rocksdb::NewSstFileManager(FilesOfTheOwner()));
   options.sst_file_manager->SetCompactionBufferSize(kBeyondAnyDisk);
   // Existing files count against `compaction_space` too, which errs on the safe side.
   if (compaction_space)
@@ -179,7 +192,7 @@ StatusOr<std::unique_ptr<Database>> Database::Open(rocksdb::Options options,
   std::unique_ptr<rocksdb::DB> db;
   const rocksdb::Status opened = compat::OpenRocksDb(options, path, db);
   if (opened.ok()) {
-    return std::unique_ptr<Database>(new Database(path, std::move(errors),
+    return std::unique_ptr<Database>(new Database(path, std::move(env), std::move(errors),
                                                   std::move(event_counters),
                                                   options.sst_file_manager, std::move(db)));
   }
@@ -192,10 +205,12 @@ StatusOr<std::unique_ptr<Database>> Database::Open(rocksdb::Options options,
                  opened.IsNotSupported() ? "start the newer kvd that wrote it" : kCheckTheDisk);
 }
 
-Database::Database(std::string path, std::shared_ptr<Errors> errors,
+Database::Database(std::string path, std::unique_ptr<rocksdb::Env> env,
+                   std::shared_ptr<Errors> errors,
                    std::shared_ptr<const EventCounters> event_counters,
                    std::shared_ptr<rocksdb::SstFileManager> files, std::unique_ptr<rocksdb::DB> db)
     : path_(std::move(path)),
+      env_(std::move(env)),
       errors_(std::move(errors)),
       event_counters_(std::move(event_counters)),
       files_(std::move(files)),
@@ -215,6 +230,57 @@ Status Database::damage() const {
   return errors_->damage.Check();
 }
 
+bool Database::was_damaged() const {
+  return env_->FileExists(DamageMarkIn(path_)).ok();
+}
+
+void Database::ForgetEarlierDamage() const {
+  RemoveFile(DamageMarkIn(path_)).IgnoreError();
+}
+
+std::vector<Database::File> Database::Files() const {
+  std::vector<rocksdb::LiveFileMetaData> live;
+  db_->GetLiveFilesMetaData(&live);
+  std::vector<File> files;
+  files.reserve(live.size());
+  for (const rocksdb::LiveFileMetaData& file : live) {
+    files.push_back(
+        {path_ + "/" + file.relative_filename, file.size, file.smallestkey, file.largestkey});
+  }
+  return files;
+}
+
+bool Database::Verify(const File& file, const std::shared_ptr<rocksdb::RateLimiter>& pace) const {
+  rocksdb::Options options;  // With a block cache of its own.
+  options.env = env_.get();
+  options.rate_limiter = pace;
+  rocksdb::ReadOptions read;
+  read.fill_cache = false;
+  read.rate_limiter_priority = rocksdb::Env::IO_LOW;
+  for (const bool is_direct : {true, false}) {  // Some file systems have no direct I/O.
+    rocksdb::EnvOptions access;
+    access.use_direct_reads = is_direct;
+    const auto verified = rocksdb::VerifySstFileChecksum(options, access, read, file.path);
+    if (verified.ok()) return true;
+    if (verified.IsIOError()) continue;
+    errors_->damage.Fail(MakeStatus(StatusCode::kDataLoss,
+                                    fmt::format("verify {}: {}", file.path, verified.ToString())));
+    break;
+  }
+  return false;
+}
+
+void Database::EmptyCache() const {
+  const rocksdb::Options options = db_->GetOptions();
+  options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>()
+      ->block_cache->EraseUnRefEntries();
+}
+
+bool Database::is_slow() const {
+  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-static-cast-downcast): Open() has put it there.
+  return static_cast<const WatchedReads&>(*env_->GetFileSystem()).is_slow();
+}
+
 Status Database::Fatal(const rocksdb::Status& status, std::string_view doing) const {
   Status error = Convert(status, fmt::format("{} {}", doing, path_), kMustStop);
   errors_->fatal.Fail(error);
@@ -222,6 +288,7 @@ Status Database::Fatal(const rocksdb::Status& status, std::string_view doing) co
 }
 
 Status Database::ReadError(const rocksdb::Status& status) const {
+  if (status.IsPathNotFound()) return ReadError(rocksdb::Status::Corruption(status.ToString()));
   // RocksDB 7.8 may lose data if it continues after an I/O error on a read. Detected corruption
   // does not spread, so it is not fatal.
   if (!status.IsCorruption()) return Fatal(status, "read");
@@ -266,15 +333,21 @@ std::optional<Database::Known> Database::Peek(const std::string& key) const {
 }
 
 StatusOr<std::optional<Database::Record>> Database::Glance(const std::string& from,
-                                                           const std::string& to) const {
+                                                           const std::string& to,
+                                                           bool ignores_range_deletions) const {
   rocksdb::ReadOptions options;
   options.fill_cache = false;
+  options.ignore_range_deletions = ignores_range_deletions;
   std::optional<Record> first;
   const auto take = [&](std::string_view key, std::string_view value) {
     first = Record{.key = std::string(key), .value = std::string(value)};
     return false;
   };
-  KVD_RETURN_IF_ERROR(VisitWith(std::move(options), from, to, take).status());
+  KVD_RETURN_IF_ERROR(Check());
+  const rocksdb::Slice lower(from);
+  const rocksdb::Slice upper(to);
+  const std::unique_ptr<rocksdb::Iterator> it(db_->NewIterator(Bounded(lower, upper, options)));
+  KVD_RETURN_IF_ERROR(Walk(*it, from, to, take).status());
   return first;
 }
 
@@ -326,14 +399,15 @@ StatusOr<std::optional<std::string>> Database::VisitWith(rocksdb::ReadOptions op
   KVD_RETURN_IF_ERROR(Check());
   const rocksdb::Slice lower(from);
   const rocksdb::Slice upper(to);
+  RangeDeletionGuard guard(options);
   const std::unique_ptr<rocksdb::Iterator> it(
       db_->NewIterator(Bounded(lower, upper, std::move(options))));
-  return Walk(*it, from, to, visit);
+  return Walk(*it, from, to, visit, &guard);
 }
 
 StatusOr<std::optional<std::string>> Database::Walk(rocksdb::Iterator& it, const std::string& from,
-                                                    const std::string& to,
-                                                    const Visitor& visit) const {
+                                                    const std::string& to, const Visitor& visit,
+                                                    const RangeDeletionGuard* guard) const {
   for (it.Seek(from); it.Valid(); it.Next()) {
     KVD_ASSIGN_OR_RETURN(const bool go_on, visit(View(it.key()), View(it.value())));
     if (!go_on) break;
@@ -344,6 +418,7 @@ StatusOr<std::optional<std::string>> Database::Walk(rocksdb::Iterator& it, const
   if (gave_up) status = it.GetProperty("rocksdb.iterator.internal-key", &reached);
   if (!status.ok()) return ReadError(status);
   status = first_blocks_.Check(*db_, it, from, reached);
+  if (status.ok() && guard != nullptr) status = guard->Check(*db_, from, reached);
   if (!status.ok()) return ReadError(status);
   if (gave_up) return reached;
   return std::nullopt;

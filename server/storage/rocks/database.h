@@ -17,6 +17,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/status.h"
 #include "server/storage/rocks/figures.h"
@@ -31,6 +32,7 @@ namespace kvd::storage {
 class Errors;
 
 class EventCounters;
+class RangeDeletionGuard;
 
 class Database {
  public:
@@ -57,6 +59,26 @@ class Database {
   // and written.
   [[nodiscard]] Status damage() const;
 
+  // Whether damage was found in this run or an earlier one. A file in the folder says so.
+  [[nodiscard]] bool was_damaged() const;
+  void ForgetEarlierDamage() const;
+
+  struct File {
+    std::string path;
+    uint64_t bytes = 0;
+    std::string first_key;
+    std::string last_key;
+  };
+  [[nodiscard]] std::vector<File> Files() const;  // Newer data first.
+
+  // Reads a file past the caches, at `pace` unless that is null, and returns whether it is sound.
+  // If not, it has vanished or cannot be opened, or damage() says what is wrong.
+  [[nodiscard]] bool Verify(const File& file,
+                            const std::shared_ptr<rocksdb::RateLimiter>& pace) const;
+
+  void EmptyCache() const;
+  [[nodiscard]] bool is_slow() const;
+
   // Write() applies `batch`; Flush() flushes the memtables. Any error makes the database unusable.
   [[nodiscard]] Status Write(const rocksdb::WriteOptions& options, rocksdb::WriteBatch& batch);
   [[nodiscard]] Status Flush();
@@ -66,7 +88,7 @@ class Database {
     std::string value;
   };
 
-  // Reads `key`; nullopt if absent. A damaged block is DATA_LOSS; a disk error is fatal.
+  // Reads `key`; nullopt if absent. A damaged block or a bad sector is DATA_LOSS.
   [[nodiscard]] StatusOr<std::optional<std::string>> Get(const rocksdb::ReadOptions& options,
                                                          const std::string& key) const;
 
@@ -76,9 +98,11 @@ class Database {
   };
   [[nodiscard]] std::optional<Known> Peek(const std::string& key) const;
 
-  // The first record in [from, to). Does not fill the block cache.
+  // The first record in [from, to). Does not fill the block cache. Damage may hide records in
+  // silence unless range deletions are ignored (range_deletions.h).
   [[nodiscard]] StatusOr<std::optional<Record>> Glance(const std::string& from,
-                                                       const std::string& to) const;
+                                                       const std::string& to,
+                                                       bool ignores_range_deletions = false) const;
 
   // Visits the records in [from, to), in order and from one snapshot, until `visit` returns false
   // or fails. After an error, the records already visited may be wrong.
@@ -114,7 +138,8 @@ class Database {
                                                                    const Visitor& visit) const;
 
   // Visits several ranges of one moment with one iterator, which costs as much to create as to
-  // seek. Must be destroyed before the moment. Confined to one thread.
+  // seek. Must be destroyed before the moment. Confined to one thread. Only for the key index,
+  // which no range deletion reaches.
   class Cursor {
    public:
     Cursor(const Database& db, const Moment& moment, uint64_t max_skips)
@@ -174,7 +199,7 @@ class Database {
   [[nodiscard]] RocksFigures figures() const;
 
  private:
-  Database(std::string path, std::shared_ptr<Errors> errors,
+  Database(std::string path, std::unique_ptr<rocksdb::Env> env, std::shared_ptr<Errors> errors,
            std::shared_ptr<const EventCounters> event_counters,
            std::shared_ptr<rocksdb::SstFileManager> files, std::unique_ptr<rocksdb::DB> db);
 
@@ -182,14 +207,14 @@ class Database {
                                                                const std::string& from,
                                                                const std::string& to,
                                                                const Visitor& visit) const;
-  [[nodiscard]] StatusOr<std::optional<std::string>> Walk(rocksdb::Iterator& it,
-                                                          const std::string& from,
-                                                          const std::string& to,
-                                                          const Visitor& visit) const;
+  [[nodiscard]] StatusOr<std::optional<std::string>> Walk(
+      rocksdb::Iterator& it, const std::string& from, const std::string& to, const Visitor& visit,
+      const RangeDeletionGuard* guard = nullptr) const;
   [[nodiscard]] Status Fatal(const rocksdb::Status& status, std::string_view doing) const;
   [[nodiscard]] Status ReadError(const rocksdb::Status& status) const;
 
   const std::string path_;
+  const std::unique_ptr<rocksdb::Env> env_;  // Its file system is a WatchedReads.
   const std::shared_ptr<Errors> errors_;
   const std::shared_ptr<const EventCounters> event_counters_;
   const std::shared_ptr<rocksdb::SstFileManager> files_;

@@ -18,6 +18,9 @@ struct RocksFigures {
   uint64_t running_flushes = 0;
   uint64_t unindexed_partitions = 0;  // Those that the key index does not cover yet.
 
+  uint64_t scrubbed_bytes = 0;       // Of the files whose checksums were verified.
+  uint64_t scrub_backlog_bytes = 0;  // Of those that are due.
+
   uint64_t block_cache_hits = 0;
   uint64_t block_cache_misses = 0;
 

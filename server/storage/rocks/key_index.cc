@@ -51,7 +51,7 @@ class RocksIndexReader final : public IndexReader {
       : db_(db), on_seek_(on_seek), unindexed_(std::move(unindexed)), moment_(db) {}
 
   [[nodiscard]] bool Covers(PartitionId partition) const override {
-    return !unindexed_->contains(partition);
+    return unindexed_ && !unindexed_->contains(partition);
   }
 
   [[nodiscard]] StatusOr<AppliedRecord> Applied(PartitionId partition) const override {
@@ -136,7 +136,7 @@ Status KeyIndex::Write(std::span<const StoreBatch::Change* const> changes,
       MustAdd(batch.Delete(KeyIndexKey({gone->key, gone->partition, gone->generation})));
       ++deleted;
     } else if (const auto* set = std::get_if<StoreBatch::SetApplied>(change)) {
-      if (unindexed->contains(set->partition)) continue;
+      if (!unindexed || unindexed->contains(set->partition)) continue;
       MustAdd(batch.Put(SealKey(set->partition), SealOf(EncodeApplied(set->record))));
     } else if (const auto dropped = DroppedBy(*change)) {
       // Also a seal that this batch has set goes with its partition.

@@ -49,6 +49,7 @@ class KeyIndex {
 
   // Finds out which of `partitions`, those with an applied record, have yet to be indexed, and
   // starts the thread. Call it before all else. A partition that cannot be read stays unindexed.
+  // Without this call, as when damage hides which partitions exist, the index covers none.
   void Start(std::span<const PartitionId> partitions);
 
   // Writes `batch`, which holds `changes`, together with what they change in the index.
@@ -60,7 +61,10 @@ class KeyIndex {
   // The thread writes nothing while the disk lacks space.
   void SetHasSpace(bool has_space) ABSL_LOCKS_EXCLUDED(mu_);
 
-  [[nodiscard]] size_t unindexed() const { return Unindexed()->size(); }
+  [[nodiscard]] size_t unindexed() const {
+    const auto unindexed = Unindexed();
+    return unindexed ? unindexed->size() : 0;
+  }
 
  private:
   using Partitions = std::set<PartitionId>;
@@ -87,7 +91,7 @@ class KeyIndex {
 
   absl::Mutex write_mu_;  // Held while a batch of the store is written.
   mutable absl::Mutex mu_ ABSL_ACQUIRED_AFTER(write_mu_);
-  std::shared_ptr<const Partitions> unindexed_ ABSL_GUARDED_BY(mu_);
+  std::shared_ptr<const Partitions> unindexed_ ABSL_GUARDED_BY(mu_);  // Null before Start().
   Drops unpurged_ ABSL_GUARDED_BY(mu_);
   uint64_t drops_ ABSL_GUARDED_BY(mu_) = 0;
   bool has_space_ ABSL_GUARDED_BY(mu_) = true;

@@ -23,8 +23,10 @@
 #include "server/storage/rocks/key_filters.h"
 #include "server/storage/rocks/key_index.h"
 #include "server/storage/rocks/merge_trigger.h"
+#include "server/storage/rocks/readable_keys.h"
 #include "server/storage/rocks/reclaimer.h"
 #include "server/storage/rocks/rocks_range.h"
+#include "server/storage/rocks/scrubber.h"
 
 namespace kvd::storage {
 namespace {
@@ -232,12 +234,13 @@ class RocksStore : public StoreOnDisk {
         reclaimer_(*db_, sizing_.write_buffer_bytes / 4),
         index_(*db_, {.purge_after = options.purge_after,
                       .on_deleted = std::bind_front(&Reclaimer::OnEntriesDeleted, &reclaimer_),
-                      .on_seek = [this] { trigger_.OnSeek(); }}) {}
+                      .on_seek = [this] { trigger_.OnSeek(); }}),
+        scrubber_(*db_, options.scrub_every) {}
 
   [[nodiscard]] Status StartIndex() {
-    KVD_ASSIGN_OR_RETURN(const std::vector<PartitionId> partitions, Partitions());
-    index_.Start(partitions);
-    return OkStatus();
+    const auto partitions = Partitions();
+    if (partitions.ok()) index_.Start(*partitions);
+    return db_->damage().ok() ? partitions.status() : OkStatus();
   }
 
   [[nodiscard]] Status Write(StoreBatch batch) override {
@@ -256,7 +259,8 @@ class RocksStore : public StoreOnDisk {
     KVD_RETURN_IF_ERROR(db_->Check());
     if (!filters_.MayHold(partition, generation, key)) return std::nullopt;
     KVD_ASSIGN_OR_RETURN(const auto value, Get(partition, generation, key));
-    if (!value) filters_.OnMiss(partition, generation);
+    // On a slow disk, reading a partition for its filter would hold up all writes.
+    if (!value && !is_slow()) filters_.OnMiss(partition, generation);
     return HeadOf(value);
   }
 
@@ -295,10 +299,17 @@ class RocksStore : public StoreOnDisk {
     return OkStatus();
   }
   [[nodiscard]] uint64_t disk_bytes() const override { return db_->disk_bytes(); }
+  [[nodiscard]] bool is_slow() const override { return db_->is_slow(); }
+  [[nodiscard]] Status VerifyFiles(PartitionId partition, uint64_t run,
+                                   const IsCancelled& is_cancelled) const override {
+    return scrubber_.VerifyFiles(partition, run, is_cancelled);
+  }
+  [[nodiscard]] StatusOr<bool> VisitNames(const NameVisitor& visit) const override;
   [[nodiscard]] Status damage() const override { return db_->damage(); }
   [[nodiscard]] RocksFigures figures() const override {
     RocksFigures figures = db_->figures();
     figures.unindexed_partitions = index_.unindexed();
+    scrubber_.AddTo(figures);
     return figures;
   }
   void SetFreeSpace(uint64_t free_bytes) override {
@@ -317,6 +328,7 @@ class RocksStore : public StoreOnDisk {
   MergeTrigger trigger_;
   Reclaimer reclaimer_;
   KeyIndex index_;
+  mutable Scrubber scrubber_;
 };
 
 StatusOr<std::optional<StoredValue>> RocksStore::Get(PartitionId partition, Generation generation,
@@ -378,7 +390,8 @@ StatusOr<std::vector<PartitionId>> RocksStore::Partitions() const {
   std::string from = AppliedKey(PartitionId{0});
   const std::string end = EndOfPartition(PartitionId{std::numeric_limits<uint32_t>::max()});
   while (true) {
-    KVD_ASSIGN_OR_RETURN(const auto record, db_->Glance(from, end));
+    KVD_ASSIGN_OR_RETURN(const auto record,
+                         db_->Glance(from, end, /*ignores_range_deletions=*/true));
     if (!record) return partitions;
     const auto partition = PartitionOfDataKey(record->key);
     if (!partition) {
@@ -387,10 +400,28 @@ StatusOr<std::vector<PartitionId>> RocksStore::Partitions() const {
                                     "writes",
                                     record->key.size()));
     }
-    // A partition without an applied record holds only an incompletely received snapshot.
-    if (record->key == AppliedKey(*partition)) partitions.push_back(*partition);
+    // A partition without an applied record is dropped, or has only a part of a snapshot.
+    rocksdb::ReadOptions uncached;
+    uncached.fill_cache = false;
+    KVD_ASSIGN_OR_RETURN(const auto applied, db_->Get(uncached, AppliedKey(*partition)));
+    if (applied) partitions.push_back(*partition);
     from = EndOfPartition(*partition);
   }
+}
+
+StatusOr<bool> RocksStore::VisitNames(const NameVisitor& visit) const {
+  const KeyRange index{KeyIndexBound(""), EndOfKeyIndex()};
+  std::string buffer;
+  const auto show = [&](std::string_view key) {
+    const auto name = index.Contains(key) ? ParseKeyIndexKey(key, buffer) : ParseDataKey(key);
+    return name ? visit(*name) : OkStatus();
+  };
+  bool is_index_whole = true;
+  for (std::vector<Database::File> files = db_->Files(); !files.empty(); files.pop_back()) {
+    KVD_ASSIGN_OR_RETURN(const std::string hidden_below, VisitReadableKeys(files.back(), show));
+    is_index_whole = is_index_whole && hidden_below <= index.start;
+  }
+  return is_index_whole;
 }
 
 StatusOr<std::optional<AppliedRecord>> RocksStore::Applied(PartitionId partition, Tier tier) const {
@@ -418,6 +449,8 @@ rocksdb::CompressionType CompressionType(Compression compression) {
 
 rocksdb::Options StoreOptions(const RocksStoreOptions& options) {
   rocksdb::Options rocks = SafeOptions(options.must_exist);
+  rocks.paranoid_checks = !options.for_salvage;
+  rocks.disable_auto_compactions = options.for_salvage;
   rocks.write_buffer_size = options.sizing.memtable_bytes();
   rocks.compression = CompressionType(options.compression);
   // Small level-0 files are common, because adding or removing a replica causes a flush. Each such
@@ -472,7 +505,7 @@ StatusOr<std::unique_ptr<StoreOnDisk>> OpenRocksStore(const std::string& path,
       auto db, Database::Open(StoreOptions(options), path, options.on_fatal, options.free_bytes));
   auto store = std::make_unique<RocksStore>(std::move(db), options);
   if (options.free_bytes) store->SetFreeSpace(*options.free_bytes);
-  KVD_RETURN_IF_ERROR(store->StartIndex());
+  if (!options.for_salvage) KVD_RETURN_IF_ERROR(store->StartIndex());
   return store;
 }
 

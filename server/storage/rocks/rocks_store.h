@@ -13,6 +13,7 @@
 #include "common/clock.h"
 #include "common/compression.h"
 #include "common/status.h"
+#include "server/storage/index_reader.h"
 #include "server/storage/rocks/figures.h"
 #include "server/storage/sizing.h"
 #include "server/storage/store.h"
@@ -36,6 +37,12 @@ struct RocksStoreOptions {
   // How long the entries of a dropped partition stay in the key index, at least.
   Duration purge_after = std::chrono::seconds(30);
 
+  // Each file's checksums are verified once in this time; zero: never.
+  Duration scrub_every{};
+
+  // Opens the store also if some of its files cannot be opened, and merges none.
+  bool for_salvage = false;
+
   // Called once, on any thread, with the error that made the store unusable. Must stop the process.
   std::function<void(const Status&)> on_fatal;
 };
@@ -45,9 +52,15 @@ class StoreOnDisk : public Store {
   // Thread-safe. Never blocks on the disk.
   [[nodiscard]] virtual RocksFigures figures() const = 0;
 
-  // The first corruption that a read or a compaction found, or OK. Once a compaction has found
-  // corruption, no further compactions run.
+  // The first corruption that a read, a compaction or the scrubber found, or OK. Once a compaction
+  // has found corruption, no further compactions run.
   [[nodiscard]] virtual Status damage() const = 0;
+
+  // Visits the names of keys in all readable blocks, of the data and of the key index, older files
+  // first. Only Get() says whether such a key exists. Returns whether all of the index was
+  // readable.
+  using NameVisitor = std::function<Status(const IndexEntry&)>;
+  [[nodiscard]] virtual StatusOr<bool> VisitNames(const NameVisitor& visit) const = 0;
 
   // Reports the free disk space. A compaction runs only if it leaves enough space for flushes.
   virtual void SetFreeSpace(uint64_t free_bytes) = 0;

@@ -131,7 +131,9 @@ void TryChunk(std::string_view bytes) {
   const auto keys = transfers.Install(chunk->partition, point);
   if (!keys.ok()) return;
   Require(*keys == chunk->values.size() && machines.Digest(chunk->partition).ok());
-  Require(transfers.Read(kStream, chunk->partition, 1U << 20U).ok());
+  Require(
+      partition::Transfers::Read(*transfers.ReaderOf(kStream, chunk->partition).value(), 1U << 20U)
+          .ok());
 }
 
 // Of the cluster that the record names. What was heard since is remembered beside it.

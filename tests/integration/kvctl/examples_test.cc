@@ -131,6 +131,8 @@ const std::vector<Step>& Looks() {
       {"kvctl top"},
       {"kvctl top --interval 5s --count 12 -o json"},
       {"kvctl doctor"},
+      {"kvctl verify"},
+      {"kvctl verify --partition 7 -o json"},
       {"kvctl ring"},
       {"kvctl ring -o json"},
       {"kvctl nodes"},

@@ -310,13 +310,13 @@ void Clients::Answered(const AskedPtr& asked, uint32_t attempt,
     return End(asked);
   }
   last_refusal_ = refusal->message;
-  const bool absurd = refusal->reason == Reason::kDataDamaged ||
-                      refusal->reason == Reason::kInternal ||
-                      refusal->reason == Reason::kStaleRequest ||
-                      (refusal->reason == Reason::kBaseTooOld && !around_.swarm.is_aged()) ||
-                      refusal->reason == Reason::kBadRequest ||
-                      (refusal->reason == Reason::kNodeTooOld && !around_.swarm.begins_old) ||
-                      (refusal->reason == Reason::kRequestIdReused && !asked->reuses);
+  const bool absurd =
+      (refusal->reason == Reason::kDataDamaged && !around_.swarm.damage.strikes()) ||
+      refusal->reason == Reason::kInternal || refusal->reason == Reason::kStaleRequest ||
+      (refusal->reason == Reason::kBaseTooOld && !around_.swarm.is_aged()) ||
+      refusal->reason == Reason::kBadRequest ||
+      (refusal->reason == Reason::kNodeTooOld && !around_.swarm.begins_old) ||
+      (refusal->reason == Reason::kRequestIdReused && !asked->reuses);
   if (absurd) {
     around_.world.Fail(FailureKind::kWrong,
                        Describe(history_[asked->first]) + ": " + refusal->message);

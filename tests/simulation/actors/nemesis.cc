@@ -19,6 +19,7 @@ void Nemesis::Start() {
   if (swarm.crashes.strikes()) CrashWhileFounding();
   Repeat(swarm.full_disks, [this](Duration time) { FillDisk(time); });
   Repeat(swarm.clock_jumps, [this](Duration off) { around_.clocks.Jump(off); });
+  Repeat(swarm.damage, [this](Duration found_after) { rot_.Strike(found_after); });
 }
 
 // Founding is over so soon that what befalls it must be aimed.

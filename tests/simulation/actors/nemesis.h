@@ -7,6 +7,7 @@
 #include <memory>
 #include <vector>
 
+#include "tests/simulation/actors/bit_rot.h"
 #include "tests/simulation/actors/overload.h"
 #include "tests/simulation/machine/machine.h"
 #include "tests/simulation/machine/surroundings.h"
@@ -17,8 +18,8 @@ class Nemesis {
  public:
   using Machines = std::vector<std::unique_ptr<Machine>>;
 
-  Nemesis(const Surroundings& around, Machines& machines, Overload& overload)
-      : around_(around), machines_(machines), overload_(overload) {}
+  Nemesis(const Surroundings& around, Machines& machines, Overload& overload, BitRot& rot)
+      : around_(around), machines_(machines), overload_(overload), rot_(rot) {}
 
   void Start();
 
@@ -39,6 +40,7 @@ class Nemesis {
   const Surroundings& around_;
   Machines& machines_;
   Overload& overload_;
+  BitRot& rot_;
   bool healed_ = false;
 };
 

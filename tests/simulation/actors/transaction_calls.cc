@@ -76,8 +76,9 @@ void TransactionCalls::Judge(const Refusal& refusal) {
   around_.world.Trace("transactor", refusal.message);
   const Reason why = refusal.reason;
   if (why == Reason::kInternal || why == Reason::kBadRequest || why == Reason::kNotOwner ||
-      why == Reason::kDataDamaged || why == Reason::kRequestIdReused ||
-      why == Reason::kStaleRequest || (why == Reason::kNodeTooOld && !around_.swarm.begins_old)) {
+      (why == Reason::kDataDamaged && !around_.swarm.damage.strikes()) ||
+      why == Reason::kRequestIdReused || why == Reason::kStaleRequest ||
+      (why == Reason::kNodeTooOld && !around_.swarm.begins_old)) {
     around_.world.Fail(FailureKind::kWrong, "a transaction is refused: " + refusal.message);
   }
   if (is_patient_ && around_.swarm.distance == Duration::zero() &&

@@ -50,7 +50,7 @@ bool Trials::CutPair() {
   if (!around_.swarm.pair_cuts.strikes() || Running().size() < 3) return false;
   if (HasGroupOf(2)) return false;  // Both have to hear each other.
   CutAnyPair();
-  ExpectServedEverywhere();
+  ExpectServedEverywhere(Allow(kPromptly), "a third node hears both");
   around_.network.Heal();
   return true;
 }
@@ -103,6 +103,20 @@ bool Trials::StopWhenReady() {
     }
   }
   world.RunFor(kStoppedFor);
+  return true;
+}
+
+bool Trials::DamageSeveral() {
+  if (!rot_.is_possible()) return false;
+  if (around_.world.random().Chance(500'000)) {
+    rot_.LeaveOneSoundReplica();
+    return true;
+  }
+  for (Machine* machine : Running()) machine->process()->SetRestartObstacle("it is on trial");
+  rot_.DamageOwners();
+  around_.world.RunFor(around_.world.Between(Duration::zero(), std::chrono::seconds(3)));
+  ExpectServedEverywhere(2 * Allow(kPromptly), "a majority of the replicas is sound");
+  for (Machine* machine : Running()) machine->process()->SetRestartObstacle("");
   return true;
 }
 
@@ -214,17 +228,17 @@ bool Trials::IsServedWithout(const Machine& lost, PartitionId partition) const {
   });
 }
 
-void Trials::ExpectServedEverywhere() {
+void Trials::ExpectServedEverywhere(Duration within, std::string_view though) {
   for (Machine* machine : Running()) {
     const auto expect = [&](const std::vector<std::string>& keys, OpKind kind) {
       for (const std::string& key : keys) {
-        ExpectDone(*machine, key, kind, Allow(kPromptly), "a third node hears both");
+        ExpectDone(*machine, key, kind, within, though);
       }
     };
     expect(clients_.registers(), OpKind::kPut);
     expect(clients_.registers(), OpKind::kGet);
     expect(clients_.counters(), OpKind::kIncrement);
-    ExpectJobs(*machine);
+    ExpectJobs(*machine, within, though);
   }
 }
 
@@ -245,12 +259,17 @@ void Trials::ExpectDone(Machine& machine, const std::string& key, OpKind kind, D
     ask(OpKind::kGet);
     op = ask(kind);
   }
+  // An owner that halts cannot tell what became of a write that has no request id.
+  if (op.state == OpState::kOpen &&
+      clients_.last_refusal().find("lost its replica") != std::string::npos) {
+    op = ask(kind);
+  }
   if (op.state == OpState::kDone) return;
   around_.world.Fail(FailureKind::kNoProgress, fmt::format("though {}, {}: {}", though,
                                                            Describe(op), clients_.last_refusal()));
 }
 
-void Trials::ExpectJobs(Machine& machine) {
+void Trials::ExpectJobs(Machine& machine, Duration within, std::string_view though) {
   if (around_.world.failure()) return;
   // The call may end after this function: when a world that failed is taken down.
   struct Told {
@@ -259,7 +278,7 @@ void Trials::ExpectJobs(Machine& machine) {
   };
   const auto told = std::make_shared<Told>();
   machine.process()->Call(
-      node::Administer{node::ListJobs{}}, Allow(kPromptly),
+      node::Administer{node::ListJobs{}}, within,
       [told](const std::optional<node::Answer>& answer) {
         *told = {.ended = true,
                  .jobs = answer && std::holds_alternative<node::Jobs>(answer->result)};
@@ -267,8 +286,9 @@ void Trials::ExpectJobs(Machine& machine) {
   while (!told->ended && around_.world.Step()) {
   }
   if (told->jobs) return;
-  around_.world.Fail(FailureKind::kNoProgress, "though a third node hears both, " + machine.name() +
-                                                   " does not tell what jobs there are");
+  around_.world.Fail(
+      FailureKind::kNoProgress,
+      fmt::format("though {}, {} does not tell what jobs there are", though, machine.name()));
 }
 
 }  // namespace kvd::simulation

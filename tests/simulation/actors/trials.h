@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "common/types.h"
+#include "tests/simulation/actors/bit_rot.h"
 #include "tests/simulation/actors/clients.h"
 #include "tests/simulation/actors/overload.h"
 #include "tests/simulation/machine/machine.h"
@@ -22,8 +23,9 @@ class Trials {
  public:
   using Machines = std::vector<std::unique_ptr<Machine>>;
 
-  Trials(const Surroundings& around, Machines& machines, Clients& clients, Overload& overload)
-      : around_(around), machines_(machines), clients_(clients), overload_(overload) {}
+  Trials(const Surroundings& around, Machines& machines, Clients& clients, Overload& overload,
+         BitRot& rot)
+      : around_(around), machines_(machines), clients_(clients), overload_(overload), rot_(rot) {}
 
   // Two nodes do not hear each other, and a third one hears both: every node serves every key, and
   // answers for the system group.
@@ -38,18 +40,22 @@ class Trials {
   // served without it.
   [[nodiscard]] bool StopWhenReady();
 
+  // Every owner has damaged blocks, and no node may start empty: every node serves every key. Or
+  // the node with a group's last sound replica is the first to find damage: it starts empty last.
+  [[nodiscard]] bool DamageSeveral();
+
  private:
   [[nodiscard]] Duration Allow(Duration near) const;
   [[nodiscard]] std::vector<Machine*> Running() const;
   [[nodiscard]] bool HasGroupOf(size_t voters) const;
   void CutAnyPair();
-  void ExpectServedEverywhere();
+  void ExpectServedEverywhere(Duration within, std::string_view though);
   void ExpectDone(Machine& machine, const std::string& key, OpKind kind, Duration within,
                   std::string_view though);
   void LetOneFallBehind();
   [[nodiscard]] bool AreAllReady() const;
   [[nodiscard]] std::string WhyNotReady() const;
-  void ExpectJobs(Machine& machine);
+  void ExpectJobs(Machine& machine, Duration within, std::string_view though);
   void ExpectDistanceKnown();
   void WriteUnderPressure();
   [[nodiscard]] bool IsServedWithout(const Machine& lost, PartitionId partition) const;
@@ -58,6 +64,7 @@ class Trials {
   Machines& machines_;
   Clients& clients_;
   Overload& overload_;
+  BitRot& rot_;
 };
 
 }  // namespace kvd::simulation

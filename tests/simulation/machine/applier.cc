@@ -2,6 +2,8 @@
 
 #include <iterator>
 
+#include "server/driver/reads.h"
+
 namespace kvd::simulation {
 namespace {
 
@@ -42,7 +44,8 @@ Applier::Applier(const Surroundings& around, std::string name, Life& life, Disk&
       name_(std::move(name)),
       life_(life),
       disk_(disk),
-      callbacks_(std::move(callbacks)) {
+      callbacks_(std::move(callbacks)),
+      prefetcher_(machines) {
   FlushLater();
 }
 
@@ -55,12 +58,41 @@ void Applier::FlushLater() {
 }
 
 void Applier::Do(node::DiskJobs jobs) {
+  std::erase_if(jobs.reads, std::bind_front(&Applier::StartLookUp, this));
   driver::MoveJobs(jobs, jobs_);
   Start();
 }
 
+bool Applier::StartLookUp(const node::ReadJob& job) {
+  const auto pass = machines().gate().Enter(job.partition);
+  if (!pass || around_.swarm.read_max == Duration::zero()) return false;
+  ReadAside([=, this] { return driver::LookUp(machines(), job, *pass, callbacks_.now()); });
+  return true;
+}
+
+// Anything may happen before the read, and between the read and its report.
+void Applier::ReadAside(std::function<driver::Report()> read) {
+  life_.After(around_.DrawReadTime(), [this, due = std::move(read)] {
+    life_.After(around_.DrawReadTime() / 4,
+                [this, report = due()] { callbacks_.on_done({report}); });
+  });
+}
+
+void Applier::Prefetch(node::DiskJobs& jobs) {
+  has_prefetched_ = false;
+  disk_.files().SetSlow(around_.swarm.has_slow_disks && !around_.network.is_calm());
+  for (const driver::Prefetcher::Prefetch& prefetch : prefetcher_.Exchange(jobs)) {
+    life_.After(around_.DrawReadTime(), [this, prefetch] {
+      prefetch.read();
+      prefetcher_.OnRead(prefetch.place);
+      has_prefetched_ = true;
+      Start();
+    });
+  }
+}
+
 void Applier::Start() {
-  if (busy_ || (driver::IsEmpty(jobs_) && !flush_due_)) return;
+  if (busy_ || (driver::IsEmpty(jobs_) && !flush_due_ && !has_prefetched_)) return;
   busy_ = true;
   life_.After(around_.DrawWriteTime() / 2, [this] { Run(); });
 }
@@ -92,8 +124,15 @@ StatusOr<Applier::Done> Applier::WorkOff(node::DiskJobs jobs) {
   for (node::ChunkRead& job : jobs.chunk_reads) {
     job.max_bytes = std::min(job.max_bytes, around_.swarm.max_chunk_bytes);
   }
+  Prefetch(jobs);
   KVD_ASSIGN_OR_RETURN(Done done, Work(jobs));
+  for (const auto& read : done.chunk_reads) {
+    around_.swarm.read_max == Duration::zero() ? done.now.push_back(read()) : ReadAside(read);
+  }
+  auto read_job = jobs.reads.begin();
   for (driver::Report& report : done.now) {
+    if (auto* read = std::get_if<driver::ReadResult>(&report))
+      SabotageRead(*read_job++, read->value);
     if (auto* read = std::get_if<driver::ChunkResult>(&report)) SabotageChunk(*read);
   }
   for (const partition::SweepJob& job : jobs.sweeps) {
@@ -119,6 +158,7 @@ StatusOr<std::vector<partition::Applied>> Applier::Apply(
     all.entries.insert(all.entries.end(), job.entries.begin(), job.entries.end());
   }
   for (partition::Applied& one : applied) {
+    if (!one.damage.ok()) continue;
     callbacks_.on_applied(merged.at(one.partition), one);
     if (around_.sabotage != Sabotage::kLoseChange || !one.events) continue;
     if (around_.world.random().Chance(50'000)) one.events.emplace();
@@ -151,13 +191,11 @@ Status Applier::Flush() {
 
 std::optional<Applier::Value> Applier::Peek(const node::ReadJob& job) {
   if (around_.world.random().Chance(500'000)) return std::nullopt;
-  Value read = Read(job).value;
+  const auto known = driver::Peek(machines(), job);
+  if (!known) return std::nullopt;
+  Value read = known->value;
   SabotageRead(job, read);
   return read;
-}
-
-void Applier::AfterRead(const node::ReadJob& job, driver::Reports& reports) {
-  SabotageRead(job, std::get<driver::ReadResult>(reports.back()).value);
 }
 
 void Applier::SabotageRead(const node::ReadJob& job, Value& read) {

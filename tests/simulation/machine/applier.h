@@ -1,5 +1,5 @@
-// The applier of a simulated process: the product's DiskWorker, with simulated time for its work
-// and for flushes, and with the sabotages of reads, sweeps and snapshots.
+// The applier and the readers of a simulated process: the product's DiskWorker and Prefetcher, with
+// simulated time for their work, and with the sabotages of reads, sweeps and snapshots.
 //
 // Threading: one world, one thread.
 #pragma once
@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "server/driver/disk_worker.h"
+#include "server/driver/prefetcher.h"
 #include "server/partition/snapshot.h"
 #include "tests/simulation/machine/surroundings.h"
 #include "tests/simulation/world/disk.h"
@@ -29,6 +30,8 @@ class Applier final : private driver::DiskWorker {
     std::function<void(std::vector<driver::Flushed>)> on_flushed;
     std::function<void(const Status&)> on_fatal;
 
+    std::function<Instant()> now;
+
     // For the checkers: these entries were just applied.
     std::function<void(const partition::ApplyJob&, const partition::Applied&)> on_applied;
   };
@@ -44,8 +47,10 @@ class Applier final : private driver::DiskWorker {
  private:
   StatusOr<std::vector<partition::Applied>> Apply(
       std::span<const partition::ApplyJob> jobs) override;
-  void AfterRead(const node::ReadJob& job, driver::Reports& reports) override;
 
+  [[nodiscard]] bool StartLookUp(const node::ReadJob& job);
+  void Prefetch(node::DiskJobs& jobs);
+  void ReadAside(std::function<driver::Report()> read);
   void Start();
   void Run();
   void ReportWhenDurable(driver::Reports reports);
@@ -62,6 +67,8 @@ class Applier final : private driver::DiskWorker {
   Disk& disk_;
   const Callbacks callbacks_;
   node::DiskJobs jobs_;
+  driver::Prefetcher prefetcher_;
+  bool has_prefetched_ = false;
   bool flush_due_ = false;
   bool busy_ = false;
   std::map<std::pair<PartitionId, std::string>, Value> read_before_;  // For Sabotage::kReadStale.

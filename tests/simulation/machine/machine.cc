@@ -32,21 +32,17 @@ void Machine::Start() {
   const bool says_so = around_.sabotage != Sabotage::kOverstateLevel;
   options_.founding.self.feature_level = is_old && says_so ? kFirstFeatureLevel : kFeatureLevel;
   around_.world.Trace(name(), "starts");
-  const auto on_fatal = [this, run = run_] {
-    around_.world.After(Duration::zero(), [this, run] {
-      if (run == run_) Crash(std::chrono::milliseconds(500));
-    });
+  const auto if_still_running = [this](const World::Action& action) {
+    return [this, action, run = run_] {
+      around_.world.After(Duration::zero(), [=, this] {
+        if (run == run_) action();
+      });
+    };
   };
-  const auto on_removed = [this, run = run_] {
-    around_.world.After(Duration::zero(), [this, run] {
-      if (run == run_) Leave();
-    });
-  };
-  const auto on_condemned = [this, run = run_] {
-    around_.world.After(Duration::zero(), [this, run] {
-      if (run == run_) BeRefused();
-    });
-  };
+  const auto on_fatal = if_still_running([this] { Crash(std::chrono::milliseconds(500)); });
+  const auto on_removed = if_still_running([this] { Leave(); });
+  const auto on_condemned = if_still_running([this] { BeRefused(); });
+  const auto on_renew = if_still_running([this] { options_.on_renew(*this); });
   options_.on_start(*this);
   Others others = options_.others(*this);
   options_.founding.peers = std::move(others.peers);
@@ -60,7 +56,8 @@ void Machine::Start() {
                              .is_old = is_old,
                              .on_fatal = on_fatal,
                              .on_condemned = on_condemned,
-                             .on_removed = on_removed},
+                             .on_removed = on_removed,
+                             .on_renew = on_renew},
                             disk());
   if (process_ == nullptr) {
     is_off_ = true;  // It says why: it was removed.

@@ -28,6 +28,7 @@ class Machine {
     topology::Founding::Options founding;
     std::function<Others(const Machine&)> others;
     std::function<void(const Machine&)> on_start;  // What a process here remembered is gone.
+    std::function<void(Machine&)> on_renew;
     HelloSender send_hello;
     Reconciler reconciler;
     LocalClock clock;

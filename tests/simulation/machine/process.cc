@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/key_placement.h"
+#include "server/driver/reads.h"
 #include "server/node/replicas/replicas.h"
 #include "tests/simulation/machine/scan_reader.h"
 #include "tests/simulation/world/recovery.h"
@@ -17,9 +18,11 @@ namespace {
 constexpr Duration kMeasureEvery = std::chrono::seconds(1);
 constexpr uint64_t kDiskBytes = 1ULL << 40U;
 
-// A full disk and a slow one are faults of ours; every other error is the node's.
-bool IsExpected(const LogLine& line) {
+// A full, slow or damaged disk is a fault of ours; every other error is the node's.
+bool IsExpected(const LogLine& line, const Disk& disk) {
   return line.level != LogLevel::kError || line.message.starts_with("disk is full") ||
+         (line.message.starts_with("the data is damaged") &&
+          disk.damage_found_at() != Duration::max()) ||
          line.message.starts_with("the disk is stalled") ||
          line.message.starts_with("peer frame dropped, the disk of the peer is older");
 }
@@ -69,6 +72,8 @@ Status Process::Recover() {
   std::map<PartitionId, Index> applied;
   for (const node::RecoveredReplica& one : recovery_.replicas) {
     applied[one.partition] = one.restored.applied;
+    if (one.restored.is_configuration_lost)
+      around_.consensus.LostRecord(options_.host, one.partition);
   }
   around_.consensus.Started(options_.host, applied);
   options_.founding.incarnation = disk_.incarnation();
@@ -117,6 +122,7 @@ void Process::StartThreads() {
   applier_ = std::make_unique<Applier>(
       around_, name_, life_, disk_, machines_,
       Applier::Callbacks{deliver, std::bind_front(&Process::NoteFlushed, this), fatal,
+                         std::bind_front(&Process::Now, this),
                          std::bind_front(&Process::NoteApplied, this)});
   uint32_t count = 1;
   if (around_.swarm.max_shards > 1) {
@@ -176,8 +182,13 @@ void Process::NoteFlushed(std::vector<driver::Flushed> flushed) {
 void Process::MeasureDisk() {
   const uint64_t used = disk_.log().disk_bytes() + disk_.store().disk_bytes();
   const topology::Disk disk{.used_bytes = used, .capacity_bytes = kDiskBytes};
-  PostToAll([used, disk, headroom = headroom_](node::Node& node, Instant now) {
+  PostToAll([this, used, disk, headroom = headroom_](node::Node& node, Instant now) {
     node.OnDisk(used, disk, headroom, now);
+    if (!node.shard().is_first()) return;
+    if (around_.world.now() >= disk_.damage_found_at()) {
+      node.OnDamage(MakeStatus(StatusCode::kDataLoss, "a file is damaged"), now);
+    }
+    node.SetRestartObstacle(restart_obstacle_);
   });
   life_.After(kMeasureEvery, [this] { MeasureDisk(); });
 }
@@ -448,7 +459,8 @@ bool Process::TakeEffects(node::Node& node, Instant now) {
 
 void Process::Log(const LogLine& line) {
   around_.world.Trace(name_, line.message);
-  if (!IsExpected(line)) around_.world.Fail(FailureKind::kWrong, name_ + " says " + line.message);
+  if (!IsExpected(line, disk_))
+    around_.world.Fail(FailureKind::kWrong, name_ + " says " + line.message);
 }
 
 void Process::Write(driver::LogJob job) {
@@ -474,6 +486,12 @@ void Process::Scan(node::EventsJob job) {
   life_.After(around_.DrawWriteTime(), [this, due = std::move(job)] {
     Deliver({driver::EventsResult{due.ticket,
                                   ReadEventsJob(around_, disk_.store(), disk_.log(), due)}});
+  });
+}
+
+void Process::Check(node::CheckJob job) {
+  life_.After(around_.DrawReadTime(), [this, due = std::move(job)] {
+    Deliver({driver::CheckReplica(disk_.store(), due)});
   });
 }
 

@@ -64,6 +64,7 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
     std::function<void()> on_fatal;      // The process cannot go on.
     std::function<void()> on_condemned;  // Its disk is older than what it has said.
     std::function<void()> on_removed;    // It has to stop: its node is no member any more.
+    std::function<void()> on_renew;      // It is damaged, and may start empty.
   };
   using HelloDone = std::function<void(topology::HelloResponse)>;
 
@@ -88,6 +89,8 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
   void EndStall() { writer_->EndStall(); }
   void StartDraining();
   void StopAccepting();
+
+  void SetRestartObstacle(std::string why) { restart_obstacle_ = std::move(why); }
 
   // Its loop takes this much longer for everything.
   void SlowDown(Duration lag) { lag_ = lag; }
@@ -164,10 +167,11 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
   void Work(node::DiskJobs jobs) override { applier_->Do(std::move(jobs)); }
   void Scan(node::ScanJob job) override;
   void Scan(node::EventsJob job) override;
+  void Check(node::CheckJob job) override;
   void SendToShard(uint32_t shard, node::ShardMessage message) override;
   void OnCondemned(const std::string& /*why*/) override { options_.on_condemned(); }
   void OnRemoved() override { options_.on_removed(); }
-  void OnRenew() override {}
+  void OnRenew() override { options_.on_renew(); }
   void OnStepAnswer(const node::StepAnswer& answer) override {
     options_.reconciler.on_answer(answer);
   }
@@ -192,6 +196,7 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
   Duration lag_{};
   Duration stalled_until_{};  // As its node may see it.
   node::Headroom headroom_ = {};
+  std::string restart_obstacle_;
   Epoch shown_{};  // The last one that was.
   uint64_t last_id_ = 0;
   std::map<NodeId, uint32_t> lost_links_;

@@ -31,6 +31,11 @@ struct Surroundings {
     }
     return world.Between(std::chrono::microseconds(50), std::chrono::milliseconds(2));
   }
+
+  [[nodiscard]] Duration DrawReadTime() const {
+    if (network.is_calm()) return std::chrono::microseconds(100);
+    return world.Between(Duration::zero(), swarm.read_max);
+  }
 };
 
 }  // namespace kvd::simulation

@@ -56,6 +56,11 @@ class Consensus {
   void Applied(HostId host, PartitionId partition, Index index);
   void Flushed(HostId host, PartitionId partition, Index index);
 
+  // Damage has cost `host` the record of how much it has applied.
+  void LostRecord(HostId host, PartitionId partition) {
+    machines_.at(host).flushed.erase(partition);
+  }
+
   // The data of a replica that was removed is gone from the store of `host`.
   void Dropped(HostId host, PartitionId partition);
 
@@ -64,6 +69,9 @@ class Consensus {
 
   // It was decided that `node` is a member of the cluster no more.
   void Removed(NodeId node) { electorate_.Removed(node); }
+
+  // The node whose disk `host` has; 0 until it has run as a member.
+  [[nodiscard]] NodeId NodeOf(HostId host) const { return machines_.at(host).node; }
 
   // How much there was to see.
   [[nodiscard]] uint64_t terms() const { return leaders_.size(); }

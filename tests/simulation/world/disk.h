@@ -7,6 +7,7 @@
 // Threading: one world, one thread.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -16,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/clock.h"
 #include "common/random.h"
 #include "common/uuid.h"
 #include "server/storage/data_dir.h"
@@ -37,6 +39,7 @@ class Disk {
   // To be read, and for recovery to write; who writes while a process runs uses the methods below.
   [[nodiscard]] storage::MemoryLog& log() { return *log_; }
   [[nodiscard]] storage::Store& store() { return *front_; }
+  [[nodiscard]] storage::MemoryStore& files() const { return *store_; }  // Behind store().
   [[nodiscard]] const Uuid& node_uuid() const { return node_uuid_; }
 
   // The two halves of a write of the log. In between a crash leaves all of it or nothing.
@@ -94,6 +97,10 @@ class Disk {
   void Condemn() { condemned_ = true; }
   [[nodiscard]] bool is_condemned() const { return condemned_; }
 
+  // When the scrubber finds damage in the files; Duration::max() if there is none.
+  [[nodiscard]] Duration damage_found_at() const { return damage_found_at_; }
+  void FindDamageBy(Duration time) { damage_found_at_ = std::min(damage_found_at_, time); }
+
   // The log and the data are gone, who the node is remains: what a careful node makes impossible.
   void ForgetData();
 
@@ -126,6 +133,7 @@ class Disk {
   Incarnation incarnation_;
   uint64_t pretended_ = 0;  // Batches that the log never held.
   bool condemned_ = false;
+  Duration damage_found_at_ = Duration::max();
 };
 
 }  // namespace kvd::simulation

@@ -157,12 +157,29 @@ void DrawReadiness(Draw& /*draw*/, Swarm& swarm) {
   swarm.tries_readiness = true;
 }
 
+// Only three replicas that stay where the ring wants them are repaired without a person.
+void DrawDamage(Draw& draw, Swarm& swarm) {
+  if (swarm.replication < 3 || swarm.steps.strikes() || swarm.operations.strikes()) return;
+  swarm.damage = {draw.Between(milliseconds(200), seconds(4)),
+                  draw.Between(seconds(1), seconds(20))};
+  swarm.flush_every = std::min<Duration>(swarm.flush_every, seconds(2));
+}
+
+void DrawSlowDisks(Draw& draw, Swarm& swarm) {
+  swarm.has_slow_disks = true;
+  swarm.read_max = draw.Between(milliseconds(2), milliseconds(draw.Coin() ? 40 : 600));
+  if (draw.Between(1, 4) != 1) return;
+  swarm.slow_write_ppm = 1'000'000;
+  swarm.write_max = draw.Between(milliseconds(20), milliseconds(500));
+}
+
 // Each is drawn from chance of its own, and then with a likelihood of one in four. A new one is a
 // line here, a function above, fields of the swarm, and whoever strikes: nemesis.cc, if it strikes
 // now and then.
 struct Fault {
   std::string_view name;
   void (*draw)(Draw& draw, Swarm& swarm);
+  bool is_of_data = false;
 };
 constexpr std::array kFaults = {
     Fault{"pair-cuts", DrawPairCuts},
@@ -174,13 +191,15 @@ constexpr std::array kFaults = {
     Fault{"wrong-clocks", DrawWrongClocks},
     Fault{"aged", DrawAged},
     Fault{"readiness", DrawReadiness},
+    Fault{"damage", DrawDamage, true},
+    Fault{"slow-disks", DrawSlowDisks, true},
 };
 
 void DrawFaults(const SwarmOptions& options, Swarm& swarm) {
   for (const Fault& fault : kFaults) {
     Random random(options.seed ^ Hash64(fault.name));
     Draw draw(random);
-    const bool is_drawn = draw.Between(1, 4) == 1;
+    const bool is_drawn = draw.Between(1, 4) == 1 && !(fault.is_of_data && options.spares_data);
     if (is_drawn || fault.name == options.fault) fault.draw(draw, swarm);
   }
 }
@@ -228,6 +247,7 @@ Swarm DrawSwarm(Random& random, const SwarmOptions& options) {
   if (options.nemesis == NemesisKind::kReconfigure) DrawSteps(draw, swarm);
   if (options.nemesis == NemesisKind::kMembers) DrawMembers(draw, swarm);
   if (options.is_long) Prolong(options, swarm);
+  if (!options.spares_data) swarm.read_max = milliseconds(1);
   DrawFaults(options, swarm);
   return swarm;
 }
@@ -239,7 +259,7 @@ struct Named {
   std::string_view name;
   NemesisKind nemesis = NemesisKind::kFaults;  // Under which it is to be noticed.
   std::variant<std::monostate, raft::RaftRule, topology::TopologyRule, partition::TransactionRule,
-               partition::ReadRule>
+               partition::ReadRule, partition::DamageRule>
       rule = {};
 };
 
@@ -347,12 +367,20 @@ constexpr std::array kNames = {
           partition::ReadRule::kIndexIgnoresIntents},
     Named{Sabotage::kScanSkipsApplying, "scan-skips-applying", kFaultsAlone,
           partition::ReadRule::kScanSkipsApplying},
+    Named{Sabotage::kReaderIgnoresGate, "reader-ignores-gate", kReconfigure,
+          partition::ReadRule::kReaderIgnoresGate},
+    Named{Sabotage::kRenewUnverified, "renew-unverified", kFaultsAlone,
+          partition::DamageRule::kRenewUnverified},
+    Named{Sabotage::kRenewOutOfTurn, "renew-out-of-turn", kFaultsAlone,
+          partition::DamageRule::kRenewOutOfTurn},
+    Named{Sabotage::kFitnessOfNodesOnly, "fitness-of-nodes-only", kFaultsAlone,
+          partition::DamageRule::kFitnessOfNodesOnly},
     Named{Sabotage::kTopologyRemoveWhoCounts, "topology-remove-who-counts", kMembers,
           topology::TopologyRule::kRemoveWhoCounts},
 };
 
-std::optional<partition::TransactionRule> broken_transaction_rule;
-std::optional<partition::ReadRule> broken_read_rule;
+using Rule = decltype(Named::rule);
+Rule broken_rule;
 
 const Named& Find(Sabotage sabotage) {
   const auto* found = std::ranges::find(kNames, sabotage, &Named::sabotage);
@@ -378,11 +406,7 @@ void Break(Sabotage sabotage) {
   raft::broken.clear();
   topology::broken.clear();
   const auto& rule = Find(sabotage).rule;
-  const auto* of_transactions = std::get_if<partition::TransactionRule>(&rule);
-  broken_transaction_rule =
-      of_transactions != nullptr ? std::optional(*of_transactions) : std::nullopt;
-  const auto* of_reads = std::get_if<partition::ReadRule>(&rule);
-  broken_read_rule = of_reads != nullptr ? std::optional(*of_reads) : std::nullopt;
+  broken_rule = rule;
   if (const auto* of_raft = std::get_if<raft::RaftRule>(&rule)) raft::broken = {*of_raft};
   if (const auto* of_topology = std::get_if<topology::TopologyRule>(&rule)) {
     topology::broken = {*of_topology};
@@ -414,9 +438,13 @@ std::optional<Sabotage> ParseSabotage(std::string_view name) {
 
 // These take the place of those in server/partition/rules.cc.
 bool kvd::partition::IsBroken(TransactionRule rule) {
-  return simulation::broken_transaction_rule == rule;
+  return simulation::broken_rule == simulation::Rule(rule);
 }
 
 bool kvd::partition::IsBroken(ReadRule rule) {
-  return simulation::broken_read_rule == rule;
+  return simulation::broken_rule == simulation::Rule(rule);
+}
+
+bool kvd::partition::IsBroken(DamageRule rule) {
+  return simulation::broken_rule == simulation::Rule(rule);
 }

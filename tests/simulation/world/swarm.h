@@ -69,6 +69,9 @@ struct Swarm {
   Plague full_disks = {};
   Plague stalls = {};
   Duration flush_every{};
+  Plague damage = {};   // Of blocks, and how long the scrubber takes to find it.
+  Duration read_max{};  // Zero: the applier does all reads.
+  bool has_slow_disks = false;
 
   // The nodes. A process has as many shards as it drew when it started.
   uint32_t max_shards = 1;
@@ -135,6 +138,9 @@ struct SwarmOptions {
 
   // More nodes, and a life many times as long.
   bool is_long = false;
+
+  // The seed has no fault of the data's disk unless `fault` names it.
+  bool spares_data = false;
 };
 
 // `random`: of the seed.
@@ -142,7 +148,7 @@ struct SwarmOptions {
 
 // Faults that are drawn for themselves, so that one more changes no seed that is without it:
 // "pair-cuts", "overload", "distance", "disk-changes", "tags", "expiry", "wrong-clocks",
-// "aged", "readiness".
+// "aged", "readiness", "damage", "slow-disks".
 [[nodiscard]] std::vector<std::string> FaultNames();
 
 // A rule that is broken on purpose: by the driver, or in a room itself. A rig that does not
@@ -227,6 +233,10 @@ enum class Sabotage : uint8_t {
   kIndexIgnoresIntents,
   kCutOmitsIntents,
   kScanSkipsApplying,
+  kReaderIgnoresGate,
+  kRenewUnverified,
+  kRenewOutOfTurn,
+  kFitnessOfNodesOnly,
 
   // Rules of server/topology/rules.h.
   kTopologyRemoveWhoCounts,

@@ -21,6 +21,10 @@ constexpr Generation kBeyond = std::numeric_limits<Generation>::max();
 
 constexpr uint64_t kBytesPerValue = 32;  // About what a record on disk adds to key and value.
 
+Status DamagedBlock() {
+  return MakeStatus(StatusCode::kDataLoss, "a block is damaged");
+}
+
 }  // namespace
 
 // Holds one partition's part of the state, copied.
@@ -198,7 +202,7 @@ void MemoryStore::Apply(State& state, const StoreBatch& batch) {
 }
 
 void MemoryStore::ForgetDamageLocked(const StoreBatch& batch) {
-  if (damaged_.empty()) return;
+  if (!was_damaged_) return;
   for (const StoreBatch::Change& change : batch.changes()) {
     if (const auto* put = std::get_if<StoreBatch::Put>(&change)) {
       damaged_.erase({put->partition, put->generation, put->key});
@@ -207,7 +211,10 @@ void MemoryStore::ForgetDamageLocked(const StoreBatch& batch) {
     } else if (const auto* drop = std::get_if<StoreBatch::DropGeneration>(&change)) {
       damaged_.erase(damaged_.lower_bound({drop->partition, drop->generation, ""}),
                      damaged_.lower_bound({drop->partition, drop->generation + 1, ""}));
+    } else if (const auto* set = std::get_if<StoreBatch::SetApplied>(&change)) {
+      damaged_records_.erase(set->partition);
     } else if (const auto* all = std::get_if<StoreBatch::DropPartition>(&change)) {
+      damaged_records_.erase(all->partition);
       damaged_.erase(damaged_.lower_bound({all->partition, 0, ""}),
                      damaged_.lower_bound({all->partition, kBeyond, ""}));
     }
@@ -251,7 +258,7 @@ StatusOr<std::optional<StoredValue>> MemoryStore::Get(PartitionId partition, Gen
 std::optional<KnownValue> MemoryStore::Peek(PartitionId partition, Generation generation,
                                             std::string_view key) const {
   auto value = Get(partition, generation, key);
-  if (!value.ok()) return std::nullopt;
+  if (!value.ok() || is_slow()) return std::nullopt;
   return KnownValue{*std::move(value)};
 }
 
@@ -293,6 +300,7 @@ StatusOr<std::unique_ptr<PartitionSnapshot>> MemoryStore::OpenSnapshot(
     PartitionId partition) const {
   const absl::ReaderMutexLock lock(&mu_);
   KVD_RETURN_IF_ERROR(failed_);
+  if (damaged_records_.contains(partition)) return DamagedBlock();
   State state;
   state.values = {latest_.values.lower_bound({partition, 0, ""}),
                   latest_.values.lower_bound({partition, kBeyond, ""})};
@@ -344,6 +352,7 @@ void MemoryStore::SetUnindexed(std::set<PartitionId> partitions) {
 StatusOr<std::vector<PartitionId>> MemoryStore::Partitions() const {
   const absl::ReaderMutexLock lock(&mu_);
   KVD_RETURN_IF_ERROR(failed_);
+  if (!damaged_records_.empty()) return DamagedBlock();
   std::vector<PartitionId> partitions;
   for (const auto& [partition, record] : latest_.applied) partitions.push_back(partition);
   return partitions;
@@ -353,6 +362,7 @@ StatusOr<std::optional<AppliedRecord>> MemoryStore::Applied(PartitionId partitio
                                                             Tier tier) const {
   const absl::ReaderMutexLock lock(&mu_);
   KVD_RETURN_IF_ERROR(failed_);
+  if (damaged_records_.contains(partition)) return DamagedBlock();
   const State& state = tier == Tier::kLatest ? latest_ : flushed_;
   const auto found = state.applied.find(partition);
   if (found == state.applied.end()) return std::nullopt;
@@ -389,6 +399,8 @@ std::unique_ptr<MemoryStore> MemoryStore::Copy() const {
   copy->latest_ = flushed_;
   copy->flushed_ = flushed_;
   copy->damaged_ = damaged_;
+  copy->damaged_records_ = damaged_records_;
+  copy->was_damaged_ = was_damaged_;
   return copy;
 }
 
@@ -407,6 +419,35 @@ void MemoryStore::DamageValue(PartitionId partition, Generation generation, std:
   Place place{partition, generation, std::string(key)};
   KVD_CHECK(latest_.values.contains(place), "only what exists can be damaged");
   damaged_.insert(std::move(place));
+  was_damaged_ = true;
+}
+
+void MemoryStore::DamageRecord(PartitionId partition) {
+  const absl::MutexLock lock(&mu_);
+  damaged_records_.insert(partition);
+  was_damaged_ = true;
+}
+
+bool MemoryStore::IsDamaged(PartitionId partition) const {
+  const absl::ReaderMutexLock lock(&mu_);
+  return damaged_records_.contains(partition) ||
+         damaged_.lower_bound({partition, 0, ""}) != damaged_.lower_bound({partition, kBeyond, ""});
+}
+
+Status MemoryStore::VerifyFiles(PartitionId /*partition*/, uint64_t /*run*/,
+                                const IsCancelled& /*is_cancelled*/) const {
+  const absl::ReaderMutexLock lock(&mu_);
+  return was_damaged_ ? DamagedBlock() : OkStatus();
+}
+
+bool MemoryStore::is_slow() const {
+  const absl::ReaderMutexLock lock(&mu_);
+  return is_slow_;
+}
+
+void MemoryStore::SetSlow(bool is_slow) {
+  const absl::MutexLock lock(&mu_);
+  is_slow_ = is_slow;
 }
 
 }  // namespace kvd::storage

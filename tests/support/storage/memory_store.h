@@ -52,6 +52,12 @@ class MemoryStore : public Store {
                                                                Tier tier) const override;
   [[nodiscard]] Status Flush() override;
   [[nodiscard]] uint64_t disk_bytes() const override;
+  [[nodiscard]] bool is_slow() const override;
+  [[nodiscard]] Status VerifyFiles(PartitionId partition, uint64_t run,
+                                   const IsCancelled& is_cancelled) const override;
+
+  // A slow store has nothing in memory for Peek().
+  void SetSlow(bool is_slow);
 
   // The next Write() or Flush() answers `error`, changes nothing, and the store is unusable until
   // Crash().
@@ -68,6 +74,13 @@ class MemoryStore : public Store {
   // The disk damages one value: reading it is DATA_LOSS from now on, until it is overwritten.
   // REQUIRES: the key exists.
   void DamageValue(PartitionId partition, Generation generation, std::string_view key);
+
+  // Likewise for the partition's applied record.
+  void DamageRecord(PartitionId partition);
+
+  // Whether a value or the record of the partition is damaged now. VerifyFiles() also fails if the
+  // damage has been overwritten.
+  [[nodiscard]] bool IsDamaged(PartitionId partition) const;
 
   // The key index does not cover these partitions from now on.
   void SetUnindexed(std::set<PartitionId> partitions);
@@ -107,6 +120,9 @@ class MemoryStore : public Store {
   State flushed_ ABSL_GUARDED_BY(mu_);
   std::vector<StoreBatch> unflushed_ ABSL_GUARDED_BY(mu_);  // What turns flushed_ into latest_.
   std::set<Place> damaged_ ABSL_GUARDED_BY(mu_);
+  std::set<PartitionId> damaged_records_ ABSL_GUARDED_BY(mu_);
+  bool was_damaged_ ABSL_GUARDED_BY(mu_) = false;
+  bool is_slow_ ABSL_GUARDED_BY(mu_) = false;
   std::set<PartitionId> unindexed_ ABSL_GUARDED_BY(mu_);
   std::optional<Status> next_failure_ ABSL_GUARDED_BY(mu_);
   Status failed_ ABSL_GUARDED_BY(mu_);  // OK while usable.

@@ -50,7 +50,7 @@ TEST(RightsTest, TheDirectoryOfAnotherUserIsNotRecovered) {
   if (self == 0) {
     ASSERT_EQ(seteuid(4711), 0);
   }
-  const auto opened = Survivor::Open("/");
+  const auto opened = Survivor::Open("/", /*rescues=*/false);
   ASSERT_EQ(seteuid(self), 0);
   const auto* refused = std::get_if<ExitError>(&opened);
   ASSERT_NE(refused, nullptr);

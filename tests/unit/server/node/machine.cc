@@ -1,6 +1,7 @@
 #include "tests/unit/server/node/machine.h"
 
 #include "common/check.h"
+#include "server/driver/reads.h"
 #include "server/partition/reads/watch_read.h"
 
 namespace kvd::node {
@@ -9,8 +10,11 @@ bool Machine::Work(Instant now) {
   now_ = now;
   Effects effects = node->TakeEffects();
   driver::CarryOut({&effects, 1}, *this, *this);
+  const bool sent = !to_self_.empty();
+  for (ShardMessage& message : std::exchange(to_self_, {}))
+    node->OnShardMessage(std::move(message), now);
   const bool wrote = WorkLog();
-  return WorkStore() || wrote;
+  return WorkStore() || wrote || sent;
 }
 
 void Machine::Crash() {
@@ -20,6 +24,7 @@ void Machine::Crash() {
   disk_jobs_ = {};
   scans_.clear();
   event_reads_.clear();
+  checks_.clear();
 }
 
 // A topology counts as stored at once, also while the log is held.
@@ -54,11 +59,15 @@ bool Machine::WorkLog() {
 }
 
 bool Machine::WorkStore() {
-  if (applier_held || (driver::IsEmpty(disk_jobs_) && scans_.empty() && event_reads_.empty()))
+  if (applier_held ||
+      (driver::IsEmpty(disk_jobs_) && scans_.empty() && event_reads_.empty() && checks_.empty()))
     return false;
   DiskJobs jobs = std::exchange(disk_jobs_, {});
   for (ChunkRead& job : jobs.chunk_reads) job.max_bytes = 1000;  // So that there are several.
-  auto [done, after_flush] = worker->Work(jobs).value();
+  auto [done, after_flush, chunk_reads] = worker->Work(jobs).value();
+  for (const auto& read : chunk_reads) done.emplace_back(read());
+  for (const CheckJob& job : std::exchange(checks_, {}))
+    done.emplace_back(driver::CheckReplica(*store, job));
   for (const ScanJob& job : std::exchange(scans_, {})) {
     done.emplace_back(driver::ScanResult{
         job.ticket, scan_snapshots->Read(job.query, job.sources, {}, now_, job.round)});

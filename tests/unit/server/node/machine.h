@@ -57,7 +57,10 @@ class Machine final : driver::Host, driver::Transport {
   void Work(DiskJobs jobs) override { driver::MoveJobs(jobs, disk_jobs_); }
   void Scan(ScanJob job) override { scans_.push_back(std::move(job)); }
   void Scan(EventsJob job) override { event_reads_.push_back(std::move(job)); }
-  void SendToShard(uint32_t /*shard*/, ShardMessage /*message*/) override {}
+  void Check(CheckJob job) override { checks_.push_back(std::move(job)); }
+  void SendToShard(uint32_t /*shard*/, ShardMessage message) override {
+    to_self_.push_back(std::move(message));
+  }
   void OnCondemned(const std::string& why) override { condemned = why; }
   void OnRemoved() override { is_removed = true; }
   void OnRenew() override { wants_renewal = true; }
@@ -79,6 +82,8 @@ class Machine final : driver::Host, driver::Transport {
   DiskJobs disk_jobs_;
   std::vector<ScanJob> scans_;
   std::vector<EventsJob> event_reads_;
+  std::vector<CheckJob> checks_;
+  std::vector<ShardMessage> to_self_;
 };
 
 }  // namespace kvd::node

@@ -56,7 +56,7 @@ class ReplicasTest : public ::testing::Test {
           replicas_->Change(PartitionOf(write.write.group))->OnDurable(write.number, At(ms));
       }
       for (const auto& job : effects.applies) {
-        replicas_->OnApplied(job.partition, {.index = job.entries.back().index});
+        replicas_->OnApplied(job.partition, {.index = job.entries.back().index}, {});
       }
     }
   }
@@ -286,10 +286,10 @@ TEST_F(ReplicasTest, LeadershipIsGivenToTheMostAdvancedWhoMayLead) {
   Settle(20);
   Say(3, kP4, 1, raft::AppendReply{.accepted = true, .index = 2}, 20);
   frames_.clear();
-  selection_.GiveAway(Nobody, At(30));
+  selection_.GiveAway([](NodeId node, const LocalReplica&) { return Nobody(node); }, At(30));
   Settle(30);
   EXPECT_FALSE(replicas_->Find(kP4)->IsTransferring());
-  selection_.GiveAway(Everyone, At(30));
+  selection_.GiveAway([](NodeId node, const LocalReplica&) { return Everyone(node); }, At(30));
   Settle(30);
   EXPECT_TRUE(replicas_->Find(kP4)->IsTransferring());
   EXPECT_EQ(CountSaid<raft::TimeoutNow>(kN3), 1U);

@@ -32,6 +32,7 @@ std::vector<topology::NodeCard> CardsFor(const World::Options& options) {
 }
 
 struct Shown {
+  std::string operator()(const Verification& /*verified*/) const { return "verified"; }
   std::string operator()(const Found& found) const {
     return "found " + Quoted(found.value) + " of version " + std::to_string(found.version);
   }
@@ -150,6 +151,7 @@ void World::Start(NodeId node) {
             .value();
   }
   machine.node = std::make_unique<Node>(std::move(options), now_);
+  machine.node->SetRestartObstacle("");
   TellWallClock(machine);
   Settle();
 }

@@ -230,7 +230,8 @@ TEST_F(PhasesTest, AMissingOrMalformedIntentIsDamage) {
     storage::StoreBatch damage;
     damage.Add(storage::StoreBatch::SetTransaction{kP3, 1, vote, state});
     ASSERT_EQ(store_.Write(damage), OkStatus());
-    EXPECT_EQ(Reopen().code(), StatusCode::kDataLoss);
+    EXPECT_EQ(Reopen(), OkStatus());
+    EXPECT_NE(machines_->halt(kP3), nullptr);
   }
 }
 

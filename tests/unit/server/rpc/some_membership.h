@@ -52,6 +52,11 @@ inline node::Membership SomeMembership() {
   all.superseded_by = Incarnation{.counter = 5, .nonce = 77};
   all.forgotten =
       node::ForgottenLog{.incarnation = {.counter = 6, .nonce = 78}, .held = 8, .heard = 9};
+  all.check_orders = {{node::CheckOrder::Kind::kCompare, PartitionId{2}, 11, 12, 70, 6}};
+  all.check_reports = {
+      {PartitionId{2}, 11, 70, 6, true, partition::StateDigest{13, {14, 15}}, true},
+      {topology::kSystemPartition, 11}};
+  all.renewal = {.epoch = Epoch{4}, .withdraws = true};
   return all;
 }
 

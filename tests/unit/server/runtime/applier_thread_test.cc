@@ -9,12 +9,14 @@
 #include <atomic>
 #include <future>
 #include <memory>
+#include <mutex>
 #include <span>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include "absl/synchronization/notification.h"
+#include "server/driver/reads.h"
 #include "server/partition/command.h"
 #include "tests/support/mutations.h"
 #include "tests/support/storage/memory_log.h"
@@ -68,9 +70,12 @@ class ApplierThreadTest : public ::testing::Test {
         ApplierThread::Callbacks{
             .on_done =
                 [this](driver::Reports done) {
+                  const std::lock_guard lock(done_mu_);
                   int reads = 0;
                   for (auto& one : done) {
-                    if (std::holds_alternative<driver::ReadResult>(one)) ++reads;
+                    if (std::holds_alternative<driver::ReadResult>(one) ||
+                        std::holds_alternative<driver::ChunkResult>(one))
+                      ++reads;
                     done_.push_back(std::move(one));
                   }
                   reads_ += reads;
@@ -81,8 +86,7 @@ class ApplierThreadTest : public ::testing::Test {
                 },
             .on_disk = [this](const DiskUsage& disk) { disks_.push_back(disk.used_bytes); },
             .measure_disk = [] { return DiskUsage{.used_bytes = 4711}; },
-            .on_fatal = [this](const Status& status) { fatal_.push_back(Message(status)); },
-            .await_handled = [this] { awaited_after_.push_back(reads_); }});
+            .on_fatal = [this](const Status& status) { fatal_.push_back(Message(status)); }});
   }
 
   // Ends the thread: everything below may be read.
@@ -112,8 +116,8 @@ class ApplierThreadTest : public ::testing::Test {
   storage::MemoryStore store_;
   partition::StateMachines machines_{store_};
   driver::Reports done_;
-  std::atomic<int> reads_ = 0;      // Among them.
-  std::vector<int> awaited_after_;  // So many reads.
+  std::atomic<int> reads_ = 0;  // Among them.
+  std::mutex done_mu_;
   std::vector<Index> flushed_;
   std::vector<uint64_t> disks_;
   std::vector<std::string> fatal_;
@@ -133,14 +137,6 @@ TEST_F(ApplierThreadTest, EntriesAreAppliedInOrder) {
   ASSERT_THAT(outcomes, SizeIs(100));
   for (Index i = 1; i <= 100; ++i) EXPECT_EQ(outcomes[i - 1].index, i);
   EXPECT_EQ(store_.Get(kP5, 1, "k").value()->value, "100");
-}
-
-TEST_F(ApplierThreadTest, ItReadsNoFurtherAheadThanEnoughValues) {
-  Start();
-  Apply(PutAt(1, "k", std::string(kEnoughValueBytes / 4, 'v')));
-  for (int i = 0; i < 9; ++i) AwaitRead({.ticket = {}, .partition = kP5, .key = "k"});
-  End();
-  EXPECT_THAT(awaited_after_, ElementsAre(4, 8));
 }
 
 // Whoever looks at this clock finds it a millisecond further.
@@ -193,33 +189,6 @@ TEST_F(ApplierThreadTest, ValueThatNobodyWantsIsLeftOut) {
   const auto values = DoneOf<driver::ReadResult>();
   ASSERT_THAT(values, SizeIs(1));
   EXPECT_EQ(values[0]->value.value(), (storage::StoredValue{1, ""}));
-}
-
-TEST_F(ApplierThreadTest, WhatIsInMemoryIsReadBesideTheThread) {
-  const node::ReadJob job{.ticket = node::Ticket{7}, .partition = kP5, .key = "k"};
-  node::ReadJob version_only = job;
-  version_only.omit_value = true;
-  Start();
-  Apply(PutAt(1, "k", "v"));
-  EXPECT_EQ(thread_->Peek(job), std::nullopt) << "nobody has read the partition";
-  AwaitRead(job);
-  EXPECT_EQ(thread_->Peek(job), Known(1, "v"));
-  EXPECT_EQ(thread_->Peek(version_only), Known(1, ""));
-  EXPECT_EQ(thread_->Peek({.ticket = {}, .partition = kP5, .key = "absent"}), KnownValue{});
-  Apply(PutAt(2, "k", "w"));
-  AwaitRead(version_only);
-  EXPECT_EQ(thread_->Peek(job), Known(2, "w"));
-}
-
-TEST_F(ApplierThreadTest, ADroppedPartitionIsNotReadBesideTheThread) {
-  const node::ReadJob job{.ticket = node::Ticket{7}, .partition = kP5, .key = "k"};
-  Start();
-  Apply(PutAt(1, "k", "v"));
-  AwaitRead(job);
-  ASSERT_NE(thread_->Peek(job), std::nullopt);
-  thread_->Do(Of(&Jobs::drops, {kP5}));
-  AwaitRead({.ticket = node::Ticket{8}, .partition = PartitionId{6}, .key = "k"});
-  EXPECT_EQ(thread_->Peek(job), std::nullopt);
 }
 
 TEST_F(ApplierThreadTest, ADropComesBehindAllThatWasAskedOfTheReplica) {
@@ -437,6 +406,7 @@ class SnapshotThreadTest : public ApplierThreadTest {
     Start();
     Apply(PutAt(1, "k", "v"));
     thread_->Do(Of(&Jobs::chunk_reads, {{.stream = kStream, .partition = kP5}}));
+    while (reads_ == 0) std::this_thread::yield();
     End();
     const auto chunks = DoneOf<driver::ChunkResult>();
     EXPECT_THAT(chunks, SizeIs(1));
@@ -482,13 +452,12 @@ TEST_F(SnapshotThreadTest, WhatIsInstalledIsReadBesideTheThreadInItsPlace) {
   const node::ReadJob job{.ticket = node::Ticket{7}, .partition = kP5, .key = "k"};
   const auto chunk = Send();
   StartOn(other_);
-  AwaitRead(job);
-  EXPECT_EQ(thread_->Peek(job), KnownValue{});
+  EXPECT_EQ(driver::Peek(other_, job), std::nullopt);
   thread_->Do(Of(&Jobs::chunk_writes, {{kStream, kP5, NodeId{2}, chunk.bytes}}));
   AwaitRead(job);
   thread_->Do(Of(&Jobs::installs, {{kP5, *chunk.complete}}));
   AwaitRead(job);
-  EXPECT_EQ(thread_->Peek(job), Known(1, "v"));
+  EXPECT_EQ(driver::Peek(other_, job), Known(1, "v"));
   End();
 }
 

@@ -82,6 +82,23 @@ TEST_F(CutTest, ANodeThatDiesDuringACutPausesWritesOnlyBriefly) {
   ExpectWritten(put);
 }
 
+TEST_F(CutTest, ACutSucceedsWhenEachSyncTakesLongerThanAPauseUsuallyLasts) {
+  const auto await_slowly = [this](const Operation& operation) {
+    for (const NodeId node : world_.nodes()) world_.HoldLog(node);
+    const CallId call = world_.Call(kN3, operation, 10s);
+    while (world_.AnswerTo(call) == nullptr) {
+      world_.Pass(450ms);
+      for (const NodeId node : world_.nodes()) {
+        world_.ReleaseLog(node);
+        world_.HoldLog(node);
+      }
+    }
+    return world_.OutcomeOf(call);
+  };
+  EXPECT_THAT(await_slowly(Command{.mutation = Set(a_, "v")}), StartsWith("written"));
+  EXPECT_EQ(await_slowly(Cut{}), "cut");
+}
+
 TEST_F(CutTest, CutsComeAtMostEveryFiveSeconds) {
   (void)TakeCut();
   EXPECT_THAT(world_.InTime(world_.Call(kN2, Cut{})), HasSubstr("allowed once in 5 s"));

@@ -52,6 +52,18 @@ TEST_F(AtomicReadTest, AReadWhoseHoldsHaveLapsedBeginsAgain) {
   EXPECT_EQ(world_.InTime(read), "values new new");
 }
 
+TEST_F(AtomicReadTest, AHoldThatHasLapsedCountsIfNobodyWroteItsKeys) {
+  ExpectWritten(SetBoth("old"));
+  world_.Pass(1s);
+  world_.HoldApplier(kN2);
+  const CallId read = ReadBoth();
+  world_.Pass(1s);
+  ExpectWritten(world_.Put(kN1, world_.KeyIn(home_, 1), "another key"));
+  Lose<Hold>();
+  world_.ReleaseApplier(kN2);
+  EXPECT_EQ(world_.InTime(read), "values old old");
+}
+
 TEST_F(AtomicReadTest, ALateCopyOfAHoldDoesNotStandInForTheOneThatHasLapsed) {
   ExpectWritten(SetBoth("old"));
   std::map<NodeId, World::Sent> holds;

@@ -60,3 +60,7 @@ bool kvd::partition::IsBroken(TransactionRule rule) {
 bool kvd::partition::IsBroken(ReadRule /*rule*/) {
   return false;
 }
+
+bool kvd::partition::IsBroken(DamageRule /*rule*/) {
+  return false;
+}

@@ -4,8 +4,10 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <chrono>
 #include <filesystem>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "server/storage/files.h"
@@ -70,7 +72,7 @@ class DamagedBlockTest : public ::testing::Test {
           shown += record.head ? 1 : 0;
           return true;
         });
-    EXPECT_TRUE(!visited.ok() || shown == kKeys) << shown << " keys";
+    EXPECT_TRUE(!visited.ok() || shown == keys_.size()) << shown << " keys";
     const auto scanned = store.Scan(kPartition, 1, "", kKeys + 1);
     EXPECT_TRUE(!scanned.ok() || *scanned == keys_) << scanned->size() << " keys";
   }
@@ -84,19 +86,78 @@ class DamagedBlockTest : public ::testing::Test {
     if (store.ok()) ExpectErrorsOrRightData(**store);
   }
 
+  void DamageEachBlock(const std::vector<std::string>& names) const {
+    size_t tables = 0;
+    for (const std::string& name : names) {
+      if (!name.ends_with(".sst")) continue;
+      ++tables;
+      const size_t size = std::filesystem::file_size(dir_ / ("whole/" + name));
+      for (size_t at = 200; at < size; at += kValueBytes) DamageAndRead("whole", name, at);
+    }
+    EXPECT_GT(tables, 2U);
+  }
+
+  void DamageSecondKey() const { FlipBit(FirstTableIn(dir_ / "whole"), kValueBytes + 200); }
+
   const TempDir dir_;
   std::vector<StoredKey> keys_;
 };
 
 TEST_F(DamagedBlockTest, IsAnErrorAndNeverAGap) {
-  size_t tables = 0;
-  for (const std::string& name : NamesIn(dir_ / "whole")) {
-    if (!name.ends_with(".sst")) continue;
-    ++tables;
-    const size_t size = std::filesystem::file_size(dir_ / ("whole/" + name));
-    for (size_t at = 200; at < size; at += kValueBytes) DamageAndRead("whole", name, at);
+  DamageEachBlock(NamesIn(dir_ / "whole"));
+}
+
+TEST_F(DamagedBlockTest, BesideARangeDeletionIsNoGapEither) {
+  const std::vector<std::string> older = NamesIn(dir_ / "whole");
+  {
+    const auto db =
+        Database::Open(SafeOptions(/*must_exist=*/true), dir_ / "whole", {}, {}).value();
+    rocksdb::WriteBatch batch;
+    ASSERT_TRUE(
+        batch.DeleteRange(DataKey(kPartition, 1, "k02"), DataKey(kPartition, 1, "k09")).ok());
+    ASSERT_TRUE(db->Write({}, batch).ok());
+    ASSERT_TRUE(db->Flush().ok());
   }
-  EXPECT_GT(tables, 2U);
+  keys_.erase(keys_.begin() + 2, keys_.begin() + 9);
+  DamageEachBlock(older);
+}
+
+TEST_F(DamagedBlockTest, HidesOnlyTheNamesInIt) {
+  DamageSecondKey();
+  const auto store = OpenRocksStore(dir_ / "whole", {.for_salvage = true, .on_fatal = {}}).value();
+  const auto tick_off = [this](const IndexEntry& name) {
+    std::erase_if(keys_, [&](const StoredKey& one) { return one.key == name.key; });
+    return OkStatus();
+  };
+  ASSERT_TRUE(store->VisitNames(tick_off).value());
+  ASSERT_EQ(keys_.size(), 1U);
+  EXPECT_EQ(keys_.front().key, "k01");
+}
+
+TEST_F(DamagedBlockTest, AMissingFileIsDamageAndHidesNoOtherFile) {
+  std::filesystem::remove(FirstTableIn(dir_ / "whole"));
+  const auto store = OpenRocksStore(dir_ / "whole", {.for_salvage = true, .on_fatal = {}}).value();
+  EXPECT_EQ(store->Get(kPartition, 1, "k00").status().code(), StatusCode::kDataLoss);
+  size_t readable = 0;
+  const auto read = [&](const IndexEntry& name) {
+    ++readable;
+    return store->Get(kPartition, 1, name.key).status();
+  };
+  EXPECT_TRUE(store->VisitNames(read).ok());
+  EXPECT_GT(readable, kKeys * 3 / 4);
+}
+
+TEST_F(DamagedBlockTest, IsFoundByTheScrubberAndAgainAtOnceAfterARestart) {
+  auto store = OpenRocksStore(dir_ / "whole", {.on_fatal = {}}).value();
+  EXPECT_TRUE(store->VerifyFiles(kPartition, /*run=*/1, [] { return false; }).ok());
+  EXPECT_GT(store->figures().scrubbed_bytes, kKeys * kValueBytes);
+  DamageSecondKey();
+  for (const Duration period : {Duration(std::chrono::milliseconds(50)), Duration::zero()}) {
+    store.reset();
+    store = OpenRocksStore(dir_ / "whole", {.scrub_every = period, .on_fatal = {}}).value();
+    while (store->damage().ok()) std::this_thread::yield();
+    EXPECT_EQ(store->damage().code(), StatusCode::kDataLoss);
+  }
 }
 
 // The values compress, so that the file is mostly filters, indexes and properties.
@@ -116,7 +177,7 @@ TEST_F(DamagedBlockTest, OfAnIndexOrAFilterIsNoGapEither) {
 }
 
 TEST_F(DamagedBlockTest, ThatAMergeMeetsIsToldAndTheDatabaseGoesOn) {
-  FlipBit(FirstTableIn(dir_ / "whole"), kValueBytes + 200);
+  DamageSecondKey();
   const auto db = Database::Open(SafeOptions(/*must_exist=*/true), dir_ / "whole", {}, {}).value();
   const auto write_around_all_keys = [&db] {
     rocksdb::WriteBatch batch;

@@ -1,0 +1,94 @@
+#include "server/runtime/reader_pool.h"
+
+#include <chrono>
+#include <variant>
+
+#include "server/runtime/thread_name.h"
+
+namespace kvd::runtime {
+namespace {
+
+// How long a result waits for further ones.
+constexpr Duration kReportWithin = std::chrono::microseconds(500);
+
+// If no task is taken for this long, the next one gets a further thread although the disk is quick.
+constexpr Duration kStuckAfter = std::chrono::milliseconds(5);
+
+uint64_t ValueBytesOf(const driver::Reports& reports) {
+  uint64_t bytes = 0;
+  for (const driver::Report& report : reports) {
+    const auto* read = std::get_if<driver::ReadResult>(&report);
+    if (read != nullptr && read->value.ok() && *read->value) bytes += (*read->value)->value.size();
+  }
+  return bytes;
+}
+
+}  // namespace
+
+void ReaderPool::Do(Task task) {
+  const std::lock_guard lock(mu_);
+  if (is_stopped_) return;
+  tasks_.push_back(std::move(task));
+  WakeIfNeeded();
+}
+
+// REQUIRES: `mu_` is held.
+void ReaderPool::WakeIfNeeded() {
+  if (tasks_.size() <= wakeups_ || awake_ == options_.max_threads) return;
+  const Instant now = clock_.Now();
+  if (awake_ > 0 && now < progress_at_ + kStuckAfter && !options_.is_slow()) return;
+  progress_at_ = now;
+  if (++awake_ > threads_.size()) {
+    threads_.emplace_back([this] { Run(); });
+  } else {
+    ++wakeups_;
+    woken_.notify_one();
+  }
+}
+
+// Returns null if the pool is stopped, or if it has no task and the caller does not wait.
+ReaderPool::Task ReaderPool::Take(bool waits) {
+  std::unique_lock lock(mu_);
+  while (waits && tasks_.empty()) {
+    --awake_;
+    woken_.wait(lock, [this] { return wakeups_ > 0 || is_stopped_; });
+    if (is_stopped_) return nullptr;
+    --wakeups_;
+  }
+  if (tasks_.empty()) return nullptr;
+  Task task = std::move(tasks_.front());
+  tasks_.pop_front();
+  progress_at_ = clock_.Now();
+  WakeIfNeeded();
+  return task;
+}
+
+void ReaderPool::Run() {
+  NameThread(options_.name);
+  uint64_t unhandled_bytes = 0;
+  while (Task task = Take(/*waits=*/true)) {
+    const Instant report_at = clock_.Now() + kReportWithin;
+    driver::Reports reports;
+    while (task) {
+      task(reports);
+      task = clock_.Now() < report_at && !options_.is_slow() ? Take(/*waits=*/false) : nullptr;
+    }
+    unhandled_bytes += ValueBytesOf(reports);
+    if (!reports.empty()) options_.on_done(std::move(reports));
+    if (unhandled_bytes < kEnoughValueBytes / options_.max_threads) continue;
+    options_.await_handled();
+    unhandled_bytes = 0;
+  }
+}
+
+void ReaderPool::Stop() {
+  std::unique_lock lock(mu_);
+  is_stopped_ = true;
+  tasks_.clear();
+  woken_.notify_all();
+  std::vector<std::thread> threads = std::exchange(threads_, {});
+  lock.unlock();
+  for (std::thread& thread : threads) thread.join();
+}
+
+}  // namespace kvd::runtime

@@ -1,0 +1,89 @@
+// Reads beside the applier: lookups for requests, and prefetches for entries.
+
+#include "server/driver/reads.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <span>
+
+#include "server/driver/disk_worker.h"
+#include "server/driver/prefetcher.h"
+#include "server/partition/command.h"
+#include "tests/support/storage/memory_store.h"
+
+namespace kvd::driver {
+namespace {
+
+using ::testing::IsEmpty;
+using ::testing::SizeIs;
+
+class ReadsTest : public ::testing::Test {
+ protected:
+  static constexpr PartitionId kHome{5};
+
+  ReadsTest() { ApplyFirst(); }
+
+  static partition::ApplyJob PutAt(Index index) {
+    const partition::Command put{.mutation = partition::KeyWrite{.key = "k", .value = "v"}};
+    return {kHome, {{.index = index, .term = 1, .payload = partition::EncodeCommand(put)}}};
+  }
+
+  void ApplyFirst() {
+    const partition::ApplyJob job = PutAt(1);
+    ASSERT_TRUE(machines_.Apply(std::span(&job, 1)).ok());
+  }
+
+  storage::MemoryStore store_;
+  partition::StateMachines machines_{store_};
+  Prefetcher prefetcher_{machines_};
+  node::ReadJob job_{.ticket = {}, .partition = kHome, .key = "k"};
+};
+
+TEST_F(ReadsTest, WhatIsInMemoryIsPeekedAtUntilItsPartitionIsDropped) {
+  EXPECT_EQ(Peek(machines_, job_).value().value, (storage::StoredValue{1, "v"}));
+  job_.omit_value = true;
+  EXPECT_EQ(Peek(machines_, job_).value().value, (storage::StoredValue{1, ""}));
+  ASSERT_TRUE(machines_.Drop(kHome).ok());
+  EXPECT_EQ(Peek(machines_, job_), std::nullopt);
+}
+
+TEST_F(ReadsTest, ALookupDoesNotOutliveItsReplicaEvenIfTheNextHasItsGeneration) {
+  const Pass pass = machines_.gate().Enter(kHome).value();
+  EXPECT_EQ(LookUp(machines_, job_, pass, {}).value.value(), (storage::StoredValue{1, "v"}));
+  ASSERT_TRUE(machines_.Drop(kHome).ok());
+  EXPECT_EQ(LookUp(machines_, job_, pass, {}).value.status().code(), StatusCode::kAborted);
+  ApplyFirst();
+  EXPECT_EQ(LookUp(machines_, job_, pass, {}).value.status().code(), StatusCode::kAborted);
+}
+
+TEST_F(ReadsTest, ALookupThatIsTooLateIsAnsweredWithoutTheDisk) {
+  store_.DamageValue(kHome, 1, "k");
+  const Pass pass = machines_.gate().Enter(kHome).value();
+  EXPECT_EQ(LookUp(machines_, job_, pass, job_.deadline).value.status().code(),
+            StatusCode::kAborted);
+}
+
+TEST_F(ReadsTest, OnASlowDiskAPartitionWaitsForItsKeysInOrderAndOthersGoOn) {
+  store_.SetSlow(true);
+  node::DiskJobs jobs;
+  jobs.applies = {PutAt(2), PutAt(3), {PartitionId{6}, {{.index = 1, .term = 1, .payload = ""}}}};
+  jobs.drops = {kHome};
+  const auto prefetches = prefetcher_.Exchange(jobs);
+  ASSERT_THAT(prefetches, SizeIs(2));
+  EXPECT_THAT(jobs.applies, SizeIs(1));
+  EXPECT_THAT(jobs.drops, IsEmpty());
+
+  jobs = {};
+  prefetcher_.OnRead(prefetches[1].place);
+  EXPECT_THAT(prefetcher_.Exchange(jobs), IsEmpty());
+  EXPECT_THAT(jobs.applies, IsEmpty());
+  prefetcher_.OnRead(prefetches[0].place);
+  EXPECT_THAT(prefetcher_.Exchange(jobs), IsEmpty());
+  ASSERT_THAT(jobs.applies, SizeIs(2));
+  EXPECT_EQ(jobs.applies[0].entries[0].index, 2U);
+  EXPECT_THAT(jobs.drops, SizeIs(1));
+}
+
+}  // namespace
+}  // namespace kvd::driver
