@@ -326,7 +326,9 @@ std::optional<Database::Known> Database::Peek(const std::string& key) const {
   rocksdb::ReadOptions options;
   options.read_tier = rocksdb::kBlockCacheTier;
   std::string value;
+  WatchedReads::Ban ban;
   const rocksdb::Status got = db_->Get(options, key, &value);
+  if (ban.was_hit) return std::nullopt;
   if (got.ok()) return Known{std::move(value)};
   if (got.IsNotFound()) return Known{std::nullopt};
   return std::nullopt;

@@ -20,7 +20,17 @@ constexpr int64_t kMaxScore = 1000;
 
 constexpr Duration kSlowFor = std::chrono::seconds(30);
 
+thread_local WatchedReads::Ban* ban_of_thread = nullptr;
+
 }  // namespace
+
+WatchedReads::Ban::Ban() {
+  ban_of_thread = this;
+}
+
+WatchedReads::Ban::~Ban() {
+  ban_of_thread = nullptr;
+}
 
 class WatchedReads::File final : public rocksdb::FSRandomAccessFileOwnerWrapper {
  public:
@@ -30,6 +40,10 @@ class WatchedReads::File final : public rocksdb::FSRandomAccessFileOwnerWrapper 
   rocksdb::IOStatus Read(uint64_t offset, size_t bytes, const rocksdb::IOOptions& options,
                          rocksdb::Slice* result, char* scratch,
                          rocksdb::IODebugContext* debug) const override {
+    if (ban_of_thread != nullptr) {
+      ban_of_thread->was_hit = true;
+      return rocksdb::IOStatus::Busy();
+    }
     if (has_failed_) {
       const absl::MutexLock lock(&mu_);
       if (const auto bad = failures_.find(offset); bad != failures_.end()) return bad->second;

@@ -24,6 +24,18 @@ namespace kvd::storage {
 
 class WatchedReads final : public rocksdb::FileSystemWrapper {
  public:
+  // While one exists, the reads of its thread fail. RocksDB 7.8 reads the partitions of an index
+  // from disk even for a lookup in the block cache alone.
+  class Ban {
+   public:
+    Ban();
+    ~Ban();
+    Ban(const Ban&) = delete;
+    Ban& operator=(const Ban&) = delete;
+
+    bool was_hit = false;
+  };
+
   using FileSystemWrapper::FileSystemWrapper;
 
   [[nodiscard]] const char* Name() const override { return "kvd.WatchedReads"; }
