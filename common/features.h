@@ -44,6 +44,9 @@ enum class Feature : uint32_t {
   kReigns = 7,             // Owners log their reigns, and cursors of watches name them.
   kCopyClaims = 7,         // A cluster knows which copies write to it.
   kReplicaChecks = 7,      // Replicas are verified, and damaged nodes take turns to start empty.
+  kReservations = 7,       // An atomic read may reserve its keys for a transaction.
+  kBatchIncrements = 7,    // An increment may be an item of a batch or a transaction.
+  kReverseScan = 7,        // A scan may run in descending order.
 };
 
 constexpr bool Includes(uint32_t level, Feature feature) {
