@@ -26,6 +26,9 @@ def bad_arguments_are_refused_before_anything_is_sent(stage: Stage) -> None:
         me.open([relay.address])
         for call, words in calls:
             me.send(**call).error("bad_input", says=words)
+        everything = {"op": "delete_prefix", "client": me.space + "main", "prefix": ""}
+        me.driver.send(everything, space="").error("bad_input", says="empty")
+        expect_equal(me.ok("read", keys=[])["entries"], [])
         large = me.send("put", key="k", value="v" * ((4 << 20) + 1))
         large.error("bad_input", "refused", says="no cluster takes more than")
         expect_equal(relay.connections, 0)

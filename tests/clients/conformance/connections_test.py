@@ -35,6 +35,33 @@ def with_no_node_up_a_call_is_unreachable_and_a_later_one_works(stage: Stage) ->
 
 
 @scenario()
+def waiting_until_ready_outlasts_refused_connections(stage: Stage) -> None:
+    stage.nodes.hide()
+    stage.open()
+    waits = stage.each(lambda me: me.send("wait_ready", timeout_ms=TIMEOUT_MS))
+    stage.each(lambda me: me.send("wait_ready", timeout_ms=500).error("unreachable", "timed_out"))
+    stage.nodes.heal()
+    stage.each(lambda me: waits[me].ok())
+
+
+@scenario()
+def the_hook_gets_each_attempt(stage: Stage) -> None:
+    address = start_mock(stage, "shedding")
+
+    @stage.each
+    def _(me: Player) -> None:
+        me.open([address], record_attempts=True)
+        me.ok("put", key="k", value="v")
+        me.ok("get", key="k")
+        attempts = me.ok("attempts")["attempts"]
+        for operation in ("put", "get"):
+            own = [each for each in attempts if each["operation"] == operation]
+            expect(len(own) >= 3, f"three attempts of the {operation}", attempts)
+            for number, attempt in enumerate(own, 1):
+                expect_fields(attempt, endpoint=address, number=number, failed=number < len(own))
+
+
+@scenario()
 def the_first_call_passes_a_dead_and_a_silent_endpoint(stage: Stage) -> None:
     dead, silent = Port(), stage.relay(stage.nodes.endpoints()[0])
     silent.lose(EVERYTHING)
@@ -148,6 +175,10 @@ def a_call_without_permission_is_refused_and_not_retried(stage: Stage) -> None:
     @stage.each
     def _(me: Player) -> None:
         me.open(nodes.endpoints(), ca_file=ca, cert_file=cert, key_file=key)
+        me.ok("wait_ready")  # It needs no right to all keys.
+
+    @stage.each
+    def _(me: Player) -> None:
         for done, call in enumerate(calls, 1):
             with turn:
                 before = denials(nodes)
@@ -183,6 +214,22 @@ def an_older_cluster_is_named_as_too_old(stage: Stage) -> None:
             for group in [[call] for call in calls] + [calls[:1] * 5]:  # Alone, and in a pipeline.
                 for request in [me.send(client=kind, **call) for call in group]:
                     expect_fields(request.error("refused", says="upgrade"), reason="NODE_TOO_OLD")
+
+
+@scenario()
+def a_cluster_without_reverse_scans_and_increments_as_items_is_too_old(stage: Stage) -> None:
+    address = start_mock(stage, "previous")
+    items = [{"action": "increment", "key": "n", "by": 1}]
+    calls: list[Json] = [
+        {"op": "batch", "items": items}, {"op": "transact", "items": items},
+        {"op": "scan", "prefix": "", "reverse": True},
+        {"op": "scan_page", "prefix": "", "reverse": True, "limit": 1}]
+
+    @stage.each
+    def _(me: Player) -> None:
+        me.open([address])
+        for call in calls:
+            expect_fields(me.send(**call).error("refused", says="upgrade"), reason="NODE_TOO_OLD")
 
 
 @scenario()

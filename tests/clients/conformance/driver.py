@@ -21,9 +21,9 @@ from expect import PATIENCE, Failure, Hang, expect, short
 
 Json = dict[str, Any]
 
-_KEYS = {"key", "keys", "failed_key", "prefix", "start", "end", "from", "to"}
-_BYTES = _KEYS | {"value", "if_value", "resume"}
-_WIDE = {"version", "if_version", "actual_version", "token", "by", "sum", "sums"}
+_KEYS = {"key", "keys", "failed_key", "prefix", "start", "end", "from", "to", "count"}
+_BYTES = _KEYS | {"value", "if_value", "resume", "cursor"}
+_WIDE = {"version", "if_version", "actual_version", "token", "by", "sum", "sums", "total"}
 
 
 def _encode(value: Any, space: str, name: str = "") -> Any:

@@ -4,9 +4,11 @@ import signal
 import time
 
 from driver import Request
-from expect import PATIENCE, expect, expect_equal, expect_fields
+from expect import PATIENCE, eventually, expect, expect_equal, expect_fields
+from operations_test import put
 from relay import EVERYTHING
 from stage import TIMEOUT_MS, Player, Stage, scenario, step
+from transactions_test import runs_of, transfer
 
 TTL_MS = 2500
 
@@ -34,6 +36,43 @@ def a_waiter_gets_a_released_lock_with_a_higher_token(me: Player) -> None:
     expect(waiter.note("token") > holder.note("token"), "a higher token", waiter.notes)
     me.cancel(waiter).ok()
     expect_equal((me.value_of("lock"), holder.notes[1:]), (None, []))
+
+
+@scenario()
+def the_waiters_of_one_client_do_not_race_for_a_lock(stage: Stage) -> None:
+    @stage.each
+    def _(me: Player) -> None:
+        me.open(stage.nodes.endpoints(), record_attempts=True)
+        waiters = [me.send("lock", key="lock", ttl_ms=600_000, wait_ms=TIMEOUT_MS)
+                   for _ in range(12)]
+        while waiters:
+            eventually("a holder", lambda: any(each.notes for each in waiters))
+            holder, *others = [each for each in waiters if each.notes]
+            expect_equal(others, [])
+            me.cancel(holder).ok()
+            waiters.remove(holder)
+        puts = [each for each in me.ok("attempts")["attempts"]
+                if each["operation"] == "put" and each["number"] == 1]
+        expect(12 <= len(puts) <= 36, "one to three puts for each of 12 waiters", len(puts))
+
+
+@step()
+def the_guard_of_a_lock_holds_through_renewals_until_the_release(me: Player) -> None:
+    holder = lock(me, "{tag}lock")
+    eventually("a renewal", lambda: me.ok("get", key="{tag}lock")["version"] > holder.note("token"))
+    for op in ("batch", "transact"):
+        expect_fields(me.ok(op, items=[put("{tag}k", "held")], guard=holder.id), written=True)
+    transfer(me, "a", "b", guard=holder.id).ok()
+    late = transfer(me, "a", "b", guard=holder.id, gated=True)
+    late.note("run")
+    me.cancel(holder).ok()
+    lock(me, "{tag}lock", ttl_ms=600_000)
+    me.ok("proceed", target=late.id)
+    late.error("lock_lost")
+    for op in ("batch", "transact"):
+        expect_fields(me.ok(op, items=[put("{tag}k", "late")], guard=holder.id), written=False,
+                      failed_key="{tag}lock")
+    expect_equal((runs_of(late), me.value_of("b"), me.value_of("{tag}k")), ([1], "1", "held"))
 
 
 @scenario()

@@ -125,7 +125,7 @@ def interrupt(_number: int, _frame: object) -> None:
 
 
 def main() -> int:
-    for topic in ("operations", "bad_input", "retries", "transactions", "watches", "locks",
+    for topic in ("operations", "scans", "bad_input", "retries", "transactions", "watches", "locks",
                   "connections", "overload", "web"):
         importlib.import_module(f"{topic}_test")
     names, scenarios = parse_arguments()

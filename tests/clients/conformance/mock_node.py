@@ -4,6 +4,8 @@
   mock_node.py upgrading   knows them, and refuses them with NODE_TOO_OLD
   mock_node.py unmarked    refuses them as release 0.9.0 refuses an unknown action
   mock_node.py marked      refuses them with the metadata key unknown_to_node
+  mock_node.py previous    ignores `reverse`, and refuses increments as items, as release 0.9.0
+  mock_node.py reserving   see ReservingNode
   mock_node.py shedding    see SheddingNode
   mock_node.py stalling    see StallingNode
 
@@ -14,13 +16,14 @@ its address, and ends with its input. Messages are dicts by the field numbers of
 import io
 import sys
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Iterator
 
 import grpc
 
 VERSION = 2**64 - 3
-IN_PIPELINE = {3: "Get", 4: "Put", 8: "Write", 10: "Transact", 11: "Read"}
+IN_PIPELINE = {3: "Get", 4: "Put", 8: "Write", 9: "Scan", 10: "Transact", 11: "Read"}
 SERVED = {2: "n1"}
 IDENTITY = b"0123456789abcdef"
 SHED = grpc.StatusCode.RESOURCE_EXHAUSTED, "Received RST_STREAM with error code 11"
@@ -66,6 +69,9 @@ REFUSALS = {
     "old": status(3, "BAD_REQUEST", "the operation has no request that this node knows"),
     "upgrading": status(9, "NODE_TOO_OLD", "refused until every node has it; finish the upgrade"),
     "unmarked": status(3, "BAD_REQUEST", "the write has no action that this node knows"),
+    "previous": status(3, "BAD_REQUEST", "a batch has no increments; send it by itself",
+                       field="action"),
+    "reserving": status(7, "PERMISSION_DENIED", "the client may not write this key"),
     "marked": status(3, "BAD_REQUEST", "in any words", unknown_to_node="true")}
 CODES = {code.value[0]: code for code in grpc.StatusCode}
 
@@ -98,6 +104,7 @@ class Node(grpc.GenericRpcHandler):
             return {15: SERVED} | ({3: wanted + 2} if wanted else {1: VERSION, 2: True})
         answers: dict[str, Message] = {
             "Get": {1: True, 2: "v", 3: VERSION, 15: SERVED},
+            "Scan": {2: 0},
             "Ping": {1: "demo", 2: "n1", 3: IDENTITY, 4: IDENTITY, 5: "0.4.0", 6: 5, 7: 1},
             "GetRing": {1: "demo", 2: IDENTITY, 3: 1, 4: 1, 6: [{1: b"\0", 3: 1}] * 16, 8: 1,
                         5: {1: "n1", 2: IDENTITY, 3: self._address, 5: 1}}}
@@ -183,10 +190,48 @@ class StallingNode(Node):
         return answer | {2: b" ".join(self._stalled)} if answer and method == "Get" else answer
 
 
+class ReservingNode(Node):
+    """Logs the reads and commits of each folder of keys. A get in a folder returns its log.
+
+    The first commit of a folder has a conflict. Reservations are contended in a folder "busy", take
+    0.8 s in "slow", and are refused in "denied".
+    """
+
+    def __init__(self, kind: str, address: str) -> None:
+        super().__init__(kind, address)
+        self._logs: dict[bytes, list[bytes]] = {}
+        self._first_commits: dict[bytes, bytes] = {}
+
+    def _answer(self, method: str, data: bytes) -> Message | None:
+        if method not in ("Get", "Read", "Transact"):
+            return super()._answer(method, data)
+        request = dict(fields(data))
+        keys = sorted(dict(fields(each))[1] if method == "Transact" else each
+                      for number, each in fields(data) if number == 1)
+        folder = keys[0].rpartition(b"/")[0]
+        log = self._logs.setdefault(folder, [])
+        if method == "Get":
+            return {1: True, 2: b",".join(log), 3: 1, 15: SERVED}
+        verb = b"commit" if method == "Transact" else b"reserve" if request.get(3) else b"read"
+        log.append(b" ".join([verb, *(key[-1:] for key in keys), request.get(4, b"")]).strip())
+        if method == "Transact":
+            is_first = self._first_commits.setdefault(folder, request[3]) == request[3]
+            return {15: SERVED} | ({3: 2, 4: keys[0]} if is_first else {2: True})
+        values: Message = {1: [{1: True, 2: "5", 3: 1, 15: SERVED}] * len(keys)}
+        if verb == b"read":
+            return values
+        if folder.endswith(b"denied"):
+            return None
+        if folder.endswith(b"slow"):
+            time.sleep(0.8)
+        return values | {2: "token", 3: folder.endswith(b"busy")}
+
+
 def main() -> None:
     server = grpc.server(ThreadPoolExecutor(64))
     address = f"127.0.0.1:{server.add_insecure_port('127.0.0.1:0')}"
-    make = {"shedding": SheddingNode, "stalling": StallingNode}.get(sys.argv[1], Node)
+    kinds = {"shedding": SheddingNode, "stalling": StallingNode, "reserving": ReservingNode}
+    make = kinds.get(sys.argv[1], Node)
     server.add_generic_rpc_handlers([make(sys.argv[1], address)])
     server.start()
     print(address, flush=True)

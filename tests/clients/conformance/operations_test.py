@@ -138,16 +138,23 @@ def a_batch_and_a_transaction_write_all_keys_or_none(me: Player) -> None:
 
 
 @step()
-def a_scan_returns_all_pages_in_order(me: Player) -> None:
-    keys = [f"k/{number:04}" for number in range(2100)]
-    for first in range(0, len(keys), 700):
-        me.ok("transact", items=[put(key, key[2:]) for key in keys[first:first + 700]])
-    me.ok("transact", items=[put("k", ""), put("k0", "")])
-    entries = me.ok("scan", prefix="k/")["entries"]
-    expect_equal([(each["key"], each["value"]) for each in entries], [(k, k[2:]) for k in keys])
-    expect_equal(entries[0]["version"], me.ok("get", key=keys[0])["version"])
-    part = me.ok("scan", start=keys[10], end=keys[20])["entries"]
-    expect_equal([entry["key"] for entry in part], keys[10:20])
+def an_atomic_read_returns_a_repeated_key_at_each_position(me: Player) -> None:
+    me.ok("put", key="a", value="1")
+    entries = me.ok("read", keys=["a", "b", "a", "b"])["entries"]
+    expect_equal([entry.get("value") for entry in entries], ["1", None, "1", None])
+
+
+@step()
+def an_increment_may_be_an_item_and_fails_all_items(me: Player) -> None:
+    for op, tag in (("batch", "{tag}"), ("transact", "")):
+        key, counter = tag + "k", tag + "n"
+        increment: Json = {"action": "increment", "key": counter}
+        for by in (2**53 + 4, -3, 0):
+            me.ok(op, items=[put(key, "text"), increment | {"by": by}])
+        for items in ([put(key, "new"), increment | {"by": 2**63 - 1}],
+                      [put(counter, "0"), increment | {"key": key, "by": 1}]):
+            expect_fields(me.send(op, items=items).error("refused"), reason="BAD_REQUEST")
+        expect_equal([me.value_of(key), me.value_of(counter)], ["text", str(2**53 + 1)])
 
 
 @step()

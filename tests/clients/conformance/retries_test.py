@@ -102,6 +102,7 @@ def without_a_majority_a_write_is_refused_or_unknown_and_a_new_client_waits(stag
         return {"early": early[me].error("refused", "unknown"),
                 "late": write.error("refused", "unknown")}
 
+    stage.each(lambda me: me.send("wait_ready", timeout_ms=300).error("refused", "timed_out"))
     stage.nodes.heal()
 
     @stage.each
