@@ -307,18 +307,26 @@ class ReadPartitionResponse(_message.Message):
     def __init__(self, entries: _Optional[_Iterable[_Union[ScanResponse.Entry, _Mapping]]] = ..., index: _Optional[int] = ..., next: _Optional[bytes] = ..., has_transactions: bool = ...) -> None: ...
 
 class ReadRequest(_message.Message):
-    __slots__ = ["keys", "omit_values"]
+    __slots__ = ["keys", "omit_values", "reservation", "reserve"]
     KEYS_FIELD_NUMBER: _ClassVar[int]
     OMIT_VALUES_FIELD_NUMBER: _ClassVar[int]
+    RESERVATION_FIELD_NUMBER: _ClassVar[int]
+    RESERVE_FIELD_NUMBER: _ClassVar[int]
     keys: _containers.RepeatedScalarFieldContainer[bytes]
     omit_values: bool
-    def __init__(self, keys: _Optional[_Iterable[bytes]] = ..., omit_values: bool = ...) -> None: ...
+    reservation: bytes
+    reserve: bool
+    def __init__(self, keys: _Optional[_Iterable[bytes]] = ..., omit_values: bool = ..., reserve: bool = ..., reservation: _Optional[bytes] = ...) -> None: ...
 
 class ReadResponse(_message.Message):
-    __slots__ = ["values"]
+    __slots__ = ["contended", "reservation", "values"]
+    CONTENDED_FIELD_NUMBER: _ClassVar[int]
+    RESERVATION_FIELD_NUMBER: _ClassVar[int]
     VALUES_FIELD_NUMBER: _ClassVar[int]
+    contended: bool
+    reservation: bytes
     values: _containers.RepeatedCompositeFieldContainer[GetResponse]
-    def __init__(self, values: _Optional[_Iterable[_Union[GetResponse, _Mapping]]] = ...) -> None: ...
+    def __init__(self, values: _Optional[_Iterable[_Union[GetResponse, _Mapping]]] = ..., reservation: _Optional[bytes] = ..., contended: bool = ...) -> None: ...
 
 class RequestId(_message.Message):
     __slots__ = ["base", "client", "done_below", "sequence"]
@@ -333,7 +341,7 @@ class RequestId(_message.Message):
     def __init__(self, client: _Optional[int] = ..., sequence: _Optional[int] = ..., done_below: _Optional[int] = ..., base: _Optional[int] = ...) -> None: ...
 
 class ScanRequest(_message.Message):
-    __slots__ = ["after", "consistency", "end", "limit", "max_bytes", "partition", "prefix", "start", "want"]
+    __slots__ = ["after", "consistency", "end", "limit", "max_bytes", "partition", "prefix", "reverse", "start", "want"]
     class Want(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
         __slots__ = []
     AFTER_FIELD_NUMBER: _ClassVar[int]
@@ -343,6 +351,7 @@ class ScanRequest(_message.Message):
     MAX_BYTES_FIELD_NUMBER: _ClassVar[int]
     PARTITION_FIELD_NUMBER: _ClassVar[int]
     PREFIX_FIELD_NUMBER: _ClassVar[int]
+    REVERSE_FIELD_NUMBER: _ClassVar[int]
     START_FIELD_NUMBER: _ClassVar[int]
     WANT_COUNT: ScanRequest.Want
     WANT_FIELD_NUMBER: _ClassVar[int]
@@ -357,12 +366,13 @@ class ScanRequest(_message.Message):
     max_bytes: int
     partition: int
     prefix: bytes
+    reverse: bool
     start: bytes
     want: ScanRequest.Want
-    def __init__(self, prefix: _Optional[bytes] = ..., start: _Optional[bytes] = ..., end: _Optional[bytes] = ..., after: _Optional[bytes] = ..., limit: _Optional[int] = ..., max_bytes: _Optional[int] = ..., want: _Optional[_Union[ScanRequest.Want, str]] = ..., consistency: _Optional[_Union[Consistency, str]] = ..., partition: _Optional[int] = ...) -> None: ...
+    def __init__(self, prefix: _Optional[bytes] = ..., start: _Optional[bytes] = ..., end: _Optional[bytes] = ..., after: _Optional[bytes] = ..., limit: _Optional[int] = ..., max_bytes: _Optional[int] = ..., want: _Optional[_Union[ScanRequest.Want, str]] = ..., consistency: _Optional[_Union[Consistency, str]] = ..., partition: _Optional[int] = ..., reverse: bool = ...) -> None: ...
 
 class ScanResponse(_message.Message):
-    __slots__ = ["count", "entries", "next"]
+    __slots__ = ["count", "entries", "next", "reverse"]
     class Entry(_message.Message):
         __slots__ = ["expires_at_ms", "expires_in_ms", "key", "value", "value_bytes", "value_hash", "version"]
         EXPIRES_AT_MS_FIELD_NUMBER: _ClassVar[int]
@@ -383,10 +393,12 @@ class ScanResponse(_message.Message):
     COUNT_FIELD_NUMBER: _ClassVar[int]
     ENTRIES_FIELD_NUMBER: _ClassVar[int]
     NEXT_FIELD_NUMBER: _ClassVar[int]
+    REVERSE_FIELD_NUMBER: _ClassVar[int]
     count: int
     entries: _containers.RepeatedCompositeFieldContainer[ScanResponse.Entry]
     next: bytes
-    def __init__(self, entries: _Optional[_Iterable[_Union[ScanResponse.Entry, _Mapping]]] = ..., count: _Optional[int] = ..., next: _Optional[bytes] = ...) -> None: ...
+    reverse: bool
+    def __init__(self, entries: _Optional[_Iterable[_Union[ScanResponse.Entry, _Mapping]]] = ..., count: _Optional[int] = ..., next: _Optional[bytes] = ..., reverse: bool = ...) -> None: ...
 
 class Served(_message.Message):
     __slots__ = ["hops", "owner", "partition"]
@@ -399,12 +411,14 @@ class Served(_message.Message):
     def __init__(self, partition: _Optional[int] = ..., owner: _Optional[str] = ..., hops: _Optional[int] = ...) -> None: ...
 
 class TransactRequest(_message.Message):
-    __slots__ = ["items", "request_id"]
+    __slots__ = ["items", "request_id", "reservation"]
     ITEMS_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    RESERVATION_FIELD_NUMBER: _ClassVar[int]
     items: _containers.RepeatedCompositeFieldContainer[BatchItem]
     request_id: RequestId
-    def __init__(self, items: _Optional[_Iterable[_Union[BatchItem, _Mapping]]] = ..., request_id: _Optional[_Union[RequestId, _Mapping]] = ...) -> None: ...
+    reservation: bytes
+    def __init__(self, items: _Optional[_Iterable[_Union[BatchItem, _Mapping]]] = ..., request_id: _Optional[_Union[RequestId, _Mapping]] = ..., reservation: _Optional[bytes] = ...) -> None: ...
 
 class TransactResponse(_message.Message):
     __slots__ = ["actual_version", "failed_key", "served", "written"]
