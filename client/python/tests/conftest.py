@@ -5,6 +5,8 @@ import json
 import os
 import socket
 import subprocess
+import sys
+import textwrap
 import time
 import uuid
 from collections.abc import Callable, Iterator
@@ -22,6 +24,14 @@ def eventually(holds: Callable[[], object]) -> None:
     while not holds():
         assert time.monotonic() < until
         time.sleep(0.01)
+
+
+def run_program(program: str) -> str:
+    """Runs Python in a process of its own, which must not complain. Returns what it prints."""
+    command = [sys.executable, "-c", textwrap.dedent(program)]
+    ran = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE)
+    assert (ran.returncode, ran.stderr) == (0, "")
+    return ran.stdout
 
 
 def _reserve(port: int) -> socket.socket:

@@ -2,6 +2,7 @@
 
 import asyncio
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from conftest import PATIENCE
@@ -109,3 +110,62 @@ def test_a_watch_and_a_mirror_follow_a_transaction(key: str) -> None:
             assert mirror[key] == b"first"
 
     asyncio.run(main())
+
+
+def test_async_callbacks_are_awaited(key: str, dead: str) -> None:
+    async def give_up(error: kvd.Error) -> None:
+        raise error
+
+    async def main() -> None:
+        told: asyncio.Queue[Any] = asyncio.Queue()
+        async with asyncio.timeout(PATIENCE):
+            async with kvd.aio.Client() as client:
+                await client.lock(key, ttl=3600, on_lost=told.put).acquire()
+                await client.mirror(key, on_change=lambda key, _: told.put(key))
+                assert await told.get() == key.encode()
+            assert "is lost" in await told.get()
+            with pytest.raises(kvd.UnreachableError):
+                await anext(aiter(kvd.aio.Client(dead, timeout=0.01).watch(on_outage=give_up)))
+
+    asyncio.run(main())
+
+
+def test_a_watch_outlives_a_timeout_and_its_loop(key: str) -> None:
+    client = kvd.aio.Client()
+    events = aiter(client.watch(key))
+
+    async def follow() -> None:
+        for value in b"1", b"2":
+            await client.put(key, value)
+            assert (await anext(events)).value == value
+            with pytest.raises(TimeoutError):
+                await asyncio.wait_for(anext(events), 0.01)
+
+    asyncio.run(follow())
+    asyncio.run(follow())
+
+
+def test_a_mirror_and_a_lock_say_that_their_loop_has_ended(
+    key: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    client = kvd.aio.Client()
+    mirror = client.mirror(key)
+
+    async def write_and_open(value: bytes) -> None:
+        await client.put(key, value)
+        assert (await mirror)[key] == value
+
+    asyncio.run(write_and_open(b"1"))
+    assert mirror[key] == b"1"
+    assert "is stale, because its event loop has ended" in caplog.text
+    asyncio.run(write_and_open(b"2"))
+    asyncio.run(client.lock(f"{key}/lock", ttl=3600).acquire())
+    assert "is lost: its event loop has ended" in caplog.text
+
+
+def test_a_closed_mirror_calls_back_no_more(client: kvd.Client, key: str) -> None:
+    client.batch([kvd.Put(f"{{{key}}}{number}", "") for number in range(2)])
+    on_change = Mock(side_effect=lambda *_: mirror.close())
+    mirror: kvd.aio.Mirror = kvd.aio.Client().mirror(f"{{{key}}}", on_change=on_change)
+    asyncio.run(mirror.__aenter__())
+    assert on_change.call_count == 1

@@ -1,5 +1,6 @@
 """Bad input. The client's endpoint is dead, so a call that got further would fail otherwise."""
 
+import asyncio
 import math
 from collections.abc import Callable
 from pathlib import Path
@@ -34,6 +35,13 @@ WRONG_CALLS: list[tuple[Callable[[Any], object], type[Exception], str]] = [
     (lambda c: c.batch([("k", "v")]), TypeError, "kvd.Put, Delete"),
     (lambda c: c.batch([kvd.Check("k")]), ValueError, "the check has no condition"),
     (lambda c: c.scan(start="b", end="a"), ValueError, "upside down"),
+    (lambda c: c.scan(limit=0), ValueError, "the limit is 0"),
+    (lambda c: c.delete_prefix(""), ValueError, "the prefix is empty"),
+    (lambda c: c.delete_prefix(None), TypeError, "the prefix is of type NoneType"),
+    (lambda c: c.settle(kvd.OutcomeUnknownError("")), ValueError, "not raised by transact"),
+    (lambda c: c.lock("k").guard(), ValueError, "acquire it first"),
+    (lambda c: c.lock("k", on_lost=asyncio.sleep), TypeError, "on_lost is async"),
+    (lambda c: c.mirror("k", on_change=asyncio.sleep), TypeError, "on_change is async"),
     (lambda c: c.watch("a", key="b"), ValueError, "not both"),
     (lambda c: c.lock("k", ttl=0), ValueError, "the TTL is 0 ms"),
 ]

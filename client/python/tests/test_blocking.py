@@ -5,11 +5,13 @@ import inspect
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
+from unittest.mock import Mock
 
 import pytest
-from conftest import PATIENCE, eventually
+from conftest import PATIENCE, eventually, run_program
 
 import kvd
+from kvd._core.nodes import Connection, Nodes
 
 
 def test_both_forms_have_the_same_names_and_arguments() -> None:
@@ -149,3 +151,67 @@ def test_a_client_that_is_dropped_leaves_no_thread(key: str) -> None:
     del client
     gc.collect()
     eventually(lambda: threads_of_the_client() == 0)
+
+
+def test_help_names_the_options_of_a_write(client: kvd.Client) -> None:
+    for write in client.put, client.touch, kvd.Put, kvd.aio.Client.increment:
+        assert {"ttl", "if_version"} < inspect.signature(write).parameters.keys()
+
+
+def test_a_mirror_counts_its_keys_without_listing_them(
+    client: kvd.Client, key: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    client.put(key, "", ttl=3600)
+    monkeypatch.delattr("kvd._core.mirror.Table.entries")
+    assert len(client.mirror(key)) == 1
+
+
+def test_a_page_is_filled_from_short_pages_of_the_node(client: kvd.Client, key: str) -> None:
+    client.put_many({f"{key}/{number}": bytes(600_000) for number in range(3)})
+    first = client.scan_page(key, limit=2)
+    last = client.scan_page(key, limit=2, cursor=first.cursor)
+    assert (len(first.entries), len(last.entries), last.cursor) == (2, 1, None)
+    assert client.delete_prefix(key) == 3
+
+
+def test_a_failing_hook_sees_each_attempt_and_changes_nothing(
+    dead: str, endpoint: str, key: str
+) -> None:
+    hook = Mock(side_effect=ZeroDivisionError)
+    with kvd.Client([dead, endpoint], timeout=PATIENCE, on_attempt=hook) as client:
+        assert client.put(key, "value", ttl=60)
+    first, *_, last = (call.args[0] for call in hook.call_args_list)
+    assert (first.endpoint, first.number, type(first.error)) == (dead, 1, kvd.UnreachableError)
+    assert (last.operation, last.number, last.error) == ("put", hook.call_count, None)
+
+
+def test_wait_ready_ends_with_its_last_cause(dead: str) -> None:
+    with pytest.raises(kvd.UnreachableError, match=f"(?s){dead}.*not ready within 200ms"):
+        kvd.Client(dead).wait_ready(0.2)
+
+
+def test_a_watch_waits_ever_longer_for_a_slow_connection(
+    client: kvd.Client, key: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    ping = Nodes._ping
+
+    async def resolve_slowly(nodes: Nodes, connection: Connection, seconds: float) -> str | None:
+        return await ping(nodes, connection, seconds) if seconds > 5 else "no answer"
+
+    monkeypatch.setattr(Nodes, "_ping", resolve_slowly)
+    assert client.mirror(key) == {}
+
+
+@pytest.mark.parametrize("preloaded", ["", "import kvd"])
+def test_greenlets_of_gevent_share_a_client(key: str, preloaded: str) -> None:
+    run_program(f"""
+        {preloaded}
+        import gevent.monkey
+        gevent.monkey.patch_all(ssl=False)
+        import kvd
+        with kvd.Client() as client, client.watch(key="{key}", from_now=True) as watch:
+            gevent.joinall([gevent.spawn(client.increment, "{key}") for _ in range(20)])
+            with client.lock("{key}/lock", ttl=3600):
+                assert client.get_many(["{key}"]) == [b"20"]
+            assert next(iter(watch)).kind == "put"
+    """)

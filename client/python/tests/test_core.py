@@ -90,3 +90,4 @@ def test_the_time_of_the_cluster_hides_an_expired_key() -> None:
     assert table.get(b"a")
     apply(table, as_of=10)
     assert not table.get(b"a")
+    assert table.count() == 0

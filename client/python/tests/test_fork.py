@@ -1,18 +1,21 @@
 """A client that was made before a fork. KVD_FORKS sets how often the busy process forks."""
 
 import asyncio
+import itertools
 import os
 import signal
 import threading
 import traceback
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from unittest.mock import Mock
 
 import grpc
 import pytest
-from conftest import PATIENCE, eventually
+from conftest import PATIENCE, eventually, run_program
 
 import kvd
+from kvd import _fork
 
 FORKS = int(os.getenv("KVD_FORKS", "20"))
 
@@ -105,3 +108,24 @@ def test_a_child_of_another_user_of_grpc_is_refused(client: kvd.Client, endpoint
         ping = channel.unary_unary("/kvd.v1.Cluster/Ping")
         ping(b"", timeout=PATIENCE)
         in_child(lambda: is_refused(client))
+
+
+def test_a_fork_does_not_wait_for_the_channel_of_another_library(endpoint: str, key: str) -> None:
+    run_program(f"""
+        import grpc, kvd, os, time
+        other = grpc.insecure_channel("{endpoint}")
+        kvd.Client().get("{key}")
+        began = time.monotonic()
+        os.fork() or os._exit(0)
+        assert time.monotonic() - began < 5
+    """)
+
+
+def test_a_fork_gives_up_waiting_before_a_lock_is_lost(
+    client: kvd.Client, key: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    clock = itertools.count()
+    monkeypatch.setattr(_fork, "time", Mock(monotonic=lambda: next(clock)))
+    with client.lock(key, ttl=PATIENCE):
+        assert not _fork._within(2 * PATIENCE, lambda: False)
+    assert next(clock) < PATIENCE / 2

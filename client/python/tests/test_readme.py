@@ -1,9 +1,7 @@
 import re
-import subprocess
-import sys
 from pathlib import Path
 
-from conftest import PATIENCE
+from conftest import run_program
 
 
 def test_the_examples_print_what_their_comments_say() -> None:
@@ -12,9 +10,4 @@ def test_the_examples_print_what_their_comments_say() -> None:
     promised = re.findall(r"print\(.*\)  # (.*)", program)
     assert len(promised) == program.count("print(") > 10
 
-    ran = subprocess.run(
-        [sys.executable, "-c", program], capture_output=True, text=True, timeout=PATIENCE
-    )
-
-    assert (ran.returncode, ran.stderr) == (0, "")
-    assert ran.stdout.splitlines() == promised
+    assert run_program(program).splitlines() == promised

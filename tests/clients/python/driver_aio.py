@@ -17,6 +17,8 @@ mirrors: dict[str, kvd.aio.Mirror] = {}
 locks: dict[int, kvd.aio.Lock] = {}
 watches: dict[int, kvd.aio.Watch] = {}
 tasks: dict[int, asyncio.Task[None]] = {}
+attempts: dict[str, list[kvd.Attempt]] = {}
+unsettled: dict[int, kvd.OutcomeUnknownError] = {}
 gates: dict[int, asyncio.Event] = collections.defaultdict(asyncio.Event)
 
 
@@ -31,6 +33,8 @@ class Request:
     async def run(self) -> None:
         try:
             op, arguments = self._request["op"], wire.arguments(self._request)
+            if "items" in arguments and "guard" in arguments:
+                arguments["items"].append(locks[arguments.pop("guard")].guard())
             if op in wire.CALLS:
                 method, convert = wire.CALLS[op]
                 answer = convert(await getattr(self._client, method)(**arguments))
@@ -47,8 +51,13 @@ class Request:
     def _client(self) -> kvd.aio.Client:
         return clients[self._name]
 
-    async def open(self, **arguments: Any) -> None:
-        clients[self._name] = kvd.aio.Client(**arguments)
+    async def open(self, record_attempts: bool = False, **arguments: Any) -> None:
+        attempts[self._name] = []
+        on_attempt = attempts[self._name].append if record_attempts else None
+        clients[self._name] = kvd.aio.Client(on_attempt=on_attempt, **arguments)
+
+    async def attempts(self) -> Json:
+        return {"attempts": [wire.attempt(each) for each in attempts[self._name]]}
 
     async def wrong_type(self, what: str) -> None:
         await self._client.put(**wire.wrong_put(what))
@@ -57,20 +66,36 @@ class Request:
         calls = (self._client.increment(**arguments) for _ in range(times))
         return {"sums": [str(each.value) for each in await asyncio.gather(*calls)]}
 
-    async def transfer(
-        self, to: bytes, amount: int, gated: bool = False, timeout: Any = None, **source: bytes
-    ) -> None:
+    async def transfer(self, timeout: Any = None, **order: Any) -> None:
         runs = itertools.count(1)
 
         async def move(transaction: kvd.aio.Transaction) -> None:
-            left, right = [int(await transaction.get(key) or 0) for key in (source["from"], to)]
-            wire.send(self._request, note={"run": next(runs)})
-            if gated:
-                await gates[self._id].wait()
-            transaction.put(source["from"], str(left - amount))
-            transaction.put(to, str(right + amount))
+            run = next(runs)
+            stops_between = run == 1 and order.get("gate_between")
+            if "guard" in order:
+                transaction.require(locks[order["guard"]])
+            left = int(await transaction.get(order["from"]) or 0)
+            if stops_between:
+                await self._note_run(run, gated=True)
+            right = int(await transaction.get(order["to"]) or 0)
+            if not stops_between:
+                await self._note_run(run, gated=order.get("gated", False))
+            wire.finish_transfer(transaction, order, left, right)
 
-        await self._client.transact(move, timeout=timeout)
+        try:
+            await self._client.transact(move, timeout=timeout)
+        except kvd.OutcomeUnknownError as error:
+            unsettled[self._id] = error
+            raise
+
+    async def _note_run(self, run: int, gated: bool) -> None:
+        wire.send(self._request, note={"run": run})
+        if gated:
+            await gates[self._id].wait()
+
+    async def settle(self, target: int, **arguments: Any) -> Json:
+        settlement = await self._client.settle(unsettled[target], **arguments)
+        return {"committed": settlement.committed}
 
     async def scan(self, **arguments: Any) -> Json:
         return wire.entries([entry async for entry in self._client.scan(**arguments)])

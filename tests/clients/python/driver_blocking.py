@@ -18,6 +18,8 @@ clients: dict[str, kvd.Client] = {}
 mirrors: dict[str, kvd.Mirror] = {}
 locks: dict[int, kvd.Lock] = {}
 watches: dict[int, kvd.Watch] = {}
+attempts: dict[str, list[kvd.Attempt]] = {}
+unsettled: dict[int, kvd.OutcomeUnknownError] = {}
 gates: dict[int, threading.Event] = collections.defaultdict(threading.Event)
 
 
@@ -33,6 +35,8 @@ class Request:
     def run(self) -> None:
         try:
             op, arguments = self._request["op"], wire.arguments(self._request)
+            if "items" in arguments and "guard" in arguments:
+                arguments["items"].append(locks[arguments.pop("guard")].guard())
             if op in wire.CALLS:
                 method, convert = wire.CALLS[op]
                 answer = convert(getattr(self._client, method)(**arguments))
@@ -47,8 +51,13 @@ class Request:
     def _client(self) -> kvd.Client:
         return clients[self._name]
 
-    def open(self, **arguments: Any) -> None:
-        clients[self._name] = kvd.Client(**arguments)
+    def open(self, record_attempts: bool = False, **arguments: Any) -> None:
+        attempts[self._name] = []
+        on_attempt = attempts[self._name].append if record_attempts else None
+        clients[self._name] = kvd.Client(on_attempt=on_attempt, **arguments)
+
+    def attempts(self) -> Json:
+        return {"attempts": [wire.attempt(each) for each in attempts[self._name]]}
 
     def wrong_type(self, what: str) -> None:
         self._client.put(**wire.wrong_put(what))
@@ -58,20 +67,36 @@ class Request:
             outcomes = pool.map(lambda _: self._client.increment(**arguments), range(times))
             return {"sums": [str(each.value) for each in outcomes]}
 
-    def transfer(
-        self, to: bytes, amount: int, gated: bool = False, timeout: Any = None, **source: bytes
-    ) -> None:
+    def transfer(self, timeout: Any = None, **order: Any) -> None:
         runs = itertools.count(1)
 
         def move(transaction: kvd.Transaction) -> None:
-            left, right = (int(transaction.get(key) or 0) for key in (source["from"], to))
-            wire.send(self._request, note={"run": next(runs)})
-            if gated:
-                self._gate.wait()
-            transaction.put(source["from"], str(left - amount))
-            transaction.put(to, str(right + amount))
+            run = next(runs)
+            stops_between = run == 1 and order.get("gate_between")
+            if "guard" in order:
+                transaction.require(locks[order["guard"]])
+            left = int(transaction.get(order["from"]) or 0)
+            if stops_between:
+                self._note_run(run, gated=True)
+            right = int(transaction.get(order["to"]) or 0)
+            if not stops_between:
+                self._note_run(run, gated=order.get("gated", False))
+            wire.finish_transfer(transaction, order, left, right)
 
-        self._client.transact(move, timeout=timeout)
+        try:
+            self._client.transact(move, timeout=timeout)
+        except kvd.OutcomeUnknownError as error:
+            unsettled[self._id] = error
+            raise
+
+    def _note_run(self, run: int, gated: bool) -> None:
+        wire.send(self._request, note={"run": run})
+        if gated:
+            self._gate.wait()
+
+    def settle(self, target: int, **arguments: Any) -> Json:
+        settlement = self._client.settle(unsettled[target], **arguments)
+        return {"committed": settlement.committed}
 
     def scan(self, **arguments: Any) -> Json:
         return wire.entries(list(self._client.scan(**arguments)))

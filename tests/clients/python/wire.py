@@ -11,18 +11,43 @@ import kvd
 
 Json = dict[str, Any]
 
+
+class FunctionError(Exception):
+    """The error that the function of `transfer` makes itself."""
+
+
 _printing = threading.Lock()
 _KINDS: dict[type[BaseException], str] = {
     kvd.UnreachableError: "unreachable",
     kvd.RefusedError: "refused",
     kvd.TimedOutError: "timed_out",
     kvd.OutcomeUnknownError: "unknown",
+    kvd.LockLostError: "lock_lost",
+    FunctionError: "function",
     TypeError: "bad_input",
     ValueError: "bad_input",
     OSError: "bad_input",
 }
-_BYTES = ("key", "value", "if_value", "prefix", "start", "end", "resume", "from", "to")
-_ITEMS = {"put": kvd.Put, "delete": kvd.Delete, "touch": kvd.Touch, "check": kvd.Check}
+_BYTES = (
+    "key",
+    "value",
+    "if_value",
+    "prefix",
+    "start",
+    "end",
+    "resume",
+    "cursor",
+    "count",
+    "from",
+    "to",
+)
+_ITEMS = {
+    "put": kvd.Put,
+    "delete": kvd.Delete,
+    "increment": kvd.Increment,
+    "touch": kvd.Touch,
+    "check": kvd.Check,
+}
 
 
 def arguments(request: Json) -> Json:
@@ -31,7 +56,7 @@ def arguments(request: Json) -> Json:
     for name, given in request.items():
         if name in _BYTES:
             converted[name] = base64.b64decode(given)
-        elif name in ("if_version", "by", "amount"):
+        elif name in ("if_version", "by", "amount", "total"):
             converted[name] = int(given)
         elif name.endswith("_ms"):
             converted[name.removesuffix("_ms")] = given / 1000
@@ -72,6 +97,27 @@ def entries(found: list[kvd.Entry | None]) -> Json:
     return {"entries": [entry(each) for each in found]}
 
 
+def page(found: kvd.Page) -> Json:
+    return entries(list(found.entries)) | ({"cursor": text(found.cursor)} if found.cursor else {})
+
+
+def attempt(made: kvd.Attempt) -> Json:
+    fields = {name: getattr(made, name) for name in ("operation", "endpoint", "number")}
+    return fields | {"failed": made.error is not None}
+
+
+def finish_transfer(
+    transaction: kvd.Transaction | kvd.aio.Transaction, order: Json, left: int, right: int
+) -> None:
+    """What the function of `transfer` does with the balances that it has read."""
+    if order.get("total", left + right) != left + right:
+        raise FunctionError(f"the total is {left + right}")
+    transaction.put(order["from"], str(left - order["amount"]))
+    transaction.put(order["to"], str(right + order["amount"]))
+    if "count" in order:
+        transaction.increment(order["count"])
+
+
 def outcome(answer: kvd.Outcome) -> Json:
     if answer:
         return {"written": True, "version": str(answer.version), "sum": str(answer.value)}
@@ -102,6 +148,9 @@ CALLS: dict[str, tuple[str, Callable[[Any], Json]]] = {
     "get_many": ("get_entries", entries),
     "read": ("read", entries),
     "delete_many": ("delete_many", lambda count: {"deleted": count}),
+    "delete_prefix": ("delete_prefix", lambda count: {"deleted": count}),
+    "scan_page": ("scan_page", page),
+    "wait_ready": ("wait_ready", lambda _: {}),
     "transact": ("transact_items", outcome),
     "close": ("close", lambda _: {}),
     **{op: (op, outcome) for op in ("put", "delete", "touch", "increment", "batch")},

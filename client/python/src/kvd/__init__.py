@@ -1,7 +1,7 @@
 """The client of kvd, a replicated key-value store: `kvd.Client`, and `kvd.aio.Client`."""
 
 from . import aio
-from ._core.writes import Check, Delete, Item, Put, Touch
+from ._core.writes import Check, Delete, Increment, Item, Put, Touch
 from .client import Client, Lock, Mirror, Transaction, Watch
 from .errors import (
     Error,
@@ -12,17 +12,19 @@ from .errors import (
     TimedOutError,
     UnreachableError,
 )
-from .results import Entry, Event, Outcome, Update
+from .results import Attempt, Entry, Event, Outcome, Page, Settlement, Update
 
 __version__ = "0.10.0"
 
 __all__ = [
+    "Attempt",
     "Check",
     "Client",
     "Delete",
     "Entry",
     "Error",
     "Event",
+    "Increment",
     "Item",
     "Lock",
     "LockHeldError",
@@ -30,8 +32,10 @@ __all__ = [
     "Mirror",
     "Outcome",
     "OutcomeUnknownError",
+    "Page",
     "Put",
     "RefusedError",
+    "Settlement",
     "TimedOutError",
     "Touch",
     "Transaction",

@@ -9,6 +9,7 @@ begins afresh. If something else kept gRPC running, the child refuses to connect
 import contextlib
 import gc
 import os
+import sys
 import threading
 import time
 import weakref
@@ -17,6 +18,8 @@ from pathlib import Path
 from typing import Protocol
 
 import grpc
+
+from ._core.lease import least_time_left
 
 # Older versions keep their epoll set after a shutdown. Parent and child would share it, and crash
 # on each other's events.
@@ -91,6 +94,17 @@ def _has_grpc_stopped() -> bool:
     return not any(name.startswith(_GRPC_THREADS) for name in _read_each("task", "*/comm"))
 
 
+def _has_open_channel() -> bool:
+    """Once the links are closed, it is that of another library."""
+    channel_type = getattr(sys.modules.get("grpc._cython.cygrpc"), "Channel", None)
+    for each in gc.get_objects():
+        if type(each) is channel_type:
+            with contextlib.suppress(ValueError):  # It is closed.
+                each.check_connectivity_state(False)
+                return True
+    return False
+
+
 def _close_links() -> bool:
     """Returns whether all are closed. A link stays open until its calls have ended."""
     for link in list(blocking_links):
@@ -99,7 +113,8 @@ def _close_links() -> bool:
 
 
 def _within(seconds: float, holds: Callable[[], bool]) -> bool:
-    until = time.monotonic() + seconds
+    """No lock is renewed during the wait, so it ends well before one would be lost."""
+    until = time.monotonic() + min(seconds, least_time_left() / 2)
     while not holds():
         if time.monotonic() >= until:
             return False
@@ -119,7 +134,7 @@ def _shut_down() -> bool:
         return True
     gc.collect()  # The finished calls of grpc.aio keep it running, and are often in cycles.
     # A library that kept gRPC running through the last fork will hardly have stopped.
-    return _within(0 if _grpc_was_running else 5, _has_grpc_stopped)
+    return _within(0 if _grpc_was_running or _has_open_channel() else 5, _has_grpc_stopped)
 
 
 def _before() -> None:

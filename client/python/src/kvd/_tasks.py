@@ -9,7 +9,7 @@ import grpc
 
 from . import _fork
 from ._core import pipeline
-from ._core.runtime import CallError, Steps, open_channel
+from ._core.runtime import CallError, Carried, Steps, open_channel
 
 T = TypeVar("T")
 
@@ -130,7 +130,7 @@ class Link:
         self._check_open()
         return Stream(self._channel.unary_stream(method)(request))
 
-    def carry(self, carried: pipeline.Pipeline) -> Callable[[], None]:
+    def carry(self, carried: Carried) -> Callable[[], None]:
         self._check_open()
         has_more = asyncio.Event()
         _start(_receive(self._channel.stream_stream(pipeline.METHOD)(), carried, has_more))
@@ -157,7 +157,7 @@ class Link:
             _fork.asyncio_links.discard(self)
 
 
-async def _receive(call: Any, carried: pipeline.Pipeline, has_more: asyncio.Event) -> None:
+async def _receive(call: Any, carried: Carried, has_more: asyncio.Event) -> None:
     sending = _start(_send(call, carried, has_more))
     message: bytes | CallError = b""
     try:
@@ -168,7 +168,7 @@ async def _receive(call: Any, carried: pipeline.Pipeline, has_more: asyncio.Even
         carried.on_end(message if isinstance(message, CallError) else CallError.closed())
 
 
-async def _send(call: Any, carried: pipeline.Pipeline, has_more: asyncio.Event) -> None:
+async def _send(call: Any, carried: Carried, has_more: asyncio.Event) -> None:
     with contextlib.suppress(CallError):  # The reading task reports it.
         while await has_more.wait():
             has_more.clear()

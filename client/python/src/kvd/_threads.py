@@ -5,18 +5,20 @@ run other coroutines until the signal is set.
 """
 
 import contextlib
+import importlib
+import queue  # gevent may replace its classes after this import.
+import sys
 import threading
 import time
 import types
 from collections.abc import Callable, Generator, Iterable, Iterator
-from queue import Empty, SimpleQueue
 from typing import Any, TypeVar
 
 import grpc
 
 from . import _fork
 from ._core import pipeline
-from ._core.runtime import CallError, Steps, now, open_channel
+from ._core.runtime import CallError, Carried, Steps, now, open_channel
 
 T = TypeVar("T")
 
@@ -44,12 +46,19 @@ def _start(work: Callable[..., object], *arguments: object) -> None:
     threading.Thread(target=work, args=arguments, name="kvd", daemon=True).start()
 
 
+def _cooperate_with_gevent() -> None:
+    """Where threads are greenlets, one that waits in gRPC would otherwise stop all others."""
+    monkey = sys.modules.get("gevent.monkey")
+    if monkey and monkey.is_module_patched("threading"):
+        importlib.import_module("grpc.experimental.gevent").init_gevent()
+
+
 class Signal:
     __slots__ = ("_token", "is_set")
 
     def __init__(self) -> None:
         self.is_set = False
-        self._token: SimpleQueue[None] = SimpleQueue()  # Much cheaper than a threading.Event.
+        self._token: queue.SimpleQueue[None] = queue.SimpleQueue()  # Much cheaper than an Event.
 
     def set(self) -> None:
         self.is_set = True
@@ -61,7 +70,7 @@ class Signal:
         if not self.is_set:
             try:
                 self._token.get(timeout=max(0, until - now()))
-            except Empty:
+            except queue.Empty:
                 return self.is_set
             self._token.put(None)
         return self.is_set
@@ -72,8 +81,8 @@ class Stream:
 
     def __init__(self, call: Any) -> None:
         self._call = call
-        self._wanted: SimpleQueue[bool] = SimpleQueue()
-        self._read: SimpleQueue[bytes | CallError] = SimpleQueue()
+        self._wanted: queue.SimpleQueue[bool] = queue.SimpleQueue()
+        self._read: queue.SimpleQueue[bytes | CallError] = queue.SimpleQueue()
         self._has_asked = False
         _start(self._serve)
 
@@ -83,7 +92,7 @@ class Stream:
             self._wanted.put(True)
         try:
             message = self._read.get(timeout=max(0, seconds))
-        except Empty:
+        except queue.Empty:
             return None
         self._has_asked = False
         if isinstance(message, CallError):
@@ -109,7 +118,7 @@ def _read_all(call: Any, deliver: Callable[[bytes], None], go_on: Callable[[], b
     return CallError.closed()
 
 
-def _gather(carried: pipeline.Pipeline) -> bytes:
+def _gather(carried: Carried) -> bytes:
     """Returns the next message, for which a busy pipeline waits a little.
 
     A message costs gRPC's threads as much as several operations cost their callers. Small requests
@@ -126,7 +135,8 @@ class Link:
         self.is_closed = False
         self._methods: dict[str, Any] = {}
         self._calls: list[str] = []  # Those in flight. Each step on a list is atomic.
-        self._wakes: SimpleQueue[bool] = SimpleQueue()
+        self._wakes: queue.SimpleQueue[bool] = queue.SimpleQueue()
+        _cooperate_with_gevent()
         with _fork.connecting():
             self._channel = open_channel(grpc, address, credentials)
         _fork.blocking_links.add(self)
@@ -151,8 +161,8 @@ class Link:
         with self._beginning():
             return Stream(self._channel.unary_stream(method)(request))
 
-    def carry(self, carried: pipeline.Pipeline) -> Callable[[], None]:
-        wakes = self._wakes = SimpleQueue()
+    def carry(self, carried: Carried) -> Callable[[], None]:
+        wakes = self._wakes = queue.SimpleQueue()
 
         def requests() -> Iterator[bytes]:
             while wakes.get():

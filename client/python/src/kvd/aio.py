@@ -1,13 +1,14 @@
 """The client for asyncio. Its names and arguments are those of the blocking client."""
 
 import math
-from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterable
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Generator, Iterable
 from typing import Any, Self, TypeVar
 
 from . import _fork
 from ._core.arguments import Data, Seconds
-from ._core.caller import Caller
-from ._core.lock import BaseLock, OnLost
+from ._core.caller import Caller, OnAttempt
+from ._core.lease import OnLost
+from ._core.lock import BaseLock
 from ._core.mirror import BaseMirror, OnChange, OnError
 from ._core.operations import Operations
 from ._core.scan import Scan
@@ -32,14 +33,47 @@ class Transaction(BaseTransaction):
         return await self._get_many(keys)
 
 
+class _Iteration(AsyncIterator[T]):
+    """Unlike a generator, it outlives a step that is cancelled, as by `asyncio.wait_for`."""
+
+    def __init__(
+        self,
+        fetch: Callable[[], Awaitable[T | None]],
+        attend: Callable[[], AsyncGenerator[bool, None]],
+    ) -> None:
+        self._fetch, self._attend = fetch, attend
+        self._attendance = attend()
+        self._is_closed = self._is_running = False
+
+    async def __anext__(self) -> T:
+        if self._is_running:
+            raise RuntimeError("another task is reading this watch; open one for each task")
+        self._is_running = True
+        try:
+            if not self._is_closed and (item := await self._next()):
+                return item
+        finally:
+            self._is_running = False
+        raise StopAsyncIteration
+
+    async def aclose(self) -> None:
+        self._is_closed = True
+        await self._attendance.aclose()
+
+    async def _next(self) -> T | None:
+        while not await anext(self._attendance, False):  # Its event loop has ended.
+            self._attendance = self._attend()
+        return await self._fetch()
+
+
 class Watch(BaseWatch):
     """See `kvd.Watch`."""
 
     def __aiter__(self) -> AsyncIterator[Event]:
-        return self._each(self._next_event)
+        return _Iteration(self._next_event, self._attend)
 
     def updates(self) -> AsyncIterator[Update]:
-        return self._each(self._next_update)
+        return _Iteration(self._next_update, self._attend)
 
     async def __aenter__(self) -> Self:
         await self._start()
@@ -48,11 +82,12 @@ class Watch(BaseWatch):
     async def __aexit__(self, *exception: object) -> None:
         self.close()
 
-    async def _each(self, fetch: Callable[[], Awaitable[T | None]]) -> AsyncIterator[T]:
+    async def _attend(self) -> AsyncGenerator[bool, None]:
+        """asyncio closes this generator when its iteration is dropped, or the event loop ends."""
         self._loop = loop = object()
         try:
-            while item := await fetch():
-                yield item
+            while True:
+                yield True
         finally:
             if self._loop is loop:  # asyncio ends a loop late, when the next one may have begun.
                 self._session.hang_up()
@@ -95,7 +130,7 @@ class Lock(BaseLock):
 class Client(Operations):
     """See `kvd.Client`. It may be made outside of a loop, and serves one loop at a time.
 
-    A write that is cancelled may still be applied.
+    A write that is cancelled may still be applied. Callbacks may be async, except `on_attempt`.
     """
 
     def __init__(
@@ -108,16 +143,17 @@ class Client(Operations):
         cert_file: File | None = None,
         key_file: File | None = None,
         insecure: bool = False,
+        on_attempt: OnAttempt | None = None,
     ) -> None:
         settings = Settings(endpoints, timeout, tls, (ca_file, cert_file, key_file), insecure)
         self._tasks = Tasks()
-        super().__init__(Caller(settings, self._tasks))
+        super().__init__(Caller(settings, self._tasks, on_attempt))
         _fork.survive(self._caller)
 
     async def transact(
         self, function: Callable[[Transaction], Awaitable[T]], *, timeout: Seconds | None = None
     ) -> T:
-        return await transact(self, Transaction, function, timeout)
+        return await transact(self._caller, Transaction, function, timeout)
 
     def scan(
         self,
@@ -125,11 +161,14 @@ class Client(Operations):
         *,
         start: Data = b"",
         end: Data = b"",
+        reverse: bool = False,
+        limit: int | None = None,
         values: bool = True,
         stale: bool = False,
         timeout: Seconds | None = None,
     ) -> AsyncIterator[Entry]:
-        return _entries(Scan(self._caller, prefix, start, end, values, stale, timeout))
+        scan = Scan(self._caller, prefix, start, end, values, stale, timeout, reverse, limit)
+        return _entries(scan)
 
     def watch(
         self,

@@ -1,15 +1,16 @@
 """The blocking client."""
 
 import functools
-import inspect
 import math
 from collections.abc import Callable, Iterable, Iterator
 from typing import Concatenate, ParamSpec, Self, TypeVar
 
 from . import _fork
 from ._core.arguments import Data, Seconds
-from ._core.caller import Caller
-from ._core.lock import BaseLock, OnLost
+from ._core.callbacks import refuse_async
+from ._core.caller import Caller, OnAttempt
+from ._core.lease import OnLost
+from ._core.lock import BaseLock
 from ._core.mirror import BaseMirror, OnChange, OnError
 from ._core.operations import Operations
 from ._core.runtime import Steps
@@ -22,6 +23,8 @@ from .results import Entry, Event, Update
 
 P = ParamSpec("P")
 T = TypeVar("T")
+
+_refuse_async = functools.partial(refuse_async, "use kvd.aio.Client")
 
 
 class Transaction(BaseTransaction):
@@ -110,7 +113,8 @@ class Client:
     `endpoints` is "host:port", or several with commas or in a list. Without it, the client reads
     KVCTL_ENDPOINTS, KVCTL_CACERT, KVCTL_CERT, KVCTL_KEY and KVCTL_TIMEOUT. `timeout` limits each
     operation with all its attempts, and is 5 s by default. `tls` alone trusts gRPC's default
-    authorities. `insecure` allows plaintext to other addresses than loopback.
+    authorities. `insecure` allows plaintext to other addresses than loopback. `on_attempt` is
+    called with each `Attempt` when it has ended, in the context of its caller.
     """
 
     def __init__(
@@ -123,9 +127,10 @@ class Client:
         cert_file: File | None = None,
         key_file: File | None = None,
         insecure: bool = False,
+        on_attempt: OnAttempt | None = None,
     ) -> None:
         settings = Settings(endpoints, timeout, tls, (ca_file, cert_file, key_file), insecure)
-        self._caller = Caller(settings, Threads())
+        self._caller = Caller(settings, Threads(), on_attempt)
         self._operations = Operations(self._caller)
         _fork.survive(self._caller)
 
@@ -144,22 +149,26 @@ class Client:
     put_many = _blocking(Operations.put_many)
     delete_many = _blocking(Operations.delete_many)
     count = _blocking(Operations.count)
+    scan_page = _blocking(Operations.scan_page)
+    delete_prefix = _blocking(Operations.delete_prefix)
+    settle = _blocking(Operations.settle)
+    wait_ready = _blocking(Operations.wait_ready)
 
     def transact(
         self, function: Callable[[Transaction], T], *, timeout: Seconds | None = None
     ) -> T:
         """Runs `function`, commits its writes, and returns its result.
 
-        If a key that it read has changed, it runs again, so it must have no other effects. After
-        any exception, an unknown outcome included, it does not run again.
+        If a key that it read has changed, it runs again, so it must have no other effects. That
+        includes a run that raises an exception after reads from several moments. It does not run
+        again after any other exception. Give an `OutcomeUnknownError` to `settle`.
         """
-        if inspect.iscoroutinefunction(function):
-            raise TypeError("the function is async; use kvd.aio.Client")
+        _refuse_async(function=function)
 
         async def run(transaction: Transaction) -> T:
             return function(transaction)
 
-        return finish(transact(self._operations, Transaction, run, timeout))
+        return finish(transact(self._caller, Transaction, run, timeout))
 
     def scan(
         self,
@@ -167,12 +176,18 @@ class Client:
         *,
         start: Data = b"",
         end: Data = b"",
+        reverse: bool = False,
+        limit: int | None = None,
         values: bool = True,
         stale: bool = False,
         timeout: Seconds | None = None,
     ) -> Iterator[Entry]:
-        """Yields the keys of a prefix, from `start` to before `end`. The timeout is per page."""
-        return _entries(Scan(self._caller, prefix, start, end, values, stale, timeout))
+        """Yields the keys of a prefix, from `start` to before `end`. The timeout is per page.
+
+        `reverse` yields the same range from its last key. `limit` ends it after so many keys.
+        """
+        scan = Scan(self._caller, prefix, start, end, values, stale, timeout, reverse, limit)
+        return _entries(scan)
 
     def watch(
         self,
@@ -189,6 +204,7 @@ class Client:
         The watch goes on through any outage. One that lasts is reported to `on_outage`, which may
         raise to end the loop, or else to the logger "kvd".
         """
+        _refuse_async(on_outage=on_outage)
         return Watch(self._caller, watch_request(prefix, key, from_now, resume, values), on_outage)
 
     def mirror(
@@ -199,6 +215,7 @@ class Client:
         `on_change(key, value)` is called for each key at the start, and then for each change, with
         None if the key is gone. `on_error` is called while the map cannot follow.
         """
+        _refuse_async(on_change=on_change, on_error=on_error)
         mirror = Mirror(self._caller, prefix, on_change, on_error)
         finish(mirror._open())
         _fork.survive(mirror)
@@ -217,6 +234,7 @@ class Client:
 
         The value of its key begins with `holder`. `on_lost(why)` is called as soon as it is lost.
         """
+        _refuse_async(on_lost=on_lost)
         return Lock(self._operations, key, ttl, wait, holder, on_lost)
 
     def close(self) -> None:

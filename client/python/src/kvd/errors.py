@@ -43,7 +43,10 @@ class OutcomeUnknownError(Error):
 
     @property
     def request_id(self) -> str | None:
-        """Repeat the write with this id, and it counts once. None: only a read can tell."""
+        """Repeat the write with this id, and it counts once. None: only a read can tell.
+
+        After `transact`, give the error to `settle` instead.
+        """
         return self.metadata.get("request_id")
 
 
@@ -52,4 +55,4 @@ class LockHeldError(Error):
 
 
 class LockLostError(Error):
-    """The lock was lost before its `with` block ended."""
+    """The lock was lost before its `with` block ended, or a transaction requires a lost lock."""

@@ -1,7 +1,9 @@
 """What operations return."""
 
 from dataclasses import dataclass
-from typing import Literal
+from typing import Any, Literal
+
+from .errors import Error
 
 
 @dataclass(slots=True)
@@ -65,3 +67,40 @@ class Update:
     """Every write that was acknowledged before the watch last connected has been reported."""
     as_of: float
     """The cluster's Unix time up to which changes are reported. 0: not known yet."""
+
+
+@dataclass(slots=True)
+class Page:
+    """A part of a scan."""
+
+    entries: list[Entry]
+    cursor: bytes | None
+    """Continues behind these entries, in any process. None: the scan has ended."""
+
+
+@dataclass(slots=True)
+class Settlement:
+    """The outcome of a transaction function. If it is false, the function may run again."""
+
+    committed: bool
+    result: Any = None
+    """What the function returned, if it is committed."""
+
+    def __bool__(self) -> bool:
+        return self.committed
+
+
+@dataclass(slots=True)
+class Attempt:
+    """One attempt of an operation at one node, as `on_attempt` gets it."""
+
+    operation: str
+    """Such as "get", "put" or "transact"."""
+    endpoint: str
+    number: int
+    """Counts the attempts of the operation from 1."""
+    started_at: float
+    """In seconds since 1970."""
+    duration: float
+    """In seconds."""
+    error: Error | None

@@ -66,6 +66,10 @@ def to_integer(given: int, what: str, least: int, most: int) -> int:
     return given
 
 
+def to_amount(given: int) -> int:
+    return to_integer(given, "the amount", -(2**63), 2**63 - 1)
+
+
 def to_seconds(given: Seconds, what: str) -> float:
     if isinstance(given, timedelta):
         return given.total_seconds()

@@ -1,14 +1,20 @@
 """Runs an operation to its end: attempts at one node after another, under one deadline."""
 
+import time
 from collections.abc import Callable
 from typing import Any
 
 from google.protobuf.message import DecodeError
 from grpc import StatusCode
 
-from ..errors import Error, OutcomeUnknownError, RefusedError
+from ..errors import Error, OutcomeUnknownError, RefusedError, UnreachableError
+from ..results import Attempt
+from ..v1 import cluster_pb2
 from ..v1 import kv_pb2 as pb
 from .arguments import Seconds, to_timeout
+from .callbacks import log, refuse_async, tell
+from .hot_keys import HotKeys
+from .lock_queues import LockQueues
 from .nodes import Connection, Nodes, NoGreetingError
 from .request_ids import RequestId, RequestIds
 from .retry import Retry
@@ -17,9 +23,12 @@ from .settings import Settings
 from .status import translate
 from .window import SMALL_WRITE_BYTES, Feedback, Slot
 
+OnAttempt = Callable[[Attempt], object]
+
 _SILENCE = 0.3
 _HANDSHAKE = 0.5
 _PAGE_FACTOR = 5
+_RESERVATION_FACTOR = 10
 _BASE_GOOD_FOR = 10.0
 _WATCHES_PER_CONNECTION = 1000  # A node takes 1024 calls at a time on one.
 
@@ -27,6 +36,8 @@ _CALLS: dict[str, tuple[str, Callable[[bytes], Any]]] = {
     name.lower(): (f"/kvd.v1.KV/{name}", getattr(pb, f"{name}Response").FromString)
     for name in ("Get", "Put", "Delete", "Increment", "Write", "Batch", "Transact", "Read", "Scan")
 }
+_CALLS["get_ring"] = "/kvd.v1.Cluster/GetRing", cluster_pb2.GetRingResponse.FromString
+_NEVER_PIPELINED = frozenset({"scan", "get_ring"})  # A page would hold up the other answers.
 _OF_ONE_KEY = frozenset({"get", "put", "delete", "increment", "write"})
 _NO_ID_YET = RequestId(0, 0)  # Of a write until its first attempt.
 
@@ -35,6 +46,8 @@ class Operation:
     """A request on its way. `kind` names its field in a `Pipeline` operation."""
 
     __slots__ = (
+        "alone",
+        "attempts",
         "deadline",
         "is_repeated",
         "kind",
@@ -52,6 +65,8 @@ class Operation:
         self.timeout = timeout
         self.deadline = now() + timeout
         self.shared = shared
+        self.alone = kind in _NEVER_PIPELINED
+        self.attempts = 0
         self.write: RequestId | None = None
         self.write_bytes = 0
         self.is_repeated = False
@@ -62,6 +77,18 @@ class Operation:
             self.retry = Retry(self.timeout, self.write, sent_before=self.is_repeated)
         return self.retry
 
+    def count_attempt(self, address: str, began: float, error: Error | None) -> Attempt:
+        self.attempts += 1
+        name = self.request.write.WhichOneof("action") if self.kind == "write" else self.kind
+        took = now() - began
+        return Attempt(name, address, self.attempts, time.time() - took, took, error)
+
+    def slowness(self) -> int:
+        """The factor on the silence that ends an attempt."""
+        if self.kind == "read" and self.request.reserve:
+            return _RESERVATION_FACTOR
+        return _PAGE_FACTOR if self.kind == "scan" else 1
+
     def needs_base(self) -> bool:
         if self.write is None or self.write.base or self.is_repeated:
             return False
@@ -69,10 +96,14 @@ class Operation:
 
 
 class Caller:
-    def __init__(self, settings: Settings, runtime: Runtime) -> None:
+    def __init__(self, settings: Settings, runtime: Runtime, on_attempt: OnAttempt | None) -> None:
+        refuse_async("give a plain function", on_attempt=on_attempt)
         self.settings = settings
         self.runtime = runtime
         self.closed = runtime.signal()
+        self.hot_keys = HotKeys()
+        self._on_attempt = on_attempt
+        self._has_warned = False
         self._answer_time = 0.5  # The shortest recent one, which tells how far away the nodes are.
         self._begin()
 
@@ -93,6 +124,14 @@ class Caller:
     def timeout(self, given: Seconds | None) -> float:
         return self.settings.timeout if given is None else to_timeout(given)
 
+    def warn_if_never_connected(self, waiter: str, cause: Error) -> None:
+        """A wrong endpoint looks like an outage, so a long wait must not be silent about it."""
+        if not (self._has_warned or self.nodes.has_connected or self.watch_nodes.has_connected):
+            self._has_warned = True
+            log.warning(
+                "%s waits, and has never reached a node: %s; check the endpoints", waiter, cause
+            )
+
     async def read(
         self, kind: str, request: Any, timeout: Seconds | None, *, shared: bool = False
     ) -> Any:
@@ -107,9 +146,11 @@ class Caller:
         request_id: str | None = None,
         *,
         shared: bool = False,
+        alone: bool = False,
     ) -> Any:
+        """A write that goes `alone` takes no pipeline."""
         operation = Operation(kind, request, self.timeout(timeout), shared)
-        operation.write_bytes = request.ByteSize()
+        operation.write_bytes, operation.alone = request.ByteSize(), alone
         if request_id is not None:
             operation.write, operation.is_repeated = RequestId.parse(request_id), True
             return await self._run(operation)
@@ -127,6 +168,7 @@ class Caller:
     def _begin(self) -> None:
         self.nodes = Nodes(self.settings, self.runtime)
         self.watch_nodes = Nodes(self.settings, self.runtime, _WATCHES_PER_CONNECTION)
+        self.lock_queues = LockQueues()
         self._ids = RequestIds()
 
     async def _run(self, operation: Operation) -> Any:
@@ -158,20 +200,28 @@ class Caller:
         """Returns the response, or None and the pause before the next attempt."""
         response, pause, is_broken, slot = None, 0.0, False, None
         feedback: Feedback = "none"
+        error: Error | None = None
+        began = now()
         try:
             if operation.write_bytes > SMALL_WRITE_BYTES:
                 slot = Slot(operation.write_bytes, operation.deadline, self.runtime.signal())
-            if slot is None or await self._await_slot(operation, connection, slot):
-                response, feedback = await self._attempt(operation, connection), "answered"
+                if not await self._await_slot(operation, connection, slot):
+                    return None, 0
+                began = now()
+            response, feedback = await self._attempt(operation, connection), "answered"
         except NoGreetingError as why:
+            error = UnreachableError(f"{connection.address} {why}")
             is_broken = connection.failure is not None
             operation.failed().on_unreachable(connection.address, str(why))
         except CallError as status:
-            pause, is_broken, feedback = self._on_status(operation, connection, status)
+            error = translate(status, connection.address, writes=operation.write is not None)
+            pause, is_broken, feedback = self._on_status(operation, connection, status, error)
         finally:
             nodes.release(connection, is_broken=is_broken)  # Before a waiting write can use it.
             if slot:
                 connection.window.leave(slot, feedback, now())
+        if self._on_attempt:
+            await tell(self._on_attempt, operation.count_attempt(connection.address, began, error))
         return response, pause
 
     async def _await_slot(self, operation: Operation, connection: Connection, slot: Slot) -> bool:
@@ -210,25 +260,23 @@ class Caller:
             sent.client, sent.sequence = write.client, write.sequence
             sent.done_below, sent.base = write.done_below, write.base
         usual = max(self._answer_time, connection.window.delay())
-        if operation.kind == "scan":  # A page would hold up the other answers of a pipeline.
-            limit = _SILENCE * _PAGE_FACTOR * patience + 2 * usual
-            return await _call_alone(operation, connection, limit)
-        began, limit = now(), _SILENCE * patience + 2 * usual
-        if len(connection.users) == 1 and not operation.shared:
+        slowness = operation.slowness()
+        began, limit = now(), _SILENCE * slowness * patience + 2 * usual
+        if operation.alone or (len(connection.users) == 1 and not operation.shared):
             response = await _call_alone(operation, connection, limit)
         else:
             response = await connection.pipeline().call(
                 operation.kind, operation.request, self.runtime.signal(), limit, operation.deadline
             )
-        took, known = now() - began, self._answer_time
-        self._answer_time = min(took, known + (took - known) / 16)
+        if slowness == 1:
+            took, known = now() - began, self._answer_time
+            self._answer_time = min(took, known + (took - known) / 16)
         return response
 
     def _on_status(
-        self, operation: Operation, connection: Connection, status: CallError
+        self, operation: Operation, connection: Connection, status: CallError, error: Error
     ) -> tuple[float, bool, Feedback]:
         """Returns the next pause, whether the connection is broken, and what the window learns."""
-        error = translate(status, connection.address, writes=operation.write is not None)
         if isinstance(error, RefusedError) and error.reason == "BASE_TOO_OLD":
             connection.base_at -= _BASE_GOOD_FOR
         timed_out = status.code == StatusCode.DEADLINE_EXCEEDED

@@ -1,5 +1,6 @@
 """A map in memory that follows a prefix."""
 
+import asyncio
 import math
 import threading
 from collections import defaultdict
@@ -8,11 +9,12 @@ from typing import Any
 
 from ..errors import Error
 from ..results import Entry, Event, Update
-from .arguments import Data, to_bytes
+from .arguments import Data, quoted, to_bytes
+from .callbacks import log, tell
 from .caller import Caller
 from .runtime import now
 from .status import is_outage
-from .watch import Session, log, log_error, watch_request
+from .watch import Session, log_error, watch_request
 
 OnChange = Callable[[bytes, bytes | None], object]
 OnError = Callable[[Error], object]
@@ -25,6 +27,7 @@ class Table:
     def __init__(self) -> None:
         self.as_of = 0.0
         self._puts: dict[bytes, Event] = {}
+        self._expiry_times: dict[bytes, float] = {}
         self._keys_of: defaultdict[int, set[bytes]] = defaultdict(set)
         self._unconfirmed: set[bytes] = set()
 
@@ -56,18 +59,24 @@ class Table:
             return None
         return Entry(key, put.value, put.version, put.expires_at and put.expires_at - self.as_of)
 
+    def count(self) -> int:
+        return len(self._puts) - sum(time <= self.as_of for time in self._expiry_times.values())
+
     def entries(self) -> list[Entry]:
         return [entry for key in sorted(self._puts) if (entry := self.get(key))]
 
     def _put(self, event: Event, changes: Changes) -> None:
         old = self._remove(event.key)
         self._puts[event.key] = event
+        if event.expires_at:
+            self._expiry_times[event.key] = event.expires_at
         self._keys_of[event.partition].add(event.key)
         if not old or (old.version, old.value) != (event.version, event.value):
             changes.append((event.key, event.value))
 
     def _remove(self, key: bytes) -> Event | None:
         self._unconfirmed.discard(key)
+        self._expiry_times.pop(key, None)
         if old := self._puts.pop(key, None):
             self._keys_of[old.partition].discard(key)
         return old
@@ -80,13 +89,15 @@ class BaseMirror(Mapping[Any, bytes]):
         self, caller: Caller, prefix: Data, on_change: OnChange | None, on_error: OnError | None
     ) -> None:
         self._caller = caller
-        self._prefix = prefix
+        self._prefix = to_bytes(prefix, "the prefix")
         self._on_change = on_change
         self._on_error = on_error or log_error
-        self._mutex = threading.Lock()
+        self._mutex = threading.RLock()  # A signal handler may read during a read.
         self._table = Table()
         self._current_at = now()
         self._is_open = False
+        self._has_lost_loop = False
+        self._warning_is_due = False
         self._session = self._new_session()
 
     def __getitem__(self, key: Data) -> bytes:
@@ -101,7 +112,8 @@ class BaseMirror(Mapping[Any, bytes]):
         return iter(self.copy())
 
     def __len__(self) -> int:
-        return len(self.copy())
+        with self._mutex:
+            return self._opened().count()
 
     def items(self) -> ItemsView[bytes, bytes]:
         return self.copy().items()
@@ -130,15 +142,24 @@ class BaseMirror(Mapping[Any, bytes]):
     def _opened(self) -> Table:
         if not self._is_open:
             raise ValueError("the mirror is not open; await it, or use it in `async with`")
+        if self._warning_is_due and not self._is_closed():
+            self._warning_is_due = False
+            log.warning(
+                "the mirror of %s is stale, because its event loop has ended; await it again",
+                quoted(self._prefix),
+            )
         return self._table
 
+    def _is_closed(self) -> bool:
+        return self._session.closed.is_set or self._caller.closed.is_set
+
     async def _open(self) -> None:
-        if self._is_open:
+        if self._is_open and not self._has_lost_loop:
             return
-        self._is_open = True
+        self._is_open, self._has_lost_loop, self._warning_is_due = True, False, False
         try:
             while update := await self._session.next():
-                self._apply(update)
+                await self._apply(update)
                 if update.caught_up:
                     break
         except BaseException:
@@ -149,8 +170,8 @@ class BaseMirror(Mapping[Any, bytes]):
 
     def after_fork(self) -> None:
         """Goes on in the child, where the thread is gone and may have left half an update."""
-        self._mutex = threading.Lock()
-        if not self._session.closed.is_set and not self._caller.closed.is_set:
+        self._mutex = threading.RLock()
+        if not self._is_closed():
             self._begin_anew()
             self._caller.runtime.spawn(self._follow())
 
@@ -168,35 +189,32 @@ class BaseMirror(Mapping[Any, bytes]):
             while not self._session.closed.is_set:
                 try:
                     if update := await self._session.next():
-                        self._apply(update)
+                        await self._apply(update)
                 except Error as error:
                     await self._recover(error)
         except (ValueError, RuntimeError) as error:
             if not self._caller.closed.is_set:
                 log.error("a mirror has stopped: %s", error)
-        finally:
             self.close()
+        except asyncio.CancelledError:
+            self._has_lost_loop = self._warning_is_due = True
+            raise
+        finally:
+            self._session.hang_up()
 
     async def _recover(self, error: Error) -> None:
         if error.metadata.get("field") == "resume":
             return self._begin_anew()
-        tell(self._on_error, error)
+        await tell(self._on_error, error)
         if not is_outage(error):  # Rights come back, and an upgrade is finished.
             await self._session.closed.wait(2)
 
-    def _apply(self, update: Update) -> None:
+    async def _apply(self, update: Update) -> None:
         with self._mutex:
             if update.caught_up and update.as_of != self._table.as_of:
                 self._current_at = now()
             changes = self._table.apply(update)
         if self._on_change:
             for key, value in changes:
-                tell(self._on_change, key, value)
-
-
-def tell(callback: Callable[..., object], *arguments: object) -> None:
-    """Calls back from the background, where an exception would end the work in silence."""
-    try:
-        callback(*arguments)
-    except Exception:
-        log.exception("the callback %r has failed", callback)
+                if not self._is_closed():
+                    await tell(self._on_change, key, value)

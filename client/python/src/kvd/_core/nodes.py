@@ -82,6 +82,7 @@ class Nodes:
         self._windows: dict[str, SendWindow] = {}
         self._retired: set[Connection] = set()
         self._failed_at: dict[str, float] = {}
+        self._silent_greetings: dict[str, int] = {}
         self._learned_at = -math.inf
         self._look_at = -math.inf
         self._is_closed = False
@@ -110,6 +111,10 @@ class Nodes:
                     return connection
             raise ValueError("the client is closed; open a new one")
 
+    def patience_with(self, address: str) -> int:
+        """Doubles with each greeting in a row that timed out. A name may be slow to resolve."""
+        return 1 << min(self._silent_greetings.get(address, 0), 4)
+
     def is_open(self, connection: Connection) -> bool:
         return self._open.get(connection.address) is connection and not connection.link.is_closed
 
@@ -132,6 +137,9 @@ class Nodes:
         if is_mine:
             try:
                 connection.failure = connection.failure or await self._ping(connection, seconds)
+                before = self._silent_greetings.pop(connection.address, 0)
+                if connection.failure == "no answer":
+                    self._silent_greetings[connection.address] = before + 1
             finally:
                 connection.greeting = None
                 greeting.set()

@@ -4,13 +4,14 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping
 from typing import Any, Unpack
 
 from ..errors import Error, OutcomeUnknownError
-from ..results import Entry, Outcome
+from ..results import Entry, Outcome, Page, Settlement
 from ..v1 import kv_pb2 as pb
-from . import writes
-from .arguments import Data, Seconds, to_integer, to_key, to_keys, to_value
+from . import commit, readiness, writes
+from .arguments import Data, Seconds, to_amount, to_bytes, to_key, to_keys, to_value
 from .caller import Caller
+from .reader import read_request
 from .scan import Scan, entry_of
-from .writes import Conditions, Item, PutTerms, TouchTerms
+from .writes import Conditions, Item, PutTerms, TouchTerms, names_its_terms
 
 _AT_ONCE = 500  # Of the operations of a call for many keys.
 
@@ -45,6 +46,7 @@ class Operations:
         request.omit_value = True
         return bool((await self._caller.read("get", request, timeout)).found)
 
+    @names_its_terms
     async def put(
         self,
         key: Data,
@@ -62,6 +64,7 @@ class Operations:
         kind, request = writes.request("put", key, terms, value=to_value(value))
         return _outcome(await self._caller.write(kind, request, timeout, request_id))
 
+    @names_its_terms
     async def delete(
         self,
         key: Data,
@@ -77,6 +80,7 @@ class Operations:
         kind, request = writes.request("delete", key, conditions)
         return _outcome(await self._caller.write(kind, request, timeout, request_id))
 
+    @names_its_terms
     async def increment(
         self,
         key: Data,
@@ -90,13 +94,13 @@ class Operations:
 
         The terms are those of `put`.
         """
-        by = to_integer(by, "the amount", -(2**63), 2**63 - 1)
-        kind, request = writes.request("increment", key, terms, by=by)
+        kind, request = writes.request("increment", key, terms, by=to_amount(by))
         response = await self._caller.write(kind, request, timeout, request_id)
         if kind == "increment":
             return Outcome(True, response.version, value=response.value)
         return _outcome(response, value=response.sum)
 
+    @names_its_terms
     async def touch(
         self,
         key: Data,
@@ -137,17 +141,24 @@ class Operations:
         response = await self._caller.write("transact", request, timeout, request_id)
         return Outcome(response.written, 0, _actual_version(response), response.failed_key or None)
 
+    async def settle(
+        self, error: OutcomeUnknownError, *, timeout: Seconds | None = None
+    ) -> Settlement:
+        """Decides the unknown outcome of `transact`, by sending its commit again under the same id.
+
+        If that fails, it raises `OutcomeUnknownError`. Either error can be settled later.
+        """
+        return await commit.settle(self._caller, error, timeout)
+
     async def read(
         self, keys: Iterable[Data], *, timeout: Seconds | None = None
     ) -> list[Entry | None]:
         """Returns up to 1000 keys as they were at one moment, in the order of `keys`."""
         wanted = to_keys(keys)
         distinct = list(dict.fromkeys(wanted))
-        if len(distinct) > writes.MAX_ITEMS:
-            raise ValueError(f"the read has {len(distinct)} keys, the limit is {writes.MAX_ITEMS}")
         if not distinct:
             return []
-        response = await self._caller.read("read", pb.ReadRequest(keys=distinct), timeout)
+        response = await self._caller.read("read", read_request(distinct), timeout)
         found = dict(zip(distinct, response.values, strict=True))
         return [entry_of(key, found[key]) if found[key].found else None for key in wanted]
 
@@ -184,11 +195,59 @@ class Operations:
         requests = [writes.request("delete", key, {}) for key in to_keys(keys)]
         return sum(each.written for each in await self._each(self._caller.write, requests, timeout))
 
+    async def delete_prefix(self, prefix: Data, *, timeout: Seconds | None = None) -> int:
+        """Deletes the keys of a prefix, each by itself, and counts them.
+
+        A key that is created meanwhile may stay. The timeout is for each page and each deletion.
+        """
+        if not to_bytes(prefix, "the prefix"):
+            raise ValueError(
+                "the prefix is empty, which would delete all keys; give 1 byte or more"
+            )
+        scan, deleted = Scan(self._caller, prefix, b"", b"", False, False, timeout), 0
+        try:
+            while not scan.is_done:
+                keys = [entry.key for entry in await scan.next_page()]
+                deleted += await self.delete_many(keys, timeout=timeout)
+        except Error as error:
+            error.add_note(f"{deleted} keys of earlier pages are deleted; call delete_prefix again")
+            raise
+        return deleted
+
+    async def scan_page(
+        self,
+        prefix: Data = b"",
+        *,
+        limit: int,
+        cursor: bytes | None = None,
+        start: Data = b"",
+        end: Data = b"",
+        reverse: bool = False,
+        values: bool = True,
+        stale: bool = False,
+        timeout: Seconds | None = None,
+    ) -> Page:
+        """Returns `limit` entries of a `scan`, or fewer at its end.
+
+        `cursor` is that of the previous page, which had the same range and direction.
+        """
+        scan = Scan(self._caller, prefix, start, end, values, stale, timeout, reverse, limit)
+        return await scan.collect(cursor)
+
     async def count(
         self, prefix: Data = b"", *, stale: bool = False, timeout: Seconds | None = None
     ) -> int:
         """Counts the keys of a prefix. The timeout is for each page."""
         return await Scan(self._caller, prefix, b"", b"", False, stale, timeout).count()
+
+    async def wait_ready(self, timeout: Seconds | None = None) -> None:
+        """Waits until every partition has an owner with a majority, even if no node is up yet.
+
+        At the timeout it raises the last cause. A refused identity or an untrusted node fails at
+        once. A node that rejects the client's certificate only closes the connection, as a balancer
+        without targets does, so that fails at the timeout.
+        """
+        await readiness.wait_ready(self._caller, self._caller.timeout(timeout))
 
     async def _each(
         self,

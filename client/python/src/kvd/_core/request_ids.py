@@ -4,13 +4,13 @@ import os
 import re
 import threading
 import time
-from contextlib import AbstractContextManager
 from dataclasses import dataclass
 
 from .arguments import wrong_type
 
 # A partition remembers 1024 writes of a client number.
 _MOST_REMEMBERED = 1000
+_MOST_NAPS = 500
 
 
 @dataclass(slots=True)
@@ -39,7 +39,9 @@ class RequestIds:
         self._draw()
 
     def begin(self) -> RequestId:
-        with self._when_free():
+        if not self._await_mutex():  # This may be a signal handler that interrupted its holder.
+            return RequestIds().begin()
+        with self._mutex:
             if self._last - self._done_below >= _MOST_REMEMBERED:
                 self._draw()
             self._last += 1
@@ -47,7 +49,10 @@ class RequestIds:
 
     def finish(self, write: RequestId) -> None:
         """Lets the partitions forget a write whose outcome is known."""
-        with self._when_free():
+        if write.client != self._client:
+            return
+        self._await_mutex()
+        with self._mutex:
             if write.client != self._client:
                 return
             self._finished.add(write.sequence)
@@ -57,15 +62,23 @@ class RequestIds:
 
     def abandon(self, write: RequestId) -> None:
         """Has the partitions remember a write that the caller may repeat."""
-        with self._when_free():
+        if write.client != self._client:
+            return
+        self._await_mutex()
+        with self._mutex:
             if write.client == self._client:
                 self._draw()
 
-    def _when_free(self) -> AbstractContextManager[bool]:
-        """Threads that blocked on the mutex would form a lasting queue, as nodes.py explains."""
-        while self._mutex.locked():
+    def _await_mutex(self) -> bool:
+        """Returns whether it became free soon.
+
+        Threads that blocked on the mutex would form a lasting queue, as nodes.py explains.
+        """
+        naps = 0
+        while naps < _MOST_NAPS and self._mutex.locked():
             time.sleep(0.0001)
-        return self._mutex
+            naps += 1
+        return naps < _MOST_NAPS
 
     def _draw(self) -> None:
         self._client = int.from_bytes(os.urandom(8))

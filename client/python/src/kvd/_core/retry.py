@@ -14,6 +14,10 @@ _MOST_FIRST_ROUNDS = 6
 jitter = random.SystemRandom().uniform
 
 
+def advice_to_repeat(request_id: object) -> str:
+    return f"repeat it with request_id='{request_id}'"
+
+
 class Retry:
     """The attempts of one operation. It is made at their first failure."""
 
@@ -113,7 +117,7 @@ class Retry:
     def _unknown(self, last: Error, is_forgotten: bool) -> Error:
         why = last if self.is_over else f"no answer after {format_seconds(self._timeout)} ({last})"
         before = "but it was sent before: " if isinstance(last, RefusedError) else ""
-        advice = "read the key" if is_forgotten else f"repeat it with request_id='{self.write}'"
+        advice = "read the key" if is_forgotten else advice_to_repeat(self.write)
         return OutcomeUnknownError(
             f"{why}; {before}the write may or may not be applied; {advice}",
             reason="OUTCOME_UNKNOWN",

@@ -4,12 +4,9 @@ import functools
 import time
 from collections.abc import Callable, Coroutine, Iterable
 from contextlib import AbstractContextManager
-from typing import TYPE_CHECKING, Any, Protocol, TypeVar
+from typing import Any, Protocol, TypeVar
 
 import grpc
-
-if TYPE_CHECKING:
-    from .pipeline import Pipeline
 
 T = TypeVar("T")
 Steps = Coroutine[Any, Any, T]
@@ -92,6 +89,18 @@ class Stream(Protocol):
     def cancel(self) -> None: ...
 
 
+class Carried(Protocol):
+    """What a link sees of a pipeline."""
+
+    def is_batch_small(self) -> bool: ...
+
+    def take(self) -> bytes: ...
+
+    def on_response(self, message: bytes) -> None: ...
+
+    def on_end(self, status: CallError) -> None: ...
+
+
 class Link(Protocol):
     """A gRPC channel to one address. Calls on a closed link raise `CallError`."""
 
@@ -102,8 +111,8 @@ class Link(Protocol):
 
     def stream(self, method: str, request: bytes) -> Stream: ...
 
-    def carry(self, pipeline: "Pipeline") -> Callable[[], None]:
-        """Runs the pipeline's stream. Returns a function to call when there is more to send."""
+    def carry(self, carried: Carried) -> Callable[[], None]:
+        """Runs a pipeline's stream. Returns a function to call when there is more to send."""
 
     def close(self) -> None: ...
 

@@ -1,5 +1,7 @@
 """Translates the status of a failed call into an error that says what is known."""
 
+import re
+
 from google.protobuf.message import DecodeError
 from google.rpc import error_details_pb2, status_pb2
 from grpc import StatusCode
@@ -8,12 +10,25 @@ from ..errors import Error, OutcomeUnknownError, RefusedError, TimedOutError, Un
 from .runtime import CallError
 
 MOVE_ON = frozenset({"NO_MAJORITY", "NODE_DRAINING", "NODE_JOINING", "NOT_OWNER", "OVERLOADED"})
-_RELEASED_ENDINGS = (" this node knows", " later version than this node")
+_RELEASED_ENDINGS = (
+    " this node knows",
+    " later version than this node",
+    " has no increments; send it by itself",
+)
+_TLS_FAILURE = re.compile(
+    "CERTIFICATE_VERIFY_FAILED|WRONG_VERSION_NUMBER|_ALERT_|Ssl handshake failed"
+    "|Hostname Verification|not in peer certificate"
+)
 
 
 def is_outage(error: Error) -> bool:
     """Whether the same call may succeed later."""
     return not isinstance(error, RefusedError) or error.reason in MOVE_ON
+
+
+def has_tls_failed(error: Error) -> bool:
+    """Whether a handshake was rejected. gRPC says it only in its message."""
+    return isinstance(error, UnreachableError) and bool(_TLS_FAILURE.search(str(error)))
 
 
 def translate(status: CallError, address: str, *, writes: bool) -> Error:

@@ -1,34 +1,43 @@
 """Runs a function that reads and writes keys, until it commits without a conflict."""
 
+import contextlib
 import itertools
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Iterator
+from dataclasses import dataclass
 from datetime import datetime
-from typing import TypeVar
+from typing import Self, TypeVar
 
-from ..errors import Error, RefusedError, TimedOutError
-from .arguments import Data, Seconds, quoted, to_key, to_keys, to_value
-from .operations import Operations
+from ..errors import Error, LockLostError, RefusedError, TimedOutError
+from .arguments import Data, Seconds, quoted, to_amount, to_key, to_keys, to_value, wrong_type
+from .caller import Caller
+from .commit import Commit
+from .lease import NO_HOLDER
+from .lock import BaseLock
+from .reader import LEAST_TIME, Reader
 from .retry import jitter
 from .runtime import now
-from .writes import Check, Delete, Item, Put, PutTerms
+from .status import is_outage
+from .workspace import Workspace
+from .writes import PutTerms, item_messages
 
 T = TypeVar("T")
 Run = TypeVar("Run", bound="BaseTransaction")
 
-_LEAST_TIME = 0.05
+
+@dataclass(slots=True)
+class _Conflict:
+    key: bytes
+    at_commit: bool = False
 
 
 class BaseTransaction:
-    """One run of the function: the keys that it has read, and the writes that wait for its end."""
+    """One run of the function."""
 
-    def __init__(self, operations: Operations, deadline: float) -> None:
-        self._operations = operations
-        self._deadline = deadline
-        self._values: dict[bytes, bytes | None] = {}
-        self._versions: dict[bytes, int] = {}
-        self._written: dict[bytes, PutTerms] = {}
-        self._reads = 0
+    def __init__(self, reader: Reader) -> None:
+        self._reader = reader
+        self._workspace = Workspace()
         self._error: Error | None = None
+        self._has_ended = False
 
     def put(
         self,
@@ -40,85 +49,173 @@ class BaseTransaction:
         keep_ttl: bool = False,
     ) -> None:
         """Gives a key a value when the transaction commits."""
-        key = to_key(key)
-        self._values[key] = to_value(value)
-        self._written[key] = {"ttl": ttl, "expires_at": expires_at, "keep_ttl": keep_ttl}
+        terms: PutTerms = {"ttl": ttl, "expires_at": expires_at, "keep_ttl": keep_ttl}
+        self._running().write(to_key(key), to_value(value), terms)
 
     def delete(self, key: Data) -> None:
         """Deletes a key when the transaction commits."""
-        key = to_key(key)
-        self._values[key], self._written[key] = None, {}
+        self._running().write(to_key(key), None, {})
+
+    def increment(self, key: Data, by: int = 1) -> None:
+        """Adds to a number when the transaction commits. It reads nothing, so cannot conflict."""
+        with self._fatal_errors():
+            self._running().increment(to_key(key), to_amount(by))
+
+    def require(self, lock: BaseLock) -> None:
+        """Makes `transact` raise `LockLostError` and write nothing, unless the lock is held."""
+        if not isinstance(lock, BaseLock):
+            raise wrong_type("the lock", lock, "what client.lock() returned")
+        guards, (key, value) = self._running().guards, lock._condition()
+        if guards.setdefault(key, value) != value:  # Of two holders, one has lost the lock.
+            guards[key] = NO_HOLDER
 
     async def _get_many(self, keys: Iterable[Data]) -> list[bytes | None]:
-        wanted = to_keys(keys)
-        if unknown := [key for key in wanted if key not in self._values]:
-            try:
-                entries = await self._operations.read(unknown, timeout=self._time_left())
-            except Error as error:
-                self._error = error  # The run must not commit, even if the function catches it.
-                raise
-            self._reads += 1
-            for key, entry in zip(unknown, entries, strict=True):
-                self._values.setdefault(key, entry.value if entry else None)
-                self._versions.setdefault(key, entry.version if entry else 0)
-        return [self._values[key] for key in wanted]
+        workspace, wanted = self._running(), to_keys(keys)
+        with self._fatal_errors():
+            if unknown := [key for key in dict.fromkeys(wanted) if not workspace.knows(key)]:
+                found = await self._reader.read(unknown)
+                self._running().learn(found)
+            return [workspace.get(key) for key in wanted]
 
-    async def _commit(self) -> bytes | None:
-        """Returns a key that has changed since it was read, or None if the run counts."""
+    def _running(self) -> Workspace:
+        if self._has_ended:
+            raise ValueError(
+                "the function of this transaction has returned; read and write before it returns"
+            )
+        return self._workspace
+
+    @contextlib.contextmanager
+    def _fatal_errors(self) -> Iterator[None]:
+        """After such an error the run must not commit, even if the function catches it."""
+        try:
+            yield
+        except Error as error:
+            self._error = error
+            raise
+
+    async def _prefetch(self, keys: list[bytes]) -> None:
+        try:
+            self._workspace.learn(await self._reader.read(keys))
+        except RefusedError as error:
+            if error.reason != "VALUE_TOO_LARGE":
+                raise
+
+    async def _run(self, function: Callable[[Self], Awaitable[T]]) -> T | _Conflict:
+        try:
+            result = await self._call(function)
+            commit = self._prepare(result)
+        except Exception as error:
+            return await self._fail(error)
+        if commit:
+            return await self._commit(commit) or result
+        conflict = await self._confirm()
+        await self._check_guards()
+        return conflict or result
+
+    async def _call(self, function: Callable[[Self], Awaitable[T]]) -> T:
+        try:
+            return await function(self)
+        finally:
+            self._has_ended = True
+
+    def _prepare(self, result: object) -> Commit | None:
         if self._error:
             raise self._error
-        if not self._written:
-            return await self._changed_key() if self._reads > 1 else None
-        if now() >= self._deadline:
+        if not self._workspace.has_writes():
+            return None
+        return Commit(item_messages("transaction", self._workspace.items()), result)
+
+    async def _commit(self, commit: Commit) -> _Conflict | None:
+        reader = self._reader
+        if now() >= reader.deadline:
+            await self._release()
             raise TimedOutError(
                 "the time of the transaction was up before its function returned; not written; "
                 "allow it more time"
             )
-        items = [self._item(key) for key in self._values]
-        outcome = await self._operations.transact_items(items, timeout=self._time_left())
-        return None if outcome else outcome.failed_key or items[0].key
+        try:
+            key = await commit.send(reader.caller, reader.reservation, reader.time_left())
+        except RefusedError as error:
+            if is_outage(error):
+                raise
+            return await self._fail(error)
+        if key is None:
+            return None
+        if key in self._workspace.guards and key not in self._workspace.versions:
+            raise _lock_lost(key)
+        await self._check_guards()  # The answer names only one of the conditions that failed.
+        return _Conflict(key, at_commit=True)
 
-    async def _changed_key(self) -> bytes | None:
-        entries = await self._operations.read(self._versions, timeout=self._time_left())
-        for (key, version), entry in zip(self._versions.items(), entries, strict=True):
-            if version != (entry.version if entry else 0):
-                return key
+    async def _fail(self, error: Exception) -> _Conflict:
+        """Raises the error, unless it may come from a state that never existed."""
+        if error is self._error and is_outage(self._error):
+            await self._release()
+            raise error
+        try:
+            conflict = await self._confirm()
+        except Error as failure:
+            raise failure from error
+        if conflict is None:
+            raise error
+        return conflict
+
+    async def _confirm(self) -> _Conflict | None:
+        """Ends a run without a commit. Its reads must show one moment."""
+        if self._workspace.moments <= 1:
+            await self._release()
+            return None
+        latest = await self._reader.release(list(self._workspace.fetched))
+        for key, version in self._workspace.versions.items():
+            if latest[key].version != version:
+                return _Conflict(key)
         return None
 
-    def _item(self, key: bytes) -> Item:
-        value, version = self._values[key], self._versions.get(key)
-        if key not in self._written:
-            return Check(key, if_version=version)
-        if value is None:
-            return Delete(key, if_version=version)
-        return Put(key, value, **(self._written[key] | {"if_version": version}))
+    async def _release(self) -> None:
+        if self._reader.reservation:
+            with contextlib.suppress(Error, ValueError):  # A reservation lapses by itself.
+                await self._reader.release(list(self._workspace.fetched))
 
-    def _time_left(self) -> float:
-        return max(self._deadline - now(), _LEAST_TIME)
+    async def _check_guards(self) -> None:
+        if guards := self._workspace.guards:
+            for key, found in (await self._reader.peek(list(guards))).items():
+                if found.value != guards[key]:
+                    raise _lock_lost(key)
+
+
+def _lock_lost(key: bytes) -> LockLostError:
+    return LockLostError(
+        f"the transaction requires the lock {quoted(key)}, which is lost or released; not written; "
+        "acquire it again",
+        reason="LOCK_LOST",
+    )
 
 
 async def transact(
-    operations: Operations,
+    caller: Caller,
     kind: type[Run],
     function: Callable[[Run], Awaitable[T]],
     timeout: Seconds | None,
 ) -> T:
-    caller = operations._caller
-    deadline = now() + caller.timeout(timeout)
+    reader = Reader(caller, now() + caller.timeout(timeout))
+    to_reserve: list[bytes] = []
     for runs in itertools.count(1):
-        began, run = now(), kind(operations, deadline)
-        result = await function(run)
-        changed = await run._commit()
-        if changed is None:
-            return result
-        took = now() - began
-        pause = jitter(0, min(took * 2 ** min(runs - 1, 3), 0.5))
-        if now() + pause + 2 * took + _LEAST_TIME >= deadline:
+        run = kind(reader)
+        if to_reserve:
+            await run._prefetch(to_reserve)
+        began = now()
+        end = await run._run(function)
+        if not isinstance(end, _Conflict):
+            return end
+        to_reserve = list(run._workspace.versions) if end.at_commit and reader.may_reserve else []
+        caller.hot_keys.add(to_reserve, now())
+        changed, took = end.key, now() - began
+        pause = 0 if to_reserve else jitter(0, min(took * 2 ** min(runs - 1, 3), 0.5))
+        if now() + pause + 2 * took + LEAST_TIME >= reader.deadline:
             break  # A commit that is cut short would have an unknown outcome.
         await caller.closed.wait(pause)
     raise RefusedError(
         f"the transaction ran {runs} times, and each time another write came first, last of key "
-        f"{quoted(changed or b'')}; not written; allow it more time",
+        f"{quoted(changed)}; not written; allow it more time",
         reason="OVERLOADED",
         metadata={"conflicts": str(runs)},
     )

@@ -1,6 +1,5 @@
 """Follows a prefix or a key from node to node, without a gap."""
 
-import logging
 import math
 from collections import deque
 from collections.abc import Callable
@@ -12,17 +11,18 @@ from grpc import StatusCode
 from ..errors import Error, UnreachableError
 from ..results import Event, Update
 from ..v1 import kv_pb2 as pb
+from . import callbacks
 from .arguments import Data, to_bytes, to_key
+from .callbacks import log
 from .caller import Caller
 from .nodes import Connection, Nodes, NoGreetingError
 from .retry import jitter
 from .runtime import CallError, Stream, now
 from .status import is_outage, translate
 
-log = logging.getLogger("kvd")
-
 _SILENCE = 3.0
 _HANDSHAKE = 1.0
+_REPORT_WITHIN = 5.0
 _STEADY_AFTER = 5.0  # A call that lasts so long ends an outage, even if it is still catching up.
 _KINDS: dict[int, Any] = {1: "put", 2: "deleted", 3: "expired", 4: "restart"}
 
@@ -64,10 +64,13 @@ class _Call:
 
     async def read(self, seconds: float) -> Update | None:
         began = now()
-        message = await self.stream.read(seconds)
-        self.silence = self.silence + now() - began if message is None else 0
+        try:
+            message = await self.stream.read(seconds)
+        finally:
+            self.silence += now() - began  # Also if the consumer's own timeout ends the wait.
         if message is None:
             return None
+        self.silence = 0
         try:
             response = pb.WatchResponse.FromString(message)
             self._events += map(_event_of, response.events)
@@ -105,7 +108,7 @@ class Session:
             elif now() < self._call_at:
                 await self.closed.wait(min(self._call_at, until) - now())
             else:
-                await self._connect()
+                await self._connect(until)
         if self.closed.is_set:
             self.hang_up()  # `close` may have come while the call began.
         return None
@@ -128,19 +131,24 @@ class Session:
         self._passed_over: set[str] = set()
         self._pause = 0.0
 
-    async def _connect(self) -> None:
+    def _end_round(self) -> None:
+        self._passed_over.clear()
+        self._pause = min(max(2 * self._pause, 0.05), 1)
+        self._call_at = now() + self._pause * jitter(0.5, 1)
+        if self._cause and self._timeout > _REPORT_WITHIN:
+            self._caller.warn_if_never_connected("a watch", self._cause)
+
+    async def _connect(self, until: float) -> None:
         nodes, others = self._caller.watch_nodes, self._caller.nodes
         if not nodes.has_connected:
             nodes.learned = others.learned
         connection = nodes.acquire(self._passed_over)
         if connection is None:
-            self._passed_over.clear()
-            self._pause = min(max(2 * self._pause, 0.05), 1)
-            self._call_at = now() + self._pause * jitter(0.5, 1)
-            return
+            return self._end_round()
         try:
             if not connection.is_greeted:
-                await nodes.greet(connection, _HANDSHAKE + self._pause)
+                seconds = _HANDSHAKE * nodes.patience_with(connection.address)
+                await nodes.greet(connection, max(min(seconds, until - now()), _HANDSHAKE))
             stream = connection.link.stream("/kvd.v1.KV/Watch", self._request.SerializeToString())
         except BaseException as why:
             nodes.release(connection, is_broken=connection.failure is not None)
@@ -189,7 +197,7 @@ class BaseWatch:
     def __init__(
         self, caller: Caller, request: pb.WatchRequest, on_outage: Callable[[Error], object] | None
     ) -> None:
-        self._session = Session(caller, request, min(caller.settings.timeout, 5))
+        self._session = Session(caller, request, min(caller.settings.timeout, _REPORT_WITHIN))
         self._on_outage = on_outage or log_error
         self._needs_start = getattr(request, "from") == request.FROM_NOW and not request.resume
         self._updates: deque[Update] = deque()
@@ -226,7 +234,7 @@ class BaseWatch:
             except Error as error:
                 if not _may_pass(error):
                     raise
-                self._on_outage(error)
+                await callbacks.call(self._on_outage, error)
 
 
 def _may_pass(error: Error) -> bool:

@@ -1,13 +1,16 @@
 """Turns writes, with their conditions and expiry, into the messages of the protocol."""
 
+import inspect
 import math
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime
-from typing import Any, Literal, TypedDict, Unpack
+from typing import Any, Literal, TypedDict, TypeVar, Unpack, get_args
 
 from ..v1 import kv_pb2 as pb
 from . import arguments
-from .arguments import Data, Seconds, to_integer, to_key, to_ttl_ms, to_value
+from .arguments import Data, Seconds, to_amount, to_integer, to_key, to_ttl_ms, to_value
+
+Function = TypeVar("Function", bound=Callable[..., Any])
 
 MAX_ITEMS = 1000
 
@@ -46,10 +49,22 @@ class TouchTerms(_Expiry, total=False):
     """The key has no expiry time, has one, or has one before or after the new one."""
 
 
+def names_its_terms(function: Function) -> Function:
+    """Lets `help` and `inspect` show each keyword of a final `**terms: Unpack[...]`."""
+    signature = inspect.signature(function)
+    *parameters, terms = signature.parameters.values()
+    for name, kind in get_args(terms.annotation)[0].__annotations__.items():
+        parameters.append(
+            inspect.Parameter(name, terms.KEYWORD_ONLY, default=None, annotation=kind)
+        )
+    vars(function)["__signature__"] = signature.replace(parameters=parameters)
+    return function
+
+
 class Item:
     """One write of a batch or a transaction."""
 
-    def __init__(self, action: str, key: Data, terms: Mapping[str, Any], **fields: bytes) -> None:
+    def __init__(self, action: str, key: Data, terms: Mapping[str, Any], **fields: Any) -> None:
         self.key = to_key(key)
         self._bytes = len(self.key) + len(fields.get("value", b""))
         # Every release knows this older form, as it does the calls of `request`.
@@ -63,6 +78,7 @@ class Item:
 class Put(Item):
     """Gives a key a value."""
 
+    @names_its_terms
     def __init__(self, key: Data, value: Data, **terms: Unpack[PutTerms]) -> None:
         super().__init__("put", key, terms, value=to_value(value))
 
@@ -70,13 +86,23 @@ class Put(Item):
 class Delete(Item):
     """Deletes a key."""
 
+    @names_its_terms
     def __init__(self, key: Data, **conditions: Unpack[Conditions]) -> None:
         super().__init__("delete", key, conditions)
+
+
+class Increment(Item):
+    """Adds to a decimal number, where absent is 0. The outcome has no sum."""
+
+    @names_its_terms
+    def __init__(self, key: Data, by: int = 1, **terms: Unpack[PutTerms]) -> None:
+        super().__init__("increment", key, terms, by=to_amount(by))
 
 
 class Touch(Item):
     """Sets or removes the expiry time of a key. An absent key counts as a failed condition."""
 
+    @names_its_terms
     def __init__(self, key: Data, **terms: Unpack[TouchTerms]) -> None:
         super().__init__("touch", key, terms)
 
@@ -84,6 +110,7 @@ class Touch(Item):
 class Check(Item):
     """Writes nothing, but its conditions must hold."""
 
+    @names_its_terms
     def __init__(self, key: Data, **conditions: Unpack[Conditions]) -> None:
         if all(condition is None for condition in conditions.values()):
             raise ValueError("the check has no condition; give it one at least")
@@ -107,11 +134,17 @@ def item_messages(whole: str, given: Iterable[Item]) -> list[pb.BatchItem]:
         raise ValueError(f"the {whole} has {len(items)} operations, the limit is {MAX_ITEMS}")
     for item in items:
         if not isinstance(item, Item):
-            raise arguments.wrong_type("an item", item, "kvd.Put, Delete, Touch or Check")
-    if (size := sum(item._bytes for item in items)) > arguments.MAX_VALUE_BYTES:
+            raise arguments.wrong_type(
+                "an item", item, "kvd.Put, Delete, Increment, Touch or Check"
+            )
+    if (size := size_of(items)) > arguments.MAX_VALUE_BYTES:
         message = f"{whole} is {size} bytes, the limit is 4 MiB"
         raise arguments.too_large("items", message, arguments.MAX_VALUE_BYTES)
     return [item._message for item in items]
+
+
+def size_of(items: Iterable[Item]) -> int:
+    return sum(item._bytes for item in items)
 
 
 def _is_plain(terms: Mapping[str, Any]) -> bool:

@@ -1,0 +1,207 @@
+"""The transaction function: torn reads, reservations, increments, guards and `settle`."""
+
+import asyncio
+import contextlib
+import pickle
+from typing import Any
+
+import pytest
+from conftest import PATIENCE
+
+import kvd
+from kvd._core.caller import Caller, Operation
+from kvd._core.hot_keys import HotKeys
+from kvd._core.nodes import Connection
+from kvd._core.retry import advice_to_repeat
+from kvd._core.runtime import now
+
+Sent = list[Any]
+
+
+@pytest.fixture
+def sent(monkeypatch: pytest.MonkeyPatch) -> Sent:
+    """The requests of atomic reads and commits."""
+    requests: Sent = []
+    run = Caller._run
+
+    async def record(caller: Caller, operation: Operation) -> Any:
+        if operation.kind in ("read", "transact"):
+            requests.append(operation.request)
+        return await run(caller, operation)
+
+    monkeypatch.setattr(Caller, "_run", record)
+    return requests
+
+
+def deny_reads_with(option: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    run = Caller._run
+
+    async def deny(caller: Caller, operation: Operation) -> Any:
+        if getattr(operation.request, option, False):
+            raise kvd.RefusedError("denied", reason="PERMISSION_DENIED")
+        return await run(caller, operation)
+
+    monkeypatch.setattr(Caller, "_run", deny)
+
+
+def heat(client: kvd.Client | kvd.aio.Client, *keys: str) -> None:
+    client._caller.hot_keys.add([key.encode() for key in keys], now() + PATIENCE)
+
+
+def test_an_error_made_of_two_moments_is_a_conflict(client: kvd.Client, key: str) -> None:
+    def look(transaction: kvd.Transaction) -> None:
+        first = transaction.get(f"{key}/a")
+        if first is None:
+            client.put_many({f"{key}/a": "1", f"{key}/b": "1"})
+        raise LookupError(first, transaction.get(f"{key}/b"))
+
+    with pytest.raises(LookupError, match="b'1', b'1'"):
+        client.transact(look)
+
+
+def test_an_error_that_cannot_be_confirmed_is_only_the_cause(
+    client: kvd.Client, key: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    deny_reads_with("omit_values", monkeypatch)
+    with pytest.raises(kvd.RefusedError) as raised:
+        client.transact(lambda tx: (tx.get(key), tx.get(f"{key}/b"), 1 / 0))
+    assert isinstance(raised.value.__cause__, ZeroDivisionError)
+
+
+def test_a_transaction_is_of_no_use_after_its_function(client: kvd.Client, key: str) -> None:
+    ended = client.transact(lambda transaction: transaction)
+    for use in ended.get, ended.delete, ended.increment, lambda key: ended.put(key, "late"):
+        with pytest.raises(ValueError, match="has returned"):
+            use(key)
+
+
+def test_the_run_after_a_conflict_reserves_all_keys_at_once(
+    client: kvd.Client, key: str, sent: Sent
+) -> None:
+    def write(transaction: kvd.Transaction) -> None:
+        if transaction.get(key) is None:
+            transaction.get(f"{key}/only in the first run")
+            client.put(key, "another")
+        transaction.put(key, "mine")
+
+    client.transact(write)
+    first, _, _, prefetch, commit = sent
+    assert (first.reserve, prefetch.reserve, len(prefetch.keys)) == (False, True, 2)
+    assert [item.key for item in commit.items] == list(prefetch.keys)
+    assert commit.reservation
+
+
+def test_a_run_without_writes_releases_its_keys_and_they_cool_down(
+    client: kvd.Client, key: str, sent: Sent
+) -> None:
+    heat(client, key)
+    for _ in range(2):
+        client.transact(lambda transaction: transaction.get(key))
+    assert [each.reserve for each in sent] == [True, False, False]
+    assert [bool(each.reservation) for each in sent] == [False, True, False]
+
+
+def test_concurrent_reads_share_one_reservation(key: str, sent: Sent) -> None:
+    async def look(transaction: kvd.aio.Transaction) -> None:
+        await asyncio.gather(transaction.get(key), transaction.get(f"{key}/b"))
+
+    client = kvd.aio.Client()
+    heat(client, key, f"{key}/b")
+    asyncio.run(client.transact(look))
+    assert [bool(each.reservation) for each in sent] == [False, True, True]
+
+
+def test_a_client_that_may_not_reserve_reads_all_the_same(
+    client: kvd.Client, key: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    deny_reads_with("reserve", monkeypatch)
+    heat(client, key)
+    assert client.transact(lambda transaction: transaction.get(key)) is None
+
+
+def test_only_the_latest_keys_stay_hot_and_not_for_long() -> None:
+    hot = HotKeys()
+    hot.add([b"%d" % number for number in range(1025)], 0)
+    assert hot.has_any([b"0", b"1"], 9)
+    assert not hot.has_any([b"0"], 9)
+    assert not hot.has_any([b"1"], 10)
+
+
+def test_increments_combine_with_the_other_steps_of_a_run(client: kvd.Client, key: str) -> None:
+    blind, read, put, deleted, replaced = keys = [f"{key}/{number}" for number in range(5)]
+
+    def count(transaction: kvd.Transaction) -> bytes | None:
+        transaction.put(put, "-07")
+        transaction.delete(deleted)
+        for each in keys * 2:
+            transaction.increment(each, 2)
+        transaction.put(replaced, "new")
+        client.increment(blind)  # No conflict.
+        return transaction.get(read)
+
+    client.put_many(dict.fromkeys(keys, "10"))
+    assert client.transact(count) == b"14"
+    assert client.get_many(keys) == [b"15", b"14", b"-3", b"4", b"new"]
+
+
+@pytest.mark.parametrize("value", ["", " 1", "+1", "1_0", str(2**63 - 1), str(-(2**63) - 1)])
+def test_a_failed_increment_writes_nothing(client: kvd.Client, key: str, value: str) -> None:
+    def count(transaction: kvd.Transaction) -> None:
+        transaction.put(key, value)
+        with contextlib.suppress(kvd.Error):
+            transaction.increment(key)
+
+    with pytest.raises(kvd.RefusedError, match="64 bits"):
+        client.transact(count)
+    assert not client.exists(key)
+
+
+@pytest.mark.parametrize("reads_the_lock", [False, True])
+@pytest.mark.parametrize("writes", [False, True])
+def test_a_function_whose_lock_is_lost_does_not_run_again(
+    client: kvd.Client, key: str, writes: bool, reads_the_lock: bool
+) -> None:
+    def work(transaction: kvd.Transaction) -> None:
+        transaction.require(lock)
+        transaction.get_many([key] * reads_the_lock)
+        if writes:
+            transaction.put(f"{key}/work", runs[0])
+        runs.pop(0)
+
+    runs, lock = ["held", "lost"], client.lock(key, ttl=3600)
+    lock.acquire()
+    client.touch(key, ttl=3600)  # As a renewal does.
+    client.transact(work)
+    client.delete(key)
+    with pytest.raises(kvd.LockLostError):
+        client.transact(work)
+    assert client.get(f"{key}/work") != b"lost"
+
+
+@pytest.mark.parametrize("conflicts", [False, True])
+def test_an_unknown_outcome_is_settled(
+    client: kvd.Client, key: str, dead: str, monkeypatch: pytest.MonkeyPatch, conflicts: bool
+) -> None:
+    attempt = Caller._attempt
+
+    async def lose_answer(caller: Caller, operation: Operation, connection: Connection) -> None:
+        monkeypatch.setattr(Caller, "_attempt", attempt)
+        await caller._run(operation)
+        write = str(operation.write)
+        raise kvd.OutcomeUnknownError(advice_to_repeat(write), metadata={"request_id": write})
+
+    def append(transaction: kvd.Transaction) -> object:
+        transaction.put(key, (transaction.get(key) or b"") + b"once")
+        if conflicts:
+            client.put(key, "another")
+        monkeypatch.setattr(Caller, "_attempt", lose_answer)
+        return append
+
+    with pytest.raises(kvd.OutcomeUnknownError, match="settle") as first:
+        client.transact(append)
+    assert pickle.loads(pickle.dumps(first.value)).request_id
+    with pytest.raises(kvd.OutcomeUnknownError, match="still unknown") as second:
+        kvd.Client(dead).settle(first.value)
+    for error in first.value, second.value:
+        assert client.settle(error) == kvd.Settlement(not conflicts, None if conflicts else append)
+    assert client.get(key) == (b"another" if conflicts else b"once")
