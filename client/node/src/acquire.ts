@@ -14,18 +14,29 @@ import {
 } from "./errors";
 import { checkOptions, toBytes, toKey, toMilliseconds, toTtl } from "./input";
 import { type Lease, Lock, type LockOptions, stopwatch } from "./lock";
+import type { LockQueue, LockQueues } from "./lock-queue";
 import * as operations from "./operations";
 import type { Bytes, Entry } from "./types";
 import { warnOfOutage, watch } from "./watch";
 
 const MOST_LATE_ANSWERS = 3;
 const LONGEST_CALL = 5000;
+const LONGEST_BACKOFF = 100;
+
+/** Then a waiter races at once again, or newcomers would always come first. */
+const MOST_LOST_RACES = 8;
+
+/** Then a waiter asks the cluster, because the holder may have lost its key without knowing. */
+const LOCAL_WAIT = 250;
 
 export class Acquisition {
   readonly #key: Buffer;
   readonly #value: Buffer;
   readonly #ttl: number;
   readonly #wait: Budget;
+  readonly #queue: LockQueue;
+  #lostRaces = 0;
+  #putTime = 0;
   #lateAnswers = 0;
   #outage: KvdError | undefined;
   /** The cluster has no watches yet, or too many. */
@@ -35,6 +46,7 @@ export class Acquisition {
 
   constructor(
     private readonly engine: Engine,
+    queues: LockQueues,
     key: Bytes,
     options: LockOptions,
   ) {
@@ -48,11 +60,12 @@ export class Acquisition {
     this.#ttl = Number(toTtl(options.ttl ?? 10_000));
     const { signals } = engine.budget({ signal: options.signal });
     this.#wait = new Budget(toMilliseconds("the wait", options.wait ?? Infinity), signals);
+    this.#queue = queues.of(this.#key);
   }
 
   async run(): Promise<Lock> {
     try {
-      return await this.#run();
+      return await this.#queue.inTurn(this.#wait, () => this.#run());
     } catch (error) {
       if (this.#mayLinger) this.#deleteKey().catch(() => undefined); // Then the key expires.
       throw error;
@@ -60,12 +73,14 @@ export class Acquisition {
   }
 
   async #run(): Promise<Lock> {
+    const { released } = this.#queue;
+    if (released && (await this.#wait.atMost(LOCAL_WAIT).race(released))) await this.#giveWay();
     let mayBeFree = true;
     do {
       try {
         const lease = mayBeFree ? await this.#take() : undefined;
-        if (lease) return new Lock(this.engine, lease);
-        mayBeFree = !this.#wait.isOver && (await this.#awaitAbsence());
+        if (lease) return new Lock(this.engine, lease, this.#queue.hold());
+        mayBeFree = await this.#awaitChance();
       } catch (error) {
         this.#mayLinger ||= error instanceof OutcomeUnknownError;
         this.#wait.aborted?.throwIfAborted();
@@ -81,7 +96,9 @@ export class Acquisition {
 
   #onError(error: unknown): void {
     if (!isOutage(error) || this.#lateAnswers === MOST_LATE_ANSWERS) throw error;
-    if (!this.#outage && this.#wait.timeout === Infinity) warnOfOutage("a lock", error);
+    const mayBeMisdirected = !this.engine.nodes.wasEverReached && !this.#wait.isOver;
+    const isWorthWarning = mayBeMisdirected || this.#wait.timeout === Infinity;
+    if (isWorthWarning && !this.#outage) warnOfOutage("a lock", error);
     this.#outage = error;
   }
 
@@ -95,7 +112,7 @@ export class Acquisition {
     const { timeout, left, signals } = this.#wait;
     const limit =
       timeout < 1000 ? this.engine.settings.timeout : Math.min(Math.max(left, 1e3), LONGEST_CALL);
-    const result = await this.engine.run(operation, new Budget(limit, signals));
+    const result = await this.engine.run(operations.urgent(operation), new Budget(limit, signals));
     this.#outage = undefined;
     return result;
   }
@@ -106,6 +123,7 @@ export class Acquisition {
     for (this.#lateAnswers = 0; this.#lateAnswers < MOST_LATE_ANSWERS; this.#lateAnswers++) {
       const age = stopwatch();
       const put = await this.#call(operations.put(key, value, { ifExists: false, ttl }));
+      this.#putTime = age();
       if (!put.written) return undefined;
       if (age() < ttl / 2) return { key, value, ttl, age, version: put.version };
       await this.#call(operations.remove(key, { ifVersion: put.version }));
@@ -116,9 +134,33 @@ export class Acquisition {
     );
   }
 
+  /** Leaves the free lock to other clients for a moment, if this one has had it for long. */
+  async #giveWay(): Promise<void> {
+    if (!this.#queue.isStreakTooLong) return;
+    this.#queue.endStreak();
+    await this.#wait.sleep(LONGEST_BACKOFF);
+  }
+
+  /** Whether a put is worth trying. Waiters that have lost races spread out, so that few put. */
+  async #awaitChance(): Promise<boolean> {
+    if (!this.#queue.released) this.#queue.endStreak(); // Another client has the lock.
+    while (!this.#wait.isOver && (await this.#awaitAbsence())) {
+      await this.#giveWay();
+      const lost = this.#lostRaces++ % MOST_LOST_RACES;
+      if (lost === 0) return true;
+      await this.#wait.sleep(between(0, Math.min(2 ** lost * this.#putTime, LONGEST_BACKOFF)));
+      if (await this.#poll()) return true;
+    }
+    return false;
+  }
+
+  async #poll(): Promise<boolean> {
+    return this.#isFree(await this.#call(operations.get(this.#key, {})));
+  }
+
   /** Whether the key is absent now. It reads, because even a failed put adds to the log. */
   async #awaitAbsence(): Promise<boolean> {
-    if (this.#polls) return this.#isFree(await this.#call(operations.get(this.#key, {})));
+    if (this.#polls) return this.#poll();
     const stop = new AbortController();
     try {
       return (await this.#wait.race(this.#watch(stop.signal))) ?? false;

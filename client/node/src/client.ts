@@ -1,13 +1,19 @@
 import { Acquisition } from "./acquire";
+import { settle } from "./commit";
 import { Engine } from "./engine";
 import { OutcomeUnknownError } from "./errors";
-import { CALL, checkFunction, checkOptions, toKeys } from "./input";
+import { CALL, checkFunction, checkOptions, toBound, toKeys, withCopiedBytes } from "./input";
 import type { Lock, LockOptions } from "./lock";
+import { LockQueues } from "./lock-queue";
 import { Mirror, type MirrorOptions } from "./mirror";
 import * as operations from "./operations";
-import { type ScanOptions, WANT_COUNT, WANT_KEYS, WANT_VALUES, pages } from "./scan";
+import { waitReady } from "./ready";
+import { HotKeys } from "./reservation";
+import type { Page, PageOptions, ScanOptions } from "./scan";
+import { WANT_COUNT, WANT_KEYS, pages, scanEntries, scanKeys, scanPage } from "./scan";
 import { type ClientOptions, Settings } from "./settings";
-import { Transaction } from "./transaction";
+import { TransactCall } from "./transact";
+import type { Transaction } from "./transaction";
 import type * as api from "./types";
 import type { Bytes, CallOptions, Entry, ReadOptions } from "./types";
 import { type WatchOptions, type WatchUpdate, watch } from "./watch";
@@ -20,6 +26,8 @@ import { type WatchOptions, type WatchUpdate, watch } from "./watch";
  */
 export class Client {
   readonly #engine: Engine;
+  readonly #hotKeys = new HotKeys();
+  readonly #lockQueues = new LockQueues();
 
   /** Checks the options and reads the TLS files. The first call connects. */
   constructor(options: ClientOptions = {}) {
@@ -29,6 +37,12 @@ export class Client {
   /** The endpoints that were given, without the members that were learned. */
   get endpoints(): string[] {
     return this.#engine.settings.endpoints.map(({ address }) => address);
+  }
+
+  /** Waits until all partitions are available, also for nodes that have yet to start. */
+  async waitReady(options: CallOptions = {}): Promise<void> {
+    checkOptions("waitReady", options, CALL);
+    await waitReady(this.#engine.nodes, this.#engine.budget(options));
   }
 
   async get(key: Bytes, options: ReadOptions = {}): Promise<Buffer | undefined> {
@@ -58,7 +72,8 @@ export class Client {
   /** Up to 1000 distinct keys as they were at one moment. The result has the order of `keys`. */
   async read(keys: readonly Bytes[], options: CallOptions = {}): Promise<(Entry | undefined)[]> {
     checkOptions("an atomic read", options, CALL);
-    return this.#run(operations.read(toKeys(keys)), options);
+    const [asked, budget] = [toKeys(keys), this.#engine.budget(options)];
+    return asked.length > 0 ? (await this.#engine.run(operations.read(asked), budget)).entries : [];
   }
 
   async put(key: Bytes, value: Bytes, options: api.WriteOptions = {}): Promise<api.WriteResult> {
@@ -74,6 +89,21 @@ export class Client {
     checkOptions("deleteMany", options, CALL);
     const results = await eachOf(toKeys(keys), (key) => this.delete(key, options));
     return results.filter(({ written }) => written).length;
+  }
+
+  /** As deleteMany() for all keys with this prefix. The timeout applies to each step. */
+  async deletePrefix(prefix: Bytes, options: CallOptions = {}): Promise<number> {
+    checkOptions("deletePrefix", options, CALL);
+    const range = { ...options, prefix: toBound("the prefix", prefix) };
+    if (range.prefix.length === 0) {
+      throw new RangeError("the prefix is empty, which would delete all keys; give 1 byte or more");
+    }
+    let deleted = 0;
+    for await (const { entries } of pages(this.#engine, range, WANT_KEYS)) {
+      const keys = entries.map(({ key }) => key);
+      deleted += await this.deleteMany(keys, options);
+    }
+    return deleted;
   }
 
   /** Adds to a decimal 64-bit integer. An absent key counts as 0. */
@@ -109,7 +139,8 @@ export class Client {
   transact(items: readonly api.Item[], options?: api.RepeatOptions): Promise<api.TransactResult>;
   /**
    * Runs `body`, commits its writes if nothing that it read has changed, and returns its result.
-   * After a conflict `body` runs again, so it must have no other effects. An error ends it.
+   * After a conflict `body` runs again, so it must have no other effects. Its error ends the call,
+   * unless it has read keys at several moments and one of them has changed.
    */
   transact<T>(body: (tx: Transaction) => T | Promise<T>, options?: CallOptions): Promise<T>;
   async transact(
@@ -123,32 +154,45 @@ export class Client {
       );
     }
     checkOptions("a transaction function", options, CALL);
-    return Transaction.run(this.#engine, what, this.#engine.budget(options));
+    return new TransactCall(this.#engine, this.#hotKeys, what, this.#engine.budget(options)).run();
+  }
+
+  /**
+   * Decides the unknown outcome of a transaction function by sending its commit again, which is
+   * applied at most once. After any error the outcome is still unknown, and can be settled later.
+   */
+  async settle<T = unknown>(
+    error: OutcomeUnknownError,
+    options: CallOptions = {},
+  ): Promise<api.Settled<T>> {
+    checkOptions("settle", options, CALL);
+    return settle(this.#engine, error, this.#engine.budget(options)) as Promise<api.Settled<T>>;
   }
 
   /** The entries of a range in key order. A scan is not a snapshot. */
-  async *scan(options: ScanOptions = {}): AsyncGenerator<Entry, void> {
-    for await (const { entries } of pages(this.#engine, options, WANT_VALUES)) {
-      for (const entry of entries) yield operations.toEntry(entry.key, entry);
-    }
+  scan(options: ScanOptions = {}): AsyncGenerator<Entry, void> {
+    return scanEntries(this.#engine, withCopiedBytes(options));
   }
 
   /** As scan(), without transferring the values. */
-  async *keys(options: ScanOptions = {}): AsyncGenerator<Buffer, void> {
-    for await (const { entries } of pages(this.#engine, options, WANT_KEYS)) {
-      for (const { key } of entries) yield key;
-    }
+  keys(options: ScanOptions = {}): AsyncGenerator<Buffer, void> {
+    return scanKeys(this.#engine, withCopiedBytes(options));
+  }
+
+  /** The next `limit` entries of a range, and a cursor from which any process can go on. */
+  scanPage(options: PageOptions): Promise<Page> {
+    return scanPage(this.#engine, options);
   }
 
   async count(options: ScanOptions = {}): Promise<number> {
     let count = 0;
     for await (const page of pages(this.#engine, options, WANT_COUNT)) count += Number(page.count);
-    return count;
+    return Math.min(count, options.limit ?? Infinity);
   }
 
   /** The keys that exist and then their changes, without a gap, through any outage. */
   watch(options: WatchOptions = {}): AsyncGenerator<WatchUpdate, void> {
-    return watch(this.#engine, options);
+    return watch(this.#engine, withCopiedBytes(options));
   }
 
   /** A map that follows `prefix`. It has every write that was acknowledged before this call. */
@@ -158,7 +202,7 @@ export class Client {
 
   /** Takes a lock. Throws LockHeldError if somebody else still holds it after `wait`. */
   async lock(key: Bytes, options: LockOptions = {}): Promise<Lock> {
-    return new Acquisition(this.#engine, key, options).run();
+    return new Acquisition(this.#engine, this.#lockQueues, key, options).run();
   }
 
   /** Runs `body` under a lock. Throws LockLostError if the lock did not last until its end. */

@@ -4,8 +4,8 @@
 import * as net from "node:net";
 import * as tls from "node:tls";
 import * as grpc from "@grpc/grpc-js";
-import { type Budget, now } from "./budget";
-import { GetRingResponse, PingResponse } from "./generated/kvd/v1/cluster";
+import { now } from "./budget";
+import { GetRingResponse, GetStatusResponse, PingResponse } from "./generated/kvd/v1/cluster";
 import {
   PipelineRequest,
   PipelineResponse,
@@ -43,42 +43,26 @@ function decoder<T>(type: { decode(bytes: Uint8Array): T }) {
   return (bytes: Buffer) => type.decode(bytes);
 }
 
-function openChannel({ address, host }: Endpoint, context?: tls.SecureContext): grpc.Client {
-  if (!context)
-    return new grpc.Client(`dns:${address}`, grpc.credentials.createInsecure(), CHANNEL);
+function openChannel(
+  { address, host }: Endpoint,
+  target: string,
+  context?: tls.SecureContext,
+): grpc.Client {
+  const options = { ...CHANNEL, "grpc.default_authority": address };
+  if (!context) return new grpc.Client(target, grpc.credentials.createInsecure(), options);
   const credentials = grpc.credentials.createFromSecureContext(context, {
     checkServerIdentity: (_name, certificate) => tls.checkServerIdentity(host, certificate),
   });
   // gRPC would send an IP address as the server's name, which TLS forbids and Node warns of.
-  const name = net.isIP(host) ? { "grpc.ssl_target_name_override": "kvd.invalid" } : {};
-  return new grpc.Client(`dns:${address}`, credentials, { ...CHANNEL, ...name });
-}
-
-/**
- * Resolves if the endpoint accepts connections. gRPC cannot abort a TCP or TLS handshake, so its
- * socket to a machine that is down would keep the process alive for minutes. This socket does not.
- */
-export async function probe(
-  { host, port }: Endpoint,
-  secureContext: tls.SecureContext | undefined,
-  budget: Budget,
-): Promise<void> {
-  const to = { host, port, autoSelectFamily: true };
-  const servername = net.isIP(host) ? undefined : host;
-  const socket = secureContext
-    ? tls.connect({ ...to, secureContext, servername, ALPNProtocols: ["h2"] })
-    : net.connect(to);
-  const connected = new Promise((resolve, reject) => {
-    socket.on("error", reject).on(secureContext ? "secureConnect" : "connect", () => {
-      resolve(true);
-    });
-  });
-  if (!(await budget.race(connected).finally(() => socket.destroy()))) throw new Error("ETIMEDOUT");
+  const name = { "grpc.ssl_target_name_override": net.isIP(host) ? "kvd.invalid" : host };
+  return new grpc.Client(target, credentials, { ...options, ...name });
 }
 
 export class Connection {
   readonly address: string;
   readonly pipeline: Pipeline;
+  /** A stream of its own, so that a lock's renewal does not wait behind large values. */
+  readonly urgentPipeline: Pipeline;
   /** False once the connection takes no new calls. */
   isOpen = true;
   clusterId: Buffer = EMPTY;
@@ -91,20 +75,14 @@ export class Connection {
 
   constructor(
     endpoint: Endpoint,
+    target: string,
     context: tls.SecureContext | undefined,
     readonly window: SendWindow,
   ) {
     this.address = endpoint.address;
-    this.#channel = openChannel(endpoint, context);
-    const [encode, decode] = [encoder(PipelineRequest), decoder(PipelineResponse)];
-    this.pipeline = new Pipeline(
-      this.address,
-      window,
-      () => this.#channel.makeBidiStreamRequest("/kvd.v1.KV/Pipeline", encode, decode),
-      () => {
-        this.retire();
-      },
-    );
+    this.#channel = openChannel(endpoint, target, context);
+    this.pipeline = this.#newPipeline();
+    this.urgentPipeline = this.#newPipeline();
   }
 
   get isStale(): boolean {
@@ -126,6 +104,10 @@ export class Connection {
     return (this.#greeting ??= this.#greet(timeout).finally(() => (this.#greeting = undefined)));
   }
 
+  status(timeout: number): Promise<GetStatusResponse> {
+    return this.#ask("GetStatus", decoder(GetStatusResponse), timeout);
+  }
+
   watch(request: WatchRequest): grpc.ClientReadableStream<WatchResponse> {
     const [encode, decode] = [encoder(WatchRequest), decoder(WatchResponse)];
     return this.#channel.makeServerStreamRequest("/kvd.v1.KV/Watch", encode, decode, request);
@@ -136,6 +118,18 @@ export class Connection {
     if (!this.isOpen) return;
     this.isOpen = false;
     this.#channel.close();
+  }
+
+  #newPipeline(): Pipeline {
+    const [encode, decode] = [encoder(PipelineRequest), decoder(PipelineResponse)];
+    return new Pipeline(
+      this.address,
+      this.window,
+      () => this.#channel.makeBidiStreamRequest("/kvd.v1.KV/Pipeline", encode, decode),
+      () => {
+        this.retire();
+      },
+    );
   }
 
   async #greet(timeout: number): Promise<void> {

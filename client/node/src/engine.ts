@@ -23,6 +23,12 @@ function isLarge({ write, bytes }: Operation): boolean {
   return write !== undefined && bytes > SMALL_WRITE_BYTES;
 }
 
+/** The holder of a reservation must not wait behind the calls that wait for its keys. */
+function needsTurn(operation: Operation): boolean {
+  const { read, transact } = operation.request;
+  return !operation.isUrgent && !isLarge(operation) && !(read ?? transact)?.reservation.length;
+}
+
 function feedbackOf(error: KvdError, budget: Budget): Feedback {
   const isLost = !(error instanceof RefusedError) && !budget.aborted;
   return isLost || refusedWith(error, "OVERLOADED") ? "congested" : "none";
@@ -54,7 +60,7 @@ export class Engine {
   }
 
   async run<T>(operation: Operation<T>, budget: Budget): Promise<T> {
-    const takesTurn = !isLarge(operation);
+    const takesTurn = needsTurn(operation);
     if (takesTurn && this.#inFlight < MOST_IN_FLIGHT) this.#inFlight++;
     else if (takesTurn) await this.#awaitTurn(operation, budget);
     const retry = new Retry(operation, budget);
@@ -114,7 +120,9 @@ export class Engine {
       if (!connection.isOpen || !retry.mayGoOn) return undefined;
       if (needsBase) (retry.id ??= this.#ids.begin()).base = connection.base;
       if (operation.write) operation.write.requestId = retry.id;
-      const answer = await connection.pipeline.send(operation, retry.limit, budget);
+      const pipeline = operation.isUrgent ? connection.urgentPipeline : connection.pipeline;
+      const answer = await pipeline.send(operation, retry.limit, budget);
+      this.#report(operation, connection, retry, sentAt);
       feedback = "answered";
       return answer;
     } catch (error) {
@@ -122,11 +130,26 @@ export class Engine {
       if (refusedWith(error, "UNAUTHENTICATED")) connection.retire();
       feedback = feedbackOf(error, budget);
       pause = retry.onError(error, connection.address, now() - sentAt);
+      this.#report(operation, connection, retry, sentAt, error);
     } finally {
       if (slot) connection.window.leave(slot, feedback, now());
     }
     await budget.sleep(pause);
     return undefined;
+  }
+
+  #report(
+    { name }: Operation,
+    { address }: Connection,
+    retry: Retry,
+    sentAt: number,
+    error?: KvdError,
+  ): void {
+    const { onAttempt } = this.settings;
+    if (!onAttempt) return;
+    const [number, duration] = [++retry.attempts, now() - sentAt];
+    const startTime = Date.now() - duration;
+    onAttempt({ operation: name, endpoint: address, number, startTime, duration, error });
   }
 
   /** The slot is admitted, unless the budget is over. */

@@ -1,3 +1,6 @@
+import { restoreGlobals } from "./bundle"; // Must be the first import.
+
+export type { Attempt } from "./attempts";
 export { Client } from "./client";
 export {
   ClosedError,
@@ -9,10 +12,12 @@ export {
   TimeoutError,
   UnreachableError,
 } from "./errors";
-export type { Lock, LockOptions } from "./lock";
+export type { Guard, Lock, LockOptions } from "./lock";
 export type { Mirror, MirrorOptions } from "./mirror";
-export type { ScanOptions } from "./scan";
+export type { Page, PageOptions, ScanOptions } from "./scan";
 export type { ClientOptions, TlsFiles } from "./settings";
 export type { Transaction } from "./transaction";
 export type * from "./types";
 export type { WatchEvent, WatchOptions, WatchUpdate } from "./watch";
+
+restoreGlobals();

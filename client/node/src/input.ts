@@ -7,6 +7,9 @@ export const MAX_KEY_BYTES = 4096;
 export const MAX_VALUE_BYTES = 4 << 20;
 export const CALL = ["timeout", "signal"];
 
+/** Stands for a key in a Map. Names sort as their keys do. */
+export const nameOf = (key: Buffer): string => key.toString("latin1");
+
 function wrongType(what: string, value: unknown, wanted: string): TypeError {
   const type = value === null ? "null" : Array.isArray(value) ? "array" : typeof value;
   return new TypeError(`${what} has the type ${type}; give ${wanted}`);
@@ -16,6 +19,14 @@ function wrongType(what: string, value: unknown, wanted: string): TypeError {
 export function toBytes(what: string, value: unknown): Buffer {
   if (typeof value === "string" || value instanceof Uint8Array) return Buffer.from(value);
   throw wrongType(what, value, "a string, a Buffer or a Uint8Array");
+}
+
+/** For a generator, which reads its options only when it is first iterated. */
+export function withCopiedBytes<T>(options: T): T {
+  const copies = Object.entries(options ?? {}).flatMap(([name, value]) =>
+    value instanceof Uint8Array ? [[name, Buffer.from(value)] as const] : [],
+  );
+  return copies.length > 0 ? { ...options, ...Object.fromEntries(copies) } : options;
 }
 
 /** A prefix or a bound of a range: as a key, but it may be empty. */
@@ -74,6 +85,12 @@ export function toTtl(ttl: unknown): bigint {
 export function toEnd(end: unknown): bigint {
   const time = end instanceof Date ? end.getTime() : end;
   if (typeof time !== "number") throw wrongType("the end", end, "a Date or milliseconds");
+  if (time >= 1e9 && time < 1e11) {
+    throw new RangeError(
+      `expiresAt is ${time}, which looks like seconds and would delete the key; ` +
+        "give milliseconds since 1970",
+    );
+  }
   if (time > 0 && time <= Number.MAX_SAFE_INTEGER) return BigInt(Math.ceil(time));
   throw new RangeError(
     `the end is ${time}; an end is a positive number of milliseconds since 1970`,

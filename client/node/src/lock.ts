@@ -18,6 +18,13 @@ export interface LockOptions {
   signal?: AbortSignal | undefined;
 }
 
+/** An item of a batch or transaction, whose condition holds while the key is this holder's. */
+export interface Guard {
+  action: "check";
+  key: Buffer;
+  ifValue: Buffer;
+}
+
 /** @internal */
 export interface Lease {
   key: Buffer;
@@ -44,20 +51,30 @@ export function stopwatch(): () => number {
   };
 }
 
+/** @internal */
+export function guardFailed(key: Buffer): LockLostError {
+  return new LockLostError(
+    `the transaction requires the lock ${quote(key)}, which is lost or released; not written; ` +
+      "take the lock again",
+  );
+}
+
 /** A lock that this process has taken. It keeps the process alive until it is released or lost. */
 export class Lock {
   /** The fencing token, which is higher than those of all earlier holders. */
   readonly token: bigint;
   readonly #engine: Engine;
   readonly #lease: Lease;
+  readonly #onEnd: () => void;
   readonly #lost = new AbortController();
   readonly #ended = new AbortController();
   #lastError = "";
 
   /** @internal */
-  constructor(engine: Engine, lease: Lease) {
+  constructor(engine: Engine, lease: Lease, onEnd: () => void) {
     this.#engine = engine;
     this.#lease = lease;
+    this.#onEnd = onEnd;
     this.token = lease.version;
     this.#keep().catch((error: unknown) => {
       this.#lose(messageOf(error));
@@ -80,11 +97,17 @@ export class Lock {
     return this.#look();
   }
 
+  /** Makes a batch or transaction conditional on this lock. It stays valid through renewals. */
+  get guard(): Guard {
+    const { key, value } = this.#lease;
+    return { action: "check", key: Buffer.from(key), ifValue: Buffer.from(value) };
+  }
+
   /** False: the lock was lost or released before. After an error the key stays for its TTL. */
   async release(): Promise<boolean> {
     if (!this.held) return false;
     this.#ended.abort();
-    if (await this.#deleteKey()) return true;
+    if (await this.#deleteKey().finally(this.#onEnd)) return true;
     this.#tellLoss(WHY_GONE);
     return false;
   }
@@ -93,7 +116,10 @@ export class Lock {
     const { key, value, ttl, version } = this.#lease;
     const timeout = Math.min(this.#engine.settings.timeout, ttl);
     const remove = (condition: Conditions) =>
-      this.#engine.run(operations.remove(key, condition), this.#engine.budget({ timeout }));
+      this.#engine.run(
+        operations.urgent(operations.remove(key, condition)),
+        this.#engine.budget({ timeout }),
+      );
     try {
       // A renewal that is still in flight may change the version, but not the value.
       return (await remove({ ifValue: value })).written;
@@ -114,6 +140,7 @@ export class Lock {
   #lose(why: string): void {
     if (this.#ended.signal.aborted) return;
     this.#ended.abort();
+    this.#onEnd();
     this.#tellLoss(why);
   }
 
@@ -139,7 +166,9 @@ export class Lock {
     for (let age = stopwatch(); this.held && !budget.aborted;) {
       if (requestId === undefined) age = stopwatch();
       try {
-        const touch = operations.touch(key, { ifVersion: version, ttl, requestId });
+        const touch = operations.urgent(
+          operations.touch(key, { ifVersion: version, ttl, requestId }),
+        );
         const result = await this.#engine.run(touch, budget.atMost(this.timeLeft));
         if (!result.written) this.#lose(WHY_GONE);
         else if (this.#look() > 0) Object.assign(this.#lease, { version: result.version, age });

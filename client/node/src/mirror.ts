@@ -3,21 +3,22 @@
 import { now } from "./budget";
 import type { Engine } from "./engine";
 import { ClosedError, KvdError, RefusedError } from "./errors";
-import { CALL, checkFunction, checkOptions, toBound, toKey } from "./input";
+import { CALL, checkFunction, checkOptions, nameOf, toBound, toKey } from "./input";
 import type { Bytes, CallOptions, Entry } from "./types";
 import { type WatchEvent, type WatchUpdate, warnOfOutage, watch } from "./watch";
 
 /** `timeout` and `signal` apply to opening the mirror. */
 export interface MirrorOptions extends CallOptions {
-  /** Called for each key of the first state, and after each change. Undefined: the key is gone. */
-  onChange?: ((key: Buffer, entry: Entry | undefined) => void) | undefined;
+  /**
+   * Called for each key of the first state, and after each change. Undefined: the key is gone.
+   * A call that fails before mirror() has returned is repeated afterwards.
+   */
+  onChange?: ((key: Buffer, entry: Entry | undefined, mirror: Mirror) => unknown) | undefined;
   /** Called every few seconds while the mirror cannot follow. Default: a warning of the process. */
   onError?: ((error: KvdError) => void) | undefined;
 }
 
 const PAUSE_AFTER_REFUSAL = 2000;
-
-const nameOf = (key: Buffer) => key.toString("latin1");
 
 /** Reading never waits. It keeps its state through outages, and the process alive until close(). */
 export class Mirror implements Iterable<Entry> {
@@ -29,6 +30,8 @@ export class Mirror implements Iterable<Entry> {
   #resume: Buffer | undefined;
   /** After a refused token: the keys that the new watch has not reported yet. */
   #unconfirmed = new Set<string>();
+  /** Until the caller has the mirror: the keys whose onChange has failed, as a rule for that. */
+  #failedEarly: Buffer[] | undefined = [];
   #asOf = 0;
   #currentAt = now();
   #isOpen = false;
@@ -52,6 +55,7 @@ export class Mirror implements Iterable<Entry> {
     );
     if (budget.aborted) mirror.close();
     budget.aborted?.throwIfAborted();
+    setImmediate(mirror.#repeatFailed);
     return mirror;
   }
 
@@ -117,7 +121,7 @@ export class Mirror implements Iterable<Entry> {
   readonly #report = (error: KvdError): void => {
     if (!this.#isOpen) throw error;
     const { onError } = this.#options;
-    if (onError) later(onError, error);
+    if (onError) this.#later(onError.bind(undefined, error));
     else if (!this.#hasWarned) warnOfOutage("a mirror", error);
     this.#hasWarned = true;
   };
@@ -158,21 +162,42 @@ export class Mirror implements Iterable<Entry> {
     const entry = { key, value, version, expiresAt };
     this.#held.set(name, { entry, partition });
     if (old?.version !== version || !old.value.equals(value)) {
-      later(this.#options.onChange, key, entry);
+      this.#tellChange(key, entry);
     }
   }
 
   #erase(name: string): void {
     const old = this.#held.get(name);
     this.#held.delete(name);
-    if (old) later(this.#options.onChange, old.entry.key, undefined);
+    if (old) this.#tellChange(old.entry.key, undefined);
   }
-}
 
-/** Calls back once the whole update is applied. What the callback throws is an uncaught error. */
-function later<A extends unknown[]>(callback: ((...args: A) => void) | undefined, ...args: A) {
-  if (!callback) return;
-  queueMicrotask(() => {
-    callback(...args);
-  });
+  #tellChange(key: Buffer, entry: Entry | undefined): void {
+    const { onChange } = this.#options;
+    if (!onChange) return;
+    const tell = () => onChange(key, entry, this);
+    this.#later(this.#failedEarly ? () => this.#tellEarly(key, tell) : tell);
+  }
+
+  async #tellEarly(key: Buffer, tell: () => unknown): Promise<void> {
+    try {
+      await tell();
+    } catch (error) {
+      if (!this.#failedEarly) throw error;
+      this.#failedEarly.push(key);
+    }
+  }
+
+  readonly #repeatFailed = (): void => {
+    const keys = this.#failedEarly ?? [];
+    this.#failedEarly = undefined;
+    for (const key of keys) this.#tellChange(key, this.#held.get(nameOf(key))?.entry);
+  };
+
+  /** Calls back once the whole update is applied. What the callback throws is an uncaught error. */
+  #later(callback: () => unknown): void {
+    queueMicrotask(() => {
+      if (!this.#stop.signal.aborted && !this.#engine.isClosed) callback();
+    });
+  }
 }

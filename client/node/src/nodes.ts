@@ -1,9 +1,10 @@
 // Knows the endpoints and the members of the cluster, and chooses the connection for an attempt.
 
 import { Budget, now } from "./budget";
-import { Connection, probe } from "./connection";
+import { Connection } from "./connection";
 import { UnreachableError } from "./errors";
 import type { GetRingResponse } from "./generated/kvd/v1/cluster";
+import { probe } from "./probe";
 import type { Endpoint, Settings } from "./settings";
 import { NO_ANSWER, type Trouble, troubleOf } from "./status";
 import { SendWindow } from "./window";
@@ -17,14 +18,22 @@ const LONGEST_HANDSHAKE_LIMIT = 4000;
 const SPARE_SEARCH_LIMIT = 400;
 const SPARE_REDIAL_AFTER = 500;
 const REDIAL_AFTER = 25;
+const PROBE_LIFETIME = 2000;
+
+/** A node that rejects a client's certificate only hangs up, as one that stops does once. */
+const MOST_HANG_UPS = 5;
 
 interface Place {
   endpoint: Endpoint;
   connection?: Connection | undefined;
   dialling?: Promise<void> | undefined;
   window?: SendWindow;
-  hasAccepted?: boolean;
-  failure?: (Trouble & { at: number; limit: number }) | undefined;
+  /**
+   * What the probe of a failed dial has found. The next dial goes without a probe, because a
+   * balancer with two targets would give each probe the live one, and gRPC the dead one.
+   */
+  probed?: string | undefined;
+  failure?: (Trouble & { at: number; limit: number; hangUps: number }) | undefined;
 }
 
 export class Nodes {
@@ -41,6 +50,10 @@ export class Nodes {
 
   get ring(): GetRingResponse | undefined {
     return this.#ring;
+  }
+
+  get wasEverReached(): boolean {
+    return (this.#current ?? this.#ring) !== undefined;
   }
 
   /** An open connection that is not in `passedOver`. The last one is preferred. */
@@ -76,6 +89,13 @@ export class Nodes {
   isHopelessSince(time: number): boolean {
     const hasFailed = ({ failure }: Place) => failure?.isLasting && failure.at >= time;
     return !this.#current && [...this.#places.values()].every(hasFailed);
+  }
+
+  /** Whether no node was ever reached, and after `time` one did not fit the TLS settings. */
+  rejectsTlsSince(time: number): boolean {
+    const rejects = ({ failure }: Place) =>
+      failure && failure.at >= time && (failure.isOfTls || failure.hangUps >= MOST_HANG_UPS);
+    return !this.#current && [...this.#places.values()].some(rejects);
   }
 
   unreachable(): UnreachableError {
@@ -117,10 +137,12 @@ export class Nodes {
     const budget = new Budget(Infinity, [this.closing]);
     let connection, trouble;
     try {
-      if (!place.hasAccepted) await probe(place.endpoint, context, budget.atMost(limit));
-      place.hasAccepted = true;
+      const isRecent = place.failure && now() - place.failure.at < PROBE_LIFETIME;
+      let target = isRecent ? place.probed : undefined;
+      place.probed = undefined;
+      target ??= place.probed = await probe(place.endpoint, context, limit, budget);
       place.window ??= new SendWindow();
-      connection = new Connection(place.endpoint, context, place.window);
+      connection = new Connection(place.endpoint, target, context, place.window);
       await budget.race(connection.open(limit));
       trouble = this.#troubleWith(place, connection);
     } catch (error) {
@@ -130,7 +152,8 @@ export class Nodes {
     if (trouble) {
       connection?.retire();
       const next = trouble === NO_ANSWER ? Math.min(2 * limit, LONGEST_HANDSHAKE_LIMIT) : limit;
-      place.failure = { ...trouble, at: now(), limit: next };
+      const hangUps = trouble.isHangUp ? (place.failure?.hangUps ?? 0) + 1 : 0;
+      place.failure = { ...trouble, at: now(), limit: next, hangUps };
     } else {
       place.connection = connection;
       place.failure = undefined;

@@ -11,6 +11,15 @@ type Request = Omit<pb.PipelineRequest_Operation, "tag" | "timeoutMs">;
 type Terms = api.Conditions & api.Expiry & api.TouchTerms;
 type Write = Pick<pb.WriteRequest, "requestId">;
 
+export interface CheckedItem {
+  key: Buffer;
+  write: pb.KeyWrite;
+}
+
+interface ReadResult extends Pick<pb.ReadResponse, "reservation" | "contended"> {
+  entries: (api.Entry | undefined)[];
+}
+
 export interface Operation<T = unknown> {
   /** `name` and `key` begin the messages of errors. */
   name: string;
@@ -21,6 +30,10 @@ export interface Operation<T = unknown> {
   /** Only for a write: the part of `request` that takes the id. */
   write?: Write;
   givenId?: pb.RequestId | undefined;
+  /** What to do after an unknown outcome, if not to repeat the write with its id. */
+  advice?: string;
+  /** It does not wait behind the other calls of the client. */
+  isUrgent?: boolean;
   result(answer: Answer): T;
 }
 
@@ -64,6 +77,10 @@ export function expect<T>(part: T | undefined, write?: Write): T {
   throw new OutcomeUnknownError(message, formatId(write.requestId));
 }
 
+export function urgent<T>(operation: Operation<T>): Operation<T> {
+  return { ...operation, isUrgent: true };
+}
+
 export function get(
   given: api.Bytes,
   options: api.ReadOptions,
@@ -79,18 +96,25 @@ export function get(
   return { name: "get", key, request, bytes: key.length, result };
 }
 
-export function read(keys: Buffer[], omitValues = false): Operation<(api.Entry | undefined)[]> {
+/** A repeated key is read once, and has an entry at each of its positions. */
+export function read(asked: Buffer[], how: Partial<pb.ReadRequest> = {}): Operation<ReadResult> {
+  const keys = [...new Map(asked.map((key) => [input.nameOf(key), key])).values()];
   const [key] = keys;
   if (!key || keys.length > MAX_ITEMS) {
     throw new RangeError(`an atomic read has 1 to ${MAX_ITEMS} keys, this one has ${keys.length}`);
   }
   const bytes = keys.reduce((sum, each) => sum + each.length, 0);
-  const result = (answer: Answer) =>
-    keys.map((each, at) => {
-      const got = expect(answer.read?.values[at]);
+  const result = (answer: Answer) => {
+    const { values, reservation, contended } = expect(answer.read);
+    const byName = new Map(keys.map((each, at) => [input.nameOf(each), values[at]]));
+    const entries = asked.map((each) => {
+      const got = expect(byName.get(input.nameOf(each)));
       return got.found ? toEntry(each, got) : undefined;
     });
-  return { name: "read", key, request: { read: { keys, omitValues } }, bytes, result };
+    return { entries, reservation, contended };
+  };
+  const plain = { keys, omitValues: false, reserve: false, reservation: input.EMPTY };
+  return { name: "read", key, request: { read: { ...plain, ...how } }, bytes, result };
 }
 
 function toValue(given: unknown): Buffer {
@@ -148,6 +172,10 @@ function sizeOf(key: Buffer, write: pb.KeyWrite): number {
   return key.length + (write.put?.value.length ?? 0) + (write.ifValue?.length ?? 0);
 }
 
+export function sizeOfAll(items: CheckedItem[]): number {
+  return items.reduce((sum, { key, write }) => sum + sizeOf(key, write), 0);
+}
+
 function givenIdOf({ requestId }: api.RepeatOptions): pb.RequestId | undefined {
   return requestId === undefined ? undefined : parseId(requestId);
 }
@@ -195,6 +223,10 @@ function actionOf(item: api.Item): pb.KeyWrite {
   switch (item.action) {
     case "put":
       return { put: { value: toValue(item.value) } };
+    case "increment": {
+      const { by = 1n } = item;
+      return { increment: { by: input.toAmount(by) } };
+    }
     case "touch":
       return touchOf(item);
     case "delete":
@@ -203,26 +235,32 @@ function actionOf(item: api.Item): pb.KeyWrite {
       if ((item.ifVersion ?? item.ifValue ?? item.ifExists) !== undefined) return { check: {} };
       throw new TypeError("the check has no condition; give it one at least");
     default:
-      throw new TypeError("an item has no action; give put, delete, touch or check");
+      throw new TypeError("an item has no action; give put, delete, increment, touch or check");
   }
 }
 
 /** Checks an item, and copies its bytes. */
-export function toItem(item: api.Item): { key: Buffer; write: pb.KeyWrite } {
+export function toItem(item: api.Item): CheckedItem {
   const action = actionOf(item);
   const fields = action.put ? ["action", "key", "value"] : ["action", "key"];
+  if (action.increment) fields.push("by");
   input.checkOptions(`the item ${item.action}`, item, [...fields, ...TERMS[item.action]]);
   return { key: input.toKey(item.key), write: withTerms(action, item) };
 }
 
-export function toItems(items: readonly api.Item[]): ReturnType<typeof toItem>[] {
+export function toItems(items: readonly api.Item[]): CheckedItem[] {
   return (input.toArray("the list of items", items) as api.Item[]).map(toItem);
+}
+
+function toBatchItem({ key, write }: CheckedItem): pb.BatchItem {
+  return isPlain(write) && !write.increment ? { key, ...write } : { key, write };
 }
 
 export function atomic(
   name: "batch" | "transaction",
-  writes: ReturnType<typeof toItem>[],
+  writes: CheckedItem[],
   options: api.RepeatOptions,
+  reservation: Buffer = input.EMPTY,
 ): Operation<api.TransactResult> {
   input.checkOptions(`a ${name}`, options, REPEAT);
   const key = writes[0]?.key;
@@ -230,11 +268,9 @@ export function atomic(
   if (writes.length > MAX_ITEMS) {
     throw new RangeError(`the ${name} has ${writes.length} operations, the limit is ${MAX_ITEMS}`);
   }
-  const bytes = writes.reduce((sum, item) => sum + sizeOf(item.key, item.write), 0);
+  const bytes = sizeOfAll(writes);
   input.checkSize(`the ${name}`, "items", bytes);
-  const write: pb.BatchRequest = {
-    items: writes.map((item) => (isPlain(item.write) ? { key: item.key, ...item.write } : item)),
-  };
+  const write: pb.TransactRequest = { items: writes.map(toBatchItem), reservation };
   const result = (answer: Answer): api.BatchResult | api.TransactResult => {
     const {
       written,

@@ -27,6 +27,8 @@ const GRACE = 2 * TICK;
 interface Attempt {
   budget: Budget;
   patience: number;
+  /** It waits in a queue of the node, so its time says nothing about the distance. */
+  reserves: boolean;
   sentAt: number;
   sentAtTick: number;
   resolve: (answer: Answer) => void;
@@ -73,6 +75,7 @@ export class Pipeline {
       this.#attempts.set(tag, {
         budget,
         patience,
+        reserves: operation.request.read?.reserve ?? false,
         sentAt,
         sentAtTick: this.#clock,
         resolve,
@@ -124,7 +127,7 @@ export class Pipeline {
         attempt.reject(fromStatus(answer.refusal, this.address));
       } else {
         const longer = time - attempt.sentAt - this.#usualTime;
-        this.#usualTime += longer < 0 ? longer : longer / 16;
+        if (!attempt.reserves) this.#usualTime += longer < 0 ? longer : longer / 16;
         attempt.resolve(answer);
       }
     }

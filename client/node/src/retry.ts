@@ -22,12 +22,14 @@ import { ShedError } from "./status";
 export const LEAST_TIME = 50;
 
 export function firstLimit(operation: Operation): number {
+  if (operation.request.read?.reserve) return 3000;
   return operation.request.scan ? 1500 : 300;
 }
 
 export class Retry {
   /** Of a write. Unless the caller gave it, it is undefined until the first attempt. */
   id: RequestId | undefined;
+  attempts = 0;
   readonly passedOver = new Set<string>();
   /** How much longer than usual the next attempt may take. */
   limit: number;
@@ -132,7 +134,9 @@ export class Retry {
   #unknown(what: string, requestId: string | undefined): OutcomeUnknownError {
     const cause: unknown = this.budget.aborted?.reason ?? this.#last;
     const why = this.budget.aborted || this.#isStopped ? messageOf(cause) : this.#noAnswer();
-    const advice = requestId ? `repeat it with requestId "${requestId}"` : "read the key";
+    const advice = requestId
+      ? (this.operation.advice ?? `repeat it with requestId "${requestId}"`)
+      : "read the key";
     const message = `${what}: ${why}; the write may or may not be applied; ${advice}`;
     return new OutcomeUnknownError(message, requestId, { cause });
   }

@@ -3,9 +3,10 @@
 import type { Engine } from "./engine";
 import { quote } from "./errors";
 import { type ScanRequest, type ScanResponse, ScanRequest_Want } from "./generated/kvd/v1/kv";
-import { CALL, EMPTY, checkOptions, toBound, toFlag } from "./input";
-import { consistencyOf, expect } from "./operations";
-import type { Bytes, ReadOptions } from "./types";
+import { CALL, EMPTY, checkOptions, toBound, toBytes, toFlag } from "./input";
+import { type Operation, consistencyOf, expect, toEntry } from "./operations";
+import { tooOld } from "./status";
+import type { Bytes, Entry, ReadOptions } from "./types";
 
 /** A key must satisfy each of `prefix`, `start` and `end`. The timeout applies to each page. */
 export interface ScanOptions extends ReadOptions {
@@ -14,18 +15,35 @@ export interface ScanOptions extends ReadOptions {
   start?: Bytes | undefined;
   /** Exclusive. */
   end?: Bytes | undefined;
+  /** In descending order. The range means the same. */
+  reverse?: boolean | undefined;
+  /** The scan ends after so many keys. */
+  limit?: number | undefined;
   /** The keys in one page, up to 10,000. Default: 1000. */
   pageSize?: number | undefined;
   /** Reads partition after partition, which is faster for many keys. */
   unordered?: boolean | undefined;
 }
 
+export interface PageOptions extends Omit<ScanOptions, "unordered"> {
+  limit: number;
+  /** Page.cursor of any client, for the same range and direction. */
+  cursor?: Uint8Array | undefined;
+}
+
+export interface Page {
+  /** As many as `limit`. Only the last page has fewer, and it may have none. */
+  entries: Entry[];
+  /** Undefined: this is the last page. */
+  cursor: Buffer | undefined;
+}
+
 export const { WANT_COUNT, WANT_KEYS, WANT_VALUES } = ScanRequest_Want;
 
-const OPTIONS = ["prefix", "start", "end", "pageSize", "unordered", "stale", ...CALL];
+const OPTIONS = ["prefix", "start", "end", "reverse", "limit", "pageSize", "stale", ...CALL];
 
 function requestOf(options: ScanOptions, want: ScanRequest_Want): ScanRequest {
-  checkOptions("a scan", options, OPTIONS);
+  checkOptions("a scan", options, [...OPTIONS, "unordered"]);
   const prefix = toBound("the prefix", options.prefix ?? EMPTY);
   const start = toBound("the start", options.start ?? EMPTY);
   const end = toBound("the end", options.end ?? EMPTY);
@@ -40,21 +58,41 @@ function requestOf(options: ScanOptions, want: ScanRequest_Want): ScanRequest {
     throw new RangeError(`a page of ${limit} entries is asked for; give 1 to 10000`);
   }
   const consistency = consistencyOf(options.stale);
-  return { prefix, start, end, limit, want, consistency, after: EMPTY, maxBytes: 0 };
+  const reverse = toFlag("reverse", options.reverse) ?? false;
+  if (reverse && options.unordered) throw new TypeError("scan in reverse or unordered, not both");
+  return { prefix, start, end, limit, want, consistency, reverse, after: EMPTY, maxBytes: 0 };
+}
+
+function toLimit(limit: number): number {
+  if (Number.isInteger(limit) && limit >= 1) return limit;
+  throw new RangeError(`the limit of the scan is ${limit}; give a whole number, 1 or more`);
+}
+
+function operationOf(scan: ScanRequest): Operation<ScanResponse> {
+  return {
+    name: "scan",
+    key: scan.prefix,
+    request: { scan },
+    bytes: scan.prefix.length + scan.start.length + scan.end.length + scan.after.length,
+    result: (answer) => {
+      const page = expect(answer.scan);
+      if (scan.reverse && !page.reverse) throw tooOld(`reverse scan ${quote(scan.prefix)}: a node`);
+      return page;
+    },
+  };
 }
 
 export async function* pages(
   engine: Engine,
   options: ScanOptions,
   want: ScanRequest_Want,
+  cursor: Buffer = EMPTY,
 ): AsyncGenerator<ScanResponse, void> {
   const first = requestOf(options, want);
-  const fetch = (scan: ScanRequest) => {
-    const bytes = scan.prefix.length + scan.start.length + scan.end.length + scan.after.length;
-    const page = engine.run(
-      { name: "scan", key: scan.prefix, request: { scan }, bytes, result: (a) => expect(a.scan) },
-      engine.budget(options),
-    );
+  let left = options.limit === undefined ? Infinity : toLimit(options.limit);
+  const fetch = (partition: number | undefined, after: Buffer) => {
+    const scan = { ...first, partition, after, limit: Math.min(first.limit, left) };
+    const page = engine.run(operationOf(scan), engine.budget(options));
     page.catch(() => undefined); // The error is thrown when the page is due, if it ever is.
     return page;
   };
@@ -62,11 +100,43 @@ export async function* pages(
   const isUnordered = toFlag("unordered", options.unordered) ?? want === WANT_COUNT;
   const partitions = isUnordered ? await engine.partitions(engine.budget(options)) : undefined;
   let partition = partitions === undefined ? undefined : 0;
-  for (let next: Promise<ScanResponse> | undefined = fetch({ ...first, partition }); next;) {
+  for (let next: Promise<ScanResponse> | undefined = fetch(partition, cursor); next;) {
     const page: ScanResponse = await next;
+    left -= Number(page.count);
     const goesOn =
       page.next.length > 0 || (partition !== undefined && ++partition < Number(partitions));
-    next = goesOn ? fetch({ ...first, partition, after: page.next }) : undefined;
+    next = goesOn && left > 0 ? fetch(partition, page.next) : undefined;
     yield page;
   }
+}
+
+export async function* scanEntries(
+  engine: Engine,
+  options: ScanOptions,
+): AsyncGenerator<Entry, void> {
+  for await (const { entries } of pages(engine, options, WANT_VALUES)) {
+    for (const entry of entries) yield toEntry(entry.key, entry);
+  }
+}
+
+export async function* scanKeys(
+  engine: Engine,
+  options: ScanOptions,
+): AsyncGenerator<Buffer, void> {
+  for await (const { entries } of pages(engine, options, WANT_KEYS)) {
+    for (const { key } of entries) yield key;
+  }
+}
+
+/** Joins the pages of the nodes, which may be short. */
+export async function scanPage(engine: Engine, options: PageOptions): Promise<Page> {
+  checkOptions("a page of a scan", options, [...OPTIONS, "cursor"]);
+  const { cursor = EMPTY, ...range } = { ...options, limit: toLimit(options.limit) };
+  const entries: Entry[] = [];
+  let next = toBytes("the cursor", cursor);
+  for await (const page of pages(engine, range, WANT_VALUES, next)) {
+    for (const entry of page.entries) entries.push(toEntry(entry.key, entry));
+    next = page.next;
+  }
+  return { entries, cursor: next.length > 0 ? next : undefined };
 }

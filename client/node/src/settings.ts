@@ -3,8 +3,9 @@
 import { readFileSync, statSync } from "node:fs";
 import { isIPv4, isIPv6 } from "node:net";
 import { type SecureContext, createSecureContext } from "node:tls";
+import { type AttemptHook, isolate } from "./attempts";
 import { messageOf, quote } from "./errors";
-import { checkOptions, toArray, toFlag, toTimeout } from "./input";
+import { checkFunction, checkOptions, toArray, toFlag, toTimeout } from "./input";
 
 /** Paths of PEM files. They are read for each new connection, so they may be renewed. */
 export interface TlsFiles {
@@ -23,6 +24,8 @@ export interface ClientOptions {
   tls?: TlsFiles | undefined;
   /** Allows plaintext to other addresses than loopback. */
   insecure?: boolean | undefined;
+  /** Called after each attempt, in the caller's async context. Its errors change no call. */
+  onAttempt?: AttemptHook | undefined;
 }
 
 export interface Endpoint {
@@ -34,12 +37,15 @@ export interface Endpoint {
 export class Settings {
   readonly endpoints: Endpoint[];
   readonly timeout: number;
+  readonly onAttempt: AttemptHook | undefined;
   readonly #tls: TlsFiles | undefined;
   readonly #insecure: boolean;
   #context: SecureContext | undefined;
 
   constructor(options: ClientOptions, env: NodeJS.ProcessEnv) {
-    checkOptions("a client", options, ["endpoints", "timeout", "tls", "insecure"]);
+    checkOptions("a client", options, ["endpoints", "timeout", "tls", "insecure", "onAttempt"]);
+    if (options.onAttempt !== undefined) checkFunction("onAttempt", options.onAttempt);
+    this.onAttempt = options.onAttempt && isolate(options.onAttempt);
     this.timeout = toTimeout(options.timeout ?? timeoutOf(env));
     this.#insecure = toFlag("insecure", options.insecure) ?? false;
     this.#tls = options.tls ?? tlsOf(env);

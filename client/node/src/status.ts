@@ -5,7 +5,8 @@ import { type KvdError, RefusedError, TimeoutError, UnreachableError } from "./e
 import { ErrorInfo, RetryInfo } from "./generated/google/rpc/error_details";
 import { Status } from "./generated/google/rpc/status";
 
-const RELEASED_ENDINGS = / (this node knows|later version than this node)$/;
+const RELEASED_ENDINGS =
+  / (this node knows|later version than this node|has no increments; send it by itself)$/;
 
 /** Nodes up to release 0.9.0 say it only in their message. */
 function isUnknownToNode({ reason, metadata }: ErrorInfo, message: string): boolean {
@@ -13,7 +14,7 @@ function isUnknownToNode({ reason, metadata }: ErrorInfo, message: string): bool
   return "unknown_to_node" in metadata || RELEASED_ENDINGS.test(message);
 }
 
-function tooOld(address: string): RefusedError {
+export function tooOld(address: string): RefusedError {
   const message =
     `${address} runs a release that does not know this operation or its options, and nothing ` +
     "was written; upgrade kvd on every node";
@@ -75,18 +76,26 @@ function fromTransport(code: Code, message: string, address: string): KvdError {
 export interface Trouble {
   why: string;
   isLasting: boolean;
+  /** The TLS settings of the client and the node do not fit. */
+  isOfTls?: boolean;
+  /** gRPC's connection was closed right after its TLS handshake. */
+  isHangUp?: boolean;
 }
 
 export const NO_ANSWER: Trouble = { why: "no answer", isLasting: false };
 
-const LASTING: [RegExp, string][] = [
-  [/ECONNREFUSED/, "connection refused"],
-  [/ENOTFOUND|Name resolution failed/, "has a name that is not known"],
+const OF_TLS: [RegExp, string][] = [
   [/altnames/, "has a certificate for another host; dial it by a name that is in the certificate"],
   [/alert.*certificate|alert unknown ca/, "wants a client certificate of the cluster's authority"],
   [/certificate has expired/, "has a certificate that has expired"],
   [/certificate/, "has a certificate that the CA given (tls.caFile) did not sign"],
   [/wrong version number/, "does not speak TLS; leave out tls and KVCTL_CACERT"],
+];
+
+const LASTING: [RegExp, string][] = [
+  [/ECONNREFUSED/, "connection refused"],
+  [/ENOTFOUND/, "has a name that is not known"],
+  ...OF_TLS,
   [
     /this port is for the nodes/,
     "is the port between nodes; clients have another, as a rule the one below it",
@@ -97,12 +106,16 @@ const LASTING: [RegExp, string][] = [
 /** gRPC passes on the errors of sockets only as text. */
 export function troubleOf(error: unknown, hasTls: boolean): Trouble {
   const text = `${String((error as { code?: unknown }).code)} ${String(error)}`;
-  const why = LASTING.find(([pattern]) => pattern.test(text))?.[1];
-  if (why !== undefined) return { why, isLasting: true };
+  const known = LASTING.find(([pattern]) => pattern.test(text));
+  if (known) return { why: known[1], isLasting: true, isOfTls: OF_TLS.includes(known) };
   if (/DEADLINE_EXCEEDED|RESOURCE_EXHAUSTED|ETIMEDOUT|EAI_AGAIN/.test(text)) return NO_ANSWER;
   if (/E(HOST|NET)UNREACH/.test(text)) return { why: "no route to host", isLasting: false };
   const wish = hasTls
     ? "a client certificate of the cluster's authority (tls.certFile, tls.keyFile)"
     : "TLS (tls.caFile)";
-  return { why: `closes the connection: not kvd, stopping, or it wants ${wish}`, isLasting: false };
+  return {
+    why: `closes the connection: not kvd, stopping, or it wants ${wish}`,
+    isLasting: false,
+    isHangUp: hasTls && text.includes("No connection established"),
+  };
 }

@@ -51,6 +51,7 @@ export interface TouchOptions extends RepeatOptions, TouchTerms {}
 export type Item =
   | ({ action: "put"; key: Bytes; value: Bytes } & Conditions & Expiry)
   | ({ action: "delete" | "check"; key: Bytes } & Conditions)
+  | ({ action: "increment"; key: Bytes; by?: bigint | number | undefined } & Conditions & Expiry)
   | ({ action: "touch"; key: Bytes } & TouchTerms);
 
 export interface Entry {
@@ -85,3 +86,6 @@ export interface ItemFailed extends NotWritten {
 export type WriteResult = Written | NotWritten;
 export type BatchResult = Written | ItemFailed;
 export type TransactResult = { written: true } | ItemFailed;
+
+/** `result` is what the function has returned. If it is not committed, it never will be. */
+export type Settled<T = unknown> = { committed: true; result: T } | { committed: false };

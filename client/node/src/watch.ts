@@ -61,6 +61,10 @@ const CONNECT_WITHIN = 2000;
 /** A call that has lasted this long ends an outage, even if it is still catching up. */
 const STEADY_AFTER = 5000;
 
+/** With a longer timeout, a watch that has never reached a node warns after WARN_AFTER. */
+const LONG_TIMEOUT = 5000;
+const WARN_AFTER = 1000;
+
 function requestOf(options: WatchOptions): pb.WatchRequest {
   checkOptions("a watch", options, OPTIONS);
   if (options.onOutage !== undefined) checkFunction("onOutage", options.onOutage);
@@ -107,6 +111,7 @@ class Session {
   readonly #passedOver = new Set<string>();
   #mostSilence = LEAST_SILENCE;
   #pause = 0;
+  #hasWarned = false;
   #outage: { since: number; cause: KvdError; isReported: boolean } | undefined;
 
   constructor(
@@ -192,10 +197,17 @@ class Session {
     if (error instanceof RefusedError || !(outage.cause instanceof RefusedError)) {
       outage.cause = error;
     }
+    if (now() - outage.since >= WARN_AFTER) this.#warnIfNeverReached(error);
     if (now() - outage.since < this.timeout) return;
     if (this.onOutage) this.onOutage(outage.cause);
     else if (!outage.isReported) warnOfOutage("a watch", outage.cause);
     this.#outage = { since: now(), cause: error, isReported: true };
+  }
+
+  #warnIfNeverReached(error: KvdError): void {
+    if (this.#hasWarned || this.nodes.wasEverReached || this.timeout <= LONG_TIMEOUT) return;
+    this.#hasWarned = true;
+    warnOfOutage("a watch or mirror", error);
   }
 }
 

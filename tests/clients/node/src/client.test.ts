@@ -1,9 +1,12 @@
 // What is particular to Node. The conformance suite tests the rules that all clients share.
 
 import assert from "node:assert/strict";
-import { getEventListeners, once } from "node:events";
-import os from "node:os";
-import { after, before, describe, test } from "node:test";
+import dns from "node:dns";
+import { getEventListeners } from "node:events";
+import net from "node:net";
+import { join } from "node:path";
+import { type TestContext, after, before, describe, test } from "node:test";
+import { buildSync } from "esbuild";
 import * as kvd from "kvd-client";
 import { RequestIds } from "../../../../client/node/dist/request-ids.js";
 import * as support from "./support.js";
@@ -11,8 +14,11 @@ import { clientAt, collect, eventually, runScript, startRelay } from "./support.
 
 let node: support.DevNode;
 
-function block(milliseconds: number): void {
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, milliseconds);
+/** After `delay` each name resolves to 127.0.0.1, or fails with `error`. */
+function mockLookup(t: TestContext, delay: number, error: Error | null) {
+  const lookup = (_name: string, _options: object, done: (...result: unknown[]) => void) =>
+    setTimeout(done, delay, error, [{ address: "127.0.0.1", family: 4 }]);
+  return t.mock.method(dns, "lookup", lookup);
 }
 
 /** Opens a client, which does not connect, with these variables set. */
@@ -67,6 +73,12 @@ describe("a client", { timeout: 5 * support.PATIENCE }, () => {
       [client.increment("bad", 2 ** 53), /^RangeError.*not an exact integer/],
       [client.increment("bad", 2n ** 63n), /^RangeError: the amount is 9223372036854775808/],
       [client.deleteMany("bad" as never), /^TypeError.*give an array/],
+      [client.put("bad", "v", { expiresAt: Date.now() / 1000 }), /^RangeError.*like seconds/],
+      [client.touch("bad", { expiresAt: new Date(2e9) }), /^RangeError.*like seconds/],
+      [client.deletePrefix(undefined as never), /^TypeError: the prefix/],
+      [client.scanPage({} as never), /^RangeError: the limit of the scan is undefined/],
+      [client.scan({ reverse: true, unordered: true }).next(), /^TypeError.*not both/],
+      [client.settle(new kvd.OutcomeUnknownError("", "1:1@1")), /^TypeError: settle takes/],
       [client.count("bad" as never), /^TypeError.*give an object/],
       [client.mirror(undefined as never), /^TypeError: the prefix/],
     ];
@@ -95,6 +107,8 @@ describe("a client", { timeout: 5 * support.PATIENCE }, () => {
     );
     assert.deepEqual(unordered.map(({ value }) => String(value)).sort(), keys);
     assert.equal(await clientAt(t, node.address).count({ ...range, start: "range/110" }), 40);
+    assert.equal(await client.count({ ...range, limit: 9 }), 9);
+    assert.equal((await collect(client.keys({ ...range, limit: 9, unordered: true }))).length, 9);
     assert.deepEqual([await client.exists("rangf"), await client.exists("range")], [true, false]);
   });
 
@@ -203,76 +217,88 @@ describe("a client", { timeout: 5 * support.PATIENCE }, () => {
     assert.deepEqual(seen, ["{m}a true 2", "{m}b true 2", "{m}a false 1"]);
   });
 
-  test("writes nothing if a transaction function throws, or after it has returned", async (t) => {
-    const client = clientAt(t, node.address);
-    const failing = client.transact(async (tx) => {
-      tx.put("thrown", "own");
-      throw new Error(await tx.getText("thrown"));
+  test("lets the first callbacks of a mirror read it", async (t) => {
+    const [client, seen] = [clientAt(t, node.address), [] as unknown[]];
+    await client.put("first/k", "v");
+    await client.mirror("first/", { onChange: (key, _, own) => seen.push(own.getText(key)) });
+    assert.equal(seen.join(), "v");
+    const mirror: kvd.Mirror = await client.mirror("first/", {
+      onChange: (key) => seen.push(mirror.getText(key)),
     });
-    await assert.rejects(failing, /^Error: own$/);
-    const escaped = await client.transact((tx) => tx);
-    assert.throws(() => {
-      escaped.put("thrown", "late");
-    }, /has returned/);
-    assert.equal(await client.get("thrown"), undefined);
+    await eventually(() => seen.join() === "v,v");
   });
 
-  test("runs a function that only reads again if it saw two moments", async (t) => {
+  test("tells no change of a mirror after its close()", async (t) => {
     const client = clientAt(t, node.address);
-    const seen = await client.transact(async (tx) => {
-      const first = await tx.getText("torn/a");
-      if (!first) await Promise.all([client.put("torn/a", "new"), client.put("torn/b", "new")]);
-      return [first, await tx.getText("torn/b")];
+    const onChange = t.mock.fn(() => {
+      mirror.close();
     });
-    assert.deepEqual(seen, ["new", "new"]);
+    const mirror: kvd.Mirror = await client.mirror("{c}", { onChange });
+    await client.batch(["{c}a", "{c}b"].map((key) => ({ action: "put", key, value: "v" })));
+    await eventually(() => onChange.mock.callCount() > 0);
+    assert.equal(onChange.mock.callCount(), 1);
   });
 
-  test("loses a lock while the event loop is blocked, and withLock says so", async (t) => {
-    let held;
-    const work = (lock: kvd.Lock) => {
-      block(lock.timeLeft + 1);
-      held = lock.held;
-    };
-    const locked = clientAt(t, node.address).withLock("blocked", work, { ttl: 2000 });
-    await assert.rejects(locked, kvd.LockLostError);
-    assert.equal(held, false);
+  test("scans and watches the prefix that a buffer had at the call", async (t) => {
+    const [client, prefix] = [clientAt(t, node.address), Buffer.from("reused")];
+    await client.put(prefix, "v");
+    const [entries, updates] = [client.scan({ prefix }), client.watch({ prefix })];
+    prefix.fill(0);
+    assert.equal((await collect(entries)).length, 1);
+    for await (const { events, caughtUp } of updates) {
+      if (events.length > 0) break;
+      assert.ok(!caughtUp);
+    }
   });
 
-  test("counts all of a suspend against a lock", async (t) => {
-    const uptime = t.mock.method(os, "uptime", () => 100.25);
-    const lock = await clientAt(t, node.address).lock("suspended", { ttl: 600_000 });
-    uptime.mock.mockImplementation(() => 640.5);
-    assert.equal(lock.held, false);
+  test("warns if a lock, a watch or a mirror waits and no node was ever reached", async (t) => {
+    const warn = t.mock.method(process, "emitWarning", () => undefined);
+    mockLookup(t, 0, new Error("ENOTFOUND"));
+    const client = clientAt(t, "localhost:1", { timeout: 0 });
+    const waits = [client.lock("k", { wait: 600_000 }), client.watch().next(), client.mirror("")];
+    await eventually(() => warn.mock.callCount() === waits.length);
+    client.close();
+    await Promise.all(waits.map((wait) => assert.rejects(wait, kvd.ClosedError)));
   });
 
-  test("lets withLock report a loss that only the release finds", async (t) => {
-    const client = clientAt(t, node.address);
-    const locked = client.withLock("taken", () => client.put("taken", "v"), { ttl: 600_000 });
-    await assert.rejects(locked, kvd.LockLostError);
-    assert.equal(await client.withLock("early", (lock) => lock.release()), true);
+  test("waits for a name that takes longer than a handshake may", async (t) => {
+    const lookup = mockLookup(t, 1100, null);
+    const endpoint = node.address.replace("127.0.0.1", "slow.invalid");
+    await clientAt(t, endpoint, { insecure: true }).get("k");
+    assert.equal(lookup.mock.callCount(), 1);
   });
 
-  test("frees a lock whose put was applied when the wait was aborted", async (t) => {
+  test("leaves no socket at close() to a machine that has vanished", async (t) => {
     const relay = await startRelay(t, node.address);
-    const [client, referee] = [clientAt(t, relay.address), clientAt(t, node.address)];
-    const stop = new AbortController();
-    await client.put("aborted/warm", "v");
-    relay.holdAnswers(true);
-    const locked = client.lock("aborted", { ttl: 600_000, signal: stop.signal });
-    await eventually(() => referee.exists("aborted"));
-    stop.abort();
-    await assert.rejects(locked, DOMException);
-    relay.holdAnswers(false);
-    await eventually(async () => !(await referee.exists("aborted")));
+    const client = clientAt(t, relay.address);
+    await client.get("k");
+    relay.fallSilent();
+    const { mock } = t.mock.method(net, "connect", () => new net.Socket()); // It never connects.
+    const call = client.get("k");
+    const ports = () => mock.calls.map((each) => (each.arguments[0] as { port?: number }).port);
+    await eventually(() => ports().includes(Number(relay.address.split(":")[1])));
+    client.close();
+    await assert.rejects(call, kvd.ClosedError);
+    await eventually(() => mock.calls.every(({ result }) => result?.destroyed));
   });
 
-  test("releases a lock when the function throws, and lets a signal end the wait", async (t) => {
-    const client = clientAt(t, node.address);
-    const work = async () => {
-      const signal = AbortSignal.timeout(100);
-      await Promise.all([once(signal, "abort"), client.lock("failing", { signal })]);
-    };
-    await assert.rejects(client.withLock("failing", work), DOMException);
-    assert.equal(await client.exists("failing"), false);
+  test("goes on if its hook fails, and warns once", async (t) => {
+    const warn = t.mock.method(process, "emitWarning", () => undefined);
+    for (const onAttempt of [() => assert.fail(), () => Promise.reject(new Error())]) {
+      const client = clientAt(t, node.address, { onAttempt });
+      await client.put("hooked", "v");
+      assert.equal(await client.getText("hooked"), "v");
+    }
+    assert.equal(warn.mock.callCount(), 2);
+  });
+
+  test("works in an ES module that esbuild has bundled, and leaves no global", async (t) => {
+    const contents = `import { Client } from "kvd-client";
+    const client = new Client({ endpoints: "${node.address}", timeout: 0 });
+    console.log(await client.exists("bundled"), "require" in globalThis);`;
+    const outfile = join(support.temporaryFolder(t), "bundle.mjs");
+    const stdin = { contents, resolveDir: support.HERE };
+    buildSync({ stdin, outfile, bundle: true, platform: "node", format: "esm" });
+    assert.equal((await support.run(support.HERE, ["node", outfile])).stdout, "false false\n");
   });
 });

@@ -15,6 +15,7 @@ interface Request {
   ca_file?: string;
   cert_file?: string;
   key_file?: string;
+  record_attempts?: boolean;
   action: kvd.Item["action"];
   key?: string;
   value?: string;
@@ -36,6 +37,13 @@ interface Request {
   to: string;
   amount: number;
   gated?: boolean;
+  gate_between?: boolean;
+  total?: string;
+  count?: string;
+  guard?: number;
+  reverse?: boolean;
+  limit: number;
+  cursor?: string;
   prefix?: string;
   start?: string;
   end?: string;
@@ -48,14 +56,18 @@ interface Request {
 interface Call {
   cancel: AbortController;
   proceed: AbortController;
-  lock?: kvd.Lock;
 }
+
+class WrongTotalError extends Error {}
 
 type Handler = (client: kvd.Client, request: Request, call: Call) => Promise<object>;
 
 const clients = new Map<string, kvd.Client>();
 const mirrors = new Map<string, kvd.Mirror>();
 const calls = new Map<number, Call>();
+const locks = new Map<number | undefined, kvd.Lock>();
+const unknowns = new Map<number, kvd.OutcomeUnknownError>();
+const attempts = new Map<string, object[]>();
 
 const bytes = (text = "") => Buffer.from(text, "base64");
 const maybeBytes = (text?: string) => (text === undefined ? undefined : bytes(text));
@@ -92,10 +104,17 @@ function options(request: Request, call: Call): kvd.WriteOptions {
 }
 
 function items(request: Request): kvd.Item[] {
-  return request.items.map((item) => {
+  const all = request.items.map((item) => {
     const fields = { action: item.action, key: bytes(item.key), value: maybeBytes(item.value) };
-    return { ...fields, ...terms(item) } as kvd.Item;
+    const by = item.action === "increment" ? BigInt(item.by) : undefined;
+    return { ...fields, by, ...terms(item) } as kvd.Item;
   });
+  const guard = locks.get(request.guard)?.guard;
+  return guard ? [...all, guard] : all;
+}
+
+function range({ prefix, start, end, reverse, limit }: Request): kvd.PageOptions {
+  return { prefix: bytes(prefix), start: bytes(start), end: bytes(end), reverse, limit };
 }
 
 function entry(found: kvd.Entry | undefined): object {
@@ -113,13 +132,22 @@ function outcome(result: kvd.WriteResult | kvd.Incremented | kvd.TransactResult)
 const transfer: Handler = async (client, request, call) => {
   const [from, to, amount] = [bytes(request.from), bytes(request.to), BigInt(request.amount)];
   let run = 0;
+  const required = locks.get(request.guard);
+  const note = async () => {
+    print({ id: request.id, note: { run } });
+    if ((request.gated || request.gate_between) && run === 1) await aborted(call.proceed);
+  };
   const body = async (tx: kvd.Transaction) => {
+    const notesBetween = ++run === 1 && request.gate_between;
+    if (required) tx.require(required);
     const left = BigInt((await tx.getText(from)) ?? 0) - amount;
+    if (notesBetween) await note();
     const sum = BigInt((await tx.getText(to)) ?? 0) + amount;
-    print({ id: request.id, note: { run: ++run } });
-    if (request.gated && run === 1) await aborted(call.proceed);
+    if (!notesBetween) await note();
+    if (request.total && left + sum !== BigInt(request.total)) throw new WrongTotalError();
     tx.put(from, `${left}`);
     tx.put(to, `${sum}`);
+    if (request.count) tx.increment(bytes(request.count));
   };
   await client.transact(body, limits(request, call));
   return {};
@@ -146,20 +174,22 @@ const watch: Handler = async (client, request, call) => {
 };
 
 const lock: Handler = async (client, { id, key, ttl_ms: ttl, wait_ms: wait }, call) => {
+  let held;
   try {
-    call.lock = await client.lock(bytes(key), { ttl, wait, signal: call.cancel.signal });
+    held = await client.lock(bytes(key), { ttl, wait, signal: call.cancel.signal });
   } catch (error) {
     if (error instanceof kvd.LockHeldError) return { acquired: false };
     throw error;
   }
-  print({ id, note: { token: call.lock.token } });
+  locks.set(id, held);
+  print({ id, note: { token: held.token } });
   const noteLoss = () => {
     print({ id, note: { lost: true } });
   };
-  if (call.lock.signal.aborted) noteLoss();
-  else call.lock.signal.addEventListener("abort", noteLoss);
+  if (held.signal.aborted) noteLoss();
+  else held.signal.addEventListener("abort", noteLoss);
   await aborted(call.cancel);
-  await call.lock.release();
+  await held.release();
   return { acquired: true };
 };
 
@@ -191,12 +221,25 @@ const handlers: Record<string, Handler> = {
   batch: async (client, r, call) => outcome(await client.batch(items(r), options(r, call))),
   transact: async (client, r, call) => outcome(await client.transact(items(r), options(r, call))),
   scan: async (client, r, call) => {
-    const range = { prefix: bytes(r.prefix), start: bytes(r.start), end: bytes(r.end) };
     const entries = [];
-    for await (const each of client.scan({ ...range, ...limits(r, call) }))
+    for await (const each of client.scan({ ...range(r), ...limits(r, call) }))
       entries.push(entry(each));
     return { entries };
   },
+  scan_page: async (client, r, call) => {
+    const page = await client.scanPage({
+      ...range(r),
+      ...limits(r, call),
+      cursor: maybeBytes(r.cursor),
+    });
+    return { entries: page.entries.map(entry), cursor: page.cursor && text(page.cursor) };
+  },
+  delete_prefix: async (client, r, call) => ({
+    deleted: await client.deletePrefix(bytes(r.prefix), limits(r, call)),
+  }),
+  settle: (client, r, call) =>
+    client.settle(unknowns.get(r.target) as kvd.OutcomeUnknownError, limits(r, call)),
+  wait_ready: (client, r, call) => client.waitReady(limits(r, call)).then(() => ({})),
   mirror: async (client, r, call) => {
     mirrors.set(r.client, await client.mirror(bytes(r.prefix), limits(r, call)));
     return {};
@@ -207,17 +250,26 @@ const handlers: Record<string, Handler> = {
   },
 };
 
-function open({ endpoints, timeout_ms, ca_file, cert_file, key_file }: Request): kvd.Client {
+function recorder(client: string): (attempt: kvd.Attempt) => void {
+  const all: object[] = [];
+  attempts.set(client, all);
+  return ({ error, ...attempt }) => all.push({ ...attempt, failed: error !== undefined });
+}
+
+function open(request: Request): kvd.Client {
+  const { endpoints, timeout_ms, ca_file, cert_file, key_file } = request;
+  const onAttempt = request.record_attempts ? recorder(request.client) : undefined;
   const hasTls = (ca_file ?? cert_file ?? key_file) !== undefined;
   const tls = hasTls ? { caFile: ca_file, certFile: cert_file, keyFile: key_file } : undefined;
-  return new kvd.Client({ endpoints, timeout: timeout_ms, tls });
+  return new kvd.Client({ endpoints, timeout: timeout_ms, tls, onAttempt });
 }
 
 async function handle(request: Request, call: Call): Promise<object> {
   const [client, handler] = [clients.get(request.client), handlers[request.op]];
   const target = calls.get(request.target);
   if (client && handler) return handler(client, request, call);
-  if (request.op === "held") return { held: target?.lock?.held ?? false };
+  if (request.op === "held") return { held: locks.get(request.target)?.held ?? false };
+  if (request.op === "attempts") return { attempts: attempts.get(request.client) };
   if (request.op === "mirrored")
     return { entries: [...(mirrors.get(request.client) ?? [])].map(entry) };
   if (request.op === "open") clients.set(request.client, open(request));
@@ -235,6 +287,8 @@ function failure(error: unknown, call: Call): object {
   }
   if (error instanceof kvd.UnreachableError) return { kind: "unreachable", message };
   if (error instanceof kvd.TimeoutError) return { kind: "timed_out", message };
+  if (error instanceof kvd.LockLostError) return { kind: "lock_lost", message };
+  if (error instanceof WrongTotalError) return { kind: "function", message };
   if ([TypeError, RangeError, kvd.ClosedError].some((type) => error instanceof type)) {
     return { kind: "bad_input", message };
   }
@@ -247,6 +301,7 @@ async function serve(request: Request): Promise<void> {
   try {
     print({ id: request.id, ok: await handle(request, call) });
   } catch (error) {
+    if (error instanceof kvd.OutcomeUnknownError) unknowns.set(request.id, error);
     print({ id: request.id, error: failure(error, call) });
   }
   calls.delete(request.id);

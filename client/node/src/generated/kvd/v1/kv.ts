@@ -166,6 +166,7 @@ export interface BatchResponse {
 export interface TransactRequest {
   items: BatchItem[];
   requestId?: RequestId | undefined;
+  reservation: Buffer;
 }
 
 export interface TransactResponse {
@@ -178,10 +179,14 @@ export interface TransactResponse {
 export interface ReadRequest {
   keys: Buffer[];
   omitValues: boolean;
+  reserve: boolean;
+  reservation: Buffer;
 }
 
 export interface ReadResponse {
   values: GetResponse[];
+  reservation: Buffer;
+  contended: boolean;
 }
 
 export interface CutRequest {
@@ -201,6 +206,7 @@ export interface ScanRequest {
   want: ScanRequest_Want;
   consistency: Consistency;
   partition?: number | undefined;
+  reverse: boolean;
 }
 
 export enum ScanRequest_Want {
@@ -215,6 +221,7 @@ export interface ScanResponse {
   entries: ScanResponse_Entry[];
   count: bigint;
   next: Buffer;
+  reverse: boolean;
 }
 
 export interface ScanResponse_Entry {
@@ -2060,7 +2067,7 @@ export const BatchResponse: MessageFns<BatchResponse> = {
 };
 
 function createBaseTransactRequest(): TransactRequest {
-  return { items: [], requestId: undefined };
+  return { items: [], requestId: undefined, reservation: Buffer.alloc(0) };
 }
 
 export const TransactRequest: MessageFns<TransactRequest> = {
@@ -2070,6 +2077,9 @@ export const TransactRequest: MessageFns<TransactRequest> = {
     }
     if (message.requestId !== undefined) {
       RequestId.encode(message.requestId, writer.uint32(26).fork()).join();
+    }
+    if (message.reservation.length !== 0) {
+      writer.uint32(34).bytes(message.reservation);
     }
     return writer;
   },
@@ -2101,6 +2111,14 @@ export const TransactRequest: MessageFns<TransactRequest> = {
             }
 
             message.requestId = RequestId.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.reservation = Buffer.from(reader.bytes());
             continue;
           }
         }
@@ -2199,7 +2217,7 @@ export const TransactResponse: MessageFns<TransactResponse> = {
 };
 
 function createBaseReadRequest(): ReadRequest {
-  return { keys: [], omitValues: false };
+  return { keys: [], omitValues: false, reserve: false, reservation: Buffer.alloc(0) };
 }
 
 export const ReadRequest: MessageFns<ReadRequest> = {
@@ -2209,6 +2227,12 @@ export const ReadRequest: MessageFns<ReadRequest> = {
     }
     if (message.omitValues !== false) {
       writer.uint32(16).bool(message.omitValues);
+    }
+    if (message.reserve !== false) {
+      writer.uint32(24).bool(message.reserve);
+    }
+    if (message.reservation.length !== 0) {
+      writer.uint32(34).bytes(message.reservation);
     }
     return writer;
   },
@@ -2242,6 +2266,22 @@ export const ReadRequest: MessageFns<ReadRequest> = {
             message.omitValues = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.reserve = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.reservation = Buffer.from(reader.bytes());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2256,13 +2296,19 @@ export const ReadRequest: MessageFns<ReadRequest> = {
 };
 
 function createBaseReadResponse(): ReadResponse {
-  return { values: [] };
+  return { values: [], reservation: Buffer.alloc(0), contended: false };
 }
 
 export const ReadResponse: MessageFns<ReadResponse> = {
   encode(message: ReadResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.values) {
       GetResponse.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.reservation.length !== 0) {
+      writer.uint32(18).bytes(message.reservation);
+    }
+    if (message.contended !== false) {
+      writer.uint32(24).bool(message.contended);
     }
     return writer;
   },
@@ -2286,6 +2332,22 @@ export const ReadResponse: MessageFns<ReadResponse> = {
             }
 
             message.values.push(GetResponse.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.reservation = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.contended = reader.bool();
             continue;
           }
         }
@@ -2393,6 +2455,7 @@ function createBaseScanRequest(): ScanRequest {
     want: 0,
     consistency: 0,
     partition: undefined,
+    reverse: false,
   };
 }
 
@@ -2424,6 +2487,9 @@ export const ScanRequest: MessageFns<ScanRequest> = {
     }
     if (message.partition !== undefined) {
       writer.uint32(72).uint32(message.partition);
+    }
+    if (message.reverse !== false) {
+      writer.uint32(80).bool(message.reverse);
     }
     return writer;
   },
@@ -2513,6 +2579,14 @@ export const ScanRequest: MessageFns<ScanRequest> = {
             message.partition = reader.uint32();
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.reverse = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2527,7 +2601,7 @@ export const ScanRequest: MessageFns<ScanRequest> = {
 };
 
 function createBaseScanResponse(): ScanResponse {
-  return { entries: [], count: 0n, next: Buffer.alloc(0) };
+  return { entries: [], count: 0n, next: Buffer.alloc(0), reverse: false };
 }
 
 export const ScanResponse: MessageFns<ScanResponse> = {
@@ -2543,6 +2617,9 @@ export const ScanResponse: MessageFns<ScanResponse> = {
     }
     if (message.next.length !== 0) {
       writer.uint32(26).bytes(message.next);
+    }
+    if (message.reverse !== false) {
+      writer.uint32(32).bool(message.reverse);
     }
     return writer;
   },
@@ -2582,6 +2659,14 @@ export const ScanResponse: MessageFns<ScanResponse> = {
             }
 
             message.next = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.reverse = reader.bool();
             continue;
           }
         }

@@ -1,0 +1,84 @@
+// What one run of a transaction function has read, and whether that is the state of one moment.
+
+import { refusedWith } from "./errors";
+import { nameOf } from "./input";
+import { MAX_ITEMS } from "./operations";
+import type { Reservation } from "./reservation";
+import type { Entry } from "./types";
+
+/** A reservation has ended by itself after this time. */
+const LONGEST_RELEASE = 1000;
+
+interface Read {
+  key: Buffer;
+  entry: Entry | undefined;
+}
+
+export class ReadSet {
+  /** The keys that the function has asked for. */
+  readonly used = new Map<string, Read>();
+  /** The keys that were only prefetched. */
+  readonly unused = new Map<string, Read>();
+  /** The errors of the function's reads. */
+  readonly errors: unknown[] = [];
+  readonly #fetches: Promise<unknown>[] = [];
+  #moments = 0;
+
+  constructor(private readonly reservation: Reservation) {}
+
+  get keys(): Buffer[] {
+    return [...this.used.values()].map(({ key }) => key);
+  }
+
+  /** Does nothing if the values are too large for one read. */
+  async prefetch(keys: Buffer[]): Promise<void> {
+    try {
+      await this.#fetch(keys, this.unused);
+    } catch (error) {
+      if (!refusedWith(error, "VALUE_TOO_LARGE", "BAD_REQUEST")) throw error;
+    }
+  }
+
+  /** Adds the keys to `used`, with one request at most. */
+  async load(keys: Buffer[]): Promise<void> {
+    for (const name of keys.map(nameOf)) {
+      const prefetched = this.unused.get(name);
+      if (prefetched) this.used.set(name, prefetched);
+      this.unused.delete(name);
+    }
+    const missing = keys.filter((key) => !this.used.has(nameOf(key)));
+    if (missing.length === 0) return;
+    const fetched = this.#fetch(missing, this.used);
+    this.#fetches.push(fetched.catch((error: unknown) => this.errors.push(error)));
+    await fetched;
+  }
+
+  /** Waits for the reads in flight. Never fails. */
+  async finish(): Promise<void> {
+    await Promise.all(this.#fetches);
+  }
+
+  /** Ends the reservation. Returns a key that has changed, if the reads were at several moments. */
+  async confirm(): Promise<Buffer | undefined> {
+    const used = [...this.used.values()];
+    const unused = [...this.unused.values()].slice(0, Math.max(0, MAX_ITEMS - used.length));
+    const keys = [...used, ...unused].map(({ key }) => key);
+    if (this.#moments > 1) {
+      const current = await this.reservation.release(keys);
+      return used.find(({ entry }, at) => entry?.version !== current[at]?.version)?.key;
+    }
+    if (this.reservation.hasToken && keys.length > 0) {
+      await this.reservation.release(keys, LONGEST_RELEASE).catch(() => undefined);
+    }
+    return undefined;
+  }
+
+  async #fetch(keys: Buffer[], into: Map<string, Read>): Promise<void> {
+    const entries = await this.reservation.read(keys);
+    this.#moments++;
+    keys.forEach((key, at) => {
+      // Of two concurrent reads of a key the first counts, so that the run sees one value.
+      if (!into.has(nameOf(key))) into.set(nameOf(key), { key, entry: entries[at] });
+    });
+  }
+}

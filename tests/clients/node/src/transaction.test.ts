@@ -1,0 +1,148 @@
+// The rules of transaction functions that the driver protocol cannot express.
+
+import assert from "node:assert/strict";
+import { after, before, describe, test } from "node:test";
+import * as kvd from "kvd-client";
+import { HotKeys } from "../../../../client/node/dist/reservation.js";
+import * as support from "./support.js";
+import { clientAt } from "./support.js";
+
+let node: support.DevNode;
+
+test("only the newest 1024 keys are hot, and for 10 s", (t) => {
+  const hot = new HotKeys();
+  const keys = Array.from({ length: 1025 }, (_, at) => Buffer.from(`${at}`));
+  hot.add(keys);
+  assert.deepEqual([hot.hasAny(keys.slice(0, 1)), hot.hasAny(keys.slice(0, 2))], [false, true]);
+  const later = performance.now() + 10_000;
+  t.mock.method(performance, "now", () => later);
+  assert.equal(hot.hasAny(keys), false);
+});
+
+describe("a client", { timeout: 5 * support.PATIENCE }, () => {
+  before(async () => (node = await support.startNode()));
+  after(() => node.stop());
+
+  test("writes nothing if a transaction function throws, or after it has returned", async (t) => {
+    const client = clientAt(t, node.address);
+    const failing = client.transact(async (tx) => {
+      tx.put("thrown", "own");
+      throw new Error(await tx.getText("thrown"));
+    });
+    await assert.rejects(failing, /^Error: own$/);
+    const escaped = await client.transact((tx) => tx);
+    assert.throws(() => {
+      escaped.put("thrown", "late");
+    }, /has returned/);
+    assert.equal(await client.get("thrown"), undefined);
+  });
+
+  test("runs a function that only reads again if it saw two moments", async (t) => {
+    const client = clientAt(t, node.address);
+    const seen = await client.transact(async (tx) => {
+      const first = await tx.getText("torn/a");
+      if (!first) await Promise.all([client.put("torn/a", "new"), client.put("torn/b", "new")]);
+      return [first, await tx.getText("torn/b")];
+    });
+    assert.deepEqual(seen, ["new", "new"]);
+  });
+
+  test("refuses a transaction whose function has thrown", async (t) => {
+    let escaped: kvd.Transaction | undefined;
+    const failing = clientAt(t, node.address).transact((tx) => {
+      escaped = tx;
+      throw new Error("own");
+    });
+    await assert.rejects(failing, /own/);
+    assert.throws(() => escaped?.put("thrown", "late"), /has returned/);
+    assert.throws(() => escaped?.discard(), /has returned/);
+  });
+
+  test("gives the error of a function as the cause if its reads cannot be confirmed", async (t) => {
+    const cause = new Error("own");
+    const failing = clientAt(t, node.address).transact(async (tx) => {
+      await Promise.all([tx.get("a"), tx.get("b")]);
+      const afterDeadline = performance.now() + support.PATIENCE;
+      t.mock.method(performance, "now", () => afterDeadline);
+      throw cause;
+    });
+    await assert.rejects(failing, { name: "TimeoutError", cause });
+  });
+
+  test("joins increments with the other writes and reads of their run", async (t) => {
+    const client = clientAt(t, node.address);
+    const keys = ["sum/stored", "sum/put", "sum/deleted", "sum/replaced"];
+    await Promise.all(keys.map((key) => client.put(key, "100")));
+    const seen = await client.transact((tx) => {
+      tx.put("sum/put", "-010", { ttl: 600_000 });
+      tx.delete("sum/deleted");
+      for (const key of [...keys, ...keys]) tx.increment(key, 2);
+      tx.put("sum/replaced", "text");
+      assert.throws(() => {
+        tx.increment("sum/replaced");
+      }, /not a decimal/);
+      assert.throws(() => {
+        tx.increment("sum/stored", 2n ** 63n - 1n);
+      }, /64 bits/);
+      return tx.getMany(keys);
+    });
+    const stored = await client.read(keys);
+    assert.deepEqual(seen.map(String), ["104", "-6", "4", "text"]);
+    assert.deepEqual(
+      stored.map((entry) => entry?.value),
+      seen,
+    );
+    assert.ok(stored[1]?.expiresAt);
+  });
+
+  test("runs a function again whose keys are too large for one read", async (t) => {
+    const client = clientAt(t, node.address);
+    const keys = ["a", "b", "c", "d", "e"].map((name) => `large/${name}`);
+    for (const key of keys) await client.put(key, Buffer.alloc(900_000));
+    await client.transact(async (tx) => {
+      for (const key of keys) await tx.get(key);
+      if (!(await tx.get("large/flag"))) await client.put("large/flag", "other");
+      tx.put("large/flag", "own");
+    });
+    assert.equal(await client.getText("large/flag"), "own");
+  });
+
+  test("requires a lock also in a run that writes nothing", async (t) => {
+    const client = clientAt(t, node.address);
+    const lock = await client.lock("required", { ttl: 600_000 });
+    const look = (tx: kvd.Transaction) => {
+      tx.require(lock);
+    };
+    await client.transact(look);
+    await client.put("required", "another");
+    await assert.rejects(client.transact(look), kvd.LockLostError);
+  });
+
+  test("takes a new version of a required lock that was read for a conflict", async (t) => {
+    const client = clientAt(t, node.address);
+    const lock = await client.lock("renewed", { ttl: 600_000 });
+    let runs = 0;
+    await client.transact(async (tx) => {
+      tx.require(lock);
+      tx.put("renewed/by", (await tx.get("renewed")) ?? "");
+      if (++runs === 1) await client.touch("renewed", { ttl: 600_000 });
+    });
+    assert.equal(runs, 2);
+  });
+
+  test("settles with the result of the function, also that of a closed client", async (t) => {
+    const relay = await support.startRelay(t, node.address);
+    const client = clientAt(t, relay.address);
+    const call = client.transact(async (tx) => {
+      tx.put("settled", `${(await tx.getText("settled")) ?? ""}*`);
+      relay.fallSilent();
+      setImmediate(() => {
+        client.close();
+      });
+      return 7;
+    });
+    const error = await call.catch((thrown: unknown) => thrown);
+    assert.ok(error instanceof kvd.OutcomeUnknownError);
+    assert.deepEqual(await clientAt(t, node.address).settle(error), { committed: true, result: 7 });
+  });
+});
