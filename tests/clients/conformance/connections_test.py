@@ -139,6 +139,8 @@ def renewed_certificates_are_used_also_those_of_the_environment(stage: Stage) ->
     def users(me: Player) -> list[Player]:
         me.open(nodes.endpoints(), client="anonymous", ca_file=ca, timeout_ms=1000)
         me.send("put", client="anonymous", key="k", value="v").error("refused", "unreachable")
+        if me.name == "node":  # The node only hangs up, which not every gRPC tells from an outage.
+            me.send("wait_ready", client="anonymous", timeout_ms=600_000).error("unreachable")
         me.open(nodes.endpoints(), ca_file=ca, cert_file=cert, key_file=key)
         if me.name == "cpp":  # Its library does not read the environment.
             return [me]
