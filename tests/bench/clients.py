@@ -1,6 +1,6 @@
 """Each client against three nodes of kvd, beside its language's usual etcd client against three
-members of etcd. Then the memory of each client over a long scan, and over a watch with a slow
-consumer.
+members of etcd. Then the hand-overs of one lock in Go, beside etcd's mutex. Then the memory of each
+client over a long scan, and over a watch with a slow consumer.
 
 KVD_BIN and KVCTL_BIN name the programs, by default those in build/release/bin. Exit code 1 if a
 figure misses what is required of it.
@@ -28,7 +28,11 @@ LANGUAGES = ("python", "node", "go")
 KEYS = [f"bench/{number}" for number in range(10_000)]
 VALUE = "v" * 100
 LEAST_RATIO = {1: 1.2, 64: 2.0}  # By the number of callers.
+LOCK_CALLERS = 64
+LOCK_CLIENTS = {"lock-shared": 1, "lock-separate": LOCK_CALLERS}
 MOST_GROWTH = 1.25  # Of the peak memory, from the first half of a run to the second.
+
+Run = dict[str, float]
 
 
 def start_kvd(folder: Path, stack: contextlib.ExitStack) -> str:
@@ -91,14 +95,24 @@ def bench(language: str, *words: object) -> str:
     return ran.stdout
 
 
-def compare(language: str, op: str, callers: int, stores: dict[str, str],
-            options: argparse.Namespace) -> bool:
-    rates: dict[str, list[float]] = {store: [] for store in stores}
+def take_turns(language: str, op: str, callers: int, stores: dict[str, str],
+               options: argparse.Namespace) -> dict[str, list[Run]]:
+    runs: dict[str, list[Run]] = {store: [] for store in stores}
     for _ in range(options.rounds):
         for store, endpoints in stores.items():
-            turn = json.loads(bench(language, store, endpoints, op, callers, options.seconds))
-            rates[store].append(turn["operations"] / turn["seconds"])
-    ours, theirs = (statistics.median(rates[store]) for store in ("kvd", "etcd"))
+            output = bench(language, store, endpoints, op, callers, options.seconds)
+            runs[store].append(json.loads(output))
+    return runs
+
+
+def median_rate(runs: list[Run]) -> float:
+    return statistics.median(run["operations"] / run["seconds"] for run in runs)
+
+
+def compare(language: str, op: str, callers: int, stores: dict[str, str],
+            options: argparse.Namespace) -> bool:
+    runs = take_turns(language, op, callers, stores, options)
+    ours, theirs = median_rate(runs["kvd"]), median_rate(runs["etcd"])
     is_met = ours >= LEAST_RATIO[callers] * theirs
     print(f"{language:8}{op:4}{callers:7}{ours:9.0f}{theirs:9.0f}{ours / theirs:7.2f}"
           + ("" if is_met else f"   below {LEAST_RATIO[callers]}"), flush=True)
@@ -112,6 +126,23 @@ def measure_speed(stores: dict[str, str], options: argparse.Namespace) -> list[b
     # Gets come first, because etcd 3.4 answers them more slowly after a burst of writes.
     return [compare(language, op, callers, stores, options) for op in ("get", "put")
             for callers in LEAST_RATIO for language in options.languages]
+
+
+def compare_locks(op: str, stores: dict[str, str], options: argparse.Namespace) -> bool:
+    runs = take_turns("go", op, LOCK_CALLERS, stores, options)
+    ours, theirs = median_rate(runs["kvd"]), median_rate(runs["etcd"])
+    spreads = [f"{min(run['fewest_turns'] for run in runs[store])} to "
+               f"{max(run['most_turns'] for run in runs[store])}" for store in ("kvd", "etcd")]
+    print(f"{LOCK_CLIENTS[op]:7}{ours:9.0f}{theirs:9.0f}{ours / theirs:7.2f}"
+          f"{spreads[0]:>12}{spreads[1]:>12}" + "   below 1" * (ours < theirs), flush=True)
+    return ours >= theirs
+
+
+def measure_locks(stores: dict[str, str], options: argparse.Namespace) -> list[bool]:
+    leader = next(filter(is_etcd_leader, stores["etcd"].split(",")))
+    print(f"\nhand-overs of one lock among {LOCK_CALLERS} callers, and their turns in a round")
+    print(f"clients{'kvd/s':>9}{'etcd/s':>9}{'ratio':>7}{'kvd turns':>12}{'etcd turns':>12}")
+    return [compare_locks(op, stores | {"etcd": leader}, options) for op in LOCK_CLIENTS]
 
 
 def is_flat(language: str, kind: str, kvd: str, options: argparse.Namespace) -> bool:
@@ -137,13 +168,17 @@ def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="tests/bench/clients", description=__doc__)
     parser.add_argument("languages", nargs="*", metavar="LANGUAGE", default=LANGUAGES,
                         help=f"{', '.join(LANGUAGES)}; by default all")
-    parser.add_argument("--only", choices=("speed", "memory"))
+    parser.add_argument("--only", choices=("speed", "locks", "memory"))
     parser.add_argument("--seconds", type=float, default=3, help="of one turn; default 3")
     parser.add_argument("--rounds", type=int, default=3, help="default 3")
     parser.add_argument("--keys", type=int, default=1_000_000, help="to scan; default a million")
     options = parser.parse_args()
     if not set(options.languages) <= set(LANGUAGES):
         parser.error(f"the languages are {', '.join(LANGUAGES)}")
+    if options.only == "locks":
+        if "go" not in options.languages:
+            parser.error("locks are measured only in go")
+        options.languages = ["go"]
     if min(options.seconds, options.rounds, options.keys) <= 0:
         parser.error("--seconds, --rounds and --keys are above 0")
     if not KVD.exists():
@@ -161,8 +196,12 @@ def main() -> int:
         kvd = start_kvd(folder, stack)
         if options.only != "memory":
             with contextlib.ExitStack() as etcd:
-                results += measure_speed({"kvd": kvd, "etcd": start_etcd(folder, etcd)}, options)
-        if options.only != "speed":
+                stores = {"kvd": kvd, "etcd": start_etcd(folder, etcd)}
+                if options.only != "locks":
+                    results += measure_speed(stores, options)
+                if options.only != "speed" and "go" in options.languages:
+                    results += measure_locks(stores, options)
+        if options.only in (None, "memory"):
             results += measure_memory(kvd, options)
     return 0 if all(results) else 1
 

@@ -44,10 +44,14 @@ func main() {
 	var result map[string]any
 	if words[0] == "memory" {
 		result = memory(words[1], open(words[2]), words[3], duration)
+	} else if isShared := words[2] == "lock-shared"; lockClients[words[0]] != nil &&
+		(isShared || words[2] == "lock-separate") {
+		lockers := newLockers(words[0], words[1], must(strconv.Atoi(words[3])), isShared)
+		result = handOvers(lockers, duration)
 	} else if call := calls(words[0], words[1])[words[2]]; call != nil {
 		result = speed(call, must(strconv.Atoi(words[3])), duration)
 	} else {
-		log.Fatal("name kvd or etcd, and put or get")
+		log.Fatal("name kvd or etcd, and put, get, lock-shared or lock-separate")
 	}
 	fmt.Printf("%s\n", must(json.Marshal(result)))
 }
