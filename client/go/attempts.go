@@ -15,12 +15,13 @@ import (
 )
 
 const (
-	firstLimit   = 300 * time.Millisecond // Of an attempt's silence.
-	longestLimit = 64 * firstLimit
-	pageFactor   = 5
-	firstPause   = 5 * time.Millisecond
-	longestPause = 50 * time.Millisecond
-	leastTime    = 50 * time.Millisecond // With less, a write would risk an unknown outcome.
+	firstLimit    = 300 * time.Millisecond // Of an attempt's silence.
+	longestLimit  = 64 * firstLimit
+	pageFactor    = 5
+	reserveFactor = 10
+	firstPause    = 5 * time.Millisecond
+	longestPause  = 50 * time.Millisecond
+	leastTime     = 50 * time.Millisecond // With less, a write would risk an unknown outcome.
 
 	// How long a new client dials an endpoint that hangs up. It may be a balancer with a dead
 	// target, but also a node that wants TLS.
@@ -33,6 +34,8 @@ type operation struct {
 	request   *request
 	id        *pb.RequestId // Within request. Nil for a read.
 	isRepeat  bool          // The caller gave the id, so the write may have been applied before.
+
+	commit *pb.TransactRequest // Set if Settle is to repeat the write.
 }
 
 // attempts decides whether, where and when an operation is sent again, and how it fails.
@@ -44,6 +47,7 @@ type attempts struct {
 	passedOver      []node
 	writeBytes      int
 	hasTakenID      bool
+	reported        int // How many attempts the hook has seen.
 
 	last        error // Of the last attempt at a node.
 	refusal     error // The last one, which says more than a later timeout.
@@ -61,6 +65,8 @@ func (c *Client) run(ctx context.Context, op operation) (*answer, error) {
 		limit: firstLimit, pause: firstPause}
 	if op.request.GetScan() != nil {
 		a.limit *= pageFactor
+	} else if op.request.GetRead().GetReserve() {
+		a.limit *= reserveFactor
 	}
 	if op.id != nil {
 		a.writeBytes = proto.Size(op.request)
@@ -104,12 +110,21 @@ func (a *attempts) mayGoOn(ctx context.Context) bool {
 
 // connect prefers the owner of the key for the first attempt.
 func (a *attempts) connect(ctx context.Context) (*connection, error) {
-	if a.last == nil {
+	isRenewal := a.name == renewal
+	if a.last == nil && !isRenewal {
 		if owner := a.client.calls.toOwner(a.key); owner != nil {
 			return owner, nil
 		}
 	}
-	return a.client.calls.connect(ctx, a.deadline, a.passedOver)
+	began := time.Now()
+	at, err := a.client.calls.connect(ctx, a.deadline, a.passedOver)
+	if err == nil && isRenewal {
+		return a.client.renewals.insteadOf(at), nil
+	}
+	if err != nil && len(a.passedOver) == 0 && a.client.onAttempt != nil {
+		a.report(ctx, a.client.nodes.endpoints[0], began, err)
+	}
+	return at, err
 }
 
 // tryInWindow lets a large write wait for its turn.
@@ -136,6 +151,9 @@ func (a *attempts) tryInWindow(ctx context.Context, at *connection) (*answer, er
 }
 
 func (a *attempts) try(ctx context.Context, at *connection) (_ *answer, err error) {
+	if a.client.onAttempt != nil {
+		defer func(began time.Time) { a.report(ctx, at.node, began, err) }(time.Now())
+	}
 	limit := at.pipeline.extend(a.limit)
 	if a.ownsID() && a.id.Base == 0 && !a.unanswered {
 		left := time.Until(a.deadline)
@@ -151,8 +169,8 @@ func (a *attempts) try(ctx context.Context, at *connection) (_ *answer, err erro
 		a.hasTakenID = true
 	}
 	answer, wasSent, err := at.pipeline.call(ctx, a.request, limit, a.deadline)
-	if err == nil && !isAnswerTo(a.request, answer) {
-		err = errorf(ErrUnreachable, "%s answered something that does not fit", at.address)
+	if err == nil {
+		err = checkAnswer(a.request, answer, at.address)
 	}
 	if err != nil && a.id != nil && wasSent && as[*RefusedError](err) == nil {
 		a.unanswered = true
@@ -160,9 +178,17 @@ func (a *attempts) try(ctx context.Context, at *connection) (_ *answer, err erro
 	return answer, err
 }
 
-// isAnswerTo keeps a faulty answer from being read as an absent key or a failed condition.
-func isAnswerTo(r *request, a *answer) bool {
-	return a.Result != nil && len(r.GetRead().GetKeys()) == len(a.GetRead().GetValues())
+// checkAnswer keeps a faulty answer from being read as an absent key or a failed condition. It also
+// notices a node that has ignored the direction of a scan.
+func checkAnswer(r *request, a *answer, endpoint string) error {
+	if a.Result == nil || len(r.GetRead().GetKeys()) != len(a.GetRead().GetValues()) {
+		return errorf(ErrUnreachable, "%s answered something that does not fit", endpoint)
+	}
+	if r.GetScan().GetReverse() && !a.GetScan().GetReverse() {
+		return &RefusedError{Reason: ReasonNodeTooOld, Endpoint: endpoint, Message: endpoint +
+			" runs a release that cannot scan in reverse; upgrade kvd on every node"}
+	}
+	return nil
 }
 
 func (a *attempts) onError(ctx context.Context, at *connection, err error) {
@@ -234,7 +260,7 @@ func (a *attempts) conclude(ctx context.Context) error {
 	wasRefused := a.isFinal && a.last != nil
 	switch {
 	case a.unanswered, a.isRepeat && (!wasRefused || isForgotten):
-		unknown := &UnknownOutcomeError{why: a.noAnswer(cause), cause: cause}
+		unknown := &UnknownOutcomeError{why: a.noAnswer(cause), cause: cause, commit: a.commit}
 		if wasRefused {
 			unknown.why, unknown.cause = a.last.Error()+", but it was sent before", nil
 		}

@@ -32,8 +32,11 @@ func (c *Client) Commit(ctx context.Context, items []Item, options ...WriteOptio
 	if err != nil {
 		return op.failed(err)
 	}
-	op.request = &request{Request: &pb.PipelineRequest_Operation_Transact{
-		Transact: &pb.TransactRequest{Items: encoded, RequestId: op.id}}}
+	return c.commit(ctx, op, &pb.TransactRequest{Items: encoded, RequestId: op.id})
+}
+
+func (c *Client) commit(ctx context.Context, op operation, commit *pb.TransactRequest) error {
+	op.request = &request{Request: &pb.PipelineRequest_Operation_Transact{Transact: commit}}
 	answer, err := c.run(ctx, op)
 	if result := answer.GetTransact(); err == nil && !result.GetWritten() {
 		err = &ConditionError{string(result.GetFailedKey()), result.GetActualVersion()}

@@ -17,12 +17,16 @@ import (
 // A Client calls one cluster. It is safe for concurrent use, and concurrent calls share messages,
 // so a program needs only one.
 type Client struct {
-	timeout time.Duration // Negative: no limit.
-	life    context.Context
-	end     context.CancelFunc
-	ids     requestIDs
-	nodes   *nodes
-	calls   *pool
+	timeout    time.Duration // Negative: no limit.
+	life       context.Context
+	end        context.CancelFunc
+	ids        requestIDs
+	nodes      *nodes
+	calls      *pool
+	renewals   *pool // Keeps the renewals of locks from waiting behind other calls.
+	hot        hotKeys
+	lockQueues lockQueues
+	onAttempt  func(context.Context, Attempt)
 
 	mu      sync.Mutex
 	watches map[*pool]int // How many watches use each pool.
@@ -42,9 +46,11 @@ func Open(ctx context.Context, options Options) (*Client, error) {
 	if err != nil {
 		return nil, during("open", err)
 	}
-	c := &Client{timeout: options.Timeout, nodes: nodes, watches: map[*pool]int{}}
+	c := &Client{timeout: options.Timeout, nodes: nodes, watches: map[*pool]int{},
+		onAttempt: options.OnAttempt}
+	c.hot.until, c.lockQueues.byKey = map[string]time.Time{}, map[string]*lockQueue{}
 	c.life, c.end = context.WithCancel(context.Background())
-	c.calls = newPool(c.life, nodes)
+	c.calls, c.renewals = newPool(c.life, nodes), newPool(c.life, nodes)
 	return c, nil
 }
 
@@ -76,6 +82,9 @@ func (c *Client) deadline(ctx context.Context) time.Time {
 
 // sleep returns early if the call is interrupted.
 func (c *Client) sleep(ctx context.Context, pause time.Duration) {
+	if pause <= 0 {
+		return
+	}
 	select {
 	case <-time.After(pause):
 	case <-ctx.Done():

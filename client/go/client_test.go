@@ -15,6 +15,7 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -155,6 +156,9 @@ func TestBadArgumentsAreRefusedWithoutAConnection(t *testing.T) {
 		"of the transaction":     c.Commit(ctx, []Item{{}}),
 		"give it to an item":     c.Commit(ctx, []Item{Delete("k")}, IfExists()),
 		"the batch is empty":     errorOf(c.Batch(ctx, nil)),
+		"the prefix is empty":    errorOf(c.DeletePrefix(ctx, "")),
+		"limit is not positive":  errorOf(c.Count(ctx, Range{}, Limit(0))),
+		"Error of Transact":      errorOf(c.Settle(ctx, nil)),
 		"upside down":            errorOf(c.Count(ctx, Range{Start: "b", End: "a"})),
 		"get the key instead": c.Transact(ctx, func(tx *Tx) error {
 			tx.Put("k", nil, IfAbsent())
@@ -227,12 +231,14 @@ func TestALockLooksAtTheClockWhenItIsAsked(t *testing.T) {
 }
 
 func TestAMirrorDoesNotOpenDuringAnOutage(t *testing.T) {
+	t.Parallel()
 	c := must(Open(ctx, Options{Endpoints: []string{testnode.Reserve()}, Timeout: time.Second}))
 	defer c.Close()
 	fails(t, errorOf(c.Mirror(ctx, "p", MirrorOptions{})), ErrUnreachable, "connection refused")
 }
 
 func TestAMirrorWaitsForTheClusterUntilTheDeadlineOfItsContext(t *testing.T) {
+	t.Parallel()
 	c := must(Open(ctx, Options{Endpoints: []string{testnode.Reserve()}, Timeout: time.Second}))
 	defer c.Close()
 	longer, cancel := context.WithTimeout(ctx, 2500*time.Millisecond)
@@ -296,4 +302,74 @@ func TestCloseEndsEverythingAndLeavesNoGoroutine(t *testing.T) {
 		text := string(stacks[:runtime.Stack(stacks, true)])
 		return !strings.Contains(text, "client/go.(*") && !strings.Contains(text, "grpc")
 	})
+}
+
+func TestAnItemKeepsTheBytesThatItWasGiven(t *testing.T) {
+	c, key := open(t)
+	buffer := []byte("a")
+	item, condition := Put(key, buffer), IfValue(buffer)
+	buffer[0] = 'b'
+	must(c.Batch(ctx, []Item{item}))
+	equal(t, string(must(c.Get(ctx, key)).Value), "a")
+	equal(t, errorOf(c.Delete(ctx, key, condition)), nil)
+}
+
+func TestAnAtomicReadTakesNoKeyAndAKeyTwice(t *testing.T) {
+	c, key := open(t)
+	must(c.Put(ctx, key, nil))
+	equal(t, len(must(c.Read(ctx, nil))), 0)
+	equal(t, len(must(c.Read(ctx, []string{key, key}))), 1)
+}
+
+func TestANodeWithoutIncrementsInBatchesIsTooOld(t *testing.T) {
+	c := openFake(t, func(*request) *answer {
+		return refuse(ReasonBadRequest, "a batch has no increments; send it by itself")
+	})
+	equal(t, hasReason(c.Commit(ctx, []Item{Increment("k", 1)}), ReasonNodeTooOld), true)
+}
+
+func TestTheHookSeesEachAttemptWithoutItsKeyAndChangesNothing(t *testing.T) {
+	captureLog(t)
+	var isUp atomic.Bool
+	c := openFake(t, func(*request) *answer {
+		if isUp.Load() {
+			return answerCommit(true)
+		}
+		return refuse(ReasonNoMajority, "secret")
+	})
+	var attempts []Attempt
+	c.onAttempt = func(_ context.Context, attempt Attempt) {
+		attempts = append(attempts, attempt)
+		if hasReason(attempt.Err, ReasonNoMajority) {
+			isUp.Store(true)
+		}
+		panic("in the hook")
+	}
+	equal(t, c.Commit(ctx, []Item{Delete("secret")}), nil)
+	for i, attempt := range attempts {
+		equal(t, []any{attempt.Operation, attempt.Number, attempt.Err == nil},
+			[]any{"transact", i + 1, i == len(attempts)-1})
+	}
+	equal(t, strings.Contains(fmt.Sprint(attempts), "secret"), false)
+}
+
+func TestWaitReadyEndsWithItsLastObstacle(t *testing.T) {
+	t.Parallel()
+	c, _ := open(t, testnode.Reserve())
+	short, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
+	defer cancel()
+	err := c.WaitReady(short)
+	fails(t, err, context.DeadlineExceeded, "the wait is over")
+	fails(t, err, ErrUnreachable, "no endpoint answered")
+}
+
+func TestANameMayTakeLongerToResolveThanAHandshake(t *testing.T) {
+	t.Parallel()
+	c, key := open(t)
+	c.nodes.lookUp = func(ctx context.Context, host string) ([]string, error) {
+		c.sleep(ctx, firstHandshakeLimit+100*time.Millisecond)
+		equal(t, ctx.Err(), nil)
+		return []string{host}, nil
+	}
+	equal(t, errorOf(c.Get(ctx, key)), ErrNotFound)
 }

@@ -34,6 +34,7 @@ var (
 	errSlow        = errors.New("no handshake yet")
 	errHungUp      = errors.New("closed during the handshake")
 	errCertificate = errors.New("client certificate refused")
+	errTLSMismatch = errors.New("the TLS options do not fit the node")
 )
 
 // A connection is one TCP connection to a node. It is never mended, but replaced, which reads the
@@ -49,6 +50,7 @@ type connection struct {
 	wasAsked       atomic.Bool // The node has asked for a client certificate.
 
 	opened   chan struct{} // Closed when the fields below are set.
+	ips      []string
 	grpc     *grpc.ClientConn
 	pong     *pb.PingResponse // Who the node is.
 	pipeline *pipeline
@@ -76,10 +78,11 @@ func newConnection(life context.Context, nodes *nodes, to node, previous *connec
 	go func() {
 		if err := c.open(nodes); err != nil {
 			c.close(err)
+			err = context.Cause(c.life)
+			nodes.failure.Store(&err)
 			return
 		}
-		ring := &pb.GetRingResponse{}
-		if c.grpc.Invoke(c.life, "/kvd.v1.Cluster/GetRing", &pb.GetRingRequest{}, ring) == nil {
+		if ring, err := c.ring(c.life); err == nil {
 			nodes.learn(ring)
 		}
 	}()
@@ -110,6 +113,11 @@ func (c *connection) await(ctx context.Context, deadline time.Time) error {
 }
 
 func (c *connection) open(nodes *nodes) (err error) {
+	// The resolver has time limits of its own, and needs seconds to pass a dead name server.
+	host, _, _ := net.SplitHostPort(c.address)
+	if c.ips, err = nodes.lookUp(c.life, host); err != nil {
+		return c.dialFailed(err)
+	}
 	limit := time.AfterFunc(c.handshakeLimit, func() {
 		c.close(errorf(errSlow, "%s no answer", c.address))
 	})
@@ -162,17 +170,20 @@ func (c *connection) dialTCP(ctx context.Context, _ string) (socket net.Conn, er
 		c.close(brokeOff(c.address, "the connection was closed"))
 		return nil, net.ErrClosed
 	}
-	host, port, _ := net.SplitHostPort(c.address)
-	ips, err := net.DefaultResolver.LookupHost(ctx, host)
-	for i := range ips {
-		address := net.JoinHostPort(ips[(c.number+i)%len(ips)], port)
+	_, port, _ := net.SplitHostPort(c.address)
+	for i := range c.ips {
+		address := net.JoinHostPort(c.ips[(c.number+i)%len(c.ips)], port)
 		if socket, err = new(net.Dialer).DialContext(ctx, "tcp", address); err == nil {
 			return socket, nil
 		}
 	}
-	why := err.Error()
-	c.close(errors.New(c.address + why[strings.LastIndex(why, ":")+1:]))
+	c.close(c.dialFailed(err))
 	return nil, err
+}
+
+func (c *connection) dialFailed(err error) error {
+	why := err.Error()
+	return errors.New(c.address + why[strings.LastIndex(why, ":")+1:])
 }
 
 // explain says why a handshake has failed. gRPC passes on only the text of the cause.
@@ -186,12 +197,12 @@ func (c *connection) explain(s *status.Status, usesTLS bool) error {
 	case s.Code() == codes.Unimplemented, says("HTTP/1.1"), says("frame too large"):
 		why = "is not a node of kvd; check the port"
 	case says("x509: certificate signed by unknown authority"):
-		why = "has a certificate that the CA given (TLS.CAFile) did not sign"
+		kind, why = errTLSMismatch, "has a certificate that the CA given (TLS.CAFile) did not sign"
 	case says("x509: "):
 		_, why, _ = strings.Cut(strings.TrimSuffix(s.Message(), `"`), "x509: ")
-		why = "has a certificate that does not fit: " + why
+		kind, why = errTLSMismatch, "has a certificate that does not fit: "+why
 	case says("does not look like a TLS handshake"):
-		why = "does not speak TLS; leave out Options.TLS"
+		kind, why = errTLSMismatch, "does not speak TLS; leave out Options.TLS"
 	case wasShed(s):
 		kind, why = errSlow, "is short of memory"
 	case c.wasAsked.Load():
@@ -214,6 +225,15 @@ func (c *connection) ping(ctx context.Context) (*pb.PingResponse, error) {
 		c.issued.Store(&issuedBase{pong.Base, time.Now()})
 	}
 	return pong, err
+}
+
+func (c *connection) ring(ctx context.Context) (*pb.GetRingResponse, error) {
+	ring := &pb.GetRingResponse{}
+	err := c.grpc.Invoke(ctx, "/kvd.v1.Cluster/GetRing", &pb.GetRingRequest{}, ring)
+	if err != nil {
+		return nil, translate(status.Convert(err), c.address)
+	}
+	return ring, nil
 }
 
 func (c *connection) freshBase() (base uint64, ok bool) {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"git.example.org/kvd.git/client/go/internal/pb"
 )
 
 // Test for these with [errors.Is]. A call that runs out of time or is cancelled fails with
@@ -72,16 +74,20 @@ func (e *RefusedError) Error() string { return fmt.Sprintf("%s (%s)", e.Message,
 // write timed out or was cancelled, the error also matches that of the context.
 type UnknownOutcomeError struct {
 	// RequestID repeats the write safely, see [WithRequestID]. It is empty if the cluster has
-	// forgotten the write. Then only reading the key tells what happened.
+	// forgotten the write. Then only reading the key tells what happened. For an error of
+	// [Client.Transact], call [Client.Settle] instead.
 	RequestID string
 
-	why   string
-	cause error // Never a RefusedError, which would promise that nothing was applied.
+	why    string
+	cause  error               // Never a RefusedError, which means "not applied".
+	commit *pb.TransactRequest // Only of a transaction function.
 }
 
 func (e *UnknownOutcomeError) Error() string {
 	next := "read the key to find out"
-	if e.RequestID != "" {
+	if e.RequestID != "" && e.commit != nil {
+		next = "pass this error to Client.Settle to settle it"
+	} else if e.RequestID != "" {
 		next = "repeat it with the request id " + e.RequestID
 	}
 	return e.why + "; the write may or may not be applied; " + next
@@ -124,6 +130,11 @@ func during(what string, err error) error {
 		return nil
 	}
 	return fmt.Errorf("kvd: %s: %w", what, err)
+}
+
+// waitIsOver returns an error that matches both the end of a wait and its last obstacle.
+func waitIsOver(end, obstacle error) error {
+	return errorf(end, "%w; the wait is over (%v)", obstacle, end)
 }
 
 func quote(key string) string {

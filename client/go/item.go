@@ -1,6 +1,7 @@
 package kvd
 
 import (
+	"bytes"
 	"fmt"
 	"strconv"
 	"time"
@@ -22,8 +23,12 @@ type Item struct {
 	err       error // The first mistake in the options.
 }
 
-// Put returns an item that sets a key.
+// Put returns an item that sets a key. It copies the value.
 func Put(key string, value []byte, options ...WriteOption) Item {
+	return putWithoutCopy(key, bytes.Clone(value), options)
+}
+
+func putWithoutCopy(key string, value []byte, options []WriteOption) Item {
 	put := &pb.KeyWrite_Put_{Put: &pb.KeyWrite_Put{Value: value}}
 	return newItem(key, &pb.KeyWrite{Action: put}, options)
 }
@@ -32,6 +37,13 @@ func Put(key string, value []byte, options ...WriteOption) Item {
 func Delete(key string, options ...WriteOption) Item {
 	deletion := &pb.KeyWrite_Delete_{Delete: &pb.KeyWrite_Delete{}}
 	return newItem(key, &pb.KeyWrite{Action: deletion}, options)
+}
+
+// Increment returns an item that adds to a decimal number, like [Client.Increment]. If the value is
+// not a number, or the sum overflows, no item is written.
+func Increment(key string, by int64, options ...WriteOption) Item {
+	increment := &pb.KeyWrite_Increment_{Increment: &pb.KeyWrite_Increment{By: &by}}
+	return newItem(key, &pb.KeyWrite{Action: increment}, options)
 }
 
 // Touch returns an item that changes the expiry time of a key. An absent key is a failed condition.
@@ -77,12 +89,13 @@ func ifExists(exists bool) WriteOption {
 
 // IfValue holds if the key exists and has this value, of 4 KiB at most.
 func IfValue(value []byte) WriteOption {
+	value = append([]byte{}, value...) // Nil would be no condition.
 	return func(i *Item) error {
 		if len(value) > mostIfValueBytes {
 			return invalid("the value to compare is %d bytes, the limit is 4 KiB; "+
 				"compare the version instead", len(value))
 		}
-		i.write.IfValue = append([]byte{}, value...) // Nil would be no condition.
+		i.write.IfValue = value
 		return nil
 	}
 }

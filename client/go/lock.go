@@ -8,6 +8,7 @@ import (
 )
 
 const (
+	renewal      = "renew" // The name of the operation.
 	renewalPause = 50 * time.Millisecond
 	longestNap   = 250 * time.Millisecond // Timers stand still while the machine is suspended.
 )
@@ -25,6 +26,10 @@ type Lock struct {
 	mayLinger bool // A put of the key had an unknown outcome.
 	life      context.Context
 	end       context.CancelCauseFunc
+	putTook   time.Duration
+
+	freed   chan struct{} // Closed when the lock is lost, or Unlock is done with its key.
+	freedAt time.Time
 
 	mu      sync.Mutex
 	version uint64        // Of the last write of the key.
@@ -34,6 +39,10 @@ type Lock struct {
 // Token returns the fencing token, which is higher than those of all earlier holders. A holder can
 // be paused at any time, so the protected resource should refuse a token below one it has seen.
 func (l *Lock) Token() uint64 { return l.token }
+
+// Guard returns an item for [Client.Commit] or [Client.Batch] that writes nothing. Its condition
+// holds as long as the lock's key is this holder's, so nobody else can have had the lock meanwhile.
+func (l *Lock) Guard() Item { return Check(l.key, IfValue(l.value)) }
 
 // Context ends when the lock is lost or released. After a loss, [context.Cause] matches
 // [ErrLockLost] and says why.
@@ -62,11 +71,17 @@ func (l *Lock) Unlock(ctx context.Context) error {
 	} else if !wasHeld {
 		return nil
 	}
+	defer l.markFreed()
 	err := l.deleteKey(context.WithoutCancel(ctx))
 	if errors.Is(err, ErrConditionFailed) {
 		return l.lost(whyGone)
 	}
 	return err
+}
+
+func (l *Lock) markFreed() {
+	l.freedAt = time.Now()
+	close(l.freed)
 }
 
 // deleteKey compares the value, because a cancelled renewal may have changed the version.
@@ -118,6 +133,12 @@ func (l *Lock) keep(ctx context.Context) {
 	go func() {
 		for left := l.timeLeft(); left > 0; left = l.timeLeft() {
 			l.client.sleep(l.life, min(left, longestNap))
+			if at := l.client.calls.current.Load(); at != nil && l.life.Err() == nil {
+				l.client.renewals.dial(at.node) // Ahead of time, because no renewal waits for it.
+			}
+		}
+		if context.Cause(l.life) != errUnlocked {
+			l.markFreed()
 		}
 	}()
 	go func() {
@@ -141,13 +162,13 @@ func (l *Lock) renew(version uint64) {
 			sentAt = uptime()
 		}
 		ctx, cancel := context.WithTimeout(l.life, left)
-		renewed, err := l.client.Touch(ctx, l.key, IfVersion(version), TTL(l.ttl), repeat)
+		renewed, err := l.run(ctx, renewal, Touch(l.key, IfVersion(version), TTL(l.ttl), repeat))
 		cancel()
 		switch unknown := as[*UnknownOutcomeError](err); {
-		case err == nil:
+		case renewed != 0:
 			l.extend(renewed, sentAt)
 			return
-		case errors.Is(err, ErrConditionFailed), err == ErrNotFound:
+		case err == nil, errors.Is(err, ErrConditionFailed):
 			l.end(l.lost(whyGone))
 		case unknown != nil && unknown.RequestID != "":
 			repeat = WithRequestID(unknown.RequestID)

@@ -3,6 +3,8 @@ package kvd
 import (
 	"bytes"
 	"context"
+	"log/slog"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -10,11 +12,16 @@ import (
 
 const pauseAfterRefusal = 2 * time.Second
 
-// MirrorOptions has the callbacks of a [Mirror]. They are called one at a time, and may read it.
+// MirrorOptions has the callbacks of a [Mirror]. They are called one at a time, and the first
+// ones before [Client.Mirror] has returned.
 type MirrorOptions struct {
 	// OnChange is called for each key of the first state, and then whenever a key has changed.
 	// If the key is gone, the entry has only its Key.
 	OnChange func(entry Entry, exists bool)
+
+	// OnUpdate is called when the first state is complete, and then after each update that has
+	// changed a key. Use it instead of OnChange to read the mirror.
+	OnUpdate func(*Mirror)
 
 	// OnError is called every few seconds while the mirror cannot follow the cluster.
 	OnError func(error)
@@ -24,8 +31,10 @@ type MirrorOptions struct {
 // its state through any outage, and catches up afterwards. It is safe for concurrent use.
 type Mirror struct {
 	options MirrorOptions
+	life    context.Context
 	stop    context.CancelCauseFunc
 	isOpen  chan struct{} // Closed at the first update that has caught up.
+	done    chan struct{}
 
 	awaitsCluster bool                  // An outage does not fail the opening.
 	outage        atomic.Pointer[error] // The last one before the mirror was open.
@@ -40,33 +49,51 @@ type Mirror struct {
 // mirror outlives ctx.
 func (c *Client) Mirror(ctx context.Context, prefix string, options MirrorOptions) (
 	*Mirror, error) {
-	life, stop := context.WithCancelCause(context.Background())
-	m := &Mirror{options: options, stop: stop, isOpen: make(chan struct{}), table: newMirrorTable()}
+	life, stop := context.WithCancelCause(c.life)
+	m := &Mirror{options: options, life: life, stop: stop, table: newMirrorTable(),
+		isOpen: make(chan struct{}), done: make(chan struct{})}
 	_, hasDeadline := ctx.Deadline()
 	m.awaitsCluster = hasDeadline || c.timeout < 0
-	go m.follow(life, c, prefix)
+	go m.follow(c, prefix)
 	select {
 	case <-m.isOpen:
 		return m, nil
 	case <-life.Done():
 	case <-ctx.Done():
 		if outage := m.outage.Load(); outage != nil {
-			stop(errorf(ctx.Err(), "%w; the wait is over (%v)", *outage, ctx.Err()))
+			stop(waitIsOver(ctx.Err(), *outage))
 		} else {
 			stop(during("mirror "+quote(prefix), ctx.Err()))
 		}
 	}
+	if c.life.Err() != nil {
+		return nil, during("mirror "+quote(prefix), ErrClosed)
+	}
 	return nil, context.Cause(life)
 }
 
-// Close stops following. The mirror keeps its last state. The error is always nil.
+// Close stops following, and starts no further callback. It does not wait for one that is under
+// way, so a callback may call it. The mirror keeps its last state. The error is always nil.
 func (m *Mirror) Close() error {
 	m.stop(nil)
 	return nil
 }
 
+// Done is closed once the mirror or its client is closed, and the last callback has returned.
+func (m *Mirror) Done() <-chan struct{} { return m.done }
+
+// warnOfNilMirror is for a callback that reads the variable which Client.Mirror has yet to set.
+var warnOfNilMirror = sync.OnceFunc(func() {
+	slog.Warn("kvd: a mirror was read before Client.Mirror returned it, and looked empty; " +
+		"read it in MirrorOptions.OnUpdate")
+})
+
 // Get returns a key, which includes the prefix.
 func (m *Mirror) Get(key string) (entry Entry, exists bool) {
+	if m == nil {
+		warnOfNilMirror()
+		return Entry{}, false
+	}
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.table.get(key)
@@ -74,6 +101,10 @@ func (m *Mirror) Get(key string) (entry Entry, exists bool) {
 
 // All returns a copy of the map.
 func (m *Mirror) All() map[string]Entry {
+	if m == nil {
+		warnOfNilMirror()
+		return map[string]Entry{}
+	}
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	all := map[string]Entry{}
@@ -88,28 +119,33 @@ func (m *Mirror) All() map[string]Entry {
 // Age says how long ago the mirror last knew that it was up to date. That is two seconds at most
 // while all is well.
 func (m *Mirror) Age() time.Duration {
+	if m == nil {
+		warnOfNilMirror()
+		return math.MaxInt64
+	}
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return uptime() - m.currentAt
 }
 
 // follow also goes on after a refusal, because rights come back and upgrades are finished.
-func (m *Mirror) follow(life context.Context, c *Client, prefix string) {
+func (m *Mirror) follow(c *Client, prefix string) {
+	defer close(m.done)
 	watch := WatchOptions{Prefix: prefix, OnOutage: m.onOutage}
-	for life.Err() == nil {
-		for update, err := range c.Watch(life, watch) {
+	for m.life.Err() == nil {
+		for update, err := range c.Watch(m.life, watch) {
 			switch refusal := as[*RefusedError](err); {
+			case c.interrupted(m.life) != nil:
+				return
 			case err == nil:
 				watch.Resume = update.Resume
 				m.apply(update)
-			case c.interrupted(life) != nil:
-				m.stop(err)
 			case refusal != nil && refusal.Metadata["field"] == "resume":
 				watch.Resume = nil
 				m.table.beginAnew()
 			default:
 				m.onError(err)
-				c.sleep(life, pauseAfterRefusal)
+				c.sleep(m.life, pauseAfterRefusal)
 			}
 		}
 	}
@@ -139,12 +175,17 @@ func (m *Mirror) apply(update Update) {
 	changes := m.table.apply(update)
 	m.mu.Unlock()
 	for _, entry := range changes {
-		if m.options.OnChange != nil {
+		if m.options.OnChange != nil && m.life.Err() == nil {
 			entry.Value = bytes.Clone(entry.Value)
 			m.options.OnChange(entry, entry.Version != 0)
 		}
 	}
-	if update.CaughtUp && !isClosed(m.isOpen) {
+	opens := update.CaughtUp && !isClosed(m.isOpen)
+	isNews := opens || isClosed(m.isOpen) && len(changes) > 0
+	if isNews && m.options.OnUpdate != nil && m.life.Err() == nil {
+		m.options.OnUpdate(m)
+	}
+	if opens {
 		close(m.isOpen)
 	}
 }

@@ -3,6 +3,8 @@ package kvd
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +19,8 @@ const (
 	leftAlone = 50 * time.Millisecond  // How long a failure to connect is taken as it is.
 )
 
+const warnAfter = 3 * time.Second
+
 // A node is an address that may be dialled.
 type node struct {
 	address string
@@ -27,14 +31,18 @@ type node struct {
 type nodes struct {
 	endpoints    []node
 	onlyLoopback bool
+	lookUp       func(ctx context.Context, host string) ([]string, error)
 	certificates *certificates          // Nil: plaintext.
 	all          atomic.Pointer[[]node] // The endpoints, and then the other nodes of the ring.
 	routes       atomic.Pointer[routes] // Nil until a node has sent the ring.
 	reached      atomic.Bool            // A node has answered before.
+	failure      atomic.Pointer[error]  // Why the last connection could not be opened.
+	warning      sync.Once
 }
 
 func newNodes(options Options) (n *nodes, err error) {
-	n = &nodes{onlyLoopback: options.TLS == nil && !options.Insecure}
+	n = &nodes{onlyLoopback: options.TLS == nil && !options.Insecure,
+		lookUp: net.DefaultResolver.LookupHost}
 	for _, endpoint := range options.Endpoints {
 		if err := checkEndpoint(endpoint, n.onlyLoopback); err != nil {
 			return nil, err
@@ -58,6 +66,24 @@ func (n *nodes) learn(ring *pb.GetRingResponse) {
 	}
 	n.all.Store(&all)
 	n.routes.Store(newRoutes(ring))
+}
+
+// warnIfUnreached is for a call that waits through outages, and would thus hide a wrong endpoint.
+// Stop the timer when the call ends.
+func (n *nodes) warnIfUnreached() *time.Timer {
+	return time.AfterFunc(warnAfter, func() {
+		if !n.reached.Load() {
+			n.warning.Do(n.warn)
+		}
+	})
+}
+
+func (n *nodes) warn() {
+	cause := silence(n.endpoints[0].address)
+	if failure := n.failure.Load(); failure != nil {
+		cause = *failure
+	}
+	slog.Warn("kvd: no node has answered yet, still waiting; check the endpoints", "cause", cause)
 }
 
 // A pool has at most one connection to each node, and stays with one of them until it fails.
@@ -122,6 +148,14 @@ func (p *pool) dial(to node) *connection {
 		p.connections[to] = c
 	}
 	return c
+}
+
+// insteadOf returns this pool's connection to the node of other, or other until that is usable.
+func (p *pool) insteadOf(other *connection) *connection {
+	if own := p.dial(other.node); own.isUsable() {
+		return own
+	}
+	return other
 }
 
 // nobodyAnswered lists why each node failed. The result matches the kinds of these failures.

@@ -2,6 +2,7 @@ package kvd
 
 import (
 	"cmp"
+	"context"
 	"net"
 	"net/netip"
 	"os"
@@ -33,6 +34,10 @@ type Options struct {
 
 	// Insecure allows plaintext to other addresses than loopback.
 	Insecure bool
+
+	// OnAttempt is called after each attempt of a call, with the call's context. The call waits for
+	// it, and several calls may run it at once. A panic is logged, and does not change the call.
+	OnAttempt func(context.Context, Attempt)
 }
 
 // complete fills in what is unset.

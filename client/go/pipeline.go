@@ -51,6 +51,7 @@ type flight struct {
 	encoded  []byte // A PipelineRequest with this operation alone.
 	queuedAt time.Time
 	sentAt   time.Time // Zero while it is queued.
+	reserves bool      // It waits for its turn, so its time says nothing about the node.
 	done     chan *answer
 }
 
@@ -114,7 +115,8 @@ func (p *pipeline) unpack(a *answer) (*answer, bool, error) {
 
 // enqueue encodes the request at once, so nothing reads the caller's bytes after its call.
 func (p *pipeline) enqueue(r *request, deadline time.Time) (*flight, error) {
-	f := &flight{tag: p.tags.Add(1), queuedAt: time.Now(), done: make(chan *answer, 1)}
+	f := &flight{tag: p.tags.Add(1), queuedAt: time.Now(), done: make(chan *answer, 1),
+		reserves: r.GetRead().GetReserve()}
 	r.Tag = f.tag
 	r.TimeoutMs = uint32(min(max(deadline.Sub(f.queuedAt), time.Millisecond), time.Hour) / 1e6)
 	var err error
@@ -219,10 +221,10 @@ func (p *pipeline) takeMessage() (encoded []byte) {
 		if p.open[f.tag] != nil {
 			encoded = append(encoded, f.encoded...)
 			f.sentAt, f.encoded = now, nil
+			if p.owedAt.IsZero() && !f.reserves {
+				p.owedAt = now
+			}
 		}
-	}
-	if encoded != nil && p.owedAt.IsZero() {
-		p.owedAt = now
 	}
 	clear(p.queue[:taken])
 	p.queue = p.queue[taken:]
@@ -263,8 +265,10 @@ func (p *pipeline) deliver(answers []*answer) {
 		if f.sentAt.After(p.answered) {
 			p.answered = f.sentAt
 		}
-		took, usual := int64(p.heardAt.Sub(f.sentAt)), p.usual.Load()
-		p.usual.Store(min(took, usual+(took-usual)/16))
+		if !f.reserves {
+			took, usual := int64(p.heardAt.Sub(f.sentAt)), p.usual.Load()
+			p.usual.Store(min(took, usual+(took-usual)/16))
+		}
 		f.done <- a
 	}
 	p.closeIfDrained()

@@ -26,7 +26,25 @@ const (
 
 	// OmitValues leaves out the values.
 	OmitValues
+
+	// Reverse lets a scan run in descending order. Its [Range] means the same.
+	Reverse
 )
+
+// Limit ends [Client.Scan] or [Client.Count] after so many keys, at least 1.
+func Limit(keys int) ReadOption {
+	return ^ReadOption(max(keys, 0)) // Negative, unlike the other options.
+}
+
+func limitOf(options []ReadOption) int64 {
+	limit := noLimit
+	for _, option := range options {
+		if option < 0 {
+			limit = min(limit, int64(^option))
+		}
+	}
+	return limit
+}
 
 func consistency(options []ReadOption) pb.Consistency {
 	if slices.Contains(options, Stale) {
@@ -54,36 +72,48 @@ func (c *Client) Get(ctx context.Context, key string, options ...ReadOption) (En
 	return newEntry(key, answer.GetGet()), nil
 }
 
-// Read returns 1 to 1000 distinct keys as they were at one moment. Absent keys are left out.
+// Read returns up to 1000 distinct keys as they were at one moment. Absent keys are left out.
 func (c *Client) Read(ctx context.Context, keys []string) (map[string]Entry, error) {
-	return c.read(ctx, keys, &pb.ReadRequest{})
+	keys = distinct(keys)
+	response, err := c.read(ctx, keys, &pb.ReadRequest{})
+	if err != nil {
+		return nil, err
+	}
+	entries := map[string]Entry{}
+	for i, value := range response.Values {
+		if value.Found {
+			entries[keys[i]] = newEntry(keys[i], value)
+		}
+	}
+	return entries, nil
 }
 
+// distinct returns the keys of all lists in order, each once.
+func distinct(lists ...[]string) []string {
+	keys := slices.Concat(lists...)
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}
+
+// read takes distinct keys. The response has a value for each.
 func (c *Client) read(ctx context.Context, keys []string, read *pb.ReadRequest) (
-	map[string]Entry, error) {
+	*pb.ReadResponse, error) {
 	op := operation{name: "read",
 		request: &request{Request: &pb.PipelineRequest_Operation_Read{Read: read}}}
-	if len(keys) == 0 || len(keys) > mostItems {
+	switch {
+	case len(keys) == 0:
+		return &pb.ReadResponse{}, op.failed(c.interrupted(ctx))
+	case len(keys) > mostItems:
 		return nil, op.failed(
-			invalid("an atomic read has 1 to %d keys, this one has %d", mostItems, len(keys)))
-	}
-	if slices.Contains(keys, "") {
+			invalid("an atomic read has at most %d keys, this one has %d", mostItems, len(keys)))
+	case slices.Contains(keys, ""):
 		return nil, op.failed(errEmptyKey)
 	}
 	for _, key := range keys {
 		read.Keys = append(read.Keys, []byte(key))
 	}
 	answer, err := c.run(ctx, op)
-	if err != nil {
-		return nil, err
-	}
-	entries := map[string]Entry{}
-	for i, value := range answer.GetRead().Values {
-		if value.Found {
-			entries[keys[i]] = newEntry(keys[i], value)
-		}
-	}
-	return entries, nil
+	return answer.GetRead(), err
 }
 
 // stored is what a get and a scan say about a key.

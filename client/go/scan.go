@@ -3,9 +3,15 @@ package kvd
 import (
 	"context"
 	"iter"
+	"math"
 	"slices"
 
 	"git.example.org/kvd.git/client/go/internal/pb"
+)
+
+const (
+	pageEntries       = 1000
+	noLimit     int64 = math.MaxInt64
 )
 
 // A Range is the keys that satisfy each field that is not empty.
@@ -18,12 +24,8 @@ type Range struct {
 // Scan yields the keys of a range in byte order. It holds one page at a time, and
 // [Options].Timeout applies to each page. An error is the last thing that it yields.
 func (c *Client) Scan(ctx context.Context, r Range, options ...ReadOption) iter.Seq2[Entry, error] {
-	want := pb.ScanRequest_WANT_VALUES
-	if slices.Contains(options, OmitValues) {
-		want = pb.ScanRequest_WANT_HEADS
-	}
 	return func(yield func(Entry, error) bool) {
-		for page, err := range c.pages(ctx, r, want, options) {
+		for page, err := range c.pages(ctx, r.request(options), limitOf(options)) {
 			if err != nil {
 				yield(Entry{}, err)
 			}
@@ -36,36 +38,109 @@ func (c *Client) Scan(ctx context.Context, r Range, options ...ReadOption) iter.
 	}
 }
 
+// A Page is a part of a scan.
+type Page struct {
+	Entries []Entry
+
+	// Cursor continues behind the entries, in any process, with the same range and direction. It is
+	// empty at the end of the range.
+	Cursor []byte
+}
+
+// ScanPage returns the limit keys that follow a cursor, and fewer only at the end of the range. The
+// cursor for the first page is nil.
+func (c *Client) ScanPage(ctx context.Context, r Range, limit int, cursor []byte,
+	options ...ReadOption) (Page, error) {
+	scan := r.request(options)
+	scan.After = cursor
+	var result Page
+	for page, err := range c.pages(ctx, scan, min(int64(limit), limitOf(options))) {
+		if err != nil {
+			return Page{}, err
+		}
+		for _, entry := range page.GetEntries() {
+			result.Entries = append(result.Entries, newEntry(string(entry.Key), entry))
+		}
+		result.Cursor = page.GetNext()
+	}
+	return result, nil
+}
+
 // Count returns the number of keys in a range.
 func (c *Client) Count(ctx context.Context, r Range, options ...ReadOption) (int64, error) {
+	scan, limit := r.request(options), limitOf(options)
+	scan.Want, scan.Reverse = pb.ScanRequest_WANT_COUNT, false
 	var count int64
-	for page, err := range c.pages(ctx, r, pb.ScanRequest_WANT_COUNT, options) {
+	for page, err := range c.pages(ctx, scan, limit) {
 		if err != nil {
 			return 0, err
 		}
 		count += int64(page.GetCount())
 	}
-	return count, nil
+	return min(count, limit), nil
 }
 
-func (c *Client) pages(ctx context.Context, r Range, want pb.ScanRequest_Want,
-	options []ReadOption) iter.Seq2[*pb.ScanResponse, error] {
-	return func(yield func(*pb.ScanResponse, error) bool) {
-		scan := &pb.ScanRequest{Prefix: []byte(r.Prefix), Start: []byte(r.Start),
-			End: []byte(r.End), Want: want, Consistency: consistency(options)}
-		op := operation{name: "scan", key: r.Prefix,
-			request: &request{Request: &pb.PipelineRequest_Operation_Scan{Scan: scan}}}
-		if r.End != "" && r.Start > r.End {
-			yield(nil, op.failed(invalid("the range is upside down: its start %s comes after "+
-				"its end %s; swap them", quote(r.Start), quote(r.End))))
-			return
+// DeletePrefix deletes the keys of a prefix, which must not be empty, and returns their number. It
+// is not atomic: a key that is written meanwhile may stay, and after an error some keys may be
+// deleted. [Options].Timeout applies to each step.
+func (c *Client) DeletePrefix(ctx context.Context, prefix string) (deleted int, _ error) {
+	if prefix == "" {
+		return 0, during("delete a prefix",
+			invalid("the prefix is empty, which would delete all keys; give at least 1 byte"))
+	}
+	scan := &pb.ScanRequest{Prefix: []byte(prefix), Want: pb.ScanRequest_WANT_KEYS}
+	for page, err := range c.pages(ctx, scan, noLimit) {
+		if err != nil {
+			return deleted, err
 		}
+		var keys []string
+		for _, entry := range page.GetEntries() {
+			keys = append(keys, string(entry.Key))
+		}
+		count, err := c.DeleteMany(ctx, keys)
+		if deleted += count; err != nil {
+			return deleted, err
+		}
+	}
+	return deleted, nil
+}
+
+func (r Range) request(options []ReadOption) *pb.ScanRequest {
+	scan := &pb.ScanRequest{Prefix: []byte(r.Prefix), Start: []byte(r.Start), End: []byte(r.End),
+		Want: pb.ScanRequest_WANT_VALUES, Consistency: consistency(options),
+		Reverse: slices.Contains(options, Reverse)}
+	if slices.Contains(options, OmitValues) {
+		scan.Want = pb.ScanRequest_WANT_HEADS
+	}
+	return scan
+}
+
+// pages advances scan until its range ends, or the pages have had limit keys.
+func (c *Client) pages(ctx context.Context, scan *pb.ScanRequest,
+	limit int64) iter.Seq2[*pb.ScanResponse, error] {
+	return func(yield func(*pb.ScanResponse, error) bool) {
 		for {
-			answer, err := c.run(ctx, op)
-			scan.After = answer.GetScan().GetNext()
-			if !yield(answer.GetScan(), err) || len(scan.After) == 0 {
+			page, err := c.page(ctx, scan, limit)
+			scan.After, limit = page.GetNext(), limit-int64(page.GetCount())
+			if !yield(page, err) || len(scan.After) == 0 || limit <= 0 {
 				return
 			}
 		}
 	}
+}
+
+func (c *Client) page(ctx context.Context, scan *pb.ScanRequest, limit int64) (
+	*pb.ScanResponse, error) {
+	op := operation{name: "scan", key: string(scan.Prefix),
+		request: &request{Request: &pb.PipelineRequest_Operation_Scan{Scan: scan}}}
+	if start, end := string(scan.Start), string(scan.End); end != "" && start > end {
+		return nil, op.failed(invalid("the range is upside down: its start %s comes after "+
+			"its end %s; swap them", quote(start), quote(end)))
+	}
+	if limit < 1 {
+		return nil, op.failed(invalid("the limit is not positive; give at least 1"))
+	}
+	scan.Limit = uint32(min(limit, pageEntries))
+	answer, err := c.run(ctx, op)
+	return answer.GetScan(), err
 }

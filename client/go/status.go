@@ -54,6 +54,7 @@ func isUnknownToNode(refusal *RefusedError) bool {
 	_, marked := refusal.Metadata["unknown_to_node"]
 	return refusal.Reason == ReasonBadRequest &&
 		(marked || strings.HasSuffix(refusal.Message, " this node knows") ||
+			strings.HasSuffix(refusal.Message, " has no increments; send it by itself") ||
 			strings.HasSuffix(refusal.Message, " later version than this node"))
 }
 

@@ -1,12 +1,10 @@
 package kvd
 
 import (
-	"bytes"
 	"context"
+	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
-	"slices"
 	"strconv"
 	"time"
 
@@ -15,49 +13,48 @@ import (
 
 const longestConflictPause = 500 * time.Millisecond
 
-// A Tx is one run of the function of [Client.Transact]. It is not safe for concurrent use.
-type Tx struct {
-	client  *Client
-	ctx     context.Context
-	read    map[string]Entry // An absent key has version 0.
-	written map[string]Item
-	moments int   // How many calls have filled read.
-	err     error // The first failure. It fails the run, even if the function ignores it.
-}
-
 // Transact runs a function, and commits its writes if no key that it read has changed. Otherwise it
-// runs the function again, so the function must have no other effects. If the conflicts last until
-// the deadline, it fails with [ReasonOverloaded].
+// runs the function again, so the function must have no other effects. After a conflict, the
+// transactions of a key take turns. If conflicts last until the deadline, it fails with
+// [ReasonOverloaded].
 //
-// An error of the function drops its writes, and is returned. The function never runs again after
-// an error. Separate reads may see different moments, but such a run is never committed.
+// An error or a panic of the function drops its writes, and is passed on. But separate reads may
+// see different moments, so Transact confirms them first. A changed key is a conflict. If they
+// cannot be confirmed, Transact returns that failure, which only quotes the function's.
+//
+// After an [UnknownOutcomeError], call [Client.Settle].
 func (c *Client) Transact(ctx context.Context, function func(*Tx) error) error {
 	deadline := c.deadline(ctx)
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
+	reservation := &reservation{client: c}
 	for runs := 1; ; runs++ {
 		if err := c.interrupted(ctx); err != nil {
 			return during("transaction", err)
 		}
-		began := time.Now()
-		tx := &Tx{client: c, ctx: ctx, read: map[string]Entry{}, written: map[string]Item{}}
-		if err := function(tx); err != nil {
+		began, tx := time.Now(), newTx(ctx, reservation)
+		err := tx.run(function)
+		conflict, isConflict := err.(conflictError)
+		if !isConflict {
 			return err
 		}
-		err := tx.commit()
-		conflict := as[*ConditionError](err)
-		if conflict == nil {
-			return err
-		}
-		took := time.Since(began)
+		took := time.Since(began) - reservation.waited
 		pause := rand.N(min(took<<min(runs-1, 3), longestConflictPause) + 1)
+		if len(tx.written) > 0 && reservation.expect(keysOf(tx.read)) {
+			pause = 0
+		}
 		// A commit that is cut short would have an unknown outcome.
 		if pause+2*took+leastTime >= time.Until(deadline) {
-			return during("transaction", tooManyConflicts(conflict.Key, runs))
+			return during("transaction", tooManyConflicts(conflict.key, runs))
 		}
 		c.sleep(ctx, pause)
 	}
 }
+
+// A conflictError ends a run, and never leaves Transact.
+type conflictError struct{ key string }
+
+func (e conflictError) Error() string { return "key " + quote(e.key) + " has changed" }
 
 func tooManyConflicts(key string, runs int) error {
 	message := fmt.Sprintf("the transaction ran %d times, and each time another write came first, "+
@@ -66,98 +63,25 @@ func tooManyConflicts(key string, runs int) error {
 		Metadata: map[string]string{"conflicts": strconv.Itoa(runs)}}
 }
 
-// Get returns the value of a key, or [ErrNotFound]. It sees the writes of this run, and gives the
-// same answer for a key that it has read before.
-func (tx *Tx) Get(key string) ([]byte, error) {
-	values, err := tx.GetMany([]string{key})
-	value, found := values[key]
-	if err == nil && !found {
-		return nil, ErrNotFound
+// Settle decides an [UnknownOutcomeError] of [Client.Transact], by sending the same commit again.
+// If that is committed, the last run of the function has taken effect once. If not, it never will,
+// and the transaction may begin anew. Otherwise the error is an unknown outcome to settle later.
+func (c *Client) Settle(ctx context.Context, failure error) (committed bool, _ error) {
+	unknown := as[*UnknownOutcomeError](failure)
+	if unknown == nil || unknown.commit == nil {
+		return false, during("settle",
+			invalid("give it an UnknownOutcomeError of Transact, not: %v", failure))
 	}
-	return value, err
-}
-
-// GetMany is like [Tx.Get], with one call for all keys. Absent keys are left out.
-func (tx *Tx) GetMany(keys []string) (map[string][]byte, error) {
-	if tx.fetch(keys); tx.err != nil {
-		return nil, tx.err
+	op := operation{name: "settle", id: unknown.commit.RequestId, isRepeat: true,
+		commit: unknown.commit}
+	err := c.commit(ctx, op, &pb.TransactRequest{Items: op.commit.Items, RequestId: op.id})
+	if err == nil || errors.Is(err, ErrConditionFailed) {
+		return err == nil, nil
 	}
-	values := map[string][]byte{}
-	for _, key := range keys {
-		own, isWritten := tx.written[key]
-		if put := own.write.GetPut(); put != nil {
-			values[key] = bytes.Clone(put.Value)
-		} else if !isWritten && tx.read[key].Version != 0 {
-			values[key] = bytes.Clone(tx.read[key].Value)
-		}
+	if as[*UnknownOutcomeError](err) != nil {
+		return false, err
 	}
-	return values, nil
-}
-
-func (tx *Tx) fetch(keys []string) {
-	unknown := slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
-		_, isRead := tx.read[key]
-		_, isWritten := tx.written[key]
-		return isRead || isWritten
-	})
-	if tx.err != nil || len(unknown) == 0 {
-		return
-	}
-	slices.Sort(unknown)
-	unknown = slices.Compact(unknown)
-	entries, err := tx.client.Read(tx.ctx, unknown)
-	for _, key := range unknown {
-		tx.read[key] = entries[key]
-	}
-	tx.moments, tx.err = tx.moments+1, err
-}
-
-// Put sets a key at the commit. It takes an expiry option, but no condition.
-func (tx *Tx) Put(key string, value []byte, options ...WriteOption) {
-	item := Put(key, bytes.Clone(value), options...)
-	if w := item.write; w.IfVersion != nil || w.IfValue != nil || w.IfExists != nil {
-		item.err = invalid("a put of a function takes no condition; get the key instead")
-	}
-	tx.written[key] = item
-}
-
-// Delete removes a key at the commit.
-func (tx *Tx) Delete(key string) { tx.written[key] = Delete(key) }
-
-// commit reports a conflict as a ConditionError.
-func (tx *Tx) commit() error {
-	if tx.err != nil {
-		return tx.err
-	}
-	if len(tx.written) == 0 {
-		return tx.confirmReads()
-	}
-	for key, entry := range tx.read {
-		if _, isWritten := tx.written[key]; !isWritten {
-			tx.written[key] = Check(key)
-		}
-		tx.written[key].write.IfVersion = &entry.Version
-	}
-	var items []Item
-	for _, key := range slices.Sorted(maps.Keys(tx.written)) {
-		items = append(items, tx.written[key])
-	}
-	return tx.client.Commit(tx.ctx, items)
-}
-
-func (tx *Tx) confirmReads() error {
-	if tx.moments <= 1 {
-		return nil
-	}
-	keys := slices.Collect(maps.Keys(tx.read))
-	now, err := tx.client.read(tx.ctx, keys, &pb.ReadRequest{OmitValues: true})
-	if err != nil {
-		return err
-	}
-	for key, entry := range tx.read {
-		if now[key].Version != entry.Version {
-			return &ConditionError{key, now[key].Version}
-		}
-	}
-	return nil
+	// A refusal of the repetition says nothing about the first commit.
+	return false, &UnknownOutcomeError{RequestID: unknown.RequestID, why: err.Error(),
+		cause: c.interrupted(ctx), commit: op.commit}
 }

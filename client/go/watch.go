@@ -1,6 +1,7 @@
 package kvd
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"iter"
@@ -74,6 +75,7 @@ type Event struct {
 // ends with an error when ctx ends, the client is closed, or a node refuses it for good. A slow
 // loop costs no memory: it gets the newest state of each key instead of every change.
 func (c *Client) Watch(ctx context.Context, options WatchOptions) iter.Seq2[Update, error] {
+	options.Resume = bytes.Clone(options.Resume)
 	return func(yield func(Update, error) bool) {
 		op := operation{name: "watch", key: options.Prefix + options.Key}
 		if options.Prefix != "" && options.Key != "" {
@@ -81,11 +83,12 @@ func (c *Client) Watch(ctx context.Context, options WatchOptions) iter.Seq2[Upda
 			return
 		}
 		w := newWatcher(c, options.request(), func(err error) {
-			if options.OnOutage != nil {
+			if options.OnOutage != nil && c.interrupted(ctx) == nil {
 				options.OnOutage(op.failed(err))
 			}
 		})
 		defer w.close()
+		defer c.nodes.warnIfUnreached().Stop()
 		for {
 			update, err := w.next(ctx)
 			if !yield(update, op.failed(err)) || err != nil {

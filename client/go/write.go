@@ -11,7 +11,7 @@ import (
 // even if it had an expiry time.
 func (c *Client) Put(ctx context.Context, key string, value []byte, options ...WriteOption) (
 	version uint64, err error) {
-	result, err := c.write(ctx, "put", Put(key, value, options...))
+	result, err := c.write(ctx, "put", putWithoutCopy(key, value, options))
 	return result.GetVersion(), err
 }
 
@@ -26,8 +26,7 @@ func (c *Client) Delete(ctx context.Context, key string, options ...WriteOption)
 // 0. Without an expiry option the key keeps its expiry time.
 func (c *Client) Increment(ctx context.Context, key string, by int64, options ...WriteOption) (
 	sum int64, err error) {
-	increment := &pb.KeyWrite_Increment_{Increment: &pb.KeyWrite_Increment{By: &by}}
-	result, err := c.write(ctx, "increment", newItem(key, &pb.KeyWrite{Action: increment}, options))
+	result, err := c.write(ctx, "increment", Increment(key, by, options...))
 	return result.GetSum(), err
 }
 

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	_ "go.opentelemetry.io/otel/sdk/trace/tracetest" // Puts it into the cache, for a recipe.
+
 	"git.example.org/kvd.git/client/go/internal/testnode"
 )
 
@@ -63,7 +65,7 @@ func shell(t *testing.T, files map[string]string, script string) string {
 	return string(output)
 }
 
-func TestEveryRecipeRunsWithTheModuleOfACheckout(t *testing.T) {
+func TestEveryRecipeRunsWithTheModuleOfACheckoutBesideGeneratedStubs(t *testing.T) {
 	_, recipes := examples()
 	calls := string(must(os.ReadFile("testdata/recipes.go")))
 	functions := regexp.MustCompile(`(?m)^func (\w+\()`)
@@ -73,7 +75,11 @@ func TestEveryRecipeRunsWithTheModuleOfACheckout(t *testing.T) {
 		}
 	}
 	shell(t, map[string]string{"recipes.go": recipes, "main.go": calls}, `
-		go mod edit -replace "$module=$library"
+		cp "$library"/../../tests/clients/go/go.{mod,sum} .
+		go mod edit -module example -replace "$module=$library"
+		go build google.golang.org/protobuf/cmd/protoc-gen-go
+		protoc -I "$library/../../proto" --plugin=./protoc-gen-go --go_out=. \
+			kvd/v1/kv.proto kvd/v1/cluster.proto
 		go run .`)
 }
 

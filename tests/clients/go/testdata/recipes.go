@@ -9,6 +9,10 @@ import (
 	"log"
 	"time"
 
+	"go.opentelemetry.io/otel/sdk/trace"
+	"go.opentelemetry.io/otel/sdk/trace/tracetest"
+
+	_ "example/kvd/v1" // A user's own stubs must not clash with those of the client.
 	kvd "git.example.org/kvd.git/client/go"
 )
 
@@ -29,9 +33,20 @@ func main() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	c := must(kvd.Open(ctx, kvd.Options{}))
+	expect("<nil>", c.WaitReady(ctx))
 	single(ctx, c)
 	locks(ctx, c)
 	several(ctx, c)
+	traced(ctx)
+}
+
+func traced(ctx context.Context) {
+	spans := tracetest.NewSpanRecorder()
+	tracer := trace.NewTracerProvider(trace.WithSpanProcessor(spans)).Tracer("test")
+	ctx, parent := tracer.Start(ctx, "parent")
+	must(must(OpenTraced(ctx, tracer)).Put(ctx, "traced", nil))
+	span := spans.Ended()[0]
+	expect("kvd put true", span.Name(), span.Parent().Equal(parent.SpanContext()))
 }
 
 func single(ctx context.Context, c *kvd.Client) {
@@ -56,6 +71,10 @@ func locks(ctx context.Context, c *kvd.Client) {
 	})
 	expect("true", errors.Is(err, kvd.ErrLockHeld))
 
+	lock := must(c.Lock(ctx, "lock"))
+	expect("<nil> <nil>", Publish(ctx, c, lock, nil), lock.Unlock(ctx))
+	expect("true", errors.Is(Publish(ctx, c, lock, nil), kvd.ErrConditionFailed))
+
 	leader := ""
 	expect("<nil>", Campaign(ctx, c, "host:80", func(ctx context.Context, _ uint64) {
 		leader, _ = LeaderOf(must(c.Mirror(ctx, "election/", kvd.MirrorOptions{})))
@@ -74,6 +93,10 @@ func several(ctx context.Context, c *kvd.Client) {
 	expect("<nil>", Transfer(ctx, c, "bank/a", "bank/b", 70))
 	expect("bank/a cannot pay 70 to bank/b", Transfer(ctx, c, "bank/a", "bank/b", 70))
 	expect("[bank/a bank/b]", said(Keys(ctx, c, "bank/")))
+
+	expect("true true", said(Order(ctx, c, "1")), said(Order(ctx, c, "2")))
+	expect("2", string(must(c.Get(ctx, "open-orders")).Value))
+	expect("orders/2", must(LastOrders(ctx, c, nil)).Entries[0].Key)
 
 	following, stop := context.WithCancel(ctx)
 	defer stop()

@@ -35,11 +35,13 @@ func (t *table[K, V]) get(key K) V {
 }
 
 var (
-	clients table[string, *kvd.Client]
-	mirrors table[string, *kvd.Mirror]
-	calls   table[int, *call]
-	locks   table[int, *kvd.Lock]
-	printer = log.New(os.Stdout, "", 0)
+	clients     table[string, *kvd.Client]
+	mirrors     table[string, *kvd.Mirror]
+	calls       table[int, *call]
+	locks       table[int, *kvd.Lock]
+	failures    table[int, error] // Of transfers.
+	attemptLogs table[string, *attemptLog]
+	printer     = log.New(os.Stdout, "", 0)
 )
 
 func main() {
@@ -83,6 +85,10 @@ func describe(err error) object {
 		}
 	case errors.As(err, &refused):
 		described["kind"], described["reason"] = "refused", refused.Reason
+	case errors.Is(err, kvd.ErrLockLost):
+		described["kind"] = "lock_lost"
+	case errors.Is(err, errWrongTotal):
+		described["kind"] = "function"
 	case errors.Is(err, kvd.ErrInvalid), errors.Is(err, kvd.ErrClosed):
 		described["kind"] = "bad_input"
 	case errors.Is(err, kvd.ErrUnreachable):

@@ -18,19 +18,24 @@ type request struct {
 	CertFile           string `json:"cert_file"`
 	KeyFile            string `json:"key_file"`
 	FromNow            bool   `json:"from_now"`
-	By                 int64  `json:",string"`
+	GateBetween        bool   `json:"gate_between"`
+	RecordAttempts     bool   `json:"record_attempts"`
+	Total              *int64 `json:",string"`
+	Guard, Limit       *int
+	Reverse            bool
 	Amount             json.Number
 	Stale, Gated       bool
 	Keys               [][]byte
 	Items              []item
-	From, To           []byte
+	From, To, Count    []byte
 	Prefix, Start, End []byte
-	Resume             []byte
+	Resume, Cursor     []byte
 }
 
 type item struct {
 	Action      string
 	Key, Value  []byte
+	By          int64   `json:",string"`
 	IfVersion   *uint64 `json:"if_version,string"`
 	IfValue     *[]byte `json:"if_value"`
 	IfExists    *bool   `json:"if_exists"`
@@ -55,13 +60,36 @@ func (r request) items() (items []kvd.Item) {
 	others := map[string]func(string, ...kvd.WriteOption) kvd.Item{
 		"delete": kvd.Delete, "touch": kvd.Touch, "check": kvd.Check}
 	for _, i := range r.Items {
-		if i.Action == "put" {
+		switch i.Action {
+		case "put":
 			items = append(items, kvd.Put(string(i.Key), i.Value, i.options()...))
-		} else {
+		case "increment":
+			items = append(items, kvd.Increment(string(i.Key), i.By, i.options()...))
+		default:
 			items = append(items, others[i.Action](string(i.Key), i.options()...))
 		}
 	}
+	if r.Guard != nil {
+		items = append(items, locks.get(*r.Guard).Guard())
+	}
 	return items
+}
+
+func (r request) keyRange() kvd.Range {
+	return kvd.Range{Prefix: string(r.Prefix), Start: string(r.Start), End: string(r.End)}
+}
+
+func (r request) readOptions() (options []kvd.ReadOption) {
+	if r.Stale {
+		options = append(options, kvd.Stale)
+	}
+	if r.Reverse {
+		options = append(options, kvd.Reverse)
+	}
+	if r.Limit != nil {
+		options = append(options, kvd.Limit(*r.Limit))
+	}
+	return options
 }
 
 func (i item) options() (options []kvd.WriteOption) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 
 	kvd "git.example.org/kvd.git/client/go"
 )
@@ -49,8 +48,20 @@ func (c *call) serve() (object, error) {
 		return written(object{"written": true}, client.Commit(ctx, c.items(), c.options()...))
 	case "transfer":
 		return object{}, c.transfer(ctx, client)
+	case "settle":
+		committed, err := client.Settle(ctx, failures.get(c.Target))
+		return object{"committed": committed}, err
 	case "scan":
 		return c.scan(ctx, client)
+	case "scan_page":
+		return c.scanPage(ctx, client)
+	case "delete_prefix":
+		deleted, err := client.DeletePrefix(ctx, string(c.Prefix))
+		return object{"deleted": deleted}, err
+	case "wait_ready":
+		return object{}, client.WaitReady(ctx)
+	case "attempts":
+		return object{"attempts": attemptLogs.get(c.Client).all()}, nil
 	case "watch":
 		return object{}, c.watch(client)
 	case "mirror":
@@ -89,6 +100,10 @@ func (c *call) open() error {
 	if files != (kvd.TLS{}) {
 		options.TLS = &files
 	}
+	attemptLogs.set(c.Client, &attemptLog{})
+	if c.RecordAttempts {
+		options.OnAttempt = attemptLogs.get(c.Client).add
+	}
 	client, err := kvd.Open(c.ctx, options)
 	clients.set(c.Client, client)
 	return err
@@ -119,11 +134,7 @@ func written(result object, err error) (object, error) {
 }
 
 func (c *call) get(ctx context.Context, client *kvd.Client) (object, error) {
-	var options []kvd.ReadOption
-	if c.Stale {
-		options = append(options, kvd.Stale)
-	}
-	entry, err := client.Get(ctx, string(c.Key), options...)
+	entry, err := client.Get(ctx, string(c.Key), c.readOptions()...)
 	if errors.Is(err, kvd.ErrNotFound) {
 		return object{"found": false}, nil
 	}
@@ -157,49 +168,27 @@ func (c *call) increments(ctx context.Context, client *kvd.Client) (_ object, fa
 	return object{"sums": sums}, failure
 }
 
-func (c *call) transfer(ctx context.Context, client *kvd.Client) error {
-	amount, err := c.Amount.Int64()
-	if err != nil {
-		return err
-	}
-	runs := 0
-	return client.Transact(ctx, func(tx *kvd.Tx) error {
-		from, fromErr := balance(tx, c.From)
-		to, toErr := balance(tx, c.To)
-		if err := cmp.Or(fromErr, toErr); err != nil {
-			return err
-		}
-		runs++
-		c.print("note", object{"run": runs})
-		if c.Gated && runs == 1 {
-			<-c.proceed
-		}
-		tx.Put(string(c.From), fmt.Append(nil, from-amount))
-		tx.Put(string(c.To), fmt.Append(nil, to+amount))
-		return nil
-	})
-}
-
-func balance(tx *kvd.Tx, key []byte) (int64, error) {
-	value, err := tx.Get(string(key))
-	if errors.Is(err, kvd.ErrNotFound) {
-		return 0, nil
-	} else if err != nil {
-		return 0, err
-	}
-	return strconv.ParseInt(string(value), 10, 64)
-}
-
 func (c *call) scan(ctx context.Context, client *kvd.Client) (object, error) {
 	entries := []object{}
-	keys := kvd.Range{Prefix: string(c.Prefix), Start: string(c.Start), End: string(c.End)}
-	for entry, err := range client.Scan(ctx, keys) {
+	for entry, err := range client.Scan(ctx, c.keyRange(), c.readOptions()...) {
 		if err != nil {
 			return nil, err
 		}
 		entries = append(entries, encode(entry))
 	}
 	return object{"entries": entries}, nil
+}
+
+func (c *call) scanPage(ctx context.Context, client *kvd.Client) (object, error) {
+	page, err := client.ScanPage(ctx, c.keyRange(), *c.Limit, c.Cursor, c.readOptions()...)
+	entries := []object{}
+	for _, entry := range page.Entries {
+		entries = append(entries, encode(entry))
+	}
+	if len(page.Cursor) == 0 {
+		return object{"entries": entries}, err
+	}
+	return object{"entries": entries, "cursor": page.Cursor}, err
 }
 
 func (c *call) watch(client *kvd.Client) error {

@@ -1,0 +1,211 @@
+package kvd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+func panicOf(function func()) (cause any) {
+	defer func() { cause = recover() }()
+	function()
+	return nil
+}
+
+func TestAFailureOnReadsOfTwoMomentsIsAConflict(t *testing.T) {
+	for name, fail := range map[string]func(*Tx) error{
+		"error":     func(*Tx) error { return ErrNotFound },
+		"panic":     func(*Tx) error { panic("torn") },
+		"bad write": func(tx *Tx) error { tx.Delete(""); return nil },
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, prefix := open(t)
+			equal(t, c.Transact(ctx, func(tx *Tx) error {
+				if _, err := tx.Get(prefix + "a"); err == nil {
+					return nil
+				}
+				must(c.Put(ctx, prefix+"a", nil))
+				tx.Get(prefix + "b")
+				return fail(tx)
+			}), nil)
+		})
+	}
+}
+
+func TestAPanicOnConfirmedReadsIsPassedOn(t *testing.T) {
+	c, prefix := open(t)
+	equal(t, panicOf(func() {
+		c.Transact(ctx, func(tx *Tx) error {
+			tx.Get(prefix + "a")
+			tx.Get(prefix + "b")
+			panic("own")
+		})
+	}), "own")
+}
+
+func TestAnErrorOnUnconfirmedReadsIsOnlyQuoted(t *testing.T) {
+	c, prefix := open(t)
+	err := c.Transact(ctx, func(tx *Tx) error {
+		defer c.Close()
+		tx.Get(prefix + "a")
+		return errorOf(tx.Get(prefix + "b"))
+	})
+	fails(t, err, ErrClosed, "key not found")
+	equal(t, errors.Is(err, ErrNotFound), false)
+}
+
+func TestATxIsNotUsableAfterItsFunction(t *testing.T) {
+	c, key := open(t)
+	var kept *Tx
+	equal(t, c.Transact(ctx, func(tx *Tx) error { kept = tx; return nil }), nil)
+	fails(t, errorOf(kept.Get(key)), ErrInvalid, "has returned")
+	equal[any](t, panicOf(func() { kept.Put(key, nil) }), errTxOver)
+	equal[any](t, panicOf(func() { kept.Delete(key) }), errTxOver)
+	equal[any](t, panicOf(func() { kept.Increment(key, 1) }), errTxOver)
+}
+
+func TestAnIncrementCombinesWithTheOtherWritesOfItsRun(t *testing.T) {
+	c, key := open(t)
+	for want, write := range map[string]func(*Tx){
+		"13": func(tx *Tx) { tx.Increment(key, 1); tx.Increment(key, 2) },
+		"7":  func(tx *Tx) { tx.Put(key, []byte("5")); tx.Increment(key, 2) },
+		"-2": func(tx *Tx) { tx.Delete(key); tx.Increment(key, -2) },
+		"x":  func(tx *Tx) { tx.Increment(key, 2); tx.Put(key, []byte("x")) },
+	} {
+		must(c.Put(ctx, key, []byte("10")))
+		equal(t, c.Transact(ctx, func(tx *Tx) error {
+			write(tx)
+			equal(t, string(must(tx.Get(key))), want)
+			return nil
+		}), nil)
+		equal(t, string(must(c.Get(ctx, key)).Value), want)
+	}
+}
+
+func TestAnImpossibleIncrementFailsItsTransaction(t *testing.T) {
+	c, key := open(t)
+	for _, value := range []string{"", "x", "+1", fmt.Sprint(int64(math.MaxInt64))} {
+		err := c.Transact(ctx, func(tx *Tx) error {
+			tx.Put(key, []byte(value))
+			tx.Increment(key, 1)
+			return nil
+		})
+		equal(t, hasReason(err, ReasonBadRequest), true)
+	}
+	equal(t, errorOf(c.Get(ctx, key)), ErrNotFound)
+}
+
+func TestOnlyAnAnswerSettlesAnUnknownOutcome(t *testing.T) {
+	limited, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var next atomic.Pointer[answer]
+	var firstID atomic.Value
+	c := openFake(t, func(r *request) *answer {
+		id := formatRequestID(r.GetTransact().RequestId)
+		if firstID.CompareAndSwap(nil, id) {
+			cancel()
+			return refuse("OUTCOME_UNKNOWN", "")
+		}
+		equal(t, id, firstID.Load().(string))
+		return &answer{Result: next.Load().Result}
+	})
+	next.Store(refuse(ReasonDiskFull, "full"))
+	err := c.Transact(limited, func(tx *Tx) error { tx.Delete("k"); return nil })
+	fails(t, err, context.Canceled, "Settle")
+	_, err = c.Settle(ctx, err)
+	equal(t, as[*RefusedError](err), nil)
+	for _, isWritten := range []bool{true, false} {
+		next.Store(answerCommit(isWritten))
+		equal(t, must(c.Settle(ctx, err)), isWritten)
+	}
+}
+
+// openContended returns a client whose first commit conflicts, and a function that takes the
+// requests which it has sent. The node refuses the reads for which refusal gives a reason.
+func openContended(t *testing.T, refusal func(*request) Reason) (*Client, func() []string) {
+	var mu sync.Mutex
+	var seen []string
+	commits := 0
+	c := openFake(t, func(r *request) *answer {
+		mu.Lock()
+		defer mu.Unlock()
+		if commit := r.GetTransact(); commit != nil {
+			seen = append(seen, fmt.Sprintf("commit [%d]%s", len(commit.Items), commit.Reservation))
+			commits++
+			return answerCommit(commits > 1)
+		}
+		read := r.GetRead()
+		verb := map[bool]string{false: "read", true: "reserve"}[read.Reserve]
+		seen = append(seen, fmt.Sprintf("%s %s%s", verb, read.Keys, read.Reservation))
+		if refusal != nil && refusal(r) != "" {
+			return refuse(refusal(r), "")
+		}
+		return answerRead(read)
+	})
+	return c, func() (taken []string) {
+		mu.Lock()
+		defer mu.Unlock()
+		taken, seen = seen, nil
+		return slices.Compact(taken) // Without the repetitions after a slow answer.
+	}
+}
+
+// deleting returns a function that gets and deletes a list of keys, in each run the next one.
+func deleting(lists ...[]string) func(*Tx) error {
+	return func(tx *Tx) error {
+		for _, key := range lists[0] {
+			tx.Get(key)
+			tx.Delete(key)
+		}
+		lists = lists[1:]
+		return nil
+	}
+}
+
+var both = []string{"a", "b"}
+
+func TestTheRunAfterAConflictReservesAllKeysAndReleasesTheUnusedToo(t *testing.T) {
+	c, sent := openContended(t, nil)
+	equal(t, c.Transact(ctx, deleting(both, []string{"a", "c"})), nil)
+	equal(t, sent(), []string{"read [a]", "read [b]", "commit [2]",
+		"reserve [a b]", "reserve [c]token", "commit [3]token"})
+}
+
+func TestARunThatDoesNotCommitReleasesItsHotKeys(t *testing.T) {
+	c, sent := openContended(t, nil)
+	c.hot.add(both, time.Now().Add(patience))
+	equal(t, c.Transact(ctx, func(tx *Tx) error { return errorOf(tx.Get("a")) }), ErrNotFound)
+	equal(t, sent(), []string{"reserve [a]", "read [a]token"})
+}
+
+func TestACallThatMayNotReserveGoesWithout(t *testing.T) {
+	c, sent := openContended(t, func(r *request) Reason {
+		return map[bool]Reason{true: ReasonPermissionDenied}[r.GetRead().Reserve]
+	})
+	equal(t, c.Transact(ctx, deleting(both, both)), nil)
+	equal(t, sent()[3:], []string{"reserve [a b]", "read [a b]", "commit [2]"})
+}
+
+func TestKeysThatAreTooLargeTogetherAreReservedOneByOne(t *testing.T) {
+	c, sent := openContended(t, func(r *request) Reason {
+		return map[int]Reason{2: ReasonBadRequest}[len(r.GetRead().Keys)]
+	})
+	equal(t, c.Transact(ctx, deleting(both, both)), nil)
+	equal(t, sent()[4:], []string{"reserve [a]", "reserve [b]token", "commit [2]token"})
+}
+
+func TestHotKeysAreBoundedInNumberAndTime(t *testing.T) {
+	hot, now := hotKeys{until: map[string]time.Time{}}, time.Now()
+	for i := range 2000 {
+		hot.add([]string{fmt.Sprint(i)}, now)
+	}
+	equal(t, len(hot.until), mostHotKeys)
+	equal(t, hot.hasAny([]string{"1999"}, now), true)
+	equal(t, hot.hasAny([]string{"1999"}, now.Add(hotFor)), false)
+}

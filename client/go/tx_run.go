@@ -1,0 +1,137 @@
+package kvd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"git.example.org/kvd.git/client/go/internal/pb"
+)
+
+// run calls the function once, and commits or drops its writes. It may return a conflictError.
+func (tx *Tx) run(function func(*Tx) error) (err error) {
+	defer func() {
+		if hasReturned := tx.isOver.Swap(true); hasReturned {
+			return
+		}
+		// A panic on confirmed reads is not recovered at all, so it keeps its stack.
+		if err = tx.confirm(); err != nil {
+			err = unconfirmed(err, fmt.Errorf("panic: %v", recover()))
+		}
+	}()
+	err = function(tx)
+	tx.isOver.Store(true)
+	switch {
+	case err != nil:
+		return tx.abandon(err)
+	case tx.err != nil:
+		return tx.abandon(tx.err)
+	case len(tx.written) == 0 && len(tx.required) == 0:
+		return tx.confirm()
+	}
+	return tx.commit()
+}
+
+// abandon returns the failure of a run, unless reads from different moments may have caused it.
+func (tx *Tx) abandon(failure error) error {
+	if errors.Is(failure, context.Canceled) || errors.Is(failure, tx.client.interrupted(tx.ctx)) {
+		return failure
+	}
+	if isOutage(tx.err) && errors.Is(failure, tx.err) {
+		return failure
+	}
+	if err := tx.confirm(); err != nil {
+		return unconfirmed(err, failure)
+	}
+	return failure
+}
+
+// unconfirmed does not wrap the failure, or errors.Is would report a state that never existed.
+func unconfirmed(err, failure error) error {
+	if _, isConflict := err.(conflictError); isConflict {
+		return err
+	}
+	return fmt.Errorf("%w; the transaction has failed on reads that are not confirmed: %v",
+		err, failure)
+}
+
+// confirm ends a run that does not commit. It checks that the reads show one moment, and releases
+// their keys.
+func (tx *Tx) confirm() error {
+	keys := keysOf(tx.fetched)
+	if len(keys) > mostItems {
+		keys = keysOf(tx.read)
+	}
+	if tx.moments <= 1 {
+		if tx.reservation.isHeld {
+			ctx, cancel := context.WithTimeout(tx.ctx, reservationLasts)
+			defer cancel()
+			tx.reservation.release(ctx, keys) // If this fails, the reservation lapses.
+		}
+		return nil
+	}
+	now, err := tx.reservation.release(tx.ctx, keys)
+	for i, value := range now.GetValues() {
+		if seen := tx.read[keys[i]]; seen != nil && seen.Version != value.Version {
+			return conflictError{keys[i]}
+		}
+	}
+	return err
+}
+
+func (tx *Tx) commit() error {
+	op, items, err := newBatch("transaction", tx.items(tx.reservation.isHeld), nil)
+	if err != nil { // The unused keys may be what breaks a limit.
+		op, items, err = newBatch("transaction", tx.items(false), nil)
+	}
+	if err != nil {
+		return tx.abandon(op.failed(err))
+	}
+	op.commit = &pb.TransactRequest{Items: items, RequestId: op.id,
+		Reservation: tx.reservation.token}
+	err = tx.client.commit(tx.ctx, op, op.commit)
+	if failed := as[*ConditionError](err); failed != nil {
+		return tx.explain(failed)
+	}
+	if as[*RefusedError](err) != nil && !isOutage(err) {
+		return tx.abandon(err)
+	}
+	return err
+}
+
+// items returns the writes with their conditions. withUnused adds checks of the keys that were
+// fetched in vain, by which the commit ends their reservation.
+func (tx *Tx) items(withUnused bool) (items []Item) {
+	for _, key := range distinct(keysOf(tx.written), keysOf(tx.fetched), keysOf(tx.required)) {
+		item, isWritten := tx.written[key]
+		if !isWritten {
+			item = Check(key)
+		}
+		seen, lock := tx.read[key], tx.required[key]
+		isUnused := !isWritten && seen == nil && lock == nil
+		if seen != nil || isUnused {
+			item.write.IfVersion = &tx.fetched[key].Version
+		}
+		if lock != nil {
+			item.write.IfValue = lock.value
+		}
+		if withUnused || !isUnused {
+			items = append(items, item)
+		}
+	}
+	return items
+}
+
+// explain tells a lost lock from a conflict. If the run has read the key of its lock, a renewal is
+// a conflict too.
+func (tx *Tx) explain(failed *ConditionError) error {
+	seen, lock := tx.read[failed.Key], tx.required[failed.Key]
+	if lock != nil && (seen == nil || seen.Version == failed.ActualVersion) {
+		return lock.lost(whyGone + "; the transaction is not written")
+	}
+	return conflictError{failed.Key}
+}
+
+func keysOf[V any](byKey map[string]V) []string { return slices.Collect(maps.Keys(byKey)) }
