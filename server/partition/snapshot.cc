@@ -338,7 +338,8 @@ StatusOr<StateDigest> DigestOf(PartitionId partition, const storage::PartitionSn
     }
     return !is_cancelled();
   };
-  KVD_RETURN_IF_ERROR(stored.OpenRange({})->Visit(stored.applied().generation, add));
+  KVD_RETURN_IF_ERROR(
+      stored.OpenRange({})->Visit(stored.applied().generation, Direction::kForward, add));
   if (is_cancelled()) return MakeStatus(StatusCode::kCancelled, "the node stops");
   KVD_RETURN_IF_ERROR(CheckComplete(partition, stored.applied(), keys));
   return StateDigest{digest.hash(), {keys.all, bytes}};

@@ -33,10 +33,11 @@ class IndexReader {
   // As RangeReader::Applied().
   [[nodiscard]] virtual StatusOr<AppliedRecord> Applied(PartitionId partition) const = 0;
 
-  // Visits the entries of `range` in order of key, until `visit` returns false or fails. Returns
+  // Visits the entries of `range` in `direction`, until `visit` returns false or fails. Returns
   // false if it gave up before that, among many deleted entries.
   using Visitor = std::function<StatusOr<bool>(const IndexEntry&)>;
-  [[nodiscard]] virtual StatusOr<bool> Visit(const KeyRange& range, const Visitor& visit) const = 0;
+  [[nodiscard]] virtual StatusOr<bool> Visit(const KeyRange& range, Direction direction,
+                                             const Visitor& visit) const = 0;
 
   enum class Cache : bool { kLeave, kFill };
   [[nodiscard]] virtual StatusOr<std::optional<StoredValue>> Get(const IndexEntry& entry,

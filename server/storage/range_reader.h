@@ -21,7 +21,7 @@ struct RangeRecord {
   std::string_view key;
 
   // The value's metadata. nullopt if this record only reports progress through many deleted keys.
-  // All keys below `key` have then been visited, and `key` is above the start of the range.
+  // All keys before `key` have then been visited, and a read that resumes at `key` has advanced.
   std::optional<StoredHead> head = {};
   std::string_view value = {};
 };
@@ -38,10 +38,11 @@ class RangeReader {
   // May block on the disk.
   [[nodiscard]] virtual StatusOr<AppliedRecord> Applied() const = 0;
 
-  // Visits the records in order, expired ones too, until `visit` returns false. May block on the
-  // disk. REQUIRES: `generation` is the generation in Applied().
+  // Visits the records in `direction`, expired ones too, until `visit` returns false. May block on
+  // the disk. REQUIRES: `generation` is the generation in Applied().
   using Visitor = std::function<bool(const RangeRecord&)>;
-  [[nodiscard]] virtual Status Visit(Generation generation, const Visitor& visit) const = 0;
+  [[nodiscard]] virtual Status Visit(Generation generation, Direction direction,
+                                     const Visitor& visit) const = 0;
 
   // All transactions of a generation, whatever the range is, in order of index.
   [[nodiscard]] virtual StatusOr<std::vector<StoredTransaction>> Transactions(

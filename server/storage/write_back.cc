@@ -45,8 +45,9 @@ class WriteBackStore::CachedIndex final : public IndexReader {
     return behind_->Applied(partition);
   }
 
-  [[nodiscard]] StatusOr<bool> Visit(const KeyRange& range, const Visitor& visit) const override {
-    return behind_->Visit(range, visit);
+  [[nodiscard]] StatusOr<bool> Visit(const KeyRange& range, Direction direction,
+                                     const Visitor& visit) const override {
+    return behind_->Visit(range, direction, visit);
   }
 
   [[nodiscard]] StatusOr<std::optional<StoredValue>> Get(const IndexEntry& entry,

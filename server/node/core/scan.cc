@@ -19,9 +19,10 @@ constexpr uint32_t kDefaultScanBytes = 1U << 20U;
 // The longest range bound: the longest key of any cluster, plus one byte to point just after it.
 constexpr size_t kMaxBoundBytes = 4096 + 1;
 
-// Resume token layout: format u8 | checksum u64 | log index u64 (snapshot scans only) | key.
+// Resume token layout: format u8 | checksum u64 | log index u64 (snapshot scans only) | bound.
 constexpr uint8_t kTokenFormat = 1;
 constexpr uint8_t kSnapshotTokenFormat = 2;
+constexpr uint8_t kReverseTokenFormat = 4;
 constexpr size_t kTokenHeaderBytes = 9;
 
 // Cut token layout: format u8 | partition u32 | cut u64 | log index u64 | votes u64 | checksum u32.
@@ -62,17 +63,22 @@ uint64_t FingerprintOf(const Scan& scan) {
   return Hash64(fields.bytes());
 }
 
-// Moves the start of `scan` to the token's position. Returns false if the token is invalid.
+uint8_t TokenFormatOf(const ScanQuery& query) {
+  if (query.snapshot) return kSnapshotTokenFormat;
+  return query.direction == Direction::kForward ? kTokenFormat : kReverseTokenFormat;
+}
+
+// Moves the origin of `scan` to the token's position. Returns false if the token is invalid.
 bool ResumeAt(Scan& scan, std::string_view token) {
   const size_t header = kTokenHeaderBytes + (scan.query.snapshot ? sizeof(Index) : 0);
   if (token.size() <= header) return false;
-  const std::string_view key = token.substr(header);
-  if (key.size() > kMaxBoundBytes || !scan.query.range.Contains(key)) return false;
+  const std::string_view bound = token.substr(header);
+  if (bound.size() > kMaxBoundBytes || !scan.query.range.Contains(bound)) return false;
   if (scan.query.snapshot && scan.query.snapshot->cut == 0) {
     scan.query.snapshot->index = ByteReader(token.substr(kTokenHeaderBytes)).U64();
   }
-  scan.query.range.start = key;
-  return token == ScanToken(scan, key);
+  scan.query.range.origin(scan.query.direction) = bound;
+  return token == ScanToken(scan, bound);
 }
 
 // Makes `snapshot` the one that `token` names. Returns false if the token is invalid.
@@ -84,6 +90,14 @@ bool ReadCutToken(std::string_view token, PartitionId partition, ScanSnapshot& s
   snapshot.index = in.U64().value_or(0);
   while (const auto vote = in.U64()) snapshot.committed.push_back(*vote);
   return snapshot.cut != 0 && token == CutToken(partition, snapshot);
+}
+
+// The feature that `query` needs, and what a client calls such scans. Earlier releases would ignore
+// a snapshot or a direction, and return wrong pages.
+std::pair<Feature, std::string_view> FeatureOfScan(const ScanQuery& query) {
+  if (query.direction == Direction::kReverse) return {Feature::kReverseScan, "reverse scans"};
+  if (!query.snapshot) return {Feature::kScan, "scans"};
+  return {query.snapshot->cut != 0 ? Feature::kTransactions : Feature::kReadPartition, "backups"};
 }
 
 bool Ascend(const std::vector<PartitionId>& partitions) {
@@ -99,6 +113,7 @@ std::variant<Scan, Refusal> MakeScan(const ScanRequest& request) {
                 .limit = request.limit != 0 ? request.limit : kDefaultScanLimit,
                 .max_bytes = request.max_bytes != 0 ? request.max_bytes : kDefaultScanBytes,
                 .want = request.want,
+                .direction = request.direction,
                 .snapshot = request.snapshot},
       .stale = request.stale,
       .partition = request.partition};
@@ -115,16 +130,16 @@ std::variant<Scan, Refusal> MakeScan(const ScanRequest& request) {
   }
   if (request.after.empty() || ResumeAt(scan, request.after)) return scan;
   return BadRequest("after",
-                    "the token is of another scan, or damaged; repeat the prefix, start, end and "
-                    "partition that it came from, or begin without a token");
+                    "the token is of another scan, or damaged; repeat the prefix, start, end, "
+                    "direction and partition that it came from, or begin without a token");
 }
 
-std::string ScanToken(const Scan& scan, std::string_view key) {
+std::string ScanToken(const Scan& scan, std::string_view bound) {
   ByteWriter place;
   if (scan.query.snapshot) place.U64(*scan.query.snapshot->index);
-  place.Raw(key);
+  place.Raw(bound);
   ByteWriter token;
-  token.U8(scan.query.snapshot ? kSnapshotTokenFormat : kTokenFormat);
+  token.U8(TokenFormatOf(scan.query));
   return token.U64(scan.fingerprint ^ Hash64(place.bytes())).Raw(place.bytes()).Take();
 }
 
@@ -140,15 +155,13 @@ std::string CutToken(PartitionId partition, const ScanSnapshot& cut) {
 }
 
 std::optional<Refusal> RefuseScan(const Scan& scan, const topology::Topology& cluster) {
-  // A release older than kReadPartition ignores `snapshot`, so its pages would not be consistent.
-  Feature needed = scan.query.snapshot ? Feature::kReadPartition : Feature::kScan;
-  if (scan.query.snapshot && scan.query.snapshot->cut != 0) needed = Feature::kTransactions;
+  const auto [needed, name] = FeatureOfScan(scan.query);
   if (!cluster.Permits(needed)) {
     return Refusal{
         .reason = Reason::kNodeTooOld,
         .message = fmt::format(
             "{} are refused until every node runs a release that has them; finish the upgrade",
-            scan.query.snapshot ? "backups" : "scans")};
+            name)};
   }
   if (!scan.partition || scan.partition->value < cluster.partitions()) return std::nullopt;
   return BadRequest("partition", fmt::format("there is no partition {}; the cluster has 0 to {}",
@@ -163,7 +176,9 @@ std::optional<Refusal> RefuseScan(const ScanPart& part, const topology::Topology
   const bool is_bounded = query.limit <= kMaxScanLimit && query.max_bytes <= kMaxScanBytes;
   const bool needs_one = query.want == ScanWant::kCount || query.snapshot;
   const bool can_be_cut = !needs_one || part.partitions.size() == 1;
-  if (has_partitions && is_bounded && can_be_cut && !query.range.empty()) return std::nullopt;
+  const bool can_be_read =
+      !query.range.empty() && (!query.snapshot || query.direction == Direction::kForward);
+  if (has_partitions && is_bounded && can_be_cut && can_be_read) return std::nullopt;
   return BadRequest("scan", "a node asked for a malformed part of a scan; not read");
 }
 

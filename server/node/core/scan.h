@@ -39,6 +39,7 @@ struct ScanRequest {
   uint32_t limit = 0;
   uint32_t max_bytes = 0;
   ScanWant want = ScanWant::kValues;
+  Direction direction = Direction::kForward;  // Forward with `snapshot`.
   bool stale = false;
   std::optional<PartitionId> partition = {};
   // Requires `partition`. When the scan is resumed, the token `after` holds the snapshot's index.
@@ -69,12 +70,12 @@ struct ScanPart {
 // Builds a Scan from `request`. Returns BAD_REQUEST if no cluster could accept the request.
 [[nodiscard]] std::variant<Scan, Refusal> MakeScan(const ScanRequest& request);
 
-// Returns the `after` token that resumes the scan at `key`. A checksum distinguishes it from the
+// Returns the `after` token that resumes the scan at `bound`. A checksum distinguishes it from the
 // tokens of other scans. The token is not secret: permissions are checked for every page. REQUIRES:
 // the snapshot of `scan`, if any, has an index.
-[[nodiscard]] std::string ScanToken(const Scan& scan, std::string_view key);
+[[nodiscard]] std::string ScanToken(const Scan& scan, std::string_view bound);
 
-// The key at which the token of a scan without a snapshot resumes; empty if the token is.
+// The key at which the token of a forward scan without a snapshot resumes; empty if the token is.
 [[nodiscard]] std::string KeyOfScanToken(std::string_view token);
 
 // Returns the token by which a client reads the partition's part of a cut.

@@ -41,6 +41,7 @@ ScanQuery ShareOfQuery(ScanQuery query, uint64_t some, uint64_t all) {
 }
 
 void PrepareForClient(Scan scan, ScanPage& page) {
+  page.direction = scan.query.direction;
   if (scan.query.snapshot) scan.query.snapshot->index = page.index;
   if (!page.next.empty()) page.next = ScanToken(scan, page.next);
   if (scan.query.want == ScanWant::kCount) page.count += std::exchange(page.entries, {}).size();
@@ -95,7 +96,9 @@ void ScanGatherer::Start(ScanOrder order) {
   const KeyRange& range = order.scan.query.range;
   const auto& snapshot = order.scan.query.snapshot;
   if (snapshot && snapshot->cut != 0) cuts_.OnRead(snapshot->cut);
-  if (range.empty()) return router_.Finish(order.ticket, ScanPage{});
+  if (range.empty()) {
+    return router_.Finish(order.ticket, ScanPage{.direction = order.scan.query.direction});
+  }
   if (!order.scan.partition) {
     order.scan.partition = OnlyPartitionOf(range, context_.topology->key_placement());
   }

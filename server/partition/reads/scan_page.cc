@@ -24,21 +24,21 @@ uint64_t ScanPage::bytes() const {
 void PageBuilder::Add(ScanEntry entry) {
   if (!Reaches(entry.key)) return;
   bytes_ += PayloadBytes(entry);
-  if (is_ascending_ && !entries_.empty() && entry.key < entries_.back().key) {
-    is_ascending_ = false;
+  if (is_sorted_ && !entries_.empty() && order_(entry.key, entries_.back().key)) {
+    is_sorted_ = false;
     std::ranges::reverse(entries_);
   }
   if (entries_.empty()) entries_.reserve(std::min<size_t>(limit_, kUsualEntries) + 1);
   entries_.push_back(std::move(entry));
-  if (!is_ascending_) std::ranges::push_heap(entries_, {}, &ScanEntry::key);
+  if (!is_sorted_) std::ranges::push_heap(entries_, order_, &ScanEntry::key);
   while (entries_.size() > 1 && (entries_.size() > limit_ || bytes_ > max_bytes_)) {
-    next_ = DropLast();
+    next_ = BoundBefore(DropLast(), order_.direction);
   }
 }
 
-void PageBuilder::CutAt(std::string_view key) {
-  if (key.empty() || !Reaches(key)) return;
-  next_ = key;
+void PageBuilder::CutAt(std::string_view bound) {
+  if (bound.empty() || !Reaches(bound)) return;
+  next_ = bound;
   while (!entries_.empty() && !Reaches(last().key)) DropLast();
 }
 
@@ -52,7 +52,7 @@ void PageBuilder::Merge(ScanPage page) {
 }
 
 ScanPage PageBuilder::Build() && {
-  if (!is_ascending_) std::ranges::sort(entries_, {}, &ScanEntry::key);
+  if (!is_sorted_) std::ranges::sort(entries_, order_, &ScanEntry::key);
   return {.entries = std::move(entries_),
           .count = count_,
           .next = std::move(next_),
@@ -61,7 +61,7 @@ ScanPage PageBuilder::Build() && {
 }
 
 std::string PageBuilder::DropLast() {
-  if (!is_ascending_) std::ranges::pop_heap(entries_, {}, &ScanEntry::key);
+  if (!is_sorted_) std::ranges::pop_heap(entries_, order_, &ScanEntry::key);
   bytes_ -= PayloadBytes(entries_.back());
   std::string key = std::move(entries_.back().key);
   entries_.pop_back();

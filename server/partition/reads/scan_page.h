@@ -1,4 +1,4 @@
-// One page of a scan: the first keys of a range among several partitions.
+// One page of a scan: the first keys of a range among several partitions, in either direction.
 //
 // Pure. Threading: no shared state.
 #pragma once
@@ -36,7 +36,8 @@ struct ScanQuery {
   uint32_t limit = 0;      // The most entries in a page; at least 1.
   uint32_t max_bytes = 0;  // Limit on keys plus values. The first entry may exceed it.
   ScanWant want = ScanWant::kValues;
-  std::optional<ScanSnapshot> snapshot = {};  // The snapshot to read; only with kValues.
+  Direction direction = Direction::kForward;
+  std::optional<ScanSnapshot> snapshot = {};  // The snapshot to read; only with kValues, forward.
 
   friend bool operator==(const ScanQuery&, const ScanQuery&) = default;
 };
@@ -54,14 +55,15 @@ struct ScanEntry {
   friend bool operator==(const ScanEntry&, const ScanEntry&) = default;
 };
 
-// One page of results. It holds every key of `partitions` from the start of the range up to `next`.
+// One page of results. It holds every key of `partitions` in the range before the bound `next`.
 struct ScanPage {
-  std::vector<ScanEntry> entries = {};       // The keys found, in ascending order.
-  uint64_t count = 0;                        // The number of keys, for ScanWant::kCount.
-  std::string next = {};                     // Where the next page begins; empty on the last page.
-  std::vector<PartitionId> partitions = {};  // The partitions covered, in ascending order.
-  Index index = 0;                           // The applied index of the snapshot, if one was read.
-  bool has_transactions = false;             // That snapshot's partition has taken part in one.
+  std::vector<ScanEntry> entries = {};        // The keys found, in the order of the scan.
+  uint64_t count = 0;                         // The number of keys, for ScanWant::kCount.
+  std::string next = {};                      // Where the next page begins; empty on the last page.
+  std::vector<PartitionId> partitions = {};   // The partitions covered, in ascending order.
+  Index index = 0;                            // The applied index of the snapshot, if one was read.
+  bool has_transactions = false;              // That snapshot's partition has taken part in one.
+  Direction direction = Direction::kForward;  // Set only in the answer to the client.
 
   // Approximate size in memory or in a message.
   [[nodiscard]] uint64_t bytes() const;
@@ -69,23 +71,26 @@ struct ScanPage {
   friend bool operator==(const ScanPage&, const ScanPage&) = default;
 };
 
-// Accepts entries in any order, and keeps the lowest keys that fit the limits of a query.
+// Accepts entries in any order, and keeps the first keys that fit the limits of a query.
 class PageBuilder {
  public:
-  explicit PageBuilder(const ScanQuery& query) : limit_(query.limit), max_bytes_(query.max_bytes) {}
+  explicit PageBuilder(const ScanQuery& query)
+      : limit_(query.limit), max_bytes_(query.max_bytes), order_{query.direction} {}
 
-  // The exclusive end of the page so far (see ScanPage::next). It only decreases.
+  // The bound at which the page ends so far (see ScanPage::next). The page only shrinks.
   [[nodiscard]] const std::string& next() const { return next_; }
-  [[nodiscard]] bool Reaches(std::string_view key) const { return next_.empty() || key < next_; }
+  [[nodiscard]] bool Reaches(std::string_view key) const {
+    return next_.empty() || (order_.direction == Direction::kForward ? key < next_ : key >= next_);
+  }
 
   void Add(ScanEntry entry);
 
   // Counts a key without storing it. Use this only if the page covers a single partition: another
-  // partition could end the page earlier, and CutAt() cannot take back counted keys.
+  // partition could end the page earlier, and counted keys cannot be taken back.
   void Count() { ++count_; }
 
-  // Ends the page before `key`, where the read of a partition stopped. No-op if `key` is empty.
-  void CutAt(std::string_view key);
+  // Ends the page before `key`, where the read of a partition stopped.
+  void CutBefore(std::string_view key) { CutAt(BoundBefore(std::string(key), order_.direction)); }
 
   // Merges in a page that was read from other partitions.
   void Merge(ScanPage page);
@@ -95,15 +100,17 @@ class PageBuilder {
 
  private:
   [[nodiscard]] const ScanEntry& last() const {
-    return is_ascending_ ? entries_.back() : entries_.front();
+    return is_sorted_ ? entries_.back() : entries_.front();
   }
+  void CutAt(std::string_view bound);
   std::string DropLast();
 
   uint32_t limit_;
   uint32_t max_bytes_;
-  // Ascending for as long as they arrive so. From then on a heap, with the highest key on top.
+  KeyOrder order_;
+  // Sorted for as long as they arrive so. From then on a heap, with the last key on top.
   std::vector<ScanEntry> entries_;
-  bool is_ascending_ = true;
+  bool is_sorted_ = true;
   uint64_t bytes_ = 0;
   uint64_t count_ = 0;
   Index index_ = 0;

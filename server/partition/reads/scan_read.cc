@@ -51,7 +51,8 @@ StatusOr<bool> IsShort(const IndexView& view, const ScanQuery& query) {
   const auto count = [&](const storage::IndexEntry& entry) {
     return FindPartition(view, entry) != nullptr ? ++entries <= few : --patience > 0;
   };
-  KVD_ASSIGN_OR_RETURN(const bool is_whole, view.reader->Visit(query.range, count));
+  KVD_ASSIGN_OR_RETURN(const bool is_whole,
+                       view.reader->Visit(query.range, query.direction, count));
   return is_whole && entries <= few && patience > 0;
 }
 
@@ -75,7 +76,9 @@ class PageReader {
       : query_(query), pace_(pace), page_(query) {}
 
   // The part of the query's range that can still be in the page.
-  [[nodiscard]] KeyRange Wanted() const { return query_.range.Intersect({.end = page_.next()}); }
+  [[nodiscard]] KeyRange Wanted() const {
+    return query_.range.Before(page_.next(), query_.direction);
+  }
 
   Status Read(const storage::RangeReader& reader, const ScanSource& source) {
     pace_.between_steps();
@@ -88,13 +91,14 @@ class PageReader {
       KVD_ASSIGN_OR_RETURN(open_, Transactions::Load(reader, applied));
       NoteWriters(source);
     }
-    return reader.Visit(applied.generation, [&](const storage::RangeRecord& record) {
+    const auto visit = [&](const storage::RangeRecord& record) {
       Step(record);
       if (record.head && page_.Reaches(record.key)) Take(source, applied.time, record);
       if (!page_.Reaches(record.key)) return false;
       if (record.head && query_.snapshot) read_.stored.Add(record.key);
       return true;
-    });
+    };
+    return reader.Visit(applied.generation, query_.direction, visit);
   }
 
   // Returns false if the index has too many entries that lead nowhere. The reader is spoilt then.
@@ -116,7 +120,8 @@ class PageReader {
       if (page_.Reaches(record.key)) Take({entry.partition}, of->time, record, &value->value);
       return page_.Reaches(record.key);
     };
-    KVD_ASSIGN_OR_RETURN(const bool is_whole, view.reader->Visit(query_.range, visit));
+    KVD_ASSIGN_OR_RETURN(const bool is_whole,
+                         view.reader->Visit(query_.range, query_.direction, visit));
     partitions_.resize(indexed.size());
     std::ranges::transform(indexed, partitions_.begin(), &IndexView::Partition::id);
     return is_whole && patience > 0;
@@ -169,14 +174,14 @@ class PageReader {
   }
 
   void NoteLocked(std::string_view key) {
-    if (!first_locked_ || key < *first_locked_) first_locked_ = key;
+    if (!first_locked_ || KeyOrder{query_.direction}(key, *first_locked_)) first_locked_ = key;
   }
 
   void Step(const storage::RangeRecord& record) {
     pace_.between_steps();
     if (steps_ >= pace_.min_steps) {
       steps_ = 0;
-      if (pace_.is_late()) page_.CutAt(record.key);
+      if (pace_.is_late()) page_.CutBefore(record.key);
     }
     steps_ += 1 + (record.head ? record.head->bytes / kValueBytesPerStep : 0);
   }
@@ -199,7 +204,7 @@ class PageReader {
 
   void TakeOfSnapshot(const storage::RangeRecord& record) {
     if (replaced_.contains(record.key)) return;
-    if (hashed_bytes_ > kHashedPerPageByte * query_.max_bytes) return page_.CutAt(record.key);
+    if (hashed_bytes_ > kHashedPerPageByte * query_.max_bytes) return page_.CutBefore(record.key);
     ScanEntry entry = SnapshotEntryOf(record);
     if (entry.value_hash) hashed_bytes_ += entry.value_bytes;
     page_.Add(std::move(entry));

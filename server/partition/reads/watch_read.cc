@@ -171,7 +171,8 @@ class CursorReader {
       if (version == index) page_.AddPut(cursor_.partition, record);
       return false;
     };
-    KVD_RETURN_IF_ERROR(snapshot_.OpenRange({key, key + '\0'})->Visit(applied_.generation, visit));
+    KVD_RETURN_IF_ERROR(snapshot_.OpenRange({key, key + '\0'})
+                            ->Visit(applied_.generation, Direction::kForward, visit));
     return version;
   }
 
@@ -195,7 +196,8 @@ class CursorReader {
       }
       return true;
     };
-    KVD_RETURN_IF_ERROR(snapshot_.OpenRange(range)->Visit(applied_.generation, visit));
+    KVD_RETURN_IF_ERROR(
+        snapshot_.OpenRange(range)->Visit(applied_.generation, Direction::kForward, visit));
     if (restarts) page_.events()[first].value = stopped.empty() ? range.end : stopped;
     if (stopped.empty()) cursor_.phase = WatchCursor::Phase::kFollow;
     cursor_.next = std::move(stopped);

@@ -42,6 +42,10 @@ pb::ScanRequest::Want WantToProto(node::ScanWant want) {
   return pb::ScanRequest::WANT_UNSPECIFIED;
 }
 
+Direction DirectionFromProto(bool reverse) {
+  return reverse ? Direction::kReverse : Direction::kForward;
+}
+
 void MoveScanEntries(node::ScanPage& page, ProtoScanEntries& out) {
   out.Reserve(static_cast<int>(page.entries.size()));
   for (node::ScanEntry& entry : page.entries) {
@@ -75,6 +79,7 @@ Asked FromProto(pb::ScanRequest& in) {
                             .limit = in.limit(),
                             .max_bytes = in.max_bytes(),
                             .want = *want,
+                            .direction = DirectionFromProto(in.reverse()),
                             .stale = in.consistency() == pb::CONSISTENCY_STALE};
   if (in.has_partition()) request.partition = PartitionId{in.partition()};
   return AskedScan(request);
@@ -84,6 +89,7 @@ void ToProto(node::Answer answer, pb::ScanResponse& out) {
   auto& page = std::get<node::ScanPage>(answer.result);
   MoveScanEntries(page, *out.mutable_entries());
   out.set_count(page.count + page.entries.size());
+  out.set_reverse(page.direction == Direction::kReverse);
   out.set_next(std::move(page.next));
 }
 
@@ -111,7 +117,8 @@ std::optional<node::ScanPart> ReadScan(const peer_pb::ScanPart& in) {
   node::ScanPart part{.query = {.range = {in.start(), in.end()},
                                 .limit = in.limit(),
                                 .max_bytes = in.max_bytes(),
-                                .want = *want},
+                                .want = *want,
+                                .direction = DirectionFromProto(in.reverse())},
                       .stale = in.stale()};
   for (const uint32_t number : in.partitions()) part.partitions.push_back(PartitionId{number});
   if (!in.has_snapshot()) return part;
@@ -129,6 +136,7 @@ void WriteScan(const node::ScanPart& in, peer_pb::ScanPart& out) {
   out.set_limit(in.query.limit);
   out.set_max_bytes(in.query.max_bytes);
   out.set_want(WantToProto(in.query.want));
+  out.set_reverse(in.query.direction == Direction::kReverse);
   out.set_stale(in.stale);
   for (const PartitionId each : in.partitions) out.add_partitions(each.value);
   const auto& snapshot = in.query.snapshot;

@@ -17,6 +17,7 @@
 #include "common/compat.h"
 #include "server/storage/files.h"
 #include "server/storage/first_error.h"
+#include "server/storage/rocks/directed.h"
 #include "server/storage/rocks/owned_files.h"
 #include "server/storage/rocks/range_deletions.h"
 #include "server/storage/rocks/watched_reads.h"
@@ -349,7 +350,7 @@ StatusOr<std::optional<Database::Record>> Database::Glance(const std::string& fr
   const rocksdb::Slice lower(from);
   const rocksdb::Slice upper(to);
   const std::unique_ptr<rocksdb::Iterator> it(db_->NewIterator(Bounded(lower, upper, options)));
-  KVD_RETURN_IF_ERROR(Walk(*it, from, to, take).status());
+  KVD_RETURN_IF_ERROR(Walk(*it, from, to, take, Direction::kForward).status());
   return first;
 }
 
@@ -368,59 +369,64 @@ Status Database::Visit(const Moment& moment, const std::string& from, const std:
   return VisitWith(moment.options(), from, to, visit).status();
 }
 
-StatusOr<std::optional<std::string>> Database::VisitUncached(const Moment& moment,
-                                                             const std::string& from,
-                                                             const std::string& to,
-                                                             uint64_t max_skips,
-                                                             const Visitor& visit) const {
+StatusOr<std::optional<std::string>> Database::VisitUncached(
+    const Moment& moment, const std::string& from, const std::string& to, uint64_t max_skips,
+    const Visitor& visit, Direction direction) const {
   rocksdb::ReadOptions options = moment.options();
   options.fill_cache = false;
   options.max_skippable_internal_keys = max_skips;
-  return VisitWith(std::move(options), from, to, visit);
+  return VisitWith(std::move(options), from, to, visit, direction);
 }
 
 StatusOr<std::optional<std::string>> Database::Cursor::Visit(const std::string& from,
                                                              const std::string& to,
-                                                             const Visitor& visit) {
+                                                             const Visitor& visit,
+                                                             Direction direction) {
   KVD_RETURN_IF_ERROR(db_.Check());
-  end_ = to;
-  bound_ = end_;
+  lower_ = range_.start.assign(from);
+  upper_ = range_.end.assign(to);
   if (iterator_ == nullptr || !iterator_->status().ok()) {
     rocksdb::ReadOptions options = moment_.options();
     options.max_skippable_internal_keys = max_skips_;
-    options.iterate_upper_bound = &bound_;
-    iterator_.reset(db_.db_->NewIterator(options));
+    // In reverse, a range deletion just below the index could hide an error (range_deletions.h).
+    options.ignore_range_deletions = true;
+    iterator_.reset(db_.db_->NewIterator(Bounded(lower_, upper_, std::move(options))));
   }
-  return db_.Walk(*iterator_, from, to, visit);
+  return db_.Walk(*iterator_, from, to, visit, direction);
 }
 
 StatusOr<std::optional<std::string>> Database::VisitWith(rocksdb::ReadOptions options,
                                                          const std::string& from,
                                                          const std::string& to,
-                                                         const Visitor& visit) const {
+                                                         const Visitor& visit,
+                                                         Direction direction) const {
   KVD_RETURN_IF_ERROR(Check());
   const rocksdb::Slice lower(from);
   const rocksdb::Slice upper(to);
   RangeDeletionGuard guard(options);
   const std::unique_ptr<rocksdb::Iterator> it(
       db_->NewIterator(Bounded(lower, upper, std::move(options))));
-  return Walk(*it, from, to, visit, &guard);
+  return Walk(*it, from, to, visit, direction, &guard);
 }
 
 StatusOr<std::optional<std::string>> Database::Walk(rocksdb::Iterator& it, const std::string& from,
                                                     const std::string& to, const Visitor& visit,
+                                                    Direction direction,
                                                     const RangeDeletionGuard* guard) const {
-  for (it.Seek(from); it.Valid(); it.Next()) {
+  const bool is_forward = direction == Direction::kForward;
+  for (SeekIn(direction, it, is_forward ? from : to); it.Valid(); StepIn(direction, it)) {
     KVD_ASSIGN_OR_RETURN(const bool go_on, visit(View(it.key()), View(it.value())));
     if (!go_on) break;
   }
-  std::string reached(it.Valid() ? View(it.key()) : std::string_view(to));
+  std::string reached(it.Valid() ? View(it.key()) : std::string_view(is_forward ? to : from));
   rocksdb::Status status = it.status();
   const bool gave_up = status.IsIncomplete();
   if (gave_up) status = it.GetProperty("rocksdb.iterator.internal-key", &reached);
   if (!status.ok()) return ReadError(status);
-  status = first_blocks_.Check(*db_, it, from, reached);
-  if (status.ok() && guard != nullptr) status = guard->Check(*db_, from, reached);
+  const std::string& lowest = is_forward ? from : reached;
+  const std::string& highest = is_forward ? reached : to;
+  status = first_blocks_.Check(*db_, it, lowest, highest, direction);
+  if (status.ok() && guard != nullptr) status = guard->Check(*db_, lowest, highest, direction);
   if (!status.ok()) return ReadError(status);
   if (gave_up) return reached;
   return std::nullopt;

@@ -19,6 +19,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/key_range.h"
 #include "common/status.h"
 #include "server/storage/rocks/figures.h"
 #include "server/storage/rocks/first_blocks.h"
@@ -130,12 +131,10 @@ class Database {
 
   // Like Visit(), but does not fill the block cache, and stops early after skipping `max_skips`
   // deleted or overwritten records in a row (0: no limit). If it stops early, it returns the key at
-  // which to resume: all records below that key were visited.
-  [[nodiscard]] StatusOr<std::optional<std::string>> VisitUncached(const Moment& moment,
-                                                                   const std::string& from,
-                                                                   const std::string& to,
-                                                                   uint64_t max_skips,
-                                                                   const Visitor& visit) const;
+  // which to resume: all records before that key in `direction` were visited.
+  [[nodiscard]] StatusOr<std::optional<std::string>> VisitUncached(
+      const Moment& moment, const std::string& from, const std::string& to, uint64_t max_skips,
+      const Visitor& visit, Direction direction = Direction::kForward) const;
 
   // Visits several ranges of one moment with one iterator, which costs as much to create as to
   // seek. Must be destroyed before the moment. Confined to one thread. Only for the key index,
@@ -150,14 +149,17 @@ class Database {
     // Like VisitUncached(), but fills the block cache. `visit` must not use this cursor.
     [[nodiscard]] StatusOr<std::optional<std::string>> Visit(const std::string& from,
                                                              const std::string& to,
-                                                             const Visitor& visit);
+                                                             const Visitor& visit,
+                                                             Direction direction);
 
    private:
     const Database& db_;
     const Moment& moment_;
     const uint64_t max_skips_;
-    std::string end_;
-    rocksdb::Slice bound_;  // Of `end_`. It is read anew at each seek (rocksdb#5883).
+    KeyRange range_;
+    // The bounds of `range_`. They are read anew at each seek (rocksdb#5883).
+    rocksdb::Slice lower_;
+    rocksdb::Slice upper_;
     std::unique_ptr<rocksdb::Iterator> iterator_;
   };
 
@@ -203,13 +205,12 @@ class Database {
            std::shared_ptr<const EventCounters> event_counters,
            std::shared_ptr<rocksdb::SstFileManager> files, std::unique_ptr<rocksdb::DB> db);
 
-  [[nodiscard]] StatusOr<std::optional<std::string>> VisitWith(rocksdb::ReadOptions options,
-                                                               const std::string& from,
-                                                               const std::string& to,
-                                                               const Visitor& visit) const;
+  [[nodiscard]] StatusOr<std::optional<std::string>> VisitWith(
+      rocksdb::ReadOptions options, const std::string& from, const std::string& to,
+      const Visitor& visit, Direction direction = Direction::kForward) const;
   [[nodiscard]] StatusOr<std::optional<std::string>> Walk(
       rocksdb::Iterator& it, const std::string& from, const std::string& to, const Visitor& visit,
-      const RangeDeletionGuard* guard = nullptr) const;
+      Direction direction, const RangeDeletionGuard* guard = nullptr) const;
   [[nodiscard]] Status Fatal(const rocksdb::Status& status, std::string_view doing) const;
   [[nodiscard]] Status ReadError(const rocksdb::Status& status) const;
 

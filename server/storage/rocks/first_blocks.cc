@@ -6,29 +6,33 @@
 #include <cstdlib>
 #include <utility>
 
+#include "server/storage/rocks/directed.h"
+
 namespace kvd::storage {
 namespace {
 
-rocksdb::Status SeekError(rocksdb::DB& db, const std::string& key) {
+rocksdb::Status SeekError(rocksdb::DB& db, const std::string& key, Direction direction) {
   rocksdb::ReadOptions options;
   options.ignore_range_deletions = true;  // RocksDB drops errors when it merges range deletions.
   options.max_skippable_internal_keys = 1;
   const std::unique_ptr<rocksdb::Iterator> it(db.NewIterator(options));
-  it->Seek(key);
+  SeekIn(direction, *it, key);
   return it->status().IsIncomplete() ? rocksdb::Status::OK() : it->status();
 }
 
 }  // namespace
 
 rocksdb::Status FirstBlocks::Check(rocksdb::DB& db, rocksdb::Iterator& used, std::string_view from,
-                                   std::string_view through) {
+                                   std::string_view through, Direction direction) {
   std::string version;
   rocksdb::Status status = used.GetProperty("rocksdb.iterator.super-version-number", &version);
   if (!status.ok()) return status;
   const auto files = FilesOf(db, std::strtoull(version.c_str(), nullptr, 10));
-  for (auto key = std::ranges::lower_bound(files->first_keys, from);
-       status.ok() && key != files->first_keys.end() && *key <= through; ++key) {
-    status = SeekError(db, *key);
+  const std::vector<std::string>& first_keys =
+      direction == Direction::kForward ? files->lowest_keys : files->highest_keys;
+  for (auto key = std::ranges::lower_bound(first_keys, from);
+       status.ok() && key != first_keys.end() && *key <= through; ++key) {
+    status = SeekError(db, *key, direction);
   }
   return status;
 }
@@ -42,11 +46,14 @@ std::shared_ptr<const FirstBlocks::Files> FirstBlocks::FilesOf(rocksdb::DB& db, 
   }
   std::vector<rocksdb::LiveFileMetaData> live;
   db.GetLiveFilesMetaData(&live);
-  Files files{.version = version, .first_keys = {}};
+  Files files{.version = version};
   for (rocksdb::LiveFileMetaData& file : live) {
-    if (file.level > 0) files.first_keys.push_back(std::move(file.smallestkey));
+    if (file.level == 0) continue;
+    files.lowest_keys.push_back(std::move(file.smallestkey));
+    files.highest_keys.push_back(std::move(file.largestkey));
   }
-  std::ranges::sort(files.first_keys);
+  std::ranges::sort(files.lowest_keys);
+  std::ranges::sort(files.highest_keys);
   const absl::MutexLock lock(&mu_);
   return latest_ = std::make_shared<const Files>(std::move(files));
 }

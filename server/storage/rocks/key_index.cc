@@ -60,7 +60,8 @@ class RocksIndexReader final : public IndexReader {
     return DecodeApplied(partition, *bytes);
   }
 
-  [[nodiscard]] StatusOr<bool> Visit(const KeyRange& range, const Visitor& visit) const override {
+  [[nodiscard]] StatusOr<bool> Visit(const KeyRange& range, Direction direction,
+                                     const Visitor& visit) const override {
     std::string key;
     const auto show = [&](std::string_view bytes, std::string_view /*empty*/) -> StatusOr<bool> {
       const auto entry = ParseKeyIndexKey(bytes, key);
@@ -69,7 +70,8 @@ class RocksIndexReader final : public IndexReader {
     };
     on_seek_();
     const std::string end = range.end.empty() ? EndOfKeyIndex() : KeyIndexBound(range.end);
-    KVD_ASSIGN_OR_RETURN(const auto stopped, cursor_.Visit(KeyIndexBound(range.start), end, show));
+    KVD_ASSIGN_OR_RETURN(const auto stopped,
+                         cursor_.Visit(KeyIndexBound(range.start), end, show, direction));
     return !stopped;
   }
 

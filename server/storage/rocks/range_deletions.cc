@@ -4,6 +4,8 @@
 
 #include <memory>
 
+#include "server/storage/rocks/directed.h"
+
 namespace kvd::storage {
 
 RangeDeletionGuard::RangeDeletionGuard(rocksdb::ReadOptions& options) {
@@ -14,16 +16,20 @@ RangeDeletionGuard::RangeDeletionGuard(rocksdb::ReadOptions& options) {
 }
 
 rocksdb::Status RangeDeletionGuard::Check(rocksdb::DB& db, const std::string& from,
-                                          const std::string& through) const {
+                                          const std::string& through, Direction direction) const {
   if (!is_in_a_file_ && Reseeks() == reseeks_) return rocksdb::Status::OK();
   const std::string to = through + '\0';
+  const rocksdb::Slice start(from);
   const rocksdb::Slice end(to);
   rocksdb::ReadOptions options;
   options.ignore_range_deletions = true;
   options.fill_cache = false;
+  options.iterate_lower_bound = &start;
   options.iterate_upper_bound = &end;
   const std::unique_ptr<rocksdb::Iterator> it(db.NewIterator(options));
-  for (it->Seek(from); it->Valid() && it->key() != through;) it->Next();
+  const bool is_forward = direction == Direction::kForward;
+  SeekIn(direction, *it, is_forward ? from : through);
+  while (it->Valid() && it->key() != (is_forward ? through : from)) StepIn(direction, *it);
   return it->status();
 }
 

@@ -12,6 +12,8 @@
 #include <cstdint>
 #include <string>
 
+#include "common/key_range.h"
+
 namespace kvd::storage {
 
 class RangeDeletionGuard {
@@ -21,9 +23,10 @@ class RangeDeletionGuard {
   RangeDeletionGuard(const RangeDeletionGuard&) = delete;
   RangeDeletionGuard& operator=(const RangeDeletionGuard&) = delete;
 
-  // Returns the error that the iterator has dropped in [from, through], if any.
+  // Returns the error that the iterator has dropped in [from, through], if any. `direction` is the
+  // iterator's, because it decides which blocks beside the range are read.
   [[nodiscard]] rocksdb::Status Check(rocksdb::DB& db, const std::string& from,
-                                      const std::string& through) const;
+                                      const std::string& through, Direction direction) const;
 
  private:
   [[nodiscard]] static uint64_t Reseeks() {

@@ -40,28 +40,31 @@ StatusOr<std::string> RocksRange::Note(Generation generation, uint32_t number) c
   return DecodeNote(partition_, *bytes);
 }
 
-Status RocksRange::Visit(Generation generation, const Visitor& visit) const {
-  std::string unseen = DataKey(partition_, generation, range_.start);  // The next key to visit.
-  const std::string end = range_.end.empty() ? EndOfValues(partition_, generation)
-                                             : DataKey(partition_, generation, range_.end);
+Status RocksRange::Visit(Generation generation, Direction direction, const Visitor& visit) const {
+  KeyRange unseen{DataKey(partition_, generation, range_.start),
+                  range_.end.empty() ? EndOfValues(partition_, generation)
+                                     : DataKey(partition_, generation, range_.end)};
+  std::string& reached = unseen.origin(direction);
   const auto show = [&](std::string_view data_key, std::string_view record) -> StatusOr<bool> {
-    unseen.assign(data_key).push_back('\0');
+    reached.assign(data_key);
+    if (direction == Direction::kForward) reached.push_back('\0');
     const std::string_view key = UserKey(data_key);
     KVD_ASSIGN_OR_RETURN(const StoredValue value, DecodeStoredValue(partition_, key, record));
     return visit(RangeRecordOf(key, value));
   };
   uint64_t max_skips = kSkipsPerMark;
-  while (unseen < end) {
-    const std::string from = unseen;
-    KVD_ASSIGN_OR_RETURN(const auto stopped,
-                         db_.VisitUncached(*moment_, from, end, max_skips, show));
+  while (!unseen.empty()) {
+    const KeyRange rest = unseen;
+    KVD_ASSIGN_OR_RETURN(const auto stopped, db_.VisitUncached(*moment_, rest.start, rest.end,
+                                                               max_skips, show, direction));
     if (!stopped) break;
-    if (*stopped <= unseen) {
+    const std::string bound = BoundBefore(*stopped, direction);
+    if (!KeyOrder{direction}(reached, bound)) {
       max_skips *= 2;  // No progress: one key has more old versions than `max_skips`.
       continue;
     }
-    unseen = *stopped;
-    if (!visit({.key = UserKey(unseen)})) break;
+    reached = bound;
+    if (!visit({.key = UserKey(*stopped)})) break;
   }
   return OkStatus();
 }

@@ -19,7 +19,8 @@ class RocksRange final : public RangeReader {
       : db_(db), moment_(std::move(moment)), partition_(partition), range_(std::move(range)) {}
 
   [[nodiscard]] StatusOr<AppliedRecord> Applied() const override;
-  [[nodiscard]] Status Visit(Generation generation, const Visitor& visit) const override;
+  [[nodiscard]] Status Visit(Generation generation, Direction direction,
+                             const Visitor& visit) const override;
   [[nodiscard]] StatusOr<std::vector<StoredTransaction>> Transactions(
       Generation generation) const override;
   [[nodiscard]] StatusOr<std::string> Note(Generation generation, uint32_t number) const override;

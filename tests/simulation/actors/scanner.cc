@@ -41,13 +41,14 @@ ScanEntries EntriesAt(const Truth& truth, PartitionId partition, Index index,
       return true;
     });
   }
+  if (query.direction == Direction::kReverse) std::ranges::reverse(entries);
   return entries;
 }
 
 bool IsOrderedAndBounded(const node::ScanQuery& query, const ScanEntries& entries) {
   uint64_t bytes = 0;
   for (const node::ScanEntry& entry : entries) bytes += entry.key.size() + entry.value.size();
-  return std::ranges::is_sorted(entries, {}, &node::ScanEntry::key) &&
+  return std::ranges::is_sorted(entries, KeyOrder{query.direction}, &node::ScanEntry::key) &&
          entries.size() <= query.limit && (bytes <= query.max_bytes || entries.size() == 1);
 }
 
@@ -65,6 +66,7 @@ std::string WhatIsWrongWithSnapshot(const Truth& truth, const node::Scan& scan,
 // `scan` has the range that the page covers. Empty: the page is right.
 std::string WhatIsWrongWithPage(const Surroundings& around, const node::Scan& scan,
                                 const std::vector<Index>& arrival, const node::ScanPage& page) {
+  if (page.direction != scan.query.direction) return "names the wrong direction";
   if (!IsOrderedAndBounded(scan.query, page.entries)) return "is out of order, or too large";
   if (scan.query.snapshot) return WhatIsWrongWithSnapshot(around.truth, scan, arrival, page);
   std::map<PartitionId, ScanEntries> shown;
@@ -120,6 +122,10 @@ std::string Scanner::DrawBound() {
   return key.substr(0, random_.Between(1, key.size()));
 }
 
+Direction Scanner::DrawDirection() {
+  return random_.Below(2) == 0 ? Direction::kForward : Direction::kReverse;
+}
+
 Scanner::WalkPtr Scanner::DrawWalk() {
   const auto below = [this](uint32_t bound) { return static_cast<uint32_t>(random_.Below(bound)); };
   if (around_.swarm.scans_snapshots) {
@@ -133,6 +139,7 @@ Scanner::WalkPtr Scanner::DrawWalk() {
                             .limit = below(6),
                             .max_bytes = below(2) == 0 ? 0 : below(400),
                             .want = static_cast<ScanWant>(below(4)),
+                            .direction = DrawDirection(),
                             .stale = below(6) == 0};
   if (request.end < request.start) request.end.clear();
   if (below(4) == 0) request.partition = PartitionId{below(around_.swarm.partitions)};
@@ -182,7 +189,11 @@ void Scanner::OnAnswer(Walk& walk, const std::vector<Index>& arrival, const node
   walk.refusal.reset();
   walk.request.after = page.next;
   walk.is_done = page.next.empty();
-  if (!walk.is_done) range.end = ScanFor(walk.request).query.range.start;
+  if (!walk.is_done) {
+    const KeyRange rest = ScanFor(walk.request).query.range;
+    const bool is_forward = covered.query.direction == Direction::kForward;
+    range = is_forward ? KeyRange{range.start, rest.start} : KeyRange{rest.end, range.end};
+  }
   const std::string name =
       fmt::format("the page from {} to {}", Quoted(range.start), Quoted(range.end));
   world.Trace("scanner", fmt::format("{} has {} entries", name, page.entries.size()));
@@ -194,7 +205,7 @@ void Scanner::OnAnswer(Walk& walk, const std::vector<Index>& arrival, const node
 
 void Scanner::Mirror() {
   World& world = around_.world;
-  const auto walk = std::make_shared<Walk>(Walk{{.limit = 8}});
+  const auto walk = std::make_shared<Walk>(Walk{{.limit = 8, .direction = DrawDirection()}});
   const Duration budget = std::chrono::seconds(2) + 48 * around_.swarm.distance;
   while (!world.failure() && !walk->is_done && !walk->refusal) {
     Ask(walk, budget);

@@ -43,6 +43,7 @@ class Scanner {
   using WalkPtr = std::shared_ptr<Walk>;
 
   [[nodiscard]] std::string DrawBound();
+  [[nodiscard]] Direction DrawDirection();
   [[nodiscard]] WalkPtr DrawWalk();
   void GoOnLater(const WalkPtr& walk);
   void Ask(const WalkPtr& walk, Duration budget);

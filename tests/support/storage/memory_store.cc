@@ -25,6 +25,12 @@ Status DamagedBlock() {
   return MakeStatus(StatusCode::kDataLoss, "a block is damaged");
 }
 
+template <typename T>
+std::vector<T> InDirection(std::vector<T> ascending, Direction direction) {
+  if (direction == Direction::kReverse) std::ranges::reverse(ascending);
+  return ascending;
+}
+
 }  // namespace
 
 // Holds one partition's part of the state, copied.
@@ -49,6 +55,16 @@ class MemoryStore::Snapshot : public PartitionSnapshot {
   }
   [[nodiscard]] std::unique_ptr<RangeReader> OpenRange(const KeyRange& range) const override {
     return *store_.OpenRange(partition_, range);
+  }
+
+  [[nodiscard]] std::vector<std::string> KeysIn(const KeyRange& range) const {
+    const absl::ReaderMutexLock lock(&store_.mu_);
+    std::vector<std::string> keys;
+    for (const auto& [place, value] : store_.latest_.values) {
+      const auto& [partition, generation, key] = place;
+      if (generation == applied_.generation && range.Contains(key)) keys.push_back(key);
+    }
+    return keys;
   }
 
   [[nodiscard]] std::vector<StoredTransaction> Transactions(Generation generation) const {
@@ -82,15 +98,15 @@ class MemoryStore::Range final : public RangeReader {
     return (*snapshot_)->applied();
   }
 
-  [[nodiscard]] Status Visit(Generation /*generation*/, const Visitor& visit) const override {
+  [[nodiscard]] Status Visit(Generation /*generation*/, Direction direction,
+                             const Visitor& visit) const override {
     KVD_RETURN_IF_ERROR(snapshot_.status());
-    for (std::string from = range_.start;;) {
-      KVD_ASSIGN_OR_RETURN(const auto found, (*snapshot_)->Scan(from, 1));
-      if (found.empty()) return OkStatus();
-      const auto& [key, value] = found.front();
-      if (!range_.Contains(key) || !visit(RangeRecordOf(key, value))) return OkStatus();
-      from = key + '\0';
+    const auto& snapshot = dynamic_cast<const Snapshot&>(**snapshot_);
+    for (const std::string& key : InDirection(snapshot.KeysIn(range_), direction)) {
+      KVD_ASSIGN_OR_RETURN(const auto found, snapshot.Scan(key, 1));
+      if (!visit(RangeRecordOf(key, found.front().value))) break;
     }
+    return OkStatus();
   }
 
   [[nodiscard]] StatusOr<std::vector<StoredTransaction>> Transactions(
@@ -132,10 +148,14 @@ class MemoryStore::KeyIndex final : public IndexReader {
   [[nodiscard]] StatusOr<AppliedRecord> Applied(PartitionId partition) const override {
     return store_.Applied(partition, Tier::kLatest)->value_or(AppliedRecord());
   }
-  [[nodiscard]] StatusOr<bool> Visit(const KeyRange& range, const Visitor& visit) const override {
+  [[nodiscard]] StatusOr<bool> Visit(const KeyRange& range, Direction direction,
+                                     const Visitor& visit) const override {
+    std::vector<IndexEntry> found;
     for (const auto& [key, partition, generation] : entries_) {
-      if (!range.Contains(key)) continue;
-      KVD_ASSIGN_OR_RETURN(const bool goes_on, visit({key, partition, generation}));
+      if (range.Contains(key)) found.push_back({key, partition, generation});
+    }
+    for (const IndexEntry& entry : InDirection(std::move(found), direction)) {
+      KVD_ASSIGN_OR_RETURN(const bool goes_on, visit(entry));
       if (!goes_on) break;
     }
     return true;

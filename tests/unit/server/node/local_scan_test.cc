@@ -88,6 +88,23 @@ TEST_F(LocalScanTest, APageWaitsForACommittedTransaction) {
   EXPECT_EQ(ValuesOf(call), "11");
 }
 
+TEST_F(LocalScanTest, AReversePageWaitsOnlyForTheLocksAtItsEndOfTheRange) {
+  const auto beside_b = [this](const std::string& name) { return "{" + b_ + "}" + name; };
+  const auto last_below = [this](const std::string& end) {
+    const ScanRequest request{.end = end, .limit = 1, .direction = Direction::kReverse};
+    return world_.Call(kN3, std::get<Scan>(MakeScan(request)));
+  };
+  for (const char* name : {"2", "3"}) ExpectWritten(world_.Put(kN2, beside_b(name), name));
+  Lose<partition::Finish, Ask>();
+  ExpectWritten(Transact({Set(a_, "0"), Set(beside_b("1"), "1"), Set(beside_b("4"), "4")}));
+  EXPECT_EQ(ValuesOf(last_below(beside_b("4"))), "3");
+  const CallId call = last_below("");
+  world_.Pass(50ms);
+  EXPECT_EQ(world_.AnswerTo(call), nullptr);
+  LoseNothing();
+  EXPECT_EQ(ValuesOf(call), "4");
+}
+
 TEST_F(LocalScanTest, OnlyItsOwnerLetsAKeyExpire) {
   world_.Pass(2s);  // Clocks are heard.
   const KeyWrite put{.key = a_, .value = "1", .lifetime = {partition::Lifetime::Kind::kTtl, 20}};

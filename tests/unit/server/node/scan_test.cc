@@ -45,6 +45,30 @@ TEST(ScanRequestTest, ATokenContinuesOnlyItsOwnScan) {
   EXPECT_EQ(BadFieldOf({.prefix = "a", .after = ScanToken(scan, "0")}), "after");
 }
 
+TEST(ScanRequestTest, ATokenContinuesOnlyItsOwnDirection) {
+  ScanRequest forward{.prefix = "a"};
+  ScanRequest reverse{.prefix = "a", .direction = Direction::kReverse};
+  forward.after = ScanToken(ScanOf(forward), "ab");
+  reverse.after = ScanToken(ScanOf(reverse), "ab");
+  EXPECT_EQ(ScanOf(reverse).query.range, (KeyRange{"a", "ab"}));
+  forward.after.swap(reverse.after);
+  EXPECT_EQ(BadFieldOf(forward), "after");
+  EXPECT_EQ(BadFieldOf(reverse), "after");
+}
+
+TEST(ScanRequestTest, ATokenOfAnEarlierReleaseStaysValid) {
+  const std::string token = "\x01\x60\x6a\xac\xe7\x55\x37\xf0\x3bkb";
+  EXPECT_EQ(ScanOf({.prefix = "k", .after = token}).query.range, (KeyRange{"kb", "l"}));
+}
+
+TEST(ScanUpgradeTest, ReverseScansNeedALaterLevelThanOthers) {
+  topology::Topology cluster;
+  cluster.feature_level = static_cast<uint32_t>(Feature::kReverseScan) - 1;
+  EXPECT_FALSE(RefuseScan(ScanOf(), cluster));
+  EXPECT_EQ(RefuseScan(ScanOf({.direction = Direction::kReverse}), cluster).value().reason,
+            Reason::kNodeTooOld);
+}
+
 TEST(ScanUpgradeTest, ScansWaitForTheLastNode) {
   World world(World::Options{.old_nodes = 1});
   EXPECT_THAT(world.OutcomeOf(world.Call(kN1, ScanOf())),
@@ -87,9 +111,18 @@ class ScanTest : public ::testing::Test {
     Keys listed;
     do {
       const ScanPage page = PageOf(world_.Call(kN1, ScanOf(request), 10s));
+      EXPECT_EQ(page.direction, request.direction);
       for (const ScanEntry& entry : page.entries) listed.push_back(entry.key);
       request.after = page.next;
     } while (!request.after.empty());
+    return listed;
+  }
+
+  // Also checks that a reverse scan lists the same.
+  Keys ListBothWays(ScanRequest request) {
+    Keys listed = List(request);
+    request.direction = Direction::kReverse;
+    EXPECT_EQ(List(request), Keys(listed.rbegin(), listed.rend()));
     return listed;
   }
 
@@ -123,15 +156,23 @@ class ScanTest : public ::testing::Test {
 };
 
 TEST_F(ScanTest, PagesOfAnySizeListEveryKeyOnceAndInOrder) {
-  for (const uint32_t limit : {1U, 7U, 60U}) EXPECT_EQ(List({.limit = limit}), keys_);
-  EXPECT_EQ(List({.max_bytes = 20}), keys_);
+  for (const uint32_t limit : {1U, 7U, 60U}) EXPECT_EQ(ListBothWays({.limit = limit}), keys_);
+  EXPECT_EQ(ListBothWays({.max_bytes = 20}), keys_);
+}
+
+TEST_F(ScanTest, APageMayEndBetweenKeysThatHaveNoKeyBetweenThem) {
+  Keys adjacent;
+  for (size_t bytes = 1; bytes <= 4; ++bytes) {
+    (void)world_.Await(world_.Put(kN1, adjacent.emplace_back(bytes, '\0'), "v"));
+  }
+  EXPECT_EQ(ListBothWays({.end = "a", .limit = 1}), adjacent);
 }
 
 TEST_F(ScanTest, PrefixStartAndEndAllHold) {
-  EXPECT_EQ(List({.prefix = "k2", .start = "k28", .end = "k5"}), (Keys{"k28", "k29"}));
-  EXPECT_EQ(List({.prefix = "k2", .start = "k1", .end = "k21"}), Keys{"k20"});
-  EXPECT_EQ(List({.prefix = "k2", .start = "k5"}), Keys{});
-  EXPECT_EQ(List({.start = "k20", .end = "k20"}), Keys{});
+  EXPECT_EQ(ListBothWays({.prefix = "k2", .start = "k28", .end = "k5"}), (Keys{"k28", "k29"}));
+  EXPECT_EQ(ListBothWays({.prefix = "k2", .start = "k1", .end = "k21"}), Keys{"k20"});
+  EXPECT_EQ(ListBothWays({.prefix = "k2", .start = "k5"}), Keys{});
+  EXPECT_EQ(ListBothWays({.start = "k20", .end = "k20"}), Keys{});
 }
 
 TEST_F(ScanTest, TheCountsOfThePartitionsAddUpToThatOfTheCluster) {
@@ -157,9 +198,9 @@ TEST_F(ScanTest, APageTakesOneRequestForEachOtherNode) {
 TEST_F(ScanTest, APrefixWithAWholeTagAsksOnePartition) {
   const Keys tagged = {"{u1}a", "{u1}b", "{u2}a", "{u3}a"};
   for (const std::string& key : tagged) (void)world_.Await(world_.Put(kN1, key, "v"));
-  EXPECT_EQ(List({.prefix = "{u1}", .limit = 1}), (Keys{"{u1}a", "{u1}b"}));
+  EXPECT_EQ(ListBothWays({.prefix = "{u1}", .limit = 1}), (Keys{"{u1}a", "{u1}b"}));
   EXPECT_LE(ForwardsFor({.prefix = "{u1}"}), 1U);
-  EXPECT_EQ(List({.start = "{u1}", .limit = 1}), tagged);
+  EXPECT_EQ(ListBothWays({.start = "{u1}", .limit = 1}), tagged);
 }
 
 TEST_F(ScanTest, APageOutlivesAnOwnerThatDiesWhileItReads) {
@@ -172,7 +213,7 @@ TEST_F(ScanTest, APageOutlivesAnOwnerThatDiesWhileItReads) {
 
 TEST_F(ScanTest, APageGoesAroundACutBetweenTwoNodes) {
   world_.Cut(kN1, kN2);
-  EXPECT_EQ(List({.limit = 20}), keys_);
+  EXPECT_EQ(ListBothWays({.limit = 20}), keys_);
 }
 
 TEST_F(ScanTest, AnOwnerThatIsCutOffDoesNotAnswerFromItsCopy) {
@@ -194,7 +235,7 @@ TEST_F(ScanTest, AStaleScanNeedsNoOwner) {
   world_.Pass(2s);
   world_.Kill(kN2);
   const Instant killed = world_.now();
-  EXPECT_EQ(List({.stale = true}), keys_);
+  EXPECT_EQ(ListBothWays({.stale = true}), keys_);
   EXPECT_EQ(world_.now(), killed);
 }
 
@@ -204,7 +245,7 @@ TEST_F(ScanTest, AStaleScanNeedsNoMajority) {
   ASSERT_FALSE(keys.empty());
   world_.Isolate(kN1);
   world_.Pass(6s);
-  EXPECT_EQ(List({.stale = true, .partition = owned}), keys);
+  EXPECT_EQ(ListBothWays({.stale = true, .partition = owned}), keys);
 }
 
 TEST_F(ScanTest, FourScansRunAndTheOthersWaitUntilTheirDeadline) {

@@ -10,6 +10,8 @@
 namespace kvd::partition {
 namespace {
 
+using namespace std::string_literals;
+
 // Keys are letters. Partition 0 has a, b, e, f, and partition 1 has c, d, g. Their time is 100.
 class ScanReadTest : public ::testing::Test {
  protected:
@@ -53,6 +55,28 @@ TEST_F(ScanReadTest, APageHasTheSmallestKeysThatFitAndOneAtLeast) {
   EXPECT_EQ(Page(), "ab|c");
   query_.max_bytes = 1;
   EXPECT_EQ(Page(), "a|b");
+}
+
+TEST_F(ScanReadTest, AReversePageHasTheLargestKeysAndEndsJustAboveTheNext) {
+  query_.direction = Direction::kReverse;
+  EXPECT_EQ(Page(), "gfedcba|");
+  query_.limit = 3;
+  EXPECT_EQ(Page(), "gfe|d\0"s);
+  EXPECT_EQ(Read().records, 4U);
+  store_.SetUnindexed({PartitionId{0}});
+  EXPECT_EQ(Page(), "gfe|d\0"s);
+  query_.range = {"b", "e"};
+  EXPECT_EQ(Page(), "dcb|");
+  query_.max_bytes = 1;
+  EXPECT_EQ(Page(), "d|c\0"s);
+}
+
+TEST_F(ScanReadTest, ALateReverseReadLeavesTheKeyAtWhichItStopsToTheNextPage) {
+  pace_ = {.is_late = [] { return true; }, .min_steps = 1};
+  query_.direction = Direction::kReverse;
+  EXPECT_EQ(Page(), "gf|e\0"s);
+  query_.limit = 6;
+  EXPECT_EQ(Page(), "g|f\0"s);
 }
 
 TEST_F(ScanReadTest, NothingBehindTheEndOfThePageIsLookedAt) {

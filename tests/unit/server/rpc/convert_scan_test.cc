@@ -15,6 +15,17 @@ TEST(ConvertScanTest, AnEmptyRequestAsksForAThousandValues) {
   EXPECT_FALSE(scan.stale || scan.partition);
 }
 
+TEST(ConvertScanTest, TheDirectionIsTakenFromTheRequestAndNamedInTheResponse) {
+  pb::ScanRequest request;
+  request.set_reverse(true);
+  const auto scan = std::get<node::Scan>(std::get<node::Operation>(FromProto(request)));
+  node::Answer answer;
+  answer.result = node::ScanPage{.direction = scan.query.direction};
+  pb::ScanResponse response;
+  ToProto(answer, response);
+  EXPECT_TRUE(response.reverse());
+}
+
 TEST(ConvertScanTest, ChoicesOfLaterVersionsAreRefused) {
   pb::ScanRequest request;
   request.set_want(static_cast<pb::ScanRequest::Want>(9));
@@ -24,8 +35,9 @@ TEST(ConvertScanTest, ChoicesOfLaterVersionsAreRefused) {
 }
 
 TEST(ConvertScanTest, PartsAndPagesCrossALinkUnchanged) {
-  const node::ScanPart part{
-      {{kBytes, "z"}, 3, 4, node::ScanWant::kHeads}, true, {PartitionId{1}, PartitionId{5}}};
+  const node::ScanPart part{{{kBytes, "z"}, 3, 4, node::ScanWant::kHeads, Direction::kReverse},
+                            true,
+                            {PartitionId{1}, PartitionId{5}}};
   const node::ScanPage page{{{kBytes, kBytes, kHuge, 3, 4, 5}, {"k"}}, 6, kBytes, part.partitions};
   node::Frame frame;
   frame.envelope = SomeEnvelope();

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <map>
 #include <string>
 #include <utility>
@@ -36,13 +37,21 @@ RangeContents NumberedWrites(int count, const std::string& value) {
   return writes;
 }
 
-RangeContents ShownBy(const RangeReader& reader) {
+RangeContents ShownIn(Direction direction, const RangeReader& reader) {
   RangeContents shown;
-  const Status visited = reader.Visit(1, [&](const RangeRecord& record) {
+  const Status visited = reader.Visit(1, direction, [&](const RangeRecord& record) {
     if (record.head) shown.emplace_back(record.key, record.value);
     return true;
   });
   EXPECT_TRUE(visited.ok()) << visited;
+  return shown;
+}
+
+// Also checks that both directions show the same.
+RangeContents ShownBy(const RangeReader& reader) {
+  RangeContents shown = ShownIn(Direction::kReverse, reader);
+  std::ranges::reverse(shown);
+  EXPECT_EQ(shown, ShownIn(Direction::kForward, reader));
   return shown;
 }
 
@@ -57,7 +66,10 @@ TYPED_TEST_SUITE(RangeReaderTest, RangeWorlds);
 TYPED_TEST(RangeReaderTest, ShowsWhatAMapWould) {
   Store& store = this->world_.store();
   Random random(1);
-  const auto draw_key = [&] { return std::to_string(random.Below(30)); };
+  const auto draw_key = [&] {
+    std::string key = std::to_string(random.Below(15));
+    return key.append(random.Below(2), '\0');
+  };
   std::map<std::string, std::string> model;
   for (Index index = 1; index <= 300; ++index) {
     const std::string written = draw_key();
@@ -99,21 +111,37 @@ TEST(RocksRangeTest, CanBeStoppedAndResumedAmongDeletedKeys) {
   RocksStoreWorld world;
   ApplyToRange(world.store(), 1, NumberedWrites(3000, "v"));
   ASSERT_TRUE(world.store().Flush().ok());
-  ApplyToRange(world.store(), 2, NumberedWrites(2999, ""));
-  std::string at;
-  int reads = 0;
-  for (bool is_found = false; !is_found; ++reads) {
-    const std::string before = at;
+  ApplyToRange(world.store(), 2, NumberedWrites(3000, ""));
+  ApplyToRange(world.store(), 3, {{"11500", "v"}});
+  for (const Direction direction : {Direction::kForward, Direction::kReverse}) {
+    KeyRange rest;
+    std::string found;
     const auto take_first = [&](const RangeRecord& record) {
-      at = record.key;
-      is_found = record.head.has_value();
+      rest.origin(direction) = BoundBefore(std::string(record.key), direction);
+      if (record.head) found = record.key;
       return false;
     };
-    ASSERT_TRUE(world.store().OpenRange(kPartition, {at}).value()->Visit(1, take_first).ok());
-    ASSERT_TRUE(is_found || at > before);
+    int reads = 0;
+    for (; found.empty() && reads < 100; ++reads) {
+      const auto reader = world.store().OpenRange(kPartition, rest).value();
+      ASSERT_TRUE(reader->Visit(1, direction, take_first).ok());
+    }
+    EXPECT_EQ(found, "11500");
+    EXPECT_GT(reads, 5);
   }
-  EXPECT_EQ(at, "12999");
-  EXPECT_GT(reads, 10);
+}
+
+TEST(RocksRangeTest, ShowsTheKeyBehindARunOfDeletedKeysOfAnyLength) {
+  RocksStoreWorld world;
+  RangeContents writes;
+  RangeContents kept;
+  for (int run = 250; run < 265; ++run) {
+    for (int i = 0; i <= run; ++i) writes.emplace_back(std::to_string(1000 * run + i), "");
+    writes.back().second = "v";
+    kept.push_back(writes.back());
+  }
+  ApplyToRange(world.store(), 1, writes);
+  EXPECT_EQ(ShownBy(*world.store().OpenRange(kPartition, {}).value()), kept);
 }
 
 TEST(RocksRangeTest, LeavesTheCacheAlone) {

@@ -357,7 +357,7 @@ TYPED_TEST(StoreContractTest, AViewStaysAtItsMoment) {
     shown.append(record.key).append(record.value);
     return true;
   };
-  EXPECT_TRUE(view->OpenRange({.start = "b"})->Visit(1, show).ok());
+  EXPECT_TRUE(view->OpenRange({.start = "b"})->Visit(1, Direction::kForward, show).ok());
   EXPECT_EQ(shown, "bold");
 }
 

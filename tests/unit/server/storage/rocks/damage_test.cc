@@ -60,19 +60,28 @@ class DamagedBlockTest : public ::testing::Test {
     EXPECT_TRUE(db->Merge(AppliedKey(kPartition), EndOfPartition(kPartition)).ok());
   }
 
+  void ExpectErrorOrAllKeys(const Store& store, const KeyRange& range, Direction direction) const {
+    auto missing =
+        std::ranges::count_if(keys_, [&](const StoredKey& one) { return range.Contains(one.key); });
+    const auto tick_off = [&](const RangeRecord& record) {
+      missing -= record.head ? 1 : 0;
+      return true;
+    };
+    const Status visited =
+        store.OpenRange(kPartition, range).value()->Visit(1, direction, tick_off);
+    EXPECT_TRUE(!visited.ok() || missing == 0) << missing << " keys below " << range.end;
+  }
+
   // Of gets, of a client's scan, and of the scan of a transfer.
   void ExpectErrorsOrRightData(const Store& store) const {
     for (const auto& [key, value] : keys_) {
       const auto got = store.Get(kPartition, 1, key);
       EXPECT_TRUE(!got.ok() || *got == value) << key;
     }
-    size_t shown = 0;
-    const Status visited =
-        store.OpenRange(kPartition, {}).value()->Visit(1, [&](const auto& record) {
-          shown += record.head ? 1 : 0;
-          return true;
-        });
-    EXPECT_TRUE(!visited.ok() || shown == keys_.size()) << shown << " keys";
+    for (const Direction direction : {Direction::kForward, Direction::kReverse}) {
+      ExpectErrorOrAllKeys(store, {}, direction);
+      for (const StoredKey& end : keys_) ExpectErrorOrAllKeys(store, {.end = end.key}, direction);
+    }
     const auto scanned = store.Scan(kPartition, 1, "", kKeys + 1);
     EXPECT_TRUE(!scanned.ok() || *scanned == keys_) << scanned->size() << " keys";
   }

@@ -108,7 +108,7 @@ class KeyIndexTest : public ::testing::Test {
       entries.emplace(entry.key, entry.partition.value, entry.generation);
       return true;
     };
-    EXPECT_TRUE(Reader()->Visit(range, add).value());
+    EXPECT_TRUE(Reader()->Visit(range, Direction::kForward, add).value());
     return entries;
   }
 
@@ -234,7 +234,9 @@ TEST_F(KeyIndexTest, AReaderSeesOneMomentAndLeavesNoOldValueInTheCache) {
 TEST_F(KeyIndexTest, AReaderGivesUpAmongManyDeletedKeys) {
   Open();
   for (int i = 0; i < 3000; ++i) Write(StoreBatch::Delete{kFirst, 1, fmt::format("a{}", i)});
-  EXPECT_FALSE(Reader()->Visit({}, [](const IndexEntry&) { return true; }).value());
+  for (const Direction direction : {Direction::kForward, Direction::kReverse}) {
+    EXPECT_FALSE(Reader()->Visit({}, direction, [](const IndexEntry&) { return true; }).value());
+  }
   EXPECT_THAT(Indexed({.start = "b"}), IsEmpty());
 }
 
@@ -249,7 +251,7 @@ TEST_F(KeyIndexTest, AReaderVisitsOneRangeAfterAnother) {
       keys += entry.key;
       return true;
     };
-    return reader->Visit(range, add).value() ? keys : "gave up";
+    return reader->Visit(range, Direction::kForward, add).value() ? keys : "gave up";
   };
   EXPECT_EQ(keys_of({.start = "d"}), "d");
   EXPECT_EQ(keys_of({"a", "b"}), "a");
@@ -258,7 +260,7 @@ TEST_F(KeyIndexTest, AReaderVisitsOneRangeAfterAnother) {
   EXPECT_EQ(keys_of({.start = "d"}), "d");
 }
 
-TEST_F(KeyIndexTest, TheEndOfOneRangeDoesNotLimitTheNextInAnyFile) {
+TEST_F(KeyIndexTest, TheBoundsOfOneRangeDoNotLimitTheNextInAnyFile) {
   Open();
   Random random(45);
   const auto draw = [&] { return std::to_string(random.Below(20'000)); };
@@ -277,7 +279,9 @@ TEST_F(KeyIndexTest, TheEndOfOneRangeDoesNotLimitTheNextInAnyFile) {
       found.emplace_back(entry.key);
       return true;
     };
-    ASSERT_TRUE(reader->Visit({start, end}, add).value());
+    const Direction direction = i % 3 == 0 ? Direction::kReverse : Direction::kForward;
+    ASSERT_TRUE(reader->Visit({start, end}, direction, add).value());
+    if (direction == Direction::kReverse) std::ranges::reverse(found);
     ASSERT_EQ(found, std::vector(keys.lower_bound(start), keys.lower_bound(end))) << start;
   }
 }
