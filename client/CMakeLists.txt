@@ -2,11 +2,12 @@ kvd_module(client EXCEPTIONS
   SOURCES api/admin.cc api/answers.cc api/change.cc api/client.cc api/error.cc api/lock.cc
           api/lock_keeper.cc api/mirror.cc api/mirror_table.cc api/operations.cc api/page_fetcher.cc
           api/partition_reader.cc api/pipeline.cc api/request_id.cc api/scan.cc
-          api/transaction.cc api/watch.cc
+          api/lock_acquisition.cc api/reservation.cc api/transact.cc api/transaction.cc
+          api/transaction_run.cc api/wait_ready.cc api/watch.cc
           codec/decode.cc codec/from_proto.cc codec/op.cc codec/translate.cc
           codec/walk_position.cc
           engine/attempts.cc engine/bases.cc engine/blocking_window.cc engine/caller.cc
-          engine/cluster_guard.cc
+          engine/attempt_trace.cc engine/cluster_guard.cc engine/hot_keys.cc engine/lock_queues.cc
           engine/core.cc engine/pipeline_core.cc engine/pipeline_stream.cc
           engine/pipeline_streams.cc
           engine/retry.cc engine/routes.cc engine/watch_session.cc engine/watch_stream.cc

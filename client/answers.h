@@ -109,7 +109,7 @@ struct ScanEntry {
 };
 
 struct ScanPage {
-  std::vector<ScanEntry> entries{};  // In key order.
+  std::vector<ScanEntry> entries{};  // In key order, or its reverse.
   uint64_t count = 0;                // The number of keys in this page, also with Want::kCount.
 
   // The cursor for ScanOptions::after. Only an empty cursor ends a scan; an empty page does not.

@@ -25,15 +25,17 @@
 // NODE_TOO_OLD until every node of the cluster runs a release that supports them.
 #pragma once
 
+#include <any>
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include <functional>
 #include "client/answers.h"
+#include "client/attempt.h"
 #include "client/expiry.h"
 #include "client/request_id.h"
 #include "client/result.h"
@@ -98,6 +100,14 @@ struct Options {
   // Further addresses to try after `endpoints`. One is used only if it leads to the client's
   // cluster, and if `tls` and `insecure` permit it.
   std::optional<LearnedNodes> learned{};
+
+  // Called after each attempt of an operation on keys, before the operation returns. It runs on the
+  // caller's thread, or on one of the library for pipelines, calls with many keys, scan iterators
+  // and renewals of locks. It must be thread-safe and must not block. Its exceptions are ignored.
+  std::function<void(const AttemptInfo&)> on_attempt{};
+
+  // Returns the calling thread's context, such as its current span, for AttemptInfo::context.
+  std::function<std::any()> attempt_context{};
 };
 
 // Here and in the other per-call options, `timeout` overrides Options::timeout.
@@ -144,9 +154,10 @@ struct RepeatOptions {
 // One item of a batch or a transaction. Conditions and expiry are as in WriteOptions.
 struct BatchItem {
   enum class Action : uint8_t {
-    kWrite,  // Puts `value`, or deletes the key.
-    kTouch,  // Like Touch(); takes no value. An absent key counts as a failed condition.
-    kCheck,  // Only checks conditions, of which it needs at least one. Needs read permission.
+    kWrite,      // Puts `value`, or deletes the key.
+    kTouch,      // Like Touch(); takes no value. An absent key counts as a failed condition.
+    kCheck,      // Only checks conditions, of which it needs at least one. Needs read permission.
+    kIncrement,  // Like Increment() with `by`, but returns no sum. Takes no value.
   };
 
   std::string key;
@@ -157,6 +168,7 @@ struct BatchItem {
   Expiry expiry{};
   IfEnd if_end = IfEnd::kAny;
   Action action = Action::kWrite;
+  int64_t by = 1;  // Only for kIncrement.
 };
 
 // A range of keys. A key must satisfy every field that is not empty. Keys are compared as bytes.
@@ -182,6 +194,7 @@ struct ScanOptions {
   std::optional<PartitionId> partition{};  // Scan only this partition.
   // Where to continue: ScanPage::next from the previous page of the same range and partition.
   std::string after{};
+  bool reverse = false;  // In descending order. The range means the same.
 };
 
 class Core;
@@ -250,7 +263,12 @@ class Client {
   Result<TransactAnswer> Transact(const std::function<void(Transaction&)>& function,
                                   CallOptions options = {}) const;
 
-  // Returns distinct keys of any partitions as they were at one moment, in the order of `keys`.
+  // Finds out what became of a transaction function that failed with kOutcomeUnknown, by sending
+  // its commit again. True: its last run is committed, once. False: it is not and never will be, so
+  // the function may run again. After an error the outcome is still unknown: call Settle() again.
+  Result<bool> Settle(const Error& unknown, CallOptions options = {}) const;
+
+  // Returns keys of any partitions as they were at one moment, in the order of `keys`.
   Result<std::vector<GetAnswer>> Read(const std::vector<std::string>& keys,
                                       CallOptions options = {}) const;
 
@@ -264,8 +282,22 @@ class Client {
   // Returns one page of the keys in a range. To read all pages, see scan.h.
   Result<ScanPage> Scan(const KeyRange& range, const ScanOptions& options = {}) const;
 
+  // Like Scan(), but reads on until it has `count` entries. Only the end of the range gives fewer.
+  // ScanPage::next continues behind them, also in another process.
+  Result<ScanPage> List(const KeyRange& range, uint64_t count, ScanOptions options = {}) const;
+
+  // Deletes the keys that begin with `prefix`, which must not be empty, and returns their number.
+  // It is not atomic: after an error of any kind some keys may be gone, and another call deletes
+  // the rest. The timeout applies to each page and each deletion.
+  Result<uint64_t> DeletePrefix(std::string_view prefix, CallOptions options = {}) const;
+
   // Counts the keys in a range by scanning each partition. The timeout applies to each page.
   Result<uint64_t> Count(const KeyRange& range = {}, ReadOptions options = {}) const;
+
+  // Waits until every partition has an owner with a majority, also for nodes that are not started
+  // yet, and returns how long that took. Fails with the last cause at the timeout, and at once if
+  // the client is not authenticated.
+  Result<Duration> WaitReady(CallOptions options = {}) const;
 
   // Returns which nodes hold each partition. Refused with NODE_JOINING until the cluster forms.
   Result<Ring> GetRing(CallOptions options = {}) const;
@@ -282,7 +314,6 @@ class Client {
   friend class Lock;
   friend class PageFetcher;
   friend class PartitionReader;
-  friend class Transaction;
   friend class Watcher;
   friend class Mirror;
 

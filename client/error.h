@@ -5,6 +5,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <ostream>
 #include <string>
@@ -22,11 +23,14 @@ enum class ErrorKind : uint8_t {
   kTimedOut,        // A read got no response in time, or a write was not begun in time.
   kOutcomeUnknown,  // A write may or may not have been applied, or may still be applied.
   kFault,           // A node sent an invalid response. Nothing was applied.
+  kLockLost,        // Only after Transaction::Require(): the lock is not held. Nothing was applied.
 };
 
 // Returns a name for logs, such as "refused".
 [[nodiscard]] std::string_view KindName(ErrorKind kind);
 std::ostream& operator<<(std::ostream& out, ErrorKind kind);
+
+struct UnsettledCommit;
 
 struct Error {
   ErrorKind kind = ErrorKind::kFault;
@@ -49,6 +53,9 @@ struct Error {
 
   // True if the cause was a timeout, rather than a refusal or a broken connection.
   bool timed_out = false;
+
+  // Set if Client::Settle() can find out the outcome of a transaction function.
+  std::shared_ptr<const UnsettledCommit> commit{};
 };
 
 // Whether the cluster or the way to it is out of service, so that the same call may succeed later.

@@ -17,6 +17,11 @@ namespace kvd::client {
 // 100 years. The client rejects a TTL above this or below 1 ms without sending the write.
 inline constexpr std::chrono::milliseconds kMaxTtl = std::chrono::hours(24) * 36'525;
 
+// Whether an expiry time is a date of 1970 to 1973 in milliseconds, but one after 2001 in seconds.
+constexpr bool LooksLikeSeconds(UnixMillis end) {
+  return end >= 1'000'000'000 && end < 100'000'000'000;
+}
+
 struct Expiry {
   // With kUnset, Put() and Touch() remove the key's expiry time, and Increment() keeps it.
   enum class Kind : uint8_t { kUnset, kTtl, kAt, kKeep, kTtlIfNew };
@@ -24,7 +29,8 @@ struct Expiry {
   // The key expires `ttl` after the write.
   static constexpr Expiry Ttl(std::chrono::milliseconds ttl) { return {Kind::kTtl, ttl.count()}; }
 
-  // The key expires at this time, at most 100 years ahead. A time in the past deletes the key.
+  // The key expires at this time, at most 100 years ahead. A time in the past deletes the key,
+  // but the client rejects one that LooksLikeSeconds().
   static constexpr Expiry At(UnixMillis end) { return {Kind::kAt, static_cast<int64_t>(end)}; }
 
   // The key keeps its current expiry time.

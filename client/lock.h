@@ -11,7 +11,7 @@
 // delay of their heartbeats, which can make a key expire early.
 //
 // A process can be paused between held() and its next action. The protected resource should
-// therefore reject a token() that is lower than one it has seen.
+// therefore reject a token() that is lower than one it has seen. For writes to kvd, use guard().
 //
 // A lock needs write permission for its key, and waiting for it, by a watch, also needs read
 // permission. It shares the connections of a Client, and may outlive that Client. A partition that
@@ -37,7 +37,7 @@ struct LockOptions {
   std::chrono::milliseconds ttl = std::chrono::seconds(10);
 
   // How long Acquire() waits while another process holds the lock or the cluster is unavailable.
-  // Duration::max(): no limit. Waiters are not served in order.
+  // Duration::max(): no limit. Only the waiters of one Client are served in order.
   Duration wait{};
 
   // A description of the holder, at most 1 KiB. The lock's key stores this text, followed by a
@@ -52,13 +52,15 @@ struct LockOptions {
   std::function<void(const std::string& why)> on_lost{};
 
   // Called several times a second while Acquire() waits. `outage` is the error of the latest
-  // attempt, or nullopt if another process holds the lock.
+  // attempt, or nullopt if another process holds the lock. Without this callback, a client that has
+  // never reached a node says so once on stderr.
   std::function<void(const std::optional<Error>& outage)> on_wait{};
 };
 
 class LockKeeper;
 
 // Threading: the const methods are thread-safe, and may run concurrently with one Release().
+// No method may be called in a signal handler.
 class Lock {
  public:
   // Acquires the lock, or returns nullopt if another process holds it. After a kOutcomeUnknown
@@ -74,6 +76,10 @@ class Lock {
 
   // The fencing token: the version of the put that took the lock. Later holders have higher ones.
   [[nodiscard]] Version token() const;
+
+  // An item that makes a batch or transaction depend on this lock. Its condition holds through
+  // renewals, until the key is released, expires or is overwritten. Needs read permission.
+  [[nodiscard]] BatchItem guard() const;
 
   // Whether the lock is still held. Never waits for a node. Once it is false, it stays false.
   [[nodiscard]] bool held() const;

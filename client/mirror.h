@@ -10,8 +10,8 @@
 //
 // A mirror needs what a Watcher needs (watch.h). It may outlive its Client.
 //
-// Threading: thread-safe. Owns a thread, on which the callbacks run. They may read the mirror, but
-// must not destroy it.
+// Threading: thread-safe. Owns a thread, on which the callbacks run. They must not destroy the
+// mirror, and may read it once Open() has returned it. None runs after the destructor.
 #pragma once
 
 #include <functional>

@@ -41,7 +41,7 @@ struct PipelineOptions {
 class Pipeline {
  public:
   // An operation's completion callback, which must not block. It runs once, on the pipeline's
-  // thread, or on the submitting thread if the arguments are invalid. It may submit further
+  // thread, or on the submitting thread if there is nothing to send. It may submit further
   // operations, and `max_underway` does not apply to those.
   template <typename T>
   using Done = absl::AnyInvocable<void(Result<T>)>;

@@ -37,8 +37,10 @@ class WalkPosition;
 // prefix contains a key tag such as {u42}, which selects one partition (common/key_placement.h).
 class ScanIterator {
  public:
-  // Sends no request yet. ScanOptions::limit is the size of a page, not of the whole scan.
-  ScanIterator(const Client& client, KeyRange range, ScanOptions options = {});
+  // Sends no request yet. ScanOptions::limit is the size of a page. The scan ends after `total`
+  // entries.
+  ScanIterator(const Client& client, KeyRange range, ScanOptions options = {},
+               uint64_t total = UINT64_MAX);
 
   ScanIterator(ScanIterator&&) noexcept;
   ScanIterator& operator=(ScanIterator&&) noexcept;

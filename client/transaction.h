@@ -8,18 +8,18 @@
 //   });
 //
 // When the function returns, its writes are committed on the condition that no key that it read has
-// changed. Otherwise it runs again after a random pause, so it must have no other effects. It may
-// see values of different moments, but such a run never counts, even if it writes nothing.
+// changed. Otherwise it runs again, so it must have no other effects. It may see values of
+// different moments, but such a run never counts, even if it writes nothing or throws. The
+// exception of any other run passes through Transact(), and nothing is written.
 //
 // Transact() fails with the first error of a read, and with OVERLOADED if the conflicts last until
-// its timeout. After kOutcomeUnknown the function is not run again. A run reads and writes at most
-// kMaxBatchItems keys together.
+// its timeout. After kOutcomeUnknown the function is not run again: see Client::Settle(). A run
+// reads and writes at most kMaxBatchItems keys together.
 //
-// Threading: confined to the function's thread.
+// Threading: confined to the function's thread. The object is destroyed when the function returns.
 #pragma once
 
-#include <chrono>
-#include <map>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -29,6 +29,9 @@
 #include "client/result.h"
 
 namespace kvd::client {
+
+class Lock;
+class TransactionRun;
 
 class Transaction {
  public:
@@ -45,26 +48,25 @@ class Transaction {
   void Put(std::string_view key, std::string_view value, Expiry expiry = {});
   void Delete(std::string_view key);
 
+  // Adds to a number without reading it, so other writes of the key cause no conflict. Transact()
+  // is refused with BAD_REQUEST if the value is not a number or the sum overflows.
+  void Increment(std::string_view key, int64_t by = 1);
+
+  // Makes Transact() fail with kLockLost unless Lock::guard() holds at the commit.
+  void Require(const Lock& lock);
+
   // Drops the writes of this run so far.
-  void Discard() { written_.clear(); }
+  void Discard();
 
  private:
-  friend class Client;
-  using Deadline = std::chrono::steady_clock::time_point;
+  friend class TransactionRun;
 
-  Transaction(const Client& client, Deadline deadline) : client_(client), deadline_(deadline) {}
+  explicit Transaction(TransactionRun& run) : run_(run) {}
 
-  [[nodiscard]] std::optional<Error> Fetch(const std::vector<std::string>& keys);
-  [[nodiscard]] Result<TransactAnswer> Commit() const;
-  [[nodiscard]] Result<TransactAnswer> ConfirmReads() const;
-  [[nodiscard]] Duration TimeLeft() const;
+  // The value with the writes of this run. REQUIRES: the key was read, put or deleted.
+  Result<std::optional<std::string>> ValueOf(const std::string& key) const;
 
-  const Client& client_;
-  const Deadline deadline_;
-  std::map<std::string, std::optional<Entry>, std::less<>> read_;
-  std::map<std::string, BatchItem, std::less<>> written_;
-  int moments_ = 0;  // How many calls have filled `read_`.
-  std::optional<Error> error_;
+  TransactionRun& run_;
 };
 
 }  // namespace kvd::client

@@ -52,7 +52,8 @@ struct WatchOptions {
   // for three times as long, and at least for three seconds, is given up. At least 100 ms.
   Duration progress = std::chrono::seconds(1);
 
-  // How long an outage lasts before Next() reports it. nullopt: Options::timeout. Zero: no limit.
+  // How long an outage lasts before Next() reports it. nullopt: Options::timeout. Zero: no limit,
+  // and a watcher that has never reached a node says so once on stderr.
   std::optional<Duration> timeout{};
 
   // Fail with HISTORY_LOST instead of restarting, if the cluster may lack changes that the watcher

@@ -14,6 +14,8 @@ std::string_view KindName(ErrorKind kind) {
       return "timed out";
     case ErrorKind::kOutcomeUnknown:
       return "outcome unknown";
+    case ErrorKind::kLockLost:
+      return "lock lost";
     case ErrorKind::kFault:
       return "fault";
   }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/time/time.h"
+#include "client/codec/translate.h"
 #include "client/engine/core.h"
 #include "common/bytes.h"
 
@@ -18,15 +19,12 @@ constexpr Duration kRenewalPause = std::chrono::milliseconds(50);
 // may not. So a waiting thread rechecks the lease at least this often.
 constexpr Duration kLongestNap = std::chrono::milliseconds(250);
 
-std::optional<RequestId> IdToRepeat(const Error& error) {
-  const auto id = error.metadata.find("request_id");
-  return id == error.metadata.end() ? std::nullopt : RequestId::Parse(id->second);
-}
-
 }  // namespace
 
-LockKeeper::LockKeeper(std::shared_ptr<Core> core, Lease lease, OnLost on_lost)
+LockKeeper::LockKeeper(std::shared_ptr<Core> core, std::unique_ptr<LockQueues::Place> place,
+                       Lease lease, OnLost on_lost)
     : core_(std::move(core)),
+      place_(std::move(place)),
       on_lost_(std::move(on_lost)),
       lease_(std::move(lease)),
       valid_until_(lease_.valid_until()),
@@ -63,6 +61,7 @@ Result<bool> LockKeeper::Release() {
   }
   released_.request_stop();
   thread_.join();
+  const auto place = std::move(place_);  // The next waiter wakes after the deletion.
   if (!was_held) return false;
 
   // The deletion is conditional on the key's value rather than its version, because a renewal that
@@ -92,6 +91,7 @@ void LockKeeper::Run() {
     const absl::MutexLock lock(&mu_);
     if (std::exchange(ended_, true)) return;
   }
+  place_.reset();
   if (on_lost_) on_lost_(fmt::format("the lock {} is lost: {}", Quoted(lease_.key), *why));
 }
 

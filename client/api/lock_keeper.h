@@ -16,6 +16,7 @@
 #include "absl/synchronization/mutex.h"
 #include "client/api/boot_time.h"
 #include "client/client.h"
+#include "client/engine/lock_queues.h"
 #include "client/result.h"
 #include "common/clock.h"
 #include "common/types.h"
@@ -41,13 +42,17 @@ class LockKeeper {
  public:
   using OnLost = std::function<void(const std::string& why)>;
 
-  LockKeeper(std::shared_ptr<Core> core, Lease lease, OnLost on_lost);
+  LockKeeper(std::shared_ptr<Core> core, std::unique_ptr<LockQueues::Place> place, Lease lease,
+             OnLost on_lost);
 
   ~LockKeeper();
   LockKeeper(const LockKeeper&) = delete;
   LockKeeper& operator=(const LockKeeper&) = delete;
 
   [[nodiscard]] Version token() const { return lease_.token; }
+  [[nodiscard]] BatchItem guard() const {
+    return {.key = lease_.key, .if_value = lease_.value, .action = BatchItem::Action::kCheck};
+  }
   [[nodiscard]] Duration time_left() const ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] bool AwaitLoss(Duration timeout) const ABSL_LOCKS_EXCLUDED(mu_);
   Result<bool> Release() ABSL_LOCKS_EXCLUDED(mu_);
@@ -62,6 +67,7 @@ class LockKeeper {
   bool Extend(Duration valid_until) ABSL_LOCKS_EXCLUDED(mu_);
 
   const std::shared_ptr<Core> core_;
+  std::unique_ptr<LockQueues::Place> place_;  // Null once the lock is lost or released.
   const OnLost on_lost_;
   Lease lease_;  // Only thread_ uses `version` and `sent_at`. The other fields are constant.
   std::stop_source released_;

@@ -94,6 +94,7 @@ Result<TransactAnswer> Client::Transact(const std::vector<BatchItem>& items,
 
 Result<std::vector<GetAnswer>> Client::Read(const std::vector<std::string>& keys,
                                             CallOptions options) const {
+  if (keys.empty()) return std::vector<GetAnswer>();
   return core_->Execute<std::vector<GetAnswer>>(Op::Read(keys, /*omit_values=*/false, options));
 }
 
@@ -193,12 +194,18 @@ std::future<Result<TransactAnswer>> Pipeline::Transact(const std::vector<BatchIt
 
 void Pipeline::Read(const std::vector<std::string>& keys, Done<std::vector<GetAnswer>> done,
                     const CallOptions& options) {
+  if (keys.empty()) return done(std::vector<GetAnswer>());
   core_->Submit<std::vector<GetAnswer>>(Op::Read(keys, /*omit_values=*/false, options),
                                         std::move(done));
 }
 
 std::future<Result<std::vector<GetAnswer>>> Pipeline::Read(const std::vector<std::string>& keys,
                                                            const CallOptions& options) {
+  if (keys.empty()) {
+    std::promise<Result<std::vector<GetAnswer>>> nothing;
+    nothing.set_value(std::vector<GetAnswer>());
+    return nothing.get_future();
+  }
   return SubmitForFuture<std::vector<GetAnswer>>(*core_,
                                                  Op::Read(keys, /*omit_values=*/false, options));
 }

@@ -6,8 +6,16 @@
 
 namespace kvd::client {
 
+uint32_t PageLimit(uint32_t limit, uint64_t left) {
+  constexpr uint32_t kDefaultPageEntries = 1000;
+  return left < (limit == 0 ? kDefaultPageEntries : limit) ? static_cast<uint32_t>(left) : limit;
+}
+
 PageFetcher::PageFetcher(const Client& client, KeyRange range, ScanOptions options)
-    : core_(client.core_), range_(std::move(range)), options_(std::move(options)) {}
+    : core_(client.core_),
+      range_(std::move(range)),
+      options_(std::move(options)),
+      context_(core_->CurrentContext()) {}
 
 PageFetcher::~PageFetcher() {
   {
@@ -32,8 +40,9 @@ std::optional<PageFetcher::Fetched> PageFetcher::Take() {
   --underway_;
   if (!fetched.page.ok()) {
     Add(fetched.cursor);
-  } else if (!fetched.page->next.empty()) {
-    Request({fetched.cursor.partition, fetched.page->next});
+  } else if (!fetched.page->next.empty() && fetched.page->entries.size() < fetched.cursor.left) {
+    Request({fetched.cursor.partition, fetched.page->next,
+             fetched.cursor.left - fetched.page->entries.size()});
   }
   return fetched;
 }
@@ -48,7 +57,10 @@ void PageFetcher::Work() {
   while (auto cursor = AwaitRequest()) {
     options.partition = cursor->partition;
     options.after = cursor->after;
-    auto page = core_->Execute<ScanPage>(Op::Scan(range_, options), stop_.get_token());
+    options.limit = PageLimit(options_.limit, cursor->left);
+    auto op = Op::Scan(range_, options);
+    if (op.ok()) op->context = context_;
+    auto page = core_->Execute<ScanPage>(op, stop_.get_token());
     const absl::MutexLock lock(&mu_);
     fetched_.push_back({*std::move(cursor), std::move(page)});
   }

@@ -4,7 +4,9 @@
 // Threading: confined to its owner.
 #pragma once
 
+#include <any>
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <memory>
 #include <optional>
@@ -21,11 +23,15 @@
 
 namespace kvd::client {
 
+// Lowers ScanOptions::limit so that a page, and thus its cursor, ends within `left` entries.
+[[nodiscard]] uint32_t PageLimit(uint32_t limit, uint64_t left);
+
 class PageFetcher {
  public:
   struct Cursor {
     std::optional<PartitionId> partition;
     std::string after;
+    uint64_t left = UINT64_MAX;  // The scan ends after so many more entries.
   };
 
   struct Fetched {
@@ -59,6 +65,7 @@ class PageFetcher {
   const std::shared_ptr<Core> core_;
   const KeyRange range_;
   const ScanOptions options_;
+  const std::any context_;  // Of the thread that began the scan.
   std::stop_source stop_;
   std::vector<Cursor> added_;
   size_t underway_ = 0;  // Pages that were requested and not yet taken.

@@ -10,10 +10,11 @@
 
 namespace kvd::client {
 
-ScanIterator::ScanIterator(const Client& client, KeyRange range, ScanOptions options) {
-  PageFetcher::Cursor first{options.partition, options.after};
+ScanIterator::ScanIterator(const Client& client, KeyRange range, ScanOptions options,
+                           uint64_t total) {
+  PageFetcher::Cursor first{options.partition, options.after, total};
   fetcher_ = std::make_unique<PageFetcher>(client, std::move(range), std::move(options));
-  fetcher_->Add(std::move(first));
+  if (total > 0) fetcher_->Add(std::move(first));
 }
 
 ScanIterator::ScanIterator(ScanIterator&&) noexcept = default;

@@ -2,65 +2,39 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <set>
-#include <thread>
+#include <charconv>
 #include <utility>
 
-#include "client/engine/core.h"
+#include "client/api/transaction_run.h"
+#include "client/lock.h"
 #include "common/bytes.h"
-#include "common/random.h"
 
 namespace kvd::client {
 namespace {
 
-using std::chrono::steady_clock;
-
-// After a conflict, the pause is up to 1, 2, 4, ... times as long as the run took.
-constexpr int kMostPauseDoublings = 3;
-constexpr Duration kLongestConflictPause = std::chrono::milliseconds(500);
-
-Version VersionOf(const std::optional<Entry>& entry) {
-  return entry ? entry->version : 0;
+bool IsIncrement(const BatchItem& item) {
+  return item.action == BatchItem::Action::kIncrement;
 }
 
-Error TooManyConflicts(const std::string& key, int runs) {
+Error CannotAdd(std::string_view key, std::string_view why) {
   return {.kind = ErrorKind::kRefused,
-          .reason = Reason::kOverloaded,
-          .message = fmt::format("the transaction ran {} times, and each time another write came "
-                                 "first, last of key {}; not written; allow it more time",
-                                 runs, Quoted(key)),
-          .metadata = {{"conflicts", std::to_string(runs)}},
-          .timed_out = true};
+          .reason = Reason::kBadRequest,
+          .message = fmt::format("increment of key {}: {}; not written", Quoted(key), why),
+          .metadata = {{"field", "value"}}};
+}
+
+// Adds to a value as a node does.
+Result<int64_t> SumOf(std::string_view key, const std::optional<std::string>& value, int64_t by) {
+  if (!value) return by;
+  int64_t number = 0;
+  const char* const end = value->data() + value->size();
+  const auto [stopped_at, error] = std::from_chars(value->data(), end, number);
+  if (error != std::errc() || stopped_at != end) return CannotAdd(key, "the value is not a number");
+  if (__builtin_add_overflow(number, by, &number)) return CannotAdd(key, "the sum overflows");
+  return number;
 }
 
 }  // namespace
-
-Result<TransactAnswer> Client::Transact(const std::function<void(Transaction&)>& function,
-                                        CallOptions options) const {
-  const Duration timeout = options.timeout.value_or(core_->timeout());
-  const auto begun = steady_clock::now();
-  const auto deadline =
-      timeout == Duration::zero() ? Transaction::Deadline::max() : begun + timeout;
-  Random random(static_cast<uint64_t>(begun.time_since_epoch().count()));
-  for (int runs = 1;; ++runs) {
-    const auto run_begun = steady_clock::now();
-    Transaction transaction(*this, deadline);
-    function(transaction);
-    Result<TransactAnswer> answer = transaction.Commit();
-    if (!answer.ok() || answer->written()) return answer;
-    const Duration took = steady_clock::now() - run_begun;
-    const Duration longest =
-        std::min(took * (1 << std::min(runs - 1, kMostPauseDoublings)), kLongestConflictPause);
-    const Duration pause(
-        static_cast<int64_t>(random.Between(0, static_cast<uint64_t>(longest.count()))));
-    // A commit that is cut short would have an unknown outcome.
-    if (steady_clock::now() + pause + 2 * took + Retry::kLeastTime >= deadline) {
-      return TooManyConflicts(answer->failed_key, runs);
-    }
-    std::this_thread::sleep_for(pause);
-  }
-}
 
 Result<std::optional<std::string>> Transaction::Get(std::string_view key) {
   auto values = GetMany({std::string(key)});
@@ -70,84 +44,65 @@ Result<std::optional<std::string>> Transaction::Get(std::string_view key) {
 
 Result<std::vector<std::optional<std::string>>> Transaction::GetMany(
     const std::vector<std::string>& keys) {
-  std::set<std::string> unknown;
+  std::vector<std::string> stored;
   for (const std::string& key : keys) {
-    if (!written_.contains(key) && !read_.contains(key)) unknown.insert(key);
+    const auto own = run_.written_.find(key);
+    if (own == run_.written_.end() || IsIncrement(own->second)) stored.push_back(key);
   }
-  if (!error_ && !unknown.empty()) error_ = Fetch({unknown.begin(), unknown.end()});
-  if (error_) return *error_;
+  if (!run_.error_) run_.error_ = run_.Read(stored);
+  if (run_.error_) return *run_.error_;
   std::vector<std::optional<std::string>> values;
   for (const std::string& key : keys) {
-    if (const auto own = written_.find(key); own != written_.end()) {
-      values.push_back(own->second.value);
-    } else {
-      const std::optional<Entry>& entry = read_.at(key);
-      values.push_back(entry ? std::optional(entry->value) : std::nullopt);
-    }
+    auto value = ValueOf(key);
+    if (!value.ok()) return run_.error_.emplace(value.error());
+    values.push_back(*std::move(value));
   }
   return values;
 }
 
-std::optional<Error> Transaction::Fetch(const std::vector<std::string>& keys) {
-  auto answers = client_.Read(keys, {TimeLeft()});
-  if (!answers.ok()) return answers.error();
-  ++moments_;
-  for (size_t i = 0; i < keys.size(); ++i) read_.emplace(keys[i], std::move((*answers)[i].entry));
-  return std::nullopt;
+Result<std::optional<std::string>> Transaction::ValueOf(const std::string& key) const {
+  const auto own = run_.written_.find(key);
+  const bool is_written = own != run_.written_.end();
+  if (is_written && !IsIncrement(own->second)) return own->second.value;
+  const std::optional<Entry>& entry = run_.read_.at(key);
+  auto value = entry ? std::optional(entry->value) : std::nullopt;
+  if (!is_written) return value;
+  const auto sum = SumOf(key, value, own->second.by);
+  if (!sum.ok()) return sum.error();
+  return std::optional(std::to_string(*sum));
 }
 
 void Transaction::Put(std::string_view key, std::string_view value, Expiry expiry) {
-  written_[std::string(key)] = {
+  run_.written_[std::string(key)] = {
       .key = std::string(key), .value = std::string(value), .expiry = expiry};
 }
 
 void Transaction::Delete(std::string_view key) {
-  written_[std::string(key)] = {.key = std::string(key)};
+  run_.written_[std::string(key)] = {.key = std::string(key)};
 }
 
-Result<TransactAnswer> Transaction::Commit() const {
-  if (error_) return *error_;
-  if (written_.empty()) return ConfirmReads();
-  if (steady_clock::now() >= deadline_) {
-    return Error{.kind = ErrorKind::kTimedOut,
-                 .message =
-                     "the time of the transaction was up before its function returned; not "
-                     "written; allow it more time",
-                 .timed_out = true};
+void Transaction::Increment(std::string_view key, int64_t by) {
+  const BatchItem nothing{
+      .key = std::string(key), .action = BatchItem::Action::kIncrement, .by = 0};
+  BatchItem& item = run_.written_.try_emplace(nothing.key, nothing).first->second;
+  const auto sum = SumOf(key, IsIncrement(item) ? std::to_string(item.by) : item.value, by);
+  if (!sum.ok()) return run_.Fail(sum.error());
+  if (IsIncrement(item)) {
+    item.by = *sum;
+  } else {
+    item.value = std::to_string(*sum);
   }
-  std::vector<BatchItem> items;
-  for (const auto& [key, item] : written_) {
-    items.push_back(item);
-    const auto read = read_.find(key);
-    if (read != read_.end()) items.back().if_version = VersionOf(read->second);
-  }
-  for (const auto& [key, entry] : read_) {
-    if (written_.contains(key)) continue;
-    items.push_back(
-        {.key = key, .if_version = VersionOf(entry), .action = BatchItem::Action::kCheck});
-  }
-  return client_.Transact(items, {.timeout = TimeLeft()});
 }
 
-// Reports a key that has changed as a failed condition.
-Result<TransactAnswer> Transaction::ConfirmReads() const {
-  if (moments_ <= 1) return TransactAnswer{};
-  std::vector<std::string> keys;
-  for (const auto& [key, entry] : read_) keys.push_back(key);
-  const auto now = client_.core_->Execute<std::vector<GetAnswer>>(
-      Op::Read(keys, /*omit_values=*/true, {TimeLeft()}));
-  if (!now.ok()) return now.error();
-  for (size_t i = 0; i < keys.size(); ++i) {
-    const Version version = VersionOf((*now)[i].entry);
-    if (version != VersionOf(read_.at(keys[i]))) return TransactAnswer{version, keys[i], {}};
-  }
-  return TransactAnswer{};
+void Transaction::Require(const Lock& lock) {
+  const BatchItem guard = lock.guard();
+  const auto required = run_.locks_.try_emplace(guard.key, guard.if_value.value_or("")).first;
+  // Of two locks with the same key, at most one is held.
+  if (required->second != guard.if_value) run_.Fail(LockLost(guard.key));
 }
 
-// Zero would mean no limit.
-Duration Transaction::TimeLeft() const {
-  if (deadline_ == Deadline::max()) return Duration::zero();
-  return std::max<Duration>(deadline_ - steady_clock::now(), Retry::kLeastTime);
+void Transaction::Discard() {
+  run_.written_.clear();
 }
 
 }  // namespace kvd::client

@@ -31,11 +31,12 @@ Summary SummaryOfWrite(const Message& message) {
   return summary;
 }
 
-// Checks that the keys ascend and the page token advances; otherwise a scan might never end.
+// Checks that the keys are in order and the page token advances; otherwise a scan might never end.
 bool IsSoundPage(const v1::ScanRequest& request, const v1::ScanResponse& page) {
   if (!request.after().empty() && page.next() == request.after()) return false;
   for (int i = 1; i < page.entries_size(); ++i) {
-    if (page.entries(i).key() <= page.entries(i - 1).key()) return false;
+    const int order = page.entries(i).key().compare(page.entries(i - 1).key());
+    if (request.reverse() ? order >= 0 : order <= 0) return false;
   }
   return true;
 }
@@ -80,6 +81,9 @@ std::optional<Error> Misfit(const Op& op, const Response& response) {
   if (op.request->read().keys_size() != response.message.read().values_size()) {
     return Nonsense("an atomic read", response.endpoint);
   }
+  if (op.request->scan().reverse() && !response.message.scan().reverse()) {
+    return TooOld(response.endpoint);
+  }
   if (!op.scans() || IsSoundPage(op.request->scan(), response.message.scan())) return std::nullopt;
   return Nonsense("a page", response.endpoint);
 }
@@ -99,6 +103,12 @@ void DecodeInto(const Response& response, std::vector<GetAnswer>& answers) {
   for (v1::GetResponse& get : *response.message.mutable_read()->mutable_values()) {
     DecodeGet(get, response, answers.emplace_back());
   }
+}
+
+void DecodeInto(const Response& response, ReservedRead& read) {
+  DecodeInto(response, read.values);
+  read.reservation = response.message.read().reservation();
+  read.contended = response.message.read().contended();
 }
 
 void DecodeInto(const Response& response, TransactAnswer& answer) {
@@ -129,6 +139,12 @@ void DecodeInto(const Response& response, ScanPage& page) {
                             .value_bytes = entry.value_bytes(),
                             .expires = ExpiresOf(entry)});
   }
+}
+
+void RepeatValues(const std::vector<size_t>& positions, v1::ReadResponse& read) {
+  google::protobuf::RepeatedPtrField<v1::GetResponse> distinct;
+  distinct.Swap(read.mutable_values());
+  for (const size_t position : positions) *read.add_values() = distinct[static_cast<int>(position)];
 }
 
 }  // namespace kvd::client

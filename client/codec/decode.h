@@ -33,7 +33,15 @@ struct Summary {
 };
 [[nodiscard]] Summary SummaryOf(const v1::PipelineResponse::Answer& message);
 
-// Returns kFault if the response does not match `op` or contradicts itself.
+// The answer to an atomic read that may have reserved its keys.
+struct ReservedRead {
+  std::vector<GetAnswer> values;
+  std::string reservation;
+  bool contended = false;
+};
+
+// Returns kFault if the response does not match `op` or contradicts itself. Returns NODE_TOO_OLD if
+// the node has ignored the direction of a scan.
 [[nodiscard]] std::optional<Error> Misfit(const Op& op, const Response& response);
 
 [[nodiscard]] Served ServedOf(const Summary& summary, const Response& response);
@@ -42,6 +50,7 @@ struct Summary {
 void DecodeInto(const Response& response, GetAnswer& answer);
 void DecodeInto(const Response& response, ExistsAnswer& answer);
 void DecodeInto(const Response& response, std::vector<GetAnswer>& answers);
+void DecodeInto(const Response& response, ReservedRead& read);
 void DecodeInto(const Response& response, TransactAnswer& answer);
 void DecodeInto(const Response& response, ScanPage& page);
 
@@ -61,10 +70,14 @@ void DecodeInto(const Response& response, WriteAnswer& answer) {
   }
 }
 
+// Gives the response to an atomic read one value for each of Op::positions.
+void RepeatValues(const std::vector<size_t>& positions, v1::ReadResponse& read);
+
 template <typename Answer>
 Result<Answer> Decode(const Op& op, const Result<Response>& response) {
   if (!response.ok()) return response.error();
   if (auto misfit = Misfit(op, *response)) return *std::move(misfit);
+  if (!op.positions.empty()) RepeatValues(op.positions, *response->message.mutable_read());
   Result<Answer> answer = Answer{};
   DecodeInto(*response, *answer);
   return answer;

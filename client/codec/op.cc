@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/container/flat_hash_map.h"
 #include "client/codec/own_errors.h"
 #include "common/bytes.h"
 
@@ -101,6 +102,12 @@ std::optional<Error> BadExpiry(const Expiry& expiry, const v1::KeyWrite& write) 
   }
   if (expiry.kind == Kind::kKeep) return std::nullopt;
   if (expiry.kind == Kind::kAt) {
+    if (LooksLikeSeconds(static_cast<UnixMillis>(expiry.milliseconds))) {
+      return BadRequest(
+          fmt::format("the expiry time {} looks like seconds, and would delete the key; give "
+                      "milliseconds since 1970",
+                      expiry.milliseconds));
+    }
     if (expiry.milliseconds > 0) return std::nullopt;
     return BadRequest(
         fmt::format("the end is {}; an end is a positive number of milliseconds since 1970",
@@ -166,11 +173,13 @@ Result<v1::KeyWrite> MakeKeyWrite(const BatchItem& item) {
   v1::KeyWrite action;
   if (item.value) {
     if (item.action != BatchItem::Action::kWrite) {
-      return BadRequest("a touch or a check takes no value; leave it out");
+      return BadRequest("an increment, a touch or a check takes no value; leave it out");
     }
     action.mutable_put()->set_value(*item.value);
   } else if (item.action == BatchItem::Action::kTouch) {
     action.mutable_touch();
+  } else if (item.action == BatchItem::Action::kIncrement) {
+    action.mutable_increment()->set_by(item.by);
   } else if (item.action == BatchItem::Action::kCheck) {
     if (!item.if_version && !item.if_value && !item.if_exists.has_value()) {
       return BadRequest("the check has no condition; give it one at least");
@@ -311,16 +320,20 @@ Result<Op> Op::Transact(const std::vector<BatchItem>& items, const RepeatOptions
 
 Result<Op> Op::Read(const std::vector<std::string>& keys, bool omit_values,
                     const CallOptions& options) {
-  if (keys.empty() || keys.size() > kMaxBatchItems) {
-    return BadRequest(fmt::format("an atomic read has 1 to {} keys, this one has {}",
-                                  kMaxBatchItems, keys.size()));
-  }
   Op op{.options = {options.timeout}};
   op.request->mutable_read()->set_omit_values(omit_values);
+  absl::flat_hash_map<std::string_view, size_t> distinct;
   for (const std::string& key : keys) {
     if (auto bad = BadKey(key)) return *std::move(bad);
-    op.request->mutable_read()->add_keys(key);
+    const auto [known, is_new] = distinct.try_emplace(key, distinct.size());
+    if (is_new) op.request->mutable_read()->add_keys(key);
+    op.positions.push_back(known->second);
   }
+  if (distinct.size() > kMaxBatchItems) {
+    return BadRequest(fmt::format("an atomic read has 1 to {} keys, this one has {}",
+                                  kMaxBatchItems, distinct.size()));
+  }
+  if (distinct.size() == keys.size()) op.positions.clear();
   return op;
 }
 
@@ -332,12 +345,25 @@ Result<Op> Op::Scan(const KeyRange& range, const ScanOptions& options) {
   scan.set_start(range.start);
   scan.set_end(range.end);
   scan.set_after(options.after);
+  scan.set_reverse(options.reverse);
   scan.set_limit(options.limit);
   scan.set_max_bytes(options.max_bytes);
   scan.set_want(WantToProto(options.want));
   if (options.consistency == Consistency::kStale) scan.set_consistency(v1::CONSISTENCY_STALE);
   if (options.partition) scan.set_partition(options.partition->value);
   return op;
+}
+
+std::string_view Op::name() const {
+  const v1::KeyWrite& write = request->write().write();
+  if (request->has_get()) return "get";
+  if (request->has_put() || write.has_put()) return "put";
+  if (request->has_delete_() || write.has_delete_()) return "delete";
+  if (request->has_increment() || write.has_increment()) return "increment";
+  if (write.has_touch()) return "touch";
+  if (request->has_batch()) return "batch";
+  if (request->has_transact()) return "transact";
+  return request->has_read() ? "read" : "scan";
 }
 
 const std::string& Op::key() const {

@@ -8,6 +8,7 @@
 // Pure. Threading: no shared state.
 #pragma once
 
+#include <any>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -30,6 +31,7 @@ struct Op {
   static Result<Op> Touch(std::string_view key, const WriteOptions& options);
   static Result<Op> Batch(const std::vector<BatchItem>& items, const RepeatOptions& options);
   static Result<Op> Transact(const std::vector<BatchItem>& items, const RepeatOptions& options);
+  // Asks for a repeated key once. REQUIRES: `keys` is not empty.
   static Result<Op> Read(const std::vector<std::string>& keys, bool omit_values,
                          const CallOptions& options);
   static Result<Op> Scan(const KeyRange& range, const ScanOptions& options);
@@ -42,6 +44,9 @@ struct Op {
     return !request->has_get() && !request->has_read() && !scans();
   }
 
+  // As AttemptInfo::operation.
+  [[nodiscard]] std::string_view name() const;
+
   // The size of the request of a write; 0 for a read.
   [[nodiscard]] size_t WriteBytes() const { return writes() ? request->ByteSizeLong() : 0; }
 
@@ -53,6 +58,12 @@ struct Op {
 
   RepeatOptions options;
   std::shared_ptr<Request> request = std::make_shared<Request>();
+
+  // If an atomic read has repeated keys, the index in `request` of each key that was given.
+  std::vector<size_t> positions{};
+
+  // The caller's AttemptInfo::context, if another thread starts the operation for it.
+  std::any context{};
 };
 
 }  // namespace kvd::client

@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "client/codec/own_errors.h"
 #include "common/check.h"
 #include "google/rpc/error_details.pb.h"
 #include "google/rpc/status.pb.h"
@@ -26,20 +27,12 @@ constexpr std::string_view kPortOfNodes = "this port is for the nodes of the clu
 constexpr std::string_view kUnimplemented =
     " does not know this operation: it is another version of kvd, or not kvd";
 
-Error TooOld(const std::string& endpoint) {
-  return {.kind = ErrorKind::kRefused,
-          .reason = Reason::kNodeTooOld,
-          .message = endpoint +
-                     " runs a release that does not know this operation or its options, and "
-                     "nothing was written; upgrade kvd on every node",
-          .endpoint = endpoint};
-}
-
 // Nodes up to release 0.9.0 say it only in their message.
 bool IsUnknownToNode(const Error& error) {
   return error.reason == Reason::kBadRequest &&
          (error.metadata.contains(kUnknownToNode) || error.message.ends_with(" this node knows") ||
-          error.message.ends_with(" later version than this node"));
+          error.message.ends_with(" later version than this node") ||
+          error.message.ends_with("a batch has no increments; send it by itself"));
 }
 
 struct Details {
@@ -153,6 +146,11 @@ Error TranslateRefusal(const google::rpc::Status& refusal, const SentCall& call)
   const auto code =
       is_code ? static_cast<grpc::StatusCode>(refusal.code()) : grpc::StatusCode::UNKNOWN;
   return Translate(grpc::Status(code, refusal.message(), refusal.SerializeAsString()), call);
+}
+
+std::optional<RequestId> IdToRepeat(const Error& error) {
+  const auto id = error.metadata.find("request_id");
+  return id == error.metadata.end() ? std::nullopt : RequestId::Parse(id->second);
 }
 
 bool WasShed(const Error& error) {

@@ -5,9 +5,11 @@
 // Pure. Threading: no shared state.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "client/error.h"
+#include "client/request_id.h"
 
 namespace google::rpc {
 class Status;
@@ -29,6 +31,9 @@ struct SentCall {
 // Like Translate(), for the status with which a node refused one operation on a pipeline stream. If
 // the status code is OK or invalid, it is treated as UNKNOWN.
 [[nodiscard]] Error TranslateRefusal(const google::rpc::Status& refusal, const SentCall& call);
+
+// The id under which a write of unknown outcome may be sent again; nullopt after other errors.
+[[nodiscard]] std::optional<RequestId> IdToRepeat(const Error& error);
 
 // Whether the node's gRPC has cancelled the call to free memory. A write may have been applied.
 [[nodiscard]] bool WasShed(const Error& error);

@@ -19,6 +19,11 @@ namespace {
 
 using SteadyClock = std::chrono::steady_clock;
 
+int TimeFactorOf(const Caller::Plan& plan) {
+  if (plan.reserves) return Retry::kReserveTimeFactor;
+  return plan.scans ? Retry::kPageTimeFactor : 1;
+}
+
 }  // namespace
 
 class Caller::Operation {
@@ -30,7 +35,7 @@ class Caller::Operation {
         attempts_({.writes = plan.writes,
                    .persistent = plan.persistent,
                    .timeout = plan.timeout.value_or(caller.timeout_),
-                   .try_timeout = caller.try_timeout_ * (plan.scans ? Retry::kPageTimeFactor : 1)},
+                   .try_timeout = caller.try_timeout_ * TimeFactorOf(plan)},
                   plan.request_id, caller.names_, SteadyClock::now()) {}
 
   Result<Answered> Run() {
@@ -68,6 +73,7 @@ class Caller::Operation {
 
   // Makes one attempt. Returns the final result, or nullopt to retry.
   std::optional<Result<Answered>> Try(const std::shared_ptr<Connection>& at) {
+    if (plan_.trace != nullptr) tried_at_ = SteadyClock::now();
     if (!caller_.guard_.IsChecked(*at)) {
       v1::PingResponse ping;
       const grpc::Status status = Ping(*at, ping);
@@ -117,7 +123,8 @@ class Caller::Operation {
       LeaveWindow(*at, SendWindow::Feedback::kAnswered);
       attempts_.OnAnswered();
       const Duration took = SteadyClock::now() - sent_at;
-      if (plan_.persistent && !plan_.scans) caller_.answer_time_.Note(took);
+      if (plan_.persistent && TimeFactorOf(plan_) == 1) caller_.answer_time_.Note(took);
+      Trace(*at, std::nullopt);
       Answered answered{.endpoint = at->name, .took = took};
       if (!plan_.is_unfounded || !plan_.is_unfounded(answered)) return answered;
       // Treats the response as a NODE_JOINING refusal, so every other endpoint is tried once.
@@ -126,6 +133,12 @@ class Caller::Operation {
       return std::nullopt;
     }
     return OnError(at, Translate(status, {plan_.writes, at->name}));
+  }
+
+  void Trace(const Connection& at, std::optional<Error> error) const {
+    if (plan_.trace == nullptr) return;
+    plan_.trace->Report(
+        plan_.trace->End(at.name, SteadyClock::now() - tried_at_, std::move(error)));
   }
 
   grpc::Status Ping(const Connection& at, v1::PingResponse& ping) const {
@@ -162,6 +175,7 @@ class Caller::Operation {
     // A connection that broke or is silent is not used again while there is another.
     if (!stops && !error.reason && !WasShed(error)) caller_.failover_.Forget(at);
     LeaveWindow(*at, SendWindow::FeedbackOf(error));
+    Trace(*at, error);
     const bool pauses = step == Retry::Step::kHere || WasShed(error);
     if (stops || (pauses && !Sleep(retry_.Pause()))) return attempts_.GiveUp();
     if (step == Retry::Step::kNewBase && FindBase(*at) == old_base)
@@ -202,6 +216,7 @@ class Caller::Operation {
   Retry& retry_ = attempts_.retry();
   std::set<size_t>& passed_over_ = attempts_.passed_over();
   const Deadline deadline_ = attempts_.deadline();
+  Deadline tried_at_;  // When the current attempt began, if it is traced.
   std::set<size_t> broke_once_;
   std::optional<uint64_t> window_tag_;  // Set while the attempt counts in a window.
 };

@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "client/engine/attempt_trace.h"
 #include "client/engine/attempts.h"
 #include "client/engine/blocking_window.h"
 #include "client/engine/cluster_guard.h"
@@ -51,6 +52,8 @@ class Caller {
     std::optional<RequestId> request_id{};  // For a write: an id that the user supplied.
     size_t write_bytes = 0;                 // The size of a write, for the SendWindow.
     bool scans = false;                     // True for a scan, whose attempts get more time.
+    bool reserves = false;                  // Likewise for a read that reserves its keys.
+    AttemptTrace* trace = nullptr;
     std::stop_token stop{};  // Cancels the current attempt and prevents further ones.
 
     // For a read: returns true if the response came from a node that has no cluster yet.
@@ -69,6 +72,8 @@ class Caller {
   // Records log indexes seen in responses, from which later writes take their RequestId::base.
   void Learn(PartitionId partition, Index index) { names_.bases.Learn(partition, index); }
   void Learn(const Ring& ring) { names_.bases.Learn(ring); }
+
+  [[nodiscard]] bool has_connected() const { return has_connected_; }
 
  private:
   class Operation;

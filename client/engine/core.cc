@@ -98,6 +98,7 @@ std::shared_ptr<Failover> Core::EndpointsForWatch() {
 
 Result<Caller::Answered> Core::Send(const Op& op, v1::PipelineResponse::Answer& message,
                                     const std::stop_token& stop) {
+  const auto trace = AttemptTrace::Of(op, options_);
   auto answered =
       caller_.Run({.writes = op.writes(),
                    .persistent = true,
@@ -106,6 +107,8 @@ Result<Caller::Answered> Core::Send(const Op& op, v1::PipelineResponse::Answer& 
                    .request_id = op.options.request_id,
                    .write_bytes = op.WriteBytes(),
                    .scans = op.scans(),
+                   .reserves = op.request->read().reserve(),
+                   .trace = trace.get(),
                    .stop = stop},
                   [&](const Connection& at, grpc::ClientContext& context, const RequestId& id) {
                     if (op.writes()) op.SetId(id);

@@ -5,6 +5,7 @@
 // Threading: thread-safe.
 #pragma once
 
+#include <any>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -18,6 +19,8 @@
 #include "client/codec/op.h"
 #include "client/engine/caller.h"
 #include "client/engine/cluster_guard.h"
+#include "client/engine/hot_keys.h"
+#include "client/engine/lock_queues.h"
 #include "client/engine/pipeline_core.h"
 #include "client/net/access.h"
 #include "client/pipeline.h"
@@ -57,10 +60,12 @@ class Core {
   template <typename Answer>
   void Submit(Result<Op> op, Pipeline::Done<Answer> done) {
     if (!op.ok()) return done(op.error());
-    streams().Submit(*std::move(op), [done = std::move(done)](
-                                         const Op& sent, const Result<Response>& response) mutable {
-      done(Decode<Answer>(sent, response));
-    });
+    auto trace = AttemptTrace::Of(*op, options_);
+    streams().Submit(
+        *std::move(op), std::move(trace),
+        [done = std::move(done)](const Op& sent, const Result<Response>& response) mutable {
+          done(Decode<Answer>(sent, response));
+        });
   }
 
   void AwaitSubmitted() { streams().AwaitAll(); }
@@ -99,6 +104,10 @@ class Core {
   }
 
   [[nodiscard]] Duration timeout() const { return settings_.timeout; }
+  [[nodiscard]] bool has_connected() const { return caller_.has_connected(); }
+  [[nodiscard]] std::any CurrentContext() const { return AttemptTrace::CurrentContext(options_); }
+  [[nodiscard]] HotKeys& hot_keys() { return hot_keys_; }
+  [[nodiscard]] LockQueues& lock_queues() { return lock_queues_; }
   void Learn(const Ring& ring) { caller_.Learn(ring); }
 
   // The connections for one more watch, which keeps the result for as long as it lasts.
@@ -125,6 +134,8 @@ class Core {
   const Access access_;
   const std::shared_ptr<ClusterGuard> guard_;  // A Watcher may outlive its client.
   Caller caller_;
+  HotKeys hot_keys_;
+  LockQueues lock_queues_;
   std::once_flag streams_started_;
   std::optional<PipelineCore> streams_;
   std::mutex watches_mu_;

@@ -83,7 +83,7 @@ PipelineCore::~PipelineCore() {
   thread_.join();
 }
 
-void PipelineCore::Submit(Op op, Finish finish) {
+void PipelineCore::Submit(Op op, std::unique_ptr<AttemptTrace> trace, Finish finish) {
   const bool is_mine = IsMine();
   const Retry::Options options{
       .writes = op.writes(),
@@ -96,6 +96,7 @@ void PipelineCore::Submit(Op op, Finish finish) {
     if (!is_mine) mu_.Await(absl::Condition(this, &PipelineCore::HasCapacity));
     auto operation = std::make_unique<Operation>(std::move(op), std::move(finish), options, names_,
                                                  SteadyClock::now());
+    operation->trace = std::move(trace);
     const uint64_t tag = ++last_tag_;
     Operation& added = *operations_.emplace(tag, std::move(operation)).first->second;
     ++unfinished_;
@@ -175,10 +176,13 @@ void PipelineCore::OnTick(uint64_t tag, Operation& operation) {
 
 void PipelineCore::TellFinished() {
   std::vector<Told> finished;
+  std::vector<Traced> traced;
   {
     absl::MutexLock lock(&mu_);
     finished.swap(finished_);
+    traced.swap(traced_);
   }
+  for (auto& [trace, attempt] : traced) trace->Report(std::move(attempt));
   if (finished.empty()) return;
   for (Told& told : finished) {
     told.operation->finish(told.operation->op, told.result);
@@ -327,6 +331,7 @@ Deadline PipelineCore::OnAnswer(PipelineStream& stream, Answer& answer) {
   }
   Learn(stream, SummaryOf(answer));
   operation.attempts.OnAnswered();
+  Trace(operation, stream, /*error=*/nullptr);
   const uint64_t tag = answer.tag();
   LeaveWindow(
       tag, operation,
@@ -361,6 +366,7 @@ void PipelineCore::OnClosed(PipelineStream& stream, bool was_open, const grpc::S
 void PipelineCore::OnError(uint64_t tag, Operation& operation, const Error& error) {
   const Deadline now = SteadyClock::now();
   LeaveWindow(tag, operation, SendWindow::FeedbackOf(error));
+  Trace(operation, *operation.at, &error);
   Attempts& attempts = operation.attempts;
   const Retry::Step step = attempts.OnError(error, operation.at->number(), now);
   if (step == Retry::Step::kStop) return End(tag, attempts.GiveUp());
@@ -374,6 +380,15 @@ void PipelineCore::OnError(uint64_t tag, Operation& operation, const Error& erro
   }
   operation.at = nullptr;
   operation.next_at = now + attempts.retry().Pause();
+}
+
+// A late answer that comes between two attempts ends none: its attempt was reported as failed.
+void PipelineCore::Trace(Operation& operation, const PipelineStream& stream, const Error* error) {
+  if (!operation.trace || operation.at == nullptr) return;
+  AttemptInfo attempt =
+      operation.trace->End(stream.address(), SteadyClock::now() - operation.sent_at,
+                           error != nullptr ? std::optional(*error) : std::nullopt);
+  traced_.push_back({operation.trace.get(), std::move(attempt)});
 }
 
 void PipelineCore::End(uint64_t tag, Result<Response> result) {

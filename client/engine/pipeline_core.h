@@ -20,6 +20,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/synchronization/mutex.h"
 #include "client/codec/decode.h"
+#include "client/engine/attempt_trace.h"
 #include "client/engine/attempts.h"
 #include "client/engine/pipeline_stream.h"
 #include "client/engine/pipeline_streams.h"
@@ -47,7 +48,7 @@ class PipelineCore final : public PipelineStreamListener {
   using Finish = absl::AnyInvocable<void(const Op&, const Result<Response>&)>;
 
   // Starts `op`. Blocks while too many are in flight, unless called on the background thread.
-  void Submit(Op op, Finish finish) ABSL_LOCKS_EXCLUDED(mu_);
+  void Submit(Op op, std::unique_ptr<AttemptTrace> trace, Finish finish) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Blocks until all submitted operations are finished. Must not run on the background thread.
   void AwaitAll() ABSL_LOCKS_EXCLUDED(mu_);
@@ -68,6 +69,7 @@ class PipelineCore final : public PipelineStreamListener {
     Op op;
     Finish finish;
     Attempts attempts;
+    std::unique_ptr<AttemptTrace> trace;  // May be null.
     bool lacks_base = attempts.owns_id();
     Deadline awaits_base_until = Deadline::max();
     PipelineStream* at = nullptr;  // The stream of the current attempt; nullptr: there is none.
@@ -77,6 +79,10 @@ class PipelineCore final : public PipelineStreamListener {
     Duration delay{};  // SendWindow::delay() at `sent_at`.
     Deadline sent_at;
     Deadline next_at;  // When the current attempt may time out, or the next one begins.
+  };
+  struct Traced {
+    const AttemptTrace* trace;  // Of an operation that TellFinished() has not destroyed yet.
+    AttemptInfo attempt;
   };
   struct Told {
     std::unique_ptr<Operation> operation;
@@ -120,6 +126,8 @@ class PipelineCore final : public PipelineStreamListener {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void OnError(uint64_t tag, Operation& operation, const Error& error)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void Trace(Operation& operation, const PipelineStream& stream, const Error* error)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void OnTick(uint64_t tag, Operation& operation) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void End(uint64_t tag, Result<Response> result) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Learn(PipelineStream& stream, const Summary& summary) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -139,6 +147,7 @@ class PipelineCore final : public PipelineStreamListener {
   absl::flat_hash_map<uint64_t, std::unique_ptr<Operation>> operations_ ABSL_GUARDED_BY(mu_);
   std::map<size_t, SendWindow> windows_ ABSL_GUARDED_BY(mu_);  // By the number of the stream.
   std::vector<Told> finished_ ABSL_GUARDED_BY(mu_);
+  std::vector<Traced> traced_ ABSL_GUARDED_BY(mu_);
   uint64_t last_tag_ ABSL_GUARDED_BY(mu_) = 0;
   size_t unfinished_ ABSL_GUARDED_BY(mu_) = 0;  // Operations whose callback has yet to run.
   std::unique_ptr<RingCall> ring_call_ ABSL_GUARDED_BY(mu_);

@@ -26,6 +26,9 @@ class Retry {
   // An attempt to read a page of a scan gets this multiple of the normal timeout.
   static constexpr int kPageTimeFactor = 5;
 
+  // The same for a read that reserves its keys, and so waits for its turn at the node.
+  static constexpr int kReserveTimeFactor = 10;
+
   struct Options {
     bool writes = false;
 

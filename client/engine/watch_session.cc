@@ -7,6 +7,7 @@
 
 #include "client/codec/own_errors.h"
 #include "client/codec/translate.h"
+#include "client/engine/warning.h"
 #include "client/engine/write_ids.h"
 
 namespace kvd::client {
@@ -153,6 +154,9 @@ std::optional<Error> WatchSession::OnFailure(Error error) {
   }
   stream_.reset();
   if (!MayPass(error)) return error;
+  if (timeout_ == Duration::zero() && !cause_ && called_at_ == Deadline()) {
+    WarnNeverReached("a watch", error);
+  }
   if (!cause_ || error.reason || !cause_->reason) cause_ = std::move(error);
   if (timeout_ == Duration::zero() || now - *outage_since_ < timeout_) return std::nullopt;
   outage_since_ = now;

@@ -29,8 +29,8 @@ std::string ErrnoText(int error) {
 // The state of one DialFirst() call. Confined to the calling thread.
 class Dialling {
  public:
-  Dialling(const std::vector<DialCandidate>& candidates, Deadline deadline)
-      : waiting_(candidates.begin(), candidates.end()), deadline_(deadline) {}
+  Dialling(const std::vector<DialCandidate>& candidates, Deadline deadline, Resolver& resolver)
+      : resolver_(resolver), waiting_(candidates.begin(), candidates.end()), deadline_(deadline) {}
 
   Dialling(const Dialling&) = delete;
   Dialling& operator=(const Dialling&) = delete;
@@ -118,7 +118,7 @@ class Dialling {
     const bool alone = waiting_.empty() && attempts_.empty();
     const Deadline limit =
         alone ? deadline_ : std::min(deadline_, SteadyClock::now() + kResolveLimit);
-    const auto addresses = Resolve(candidate.at, limit);
+    const auto addresses = resolver_.Resolve(candidate.at, limit);
     if (!addresses.ok()) return Fail(candidate.endpoint, Message(addresses.status()));
     for (const machine::SocketAddress& address : *addresses) {
       addresses_.push_back({candidate.endpoint, address});
@@ -174,6 +174,7 @@ class Dialling {
     }
   }
 
+  Resolver& resolver_;
   std::deque<DialCandidate> waiting_;  // Endpoints whose names are not resolved yet.
   std::deque<Start> addresses_;        // Untried addresses of the current endpoint.
   std::vector<Attempt> attempts_;      // Connection attempts in progress.
@@ -185,8 +186,9 @@ class Dialling {
 
 }  // namespace
 
-DialOutcome DialFirst(const std::vector<DialCandidate>& candidates, Deadline deadline) {
-  return Dialling(candidates, deadline).Run();
+DialOutcome DialFirst(const std::vector<DialCandidate>& candidates, Deadline deadline,
+                      Resolver& resolver) {
+  return Dialling(candidates, deadline, resolver).Run();
 }
 
 }  // namespace kvd::client

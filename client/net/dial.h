@@ -48,7 +48,7 @@ struct DialOutcome {
 };
 
 // Dials the candidates until one of them connects, all have failed, or the deadline passes.
-[[nodiscard]] DialOutcome DialFirst(const std::vector<DialCandidate>& candidates,
-                                    Deadline deadline);
+[[nodiscard]] DialOutcome DialFirst(const std::vector<DialCandidate>& candidates, Deadline deadline,
+                                    Resolver& resolver);
 
 }  // namespace kvd::client

@@ -154,16 +154,17 @@ Failover::Found Failover::Search(std::vector<DialCandidate> candidates, bool is_
 
 DialOutcome Failover::Dial(const std::vector<DialCandidate>& candidates, Deadline deadline) const {
   const auto is_learned = [&](const DialCandidate& c) { return endpoints_[c.endpoint].is_learned; };
-  if (std::ranges::none_of(candidates, is_learned)) return DialFirst(candidates, deadline);
+  if (std::ranges::none_of(candidates, is_learned))
+    return DialFirst(candidates, deadline, resolver_);
   const Duration limit = kLearnedDialLimit + kHeadStart * static_cast<int64_t>(candidates.size());
-  return DialFirst(candidates, std::min(deadline, SteadyClock::now() + limit));
+  return DialFirst(candidates, std::min(deadline, SteadyClock::now() + limit), resolver_);
 }
 
 // Explains why a node closed the connection during the handshake. A node that has just died looks
 // like one that requires TLS, so this dials again. Returns the error of that attempt, or `why` if
 // the node still accepts connections.
 std::string Failover::WhyClosed(size_t endpoint, std::string why, Deadline deadline) const {
-  DialOutcome again = DialFirst({{endpoint, endpoints_[endpoint].at}}, deadline);
+  DialOutcome again = DialFirst({{endpoint, endpoints_[endpoint].at}}, deadline, resolver_);
   return again.connected ? std::move(why) : std::move(again.failures[endpoint]);
 }
 

@@ -90,6 +90,7 @@ class Failover {
 
   const std::vector<Endpoint> endpoints_;
   const std::shared_ptr<Credentials> credentials_;
+  mutable Resolver resolver_;  // Only the thread that is in Search() uses it.
 
   mutable absl::Mutex mu_;
   bool connecting_ ABSL_GUARDED_BY(mu_) = false;  // A thread is in Search().

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <future>
 #include <iostream>
+#include <stdexcept>
 #include <utility>
 #include <vector>
 
@@ -17,6 +18,10 @@ namespace {
 using client::Client;
 using client::Result;
 using std::chrono::milliseconds;
+
+struct WrongTotal : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
 
 Result<Json> Increments(client::Pipeline& pipeline, const Json& request) {
   std::vector<std::future<Result<client::IncrementAnswer>>> calls(
@@ -50,10 +55,8 @@ Result<Json> DeleteMany(const Client& client, const Json& request) {
 }
 
 Result<Json> Scan(const Client& client, const Json& request) {
-  const client::KeyRange range{.prefix = BytesOf(request, "prefix"),
-                               .start = BytesOf(request, "start"),
-                               .end = BytesOf(request, "end")};
-  client::ScanIterator scan(client, range, {.timeout = TimeoutOf(request)});
+  client::ScanIterator scan(client, RangeOf(request), ScanOptionsOf(request),
+                            request.value("limit", UINT64_MAX));
   Json entries = Json::array();
   while (true) {
     const auto next = scan.Next();
@@ -81,7 +84,6 @@ Json EntriesOf(const client::Mirror& mirror) {
 Result<Json> Call(const Client& client, const std::string& op, const Json& request) {
   const std::string key = BytesOf(request, "key");
   const client::WriteOptions options = WriteOptionsOf(request);
-  const client::RepeatOptions repeat{.timeout = options.timeout, .request_id = options.request_id};
   if (op == "get") {
     using client::Consistency;
     const bool stale = request.value("stale", false);
@@ -95,16 +97,27 @@ Result<Json> Call(const Client& client, const std::string& op, const Json& reque
     return ToJson(client.Increment(key, std::stoll(request.at("by").get<std::string>()), options));
   }
   if (op == "read") return ToJson(client.Read(KeysOf(request), {options.timeout}));
-  if (op == "batch") return ToJson(client.Batch(ItemsOf(request), repeat));
-  KVD_CHECK(op == "transact", "the driver knows the operation " + op);
-  return ToJson(client.Transact(ItemsOf(request), repeat));
+  if (op == "scan_page") {
+    return ToJson(client.List(RangeOf(request), request.at("limit"), ScanOptionsOf(request)));
+  }
+  if (op == "delete_prefix") {
+    return AsField("deleted", client.DeletePrefix(BytesOf(request, "prefix"), {options.timeout}));
+  }
+  KVD_CHECK(op == "wait_ready", "the driver knows the operation " + op);
+  const auto ready = client.WaitReady({options.timeout});
+  if (!ready.ok()) return ready.error();
+  return Json::object();
 }
 
 }  // namespace
 
 void Driver::Serve(const Json& request) {
-  const Answer answer = Execute(request);
-  answer.ok() ? Write(request, "ok", *answer) : Write(request, "error", ToJson(answer.error()));
+  try {
+    const Answer answer = Execute(request);
+    answer.ok() ? Write(request, "ok", *answer) : Write(request, "error", ToJson(answer.error()));
+  } catch (const WrongTotal& wrong) {
+    Write(request, "error", {{"kind", "function"}, {"message", wrong.what()}});
+  }
 }
 
 Driver::Answer Driver::Execute(const Json& request) {
@@ -116,9 +129,10 @@ Driver::Answer Driver::Execute(const Json& request) {
     signal_.notify_all();
     return Json::object();
   }
-  if (op == "held") {
-    const std::lock_guard lock(mu_);
-    return Json{{"held", locks_.at(request.at("target"))->held()}};
+  if (op == "held") return Json{{"held", LockOf(request.at("target")).held()}};
+  if (op == "attempts") {
+    const std::lock_guard lock(attempts_mu_);
+    return Json{{"attempts", attempts_[request.at("client")]}};
   }
   const std::shared_ptr<Session> session = SessionOf(request);
   if (op == "close") {
@@ -133,15 +147,25 @@ Driver::Answer Driver::Execute(const Json& request) {
   if (op == "mirror") return OpenMirror(session->client, request, session->mirror);
   if (op == "mirrored") return EntriesOf(session->mirror.value());
   if (op == "transfer") return Transfer(session->client, request);
+  if (op == "settle") return Settle(session->client, request);
+  if (op == "batch" || op == "transact") return WriteItems(session->client, request);
   if (op == "watch") return Watch(session->client, request);
   if (op == "lock") return Hold(session->client, request);
   return Call(session->client, op, request);
 }
 
 Driver::Answer Driver::Open(const Json& request) {
-  auto opened = Client::Open(OptionsOf(request));
+  client::Options options = OptionsOf(request);
+  if (request.value("record_attempts", false)) {
+    options.on_attempt =
+        [this, name = request.at("client").get<std::string>()](const client::AttemptInfo& attempt) {
+          const std::lock_guard lock(attempts_mu_);
+          attempts_[name].push_back(ToJson(attempt));
+        };
+  }
+  auto opened = Client::Open(options);
   if (!opened.ok()) return opened.error();
-  auto pipeline = client::Pipeline::Open(OptionsOf(request));
+  auto pipeline = client::Pipeline::Open(options);
   if (!pipeline.ok()) return pipeline.error();
   const std::lock_guard lock(mu_);
   sessions_[request.at("client")] =
@@ -149,21 +173,54 @@ Driver::Answer Driver::Open(const Json& request) {
   return Json::object();
 }
 
+Driver::Answer Driver::WriteItems(const Client& client, const Json& request) {
+  std::vector<client::BatchItem> items = ItemsOf(request);
+  if (request.contains("guard")) items.push_back(LockOf(request["guard"]).guard());
+  const client::RepeatOptions repeat{TimeoutOf(request), WriteOptionsOf(request).request_id};
+  if (request.at("op") == "batch") return ToJson(client.Batch(items, repeat));
+  return ToJson(client.Transact(items, repeat));
+}
+
 Driver::Answer Driver::Transfer(const Client& client, const Json& request) {
+  int runs = 0;
+  const auto function = [&](client::Transaction& each) { RunTransfer(each, request, ++runs); };
+  const auto answer = client.Transact(function, {.timeout = TimeoutOf(request)});
+  const std::lock_guard lock(mu_);
+  if (!answer.ok()) failed_transfers_[request.at("id")] = answer.error();
+  return ToJson(answer);
+}
+
+void Driver::RunTransfer(client::Transaction& transaction, const Json& request, int run) {
   const std::string from = BytesOf(request, "from");
   const std::string to = BytesOf(request, "to");
-  const int64_t amount = request.at("amount");
-  int runs = 0;
-  const auto function = [&](client::Transaction& transaction) {
-    const auto source = transaction.Get(from);
-    const auto target = transaction.Get(to);
-    if (!source.ok() || !target.ok()) return;
-    Write(request, "note", {{"run", ++runs}});
-    if (request.value("gated", false)) AwaitSignal(request);
-    transaction.Put(from, std::to_string(std::stoll(source->value_or("0")) - amount));
-    transaction.Put(to, std::to_string(std::stoll(target->value_or("0")) + amount));
+  const bool stops_between = run == 1 && request.value("gate_between", false);
+  const auto pass_gate = [&] {
+    Write(request, "note", {{"run", run}});
+    if (stops_between || request.value("gated", false)) AwaitSignal(request);
   };
-  return ToJson(client.Transact(function, {.timeout = TimeoutOf(request)}));
+  if (request.contains("guard")) transaction.Require(LockOf(request["guard"]));
+  const auto source = transaction.Get(from);
+  if (source.ok() && stops_between) pass_gate();
+  const auto target = transaction.Get(to);
+  if (!source.ok() || !target.ok()) return;
+  if (!stops_between) pass_gate();
+
+  const int64_t amount = request.at("amount");
+  const int64_t paid = std::stoll(source->value_or("0")) - amount;
+  const int64_t received = std::stoll(target->value_or("0")) + amount;
+  if (request.contains("total") && request["total"] != std::to_string(paid + received)) {
+    throw WrongTotal("the accounts do not add up");
+  }
+  transaction.Put(from, std::to_string(paid));
+  transaction.Put(to, std::to_string(received));
+  if (request.contains("count")) transaction.Increment(BytesOf(request, "count"));
+}
+
+Driver::Answer Driver::Settle(const Client& client, const Json& request) {
+  std::unique_lock lock(mu_);
+  const client::Error unknown = failed_transfers_.at(request.at("target"));
+  lock.unlock();
+  return AsField("committed", client.Settle(unknown, {TimeoutOf(request)}));
 }
 
 Driver::Answer Driver::Watch(const Client& client, const Json& request) {
@@ -188,21 +245,20 @@ Driver::Answer Driver::Hold(const Client& client, const Json& request) {
                                       .on_lost = on_lost});
   if (!taken.ok()) return taken.error();
   if (!*taken) return Json{{"acquired", false}};
-  client::Lock& held = **taken;
-  const int64_t id = request.at("id");
-  {
-    const std::lock_guard lock(mu_);
-    locks_[id] = &held;
-  }
+  std::unique_lock lock(mu_);
+  client::Lock& held =
+      locks_.emplace(request.at("id").get<int64_t>(), **std::move(taken)).first->second;
+  lock.unlock();
   Write(request, "note", {{"token", std::to_string(held.token())}});
   AwaitSignal(request);
-  {
-    const std::lock_guard lock(mu_);
-    locks_.erase(id);
-  }
   const auto released = held.Release();
   if (!released.ok()) return released.error();
   return Json{{"acquired", true}};
+}
+
+const client::Lock& Driver::LockOf(const Json& id) {
+  const std::lock_guard lock(mu_);
+  return locks_.at(id);
 }
 
 std::shared_ptr<Driver::Session> Driver::SessionOf(const Json& request) {

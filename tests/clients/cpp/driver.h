@@ -10,6 +10,7 @@
 #include <mutex>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "client/client.h"
 #include "client/lock.h"
@@ -36,8 +37,12 @@ class Driver {
   Answer Execute(const Json& request);
   Answer Open(const Json& request);
   Answer Transfer(const client::Client& client, const Json& request);
+  void RunTransfer(client::Transaction& transaction, const Json& request, int run);
+  Answer Settle(const client::Client& client, const Json& request);
+  Answer WriteItems(const client::Client& client, const Json& request);
   Answer Watch(const client::Client& client, const Json& request);
   Answer Hold(const client::Client& client, const Json& request);
+  const client::Lock& LockOf(const Json& id);
   std::shared_ptr<Session> SessionOf(const Json& request);
 
   // `cancel` and `proceed` both signal their target.
@@ -47,11 +52,14 @@ class Driver {
   void Write(const Json& request, const char* field, const Json& content);
 
   std::mutex output_mu_;
-  std::mutex mu_;  // Guards the members below.
+  std::mutex attempts_mu_;
+  std::map<std::string, std::vector<Json>> attempts_;  // By client.
+  std::mutex mu_;                                      // Guards the members below.
   std::condition_variable signal_;
   std::set<int64_t> signalled_;
   std::map<std::string, std::shared_ptr<Session>> sessions_;
-  std::map<int64_t, const client::Lock*> locks_;
+  std::map<int64_t, client::Lock> locks_;  // Also released ones, for their guards.
+  std::map<int64_t, client::Error> failed_transfers_;
 };
 
 }  // namespace kvd::conformance

@@ -62,6 +62,18 @@ client::Options OptionsOf(const Json& request) {
   return options;
 }
 
+client::KeyRange RangeOf(const Json& request) {
+  return {.prefix = BytesOf(request, "prefix"),
+          .start = BytesOf(request, "start"),
+          .end = BytesOf(request, "end")};
+}
+
+client::ScanOptions ScanOptionsOf(const Json& request) {
+  return {.timeout = TimeoutOf(request),
+          .after = BytesOf(request, "cursor"),
+          .reverse = request.value("reverse", false)};
+}
+
 client::WriteOptions WriteOptionsOf(const Json& request) {
   using client::IfEnd;
   const std::map<std::string, IfEnd> ends = {{"", IfEnd::kAny},
@@ -87,7 +99,8 @@ std::vector<client::BatchItem> ItemsOf(const Json& request) {
   const std::map<std::string, Action> actions = {{"put", Action::kWrite},
                                                  {"delete", Action::kWrite},
                                                  {"touch", Action::kTouch},
-                                                 {"check", Action::kCheck}};
+                                                 {"check", Action::kCheck},
+                                                 {"increment", Action::kIncrement}};
   std::vector<client::BatchItem> items;
   for (const Json& item : request.at("items")) {
     const client::WriteOptions options = WriteOptionsOf(item);
@@ -99,6 +112,7 @@ std::vector<client::BatchItem> ItemsOf(const Json& request) {
                      .expiry = options.expiry,
                      .if_end = options.if_end,
                      .action = actions.at(action)});
+    if (item.contains("by")) items.back().by = std::stoll(item["by"].get<std::string>());
     if (action == "put") items.back().value = BytesOf(item, "value");
   }
   return items;
@@ -155,6 +169,22 @@ Json ToJson(const client::TransactAnswer& answer) {
   return out;
 }
 
+Json ToJson(const client::ScanPage& page) {
+  Json out = {{"entries", Json::array()}};
+  for (const client::ScanEntry& entry : page.entries) {
+    out["entries"].push_back(ToJson(entry.key, {entry.value, entry.version}));
+  }
+  if (!page.next.empty()) out["cursor"] = absl::Base64Escape(page.next);
+  return out;
+}
+
+Json ToJson(const client::AttemptInfo& attempt) {
+  return {{"operation", attempt.operation},
+          {"endpoint", attempt.endpoint},
+          {"number", attempt.number},
+          {"failed", attempt.error.has_value()}};
+}
+
 Json ToJson(const client::WatchUpdate& update) {
   using Kind = client::WatchEvent::Kind;
   const std::map<Kind, std::string> kinds = {{Kind::kPut, "put"},
@@ -176,7 +206,8 @@ Json ToJson(const client::Error& error) {
   const std::map<Kind, std::string> kinds = {
       {Kind::kBadRequest, "bad_input"},   {Kind::kUnreachable, "unreachable"},
       {Kind::kRefused, "refused"},        {Kind::kTimedOut, "timed_out"},
-      {Kind::kOutcomeUnknown, "unknown"}, {Kind::kFault, "fault"}};
+      {Kind::kOutcomeUnknown, "unknown"}, {Kind::kFault, "fault"},
+      {Kind::kLockLost, "lock_lost"}};
   Json out = {{"kind", kinds.at(error.kind)}, {"message", error.message}};
   if (error.reason) out["reason"] = ReasonName(*error.reason);
   if (error.metadata.contains("request_id")) out["request_id"] = error.metadata.at("request_id");

@@ -21,6 +21,8 @@ std::string BytesOf(const Json& request, const char* field);
 std::vector<std::string> KeysOf(const Json& request);
 std::optional<Duration> TimeoutOf(const Json& request);
 client::Options OptionsOf(const Json& request);
+client::KeyRange RangeOf(const Json& request);
+client::ScanOptions ScanOptionsOf(const Json& request);
 client::WriteOptions WriteOptionsOf(const Json& request);
 std::vector<client::BatchItem> ItemsOf(const Json& request);
 
@@ -33,6 +35,8 @@ Json ToJson(const client::TouchAnswer& answer);
 Json ToJson(const client::IncrementAnswer& answer);
 Json ToJson(const client::BatchAnswer& answer);
 Json ToJson(const client::TransactAnswer& answer);
+Json ToJson(const client::ScanPage& page);
+Json ToJson(const client::AttemptInfo& attempt);
 Json ToJson(const client::WatchUpdate& update);
 Json ToJson(const client::Error& error);
 
@@ -40,6 +44,13 @@ template <typename T>
 client::Result<Json> ToJson(const client::Result<T>& result) {
   if (!result.ok()) return result.error();
   return ToJson(*result);
+}
+
+// An object whose only field has the result.
+template <typename T>
+client::Result<Json> AsField(const char* field, const client::Result<T>& result) {
+  if (!result.ok()) return result.error();
+  return Json{{field, *result}};
 }
 
 }  // namespace kvd::conformance

@@ -134,6 +134,42 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
     });
   }
 
+  grpc::Status Transact(grpc::ServerContext* context, const v1::TransactRequest* request,
+                        v1::TransactResponse* response) override {
+    std::string step = "commit";
+    for (const v1::BatchItem& item : request->items()) step += " " + item.key();
+    NoteStep(step, request->reservation());
+    return WriteOnce(context, *request, request->items(0).key(), response, [&] {
+      v1::BatchRequest batch;
+      *batch.mutable_items() = request->items();
+      v1::BatchResponse written;
+      store_->Batch(batch, written);
+      response->set_written(written.written());
+      response->set_failed_key(written.failed_key());
+      response->set_actual_version(written.actual_version());
+      return grpc::Status::OK;
+    });
+  }
+
+  grpc::Status Read(grpc::ServerContext* context, const v1::ReadRequest* request,
+                    v1::ReadResponse* response) override {
+    std::string step = request->reserve() ? "reserve" : "read";
+    if (request->omit_values()) step = "versions";
+    for (const std::string& key : request->keys()) {
+      step += " " + key;
+      v1::GetRequest get;
+      get.set_key(key);
+      get.set_omit_value(request->omit_values());
+      if (auto status = Get(context, &get, response->add_values()); !status.ok()) return status;
+    }
+    NoteStep(step, request->reservation());
+    if (!request->reserve() || reserving_ == Reserving::kIgnored) return grpc::Status::OK;
+    if (reserving_ == Reserving::kDenied) return ToStatus({Reason::kPermissionDenied, "no"});
+    response->set_reservation("T");
+    response->set_contended(reserving_ == Reserving::kContended);
+    return grpc::Status::OK;
+  }
+
   grpc::Status Write(grpc::ServerContext* context, const v1::WriteRequest* request,
                      v1::WriteResponse* response) override {
     if (is_old_) return {grpc::StatusCode::UNIMPLEMENTED, ""};
@@ -262,6 +298,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
 
   std::atomic<int> pings_ = 0;
   std::atomic<int> watches_ = 0;
+  std::atomic<Reserving> reserving_ = Reserving::kContended;
   std::atomic<bool> is_old_ = false;
   std::atomic<size_t> page_keys_ = std::numeric_limits<size_t>::max();
 
@@ -278,9 +315,15 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
   int hangs_left_ = 0;
   int lost_answers_ = 0;
   uint64_t floor_ = 0;
+  std::vector<std::string> steps_;
   std::vector<SeenId> ids_;
 
  private:
+  void NoteStep(const std::string& step, const std::string& token) {
+    const std::lock_guard lock(mu_);
+    steps_.push_back(token.empty() ? step : step + " " + token);
+  }
+
   // At most once per request id, as the real one.
   template <typename Request, typename Response, typename Apply>
   grpc::Status WriteOnce(grpc::ServerContext* context, const Request& request,
@@ -385,8 +428,9 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
         return AnswerOne(&Services::Write, context, asked.write(), answer.mutable_write(), answer);
       case Operation::kScan:
         return AnswerOne(&Services::Scan, context, asked.scan(), answer.mutable_scan(), answer);
-      case Operation::kTransact:
       case Operation::kRead:
+        return AnswerOne(&Services::Read, context, asked.read(), answer.mutable_read(), answer);
+      case Operation::kTransact:
       case Operation::REQUEST_NOT_SET:
         break;
     }
@@ -488,6 +532,16 @@ void FakeKvd::ShortenPages(size_t keys) {
 
 void FakeKvd::ActAsOldRelease() {
   services_->is_old_ = true;
+}
+
+void FakeKvd::SetReserving(Reserving how) {
+  services_->reserving_ = how;
+}
+
+std::vector<std::string> FakeKvd::TakeSteps() {
+  std::vector<std::string> steps;
+  services_->Script([&](Services& services) { steps.swap(services.steps_); });
+  return steps;
 }
 
 void FakeKvd::Hang() {

@@ -95,6 +95,14 @@ class FakeKvd {
   // From now on it knows neither Write nor Scan, and says so as the earlier releases do.
   void ActAsOldRelease();
 
+  // How it answers reads that reserve. They get the token "T", but keep nobody waiting.
+  enum class Reserving : uint8_t { kContended, kAlone, kIgnored, kDenied };
+  void SetReserving(Reserving how);
+
+  // The atomic reads and transactions since the last call: "read", "reserve", "versions" or
+  // "commit", then the keys and the token. For example "commit a b T".
+  [[nodiscard]] std::vector<std::string> TakeSteps();
+
   // Reports `node` as down in status and ring.
   void SetDown(const std::string& node);
 

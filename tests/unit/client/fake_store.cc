@@ -112,7 +112,11 @@ void FakeKvd::Store::Batch(const v1::BatchRequest& request, v1::BatchResponse& r
   }
   response.set_written(true);
   response.set_version(++version);
-  for (const v1::BatchItem& item : request.items()) Apply(item.key(), AsKeyWrite(item), /*sum=*/0);
+  for (const v1::BatchItem& item : request.items()) {
+    const bool adds = item.write().has_increment() && entries.contains(item.key());
+    const int64_t before = adds ? std::stoll(entries.at(item.key()).value) : 0;
+    Apply(item.key(), AsKeyWrite(item), before + item.write().increment().by());
+  }
 }
 
 std::optional<Refusal> FakeKvd::Store::Scan(const v1::ScanRequest& request,

@@ -121,6 +121,8 @@ TEST_P(KeyWriteTest, MistakesAreRefusedBeforeAnythingIsSent) {
                 HasSubstr("the TTL is"));
   }
   EXPECT_THAT(Mistake(Put("k", "v", {.expiry = Expiry::At(0)})), HasSubstr("the end is 0"));
+  EXPECT_THAT(Mistake(Put("k", "v", {.expiry = Expiry::At(FakeKvd::kStartTime / 1000)})),
+              HasSubstr("looks like seconds"));
   EXPECT_THAT(Mistake(Put("k", "v", {.if_end = IfEnd::kSet})), HasSubstr("only a touch"));
   EXPECT_THAT(Mistake(Delete("k", {.if_value = std::string(4097, 'x')})), HasSubstr("4 KiB"));
   EXPECT_THAT(Mistake(Delete("k", {.expiry = Expiry::Ttl(1s)})), HasSubstr("takes no expiry"));

@@ -5,10 +5,14 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <future>
 
+#include "client/engine/lock_queues.h"
+#include "client/watch.h"
 #include "tests/support/eventually.h"
 #include "tests/unit/client/fake_kvd.h"
+#include "tests/unit/client/raw_server.h"
 
 namespace kvd::client {
 namespace {
@@ -132,6 +136,51 @@ TEST_F(ClientLockTest, MistakesAreRefusedBeforeAnythingIsSent) {
   EXPECT_FALSE(Lock::Acquire(client_, "lock", {.ttl = 0s}).ok());
   EXPECT_FALSE(Lock::Acquire(client_, "lock", {.holder = std::string(1025, 'x')}).ok());
   EXPECT_EQ(node_.calls(), 0);
+}
+
+TEST_F(ClientLockTest, WaitersOfOneClientAreServedInOrderWithTwoWritesEach) {
+  Lock first = Hold(1h);
+  std::atomic<int> queued = 0;
+  std::atomic<int> served = 0;
+  const auto wait = [&](int number) {
+    LockOptions options{.ttl = 1h, .wait = kTimeout};
+    options.on_wait = [&, is_counted = false](const auto& /*outage*/) mutable {
+      if (!std::exchange(is_counted, true)) ++queued;
+    };
+    const auto lock = Lock::Acquire(client_, "lock", options);
+    EXPECT_EQ(++served, number);
+  };
+  std::vector<std::future<void>> waiters;
+  for (int number = 1; number <= 5; ++number) {
+    waiters.push_back(std::async(std::launch::async, wait, number));
+    ASSERT_TRUE(Eventually([&] { return queued == number; }));
+  }
+  EXPECT_TRUE(*first.Release());
+  waiters.clear();
+  EXPECT_EQ(node_.ids().size(), 12U);
+}
+
+TEST(LockQueuesTest, ABusyQueueGivesWayOnceASecond) {
+  LockQueues queues;
+  LockQueues::Place place(queues, "lock");
+  EXPECT_FALSE(place.EndsStreak(5s));
+  EXPECT_TRUE(place.EndsStreak(6s));
+  EXPECT_FALSE(place.EndsStreak(6500ms));
+}
+
+TEST(WrongEndpointTest, AWaitingLockAndAWatchWithoutTimeoutEachSaySoOnce) {
+  const RawServer refuses(RawServer::Behaviour::kRefuses);
+  const Client client = *Client::Open({.endpoints = {refuses.address()}, .timeout = 0s});
+  int looks = 0;
+  ::testing::internal::CaptureStderr();
+  (void)Lock::Acquire(client, "lock",
+                      {.wait = kTimeout, .keep_waiting = [&] { return ++looks < 3; }});
+  (void)Watcher(client, {}).NextWithin(100ms);
+  const std::string said = ::testing::internal::GetCapturedStderr();
+  for (const char* warning : {"a lock has not reached", "a watch has not reached"}) {
+    EXPECT_THAT(said, HasSubstr(warning));
+    EXPECT_EQ(said.find(warning), said.rfind(warning));
+  }
 }
 
 }  // namespace

@@ -173,5 +173,36 @@ TEST_F(ClientScanTest, CountAddsAllPagesAndAsksOnePartitionForATag) {
   EXPECT_EQ(node_.calls(), before + 2) << "the ring and one page";
 }
 
+TEST_F(ClientScanTest, AListIsFullDespiteShortPagesAndGoesOnAtItsCursor) {
+  const Keys keys = Fill("k", 8);
+  node_.ShortenPages(2);
+  const ScanPage first = *client_.List({}, 5);
+  EXPECT_EQ(first.entries.size(), 5U);
+  const ScanPage rest = *client_.List({}, 5, {.after = first.next});
+  EXPECT_EQ(rest.entries.at(0).key, keys[5]);
+  EXPECT_EQ(rest.next, "");
+}
+
+TEST_F(ClientScanTest, AnIteratorEndsAtItsTotal) {
+  Fill("k", 8);
+  ScanIterator iterator(client_, {}, {.limit = 2}, /*total=*/3);
+  Keys keys;
+  ReadRest(iterator, keys);
+  EXPECT_EQ(keys, (Keys{"k100", "k101", "k102"}));
+}
+
+TEST_F(ClientScanTest, ANodeThatIgnoresTheDirectionIsTooOld) {
+  EXPECT_EQ(client_.Scan({}, {.reverse = true}).error().reason, Reason::kNodeTooOld);
+}
+
+TEST_F(ClientScanTest, APrefixIsDeletedUnlessItIsEmpty) {
+  Fill("a", 5);
+  Fill("b", 1);
+  node_.ShortenPages(2);
+  EXPECT_EQ(client_.DeletePrefix("").error().kind, ErrorKind::kBadRequest);
+  EXPECT_EQ(*client_.DeletePrefix("a"), 5U);
+  EXPECT_EQ(*client_.Count(), 1U);
+}
+
 }  // namespace
 }  // namespace kvd::client

@@ -1,0 +1,84 @@
+// Runs a transaction function until it has no conflict, and settles its unknown outcome.
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <thread>
+
+#include "client/api/transaction_run.h"
+#include "client/codec/own_errors.h"
+#include "client/engine/core.h"
+#include "common/bytes.h"
+#include "common/random.h"
+
+namespace kvd::client {
+namespace {
+
+// Up to 1, 2, 4 and then 8 times as long as the run took.
+Duration PauseAfterConflict(int runs, Duration took) {
+  constexpr int kMostPauseDoublings = 3;
+  constexpr Duration kLongestConflictPause = std::chrono::milliseconds(500);
+  const Duration longest =
+      std::min(took * (1 << std::min(runs - 1, kMostPauseDoublings)), kLongestConflictPause);
+  Random random(static_cast<uint64_t>(took.count()));
+  return Duration(static_cast<int64_t>(random.Between(0, static_cast<uint64_t>(longest.count()))));
+}
+
+Error TooManyConflicts(const std::string& key, int runs) {
+  return {.kind = ErrorKind::kRefused,
+          .reason = Reason::kOverloaded,
+          .message = fmt::format("the transaction ran {} times, and each time another write came "
+                                 "first, last of key {}; not written; allow it more time",
+                                 runs, Quoted(key)),
+          .metadata = {{"conflicts", std::to_string(runs)}},
+          .timed_out = true};
+}
+
+}  // namespace
+
+Result<TransactAnswer> Client::Transact(const std::function<void(Transaction&)>& function,
+                                        CallOptions options) const {
+  const TimeLimit limit(options.timeout.value_or(core_->timeout()));
+  Reservation reservation(*core_, limit);
+  std::vector<std::string> to_reserve;
+  for (int runs = 1;; ++runs) {
+    const Duration began = limit.elapsed();
+    TransactionRun run(*core_, limit, reservation);
+    Result<TransactAnswer> answer = run.Execute(function, to_reserve);
+    if (!answer.ok() || answer->written()) return answer;
+
+    to_reserve.clear();
+    if (run.has_sent_commit() && reservation.is_possible()) {
+      to_reserve = run.ReadKeys();
+      reservation.OnConflict(to_reserve);
+    }
+    // A run that reserves waits for its turn at the nodes instead.
+    const Duration took = limit.elapsed() - began;
+    const Duration pause = to_reserve.empty() ? PauseAfterConflict(runs, took) : Duration::zero();
+    // A commit that is cut short would have an unknown outcome.
+    if (!limit.Allows(pause + 2 * took + Retry::kLeastTime)) {
+      if (run.has_sent_commit()) run.Release();
+      return TooManyConflicts(answer->failed_key, runs);
+    }
+    std::this_thread::sleep_for(pause);
+  }
+}
+
+Result<bool> Client::Settle(const Error& unknown, CallOptions options) const {
+  if (!unknown.commit) {
+    return BadRequest(
+        "the error has no commit that can be sent again; only the unknown outcome of a transaction "
+        "function has one, unless the cluster has forgotten it");
+  }
+  const Op op{.options = {options.timeout, unknown.commit->id}};
+  *op.request->mutable_transact() = unknown.commit->request;
+  const auto answer = core_->Execute<TransactAnswer>(op);
+  if (answer.ok()) return answer->written();
+  Error still_unknown = unknown;
+  still_unknown.message = fmt::format(
+      "the transaction's outcome is still unknown: {}; settle it again, or read its keys",
+      answer.error().message);
+  return still_unknown;
+}
+
+}  // namespace kvd::client

@@ -1,0 +1,205 @@
+#include "client/api/transaction_run.h"
+
+#include <fmt/format.h>
+
+#include <exception>
+#include <utility>
+
+#include "client/codec/translate.h"
+#include "client/engine/catch.h"
+#include "client/engine/core.h"
+#include "common/bytes.h"
+
+namespace kvd::client {
+namespace {
+
+Version VersionOf(const std::optional<Entry>& entry) {
+  return entry ? entry->version : 0;
+}
+
+std::string WhatOf(const std::exception_ptr& thrown) {
+  try {
+    std::rethrow_exception(thrown);
+  } catch (const std::exception& exception) {
+    return exception.what();
+  } catch (...) {
+    return "an exception of another type than std::exception";
+  }
+}
+
+Error WithCause(Error error, const std::string& cause) {
+  error.message += "; the function had failed, perhaps on reads of different moments: " + cause;
+  error.metadata["cause"] = cause;
+  return error;
+}
+
+Error FunctionTooSlow() {
+  return {.kind = ErrorKind::kTimedOut,
+          .message =
+              "the time of the transaction was up before its function returned; not written; allow "
+              "it more time",
+          .timed_out = true};
+}
+
+// An error without a request id says that the partition has forgotten the commit.
+Error WithCommit(Error unknown, const Op& commit) {
+  const auto id = IdToRepeat(unknown);
+  if (!id) return unknown;
+  UnsettledCommit unsettled{commit.request->transact(), *id};
+  unsettled.request.clear_reservation();
+  unknown.commit = std::make_shared<const UnsettledCommit>(std::move(unsettled));
+  unknown.message += "; to settle it, pass this error to Client::Settle()";
+  return unknown;
+}
+
+}  // namespace
+
+Error LockLost(const std::string& key) {
+  return {.kind = ErrorKind::kLockLost,
+          .message = fmt::format("the transaction requires the lock {}, which is lost or released; "
+                                 "not written; acquire the lock again",
+                                 Quoted(key))};
+}
+
+Result<TransactAnswer> TransactionRun::Execute(const std::function<void(Transaction&)>& function,
+                                               const Keys& expected) {
+  // If the values are too large for one read, the function reads them in its own steps.
+  if (auto error = Fetch(expected, prefetched_); error && IsOutage(*error)) return *error;
+  Transaction transaction(*this);
+  if (const auto thrown = Catch([&] { function(transaction); })) {
+    auto confirmed = ConfirmAndRelease();
+    if (!confirmed.ok()) return WithCause(confirmed.error(), WhatOf(thrown));
+    if (confirmed->written()) std::rethrow_exception(thrown);
+    return confirmed;
+  }
+  if (error_) return EndWithError(*error_);
+  return written_.empty() ? EndWithoutWrites() : Commit();
+}
+
+void TransactionRun::Release() {
+  if (moments_ > 0 && !reservation_.token().empty()) (void)reservation_.Release(FetchedKeys());
+}
+
+TransactionRun::Keys TransactionRun::ReadKeys() const {
+  Keys keys;
+  for (const auto& [key, entry] : read_) keys.push_back(key);
+  return keys;
+}
+
+TransactionRun::Keys TransactionRun::FetchedKeys() const {
+  Keys keys = ReadKeys();
+  for (const auto& [key, entry] : prefetched_) {
+    if (keys.size() < kMaxBatchItems) keys.push_back(key);
+  }
+  return keys;
+}
+
+std::optional<Error> TransactionRun::Read(const Keys& keys) {
+  Keys unknown;
+  for (const std::string& key : keys) {
+    read_.insert(prefetched_.extract(key));
+    if (!read_.contains(key)) unknown.push_back(key);
+  }
+  return Fetch(unknown, read_);
+}
+
+std::optional<Error> TransactionRun::Fetch(const Keys& keys, Entries& into) {
+  if (keys.empty()) return std::nullopt;
+  auto answers = reservation_.Read(keys);
+  if (!answers.ok()) return answers.error();
+  ++moments_;
+  for (size_t i = 0; i < keys.size(); ++i) into.emplace(keys[i], std::move((*answers)[i].entry));
+  return std::nullopt;
+}
+
+void TransactionRun::Fail(Error error) {
+  if (!error_) error_ = std::move(error);
+}
+
+// A refused key or value may have been computed from torn reads, but an outage was not. An outage
+// has also used up the time, so the reservation is left to lapse.
+Result<TransactAnswer> TransactionRun::EndWithError(const Error& error) {
+  if (IsOutage(error)) return error;
+  auto confirmed = ConfirmAndRelease();
+  if (!confirmed.ok()) return WithCause(confirmed.error(), error.message);
+  if (confirmed->written()) return error;
+  return confirmed;
+}
+
+// A lock's value never comes back, so a lock that is held after the reads was held during them.
+Result<TransactAnswer> TransactionRun::EndWithoutWrites() {
+  auto confirmed = ConfirmAndRelease();
+  if (!confirmed.ok()) return confirmed;
+  for (const auto& [key, value] : locks_) {
+    const auto get = core_.Execute<GetAnswer>(Op::Get(key, /*omit_value=*/false, {limit_.left()}));
+    if (!get.ok()) return get.error();
+    if (!get->entry || get->entry->value != value) return LockLost(key);
+  }
+  return confirmed;
+}
+
+Result<TransactAnswer> TransactionRun::Commit() {
+  if (!limit_.Allows(Duration::zero())) {
+    Release();
+    return FunctionTooSlow();
+  }
+  // Checks of the unused keys end their reservation. If they do not fit, it lapses.
+  auto op = CommitOp(prefetched_);
+  if (!op.ok()) op = CommitOp({});
+  if (!op.ok()) return EndWithError(op.error());
+  op->request->mutable_transact()->set_reservation(reservation_.token());
+  has_sent_commit_ = true;
+  auto answer = core_.Execute<TransactAnswer>(op);
+  if (!answer.ok()) {
+    const Error& error = answer.error();
+    if (error.kind == ErrorKind::kOutcomeUnknown) return WithCommit(error, *op);
+    return error.kind == ErrorKind::kRefused ? EndWithError(error) : answer;
+  }
+  if (answer->written() || !IsLostLock(answer->failed_key)) return answer;
+  Release();
+  return LockLost(answer->failed_key);
+}
+
+// Ends a run that does not commit. Reports a key that has changed as a failed condition.
+Result<TransactAnswer> TransactionRun::ConfirmAndRelease() {
+  if (moments_ <= 1) {
+    Release();
+    return TransactAnswer{};
+  }
+  const Keys keys = FetchedKeys();
+  const auto now = reservation_.Release(keys);
+  if (!now.ok()) return now.error();
+  for (size_t i = 0; i < read_.size(); ++i) {
+    const Version version = VersionOf((*now)[i].entry);
+    if (version != VersionOf(read_.at(keys[i]))) return TransactAnswer{version, keys[i], {}};
+  }
+  return TransactAnswer{};
+}
+
+// The written keys come first, because the first key's partition decides the transaction.
+Result<Op> TransactionRun::CommitOp(const Entries& also_checked) const {
+  std::vector<BatchItem> items;
+  std::map<std::string_view, size_t> positions;
+  const auto item_of = [&](const std::string& key) -> BatchItem& {
+    const auto [position, is_new] = positions.try_emplace(key, items.size());
+    if (is_new) items.push_back({.key = key, .action = BatchItem::Action::kCheck});
+    return items[position->second];
+  };
+  for (const auto& [key, item] : written_) item_of(key) = item;
+  for (const auto& [key, value] : locks_) item_of(key).if_value = value;
+  for (const auto& [key, entry] : read_) item_of(key).if_version = VersionOf(entry);
+  for (const auto& [key, entry] : also_checked) {
+    if (!positions.contains(key)) item_of(key).if_version = VersionOf(entry);
+  }
+  return Op::Transact(items, {.timeout = limit_.left()});
+}
+
+// If the function has also read the lock's key, a mere renewal fails that item. The next run tells.
+bool TransactionRun::IsLostLock(const std::string& failed_key) const {
+  const auto lock = locks_.find(failed_key);
+  if (lock == locks_.end()) return false;
+  const auto read = read_.find(failed_key);
+  return read == read_.end() || !read->second || read->second->value != lock->second;
+}
+
+}  // namespace kvd::client

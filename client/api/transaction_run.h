@@ -1,0 +1,82 @@
+// One run of a transaction function: what it has read and written, and how it ends. Transaction is
+// the function's view of it.
+//
+// Threading: confined to the call of Client::Transact().
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/api/reservation.h"
+#include "client/api/time_limit.h"
+#include "client/codec/op.h"
+#include "client/transaction.h"
+
+namespace kvd::client {
+
+struct UnsettledCommit {
+  v1::TransactRequest request;
+  RequestId id;
+};
+
+class TransactionRun {
+ public:
+  using Keys = std::vector<std::string>;
+
+  TransactionRun(Core& core, TimeLimit limit, Reservation& reservation)
+      : core_(core), limit_(limit), reservation_(reservation) {}
+
+  // Reads `expected` at one moment, calls `function`, and commits. A conflict is reported as a
+  // failed condition. Rethrows the function's exception unless its reads were torn. Call it once.
+  Result<TransactAnswer> Execute(const std::function<void(Transaction&)>& function,
+                                 const Keys& expected);
+
+  // Ends the reservation, which a commit with a conflict keeps for the next run. If that fails, it
+  // lapses.
+  void Release();
+
+  // The keys that the function has read.
+  [[nodiscard]] Keys ReadKeys() const;
+
+  [[nodiscard]] bool has_sent_commit() const { return has_sent_commit_; }
+
+ private:
+  friend class Transaction;
+  using Entries = std::map<std::string, std::optional<Entry>>;
+
+  // ReadKeys(), and then as many unused keys as fit into one read.
+  [[nodiscard]] Keys FetchedKeys() const;
+
+  // Adds those of `keys` to `read_` that it lacks.
+  [[nodiscard]] std::optional<Error> Read(const Keys& keys);
+  [[nodiscard]] std::optional<Error> Fetch(const Keys& keys, Entries& into);
+
+  // Keeps the first error, with which the run ends.
+  void Fail(Error error);
+
+  Result<TransactAnswer> EndWithError(const Error& error);
+  Result<TransactAnswer> EndWithoutWrites();
+  Result<TransactAnswer> Commit();
+  Result<TransactAnswer> ConfirmAndRelease();
+  [[nodiscard]] Result<Op> CommitOp(const Entries& also_checked) const;
+  [[nodiscard]] bool IsLostLock(const std::string& failed_key) const;
+
+  Core& core_;
+  const TimeLimit limit_;
+  Reservation& reservation_;
+  Entries read_;
+  Entries prefetched_;  // The function has not asked for these yet.
+  std::map<std::string, BatchItem> written_;
+  std::map<std::string, std::string>
+      locks_;        // The values that the keys of required locks must have.
+  int moments_ = 0;  // How many calls have read keys.
+  std::optional<Error> error_;
+  bool has_sent_commit_ = false;
+};
+
+[[nodiscard]] Error LockLost(const std::string& key);
+
+}  // namespace kvd::client

@@ -1,0 +1,21 @@
+// The library's only output: a wait that no error will end must not hide a wrong endpoint.
+//
+// Threading: thread-safe.
+#pragma once
+
+#include <cstdio>
+#include <string>
+
+#include "client/error.h"
+
+namespace kvd::client {
+
+// `waiter`: "a lock" or "a watch".
+inline void WarnNeverReached(const std::string& waiter, const Error& cause) {
+  const std::string line = "kvd: " + waiter +
+                           " has not reached any node yet, and goes on waiting: " + cause.message +
+                           "; check the endpoints\n";
+  (void)std::fputs(line.c_str(), stderr);
+}
+
+}  // namespace kvd::client
