@@ -7,7 +7,7 @@ kvd_module(client/kvctl
           jobs/commands_change.cc jobs/commands_jobs.cc jobs/follow.cc jobs/progress.cc
           jobs/refresh.cc jobs/render_jobs.cc jobs/render_plan.cc
           keys/bulk.cc keys/commands_batch.cc keys/commands_data.cc keys/commands_read.cc
-          keys/commands_scan.cc keys/delete_prefix.cc
+          keys/commands_scan.cc keys/delete_prefix.cc keys/lock_guard.cc
           lock/commands_lock.cc lock/descendants.cc lock/signal_relay.cc
           lock/supervised_command.cc lock/supervisor.cc
           replicate/clock_check.cc replicate/commands_compare.cc replicate/commands_replicate.cc

@@ -29,7 +29,8 @@ StatusOr<client::Expiry> ParseExpiry(std::string_view option, const std::string&
   if (option == "keep-ttl") return client::Expiry::Keep();
   if (option == "expires-at") {
     KVD_ASSIGN_OR_RETURN(const UnixMillis expires_at, ParseTimestamp(text));
-    return client::Expiry::At(expires_at);
+    // A date has no unit to mistake, and any time in the past deletes the key.
+    return client::Expiry::At(client::LooksLikeSeconds(expires_at) ? 1 : expires_at);
   }
   KVD_ASSIGN_OR_RETURN(const auto ttl, ParseTtl(text));
   return option == "ttl-if-new" ? client::Expiry::TtlIfNew(ttl) : client::Expiry::Ttl(ttl);
@@ -224,6 +225,7 @@ Result<RangeQuery> RangeQueryOf(const CommandLine& line, client::Want want,
   RangeQuery query;
   query.options.consistency = read.consistency;
   query.options.want = want;
+  query.options.reverse = line.Has("reverse");
   KVD_RETURN_IF_ERROR(TakeRange(line, prefix, query.range));
   if (const std::string* text = line.Value("after")) {
     auto token = formats::FromBase64(*text);

@@ -93,7 +93,8 @@ struct RangeQuery {
   client::ScanOptions options{};
 };
 
-// Parses --prefix, --from, --to, --after and --consistency. `prefix`: the argument PREFIX, or null.
+// Parses --prefix, --from, --to, --after, --reverse and --consistency. `prefix`: the argument
+// PREFIX, or null.
 Result<RangeQuery> RangeQueryOf(const CommandLine& line, client::Want want,
                                 const std::string* prefix = nullptr);
 

@@ -95,6 +95,7 @@ class SettingsMaker {
     settings_.yes = line_.Has("yes");
     settings_.asked_by = WhoAsks(around_);
     settings_.home = around_.environment("HOME").value_or("");
+    settings_.lock_guard = around_.environment("KVCTL_LOCK_GUARD").value_or("");
     TakeContext();
     settings_.client.insecure = line_.Has("insecure") || context_.contains("insecure");
     TakeOutput();

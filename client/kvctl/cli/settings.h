@@ -35,6 +35,7 @@ struct Settings {
   bool animated = false;      // Lines on standard error may be redrawn.
   std::string asked_by;       // USER@HOST, shown as the requester of jobs; at most 128 bytes.
   std::string home;           // The value of $HOME; empty if it is not set.
+  std::string lock_guard;     // The value of $KVCTL_LOCK_GUARD; empty if it is not set.
   std::string contexts_file;  // The path of the saved contexts; empty if no home folder is set.
   std::string history_file;   // The path of the shell's history; empty if no home folder is set.
 };

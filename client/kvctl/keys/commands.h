@@ -25,6 +25,12 @@ namespace kvd::kvctl {
 
 Result<> DeletePrefix(Session& session, const CommandLine& line);
 
+// The argument BY of incr, or 1.
+Result<int64_t> SummandOf(const CommandLine& line);
+
+// An item with the conditions and the expiry of `write`.
+[[nodiscard]] client::BatchItem ItemOf(const std::string& key, const client::WriteOptions& write);
+
 // Parses the options of a write, and connects the session.
 Result<client::WriteOptions> PrepareWrite(Session& session, const CommandLine& line);
 

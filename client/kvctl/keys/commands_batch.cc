@@ -17,6 +17,7 @@
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/keys/commands.h"
+#include "client/kvctl/keys/lock_guard.h"
 #include "common/bytes.h"
 #include "config/units.h"
 
@@ -39,6 +40,7 @@ std::span<const CommandSpec> BatchItemCommands() {
       ItemCommand("put", "KEY VALUE", 2,
                   {{"file", 0, "FILE"}, {"empty"}, kTtl, kTtlIfNew, kKeepTtl, kExpiresAt}),
       ItemCommand("del", "KEY", 1, {}),
+      ItemCommand("incr", "KEY [BY]", 2, {kTtl, kTtlIfNew, kKeepTtl, kExpiresAt}),
       ItemCommand("ttl", "KEY --set TTL", 1, {kSetTtl, kExpiresAt, kClearTtl, kIfEnd}),
       ItemCommand("check", "KEY CONDITION", 1, {}),
   };
@@ -52,7 +54,7 @@ Result<CommandLine> ParseItem(const std::vector<std::string>& words) {
   const auto command = std::ranges::find(commands, name, &CommandSpec::name);
   if (command == commands.end()) {
     return UsageFailure(
-        fmt::format("{} is not one of put, del, ttl, check", config::InQuotes(words[0])));
+        fmt::format("{} is not one of put, del, incr, ttl, check", config::InQuotes(words[0])));
   }
   if (words.size() == 1) {
     return UsageFailure(fmt::format("no key; an item is one line or one quoted argument: \"{} {}\"",
@@ -93,6 +95,10 @@ Result<> TakeItemValue(const CommandLine& line, client::BatchItem& item) {
 Result<> TakeItemAction(const CommandLine& line, client::BatchItem& item) {
   const std::string_view name = line.command->name;
   if (name == "put") return TakeItemValue(line, item);
+  if (name == "incr") {
+    item.action = client::BatchItem::Action::kIncrement;
+    KVD_ASSIGN_OR_RETURN(item.by, SummandOf(line));
+  }
   if (name == "ttl") {
     item.action = client::BatchItem::Action::kTouch;
     if (!HasExpiryOption(line)) return UsageFailure("ttl: give --set, --expires-at or --clear");
@@ -169,12 +175,7 @@ class BatchReader {
   Result<> AddItem(const CommandLine& line) {
     KVD_ASSIGN_OR_RETURN(const std::string key, KeyOf(line.arguments[0], line));
     KVD_ASSIGN_OR_RETURN(const client::WriteOptions write, WriteOptionsOf(line, std::nullopt));
-    client::BatchItem item{.key = key,
-                           .if_version = write.if_version,
-                           .if_value = write.if_value,
-                           .if_exists = write.if_exists,
-                           .expiry = write.expiry,
-                           .if_end = write.if_end};
+    client::BatchItem item = ItemOf(key, write);
     KVD_RETURN_IF_ERROR(TakeItemAction(line, item));
     if (item.if_value && item.if_value->size() > client::kMaxIfValueBytes) {
       return UsageFailure(fmt::format("--if-value takes {} at most; use --if-version",
@@ -253,12 +254,14 @@ template <typename Answer, SendItems<Answer> kSend>
 Result<> WriteItems(Session& session, const CommandLine& line) {
   BatchReader reader(line, session.settings().home);
   KVD_RETURN_IF_ERROR(ReadBatch(session, line, reader));
-  const std::vector<client::BatchItem>& items = reader.items();
+  std::vector<client::BatchItem> items = reader.items();
   if (items.empty()) {
     return UsageFailure(
         fmt::format("{}: no items; give them as arguments, or - for standard input, or --file FILE",
                     line.command->name));
   }
+  KVD_ASSIGN_OR_RETURN(const auto guard, GuardOf(session.settings(), line));
+  if (guard) items.push_back(*guard);
   session.StartClock();
   KVD_ASSIGN_OR_RETURN(const client::WriteOptions write, PrepareWrite(session, line));
   const auto answer = SendWrite([&] {
@@ -267,8 +270,9 @@ Result<> WriteItems(Session& session, const CommandLine& line) {
   });
   if (!answer.ok()) return answer.error();
   session.Trace(line.command->name, answer->served);
+  if (guard && answer->failed_key == guard->key) return GuardFailed(*guard);
   if (!answer->written()) return FailedItem(items, answer->failed_key, *answer->actual_version);
-  return ReportItems(session, line, items.size(), *answer);
+  return ReportItems(session, line, reader.items().size(), *answer);
 }
 
 }  // namespace
@@ -282,6 +286,7 @@ CommandSpec BatchCommand() {
               "Each argument, or each line of the file or of standard input (-), is one item:\n"
               "  put KEY VALUE       or --file, --empty; conditions and expiry as of kvctl put\n"
               "  del KEY             with conditions; an absent key is no error\n"
+              "  incr KEY [BY]       as kvctl incr, but the sum is not printed\n"
               "  ttl KEY --set TTL   or --expires-at, --clear; the key must exist\n"
               "  check KEY           writes nothing; its conditions must hold\n"
               "Conditions are --if-absent, --if-exists, --if-version N and --if-value TEXT.\n"
@@ -297,6 +302,7 @@ CommandSpec BatchCommand() {
           .max_arguments = CommandSpec::kAnyNumber,
           .options = {{"file", 0, "FILE", "", "an item per line; -: stdin"},
                       {"print-version", 0, "", "", "print the version written, not OK"},
+                      kIfLockHeld,
                       kRequestId,
                       kKeyEncoding}};
 }
@@ -308,15 +314,18 @@ CommandSpec TxnCommand() {
       .usage = "ITEM... | - | --file FILE",
       .text = "write any keys, all or none",
       .more =
-          "The items are those of kvctl batch: put, del, ttl and check, with conditions.\n"
+          "The items are those of kvctl batch: put, del, incr, ttl, check, with conditions.\n"
           "A transaction has up to 1000 different keys, in any partitions. rc 4 if a\n"
           "condition did not hold: then nothing is written. kvctl get --atomic reads\n"
           "several keys at one moment, and with --with-meta shows their versions.",
       .examples = {"kvctl txn \"put alice 70\" \"put bob 30\"",
                    "kvctl txn \"put alice 60 --if-value 70\" \"put bob 40 --if-value 30\"",
-                   "kvctl txn --file order.txt"},
+                   "kvctl txn \"put order:7 book\" \"incr orders\"", "kvctl txn --file order.txt"},
       .max_arguments = CommandSpec::kAnyNumber,
-      .options = {{"file", 0, "FILE", "", "an item per line; -: stdin"}, kRequestId, kKeyEncoding}};
+      .options = {{"file", 0, "FILE", "", "an item per line; -: stdin"},
+                  kIfLockHeld,
+                  kRequestId,
+                  kKeyEncoding}};
 }
 
 }  // namespace kvd::kvctl

@@ -14,6 +14,7 @@
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/keys/commands.h"
+#include "client/kvctl/keys/lock_guard.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
 #include "config/units.h"
@@ -71,12 +72,35 @@ Result<std::string> ValueOf(Session& session, const CommandLine& line) {
   return line.arguments[1];
 }
 
+// The lock's key may be in another partition, so this put is a transaction, which has no version.
+Result<> PutUnderLock(Session& session, const std::string& key, const std::string& value,
+                      const client::WriteOptions& write, const client::BatchItem& guard) {
+  std::vector<client::BatchItem> items = {ItemOf(key, write), guard};
+  items.front().value = value;
+  const auto put = SendWrite([&] {
+    return session.cluster().Transact(items, {write.timeout, write.request_id});
+  });
+  if (!put.ok()) return put.error();
+  session.Trace("put", put->served);
+  if (put->failed_key == guard.key) return GuardFailed(guard);
+  if (!put->written()) return NotWritten("written", key, write, *put->actual_version);
+  constexpr std::string_view kWritten = "the value was written";
+  if (!session.json()) return session.PrintUnlessQuiet("OK\n", kWritten);
+  return session.Print(KeyJson(key, {{"written", true}}, put->served), kWritten);
+}
+
 Result<> Put(Session& session, const CommandLine& line) {
   if (TakesInput(line)) session.TakeInput();
+  KVD_ASSIGN_OR_RETURN(const auto guard, GuardOf(session.settings(), line));
+  if (guard && line.Has("print-version")) {
+    return UsageFailure(
+        "put: with --if-lock-held the version is not known; leave out --print-version");
+  }
   KVD_ASSIGN_OR_RETURN(const std::string key, KeyOf(line.arguments[0], line));
   KVD_ASSIGN_OR_RETURN(const std::string value, ValueOf(session, line));
   session.StartClock();
   KVD_ASSIGN_OR_RETURN(const client::WriteOptions write, PrepareWrite(session, line));
+  if (guard) return PutUnderLock(session, key, value, write, *guard);
   const auto put = SendWrite([&] { return session.cluster().Put(key, value, write); });
   if (put.ok() && !put->written()) {
     session.Trace("put", put->served);
@@ -123,13 +147,9 @@ Result<> Del(Session& session, const CommandLine& line) {
 
 Result<> Incr(Session& session, const CommandLine& line) {
   KVD_ASSIGN_OR_RETURN(const std::string key, KeyOf(line.arguments[0], line));
-  const auto by = line.arguments.size() == 2 ? ParseSummand(line.arguments[1]) : 1;
-  if (!by) {
-    return UsageFailure(fmt::format("incr: {} is not a whole number of 64 bits",
-                                    config::InQuotes(line.arguments[1])));
-  }
+  KVD_ASSIGN_OR_RETURN(const int64_t by, SummandOf(line));
   KVD_ASSIGN_OR_RETURN(const client::WriteOptions write, PrepareWrite(session, line));
-  const auto sum = SendWrite([&] { return session.cluster().Increment(key, *by, write); });
+  const auto sum = SendWrite([&] { return session.cluster().Increment(key, by, write); });
   if (!sum.ok()) return sum.error();
   session.Trace("incr", sum->served);
   if (!sum->written()) return NotWritten("written", key, write, *sum->actual_version);
@@ -207,6 +227,7 @@ std::vector<CommandSpec> KeyCommands() {
                    kIfExists,
                    kIfVersion,
                    kIfValue,
+                   kIfLockHeld,
                    {"print-version", 0, "", "", "print the version written, not OK"},
                    kRequestId,
                    kKeyEncoding}},
@@ -270,6 +291,21 @@ std::vector<CommandSpec> KeyCommands() {
        .options = {kSetTtl, kExpiresAt, kClearTtl, kIfVersion, kIfValue, kIfEnd, kRequestId,
                    kKeyEncoding}},
   };
+}
+
+Result<int64_t> SummandOf(const CommandLine& line) {
+  if (const auto by = line.arguments.size() == 2 ? ParseSummand(line.arguments[1]) : 1) return *by;
+  return UsageFailure(fmt::format("incr: {} is not a whole number of 64 bits",
+                                  config::InQuotes(line.arguments[1])));
+}
+
+client::BatchItem ItemOf(const std::string& key, const client::WriteOptions& write) {
+  return {.key = key,
+          .if_version = write.if_version,
+          .if_value = write.if_value,
+          .if_exists = write.if_exists,
+          .expiry = write.expiry,
+          .if_end = write.if_end};
 }
 
 Result<client::WriteOptions> PrepareWrite(Session& session, const CommandLine& line) {

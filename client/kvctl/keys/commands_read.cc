@@ -6,8 +6,6 @@
 #include <optional>
 #include <vector>
 
-#include <algorithm>
-#include <set>
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/result.h"
@@ -89,13 +87,11 @@ Result<> GetAtOnce(Session& session, const CommandLine& line,
     return UsageFailure(
         "get: --atomic does not go with --consistency stale; leave one of them out");
   }
-  const std::set<std::string> distinct(keys.begin(), keys.end());
-  const std::vector<std::string> asked(distinct.begin(), distinct.end());
-  const auto read = session.cluster().Read(asked, {options.timeout});
+  const auto read = session.cluster().Read(keys, {options.timeout});
   if (!read.ok()) return read.error();
+  size_t shown = 0;
   return ForEachKey(session, keys, [&](const std::string& key) {
-    const auto at = static_cast<size_t>(std::ranges::lower_bound(asked, key) - asked.begin());
-    return ShowAnswer(session, line, key, (*read)[at]);
+    return ShowAnswer(session, line, key, (*read)[shown++]);
   });
 }
 

@@ -22,6 +22,8 @@ namespace {
 constexpr OptionSpec kKeyLimit{.name = "limit", .value = "N", .text = "stop after N keys"};
 constexpr OptionSpec kAfterToken{
     .name = "after", .value = "TOKEN", .text = "continue an earlier run over the same range"};
+constexpr OptionSpec kReverseOrder{.name = "reverse",
+                                   .text = "in descending order, from the end of the range"};
 
 struct ScanStyle {
   Format format = Format::kText;
@@ -162,6 +164,7 @@ std::vector<CommandSpec> ScanCommands() {
                    kToKey,
                    kKeyLimit,
                    kAfterToken,
+                   kReverseOrder,
                    {"null", '0', "", "", "exact bytes, each ending in NUL: for xargs -0"},
                    kConsistency,
                    kKeyEncoding}},
@@ -174,7 +177,8 @@ std::vector<CommandSpec> ScanCommands() {
                "that exists throughout comes exactly once. If --limit or an error ends the scan,\n"
                "standard error has the token for --after. There is no time limit unless\n"
                "--timeout is given: rc 12 if it is over.",
-       .examples = {"kvctl scan user:", "kvctl scan --from log:2030-01 --to log:2030-02 -o json"},
+       .examples = {"kvctl scan user:", "kvctl scan --from log:2030-01 --to log:2030-02 -o json",
+                    "kvctl scan log: --reverse --limit 10"},
        .max_arguments = 1,
        .prints_bytes = true,
        .choices = "KEY",
@@ -183,6 +187,7 @@ std::vector<CommandSpec> ScanCommands() {
                    kToKey,
                    kKeyLimit,
                    kAfterToken,
+                   kReverseOrder,
                    {"keys-only", 0, "", "", "without the values"},
                    kConsistency,
                    kKeyEncoding}},

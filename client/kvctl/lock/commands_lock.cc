@@ -13,6 +13,7 @@
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/ttl.h"
 #include "client/kvctl/jobs/follow.h"
+#include "client/kvctl/keys/lock_guard.h"
 #include "client/kvctl/lock/commands.h"
 #include "client/kvctl/lock/supervised_command.h"
 #include "client/kvctl/term/interrupt.h"
@@ -131,13 +132,14 @@ class WaitReporter {
 // Describes the user's command for the supervisor. A lock counts as lost when a tenth of its TTL is
 // left. SIGKILL follows SIGTERM after half of that time, so the command is dead before another
 // client can acquire the lock.
-SupervisedCommand LockedCommand(const Session& session, const CommandLine& line, Version token,
-                                Duration ttl) {
-  return {.words = {line.arguments.begin() + 1, line.arguments.end()},
-          .variables = {fmt::format("KVCTL_LOCK_TOKEN={}", token)},
-          .input = session.in_script() ? std::nullopt : std::optional(STDIN_FILENO),
-          .grace = ttl / 20,
-          .awaits_children = line.Has("wait-for-children")};
+SupervisedCommand LockedCommand(const Session& session, const CommandLine& line,
+                                const client::Lock& lock, Duration ttl) {
+  return {
+      .words = {line.arguments.begin() + 1, line.arguments.end()},
+      .variables = {fmt::format("KVCTL_LOCK_TOKEN={}", lock.token()), GuardVariable(lock.guard())},
+      .input = session.in_script() ? std::nullopt : std::optional(STDIN_FILENO),
+      .grace = ttl / 20,
+      .awaits_children = line.Has("wait-for-children")};
 }
 
 Failure LockIsLost(const std::string& what, bool was_ended) {
@@ -162,8 +164,7 @@ Result<> RunAndRelease(Session& session, const CommandLine& line, std::optional<
   const auto time_to_run = [&] {
     return session.IsOutOfTime() ? Duration::zero() : std::min(lock->time_left(), ttl / 2);
   };
-  const SupervisedEnd ran =
-      RunSupervised(LockedCommand(session, line, lock->token(), ttl), time_to_run);
+  const SupervisedEnd ran = RunSupervised(LockedCommand(session, line, *lock, ttl), time_to_run);
   const bool was_held = lock->held();
   const auto released = lock->Release();
   lock.reset();
@@ -220,7 +221,9 @@ CommandSpec LockCommand() {
           .more =
               "The lock is the key NAME. kvctl renews it while COMMAND runs, forwards signals,\n"
               "and deletes the key afterwards. KVCTL_LOCK_TOKEN gives COMMAND the fencing\n"
-              "token, a number that is higher for every later holder.\n"
+              "token, a number that is higher for every later holder. In COMMAND, kvctl put,\n"
+              "batch and txn with --if-lock-held write only while the lock is held, and else\n"
+              "end with rc 12. They know the lock from KVCTL_LOCK_GUARD.\n"
               "\n"
               "If the lock is lost, --timeout is over, or kvctl is killed, COMMAND and its\n"
               "children get SIGTERM, and SIGKILL a twentieth of the TTL later. There is no time\n"

@@ -73,6 +73,7 @@ const std::vector<Step>& ManyKeys() {
       {R"(kvctl batch "put {u7}:cart book" "put {u7}:total 12")"},
       {R"(kvctl txn "put alice 70" "put bob 30")"},
       {R"(kvctl txn "put alice 60 --if-value 70" "put bob 40 --if-value 30")"},
+      {R"(kvctl txn "put order:7 book" "incr orders")"},
       {"kvctl txn --file order.txt"},
       {"kvctl batch --file order.txt"},
       {R"(kvctl batch "check {u7}:state --if-value paid" "del {u7}:cart")"},
@@ -85,6 +86,7 @@ const std::vector<Step>& ManyKeys() {
       {"kvctl lock locks/report --wait-timeout 10s -E 0 -- ./report.sh"},
       {"kvctl scan user:"},
       {"kvctl scan --from log:2030-01 --to log:2030-02 -o json"},
+      {"kvctl scan log: --reverse --limit 10"},
       {"kvctl count user:"},
       {"kvctl export all.jsonl"},
       {"kvctl export all.jsonl --resume", /*code=*/1},  // It is complete.

@@ -8,8 +8,11 @@
 #include <filesystem>
 #include <optional>
 #include <string>
+#include <thread>
 #include <vector>
 
+#include "client/lock.h"
+#include "tests/support/binaries.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"
 
@@ -111,6 +114,35 @@ TEST_F(KvctlLockTest, TheCommandDoesNotReadTheScriptOfAShell) {
   const Finished shell =
       cluster_.Kvctl({"shell"}, "lock job -- cat\n#" + std::string(70'000, ' ') + "\nincr n\n");
   EXPECT_EQ(shell.out, "1\n") << shell;
+}
+
+TEST_F(KvctlLockTest, AGuardedWriteNeedsTheLockAndItsVariable) {
+  const std::string kvctl =
+      "k() { '" + std::string(KvctlBinary()) + "' -q -e " + cluster_.endpoints();
+  const Finished ran = RunToEnd(Locked(kvctl + R"( "$@"; printf '%s ' $?; }
+      all() {
+        k put p "$1" --if-lock-held
+        k txn "put t $1" --if-lock-held
+        k batch "put {job}b $1" --if-lock-held
+      }
+      all held
+      (unset KVCTL_LOCK_GUARD; all unset)
+      (KVCTL_LOCK_GUARD=:; all damaged)
+      k put job another
+      all lost)",
+                                       "--ttl=1h"));
+  EXPECT_EQ(ran.out, "0 0 0 2 2 2 2 2 2 0 12 12 12 ") << ran;
+  EXPECT_EQ(cluster_.Kvctl({"get", "p", "t", "{job}b"}).out, "held\nheld\nheld\n");
+}
+
+TEST_F(KvctlLockTest, AWaiterDoesNotStarveBesideTheBusyThreadsOfOneClient) {
+  const client::Client busy = cluster_.ClientOf(1);
+  const auto take_turns = [&](const std::stop_token& stop) {
+    while (!stop.stop_requested()) (void)client::Lock::Acquire(busy, "job", {.wait = kTimeout});
+  };
+  std::vector<std::jthread> threads(4);
+  for (std::jthread& thread : threads) thread = std::jthread(take_turns);
+  EXPECT_EQ(Process(Locked("true", "--wait")).Wait(kTimeout), 0);
 }
 
 TEST(KvctlLockFailoverTest, TheLockIsReleasedAtAnotherNodeIfTheOnlyEndpointIsLost) {

@@ -43,6 +43,15 @@ TEST_F(KvctlRangeTest, ATokenContinuesItsOwnScanAtAnyNode) {
   EXPECT_EQ(other.out, "");
 }
 
+TEST_F(KvctlRangeTest, AReverseScanGoesOnAtItsTokenButOnlyInReverse) {
+  const Finished first = cluster_.Kvctl({"scan", "k", "--reverse", "--limit=2", "-o", "json"});
+  ASSERT_EQ(first.code, 0) << first;
+  const std::string token = nlohmann::json::parse(first.err)["next"];
+  EXPECT_EQ(cluster_.Kvctl({"keys", "k", "--reverse", "--limit=2", "--after", token}).out,
+            "k497\nk496\n");
+  EXPECT_EQ(cluster_.Kvctl({"keys", "k", "--after", token}).code, 2);
+}
+
 TEST_F(KvctlRangeTest, AnExportThatFailsInTheMiddleOfALineIsResumedAndRestoresAllKeys) {
   const std::string file = cluster_.folder() / "all.jsonl";
   const Finished cut =

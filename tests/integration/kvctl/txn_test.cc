@@ -29,6 +29,14 @@ TEST_F(KvctlTxnTest, WritesAllOrNamesTheKeyWhoseConditionFailed) {
   EXPECT_EQ(ContentsOf(cluster_), (KeyValues{{"alice", "70"}, {"bob", "30"}}));
 }
 
+TEST_F(KvctlTxnTest, AnIncrementIsAnItemThatFailsAllOthersOnText) {
+  EXPECT_EQ(cluster_.Kvctl({"txn", "incr alice", "incr bob -5", "put text a"}).code, 0);
+  EXPECT_EQ(cluster_.Kvctl({"batch", "incr alice 2 --if-exists # twice"}).code, 0);
+  EXPECT_EQ(cluster_.Kvctl({"txn", "incr alice", "incr text"}).code, 2);
+  EXPECT_EQ(cluster_.Kvctl({"txn", "incr alice 1.5"}).code, 2);
+  EXPECT_EQ(ContentsOf(cluster_), (KeyValues{{"alice", "3"}, {"bob", "-5"}, {"text", "a"}}));
+}
+
 TEST_F(KvctlTxnTest, ABatchOverPartitionsPointsToIt) {
   EXPECT_THAT(cluster_.Kvctl({"batch", "put alice 1", "put bob 2"}).err, HasSubstr("kvctl txn"));
 }

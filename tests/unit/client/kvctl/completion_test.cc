@@ -33,8 +33,8 @@ TEST(CompletionTest, FirstWordIsACommand) {
 }
 
 TEST(CompletionTest, OptionsAreTheCommandsOwnAndThoseOfAll) {
-  EXPECT_THAT(WordsAfter({"put", "--if"}),
-              ElementsAre("--if-absent", "--if-exists", "--if-version", "--if-value"));
+  EXPECT_THAT(WordsAfter({"put", "--if"}), ElementsAre("--if-absent", "--if-exists", "--if-version",
+                                                       "--if-value", "--if-lock-held"));
   EXPECT_THAT(WordsAfter({"put", "k", "--"}), AllOf(Contains("--file"), Contains("--endpoints")));
   EXPECT_THAT(WordsAfter({"--"}), AllOf(Not(Contains("--file")), Contains("--endpoints")));
   EXPECT_THAT(WordsAfter({"put", "--", "--if"}), IsEmpty());
