@@ -114,6 +114,31 @@ void CheckTransfer(const Client& client) {
   Expect(client.Get("payer")->entry.value_or(kvd::client::Entry{}).value == "40", "it is gone");
 }
 
+void CheckGuardedWrite(const Client& client) {
+  Lock lock = (*Lock::Acquire(client, "publisher", {.ttl = 1h})).value();
+  Expect(*Publish(client, lock, "first"), "the holder writes");
+  Expect(*lock.Release() && !*Publish(client, lock, "late"), "a former holder does not");
+}
+
+void CheckOrders(const Client& client) {
+  for (const char* id : {"1", "2", "3", "3"})
+    Expect(!PlaceOrder(client, id, "book"), "it is placed");
+  Expect(client.Increment("order-count", 0)->value == 3, "each order is counted once");
+  const auto first = NewestOrders(client, 2, "");
+  Expect(first->entries.at(0).key == "orders/3", "the newest order comes first");
+  Expect(NewestOrders(client, 2, first->next)->entries.at(0).key == "orders/1", "a cursor goes on");
+}
+
+void CheckTracing(const std::string& endpoint) {
+  std::vector<std::string> spans;
+  const auto client = Connect(endpoint, [&](const std::string& parent, const auto& attempt) {
+    spans.push_back(parent + "/" + std::string(attempt.operation));
+  });
+  current_span = "checkout";
+  Expect(client->GetMany({"cart"}).at(0).ok(), "a ready cluster answers");
+  Expect(spans.back() == "checkout/get", "an attempt on another thread has its caller's span");
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -128,4 +153,7 @@ int main(int argc, char** argv) {
   CheckLeaderElection(*client);
   CheckCompareAndSet(*client);
   CheckTransfer(*client);
+  CheckGuardedWrite(*client);
+  CheckOrders(*client);
+  CheckTracing(argv[1]);
 }
