@@ -1,6 +1,7 @@
 package kvd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,7 +43,8 @@ func (c *Client) Lock(ctx context.Context, key string, options ...LockOption) (*
 
 func (c *Client) acquire(ctx context.Context, key string, options []LockOption,
 	how func(*Lock, context.Context) error) (*Lock, error) {
-	l := &Lock{client: c, key: key, ttl: defaultLockTTL, freed: make(chan struct{})}
+	l := &Lock{client: c, key: key, ttl: defaultLockTTL, freed: make(chan struct{}),
+		successor: make(chan chan error)}
 	for _, option := range options {
 		option(l)
 	}
@@ -51,7 +53,7 @@ func (c *Client) acquire(ctx context.Context, key string, options []LockOption,
 			invalid("the name of the holder is %d bytes, the limit is 1 KiB", size))
 	}
 	l.value = fmt.Appendf(l.value, " %016x", rand.Uint64())
-	if err := l.put().check(); err != nil {
+	if err := checkTTL(l.ttl); err != nil {
 		return nil, l.failed(err)
 	}
 	if err := how(l, ctx); err != nil {
@@ -64,30 +66,32 @@ func (c *Client) acquire(ctx context.Context, key string, options []LockOption,
 	return l, nil
 }
 
-func (l *Lock) put() Item { return Put(l.key, l.value, IfAbsent(), TTL(l.ttl)) }
-
-// take creates the lock's key. After an answer that has used up half of the TTL, it begins again.
-func (l *Lock) take(ctx context.Context) error {
+// take creates the lock's key. After a late answer it begins again.
+func (l *Lock) take(ctx context.Context) (err error) {
 	for range mostLateAnswers {
-		sentAt := uptime()
-		version, err := l.run(ctx, "lock", l.put())
-		l.putTook = uptime() - sentAt
-		if errors.Is(err, ErrConditionFailed) {
-			return l.failed(ErrLockHeld)
-		}
-		if err != nil {
-			l.mayLinger = l.mayLinger || as[*UnknownOutcomeError](err) != nil
-			return err
-		}
-		if l.putTook < l.ttl/2 {
-			l.token, l.version, l.sentAt = version, version, sentAt
-			return nil
-		}
-		if err := l.giveBack(ctx, version); err != nil {
-			return err
+		if err = l.takeIf(ctx, IfAbsent()); !errors.Is(err, errTTLTooShort) {
+			break
 		}
 	}
-	return l.failed(errTTLTooShort)
+	return err
+}
+
+// takeIf writes the lock's key. It gives the key back if the answer has used up half of the TTL.
+func (l *Lock) takeIf(ctx context.Context, condition WriteOption) error {
+	sentAt := uptime()
+	version, err := l.run(ctx, "lock", Put(l.key, l.value, condition, TTL(l.ttl)))
+	l.putTook = uptime() - sentAt
+	switch {
+	case errors.Is(err, ErrConditionFailed):
+		return l.failed(ErrLockHeld)
+	case err != nil:
+		l.mayLinger = l.mayLinger || as[*UnknownOutcomeError](err) != nil
+		return err
+	case l.putTook >= l.ttl/2:
+		return cmp.Or(l.giveBack(ctx, version), l.failed(errTTLTooShort))
+	}
+	l.token, l.version, l.sentAt = version, version, sentAt
+	return nil
 }
 
 func (l *Lock) failed(err error) error { return operation{name: "lock", key: l.key}.failed(err) }

@@ -28,8 +28,9 @@ type Lock struct {
 	end       context.CancelCauseFunc
 	putTook   time.Duration
 
-	freed   chan struct{} // Closed when the lock is lost, or Unlock is done with its key.
-	freedAt time.Time
+	successor chan chan error // A waiter offers to overwrite the key, and to tell the outcome.
+	freed     chan struct{}   // Closed when the lock is lost, or Unlock is done with its key.
+	freedAt   time.Time
 
 	mu      sync.Mutex
 	version uint64        // Of the last write of the key.
@@ -72,11 +73,38 @@ func (l *Lock) Unlock(ctx context.Context) error {
 		return nil
 	}
 	defer l.markFreed()
-	err := l.deleteKey(context.WithoutCancel(ctx))
-	if errors.Is(err, ErrConditionFailed) {
-		return l.lost(whyGone)
+	ctx, cancel := l.whileKeyLasts(context.WithoutCancel(ctx))
+	defer cancel()
+	isPassed, mayBePassed := l.passOn(ctx)
+	if isPassed {
+		return nil
 	}
-	return err
+	if err := l.deleteKey(ctx); !errors.Is(err, ErrConditionFailed) {
+		return err
+	} else if mayBePassed {
+		return nil
+	}
+	return l.lost(whyGone)
+}
+
+// passOn lets a waiter of the same client overwrite the key, which spares the deletion.
+func (l *Lock) passOn(ctx context.Context) (isPassed, mayBePassed bool) {
+	var outcome chan error
+	select {
+	case outcome = <-l.successor:
+	default:
+		return false, false
+	}
+	select {
+	case err := <-outcome:
+		return err == nil, !errors.Is(err, ErrLockHeld)
+	case <-ctx.Done():
+		return false, true
+	}
+}
+
+func (l *Lock) whileKeyLasts(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, min(l.ttl, time.Until(l.client.deadline(ctx))))
 }
 
 func (l *Lock) markFreed() {
@@ -86,7 +114,7 @@ func (l *Lock) markFreed() {
 
 // deleteKey compares the value, because a cancelled renewal may have changed the version.
 func (l *Lock) deleteKey(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, min(l.ttl, time.Until(l.client.deadline(ctx))))
+	ctx, cancel := l.whileKeyLasts(ctx)
 	defer cancel()
 	_, err := l.run(ctx, "unlock", Delete(l.key, IfValue(l.value)))
 	if version, _ := l.lastWrite(); version != 0 && hasReason(err, ReasonPermissionDenied) {

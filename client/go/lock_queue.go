@@ -78,8 +78,10 @@ func (q *lockQueue) atFront(ctx context.Context, l *Lock) error {
 	if isAlone && (q.previous == nil || isClosed(q.previous.freed)) {
 		q.obstacle.Store(nil) // That of an earlier wait is out of date.
 	}
-	if err := l.compete(ctx, q, q.awaitTurn(ctx, arrivedAt)); err != nil {
-		return err
+	if !q.takeOver(ctx, l) {
+		if err := l.compete(ctx, q, q.awaitTurn(ctx, arrivedAt)); err != nil {
+			return err
+		}
 	}
 	if q.previous == nil {
 		q.streakBegan = time.Now()
@@ -87,6 +89,25 @@ func (q *lockQueue) atFront(ctx context.Context, l *Lock) error {
 	q.previous, q.losses = l, max(q.losses-1, 0)
 	q.waitsFor(l.failed(ErrLockHeld))
 	return nil
+}
+
+// takeOver says whether l has got the lock straight from the previous holder, by one write.
+func (q *lockQueue) takeOver(ctx context.Context, l *Lock) bool {
+	if q.previous == nil || q.isStreakOver() {
+		return false
+	}
+	outcome := make(chan error, 1)
+	select {
+	case q.previous.successor <- outcome:
+		version, _ := q.previous.lastWrite()
+		err := l.takeIf(ctx, IfVersion(version))
+		outcome <- err
+		return err == nil
+	case <-q.previous.freed:
+	case <-time.After(pollPause):
+	case <-ctx.Done():
+	}
+	return false
 }
 
 // awaitTurn returns whether the lock is worth a put without a look at its key.
@@ -122,14 +143,18 @@ func (q *lockQueue) awaitPrevious(ctx context.Context) bool {
 // giveWay ends a long streak. Other clients learn of a release later than this one, and could never
 // win without a gap.
 func (q *lockQueue) giveWay(ctx context.Context) {
-	if q.previous == nil {
-		return
-	}
-	gap := min(max(putsPerGap*q.previous.putTook, shortestGap), longestGap)
-	if time.Since(q.streakBegan) >= gapsPerStreak*gap && q.awaitPrevious(ctx) {
-		q.previous.pause(ctx, gap-time.Since(q.previous.freedAt))
+	if q.previous != nil && q.isStreakOver() && q.awaitPrevious(ctx) {
+		q.previous.pause(ctx, q.gap()-time.Since(q.previous.freedAt))
 		q.streakBegan = time.Now()
 	}
+}
+
+func (q *lockQueue) gap() time.Duration {
+	return min(max(putsPerGap*q.previous.putTook, shortestGap), longestGap)
+}
+
+func (q *lockQueue) isStreakOver() bool {
+	return time.Since(q.streakBegan) >= gapsPerStreak*q.gap()
 }
 
 func (q *lockQueue) onLoss() { q.previous, q.losses = nil, min(q.losses+1, mostLosses) }

@@ -45,6 +45,33 @@ func TestTheWaitersOfAClientAreServedInOrderWithFewWrites(t *testing.T) {
 	}
 }
 
+// contend returns a lock, and where that of its waiter arrives.
+func contend(c *Client, key string) (*Lock, chan *Lock) {
+	holder, next := must(c.Lock(ctx, key, LockTTL(time.Hour))), make(chan *Lock)
+	go func() { next <- must(c.Lock(ctx, key)) }()
+	for blockedWaiters() == 0 {
+		runtime.Gosched()
+	}
+	return holder, next
+}
+
+func TestALockPassesToAWaiterOfItsClientByOneWrite(t *testing.T) {
+	eventually(t, "a hand-over that is quick enough takes one write", func() bool {
+		holder, next := contend(open(t))
+		equal(t, holder.Unlock(ctx), nil)
+		return (<-next).Token() == holder.Token()+1
+	})
+}
+
+func TestALockThatSomebodyElseHasTakenIsNotPassedOn(t *testing.T) {
+	c, key := open(t)
+	holder, next := contend(c, key)
+	version := must(c.Put(ctx, key, []byte("another")))
+	fails(t, holder.Unlock(ctx), ErrLockLost, key)
+	must(c.Delete(ctx, key, IfVersion(version)))
+	equal(t, (<-next).Unlock(ctx), nil)
+}
+
 func TestABusyQueueLetsAnotherClientHaveTheLock(t *testing.T) {
 	busy, key := open(t)
 	other, _ := open(t)
