@@ -16,6 +16,7 @@
 
 namespace kvd::client {
 
+// Gets no further enumerators, because they would break the switches of programs.
 enum class ErrorKind : uint8_t {
   kBadRequest,      // The options or arguments are invalid. Nothing was sent.
   kUnreachable,     // No endpoint could be reached. Nothing was sent.
@@ -23,7 +24,6 @@ enum class ErrorKind : uint8_t {
   kTimedOut,        // A read got no response in time, or a write was not begun in time.
   kOutcomeUnknown,  // A write may or may not have been applied, or may still be applied.
   kFault,           // A node sent an invalid response. Nothing was applied.
-  kLockLost,        // Only after Transaction::Require(): the lock is not held. Nothing was applied.
 };
 
 // Returns a name for logs, such as "refused".
@@ -60,5 +60,9 @@ struct Error {
 
 // Whether the cluster or the way to it is out of service, so that the same call may succeed later.
 [[nodiscard]] bool IsOutage(const Error& error);
+
+// Whether a lock of Transaction::Require() is not held. The error is kRefused with BAD_REQUEST, and
+// its metadata "lost_lock" is the lock's key.
+[[nodiscard]] bool IsLockLost(const Error& error);
 
 }  // namespace kvd::client

@@ -52,7 +52,7 @@ class Transaction {
   // is refused with BAD_REQUEST if the value is not a number or the sum overflows.
   void Increment(std::string_view key, int64_t by = 1);
 
-  // Makes Transact() fail with kLockLost unless Lock::guard() holds at the commit.
+  // Makes Transact() fail unless Lock::guard() holds at the commit. See IsLockLost().
   void Require(const Lock& lock);
 
   // Drops the writes of this run so far.

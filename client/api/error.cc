@@ -14,8 +14,6 @@ std::string_view KindName(ErrorKind kind) {
       return "timed out";
     case ErrorKind::kOutcomeUnknown:
       return "outcome unknown";
-    case ErrorKind::kLockLost:
-      return "lock lost";
     case ErrorKind::kFault:
       return "fault";
   }
@@ -31,6 +29,10 @@ bool IsOutage(const Error& error) {
          error.kind == ErrorKind::kOutcomeUnknown || error.reason == Reason::kNoMajority ||
          error.reason == Reason::kNodeDraining || error.reason == Reason::kNodeJoining ||
          error.reason == Reason::kOverloaded;
+}
+
+bool IsLockLost(const Error& error) {
+  return error.metadata.contains("lost_lock");
 }
 
 }  // namespace kvd::client

@@ -55,10 +55,12 @@ Error WithCommit(Error unknown, const Op& commit) {
 }  // namespace
 
 Error LockLost(const std::string& key) {
-  return {.kind = ErrorKind::kLockLost,
+  return {.kind = ErrorKind::kRefused,
+          .reason = Reason::kBadRequest,
           .message = fmt::format("the transaction requires the lock {}, which is lost or released; "
                                  "not written; acquire the lock again",
-                                 Quoted(key))};
+                                 Quoted(key)),
+          .metadata = {{"lost_lock", key}}};
 }
 
 Result<TransactAnswer> TransactionRun::Execute(const std::function<void(Transaction&)>& function,

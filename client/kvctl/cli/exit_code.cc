@@ -72,8 +72,6 @@ std::span<const ExitCodeMeaning> ExitCodeMeanings() {
 
 ExitCode ExitCodeOf(const client::Error& error) {
   switch (error.kind) {
-    case client::ErrorKind::kLockLost:
-      return ExitCode::kDegraded;
     case client::ErrorKind::kBadRequest:
       return ExitCode::kUsage;
     case client::ErrorKind::kUnreachable:

@@ -28,8 +28,6 @@ std::string ReasonOf(const client::Error& error) {
       return "TIMED_OUT";
     case client::ErrorKind::kOutcomeUnknown:
       return "OUTCOME_UNKNOWN";
-    case client::ErrorKind::kLockLost:
-      return "LOCK_LOST";
     case client::ErrorKind::kRefused:
     case client::ErrorKind::kFault:
       return "INTERNAL";

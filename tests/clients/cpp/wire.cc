@@ -206,8 +206,8 @@ Json ToJson(const client::Error& error) {
   const std::map<Kind, std::string> kinds = {
       {Kind::kBadRequest, "bad_input"},   {Kind::kUnreachable, "unreachable"},
       {Kind::kRefused, "refused"},        {Kind::kTimedOut, "timed_out"},
-      {Kind::kOutcomeUnknown, "unknown"}, {Kind::kFault, "fault"},
-      {Kind::kLockLost, "lock_lost"}};
+      {Kind::kOutcomeUnknown, "unknown"}, {Kind::kFault, "fault"}};
+  if (IsLockLost(error)) return {{"kind", "lock_lost"}, {"message", error.message}};
   Json out = {{"kind", kinds.at(error.kind)}, {"message", error.message}};
   if (error.reason) out["reason"] = ReasonName(*error.reason);
   if (error.metadata.contains("request_id")) out["request_id"] = error.metadata.at("request_id");

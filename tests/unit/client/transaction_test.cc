@@ -181,7 +181,9 @@ TEST_F(ClientTransactionTest, ALostLockEndsItAfterOneRunWithOrWithoutWrites) {
       txn.Require(lock);
       if (writes) txn.Put("a", "mine");
     });
-    EXPECT_EQ(done.error().kind, ErrorKind::kLockLost);
+    EXPECT_EQ(done.error().kind, ErrorKind::kRefused);
+    EXPECT_TRUE(IsLockLost(done.error()));
+    EXPECT_FALSE(IsOutage(done.error()));
   }
   EXPECT_EQ(runs_, 2);
   EXPECT_EQ(Stored("a"), "absent");
