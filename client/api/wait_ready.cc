@@ -12,12 +12,13 @@ namespace {
 
 constexpr Duration kReadinessPause = std::chrono::milliseconds(50);
 
+// The owner does not count: a node without a replica names a dead one until it forwards a request.
 bool HasOwnerAndMajority(const Ring& ring, const RingPartition& partition) {
   const auto is_up = [&](uint32_t node) {
     const NodeState state = ring.nodes[node].state;
     return state == NodeState::kUp || state == NodeState::kDraining;
   };
-  return !partition.leaderless && is_up(partition.owner) &&
+  return !partition.leaderless &&
          2 * std::ranges::count_if(partition.replicas, is_up) > std::ssize(partition.replicas);
 }
 

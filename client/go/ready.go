@@ -81,9 +81,13 @@ func (c *connection) checkRing(ctx context.Context) error {
 
 // isServed counts the replicas too, because a node reports only its own partitions as leaderless.
 func isServed(partition *pb.RingPartition, nodes []*pb.RingNode) bool {
+	answers := func(node uint32) bool {
+		return int(node) < len(nodes) && (nodes[node].State == pb.NodeState_NODE_STATE_UP ||
+			nodes[node].State == pb.NodeState_NODE_STATE_DRAINING)
+	}
 	up := 0
 	for _, replica := range partition.Replicas {
-		if int(replica) < len(nodes) && nodes[replica].State == pb.NodeState_NODE_STATE_UP {
+		if answers(replica) {
 			up++
 		}
 	}

@@ -5,7 +5,7 @@ import * as net from "node:net";
 import * as tls from "node:tls";
 import * as grpc from "@grpc/grpc-js";
 import { now } from "./budget";
-import { GetRingResponse, GetStatusResponse, PingResponse } from "./generated/kvd/v1/cluster";
+import { GetRingResponse, PingResponse } from "./generated/kvd/v1/cluster";
 import {
   PipelineRequest,
   PipelineResponse,
@@ -104,8 +104,8 @@ export class Connection {
     return (this.#greeting ??= this.#greet(timeout).finally(() => (this.#greeting = undefined)));
   }
 
-  status(timeout: number): Promise<GetStatusResponse> {
-    return this.#ask("GetStatus", decoder(GetStatusResponse), timeout);
+  getRing(timeout: number): Promise<GetRingResponse> {
+    return this.#ask("GetRing", decoder(GetRingResponse), timeout);
   }
 
   watch(request: WatchRequest): grpc.ClientReadableStream<WatchResponse> {
@@ -137,7 +137,7 @@ export class Connection {
     const [ping, ring] = await Promise.all([
       this.#ask("Ping", decoder(PingResponse), timeout),
       // A node that is joining has no ring, and the client may lack the right to read it.
-      this.#ask("GetRing", decoder(GetRingResponse), timeout).catch(() => this.ring),
+      this.getRing(timeout).catch(() => this.ring),
     ]);
     this.ring = ring;
     this.base = ping.base;

@@ -82,6 +82,11 @@ function operationOf(scan: ScanRequest): Operation<ScanResponse> {
   };
 }
 
+/** Needs an answer of every partition. */
+export function scanOfFirstKey(): Operation<ScanResponse> {
+  return operationOf(requestOf({ pageSize: 1 }, WANT_KEYS));
+}
+
 export async function* pages(
   engine: Engine,
   options: ScanOptions,

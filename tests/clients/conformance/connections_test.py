@@ -45,6 +45,20 @@ def waiting_until_ready_outlasts_refused_connections(stage: Stage) -> None:
 
 
 @scenario()
+def waiting_until_ready_counts_the_partitions_of_other_nodes(stage: Stage) -> None:
+    mocks = {kind: start_mock(stage, kind) for kind in ("minority", "majority")}
+
+    @stage.each
+    def _(me: Player) -> None:
+        for kind, address in mocks.items():
+            me.open([address], client=kind)
+            me.ok("get", client=kind, key="k")
+        me.ok("wait_ready", client="majority")
+        wait = me.send("wait_ready", client="minority", timeout_ms=500)
+        wait.error("refused", "timed_out", "unreachable")
+
+
+@scenario()
 def the_hook_gets_each_attempt(stage: Stage) -> None:
     address = start_mock(stage, "shedding")
 

@@ -5,6 +5,8 @@
   mock_node.py unmarked    refuses them as release 0.9.0 refuses an unknown action
   mock_node.py marked      refuses them with the metadata key unknown_to_node
   mock_node.py previous    ignores `reverse`, and refuses increments as items, as release 0.9.0
+  mock_node.py minority    see DegradedNode
+  mock_node.py majority    see DegradedNode
   mock_node.py reserving   see ReservingNode
   mock_node.py shedding    see SheddingNode
   mock_node.py stalling    see StallingNode
@@ -71,7 +73,8 @@ REFUSALS = {
     "unmarked": status(3, "BAD_REQUEST", "the write has no action that this node knows"),
     "previous": status(3, "BAD_REQUEST", "a batch has no increments; send it by itself",
                        field="action"),
-    "reserving": status(7, "PERMISSION_DENIED", "the client may not write this key"),
+    **dict.fromkeys(("reserving", "minority", "majority"),
+                    status(7, "PERMISSION_DENIED", "the client has no such right")),
     "marked": status(3, "BAD_REQUEST", "in any words", unknown_to_node="true")}
 CODES = {code.value[0]: code for code in grpc.StatusCode}
 
@@ -194,7 +197,8 @@ class ReservingNode(Node):
     """Logs the reads and commits of each folder of keys. A get in a folder returns its log.
 
     The first commit of a folder has a conflict. Reservations are contended in a folder "busy", take
-    0.8 s in "slow", and are refused in "denied".
+    0.8 s in "slow", and are refused in "denied". A commit with the key "x" fails on that key, and
+    one with "y" is refused.
     """
 
     def __init__(self, kind: str, address: str) -> None:
@@ -215,6 +219,10 @@ class ReservingNode(Node):
         verb = b"commit" if method == "Transact" else b"reserve" if request.get(3) else b"read"
         log.append(b" ".join([verb, *(key[-1:] for key in keys), request.get(4, b"")]).strip())
         if method == "Transact":
+            if keys[-1].endswith(b"/x"):
+                return {3: 2, 4: keys[-1], 15: SERVED}
+            if keys[-1].endswith(b"/y"):
+                return None
             is_first = self._first_commits.setdefault(folder, request[3]) == request[3]
             return {15: SERVED} | ({3: 2, 4: keys[0]} if is_first else {2: True})
         values: Message = {1: [{1: True, 2: "5", 3: 1, 15: SERVED}] * len(keys)}
@@ -227,10 +235,32 @@ class ReservingNode(Node):
         return values | {2: "token", 3: folder.endswith(b"busy")}
 
 
+class DegradedNode(Node):
+    """Is n1 of five nodes, of which n4 and n5 are down, and permits no scan.
+
+    Its own replicas are well. The last partition is elsewhere, and has a minority of its replicas,
+    or a majority whose new owner n1 does not know.
+    """
+
+    def __init__(self, kind: str, address: str) -> None:
+        super().__init__(kind, address)
+        self._last = {"minority": bytes([2, 3, 4]), "majority": bytes([3, 1, 2])}[kind]
+
+    def _answer(self, method: str, data: bytes) -> Message | None:
+        answer = super()._answer(method, data)
+        if answer and method == "GetRing":
+            up, down = 1, 3
+            answer[5] = [answer[5] | {1: f"n{number}", 5: state}
+                         for number, state in enumerate([up, up, up, down, down], 1)]
+            answer[6][-1] = {1: self._last, 2: self._last[0], 3: 1}
+        return {"Scan": None, "GetStatus": {}}.get(method, answer)
+
+
 def main() -> None:
     server = grpc.server(ThreadPoolExecutor(64))
     address = f"127.0.0.1:{server.add_insecure_port('127.0.0.1:0')}"
-    kinds = {"shedding": SheddingNode, "stalling": StallingNode, "reserving": ReservingNode}
+    kinds = {"shedding": SheddingNode, "stalling": StallingNode, "reserving": ReservingNode,
+             "minority": DegradedNode, "majority": DegradedNode}
     make = kinds.get(sys.argv[1], Node)
     server.add_generic_rpc_handlers([make(sys.argv[1], address)])
     server.start()
