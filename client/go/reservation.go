@@ -119,5 +119,6 @@ func (r *reservation) reserve(ctx context.Context, keys []string) (*pb.ReadRespo
 
 // release ends the reservation of keys, if there is one, and returns their versions.
 func (r *reservation) release(ctx context.Context, keys []string) (*pb.ReadResponse, error) {
+	r.isHeld = false
 	return r.client.read(ctx, keys, &pb.ReadRequest{OmitValues: true, Reservation: r.token})
 }

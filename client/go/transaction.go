@@ -45,6 +45,7 @@ func (c *Client) Transact(ctx context.Context, function func(*Tx) error) error {
 		}
 		// A commit that is cut short would have an unknown outcome.
 		if pause+2*took+leastTime >= time.Until(deadline) {
+			tx.release()
 			return during("transaction", tooManyConflicts(conflict.key, runs))
 		}
 		c.sleep(ctx, pause)

@@ -60,18 +60,11 @@ func unconfirmed(err, failure error) error {
 // confirm ends a run that does not commit. It checks that the reads show one moment, and releases
 // their keys.
 func (tx *Tx) confirm() error {
-	keys := keysOf(tx.fetched)
-	if len(keys) > mostItems {
-		keys = keysOf(tx.read)
-	}
 	if tx.moments <= 1 {
-		if tx.reservation.isHeld {
-			ctx, cancel := context.WithTimeout(tx.ctx, reservationLasts)
-			defer cancel()
-			tx.reservation.release(ctx, keys) // If this fails, the reservation lapses.
-		}
+		tx.release()
 		return nil
 	}
+	keys := tx.keysToRelease()
 	now, err := tx.reservation.release(tx.ctx, keys)
 	for i, value := range now.GetValues() {
 		if seen := tx.read[keys[i]]; seen != nil && seen.Version != value.Version {
@@ -79,6 +72,22 @@ func (tx *Tx) confirm() error {
 		}
 	}
 	return err
+}
+
+// release ends the reservation of this run, if it still has one. If that fails, it lapses.
+func (tx *Tx) release() {
+	if tx.reservation.isHeld {
+		ctx, cancel := context.WithTimeout(tx.ctx, reservationLasts)
+		defer cancel()
+		tx.reservation.release(ctx, tx.keysToRelease())
+	}
+}
+
+func (tx *Tx) keysToRelease() []string {
+	if len(tx.fetched) > mostItems {
+		return keysOf(tx.read)
+	}
+	return keysOf(tx.fetched)
 }
 
 func (tx *Tx) commit() error {
@@ -93,7 +102,10 @@ func (tx *Tx) commit() error {
 		Reservation: tx.reservation.token}
 	err = tx.client.commit(tx.ctx, op, op.commit)
 	if failed := as[*ConditionError](err); failed != nil {
-		return tx.explain(failed)
+		if err = tx.explain(failed); errors.Is(err, ErrLockLost) {
+			tx.release()
+		}
+		return err
 	}
 	if as[*RefusedError](err) != nil && !isOutage(err) {
 		return tx.abandon(err)

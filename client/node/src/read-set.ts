@@ -60,17 +60,25 @@ export class ReadSet {
 
   /** Ends the reservation. Returns a key that has changed, if the reads were at several moments. */
   async confirm(): Promise<Buffer | undefined> {
+    if (this.#moments <= 1) {
+      await this.release();
+      return undefined;
+    }
+    const current = await this.reservation.release(this.#keysToRelease());
     const used = [...this.used.values()];
-    const unused = [...this.unused.values()].slice(0, Math.max(0, MAX_ITEMS - used.length));
-    const keys = [...used, ...unused].map(({ key }) => key);
-    if (this.#moments > 1) {
-      const current = await this.reservation.release(keys);
-      return used.find(({ entry }, at) => entry?.version !== current[at]?.version)?.key;
-    }
-    if (this.reservation.hasToken && keys.length > 0) {
-      await this.reservation.release(keys, LONGEST_RELEASE).catch(() => undefined);
-    }
-    return undefined;
+    return used.find(({ entry }, at) => entry?.version !== current[at]?.version)?.key;
+  }
+
+  /** Ends the reservation, if there is one. Never fails. */
+  async release(): Promise<void> {
+    if (!this.reservation.hasToken || this.#moments === 0) return;
+    await this.reservation.release(this.#keysToRelease(), LONGEST_RELEASE).catch(() => undefined);
+  }
+
+  /** The used keys come first. */
+  #keysToRelease(): Buffer[] {
+    const unused = [...this.unused.values()].slice(0, Math.max(0, MAX_ITEMS - this.used.size));
+    return [...this.keys, ...unused.map(({ key }) => key)];
   }
 
   async #fetch(keys: Buffer[], into: Map<string, Read>): Promise<void> {

@@ -4,7 +4,7 @@
 import { type Budget, between, now } from "./budget";
 import { sendCommit } from "./commit";
 import type { Engine } from "./engine";
-import { RefusedError, isOutage, quote } from "./errors";
+import { LockLostError, RefusedError, isOutage, quote } from "./errors";
 import { nameOf } from "./input";
 import { guardFailed } from "./lock";
 import * as operations from "./operations";
@@ -45,6 +45,7 @@ export class TransactCall<T> {
       const took = now() - begun;
       const pause = toReserve.length > 0 ? 0 : backOff(runs, took);
       if (pause + 2 * took + LEAST_TIME >= this.budget.left) {
+        await reads.release();
         throw tooManyConflicts(outcome.changed, runs);
       }
       await this.budget.sleep(pause);
@@ -61,7 +62,10 @@ export class TransactCall<T> {
       return this.#onFailure(tx, reads, error);
     }
     const items = tx.items();
-    if (items.length > 0) return this.#commit(tx, reads, items, result);
+    if (items.length > 0) {
+      const committed = this.#commit(tx, reads, items, result);
+      return committed.catch((error: unknown) => this.#onFailedCommit(tx, reads, error));
+    }
     const changed = await reads.confirm();
     await this.#checkGuards(tx);
     return changed ? { changed, toReserve: [] } : { result };
@@ -82,6 +86,14 @@ export class TransactCall<T> {
     }
     this.hotKeys.add(reads.keys);
     return { changed, toReserve: isPossible ? reads.keys : [] };
+  }
+
+  /** Only a written commit ends the reservation. A refused one may be made of torn reads. */
+  async #onFailedCommit(tx: Transaction, reads: ReadSet, error: unknown): Promise<Conflict> {
+    if (error instanceof LockLostError) await reads.release();
+    const isRefused = error instanceof RefusedError || error instanceof RangeError;
+    if (!isRefused || isOutage(error)) throw error;
+    return this.#onFailure(tx, reads, error);
   }
 
   /** Throws `error`, unless the function may have made it of a state that never existed. */

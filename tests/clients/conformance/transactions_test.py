@@ -1,5 +1,6 @@
 """A transaction function runs again after a conflict, and after nothing else."""
 
+import time
 from itertools import groupby
 
 from connections_test import start_mock
@@ -86,6 +87,30 @@ def a_transaction_function_reserves_its_keys_while_they_are_hot(stage: Stage) ->
         expect_equal(calls("slow"), [*plain, *again, *plain])
         for folder in ("slow", "denied"):
             expect_equal([call for call in log(folder) if "reserve" in call], ["reserve a b"])
+
+
+@scenario()
+def a_call_that_ends_with_an_unwritten_commit_releases_its_keys(stage: Stage) -> None:
+    address = start_mock(stage, "reserving")
+
+    @stage.each
+    def _(me: Player) -> None:
+        def expect_release(request: Request, kind: str) -> None:
+            request.error(kind)
+            expect_equal(str(me.value_of("busy/log")).split(",")[-1], "read a b token")
+
+        me.open([address])
+        holder = me.send("lock", key="busy/x", ttl_ms=600_000, wait_ms=0)
+        holder.note("token")
+        me.cancel(holder).ok()
+        transfer(me, "busy/a", "busy/b").ok()
+        expect_release(transfer(me, "busy/a", "busy/b", count="busy/y"), "refused")
+        expect_release(transfer(me, "busy/a", "busy/b", guard=holder.id), "lock_lost")
+        last = transfer(me, "busy/a", "busy/b", count="busy/x", gated=True, timeout_ms=4500)
+        last.note("run")
+        time.sleep(1.5)  # Two more runs of this length do not fit.
+        me.ok("proceed", target=last.id)
+        expect_release(last, "refused")
 
 
 @scenario()

@@ -47,6 +47,17 @@ describe("a client", { timeout: 5 * support.PATIENCE }, () => {
     assert.deepEqual(seen, ["new", "new"]);
   });
 
+  test("runs a function again whose commit is refused after torn reads", async (t) => {
+    const client = clientAt(t, node.address);
+    await client.transact(async (tx) => {
+      const first = await tx.getText("big/a");
+      if (!first) await Promise.all([client.put("big/a", "new"), client.put("big/b", "new")]);
+      const size = first === (await tx.getText("big/b")) ? 1 : 2 ** 20;
+      for (const key of ["big/c", "big/d"]) tx.put(key, "x".repeat(size));
+    });
+    assert.equal(await client.getText("big/c"), "x");
+  });
+
   test("refuses a transaction whose function has thrown", async (t) => {
     let escaped: kvd.Transaction | undefined;
     const failing = clientAt(t, node.address).transact((tx) => {

@@ -141,9 +141,13 @@ class BaseTransaction:
             return await self._fail(error)
         if key is None:
             return None
-        if key in self._workspace.guards and key not in self._workspace.versions:
-            raise _lock_lost(key)
-        await self._check_guards()  # The answer names only one of the conditions that failed.
+        try:
+            if key in self._workspace.guards and key not in self._workspace.versions:
+                raise _lock_lost(key)
+            await self._check_guards()  # The answer names only one of the conditions that failed.
+        except LockLostError:
+            await self._release()
+            raise
         return _Conflict(key, at_commit=True)
 
     async def _fail(self, error: Exception) -> _Conflict:
@@ -211,6 +215,8 @@ async def transact(
         changed, took = end.key, now() - began
         pause = 0 if to_reserve else jitter(0, min(took * 2 ** min(runs - 1, 3), 0.5))
         if now() + pause + 2 * took + LEAST_TIME >= reader.deadline:
+            if end.at_commit:
+                await run._release()
             break  # A commit that is cut short would have an unknown outcome.
         await caller.closed.wait(pause)
     raise RefusedError(
