@@ -67,6 +67,8 @@ std::optional<Refusal> CheckAccess(const node::Operation& operation, const WhyNo
   if (const auto* read = std::get_if<node::AtomicRead>(&operation)) {
     for (const std::string& key : read->keys) {
       if (auto refusal = why_not({"get", kRead, key})) return refusal;
+      if (!read->reserves) continue;
+      if (auto refusal = why_not({"reserve", kWrite, key})) return refusal;
     }
   }
   if (std::holds_alternative<node::Cut>(operation)) {

@@ -33,6 +33,9 @@ struct Command {
   // In a request, never in the log: the keys of `mutation` may be in several partitions.
   bool is_transaction = false;
 
+  // In a request, never in the log: the age of the reservation whose turn this batch takes.
+  Age reservation = {};
+
   // In the log, never in a request: the entry is a step of a transaction, or another of phase.h.
   // `mutation` then holds the items of a Prepare or a Decide, or the Intent::Names() of the intent
   // that the entry finishes.

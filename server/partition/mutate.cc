@@ -1,4 +1,5 @@
 #include "server/partition/mutate.h"
+#include "common/check.h"
 
 #include <charconv>
 #include <limits>
@@ -151,10 +152,14 @@ StatusOr<std::optional<Decision>> WhyNotWrite(const Mutation& batch, const KeySp
   for (uint32_t item = 0; item < batch.writes.size(); ++item) {
     const KeyWrite& write = batch.writes[item];
     const bool is_touch = write.action == Action::kTouch;
-    if (!write.has_condition() && !is_touch) continue;
+    if (!write.has_condition() && !is_touch && !write.traits().computes) continue;
     KVD_ASSIGN_OR_RETURN(const Before before, keys.Find(write.key, NeedOf(write)));
     if (!ConditionsHold(write, before, keys.time()) || (is_touch && !before.exists)) {
       return Decision{.kind = Decision::Kind::kMismatch, .item = item, .value = before.version()};
+    }
+    if (write.action == Action::kIncrement) {
+      const Decision sum = Sum(before, write.by);
+      if (sum.impossible()) return Decision{.kind = sum.kind, .bytes = write.key};
     }
     if (is_touch) touched_bytes += before.value.size();
     if (touched_bytes > Mutation::kMaxBytes)
@@ -180,9 +185,15 @@ std::optional<storage::StoredValue> ValueAfter(const KeyWrite& item,
                                                Index index, UnixMillis time) {
   const bool is_touch = item.action == Action::kTouch;
   if (item.action == Action::kDelete || (is_touch && !stored)) return std::nullopt;
-  const Before before{.stored = storage::HeadOf(stored), .exists = stored.has_value()};
+  Before before{.stored = storage::HeadOf(stored), .exists = stored.has_value()};
   storage::StoredValue after{index, item.value, ExpiryAfter(item, before, time)};
   if (is_touch) after.value = std::move(stored->value);
+  if (item.action == Action::kIncrement) {
+    if (stored) before.value = std::move(stored->value);
+    const Decision sum = Sum(before, item.by);
+    KVD_CHECK(!sum.impossible(), "Prepare has tested the sum, and has locked its key");
+    after.value = std::to_string(static_cast<int64_t>(sum.value));
+  }
   return after;
 }
 

@@ -45,8 +45,8 @@ struct ActionTraits {
   std::string_view name;
   bool has_value = false;  // The write carries KeyWrite::value.
   bool may_grow = false;   // The write is refused on a full disk.
-  // Whether the action computes a number from the stored value and returns it. Such an action needs
-  // read permission, keeps the key's expiry time, and cannot be part of a batch.
+  // Whether the action computes a number from the stored value and, outside of a batch, returns it.
+  // Such an action needs read permission, and keeps the key's expiry time.
   bool computes = false;
   // The cluster feature that must be enabled for this action. Writes with is_plain need none.
   Feature feature = Feature::kExpiry;

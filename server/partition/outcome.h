@@ -39,6 +39,7 @@ struct Mismatch {
 struct Impossible {
   std::string_view field;  // The field of the request to blame.
   std::string_view why;
+  std::string key = {};  // Of the item to blame, in a batch.
 
   friend bool operator==(const Impossible&, const Impossible&) = default;
 };
@@ -109,14 +110,24 @@ struct Decision {
   [[nodiscard]] std::optional<Impossible> impossible() const {
     switch (kind) {
       case Kind::kNotANumber:
-        return Impossible{"value", "the value is not a decimal 64-bit number"};
+        return Impossible{"value", "the value is not a decimal 64-bit number", bytes};
       case Kind::kOverflow:
-        return Impossible{"by", "the sum does not fit a 64-bit number"};
+        return Impossible{"by", "the sum does not fit a 64-bit number", bytes};
       case Kind::kTouchesTooMuch:
         return Impossible{"items", "the touched values of one partition may have 4 MiB at most"};
       default:
         return std::nullopt;
     }
+  }
+
+  // The inverse of impossible(). nullopt if no decision blames that field.
+  [[nodiscard]] static std::optional<Decision> Blaming(std::string_view field,
+                                                       const std::string& key) {
+    for (const Kind kind : {Kind::kNotANumber, Kind::kOverflow, Kind::kTouchesTooMuch}) {
+      Decision decision{.kind = kind, .bytes = key};
+      if (decision.impossible()->field == field) return decision;
+    }
+    return std::nullopt;
   }
 
   friend bool operator==(const Decision&, const Decision&) = default;

@@ -22,6 +22,8 @@ enum class TransactionRule : uint8_t {
   kReleaseIgnoresGrant,     // Any hold of a read counts as the one that gave it its values.
   kSnapshotWithoutIntents,  // A Raft snapshot leaves out the open transactions.
   kBatchAsksNobody,         // A waiting write does not ask a younger transaction to yield.
+  kReservationNeverBreaks,  // A reserving read does not notice the writes that pass it.
+  kReservationNeverLapses,  // The reservation of a dead client stays.
   kCutOmitsIntents,         // A cut lacks the writes that are committed but not finished.
 };
 

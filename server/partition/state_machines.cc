@@ -140,7 +140,7 @@ Status StateMachines::OpenOne(const storage::GroupExtent& log) {
   return OkStatus();
 }
 
-Applier& StateMachines::Start(PartitionId partition, Applier applier) {
+Applier& StateMachines::Start(PartitionId partition, Applier&& applier) {
   gate_.Open(partition, applier.applied().generation);
   return appliers_.try_emplace(partition, std::move(applier)).first->second;
 }

@@ -169,7 +169,7 @@ class StateMachines {
  private:
   [[nodiscard]] Status OpenOne(const storage::GroupExtent& log);
   [[nodiscard]] storage::Generation GenerationOf(PartitionId partition) const;
-  Applier& Start(PartitionId partition, Applier applier);
+  Applier& Start(PartitionId partition, Applier&& applier);
   void Stop(PartitionId partition);
   [[nodiscard]] Applier& ApplierOf(const ApplyJob& job);
   [[nodiscard]] StatusOr<Applier> Load(PartitionId partition,

@@ -31,8 +31,8 @@ Mutation Intent::Names() const {
   Mutation names;
   for (const KeyWrite& item : items) {
     if (!item.writes()) continue;
-    const bool may_erase =
-        item.action == KeyWrite::Action::kDelete || item.lifetime.kind != Lifetime::Kind::kUnset;
+    const bool may_erase = item.action == KeyWrite::Action::kDelete || item.traits().computes ||
+                           item.lifetime.kind != Lifetime::Kind::kUnset;
     names.writes.push_back(
         {.key = item.key,
          .action = may_erase ? KeyWrite::Action::kDelete : KeyWrite::Action::kPut,

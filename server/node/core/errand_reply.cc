@@ -1,20 +1,25 @@
 #include "server/node/core/errand_reply.h"
 
+#include <optional>
+#include <string>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "common/check.h"
 
 namespace kvd::node {
 namespace {
 
-// The field that a refused Prepare blames for TouchesTooMuch.
-constexpr const char* kTouchedField = "items";
+// An Impossible travels as a refusal. Metadata is text, so this has its key in base64.
+constexpr const char* kBlamedKey = "key";
 
 struct ReplyEncoder {
   Result operator()(Prepared prepared) const { return Written{prepared.vote}; }
   Result operator()(Mismatch&& mismatch) const { return std::move(mismatch); }
-  Result operator()(TouchesTooMuch) const {
-    return BadRequest(kTouchedField, "the touched values are too large; not written");
+  Result operator()(const Impossible& impossible) const {
+    Refusal refusal = BadRequest(impossible.field, std::string(impossible.why));
+    if (!impossible.key.empty()) refusal.metadata[kBlamedKey] = absl::Base64Escape(impossible.key);
+    return refusal;
   }
   Result operator()(Finished) const { return Written{}; }
   Result operator()(TxnStatus status) const { return std::visit(*this, status); }
@@ -30,12 +35,22 @@ struct ReplyEncoder {
   Result operator()(Refusal&& refusal) const { return std::move(refusal); }
 };
 
+std::optional<Impossible> ImpossibleIn(Refusal refusal) {
+  std::string key;
+  if (refusal.reason != Reason::kBadRequest ||
+      !absl::Base64Unescape(refusal.metadata[kBlamedKey], &key) ||
+      key.size() > partition::Decision::kMaxBytes) {
+    return std::nullopt;
+  }
+  const auto decision = partition::Decision::Blaming(refusal.metadata["field"], key);
+  return decision ? decision->impossible() : std::nullopt;
+}
+
 ErrandReply DecodeVote(Result result) {
   if (const auto* written = std::get_if<Written>(&result)) return Prepared{written->version};
   if (auto* mismatch = std::get_if<Mismatch>(&result)) return std::move(*mismatch);
   auto& refusal = std::get<Refusal>(result);
-  const auto field = refusal.metadata.find("field");
-  if (field != refusal.metadata.end() && field->second == kTouchedField) return TouchesTooMuch{};
+  if (auto impossible = ImpossibleIn(refusal)) return *std::move(impossible);
   return std::move(refusal);
 }
 

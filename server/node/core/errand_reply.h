@@ -1,7 +1,7 @@
 // The replies to errands, and their codec. Any errand may also be refused.
 //
 //   step             reply
-//   Prepare          Prepared, Mismatch or TouchesTooMuch
+//   Prepare          Prepared, Mismatch or Impossible
 //   Finish           Finished
 //   Ask              TxnStatus
 //   Hold, Mark       Held or Broken
@@ -19,10 +19,8 @@
 
 namespace kvd::node {
 
+using partition::Impossible;
 using partition::Prepared;
-
-// The values that the items touch exceed the limit of one partition.
-struct TouchesTooMuch {};
 
 // The partition has no intent of the attempt any more.
 struct Finished {};
@@ -38,7 +36,7 @@ using TxnStatus = std::variant<Pending, Committed, Aborted>;
 struct Unbroken {};
 struct Broken {};
 
-using ErrandReply = std::variant<Prepared, Mismatch, TouchesTooMuch, Finished, TxnStatus, Held,
+using ErrandReply = std::variant<Prepared, Mismatch, Impossible, Finished, TxnStatus, Held,
                                  Unbroken, Broken, Refusal>;
 
 [[nodiscard]] Result EncodeReply(ErrandReply reply);

@@ -32,10 +32,15 @@ inline constexpr uint32_t kMaxReadBytes = uint32_t{4} << 20U;
 inline constexpr const char* kBusy = "busy";
 inline constexpr const char* kParticipant = "participant";
 
+// Beside kBusy, with the same value: the key is not stuck, but its queue is too long.
+inline constexpr const char* kQueue = "queue";
+
 // A client's request for the values of distinct keys at one moment.
 struct AtomicRead {
   std::vector<std::string> keys;
   bool omit_values = false;
+  bool reserves = false;
+  Age reservation = {};  // Of an earlier read. This one keeps it if it reserves, or else ends it.
 
   friend bool operator==(const AtomicRead&, const AtomicRead&) = default;
 };
@@ -44,6 +49,8 @@ struct AtomicRead {
 struct Values {
   std::vector<Found> values;
   std::vector<std::pair<PartitionId, std::string>> served = {};  // Of each, partition and owner.
+  Age reservation = {};
+  bool is_contended = false;  // The reservation has met other writers.
 
   friend bool operator==(const Values&, const Values&) = default;
 };
@@ -81,6 +88,7 @@ struct Hold {
   bool omit_values = false;
   uint32_t max_bytes = 0;  // If the values are larger, only their size is returned.
   bool is_alone = false;   // The read has no other partition, so no Release follows.
+  bool reserves = false;
 
   friend bool operator==(const Hold&, const Hold&) = default;
 };
@@ -89,6 +97,7 @@ struct Hold {
 struct Release {
   Age age;
   Grant grant = {};
+  bool keeps = false;  // Only asks whether a reservation is unbroken, and renews it.
 
   friend bool operator==(const Release&, const Release&) = default;
 };
@@ -118,6 +127,7 @@ struct Held {
   uint64_t bytes = 0;
   NodeId owner = {};
   std::vector<partition::Vote> votes = {};  // For a Mark: all that the partition's records name.
+  bool is_contended = false;                // As in Values.
 
   friend bool operator==(const Held&, const Held&) = default;
 };

@@ -15,10 +15,6 @@ std::optional<Refusal> ValidateAction(const KeyWrite& write, bool in_batch) {
   if (write.action == KeyWrite::Action::kExpire) {
     return BadRequest("action", "the write has no action that this node knows");
   }
-  if (in_batch && write.traits().computes) {
-    return BadRequest("action",
-                      fmt::format("a batch has no {}s; send it by itself", write.traits().name));
-  }
   if (write.action != KeyWrite::Action::kCheck) return std::nullopt;
   if (!in_batch) return BadRequest("action", "a check belongs in a batch; use a get instead");
   if (!write.has_condition()) return BadRequest("action", "a check needs a condition");

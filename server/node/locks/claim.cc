@@ -18,7 +18,7 @@ Claim Claim::Of(Kind kind, std::span<const KeyWrite> items) {
   Claim claim{.kind = kind};
   claim.keys.reserve(items.size());
   for (const KeyWrite& item : items) {
-    claim.keys.push_back({item.key, item.writes()});
+    claim.keys.push_back({item.key, item.writes() || claim.reserves()});
     claim.bytes += item.bytes();
   }
   std::ranges::sort(claim.keys, {}, &Key::key);
@@ -26,7 +26,7 @@ Claim Claim::Of(Kind kind, std::span<const KeyWrite> items) {
 }
 
 bool Claim::ConflictsWith(const Claim& other) const {
-  if (only_reads() && other.only_reads()) return false;
+  if ((only_reads() && !other.proposes()) || (other.only_reads() && !proposes())) return false;
   if (kind == Kind::kScan) return PreparesIn(other, range);
   if (other.kind == Kind::kScan) return PreparesIn(*this, other.range);
   const bool is_smaller = keys.size() <= other.keys.size();

@@ -21,12 +21,13 @@ struct Claim {
     kPrepare,  // The part of a transaction.
     kHold,     // The part of an atomic read.
     kScan,     // A page. It conflicts only with transactions, which could keep it from being read.
+    kReservation,  // A hold for a write to come. It conflicts like that write, but not with reads.
   };
   enum class State : uint8_t {
     kWaiting,
     kProposed,  // A write or a Prepare has had its turn.
-    kDraining,  // A hold or a scan waits for the entries up to `barrier` to be applied.
-    kGranted,   // A hold or a scan keeps younger writers waiting.
+    kDraining,  // One of the others waits for the entries up to `barrier` to be applied.
+    kGranted,   // It keeps younger writers waiting.
   };
   struct Key {
     std::string key;
@@ -36,6 +37,8 @@ struct Claim {
   [[nodiscard]] static Claim Of(Kind kind, std::span<const KeyWrite> items);
 
   [[nodiscard]] bool only_reads() const { return kind == Kind::kHold || kind == Kind::kScan; }
+  [[nodiscard]] bool proposes() const { return kind == Kind::kWrite || kind == Kind::kPrepare; }
+  [[nodiscard]] bool reserves() const { return kind == Kind::kReservation; }
   [[nodiscard]] bool ConflictsWith(const Claim& other) const;
 
   Kind kind = Kind::kWrite;
@@ -46,6 +49,10 @@ struct Claim {
   Index blocked_by = 0;        // The vote of an intent that it waits for, conflicting or not.
 
   State state = State::kWaiting;
+  Instant since = {};  // When it was queued. Of a granted reservation, when its age first had one.
+  bool has_waited = false;  // For another claim.
+  bool is_broken = false;   // Another has passed this reservation, which still keeps its place.
+  Instant overdue_at = Instant::max();  // From then on a writer passes reservations.
   Index barrier = 0;
   Instant until = Instant::max();  // When a grant lapses.
   // Until then a lapsed hold stays. It keeps nobody waiting, and any writer of its keys breaks it.

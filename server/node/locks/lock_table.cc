@@ -15,18 +15,52 @@ namespace {
 // Claims that others have to heed. Readers are kept apart, because they never meet one another.
 class Claims {
  public:
-  void Add(const Claim& claim) { (claim.only_reads() ? readers_ : writers_).push_back(&claim); }
+  using Entry = LockTable::Queue::value_type;
+
+  void Add(const Entry& entry) {
+    const Claim& claim = entry.second;
+    if (claim.reserves()) return AddForWriters(entry);
+    (claim.only_reads() ? readers_ : writers_).push_back(&entry);
+  }
+
+  // Readers pass a reservation, and also a writer that waits for one.
+  void AddForWriters(const Entry& entry) { reservations_.push_back(&entry); }
 
   [[nodiscard]] bool ConflictWith(const Claim& claim) const {
-    const auto conflicts = [&](const Claim* other) { return claim.ConflictsWith(*other); };
+    const auto conflicts = [&](const Entry* other) { return claim.ConflictsWith(other->second); };
     return std::ranges::any_of(writers_, conflicts) ||
-           (!claim.only_reads() && std::ranges::any_of(readers_, conflicts));
+           (claim.proposes() && std::ranges::any_of(readers_, conflicts));
+  }
+
+  // Nobody waits for a reservation of the same age.
+  [[nodiscard]] bool Reserve(const Entry& entry) const {
+    return !entry.second.only_reads() &&
+           std::ranges::any_of(reservations_, [&](const Entry* other) {
+             return other->first.first != entry.first.first &&
+                    entry.second.ConflictsWith(other->second);
+           });
   }
 
  private:
-  std::vector<const Claim*> readers_;
-  std::vector<const Claim*> writers_;
+  std::vector<const Entry*> readers_;
+  std::vector<const Entry*> writers_;
+  std::vector<const Entry*> reservations_;
 };
+
+// Breaks the holds, scans and reservations that writers have just passed.
+void BreakPassed(LockTable::Queue& queue, const Claims& writing) {
+  for (auto at = queue.begin(); at != queue.end();) {
+    Claim& claim = at->second;
+    const bool is_passed =
+        !claim.proposes() && claim.state != Claim::State::kWaiting && writing.ConflictWith(claim);
+    claim.is_broken = claim.is_broken || is_passed;
+    at = is_passed && !claim.reserves() ? queue.erase(at) : std::next(at);
+  }
+}
+
+bool IsGrantedReservation(const Claim& claim) {
+  return claim.reserves() && claim.state == Claim::State::kGranted;
+}
 
 }  // namespace
 
@@ -41,7 +75,7 @@ void LockTable::OnApplied(PartitionId partition, const partition::SharedTransact
                 [&](const auto& one) { return !open->intents.contains(one.first); });
   for (const auto& [vote, intent] : open->intents) {
     known.inquiries.try_emplace(vote, Inquiry{context_.now, NextQuestion()});
-    last_stamp_ = std::max(last_stamp_, intent->age.stamp);
+    Witness(intent->age);
   }
   KVD_CHECK_OP(==, known.inquiries.size(), known.open.list().intents.size());
 }
@@ -73,12 +107,27 @@ std::vector<PartitionId> LockTable::WithRecords() const {
 }
 
 Age LockTable::NewAge() {
-  const uint64_t microseconds = clocks_.Of(context_.self).value_or(0) * 1000;
+  const uint64_t microseconds = clocks_.Median().value_or(0) * 1000;
   last_stamp_ = std::max(last_stamp_ + 1, microseconds);
   return {last_stamp_, context_.self.value * kMaxShards + context_.shard.index};
 }
 
-bool LockTable::IsInTheWay(PartitionId partition, std::span<const KeyWrite> writes) const {
+void LockTable::GiveAge(Request& request) {
+  if (request.age.stamp != 0) return;
+  const auto* command = std::get_if<Command>(&request.operation);
+  request.age =
+      command != nullptr && command->reservation.stamp != 0 ? command->reservation : NewAge();
+}
+
+// Ages pass through clients, so an absurd one must not move all later ones.
+void LockTable::Witness(const Age& age) {
+  constexpr uint64_t kLongestLeadMs = 60'000;
+  if (age.stamp / 1000 > clocks_.Of(context_.self).value_or(0) + kLongestLeadMs) return;
+  last_stamp_ = std::max(last_stamp_, age.stamp);
+}
+
+bool LockTable::IsInTheWay(PartitionId partition, std::span<const KeyWrite> writes,
+                           const Age& reservation) const {
   const auto found = partitions_.find(partition);
   if (found == partitions_.end()) return false;
   bool is_locked = false;
@@ -89,8 +138,12 @@ bool LockTable::IsInTheWay(PartitionId partition, std::span<const KeyWrite> writ
   if (is_locked || found->second.queue.empty()) return is_locked;
   // A write that comes behind a proposed Prepare would be blocked by its intent.
   const Claim claim = Claim::Of(Claim::Kind::kWrite, writes);
-  return std::ranges::any_of(found->second.queue,
-                             [&](const auto& other) { return claim.ConflictsWith(other.second); });
+  return std::ranges::any_of(found->second.queue, [&](const auto& entry) {
+    const auto& [place, other] = entry;
+    const bool is_own = place.first == reservation && other.reserves();
+    const bool is_behind = place.first > reservation && other.state == Claim::State::kWaiting;
+    return (reservation.stamp == 0 || !(is_own || is_behind)) && claim.ConflictsWith(other);
+  });
 }
 
 void LockTable::Enqueue(PartitionId partition, Ticket ticket, Claim claim) {
@@ -99,10 +152,14 @@ void LockTable::Enqueue(PartitionId partition, Ticket ticket, Claim claim) {
   KVD_CHECK(claim.state == Claim::State::kWaiting, "a claim begins by waiting");
   Request* request = requests_.Find(ticket);
   KVD_CHECK(request != nullptr, fmt::format("claim {} has a request", ticket.value));
-  Age& age = request->age;
-  if (age.stamp == 0) age = NewAge();
-  last_stamp_ = std::max(last_stamp_, age.stamp);
-  partitions_[partition].queue.insert_or_assign({age, ticket}, std::move(claim));
+  GiveAge(*request);
+  Witness(request->age);
+  claim.since = context_.now;
+  if (claim.proposes()) {
+    claim.overdue_at = context_.now + std::min(kLongestReservation * lapse(),
+                                               (request->deadline - context_.now) * 3 / 4);
+  }
+  partitions_[partition].queue.insert_or_assign({request->age, ticket}, std::move(claim));
   changed_.insert(partition);
 }
 
@@ -117,6 +174,43 @@ void LockTable::Remove(PartitionId partition, const Place& place) {
   const auto known = partitions_.find(partition);
   if (known != partitions_.end() && known->second.queue.erase(place) > 0)
     changed_.insert(partition);
+}
+
+void LockTable::Renew(Claim& claim) const {
+  claim.until = context_.now + lapse();
+  if (!claim.reserves()) return;
+  claim.until = std::min(claim.until, claim.since + kLongestReservation * lapse());
+  claim.kept_until = claim.until + lapse();  // Or its age could begin anew before the next is done.
+  if (partition::IsBroken(partition::TransactionRule::kReservationNeverLapses))
+    claim.until = Instant::max();
+}
+
+void LockTable::BreakReservation(PartitionId partition, const Age& age) {
+  const auto known = partitions_.find(partition);
+  if (known == partitions_.end()) return;
+  Queue& queue = known->second.queue;
+  for (auto at = queue.lower_bound({age, Ticket{}}); at != queue.end() && at->first.first == age;
+       ++at) {
+    at->second.is_broken = at->second.reserves();
+  }
+}
+
+void LockTable::EndReservation(PartitionId partition, const Age& age) {
+  const auto known = partitions_.find(partition);
+  if (known == partitions_.end()) return;
+  Queue& queue = known->second.queue;
+  for (auto at = queue.lower_bound({age, Ticket{}}); at != queue.end() && at->first.first == age;) {
+    at = IsGrantedReservation(at->second) ? queue.erase(at) : std::next(at);
+    changed_.insert(partition);
+  }
+}
+
+bool LockTable::IsContended(PartitionId partition, const Place& place) const {
+  const Queue& queue = QueueOf(partition);
+  const Claim& claim = queue.at(place);
+  return claim.has_waited || std::ranges::any_of(queue, [&](const auto& other) {
+           return other.first.first > place.first && claim.ConflictsWith(other.second);
+         });
 }
 
 std::vector<Ticket> LockTable::Clear(PartitionId partition) {
@@ -135,11 +229,36 @@ std::vector<std::pair<PartitionId, LockTable::Place>> LockTable::WaitingParts() 
   std::vector<std::pair<PartitionId, Place>> waiting;
   for (const auto& [id, partition] : partitions_) {
     for (const auto& [place, claim] : partition.queue) {
-      const bool is_part = claim.kind == Claim::Kind::kPrepare || claim.kind == Claim::Kind::kHold;
+      const bool is_part = claim.kind != Claim::Kind::kWrite && claim.kind != Claim::Kind::kScan;
       if (is_part && claim.state == Claim::State::kWaiting) waiting.emplace_back(id, place);
     }
   }
   return waiting;
+}
+
+std::vector<std::pair<PartitionId, LockTable::Place>> LockTable::Latecomers() const {
+  std::vector<std::pair<PartitionId, Place>> late;
+  for (const auto& [id, partition] : partitions_) {
+    const Duration turn = partition.pace.turn();
+    WaitingChains prepares;  // Writers count only these, because they pass reservations.
+    WaitingChains all;
+    for (const auto& [place, claim] : partition.queue) {
+      const Request* request = requests_.Find(place.second);
+      if (request == nullptr || claim.state != Claim::State::kWaiting || claim.only_reads())
+        continue;
+      const int64_t ahead = (claim.proposes() ? prepares : all).AheadOf(claim);
+      const Instant limit =
+          claim.reserves() ? claim.since + kLongestWaitToReserve * lapse() : Instant::max();
+      const Duration needed = ahead == 0 ? Duration::zero() : (ahead + 1) * turn;
+      if (context_.now + needed > std::min(request->deadline, limit)) {
+        late.emplace_back(id, place);
+      } else if (claim.kind != Claim::Kind::kWrite) {
+        all.Append(claim);
+        if (claim.proposes()) prepares.Append(claim);
+      }
+    }
+  }
+  return late;
 }
 
 Duration LockTable::lapse() const {
@@ -186,44 +305,42 @@ std::vector<LockTable::Turn> LockTable::TakeTurns() {
 void LockTable::Review(PartitionId id, Partition& partition, std::vector<Turn>& turns) {
   Claims ahead;    // What a conflicting claim has to wait for.
   Claims writing;  // What breaks a conflicting hold.
-  std::vector<Place> lapsed;
-  for (const auto& [place, claim] : partition.queue) {
-    if (claim.state == Claim::State::kProposed) ahead.Add(claim);
+  std::erase_if(partition.queue, [this](const auto& one) { return IsOver(one.first, one.second); });
+  for (const auto& entry : partition.queue) {
+    if (entry.second.state == Claim::State::kProposed) ahead.Add(entry);
   }
-  for (auto at = partition.queue.begin(); at != partition.queue.end();) {
-    auto& [place, claim] = *at;
-    const bool is_overtaken = claim.only_reads() && writing.ConflictWith(claim);
-    if (IsOver(place, claim) || (is_overtaken && claim.state == Claim::State::kGranted)) {
-      at = partition.queue.erase(at);
-      continue;
-    }
-    ++at;
+  for (auto& entry : partition.queue) {
+    auto& [place, claim] = entry;
     if (claim.state == Claim::State::kProposed) continue;
+    const bool is_overtaken = !claim.proposes() && writing.ConflictWith(claim);
     if (claim.state == Claim::State::kGranted) {
-      claim.until <= context_.now ? lapsed.push_back(place) : ahead.Add(claim);
+      if (claim.reserves() && ahead.Reserve(entry)) claim.is_broken = true;
+      if (context_.now < claim.until && (claim.reserves() || !is_overtaken)) ahead.Add(entry);
       continue;
     }
-    if (MeetsIntent(id, partition, place, claim) || is_overtaken || ahead.ConflictWith(claim)) {
+    const bool is_reserved = context_.now < claim.overdue_at && ahead.Reserve(entry);
+    const bool is_behind = is_overtaken || is_reserved || ahead.ConflictWith(claim);
+    claim.has_waited = claim.has_waited || is_behind;
+    if (MeetsIntent(id, partition, place, claim) || is_behind) {
       claim.state = Claim::State::kWaiting;
-    } else if (!claim.only_reads()) {
+    } else if (claim.proposes()) {
       KVD_CHECK(claim.state == Claim::State::kWaiting, "a writer has one turn for each claim");
       claim.state = Claim::State::kProposed;
-      writing.Add(claim);
+      partition.pace.OnTurn(claim, context_.now);
+      writing.Add(entry);
       turns.push_back({claim.kind, place.second});
       if (claim.kind == Claim::Kind::kWrite) continue;
-    } else if (Grant(id, claim)) {
+    } else if (Grant(id, partition, place.first, claim)) {
       turns.push_back({claim.kind, place.second});
     }
-    ahead.Add(claim);
+    is_reserved ? ahead.AddForWriters(entry) : ahead.Add(entry);
   }
-  for (const Place& place : lapsed) {
-    if (writing.ConflictWith(partition.queue.at(place))) partition.queue.erase(place);
-  }
+  BreakPassed(partition.queue, writing);
 }
 
 bool LockTable::IsOver(const Place& place, const Claim& claim) const {
   if (claim.state == Claim::State::kGranted) {
-    return std::max(claim.until, claim.kept_until) <= context_.now;
+    return claim.until <= context_.now && (claim.is_broken || claim.kept_until <= context_.now);
   }
   return claim.state != Claim::State::kProposed && requests_.Find(place.second) == nullptr;
 }
@@ -256,15 +373,22 @@ bool LockTable::MeetsIntent(PartitionId id, Partition& partition, const Place& p
 }
 
 // Writes are not tracked once they are proposed, so a reader waits for all earlier entries.
-bool LockTable::Grant(PartitionId id, Claim& claim) const {
-  KVD_CHECK(claim.only_reads() && claim.state != Claim::State::kGranted,
-            "a reader is granted once");
+bool LockTable::Grant(PartitionId id, Partition& partition, const Age& age, Claim& claim) {
+  KVD_CHECK(!claim.proposes() && claim.state != Claim::State::kGranted, "a reader is granted once");
   const LocalReplica& replica = *replicas_->Get(id);
   if (claim.state == Claim::State::kWaiting) claim.barrier = replica.raft().last();
   claim.state = Claim::State::kDraining;
   if (replica.applied() < claim.barrier) return false;
   claim.state = Claim::State::kGranted;
-  if (claim.kind == Claim::Kind::kScan) claim.until = context_.now + lapse();
+  if (claim.kind == Claim::Kind::kScan) Renew(claim);
+  if (!claim.reserves()) return true;
+  partition.pace.OnTurn(claim, context_.now);
+  claim.since = context_.now;
+  const Queue& queue = partition.queue;
+  for (auto at = queue.lower_bound({age, Ticket{}}); at != queue.end() && at->first.first == age;
+       ++at) {
+    if (IsGrantedReservation(at->second)) claim.since = std::min(claim.since, at->second.since);
+  }
   return true;
 }
 

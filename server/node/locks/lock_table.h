@@ -25,6 +25,7 @@
 #include "server/node/core/context.h"
 #include "server/node/core/request_table.h"
 #include "server/node/locks/claim.h"
+#include "server/node/locks/queue_pace.h"
 #include "server/node/peers/clocks.h"
 #include "server/node/replicas/replicas.h"
 #include "server/partition/transactions.h"
@@ -35,6 +36,12 @@ class LockTable {
  public:
   // The home of an intent is asked about it after this time, and then again and again.
   static constexpr Duration kAskAfter = std::chrono::milliseconds(100);
+
+  // In multiples of lapse(): for how long a reservation can be renewed, which is also the longest
+  // that a writer waits for any reservations, and for how long a reservation waits for its
+  // turn.
+  static constexpr int kLongestReservation = 5;
+  static constexpr int kLongestWaitToReserve = 8;
 
   // The claims of a partition, by the age and the ticket of their requests.
   using Place = std::pair<Age, Ticket>;
@@ -70,8 +77,13 @@ class LockTable {
   // An age that is younger than all that this shard has seen.
   [[nodiscard]] Age NewAge();
 
-  // Whether a write has to be queued before it is proposed.
-  [[nodiscard]] bool IsInTheWay(PartitionId partition, std::span<const KeyWrite> writes) const;
+  // Unless the request has one: the age of its reservation, or a new one.
+  void GiveAge(Request& request);
+
+  // Whether a write has to be queued before it is proposed. With a `reservation` it passes that and
+  // the younger waiters, and must then call BreakReservation() as it is proposed.
+  [[nodiscard]] bool IsInTheWay(PartitionId partition, std::span<const KeyWrite> writes,
+                                const Age& reservation = {}) const;
 
   // Queues the request's claim, or replaces it. Gives the request an age if it has none. A claim
   // that is not granted ends with its request. REQUIRES: the partition is owned here.
@@ -81,11 +93,23 @@ class LockTable {
   [[nodiscard]] Claim* Find(PartitionId partition, const Place& place);
   void Remove(PartitionId partition, const Place& place);
 
+  // Restarts the time after which a granted hold or reservation lapses.
+  void Renew(Claim& claim) const;
+  void BreakReservation(PartitionId partition, const Age& age);
+  void EndReservation(PartitionId partition, const Age& age);
+
+  // Whether the reservation has waited for another writer, or keeps one waiting.
+  [[nodiscard]] bool IsContended(PartitionId partition, const Place& place) const;
+
   // Drops the partition's claims, and returns their requests that are in the stage kQueued.
   [[nodiscard]] std::vector<Ticket> Clear(PartitionId partition);
 
   // The waiting Prepares and holds, whose requests may keep keys of other partitions from use.
   [[nodiscard]] std::vector<std::pair<PartitionId, Place>> WaitingParts() const;
+
+  // The waiters whose turn would come too late. If they stayed, each would take its keys just
+  // before its deadline, and none would finish.
+  [[nodiscard]] std::vector<std::pair<PartitionId, Place>> Latecomers() const;
 
   // How long a hold or a pause may keep writers waiting. It grows with distance and slow disks.
   [[nodiscard]] Duration lapse() const;
@@ -109,13 +133,15 @@ class LockTable {
     partition::Transactions open;
     std::map<Index, Inquiry> inquiries;  // One for each intent, by its vote.
     Queue queue;
+    QueuePace pace;
   };
 
   void Review(PartitionId id, Partition& partition, std::vector<Turn>& turns);
   [[nodiscard]] bool IsOver(const Place& place, const Claim& claim) const;
   [[nodiscard]] bool MeetsIntent(PartitionId id, Partition& partition, const Place& place,
                                  const Claim& claim);
-  [[nodiscard]] bool Grant(PartitionId id, Claim& claim) const;
+  [[nodiscard]] bool Grant(PartitionId id, Partition& partition, const Age& age, Claim& claim);
+  void Witness(const Age& age);
   void AskAbout(PartitionId id, const partition::Intent& intent, Inquiry& inquiry);
   [[nodiscard]] Instant NextQuestion() const;
 

@@ -20,6 +20,13 @@ constexpr uint64_t kMaxBatchBytes = partition::Mutation::kMaxBytes;
 // once, and the largest one must not keep its own errands out.
 constexpr uint64_t kRoomForErrands = 2 * (kMaxBatchBytes + kMaxItems * kOverheadPerKey);
 
+// A commit must not be kept out by those who wait for its reservation, nor keep out its errands.
+uint64_t RoomBeyondLimit(const Operation& operation) {
+  if (std::holds_alternative<Errand>(operation)) return kRoomForErrands;
+  const auto* command = std::get_if<Command>(&operation);
+  return command != nullptr && command->reservation.stamp != 0 ? kRoomForErrands / 2 : 0;
+}
+
 Refusal TooLarge(Reason reason, std::string_view what, uint64_t bytes, uint64_t limit) {
   return {.reason = reason,
           .message = fmt::format("{} is {}, the limit is {} (limits.max_{}_bytes)", what,
@@ -147,6 +154,12 @@ std::optional<Refusal> RefuseTooNew(const Operation& operation,
     return UntilUpgraded(name, Feature::kTransactions);
   }
   for (const KeyWrite& write : WritesOf(operation)) {
+    if (write.traits().computes && !topology.Permits(Feature::kBatchIncrements)) {
+      const auto* command = std::get_if<Command>(&operation);
+      if (command != nullptr && command->mutation.is_batch) {
+        return UntilUpgraded("increments in batches and transactions", Feature::kBatchIncrements);
+      }
+    }
     const Feature feature = write.traits().feature;
     if (write.is_plain || topology.Permits(feature)) continue;
     const auto level = static_cast<uint32_t>(feature);
@@ -259,7 +272,7 @@ std::optional<Refusal> Admission::Refuse(const Operation& operation, uint64_t in
   if (is_errand && WritesOf(operation).empty()) return std::nullopt;
   // An idle shard accepts an operation of any size, since one may exceed its share of the limit.
   const uint64_t most =
-      (limits_.max_inflight_bytes / context_.shard.count) + (is_errand ? kRoomForErrands : 0);
+      (limits_.max_inflight_bytes / context_.shard.count) + RoomBeyondLimit(operation);
   const bool is_alone = in_flight == 0;
   if (is_alone || in_flight + SizeOf(operation) <= most) return std::nullopt;
   const std::string& self = context_.card.name;

@@ -39,7 +39,9 @@ Refusal RefusalOf(Reason reason, PartitionId partition, std::string message,
 }
 
 Refusal RefusalOf(const partition::Impossible& impossible, PartitionId partition) {
-  return RefusalOf(Reason::kBadRequest, partition, fmt::format("{}; not written", impossible.why),
+  const std::string key = impossible.key.empty() ? "" : "key " + Quoted(impossible.key) + ": ";
+  return RefusalOf(Reason::kBadRequest, partition,
+                   fmt::format("{}{}; not written", key, impossible.why),
                    {{"field", std::string(impossible.field)}});
 }
 
@@ -83,6 +85,19 @@ Refusal Busy(const Request& request) {
                               {{kBusy, fmt::to_string(partition)}});
   if (request.awaited_home) refusal.metadata["home"] = fmt::to_string(request.awaited_home->value);
   refusal.retry_after = std::chrono::milliseconds(50);
+  return refusal;
+}
+
+Refusal QueueTooLong(const Request& request) {
+  Refusal refusal = Busy(request);
+  refusal.metadata.erase("home");
+  refusal.metadata[kQueue] = refusal.metadata.at(kBusy);
+  refusal.message = fmt::format(
+      "more transactions want key {}{} than partition {} can serve in time; not {}; send fewer at "
+      "once, or allow more time",
+      Quoted(KeyOf(request.operation)),
+      WritesOf(request.operation).size() > 1 ? " or another one" : "", request.partition.value,
+      request.would_write() ? "written" : "read");
   return refusal;
 }
 

@@ -34,6 +34,9 @@ namespace kvd::node {
 // The refusal for a request that has waited for locked keys until its deadline.
 [[nodiscard]] Refusal Busy(const Request& request);
 
+// The request would still wait for its keys at its deadline.
+[[nodiscard]] Refusal QueueTooLong(const Request& request);
+
 // The error for a request that has reached its deadline.
 [[nodiscard]] Refusal GaveUp(const Context& context, const RoutingTable& routes,
                              const Request& request);

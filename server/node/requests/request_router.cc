@@ -35,10 +35,14 @@ bool IsFinal(const Refusal& refusal) {
                              [&](const char* mark) { return refusal.metadata.contains(mark); });
 }
 
-bool SpansPartitions(const Command& command, const KeyPlacement& placement, PartitionId first) {
-  return std::ranges::any_of(command.mutation.writes, [&](const KeyWrite& write) {
-    return placement.PartitionOf(write.key) != first;
-  });
+// A transaction within one partition is a batch.
+void DemoteToBatch(Operation& operation, const topology::Topology& topology, PartitionId first) {
+  auto* command = std::get_if<Command>(&operation);
+  if (command == nullptr || !command->is_transaction) return;
+  command->is_transaction =
+      std::ranges::any_of(command->mutation.writes, [&](const KeyWrite& write) {
+        return topology.key_placement().PartitionOf(write.key) != first;
+      });
 }
 
 // How long the leader of the system group waits for reads and writes of its own group.
@@ -75,11 +79,9 @@ void RequestRouter::OnCall(CallId call, Operation operation, std::optional<Durat
       base = context_.topology->key_placement().IndexFromBase(KeyOf(operation), base);
     }
   }
-  // A transaction within one partition is a batch.
-  if (command != nullptr && command->is_transaction) {
-    command->is_transaction =
-        SpansPartitions(*command, context_.topology->key_placement(), request.partition);
-  }
+  if (command != nullptr && !context_.topology->Permits(Feature::kReservations))
+    command->reservation = {};
+  DemoteToBatch(operation, *context_.topology, request.partition);
   request.operation = std::move(operation);
   Route(requests_.Add(std::move(request)), now);
 }
@@ -103,6 +105,7 @@ void RequestRouter::OnForward(NodeId peer, Forward forward, Instant now) {
   if (!is_for_any && !replicas_->Holds(GroupOf(forward.partition), forward.replica)) {
     return answers_.Give(request, routes_.NotOwner(forward.partition));
   }
+  DemoteToBatch(forward.operation, *context_.topology, request.partition);
   request.operation = std::move(forward.operation);
   Route(requests_.Add(std::move(request)), now);
 }

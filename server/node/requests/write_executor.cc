@@ -94,6 +94,7 @@ Index WriteExecutor::Decide(Ticket ticket, partition::Decide decide, partition::
   Request& request = *router_.table().Find(ticket);
   if (!Stamp(ticket, request)) return 0;
   const Command& asked = std::get<Command>(request.operation);
+  locks_.BreakReservation(request.partition, asked.reservation);
   Command entry{.id = asked.id,
                 .mutation = std::move(items),
                 .purpose = asked.purpose,
@@ -139,7 +140,9 @@ bool WriteExecutor::OnProbed(Ticket ticket, const Status& status) {
 
 bool WriteExecutor::IsUnhindered(const Request& request,
                                  const partition::Mutation& mutation) const {
-  return !router_.damage().is_found() && !locks_.IsInTheWay(request.partition, mutation.writes) &&
+  const Age& reservation = std::get<Command>(request.operation).reservation;
+  return !router_.damage().is_found() &&
+         !locks_.IsInTheWay(request.partition, mutation.writes, reservation) &&
          !disk_.Refuse(request, context_.now) && !expiry_.Refuse(request.partition, mutation);
 }
 
@@ -269,6 +272,10 @@ void WriteExecutor::Answer(Ticket ticket, PartitionId partition,
     const bool begins_anew = std::get<Command>(request->operation).is_transaction;
     return begins_anew ? router_.RouteElsewhere(ticket, context_.now)
                        : AwaitLock(ticket, blocked->vote);
+  }
+  const Age& reservation = std::get<Command>(request->operation).reservation;
+  if (reservation.stamp != 0 && !std::holds_alternative<Mismatch>(outcome.what)) {
+    locks_.EndReservation(partition, reservation);
   }
   Result result = std::visit(ToResult{partition, outcome.index}, outcome.what);
   if (!Fits(request->operation, result)) result = IdReused(partition);

@@ -29,8 +29,9 @@ std::optional<partition::Decision> RejectionIn(ErrandReply& vote) {
     return partition::Decision{
         .kind = Kind::kMismatch, .value = mismatch->actual, .bytes = std::move(mismatch->key)};
   }
-  if (!std::holds_alternative<TouchesTooMuch>(vote)) return std::nullopt;
-  return partition::Decision{.kind = Kind::kTouchesTooMuch};
+  const auto* impossible = std::get_if<Impossible>(&vote);
+  if (impossible == nullptr) return std::nullopt;
+  return partition::Decision::Blaming(impossible->field, impossible->key);
 }
 
 // Marks a participant's refusal, so that the asked node does not take it for one of the home.
@@ -97,7 +98,7 @@ void Coordinator::Begin(Ticket ticket, Request& request,
                         std::map<PartitionId, partition::Mutation> parts) {
   const PartitionId home = request.partition;
   const bool is_first = request.age.stamp == 0;
-  if (is_first) request.age = shard_.locks.NewAge();
+  shard_.locks.GiveAge(request);
   Running running{.ticket = ticket, .id = *request.id(), .term = shard_.TermOf(home)};
   if (is_first && writes_.IsUnhindered(request, parts.at(home))) {
     running.unprepared = std::move(parts.extract(home).mapped());

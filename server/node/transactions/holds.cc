@@ -21,6 +21,11 @@ const Hold& HoldOf(const Request& request) {
   return std::get<Hold>(ErrandOf(request).step);
 }
 
+bool IsIntact(const Claim& claim) {
+  return !claim.is_broken ||
+         partition::IsBroken(partition::TransactionRule::kReservationNeverBreaks);
+}
+
 }  // namespace
 
 void Holds::OnHold(Ticket ticket, Request& request) {
@@ -32,7 +37,9 @@ void Holds::OnHold(Ticket ticket, Request& request) {
 void Holds::Enqueue(Ticket ticket, Index blocked_by) {
   if (!shard_.router.Queue(ticket)) return;
   const Errand& errand = ErrandOf(shard_.RequestOf(ticket));
-  Claim claim = Claim::Of(Claim::Kind::kHold, errand.items.writes);
+  const bool reserves = std::get<Hold>(errand.step).reserves;
+  Claim claim =
+      Claim::Of(reserves ? Claim::Kind::kReservation : Claim::Kind::kHold, errand.items.writes);
   claim.blocked_by = blocked_by;
   shard_.locks.Enqueue(errand.partition, ticket, std::move(claim));
 }
@@ -112,10 +119,17 @@ void Holds::OnAllRead(Ticket ticket, Reading reading) {
   Held& held = reading.held;
   if (held.bytes > hold.max_bytes) held.values.clear();
   if (!JudgeExpiry(ticket, held, *claim)) return;
-  claim->until = shard_.context.now + shard_.locks.lapse();
-  claim->kept_until = request.deadline;
-  if (!hold.is_alone) return shard_.Reply(ticket, std::move(held));
-  shard_.locks.Remove(request.partition, place);
+  shard_.locks.Renew(*claim);
+  if (!IsIntact(*claim)) return shard_.Reply(ticket, Broken{});
+  held.is_contended = hold.reserves && shard_.locks.IsContended(request.partition, place);
+  if (!hold.is_alone) {
+    claim->kept_until = request.deadline;
+    return shard_.Reply(ticket, std::move(held));
+  }
+  if (!hold.reserves) {
+    shard_.locks.Remove(request.partition, place);
+    shard_.locks.EndReservation(request.partition, hold.age);
+  }
   shard_.gets.AnswerIfOwner(ticket, std::move(held));
 }
 
@@ -150,15 +164,20 @@ bool Holds::JudgeExpiry(Ticket ticket, Held& held, Claim& claim) {
 void Holds::OnRelease(Ticket ticket, const Request& request) {
   shard_.CheckReigns(request.partition);
   const PartitionId partition = request.partition;
-  const auto [age, grant] = std::get<Release>(ErrandOf(request).step);
-  const Claim* claim = shard_.locks.Find(partition, {age, Ticket{grant.number}});
+  const auto [age, grant, keeps] = std::get<Release>(ErrandOf(request).step);
+  Claim* claim = shard_.locks.Find(partition, {age, Ticket{grant.number}});
   bool is_unbroken = grant.term == shard_.TermOf(partition) && claim != nullptr &&
+                     IsIntact(*claim) &&
                      !storage::HasExpired(claim->first_expiry, shard_.expiry.Now(partition));
   if (partition::IsBroken(partition::TransactionRule::kReleaseIgnoresGrant)) {
     const auto other = shard_.locks.QueueOf(partition).lower_bound({age, Ticket{}});
     is_unbroken = other != shard_.locks.QueueOf(partition).end() && other->first.first == age;
   }
-  Cancel(partition, age);
+  if (!keeps) {
+    Cancel(partition, age);
+  } else if (claim != nullptr) {
+    shard_.locks.Renew(*claim);
+  }
   if (!is_unbroken) return shard_.Reply(ticket, Broken{});
   shard_.gets.AnswerIfOwner(ticket, Unbroken{});
 }
@@ -169,7 +188,8 @@ void Holds::Cancel(PartitionId partition, const Age& age) {
   const LockTable::Queue& queue = shard_.locks.QueueOf(partition);
   for (auto at = queue.lower_bound({age, Ticket{}}); at != queue.end() && at->first.first == age;
        ++at) {
-    if (at->second.kind == Claim::Kind::kHold) tickets.push_back(at->first.second);
+    if (at->second.kind == Claim::Kind::kHold || at->second.reserves())
+      tickets.push_back(at->first.second);
   }
   for (const Ticket ticket : tickets) {
     shard_.locks.Remove(partition, {age, ticket});

@@ -1,5 +1,6 @@
 // An owner's part in atomic reads. A Hold gets the values of its keys when no write of them is in
 // flight, and keeps younger writers waiting. Its Release says whether they have stayed the same.
+// A hold that reserves outlasts its Release, and awaits the write of its client.
 //
 // Pure. Threading: confined to the node.
 #pragma once

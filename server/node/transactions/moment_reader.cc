@@ -64,6 +64,10 @@ MomentReader::Gathering MomentReader::Plan(const Request& request) {
     for (uint32_t p = 0; p < topology.partitions(); ++p) gathering.parts[PartitionId{p}];
     return gathering;
   }
+  if (topology.Permits(Feature::kReservations)) {
+    gathering.reserves = read->reserves;
+    if (read->reservation.stamp != 0) gathering.age = read->reservation;
+  }
   for (size_t i = 0; i < read->keys.size(); ++i) {
     gathering.parts[topology.key_placement().PartitionOf(read->keys[i])].keys.push_back(i);
   }
@@ -83,8 +87,8 @@ void MomentReader::HoldAll(Ticket ticket, Gathering& gathering) {
     part.held.reset();
     Errand errand{partition, partition::Mark{gathering.cut}};
     if (read != nullptr) {
-      errand.step =
-          Hold{gathering.age, read->omit_values, part.max_bytes, gathering.parts.size() == 1};
+      errand.step = Hold{gathering.age, read->omit_values, part.max_bytes,
+                         gathering.parts.size() == 1, gathering.reserves};
       for (const size_t i : part.keys) {
         errand.items.writes.push_back({.key = read->keys[i], .action = KeyWrite::Action::kCheck});
       }
@@ -103,7 +107,7 @@ void MomentReader::ReleaseAll(Ticket ticket, Gathering& gathering) {
 
 Errand MomentReader::ReleaseOf(const Gathering& gathering, PartitionId partition, Grant grant) {
   if (gathering.cut != 0) return {partition, Resume{gathering.cut, grant}};
-  return {partition, Release{gathering.age, grant}};
+  return {partition, Release{gathering.age, grant, gathering.reserves && grant != Grant()}};
 }
 
 void MomentReader::Send(Ticket ticket, Gathering& gathering, Errand errand) {
@@ -137,6 +141,7 @@ void MomentReader::OnReply(Ticket ticket, PartitionId partition, ErrandReply&& r
 void MomentReader::Take(Gathering& gathering, Part& part, Held held) {
   KVD_CHECK(!gathering.is_releasing && !part.held, "a partition is held once in a round");
   gathering.bytes += held.bytes;
+  gathering.is_contended = gathering.is_contended || held.is_contended;
   if (held.bytes > part.max_bytes) {
     part.max_bytes = static_cast<uint32_t>(std::min<uint64_t>(2 * held.bytes, kMaxReadBytes));
     gathering.is_broken = true;
@@ -168,6 +173,8 @@ void MomentReader::Fail(Ticket ticket, Refusal refusal) {
 
 Values MomentReader::ValuesOf(Gathering& gathering, size_t keys) const {
   Values read;
+  if (gathering.reserves) read.reservation = gathering.age;
+  read.is_contended = gathering.is_contended;
   read.values.resize(keys);
   read.served.resize(keys);
   for (auto& [partition, part] : gathering.parts) {

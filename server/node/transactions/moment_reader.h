@@ -32,6 +32,8 @@ class MomentReader final : public Executor {
   struct Gathering {
     Age age;
     uint64_t cut = 0;  // 0: it is a read.
+    bool reserves = false;
+    bool is_contended = false;
     std::map<PartitionId, Part> parts = {};
     uint32_t rounds = 0;
     uint64_t bytes = 0;  // Of the values in this round.

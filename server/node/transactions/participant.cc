@@ -18,11 +18,8 @@ namespace {
 ErrandReply ReplyTo(const partition::Outcome& outcome) {
   if (const auto* prepared = std::get_if<Prepared>(&outcome.what)) return *prepared;
   if (const auto* mismatch = std::get_if<Mismatch>(&outcome.what)) return *mismatch;
-  const auto* impossible = std::get_if<partition::Impossible>(&outcome.what);
-  if (impossible == nullptr) return Finished{};
-  const partition::Decision too_much{.kind = partition::Decision::Kind::kTouchesTooMuch};
-  KVD_CHECK(*impossible == too_much.impossible(), std::string(impossible->why));
-  return TouchesTooMuch{};
+  if (const auto* impossible = std::get_if<Impossible>(&outcome.what)) return *impossible;
+  return Finished{};
 }
 
 }  // namespace
@@ -87,6 +84,7 @@ void Participant::OnFinish(Ticket ticket, const Request& request) {
   const partition::Intent* intent = shard_.locks.Of(partition).IntentOf(finish.attempt);
   if (intent == nullptr && !is_proposed) return shard_.Reply(ticket, Finished{});
   const bool writes = intent != nullptr && intent->vote == finish.vote;
+  if (writes) shard_.locks.EndReservation(partition, intent->age);
   Propose(ticket, finish, writes ? intent->Names() : partition::Mutation());
 }
 

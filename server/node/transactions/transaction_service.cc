@@ -56,7 +56,7 @@ void TransactionService::Settle() {
   for (const auto [kind, ticket] : shard_.locks.TakeTurns()) {
     if (kind == Claim::Kind::kWrite) writes_.OnTurn(ticket);
     if (kind == Claim::Kind::kPrepare) participant_.OnTurn(ticket);
-    if (kind == Claim::Kind::kHold) holds_.OnTurn(ticket);
+    if (kind == Claim::Kind::kHold || kind == Claim::Kind::kReservation) holds_.OnTurn(ticket);
   }
   for (const Ask& question : shard_.locks.TakeQuestions()) participant_.AskHome(question);
 }
@@ -68,6 +68,15 @@ void TransactionService::Advance() {
   shard_.locks.Tick();
   finisher_.Tick();
   RefuseHopeless();
+  RefuseLatecomers();
+}
+
+void TransactionService::RefuseLatecomers() {
+  for (const auto& [partition, place] : shard_.locks.Latecomers()) {
+    const Request& request = shard_.RequestOf(place.second);
+    shard_.locks.Remove(partition, place);
+    writes_.Refuse(place.second, request, QueueTooLong(request));
+  }
 }
 
 // A lock lasts for as long as its home has no majority. Who waits for it would lock further keys.

@@ -47,6 +47,7 @@ class TransactionService final : public Executor {
 
  private:
   void RefuseHopeless();
+  void RefuseLatecomers();
   [[nodiscard]] bool is_idle() const { return shard_.locks.empty() && finisher_.empty(); }
 
   const ShardParts shard_;

@@ -203,11 +203,12 @@ void WriteItems(partition::Mutation& items,
 }
 
 void Write(node::Command in, pb::PipelineRequest::Operation& out) {
-  if (in.mutation.is_batch) {
-    return WriteItems(in.mutation, in.is_transaction
-                                       ? *WithId(in, out.mutable_transact()).mutable_items()
-                                       : *WithId(in, out.mutable_batch()).mutable_items());
+  if (in.is_transaction || in.reservation.stamp != 0) {
+    out.mutable_transact()->set_reservation(ReservationToken(in.reservation));
+    return WriteItems(in.mutation, *WithId(in, out.mutable_transact()).mutable_items());
   }
+  if (in.mutation.is_batch)
+    return WriteItems(in.mutation, *WithId(in, out.mutable_batch()).mutable_items());
   KeyWrite& write = in.mutation.writes.front();
   const auto with_key = [&](auto* request) -> auto& {
     request->set_key(std::move(write.key));

@@ -4,6 +4,8 @@
 #include <utility>
 #include <variant>
 
+#include "common/bytes.h"
+#include "common/hash.h"
 #include "server/node/core/validation.h"
 #include "server/rpc/codec/convert_frame.h"
 
@@ -45,8 +47,8 @@ std::optional<node::Errand> ReadPrepare(PartitionId partition, ErrandProto::Prep
 }
 
 node::Errand ReadHold(PartitionId partition, ErrandProto::Hold& in) {
-  node::Errand errand{
-      partition, node::Hold{ReadField(in.age()), in.omit_values(), in.max_bytes(), in.is_alone()}};
+  node::Errand errand{partition, node::Hold{ReadField(in.age()), in.omit_values(), in.max_bytes(),
+                                            in.is_alone(), in.reserves()}};
   for (std::string& key : *in.mutable_keys()) {
     errand.items.writes.push_back(
         {.key = std::move(key), .action = node::KeyWrite::Action::kCheck});
@@ -79,10 +81,12 @@ struct StepWriter {
     hold.set_omit_values(in.omit_values);
     hold.set_max_bytes(in.max_bytes);
     hold.set_is_alone(in.is_alone);
+    hold.set_reserves(in.reserves);
   }
   void operator()(const node::Release& in) const {
     WriteField(in.age, out.mutable_release()->mutable_age());
     WriteField(in.grant, out.mutable_release()->mutable_grant());
+    out.mutable_release()->set_keeps(in.keeps);
   }
   void operator()(const partition::Mark& in) const { out.set_mark(in.cut); }
   void operator()(const node::Resume& in) const {
@@ -91,21 +95,46 @@ struct StepWriter {
   }
 };
 
+std::optional<node::Age> ReadReservation(const std::string& token) {
+  ByteReader in(token);
+  const node::Age age{in.U64().value_or(0), in.U32().value_or(0)};
+  return ReservationToken(age) == token ? std::optional(age) : std::nullopt;
+}
+
+Refusal NoReservation() {
+  return node::BadRequest("reservation",
+                          "reservation is not one that a read has returned; leave it empty");
+}
+
 }  // namespace
 
+std::string ReservationToken(const node::Age& age) {
+  if (age.stamp == 0) return "";
+  const std::string fields = ByteWriter().U64(age.stamp).U32(age.shard).Take();
+  return ByteWriter().Raw(fields).U32(static_cast<uint32_t>(Hash64(fields))).Take();
+}
+
 Asked FromProto(pb::TransactRequest& in) {
+  const auto reservation = ReadReservation(in.reservation());
+  if (!reservation) return NoReservation();
   pb::BatchRequest batch;
   batch.mutable_items()->Swap(in.mutable_items());
   if (in.has_request_id()) *batch.mutable_request_id() = in.request_id();
   Asked asked = FromProto(batch);
   if (auto* operation = std::get_if<node::Operation>(&asked)) {
     std::get<node::Command>(*operation).is_transaction = true;
+    std::get<node::Command>(*operation).reservation = *reservation;
   }
   return asked;
 }
 
 Asked FromProto(pb::ReadRequest& in) {
-  node::AtomicRead read{.keys = {}, .omit_values = in.omit_values()};
+  const auto reservation = ReadReservation(in.reservation());
+  if (!reservation) return NoReservation();
+  node::AtomicRead read{.keys = {},
+                        .omit_values = in.omit_values(),
+                        .reserves = in.reserve(),
+                        .reservation = *reservation};
   for (std::string& key : *in.mutable_keys()) read.keys.push_back(std::move(key));
   return read;
 }
@@ -124,7 +153,9 @@ void ToProto(node::Answer answer, pb::TransactResponse& out) {
 }
 
 void ToProto(node::Answer answer, pb::ReadResponse& out) {
-  auto& [values, served] = std::get<node::Values>(answer.result);
+  auto& [values, served, reservation, is_contended] = std::get<node::Values>(answer.result);
+  out.set_reservation(ReservationToken(reservation));
+  out.set_contended(is_contended);
   for (size_t i = 0; i < values.size(); ++i) {
     node::Answer one{node::Absent{}, served[i].first, std::move(served[i].second)};
     if (values[i].version != 0) one.result = std::move(values[i]);
@@ -151,7 +182,8 @@ std::optional<node::Errand> ReadErrand(PartitionId partition, ErrandProto& in) {
     case ErrandProto::kHold:
       return ReadHold(partition, *in.mutable_hold());
     case ErrandProto::kRelease:
-      return errand(node::Release{ReadField(in.release().age()), ReadField(in.release().grant())});
+      return errand(node::Release{ReadField(in.release().age()), ReadField(in.release().grant()),
+                                  in.release().keeps()});
     case ErrandProto::kMark:
       return errand(partition::Mark{in.mark()});
     case ErrandProto::kResume:
@@ -167,7 +199,10 @@ void WriteErrand(node::Errand in, ErrandProto& out) {
 }
 
 node::Held ReadHeld(peer_pb::Held& in) {
-  node::Held held{.grant = ReadField(in.grant()), .bytes = in.bytes(), .owner = NodeId{in.owner()}};
+  node::Held held{.grant = ReadField(in.grant()),
+                  .bytes = in.bytes(),
+                  .owner = NodeId{in.owner()},
+                  .is_contended = in.is_contended()};
   for (auto& value : *in.mutable_values()) held.values.push_back(ReadFound(value));
   for (const auto& vote : in.votes())
     held.votes.push_back({PartitionId{vote.partition()}, vote.index()});
@@ -179,6 +214,7 @@ void WriteHeld(node::Held in, peer_pb::Held& out) {
   for (node::Found& found : in.values) WriteFound(std::move(found), *out.add_values());
   out.set_bytes(in.bytes);
   out.set_owner(in.owner.value);
+  out.set_is_contended(in.is_contended);
   for (const partition::Vote& vote : in.votes) {
     peer_pb::Held::Vote& written = *out.add_votes();
     written.set_partition(vote.partition.value);

@@ -4,11 +4,15 @@
 #pragma once
 
 #include <optional>
+#include <string>
 
 #include "server/node/core/transaction.h"
 #include "server/rpc/codec/convert.h"
 
 namespace kvd::rpc {
+
+// What clients know a reservation by. Empty if `age` is unset.
+[[nodiscard]] std::string ReservationToken(const node::Age& age);
 
 // nullopt if `in` is malformed. Keys and values are moved out of `in`.
 [[nodiscard]] std::optional<node::Errand> ReadErrand(PartitionId partition, peer_pb::Errand& in);

@@ -56,7 +56,7 @@ Expected Expect(const partition::Mutation& mutation, const KeyStates& keys, Vers
       return {.what = partition::Absent{}};
     // Clearing up changes nothing that anybody can see.
     if (write.action == Action::kCheck || write.action == Action::kExpire) continue;
-    if (write.action == Action::kIncrement) {
+    if (write.action == Action::kIncrement && !is_batch) {
       expected.what = partition::Written{version, std::stoll(next.value)};
     }
     expected.changed[write.key] = next.end != 0 && next.end <= time ? KeyState{} : next;

@@ -68,6 +68,12 @@ TEST_F(AuthorizerTest, WritesThatTellOfAValueTakeTheRightToRead) {
   EXPECT_THAT(Refused(checking("w/k")), HasSubstr("may not check \"w/k\" (needs read)"));
 }
 
+TEST_F(AuthorizerTest, ReservingTakesTheRightToWrite) {
+  EXPECT_EQ(Refused(node::AtomicRead{.keys = {"rw/k"}, .reserves = true}), "");
+  EXPECT_THAT(Refused(node::AtomicRead{.keys = {"rw/k", "r/k"}, .reserves = true}),
+              HasSubstr("may not reserve \"r/k\""));
+}
+
 TEST_F(AuthorizerTest, EveryKeyOfABatchIsLookedAt) {
   const auto batch = [](const std::string& last) {
     return node::Command{.mutation =

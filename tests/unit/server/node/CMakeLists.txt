@@ -13,4 +13,5 @@ kvd_test(node_test
           view_test.cc watch_test.cc world.cc writes_test.cc
           transactions/commit_test.cc transactions/cut_test.cc transactions/locks_test.cc
           transactions/errand_reply_test.cc transactions/read_test.cc transactions/yield_test.cc
+          transactions/increment_test.cc transactions/reservation_test.cc
   DEPS kvd::driver kvd::node kvd::partition kvd::storage kvd::topology kvd_memory_storage)

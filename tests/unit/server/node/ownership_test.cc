@@ -243,6 +243,18 @@ TEST_F(OwnershipTest, StalledDiskGivesOwnershipAwayAndSaysSo) {
   }
 }
 
+TEST_F(OwnershipTest, DisksThatAreAllSlowAreNotStalled) {
+  for (const Duration sync : {400ms, 700ms}) {
+    for (const NodeId node : world_.nodes()) world_.HoldLog(node);
+    for (const NodeId node : world_.nodes()) (void)world_.Put(node, world_.KeyOf(node), "v");
+    world_.Pass(sync);
+    for (const NodeId node : world_.nodes()) world_.ReleaseLog(node);
+    world_.Pass(200ms);
+  }
+  EXPECT_THAT(world_.TakeLogOf(kN2),
+              ::testing::Not(Contains(Field(&LogLine::message, HasSubstr("stalled")))));
+}
+
 TEST_F(OwnershipTest, DiskThatWorksAgainWaitsBeforeItOwns) {
   world_.HoldLog(kN2);
   (void)world_.Put(kN1, key_, "v");

@@ -175,7 +175,7 @@ TEST_F(ApplierTest, AnIncrementOfAnythingElseWritesNothing) {
 TEST_F(ApplierTest, AnIncrementBeyondTheRangeWritesNothing) {
   constexpr int64_t kMax = std::numeric_limits<int64_t>::max();
   constexpr int64_t kMin = std::numeric_limits<int64_t>::min();
-  constexpr Impossible kDoesNotFit{"by", "the sum does not fit a 64-bit number"};
+  static const Impossible kDoesNotFit{"by", "the sum does not fit a 64-bit number"};
   (void)Apply({Increment("high", kMax), Increment("low", kMin)});
   EXPECT_THAT(Apply({Increment("high", 1), Increment("low", -1)}),
               ElementsAre(Says(3, kDoesNotFit), Says(4, kDoesNotFit)));

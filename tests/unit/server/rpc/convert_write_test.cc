@@ -75,7 +75,8 @@ TEST_F(ConvertWriteTest, WhatWouldHaveNoEffectIsRefusedAndNotIgnored) {
   EXPECT_EQ(RefusedField(Alone("")), "action");
   EXPECT_EQ(RefusedField(Alone("check {} if_exists: true")), "action");
   EXPECT_EQ(RefusedField(InBatch("check {}")), "action");
-  EXPECT_EQ(RefusedField(InBatch("increment {}")), "action");
+  EXPECT_EQ(RefusedField(Parse("read { keys: 'k' reservation: 'sixteen letters!' }")),
+            "reservation");
   EXPECT_EQ(RefusedField(Alone("delete {} ttl_ms: 1")), "expiry");
   EXPECT_EQ(RefusedField(Alone("touch {} keep_ttl: true")), "expiry");
   EXPECT_EQ(RefusedField(Alone("touch { if_end: 9 }")), "if_end");

@@ -177,6 +177,19 @@ class NoMajorityCommitTest : public Transacting {
   std::string far_;
 };
 
+TEST_F(NoMajorityCommitTest, AScanThatWaitsForALostHomeKeepsNoTransactionWaiting) {
+  Lose<partition::Finish, Ask>();
+  ExpectWritten(Transact({Set(lost_, "new"), Set(kept_, "new")}));
+  KillTwo();
+  LoseNothing();
+  world_.Pass(3s);
+  const PartitionId partition = world_.PartitionOfKey(kept_);
+  const CallId scan = world_.Call(kN1, std::get<Scan>(MakeScan({.partition = partition})), 10s);
+  world_.Pass(100ms);
+  ExpectWritten(Transact({Set(far_, "new"), Set(world_.KeyIn(partition, 5), "new")}));
+  EXPECT_EQ(world_.AnswerTo(scan), nullptr);
+}
+
 TEST_F(NoMajorityCommitTest, TheParticipantIsNamedAndTheOtherKeysStayFree) {
   KillTwo();
   const CallId call = Transact({Set(kept_, "new"), Set(lost_, "new")});

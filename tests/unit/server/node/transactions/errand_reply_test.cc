@@ -38,8 +38,9 @@ TEST(ErrandReplyTest, EachReplyTravelsAsReleasedNodesSendIt) {
 }
 
 TEST(ErrandReplyTest, TouchingTooMuchTravelsAsARefusalOfTheItems) {
-  EXPECT_EQ(std::get<Refusal>(EncodeReply(TouchesTooMuch{})).metadata.at("field"), "items");
-  EXPECT_TRUE(std::holds_alternative<TouchesTooMuch>(
+  EXPECT_EQ(std::get<Refusal>(EncodeReply(Impossible{"items", "why"})).metadata.at("field"),
+            "items");
+  EXPECT_TRUE(std::holds_alternative<Impossible>(
       DecodeReply(partition::Prepare{}, BadRequest("items", "in any words"))));
 }
 
