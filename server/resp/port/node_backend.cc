@@ -131,7 +131,8 @@ void NodeBackend::LookAtCluster() {
     const topology::Topology* topology = node.topology();
     if (topology == nullptr) return;
     const ClusterFacts facts{topology->partitions(),
-                             static_cast<uint32_t>(topology->ring[0].size()), topology->key_tags};
+                             static_cast<uint32_t>(topology->ring[0].size()), topology->key_tags,
+                             topology->Permits(Feature::kReservations)};
     Post([this, facts, now, time = node.ClusterTime()] {
       cluster_ = facts;
       if (time) cluster_time_ = {now, *time};

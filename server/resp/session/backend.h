@@ -30,6 +30,7 @@ struct ClusterFacts {
   uint32_t partitions = 0;
   uint32_t replicas = 0;  // Of each partition.
   bool has_key_tags = false;
+  bool has_reservations = false;
 };
 
 class Backend {

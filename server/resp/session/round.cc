@@ -17,9 +17,11 @@ bool MayBeOfOneTask(Reason reason) {
          reason == Reason::kDataDamaged || reason == Reason::kNodeTooOld;
 }
 
-node::Command CommandOf(std::vector<node::KeyWrite> writes) {
-  if (writes.size() > 1) {
-    return {.mutation = partition::Mutation(std::move(writes)), .is_transaction = true};
+node::Command CommandOf(std::vector<node::KeyWrite> writes, node::Age reservation = {}) {
+  if (writes.size() > 1 || reservation.stamp != 0) {
+    return {.mutation = partition::Mutation(std::move(writes)),
+            .is_transaction = true,
+            .reservation = reservation};
   }
   node::KeyWrite& write = writes.front();
   write.is_plain =
@@ -40,8 +42,10 @@ Round::Round(Backend& backend, MemoryPool& memory, std::vector<Task*> tasks, End
   SortUnique(reads_);
 }
 
-void Round::Start(Backend& backend, MemoryPool& memory, std::vector<Task*> tasks, Ended ended) {
+void Round::Start(Backend& backend, MemoryPool& memory, std::vector<Task*> tasks, bool is_hot,
+                  Ended ended) {
   const auto round = std::make_shared<Round>(backend, memory, std::move(tasks), std::move(ended));
+  round->reserves_ = is_hot && backend.cluster().has_reservations;
   const auto sum = round->SumOfSteps();
   if (!sum) return round->Read();
   node::KeyWrite increment{.key = std::string(round->reads_.front()),
@@ -87,10 +91,11 @@ void Round::Read() {
   const bool omits_values = std::ranges::none_of(tasks_, needs_values);
   if (reads_.empty()) {
     backend_.After(Duration::zero(), [self = shared_from_this()] { self->OnRead(node::Values{}); });
-  } else if (reads_.size() == 1) {
+  } else if (reads_.size() == 1 && !reserves_) {
     Ask(node::Get{std::string(reads_.front()), omits_values}, &Round::OnRead);
   } else {
-    Ask(node::AtomicRead{{reads_.begin(), reads_.end()}, omits_values}, &Round::OnRead);
+    Ask(node::AtomicRead{{reads_.begin(), reads_.end()}, omits_values, reserves_, reservation_},
+        &Round::OnRead);
   }
 }
 
@@ -98,6 +103,8 @@ void Round::OnRead(node::Result result) {
   if (const auto* refusal = std::get_if<Refusal>(&result)) return OnRefused(*refusal);
   Workspace workspace(backend_.Surroundings());
   if (auto* read = std::get_if<node::Values>(&result)) {
+    reservation_ = read->reservation;
+    report_.is_contended = report_.is_contended || read->is_contended;
     for (size_t i = 0; i < reads_.size(); ++i)
       workspace.Load(reads_[i], std::move(read->values[i]));
   } else {
@@ -113,13 +120,17 @@ void Round::Compute(Workspace& workspace) {
     if (workspace.work() >= kEnoughWork) break;
   }
   std::vector<node::KeyWrite> changes = workspace.Changes();
-  if (changes.empty()) return End();
+  if (changes.empty()) {
+    report_.is_contended = false;  // Or clients that poll a lock would keep its key hot.
+    return End();
+  }
   constexpr uint64_t kSmallReplyBytes = 1024;
   uint64_t bytes = 0;
   for (const Reply& reply : replies_) bytes += FootprintOf(reply);
   const bool are_large = bytes > kSmallReplyBytes * replies_.size();
   if (are_large && !memory_.TryGrow(share_, bytes)) return AwaitMemory(bytes);
-  Ask(CommandOf(std::move(changes)), &Round::OnCommitted);
+  committed_reads_ = std::ranges::count_if(changes, &node::KeyWrite::has_condition);
+  Ask(CommandOf(std::move(changes), reservation_), &Round::OnCommitted);
 }
 
 // Nothing is written yet, so the round drops its replies, and begins again in its turn.
@@ -136,12 +147,14 @@ void Round::AwaitMemory(uint64_t bytes) {
 void Round::OnCommitted(node::Result result) {
   constexpr uint32_t kLongestPauseInAttempts = 8;
   if (const auto* refusal = std::get_if<Refusal>(&result)) return OnRefused(*refusal);
-  const Duration took = backend_.Now() - attempt_began_;
   const auto* conflict = std::get_if<node::Mismatch>(&result);
   if (conflict == nullptr) {
-    if (!reads_.empty()) report_.competed_for = took;
+    if (committed_reads_ == reads_.size()) reservation_ = {};  // Nothing is left to release.
     return End();
   }
+  report_.is_contended = true;
+  reserves_ = backend_.cluster().has_reservations;
+  const Duration took = reserves_ ? Duration::zero() : backend_.Now() - attempt_began_;
   const auto longest = took * std::min(report_.conflicts++, kLongestPauseInAttempts);
   if (TryAgainAfter(Duration(backend_.Draw() % (longest.count() + 1)))) return;
   OnRefused({.reason = Reason::kOverloaded,
@@ -150,8 +163,9 @@ void Round::OnCommitted(node::Result result) {
 }
 
 void Round::OnRefused(const Refusal& refusal) {
-  const bool passes = refusal.reason == Reason::kOverloaded && refusal.retry_after &&
-                      !refusal.metadata.contains(node::kBusy);
+  const bool passes =
+      refusal.reason == Reason::kOverloaded && refusal.retry_after &&
+      (!refusal.metadata.contains(node::kBusy) || refusal.metadata.contains(node::kQueue));
   if (passes && TryAgainAfter(*refusal.retry_after)) return;
   const bool splits = tasks_.size() > 1 && MayBeOfOneTask(refusal.reason);
   replies_.assign(splits ? 0 : tasks_.size(), ErrorOf(refusal));
@@ -169,7 +183,14 @@ bool Round::TryAgainAfter(Duration pause) {
   return true;
 }
 
+void Round::Release() {
+  node::AtomicRead release{
+      .keys = {reads_.begin(), reads_.end()}, .omit_values = true, .reservation = reservation_};
+  backend_.Ask(std::nullopt, std::move(release), [](const node::Result&) {});
+}
+
 void Round::End() {
+  if (reservation_.stamp != 0) Release();
   memory_.Release(share_);
   for (size_t i = 0; i < replies_.size(); ++i) tasks_[i]->reply = std::move(replies_[i]);
   ended_(report_);

@@ -1,7 +1,7 @@
 // Makes tasks take effect at one moment, in their order. It reads their keys, runs them on a
 // Workspace, and commits the changes on the condition that nothing that it read has changed.
-// Otherwise it begins again. Tasks that only overwrite need no read, and those that only read need
-// no commit.
+// Otherwise it begins again, and reserves the keys as it reads them. Tasks that only overwrite need
+// no read, and those that only read need no commit.
 //
 // When it has ended, a task has its reply, or has not taken effect and is to be run again: because
 // the round was large enough, or was refused for what may be the fault of another task.
@@ -32,13 +32,14 @@ class Round : public std::enable_shared_from_this<Round> {
 
   struct Report {
     uint32_t conflicts = 0;
-    // If it has committed on conditions: how long that attempt took.
-    std::optional<Duration> competed_for = {};
+    bool is_contended = false;  // Other writers wanted its keys, so the next round should reserve.
   };
   using Ended = absl::AnyInvocable<void(const Report&)>;
 
-  // The tasks must live until `ended` is called, which is never within this call.
-  static void Start(Backend& backend, MemoryPool& memory, std::vector<Task*> tasks, Ended ended);
+  // The tasks must live until `ended` is called, which is never within this call. `is_hot`: the
+  // first read reserves already.
+  static void Start(Backend& backend, MemoryPool& memory, std::vector<Task*> tasks, bool is_hot,
+                    Ended ended);
 
   Round(Backend& backend, MemoryPool& memory, std::vector<Task*> tasks, Ended ended);
 
@@ -56,6 +57,7 @@ class Round : public std::enable_shared_from_this<Round> {
   void OnCommitted(node::Result result);
   void OnRefused(const Refusal& refusal);
   [[nodiscard]] bool TryAgainAfter(Duration pause);
+  void Release();
   void End();
 
   Backend& backend_;
@@ -67,6 +69,9 @@ class Round : public std::enable_shared_from_this<Round> {
   Instant attempt_began_;
   std::vector<std::string_view> reads_;
   std::vector<Reply> replies_;  // Of the first tasks. They count only when the round ends.
+  bool reserves_ = false;
+  node::Age reservation_;
+  size_t committed_reads_ = 0;  // How many of `reads_` the last commit has named.
   Report report_;
 };
 

@@ -4,6 +4,8 @@
 #include <deque>
 #include <utility>
 
+#include "common/hash.h"
+
 namespace kvd::resp {
 namespace {
 
@@ -20,20 +22,23 @@ bool RunsAlone(const Scheduler::Group& group) {
 
 }  // namespace
 
-// A group that only overwrites cannot lose a race. It waits only if it would make another one lose.
+// An owner takes any number of puts of one key per commit, so a lone put waits only if it would
+// make a round lose.
 void Scheduler::Run(Group group) {
   const auto writes = [](const Task* task) { return task->has(kWrites); };
-  const auto competes = [this](const Task* task) {
-    const auto is_in_use = [this](std::string_view key) {
-      return in_use_.contains(std::string(key));
-    };
-    return !task->reads.empty() || (!in_use_.empty() && std::ranges::any_of(task->keys, is_in_use));
+  const Task& first = *group.tasks.front();
+  const bool is_lone_put = std::ranges::all_of(group.tasks, [&](const Task* task) {
+    return task->reads.empty() && task->keys.size() <= (task == &first ? 1 : 0);
+  });
+  const auto is_in_use = [this](std::string_view key) {
+    return in_use_.contains(std::string(key));
   };
-  if (std::ranges::any_of(group.tasks, writes) && std::ranges::any_of(group.tasks, competes)) {
+  if (std::ranges::any_of(group.tasks, writes) &&
+      (!is_lone_put || (!in_use_.empty() && std::ranges::any_of(first.keys, is_in_use)))) {
     waiting_.push_back(std::move(group));
     return DispatchSoon();
   }
-  Round::Start(backend_, reply_memory_, std::move(group.tasks),
+  Round::Start(backend_, reply_memory_, std::move(group.tasks), /*is_hot=*/false,
                [ended = std::move(group.ended)](const Round::Report&) mutable { ended(); });
 }
 
@@ -54,28 +59,41 @@ void Scheduler::Dispatch() {
     if (batch) (*batch)->keys += keys.size();
     (batch ? (*batch)->groups : waiting_).push_back(std::move(group));
   }
-  for (Batch& batch : batches) Start(std::move(batch));
+  for (Batch& batch : batches) {
+    if (!batch.groups.empty()) Start(std::move(batch));
+  }
 }
 
 std::optional<Scheduler::Batch*> Scheduler::FindBatch(const Group& group,
                                                       std::span<const std::string_view> keys,
-                                                      const Takers& takers) {
-  Batch* batch = nullptr;
+                                                      Takers& takers) const {
+  std::vector<Batch*> linked;
+  size_t all_keys = keys.size();
   for (const std::string_view key : keys) {
-    if (const auto used = in_use_.find(std::string(key)); used != in_use_.end()) {
-      used->second = true;
-      return std::nullopt;
-    }
+    if (in_use_.contains(std::string(key))) return std::nullopt;
     const auto taken = takers.find(key);
     if (taken == takers.end()) continue;
-    if (taken->second == nullptr || (batch != nullptr && batch != taken->second))
+    Batch* batch = taken->second;
+    if (batch == nullptr || RunsAlone(group) || RunsAlone(batch->groups.front()))
       return std::nullopt;
-    batch = taken->second;
+    if (std::ranges::find(linked, batch) != linked.end()) continue;
+    linked.push_back(batch);
+    all_keys += batch->keys;
+    if (all_keys > node::kMaxItems) return std::nullopt;
   }
-  if (batch == nullptr) return batch;
-  const bool fits = batch->keys + keys.size() <= node::kMaxItems && !RunsAlone(group) &&
-                    !RunsAlone(batch->groups.front());
-  return fits ? std::optional(batch) : std::nullopt;
+  if (linked.empty()) return nullptr;
+  for (Batch* other : std::span(linked).subspan(1)) Merge(*other, *linked.front(), takers);
+  return linked.front();
+}
+
+void Scheduler::Merge(Batch& from, Batch& to, Takers& takers) {
+  to.keys += from.keys;
+  for (Group& group : std::exchange(from.groups, {})) {
+    for (const std::string_view key : KeysOf(group)) {
+      if (Batch*& taker = takers.at(key); taker != nullptr) taker = &to;
+    }
+    to.groups.push_back(std::move(group));
+  }
 }
 
 void Scheduler::Start(Batch batch) {
@@ -84,28 +102,33 @@ void Scheduler::Start(Batch batch) {
   for (const Group& group : batch.groups) {
     tasks.insert(tasks.end(), group.tasks.begin(), group.tasks.end());
     for (const std::string_view key : KeysOf(group)) {
-      if (in_use_.try_emplace(std::string(key), false).second) keys.emplace_back(key);
+      if (in_use_.insert(std::string(key)).second) keys.emplace_back(key);
     }
   }
-  Round::Start(backend_, reply_memory_, std::move(tasks),
+  const bool is_hot = !hot_.empty() && std::ranges::any_of(keys, [this](const std::string& key) {
+    return hot_.contains(Hash64(key));
+  });
+  Round::Start(backend_, reply_memory_, std::move(tasks), is_hot,
                [this, keys = std::move(keys),
                 batch = std::move(batch)](const Round::Report& report) mutable {
                  for (Group& group : batch.groups) group.ended();
-                 OnRoundEnded(std::move(keys), report);
+                 OnRoundEnded(keys, report);
                });
 }
 
-void Scheduler::OnRoundEnded(std::vector<std::string> keys, const Round::Report& report) {
-  constexpr uint64_t kRoundsPerRest = 4;
+void Scheduler::OnRoundEnded(const std::vector<std::string>& keys, const Round::Report& report) {
+  constexpr size_t kMaxHotKeys = 16'384;  // Forgetting a key costs it one conflict.
   conflicts_ += report.conflicts;
-  const auto is_wanted = [this](const std::string& key) { return in_use_.at(key); };
-  const bool rests = report.competed_for && std::ranges::any_of(keys, is_wanted) &&
-                     backend_.Draw() % kRoundsPerRest == 0;
-  auto release = [this, keys = std::move(keys)] {
-    for (const std::string& key : keys) in_use_.erase(key);
-    if (!waiting_.empty()) DispatchSoon();
-  };
-  rests ? backend_.After(2 * *report.competed_for, std::move(release)) : release();
+  if (hot_.size() > kMaxHotKeys) hot_.clear();
+  for (const std::string& key : keys) {
+    in_use_.erase(key);
+    if (report.is_contended) {
+      hot_.insert(Hash64(key));
+    } else if (!hot_.empty()) {
+      hot_.erase(Hash64(key));
+    }
+  }
+  if (!waiting_.empty()) DispatchSoon();
 }
 
 }  // namespace kvd::resp

@@ -1,9 +1,9 @@
 // Decides which tasks share a Round. Of many rounds that read and write the same key at once, only
-// one would commit. So at this node only one of them uses a key at a time. The others wait in their
-// order, and those that are linked by keys then go into one round.
+// one would commit, and transactions that overwrite it would take two commits each. So at this node
+// only one of them uses a key at a time. The others wait in their order, and those that are linked
+// by keys then go into one round.
 //
-// Between nodes, the key's owner would win every race. A key that is in demand is therefore left
-// alone now and then.
+// Nodes take turns by reservations, for as long as their rounds meet other writers.
 //
 // Pure. Threading: confined to the port's thread.
 #pragma once
@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/container/flat_hash_set.h"
 #include "absl/functional/any_invocable.h"
 #include "common/lookup_map.h"
 #include "server/resp/session/backend.h"
@@ -53,16 +54,19 @@ class Scheduler {
   void Dispatch();
 
   // The batch that the group has to join, or nullptr for a new one. nullopt: it has to wait.
+  // If the group links several batches, the first takes over the groups of the others.
   [[nodiscard]] std::optional<Batch*> FindBatch(const Group& group,
                                                 std::span<const std::string_view> keys,
-                                                const Takers& takers);
+                                                Takers& takers) const;
+  static void Merge(Batch& from, Batch& to, Takers& takers);
   void Start(Batch batch);
-  void OnRoundEnded(std::vector<std::string> keys, const Round::Report& report);
+  void OnRoundEnded(const std::vector<std::string>& keys, const Round::Report& report);
 
   Backend& backend_;
   MemoryPool& reply_memory_;
   std::vector<Group> waiting_;
-  LookupMap<std::string, bool> in_use_;  // Whether a group waits for the key.
+  absl::flat_hash_set<std::string> in_use_;
+  absl::flat_hash_set<uint64_t> hot_;  // The hashes of keys whose last round was contended.
   bool will_dispatch_ = false;
   uint64_t conflicts_ = 0;
 };

@@ -50,6 +50,9 @@ node::Result FakeBackend::Serve(const node::Operation& operation) {
   if (const auto* read = std::get_if<node::AtomicRead>(&operation)) {
     KVD_CHECK_OP(<=, read->keys.size(), node::kMaxItems);
     node::Values values;
+    if (read->reserves) values.reservation = {.stamp = 1};
+    if (read->reserves || read->reservation.stamp != 0)
+      served.back() = read->reserves ? "reserve" : "release";
     for (const std::string& key : read->keys) values.values.push_back(Find(key, read->omit_values));
     return values;
   }

@@ -42,9 +42,10 @@ class FakeBackend final : public Backend {
   uint64_t Draw() override { return random_.Next(); }
   Workspace::Surroundings Surroundings() override;
   const Settings& settings() override { return in_effect; }
-  ClusterFacts cluster() override { return {kPartitions, 3}; }
+  ClusterFacts cluster() override { return {kPartitions, 3, false, has_reservations}; }
 
   Settings in_effect{.resp = {}, .limits = {}, .uri_prefix = "kvd://test/"};
+  bool has_reservations = true;
   std::vector<config::AuthRule> rules;
   std::map<std::string, node::Found> keys;
   std::vector<std::string> served;  // The kind of each operation so far: "get", "transact".

@@ -102,6 +102,47 @@ TEST_F(SessionTest, ACommandRunsAgainIfItsKeyHasChangedButNotForEver) {
   EXPECT_THAT(Say("APPEND k !"), StartsWith("-TRYAGAIN other clients kept changing the key 'k'"));
 }
 
+TEST_F(SessionTest, AKeyIsReservedAfterAConflictUntilNobodyElseWantsIt) {
+  Interfere("k", 1);
+  for (int i = 0; i < 3; ++i) (void)Say("APPEND k !");
+  EXPECT_THAT(backend_.served, ElementsAre("get", "put", "reserve", "transact", "reserve",
+                                           "transact", "get", "put"));
+}
+
+TEST_F(SessionTest, ARoundThatWritesNothingReleasesItsReservation) {
+  Interfere("k", 1);
+  EXPECT_EQ(Say("SETNX k mine"), ":0");
+  EXPECT_EQ(Say("SETNX k mine"), ":0");
+  EXPECT_THAT(backend_.served, ElementsAre("get", "put", "reserve", "release", "get"));
+}
+
+TEST_F(SessionTest, ACommandThatALongQueueRefusesAsksAgain) {
+  backend_.before = [this](const node::Operation&) -> std::optional<Refusal> {
+    if (backend_.served.size() > 3) return std::nullopt;
+    return Refusal{.reason = Reason::kOverloaded,
+                   .message = "no",
+                   .metadata = {{node::kBusy, "1"}, {node::kQueue, "1"}},
+                   .retry_after = std::chrono::milliseconds(50)};
+  };
+  EXPECT_EQ(Say("APPEND k !"), ":1");
+}
+
+TEST_F(SessionTest, AHalfUpgradedClusterIsNotAskedToReserve) {
+  backend_.has_reservations = false;
+  Interfere("k", 1);
+  EXPECT_EQ(Say("APPEND k !"), ":7");
+  EXPECT_THAT(backend_.served, ElementsAre("get", "put", "get", "put"));
+}
+
+TEST_F(SessionTest, BlindWritesThatAreLinkedByKeysShareACommit) {
+  for (const char* command : {"MSET a 1 b 1", "SET c 2\nSET d 2", "MSET b 3 c 3", "MSET d 4 e 4"}) {
+    Send(Connect(), command);
+  }
+  Settle();
+  EXPECT_THAT(backend_.served, ElementsAre("transact"));
+  EXPECT_EQ(Say("MGET a b c d e"), "*5 $1 1 $1 3 $1 3 $1 4 $1 4");
+}
+
 TEST_F(SessionTest, AKeyThatWasOnlyReadMustNotHaveChangedEither) {
   backend_.Put("from", "old");
   Interfere("from", 1);
