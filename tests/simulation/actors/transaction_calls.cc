@@ -81,8 +81,9 @@ void TransactionCalls::Judge(const Refusal& refusal) {
       (why == Reason::kNodeTooOld && !around_.swarm.begins_old)) {
     around_.world.Fail(FailureKind::kWrong, "a transaction is refused: " + refusal.message);
   }
-  if (is_patient_ && around_.swarm.distance == Duration::zero() &&
-      refusal.metadata.contains(node::kBusy)) {
+  // However patient its client is, a reservation waits only for a few lapses.
+  if (is_patient_ && !refusal.metadata.contains(node::kQueue) &&
+      around_.swarm.distance == Duration::zero() && refusal.metadata.contains(node::kBusy)) {
     around_.world.Fail(FailureKind::kNoProgress, "after healing: " + refusal.message);
   }
 }

@@ -88,32 +88,60 @@ void Transactors::AskSomething(const Then& then) {
     return random_.Below(2) == 0 ? WriteExpiring(then) : Get(kFleetingKey, then);
   }
   const uint64_t dice = random_.Below(100);
-  const auto ignore = [then](const State&) { then(true); };
-  if (focus_ == Focus::kTwins) return dice < 35 ? WriteTwins(then) : Read(twins_, then, ignore);
+  const bool dies = random_.Below(8) == 0;
+  if (focus_ == Focus::kTwins)
+    return dice < 35 ? WriteTwins(then) : Look(twins_, /*reserves=*/dies, then);
   if (focus_ == Focus::kOneKey) return dice < 50 ? WriteTwins(then) : TouchTwin(then);
-  if (dice < 12) return Transfer(then);
+  if (dice < 4) return TransferBlindly(then);
+  if (dice < 14) return Transfer(/*reserves=*/dice < 10, then);
   if (dice < 37) return Append(then);
   if (dice < 57) return WriteTwins(then);
-  if (dice < 62) return Read(accounts_, then, ignore);
-  if (dice < 70) return Read(twins_, then, ignore);
-  if (dice < 75) return Read(DrawSome(lists_, lists_.size()), then, ignore);
+  if (dice < 62) return Look(accounts_, /*reserves=*/dies, then);
+  if (dice < 70) return Look(twins_, /*reserves=*/dies, then);
+  if (dice < 75) return Look(DrawSome(lists_, lists_.size()), /*reserves=*/dies, then);
   if (dice < 88) return Get(DrawSome(dice < 79 ? lists_ : twins_, 1).front(), then);
   dice < 95 ? ScanLists(DrawSome(lists_, 1).front(), then) : BackUp(then);
 }
 
-void Transactors::Transfer(const Then& then) {
+// After a failure, a reserving client may try again in its place.
+void Transactors::Transfer(bool reserves, const Then& then, node::Age earlier) {
   const Keys two = DrawSome(accounts_, 2);
-  Read(two, then, [this, two, then](const State& state) {
-    auto amount = static_cast<int64_t>(random_.Between(1, 99));
-    std::vector<node::KeyWrite> items;
-    for (const std::string& key : two) {
-      const node::Found& account = state.at(key);
-      items.push_back({.key = key,
-                       .value = std::to_string(BalanceIn(account) + amount),
-                       .if_version = account.version});
-      amount = -amount;
-    }
-    Write(std::move(items), then);
+  Read({.keys = two, .reserves = reserves, .reservation = earlier}, then,
+       [this, two, then](const State& state, node::Age reservation) {
+         auto amount = static_cast<int64_t>(random_.Between(1, 99));
+         std::vector<node::KeyWrite> items;
+         for (const std::string& key : two) {
+           const node::Found& account = state.at(key);
+           items.push_back({.key = key,
+                            .value = std::to_string(BalanceIn(account) + amount),
+                            .if_version = account.version});
+           amount = -amount;
+         }
+         const auto on_written = [this, then, reservation](bool has_worked) {
+           if (has_worked || reservation.stamp == 0 || random_.Below(3) == 0)
+             return then(has_worked);
+           Transfer(/*reserves=*/true, then, reservation);
+         };
+         Write(std::move(items), on_written, reservation);
+       });
+}
+
+void Transactors::TransferBlindly(const Then& then) {
+  const Keys two = DrawSome(accounts_, 2);
+  const auto amount = static_cast<int64_t>(random_.Between(1, 99));
+  Write({{.key = two[0], .action = node::KeyWrite::Action::kIncrement, .by = amount},
+         {.key = two[1], .action = node::KeyWrite::Action::kIncrement, .by = -amount}},
+        then);
+}
+
+// Without reservations, this would starve the transfers that read. A node with room for only a
+// few requests would admit no others.
+void Transactors::KeepAccountsBusy() {
+  if (unfinished_transfers_ == 0 || around_.swarm.max_inflight_bytes < 100'000) return;
+  ++persisting_;
+  TransferBlindly([this](bool has_worked) {
+    --persisting_;
+    if (has_worked) KeepAccountsBusy();
   });
 }
 
@@ -121,35 +149,38 @@ void Transactors::Transfer(const Then& then) {
 // Mostly it then looks for its append, which may not be finished yet.
 void Transactors::Append(const Then& then) {
   const Keys keys = DrawSome(lists_, random_.Between(1, std::min<uint64_t>(3, lists_.size())));
-  Read(keys, then, [this, keys, then](const State& state) {
-    testing::AppendTransaction appender{.number = ++last_number_, .began = around_.world.now()};
-    appender.appends.insert(keys[random_.Below(keys.size())]);
-    partition::Mutation items;
-    for (const std::string& key : keys) {
-      const node::Found& list = state.at(key);
-      appender.reads[key] = NumbersIn(list);
-      if (random_.Below(2) == 0) appender.appends.insert(key);
-      node::KeyWrite item{
-          .key = key, .action = node::KeyWrite::Action::kCheck, .if_version = list.version};
-      if (appender.appends.contains(key)) {
-        item.action = node::KeyWrite::Action::kPut;
-        item.value = fmt::format("{} {}", list.value, appender.number);
-      }
-      items.writes.push_back(std::move(item));
-    }
-    items.is_batch = keys.size() > 1;
-    calls_.Write({.mutation = items, .is_transaction = items.is_batch},
-                 [this, appender, then](TransactionCalls::Outcome outcome) {
-                   history_.push_back(appender);
-                   history_.back().ended = around_.world.now();
-                   history_.back().outcome = outcome;
-                   const bool is_committed = outcome == TransactionCalls::Outcome::kCommitted;
-                   done_ += is_committed ? 1 : 0;
-                   if (!is_committed || random_.Below(3) == 0) return then(is_committed);
-                   const std::string& written = *appender.appends.rbegin();
-                   random_.Below(2) == 0 ? Get(written, then) : ScanLists(written, then);
-                 });
-  });
+  Read({.keys = keys, .reserves = random_.Below(3) == 0}, then,
+       [this, keys, then](const State& state, node::Age reservation) {
+         testing::AppendTransaction appender{.number = ++last_number_,
+                                             .began = around_.world.now()};
+         appender.appends.insert(keys[random_.Below(keys.size())]);
+         partition::Mutation items;
+         for (const std::string& key : keys) {
+           const node::Found& list = state.at(key);
+           appender.reads[key] = NumbersIn(list);
+           if (random_.Below(2) == 0) appender.appends.insert(key);
+           node::KeyWrite item{
+               .key = key, .action = node::KeyWrite::Action::kCheck, .if_version = list.version};
+           if (appender.appends.contains(key)) {
+             item.action = node::KeyWrite::Action::kPut;
+             item.value = fmt::format("{} {}", list.value, appender.number);
+           }
+           items.writes.push_back(std::move(item));
+         }
+         items.is_batch = keys.size() > 1 || reservation.stamp != 0;
+         calls_.Write(
+             {.mutation = items, .is_transaction = items.is_batch, .reservation = reservation},
+             [this, appender, then](TransactionCalls::Outcome outcome) {
+               history_.push_back(appender);
+               history_.back().ended = around_.world.now();
+               history_.back().outcome = outcome;
+               const bool is_committed = outcome == TransactionCalls::Outcome::kCommitted;
+               done_ += is_committed ? 1 : 0;
+               if (!is_committed || random_.Below(3) == 0) return then(is_committed);
+               const std::string& written = *appender.appends.rbegin();
+               random_.Below(2) == 0 ? Get(written, then) : ScanLists(written, then);
+             });
+       });
 }
 
 void Transactors::WriteTwins(const Then& then) {
@@ -192,8 +223,11 @@ void Transactors::WriteExpiring(const Then& then) {
   Write(std::move(items), then);
 }
 
-void Transactors::Write(std::vector<node::KeyWrite> items, const Then& then) {
-  calls_.Write({.mutation = partition::Mutation(std::move(items)), .is_transaction = true},
+void Transactors::Write(std::vector<node::KeyWrite> items, const Then& then,
+                        node::Age reservation) {
+  calls_.Write({.mutation = partition::Mutation(std::move(items)),
+                .is_transaction = true,
+                .reservation = reservation},
                [this, then](TransactionCalls::Outcome outcome) {
                  const bool is_committed = outcome == TransactionCalls::Outcome::kCommitted;
                  done_ += is_committed ? 1 : 0;
@@ -201,16 +235,20 @@ void Transactors::Write(std::vector<node::KeyWrite> items, const Then& then) {
                });
 }
 
-void Transactors::Read(const Keys& keys, const Then& failed,
-                       std::function<void(const State&)> use) {
-  calls_.Call(node::AtomicRead{keys}, [this, keys, failed, then = std::move(use),
-                                       began = around_.world.now()](const node::Result& result) {
+void Transactors::Look(const Keys& keys, bool reserves, const Then& then) {
+  Read({.keys = keys, .reserves = reserves}, then, [then](const State&, node::Age) { then(true); });
+}
+
+void Transactors::Read(const node::AtomicRead& asked, const Then& failed,
+                       std::function<void(const State&, node::Age)> use) {
+  calls_.Call(asked, [this, keys = asked.keys, failed, then = std::move(use),
+                      began = around_.world.now()](const node::Result& result) {
     const auto* read = std::get_if<node::Values>(&result);
     if (read == nullptr) return failed(false);
     State state;
     for (size_t i = 0; i < keys.size(); ++i) state[keys[i]] = read->values[i];
     Observe(state, began, around_.world.now());
-    then(state);
+    then(state, read->reservation);
   });
 }
 
@@ -337,14 +375,23 @@ void Transactors::AwaitAll() {
 bool Transactors::Finish() {
   if (!around_.swarm.transacts || around_.world.failure()) return false;
   calls_.BePatient();
-  for (int client = 0; client < 16; ++client) {
-    Persist(
-        [this, client](const Then& then) { client % 4 == 0 ? Transfer(then) : WriteTwins(then); });
+  Persist([this](const Then& then) { Look(accounts_, /*reserves=*/true, then); });
+  for (int client = 0; client < 12; ++client)
+    Persist([this](const Then& then) { WriteTwins(then); });
+  for (int client = 0; client < 4; ++client) {
+    ++unfinished_transfers_;
+    KeepAccountsBusy();
+    Persist([this](const Then& then) {
+      Transfer(/*reserves=*/true, [this, then](bool has_worked) {
+        const bool is_over = has_worked || calls_.last_refusal().reason == Reason::kNodeTooOld;
+        if (is_over) --unfinished_transfers_;
+        then(is_over);
+      });
+    });
   }
   Persist([this](const Then& then) { BackUp(then); });
   AwaitAll();
-  Persist(
-      [this](const Then& then) { Read(AllKeys(), then, [then](const State&) { then(true); }); });
+  Persist([this](const Then& then) { Look(AllKeys(), /*reserves=*/false, then); });
   AwaitAll();
   const std::string wrong = testing::JudgeAppends(history_);
   if (!wrong.empty()) around_.world.Fail(FailureKind::kWrong, "the lists: " + wrong);

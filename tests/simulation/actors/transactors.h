@@ -4,6 +4,8 @@
 //   lists     appends and reads, whose history must be strictly serializable (append_history.h)
 //   twins     blind writes give them one value, some on condition of a key that expires
 //
+// Some reads reserve their keys, and some of those clients die before they write.
+//
 // Threading: one world, one thread.
 #pragma once
 
@@ -27,8 +29,8 @@ class Transactors {
   void Start();
   void Stop() { stopped_ = true; }
 
-  // Lets sixteen clients contend for the same keys, reads everything, and judges the history.
-  // Returns whether anything was written. REQUIRES: the cluster is whole.
+  // Lets sixteen clients contend for the same keys, some against endless writers, reads everything,
+  // and judges the history. Returns whether anything was written. REQUIRES: the cluster is whole.
   [[nodiscard]] bool Finish();
 
   [[nodiscard]] bool is_waiting() const { return calls_.is_waiting(); }
@@ -45,17 +47,21 @@ class Transactors {
 
   void ThinkAndAsk();
   void AskSomething(const Then& then);
-  void Transfer(const Then& then);
+  void Transfer(bool reserves, const Then& then, node::Age earlier = {});
+  void TransferBlindly(const Then& then);
+  void KeepAccountsBusy();
   void Append(const Then& then);
   void WriteTwins(const Then& then);
   void TouchTwin(const Then& then);
   void WriteExpiring(const Then& then);
-  void Read(const Keys& keys, const Then& failed, std::function<void(const State&)> use);
+  void Read(const node::AtomicRead& asked, const Then& failed,
+            std::function<void(const State&, node::Age reservation)> use);
+  void Look(const Keys& keys, bool reserves, const Then& then);
   void Get(const std::string& key, const Then& then);
   void ScanLists(const std::string& beside, const Then& then);  // Those of its partition.
   void BackUp(const Then& then);
   void ReadOn(const std::shared_ptr<Backup>& backup);
-  void Write(std::vector<node::KeyWrite> items, const Then& then);
+  void Write(std::vector<node::KeyWrite> items, const Then& then, node::Age reservation = {});
   void Persist(const std::function<void(const Then&)>& ask);
   void AwaitAll();
 
@@ -76,6 +82,7 @@ class Transactors {
   uint32_t asked_ = 0;
   uint32_t done_ = 0;
   uint32_t persisting_ = 0;
+  uint32_t unfinished_transfers_ = 0;
   bool stopped_ = false;
 };
 

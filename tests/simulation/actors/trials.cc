@@ -259,9 +259,13 @@ void Trials::ExpectDone(Machine& machine, const std::string& key, OpKind kind, D
     ask(OpKind::kGet);
     op = ask(kind);
   }
-  // An owner that halts cannot tell what became of a write that has no request id.
+  // An owner that halts cannot tell what became of a write whose request id is missing or
+  // forgotten.
+  const auto says = [this](const char* words) {
+    return clients_.last_refusal().find(words) != std::string::npos;
+  };
   if (op.state == OpState::kOpen &&
-      clients_.last_refusal().find("lost its replica") != std::string::npos) {
+      (says("lost its replica") || (around_.swarm.is_aged() && says("owner was lost")))) {
     op = ask(kind);
   }
   if (op.state == OpState::kDone) return;

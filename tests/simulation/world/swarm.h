@@ -231,6 +231,8 @@ enum class Sabotage : uint8_t {
   kReleaseIgnoresGrant,
   kSnapshotWithoutIntents,
   kIndexIgnoresIntents,
+  kReservationNeverBreaks,
+  kReservationNeverLapses,
   kCutOmitsIntents,
   kScanSkipsApplying,
   kReaderIgnoresGate,
