@@ -8,6 +8,7 @@
 #include <thread>
 #include <vector>
 
+#include <optional>
 #include <utility>
 #include "client/partition_reader.h"
 #include "common/check.h"
@@ -22,7 +23,9 @@ constexpr uint64_t kAccounts = 100'000;
 
 class Banks {
  public:
-  explicit Banks(double seconds) : seconds_(seconds) {
+  explicit Banks(const Plan& plan) : seconds_(plan.seconds) {
+    if (!plan.previous.empty())
+      previous_.emplace(3, 0, plan.previous).Write(kAccounts, EmptyAccount);
     kvd_.Write(kAccounts, EmptyAccount);
     etcd_.Fill(kAccounts, EmptyAccount);
   }
@@ -35,9 +38,14 @@ class Banks {
       load.endpoints = std::move(endpoints);
       return Contestant{name, [load] { return RunTransfers(load); }, std::move(pids)};
     };
-    return {contestant("kvd", Api::kKvd, kvd_.access().endpoints, kvd_.pids()),
-            contestant("etcd", Api::kEtcd, etcd_.endpoints(), etcd_.pids()),
-            contestant("etcd, leader", Api::kEtcd, {etcd_.AwaitLeader()}, etcd_.pids())};
+    std::vector<Contestant> all = {
+        contestant("kvd", Api::kKvd, kvd_.access().endpoints, kvd_.pids()),
+        contestant("etcd", Api::kEtcd, etcd_.endpoints(), etcd_.pids()),
+        contestant("etcd, leader", Api::kEtcd, {etcd_.AwaitLeader()}, etcd_.pids())};
+    if (previous_)
+      all.push_back(
+          contestant("previous", Api::kKvd, previous_->access().endpoints, previous_->pids()));
+    return all;
   }
 
   // Its values are no numbers, so no transfer may follow.
@@ -80,6 +88,7 @@ class Banks {
  private:
   const double seconds_;
   const KvdNodes kvd_;
+  std::optional<KvdNodes> previous_;
   const EtcdCluster etcd_;
   load::RecordCount records_{kAccounts};
 };
@@ -87,7 +96,7 @@ class Banks {
 }  // namespace
 
 void CompareTransactions(const Plan& plan, Findings& findings) {
-  Banks banks(plan.seconds);
+  Banks banks(plan);
   PrintHeader();
   const auto measure = [&](const std::string& name, const std::vector<Contestant>& contestants) {
     return AddFigure(findings, Measure(name, contestants, plan.rounds));

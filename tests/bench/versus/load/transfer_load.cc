@@ -8,6 +8,8 @@
 #include <memory>
 #include <optional>
 #include <random>
+#include <set>
+#include <string>
 #include <utility>
 
 #include "common/check.h"
@@ -36,17 +38,27 @@ struct KvdTransfers {
   static constexpr auto kRead = &Service::Stub::AsyncRead;
   static constexpr auto kWrite = &Service::Stub::AsyncTransact;
 
-  static v1::ReadRequest ReadOf(const Pair& pair) {
+  // Reserves as the transaction function of a client does. All callers share its hot keys.
+  v1::ReadRequest ReadOf(const Pair& pair, const ReadResponse& earlier) const {
     v1::ReadRequest request;
     for (const Account& account : pair) request.add_keys(account.key);
+    request.set_reserve(hot.contains(pair[0].key) || hot.contains(pair[1].key));
+    request.set_reservation(earlier.reservation());
     return request;
   }
+  void OnRead(const Pair& pair, const ReadResponse& response) {
+    if (response.reservation().empty()) return;
+    for (const Account& account : pair)
+      response.contended() ? (void)hot.insert(account.key) : (void)hot.erase(account.key);
+  }
+  void OnConflict(const Pair& pair) { hot.insert({pair[0].key, pair[1].key}); }
   static void Take(const ReadResponse& response, int i, Account& account) {
     account.balance = std::stoll(response.values(i).value());
     account.version = response.values(i).version();
   }
-  static v1::TransactRequest WriteOf(const Pair& pair) {
+  static v1::TransactRequest WriteOf(const Pair& pair, const ReadResponse& read) {
     v1::TransactRequest request;
+    request.set_reservation(read.reservation());
     for (const Account& account : pair) {
       v1::BatchItem& item = *request.add_items();
       item.set_key(account.key);
@@ -56,6 +68,8 @@ struct KvdTransfers {
     return request;
   }
   static bool IsWritten(const WriteResponse& response) { return response.written(); }
+
+  std::set<std::string> hot;
 };
 
 struct EtcdTransfers {
@@ -66,7 +80,9 @@ struct EtcdTransfers {
   static constexpr auto kRead = &Service::Stub::AsyncTxn;
   static constexpr auto kWrite = kRead;
 
-  static etcdserverpb::TxnRequest ReadOf(const Pair& pair) {
+  static void OnRead(const Pair& /*pair*/, const ReadResponse& /*response*/) {}
+  static void OnConflict(const Pair& /*pair*/) {}
+  static etcdserverpb::TxnRequest ReadOf(const Pair& pair, const ReadResponse& /*earlier*/) {
     etcdserverpb::TxnRequest request;
     for (const Account& account : pair) {
       request.add_success()->mutable_request_range()->set_key(account.key);
@@ -78,7 +94,7 @@ struct EtcdTransfers {
     account.balance = std::stoll(found.value());
     account.version = found.mod_revision();
   }
-  static etcdserverpb::TxnRequest WriteOf(const Pair& pair) {
+  static etcdserverpb::TxnRequest WriteOf(const Pair& pair, const ReadResponse& /*read*/) {
     etcdserverpb::TxnRequest request;
     for (const Account& account : pair) {
       etcdserverpb::PutRequest& put = *request.add_success()->mutable_request_put();
@@ -115,17 +131,22 @@ class TransferLoad {
       Teller& teller = *static_cast<Teller*>(tag);
       KVD_CHECK(teller.status.ok(), "a transfer: " + teller.status.error_message());
       const bool is_done = teller.is_writing && Store::IsWritten(teller.written);
-      if (is_done) latencies_ms_.push_back(1000 * SecondsSince(teller.began));
-      if (SecondsSince(began) >= options_.seconds) {
+      if (is_done && SecondsSince(began) < options_.seconds)
+        latencies_ms_.push_back(1000 * SecondsSince(teller.began));
+      // A transfer that was given up would leave its reservation, so all are completed, uncounted.
+      if (is_done && SecondsSince(began) >= options_.seconds) {
         --busy;
       } else if (is_done) {
         Begin(teller);
+      } else if (teller.is_writing) {
+        store_.OnConflict(teller.pair);
+        Read(teller);
       } else {
-        teller.is_writing ? Read(teller) : Move(teller);
+        Move(teller);
       }
     }
     queue_.Shutdown();
-    return Summarise(std::move(latencies_ms_), SecondsSince(began));
+    return Summarise(std::move(latencies_ms_), options_.seconds);
   }
 
  private:
@@ -144,15 +165,17 @@ class TransferLoad {
     const uint64_t to = (from + random_.Between(1, options_.accounts - 1)) % options_.accounts;
     teller.pair = {Account{EmptyAccount(from).key}, Account{EmptyAccount(to).key}};
     teller.began = std::chrono::steady_clock::now();
+    teller.read.Clear();
     options_.only_writes ? Write(teller) : Read(teller);
   }
 
   void Read(Teller& teller) {
     teller.is_writing = false;
-    Send(teller, Store::kRead, Store::ReadOf(teller.pair), teller.read);
+    Send(teller, Store::kRead, store_.ReadOf(teller.pair, teller.read), teller.read);
   }
 
   void Move(Teller& teller) {
+    store_.OnRead(teller.pair, teller.read);
     Store::Take(teller.read, 0, teller.pair[0]);
     Store::Take(teller.read, 1, teller.pair[1]);
     --teller.pair[0].balance;
@@ -162,7 +185,7 @@ class TransferLoad {
 
   void Write(Teller& teller) {
     teller.is_writing = true;
-    Send(teller, Store::kWrite, Store::WriteOf(teller.pair), teller.written);
+    Send(teller, Store::kWrite, Store::WriteOf(teller.pair, teller.read), teller.written);
   }
 
   void Send(Teller& teller, auto method, const auto& request, auto& response) {
@@ -173,6 +196,7 @@ class TransferLoad {
   }
 
   const TransferOptions& options_;
+  Store store_;
   Routes routes_;
   std::vector<std::unique_ptr<typename Store::Service::Stub>> stubs_;
   grpc::CompletionQueue queue_;
