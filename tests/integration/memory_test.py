@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """The memory of a node whose gRPC clients keep none of the rules of kvd's own.
 
-  PYTHONPATH=tests/support:tests/redis KVD_BIN=build/release/bin/kvd tests/integration/memory_test.py
+  PYTHONPATH=tests/support:tests/redis KVD_BIN=build/release/bin/kvd \\
+      tests/integration/memory_test.py
 """
 
 import asyncio

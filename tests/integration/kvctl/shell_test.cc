@@ -40,7 +40,7 @@ std::string BashOffers(const std::string& line, const std::string& words,
 TEST(KvctlShellTest, BashCompletesWhatTheGrammarHas) {
   EXPECT_EQ(BashOffers("kvctl sta", "kvctl sta"), "status\n");
   EXPECT_EQ(BashOffers("kvctl put k --if", "kvctl put k --if"),
-            "--if-absent\n--if-exists\n--if-version\n--if-value\n");
+            "--if-absent\n--if-exists\n--if-version\n--if-value\n--if-lock-held\n");
   EXPECT_EQ(BashOffers("kvctl get k --output=h", "kvctl get k --output = h"), "hex\n");
   EXPECT_EQ(BashOffers("kvctl -e 127.0.0.1:1,[::1]:2 completion ",
                        "kvctl -e 127.0.0.1 : 1,[ :: 1] : 2 completion ''"),

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include <filesystem>
+#include <fstream>
 #include <string>
 #include <vector>
 
@@ -91,6 +92,23 @@ TEST(RocksStoreTest, WhatHasToBeReadFromTheDiskIsNotPeekedAt) {
   const auto got = store->Get(kPartition, 1, "key1").value();
   ASSERT_TRUE(got);
   EXPECT_EQ(store->Peek(kPartition, 1, "key1"), KnownValue{got}) << "it is in memory now";
+}
+
+TEST(RocksStoreTest, APeekDoesNotEvenReadAnIndex) {
+  const TempDir dir;
+  const auto store = OpenRocksStore(dir / "data", {.block_cache_bytes = 1, .on_fatal = {}}).value();
+  ASSERT_TRUE(store->Write(BatchAt(1, 1000)).ok());
+  ASSERT_TRUE(store->Flush().ok());
+  const auto reads_of_thread = [] {
+    std::ifstream counters("/proc/thread-self/io");
+    int64_t count = 0;
+    for (std::string name; name != "syscr:" && counters >> name >> count;) {
+    }
+    return count;
+  };
+  const int64_t before = reads_of_thread();
+  for (int i = 0; i < 100; ++i) EXPECT_EQ(store->Peek(kPartition, 1, "key1"), std::nullopt);
+  EXPECT_LT(reads_of_thread() - before, 10);
 }
 
 TEST(RocksStoreTest, EveryCompressionReadsEveryOther) {
