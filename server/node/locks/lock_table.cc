@@ -357,6 +357,8 @@ bool LockTable::MeetsIntent(PartitionId id, Partition& partition, const Place& p
         partition::IsBroken(partition::TransactionRule::kBatchAsksNobody)) {
       return;
     }
+    // Only an overdue writer gets ahead of a reservation that has waited so long.
+    if (claim.reserves() && claim.since + lapse() < context_.now) return;
     Inquiry& inquiry = partition.inquiries.at(intent.vote);
     if (place.first < intent.age && !std::exchange(inquiry.must_yield, true)) {
       AskAbout(id, intent, inquiry);
