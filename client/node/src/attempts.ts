@@ -4,7 +4,7 @@ import { type KvdError, messageOf } from "./errors";
 
 /** One request that was sent to one node. */
 export interface Attempt {
-  /** "get", "put", "delete", "increment", "touch", "batch", "transaction", "read" or "scan". */
+  /** "get", "put", "delete", "increment", "touch", "batch", "transact", "read" or "scan". */
   operation: string;
   endpoint: string;
   /** Counts the attempts of one operation from 1. */

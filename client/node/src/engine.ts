@@ -149,7 +149,8 @@ export class Engine {
     if (!onAttempt) return;
     const [number, duration] = [++retry.attempts, now() - sentAt];
     const startTime = Date.now() - duration;
-    onAttempt({ operation: name, endpoint: address, number, startTime, duration, error });
+    const operation = name === "transaction" ? "transact" : name; // As in the other clients.
+    onAttempt({ operation, endpoint: address, number, startTime, duration, error });
   }
 
   /** The slot is admitted, unless the budget is over. */
