@@ -26,9 +26,10 @@ Instant Replica::State::NextWakeAt() const {
 // A replica that is installing a snapshot has an outdated log and would lose. A voter that an
 // uncommitted configuration removes must still campaign: it may be the only one with that entry,
 // and the others may be unable to win without it. It does not count its own vote then (Ongaro's
-// dissertation, 4.2.2).
+// dissertation, 4.2.2). A learner only goes on with a campaign that OnVoteRequest() has begun.
 bool Replica::State::CanCampaign() const {
-  return log.MayBeVoter(id()) && !log.IsInstalling() && log.KnowsConfiguration();
+  return (log.MayBeVoter(id()) || role != Role::kFollower) && !log.IsInstalling() &&
+         log.KnowsConfiguration();
 }
 
 // Always true on a leader, which steps down by check-quorum if it loses its majority.
@@ -128,7 +129,13 @@ void Replica::State::OnVoteRequest(const VoteRequest& request, const Message& me
     const bool rival = configuration().IsVoter(message.from);
     const bool idle = role == Role::kFollower || role == Role::kPreCandidate;
     const bool leaderless = timer.is_suspected() || !leader.has_value();
-    if (request.pre && !covered && rival && idle && leaderless && CanCampaign()) StartPreVote();
+    // A learner is asked only by a voter that has its promotion. If that entry was overwritten
+    // here, the voter cannot win and may keep all others from it. The learner then leads until it
+    // has committed an entry.
+    const bool blocks = !log.MayBeVoter(id()) && configuration().Contains(id()) &&
+                        !log.IsInstalling() && !HearsLeader();
+    const bool campaigns = blocks || (leaderless && CanCampaign());
+    if (request.pre && !covered && rival && idle && campaigns) StartPreVote();
     return;
   }
   if (request.pre) {

@@ -271,7 +271,7 @@ TEST_F(ReplicaTest, NobodyIsFurtherBehindThanTheLogIsLong) {
   EXPECT_EQ(leader.LagOn(kNode2), (Lag{.entries = 1, .snapshots = 1, .probed = 1}));
 }
 
-TEST_F(ReplicaTest, LearnerNeverCampaigns) {
+TEST_F(ReplicaTest, LearnerDoesNotCampaignUnasked) {
   Restored start = Start();
   start.configuration = {.voters = Members({2, 3}), .outgoing = {}, .learners = Members({1})};
   Replica learner(Options(), start, Instant{});
