@@ -252,20 +252,17 @@ void Trials::ExpectDone(Machine& machine, const std::string& key, OpKind kind, D
     return clients_.history()[at];
   };
   Op op = ask(kind);
-  // Until a new owner has committed an entry, it may have no room for a write. A get waits for
-  // that.
-  if (op.state == OpState::kRefused && kind == OpKind::kPut &&
-      clients_.last_refusal().find("not committed yet") != std::string::npos) {
-    ask(OpKind::kGet);
-    op = ask(kind);
-  }
-  // An owner that halts cannot tell what became of a write whose request id is missing or
-  // forgotten.
   const auto says = [this](const char* words) {
     return clients_.last_refusal().find(words) != std::string::npos;
   };
-  if (op.state == OpState::kOpen &&
-      (says("lost its replica") || (around_.swarm.is_aged() && says("owner was lost")))) {
+  // Until a new owner has committed an entry, it may have no room for a write. A get waits for
+  // that. The outcome of a write whose owner has halted is unknown then, and also if its request id
+  // is missing or forgotten.
+  const bool lacks_room =
+      op.state == OpState::kRefused && kind == OpKind::kPut && says("not committed yet");
+  if (lacks_room ||
+      (op.state == OpState::kOpen && (says("lost its replica") || says("owner was lost")))) {
+    ask(OpKind::kGet);
     op = ask(kind);
   }
   if (op.state == OpState::kDone) return;

@@ -215,7 +215,9 @@ void Process::Call(node::Operation operation, Duration budget, CallDone done) {
   calls_[id].done = std::move(done);
   const uint32_t shard = ShardFor(operation);
   Post(shard, [this, id, operation = std::move(operation), budget](node::Node& node, Instant now) {
-    calls_.at(id).bytes = node::SizeOf(operation);
+    const auto* command = std::get_if<node::Command>(&operation);
+    const bool has_own_room = command != nullptr && command->reservation.stamp != 0;
+    calls_.at(id).bytes = has_own_room ? 0 : node::SizeOf(operation);
     node.OnCall(id, operation, budget, now);
   });
 }

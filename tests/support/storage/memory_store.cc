@@ -90,20 +90,20 @@ class MemoryStore::Snapshot : public PartitionSnapshot {
 
 class MemoryStore::Range final : public RangeReader {
  public:
-  Range(StatusOr<std::unique_ptr<PartitionSnapshot>> snapshot, KeyRange range)
-      : snapshot_(std::move(snapshot)), range_(std::move(range)) {}
+  // `record`: whether the applied record can be read. The other records do not depend on it.
+  Range(std::unique_ptr<Snapshot> snapshot, Status record, KeyRange range)
+      : snapshot_(std::move(snapshot)), record_(std::move(record)), range_(std::move(range)) {}
 
   [[nodiscard]] StatusOr<AppliedRecord> Applied() const override {
-    KVD_RETURN_IF_ERROR(snapshot_.status());
-    return (*snapshot_)->applied();
+    KVD_RETURN_IF_ERROR(record_);
+    return snapshot_->applied();
   }
 
   [[nodiscard]] Status Visit(Generation /*generation*/, Direction direction,
                              const Visitor& visit) const override {
-    KVD_RETURN_IF_ERROR(snapshot_.status());
-    const auto& snapshot = dynamic_cast<const Snapshot&>(**snapshot_);
-    for (const std::string& key : InDirection(snapshot.KeysIn(range_), direction)) {
-      KVD_ASSIGN_OR_RETURN(const auto found, snapshot.Scan(key, 1));
+    KVD_RETURN_IF_ERROR(record_);
+    for (const std::string& key : InDirection(snapshot_->KeysIn(range_), direction)) {
+      KVD_ASSIGN_OR_RETURN(const auto found, snapshot_->Scan(key, 1));
       if (!visit(RangeRecordOf(key, found.front().value))) break;
     }
     return OkStatus();
@@ -111,17 +111,16 @@ class MemoryStore::Range final : public RangeReader {
 
   [[nodiscard]] StatusOr<std::vector<StoredTransaction>> Transactions(
       Generation generation) const override {
-    KVD_RETURN_IF_ERROR(snapshot_.status());
-    return dynamic_cast<const Snapshot&>(**snapshot_).Transactions(generation);
+    return snapshot_->Transactions(generation);
   }
 
   [[nodiscard]] StatusOr<std::string> Note(Generation generation, uint32_t number) const override {
-    KVD_RETURN_IF_ERROR(snapshot_.status());
-    return dynamic_cast<const Snapshot&>(**snapshot_).Note(generation, number);
+    return snapshot_->Note(generation, number);
   }
 
  private:
-  const StatusOr<std::unique_ptr<PartitionSnapshot>> snapshot_;
+  const std::unique_ptr<Snapshot> snapshot_;
+  const Status record_;
   const KeyRange range_;
 };
 
@@ -321,6 +320,10 @@ StatusOr<std::unique_ptr<PartitionSnapshot>> MemoryStore::OpenSnapshot(
   const absl::ReaderMutexLock lock(&mu_);
   KVD_RETURN_IF_ERROR(failed_);
   if (damaged_records_.contains(partition)) return DamagedBlock();
+  return CopyLocked(partition);
+}
+
+std::unique_ptr<MemoryStore::Snapshot> MemoryStore::CopyLocked(PartitionId partition) const {
   State state;
   state.values = {latest_.values.lower_bound({partition, 0, ""}),
                   latest_.values.lower_bound({partition, kBeyond, ""})};
@@ -352,7 +355,10 @@ StatusOr<std::vector<DueKey>> MemoryStore::ScanDue(PartitionId partition, Genera
 
 StatusOr<std::unique_ptr<RangeReader>> MemoryStore::OpenRange(PartitionId partition,
                                                               const KeyRange& range) const {
-  return std::make_unique<Range>(OpenSnapshot(partition), range);
+  const absl::ReaderMutexLock lock(&mu_);
+  KVD_RETURN_IF_ERROR(failed_);
+  const Status record = damaged_records_.contains(partition) ? DamagedBlock() : OkStatus();
+  return std::make_unique<Range>(CopyLocked(partition), record, range);
 }
 
 StatusOr<std::unique_ptr<IndexReader>> MemoryStore::OpenIndex(

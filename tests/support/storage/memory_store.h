@@ -109,6 +109,9 @@ class MemoryStore : public Store {
   static void Drop(State& state, const Place& from, const Place& to);
   static void Apply(State& state, const StoreBatch& batch);
 
+  [[nodiscard]] std::unique_ptr<Snapshot> CopyLocked(PartitionId partition) const
+      ABSL_SHARED_LOCKS_REQUIRED(mu_);
+
   // What damage `batch` undoes, by overwriting.
   void ForgetDamageLocked(const StoreBatch& batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   [[nodiscard]] Status TakeFailureLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
