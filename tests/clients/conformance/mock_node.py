@@ -253,7 +253,8 @@ class DegradedNode(Node):
             answer[5] = [answer[5] | {1: f"n{number}", 5: state}
                          for number, state in enumerate([up, up, up, down, down], 1)]
             answer[6][-1] = {1: self._last, 2: self._last[0], 3: 1}
-        return {"Scan": None, "GetStatus": {}}.get(method, answer)
+        instead: dict[str, Message | None] = {"Scan": None, "GetStatus": {}}
+        return instead.get(method, answer)
 
 
 def main() -> None:
