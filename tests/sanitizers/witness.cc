@@ -111,6 +111,14 @@ void Mutex::LockWhen(const Condition& condition) {
   Taking(this, kWriter, [&] { real(this, condition); });
 }
 
+bool Mutex::LockWhenWithTimeout(const Condition& condition, Duration timeout) {
+  static const auto real = Real<bool(Mutex*, const Condition&, Duration)>(
+      "_ZN4absl7debian35Mutex19LockWhenWithTimeoutERKNS0_9ConditionENS0_8DurationE");
+  bool holds = false;
+  Taking(this, kWriter, [&] { holds = real(this, condition, timeout); });
+  return holds;
+}
+
 // Of Await(), AwaitWithTimeout() and AwaitWithDeadline().
 bool Mutex::AwaitCommon(const Condition& condition, KernelTimeout timeout) {
   static const auto real = Real<bool(Mutex*, const Condition&, KernelTimeout)>(
