@@ -21,10 +21,10 @@ void HotKeys::Forget(const std::vector<std::string>& keys) {
 
 bool HotKeys::HasAny(const std::vector<std::string>& keys, Deadline now) const {
   const absl::ReaderMutexLock lock(&mu_);
-  const auto& by_key = by_key_;
   return std::ranges::any_of(keys, [&](std::string_view key) {
-    const auto hot = by_key.find(key);
-    return hot != by_key.end() && now < hot->second->until;
+    mu_.AssertReaderHeld();
+    const auto hot = by_key_.find(key);
+    return hot != by_key_.end() && now < hot->second->until;
   });
 }
 
