@@ -20,6 +20,7 @@ enum class TlsMode : uint8_t { kDisabled, kServer, kMutual };
 enum class Permission : uint8_t { kRead, kWrite, kAdmin };
 enum class LogFormat : uint8_t { kText, kJson, kJournal, kAuto };
 enum class RespOrder : uint8_t { kStrict, kPerKey };
+enum class ScriptErrors : uint8_t { kUndo, kKeep };
 enum class LogKeys : uint8_t { kHashed, kPlain };
 enum class Reflection : uint8_t { kAuto, kOn, kOff };
 
@@ -42,6 +43,9 @@ inline constexpr std::array kUserRoles = {kRoles[2], kRoles[1]};
 
 inline constexpr std::array kRespOrders = {NamedValue<RespOrder>{"strict", RespOrder::kStrict},
                                            NamedValue<RespOrder>{"per_key", RespOrder::kPerKey}};
+
+inline constexpr std::array kScriptErrors = {NamedValue<ScriptErrors>{"undo", ScriptErrors::kUndo},
+                                             NamedValue<ScriptErrors>{"keep", ScriptErrors::kKeep}};
 
 inline constexpr std::array kPermissions = {NamedValue<Permission>{"read", Permission::kRead},
                                             NamedValue<Permission>{"write", Permission::kWrite},

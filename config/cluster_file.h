@@ -77,6 +77,7 @@ struct NodeOptions {
   std::optional<HostPort> peer_listen;
   std::optional<HttpListen> http_listen;
   std::optional<RespListen> resp_listen;
+  std::optional<HostPort> resp_advertise;
   std::optional<std::string> data_dir;
   std::optional<std::string> zone;
   std::optional<uint32_t> shards;
@@ -127,10 +128,18 @@ struct RespUser {
   friend bool operator==(const RespUser&, const RespUser&) = default;
 };
 
+inline constexpr uint32_t kMaxRespDatabases = 16;
+
 // The `resp:` section, for the port at resp_listen.
 struct RespSettings {
   RespOrder order = RespOrder::kStrict;
   std::vector<RespUser> users;
+  std::optional<uint32_t> databases;  // The default depends on when the cluster was founded.
+  std::string sentinel_name;          // Empty: nodes do not answer as Sentinels.
+  bool scripts = true;
+  bool allow_unfixed_lua = false;
+  ScriptErrors script_errors = ScriptErrors::kUndo;
+  Duration script_time = std::chrono::seconds(1);
 
   friend bool operator==(const RespSettings&, const RespSettings&) = default;
 };

@@ -99,8 +99,20 @@ void AddSecurity(std::vector<Fact>& out, const TlsSettings& tls, const AuthSetti
   }
 }
 
+// Keys that earlier releases lack are left out at their defaults, so that those read a printed
+// file.
 void AddResp(std::vector<Fact>& out, const RespSettings& resp) {
   out.push_back({"resp.order", Text(kRespOrders, resp.order)});
+  AddGiven(out, "resp.databases", resp.databases);
+  AddGiven(out, "resp.sentinel_name", resp.sentinel_name);
+  if (!resp.scripts) out.push_back({"resp.scripts", Text(false)});
+  if (resp.allow_unfixed_lua) out.push_back({"resp.allow_unfixed_lua", Text(true)});
+  if (resp.script_errors != RespSettings().script_errors) {
+    out.push_back({"resp.script_errors", Text(kScriptErrors, resp.script_errors)});
+  }
+  if (resp.script_time != RespSettings().script_time) {
+    out.push_back({"resp.script_time", FormatDuration(resp.script_time)});
+  }
   for (size_t i = 0; i < resp.users.size(); ++i) {
     Append(out, fmt::format("resp.users[{}].", i), FactsOf(resp.users[i]));
   }
@@ -145,6 +157,7 @@ std::vector<Fact> FactsOf(const NodeOptions& options) {
   AddGiven(out, "peer_listen", options.peer_listen);
   AddGiven(out, "http_listen", options.http_listen);
   AddGiven(out, "resp_listen", options.resp_listen);
+  AddGiven(out, "resp_advertise", options.resp_advertise);
   AddGiven(out, "data_dir", options.data_dir);
   AddGiven(out, "zone", options.zone);
   AddGiven(out, "shards", options.shards);

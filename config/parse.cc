@@ -152,6 +152,7 @@ void ReadNodeOptions(Section& in, NodeOptions& out) {
   Set(out.peer_listen, in.Address("peer_listen", AddressUse::kBind));
   Set(out.http_listen, in.Parsed<HttpListen>("http_listen", KeyKind::kAddress, HttpListen::Parse));
   Set(out.resp_listen, in.Parsed<RespListen>("resp_listen", KeyKind::kAddress, RespListen::Parse));
+  Set(out.resp_advertise, in.Address("resp_advertise", AddressUse::kDial));
   Set(out.data_dir, in.Text("data_dir", kPath));
   Set(out.zone, in.Text("zone", kLabel));
   Set(out.shards, in.Number("shards", {0, 64}));
@@ -210,6 +211,12 @@ void ReadUser(Section in, RespUser& out) {
 
 void ReadResp(Section in, RespSettings& out) {
   Set(out.order, in.OneOf("order", kRespOrders));
+  Set(out.databases, in.Number("databases", {1, kMaxRespDatabases}));
+  Set(out.sentinel_name, in.Text("sentinel_name", kLabel));
+  Set(out.scripts, in.Boolean("scripts"));
+  Set(out.allow_unfixed_lua, in.Boolean("allow_unfixed_lua"));
+  Set(out.script_errors, in.OneOf("script_errors", kScriptErrors));
+  Set(out.script_time, in.Interval("script_time", {milliseconds(20), seconds(5)}));
   for (Section& user : in.Each("users")) ReadUser(std::move(user), out.users.emplace_back());
   in.End();
 }

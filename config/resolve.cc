@@ -57,6 +57,7 @@ NodeSettings Resolve(const ClusterFile& file, size_t node_index, const Overrides
                         .at;
   out.resp_listen =
       FirstOf(overrides.resp_listen, own.resp_listen, all.resp_listen, RespListen()).at;
+  out.resp_advertise = own.resp_advertise ? own.resp_advertise : all.resp_advertise;
   out.data_dir = Substituted(
       FirstOf<std::string>(overrides.data_dir, own.data_dir, all.data_dir, "/var/lib/kvd/${node}"),
       entry.name);

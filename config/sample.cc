@@ -49,6 +49,9 @@ nodes:                           # These nodes are examples.
                                  # interfaces. The default is address.
     peer_listen: 127.0.0.1:7401  # The node listens here for other nodes. The default is
                                  # peer_address.
+    # resp_advertise: n1.example.net:6379
+                                 # As a Sentinel, the node sends Redis clients to this address. The
+                                 # default is the address at which their connection has arrived.
     zone: rack-a                 # Nodes that can fail together, such as those of a rack, share a
                                  # zone. Replicas are spread over zones. By default each node is a
                                  # zone of its own.
@@ -103,6 +106,16 @@ defaults:                        # These keys apply to all nodes. Any key of a n
 # resp:
 #   order: strict                  # With strict, the commands of a connection take effect in their
 #                                  # order. With per_key, only those that share a key do.
+#   databases: 16                  # SELECT knows this many databases, from 1 to 16. The default is
+#                                  # 16, but 1 in a cluster that was founded below feature level 7.
+#   sentinel_name: mymaster        # Every node also answers as a Sentinel, and names itself as the
+#                                  # master of this name. By default none does.
+#   scripts: true                  # false refuses all Lua scripts.
+#   allow_unfixed_lua: false       # true runs scripts even if the Lua library lacks the fix for
+#                                  # CVE-2014-5461.
+#   script_errors: undo            # With undo, a script that ends in an error writes nothing. With
+#                                  # keep, its earlier writes stay, as in Redis.
+#   script_time: 1s                # A script may run for this long, from 20ms to 5s.
 #   users:
 #     - name: billing              # A client gives this name in AUTH. For auth.rules, billing has
 #                                  # the identity kvd://CLUSTER/client/billing.

@@ -473,8 +473,9 @@ std::vector<std::string> Instance::Reload(const Setup& setup) {
       return change.key.starts_with(prefix);
     };
     const bool applies = change.key == "log.level" || change.key == "log.slow" ||
-                         change.key == "resp.order" || starts_with("limits.") ||
-                         starts_with("timeouts.request") || starts_with("timeouts.drain") ||
+                         (starts_with("resp.") && !IsOfAccess(change.key)) ||
+                         starts_with("limits.") || starts_with("timeouts.request") ||
+                         starts_with("timeouts.drain") ||
                          (access_applies && IsOfAccess(change.key));
     const bool is_first_id = change.key == "cluster.id" && !setup_.file.cluster.id;
     const bool fixed = starts_with("cluster.") && !is_first_id;
@@ -506,7 +507,9 @@ std::vector<std::string> Instance::Reload(const Setup& setup) {
   server_->SetMaxInflightBytes(setup_.file.limits.max_inflight_bytes);
   setup_.memory = {MemoryNeededBy(setup_.file), setup.memory.limit_bytes};
   if (const auto line = DescribeMemory(setup_.file, setup_.memory)) logger_.Write(*line);
-  setup_.file.resp.order = setup.file.resp.order;
+  auto users = std::move(setup_.file.resp.users);  // SetAccess() decides about these.
+  setup_.file.resp = setup.file.resp;
+  setup_.file.resp.users = std::move(users);
   if (resp_ != nullptr) resp_->SetSettings(RespSettings());
   CheckCertificates(setup);
   TellConfigured(/*reload_failed=*/false);
