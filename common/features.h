@@ -47,6 +47,12 @@ enum class Feature : uint32_t {
   kReservations = 7,       // An atomic read may reserve its keys for a transaction.
   kBatchIncrements = 7,    // An increment may be an item of a batch or a transaction.
   kReverseScan = 7,        // A scan may run in descending order.
+  kFoundingLevel = 7,      // The topology records the level at which its cluster was founded.
+  kPatches = 7,            // A write may replace byte ranges of a value.
+  kManyKeys = 7,           // The Redis port may read and write more than 1000 keys at once.
+  kMessages = 7,           // Published messages are keys that only the Redis port sees.
+  kCollections = 7,        // Values may be lists, sets, sorted sets and streams of the Redis port.
+  kDatabases = 7,          // The Redis port has further databases; see reserved_keys.h.
 };
 
 constexpr bool Includes(uint32_t level, Feature feature) {
