@@ -1,0 +1,249 @@
+#include "common/collection_format.h"
+
+#include <fmt/format.h>
+#include <xxhash.h>
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <cmath>
+#include <functional>
+#include <utility>
+
+#include "common/bytes.h"
+
+namespace kvd::collection {
+namespace {
+
+using Records = std::vector<std::string_view>;
+
+// No UTF-8 text begins like this. The last byte is the format of hashes.
+constexpr std::string_view kMark("\xff\x00kvd:resp:hash\x01", 16);
+constexpr uint32_t kNoHash = 0xffffffff;  // No field is so long.
+constexpr uint8_t kFormat = 1;
+constexpr uint64_t kSignBit = uint64_t{1} << 63U;
+
+Status Invalid(std::string_view why) {
+  return MakeStatus(StatusCode::kDataLoss, why);
+}
+
+uint64_t HashOf(std::string_view member, uint64_t seed) {
+  return XXH3_64bits_withSeed(member.data(), member.size(), seed) >> 12U;
+}
+
+std::optional<Records> SplitRecords(std::string_view bytes) {
+  Records records;
+  for (ByteReader in(bytes); !in.exhausted(); bytes = in.rest()) {
+    const auto key = in.String();
+    if (!key || !in.String()) return std::nullopt;
+    records.push_back(bytes.substr(0, bytes.size() - in.rest().size()));
+  }
+  return records;
+}
+
+std::string_view KeyOf(std::string_view record) {
+  return ElementOf(record).key;
+}
+
+bool Ascend(const Records& records) {
+  return std::ranges::adjacent_find(records, std::greater_equal(), KeyOf) == records.end();
+}
+
+// A program that writes a hash through gRPC need not sort its fields. Of equal ones the first
+// counts.
+void SortFields(Records& records) {
+  if (Ascend(records)) return;
+  std::ranges::stable_sort(records, {}, KeyOf);
+  const auto are_alike = [](auto a, auto b) { return KeyOf(a) == KeyOf(b); };
+  records.erase(std::unique(records.begin(), records.end(), are_alike), records.end());
+}
+
+bool AreMembers(const Root& root, size_t value_bytes) {
+  const auto is_member = [value_bytes, seed = NumberIn(root.attributes)](std::string_view record) {
+    const auto [key, value] = ElementOf(record);
+    return key.size() >= kNumberBytes && value.size() == value_bytes &&
+           NumberIn(key) == HashOf(key.substr(kNumberBytes), seed);
+  };
+  return root.attributes.size() == kNumberBytes && std::ranges::all_of(root.records, is_member) &&
+         Ascend(root.records);
+}
+
+// Compares the two sequences by sums of hashes, which takes no search.
+bool ScoresAgree(const Root& root) {
+  uint64_t difference = 0;
+  for (const std::string_view record : root.records) {
+    const auto [key, score] = ElementOf(record);
+    if (std::isnan(ScoreIn(score)) || ScoreKey(ScoreIn(score)) != score) return false;
+    difference += HashOf(key.substr(kNumberBytes), NumberIn(score));
+  }
+  for (const std::string_view record : root.records_by_score) {
+    const auto [key, value] = ElementOf(record);
+    if (key.size() < kNumberBytes || !value.empty() || std::isnan(ScoreIn(key))) return false;
+    difference -= HashOf(key.substr(kNumberBytes), NumberIn(key));
+  }
+  return difference == 0 && Ascend(root.records_by_score);
+}
+
+bool AreEntries(const Root& root) {
+  if (root.attributes.size() != StreamAttributes().Encode().size()) return false;
+  const auto is_entry = [last = StreamAttributes::In(root.attributes).last_id](auto record) {
+    const auto [id, fields] = ElementOf(record);
+    ByteReader in(fields);
+    size_t words = 0;
+    while (!in.exhausted() && in.String()) ++words;
+    return in.ok() && words > 0 && words % 2 == 0 && id.size() == 2 * kNumberBytes &&
+           StreamId::In(id) <= last;
+  };
+  return std::ranges::all_of(root.records, is_entry) && Ascend(root.records);
+}
+
+bool FitsType(const Root& root) {
+  if (root.type == Type::kStream) return AreEntries(root);
+  if (root.records.empty()) return false;
+  if (root.type == Type::kSet) return AreMembers(root, 0);
+  if (root.type == Type::kSortedSet) return AreMembers(root, kNumberBytes) && ScoresAgree(root);
+  const auto has_no_key = [](std::string_view record) { return KeyOf(record).empty(); };
+  return root.attributes.empty() && std::ranges::all_of(root.records, has_no_key);
+}
+
+StatusOr<Root> DecodeHash(std::string_view value) {
+  auto records = SplitRecords(value.substr(kMark.size()));
+  if (!records) return Invalid("it ends within a field");
+  SortFields(*records);
+  return Root{.records = *std::move(records)};
+}
+
+std::vector<std::string> RowOf(Type type, const Element& element) {
+  const auto [key, value] = element;
+  if (type == Type::kHash) return {std::string(key), std::string(value)};
+  if (type == Type::kList) return {std::string(value)};
+  const std::string member(key.substr(kNumberBytes));
+  if (type == Type::kSet) return {member};
+  if (type == Type::kSortedSet) return {member, FormatScore(ScoreIn(key))};
+  std::vector<std::string> row = {StreamId::In(key).Text()};
+  for (ByteReader in(value); const auto word = in.String();) row.emplace_back(*word);
+  return row;
+}
+
+}  // namespace
+
+bool IsMarked(std::string_view value) {
+  return value.starts_with(kMark);
+}
+
+std::optional<Type> TypeOf(std::string_view value) {
+  if (!IsMarked(value)) return std::nullopt;
+  ByteReader in(value.substr(kMark.size()));
+  if (in.U32() != kNoHash) return Type::kHash;
+  const Type type{in.U8().value_or(0)};
+  if (type < Type::kList || type > Type::kStream) return std::nullopt;
+  return type;
+}
+
+std::string_view NameOf(Type type) {
+  static constexpr std::array kNames = {"hash", "list", "set", "zset", "stream"};
+  return kNames[static_cast<size_t>(type)];
+}
+
+std::string_view TypeNameOf(std::string_view value) {
+  if (const auto type = TypeOf(value)) return NameOf(*type);
+  return IsMarked(value) ? "unknown" : "string";
+}
+
+std::string RecordOf(const Element& element) {
+  ByteWriter out;
+  out.Reserve(2 * sizeof(uint32_t) + element.key.size() + element.value.size());
+  return out.String(element.key).String(element.value).Take();
+}
+
+Element ElementOf(std::string_view record) {
+  const size_t key_bytes = ByteReader(record).U32().value_or(0);
+  return {record.substr(sizeof(uint32_t), key_bytes),
+          record.substr(2 * sizeof(uint32_t) + key_bytes)};
+}
+
+StatusOr<Root> DecodeRoot(std::string_view value) {
+  const auto type = TypeOf(value);
+  if (!type) return Invalid("this release does not know its type");
+  if (type == Type::kHash) return DecodeHash(value);
+  ByteReader in(value.substr(kMark.size() + sizeof kNoHash + sizeof(Type)));
+  if (in.U8() != kFormat) return Invalid("this release does not know its format");
+  const auto attributes = in.String();
+  const size_t count = in.U32().value_or(0);
+  auto records = SplitRecords(in.rest());
+  if (!in.ok() || !records || records->size() != (type == Type::kSortedSet ? 2 * count : count)) {
+    return Invalid("its length does not fit its number of elements");
+  }
+  Records by_score(records->begin() + static_cast<ptrdiff_t>(count), records->end());
+  records->resize(count);
+  Root root{*type, *attributes, *std::move(records), std::move(by_score)};
+  if (!FitsType(root)) return Invalid("its elements are malformed or out of order");
+  return root;
+}
+
+std::string EncodeHead(Type type, std::string_view attributes, size_t elements) {
+  ByteWriter out;
+  out.Raw(kMark);
+  if (type == Type::kHash) return out.Take();
+  out.Integers(kNoHash, static_cast<uint8_t>(type), kFormat);
+  return out.String(attributes).U32(static_cast<uint32_t>(elements)).Take();
+}
+
+std::vector<std::vector<std::string>> RowsOf(const Root& root) {
+  std::vector<std::vector<std::string>> rows;
+  for (const auto record : root.type == Type::kSortedSet ? root.records_by_score : root.records) {
+    rows.push_back(RowOf(root.type, ElementOf(record)));
+  }
+  return rows;
+}
+
+std::string NumberKey(uint64_t number) {
+  std::string key(kNumberBytes, '\0');
+  for (size_t at = kNumberBytes; at-- > 0; number >>= 8U) key[at] = static_cast<char>(number);
+  return key;
+}
+
+uint64_t NumberIn(std::string_view bytes) {
+  return __builtin_bswap64(ByteReader(bytes).U64().value_or(0));
+}
+
+std::string MemberKey(std::string_view member, uint64_t seed) {
+  std::string key = NumberKey(HashOf(member, seed));
+  key += member;
+  return key;
+}
+
+std::string ScoreKey(double score) {
+  const auto bits = std::bit_cast<uint64_t>(score);
+  return NumberKey(score < 0 ? ~bits : bits | kSignBit);
+}
+
+double ScoreIn(std::string_view bytes) {
+  const uint64_t number = NumberIn(bytes);
+  return std::bit_cast<double>(number < kSignBit ? ~number : number ^ kSignBit);
+}
+
+// Programs keep timestamps in scores, and parse them as integers. So those have no exponent.
+std::string FormatScore(double score) {
+  const bool is_integer = std::abs(score) <= 0x1p62 && score == std::trunc(score);
+  return is_integer ? fmt::to_string(static_cast<int64_t>(score)) : fmt::to_string(score);
+}
+
+StreamId StreamId::In(std::string_view bytes) {
+  return {NumberIn(bytes), NumberIn(bytes.substr(kNumberBytes))};
+}
+
+std::string StreamId::Text() const {
+  return fmt::format("{}-{}", ms, sequence);
+}
+
+StreamAttributes StreamAttributes::In(std::string_view bytes) {
+  return {StreamId::In(bytes), StreamId::In(bytes.substr(2 * kNumberBytes)),
+          NumberIn(bytes.substr(4 * kNumberBytes))};
+}
+
+std::string StreamAttributes::Encode() const {
+  return last_id.Key() + max_deleted_id.Key() + NumberKey(entries_added);
+}
+
+}  // namespace kvd::collection

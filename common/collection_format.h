@@ -1,0 +1,114 @@
+// How the Redis port stores a collection as one value, its root. To the rest of kvd that is a value
+// like any other. A root begins with 16 fixed bytes, the mark, and ends with the records of its
+// elements. A record is a key and a value, each as a u32 length and bytes.
+//
+// A hash has nothing between the two. Any other type has `ff ff ff ff`, its type and its format as
+// one byte each, its attributes as a u32 length and bytes, and its number of elements as a u32.
+//
+//   type        attributes        key of a record   value of a record
+//   hash                          field             value
+//   list                                            element
+//   set         seed              MemberKey()
+//   sorted set  seed              MemberKey()       ScoreKey(), and behind all these records:
+//                                 ScoreKey() and the member
+//   stream      StreamAttributes  StreamId::Key()   the records of its fields
+//
+// Each sequence of records is sorted by the bytes of its keys. Numbers in keys and attributes are
+// therefore big-endian.
+//
+// Pure. Threading: no shared state.
+#pragma once
+
+#include <compare>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/status.h"
+
+namespace kvd::collection {
+
+// These numbers are stored.
+enum class Type : uint8_t { kHash = 0, kList = 1, kSet = 2, kSortedSet = 3, kStream = 4 };
+
+// Whether `value` begins with the mark. If not, it is a string.
+[[nodiscard]] bool IsMarked(std::string_view value);
+
+// Judges by the first bytes. nullopt for a string, and for a type that this release does not know.
+[[nodiscard]] std::optional<Type> TypeOf(std::string_view value);
+
+// As Redis calls it: "list", "zset".
+[[nodiscard]] std::string_view NameOf(Type type);
+
+// As TYPE answers: NameOf() its type, "string" or "unknown".
+[[nodiscard]] std::string_view TypeNameOf(std::string_view value);
+
+struct Element {
+  std::string_view key = {};
+  std::string_view value = {};
+};
+
+[[nodiscard]] std::string RecordOf(const Element& element);
+
+// REQUIRES: `record` is well-formed.
+[[nodiscard]] Element ElementOf(std::string_view record);
+
+// Its views point into the value.
+struct Root {
+  Type type = Type::kHash;
+  std::string_view attributes = {};
+  std::vector<std::string_view> records = {};
+  std::vector<std::string_view> records_by_score = {};
+};
+
+// Checks the whole value. An error completes the sentence "the value is no valid collection: ".
+[[nodiscard]] StatusOr<Root> DecodeRoot(std::string_view value);
+
+// What stands before the records.
+[[nodiscard]] std::string EncodeHead(Type type, std::string_view attributes, size_t elements);
+
+// For people, one row for each element: {element} of a list, {member} of a set, {field, value},
+// {member, score} in the order of scores, {id, field, value, ...} of a stream.
+[[nodiscard]] std::vector<std::vector<std::string>> RowsOf(const Root& root);
+
+inline constexpr size_t kNumberBytes = 8;
+[[nodiscard]] std::string NumberKey(uint64_t number);
+
+// The number that `bytes` begins with.
+[[nodiscard]] uint64_t NumberIn(std::string_view bytes);
+
+// NumberKey() of a 52-bit hash of the member, then the member. The hash serves as a cursor, which
+// some clients keep in a double.
+[[nodiscard]] std::string MemberKey(std::string_view member, uint64_t seed);
+
+// A NumberKey() that sorts as scores do. -0 becomes 0. REQUIRES: `score` is not NaN.
+[[nodiscard]] std::string ScoreKey(double score);
+[[nodiscard]] double ScoreIn(std::string_view bytes);
+
+// The fewest digits that give `score` again: "1.5", "1e+100", "-inf".
+[[nodiscard]] std::string FormatScore(double score);
+
+struct StreamId {
+  [[nodiscard]] static StreamId In(std::string_view bytes);
+  [[nodiscard]] std::string Key() const { return NumberKey(ms) + NumberKey(sequence); }
+  [[nodiscard]] std::string Text() const;
+
+  friend auto operator<=>(const StreamId&, const StreamId&) = default;
+
+  uint64_t ms = 0;
+  uint64_t sequence = 0;
+};
+
+struct StreamAttributes {
+  [[nodiscard]] static StreamAttributes In(std::string_view bytes);
+  [[nodiscard]] std::string Encode() const;
+
+  StreamId last_id = {};
+  StreamId max_deleted_id = {};
+  uint64_t entries_added = 0;
+};
+
+}  // namespace kvd::collection
