@@ -71,6 +71,7 @@ Topology FoundTopology(const Uuid& cluster_id, const ClusterTerms& terms,
   topology.cluster_name = terms.name;
   topology.epoch = kFoundingEpoch;
   topology.feature_level = std::ranges::min(cards, {}, &NodeCard::feature_level).feature_level;
+  if (topology.Permits(Feature::kFoundingLevel)) topology.founding_level = topology.feature_level;
   topology.key_tags = topology.Permits(Feature::kKeyTags);
   topology.first_index = terms.first_index;
   topology.desired_replication = terms.replication;

@@ -118,6 +118,9 @@ struct Topology {
   // The feature level that every member supports. Test it with Permits().
   uint32_t feature_level = kFeatureLevel;
 
+  // The feature level at founding, which a recovery keeps. 0 if it lacked Feature::kFoundingLevel.
+  uint32_t founding_level = 0;
+
   // The number of replicas that the cluster file asks for, and the number that the ring has. The
   // ring has fewer if there are too few nodes.
   uint32_t desired_replication = 0;
@@ -158,6 +161,11 @@ struct Topology {
 
   // Whether nodes of this cluster may write, propose and send `feature`: every member can read it.
   [[nodiscard]] bool Permits(Feature feature) const { return Includes(feature_level, feature); }
+
+  // Whether the cluster has never been without `feature`, which is of level 7 or higher.
+  [[nodiscard]] bool WasFoundedWith(Feature feature) const {
+    return Includes(founding_level, feature);
+  }
 
   // Returns `card` as this topology would store it, for comparison with a member's card. Until the
   // cluster permits Feature::kLevelInCards, every stored card has kFirstFeatureLevel.
@@ -203,7 +211,8 @@ struct Topology {
 // Decoding fails with DATA_LOSS for damage or inconsistency, and with FAILED_PRECONDITION for a
 // format or feature level newer than this build. Format 2 is the oldest that is read. Format 3 adds
 // the cards' feature levels, and is written once all members can read it. Format 4 has the same
-// fields, and means that the cluster has key tags. Format 5 adds a nonzero first index.
+// fields, and means that the cluster has key tags. Format 5 adds a nonzero first index. Format 6
+// has any first index, and the founding level.
 [[nodiscard]] std::string EncodeTopology(const Topology& topology);
 [[nodiscard]] StatusOr<Topology> DecodeTopology(std::string_view bytes);
 

@@ -15,7 +15,8 @@
 namespace kvd::topology {
 namespace {
 
-constexpr uint8_t kTopologyFormat = 5;
+constexpr uint8_t kTopologyFormat = 6;
+constexpr uint8_t kFormatWithoutFoundingLevel = 5;
 constexpr uint8_t kFormatWithoutFirstIndex = 4;
 constexpr uint8_t kFormatWithoutTags = 3;
 // The first release's format. Its NodeCards have no feature levels.
@@ -149,6 +150,7 @@ std::optional<Topology> ReadFields(ByteReader& in, uint8_t format) {
   const auto first_index = in.U64();
   if (!first_index) return std::nullopt;
   topology.first_index = *first_index;
+  if (format > kFormatWithoutFoundingLevel) topology.founding_level = in.U32().value_or(0);
   return topology;
 }
 
@@ -197,7 +199,12 @@ bool IsConsistent(const Topology& topology) {
 }
 
 uint8_t FormatOf(const Topology& topology) {
-  if (topology.first_index != 0 && topology.Permits(Feature::kFirstIndex)) return kTopologyFormat;
+  if (topology.founding_level != 0 && topology.Permits(Feature::kFoundingLevel)) {
+    return kTopologyFormat;
+  }
+  if (topology.first_index != 0 && topology.Permits(Feature::kFirstIndex)) {
+    return kFormatWithoutFoundingLevel;
+  }
   if (topology.key_tags && topology.Permits(Feature::kKeyTags)) return kFormatWithoutFirstIndex;
   return topology.Permits(Feature::kLevelInCards) ? kFormatWithoutTags : kFormatWithoutLevels;
 }
@@ -222,6 +229,7 @@ std::string EncodeTopology(const Topology& topology) {
   write_each(topology.jobs, WriteJob);
   out.U32(topology.next_node.value).U64(topology.next_replica.value).U64(topology.next_job.value);
   if (format > kFormatWithoutFirstIndex) out.U64(topology.first_index);
+  if (format > kFormatWithoutFoundingLevel) out.U32(topology.founding_level);
   out.U32(Checksum32(out.bytes()));
   return out.Take();
 }

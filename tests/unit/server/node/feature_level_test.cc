@@ -37,6 +37,7 @@ TEST_F(UpgradeTest, LevelRisesAfterTheLastNodeWasUpgraded) {
   EXPECT_TRUE(IsAtLevel(kFirstFeatureLevel));
   world_.Upgrade(kN3);
   (void)world_.PassUntil([this] { return IsAtLevel(kFeatureLevel); });
+  EXPECT_FALSE(world_.at(kN1).topology()->WasFoundedWith(Feature::kDatabases));
 }
 
 TEST_F(UpgradeTest, NodeThatWentBackIsWaitedFor) {

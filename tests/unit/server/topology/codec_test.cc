@@ -176,10 +176,10 @@ TEST(TopologyCodecTest, FieldsThatAreMissingOrTooManyAreRefused) {
 
 TEST(TopologyCodecTest, NewerFormatIsRefusedNamingBoth) {
   std::string body = BodyOf(Small());
-  body[0] = 6;
+  body[0] = 7;
   const Status status = DecodeTopology(Sealed(body)).status();
   EXPECT_EQ(status.code(), StatusCode::kFailedPrecondition);
-  EXPECT_EQ(Message(status), "topology record has format 6, this kvd reads 5; run a newer kvd");
+  EXPECT_EQ(Message(status), "topology record has format 7, this kvd reads 6; run a newer kvd");
 }
 
 // Its directory may hold anything that this build cannot read.
@@ -244,7 +244,9 @@ TEST(TopologyCodecTest, MemberBelowTheLevelOfItsClusterIsRefused) {
 }
 
 TEST(TopologyCodecTest, KeyTagsHaveAFormatThatEarlierLevelsForbid) {
-  EXPECT_EQ(BodyOf(FoundTopology(UuidOf(0xcc), TermsOf(1), CardsOf(1)))[0], 4);
+  NodeCard card = CardOf(1);
+  card.feature_level = 6;
+  EXPECT_EQ(BodyOf(FoundTopology(UuidOf(0xcc), TermsOf(1), {card}))[0], 4);
   std::string body = BodyOf(SmallAtLevelTwo());
   body[0] = 4;
   EXPECT_EQ(CodeOf(Sealed(body)), StatusCode::kDataLoss);

@@ -258,5 +258,9 @@ TEST_F(SalvageTest, PlannedAgainWhatGoesOnAlreadyGoesOn) {
   EXPECT_EQ(again.topology.epoch, first.topology.epoch);
 }
 
+TEST_F(SalvageTest, TheFoundingLevelIsKept) {
+  EXPECT_TRUE(PlanFor({N(1)}).topology.WasFoundedWith(Feature::kDatabases));
+}
+
 }  // namespace
 }  // namespace kvd::topology
