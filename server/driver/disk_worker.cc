@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "server/driver/reads.h"
+
 namespace kvd::driver {
 namespace {
 
@@ -56,7 +58,7 @@ StatusOr<DiskWorker::Done> DiskWorker::Work(const node::DiskJobs& jobs) {
 
 ReadResult DiskWorker::Read(const node::ReadJob& job) const {
   auto value = machines_.Read(job.partition, job.key);
-  if (value.ok() && *value && job.omit_value) (*value)->value.clear();
+  if (value.ok()) OmitUnwanted(job, *value);
   return {job.ticket, std::move(value)};
 }
 

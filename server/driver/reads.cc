@@ -21,13 +21,21 @@ StatusOr<partition::StateDigest> DigestFor(const storage::Store& store, const no
 
 }  // namespace
 
+void OmitUnwanted(const node::ReadJob& job, std::optional<storage::StoredValue>& found) {
+  if (!found) return;
+  const bool is_cached =
+      job.cached != 0 &&
+      (job.cached == found->version || partition::IsBroken(partition::ReadRule::kAnyCacheCounts));
+  if (job.omit_value || is_cached) std::string().swap(found->value);
+}
+
 std::optional<storage::KnownValue> Peek(const partition::StateMachines& machines,
                                         const node::ReadJob& job) {
   const auto pass = machines.gate().Enter(job.partition);
   if (!pass) return std::nullopt;
   auto found = machines.store().Peek(job.partition, pass->generation, job.key);
   if (!found || !machines.gate().IsValid(job.partition, *pass)) return std::nullopt;
-  if (found->value && job.omit_value) found->value->value.clear();
+  OmitUnwanted(job, found->value);
   return found;
 }
 
@@ -39,7 +47,7 @@ ReadResult LookUp(const partition::StateMachines& machines, const node::ReadJob&
       !partition::IsBroken(partition::ReadRule::kReaderIgnoresGate)) {
     return {job.ticket, MakeStatus(StatusCode::kAborted, "the replica was replaced")};
   }
-  if (value.ok() && *value && job.omit_value) std::string().swap((*value)->value);
+  if (value.ok()) OmitUnwanted(job, *value);
   return {job.ticket, std::move(value)};
 }
 

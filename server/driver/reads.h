@@ -15,6 +15,9 @@ namespace kvd::driver {
 
 using Pass = storage::ReadGate::Pass;
 
+// Frees the value, unless the job asks for it.
+void OmitUnwanted(const node::ReadJob& job, std::optional<storage::StoredValue>& found);
+
 // Reads a key from memory without blocking; nullopt if it is not there.
 [[nodiscard]] std::optional<storage::KnownValue> Peek(const partition::StateMachines& machines,
                                                       const node::ReadJob& job);

@@ -46,8 +46,9 @@ class Authorizer {
     return WhyNot(*rules(), caller, access);
   }
 
- private:
   [[nodiscard]] std::shared_ptr<const security::Rules> rules() const ABSL_LOCKS_EXCLUDED(mu_);
+
+ private:
   [[nodiscard]] std::optional<Refusal> WhyNot(const security::Rules& rules,
                                               const security::Identity& who,
                                               const security::AccessRequest& access) const;

@@ -19,6 +19,13 @@ constexpr Duration kRetryAfter = std::chrono::milliseconds(50);
 }  // namespace
 
 std::optional<Refusal> Gateway::Admit(const Caller& caller, node::Operation& operation) {
+  if (auto refusal = AdmitFromPort(caller, operation)) return refusal;
+  auto refusal = node::RefuseIfOnlyForPort(operation);
+  if (refusal) metrics_.CountRefused(KindOf(operation), refusal->reason);
+  return refusal;
+}
+
+std::optional<Refusal> Gateway::AdmitFromPort(const Caller& caller, node::Operation& operation) {
   if (auto refusal = node::Validate(operation)) {
     metrics_.CountRefused(std::nullopt, refusal->reason);
     return refusal;

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -14,6 +15,7 @@
 #include "absl/synchronization/mutex.h"
 #include "common/refusal.h"
 #include "server/gateway/authorizer.h"
+#include "server/gateway/port_watches.h"
 #include "server/gateway/request_budget.h"
 #include "server/gateway/request_metrics.h"
 #include "server/gateway/response_budget.h"
@@ -31,7 +33,8 @@ class Gateway {
       : runtime_(runtime),
         authorizer_(authorizer),
         request_budget_(max_inflight_bytes),
-        response_budget_(max_inflight_bytes) {}
+        response_budget_(max_inflight_bytes),
+        port_watches_(runtime) {}
 
   // Collects the answers from one iteration of a shard's event loop, to send them together.
   class Batch {
@@ -71,6 +74,10 @@ class Gateway {
   // Returns, and counts, a refusal if the operation is malformed or forbidden; else nullopt.
   [[nodiscard]] std::optional<Refusal> Admit(const Caller& caller, node::Operation& operation);
 
+  // The same for the Redis port, which may also use messages and up to node::kMaxPortItems keys.
+  [[nodiscard]] std::optional<Refusal> AdmitFromPort(const Caller& caller,
+                                                     node::Operation& operation);
+
   // Checks the rights for a request that the protocol serves itself, such as reading the ring.
   [[nodiscard]] std::optional<Refusal> Admit(const Caller& caller,
                                              const security::AccessRequest& access);
@@ -89,8 +96,10 @@ class Gateway {
 
   void SetMaxInflightBytes(uint64_t bytes);
 
+  [[nodiscard]] std::shared_ptr<const security::Rules> rules() const { return authorizer_.rules(); }
   [[nodiscard]] RequestMetrics& metrics() { return metrics_; }
   [[nodiscard]] ResponseBudget& response_budget() { return response_budget_; }
+  [[nodiscard]] PortWatches& port_watches() { return port_watches_; }
 
   [[nodiscard]] bool IsIdle() ABSL_LOCKS_EXCLUDED(mu_);
   void AwaitAnswered() ABSL_LOCKS_EXCLUDED(mu_);
@@ -114,6 +123,7 @@ class Gateway {
   RequestMetrics metrics_;
   RequestBudget request_budget_;
   ResponseBudget response_budget_;
+  PortWatches port_watches_;
   absl::Mutex mu_;
   uint64_t in_flight_ ABSL_GUARDED_BY(mu_) = 0;  // Operations that the node has yet to answer.
 };

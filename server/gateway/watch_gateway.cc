@@ -4,11 +4,14 @@
 #include <iterator>
 #include <utility>
 
+#include "server/node/core/validation.h"
+
 namespace kvd::gateway {
 
 std::optional<Refusal> WatchGateway::WhyNot(const Watch& watch) const {
   if (is_stopped_)
     return Refusal{.reason = Reason::kNodeDraining, .message = "the node is stopping"};
+  if (auto refusal = node::RefuseIfMessage(watch.query.key)) return refusal;
   if (!watch.caller) return std::nullopt;
   static constexpr std::array kNeeds = {config::Permission::kRead};
   const node::WatchQuery& query = watch.query;

@@ -1,7 +1,7 @@
 kvd_module(server/partition
   SOURCES applier.cc command.cc expiry_index.cc key_space.cc load_replica.cc mutate.cc rules.cc
           reads/scan_page.cc reads/scan_read.cc reads/scan_snapshots.cc sessions.cc snapshot.cc snapshot_chunk.cc
-          state_machines.cc transfers.cc watch.cc reads/watch_read.cc
+          patch.cc state_machines.cc transfers.cc watch.cc reads/watch_read.cc
           event_batch.cc history.cc phase.cc phase_applier.cc removals.cc rescue.cc transactions.cc
   DEPS kvd::common kvd::raft kvd::storage
   PRIVATE fmt::fmt)

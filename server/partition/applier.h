@@ -31,8 +31,8 @@ using Checkpoint = std::variant<Mark, Check>;
 
 class Applier {
  public:
-  // A touch changes only a key's expiry time. Its log entry is tiny, but it rewrites the whole
-  // value. Apply() stops early once touches have rewritten this many bytes.
+  // The log entry of a touch or a patch is tiny, but it rewrites the whole value. Apply() stops
+  // early once they have rewritten this many bytes.
   static constexpr uint64_t kEnoughTouchedBytes = uint64_t{4} << 20U;
 
   // `applied`: the partition's record in the store, or a default one if it was never applied.

@@ -174,6 +174,7 @@ class Decoder {
     if (Flag()) write.if_value = String();
     if (Flag()) write.if_exists = Flag();
     KVD_ASSIGN_OR_RETURN(write.if_expiry, UpTo("condition", KeyWrite::IfExpiry::kAfter));
+    if (write.is_patch() && !write.if_version) return Damaged();
     ReadOperand(write);
     return OkStatus();
   }

@@ -31,6 +31,7 @@ class EventBatch {
    public:
     void Add(const EventView& event);
     [[nodiscard]] EventBatch Build() const;
+    [[nodiscard]] uint64_t bytes() const { return packed_.bytes().size(); }
 
    private:
     ByteWriter packed_;

@@ -1,5 +1,4 @@
 #include "server/partition/mutate.h"
-#include "common/check.h"
 
 #include <charconv>
 #include <limits>
@@ -7,6 +6,10 @@
 #include <string>
 #include <string_view>
 #include <utility>
+
+#include "common/check.h"
+#include "server/partition/patch.h"
+#include "server/partition/rules.h"
 
 namespace kvd::partition {
 namespace {
@@ -23,7 +26,8 @@ std::optional<int64_t> ParseNumber(std::string_view text) {
 }
 
 KeySpace::Need NeedOf(const KeyWrite& write) {
-  if (write.if_value || write.traits().computes || write.action == Action::kTouch) {
+  if (write.if_value || write.traits().computes || write.action == Action::kTouch ||
+      write.is_patch()) {
     return KeySpace::Need::kValue;
   }
   const bool may_keep_expiry = write.lifetime.kind == Lifetime::Kind::kKeep ||
@@ -68,7 +72,16 @@ bool ExpiryIs(KeyWrite::IfExpiry condition, UnixMillis end, UnixMillis new_expir
   return false;
 }
 
+bool PatchFits(const KeyWrite& patch, const Before& before) {
+  const auto sizes = SizesOfPatch(patch.value);
+  return before.exists && sizes && sizes->before == before.stored->bytes;
+}
+
 bool ConditionsHold(const KeyWrite& write, const Before& before, UnixMillis time) {
+  if (write.is_patch()) {
+    if (!PatchFits(write, before)) return false;
+    if (IsBroken(TransactionRule::kPatchIgnoresVersion)) return true;
+  }
   if (write.if_version && *write.if_version != before.version()) return false;
   if (write.if_exists && *write.if_exists != before.exists) return false;
   if (!before.exists) return !write.if_value;
@@ -112,6 +125,13 @@ Decision Perform(KeyWrite& write, Before& before, Index index, KeySpace& keys) {
       keys.CountTouched(before.value.size());
       store(std::move(before.value));
       break;
+    case Action::kPatch:
+      // It fits, unless a rescue has lost the key of its intent. That key stays lost.
+      if (auto patched = ApplyPatch(write.value, before.value)) {
+        keys.CountTouched(patched->size());
+        store(*std::move(patched));
+      }
+      break;
     case Action::kCheck:
       break;
     case Action::kExpire:
@@ -153,7 +173,8 @@ StatusOr<std::optional<Decision>> WhyNotWrite(const Mutation& batch, const KeySp
     const KeyWrite& write = batch.writes[item];
     const bool is_touch = write.action == Action::kTouch;
     if (!write.has_condition() && !is_touch && !write.traits().computes) continue;
-    KVD_ASSIGN_OR_RETURN(const Before before, keys.Find(write.key, NeedOf(write)));
+    const auto need = write.is_patch() && !write.if_value ? KeySpace::Need::kHead : NeedOf(write);
+    KVD_ASSIGN_OR_RETURN(const Before before, keys.Find(write.key, need));
     if (!ConditionsHold(write, before, keys.time()) || (is_touch && !before.exists)) {
       return Decision{.kind = Decision::Kind::kMismatch, .item = item, .value = before.version()};
     }
@@ -188,6 +209,11 @@ std::optional<storage::StoredValue> ValueAfter(const KeyWrite& item,
   Before before{.stored = storage::HeadOf(stored), .exists = stored.has_value()};
   storage::StoredValue after{index, item.value, ExpiryAfter(item, before, time)};
   if (is_touch) after.value = std::move(stored->value);
+  if (item.is_patch()) {
+    auto patched = stored ? ApplyPatch(item.value, stored->value) : std::nullopt;
+    if (!patched) return stored;
+    after.value = *std::move(patched);
+  }
   if (item.action == Action::kIncrement) {
     if (stored) before.value = std::move(stored->value);
     const Decision sum = Sum(before, item.by);

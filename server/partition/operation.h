@@ -44,7 +44,7 @@ struct Lifetime {
 struct ActionTraits {
   std::string_view name;
   bool has_value = false;  // The write carries KeyWrite::value.
-  bool may_grow = false;   // The write is refused on a full disk.
+  bool may_grow = false;   // The write is refused on a full disk. A patch is if it grows.
   // Whether the action computes a number from the stored value and, outside of a batch, returns it.
   // Such an action needs read permission, and keeps the key's expiry time.
   bool computes = false;
@@ -59,6 +59,7 @@ inline constexpr std::array kActions = {
     ActionTraits{.name = "touch", .may_grow = true},
     ActionTraits{.name = "check"},
     ActionTraits{.name = "expire"},
+    ActionTraits{.name = "patch", .has_value = true, .feature = Feature::kPatches},
 };
 
 // A write of one key, with its expiry and conditions, as kvd.v1.KeyWrite describes them.
@@ -70,6 +71,7 @@ struct KeyWrite {
     kTouch = 3,
     kCheck = 4,
     kExpire = 5,  // Deletes the key if it has expired. Owners propose this, clients cannot.
+    kPatch = 6,   // A put whose `value` is a patch (patch.h) of the version `if_version`.
   };
   enum class IfExpiry : uint8_t { kAny = 0, kNone = 1, kSet = 2, kBefore = 3, kAfter = 4 };
 
@@ -90,6 +92,7 @@ struct KeyWrite {
 
   [[nodiscard]] const ActionTraits& traits() const { return kActions[static_cast<size_t>(action)]; }
   [[nodiscard]] bool writes() const { return action != Action::kCheck; }
+  [[nodiscard]] bool is_patch() const { return action == Action::kPatch; }
   [[nodiscard]] bool has_condition() const {
     return if_version || if_value || if_exists.has_value() || if_expiry != IfExpiry::kAny;
   }
@@ -106,6 +109,9 @@ struct Mutation {
   // Limits the total size of a batch's keys and values. The same limit applies separately to the
   // stored values whose expiry time the batch changes (kTouch).
   static constexpr uint64_t kMaxBytes = uint64_t{4} << 20U;
+
+  // Limits the total size of the values that a batch or a transaction makes by patches.
+  static constexpr uint64_t kMaxPatchedBytes = uint64_t{64} << 20U;
 
   // An empty batch, which an owner proposes to advance the partition's time.
   Mutation() = default;

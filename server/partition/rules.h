@@ -25,6 +25,7 @@ enum class TransactionRule : uint8_t {
   kReservationNeverBreaks,  // A reserving read does not notice the writes that pass it.
   kReservationNeverLapses,  // The reservation of a dead client stays.
   kCutOmitsIntents,         // A cut lacks the writes that are committed but not finished.
+  kPatchIgnoresVersion,     // A patch is applied to any value of the right size.
 };
 
 enum class ReadRule : uint8_t {
@@ -34,6 +35,7 @@ enum class ReadRule : uint8_t {
   kRemovalsAreGuessed,   // A watcher that catches up is told of the last attempt to delete a key.
   kAsOfIsNow,            // An owner says that it has told all changes up to the present.
   kReaderIgnoresGate,    // A lookup counts although its replica was replaced meanwhile.
+  kAnyCacheCounts,       // A read that names a cached version never gets the value.
 };
 
 enum class DamageRule : uint8_t {

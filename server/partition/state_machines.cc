@@ -13,6 +13,9 @@
 namespace kvd::partition {
 namespace {
 
+// A few small entries with patches can make far more. Watchers then read the events from the disk.
+constexpr uint64_t kMaxAppliedEventBytes = uint64_t{32} << 20U;
+
 // DATA_LOSS if a partition has data but no log, because its votes and last entries are then lost.
 Status CheckLogsExist(std::span<const PartitionId> partitions,
                       std::span<const storage::GroupExtent> extents) {
@@ -52,6 +55,7 @@ Status ApplyAll(std::span<const storage::LogEntry> entries, Applier& applier, st
                                                       is_watched ? &events : nullptr));
     KVD_RETURN_IF_ERROR(store.Write(std::move(batch)));
     entries = entries.subspan(outcomes.size());
+    is_watched = is_watched && events.bytes() <= kMaxAppliedEventBytes;
     if (done.outcomes.empty()) done.outcomes.swap(outcomes);
     std::ranges::move(outcomes, std::back_inserter(done.outcomes));
     done.expired += applier.counts().expired;

@@ -61,7 +61,7 @@ struct Applied {
   uint64_t touched_bytes = 0;
   uint64_t filed = 0;
 
-  // The changes of keys, in order; nullopt unless a job was watched.
+  // The changes of keys, in order; nullopt unless a job was watched, or if they are too large.
   std::optional<EventBatch> events = {};
 
   SharedTransactions transactions = {};  // The open ones afterwards; null if they did not change.

@@ -26,6 +26,14 @@ uint64_t TakeVarint(ByteReader& in) {
   return value;
 }
 
+void TakeView(ByteReader& in, WatchCursor& cursor) {
+  cursor.view = TakeVarint(in);
+  if (cursor.view != 0) return;
+  const auto items = static_cast<uint32_t>(TakeVarint(in));
+  cursor.view = TakeVarint(in);
+  if (cursor.view > cursor.index) cursor.items = items;
+}
+
 }  // namespace
 
 uint64_t WatchPage::bytes() const {
@@ -45,6 +53,10 @@ std::string EncodeCursors(std::span<const WatchCursor> cursors) {
     PutVarint(step << kStepShift | (has_view ? kHasView : 0) | static_cast<uint64_t>(cursor.phase),
               out);
     PutVarint(cursor.index, out);
+    if (has_view && cursor.items != 0) {
+      PutVarint(0, out);
+      PutVarint(cursor.items, out);
+    }
     if (has_view) PutVarint(cursor.view, out);
     if (!cursor.reads_keys()) continue;
     PutVarint(cursor.next.size(), out);
@@ -67,7 +79,7 @@ std::optional<std::vector<WatchCursor>> DecodeCursors(ByteReader& in) {
     WatchCursor cursor{.partition = PartitionId{static_cast<uint32_t>(partition)},
                        .phase = static_cast<WatchCursor::Phase>(head & kPhaseBits),
                        .index = TakeVarint(in)};
-    if ((head & kHasView) != 0) cursor.view = TakeVarint(in);
+    if ((head & kHasView) != 0) TakeView(in, cursor);
     if (cursor.reads_keys()) cursor.next = in.Raw(TakeVarint(in)).value_or("");
     cursors.push_back(std::move(cursor));
   }

@@ -15,6 +15,7 @@
 #include "common/bytes.h"
 #include "common/clock.h"
 #include "common/key_range.h"
+#include "common/reserved_keys.h"
 #include "common/shared_bytes.h"
 #include "common/types.h"
 #include "server/partition/history.h"
@@ -26,8 +27,10 @@ struct WatchQuery {
   bool is_prefix = true;
   bool omit_values = false;
 
+  // Messages match only a query for nothing else.
   [[nodiscard]] bool Matches(std::string_view other) const {
-    return is_prefix ? other.starts_with(key) : other == key;
+    if (!is_prefix) return other == key;
+    return other.starts_with(key) && (!IsMessageKey(other) || IsMessageKey(key));
   }
   [[nodiscard]] KeyRange range() const {
     return is_prefix ? KeyRange::OfPrefix(key) : KeyRange{key, key + '\0'};
@@ -75,6 +78,9 @@ struct WatchCursor {
   std::string next = {};  // Empty: no key was read yet.
   Reign reign = {};       // The reign in which the watcher has seen entry newest().
 
+  // So many writes of the entry behind `index` are reported too. Not 0 only with a `view`.
+  uint32_t items = 0;
+
   [[nodiscard]] bool reads_keys() const {
     return phase == Phase::kState || phase == Phase::kRestart;
   }
@@ -83,7 +89,12 @@ struct WatchCursor {
   friend bool operator==(const WatchCursor&, const WatchCursor&) = default;
 };
 
-// Some events, and the cursors behind them. The events of one log entry are never in two pages.
+// The most bytes of one log entry's events in a page, which has to fit a frame between nodes. Only
+// the Redis port makes entries with more. Their events are read from the disk, in several pages.
+inline constexpr uint64_t kMaxEntryEventBytes = (uint64_t{8} << 20U) + (uint64_t{256} << 10U);
+
+// Some events, and the cursors behind them. The events of one log entry are in one page, unless
+// they exceed kMaxEntryEventBytes.
 struct WatchPage {
   std::vector<WatchEvent> events = {};
   std::vector<WatchCursor> cursors = {};  // In order of partition.
@@ -99,7 +110,8 @@ struct WatchPage {
 
 // Encodes cursors as varints: their number, and for each (partition - previous partition) << 3 |
 // has view << 2 | phase, the index, the view if it has one, and length and bytes of `next` if it
-// reads keys. Clients keep tokens in this format. REQUIRES: `cursors` is in order of partition.
+// reads keys. If it has `items`, a 0 and their number precede the view. Clients keep tokens in this
+// format. REQUIRES: `cursors` is in order of partition.
 [[nodiscard]] std::string EncodeCursors(std::span<const WatchCursor> cursors);
 
 // Reads what one call of EncodeCursors() wrote. nullopt if that is malformed or empty.

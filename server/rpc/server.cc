@@ -248,6 +248,8 @@ void Server::AnswerCalls(std::vector<node::CallAnswer> answers) {
 }
 
 void Server::SendUpdates(std::vector<node::WatchUpdate> updates) {
+  gateway_.port_watches().Divert(updates);
+  if (updates.empty()) return;
   if (loop_.IsCurrent()) return watches_.Deliver(std::move(updates));
   loop_.PostAtOnce(
       [this, updates = std::move(updates)]() mutable { watches_.Deliver(std::move(updates)); });

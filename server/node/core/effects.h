@@ -33,6 +33,7 @@ struct ReadJob {
   std::string key;
   bool omit_value = false;  // Only the version is asked for.
   Instant deadline = Instant::max();
+  Version cached = 0;  // The value of this version is not asked for either.
 };
 
 // Read the log entries that a follower lacks, then call OnFetched().

@@ -36,6 +36,7 @@ struct Get {
   std::string key;
   bool omit_value = false;
   bool stale = false;  // Allows any replica to answer from its possibly outdated state.
+  Version cached = 0;  // If the key has this version, the answer may lack the value.
 
   friend bool operator==(const Get&, const Get&) = default;
 };

@@ -24,6 +24,10 @@ using partition::Attempt;
 // The most items of a batch or a transaction, and the most keys of an atomic read.
 inline constexpr size_t kMaxItems = 1000;
 
+// The same for the Redis port, with Feature::kManyKeys. It leaves room for keys of the port's own
+// beside the 16,000 of a command.
+inline constexpr size_t kMaxPortItems = 16'384;
+
 // The most bytes of values that an atomic read returns.
 inline constexpr uint32_t kMaxReadBytes = uint32_t{4} << 20U;
 
@@ -41,6 +45,7 @@ struct AtomicRead {
   bool omit_values = false;
   bool reserves = false;
   Age reservation = {};  // Of an earlier read. This one keeps it if it reserves, or else ends it.
+  std::vector<Version> cached = {};  // Empty, or for each key as in Get.
 
   friend bool operator==(const AtomicRead&, const AtomicRead&) = default;
 };
@@ -116,7 +121,8 @@ struct Errand {
 
   PartitionId partition;
   Step step;
-  partition::Mutation items = {};  // Of a Prepare. The keys of a Hold, as checks.
+  // Of a Prepare. The keys of a Hold, as checks, with their cached versions as `if_version`.
+  partition::Mutation items = {};
 
   friend bool operator==(const Errand&, const Errand&) = default;
 };

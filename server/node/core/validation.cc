@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include "common/bytes.h"
+#include "common/reserved_keys.h"
+#include "server/partition/patch.h"
 
 namespace kvd::node {
 namespace {
@@ -14,6 +16,10 @@ constexpr uint64_t kMaxConditionBytes = 4096;
 std::optional<Refusal> ValidateAction(const KeyWrite& write, bool in_batch) {
   if (write.action == KeyWrite::Action::kExpire) {
     return BadRequest("action", "the write has no action that this node knows");
+  }
+  if (write.is_patch() &&
+      (write.is_plain || !write.if_version || !partition::SizesOfPatch(write.value))) {
+    return BadRequest("action", "a patch is malformed, or names no version");
   }
   if (write.action != KeyWrite::Action::kCheck) return std::nullopt;
   if (!in_batch) return BadRequest("action", "a check belongs in a batch; use a get instead");
@@ -78,6 +84,44 @@ std::optional<Refusal> Validate(const Operation& operation) {
     return refusal;
   }
   return command->id ? ValidateId(*command->id) : std::nullopt;
+}
+
+size_t CountItems(const Operation& operation) {
+  const auto* read = std::get_if<AtomicRead>(&operation);
+  return read != nullptr ? read->keys.size() : WritesOf(operation).size();
+}
+
+Refusal WrongItemCount(const Operation& operation, size_t most) {
+  const size_t count = CountItems(operation);
+  if (const auto* command = std::get_if<Command>(&operation)) {
+    return BadRequest("items",
+                      fmt::format("a {} has 1 to {} items, this one has {}",
+                                  command->is_transaction ? "transaction" : "batch", most, count));
+  }
+  return BadRequest("keys",
+                    fmt::format("an atomic read has 1 to {} keys, this one has {}", most, count));
+}
+
+std::optional<Refusal> RefuseIfOnlyForPort(const Operation& operation) {
+  if (const auto* get = std::get_if<Get>(&operation)) return RefuseIfMessage(get->key);
+  if (CountItems(operation) > kMaxItems) return WrongItemCount(operation, kMaxItems);
+  if (const auto* read = std::get_if<AtomicRead>(&operation)) {
+    for (const std::string& key : read->keys) {
+      if (auto refusal = RefuseIfMessage(key)) return refusal;
+    }
+  }
+  for (const KeyWrite& write : WritesOf(operation)) {
+    if (auto refusal = RefuseIfMessage(write.key)) return refusal;
+  }
+  return std::nullopt;
+}
+
+std::optional<Refusal> RefuseIfMessage(std::string_view key) {
+  if (!IsMessageKey(key)) return std::nullopt;
+  return BadRequest("key",
+                    fmt::format("keys that begin with {} carry the messages of Redis clients; "
+                                "use another key, or PUBLISH and SUBSCRIBE",
+                                Quoted(kMessagePrefix)));
 }
 
 }  // namespace kvd::node

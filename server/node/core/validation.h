@@ -5,7 +5,9 @@
 // Pure functions.
 #pragma once
 
+#include <cstddef>
 #include <optional>
+#include <string_view>
 
 #include "common/refusal.h"
 #include "server/node/core/operation.h"
@@ -14,5 +16,15 @@ namespace kvd::node {
 
 // Returns nullopt if `operation` is well-formed, else BAD_REQUEST with the kv.proto field name.
 [[nodiscard]] std::optional<Refusal> Validate(const Operation& operation);
+
+// The number of keys of an atomic read, or of the writes of any other operation.
+[[nodiscard]] size_t CountItems(const Operation& operation);
+
+// The refusal of a batch, a transaction or an atomic read that has no item, or more than `most`.
+[[nodiscard]] Refusal WrongItemCount(const Operation& operation, size_t most);
+
+// Refuses what only the Redis port may ask for: more than kMaxItems items, and messages.
+[[nodiscard]] std::optional<Refusal> RefuseIfOnlyForPort(const Operation& operation);
+[[nodiscard]] std::optional<Refusal> RefuseIfMessage(std::string_view key);
 
 }  // namespace kvd::node

@@ -29,6 +29,9 @@ using partition::WatchQuery;
 // it.
 using WatchId = Id<struct WatchIdTag, uint64_t>;
 
+// The watches of the Redis port have the ids from this one on, and a limit of their own.
+inline constexpr WatchId kFirstPortWatch{uint64_t{1} << 63U};
+
 // As kvd.v1.WatchRequest, with defaults applied.
 struct WatchRequest {
   WatchQuery query;

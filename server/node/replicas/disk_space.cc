@@ -5,17 +5,31 @@
 #include <algorithm>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "common/bytes.h"
+#include "server/partition/patch.h"
 
 namespace kvd::node {
 namespace {
 
-// Deletes do not count, because they free space.
-bool NeedsSpace(const Operation& operation) {
-  return std::ranges::any_of(WritesOf(operation),
-                             [](const KeyWrite& write) { return write.traits().may_grow; });
+constexpr size_t kNextToNothing = size_t{64} << 10U;
+
+// Deletes need none, and neither do patches that together do not grow their partition. But the old
+// values stay until a compaction, so large patches need space once no room is left for that.
+bool NeedsSpace(const Operation& operation, const Headroom& headroom) {
+  const bool spans_partitions =
+      std::holds_alternative<Command>(operation) && std::get<Command>(operation).is_transaction;
+  partition::PatchSizes all;
+  for (const KeyWrite& write : WritesOf(operation)) {
+    if (write.traits().may_grow) return true;
+    const auto sizes = write.is_patch() ? partition::SizesOfPatch(write.value) : std::nullopt;
+    if (!sizes) continue;
+    if (spans_partitions && sizes->after > sizes->before) return true;
+    all = {all.before + sizes->before, all.after + sizes->after};
+  }
+  return all.after > all.before || (headroom.takes_up_to == 0U && all.after > kNextToNothing);
 }
 
 Refusal DiskFull(PartitionId partition, const std::string& node, std::string message) {
@@ -61,19 +75,19 @@ bool DiskSpace::OnMeasured(uint64_t used_bytes, const topology::Disk& disk,
 }
 
 bool DiskSpace::LacksSpaceFor(const Request& request) const {
-  return headroom_.full && !request.is_system() && NeedsSpace(request.operation);
+  return headroom_.full && !request.is_system() && NeedsSpace(request.operation, headroom_);
 }
 
 // Owners learn of the free space only with the next heartbeat, and a small disk fills faster than
 // that. The snapshot of an emptied partition is always taken, because it frees space.
 bool DiskSpace::LacksSpaceFor(const SnapshotChunk& chunk) const {
-  constexpr size_t kNextToNothing = size_t{64} << 10U;
   return headroom_.takes_up_to == 0U && chunk.bytes.size() > kNextToNothing &&
          PartitionOf(chunk.group) != topology::kSystemPartition;
 }
 
 std::optional<Refusal> DiskSpace::Refuse(const Request& request, Instant now) const {
-  if (request.is_system() || !NeedsSpace(request.operation)) return std::nullopt;
+  if (!headroom_.full && !spares_) return std::nullopt;
+  if (request.is_system() || !NeedsSpace(request.operation, headroom_)) return std::nullopt;
   const PartitionId partition = request.partition;
   if (headroom_.full) {
     const std::string& self = context_.card.name;
@@ -85,7 +99,6 @@ std::optional<Refusal> DiskSpace::Refuse(const Request& request, Instant now) co
                     self, FormatBytes(disk_.capacity_bytes - disk_.used_bytes),
                     FormatBytes(disk_.capacity_bytes)));
   }
-  if (!spares_) return std::nullopt;
   const LocalReplica& replica = *replicas_->Get(partition);
   const auto is_up = [&](NodeId id) { return !peers_->IsDown(id, now); };
   const auto has_space = [&](NodeId id) { return TakesOf(partition, id) == Takes::kAll; };

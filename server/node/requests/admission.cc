@@ -9,7 +9,10 @@
 #include "common/bytes.h"
 #include "common/key_placement.h"
 #include "common/names.h"
+#include "common/reserved_keys.h"
 #include "server/node/cluster/copy_claim_table.h"
+#include "server/node/core/validation.h"
+#include "server/partition/patch.h"
 
 namespace kvd::node {
 namespace {
@@ -18,7 +21,7 @@ constexpr uint64_t kMaxBatchBytes = partition::Mutation::kMaxBytes;
 
 // What errands may take beyond the limit. A node may hold a transaction and all of its errands at
 // once, and the largest one must not keep its own errands out.
-constexpr uint64_t kRoomForErrands = 2 * (kMaxBatchBytes + kMaxItems * kOverheadPerKey);
+constexpr uint64_t kRoomForErrands = 2 * (kMaxBatchBytes + kMaxPortItems * kOverheadPerKey);
 
 // A commit must not be kept out by those who wait for its reservation, nor keep out its errands.
 uint64_t RoomBeyondLimit(const Operation& operation) {
@@ -43,8 +46,12 @@ std::optional<Refusal> RefuseKey(std::string_view key, const RequestLimits& limi
   return TooLarge(Reason::kKeyTooLarge, "key", key.size(), limits.max_key_bytes);
 }
 
-std::optional<Refusal> RefuseValue(uint64_t bytes, const RequestLimits& limits) {
+std::optional<Refusal> RefuseValue(const KeyWrite& write, const RequestLimits& limits) {
+  const uint64_t bytes = partition::StoredBytesOf(write);
   if (bytes <= limits.max_value_bytes) return std::nullopt;
+  // A collection can still be emptied after the limit was lowered.
+  if (write.is_patch() && bytes <= partition::SizesOfPatch(write.value)->before)
+    return std::nullopt;
   return TooLarge(Reason::kValueTooLarge, "value", bytes, limits.max_value_bytes);
 }
 
@@ -66,13 +73,33 @@ Refusal InDifferentPartitions(std::string_view a, std::string_view b, KeyPlaceme
           advice));
 }
 
+std::optional<Refusal> RefuseTotal(std::string_view field, std::string_view what, uint64_t bytes,
+                                   uint64_t limit) {
+  if (bytes <= limit) return std::nullopt;
+  return BadRequest(field, fmt::format("{} are {}, the limit is {}; use fewer keys at a time", what,
+                                       FormatBytesBeside(bytes, limit), FormatBytes(limit)));
+}
+
+// The limits of the Redis port on a batch, a transaction or an atomic read. The gateway holds other
+// clients to kMaxItems, within which they reach none of these.
+std::optional<Refusal> RefuseItems(const Operation& operation) {
+  const size_t count = CountItems(operation);
+  if (count == 0) return WrongItemCount(operation, kMaxItems);
+  if (count > kMaxPortItems) return WrongItemCount(operation, kMaxPortItems);
+  uint64_t bytes = 0;
+  if (const auto* read = std::get_if<AtomicRead>(&operation)) {
+    for (const std::string& key : read->keys) bytes += key.size();
+    return RefuseTotal("keys", "the keys of the read", bytes, kMaxBatchBytes);
+  }
+  for (const KeyWrite& write : WritesOf(operation)) {
+    if (write.is_patch()) bytes += partition::StoredBytesOf(write);
+  }
+  return RefuseTotal("items", "the changed values", bytes, partition::Mutation::kMaxPatchedBytes);
+}
+
 std::optional<Refusal> RefuseBatch(const Command& command, KeyPlacement placement) {
   const std::vector<KeyWrite>& writes = command.mutation.writes;
   const std::string_view whole = command.is_transaction ? "transaction" : "batch";
-  if (writes.empty() || writes.size() > kMaxItems) {
-    return BadRequest("items", fmt::format("a {} has 1 to {} items, this one has {}", whole,
-                                           kMaxItems, writes.size()));
-  }
   const PartitionId partition = placement.PartitionOf(writes.front().key);
   std::set<std::string_view> distinct;
   uint64_t bytes = 0;
@@ -93,10 +120,6 @@ std::optional<Refusal> RefuseBatch(const Command& command, KeyPlacement placemen
 }
 
 std::optional<Refusal> RefuseRead(const AtomicRead& read, const RequestLimits& limits) {
-  if (read.keys.empty() || read.keys.size() > kMaxItems) {
-    return BadRequest("keys", fmt::format("an atomic read has 1 to {} keys, this one has {}",
-                                          kMaxItems, read.keys.size()));
-  }
   std::set<std::string_view> distinct;
   for (const std::string& key : read.keys) {
     if (auto refusal = RefuseKey(key, limits)) return OfKey(key, *std::move(refusal));
@@ -115,8 +138,9 @@ std::optional<Refusal> RefuseErrand(const Errand& errand, const topology::Topolo
   const auto* prepare = std::get_if<partition::Prepare>(&errand.step);
   const bool has_items = prepare != nullptr || std::holds_alternative<Hold>(errand.step);
   const PartitionId home = prepare != nullptr ? prepare->attempt.home : errand.partition;
-  if (std::max(home, errand.partition).value < topology.partitions() && items.size() <= kMaxItems &&
-      has_items != items.empty() && std::ranges::all_of(items, is_of_partition)) {
+  if (std::max(home, errand.partition).value < topology.partitions() &&
+      items.size() <= kMaxPortItems && has_items != items.empty() &&
+      std::ranges::all_of(items, is_of_partition)) {
     return std::nullopt;
   }
   return BadRequest("errand", "a node sent a malformed step of a transaction; not done");
@@ -139,8 +163,27 @@ Refusal UntilUpgraded(std::string_view name, Feature feature) {
           .metadata = {{"expected", fmt::to_string(static_cast<uint32_t>(feature))}}};
 }
 
+std::optional<Refusal> RefuseTooNewOfPort(const Operation& operation,
+                                          const topology::Topology& topology) {
+  if (!topology.Permits(Feature::kManyKeys) && CountItems(operation) > kMaxItems) {
+    return UntilUpgraded(fmt::format("commands with more than {} keys", kMaxItems),
+                         Feature::kManyKeys);
+  }
+  const auto writes = WritesOf(operation);
+  if (!topology.Permits(Feature::kPatches) && std::ranges::any_of(writes, &KeyWrite::is_patch)) {
+    return UntilUpgraded("patches", Feature::kPatches);
+  }
+  if (!topology.Permits(Feature::kMessages) &&
+      std::ranges::any_of(writes, IsMessageKey, &KeyWrite::key)) {
+    return UntilUpgraded("messages", Feature::kMessages);
+  }
+  return std::nullopt;
+}
+
 std::optional<Refusal> RefuseTooNew(const Operation& operation,
                                     const topology::Topology& topology) {
+  if (topology.feature_level == kFeatureLevel) return std::nullopt;
+  if (auto refusal = RefuseTooNewOfPort(operation, topology)) return refusal;
   const auto* asked = std::get_if<Administer>(&operation);
   if (asked != nullptr && asked->is_of_copies() && !topology.Permits(Feature::kCopyClaims)) {
     return UntilUpgraded("claims of copies", Feature::kCopyClaims);
@@ -296,17 +339,21 @@ std::optional<Refusal> Admission::RefuseSizes(const Operation& operation) const 
   if (const auto* get = std::get_if<Get>(&operation)) return RefuseKey(get->key, limits_);
   const auto* command = std::get_if<Command>(&operation);
   if (command == nullptr) {
-    if (const auto* read = std::get_if<AtomicRead>(&operation)) return RefuseRead(*read, limits_);
+    if (const auto* read = std::get_if<AtomicRead>(&operation)) {
+      if (auto refusal = RefuseRead(*read, limits_)) return refusal;
+      return RefuseItems(operation);
+    }
     const auto* errand = std::get_if<Errand>(&operation);
     return errand != nullptr ? RefuseErrand(*errand, *context_.topology) : std::nullopt;
   }
   const partition::Mutation& mutation = command->mutation;
   for (const KeyWrite& write : mutation.writes) {
     auto refusal = RefuseKey(write.key, limits_);
-    if (!refusal) refusal = RefuseValue(write.value.size(), limits_);
+    if (!refusal) refusal = RefuseValue(write, limits_);
     if (refusal) return command->is_transaction ? OfKey(write.key, *std::move(refusal)) : refusal;
   }
   if (!mutation.is_batch) return std::nullopt;
+  if (auto refusal = RefuseItems(operation)) return refusal;
   return RefuseBatch(*command, context_.topology->key_placement());
 }
 

@@ -133,7 +133,8 @@ void GetExecutor::ReadHere(Ticket ticket) {
     if (const auto* lock = open.LockOn(get.key)) request.awaited_home = lock->attempt.home;
     if (open.WriterOf(get.key) != nullptr) request.stale_by.reset();
   }
-  effects_.reads.push_back({ticket, request.partition, get.key, get.omit_value, request.deadline});
+  effects_.reads.push_back(
+      {ticket, request.partition, get.key, get.omit_value, request.deadline, get.cached});
   requests_.Move(ticket, Stage::kReading, context_.now);
 }
 

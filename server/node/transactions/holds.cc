@@ -67,7 +67,8 @@ void Holds::ReadOn() {
     if (goes_on) {
       const Ticket read{std::exchange(next_read_, next_read_ + shard_.context.shard.count)};
       shard_.effects.reads.push_back({read, request.partition, keys[reading.asked].key,
-                                      HoldOf(request).omit_values, request.deadline});
+                                      HoldOf(request).omit_values, request.deadline,
+                                      keys[reading.asked].if_version.value_or(0)});
       reads_.emplace(read, std::pair(ticket, reading.asked++));
       ++reading.in_flight;
     }

@@ -38,6 +38,12 @@ Refusal NoCut() {
           .retry_after = Pauses::kCutEvery};
 }
 
+KeyWrite ItemToHold(const AtomicRead& read, size_t i) {
+  KeyWrite item{.key = read.keys[i], .action = KeyWrite::Action::kCheck};
+  if (i < read.cached.size() && read.cached[i] != 0) item.if_version = read.cached[i];
+  return item;
+}
+
 }  // namespace
 
 void MomentReader::Execute(Ticket ticket, Request& request) {
@@ -89,9 +95,7 @@ void MomentReader::HoldAll(Ticket ticket, Gathering& gathering) {
     if (read != nullptr) {
       errand.step = Hold{gathering.age, read->omit_values, part.max_bytes,
                          gathering.parts.size() == 1, gathering.reserves};
-      for (const size_t i : part.keys) {
-        errand.items.writes.push_back({.key = read->keys[i], .action = KeyWrite::Action::kCheck});
-      }
+      for (const size_t i : part.keys) errand.items.writes.push_back(ItemToHold(*read, i));
     }
     Send(ticket, gathering, std::move(errand));
   }

@@ -13,6 +13,7 @@
 #include "absl/strings/string_view.h"
 #include "common/check.h"
 #include "common/lookup_map.h"
+#include "common/reserved_keys.h"
 #include "server/node/core/request_table.h"
 #include "server/node/core/watch.h"
 
@@ -44,9 +45,10 @@ class QueryIndex {
       for (const Ticket poll : found->second) visit(poll);
     };
     if (!keys_.empty()) visit_all(keys_, key.size());
+    const size_t shortest = IsMessageKey(key) ? kMessagePrefix.size() : 0;
     for (const auto& [length, count] : lengths_) {
       if (length > key.size()) return;
-      visit_all(prefixes_, length);
+      if (length >= shortest) visit_all(prefixes_, length);
     }
   }
 

@@ -30,10 +30,12 @@ bool AddEvents(const EventBatch& batch, const WatchPoll& poll, WatchCursor& curs
                         .value = poll.query.omit_values ? SharedBytes() : batch.ValueOf(*event),
                         .expires_at = event->expires_at});
       after += events.back().bytes();
-    }
-    if (after > bytes && (poll.catch_up ? bytes >= poll.max_bytes : after > poll.max_bytes)) {
+      const bool is_full = poll.catch_up ? bytes >= poll.max_bytes : after > poll.max_bytes;
+      const bool fits_no_page = after - bytes > partition::kMaxEntryEventBytes;
+      if (!is_full && !fits_no_page) continue;
       events.resize(before);
       cursor.index = entry - 1;
+      if (fits_no_page) cursor.view = entry;  // The next poll reads it from the disk, in pieces.
       return false;
     }
     bytes = after;

@@ -22,13 +22,14 @@ Refusal Busy(const Context& context, std::string message) {
 
 }  // namespace
 
-std::optional<Refusal> Watches::RefuseOneMore() const {
+std::optional<Refusal> Watches::RefuseOneMore(WatchId id) const {
   const RequestLimits& limits = admission_.limits();
   const std::string& self = context_.card.name;
-  if (watches_.size() >= limits.max_watches) {
+  const size_t open = id >= kFirstPortWatch ? port_watches_ : watches_.size() - port_watches_;
+  if (open >= limits.max_watches) {
     return Busy(context_, fmt::format("{} has {} watches open (limits.max_watches); ask another "
                                       "node, or watch one prefix instead of many keys",
-                                      self, watches_.size()));
+                                      self, open));
   }
   // The polls of closed watches count until they are answered.
   if (polls_.bytes() <= limits.max_inflight_bytes) return std::nullopt;
@@ -45,11 +46,12 @@ void Watches::Open(WatchId id, const WatchRequest& request) {
   if (auto refusal = admission_.Refuse(request)) return refuse(*std::move(refusal));
   auto cursors = FirstCursors(request, *context_.topology);
   if (auto* refusal = std::get_if<Refusal>(&cursors)) return refuse(std::move(*refusal));
-  if (auto refusal = RefuseOneMore()) return refuse(*std::move(refusal));
+  if (auto refusal = RefuseOneMore(id)) return refuse(*std::move(refusal));
   const uint32_t shards = context_.shard.count;
   Watcher watcher(FirstLanes(id, request, std::get<0>(std::move(cursors)), shards),
                   TokenHead(request.query, *context_.topology), shards);
   Watch& watch = watches_[id] = {std::move(watcher), request.progress, context_.now};
+  if (id >= kFirstPortWatch) ++port_watches_;
   SetTimer(id, watch, context_.now);
   MarkReady(id, watch);
 }
@@ -67,6 +69,7 @@ void Watches::OnSent(WatchId id) {
 void Watches::Close(WatchId id) {
   const auto closed = watches_.extract(id);
   if (!closed) return;
+  if (id >= kFirstPortWatch) --port_watches_;
   unread_ -= closed.mapped().unread;
   timers_.erase({closed.mapped().timer, id});
 }

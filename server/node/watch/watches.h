@@ -68,7 +68,7 @@ class Watches {
     [[nodiscard]] Instant DueAfter(Instant from) const { return Coarse(from + progress, progress); }
   };
 
-  [[nodiscard]] std::optional<Refusal> RefuseOneMore() const;
+  [[nodiscard]] std::optional<Refusal> RefuseOneMore(WatchId id) const;
   [[nodiscard]] Watch* FindOpen(WatchId id);
   void MarkReady(WatchId id, Watch& watch);
   void Serve(WatchId id, Watch& watch);
@@ -86,6 +86,7 @@ class Watches {
   const Admission& admission_;
   SharedPolls polls_;
   LookupMap<WatchId, Watch> watches_;
+  size_t port_watches_ = 0;     // How many of them are the Redis port's.
   std::vector<WatchId> ready_;  // Watches that may be able to take events.
   std::deque<WatchId> held_;    // Watches with a large page, for which the budget has no room.
   Instant end_unread_at_ = Instant::max();

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/hash.h"
+#include "common/reserved_keys.h"
 #include "server/partition/mutate.h"
 #include "server/partition/rules.h"
 #include "server/partition/transactions.h"
@@ -112,7 +113,7 @@ class PageReader {
     uint64_t patience = kEntriesPerSeek * indexed.size();
     const auto visit = [&](const storage::IndexEntry& entry) -> StatusOr<bool> {
       const IndexView::Partition* of = FindPartition(view, entry);
-      if (of == nullptr) return --patience > 0;
+      if (of == nullptr || IsMessageKey(entry.key)) return --patience > 0;
       KVD_ASSIGN_OR_RETURN(auto value, view.reader->Get(entry, cache));
       if (!value) return --patience > 0;
       const storage::RangeRecord record = storage::RangeRecordOf(entry.key, *value);
@@ -134,7 +135,7 @@ class PageReader {
     for (const auto& [vote, intent] : open.list().intents) {
       if (std::ranges::count(query_.snapshot->committed, vote) == 0) continue;
       for (const KeyWrite& item : intent->items) {
-        if (item.writes() && query_.range.Contains(item.key)) {
+        if (item.writes() && query_.range.Contains(item.key) && !IsMessageKey(item.key)) {
           KVD_RETURN_IF_ERROR(AddCommitted(item, cut));
         }
       }
@@ -168,6 +169,7 @@ class PageReader {
   void NoteWriters(const ScanSource& source) {
     if (!source.heeds_locks) return;
     open_.ForEachWriterIn(Wanted(), [&](std::string_view key, const Intent& intent) {
+      if (IsMessageKey(key)) return;
       const bool is_new = intent.vote > source.applied;
       if (!is_new || !IsBroken(TransactionRule::kScanSkipsNewIntents)) NoteLocked(key);
     });
@@ -189,6 +191,7 @@ class PageReader {
   void Take(const ScanSource& source, UnixMillis time, const storage::RangeRecord& record,
             std::string* value = nullptr) {
     ++read_.records;
+    if (IsMessageKey(record.key)) return;
     const UnixMillis end = record.head->expires_at;
     const bool is_past = storage::HasExpired(end, time);
     if (is_past && open_.LockOn(record.key) == nullptr) return;

@@ -1,6 +1,6 @@
 // Reads one page of a scan from the partitions of a store. A key is left out if it has expired
 // according to its partition's time, which is the latest timestamp applied from the log, unless
-// a transaction has locked it.
+// a transaction has locked it. Messages (common/reserved_keys.h) are always left out.
 //
 // A page with few entries for each partition takes its keys from the key index, and looks up their
 // values. Longer pages, and partitions with locks or without an index, are read one partition after

@@ -56,6 +56,7 @@ class EventPage {
          .expires_at = record.head->expires_at});
   }
 
+  [[nodiscard]] uint64_t bytes() const { return bytes_; }
   [[nodiscard]] const WatchQuery& query() const { return query_; }
   [[nodiscard]] std::vector<WatchEvent>& events() { return events_; }
 
@@ -113,6 +114,7 @@ class CursorReader {
       KVD_RETURN_IF_ERROR(entries.status());
       for (const storage::LogEntry& entry : *entries) {
         KVD_RETURN_IF_ERROR(ReadEntry(entry));
+        if (cursor_.items != 0) return OkStatus();
         cursor_.index = entry.index;
         if (!page_.MayGoOn()) return OkStatus();
       }
@@ -125,14 +127,21 @@ class CursorReader {
     return OkStatus();
   }
 
+  // Sets `cursor_.items` if the page has no room for the rest of the entry.
   Status ReadEntry(const storage::LogEntry& entry) {
+    const uint32_t reported = std::exchange(cursor_.items, 0);
     if (entry.kind != storage::EntryKind::kCommand || entry.payload.empty()) return OkStatus();
     KVD_ASSIGN_OR_RETURN(const Command command, DecodeCommand(entry.payload));
-    for (const KeyWrite& write : command.mutation.writes) {
+    const uint64_t most_bytes = page_.bytes() + kMaxEntryEventBytes;
+    for (uint32_t item = reported; item < command.mutation.writes.size(); ++item) {
+      const KeyWrite& write = command.mutation.writes[item];
       const bool is_known = !cursor_.reads_keys() || write.key < cursor_.next;
-      if (is_known && page_.query().Matches(write.key)) {
-        KVD_RETURN_IF_ERROR(ReadWrite(command, write, entry.index));
-      }
+      if (!is_known || !page_.query().Matches(write.key)) continue;
+      KVD_RETURN_IF_ERROR(ReadWrite(command, write, entry.index));
+      if (page_.bytes() <= most_bytes) continue;
+      page_.events().pop_back();
+      cursor_.items = item;
+      break;
     }
     return OkStatus();
   }
@@ -191,7 +200,8 @@ class CursorReader {
         stopped = record.key;
         return false;
       }
-      if (record.head && !storage::HasExpired(record.head->expires_at, applied_.time)) {
+      if (record.head && page_.query().Matches(record.key) &&
+          !storage::HasExpired(record.head->expires_at, applied_.time)) {
         page_.AddPut(cursor_.partition, record);
       }
       return true;

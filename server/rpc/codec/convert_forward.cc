@@ -25,6 +25,7 @@ std::optional<node::Operation> ReadOperation(peer_pb::Forward& in) {
   if (in.has_scan()) return ReadScan(in.scan());
   if (in.has_watch()) return ReadWatch(in.watch());
   if (in.has_errand()) return ReadErrand(PartitionId{in.partition()}, *in.mutable_errand());
+  if (in.has_patching()) return ReadPatching(in.patching());
   if (!in.has_request()) return ReadReleased(in);
   if (in.request().has_scan() || in.request().has_read()) return std::nullopt;  // Only their parts.
   Asked asked = FromProto(*in.mutable_request());
@@ -46,9 +47,17 @@ struct WriteOperation {
   void operator()(node::Scan&) const { KVD_UNREACHABLE("only the parts of a scan are forwarded"); }
   void operator()(node::AtomicRead&) const { KVD_UNREACHABLE("only its errands are forwarded"); }
   void operator()(node::Cut&) const { KVD_UNREACHABLE("only its errands are forwarded"); }
+  void operator()(node::Get& get) const {
+    out.set_cached_version(get.cached);
+    WriteRequest(get);
+  }
+  void operator()(node::Command& command) const {
+    if (!HasPatch(command.mutation)) return WriteRequest(command);
+    WritePatching(std::move(command), *out.mutable_patching());
+  }
 
   template <typename OfClients>
-  void operator()(OfClients& asked) const {
+  void WriteRequest(OfClients& asked) const {
     if (as_released) return WriteReleased(std::move(asked), out);
     Write(std::move(asked), *out.mutable_request());
   }
@@ -152,6 +161,7 @@ std::optional<node::Forward> Read(peer_pb::Forward& in) {
   if (!operation) return std::nullopt;
   auto* command = std::get_if<node::Command>(&*operation);
   if (command != nullptr && command->id) command->purpose.who = in.asker();
+  if (auto* get = std::get_if<node::Get>(&*operation)) get->cached = in.cached_version();
   return node::Forward{.id = in.id(),
                        .remaining = FromMilliseconds(in.remaining_ms()),
                        .partition = PartitionId{in.partition()},

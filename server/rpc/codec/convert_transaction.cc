@@ -1,6 +1,8 @@
 #include "server/rpc/codec/convert_transaction.h"
 
+#include <algorithm>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <variant>
 
@@ -38,12 +40,25 @@ void WriteField(const node::Grant& in, ErrandProto::Grant* out) {
   out->set_number(in.number);
 }
 
-std::optional<node::Errand> ReadPrepare(PartitionId partition, ErrandProto::Prepare& in) {
-  Asked batch = FromProto(*in.mutable_items());
-  auto* operation = std::get_if<node::Operation>(&batch);
+std::optional<node::Command> ValidCommandIn(Asked asked) {
+  auto* operation = std::get_if<node::Operation>(&asked);
   if (operation == nullptr || node::Validate(*operation)) return std::nullopt;
+  return std::get<node::Command>(std::move(*operation));
+}
+
+// Takes only what a request may have.
+std::optional<node::Command> DecodePatching(std::string_view bytes) {
+  auto command = partition::DecodeCommand(bytes);
+  if (!command.ok() || !HasPatch(command->mutation)) return std::nullopt;
+  return ValidCommandIn(node::Command{.id = command->id, .mutation = std::move(command->mutation)});
+}
+
+std::optional<node::Errand> ReadPrepare(PartitionId partition, ErrandProto::Prepare& in) {
+  auto batch = in.command().empty() ? ValidCommandIn(FromProto(*in.mutable_items()))
+                                    : DecodePatching(in.command());
+  if (!batch || !batch->mutation.is_batch) return std::nullopt;
   return node::Errand{partition, partition::Prepare{ReadField(in.attempt()), ReadField(in.age())},
-                      std::move(std::get<node::Command>(*operation).mutation)};
+                      std::move(batch->mutation)};
 }
 
 node::Errand ReadHold(PartitionId partition, ErrandProto::Hold& in) {
@@ -52,6 +67,10 @@ node::Errand ReadHold(PartitionId partition, ErrandProto::Hold& in) {
   for (std::string& key : *in.mutable_keys()) {
     errand.items.writes.push_back(
         {.key = std::move(key), .action = node::KeyWrite::Action::kCheck});
+  }
+  for (int i = 0; i < std::min(in.keys_size(), in.cached_versions_size()); ++i) {
+    const Version cached = in.cached_versions(i);
+    if (cached != 0) errand.items.writes[static_cast<size_t>(i)].if_version = cached;
   }
   return errand;
 }
@@ -63,6 +82,10 @@ struct StepWriter {
   void operator()(const partition::Prepare& in) const {
     WriteField(in.attempt, out.mutable_prepare()->mutable_attempt());
     WriteField(in.age, out.mutable_prepare()->mutable_age());
+    if (HasPatch(items)) {
+      return out.mutable_prepare()->set_command(
+          partition::EncodeCommand({.mutation = std::move(items)}));
+    }
     WriteItems(items, *out.mutable_prepare()->mutable_items()->mutable_items());
   }
   void operator()(const partition::Finish& in) const {
@@ -77,7 +100,11 @@ struct StepWriter {
   void operator()(const node::Hold& in) const {
     ErrandProto::Hold& hold = *out.mutable_hold();
     WriteField(in.age, hold.mutable_age());
-    for (node::KeyWrite& item : items.writes) hold.add_keys(std::move(item.key));
+    const bool has_cached = std::ranges::any_of(items.writes, &node::KeyWrite::has_condition);
+    for (node::KeyWrite& item : items.writes) {
+      hold.add_keys(std::move(item.key));
+      if (has_cached) hold.add_cached_versions(item.if_version.value_or(0));
+    }
     hold.set_omit_values(in.omit_values);
     hold.set_max_bytes(in.max_bytes);
     hold.set_is_alone(in.is_alone);
@@ -167,6 +194,24 @@ void ToProto(node::Answer answer, pb::CutResponse& out) {
   for (std::string& token : std::get<node::CutTokens>(answer.result).tokens) {
     out.add_tokens(std::move(token));
   }
+}
+
+bool HasPatch(const partition::Mutation& mutation) {
+  return std::ranges::any_of(mutation.writes, &node::KeyWrite::is_patch);
+}
+
+std::optional<node::Command> ReadPatching(const peer_pb::Forward::Patching& in) {
+  auto command = DecodePatching(in.command());
+  if (!command || !command->mutation.is_batch) return command;
+  command->is_transaction = in.is_transaction();
+  command->reservation = ReadField(in.reservation());
+  return command;
+}
+
+void WritePatching(node::Command in, peer_pb::Forward::Patching& out) {
+  out.set_command(partition::EncodeCommand({.id = in.id, .mutation = std::move(in.mutation)}));
+  out.set_is_transaction(in.is_transaction);
+  if (in.reservation.stamp != 0) WriteField(in.reservation, out.mutable_reservation());
 }
 
 std::optional<node::Errand> ReadErrand(PartitionId partition, ErrandProto& in) {

@@ -14,6 +14,12 @@ namespace kvd::rpc {
 // What clients know a reservation by. Empty if `age` is unset.
 [[nodiscard]] std::string ReservationToken(const node::Age& age);
 
+// The protocol of clients has no patches, so a write with one travels in the format of the log.
+// ReadPatching() returns nullopt if `in` is malformed.
+[[nodiscard]] bool HasPatch(const partition::Mutation& mutation);
+[[nodiscard]] std::optional<node::Command> ReadPatching(const peer_pb::Forward::Patching& in);
+void WritePatching(node::Command in, peer_pb::Forward::Patching& out);
+
 // nullopt if `in` is malformed. Keys and values are moved out of `in`.
 [[nodiscard]] std::optional<node::Errand> ReadErrand(PartitionId partition, peer_pb::Errand& in);
 void WriteErrand(node::Errand in, peer_pb::Errand& out);

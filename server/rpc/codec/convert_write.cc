@@ -74,6 +74,8 @@ void WriteAction(KeyWrite& in, pb::KeyWrite& out) {
       return;
     case KeyWrite::Action::kExpire:
       KVD_UNREACHABLE("only an owner lets keys expire, so that is never forwarded");
+    case KeyWrite::Action::kPatch:
+      KVD_UNREACHABLE("a patch travels in the format of the log");
   }
 }
 

@@ -14,4 +14,5 @@ kvd_test(node_test
           transactions/commit_test.cc transactions/cut_test.cc transactions/locks_test.cc
           transactions/errand_reply_test.cc transactions/read_test.cc transactions/yield_test.cc
           transactions/increment_test.cc transactions/reservation_test.cc
+          transactions/port_test.cc
   DEPS kvd::driver kvd::node kvd::partition kvd::storage kvd::topology kvd_memory_storage)

@@ -481,5 +481,54 @@ TEST(WatchUpgradeTest, EveryOwnerLogsAReignWhenTheLevelRises) {
   (void)world.PassUntil([&] { return count_reigns() == 16; }, 9s);
 }
 
+TEST_F(WatchTest, OnlyAWatchOfMessagesSeesThem) {
+  const std::string prefix(kMessagePrefix);
+  Set(prefix + "1", "a");
+  WatchClient messages = Open(prefix);
+  EXPECT_THAT(messages.Read(), ElementsAre("~" + prefix + "1=a"));
+  WatchClient all = Open("");
+  EXPECT_THAT(all.Read(), IsEmpty());
+  Set(prefix + "2", "b");
+  EXPECT_THAT(messages.Read(), ElementsAre(prefix + "2=b"));
+  EXPECT_THAT(all.Read(), IsEmpty());
+}
+
+TEST_F(WatchTest, TheEventsOfLargePatchesComeInPiecesAndOnceFromEveryToken) {
+  const std::string value(1U << 20U, 'v');
+  Mutation patches;
+  std::vector<std::string> expected;
+  for (int i = 0; i < 10; ++i) {
+    const std::string key = fmt::format("{{t}}{}", i);
+    const CallId put = world_.Put(other_, key, value);
+    world_.Await(put);
+    patches.writes.push_back(PatchOf(key, world_.VersionOf(put), value.size(), 1, "p"));
+    expected.push_back("~" + key + "=pvvvvvvv");
+  }
+  WatchClient watch = Open("{t}");
+  (void)watch.Read();
+  Write(patches);
+  std::vector<std::string> first;
+  ASSERT_TRUE(watch.ReadOnce(first));
+  EXPECT_EQ(first, std::vector(expected.begin(), expected.begin() + 8));
+  EXPECT_THAT(Open("{t}", watch.last->token).Read(), ElementsAre(expected[8], expected[9]));
+  EXPECT_THAT(watch.Read(), ElementsAre(expected[8], expected[9]));
+  Set("{t}0", "small");
+  EXPECT_THAT(watch.Read(), ElementsAre("{t}0=small"));
+}
+
+TEST_F(WatchTest, ThePortHasItsOwnLimitOfWatches) {
+  world_.at(other_).SetLimits({.max_watches = 1});
+  const auto opens = [this](WatchId id) {
+    world_.at(other_).OnWatch(id, {.query = {"{t}"}}, world_.now());
+    world_.Settle();
+    return !world_.TakeUpdates(other_, id).at(0).end;
+  };
+  EXPECT_TRUE(opens(kFirstPortWatch));
+  EXPECT_FALSE(opens(WatchId{kFirstPortWatch.value + 1}));
+  EXPECT_TRUE(opens(WatchId{1}));
+  world_.at(other_).OnWatchClosed(kFirstPortWatch, world_.now());
+  EXPECT_TRUE(opens(WatchId{kFirstPortWatch.value + 2}));
+}
+
 }  // namespace
 }  // namespace kvd::node

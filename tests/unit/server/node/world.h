@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/bytes.h"
 #include "server/node/node.h"
 #include "server/node/replicas/replicas.h"
 #include "server/partition/state_machines.h"
@@ -40,6 +41,17 @@ using partition::Put;
 // What a read of `value` shows.
 [[nodiscard]] inline std::string FoundAt(const std::string& value, Version version) {
   return Show(Found{.value = value, .version = version});
+}
+
+// A patch that replaces the first `erased` of the `size` bytes of a version.
+[[nodiscard]] inline KeyWrite PatchOf(const std::string& key, Version version, size_t size,
+                                      uint32_t erased, std::string_view inserted) {
+  return {
+      .key = key,
+      .action = KeyWrite::Action::kPatch,
+      .value =
+          ByteWriter().Integers(static_cast<uint32_t>(size), 0U, erased).String(inserted).Take(),
+      .if_version = version};
 }
 
 class World {

@@ -136,11 +136,11 @@ TEST_F(WritesTest, BatchWithOneKeyTwiceIsRefused) {
             "BAD_REQUEST: key \"" + Key(0) + "\" is twice in the batch");
 }
 
-TEST_F(WritesTest, BatchHasOneToAThousandItems) {
+TEST_F(WritesTest, BatchWithoutItemsOrWithTooManyIsRefused) {
   EXPECT_EQ(world_.OutcomeOf(Write({})),
             "BAD_REQUEST: a batch has 1 to 1000 items, this one has 0");
-  EXPECT_EQ(world_.OutcomeOf(Write(std::vector<KeyWrite>(1001, PutItem(Key(0), "a")))),
-            "BAD_REQUEST: a batch has 1 to 1000 items, this one has 1001");
+  EXPECT_EQ(world_.OutcomeOf(Write(std::vector<KeyWrite>(kMaxPortItems + 1, PutItem(Key(0), "a")))),
+            "BAD_REQUEST: a batch has 1 to 16384 items, this one has 16385");
 }
 
 TEST_F(WritesTest, BatchOfFourMebibytesIsTheLargest) {

@@ -6,6 +6,7 @@
 
 #include <limits>
 
+#include "server/partition/patch.h"
 #include "server/rpc/codec/convert.h"
 #include "tests/support/mutations.h"
 #include "tests/support/proto_text.h"
@@ -311,6 +312,32 @@ TEST(ConvertForwardTest, EmptyKeysAreWellFormed) {
   for (const bool as_released : {false, true}) {
     EXPECT_TRUE(FromProto(OnWire(node::Get{.key = ""}, as_released)));
   }
+}
+
+TEST(ConvertForwardTest, PatchesAndCachedVersionsComeBack) {
+  const node::KeyWrite patch{.key = "a",
+                             .action = node::KeyWrite::Action::kPatch,
+                             .value = partition::MakePatch("dog", "frog"),
+                             .if_version = 4};
+  const node::KeyWrite held{.key = "b", .action = node::KeyWrite::Action::kCheck};
+  const node::KeyWrite cached{.key = "c", .action = held.action, .if_version = 5};
+  const partition::Mutation items(std::vector{patch, cached});
+  for (const node::Operation& operation : std::vector<node::Operation>{
+           node::Get{.key = "a", .cached = 9},
+           node::Command{
+               .id = node::RequestId{1, 3, 2, 4}, .mutation = patch, .purpose = {.who = 5}},
+           node::Command{.mutation = items, .is_transaction = true, .reservation = {6, 7}},
+           node::Errand{PartitionId{7}, partition::Prepare{}, items},
+           node::Errand{PartitionId{7}, node::Hold{},
+                        partition::Mutation(std::vector{held, cached})}}) {
+    EXPECT_EQ(FromProto(OnWire(operation)).value().forwards.at(0).operation, operation);
+  }
+}
+
+TEST(ConvertForwardTest, AMalformedPatchDropsTheFrame) {
+  const node::KeyWrite patch{
+      .key = "a", .action = node::KeyWrite::Action::kPatch, .value = "x", .if_version = 4};
+  EXPECT_FALSE(FromProto(OnWire(node::Command{.mutation = patch})));
 }
 
 }  // namespace

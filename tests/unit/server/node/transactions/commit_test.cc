@@ -122,9 +122,9 @@ TEST_F(CommitTest, TooManyKeysOrBytesAndAKeyTwiceAreRefused) {
               HasSubstr("key \"" + a_ + "\" is twice in the transaction"));
   std::vector<KeyWrite> many;
   std::vector<KeyWrite> large;
-  for (int i = 0; i <= 1000; ++i) many.push_back(Set(std::to_string(i), ""));
+  for (size_t i = 0; i <= kMaxPortItems; ++i) many.push_back(Set(std::to_string(i), ""));
   for (int i = 0; i < 5; ++i) large.push_back(Set(std::to_string(i), std::string(1'000'000, 'v')));
-  EXPECT_THAT(world_.InTime(Transact(many)), HasSubstr("1 to 1000 items, this one has 1001"));
+  EXPECT_THAT(world_.InTime(Transact(many)), HasSubstr("1 to 16384 items, this one has 16385"));
   EXPECT_THAT(world_.InTime(Transact(large)), HasSubstr("the limit is 4 MiB"));
   EXPECT_THAT(world_.InTime(Transact({Set(a_, ""), Set(b_, std::string(2U << 20U, 'v'))})),
               StartsWith("VALUE_TOO_LARGE: key \"" + b_ + "\""));

@@ -49,6 +49,13 @@ TEST_F(CutTest, ACutHasAllOfACommittedTransactionAndNothingLater) {
   EXPECT_EQ(ValueIn(cut, participant_), "new");
 }
 
+TEST_F(CutTest, ACutHasTheValueThatACommittedPatchWillMake) {
+  const Version version = world_.VersionOf(world_.Put(kN2, b_, "dog"));
+  Lose<partition::Finish, Ask>();
+  ExpectWritten(Transact({Set(a_, "new"), PatchOf(b_, version, 3, 1, "fr")}));
+  EXPECT_EQ(ValueIn(TakeCut(), participant_), "frog");
+}
+
 TEST_F(CutTest, ACutHasNothingOfAnUndecidedTransactionAndDoesNotWaitForIt) {
   ExpectWritten(SetBoth("old"));
   Lose<partition::Prepare>();

@@ -1,0 +1,164 @@
+// What only the Redis port asks of a node: patches, cached reads, many keys and messages.
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "common/reserved_keys.h"
+#include "server/node/core/validation.h"
+#include "tests/unit/server/node/transactions/transacting.h"
+
+namespace kvd::node {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::HasSubstr;
+using ::testing::StartsWith;
+
+class ForPortTest : public Transacting {
+ protected:
+  static constexpr size_t kLargest = 1U << 20U;
+
+  Version Store(const std::string& key, const std::string& value) {
+    const CallId call = world_.Put(kN3, key, value);
+    ExpectWritten(call);
+    return world_.VersionOf(call);
+  }
+  std::string Do(const Operation& operation) { return world_.InTime(world_.Call(kN3, operation)); }
+  std::string Write(const KeyWrite& write) { return Do(Command{.mutation = write}); }
+
+  void FillDisks(const Headroom& headroom = {.full = true}) {
+    for (const NodeId node : world_.nodes()) world_.SetHeadroom(node, headroom);
+    world_.Pass(1s);
+  }
+
+  static AtomicRead ReadOfMany(size_t count) {
+    AtomicRead read;
+    for (size_t i = 0; i < count; ++i) read.keys.push_back(std::to_string(i));
+    return read;
+  }
+
+  const std::string message_ = std::string(kMessagePrefix) + "1";
+};
+
+TEST_F(ForPortTest, ARepeatedTransactionPatchesOnce) {
+  const std::vector items = {PatchOf(a_, Store(a_, "cat"), 3, 1, "fl"),
+                             PatchOf(b_, Store(b_, "dog"), 3, 1, "")};
+  for (int i = 0; i < 2; ++i) ExpectWritten(Transact(items, RequestId{.client = 7, .sequence = 1}));
+  EXPECT_EQ(world_.InTime(ReadBoth()), "values flat og");
+}
+
+TEST_F(ForPortTest, APatchOfAnotherVersionOrSizeFailsWithTheConditions) {
+  const Version version = Store(b_, "dog");
+  for (const KeyWrite& patch :
+       {PatchOf(b_, version + 1, 3, 1, "f"), PatchOf(b_, version, 4, 1, "f"),
+        PatchOf(world_.KeyOf(kN2, 1), 0, 0, 0, "f")}) {
+    EXPECT_THAT(Write(patch), StartsWith("mismatch"));
+    EXPECT_THAT(world_.InTime(Transact({Set(a_, "cat"), patch})), StartsWith("mismatch"));
+  }
+  EXPECT_EQ(world_.InTime(ReadBoth()), "values - dog");
+}
+
+TEST_F(ForPortTest, LimitsApplyToTheValuesThatPatchesMake) {
+  EXPECT_THAT(Write(PatchOf(a_, 1, kLargest, 0, "x")), StartsWith("VALUE_TOO_LARGE"));
+  std::vector<KeyWrite> items;
+  for (const std::string& key : ReadOfMany(65).keys)
+    items.push_back(PatchOf(key, 1, kLargest, 1, "x"));
+  EXPECT_THAT(world_.InTime(Transact(items)), HasSubstr("65 MiB, the limit is 64 MiB"));
+}
+
+TEST_F(ForPortTest, AValueAboveALoweredLimitCanShrink) {
+  const Version version = Store(a_, "longer");
+  for (const NodeId node : world_.nodes()) world_.at(node).SetLimits({.max_value_bytes = 3});
+  EXPECT_THAT(Write(PatchOf(a_, version, 6, 1, "")), StartsWith("written"));
+}
+
+TEST_F(ForPortTest, OnFullDisksOnlyPatchesThatDoNotGrowTheirPartitionPass) {
+  const std::string beside_a = world_.KeyIn(home_, 5);
+  const KeyWrite push = PatchOf(a_, Store(a_, "a"), 1, 0, "x");
+  const KeyWrite pop_beside = PatchOf(beside_a, Store(beside_a, "xc"), 2, 1, "");
+  const KeyWrite pop_elsewhere = PatchOf(b_, Store(b_, "xb"), 2, 1, "");
+  FillDisks();
+  EXPECT_THAT(Write(push), StartsWith("DISK_FULL"));
+  EXPECT_THAT(world_.InTime(Transact({push, pop_elsewhere})), StartsWith("DISK_FULL"));
+  ExpectWritten(Transact({push, pop_beside, pop_elsewhere}));
+  EXPECT_EQ(world_.InTime(ReadBoth()), "values xa b");
+}
+
+TEST_F(ForPortTest, ALargeValueIsNotRewrittenWithoutRoomForACompaction) {
+  FillDisks({.full = true, .takes_up_to = 0});
+  EXPECT_THAT(Write(PatchOf(a_, 1, kLargest, 1, "")), StartsWith("DISK_FULL"));
+}
+
+TEST_F(ForPortTest, AReadGetsOnlyTheValuesThatDifferFromItsCache) {
+  const Version old = Store(a_, "old");
+  const Version a = Store(a_, "new");
+  const Version b = Store(b_, "same");
+  EXPECT_EQ(Do(Get{.key = a_, .cached = old}), FoundAt("new", a));
+  EXPECT_EQ(Do(Get{.key = a_, .cached = a}), FoundAt("", a));
+  EXPECT_EQ(Do(AtomicRead{.keys = {b_, a_}, .cached = {b, old}}), "values  new");
+}
+
+TEST_F(ForPortTest, SixteenThousandKeysAreWrittenAndReadAtOnce) {
+  const AtomicRead read = ReadOfMany(kMaxPortItems);
+  std::vector<KeyWrite> items;
+  std::string expected = "values";
+  for (const std::string& key : read.keys) {
+    items.push_back(Set(key, key));
+    expected += " " + key;
+  }
+  ExpectWritten(Transact(items));
+  EXPECT_TRUE(Do(read) == expected);
+}
+
+TEST_F(ForPortTest, TheKeysOfAReadFitAFrame) {
+  AtomicRead read = ReadOfMany(1025);
+  for (std::string& key : read.keys) key.resize(4096);
+  EXPECT_THAT(Do(read), HasSubstr("the limit is 4 MiB"));
+}
+
+TEST_F(ForPortTest, OtherClientsGetAThousandKeysAndNoMessages) {
+  const auto why_not = [](const Operation& operation) {
+    return RefuseIfOnlyForPort(operation).value_or(Refusal()).message;
+  };
+  EXPECT_EQ(why_not(ReadOfMany(1000)), "");
+  EXPECT_EQ(why_not(Get{KeyInDatabase(1, "k")}), "");
+  EXPECT_EQ(why_not(ReadOfMany(1001)), "an atomic read has 1 to 1000 keys, this one has 1001");
+  EXPECT_EQ(why_not(Command{.mutation = Mutation(std::vector(1001, Set(a_, "")))}),
+            "a batch has 1 to 1000 items, this one has 1001");
+  EXPECT_THAT(why_not(Get{message_}), HasSubstr("PUBLISH"));
+  EXPECT_THAT(why_not(AtomicRead{{a_, message_}}), HasSubstr("PUBLISH"));
+  EXPECT_THAT(why_not(Command{.mutation = Set(message_, "")}), HasSubstr("PUBLISH"));
+}
+
+TEST_F(ForPortTest, ScansCountsAndBackupsSkipMessages) {
+  Store(message_, "m");
+  Store("{messages}", "data");
+  const PartitionId partition = world_.PartitionOfKey(message_);
+  for (const ScanRequest& request :
+       std::vector<ScanRequest>{{},
+                                {.limit = 5},
+                                {.want = ScanWant::kCount, .partition = partition},
+                                {.partition = partition, .snapshot = ScanSnapshot{}}}) {
+    const CallId call = world_.Call(kN3, std::get<Scan>(MakeScan(request)));
+    world_.Await(call);
+    const auto& page = std::get<ScanPage>(world_.ResultOf(call));
+    EXPECT_EQ(page.entries.size() + page.count, 1U);
+  }
+}
+
+TEST_F(ForPortTest, AHalfUpgradedClusterRefusesWhatIsNew) {
+  World old({.old_nodes = 1});
+  const auto ask = [&](const Operation& operation) { return old.InTime(old.Call(kN1, operation)); };
+  EXPECT_THAT(ask(Command{.mutation = PatchOf(a_, 1, 1, 1, "")}),
+              StartsWith("NODE_TOO_OLD: patches"));
+  EXPECT_THAT(ask(Command{.mutation = Set(message_, "")}), StartsWith("NODE_TOO_OLD: messages"));
+  EXPECT_THAT(ask(ReadOfMany(1001)), StartsWith("NODE_TOO_OLD: commands with more than 1000 keys"));
+}
+
+}  // namespace
+}  // namespace kvd::node
