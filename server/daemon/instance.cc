@@ -241,22 +241,13 @@ resp::Settings Instance::RespSettings() const {
 std::optional<ExitError> Instance::OpenRespPort(const MaybeCertificates& certificates) {
   const auto& at = setup_.node.resp_listen;
   if (!at) return std::nullopt;
-  const auto log_dropped = [this](const std::string& host, const std::string& why) {
-    server_->refusals().Tell(
-        "resp " + host + why.substr(0, why.find_first_of("0123456789")),
-        {LogLevel::kWarn, "resp", "a connection was closed: " + why, {{"from", host}}});
-  };
-  const auto log_wrong_database = [this](const std::string& host) {
-    server_->refusals().Tell("resp database " + host,
-                             {LogLevel::kWarn,
-                              "resp",
-                              "a client asked for a database that does not exist; set database 0 "
-                              "in its configuration, because it uses that one",
-                              {{"from", host}}});
+  const auto log = [this](const std::string& same, LogLine line) {
+    server_->refusals().Tell("resp " + same, std::move(line));
   };
   auto opened = resp::Port::Open(
       *at,
       {.settings = RespSettings(),
+       .advertised = setup_.node.resp_advertise,
        .certificates = certificates,
        .asks_clients = credentials_->asks_clients(),
        .seed = SystemRandom().Next(),
@@ -264,8 +255,7 @@ std::optional<ExitError> Instance::OpenRespPort(const MaybeCertificates& certifi
            [] {
              return rpc::ConnectionsWithin(rpc::FilesAllowed(), rpc::Refusals::Port::kClients) / 4;
            },
-       .on_dropped = log_dropped,
-       .on_wrong_database = log_wrong_database},
+       .log = log},
       server_->gateway(), *runtime_);
   if (!opened.ok()) return ExitError{kPortInUse, "resp_listen: " + Message(opened.status())};
   resp_ = *std::move(opened);

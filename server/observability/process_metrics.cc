@@ -12,6 +12,8 @@
 #include <system_error>
 #include <vector>
 
+#include "server/observability/metrics_page.h"
+
 namespace kvd::observability {
 namespace {
 
@@ -62,6 +64,15 @@ void AddDescriptors(MetricsPage& page) {
 }
 
 }  // namespace
+
+ProcessUsage ReadProcessUsage() {
+  const auto stat = ReadStat();
+  if (!stat) return {};
+  const auto ticks = static_cast<double>(sysconf(_SC_CLK_TCK));
+  return {.resident_bytes = static_cast<uint64_t>(stat->at(kResidentPages)) * sysconf(_SC_PAGESIZE),
+          .user_seconds = stat->at(kUserTime) / ticks,
+          .system_seconds = stat->at(kSystemTime) / ticks};
+}
 
 void AddProcessMetrics(MetricsPage& page) {
   AddDescriptors(page);

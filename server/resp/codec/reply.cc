@@ -4,6 +4,8 @@
 
 #include <string_view>
 
+#include "common/collection_format.h"
+
 namespace kvd::resp {
 namespace {
 
@@ -38,17 +40,29 @@ void AppendLine(char type, std::string_view line, std::string& out) {
   out += "\r\n";
 }
 
-void AppendItems(const Reply& reply, Protocol protocol, std::string& out) {
-  const Reply::Kind kind = protocol == Protocol::kResp3 ? reply.kind : Reply::Kind::kArray;
-  const int64_t count = std::ssize(reply.items) / (kind == Reply::Kind::kArray ? 1 : 2);
-  AppendHead(kind == Reply::Kind::kMap ? '%' : '*', count, out);
+void AppendBlob(char type, std::string_view bytes, std::string& out) {
+  AppendHead(type, std::ssize(bytes), out);
+  out.append(bytes).append("\r\n");
+}
+
+void AppendItems(char type, const Reply& reply, Protocol protocol, std::string& out) {
+  AppendHead(type, std::ssize(reply.items) / (type == '%' ? 2 : 1), out);
+  for (const Reply& item : reply.items) Encode(item, protocol, out);
+}
+
+void AppendPairs(const Reply& reply, Protocol protocol, std::string& out) {
+  AppendHead('*', std::ssize(reply.items) / 2, out);
   for (size_t i = 0; i < reply.items.size(); ++i) {
-    if (kind == Reply::Kind::kPairs && i % 2 == 0) AppendHead('*', 2, out);
+    if (i % 2 == 0) AppendHead('*', 2, out);
     Encode(reply.items[i], protocol, out);
   }
 }
 
 }  // namespace
+
+Reply Reply::Double(double number) {
+  return {.kind = Kind::kDouble, .text = collection::FormatScore(number)};
+}
 
 Reply ErrorOf(const Refusal& refusal) {
   return Reply::Error(fmt::format("{} {} ({})", CodeOf(refusal.reason), refusal.message,
@@ -83,13 +97,32 @@ void Encode(const Reply& reply, Protocol protocol, std::string& out) {
     case Kind::kInteger:
       return AppendHead(':', reply.number, out);
     case Kind::kBulk:
-      AppendHead('$', std::ssize(reply.text), out);
-      out.append(reply.text).append("\r\n");
-      return;
+      return AppendBlob('$', reply.text, out);
     case Kind::kArray:
+      return AppendItems('*', reply, protocol, out);
     case Kind::kMap:
+      return AppendItems(is_resp3 ? '%' : '*', reply, protocol, out);
     case Kind::kPairs:
-      return AppendItems(reply, protocol, out);
+      return is_resp3 ? AppendPairs(reply, protocol, out) : AppendItems('*', reply, protocol, out);
+    case Kind::kNestedMap:
+      return is_resp3 ? AppendItems('%', reply, protocol, out) : AppendPairs(reply, protocol, out);
+    case Kind::kSet:
+      return AppendItems(is_resp3 ? '~' : '*', reply, protocol, out);
+    case Kind::kPush:
+      return AppendItems(is_resp3 ? '>' : '*', reply, protocol, out);
+    case Kind::kDouble:
+      return is_resp3 ? AppendLine(',', reply.text, out) : AppendBlob('$', reply.text, out);
+    case Kind::kBoolean:
+      if (!is_resp3) return AppendHead(':', reply.number, out);
+      return AppendLine('#', reply.number != 0 ? "t" : "f", out);
+    case Kind::kBigNumber:
+      return is_resp3 ? AppendLine('(', reply.text, out) : AppendBlob('$', reply.text, out);
+    case Kind::kVerbatim:
+      if (is_resp3) return AppendBlob('=', reply.text, out);
+      return AppendBlob('$', std::string_view(reply.text).substr(4), out);
+    case Kind::kSeveral:
+      for (const Reply& item : reply.items) Encode(item, protocol, out);
+      return;
   }
 }
 

@@ -24,7 +24,15 @@ struct Reply {
     kBulk,
     kArray,
     kMap,
-    kPairs
+    kPairs,
+    kSet,
+    kPush,
+    kDouble,     // `text` has its digits.
+    kBoolean,    // `number` is 0 or 1.
+    kBigNumber,  // `text` has its digits.
+    kVerbatim,   // `text` begins with its format, as "txt:".
+    kNestedMap,  // A map for which RESP2 has an array of pairs.
+    kSeveral,    // Not one reply, but each of `items`.
   };
 
   static Reply Null() { return {}; }
@@ -51,6 +59,25 @@ struct Reply {
 
   // Like a map whose keys may repeat. RESP3 has an array for each pair.
   static Reply Pairs() { return {.kind = Kind::kPairs}; }
+
+  // RESP2 has arrays, strings and integers for these.
+  static Reply Set(std::vector<Reply> items = {}) {
+    return {.kind = Kind::kSet, .items = std::move(items)};
+  }
+  static Reply Push(std::vector<Reply> items) {
+    return {.kind = Kind::kPush, .items = std::move(items)};
+  }
+  static Reply Double(double number);
+  static Reply Boolean(bool is_true) { return {.kind = Kind::kBoolean, .number = is_true ? 1 : 0}; }
+
+  // An array. Unlike a list in braces, this does not copy the items.
+  template <typename... Items>
+  static Reply Tuple(Items... items) {
+    Reply tuple = Array();
+    tuple.items.reserve(sizeof...(items));
+    (tuple.items.push_back(std::move(items)), ...);
+    return tuple;
+  }
 
   [[nodiscard]] bool is_error() const { return kind == Kind::kError; }
 

@@ -37,6 +37,22 @@ std::optional<long double> ToFloat(std::string_view word) {
   return number;
 }
 
+std::optional<double> ToDouble(std::string_view word) {
+  if (word.empty() || absl::ascii_isspace(word.front())) return std::nullopt;
+  errno = 0;
+  const auto number = ToLenientDouble(word);
+  if (number && errno == ERANGE && (*number == 0 || std::isinf(*number))) return std::nullopt;
+  return number;
+}
+
+std::optional<double> ToLenientDouble(std::string_view word) {
+  const std::string text(word);
+  char* stopped = nullptr;
+  const double number = std::strtod(text.c_str(), &stopped);
+  if (stopped != text.c_str() + text.size() || std::isnan(number)) return std::nullopt;
+  return number;
+}
+
 std::string FormatFloat(long double number) {
   std::string text = fmt::format("{:.17f}", number);
   text.erase(text.find_last_not_of('0') + 1);

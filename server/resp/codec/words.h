@@ -25,6 +25,12 @@ using Words = std::vector<std::string>;
 // Accepts infinity, but neither NaN nor spaces.
 [[nodiscard]] std::optional<long double> ToFloat(std::string_view word);
 
+// Like ToFloat(), for a score.
+[[nodiscard]] std::optional<double> ToDouble(std::string_view word);
+
+// Also accepts leading spaces, an overflow as infinity, and an empty word as 0.
+[[nodiscard]] std::optional<double> ToLenientDouble(std::string_view word);
+
 // Without an exponent, and with up to 17 digits behind the point.
 [[nodiscard]] std::string FormatFloat(long double number);
 

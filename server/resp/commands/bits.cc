@@ -32,18 +32,14 @@ std::optional<size_t> ToOffset(std::string_view word) {
   return *offset;
 }
 
-Reply BadOffset() {
-  return Reply::Error("ERR bit offset is not an integer or out of range");
-}
-
 Reply GetBit(const Words& words, Workspace& keys) {
   const auto bit = ToOffset(words[2]);
-  return bit ? Reply::Integer(IsSet(BitsOf(words[1], keys), *bit)) : BadOffset();
+  return bit ? Reply::Integer(IsSet(BitsOf(words[1], keys), *bit)) : BadBitOffset();
 }
 
 Reply SetBit(const Words& words, Workspace& keys) {
   const auto bit = ToOffset(words[2]);
-  if (!bit) return BadOffset();
+  if (!bit) return BadBitOffset();
   if (words[3] != "0" && words[3] != "1") {
     return Reply::Error("ERR bit is not an integer or out of range");
   }

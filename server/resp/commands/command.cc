@@ -6,6 +6,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/ascii.h"
 #include "server/resp/commands/errors.h"
+#include "server/resp/commands/key_names.h"
 
 namespace kvd::resp {
 namespace {
@@ -18,40 +19,59 @@ std::optional<Reply> RefuseKeyCount(const Words& words, int first) {
   return Reply::Error("ERR Number of keys can't be greater than number of args");
 }
 
+std::vector<std::string_view> KeysAt(const KeyPlaces& places, const Words& words) {
+  const auto [first, last, step, are_counted] = places;
+  int64_t end = (last < 0 ? std::ssize(words) : 0) + last + 1;
+  if (are_counted) end = first + *ToInteger(words[first - 1]);
+  std::vector<std::string_view> keys;
+  for (int64_t at = first; first != 0 && at < end; at += step) keys.emplace_back(words[at]);
+  return keys;
+}
+
 }  // namespace
 
-std::variant<Call, Reply> Call::Make(const Command& command, Words words) {
+std::variant<Call, Reply> Call::Make(const Command& command, Words words, uint32_t database) {
   const KeyPlaces& places = command.keys;
   if (!FitsArity(words, command.arity) || (std::ssize(words) - places.first) % places.step != 0) {
     return WrongArity(command.name);
   }
-  if (places.are_counted) {
+  if (places.are_counted && command.keys_of == nullptr) {
     if (auto error = RefuseKeyCount(words, places.first)) return *std::move(error);
   }
-  return Call(command, std::move(words));
+  Call call(command, std::move(words), database);
+  for (std::string_view& key : call.keys) {
+    if (IsReservedName(database, key)) return ReservedName(key);
+    if (IsStoredAsItIs(database, key)) continue;
+    call.prefixed_.reserve(call.keys.size());  // So that they never move.
+    key = call.prefixed_.emplace_back(StoredName(database, key));
+  }
+  return call;
 }
 
-Call::Call(const Command& of, Words with)
+Call::Call(const Command& of, Words with, uint32_t in)
     : command(&of),
       words(std::move(with)),
-      flags(of.flags_of != nullptr ? of.flags_of(words) : of.flags) {
-  const auto [first, last, step, are_counted] = of.keys;
-  int64_t end = last < 0 ? std::ssize(words) : last + 1;
-  if (are_counted) end = first + *ToInteger(words[first - 1]);
-  for (int64_t at = first; first != 0 && at < end; at += step) keys.emplace_back(words[at]);
-}
+      keys(of.keys_of != nullptr ? of.keys_of(words) : KeysAt(of.keys, words)),
+      flags(of.flags_of != nullptr ? of.flags_of(words) : of.flags),
+      database(in) {}
 
 Reply Call::Run(Workspace& workspace) const {
-  return workspace.Attempt(
-      keys, [&] { return std::get<Command::OnKeys>(command->run)(words, workspace); });
+  workspace.Select(database);
+  return workspace.Attempt({command->name, flags}, keys, [&] {
+    return std::get<Command::OnKeys>(command->run)(words, workspace);
+  });
 }
 
 std::span<const Command> AllCommands() {
   static const auto& kAll = *[] {
     auto* all = new std::vector<Command>;
     for (const auto part :
-         {StringCommands(), NumberCommands(), BitCommands(), KeyCommands(), ExpiryCommands(),
-          HashCommands(), ScriptCommands(), WalkCommands(), ServerCommands(), DialogueCommands()}) {
+         {StringCommands(),      NumberCommands(),     BitCommands(),         KeyCommands(),
+          ExpiryCommands(),      HashCommands(),       BitFieldCommands(),    MemberCommands(),
+          ListCommands(),        PopCommands(),        SetCommands(),         SortedSetCommands(),
+          SortedRangeCommands(), SetAlgebraCommands(), StreamWriteCommands(), StreamReadCommands(),
+          SortCommands(),        ScriptCommands(),     WalkCommands(),        ServerCommands(),
+          InfoCommands(),        PubSubCommands(),     DialogueCommands()}) {
       all->insert(all->end(), part.begin(), part.end());
     }
     return all;

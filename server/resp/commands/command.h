@@ -7,17 +7,21 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <variant>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
 #include "server/resp/codec/reply.h"
 #include "server/resp/codec/words.h"
+#include "server/resp/commands/flags.h"
 #include "server/resp/commands/workspace.h"
 
 namespace kvd::resp {
 
-// Which words are keys: every `step`th from `first` to `last`, where -1 is the last word.
+// Which words are keys: every `step`th from `first` to `last`, which counts from the end if
+// it is negative.
 struct KeyPlaces {
   int first = 0;  // 0: there are none.
   int last = 0;
@@ -30,38 +34,18 @@ inline constexpr KeyPlaces kTwoKeys = {1, 2};
 inline constexpr KeyPlaces kAllKeys = {1, -1};
 inline constexpr KeyPlaces kDeclaredKeys = {.first = 3, .are_counted = true};
 
-using Flags = uint32_t;
-enum Flag : Flags {
-  kReadsHeads = 1U << 0U,  // Its keys are read before it runs. A head is all but the value.
-  kReads = 1U << 1U,       // Its keys are read with their values.
-  kWrites = 1U << 2U,
-  kNoAuth = 1U << 3U,       // A client may send it before it has authenticated.
-  kNoMulti = 1U << 4U,      // MULTI refuses it.
-  kNoScript = 1U << 5U,     // A script may not call it.
-  kBarrier = 1U << 6U,      // It waits for a connection's earlier tasks, and later ones for it.
-  kCountsKeys = 1U << 7U,   // It treats each key by itself and answers with a count, as DEL does.
-  kAdds = 1U << 8U,         // The key's owner can run it as an increment.
-  kSubtracts = 1U << 9U,    // The same, with a negative step.
-  kScripting = 1U << 10U,   // It needs the right to use scripts.
-  kRunsScript = 1U << 11U,  // Its first argument is a script.
-  kSelects = 1U << 12U,     // Its first argument is the database that the client wants.
-  kFlushes = 1U << 13U,     // It is refused after a refused SELECT.
-  kUnwatches = 1U << 14U,   // Outside of MULTI, it ends all watching.
-  kWalks = 1U << 15U,       // It scans the cluster.
-};
-inline constexpr Flags kOverwrites = kWrites;
-inline constexpr Flags kWritesByHeads = kReadsHeads | kWrites;
-inline constexpr Flags kRewrites = kReads | kWrites;
-
 class Dialogue;
 class Walk;
 struct ServerContext;
 struct Task;
 
+using Respond = absl::AnyInvocable<void(Reply)>;
+
 struct Command {
   using OnKeys = Reply (*)(const Words&, Workspace&);  // Alone, in MULTI or in a script.
   using OnAllKeys = void (Walk::*)(const Words&);      // Needs kWalks, kBarrier and kNoScript.
   using OnServer = Reply (*)(const Words&, const ServerContext&);  // Needs kNoMulti and kNoScript.
+  using InTurn = void (*)(const Words&, const ServerContext&, Respond);  // Needs kRunsInTurn.
   using OnDialogue = Task (Dialogue::*)(Words&);  // At once, also in MULTI. Needs kNoScript.
 
   [[nodiscard]] bool has(Flags any) const { return (flags & any) != 0; }
@@ -70,14 +54,19 @@ struct Command {
   int arity = 0;          // The number of words, with the name. Negative: at least so many.
   KeyPlaces keys;
   Flags flags = 0;
-  std::variant<OnKeys, OnAllKeys, OnServer, OnDialogue> run;
+  std::variant<OnKeys, OnAllKeys, OnServer, InTurn, OnDialogue> run;
   Flags (*flags_of)(const Words&) = nullptr;  // If set, it gives the flags of a call.
+
+  // If set, it gives the keys of a call, as views of its words. These fit the arity, but may be
+  // malformed otherwise.
+  std::vector<std::string_view> (*keys_of)(const Words&) = nullptr;
 };
 
 // A command with words that fit its arity.
 struct Call {
-  // An error if the number of words or keys is wrong.
-  [[nodiscard]] static std::variant<Call, Reply> Make(const Command& command, Words words);
+  // An error if the number of words or keys is wrong, or a key has a reserved name.
+  [[nodiscard]] static std::variant<Call, Reply> Make(const Command& command, Words words,
+                                                      uint32_t database);
 
   // REQUIRES: the command runs OnKeys.
   [[nodiscard]] Reply Run(Workspace& workspace) const;
@@ -88,11 +77,14 @@ struct Call {
 
   const Command* command;
   Words words;
-  std::vector<std::string_view> keys;  // They point into `words`.
+  std::vector<std::string_view> keys;  // Their stored names, which stay valid if the call is moved.
   Flags flags;
+  uint32_t database;
 
  private:
-  Call(const Command& of, Words with);
+  Call(const Command& of, Words with, uint32_t in);
+
+  std::vector<std::string> prefixed_;  // The stored names that differ from their words.
 };
 
 [[nodiscard]] std::span<const Command> AllCommands();
@@ -110,9 +102,22 @@ struct Call {
 [[nodiscard]] std::span<const Command> KeyCommands();
 [[nodiscard]] std::span<const Command> ExpiryCommands();
 [[nodiscard]] std::span<const Command> HashCommands();
+[[nodiscard]] std::span<const Command> BitFieldCommands();
+[[nodiscard]] std::span<const Command> MemberCommands();
+[[nodiscard]] std::span<const Command> ListCommands();
+[[nodiscard]] std::span<const Command> PopCommands();
+[[nodiscard]] std::span<const Command> SetCommands();
+[[nodiscard]] std::span<const Command> SortedSetCommands();
+[[nodiscard]] std::span<const Command> SortedRangeCommands();
+[[nodiscard]] std::span<const Command> SetAlgebraCommands();
+[[nodiscard]] std::span<const Command> StreamWriteCommands();
+[[nodiscard]] std::span<const Command> StreamReadCommands();
+[[nodiscard]] std::span<const Command> SortCommands();
 [[nodiscard]] std::span<const Command> ScriptCommands();
 [[nodiscard]] std::span<const Command> WalkCommands();
 [[nodiscard]] std::span<const Command> ServerCommands();
+[[nodiscard]] std::span<const Command> InfoCommands();
+[[nodiscard]] std::span<const Command> PubSubCommands();
 [[nodiscard]] std::span<const Command> DialogueCommands();
 
 }  // namespace kvd::resp

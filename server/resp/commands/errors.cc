@@ -13,24 +13,8 @@ namespace kvd::resp {
 namespace {
 
 // What kvd lacks, and its commands between spaces.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 9> kLacking = {{
-    {"lists",
-     " blmove blmpop blpop brpop brpoplpush lindex linsert llen lmove lmpop lpop lpos lpush lpushx "
-     "lrange lrem lset ltrim rpop rpoplpush rpush rpushx sort sort_ro "},
-    {"sets",
-     " sadd scard sdiff sdiffstore sinter sintercard sinterstore sismember smembers smismember "
-     "smove spop srandmember srem sscan sunion sunionstore "},
-    {"sorted sets",
-     " bzmpop bzpopmax bzpopmin zadd zcard zcount zdiff zdiffstore zincrby zinter zintercard "
-     "zinterstore zlexcount zmpop zmscore zpopmax zpopmin zrandmember zrange zrangebylex "
-     "zrangebyscore zrangestore zrank zrem zremrangebylex zremrangebyrank zremrangebyscore "
-     "zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion zunionstore "},
-    {"streams",
-     " xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup "
-     "xrevrange xtrim "},
-    {"pub/sub",
-     " psubscribe publish pubsub punsubscribe spublish ssubscribe subscribe sunsubscribe "
-     "unsubscribe "},
+constexpr std::array<std::pair<std::string_view, std::string_view>, 5> kLacking = {{
+    {"consumer groups", " xack xautoclaim xclaim xgroup xpending xreadgroup "},
     {"geospatial indexes", " geoadd geodist geohash geopos georadius geosearch geosearchstore "},
     {"HyperLogLog", " pfadd pfcount pfmerge "},
     {"expiry of single fields", " hexpire hexpireat hgetex hpersist hpexpire hpttl hsetex httl "},
@@ -47,14 +31,45 @@ Reply NotAnInteger() {
   return Reply::Error("ERR value is not an integer or out of range");
 }
 
+Reply NotAFloat() {
+  return Reply::Error("ERR value is not a valid float");
+}
+
+Reply BadBitOffset() {
+  return Reply::Error("ERR bit offset is not an integer or out of range");
+}
+
+Reply NoSuchKey() {
+  return Reply::Error("ERR no such key");
+}
+
+Reply WrongType() {
+  return Reply::Error("WRONGTYPE Operation against a key holding the wrong kind of value");
+}
+
+Reply InvalidCollection(std::string_view key, const Status& why) {
+  return Reply::Error(
+      fmt::format("WRONGTYPE the value of {} is no valid collection: {}; if another program has "
+                  "overwritten it, restore or delete the key",
+                  Cited(key), kvd::Message(why)));
+}
+
+std::optional<Reply> RefuseDatabase(std::string_view word, uint32_t databases) {
+  const auto number = ToInteger(word);
+  if (!number) return NotAnInteger();
+  if (*number >= 0 && *number < databases) return std::nullopt;
+  return Reply::Error(fmt::format(
+      "ERR DB index is out of range: the highest is {} (resp.databases)", databases - 1));
+}
+
 Reply WrongArity(std::string_view command) {
   return Reply::Error(fmt::format("ERR wrong number of arguments for '{}' command", command));
 }
 
 Reply WrongDatabase() {
   return Reply::Error(
-      "ERR this client has asked for a database that does not exist, so it may not flush database "
-      "0; set database 0 in its configuration, or send SELECT 0");
+      "ERR this client has asked for a database that does not exist, so it may not flush "
+      "another; change its configuration, or see resp.databases");
 }
 
 Reply ExecAborted(const std::string& why) {

@@ -3,9 +3,12 @@
 // Pure. Threading: no shared state.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
+#include "common/status.h"
 #include "server/resp/codec/reply.h"
 #include "server/resp/codec/words.h"
 
@@ -13,9 +16,19 @@ namespace kvd::resp {
 
 [[nodiscard]] Reply SyntaxError();
 [[nodiscard]] Reply NotAnInteger();
+[[nodiscard]] Reply NotAFloat();
+[[nodiscard]] Reply BadBitOffset();
+[[nodiscard]] Reply NoSuchKey();
+[[nodiscard]] Reply WrongType();
 [[nodiscard]] Reply WrongArity(std::string_view command);
 [[nodiscard]] Reply ExecAborted(const std::string& why);
 [[nodiscard]] Reply PatternTooLong();
+
+// For a value that has the mark of a collection, and cannot be decoded.
+[[nodiscard]] Reply InvalidCollection(std::string_view key, const Status& why);
+
+// An error unless `word` is the number of one of so many `databases`.
+[[nodiscard]] std::optional<Reply> RefuseDatabase(std::string_view word, uint32_t databases);
 
 // For a flush that follows a refused SELECT.
 [[nodiscard]] Reply WrongDatabase();

@@ -2,7 +2,9 @@
 
 #include <array>
 #include <string>
+#include <vector>
 
+#include "server/resp/commands/arguments.h"
 #include "server/resp/commands/command.h"
 #include "server/resp/commands/errors.h"
 
@@ -26,18 +28,35 @@ Reply Exists(const Words& words, Workspace& keys) {
 }
 
 Reply Type(const Words& words, Workspace& keys) {
-  const std::string* value = keys.Find(words[1]);
-  return Reply::Status(value == nullptr ? "none" : std::string(TypeOf(*value)));
+  return Reply::Status(std::string(keys.TypeNameOf(words[1])));
 }
 
-void CopyKey(std::string_view from, std::string_view to, Workspace& keys) {
-  if (const std::string* value = keys.Find(from)) keys.Put(to, *value, keys.ExpiryOf(from));
+struct CopyTarget {
+  std::string_view key;
+  uint32_t database = 0;
+  bool replaces = false;
+};
+
+// Returns whether it has copied.
+bool CopyKey(std::string_view from, const CopyTarget& to, Workspace& keys) {
+  const uint32_t selected = keys.database();
+  if (from == to.key && selected == to.database) {
+    keys.Fail("ERR source and destination objects are the same");
+  }
+  const std::string* value = keys.Find(from);
+  if (value == nullptr) return false;
+  const Expiry expiry = keys.ExpiryOf(from);
+  keys.Select(to.database);
+  const bool copies = to.replaces || !keys.Exists(to.key);
+  if (copies) keys.Put(to.key, *value, expiry);
+  keys.Select(selected);
+  return copies;
 }
 
 Reply Rename(const Words& words, Workspace& keys) {
-  if (!keys.Exists(words[1])) return Reply::Error("ERR no such key");
+  if (!keys.Exists(words[1])) return NoSuchKey();
   if (words[1] == words[2]) return Reply::Ok();
-  CopyKey(words[1], words[2], keys);
+  CopyKey(words[1], {.key = words[2], .database = keys.database(), .replaces = true}, keys);
   keys.Erase(words[1]);
   return Reply::Ok();
 }
@@ -48,31 +67,41 @@ Reply RenameNx(const Words& words, Workspace& keys) {
   return renamed.is_error() ? renamed : Reply::Integer(1);
 }
 
-std::optional<Reply> RefuseDatabase(std::string_view word) {
-  if (ToInteger(word) == 0) return std::nullopt;
-  if (!ToInteger(word)) return NotAnInteger();
-  return Reply::Error("ERR DB index is out of range: kvd has only database 0; use key prefixes");
+uint32_t ReadDatabase(std::string_view word, Workspace& keys) {
+  const auto error = RefuseDatabase(word, keys.around().databases);
+  if (error) keys.Fail(error->text);
+  return error ? keys.database() : static_cast<uint32_t>(*ToInteger(word));
+}
+
+// With DB, the destination is no key of the selected database.
+std::vector<std::string_view> KeysOfCopy(const Words& words) {
+  if (words.size() > 4) return {words[1]};
+  return {words[1], words[2]};
 }
 
 Reply Copy(const Words& words, Workspace& keys) {
-  bool replaces = false;
-  for (size_t at = 3; at < words.size(); ++at) {
-    if (Is(words[at], "replace")) {
-      replaces = true;
-    } else if (!Is(words[at], "db") || ++at == words.size()) {
-      return SyntaxError();
-    } else if (const auto error = RefuseDatabase(words[at])) {
-      return *error;
+  CopyTarget to{words[2], keys.database()};
+  for (OptionReader options(words, 3); options.has_more();) {
+    if (options.Take("replace")) {
+      to.replaces = true;
+    } else if (options.Take("db", 1)) {
+      to.database = ReadDatabase(options.Next(), keys);
+    } else {
+      options.Finish(keys);
     }
   }
-  if (words[1] == words[2]) return Reply::Error("ERR source and destination objects are the same");
-  if (!keys.Exists(words[1]) || (!replaces && keys.Exists(words[2]))) return Reply::Integer(0);
-  CopyKey(words[1], words[2], keys);
-  return Reply::Integer(1);
+  return Reply::Integer(CopyKey(words[1], to, keys));
 }
 
-Reply Select(const Words& words, Workspace& /*keys*/) {
-  return RefuseDatabase(words[1]).value_or(Reply::Ok());
+Reply MoveKey(const Words& words, Workspace& keys) {
+  const bool moves = CopyKey(words[1], {words[1], ReadDatabase(words[2], keys)}, keys);
+  if (moves) keys.Erase(words[1]);
+  return Reply::Integer(moves);
+}
+
+Reply Select(const Words& words, Workspace& keys) {
+  keys.Select(ReadDatabase(words[1], keys));
+  return Reply::Ok();
 }
 
 Reply Echo(const Words& words, Workspace& keys) {
@@ -99,10 +128,11 @@ constexpr std::array kKeyCommands = {
     Command{"type", 2, kOneKey, kReads, Type},
     Command{"rename", 3, kTwoKeys, kRewrites, Rename},
     Command{"renamenx", 3, kTwoKeys, kRewrites, RenameNx},
-    Command{"copy", -3, kTwoKeys, kRewrites, Copy},
+    Command{"copy", -3, kTwoKeys, kRewrites | kFindsKeys, Copy, nullptr, KeysOfCopy},
+    Command{"move", 3, kOneKey, kRewrites | kFindsKeys, MoveKey},
     Command{"select", 2, kNoKey, kSelects, Select},
     Command{"echo", 2, kNoKey, {}, Echo},
-    Command{"ping", -1, kNoKey, {}, Ping},
+    Command{"ping", -1, kNoKey, kPings, Ping},
     Command{"time", 1, kNoKey, {}, Time},
 };
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "server/resp/collections/members.h"
 #include "server/resp/commands/command.h"
 #include "server/resp/commands/errors.h"
 
@@ -14,10 +15,6 @@ namespace {
 
 Reply Overflow() {
   return Reply::Error("ERR increment or decrement would overflow");
-}
-
-Reply NotAFloat() {
-  return Reply::Error("ERR value is not a valid float");
 }
 
 Reply IntegerSum(int64_t number, int64_t step) {
@@ -71,13 +68,13 @@ Reply IncrByFloat(const Words& words, Workspace& keys) {
 // Replaces the field by what `add` makes of it.
 Reply AddToField(const Words& words, Workspace& keys,
                  absl::FunctionRef<Reply(std::string_view)> add) {
-  Hash hash = keys.FindHash(words[1]);
-  std::string_view& field = hash.try_emplace(words[2], "0").first->second;
+  Collection hash = keys.FindCollection(words[1], CollectionType::kHash);
+  const std::string_view field = FindMember(hash, words[2]).value_or("0");
+  keys.Spend(field.size());
   Reply sum = add(field);
   if (sum.is_error()) return sum;
-  const std::string text = TextOfSum(sum);
-  field = text;
-  keys.PutHash(words[1], hash);
+  PutMember(hash, {words[2], TextOfSum(sum)});
+  keys.PutCollection(words[1], std::move(hash));
   return sum;
 }
 

@@ -12,7 +12,6 @@ std::variant<ScanOptions, Reply> ScanOptions::Read(std::span<const std::string> 
   const auto cursor = ToInteger(words.front());
   if (!cursor || *cursor < 0) return Reply::Error("ERR invalid cursor");
   ScanOptions options{.cursor = static_cast<uint64_t>(*cursor), .match = {}};
-  std::string_view pattern = "*";
   for (size_t at = 1; at < words.size(); ++at) {
     const std::string& word = words[at];
     if (of_hash && Is(word, "novalues")) {
@@ -21,7 +20,7 @@ std::variant<ScanOptions, Reply> ScanOptions::Read(std::span<const std::string> 
     }
     if (++at == words.size()) return SyntaxError();
     if (Is(word, "match")) {
-      pattern = words[at];
+      options.pattern = words[at];
     } else if (!of_hash && Is(word, "type")) {
       options.type = words[at];
     } else if (!Is(word, "count")) {
@@ -33,7 +32,7 @@ std::variant<ScanOptions, Reply> ScanOptions::Read(std::span<const std::string> 
     }
   }
   if (options.count < 1) return SyntaxError();
-  auto match = Glob::Compile(pattern);
+  auto match = Glob::Compile(options.pattern);
   if (!match) return PatternTooLong();
   options.match = *std::move(match);
   return options;

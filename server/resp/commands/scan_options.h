@@ -1,4 +1,4 @@
-// The words of SCAN and HSCAN from the cursor on.
+// The words of SCAN, HSCAN and their kin from the cursor on.
 //
 // Pure. Threading: no shared state.
 #pragma once
@@ -25,6 +25,7 @@ struct ScanOptions {
   int64_t count = 10;
   std::optional<std::string> type = {};
   bool omits_values = false;
+  std::string_view pattern = "*";  // Of `match`. It points into the words.
 };
 
 // The reply of a scan: the next cursor, and what was found.

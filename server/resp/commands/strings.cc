@@ -112,8 +112,8 @@ Reply MSetNx(const Words& words, Workspace& keys) {
 Reply MGet(const Words& words, Workspace& keys) {
   Reply values = Reply::Array();
   for (const std::string& key : std::span(words).subspan(1)) {
-    const std::string* value = keys.Find(key);
-    values.items.push_back(BulkOrNull(value != nullptr && IsHash(*value) ? nullptr : value));
+    const bool is_string = keys.TypeNameOf(key) == "string";
+    values.items.push_back(BulkOrNull(is_string ? keys.FindString(key) : nullptr));
   }
   return values;
 }

@@ -1,125 +1,192 @@
-// The keys that commands work on: as they were read from the cluster, with the changes of the
-// commands so far. Afterwards it yields the writes that make these changes real, on the condition
-// that nothing that was read has changed.
+// What commands work on during one pass of a round: the keys of the selected database, with the
+// changes of the commands so far. A pass may be discarded, so a command must have no effect but
+// through the workspace.
 //
-// A command need not test for a key of the wrong type or a value that is too large. The workspace
-// notes such a failure, and Attempt() undoes the command.
+// A command may use any key, and need not test for a missing right, a key of the wrong type or a
+// value that is too large. The workspace notes such a failure, and Attempt() undoes the command.
 //
-// Pure. Threading: confined to its owner.
+// Pure. Threading: confined to one thread at a time.
 #pragma once
 
+#include <chrono>
+#include <cstddef>
 #include <cstdint>
-#include <map>
-#include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/functional/function_ref.h"
 #include "common/clock.h"
-#include "server/node/core/operation.h"
+#include "common/log.h"
 #include "server/resp/codec/reply.h"
-#include "server/resp/commands/hash_value.h"
+#include "server/resp/codec/words.h"
+#include "server/resp/commands/flags.h"
+#include "server/resp/commands/key_table.h"
+#include "server/resp/pubsub/message.h"
+#include "server/security/rules.h"
 
 namespace kvd::resp {
 
+class Audience;
 class Sandbox;
-
-struct Expiry {
-  partition::Lifetime lifetime = {};  // What a write says. A TTL counts from when that is applied.
-  UnixMillis at = 0;                  // 0: never.
-  int64_t left_ms = 0;
-
-  [[nodiscard]] bool has_passed() const { return at != 0 && left_ms <= 0; }
-};
 
 class Workspace {
  public:
-  // The work of one command, script or EXEC, in bytes that it reads and writes.
+  // The limits of one command, script or EXEC. Work is in bytes that it reads and writes.
   static constexpr uint64_t kMaxWork = uint64_t{64} << 20U;
+  static constexpr size_t kMaxKeys = 16'000;
+
+  // How long scripts go on after the first unread key. A wrong guess can make them loop.
+  static constexpr Duration kTimeToGuess = std::chrono::milliseconds(50);
 
   struct Surroundings {
     UnixMillis now = 0;  // The cluster's time.
-    uint64_t max_value_bytes = 0;
     uint64_t seed = 0;
+    uint64_t max_key_bytes = 0;
+    uint64_t max_value_bytes = 0;
+    uint32_t databases = 1;
+    bool has_collections = false;
+    bool keeps_script_errors = false;
     Sandbox* sandbox = nullptr;
+    const Audience* audience = nullptr;
+    const security::Rules* rules = nullptr;
   };
 
-  explicit Workspace(const Surroundings& around) : around_(around) {}
+  // What a command does to keys, as rules judge it.
+  struct Access {
+    std::string_view verb = {};
+    Flags flags = 0;
+  };
 
-  // Adds a key as it was read. Version 0: it is absent. Keys must outlive the workspace, here and
-  // below. A key that was not loaded may only be overwritten.
-  void Load(std::string_view key, node::Found found);
+  struct Wait {
+    std::vector<std::string> keys;  // Stored names.
+    Duration timeout;
+    Words again;
+  };
 
-  // Runs `command`, which may change `keys`. If it fails, the workspace is left as it was.
-  [[nodiscard]] Reply Attempt(std::span<const std::string_view> keys,
+  // What is known of the running task. The first three fields are given.
+  struct TaskState {
+    Flags flags = 0;
+    const security::Identity* caller = nullptr;  // nullptr: it has all rights.
+    std::span<const std::string> awaited = {};   // Sorted. With another type they count as absent.
+    absl::InlinedVector<const KeyTable::Slot*, 2> used = {};
+    uint64_t key_bytes = 0;  // Of `used`.
+    std::optional<Wait> wait = {};
+    Words put_back = {};
+  };
+
+  // What is to happen beside the writes, if the pass counts.
+  struct Effects {
+    struct Denial {
+      const security::Identity* caller;
+      Access access;
+      std::string key;
+    };
+
+    std::vector<Message> messages = {};
+    uint64_t message_bytes = 0;
+    std::vector<std::pair<LogLevel, std::string>> log = {};  // Only the first few.
+    std::vector<Denial> denials = {};                        // Only the first few.
+    uint32_t undone_scripts = 0;
+  };
+
+  Workspace(KeyTable& table, const Surroundings& around) : table_(table), around_(around) {}
+
+  void BeginTask(TaskState task);
+
+  // Runs `command`, whose row names the stored `keys`. If it fails, its changes are undone.
+  [[nodiscard]] Reply Attempt(Access access, std::span<const std::string_view> keys,
                               absl::FunctionRef<Reply()> command);
 
   // Makes the running command fail with `error`, whatever it returns. The first failure counts.
   void Fail(std::string error);
+
+  // After Attempt() this is true only if the whole task has exceeded a limit.
   [[nodiscard]] bool has_failed() const { return failure_.has_value(); }
+
+  // The database of the keys below. Each Call selects its own.
+  void Select(uint32_t database) { database_ = database; }
+  [[nodiscard]] uint32_t database() const { return database_; }
 
   // nullptr if the key is absent. The value stays valid until the command has ended.
   [[nodiscard]] const std::string* Find(std::string_view key);
-  [[nodiscard]] bool Exists(std::string_view key) { return Use(key).exists(); }
-  [[nodiscard]] Expiry ExpiryOf(std::string_view key) {
-    return Exists(key) ? Use(key).expiry : Expiry();
-  }
+  [[nodiscard]] bool Exists(std::string_view key);
+  [[nodiscard]] Expiry ExpiryOf(std::string_view key);
+  [[nodiscard]] std::string_view TypeNameOf(std::string_view key);
 
   // The version that was read; nullopt if a command has changed the key since.
-  [[nodiscard]] std::optional<Version> VersionOf(std::string_view key);
+  [[nodiscard]] std::optional<Version> VersionOf(std::string_view stored_key);
 
-  // These fail the command at a key of the other type. An absent hash is empty.
+  // These fail the command at a key of another type. An absent collection is empty.
   [[nodiscard]] const std::string* FindString(std::string_view key);
-  [[nodiscard]] Hash FindHash(std::string_view key);
+  [[nodiscard]] Collection FindCollection(std::string_view key, CollectionType type);
 
-  // The key keeps its expiry time, unless `expiry` is set. An empty hash deletes it.
+  // The key keeps its expiry time, unless `expiry` is set. A void collection deletes it.
   void Put(std::string_view key, std::string value, std::optional<Expiry> expiry = {});
   void PutString(std::string_view key, std::string value, std::optional<Expiry> expiry = {});
-  void PutHash(std::string_view key, const Hash& hash);
+  void PutCollection(std::string_view key, Collection value, std::optional<Expiry> expiry = {});
   void Erase(std::string_view key);
 
   // If that time has passed, the key counts as absent. Only its owner's clock may delete it,
   // though. REQUIRES: the key exists.
   void SetExpiry(std::string_view key, const Expiry& expiry);
 
+  // Says that a blocking command has found nothing. Outside of MULTI and scripts, its reply is
+  // dropped, and it runs again when one of `keys` is written, as `again` if that is set. After
+  // `timeout`, unless that is 0, the client gets a null array.
+  void Await(std::span<const std::string> keys, Duration timeout, Words again = {});
+
+  // Names the command that undoes a blocking pop whose reply cannot be delivered.
+  void IfUndelivered(Words put_back);
+
+  void Publish(Message message);
+  void Log(LogLevel level, std::string text);
+
+  // Another one for each script of a pass, and the same ones in the next pass.
+  [[nodiscard]] uint64_t NextScriptSeed() { return around_.seed + ++scripts_; }
+
   // Whether a value of this size may be stored. If not, the command fails.
   [[nodiscard]] bool Fits(uint64_t value_bytes);
 
-  // Counts work. Beyond kMaxWork the command fails.
+  // Counts work. Beyond kMaxWork the task fails.
   void Spend(uint64_t bytes);
   [[nodiscard]] uint64_t work() const { return work_; }
 
   [[nodiscard]] const Surroundings& around() const { return around_; }
-
-  // The writes, with checks of the keys that were only read. Empty if nothing is to be written.
-  [[nodiscard]] std::vector<node::KeyWrite> Changes() const;
+  [[nodiscard]] TaskState& task() { return task_; }
+  [[nodiscard]] Effects& effects() { return effects_; }
 
  private:
-  enum class Change : uint8_t { kNone, kExpiry, kValue };
-  struct State {
-    std::shared_ptr<const std::string> value = nullptr;
-    Expiry expiry = {};
-    Change change = Change::kNone;
+  using Slot = KeyTable::Slot;
 
-    [[nodiscard]] bool exists() const { return value != nullptr && !expiry.has_passed(); }
-  };
-  struct Slot : State {
-    std::optional<Version> version = {};  // As read.
-    bool is_used = false;
-  };
+  // These return nullptr if the command has failed.
+  [[nodiscard]] Slot* Use(std::string_view key, Extent extent);
+  Slot* UseStored(std::string_view key, Extent extent);
 
-  [[nodiscard]] Slot& Use(std::string_view key);
-  [[nodiscard]] static node::KeyWrite WriteOf(std::string_view key, const Slot& slot);
+  [[nodiscard]] static Value* ValueIn(Slot* slot);
+  [[nodiscard]] const std::string* BytesIn(Value* value);
+  void Store(Slot* slot, Value value, std::optional<Expiry> expiry);
+  [[nodiscard]] bool Permits(Access access, std::string_view key);
+  [[nodiscard]] bool IsUpgraded();
+  void FailTask(std::string error);
 
+  KeyTable& table_;
   const Surroundings around_;
-  std::map<std::string_view, Slot> slots_;
+  TaskState task_;
+  uint32_t task_number_ = 0;
+  Access access_;  // Of the innermost command.
+  uint32_t database_ = 0;
+  uint32_t scripts_ = 0;
   std::optional<std::string> failure_;
+  bool has_task_failed_ = false;
   uint64_t work_ = 0;
   uint64_t work_limit_ = 0;
-  int depth_ = 0;  // Of calls of Attempt().
+  uint64_t message_limit_ = 0;
+  Effects effects_;
 };
 
 }  // namespace kvd::resp

@@ -48,18 +48,26 @@ class NodeBackend::Asked final : public gateway::Gateway::Call {
 };
 
 NodeBackend::NodeBackend(gateway::Gateway& gateway, runtime::Runtime& runtime, Settings settings,
-                         uint64_t seed)
+                         uint64_t seed, Logger log)
     : gateway_(gateway),
       runtime_(runtime),
       wake_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
       reader_(gateway.response_budget(), "resp:"),
       settings_(std::move(settings)),
       random_(seed),
-      sandbox_(ReadClock<CLOCK_THREAD_CPUTIME_ID>, ReadClock<CLOCK_MONOTONIC>) {
+      log_(std::move(log)),
+      sandbox_(ReadClock<CLOCK_THREAD_CPUTIME_ID>, ReadClock<CLOCK_MONOTONIC>),
+      worker_sandbox_(ReadClock<CLOCK_THREAD_CPUTIME_ID>, ReadClock<CLOCK_MONOTONIC>) {
   KVD_CHECK(wake_fd_ >= 0, "an event can be made");
+  gateway_.port_watches().SetReceiver([this](std::vector<node::WatchUpdate> updates) {
+    Post([this, updates = std::move(updates)] {
+      for (const node::WatchUpdate& update : updates) Deliver(update);
+    });
+  });
 }
 
 NodeBackend::~NodeBackend() {
+  StopWorker();
   close(wake_fd_);
 }
 
@@ -112,7 +120,7 @@ Instant NodeBackend::NextWakeAt() const {
 }
 
 void NodeBackend::Ask(const gateway::Caller& caller, node::Operation operation, Answered answered) {
-  if (auto refusal = gateway_.Admit(caller, operation)) {
+  if (auto refusal = gateway_.AdmitFromPort(caller, operation)) {
     return After(Duration::zero(),
                  [answered = std::move(answered), why = *std::move(refusal)]() mutable {
                    answered(std::move(why));
@@ -126,13 +134,47 @@ void NodeBackend::After(Duration pause, absl::AnyInvocable<void()> then) {
   timers_.emplace(Now() + pause, std::move(then));
 }
 
+node::WatchId NodeBackend::Watch(node::WatchRequest request, Updated updated) {
+  const node::WatchId id = gateway_.port_watches().Open(std::move(request));
+  watches_.emplace(id, std::move(updated));
+  return id;
+}
+
+void NodeBackend::Acknowledge(node::WatchId id) {
+  if (watches_.contains(id)) gateway_.port_watches().OnSent(id);
+}
+
+void NodeBackend::Unwatch(node::WatchId id) {
+  if (watches_.erase(id) > 0) gateway_.port_watches().Close(id);
+}
+
+void NodeBackend::Deliver(const node::WatchUpdate& update) {
+  const auto watch = watches_.find(update.id);
+  if (watch == watches_.end()) return;
+  const Updated updated = watch->second;  // Unwatch() destroys the original.
+  if (update.end) Unwatch(update.id);
+  updated(update);
+}
+
+void NodeBackend::Offload(Instant deadline, absl::AnyInvocable<void(Sandbox&)> work,
+                          absl::AnyInvocable<void()> then) {
+  worker_.Post([this, deadline, work = std::move(work), then = std::move(then)]() mutable {
+    if (clock_.Now() < deadline) work(worker_sandbox_);
+    // What `work` has captured is freed on the port's thread, too.
+    Post([work = std::move(work), then = std::move(then)]() mutable { then(); });
+  });
+}
+
 void NodeBackend::LookAtCluster() {
   runtime_.Enqueue(node::kFirstShard, [this](node::Node& node, Instant now) {
     const topology::Topology* topology = node.topology();
     if (topology == nullptr) return;
     const ClusterFacts facts{topology->partitions(),
-                             static_cast<uint32_t>(topology->ring[0].size()), topology->key_tags,
-                             topology->Permits(Feature::kReservations)};
+                             static_cast<uint32_t>(topology->ring[0].size()),
+                             topology->key_tags,
+                             topology->Permits(Feature::kReservations),
+                             topology->Permits(Feature::kCollections),
+                             topology->WasFoundedWith(Feature::kDatabases)};
     Post([this, facts, now, time = node.ClusterTime()] {
       cluster_ = facts;
       if (time) cluster_time_ = {now, *time};
@@ -140,13 +182,9 @@ void NodeBackend::LookAtCluster() {
   });
 }
 
-Workspace::Surroundings NodeBackend::Surroundings() {
-  const auto wall = std::chrono::system_clock::now().time_since_epoch();
-  return {.now = cluster_time_ ? cluster_time_->second + Milliseconds(Now() - cluster_time_->first)
-                               : static_cast<UnixMillis>(Milliseconds(wall)),
-          .max_value_bytes = settings_.limits.max_value_bytes,
-          .seed = Draw(),
-          .sandbox = &sandbox_};
+UnixMillis NodeBackend::ClusterTime() {
+  if (cluster_time_) return cluster_time_->second + Milliseconds(Now() - cluster_time_->first);
+  return Milliseconds(std::chrono::system_clock::now().time_since_epoch());
 }
 
 }  // namespace kvd::resp

@@ -6,9 +6,11 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -16,6 +18,7 @@
 #include "absl/synchronization/mutex.h"
 #include "common/random.h"
 #include "server/gateway/gateway.h"
+#include "server/resp/port/worker.h"
 #include "server/resp/scripts/sandbox.h"
 #include "server/resp/session/backend.h"
 #include "server/runtime/runtime.h"
@@ -25,9 +28,11 @@ namespace kvd::resp {
 
 class NodeBackend final : public Backend, private gateway::Gateway::Batch {
  public:
+  using Logger = std::function<void(const std::string& same, LogLine line)>;
+
   // REQUIRES: it is destroyed only when the gateway has answered all and the runtime is stopped.
   NodeBackend(gateway::Gateway& gateway, runtime::Runtime& runtime, Settings settings,
-              uint64_t seed);
+              uint64_t seed, Logger log);
   ~NodeBackend() override;
 
   // Becomes readable when Collect() has something to do.
@@ -51,6 +56,9 @@ class NodeBackend final : public Backend, private gateway::Gateway::Batch {
   // Asks the node for the cluster's time and size. REQUIRES: the runtime runs.
   void LookAtCluster();
 
+  // Waits for offloaded work that is running, and drops the rest.
+  void StopWorker() { worker_.Stop(); }
+
   void SetSettings(Settings settings) { settings_ = std::move(settings); }
 
   std::optional<Refusal> Authorize(const gateway::Caller& caller,
@@ -59,9 +67,17 @@ class NodeBackend final : public Backend, private gateway::Gateway::Batch {
   }
   void Ask(const gateway::Caller& caller, node::Operation operation, Answered answered) override;
   void After(Duration pause, absl::AnyInvocable<void()> then) override;
+  node::WatchId Watch(node::WatchRequest request, Updated updated) override;
+  void Acknowledge(node::WatchId id) override;
+  void Unwatch(node::WatchId id) override;
+  void Offload(Instant deadline, absl::AnyInvocable<void(Sandbox&)> work,
+               absl::AnyInvocable<void()> then) override;
+  void Log(const std::string& same, LogLine line) override { log_(same, std::move(line)); }
   Instant Now() override { return clock_.Now(); }
   uint64_t Draw() override { return random_.Next(); }
-  Workspace::Surroundings Surroundings() override;
+  UnixMillis ClusterTime() override;
+  Sandbox& sandbox() override { return sandbox_; }
+  std::shared_ptr<const security::Rules> access_rules() override { return gateway_.rules(); }
   const Settings& settings() override { return settings_; }
   ClusterFacts cluster() override { return cluster_; }
 
@@ -69,6 +85,7 @@ class NodeBackend final : public Backend, private gateway::Gateway::Batch {
   class Asked;
 
   void Send(uint64_t answered) override;
+  void Deliver(const node::WatchUpdate& update);
 
   gateway::Gateway& gateway_;
   runtime::Runtime& runtime_;
@@ -77,16 +94,21 @@ class NodeBackend final : public Backend, private gateway::Gateway::Batch {
   gateway::ResponseBudget::Reader reader_;
   Settings settings_;
   Random random_;
+  const Logger log_;
   Sandbox sandbox_;
   ClusterFacts cluster_;
   std::optional<std::pair<Instant, UnixMillis>> cluster_time_;  // As last seen.
   std::vector<gateway::Gateway::Asking> asking_;
   std::deque<absl::AnyInvocable<void()>> due_;
   std::multimap<Instant, absl::AnyInvocable<void()>> timers_;
+  std::map<node::WatchId, Updated> watches_;
 
   absl::Mutex mu_;
   std::vector<std::unique_ptr<Asked>> answered_ ABSL_GUARDED_BY(mu_);
   std::vector<absl::AnyInvocable<void()>> posted_ ABSL_GUARDED_BY(mu_);
+
+  Sandbox worker_sandbox_;  // Confined to the worker's thread.
+  Worker worker_;
 };
 
 }  // namespace kvd::resp

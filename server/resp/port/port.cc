@@ -15,45 +15,97 @@
 #include "common/check.h"
 #include "common/machine/listen.h"
 #include "server/observability/metrics_page.h"
+#include "server/resp/scripts/sandbox.h"
+#include "server/runtime/collect_view.h"
 #include "server/runtime/thread_name.h"
 
 namespace kvd::resp {
 namespace {
 
-// The ids in epoll: this one, then the listeners by their place, then the connections.
+// The ids in epoll: these two, then the connections.
 constexpr uint64_t kWakeId = 0;
+constexpr uint64_t kListenersId = 1;
 
 constexpr size_t kReadBytes = size_t{64} << 10U;
 constexpr Duration kTickEvery = std::chrono::milliseconds(250);
+constexpr uint32_t kTicksUntilReadOn = 3;
 constexpr Duration kLingerFor = std::chrono::milliseconds(20);
 constexpr Duration kTimeToAuthenticate = std::chrono::seconds(10);
 
+std::vector<int> ListenAt(const config::HostPort& at) {
+  return machine::ListenOn(at.is_wildcard() ? "" : at.host, at.port);
+}
+
+bool IsSentinel(const Settings& settings) {
+  return !settings.resp.sentinel_name.empty();
+}
+
+uint32_t EventsToRead(const Socket& socket) {
+  return socket.read_awaits_output() ? EPOLLOUT : EPOLLIN;
+}
+
+std::vector<std::string> OtherLiveNodes(const node::ClusterView& view) {
+  std::vector<std::string> names;
+  for (const node::NodeView& each : view.nodes) {
+    if (each.card.name != view.self.name && each.state != node::NodeState::kDown)
+      names.push_back(each.card.name);
+  }
+  return names;
+}
+
+// Each node reports the keys of all its replicas.
+uint64_t KeysOfCluster(const node::ClusterView& view) {
+  uint64_t keys = 0;
+  uint64_t replicas = 0;
+  for (const node::NodeView& each : view.nodes) {
+    if (each.state != node::NodeState::kUp || !each.load) continue;
+    keys += each.load->keys;
+    replicas += each.replicas;
+  }
+  return replicas > 0 ? keys * view.partitions / replicas : 0;
+}
+
 }  // namespace
+
+bool Port::Connection::wants_input() const {
+  if (session == nullptr || (session->wants_input() && backlog.empty())) return true;
+  return stalled_ticks >= kTicksUntilReadOn && !has_hung_up;
+}
+
+void Port::Connection::FeedFromBacklog() {
+  if (backlog.empty() || !session->wants_input()) return;
+  session->OnInput(backlog.front());
+  backlog_bytes -= sizeof(std::string) + backlog.front().size();
+  backlog.pop_front();
+}
 
 StatusOr<std::unique_ptr<Port>> Port::Open(const config::HostPort& at, Options options,
                                            gateway::Gateway& gateway, runtime::Runtime& runtime) {
-  std::vector<int> listeners = machine::ListenOn(at.is_wildcard() ? "" : at.host, at.port);
+  std::vector<int> listeners = ListenAt(at);
   if (listeners.empty()) {
     return MakeStatus(StatusCode::kUnavailable, "cannot listen on " + at.ToString());
   }
   std::unique_ptr<Port> port(new Port(std::move(options), std::move(listeners), gateway, runtime));
   port->address_ = {at.host, machine::PortOf(port->listeners_.front())};
+  if (port->availability_.state() != Availability::State::kServing) port->CloseListeners();
   return port;
 }
 
 Port::Port(Options options, std::vector<int> listeners, gateway::Gateway& gateway,
            runtime::Runtime& runtime)
     : options_(std::move(options)),
+      runtime_(runtime),
+      availability_(IsSentinel(options_.settings)),
       listeners_(std::move(listeners)),
       epoll_(epoll_create1(EPOLL_CLOEXEC)),
-      backend_(gateway, runtime, options_.settings, options_.seed),
-      last_id_(listeners_.size()),
+      backend_(gateway, runtime, options_.settings, options_.seed, options_.log),
+      last_id_(kListenersId),
       buffer_(kReadBytes) {
   KVD_CHECK(epoll_ >= 0, "an epoll instance can be made");
+  commons_.server.measure = [this] { return Measure(); };
   if (options_.certificates) tls_.emplace(*options_.certificates, options_.asks_clients);
   Watch(EPOLL_CTL_ADD, backend_.wake_fd(), EPOLLIN | EPOLLET, kWakeId);
-  for (size_t i = 0; i < listeners_.size(); ++i)
-    Watch(EPOLL_CTL_ADD, listeners_[i], EPOLLIN, i + 1);
+  for (const int fd : listeners_) Watch(EPOLL_CTL_ADD, fd, EPOLLIN, kListenersId);
 }
 
 Port::~Port() {
@@ -69,11 +121,7 @@ void Port::Start() {
 void Port::Drain(Duration grace) {
   backend_.Post([this, grace] {
     stop_at_ = backend_.Now() + grace;
-    CloseListeners();
-    for (const auto& [id, connection] : connections_) {
-      if (connection->session != nullptr) connection->session->EndInput();
-      MarkDue(id);
-    }
+    SendClientsAway();
   });
 }
 
@@ -93,9 +141,19 @@ void Port::Renew(const security::Certificates& certificates) {
 
 void Port::Run() {
   runtime::NameThread("kvd-resp");
+  if (backend_.settings().resp.scripts && !IsLuaFixed()) {
+    options_.log("lua", {LogLevel::kWarn,
+                         "resp",
+                         "the Lua library lacks the fix for CVE-2014-5461, so scripts run only "
+                         "with resp.allow_unfixed_lua",
+                         {}});
+  }
+  const auto is_busy = [this] {
+    return !connections_.empty() || commons_.scheduler.is_putting_back();
+  };
   Tick();
   std::array<epoll_event, 256> events{};
-  while (!stop_at_ || (!connections_.empty() && backend_.Now() < *stop_at_)) {
+  while (!stop_at_ || (is_busy() && backend_.Now() < *stop_at_)) {
     const Instant now = backend_.Now();
     const Duration wait = due_.empty() ? std::max(backend_.NextWakeAt(), now) - now : Duration();
     const auto ms = std::chrono::ceil<std::chrono::milliseconds>(wait).count();
@@ -105,9 +163,11 @@ void Port::Run() {
     backend_.RunDue();
     for (const uint64_t id : std::exchange(due_, {})) Serve(id);
     backend_.RunDue();
+    commons_.server.roster.Update();
     backend_.Flush();
-    commands_.Set(commons_.commands);
+    UpdateMetrics();
   }
+  backend_.StopWorker();
   connections_.clear();
   backend_.Flush();
 }
@@ -118,15 +178,17 @@ void Port::Watch(int operation, int fd, uint32_t events, uint64_t id) const {
 }
 
 void Port::OnEvent(uint64_t id, uint32_t events) {
-  if (id == kWakeId) return;
-  if (id <= listeners_.size()) return Accept(listeners_[id - 1]);
+  if (id == kListenersId) {
+    for (const int fd : listeners_) Accept(fd);
+  }
   const auto found = connections_.find(id);
   if (found == connections_.end()) return;
   Connection& connection = *found->second;
   MarkDue(id);
   connection.has_hung_up |= (events & EPOLLRDHUP) != 0;
+  if (connection.has_hung_up && connection.session != nullptr) connection.session->OnClientHungUp();
   const bool is_readable = (events & EPOLLIN) != 0 || connection.socket.read_awaits_output();
-  if (is_readable && (connection.session == nullptr || connection.session->wants_input())) {
+  if (is_readable && connection.wants_input()) {
     return Read(id, connection);
   }
   if ((events & (EPOLLERR | EPOLLHUP)) != 0) Close(id);
@@ -143,20 +205,32 @@ void Port::Accept(int listener) {
   if (fd < 0) return;
   const uint64_t id = ++last_id_;
   auto& connection = connections_[id] = std::make_unique<Connection>(fd, tls_ ? &*tls_ : nullptr);
-  connection->host = machine::HostOf(from, size);
+  connection->from = AddressOf(from, size);
   connection->welcome_at = backend_.Now();
   connection->events = EPOLLIN;
   Watch(EPOLL_CTL_ADD, fd, EPOLLIN, id);
   open_connections_.Add(1);
   const auto why_not = WhyNotOneMore();
   if (!why_not) return;
+  ++figures_.rejected_connections;
   if (!tls_) (void)connection->socket.Write(kFull);
   Close(id, *why_not);
 }
 
+uint32_t Port::max_connections() {
+  return std::min(backend_.settings().limits.max_connections, options_.connections_allowed());
+}
+
+PortFigures Port::Measure() {
+  figures_.process = observability::ReadProcessUsage();
+  figures_.max_connections = max_connections();
+  figures_.blocked_clients = commons_.scheduler.waiters().size();
+  return figures_;
+}
+
 std::optional<std::string> Port::WhyNotOneMore() {
   const config::LimitSettings& limits = backend_.settings().limits;
-  const uint32_t most = std::min(limits.max_connections, options_.connections_allowed());
+  const uint32_t most = max_connections();
   if (connections_.size() > most) {
     return fmt::format(
         "{} are open, and no more may be (limits.max_connections, and an eighth of "
@@ -177,16 +251,23 @@ void Port::Read(uint64_t id, Connection& connection) {
   if (read.is_broken || (read.has_ended && connection.session == nullptr)) return Close(id);
   if (connection.session == nullptr && !socket.is_established()) return;
   if (connection.session == nullptr) OpenSession(id, connection);
-  if (read.has_ended) return connection.session->OnClientLeft();
-  connection.session->OnInput({buffer_.data(), read.bytes});
-  if (connection.session->spoke_http()) {
-    return Close(id, "it speaks HTTP or gRPC, and this is resp_listen");
+  figures_.received_bytes += read.bytes;
+  Session& session = *connection.session;
+  if (session.wants_input() && connection.backlog.empty()) {
+    read.has_ended ? session.OnClientLeft() : session.OnInput({buffer_.data(), read.bytes});
+  } else if (read.has_ended) {
+    connection.has_hung_up = true;  // The end is read again after the backlog.
+  } else {
+    connection.backlog_bytes += sizeof(std::string) + read.bytes;
+    connection.backlog.emplace_back(buffer_.data(), read.bytes);
   }
   KeepBudget(connection);  // Before its tasks begin, and can no longer be dropped.
 }
 
 void Port::OpenSession(uint64_t id, Connection& connection) {
-  Client client{.id = id, .address = connection.host, .needs_identity = options_.asks_clients};
+  Client client{.address = connection.from,
+                .node_address = options_.advertised.value_or(connection.socket.local_address()),
+                .needs_identity = options_.asks_clients};
   if (const auto* tls = connection.socket.tls()) {
     client.certified = security::IdentityOf(*tls, backend_.settings().uri_prefix);
   }
@@ -205,28 +286,40 @@ void Port::Serve(uint64_t id) {
   if (found == connections_.end()) return;
   Connection& connection = *found->second;
   connection.is_due = false;
-  uint32_t events = connection.socket.read_awaits_output() ? EPOLLOUT : EPOLLIN;
-  if (Session* session = connection.session.get()) {
-    if (connection.has_hung_up) session->OnClientHungUp();
-    session->Advance();
-    ReportWrongDatabase(connection);
-    const size_t unsent = session->unsent_bytes();
-    const auto written = unsent > 0 ? connection.socket.Write(session->unsent()) : Socket::Moved();
-    session->OnSent(written.bytes);
-    if (written.is_broken || (session->is_over() && connection.socket.Linger())) return Close(id);
-    if (session->is_over()) backend_.After(kLingerFor, [this, id] { MarkDue(id); });
-    if (written.bytes > 0 && (unsent >= Session::kMaxUnsentBytes || !session->wants_input()))
-      MarkDue(id);
-    // A flush has to learn that its client has left. EPOLLRDHUP stays set, so it is awaited once.
-    if (!session->wants_input()) events = connection.has_hung_up ? 0 : uint32_t{EPOLLRDHUP};
-    if (written.bytes < unsent) events |= EPOLLOUT;
-  } else if (stop_at_) {
-    return Close(id);
-  }
-  if (std::exchange(connection.events, events) != events) {
-    Watch(EPOLL_CTL_MOD, connection.socket.fd(), events, id);
+  std::optional<uint32_t> events = EventsToRead(connection.socket);
+  if (connection.session != nullptr) events = ServeSession(id, connection);
+  if (!events || (connection.session == nullptr && listeners_.empty())) return Close(id);
+  if (std::exchange(connection.events, *events) != *events) {
+    Watch(EPOLL_CTL_MOD, connection.socket.fd(), *events, id);
   }
   if (connection.session != nullptr) KeepBudget(connection);
+}
+
+// Returns the events to wait for, or nullopt if the connection is to be closed.
+std::optional<uint32_t> Port::ServeSession(uint64_t id, Connection& connection) {
+  Session& session = *connection.session;
+  connection.FeedFromBacklog();
+  if (session.spoke_http()) session.Drop("it speaks HTTP or gRPC, and this is resp_listen");
+  if (!session.why_dropped().empty()) return std::nullopt;
+  if (connection.has_hung_up) session.OnClientHungUp();
+  session.Advance();
+  ReportWrongDatabase(connection);
+  const size_t unsent = session.unsent_bytes();
+  const auto written = unsent > 0 ? connection.socket.Write(session.unsent()) : Socket::Moved();
+  session.OnSent(written.bytes);
+  figures_.sent_bytes += written.bytes;
+  if (written.is_broken || (session.is_over() && connection.socket.Linger())) return std::nullopt;
+  if (session.is_over()) backend_.After(kLingerFor, [this, id] { MarkDue(id); });
+  if (written.bytes > 0) {
+    connection.stalled_ticks = 0;
+    if (unsent >= Session::kMaxUnsentBytes || !session.wants_input()) MarkDue(id);
+  }
+  if (session.wants_input() && !connection.backlog.empty()) MarkDue(id);
+  const uint32_t output = written.bytes < unsent ? uint32_t{EPOLLOUT} : 0;
+  // Flushes and waiters have to learn that their client has left. EPOLLRDHUP stays set, so it is
+  // awaited once.
+  const uint32_t hang_up = connection.has_hung_up ? 0 : uint32_t{EPOLLRDHUP};
+  return output | (connection.wants_input() ? EventsToRead(connection.socket) : hang_up);
 }
 
 // Libraries hide a refused SELECT, so the operator may be the only one who can notice it.
@@ -234,12 +327,18 @@ void Port::ReportWrongDatabase(Connection& connection) {
   if (!connection.session->dialogue().wants_other_database()) return;
   if (std::exchange(connection.is_reported, true)) return;
   wrong_databases_.Add();
-  options_.on_wrong_database(connection.host);
+  options_.log("database " + connection.from.host,
+               {LogLevel::kWarn,
+                "resp",
+                "a client asked for a database that does not exist, and may go on in another; "
+                "change its configuration, or see resp.databases",
+                {{"from", connection.from.host}}});
 }
 
 void Port::KeepBudget(Connection& changed) {
   constexpr size_t kHarmlessBytes = 4096;
-  const size_t before = std::exchange(changed.bytes, changed.session->bytes());
+  const size_t before =
+      std::exchange(changed.bytes, changed.session->bytes() + changed.backlog_bytes);
   bytes_ = bytes_ - before + changed.bytes;
   const uint64_t budget = backend_.settings().limits.max_inflight_bytes;
   // A client that is alone may still get the largest reply.
@@ -256,12 +355,31 @@ void Port::KeepBudget(Connection& changed) {
 }
 
 void Port::Tick() {
-  const bool knows_cluster = backend_.cluster().partitions > 0;
-  backend_.After(knows_cluster ? kTickEvery : kTickEvery / 10, [this] { Tick(); });
+  const bool is_waiting = backend_.cluster().partitions == 0 || listeners_.empty();
+  backend_.After(is_waiting ? kTickEvery / 10 : kTickEvery, [this] { Tick(); });
   backend_.LookAtCluster();
+  runtime::CollectView(runtime_, /*with_ring=*/false,
+                       [this](std::optional<runtime::CollectedView> seen) {
+                         if (seen)
+                           backend_.Post([this, view = std::move(seen->cluster)] { OnView(view); });
+                       });
+  commons_.server.broker.Tick();
+  CheckConnections();
+}
+
+void Port::UpdateMetrics() {
+  const auto& counts = commons_.scheduler.counts();
   held_bytes_.Set(bytes_ + commons_.running_bytes + commons_.walk_memory.bytes() +
                   commons_.reply_memory.bytes());
-  conflicts_.Set(commons_.scheduler.conflicts());
+  conflicts_.Set(counts.conflicts);
+  undone_scripts_.Set(counts.undone_scripts);
+  slow_passes_.Set(counts.slow_passes);
+  put_back_.Set(counts.put_back);
+  blocked_.Set(commons_.scheduler.waiters().size());
+  topics_.Set(commons_.server.broker.audience().size());
+}
+
+void Port::CheckConnections() {
   std::vector<uint64_t> strangers;
   const Instant now = backend_.Now();
   const bool all_are_welcome = !tls_ && backend_.settings().resp.users.empty();
@@ -271,6 +389,9 @@ void Port::Tick() {
       connection->welcome_at = now;
     }
     if (now - connection->welcome_at >= kTimeToAuthenticate) strangers.push_back(id);
+    const bool is_stalled =
+        session != nullptr && session->unsent_bytes() >= Session::kMaxUnsentBytes;
+    if (is_stalled && ++connection->stalled_ticks == kTicksUntilReadOn) MarkDue(id);
   }
   for (const uint64_t id : strangers) Close(id, "it has not authenticated in time");
 }
@@ -281,13 +402,60 @@ void Port::Close(uint64_t id, std::string_view why_dropped) {
   bytes_ -= connection->bytes;
   open_connections_.Subtract(1);
   if (session != nullptr) session->Close();
+  if (why_dropped.empty() && session != nullptr) why_dropped = session->why_dropped();
   if (why_dropped.empty() && session != nullptr &&
       session->dialogue().client().wrong_passwords > 0) {
     why_dropped = "it has given a wrong user or password";
   }
   if (why_dropped.empty()) return;
   dropped_.Add();
-  options_.on_dropped(connection->host, std::string(why_dropped));
+  const std::string why(why_dropped);
+  options_.log(connection->from.host + why.substr(0, why.find_first_of("0123456789")),
+               {LogLevel::kWarn,
+                "resp",
+                "a connection was closed: " + why,
+                {{"from", connection->from.host}}});
+}
+
+void Port::OnView(const node::ClusterView& view) {
+  using State = Availability::State;
+  commons_.server.census.SetTotal(KeysOfCluster(view));
+  commons_.server.roster.SetNodes(view.self.name, OtherLiveNodes(view));
+  if (stop_at_) return;
+  const State before = availability_.state();
+  availability_.Observe(view, IsSentinel(backend_.settings()), backend_.Now());
+  const State state = availability_.state();
+  if (state == State::kServing && listeners_.empty()) ListenAgain();
+  if (state == State::kServing || state == before) return;
+  SendClientsAway();
+  if (state != State::kCutOff) return;
+  options_.log("cut off",
+               {LogLevel::kWarn,
+                "resp",
+                "Redis clients are sent away until this node reaches the owner of a partition",
+                {}});
+}
+
+void Port::ListenAgain() {
+  listeners_ = ListenAt(address_);
+  for (const int fd : listeners_) Watch(EPOLL_CTL_ADD, fd, EPOLLIN, kListenersId);
+  LogLine line{LogLevel::kInfo,
+               "resp",
+               "listening for Redis clients, an owner is within reach",
+               {{"address", address_.ToString()}}};
+  if (listeners_.empty()) {
+    line.level = LogLevel::kError;
+    line.message = "cannot listen for Redis clients; has another program taken resp_listen?";
+  }
+  options_.log(line.message, line);
+}
+
+void Port::SendClientsAway() {
+  CloseListeners();
+  for (const auto& [id, connection] : connections_) {
+    if (connection->session != nullptr) connection->session->EndInput();
+    MarkDue(id);
+  }
 }
 
 void Port::CloseListeners() {
@@ -300,15 +468,27 @@ void Port::AddTo(observability::MetricsPage& page) const {
                 value(open_connections_));
   page.AddGauge("kvd_resp_held_bytes", "Memory of their requests and unread replies.",
                 value(held_bytes_));
-  page.AddCounter("kvd_resp_commands_total", "Commands that they have sent.", value(commands_));
+  page.AddGauge("kvd_resp_blocked_clients", "Connections that wait in a blocking command.",
+                value(blocked_));
+  page.AddGauge("kvd_resp_channels", "Channels and patterns that have subscribers.",
+                value(topics_));
+  commons_.server.statistics.AddTo(page);
+  page.AddCounter("kvd_resp_undone_scripts_total",
+                  "Scripts whose writes were undone after an error.", value(undone_scripts_));
+  page.AddCounter("kvd_resp_slow_passes_total",
+                  "Times that scripts were run again on the worker thread.", value(slow_passes_));
+  page.AddCounter("kvd_resp_put_back_total",
+                  "Blocking pops that were undone, because their client had left.",
+                  value(put_back_));
   page.AddCounter("kvd_resp_conflicts_total",
                   "Times that commands were run again, because a key had changed meanwhile.",
                   value(conflicts_));
   page.AddCounter("kvd_resp_dropped_connections_total",
-                  "Connections that were closed for a limit, HTTP, or failed authentication.",
+                  "Connections that were closed against their will. The log says why.",
                   value(dropped_));
   page.AddCounter("kvd_resp_wrong_database_total",
-                  "Connections that asked for another database than 0.", value(wrong_databases_));
+                  "Connections that asked for a database that does not exist.",
+                  value(wrong_databases_));
 }
 
 }  // namespace kvd::resp

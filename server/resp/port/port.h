@@ -5,10 +5,14 @@
 // is closed, so that a client that does not read harms no other. Running commands count too, but
 // closing would not free them. What they collect is limited by a MemoryPool.
 //
+// Many libraries send a whole pipeline before they read. A client that has stopped reading its
+// replies is therefore read on, into a backlog that counts toward the same limit.
+//
 // Owns: one thread, which does all of this. Threading: its methods are for one other thread.
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -18,9 +22,11 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "common/log.h"
 #include "common/status.h"
 #include "config/host_port.h"
 #include "server/observability/metrics.h"
+#include "server/resp/port/availability.h"
 #include "server/resp/port/node_backend.h"
 #include "server/resp/port/socket.h"
 #include "server/resp/session/session.h"
@@ -35,6 +41,7 @@ class Port {
  public:
   struct Options {
     Settings settings;
+    std::optional<config::HostPort> advertised;          // resp_advertise.
     std::optional<security::Certificates> certificates;  // nullopt: plaintext.
     bool asks_clients = false;                           // For their certificates.
     uint64_t seed = 0;
@@ -42,11 +49,8 @@ class Port {
     // The limit of connections, as far as the open files of the process decide it.
     std::function<uint32_t()> connections_allowed;
 
-    // Called with the client's host when a connection is closed against its will.
-    std::function<void(const std::string& host, const std::string& why)> on_dropped;
-
-    // Called with the client's host, once for a connection, when it asks for a database but 0.
-    std::function<void(const std::string& host)> on_wrong_database;
+    // Logs a line, unless one with the same key `same` was logged recently.
+    std::function<void(const std::string& same, LogLine line)> log;
   };
 
   // Binds `at`. Fails with UNAVAILABLE if that is not possible. See NodeBackend for how long the
@@ -79,15 +83,22 @@ class Port {
   struct Connection {
     Connection(int fd, const security::TlsServer* tls) : socket(fd, tls) {}
 
+    [[nodiscard]] bool wants_input() const;
+    void FeedFromBacklog();
+
     Socket socket;
-    std::string host;
+    config::HostPort from;
+    std::deque<std::string> backlog;  // Input that the session has had no room for.
+    size_t backlog_bytes = 0;
+    uint32_t stalled_ticks =
+        0;  // For so long the session has had too much to send, and sent nothing.
     std::shared_ptr<Session> session = nullptr;  // nullptr during the handshake of TLS.
     Instant welcome_at;        // When it was accepted, or last seen authenticated.
     uint32_t events = 0;       // What epoll watches for.
     size_t bytes = 0;          // Its part of `bytes_`.
     bool is_due = false;       // It is in `due_`.
     bool has_hung_up = false;  // The client sends no more, but input may be unread.
-    bool is_reported = false;  // To Options::on_wrong_database.
+    bool is_reported = false;  // As one that wants a database that does not exist.
   };
 
   Port(Options options, std::vector<int> listeners, gateway::Gateway& gateway,
@@ -101,15 +112,25 @@ class Port {
   void OpenSession(uint64_t id, Connection& connection);
   void MarkDue(uint64_t id);
   void Serve(uint64_t id);
+  [[nodiscard]] std::optional<uint32_t> ServeSession(uint64_t id, Connection& connection);
   void ReportWrongDatabase(Connection& connection);
   void KeepBudget(Connection& changed);
   [[nodiscard]] std::optional<std::string> WhyNotOneMore();
+  [[nodiscard]] uint32_t max_connections();
+  [[nodiscard]] PortFigures Measure();
   void Tick();
+  void UpdateMetrics();
+  void CheckConnections();
   void Close(uint64_t id, std::string_view why_dropped = "");
+  void OnView(const node::ClusterView& view);
+  void ListenAgain();
+  void SendClientsAway();
   void CloseListeners();
 
   const Options options_;
-  std::vector<int> listeners_;
+  runtime::Runtime& runtime_;
+  Availability availability_;
+  std::vector<int> listeners_;  // Empty while clients are sent away.
   config::HostPort address_;
   const int epoll_;
   NodeBackend backend_;
@@ -121,11 +142,16 @@ class Port {
   std::vector<char> buffer_;
   uint64_t bytes_ = 0;  // Of all sessions, without their running tasks.
   std::optional<Instant> stop_at_;
+  PortFigures figures_;
   std::thread thread_;
 
   observability::Gauge open_connections_;
   observability::Gauge held_bytes_;
-  observability::Gauge commands_;
+  observability::Gauge blocked_;
+  observability::Gauge topics_;
+  observability::Gauge undone_scripts_;
+  observability::Gauge slow_passes_;
+  observability::Gauge put_back_;
   observability::Gauge conflicts_;
   observability::Counter dropped_;
   observability::Counter wrong_databases_;

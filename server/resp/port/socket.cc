@@ -11,6 +11,8 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "common/machine/listen.h"
+
 namespace kvd::resp {
 namespace {
 
@@ -20,6 +22,14 @@ Socket::Moved MovedBy(ssize_t result) {
 }
 
 }  // namespace
+
+config::HostPort AddressOf(const sockaddr_storage& address, socklen_t size) {
+  constexpr std::string_view kMapped = "::ffff:";
+  const std::string host = machine::HostOf(address, size);
+  // The port has the same offset in IPv4 and IPv6 addresses.
+  return {host.substr(host.starts_with(kMapped) ? kMapped.size() : 0),
+          ntohs(reinterpret_cast<const sockaddr_in*>(&address)->sin_port)};
+}
 
 Socket::Socket(int fd, const security::TlsServer* tls)
     : fd_(fd), tls_(tls != nullptr ? tls->Accept(fd) : nullptr) {
@@ -44,6 +54,13 @@ bool Socket::Linger() const {
   if (MovedBy(recv(fd_, nullptr, kMostDiscarded, MSG_TRUNC)).is_broken) return true;
   int unacknowledged = 0;
   return ioctl(fd_, TIOCOUTQ, &unacknowledged) != 0 || unacknowledged == 0;
+}
+
+config::HostPort Socket::local_address() const {
+  sockaddr_storage address{};
+  socklen_t size = sizeof address;
+  getsockname(fd_, reinterpret_cast<sockaddr*>(&address), &size);
+  return AddressOf(address, size);
 }
 
 bool Socket::is_established() const {

@@ -4,14 +4,20 @@
 // Threading: confined to the port's thread.
 #pragma once
 
+#include <sys/socket.h>
+
 #include <cstddef>
 #include <span>
 #include <string>
 #include <string_view>
 
+#include "config/host_port.h"
 #include "server/security/tls_server.h"
 
 namespace kvd::resp {
+
+// An IPv4 address that a socket for IPv6 reports is given in its usual form.
+[[nodiscard]] config::HostPort AddressOf(const sockaddr_storage& address, socklen_t size);
 
 class Socket {
  public:
@@ -36,6 +42,7 @@ class Socket {
   [[nodiscard]] bool Linger() const;
 
   [[nodiscard]] int fd() const { return fd_; }
+  [[nodiscard]] config::HostPort local_address() const;
   [[nodiscard]] bool is_established() const;
 
   // The last Read() can go on only when the socket is writable.

@@ -1,5 +1,7 @@
-// EVAL: runs a Lua script on the workspace, at the node that was asked. It may use only the keys
-// that it declares. Replicas never run a script; they get the writes that it has made.
+// EVAL: runs a Lua script on the workspace, at the node that was asked. Replicas never run a
+// script; they get the writes that it has made.
+//
+// A script that exceeds a limit fails the workspace's command. Any other error is only its reply.
 //
 // Threading: no shared state.
 #pragma once
@@ -8,13 +10,20 @@
 #include <optional>
 #include <string_view>
 
+#include "config/cluster_file.h"
 #include "server/resp/codec/reply.h"
+#include "server/resp/scripts/sandbox.h"
 
 namespace kvd::resp {
 
-inline constexpr size_t kMaxScriptBytes = size_t{64} << 10U;
+inline constexpr size_t kMaxScriptBytes = size_t{256} << 10U;
 
-// An error if the script is too long. Its syntax is checked when it runs.
+// An error if this node runs no scripts.
+[[nodiscard]] std::optional<Reply> RefuseScripting(const config::RespSettings& settings,
+                                                   bool is_lua_fixed = IsLuaFixed());
+
+// An error if the script is too long, or its shebang is malformed. Its syntax is checked when it
+// runs.
 [[nodiscard]] std::optional<Reply> RefuseScript(std::string_view source);
 
 }  // namespace kvd::resp

@@ -4,11 +4,17 @@
 #include <fmt/ranges.h>
 #include <openssl/sha.h>
 
+#include <algorithm>
 #include <array>
 
 #include "absl/strings/ascii.h"
 
 namespace kvd::resp {
+namespace {
+
+constexpr size_t kBytesPerScript = 256;
+
+}  // namespace
 
 std::string Sha1Of(std::string_view bytes) {
   std::array<unsigned char, SHA_DIGEST_LENGTH> digest{};
@@ -16,22 +22,39 @@ std::string Sha1Of(std::string_view bytes) {
   return fmt::format("{:02x}", fmt::join(digest, ""));
 }
 
-std::string ScriptCache::Add(std::string_view source) {
-  constexpr size_t kBytesPerScript = 256;
+std::string ScriptCache::Add(const std::string& owner, std::string_view source) {
   std::string sha1 = Sha1Of(source);
-  if (!sources_.try_emplace(sha1, source).second) return sha1;
-  oldest_first_.push_back(sha1);
-  bytes_ += kBytesPerScript + source.size();
-  while (bytes_ > kMaxBytes) {
-    bytes_ -= kBytesPerScript + sources_.extract(oldest_first_.front()).mapped().size();
-    oldest_first_.pop_front();
-  }
+  Entry& entry = scripts_[sha1];
+  if (entry.owners.empty()) entry.source = source;
+  if (!entry.owners.insert(owner).second) return sha1;
+  Share& share = shares_[owner];
+  share.oldest_first.push_back(sha1);
+  share.bytes += kBytesPerScript + entry.source.size();
+  bytes_ += kBytesPerScript + entry.source.size();
+  while (share.bytes > kMaxBytesPerOwner) DropOldest(shares_.find(owner));
+  const auto bytes_of = [](const auto& one) { return one.second.bytes; };
+  while (bytes_ > kMaxBytes) DropOldest(std::ranges::max_element(shares_, {}, bytes_of));
   return sha1;
 }
 
+void ScriptCache::Flush(const std::string& owner) {
+  while (shares_.contains(owner)) DropOldest(shares_.find(owner));
+}
+
+void ScriptCache::DropOldest(Shares::iterator of) {
+  auto& [owner, share] = *of;
+  Entry& entry = scripts_.at(share.oldest_first.front());
+  share.bytes -= kBytesPerScript + entry.source.size();
+  bytes_ -= kBytesPerScript + entry.source.size();
+  entry.owners.erase(owner);
+  if (entry.owners.empty()) scripts_.erase(share.oldest_first.front());
+  share.oldest_first.pop_front();
+  if (share.oldest_first.empty()) shares_.erase(of);
+}
+
 const std::string* ScriptCache::Find(std::string_view sha1) const {
-  const auto found = sources_.find(absl::AsciiStrToLower({sha1.data(), sha1.size()}));
-  return found == sources_.end() ? nullptr : &found->second;
+  const auto found = scripts_.find(absl::AsciiStrToLower({sha1.data(), sha1.size()}));
+  return found == scripts_.end() ? nullptr : &found->second.source;
 }
 
 }  // namespace kvd::resp

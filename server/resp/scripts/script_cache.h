@@ -1,11 +1,17 @@
-// The scripts that clients have sent to this node, by their SHA-1. The oldest are dropped when it
-// is full. Clients send a script again when they get NOSCRIPT.
+// The scripts that clients have sent to this node, by their SHA-1. Clients send a script again when
+// they get NOSCRIPT.
 //
-// Pure. Threading: confined to its owner.
+// Everybody can run every script. It stays while one of the identities that have added it, its
+// owners, keeps it. An owner that exceeds its share loses its own oldest scripts. If many owners
+// fill the cache together, the one with the most bytes does.
+//
+// Pure. Threading: confined to the port's thread.
 #pragma once
 
 #include <cstddef>
 #include <deque>
+#include <map>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -18,18 +24,36 @@ namespace kvd::resp {
 
 class ScriptCache {
  public:
-  static constexpr size_t kMaxBytes = size_t{16} << 20U;
+  static constexpr size_t kMaxBytesPerOwner = size_t{16} << 20U;
+  static constexpr size_t kMaxBytes = 4 * kMaxBytesPerOwner;
 
-  // Returns the script's SHA-1.
-  std::string Add(std::string_view source);
+  // Returns the script's SHA-1. REQUIRES: it is far smaller than a share.
+  std::string Add(const std::string& owner, std::string_view source);
+
+  // Drops the scripts that have no other owner.
+  void Flush(const std::string& owner);
 
   // nullptr if there is no such script. Valid until the next change.
   [[nodiscard]] const std::string* Find(std::string_view sha1) const;
 
+  [[nodiscard]] size_t size() const { return scripts_.size(); }
+
  private:
-  LookupMap<std::string, std::string> sources_;
-  std::deque<std::string> oldest_first_;
-  size_t bytes_ = 0;
+  struct Entry {
+    std::string source;
+    std::set<std::string> owners;
+  };
+  struct Share {
+    std::deque<std::string> oldest_first;  // Never empty.
+    size_t bytes = 0;
+  };
+  using Shares = std::map<std::string, Share>;
+
+  void DropOldest(Shares::iterator of);
+
+  LookupMap<std::string, Entry> scripts_;
+  Shares shares_;
+  size_t bytes_ = 0;  // A script counts once for each owner.
 };
 
 }  // namespace kvd::resp

@@ -4,12 +4,15 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "common/clock.h"
+#include "common/log.h"
 #include "common/refusal.h"
 #include "config/cluster_file.h"
 #include "server/gateway/authorizer.h"
@@ -31,11 +34,14 @@ struct ClusterFacts {
   uint32_t replicas = 0;  // Of each partition.
   bool has_key_tags = false;
   bool has_reservations = false;
+  bool has_collections = false;  // And with them patches, databases and messages.
+  bool was_founded_with_databases = false;
 };
 
 class Backend {
  public:
   using Answered = absl::AnyInvocable<void(node::Result)>;
+  using Updated = std::function<void(const node::WatchUpdate&)>;
 
   virtual ~Backend() = default;
 
@@ -47,11 +53,36 @@ class Backend {
 
   virtual void After(Duration pause, absl::AnyInvocable<void()> then) = 0;
 
+  // Opens a watch with all rights. After an update, only one that ends the watch comes before
+  // Acknowledge(). Nothing comes after Unwatch(). Both may be called from `updated`, and are no-ops
+  // for a watch that has ended.
+  [[nodiscard]] virtual node::WatchId Watch(node::WatchRequest request, Updated updated) = 0;
+  virtual void Acknowledge(node::WatchId id) = 0;
+  virtual void Unwatch(node::WatchId id) = 0;
+
+  // Runs `work` on the worker thread, with that thread's sandbox, and afterwards `then` on this
+  // one. `work` is skipped if its turn comes after `deadline`.
+  virtual void Offload(Instant deadline, absl::AnyInvocable<void(Sandbox&)> work,
+                       absl::AnyInvocable<void()> then) = 0;
+
+  // Of lines with the `same` text, only a few are written.
+  virtual void Log(const std::string& same, LogLine line) = 0;
+
   [[nodiscard]] virtual Instant Now() = 0;
   [[nodiscard]] virtual uint64_t Draw() = 0;
-  [[nodiscard]] virtual Workspace::Surroundings Surroundings() = 0;
+  [[nodiscard]] virtual UnixMillis ClusterTime() = 0;
+  [[nodiscard]] virtual Sandbox& sandbox() = 0;
   [[nodiscard]] virtual const Settings& settings() = 0;
   [[nodiscard]] virtual ClusterFacts cluster() = 0;
+
+  // The rules by which Authorize() judges. Asking them logs and counts nothing.
+  [[nodiscard]] virtual std::shared_ptr<const security::Rules> access_rules() = 0;
+
+  [[nodiscard]] uint32_t databases() {
+    const ClusterFacts facts = cluster();
+    const uint32_t by_default = facts.was_founded_with_databases ? config::kMaxRespDatabases : 1;
+    return facts.has_collections ? settings().resp.databases.value_or(by_default) : 1;
+  }
 };
 
 }  // namespace kvd::resp

@@ -9,22 +9,16 @@
 #include <array>
 #include <utility>
 
-#include "common/release.h"
 #include "server/resp/commands/command.h"
 #include "server/resp/commands/errors.h"
-#include "server/resp/commands/glob.h"
+#include "server/resp/commands/key_names.h"
+#include "server/resp/info/client_list.h"
 #include "server/resp/scripts/script.h"
+#include "server/resp/session/sentinel.h"
+#include "server/resp/session/server_state.h"
 
 namespace kvd::resp {
 namespace {
-
-// Libraries choose their commands by it, and avoid RESP3 below 6.
-constexpr char kRedisVersion[] = "7.0.0";
-
-Reply Unsupported(const Words& words) {
-  return Reply::Error(fmt::format("ERR unknown subcommand or wrong number of arguments for {} {}",
-                                  Cited(words[0]), Cited(words[1])));
-}
 
 bool IsPasswordOf(const config::RespUser& user, std::string_view password) {
   std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
@@ -55,13 +49,13 @@ Reply Auth(const Words& words, const ServerContext& context) {
   return LogIn(words.size() == 3 ? words[1] : "default", words.back(), context);
 }
 
-Reply SetName(std::string_view name, Client& client) {
+Reply SetName(std::string_view name, std::string& field) {
   constexpr size_t kMaxNameBytes = 1024;
   const auto is_visible = [](char c) { return c > ' ' && c <= '~'; };
   if (name.size() > kMaxNameBytes || !std::ranges::all_of(name, is_visible)) {
     return Reply::Error("ERR Client names cannot contain spaces, newlines or special characters.");
   }
-  client.name = name;
+  field = name;
   return Reply::Ok();
 }
 
@@ -75,7 +69,7 @@ Reply Hello(const Words& words, const ServerContext& context) {
     if (Is(words[at], "auth") && ++at + 1 < words.size()) {
       reply = LogIn(words[at], words[at + 1], context);
     } else if (at + 1 < words.size() && Is(words[at], "setname")) {
-      reply = SetName(words[at + 1], client);
+      reply = SetName(words[at + 1], client.name);
     }
     if (reply.is_error()) return reply;
   }
@@ -90,83 +84,52 @@ Reply Hello(const Words& words, const ServerContext& context) {
                      text("master"), text("modules"), Reply::Array()});
 }
 
+// What CLIENT LIST cannot show is ignored.
+Reply SetLibrary(const Words& words, Client& client) {
+  if (Is(words[2], "lib-name")) (void)SetName(words[3], client.library);
+  if (Is(words[2], "lib-ver")) (void)SetName(words[3], client.library_version);
+  return Reply::Ok();
+}
+
 Reply ClientCommand(const Words& words, const ServerContext& context) {
   Client& client = context.client;
   const auto is = [&](std::string_view name, size_t size) {
     return Is(words[1], name) && words.size() == size;
   };
   if (is("id", 2)) return Reply::Integer(client.id);
-  if (is("setname", 3)) return SetName(words[2], client);
+  if (is("setname", 3)) return SetName(words[2], client.name);
   if (is("getname", 2)) return client.name.empty() ? Reply::Null() : Reply::Bulk(client.name);
-  if (is("setinfo", 4)) return Reply::Ok();
-  if (!is("info", 2) && !is("list", 2)) return Unsupported(words);
-  return Reply::Bulk(fmt::format("id={} addr={} name={} db=0 resp={}\n", client.id, client.address,
-                                 client.name, static_cast<int>(client.protocol)));
+  if (is("setinfo", 4)) return SetLibrary(words, client);
+  if (is("no-evict", 3) || is("no-touch", 3)) return Reply::Ok();
+  if (is("info", 2)) return ClientInfo(context);
+  if (Is(words[1], "list")) return ClientList(words, context);
+  if (Is(words[1], "kill")) return ClientKill(words, context);
+  return Is(words[1], "unblock") ? ClientUnblock(words, context) : UnknownSubcommand(words);
 }
 
-Reply Info(const Words& words, const ServerContext& /*context*/) {
-  const std::array<std::pair<std::string_view, std::string>, 5> sections = {{
-      {"Server", fmt::format("redis_version:{}\r\nkvd_version:{}\r\nredis_mode:standalone",
-                             kRedisVersion, ReleaseVersion())},
-      {"Memory", "maxmemory:0\r\nmaxmemory_policy:noeviction"},
-      {"Persistence", "loading:0"},
-      {"Replication", "role:master\r\nconnected_slaves:0"},
-      {"Cluster", "cluster_enabled:0"},
-  }};
-  std::string text;
-  for (const auto& section : sections) {
-    const auto names_it = [&](const std::string& word) {
-      return Is(word, section.first) || Is(word, "all") || Is(word, "default") ||
-             Is(word, "everything");
-    };
-    if (words.size() > 1 && std::none_of(words.begin() + 1, words.end(), names_it)) continue;
-    text +=
-        fmt::format("{}# {}\r\n{}\r\n", text.empty() ? "" : "\r\n", section.first, section.second);
+// Only a client that may write all keys flushes the scripts of others.
+Reply FlushScripts(const ServerContext& context) {
+  const KeyRange all_keys;
+  if (context.client.May({.what = "flush", .needs = RightsFor(kWrites), .range = &all_keys},
+                         context.backend)) {
+    context.server.scripts = {};
+  } else {
+    context.server.scripts.Flush(ScriptOwnerOf(context.caller()));
   }
-  return Reply::Bulk(std::move(text));
-}
-
-Reply Config(const Words& words, const ServerContext& /*context*/) {
-  constexpr size_t kMaxPatterns = 64;
-  constexpr std::array<std::pair<const char*, const char*>, 7> kSettings = {
-      {{"appendfsync", "always"},
-       {"appendonly", "yes"},
-       {"databases", "1"},
-       {"maxmemory", "0"},
-       {"maxmemory-policy", "noeviction"},
-       {"save", ""},
-       {"timeout", "0"}}};
-  if (Is(words[1], "set")) return Reply::Error("ERR kvd has its settings in the cluster file");
-  if (!Is(words[1], "get") || words.size() < 3 || words.size() > 2 + kMaxPatterns) {
-    return Unsupported(words);
-  }
-  std::vector<Glob> patterns;
-  for (const std::string& word : std::span(words).subspan(2)) {
-    if (auto pattern = Glob::Compile(word)) patterns.push_back(*std::move(pattern));
-  }
-  Reply found = Reply::Map();
-  for (const auto& setting : kSettings) {
-    const auto matches = [&](const Glob& pattern) { return pattern.Matches(setting.first); };
-    if (std::ranges::none_of(patterns, matches)) continue;
-    found.items.push_back(Reply::Bulk(setting.first));
-    found.items.push_back(Reply::Bulk(setting.second));
-  }
-  return found;
+  return Reply::Ok();
 }
 
 Reply Script(const Words& words, const ServerContext& context) {
   if (Is(words[1], "load") && words.size() == 3) {
     if (auto error = RefuseScript(words[2])) return *std::move(error);
-    return Reply::Bulk(context.scripts.Add(words[2]));
+    return Reply::Bulk(context.server.scripts.Add(ScriptOwnerOf(context.caller()), words[2]));
   }
-  if (Is(words[1], "flush") && words.size() <= 3) {
-    context.scripts = {};
-    return Reply::Ok();
-  }
-  if (!Is(words[1], "exists") || words.size() < 3) return Unsupported(words);
+  if (Is(words[1], "flush") && words.size() <= 3) return FlushScripts(context);
+  if (Is(words[1], "kill")) return Reply::Error("NOTBUSY No scripts in execution right now.");
+  if (!Is(words[1], "exists") || words.size() < 3) return UnknownSubcommand(words);
   Reply known = Reply::Array();
   for (const std::string& sha1 : std::span(words).subspan(2)) {
-    known.items.push_back(Reply::Integer(context.scripts.Find(sha1) != nullptr));
+    known.items.push_back(Reply::Integer(context.server.scripts.Find(sha1) != nullptr));
   }
   return known;
 }
@@ -193,6 +156,7 @@ Reply Describe(const Command& command) {
   for (const auto& [flag, name] : {std::pair<Flags, const char*>{kWrites, "write"},
                                    {reads, "readonly"},
                                    {kNoScript, "noscript"},
+                                   {kBlocks, "blocking"},
                                    {kNoAuth, "no_auth"},
                                    {kNoMulti, "no_multi"}}) {
     if (command.has(flag)) flags.items.push_back(Reply::Status(name));
@@ -209,7 +173,8 @@ Reply CommandCommand(const Words& words, const ServerContext& /*context*/) {
   if (Is(what, "count")) return Reply::Integer(all.size());
   if (Is(what, "docs")) return Reply::Map();
   const bool lists = Is(what, "list") && words.size() == 2;
-  if (!lists && (!Is(what, "info") || words.size() > 2 + all.size())) return Unsupported(words);
+  if (!lists && (!Is(what, "info") || words.size() > 2 + all.size()))
+    return UnknownSubcommand(words);
   Reply reply = Reply::Array();
   for (const Command& command : words.size() <= 2 ? all : std::span<const Command>()) {
     reply.items.push_back(lists ? Reply::Bulk(std::string(command.name)) : Describe(command));
@@ -227,12 +192,11 @@ constexpr std::array kServerCommands = {
     Command{"auth", -2, kNoKey, kAtOnce | kNoAuth, Auth},
     Command{"hello", -1, kNoKey, kAtOnce | kNoAuth, Hello},
     Command{"client", -2, kNoKey, kAtOnce, ClientCommand},
-    Command{"info", -1, kNoKey, kAtOnce, Info},
-    Command{"config", -2, kNoKey, kAtOnce, Config},
     Command{"command", -1, kNoKey, kAtOnce, CommandCommand},
     Command{"script", -2, kNoKey, kAtOnce | kScripting, Script},
     Command{"function", -2, kNoKey, kAtOnce, Function},
     Command{"role", 1, kNoKey, kAtOnce, Role},
+    Command{"sentinel", -2, kNoKey, kAtOnce, Sentinel},
     Command{"wait", 3, kNoKey, kAtOnce | kBarrier, Wait},
 };
 
@@ -249,6 +213,24 @@ std::optional<gateway::Caller> Client::CallerUnder(const Settings& settings) con
   if (certified) return certified;
   if (needs_identity || !users.empty()) return std::nullopt;
   return gateway::Caller();
+}
+
+bool Client::May(const security::AccessRequest& access, Backend& backend) const {
+  const auto caller = CallerUnder(backend.settings());
+  return caller && (!*caller || !backend.access_rules()->WhyNot(**caller, access));
+}
+
+Reply NotAuthenticated() {
+  return Reply::Error("NOAUTH Authentication required.");
+}
+
+Refusal ClusterIsUnknown() {
+  return {Reason::kNodeJoining, "the node is just learning its cluster; try again"};
+}
+
+Reply UnknownSubcommand(const Words& words) {
+  return Reply::Error(fmt::format("ERR unknown subcommand or wrong number of arguments for {} {}",
+                                  Cited(words[0]), Cited(words[1])));
 }
 
 std::span<const Command> ServerCommands() {

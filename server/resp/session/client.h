@@ -8,30 +8,65 @@
 #include <optional>
 #include <string>
 
-#include "server/resp/scripts/script_cache.h"
+#include "server/resp/codec/words.h"
+#include "server/resp/pubsub/audience.h"
 #include "server/resp/session/backend.h"
 
 namespace kvd::resp {
+
+// Libraries choose their commands by it, and avoid RESP3 below 6.
+inline constexpr char kRedisVersion[] = "7.0.0";
 
 struct Client {
   // The rights that it has; nullopt inside means all. Not set if it has to authenticate first.
   [[nodiscard]] std::optional<gateway::Caller> CallerUnder(const Settings& settings) const;
 
-  uint64_t id = 0;
-  std::string address = {};
+  // Unlike Backend::Authorize(), this logs and counts no refusal.
+  [[nodiscard]] bool May(const security::AccessRequest& access, Backend& backend) const;
+
+  uint64_t id = 0;  // Its dialogue sets this.
+  config::HostPort address = {};
+  config::HostPort node_address = {};                // Where it reaches this node.
   std::optional<security::Identity> certified = {};  // By its certificate.
   bool needs_identity = false;                       // The cluster asks for certificates.
 
   std::optional<config::RespUser> user = {};  // By its password, as the cluster file had it then.
   uint32_t wrong_passwords = 0;
   Protocol protocol = Protocol::kResp2;
+  uint32_t database = 0;
+  Subscriptions subscriptions = {};
+
+  // For CLIENT LIST.
   std::string name = {};
+  std::string library = {};
+  std::string library_version = {};
+  std::string_view last_command = "NULL";
+  Instant connected_at = {};
+  Instant heard_at = {};
 };
 
+struct ServerState;
+
 struct ServerContext {
+  // REQUIRES: the client is authenticated.
+  [[nodiscard]] gateway::Caller caller() const { return *client.CallerUnder(backend.settings()); }
+
   Client& client;
   Backend& backend;
-  ScriptCache& scripts;
+  ServerState& server;
 };
+
+// The caller as an owner in the ScriptCache.
+[[nodiscard]] inline std::string ScriptOwnerOf(const gateway::Caller& caller) {
+  return caller ? caller->uri : "";
+}
+
+[[nodiscard]] Reply NotAuthenticated();
+
+// For a command that needs ClusterFacts before the node has any.
+[[nodiscard]] Refusal ClusterIsUnknown();
+
+// REQUIRES: there are at least two words.
+[[nodiscard]] Reply UnknownSubcommand(const Words& words);
 
 }  // namespace kvd::resp

@@ -10,23 +10,22 @@
 #include "common/bytes.h"
 #include "server/resp/codec/request_parser.h"
 #include "server/resp/commands/errors.h"
+#include "server/resp/commands/key_names.h"
+#include "server/resp/pubsub/subscriber.h"
 #include "server/resp/scripts/script.h"
 
 namespace kvd::resp {
 namespace {
 
-using config::Permission;
-
-// Like a write of kvd, a command needs the right to read only if it can reveal a value.
-std::span<const Permission> RightsFor(Flags flags) {
-  static constexpr std::array kBoth = {Permission::kRead, Permission::kWrite};
-  if ((flags & kWrites) == 0) return std::span(kBoth).first(1);
-  return (flags & kReads) != 0 ? std::span<const Permission>(kBoth) : std::span(kBoth).last(1);
-}
-
-std::string TooManyKeys(size_t keys) {
-  return fmt::format("{} keys cannot be used at one moment, the limit is {}; send them in parts",
-                     keys, node::kMaxItems);
+// In RESP2 a subscriber could not tell a reply from a message.
+Reply ReplyToSubscriber(const Command& command, const Words& words) {
+  if (command.has(kPings) && words.size() <= 2) {
+    return Reply::Tuple(Reply::Bulk("pong"), Reply::Bulk(words.size() == 2 ? words[1] : ""));
+  }
+  return Reply::Error(
+      fmt::format("ERR Can't execute '{}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / "
+                  "RESET are allowed in this context",
+                  command.name));
 }
 
 // A queued UNWATCH has no effect, because EXEC has ended all watching by then.
@@ -51,10 +50,17 @@ std::span<const Command> DialogueCommands() {
       Command{"unwatch", 1, kNoKey, kNoScript | kUnwatches, QueuedUnwatch},
       Command{"evalsha", -3, kDeclaredKeys, kRewrites | kNoScript, &Dialogue::EvalSha<true>},
       Command{"evalsha_ro", -3, kDeclaredKeys, kReads | kNoScript, &Dialogue::EvalSha<false>},
-      Command{"reset", 1, kNoKey, kNoScript | kNoAuth, &Dialogue::Reset},
-      Command{"quit", -1, kNoKey, kNoScript | kNoAuth, &Dialogue::Quit},
+      Command{"reset", 1, kNoKey, kNoScript | kNoAuth | kWhileSubscribed, &Dialogue::Reset},
+      Command{"quit", -1, kNoKey, kNoScript | kNoAuth | kWhileSubscribed, &Dialogue::Quit},
   };
   return kCommands;
+}
+
+Dialogue::Dialogue(Client client, ServerState& server, Session* session)
+    : client_(std::move(client)), backend_(server.backend), server_(server) {
+  client_.id = ++server.last_client;
+  client_.connected_at = client_.heard_at = backend_.Now();
+  server.sessions.emplace(client_.id, session);
 }
 
 bool Dialogue::is_over() const {
@@ -67,29 +73,78 @@ absl::InlinedVector<Task, 1> Dialogue::Interpret(Words words) {
   caller_ = client_.CallerUnder(backend_.settings());
   const Command* command = FindCommand(words[0]);
   const auto has = [command](Flag flag) { return command != nullptr && command->has(flag); };
-  if (has(kSelects)) NoteSelect(words);
+  server_.statistics.NoteRequest();
+  client_.heard_at = backend_.Now();
+  if (command != nullptr) client_.last_command = command->name;
   if (!caller_ && !has(kNoAuth)) {
-    tasks.push_back(Refuse(Reply::Error("NOAUTH Authentication required.")));
+    wants_other_database_ |= has(kSelects) && ToInteger(words.back()) != client_.database;
+    tasks.push_back(Refuse(NotAuthenticated()));
   } else if (command == nullptr) {
     tasks.push_back(Refuse(UnknownCommand(words[0], multi_.has_value())));
-  } else if (has(kCountsKeys) && words.size() > 1 + node::kMaxItems && !multi_) {
-    return InParts(*command, std::move(words));
+  } else if (only_listens() && !has(kWhileSubscribed)) {
+    tasks.push_back(Task::Answered(ReplyToSubscriber(*command, words)));
+  } else if (has(kCountsKeys) && NeedsParts(words)) {
+    tasks = InParts(*command, std::move(words));
   } else {
-    Task& task = tasks.emplace_back(InterpretRow(*command, std::move(words)));
-    if (task.has(kWalks)) task.caller = *caller_;
-    if (task.has(kFlushes)) task.arrived_at = backend_.Now();
+    tasks.push_back(InterpretRow(*command, std::move(words)));
+  }
+  for (Task& task : tasks) {
+    task.command = command;
+    task.arrived_at = client_.heard_at;
+    if (!task.reply) task.caller = *caller_;
   }
   return tasks;
 }
 
-// A SELECT 0 within MULTI does not count, because its EXEC may never take effect.
-void Dialogue::NoteSelect(const Words& words) {
-  if (words.size() != 2) return;
-  if (ToInteger(words[1]) != 0) {
-    wants_other_database_ = true;
-  } else if (!multi_) {
-    wants_other_database_ = false;
+void Dialogue::RunInTurn(Task& task, absl::AnyInvocable<void()> ended) {
+  Respond respond = [&task, ended = std::move(ended)](Reply reply) mutable {
+    task.reply = std::move(reply);
+    ended();
+  };
+  backend_.After(Duration::zero(), [this, &task, respond = std::move(respond)]() mutable {
+    const Call& call = task.calls.front();
+    std::get<Command::InTurn>(call.command->run)(call.words, context(), std::move(respond));
+  });
+}
+
+void Dialogue::Close() {
+  DropTransaction();
+  EndSubscriptions(client_, server_.broker.audience());
+  server_.sessions.erase(client_.id);
+}
+
+size_t Dialogue::max_keys() const {
+  return backend_.cluster().has_collections ? Workspace::kMaxKeys : node::kMaxItems;
+}
+
+bool Dialogue::only_listens() const {
+  return !client_.subscriptions.empty() && client_.protocol == Protocol::kResp2;
+}
+
+bool Dialogue::NeedsParts(const Words& words) const {
+  const size_t keys = words.size() - 1;
+  if (multi_ || keys <= node::kMaxItems) return false;
+  constexpr size_t kFitsOneCommit = size_t{3} << 20U;
+  return keys > max_keys() || BytesOf(words) > kFitsOneCommit;
+}
+
+std::string Dialogue::TooManyKeys(size_t keys) const {
+  return fmt::format("{} keys cannot be used at one moment, the limit is {}; send them in parts",
+                     keys, max_keys());
+}
+
+// A SELECT within MULTI does not make up for a refused one, because its EXEC may never come.
+Task Dialogue::Select(const Command& command, Words words) {
+  auto error = RefuseDatabase(words[1], backend_.databases());
+  if (error && backend_.cluster().partitions == 0) {
+    has_quit_ = true;  // The database may exist, so the client must not go on in another.
+    return Refuse(ErrorOf(ClusterIsUnknown()));
   }
+  if (error || !multi_) wants_other_database_ = error.has_value();
+  if (!error)
+    (multi_ ? multi_->database : client_.database) = static_cast<uint32_t>(*ToInteger(words[1]));
+  if (multi_) return InterpretCall(command, std::move(words));
+  return Task::Answered(std::move(error).value_or(Reply::Ok()));
 }
 
 Task Dialogue::InterpretRow(const Command& command, Words words) {
@@ -99,29 +154,24 @@ Task Dialogue::InterpretRow(const Command& command, Words words) {
     return Refuse(Reply::Error(fmt::format(
         "ERR Command not allowed inside a transaction: send '{}' outside of MULTI", command.name)));
   }
+  if (command.has(kSelects)) return Select(command, std::move(words));
   if (wants_other_database_ && command.has(kFlushes)) return Refuse(WrongDatabase());
   if (!multi_ && command.has(kUnwatches)) return Unwatch();
   return InterpretCall(command, std::move(words));
 }
 
 Task Dialogue::InterpretCall(const Command& command, Words words) {
-  auto made = Call::Make(command, std::move(words));
+  auto made = Call::Make(command, std::move(words), multi_ ? multi_->database : client_.database);
   if (auto* malformed = std::get_if<Reply>(&made)) return Refuse(std::move(*malformed));
   Call& call = std::get<Call>(made);
-  auto error = RefuseKeys(call.keys, call.flags, command.name);
-  if (!error && command.has(kRunsScript)) error = RefuseScript(call.words[1]);
-  if (error) return Refuse(*std::move(error));
-  if (command.has(kScripting)) {
-    const auto refusal = backend_.Authorize(*caller_, {"use scripts", {}});
-    if (refusal) return Refuse(ErrorOf(*refusal));
-  }
-  if (command.has(kRunsScript)) scripts_.Add(call.words[1]);
+  if (auto error = RefuseCall(call)) return Refuse(*std::move(error));
+  if (command.has(kRunsScript)) server_.scripts.Add(ScriptOwnerOf(*caller_), call.words[1]);
   if (const auto* run = std::get_if<Command::OnServer>(&command.run)) {
-    return {.flags = command.flags, .reply = (*run)(call.words, {client_, backend_, scripts_})};
+    return {.flags = command.flags, .reply = (*run)(call.words, context())};
   }
   if (multi_) return Queue(std::move(call));
   Task task = Task::Of(std::move(call));
-  if (task.keys.size() <= node::kMaxItems) return task;
+  if (task.keys.size() <= max_keys()) return task;
   return Refuse(Reply::Error("ERR " + TooManyKeys(task.keys.size())));
 }
 
@@ -142,15 +192,22 @@ absl::InlinedVector<Task, 1> Dialogue::InParts(const Command& command, Words wor
   return parts;
 }
 
+std::optional<Reply> Dialogue::RefuseCall(const Call& call) {
+  const Command& command = *call.command;
+  if (!caller_) return std::nullopt;  // Only a command with kNoAuth comes so far.
+  if (auto error = RefuseKeys(call.keys, call.flags, command.name)) return error;
+  if (!command.has(kScripting)) return std::nullopt;
+  if (const auto refusal = backend_.Authorize(*caller_, {"use scripts", {}}))
+    return ErrorOf(*refusal);
+  if (auto error = RefuseScripting(backend_.settings().resp)) return error;
+  return command.has(kRunsScript) ? RefuseScript(call.words[1]) : std::nullopt;
+}
+
 std::optional<Reply> Dialogue::RefuseKeys(std::span<const std::string_view> keys, Flags flags,
                                           std::string_view verb) {
   const uint64_t longest = backend_.settings().limits.max_key_bytes;
   for (const std::string_view key : keys) {
-    if (key.empty() || key.size() > longest) {
-      return Reply::Error(
-          fmt::format("ERR the key {} is {}; a key has 1 byte to {} (limits.max_key_bytes)",
-                      Cited(key), FormatBytesBeside(key.size(), longest), FormatBytes(longest)));
-    }
+    if (auto error = RefuseKeySize(key, longest)) return error;
     if (auto refusal = backend_.Authorize(*caller_, {verb, RightsFor(flags), key})) {
       return ErrorOf(*refusal);
     }
@@ -170,7 +227,7 @@ Task Dialogue::Queue(Call call) {
 }
 
 Task Dialogue::Refuse(Reply error) {
-  if (multi_) multi_ = Multi{.calls = {}, .has_failed = true};
+  if (multi_) multi_ = Multi{.calls = {}, .has_failed = true, .database = multi_->database};
   return Task::Answered(std::move(error));
 }
 
@@ -182,7 +239,7 @@ std::shared_ptr<Watched> Dialogue::TakeWatched() {
 
 Task Dialogue::BeginMulti(Words& /*words*/) {
   if (multi_) return Task::Answered(Reply::Error("ERR MULTI calls can not be nested"));
-  multi_ = Multi{.calls = {}, .has_failed = has_refused_watch_};
+  multi_ = Multi{.calls = {}, .has_failed = has_refused_watch_, .database = client_.database};
   return Task::Answered(Reply::Ok());
 }
 
@@ -191,13 +248,17 @@ Task Dialogue::Exec(Words& /*words*/) {
   Multi multi = *std::exchange(multi_, std::nullopt);
   Task task = Task::Exec(std::move(multi.calls), TakeWatched());
   if (multi.has_failed) return Refuse(ExecAborted(" previous errors."));
-  if (task.keys.size() > node::kMaxItems)
+  if (task.keys.size() > max_keys())
     return Refuse(ExecAborted(": " + TooManyKeys(task.keys.size())));
   // The rules may have changed since the commands were queued.
   for (const Call& call : task.calls) {
-    if (auto error = RefuseKeys(call.keys, call.flags, call.command->name))
-      return Refuse(ExecAborted(": " + error->text));
+    if (auto error = RefuseCall(call)) return Refuse(ExecAborted(": " + error->text));
   }
+  // Later requests get their database before it is known whether a watched key has changed.
+  if (multi.database != client_.database && !task.watched->empty()) {
+    return Refuse(ExecAborted(": after WATCH, it must end in the database that it began in"));
+  }
+  client_.database = multi.database;
   return task;
 }
 
@@ -211,10 +272,19 @@ Task Dialogue::Discard(Words& /*words*/) {
 // first.
 Task Dialogue::Watch(Words& words) {
   if (multi_) return Task::Answered(Reply::Error("ERR WATCH inside MULTI is not allowed"));
-  const auto keys = std::span<const std::string>(words).subspan(1);
-  auto error =
-      RefuseKeys(std::vector<std::string_view>(keys.begin(), keys.end()), kReadsHeads, "watch");
-  if (watched_->size() + keys.size() > node::kMaxItems) {
+  std::vector<std::string> keys;
+  std::optional<Reply> error;
+  for (const std::string& name : std::span(words).subspan(1)) {
+    if (IsReservedName(client_.database, name)) {
+      error = ReservedName(name);
+      break;
+    }
+    keys.push_back(StoredName(client_.database, name));
+  }
+  if (!error)
+    error =
+        RefuseKeys(std::vector<std::string_view>(keys.begin(), keys.end()), kReadsHeads, "watch");
+  if (watched_->size() + keys.size() > max_keys()) {
     error = Reply::Error("ERR " + TooManyKeys(watched_->size() + keys.size()));
   }
   if (error) {
@@ -222,7 +292,8 @@ Task Dialogue::Watch(Words& words) {
     return Refuse(*std::move(error));
   }
   Task task = Task::Watch(keys, watched_);
-  for (const std::string_view key : task.keys) watched_bytes_ += key.size();
+  for (const std::string_view key : task.keys)
+    watched_bytes_ += sizeof(Watched::value_type) + key.size();
   return task;
 }
 
@@ -233,7 +304,8 @@ Task Dialogue::Unwatch() {
 
 template <bool kMayWrite>
 Task Dialogue::EvalSha(Words& words) {
-  const std::string* source = scripts_.Find(words[1]);
+  if (auto error = RefuseScripting(backend_.settings().resp)) return Refuse(*std::move(error));
+  const std::string* source = server_.scripts.Find(words[1]);
   if (source == nullptr)
     return Refuse(Reply::Error("NOSCRIPT No matching script. Please use EVAL."));
   words[1] = *source;
@@ -248,6 +320,8 @@ void Dialogue::DropTransaction() {
 Task Dialogue::Reset(Words& /*words*/) {
   DropTransaction();
   wants_other_database_ = false;
+  EndSubscriptions(client_, server_.broker.audience());
+  client_.database = 0;
   client_.user.reset();
   client_.protocol = Protocol::kResp2;
   client_.name.clear();

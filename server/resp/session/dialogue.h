@@ -16,6 +16,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "server/resp/session/client.h"
+#include "server/resp/session/server_state.h"
 #include "server/resp/session/task.h"
 
 namespace kvd::resp {
@@ -25,28 +26,38 @@ class Dialogue {
   // The limit of a request, and of all that a MULTI has queued.
   static constexpr size_t kMaxRequestBytes = size_t{8} << 20U;
 
-  Dialogue(Client client, Backend& backend, ScriptCache& scripts)
-      : client_(std::move(client)), backend_(backend), scripts_(scripts) {}
+  // Gives the client its id, and lists `session` among those of the server.
+  Dialogue(Client client, ServerState& server, Session* session);
 
   // One task, but for a DEL or EXISTS of more keys than one round takes.
   [[nodiscard]] absl::InlinedVector<Task, 1> Interpret(Words words);
 
-  // Drops an open MULTI and what is watched.
-  void DropTransaction();
+  // Gives a task with kInTurn its reply, and then calls `ended`, never within this call.
+  void RunInTurn(Task& task, absl::AnyInvocable<void()> ended);
+
+  // Drops an open MULTI, what is watched and the subscriptions, and unlists the session.
+  void Close();
 
   [[nodiscard]] const Client& client() const { return client_; }
   [[nodiscard]] bool is_authenticated() const {
     return client_.CallerUnder(backend_.settings()).has_value();
   }
 
-  // The client's last SELECT named another database than 0. Many clients go on after its refusal.
+  // The client's last SELECT of another database was refused. Many clients go on after that.
   [[nodiscard]] bool wants_other_database() const { return wants_other_database_; }
 
-  // The client has said QUIT, or has guessed too many passwords.
+  // The client has said QUIT, has guessed too many passwords, or has to reconnect.
   [[nodiscard]] bool is_over() const;
 
-  // The memory of an open MULTI and of WATCH.
-  [[nodiscard]] size_t bytes() const { return (multi_ ? multi_->bytes : 0) + watched_bytes_; }
+  // The commands of an open MULTI.
+  [[nodiscard]] std::optional<size_t> queued() const {
+    return multi_ ? std::optional(multi_->calls.size()) : std::nullopt;
+  }
+
+  // The memory of an open MULTI, of WATCH and of subscriptions.
+  [[nodiscard]] size_t bytes() const {
+    return (multi_ ? multi_->bytes : 0) + watched_bytes_ + client_.subscriptions.bytes;
+  }
 
  private:
   friend std::span<const Command> DialogueCommands();
@@ -55,9 +66,17 @@ class Dialogue {
     std::vector<Call> calls;
     size_t bytes = 0;
     bool has_failed = false;
+    uint32_t database = 0;  // Of the next call.
   };
 
-  void NoteSelect(const Words& words);
+  [[nodiscard]] ServerContext context() { return {client_, backend_, server_}; }
+  [[nodiscard]] size_t max_keys() const;
+  [[nodiscard]] bool only_listens() const;
+  [[nodiscard]] bool NeedsParts(const Words& words) const;
+  [[nodiscard]] std::string TooManyKeys(size_t keys) const;
+  [[nodiscard]] Task Select(const Command& command, Words words);
+  [[nodiscard]] std::optional<Reply> RefuseCall(const Call& call);
+  void DropTransaction();
   [[nodiscard]] Task InterpretRow(const Command& command, Words words);
   [[nodiscard]] Task InterpretCall(const Command& command, Words words);
   [[nodiscard]] absl::InlinedVector<Task, 1> InParts(const Command& command, Words words);
@@ -79,7 +98,7 @@ class Dialogue {
 
   Client client_;
   Backend& backend_;
-  ScriptCache& scripts_;
+  ServerState& server_;
   std::optional<gateway::Caller> caller_;  // Of the request that is being interpreted.
   std::optional<Multi> multi_;
   std::shared_ptr<Watched> watched_ = std::make_shared<Watched>();

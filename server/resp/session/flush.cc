@@ -11,6 +11,8 @@
 #include <vector>
 
 #include "server/resp/commands/errors.h"
+#include "server/resp/session/client.h"
+#include "server/resp/session/database_scan.h"
 
 namespace kvd::resp {
 namespace {
@@ -25,8 +27,9 @@ constexpr Duration kFlushBeginsWithin = std::chrono::seconds(1);
 // One flush on its way. It keeps itself alive until it has ended.
 class Flush : public std::enable_shared_from_this<Flush> {
  public:
-  Flush(Task& task, Backend& backend, absl::AnyInvocable<void()> ended)
-      : task_(task), backend_(backend), ended_(std::move(ended)) {}
+  Flush(Task& task, std::optional<uint32_t> database, Backend& backend,
+        absl::AnyInvocable<void()> ended)
+      : task_(task), database_(database), backend_(backend), ended_(std::move(ended)) {}
 
   void Start() {
     constexpr std::array kNeeds = {config::Permission::kAdmin};
@@ -67,10 +70,15 @@ class Flush : public std::enable_shared_from_this<Flush> {
 
   void FetchPage(Step next) {
     Ask(
-        ScanOf({.start = node::KeyOfScanToken(page_.next),
+        ScanOf({.prefix = prefix_,
+                .start = page_.next,
                 .limit = kKeysPerFlushPage,
                 .want = node::ScanWant::kHeads}),
-        [this](node::Result& result) { page_ = std::get<node::ScanPage>(std::move(result)); },
+        [this](node::Result& result) {
+          page_ = std::get<node::ScanPage>(std::move(result));
+          page_.next = database_ ? KeepDatabase(*database_, prefix_, page_)
+                                 : node::KeyOfScanToken(page_.next);
+        },
         next);
   }
 
@@ -78,7 +86,7 @@ class Flush : public std::enable_shared_from_this<Flush> {
   void OnFirstPage() {
     if (page_.next.empty()) return BeginDeleting();
     if (backend_.cluster().partitions > 0) return NoteIndexes();
-    Fail({Reason::kNodeJoining, "the node is just learning its cluster; try again"});
+    Fail(ClusterIsUnknown());
   }
 
   // A page of a snapshot names its index. The range has room for one key, so no snapshot is held.
@@ -149,9 +157,11 @@ class Flush : public std::enable_shared_from_this<Flush> {
   }
 
   Task& task_;
+  const std::optional<uint32_t> database_;
+  const std::string prefix_ = DatabasePrefix(database_.value_or(0));
   Backend& backend_;
   absl::AnyInvocable<void()> ended_;
-  node::ScanPage page_;
+  node::ScanPage page_;         // Its `next` is a key.
   std::vector<Index> indexes_;  // By partition.
   size_t unanswered_ = 0;
   bool has_deleted_ = false;
@@ -160,8 +170,9 @@ class Flush : public std::enable_shared_from_this<Flush> {
 
 }  // namespace
 
-void RunFlush(Task& task, Backend& backend, absl::AnyInvocable<void()> ended) {
-  std::make_shared<Flush>(task, backend, std::move(ended))->Start();
+void RunFlush(Task& task, std::optional<uint32_t> database, Backend& backend,
+              absl::AnyInvocable<void()> ended) {
+  std::make_shared<Flush>(task, database, backend, std::move(ended))->Start();
 }
 
 }  // namespace kvd::resp

@@ -6,13 +6,17 @@
 // Pure. Threading: confined to the port's thread.
 #pragma once
 
+#include <cstdint>
+#include <optional>
+
 #include "absl/functional/any_invocable.h"
 #include "server/resp/session/backend.h"
 #include "server/resp/session/task.h"
 
 namespace kvd::resp {
 
-// Gives the task its reply, and then calls `ended`.
-void RunFlush(Task& task, Backend& backend, absl::AnyInvocable<void()> ended);
+// Gives the task its reply, and then calls `ended`. Without `database`, it flushes all.
+void RunFlush(Task& task, std::optional<uint32_t> database, Backend& backend,
+              absl::AnyInvocable<void()> ended);
 
 }  // namespace kvd::resp

@@ -22,10 +22,15 @@ size_t FootprintOf(const Task& task) {
   size_t bytes = sizeof task + (task.reply ? FootprintOf(*task.reply) : 0);
   for (const Call& call : task.calls) bytes += sizeof call + BytesOf(call.words);
   bytes += sizeof(std::string_view) * (task.keys.capacity() + task.reads.capacity());
+  if (task.blocking) bytes += sizeof(Blocking) + sizeof(Client) + BytesOf(task.calls.front().words);
   if (task.watched == nullptr) return bytes;
   // The task keeps watched keys alive after the dialogue has dropped them.
   for (const std::string_view key : task.keys) bytes += sizeof(Watched::value_type) + key.size();
   return bytes;
+}
+
+bool HasPopped(const Task& task) {
+  return task.blocking != nullptr && task.blocking->put_back.has_value();
 }
 
 // After a plain assignment, a string would keep its memory.
@@ -55,13 +60,43 @@ void Session::OnInput(std::string_view bytes) {
 }
 
 void Session::OnRequest(Words words) {
-  ++commons_.commands;
   for (Task& task : dialogue_.Interpret(std::move(words))) {
+    if (task.has(kBlocks)) task.blocking = NewBlocking();
     const size_t bytes = FootprintOf(task);
     queue_.push_back({std::move(task), dialogue_.client().protocol, bytes});
     queued_bytes_ += bytes;
   }
-  if (dialogue_.is_over()) EndInput();
+  if (dialogue_.is_over()) takes_input_ = false;
+}
+
+// The identity is copied, because a later request of the pipeline may change it.
+std::unique_ptr<Blocking> Session::NewBlocking() {
+  const Client& now = dialogue_.client();
+  Client client{.certified = now.certified, .needs_identity = now.needs_identity, .user = now.user};
+  return std::make_unique<Blocking>(Blocking{[this, client = std::move(client)] {
+    return may_block_ && client.CallerUnder(commons_.backend.settings()).has_value();
+  }});
+}
+
+void Session::EndInput() {
+  takes_input_ = may_block_ = false;
+  Unblock(std::nullopt);
+}
+
+void Session::OnClientHungUp() {
+  for (Entry& entry : queue_) entry.task.client_has_left = true;
+  may_block_ = false;
+  Unblock(std::nullopt);
+}
+
+void Session::Halt() {
+  is_halted_ = true;
+  EndInput();
+}
+
+bool Session::Unblock(std::optional<Reply> reply) {
+  if (is_blocked()) commons_.scheduler.waiters().Interrupt(*parked_, std::move(reply));
+  return is_blocked();
 }
 
 void Session::Advance() {
@@ -70,6 +105,7 @@ void Session::Advance() {
     OnInput(std::exchange(unparsed_, {}));
     WriteReplies();
   }
+  if (running_ == 0 && !queue_.empty() && queue_.front().task.is_abandoned()) Halt();
   if (is_halted_ && running_ == 0) queue_.clear();
   if (is_halted_ || queue_.empty() || unsent_bytes() >= kMaxUnsentBytes) return;
   if (commons_.backend.settings().resp.order == config::RespOrder::kPerKey) return BeginByKey();
@@ -81,9 +117,30 @@ void Session::WriteReplies() {
     Entry& entry = queue_.front();
     // WAIT must not vouch for a write whose outcome is unknown.
     if (is_halted_ && entry.task.has(kBarrier) && entry.task.kind == Task::Kind::kAnswered) return;
+    if (HasPopped(entry.task)) {
+      if (entry.task.client_has_left) return PutBack(entry.task);
+      Call& put_back = *entry.task.blocking->put_back;
+      const size_t bytes = sizeof put_back + BytesOf(put_back.words);
+      unsent_pops_.Add(std::move(put_back), bytes, unsent_bytes());
+    }
     queued_bytes_ -= entry.bytes;
-    if (const auto reply = Join(entry.task)) output_.Append(*reply, entry.protocol);
+    if (const auto reply = Join(entry.task)) {
+      output_.Append(*reply, entry.protocol);
+      commons_.server.statistics.NoteReply(entry.task, *reply, dialogue_.client());
+    }
   }
+}
+
+void Session::Push(const Reply& push) {
+  if (!takes_input_ || !why_dropped_.empty()) return;
+  WriteReplies();
+  output_.Append(push, dialogue_.client().protocol);
+  on_change_();
+}
+
+void Session::Drop(std::string why) {
+  if (why_dropped_.empty()) why_dropped_ = std::move(why);
+  on_change_();
 }
 
 // Returns the reply to a request, or nullopt if more parts of it follow. If one part fails, the
@@ -107,7 +164,7 @@ void Session::BeginInStrictOrder() {
     keys += task.keys.size();
     if (!entries.empty() && (is_single || keys > node::kMaxItems)) break;
     if (!task.reply) entries.push_back(&entry);
-    if (is_single) break;
+    if (is_single || task.has(kBlocks)) break;
   }
   Begin(std::move(entries));
 }
@@ -117,14 +174,12 @@ void Session::BeginByKey() {
   for (size_t i = 0; i < std::min(queue_.size(), kWindow); ++i) {
     Entry& entry = queue_[i];
     const Task& task = entry.task;
-    if (task.has(kBarrier) && i > 0) return;
+    if (task.has(kBarrier | kOpenEnded) && i > 0) return;
     if (task.reply) continue;
     bool is_free = true;
     for (const std::string_view key : task.keys) is_free = in_use.insert(key).second && is_free;
-    // Scripts can be slow, so a connection runs one at a time. No key is empty.
-    if (task.has(kRunsScript)) is_free = in_use.insert("").second && is_free;
     if (is_free && !entry.is_running) Begin({&entry});
-    if (task.has(kBarrier)) return;
+    if (task.has(kBarrier | kOpenEnded)) return;
   }
 }
 
@@ -132,9 +187,7 @@ void Session::Begin(std::vector<Entry*> entries) {
   std::vector<Task*> tasks;
   tasks.reserve(entries.size());
   for (Entry* entry : entries) {
-    entry->is_running = true;
-    running_bytes_ += entry->bytes;
-    commons_.running_bytes += entry->bytes;
+    MarkRunning(*entry);
     tasks.push_back(&entry->task);
   }
   ++running_;
@@ -142,12 +195,37 @@ void Session::Begin(std::vector<Entry*> entries) {
     self->OnEnded(entries);
   };
   Task& first = *tasks.front();
+  if (first.has(kInTurn)) return dialogue_.RunInTurn(first, std::move(ended));
   Scheduler::Group group{std::move(tasks), std::move(ended)};
   if (!first.has(kWalks)) return commons_.scheduler.Run(std::move(group));
   RunWalks(first, commons_.backend, commons_.cursors, commons_.walk_memory,
            [this, &first, group = std::move(group)]() mutable {
              first.reply ? group.ended() : commons_.scheduler.Run(std::move(group));
            });
+}
+
+void Session::MarkRunning(Entry& entry) {
+  entry.is_running = true;
+  running_bytes_ += entry.bytes;
+  commons_.running_bytes += entry.bytes;
+}
+
+// Closing the connection frees a parked task, so its bytes do not count as running meanwhile.
+void Session::Park(Entry& entry) {
+  parked_ = &entry.task;
+  entry.is_running = true;
+  ++running_;
+  commons_.scheduler.waiters().Park(entry.task, [self = shared_from_this(), &entry] {
+    self->parked_ = nullptr;
+    self->MarkRunning(entry);
+    self->OnEnded({&entry});
+  });
+}
+
+void Session::PutBack(Task& task) {
+  commons_.scheduler.PutBack(*std::exchange(task.blocking->put_back, std::nullopt));
+  task.reply.reset();
+  Halt();
 }
 
 void Session::OnEnded(const std::vector<Entry*>& entries) {
@@ -164,6 +242,8 @@ void Session::OnEnded(const std::vector<Entry*>& entries) {
     is_halted_ = is_halted_ || entry->task.is_unknown;
   }
   if (is_closed_) return Close();
+  const Task& last = entries.back()->task;
+  if (last.blocking && last.blocking->must_park && !last.is_abandoned()) Park(*entries.back());
   // Some libraries repeat a whole pipeline if its first reply says so.
   if (const auto& reply = entries.front()->task.reply; reply && IsOutage(*reply)) {
     for (Entry& entry : queue_) {
@@ -178,19 +258,23 @@ void Session::OnEnded(const std::vector<Entry*>& entries) {
 void Session::Close() {
   is_closed_ = true;
   OnClientLeft();
+  for (Entry& entry : queue_) {
+    if (!entry.is_running && HasPopped(entry.task)) PutBack(entry.task);
+  }
+  while (!unsent_pops_.empty()) commons_.scheduler.PutBack(unsent_pops_.TakeNewest());
   while (!queue_.empty() && !queue_.back().is_running) queue_.pop_back();
   for (Entry& entry : queue_) {
     if (!entry.is_running) Free(entry.task);
   }
   queued_bytes_ = running_bytes_;
-  dialogue_.DropTransaction();
+  dialogue_.Close();
   Free(unparsed_);
   Free(parser_);
   Free(output_);
 }
 
 bool Session::has_room() const {
-  if (!takes_input_) return false;
+  if (!takes_input_ || (!queue_.empty() && queue_.back().task.has(kInTurn))) return false;
   if (queued_bytes_ + unsent_bytes() < kMaxStrangersBytes) return true;
   return queued_bytes_ < kMaxQueuedBytes && unsent_bytes() < kMaxUnsentBytes &&
          dialogue_.is_authenticated();
@@ -198,7 +282,7 @@ bool Session::has_room() const {
 
 size_t Session::bytes() const {
   return unparsed_.size() + parser_.bytes() + dialogue_.bytes() + queued_bytes_ - running_bytes_ +
-         output_.held_bytes();
+         output_.held_bytes() + unsent_pops_.bytes();
 }
 
 }  // namespace kvd::resp

@@ -3,7 +3,8 @@
 //
 // In the order `strict`, the tasks that have arrived and not begun go into one round, and later
 // ones wait for it. Nobody can then see them take effect in another order. In the order `per_key`
-// each task has its own round, and waits only for earlier ones that share a key with it.
+// each task has its own round, and waits only for earlier ones that share a key with it. One that
+// is kOpenEnded shares a key with all.
 //
 // After an unknown outcome no further task begins, because it could overtake that write.
 //
@@ -23,22 +24,22 @@
 
 #include "server/resp/codec/output_buffer.h"
 #include "server/resp/codec/request_parser.h"
+#include "server/resp/rounds/scheduler.h"
 #include "server/resp/session/cursors.h"
 #include "server/resp/session/dialogue.h"
-#include "server/resp/session/scheduler.h"
+#include "server/resp/waiting/unsent_pops.h"
 
 namespace kvd::resp {
 
 // What all sessions of a node share.
 struct Commons {
   Backend& backend;
+  ServerState server{backend};
   MemoryPool walk_memory{backend};   // What KEYS and its kin have found so far.
-  MemoryPool reply_memory{backend};  // Large replies that wait for their commit.
+  MemoryPool reply_memory{backend};  // What rounds hold while they wait.
   uint64_t running_bytes = 0;        // The requests of running tasks, also of closed connections.
-  Scheduler scheduler{backend, reply_memory};
-  ScriptCache scripts = {};
+  Scheduler scheduler{backend, reply_memory, server.broker};
   Cursors cursors = {};
-  uint64_t commands = 0;
 };
 
 class Session : public std::enable_shared_from_this<Session> {
@@ -46,17 +47,19 @@ class Session : public std::enable_shared_from_this<Session> {
   // No task begins while this much is unsent. Clients may send a long pipeline before they read.
   static constexpr size_t kMaxUnsentBytes = size_t{32} << 20U;
 
-  // `on_change` is called when Advance() has something to do.
+  // `on_change` is called when Advance() has something to do. Other sessions can reach
+  // this one until Close().
   Session(Client client, Commons& commons, std::function<void()> on_change)
       : commons_(commons),
-        dialogue_(std::move(client), commons.backend, commons.scripts),
+        dialogue_(std::move(client), commons.server, this),
         on_change_(std::move(on_change)) {}
 
   // REQUIRES: wants_input().
   void OnInput(std::string_view bytes);
 
-  // No more requests are taken. Those that were taken are still answered.
-  void EndInput() { takes_input_ = false; }
+  // No more requests are taken. Those that were taken are still answered, up to the first blocking
+  // command that is not in a commit yet.
+  void EndInput();
 
   // The client has closed the connection, or its own direction of it.
   void OnClientLeft() {
@@ -66,12 +69,20 @@ class Session : public std::enable_shared_from_this<Session> {
 
   // As OnClientLeft(), but requests that it has sent before are still to come. It applies to those
   // that were taken, so call it before each Advance().
-  void OnClientHungUp() {
-    for (Entry& entry : queue_) entry.task.client_has_left = true;
-  }
+  void OnClientHungUp();
+
+  // Answers a parked command with `reply`, unless a round serves it first. False if there is none.
+  bool Unblock(std::optional<Reply> reply);
+  [[nodiscard]] bool is_blocked() const { return parked_ != nullptr; }
 
   // Writes the replies that are due, and begins the tasks that may.
   void Advance();
+
+  // Sends what no request has asked for, behind the replies that are due.
+  void Push(const Reply& push);
+
+  // Asks the port to close the connection at once. `why` is for the log.
+  void Drop(std::string why);
 
   // The connection is gone. Frees all but the running tasks, which go on.
   void Close();
@@ -79,13 +90,17 @@ class Session : public std::enable_shared_from_this<Session> {
   // The next bytes to send. More may follow them.
   [[nodiscard]] std::string_view unsent() const { return output_.front(); }
   [[nodiscard]] size_t unsent_bytes() const { return output_.unsent_bytes(); }
-  void OnSent(size_t bytes) { output_.Consume(bytes); }
+  void OnSent(size_t bytes) {
+    output_.Consume(bytes);
+    unsent_pops_.OnSent(bytes);
+  }
 
   [[nodiscard]] bool wants_input() const { return has_room() && unparsed_.empty(); }
   [[nodiscard]] bool is_over() const { return !takes_input_ && queue_.empty() && unsent().empty(); }
   [[nodiscard]] size_t bytes() const;  // The memory that Close() would free.
   [[nodiscard]] const Dialogue& dialogue() const { return dialogue_; }
   [[nodiscard]] bool spoke_http() const { return spoke_http_; }
+  [[nodiscard]] const std::string& why_dropped() const { return why_dropped_; }
 
  private:
   struct Entry {
@@ -102,7 +117,12 @@ class Session : public std::enable_shared_from_this<Session> {
   void BeginInStrictOrder();
   void BeginByKey();
   void Begin(std::vector<Entry*> entries);
+  void MarkRunning(Entry& entry);
   void OnEnded(const std::vector<Entry*>& entries);
+  void Halt();
+  [[nodiscard]] std::unique_ptr<Blocking> NewBlocking();
+  void Park(Entry& entry);
+  void PutBack(Task& task);
 
   Commons& commons_;
   std::string unparsed_;
@@ -112,9 +132,13 @@ class Session : public std::enable_shared_from_this<Session> {
   std::deque<Entry> queue_;
   size_t queued_bytes_ = 0;
   size_t running_bytes_ = 0;    // A part of `queued_bytes_`.
-  size_t running_ = 0;          // Rounds and walks.
+  size_t running_ = 0;          // Rounds, walks and `parked_`.
   std::optional<Reply> parts_;  // What the parts of a command have answered so far.
   OutputBuffer output_;
+  UnsentPops unsent_pops_;
+  const Task* parked_ = nullptr;
+  bool may_block_ = true;
+  std::string why_dropped_;
   bool is_closed_ = false;
   bool takes_input_ = true;
   bool is_halted_ = false;

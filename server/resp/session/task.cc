@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/resp/commands/glob.h"
+#include "server/resp/commands/key_names.h"
 
 namespace kvd::resp {
 namespace {
@@ -22,26 +23,32 @@ void AddWatchedKey(std::string_view key, Task& task) {
   task.flags |= kReadsHeads;
 }
 
-int64_t CountExisting(const Task& task, Workspace& workspace) {
-  return std::ranges::count_if(task.keys, [&](auto key) { return workspace.Exists(key); });
+// The names of the task's keys that exist in `database`.
+std::vector<std::string_view> ExistingIn(uint32_t database, const Task& task, Workspace& keys) {
+  std::vector<std::string_view> names;
+  keys.Select(database);
+  for (const std::string_view key : task.keys) {
+    keys.Spend(sizeof(Reply) + key.size());
+    const auto name = NameIn(database, key);
+    if (name && keys.Exists(*name)) names.push_back(*name);
+  }
+  return names;
 }
 
 // Brings the count of DBSIZE or the list of KEYS up to date for the transaction's own keys, of
 // which `existed` existed at its beginning. Another client may have created them since the scan.
 Reply Amend(Reply walked, const Call& call, const Task& task, int64_t existed, Workspace& keys) {
-  for (const std::string_view key : task.keys) keys.Spend(sizeof(Reply) + key.size());
+  const std::vector<std::string_view> existing = ExistingIn(call.database, task, keys);
   if (walked.kind == Reply::Kind::kInteger) {
-    return Reply::Integer(std::max(walked.number, existed) - existed + CountExisting(task, keys));
+    return Reply::Integer(std::max(walked.number, existed) - existed + std::ssize(existing));
   }
-  const auto is_own = [&](const Reply& key) {
-    return std::ranges::binary_search(task.keys, key.text);
-  };
-  std::erase_if(walked.items, is_own);
+  std::erase_if(walked.items, [&](const Reply& name) {
+    return std::ranges::binary_search(task.keys, StoredName(call.database, name.text));
+  });
   keys.Spend(Glob::kMaxPlaces * 256);  // For compiling the pattern.
   const Glob match = *Glob::Compile(call.words[1]);
-  for (const std::string_view key : task.keys) {
-    if (keys.Exists(key) && match.Matches(key))
-      walked.items.push_back(Reply::Bulk(std::string(key)));
+  for (const std::string_view name : existing) {
+    if (match.Matches(name)) walked.items.push_back(Reply::Bulk(std::string(name)));
   }
   return walked;
 }
@@ -52,13 +59,16 @@ Reply RunExec(const Task& task, Workspace& workspace) {
   }
   Reply replies = Reply::Array();
   auto walked = task.walked.begin();
-  const int64_t existed = task.has(kWalks) ? CountExisting(task, workspace) : 0;
+  std::map<uint32_t, int64_t> existed;  // By database.
+  for (const Call& call : task.calls) {
+    if (!call.command->has(kWalks) || existed.contains(call.database)) continue;
+    existed[call.database] = std::ssize(ExistingIn(call.database, task, workspace));
+  }
   for (const Call& call : task.calls) {
     replies.items.push_back(call.command->has(kWalks)
-                                ? Amend(*walked++, call, task, existed, workspace)
+                                ? Amend(*walked++, call, task, existed[call.database], workspace)
                                 : call.Run(workspace));
-    workspace.Spend(0);  // A command that ran out of work fails the whole transaction.
-    if (workspace.has_failed()) break;
+    if (workspace.has_failed()) break;  // A limit of the whole transaction.
   }
   return replies;
 }
@@ -80,6 +90,7 @@ Task Task::Of(Call call) {
 Task Task::Exec(std::vector<Call> calls, std::shared_ptr<Watched> watched) {
   Task task{.kind = Kind::kExec, .calls = std::move(calls), .watched = std::move(watched)};
   for (const Call& call : task.calls) AddKeysOf(call, task);
+  task.flags &= ~kBlocks;
   for (const auto& [key, version] : *task.watched) AddWatchedKey(key, task);
   SortUnique(task.keys);
   if (task.has(kWalks)) task.reads = task.keys;
@@ -99,7 +110,8 @@ Task Task::Watch(std::span<const std::string> keys, std::shared_ptr<Watched> wat
 Reply Task::Run(Workspace& workspace) const {
   if (kind == Kind::kCall) return calls.front().Run(workspace);
   if (kind == Kind::kExec)
-    return workspace.Attempt(keys, [&] { return RunExec(*this, workspace); });
+    return workspace.Attempt({}, {}, [&] { return RunExec(*this, workspace); });
+  if (kind == Kind::kWake) return Reply::Ok();
   for (const std::string_view key : keys) watched->find(key)->second = workspace.VersionOf(key);
   return Reply::Ok();
 }

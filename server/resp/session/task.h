@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -24,12 +25,24 @@ namespace kvd::resp {
 // The keys of a connection's WATCH, with their versions. nullopt: not read yet, or the read failed.
 using Watched = std::map<std::string, std::optional<Version>, std::less<>>;
 
+// What a command that may block keeps between its attempts.
+struct Blocking {
+  std::function<bool()> is_wanted;        // False once its client has left or lost its identity.
+  std::vector<std::string> awaited = {};  // Stored names. Empty until it has found nothing.
+  Instant deadline = Instant::max();
+  Instant tried_at = {};  // It has seen all writes that were applied before then.
+  uint64_t ticket = 0;    // Its place among the waiters.
+  bool must_park = false;
+  std::optional<Call> put_back = {};  // Undoes its pop, if the reply cannot be delivered.
+};
+
 struct Task {
   enum class Kind : uint8_t {
     kAnswered,  // It has its reply from the start.
     kCall,      // The one in `calls`.
     kExec,      // All in `calls`, unless a key of `watched` has changed.
     kWatch,     // Notes the versions of `keys` in `watched`.
+    kWake,      // Does nothing, but its round serves the waiters of its key.
   };
 
   [[nodiscard]] static Task Answered(Reply reply) { return {.reply = std::move(reply)}; }
@@ -40,23 +53,29 @@ struct Task {
   [[nodiscard]] static Task Watch(std::span<const std::string> keys,
                                   std::shared_ptr<Watched> watched);
 
-  // REQUIRES: the workspace has loaded `reads`, and each walk has its reply in `walked`.
+  // REQUIRES: each walk has its reply in `walked`.
   [[nodiscard]] Reply Run(Workspace& workspace) const;
 
   [[nodiscard]] bool has(Flags any) const { return (flags & any) != 0; }
+  [[nodiscard]] bool is_abandoned() const { return blocking != nullptr && !blocking->is_wanted(); }
 
   Kind kind = Kind::kAnswered;
+  const Command* command = nullptr;  // As the client has named it; nullptr if it is unknown.
   std::vector<Call> calls = {};
   std::shared_ptr<Watched> watched = nullptr;
   std::vector<Reply> walked = {};  // What the walks among `calls` have found.
   MemoryPool::Share walk_memory = {};
-  gateway::Caller caller = {};  // Of a walk. The rights of other tasks are judged at their arrival.
-  Instant arrived_at = {};      // Of a flush.
+  gateway::Caller caller = {};
+  Instant arrived_at = {};
   bool client_has_left = false;
+  std::unique_ptr<Blocking> blocking = nullptr;  // Of a single call with kBlocks.
 
-  std::vector<std::string_view> keys = {};   // Without repetitions.
+  std::vector<std::string_view> keys = {};   // Stored names, without repetitions.
   std::vector<std::string_view> reads = {};  // Those that have to be read.
   Flags flags = 0;                           // Of all its calls.
+
+  // The undeclared keys that its scripts are expected to use, or nullptr.
+  std::shared_ptr<const std::vector<std::string>> recurring = nullptr;
 
   bool runs_alone = false;  // It was refused together with others, and may not be the cause.
   bool is_part = false;     // Its reply is a count, to which that of the next task is added.

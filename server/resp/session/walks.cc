@@ -10,8 +10,11 @@
 #include <variant>
 
 #include "common/bytes.h"
+#include "common/collection_format.h"
 #include "server/resp/commands/errors.h"
 #include "server/resp/commands/scan_options.h"
+#include "server/resp/session/client.h"
+#include "server/resp/session/database_scan.h"
 #include "server/resp/session/flush.h"
 
 namespace kvd::resp {
@@ -34,7 +37,8 @@ class Walk : public std::enable_shared_from_this<Walk> {
     next_ = std::find_if(next_, task_.calls.end(),
                          [](const Call& call) { return call.command->has(kWalks); });
     if (next_ == task_.calls.end()) return ended_();
-    request_ = {.limit = kPageKeys, .want = ScanWant::kKeys};
+    database_ = next_->database;
+    request_ = {.prefix = DatabasePrefix(database_), .limit = kPageKeys, .want = ScanWant::kKeys};
     found_ = Reply::Array();
     count_ = 0;
     const Call& call = *next_++;
@@ -57,20 +61,33 @@ class Walk : public std::enable_shared_from_this<Walk> {
   }
 
   void AskForPage(OnPage on_page) {
+    Ask([this, on_page](ScanPage& page) {
+      TakePage(page);
+      (this->*on_page)(page);
+    });
+  }
+
+  void Ask(absl::AnyInvocable<void(ScanPage&)> then) {
     if (request_.partition && backend_.cluster().partitions == 0) {
-      return Fail({Reason::kNodeJoining, "the node is just learning its cluster; try again"});
+      return Fail(ClusterIsUnknown());
     }
     auto scan = node::MakeScan(request_);
     if (const auto* refusal = std::get_if<Refusal>(&scan)) return Fail(*refusal);
     backend_.Ask(task_.caller, std::get<node::Scan>(std::move(scan)),
-                 [self = shared_from_this(), on_page](node::Result result) {
+                 [self = shared_from_this(), then = std::move(then)](node::Result result) mutable {
                    if (const auto* refusal = std::get_if<Refusal>(&result)) {
                      return self->Fail(*refusal);
                    }
-                   auto& page = std::get<ScanPage>(result);
-                   self->request_.start = node::KeyOfScanToken(page.next);
-                   (*self.*on_page)(page);
+                   then(std::get<ScanPage>(result));
                  });
+  }
+
+  // Leaves only the database's keys in the page, by their names, and makes its `next` a key.
+  void TakePage(ScanPage& page) {
+    request_.start = page.next = KeepDatabase(database_, request_.prefix, page);
+    for (node::ScanEntry& entry : page.entries) {
+      entry.key.erase(0, entry.key.size() - NameInDatabase(entry.key).size());
+    }
   }
 
   void Fail(const Refusal& refusal) { End(ErrorOf(refusal)); }
@@ -86,15 +103,17 @@ class Walk : public std::enable_shared_from_this<Walk> {
   }
 
   // A flush holds a page, and two more copies of each key while it deletes it.
+  template <bool kOfAll>
   void StartFlush(const Words& /*words*/) {
     memory_.Grow(task_.walk_memory, 3 * kPageBytes, [self = shared_from_this()] {
-      RunFlush(self->task_, self->backend_, std::move(self->ended_));
+      RunFlush(self->task_, kOfAll ? std::nullopt : std::optional(self->database_), self->backend_,
+               std::move(self->ended_));
     });
   }
 
   void Collect(ScanPage& page) {
     for (node::ScanEntry& entry : page.entries) {
-      if (options_.type && !Is(*options_.type, TypeOf(entry.value))) continue;
+      if (options_.type && !Is(*options_.type, collection::TypeNameOf(entry.value))) continue;
       if (!options_.match.Matches(entry.key)) continue;
       found_bytes_ += sizeof(Reply) + entry.key.size();
       found_.items.push_back(Reply::Bulk(std::move(entry.key)));
@@ -105,7 +124,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
     auto match = Glob::Compile(words[1]);
     if (!match) return End(PatternTooLong());
     options_.match = *std::move(match);
-    request_.prefix = options_.match.prefix();
+    request_.prefix += options_.match.prefix();
     FetchKeys();
   }
 
@@ -137,20 +156,42 @@ class Walk : public std::enable_shared_from_this<Walk> {
 
   void OnFirstPageOfCount(ScanPage& page) {
     if (page.next.empty()) return End(Reply::Integer(page.entries.size()));
-    request_ = {.want = ScanWant::kCount, .partition = PartitionId{0}};
+    uncounted_ = {KeyRange::OfPrefix(request_.prefix)};
+    if (database_ != 0) return CountFrom(0);
+    request_ = {.start = FurtherDatabases().start,
+                .end = FurtherDatabases().end,
+                .limit = 1,
+                .want = ScanWant::kKeys};
+    Ask([this](ScanPage& further) {
+      if (!further.entries.empty() || !further.next.empty()) {
+        uncounted_ = {{.end = FurtherDatabases().start}, {.start = FurtherDatabases().end}};
+      }
+      CountFrom(0);
+    });
+  }
+
+  void CountFrom(uint32_t partition) {
+    const KeyRange& range = uncounted_.back();
+    request_ = {.start = range.start,
+                .end = range.end,
+                .want = ScanWant::kCount,
+                .partition = PartitionId{partition}};
     Fetch(&Walk::OnPageOfCount);
   }
 
   void OnPageOfCount(ScanPage& page) {
     count_ += page.count;
-    GoesOn(page) ? Fetch(&Walk::OnPageOfCount) : End(Reply::Integer(count_));
+    if (!page.next.empty()) return Fetch(&Walk::OnPageOfCount);
+    if (GoesOn(page)) return CountFrom(request_.partition->value);
+    uncounted_.pop_back();
+    uncounted_.empty() ? End(Reply::Integer(count_)) : CountFrom(0);
   }
 
   void StartScan(const Words& words) {
     auto read = ScanOptions::Read(std::span(words).subspan(1), /*of_hash=*/false);
     if (auto* error = std::get_if<Reply>(&read)) return End(std::move(*error));
     options_ = std::get<ScanOptions>(std::move(read));
-    request_.prefix = options_.match.prefix();
+    request_.prefix += options_.match.prefix();
     if (options_.type) request_.want = ScanWant::kValues;
     options_.cursor == 0 ? Fetch(&Walk::OnFirstPageOfScan) : ScanFrom(options_.cursor);
   }
@@ -190,6 +231,8 @@ class Walk : public std::enable_shared_from_this<Walk> {
   MemoryPool& memory_;
   absl::AnyInvocable<void()> ended_;
   std::vector<Call>::iterator next_ = task_.calls.begin();
+  uint32_t database_ = 0;
+  std::vector<KeyRange> uncounted_;  // DBSIZE is at the last one.
   node::ScanRequest request_;
   ScanOptions options_{.match = {}};
   Reply found_;
@@ -205,8 +248,10 @@ std::span<const Command> WalkCommands() {
       Command{"scan", -2, kNoKey, kWalk | kReadsHeads | kNoMulti, &Walk::StartScan},
       Command{"randomkey", 1, kNoKey, kWalk | kReadsHeads | kNoMulti, &Walk::StartDraw},
       Command{"dbsize", 1, kNoKey, kWalk | kReadsHeads, &Walk::StartCount},
-      Command{"flushdb", -1, kNoKey, kWalk | kWrites | kFlushes | kNoMulti, &Walk::StartFlush},
-      Command{"flushall", -1, kNoKey, kWalk | kWrites | kFlushes | kNoMulti, &Walk::StartFlush},
+      Command{"flushdb", -1, kNoKey, kWalk | kWrites | kFlushes | kNoMulti,
+              &Walk::StartFlush<false>},
+      Command{"flushall", -1, kNoKey, kWalk | kWrites | kFlushes | kNoMulti,
+              &Walk::StartFlush<true>},
   };
   return kCommands;
 }

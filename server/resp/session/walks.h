@@ -1,4 +1,4 @@
-// The commands that go through all keys, or all with a prefix: KEYS, SCAN, RANDOMKEY, DBSIZE,
+// The commands that go through the keys of a database: KEYS, SCAN, RANDOMKEY, DBSIZE,
 // and those of flush.h. They are made of scans, and are not atomic. In MULTI, KEYS and DBSIZE scan
 // before the round, which then amends their replies by what the transaction does to its own keys.
 //

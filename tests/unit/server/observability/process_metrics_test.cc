@@ -11,6 +11,8 @@
 
 #include "tests/support/eventually.h"
 
+#include "server/observability/metrics_page.h"
+
 namespace kvd::observability {
 namespace {
 

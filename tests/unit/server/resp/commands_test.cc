@@ -70,8 +70,8 @@ TEST_F(CommandsTest, ACommandThatFailsHalfWayChangesNothing) {
 }
 
 TEST_F(CommandsTest, WhatIsLackingIsNamedAndAbortsATransaction) {
-  EXPECT_EQ(Say("LPUSH l x"), "-ERR unknown command 'LPUSH': kvd has no lists");
-  EXPECT_THAT(Say("MULTI\nSET k v\nzadd z 1 a\nEXEC"), HasSubstr("no sorted sets -EXECABORT"));
+  EXPECT_EQ(Say("XACK s g 1"), "-ERR unknown command 'XACK': kvd has no consumer groups");
+  EXPECT_THAT(Say("MULTI\nSET k v\npfadd p a\nEXEC"), HasSubstr("no HyperLogLog -EXECABORT"));
   EXPECT_TRUE(backend_.keys.empty());
 }
 
@@ -99,8 +99,10 @@ TEST_F(CommandsTest, UnwatchEndsWatchingOnlyOutsideOfMulti) {
             "+OK +OK +OK +OK +QUEUED *1 +OK");
 }
 
-TEST_F(CommandsTest, AtomicCommandsRefuseMoreThanAThousandKeysAndCountingOnesTakeThem) {
+TEST_F(CommandsTest, AtomicCommandsRefuseTooManyKeysAndCountingOnesTakeThem) {
   for (int i = 0; i < 2500; i += 2) backend_.Put("k" + std::to_string(i), "v");
+  EXPECT_THAT(Say("MGET" + Numbered("k", 1001)), StartsWith("*1001 "));
+  backend_.has_collections = false;
   EXPECT_THAT(Say("MGET" + Numbered("k", 1001)), HasSubstr("the limit is 1000"));
   EXPECT_EQ(Say("EXISTS" + Numbered("k", 2500) + "\nPING"), ":1250 +PONG");
   EXPECT_EQ(Say("DEL" + Numbered("k", 2500)), ":1250");
@@ -242,7 +244,10 @@ TEST_F(FlushTest, ItDeletesNothingIfItsClientGaveUpBeforeItBegan) {
 
 class DatabaseTest : public Talking {
  protected:
-  DatabaseTest() { backend_.Put("k", "kept"); }
+  DatabaseTest() {
+    backend_.in_effect.resp.databases = 1;
+    backend_.Put("k", "kept");
+  }
 
   bool IsKept() { return Say(Connect(), "GET k") == "$4 kept"; }
 };
@@ -250,7 +255,7 @@ class DatabaseTest : public Talking {
 TEST_F(DatabaseTest, AfterARefusedSelectAConnectionWritesButCannotFlush) {
   EXPECT_THAT(Say("SELECT 1"), StartsWith("-ERR DB index is out of range"));
   for (const char* flush : {"FLUSHDB", "FLUSHALL ASYNC"}) {
-    EXPECT_THAT(Say(flush), HasSubstr("may not flush database 0")) << flush;
+    EXPECT_THAT(Say(flush), HasSubstr("may not flush")) << flush;
   }
   EXPECT_EQ(Say("SET new v\nGET k"), "+OK $4 kept");
 }

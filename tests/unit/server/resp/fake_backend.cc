@@ -5,13 +5,16 @@
 
 #include "common/check.h"
 #include "common/hash.h"
+#include "common/reserved_keys.h"
 #include "server/node/core/validation.h"
+#include "server/partition/patch.h"
 #include "server/resp/codec/words.h"
 
 namespace kvd::resp {
 
-bool FakeBackend::Step() {
-  if (asked_.empty() && timers_.empty()) return false;
+bool FakeBackend::Step(Duration wait) {
+  if (SendUpdates()) return true;
+  if (asked_.empty() && (timers_.empty() || timers_.begin()->first - now_ > wait)) return false;
   if (asked_.empty()) now_ = std::max(now_, timers_.begin()->first);
   const auto due = std::distance(timers_.begin(), timers_.upper_bound(now_));
   for (auto& [operation, answered] : std::exchange(asked_, {})) {
@@ -20,6 +23,20 @@ bool FakeBackend::Step() {
   }
   for (auto left = due; left > 0; --left) timers_.extract(timers_.begin()).mapped()();
   return true;
+}
+
+void FakeBackend::Put(const std::string& key, const std::string& value) {
+  keys[key] = {value, ++version_};
+  Report(key);
+}
+
+void FakeBackend::Shuffle(uint64_t seed) {
+  random_ = Random(seed);
+  shuffles_ = true;
+}
+
+Duration FakeBackend::Delay() {
+  return std::chrono::microseconds(shuffles_ ? 1 + random_.Below(1000) : 0);
 }
 
 std::optional<Refusal> FakeBackend::Authorize(const gateway::Caller& caller,
@@ -32,11 +49,89 @@ void FakeBackend::Ask(const gateway::Caller& /*caller*/, node::Operation operati
                       Answered answered) {
   const auto invalid = node::Validate(operation);
   KVD_CHECK(!invalid, invalid->message);
-  asked_.emplace_back(std::move(operation), std::move(answered));
+  if (!shuffles_) return asked_.push_back({std::move(operation), std::move(answered)});
+  After(Delay(), [this, asked = std::move(operation), then = std::move(answered)]() mutable {
+    After(Delay(), [result = Serve(asked), then = std::move(then)]() mutable { then(result); });
+  });
 }
 
-Workspace::Surroundings FakeBackend::Surroundings() {
-  return {time(), in_effect.limits.max_value_bytes, Draw(), &sandbox_};
+void FakeBackend::Offload(Instant deadline, absl::AnyInvocable<void(Sandbox&)> work,
+                          absl::AnyInvocable<void()> then) {
+  After(Delay(), [this, deadline, work = std::move(work), then = std::move(then)]() mutable {
+    if (now_ < deadline) work(sandbox_);
+    then();
+  });
+}
+
+// A token is a version. Resuming gives the keys that were written since.
+node::WatchId FakeBackend::Watch(node::WatchRequest request, Updated updated) {
+  const node::WatchId id{++last_watch_};
+  OpenWatch& watch = watches_[id] = {std::move(request.query), std::move(updated)};
+  if (!request.from_now || !request.resume.empty()) AddState(watch);
+  const auto seen = static_cast<Version>(ToInteger(request.resume).value_or(0));
+  std::erase_if(watch.events, [seen](const auto& event) { return event.version <= seen; });
+  std::ranges::stable_sort(watch.events, {}, &node::WatchEvent::version);
+  return id;
+}
+
+void FakeBackend::Acknowledge(node::WatchId id) {
+  if (watches_.contains(id)) watches_.at(id).is_acknowledged = true;
+}
+
+void FakeBackend::EndWatches(Reason reason) {
+  for (const auto& [id, watch] : std::exchange(watches_, {})) {
+    watch.updated({.id = id, .end = Refusal{reason, "no"}});
+  }
+}
+
+void FakeBackend::RestartWatches() {
+  for (auto& [id, watch] : watches_) {
+    watch.events = {{.kind = node::WatchEvent::Kind::kRestart}};
+    AddState(watch);
+  }
+}
+
+void FakeBackend::AddState(OpenWatch& watch) const {
+  const KeyRange range = watch.query.range();
+  for (auto at = keys.lower_bound(range.start); at != keys.end() && range.Contains(at->first);
+       ++at) {
+    watch.events.push_back(EventOf(at->first));
+  }
+}
+
+void FakeBackend::Report(const std::string& key) {
+  for (auto& [id, watch] : watches_) {
+    if (watch.query.Matches(key)) watch.events.push_back(EventOf(key));
+  }
+}
+
+node::WatchEvent FakeBackend::EventOf(const std::string& key) const {
+  node::Found found = Find(key);
+  if (found.version == 0) return {.kind = node::WatchEvent::Kind::kDeleted, .key = key};
+  return {.version = found.version,
+          .key = key,
+          .value = SharedBytes(std::move(found.value)),
+          .expires_at = found.expires_at};
+}
+
+bool FakeBackend::SendUpdates() {
+  bool has_sent = false;
+  for (auto& [id, watch] : watches_) {
+    if (holds_updates || !watch.is_acknowledged || (!watch.is_new && watch.events.empty()))
+      continue;
+    watch.is_new = watch.is_acknowledged = false;
+    has_sent = true;
+    node::WatchPage page{.events = std::exchange(watch.events, {})};
+    const node::WatchUpdate update{.id = id,
+                                   .pages = {std::make_shared<node::WatchPage>(std::move(page))},
+                                   .token = std::to_string(version_),
+                                   .caught_up = true,
+                                   .as_of = time()};
+    After(Delay(), [this, update, updated = watch.updated] {
+      if (watches_.contains(update.id)) updated(update);
+    });
+  }
+  return has_sent;
 }
 
 node::Result FakeBackend::Serve(const node::Operation& operation) {
@@ -44,37 +139,52 @@ node::Result FakeBackend::Serve(const node::Operation& operation) {
   if (const auto refusal = before ? before(operation) : std::nullopt) return *refusal;
   if (const auto* scan = std::get_if<node::Scan>(&operation)) return Page(*scan);
   if (const auto* get = std::get_if<node::Get>(&operation)) {
-    const node::Found found = Find(get->key, get->omit_value);
+    const node::Found found = Find(get->key, get->omit_value, get->cached);
+    sent_bytes += found.value.size();
     return found.version == 0 ? node::Result(node::Absent{}) : found;
   }
-  if (const auto* read = std::get_if<node::AtomicRead>(&operation)) {
-    KVD_CHECK_OP(<=, read->keys.size(), node::kMaxItems);
-    node::Values values;
-    if (read->reserves) values.reservation = {.stamp = 1};
-    if (read->reserves || read->reservation.stamp != 0)
-      served.back() = read->reserves ? "reserve" : "release";
-    for (const std::string& key : read->keys) values.values.push_back(Find(key, read->omit_values));
-    return values;
+  if (const auto* read = std::get_if<node::AtomicRead>(&operation)) return Read(*read);
+  return Commit(WritesOf(operation));
+}
+
+node::Result FakeBackend::Read(const node::AtomicRead& read) {
+  if (read.keys.size() > node::kMaxPortItems) return node::BadRequest("keys", "too many");
+  node::Values values;
+  if (read.reserves) values.reservation = {.stamp = 1};
+  if (read.reserves || read.reservation.stamp != 0)
+    served.back() = read.reserves ? "reserve" : "release";
+  for (size_t i = 0; i < read.keys.size(); ++i) {
+    values.values.push_back(
+        Find(read.keys[i], read.omit_values, read.cached.empty() ? 0 : read.cached[i]));
   }
-  const auto writes = WritesOf(operation);
-  KVD_CHECK_OP(<=, writes.size(), node::kMaxItems);
+  const uint64_t bytes = node::DataBytesOf(values.values);
+  if (bytes > node::kMaxReadBytes) return Refusal{Reason::kValueTooLarge, "too much to read"};
+  sent_bytes += bytes;
+  return values;
+}
+
+node::Result FakeBackend::Commit(std::span<const node::KeyWrite> writes) {
+  if (writes.size() > node::kMaxPortItems) return node::BadRequest("items", "too many");
   for (const node::KeyWrite& write : writes) {
     const Version actual = Find(write.key).version;
     if (write.if_version.value_or(actual) != actual) return node::Mismatch{write.key, actual};
   }
   ++version_;
   node::Result result;
-  for (const node::KeyWrite& write : writes) result = Write(write);
+  for (const node::KeyWrite& write : writes) {
+    result = Write(write);
+    if (write.writes()) Report(write.key);
+  }
   return result;
 }
 
-node::Found FakeBackend::Find(const std::string& key, bool omits_value) const {
+node::Found FakeBackend::Find(const std::string& key, bool omits_value, Version cached) const {
   const auto stored = keys.find(key);
   if (stored == keys.end()) return {};
   node::Found found = stored->second;
   if (found.expires_at != 0 && found.expires_at <= time()) return {};
   if (found.expires_at != 0) found.expires_in_ms = found.expires_at - time();
-  if (omits_value) found.value.clear();
+  if (omits_value || found.version == cached) found.value.clear();
   return found;
 }
 
@@ -85,6 +195,10 @@ node::Result FakeBackend::Write(const node::KeyWrite& write) {
   const UnixMillis end = write.lifetime.ms + (is_ttl ? time() : 0);
   if (write.action == Action::kPut) keys[write.key] = {write.value, version_, end};
   if (write.action == Action::kTouch) keys[write.key] = {old.value, version_, end};
+  if (write.is_patch()) {
+    KVD_CHECK(has_collections, "a patch needs its feature level");
+    keys[write.key] = {partition::ApplyPatch(write.value, old.value).value(), version_, end};
+  }
   if (write.action == Action::kDelete) keys.erase(write.key);
   if (write.action != Action::kIncrement) return node::Written{version_};
   int64_t sum = 0;
@@ -103,7 +217,7 @@ node::ScanPage FakeBackend::Page(const node::Scan& scan) const {
        at != keys.end() && scan.query.range.Contains(at->first); ++at) {
     const auto& [key, stored] = *at;
     if (scan.partition && scan.partition->value != Hash64(key) % kPartitions) continue;
-    if (Find(key).version == 0) continue;
+    if (Find(key).version == 0 || IsMessageKey(key)) continue;
     if (page.count++ == scan.query.limit) {
       page.next = ScanToken(scan, key);
       --page.count;

@@ -1,4 +1,5 @@
-// A cluster in memory, for sessions. Nothing is answered before Step() or Settle().
+// A cluster in memory, for sessions. Nothing is answered before Step(). Several Commons on it
+// are several nodes.
 //
 // Threading: confined to the test.
 #pragma once
@@ -8,7 +9,9 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -24,12 +27,21 @@ class FakeBackend final : public Backend {
   static constexpr UnixMillis kStartTime = 1'800'000'000'000;
   static constexpr uint32_t kPartitions = 4;
 
-  // Carries out what has been asked so far. If that is nothing, time passes to the next timer.
-  // Returns false if there is neither.
-  bool Step();
+  FakeBackend() { in_effect.resp.allow_unfixed_lua = true; }
+
+  // Carries out what has been asked so far. If that is nothing, time passes to the next timer,
+  // unless that is more than `wait` away. Returns false if nothing was done.
+  bool Step(Duration wait = Duration::max());
 
   // As another node would.
-  void Put(const std::string& key, const std::string& value) { keys[key] = {value, ++version_}; }
+  void Put(const std::string& key, const std::string& value);
+
+  void EndWatches(Reason reason);
+  void RestartWatches();
+  [[nodiscard]] size_t open_watches() const { return watches_.size(); }
+
+  // From now on operations, answers and events take random times, and so overtake each other.
+  void Shuffle(uint64_t seed);
   void Pass(Duration time) { now_ += time; }
 
   std::optional<Refusal> Authorize(const gateway::Caller& caller,
@@ -38,14 +50,32 @@ class FakeBackend final : public Backend {
   void After(Duration pause, absl::AnyInvocable<void()> then) override {
     timers_.emplace(now_ + pause, std::move(then));
   }
+  node::WatchId Watch(node::WatchRequest request, Updated updated) override;
+  void Acknowledge(node::WatchId id) override;
+  void Unwatch(node::WatchId id) override { watches_.erase(id); }
+  void Offload(Instant deadline, absl::AnyInvocable<void(Sandbox&)> work,
+               absl::AnyInvocable<void()> then) override;
+  void Log(const std::string& /*same*/, LogLine line) override {
+    logged.push_back(std::move(line));
+  }
   Instant Now() override { return now_; }
   uint64_t Draw() override { return random_.Next(); }
-  Workspace::Surroundings Surroundings() override;
+  UnixMillis ClusterTime() override { return time(); }
+  Sandbox& sandbox() override { return sandbox_; }
+  std::shared_ptr<const security::Rules> access_rules() override {
+    return std::make_shared<const security::Rules>(rules, in_effect.uri_prefix);
+  }
   const Settings& settings() override { return in_effect; }
-  ClusterFacts cluster() override { return {kPartitions, 3, false, has_reservations}; }
+  ClusterFacts cluster() override {
+    return {kPartitions, 3, false, has_reservations, has_collections, true};
+  }
 
   Settings in_effect{.resp = {}, .limits = {}, .uri_prefix = "kvd://test/"};
   bool has_reservations = true;
+  bool has_collections = true;
+  bool holds_updates = false;  // Watches report nothing meanwhile.
+  std::vector<LogLine> logged;
+  uint64_t sent_bytes = 0;  // Of the values that reads have returned.
   std::vector<config::AuthRule> rules;
   std::map<std::string, node::Found> keys;
   std::vector<std::string> served;  // The kind of each operation so far: "get", "transact".
@@ -54,11 +84,27 @@ class FakeBackend final : public Backend {
   std::function<std::optional<Refusal>(const node::Operation&)> before;
 
  private:
+  struct OpenWatch {
+    node::WatchQuery query;
+    Updated updated;
+    std::vector<node::WatchEvent> events = {};
+    bool is_new = true;
+    bool is_acknowledged = true;
+  };
+
+  [[nodiscard]] Duration Delay();
+  [[nodiscard]] bool SendUpdates();
+  void AddState(OpenWatch& watch) const;
+  void Report(const std::string& key);
+  [[nodiscard]] node::WatchEvent EventOf(const std::string& key) const;
+  [[nodiscard]] node::Result Read(const node::AtomicRead& read);
+  [[nodiscard]] node::Result Commit(std::span<const node::KeyWrite> writes);
   [[nodiscard]] UnixMillis time() const {
     return kStartTime + Milliseconds(now_.time_since_epoch());
   }
   [[nodiscard]] node::Result Serve(const node::Operation& operation);
-  [[nodiscard]] node::Found Find(const std::string& key, bool omits_value = false) const;
+  [[nodiscard]] node::Found Find(const std::string& key, bool omits_value = false,
+                                 Version cached = 0) const;
   [[nodiscard]] node::Result Write(const node::KeyWrite& write);
   [[nodiscard]] node::ScanPage Page(const node::Scan& scan) const;
 
@@ -70,6 +116,9 @@ class FakeBackend final : public Backend {
       []() -> Duration { return std::chrono::steady_clock::now().time_since_epoch(); }};
   std::deque<std::pair<node::Operation, Answered>> asked_;
   std::multimap<Instant, absl::AnyInvocable<void()>> timers_;
+  std::map<node::WatchId, OpenWatch> watches_;
+  uint64_t last_watch_ = 0;
+  bool shuffles_ = false;
 };
 
 }  // namespace kvd::resp

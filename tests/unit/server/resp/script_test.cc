@@ -1,6 +1,7 @@
+#include "server/resp/scripts/script.h"
+
 #include <chrono>
 #include <string>
-#include <variant>
 
 #include "tests/unit/server/resp/talking.h"
 
@@ -12,6 +13,8 @@ using ::testing::StartsWith;
 
 class ScriptTest : public Talking {
  protected:
+  ScriptTest() { backend_.in_effect.resp.script_time = std::chrono::milliseconds(100); }
+
   // The script gets the key k, and the argument "mine".
   std::string Eval(const std::string& script) { return Say("EVAL \"" + script + "\" 1 k mine"); }
 };
@@ -38,16 +41,15 @@ TEST_F(ScriptTest, ValuesCrossInBothDirections) {
 
 TEST_F(ScriptTest, AScriptThatFailsWritesNothing) {
   const std::string set = "redis.call('set', 'k', 'v') ";
-  EXPECT_THAT(Eval(set + "redis.call('lpush', 'k', 'v')"), HasSubstr("kvd has no lists"));
-  EXPECT_THAT(Eval(set + "redis.call('get', 'other')"), HasSubstr("pass it in KEYS"));
+  EXPECT_THAT(Eval(set + "redis.call('pfadd', 'k', 'v')"), HasSubstr("no HyperLogLog"));
+  EXPECT_THAT(Eval(set + "redis.call('set', 'other', 1) return {err = 'NO'}"), StartsWith("-NO"));
   EXPECT_THAT(Eval(set + "error('no')"), StartsWith("-ERR user_script:1: no"));
   EXPECT_THAT(Say("EVAL_RO \"" + set + "\" 1 k"), HasSubstr("read-only"));
   EXPECT_TRUE(backend_.keys.empty());
 }
 
 TEST_F(ScriptTest, ItReachesNeitherFilesNorClocksNorOtherScripts) {
-  for (const char* name :
-       {"io", "os", "require", "dofile", "loadstring", "debug", "math.random()"}) {
+  for (const char* name : {"io", "os", "require", "dofile", "loadstring", "debug"}) {
     EXPECT_THAT(Eval(std::string("return ") + name), StartsWith("-ERR")) << name;
   }
   EXPECT_THAT(Eval("\\x1bLua"), HasSubstr("not text"));
@@ -75,61 +77,68 @@ TEST_F(ScriptTest, NothingThatAScriptDoesToItsInterpreterReachesTheNext) {
   }
 }
 
-// Each reading of the steady clock takes 0.1 ms, of which the script gets a share as CPU time.
-class ScriptTimeTest : public ::testing::Test {
- protected:
-  static Reply Eval(const std::string& script, int percent_of_cpu) {
-    steady = {};
-    cpu_readings = 0;
-    percent = percent_of_cpu;
-    Sandbox sandbox([] { return ++cpu_readings, steady * percent / 100; },
-                    [] { return steady += std::chrono::microseconds(100); });
-    Workspace workspace({.sandbox = &sandbox});
-    return std::get<Call>(Call::Make(*FindCommand("eval"), {"eval", script, "0"})).Run(workspace);
-  }
-
-  static inline Duration steady;
-  static inline int cpu_readings;
-  static inline int percent;
-};
-
-TEST_F(ScriptTimeTest, AShortScriptReadsTheCpuClockOnlyAtItsBeginningAndEnd) {
-  EXPECT_EQ(Eval("for i = 1, 2000 do end return 1", 100).number, 1);
-  EXPECT_EQ(cpu_readings, 2);
+TEST_F(ScriptTest, ResultsMayHaveTheTypesOfResp3) {
+  const std::string typed = "return {{map = {a = 1}}, {set = {b = 1}}, {double = 1.5}}";
+  EXPECT_EQ(Eval(typed), "*3 *2 $1 a :1 *1 $1 b $3 1.5");
+  Say("HELLO 3\nHSET k f v");
+  EXPECT_EQ(Eval(typed), "*3 %1 $1 a :1 ~1 $1 b ,1.5");
+  EXPECT_EQ(Eval("return redis.call('hgetall', 'k')"), "*2 $1 f $1 v");
+  EXPECT_EQ(Eval("redis.setresp(3) return {redis.call('hgetall', 'k').map.f, false}"),
+            "*2 $1 v #f");
+  EXPECT_EQ(Eval("local t = {} t.map = t return t"), "-ERR reached lua stack limit");
 }
 
-TEST_F(ScriptTimeTest, OnlyTheTimeOnACpuCounts) {
-  EXPECT_THAT(Eval("while true do end", 100).text, HasSubstr("more than 20 ms"));
-  EXPECT_EQ(Milliseconds(steady), 20);
-  EXPECT_THAT(Eval("while true do end", 10).text, HasSubstr("more than 20 ms"));
-  EXPECT_EQ(Milliseconds(steady), 200);
-  EXPECT_LT(cpu_readings, 100);
+TEST_F(ScriptTest, AnErrorNamesItsLine) {
+  EXPECT_THAT(Eval("#!lua\\n\\nredis.call('get')"),
+              ::testing::MatchesRegex("-ERR Wrong number of args .*, on @user_script:3."));
+  EXPECT_THAT(Eval("\\nreturn +"), HasSubstr("compiling script (new function): user_script:2:"));
+  EXPECT_THAT(Eval("return 'got ' .. select(2, pcall(redis.call, 'get'))"), HasSubstr("got ERR"));
 }
 
-TEST_F(ScriptTest, ItsTimeAndMemoryAreLimited) {
-  for (const char* script : {
-           "while true do end",
-           "while true do pcall(function() while true do end end) end",
-           "local s = 'x' while true do s = s .. s end",
-           "local function f() return 1 + f() end f()",
-           "string.rep('', 2^31 - 1)",
-           "string.rep('', -2294967296)",
-           "return {unpack({1}, -2^31, 2^31 - 1)}",
-           "string.find(string.rep('a', 100), string.rep('a*', 30) .. 'b')",
-           "string.find(string.rep('a', 100000), '.-b')",
-           "table.insert({}, -2^31 + 1, 'x')",
-           "local t = {} t[1] = t return t",
-           "local t = {} for i = 1, 30 do t = {t, t} end return t",
-       }) {
-    EXPECT_THAT(Eval(script), StartsWith("-ERR")) << script;
+TEST_F(ScriptTest, AShebangCanForbidWrites) {
+  EXPECT_THAT(Eval("#!lua flags=allow-oom,no-writes\\nredis.call('del', 'k')"),
+              HasSubstr("read-only"));
+  EXPECT_THAT(Eval("#!lua flags=no-write\\nreturn 1"), HasSubstr("Unexpected flag"));
+  EXPECT_THAT(Say("EVAL_RO \"#!lua\\nreturn 1\" 0"), HasSubstr("with write flag"));
+}
+
+TEST_F(ScriptTest, TwoScriptsOfOneTransactionDrawDifferentNumbers) {
+  const std::string draw = "EVAL \"redis.call('hset', 'k', math.random(), 1)\" 1 k\n";
+  Say("MULTI\n" + draw + draw + "EXEC");
+  EXPECT_EQ(Say("HLEN k"), ":2");
+}
+
+TEST_F(ScriptTest, TheOperatorDecidesWhetherScriptsRun) {
+  config::RespSettings settings;
+  EXPECT_FALSE(RefuseScripting(settings, /*is_lua_fixed=*/true));
+  EXPECT_TRUE(RefuseScripting(settings, /*is_lua_fixed=*/false));
+  settings.allow_unfixed_lua = true;
+  EXPECT_FALSE(RefuseScripting(settings, /*is_lua_fixed=*/false));
+
+  ASSERT_EQ(Eval("return"), "$-1");
+  backend_.in_effect.resp.scripts = false;
+  EXPECT_THAT(Eval("return"), HasSubstr("resp.scripts"));
+  EXPECT_THAT(Say("EVALSHA " + Sha1Of("return") + " 0"), HasSubstr("resp.scripts"));
+}
+
+TEST(ScriptCacheTest, AnOwnerFlushesAndEvictsOnlyItsOwnScripts) {
+  ScriptCache cache;
+  const std::string shared = cache.Add("writer", "return 1");
+  cache.Add("reader", "return 1");
+  const std::string own = cache.Add("reader", "return 2");
+  for (size_t i = 0; i <= ScriptCache::kMaxBytesPerOwner / kMaxScriptBytes; ++i) {
+    cache.Add("reader", std::string(kMaxScriptBytes - i, ' '));
   }
+  EXPECT_EQ(cache.Find(own), nullptr);
+  cache.Flush("reader");
+  EXPECT_EQ(cache.size(), 1U);
+  EXPECT_NE(cache.Find(shared), nullptr);
 }
 
 TEST_F(ScriptTest, APipelineOfSlowScriptsLetsOthersGoFirst) {
   const std::string loop = "EVAL \"while true do end\" 0\n";
   Send(session_, loop + loop + loop);
-  (void)backend_.Step();
-  session_.Advance();
+  while (session_.unsent().empty() && backend_.Step()) session_.Advance();
   EXPECT_EQ(std::ranges::count(Heard(session_), '-'), 1);
 }
 

@@ -71,6 +71,8 @@ TEST_F(SessionTest, AnOutageIsAnErrorThatClientsRepeat) {
   EXPECT_EQ(Say("SET a 1"), "-CLUSTERDOWN no (NO_MAJORITY)");
   EXPECT_THAT(Say("DEL a" + Numbered("k", 1500)), ":0");
   backend_.Put("a", "1");
+  EXPECT_THAT(Say("DEL a" + Numbered("k", 1500)), StartsWith("-CLUSTERDOWN"));
+  backend_.has_collections = false;  // So a round takes 1000 keys.
   EXPECT_THAT(Say("DEL a" + Numbered("k", 1500)), StartsWith("-ERR for a part of the keys"));
 }
 
@@ -93,7 +95,7 @@ TEST_F(SessionTest, NothingBeginsAfterAnUnknownOutcome) {
 TEST_F(SessionTest, ACommandRunsAgainIfItsKeyHasChangedButNotForEver) {
   Interfere("k", 3);
   EXPECT_EQ(Say("APPEND k !"), ":7");
-  EXPECT_EQ(commons_.scheduler.conflicts(), 3U);
+  EXPECT_EQ(commons_.scheduler.counts().conflicts, 3U);
   backend_.before = [this](const node::Operation&) {
     backend_.Put("k", "theirs");
     backend_.Pass(std::chrono::milliseconds(100));
@@ -162,7 +164,7 @@ TEST_F(SessionTest, CallersThatShareAnyKeyNeverConflictAtOneNode) {
   }
   Settle();
   EXPECT_EQ(backend_.keys.at("shared0").value, "34");
-  EXPECT_EQ(commons_.scheduler.conflicts(), 0U);
+  EXPECT_EQ(commons_.scheduler.counts().conflicts, 0U);
 }
 
 TEST_F(SessionTest, IncrementsOfOneKeyAreAddedByItsOwner) {
@@ -187,7 +189,8 @@ TEST_F(SessionTest, ExecFailsIfAWatchedKeyChangesAtAnyTimeBeforeItsCommit) {
 }
 
 TEST_F(SessionTest, ExecFailsAfterAWatchThatWasRefused) {
-  EXPECT_THAT(Say("WATCH \"\"\nMULTI\nSET k v\nEXEC"), HasSubstr("-EXECABORT"));
+  EXPECT_THAT(Say("WATCH " + std::string(5000, 'k') + "\nMULTI\nSET k v\nEXEC"),
+              HasSubstr("-EXECABORT"));
 }
 
 TEST_F(SessionTest, AnEndlessMultiTakesBoundedMemory) {
@@ -237,7 +240,7 @@ TEST_F(SessionTest, WritesWithLargeRepliesTakeTurnsAndEachIsAppliedOnce) {
 
 TEST_F(SessionTest, AClosedConnectionKeepsOnlyItsRunningTasksWhichStillCount) {
   const std::string value(50'000, 'v');
-  Send(session_, "INFO\nSET running " + value);
+  Send(session_, "ROLE\nSET running " + value);
   Send(session_, "SET waiting v\nMULTI\nSET queued v");
   session_.Close();
   EXPECT_EQ(session_.bytes(), 0U);

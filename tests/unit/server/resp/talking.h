@@ -29,10 +29,11 @@ class Talking : public ::testing::Test {
     session.Advance();
   }
 
-  void Settle() {
+  // Does not wait for a timer that is more than `wait` away.
+  void Settle(Duration wait = Duration::max()) {
     do {
       for (const auto& session : sessions_) session->Advance();
-    } while (backend_.Step());
+    } while (backend_.Step(wait));
   }
 
   // The replies since the last call, with spaces for line breaks.

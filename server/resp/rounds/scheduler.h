@@ -1,7 +1,7 @@
 // Decides which tasks share a Round. Of many rounds that read and write the same key at once, only
 // one would commit, and transactions that overwrite it would take two commits each. So at this node
 // only one of them uses a key at a time. The others wait in their order, and those that are linked
-// by keys then go into one round.
+// by keys then go into one round. That round also claims the waiters of its keys.
 //
 // Nodes take turns by reservations, for as long as their rounds meet other writers.
 //
@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -19,27 +20,34 @@
 #include "absl/container/flat_hash_set.h"
 #include "absl/functional/any_invocable.h"
 #include "common/lookup_map.h"
+#include "server/resp/rounds/round.h"
 #include "server/resp/session/backend.h"
-#include "server/resp/session/round.h"
 #include "server/resp/session/task.h"
 
 namespace kvd::resp {
 
 class Scheduler {
  public:
-  // Tasks of one connection, with at most node::kMaxItems keys. See Round for when they have ended.
+  // Tasks of one connection, with at most node::kMaxItems keys unless it is one task. Only the last
+  // may block. See Round for when they have ended.
   struct Group {
     std::vector<Task*> tasks;
     absl::AnyInvocable<void()> ended;
   };
 
-  Scheduler(Backend& backend, MemoryPool& reply_memory)
-      : backend_(backend), reply_memory_(reply_memory) {}
+  Scheduler(Backend& backend, MemoryPool& memory, Broker& broker)
+      : context_{backend, memory, broker},
+        waiters_(backend, [this](const std::string& key) { Wake(key); }) {}
 
   void Run(Group group);
 
-  // How many attempts to commit have found a key changed.
-  [[nodiscard]] uint64_t conflicts() const { return conflicts_; }
+  // Runs the call that undoes a pop.
+  void PutBack(Call call);
+  [[nodiscard]] bool is_putting_back() const { return putting_back_ > 0; }
+
+  [[nodiscard]] Waiters& waiters() { return waiters_; }
+  [[nodiscard]] const Waiters& waiters() const { return waiters_; }
+  [[nodiscard]] const Round::Counts& counts() const { return context_.counts; }
 
  private:
   struct Batch {
@@ -47,9 +55,18 @@ class Scheduler {
     size_t keys = 0;  // With repetitions.
   };
 
+  struct Running {
+    std::vector<Group> groups;
+    std::vector<std::string> keys = {};  // Its part of `in_use_`.
+    Waiters::Claim claim = {};
+  };
+
   // The batch that has each key; nullptr: a group waits for it.
   using Takers = LookupMap<std::string_view, Batch*>;
 
+  [[nodiscard]] bool NeedsTurn(const Group& group) const;
+  void Wake(const std::string& key);
+  void RunPutBack(std::unique_ptr<Task> task);
   void DispatchSoon();
   void Dispatch();
 
@@ -60,15 +77,16 @@ class Scheduler {
                                                 Takers& takers) const;
   static void Merge(Batch& from, Batch& to, Takers& takers);
   void Start(Batch batch);
-  void OnRoundEnded(const std::vector<std::string>& keys, const Round::Report& report);
+  void Occupy(std::span<const std::string_view> keys, Running& running);
+  void OnRoundEnded(Running& running, const Round::Report& report);
 
-  Backend& backend_;
-  MemoryPool& reply_memory_;
+  Round::Context context_;
+  Waiters waiters_;
   std::vector<Group> waiting_;
   absl::flat_hash_set<std::string> in_use_;
   absl::flat_hash_set<uint64_t> hot_;  // The hashes of keys whose last round was contended.
   bool will_dispatch_ = false;
-  uint64_t conflicts_ = 0;
+  size_t putting_back_ = 0;
 };
 
 }  // namespace kvd::resp

@@ -1,0 +1,164 @@
+#include "server/resp/commands/key_table.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/partition/patch.h"
+
+namespace kvd::resp {
+namespace {
+
+Expiry ExpiryIn(const node::Found& head) {
+  if (head.expires_at == 0) return {};
+  return {{partition::Lifetime::Kind::kUntil, head.expires_at},
+          head.expires_at,
+          std::max<int64_t>(1, static_cast<int64_t>(head.expires_in_ms))};
+}
+
+bool IsDeleted(const KeyTable::Slot& slot) {
+  return slot.change.value && !slot.change.value->is_set();
+}
+
+bool NeedsWrite(const KeyTable::Slot& slot) {
+  const bool was_absent = slot.known != Extent::kNothing && slot.version == 0;
+  return slot.is_changed() && !(was_absent && IsDeleted(slot));
+}
+
+// A full disk takes a patch that does not grow its value, but no put.
+std::optional<std::string> PatchFor(KeyTable::Slot& slot) {
+  Value& value = slot.value();
+  if (!slot.stored.is_set() || value.is_string()) return std::nullopt;
+  std::string patch = partition::MakePatch(slot.stored.Bytes(), value.Bytes());
+  if (patch.size() >= value.size() && value.size() > slot.stored.size()) return std::nullopt;
+  return patch;
+}
+
+node::KeyWrite ItemFor(KeyTable::Slot& slot, bool may_patch) {
+  using Action = node::KeyWrite::Action;
+  node::KeyWrite write{.key = std::string(slot.key), .action = Action::kCheck};
+  if (slot.known != Extent::kNothing) write.if_version = slot.version;
+  if (!NeedsWrite(slot)) return write;
+  write.lifetime = slot.expiry().lifetime;
+  if (IsDeleted(slot)) {
+    write.action = Action::kDelete;
+  } else if (!slot.change.value) {
+    write.action = Action::kTouch;
+  } else if (auto patch = may_patch ? PatchFor(slot) : std::nullopt) {
+    write.action = Action::kPatch;
+    write.value = *std::move(patch);
+  } else {
+    write.action = Action::kPut;
+    write.value = slot.value().Bytes();
+  }
+  return write;
+}
+
+}  // namespace
+
+void KeyTable::Load(std::string_view key, const node::Found& head, Value value) {
+  Slot& slot = At(key);
+  const Version assumed = std::exchange(slot.is_noted, false) ? 0 : slot.version;
+  has_guessed_wrong_ = has_guessed_wrong_ || head.version != assumed || slot.version != assumed;
+  slot.known = head.version == 0 || value.is_set() ? Extent::kValue : Extent::kHead;
+  slot.version = head.version;
+  slot.stored = std::move(value);
+  slot.stored_expiry = ExpiryIn(head);
+}
+
+void KeyTable::BeginPass() {
+  for (auto& [key, slot] : slots_) {
+    slot.change = {};
+    slot.is_noted = false;
+    slot.used_by = 0;
+  }
+  unread_ = {};
+  has_guessed_wrong_ = false;
+}
+
+void KeyTable::ForgetAll() {
+  for (auto& [key, slot] : slots_) slot = {.key = key};
+}
+
+void KeyTable::ForgetUnused() {
+  for (auto& [key, slot] : slots_) {
+    if (slot.used_by == 0) slot = {.key = key};
+  }
+}
+
+KeyTable::Slot& KeyTable::At(std::string_view key) {
+  auto at = slots_.lower_bound(key);
+  if (at == slots_.end() || at->first != key) {
+    at = slots_.try_emplace(at, std::string(key));
+    at->second.key = at->first;
+  }
+  return at->second;
+}
+
+void KeyTable::Need(Slot& slot, Extent extent) {
+  if (slot.known >= extent || slot.change.value) return;
+  unread_.extent = std::max(unread_.extent, extent);
+  if (!std::exchange(slot.is_noted, true)) unread_.keys.push_back(slot.key);
+}
+
+void KeyTable::Write(Slot& slot, Change change) {
+  if (slot.saved_at != depth_) {
+    journal_.push_back({&slot, std::move(slot.change), std::exchange(slot.saved_at, depth_)});
+  }
+  slot.change = std::move(change);
+}
+
+size_t KeyTable::Save() {
+  ++depth_;
+  return journal_.size();
+}
+
+// The enclosing savepoint needs only the oldest state of each key.
+void KeyTable::Keep(size_t savepoint) {
+  --depth_;
+  for (size_t i = savepoint; i < journal_.size(); ++i) journal_[i].slot->saved_at = depth_;
+  const auto is_needless = [this](const Saved& saved) { return saved.saved_at == depth_; };
+  journal_.erase(std::remove_if(journal_.begin() + savepoint, journal_.end(), is_needless),
+                 journal_.end());
+}
+
+bool KeyTable::Undo(size_t savepoint) {
+  --depth_;
+  const bool had_writes = journal_.size() > savepoint;
+  for (; journal_.size() > savepoint; journal_.pop_back()) {
+    Saved& saved = journal_.back();
+    saved.slot->change = std::move(saved.change);
+    saved.slot->saved_at = saved.saved_at;
+  }
+  return had_writes;
+}
+
+std::vector<node::KeyWrite> KeyTable::Items(bool may_patch) {
+  std::vector<node::KeyWrite> items;
+  for (auto& [key, slot] : slots_) {
+    const bool was_read = slot.used_by != 0 && slot.known != Extent::kNothing;
+    if (was_read || slot.is_changed()) items.push_back(ItemFor(slot, may_patch));
+  }
+  return items;
+}
+
+bool KeyTable::HasWrites() const {
+  return std::ranges::any_of(slots_, [](const auto& one) { return NeedsWrite(one.second); });
+}
+
+std::vector<std::string_view> KeyTable::UsedKeys(Extent extent) const {
+  std::vector<std::string_view> keys;
+  for (const auto& [key, slot] : slots_) {
+    if (slot.used_by != 0 && slot.known >= extent) keys.emplace_back(key);
+  }
+  return keys;
+}
+
+uint64_t KeyTable::Footprint() const {
+  uint64_t bytes = 0;
+  for (const auto& [key, slot] : slots_) {
+    bytes += sizeof slot + key.size() + (slot.stored.is_set() ? slot.stored.size() : 0);
+  }
+  return bytes;
+}
+
+}  // namespace kvd::resp

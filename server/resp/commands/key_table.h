@@ -1,0 +1,121 @@
+// The keys of a round by their stored names: as they were read, and with the changes of the present
+// pass. A key that is used before it was read counts as absent, and is noted. The table undoes
+// changes, and yields the writes that make them real if nothing that was used has changed.
+//
+// Pure. Threading: confined to one thread at a time.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/container/inlined_vector.h"
+#include "common/clock.h"
+#include "server/node/core/operation.h"
+#include "server/resp/commands/value.h"
+
+namespace kvd::resp {
+
+struct Expiry {
+  partition::Lifetime lifetime = {};  // What a write says. A TTL counts from when that is applied.
+  UnixMillis at = 0;                  // 0: never.
+  int64_t left_ms = 0;
+
+  [[nodiscard]] bool has_passed() const { return at != 0 && left_ms <= 0; }
+};
+
+// How much of a key is read or needed. Its head is all but its value.
+enum class Extent : uint8_t { kNothing, kHead, kValue };
+
+class KeyTable {
+ public:
+  // What a pass has done to a key. An unset Value in `value` deletes it.
+  struct Change {
+    std::optional<Value> value = {};
+    std::optional<Expiry> expiry = {};  // Set in every change.
+  };
+
+  struct Slot {
+    [[nodiscard]] Value& value() { return change.value ? *change.value : stored; }
+    [[nodiscard]] Expiry expiry() const { return change.expiry.value_or(stored_expiry); }
+    [[nodiscard]] bool is_changed() const { return change.expiry.has_value(); }
+    [[nodiscard]] bool exists() const {
+      return (change.value ? change.value->is_set() : version != 0) && !expiry().has_passed();
+    }
+
+    std::string_view key;
+    Extent known = Extent::kNothing;
+    Version version = 0;
+    Value stored = {};
+    Expiry stored_expiry = {};
+
+    Change change = {};
+    bool is_noted = false;
+    uint32_t used_by = 0;   // The number of the last task that has used it in this pass; 0: none.
+    uint32_t saved_at = 0;  // The depth of the innermost savepoint that can restore it; 0: none.
+  };
+
+  // What is to be read.
+  struct Unread {
+    std::vector<std::string_view> keys = {};
+    Extent extent = Extent::kNothing;
+  };
+
+  // Adds a key as it was read. `value` is unset if the key is absent or only its head was read.
+  void Load(std::string_view key, const node::Found& head, Value value);
+
+  // Drops all changes and notes.
+  void BeginPass();
+
+  // Makes keys unread again, which frees their values.
+  void ForgetAll();
+  void ForgetUnused();
+
+  // The slot and its key stay at their addresses.
+  [[nodiscard]] Slot& At(std::string_view key);
+
+  // Notes the key unless so much of it is known.
+  void Need(Slot& slot, Extent extent);
+  void Write(Slot& slot, Change change);
+
+  // Savepoints nest. Each ends with either Keep() or Undo(), which returns whether it had writes.
+  [[nodiscard]] size_t Save();
+  void Keep(size_t savepoint);
+  bool Undo(size_t savepoint);
+
+  [[nodiscard]] const Unread& unread() const { return unread_; }
+
+  // Whether a key was loaded that is not as the pass took it to be, so that the pass is void.
+  [[nodiscard]] bool has_guessed_wrong() const { return has_guessed_wrong_; }
+
+  // The writes, with checks of the keys that were only read. REQUIRES: noted keys were loaded.
+  [[nodiscard]] std::vector<node::KeyWrite> Items(bool may_patch);
+  [[nodiscard]] bool HasWrites() const;
+
+  // The keys that the pass has used, and of which at least `extent` was read.
+  [[nodiscard]] std::vector<std::string_view> UsedKeys(Extent extent) const;
+
+  // The memory of the keys, and of the values that were read.
+  [[nodiscard]] uint64_t Footprint() const;
+
+  [[nodiscard]] std::map<std::string, Slot, std::less<>>& slots() { return slots_; }
+
+ private:
+  struct Saved {
+    Slot* slot;
+    Change change;
+    uint32_t saved_at;
+  };
+
+  std::map<std::string, Slot, std::less<>> slots_;
+  absl::InlinedVector<Saved, 1> journal_;
+  uint32_t depth_ = 0;  // Of savepoints.
+  Unread unread_;
+  bool has_guessed_wrong_ = false;
+};
+
+}  // namespace kvd::resp

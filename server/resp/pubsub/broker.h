@@ -1,0 +1,97 @@
+// Brings published messages to the subscribers of this node. Publishers commit their messages as
+// keys of one partition, which gives them an order. The broker watches these keys while it has
+// subscribers.
+//
+// No gap is silent: if a message may have been missed, all subscribers are dropped.
+//
+// Pure. Threading: confined to the port's thread.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "server/resp/pubsub/audience.h"
+#include "server/resp/session/backend.h"
+
+namespace kvd::resp {
+
+class Broker {
+ public:
+  static constexpr Duration kMaxLag = kMessagesLastFor / 2;
+  static constexpr Duration kTimeToCatchUp = std::chrono::seconds(2);
+  static constexpr Duration kIdleWatchLastsFor = std::chrono::seconds(10);
+
+  // A client may have left or unsubscribed by the time of a call.
+  struct Subscribers {
+    std::function<void(uint64_t client, const Topic&, const Message&)> deliver;
+    std::function<void(uint64_t client, const std::string& why)> drop;
+  };
+  using Ready = absl::AnyInvocable<void(const std::optional<Refusal>&)>;
+
+  Broker(Backend& backend, Subscribers subscribers)
+      : backend_(backend), subscribers_(std::move(subscribers)) {}
+  Broker(const Broker&) = delete;
+  Broker& operator=(const Broker&) = delete;
+
+  // Calls `ready`, possibly at once. Unless that gets a refusal, clients that it adds to the
+  // audience get every message that is published afterwards.
+  void AwaitWatch(Ready ready);
+
+  // Wraps the callback of a commit that is about to write messages to `key`. A success is held back
+  // until this node's subscribers have the messages, or are dropped.
+  [[nodiscard]] Backend::Answered AfterDelivery(std::string key, Backend::Answered answered);
+
+  // Call a few times a second.
+  void Tick();
+
+  [[nodiscard]] Audience& audience() { return audience_; }
+
+ private:
+  struct Receiver {
+    uint64_t client = 0;
+    std::shared_ptr<const Topic> topic;
+  };
+
+  // All that ends with the watch.
+  struct Feed {
+    std::optional<node::WatchId> watch = {};  // nullopt: it is to be resumed at `token`.
+    std::string token = {};
+    bool is_caught_up = false;
+    Instant needed_at;     // When it was opened, or last had subscribers.
+    UnixMillis as_of = 0;  // All messages from before this time have arrived.
+    std::vector<Ready> waiting = {};
+
+    // The keys that this node is publishing, with the answers that are held back, or nullptr.
+    std::map<std::string, absl::AnyInvocable<void()>> published = {};
+
+    // Of the update that is being delivered.
+    std::vector<std::string> keys = {};
+    std::deque<Message> messages = {};
+    std::deque<Receiver> receivers = {};  // Those that have yet to get the first message.
+  };
+
+  void OpenWatch();
+  void OnUpdate(const node::WatchUpdate& update);
+  [[nodiscard]] bool Take(const node::WatchEvent& event);
+  void DeliverSome();
+  [[nodiscard]] uint64_t DeliverNext();
+  void OnDelivered();
+  [[nodiscard]] bool StopIfLagging();
+  void Stop(const Refusal& why);
+
+  Backend& backend_;
+  const Subscribers subscribers_;
+  Audience audience_;
+  std::shared_ptr<Feed> feed_;  // nullptr while nobody subscribes.
+};
+
+}  // namespace kvd::resp

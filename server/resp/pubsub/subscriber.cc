@@ -1,0 +1,260 @@
+#include "server/resp/pubsub/subscriber.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <span>
+#include <utility>
+#include <variant>
+
+#include "common/bytes.h"
+#include "server/resp/commands/errors.h"
+#include "server/resp/commands/key_names.h"
+#include "server/resp/session/sentinel.h"
+#include "server/resp/session/session.h"
+
+namespace kvd::resp {
+namespace {
+
+// Every message is compared with every pattern, and a pattern is slow to compile.
+constexpr size_t kMaxPatternsOfNode = 10'000;
+constexpr size_t kMaxPatternsAtOnce = 1000;
+
+// A push begins with a word such as "message" or "pmessage".
+Reply PushOf(TopicKind kind, std::string_view word) {
+  constexpr ByTopicKind<std::string_view> kLetters = {{"", "p", "s"}};
+  return Reply::Push({Reply::Bulk(std::string(kLetters[kind]).append(word))});
+}
+
+Reply Confirmation(TopicKind kind, std::string_view word, Reply name, const Client& client) {
+  const auto& names = client.subscriptions.names;
+  const size_t unsharded = names[TopicKind::kChannel].size() + names[TopicKind::kPattern].size();
+  Reply push = PushOf(kind, word);
+  push.items.push_back(std::move(name));
+  push.items.push_back(
+      Reply::Integer(kind == TopicKind::kShardChannel ? names[kind].size() : unsharded));
+  return push;
+}
+
+size_t SubscriptionBytes(TopicKind kind, const std::string& name) {
+  constexpr size_t kBytesPerChannel = 512;
+  constexpr size_t kBytesPerPattern = size_t{9} << 10U;
+  return (kind == TopicKind::kPattern ? kBytesPerPattern : kBytesPerChannel) + 3 * name.size();
+}
+
+security::AccessRequest AccessToChannel(std::string_view channel) {
+  return {"subscribe to", RightsFor(kReads), channel};
+}
+
+// Such a subscription gets no message, so it needs no right and no watch.
+bool IsMute(TopicKind kind, std::string_view name, Backend& backend) {
+  return kind != TopicKind::kShardChannel && IsSentinelChannel(name, backend.settings());
+}
+
+std::variant<Topic, Reply> MakeTopic(TopicKind kind, const std::string& name,
+                                     const gateway::Caller& caller, Backend& backend) {
+  if (const uint64_t longest = backend.settings().limits.max_key_bytes; name.size() > longest) {
+    return Reply::Error(fmt::format("ERR the channel {} is longer than {} (limits.max_key_bytes)",
+                                    Cited(name), FormatBytes(longest)));
+  }
+  Topic topic{kind, name};
+  if (IsMute(kind, name, backend)) return topic;
+  security::AccessRequest access = AccessToChannel(name);
+  KeyRange range;
+  if (kind == TopicKind::kPattern) {
+    auto pattern = Glob::Compile(name);
+    if (!pattern) return PatternTooLong();
+    topic.pattern = std::make_shared<const Glob>(*std::move(pattern));
+    range = KeyRange::OfPrefix(topic.pattern->prefix());
+    access.key.reset();
+    access.range = &range;
+  }
+  if (const auto refusal = backend.Authorize(caller, access)) return ErrorOf(*refusal);
+  return topic;
+}
+
+std::optional<Reply> RefuseTopicCount(TopicKind kind, std::span<const std::string> names,
+                                      const Audience& audience) {
+  const size_t most = kind == TopicKind::kPattern ? kMaxPatternsAtOnce : Workspace::kMaxKeys;
+  if (names.size() > most) {
+    return Reply::Error(
+        fmt::format("ERR this command may make {} subscriptions; send them in parts", most));
+  }
+  if (kind != TopicKind::kPattern) return std::nullopt;
+  const Audience::Groups& known = audience.groups(kind);
+  const auto is_new = [&](const std::string& name) { return !known.contains(name); };
+  if (known.size() + std::ranges::count_if(names, is_new) <= kMaxPatternsOfNode)
+    return std::nullopt;
+  return Reply::Error(
+      fmt::format("ERR the clients of a node may have {} different patterns; subscribe to channels",
+                  kMaxPatternsOfNode));
+}
+
+// Subscribes to all or none.
+Reply AddTopics(TopicKind kind, std::span<const std::string> names, const ServerContext& context) {
+  Client& client = context.client;
+  Audience& audience = context.server.broker.audience();
+  const auto caller = client.CallerUnder(context.backend.settings());
+  if (!caller || !context.server.sessions.contains(client.id)) return NotAuthenticated();
+  if (auto error = RefuseTopicCount(kind, names, audience)) return *std::move(error);
+  std::vector<Topic> topics;
+  for (const std::string& name : names) {
+    auto made = MakeTopic(kind, name, *caller, context.backend);
+    if (auto* error = std::get_if<Reply>(&made)) return std::move(*error);
+    topics.push_back(std::get<Topic>(std::move(made)));
+  }
+  Reply replies{.kind = Reply::Kind::kSeveral};
+  for (const Topic& topic : topics) {
+    if (client.subscriptions.names[kind].insert(topic.name).second) {
+      client.subscriptions.bytes += SubscriptionBytes(kind, topic.name);
+    }
+    if (!IsMute(kind, topic.name, context.backend)) audience.Add(client.id, topic);
+    replies.items.push_back(Confirmation(kind, "subscribe", Reply::Bulk(topic.name), client));
+  }
+  return replies;
+}
+
+template <TopicKind kKind>
+void Subscribe(const Words& words, const ServerContext& context, Respond respond) {
+  const auto names = std::span(words).subspan(1);
+  const auto is_mute = [&](const std::string& name) {
+    return IsMute(kKind, name, context.backend);
+  };
+  if (std::ranges::all_of(names, is_mute)) return respond(AddTopics(kKind, names, context));
+  const ClusterFacts cluster = context.backend.cluster();
+  if (cluster.partitions == 0) return respond(ErrorOf(ClusterIsUnknown()));
+  if (!cluster.has_collections) {
+    return respond(ErrorOf({Reason::kNodeTooOld,
+                            "subscriptions are refused until every node runs a release that has "
+                            "them; finish the upgrade"}));
+  }
+  context.server.broker.AwaitWatch([names, context, respond = std::move(respond)](
+                                       const std::optional<Refusal>& refusal) mutable {
+    respond(refusal ? ErrorOf(*refusal) : AddTopics(kKind, names, context));
+  });
+}
+
+template <TopicKind kKind>
+void Unsubscribe(const Words& words, const ServerContext& context, Respond respond) {
+  Client& client = context.client;
+  std::set<std::string>& own = client.subscriptions.names[kKind];
+  Words names =
+      words.size() > 1 ? Words(words.begin() + 1, words.end()) : Words(own.begin(), own.end());
+  if (names.empty()) return respond(Confirmation(kKind, "unsubscribe", Reply::Null(), client));
+  Reply replies{.kind = Reply::Kind::kSeveral};
+  for (std::string& name : names) {
+    if (own.erase(name) > 0) client.subscriptions.bytes -= SubscriptionBytes(kKind, name);
+    context.server.broker.audience().Remove(client.id, kKind, name);
+    replies.items.push_back(
+        Confirmation(kKind, "unsubscribe", Reply::Bulk(std::move(name)), client));
+  }
+  respond(std::move(replies));
+}
+
+template <bool kIsSharded>
+Reply PublishMessage(const Words& words, Workspace& workspace) {
+  workspace.Publish({words[1], words[2], kIsSharded});
+  if (workspace.has_failed()) return {};
+  const Audience::Matches matches = workspace.around().audience->Match({words[1], {}, kIsSharded});
+  workspace.Spend(matches.work);
+  size_t receivers = 0;
+  for (const Audience::Group* group : matches.groups) receivers += group->clients.size();
+  return Reply::Integer(receivers);
+}
+
+Reply ListChannels(const Roster::Counts& counts, const Words& words, const ServerContext& context) {
+  if (words.size() > 3) return UnknownSubcommand(words);
+  const auto pattern = Glob::Compile(words.size() == 3 ? words[2] : "*");
+  if (!pattern) return PatternTooLong();
+  Reply channels = Reply::Array();
+  for (const auto& [name, subscribers] : counts) {
+    if (pattern->Matches(name) && context.client.May(AccessToChannel(name), context.backend)) {
+      channels.items.push_back(Reply::Bulk(std::string(name)));
+    }
+  }
+  return channels;
+}
+
+Reply CountSubscribers(const Roster::Counts& counts, const Words& words,
+                       const ServerContext& context) {
+  Reply reply = Reply::Array();
+  for (const std::string& name : std::span(words).subspan(2)) {
+    const auto found = counts.find(name);
+    const bool is_seen =
+        found != counts.end() && context.client.May(AccessToChannel(name), context.backend);
+    reply.items.push_back(Reply::Bulk(name));
+    reply.items.push_back(Reply::Integer(is_seen ? found->second : 0));
+  }
+  return reply;
+}
+
+Reply CountPatterns(const Roster::Counts& counts, const Words& words,
+                    const ServerContext& /*context*/) {
+  return words.size() > 2 ? UnknownSubcommand(words) : Reply::Integer(counts.size());
+}
+
+// Channels that the client may not read count as having no subscribers.
+void PubSub(const Words& words, const ServerContext& context, Respond respond) {
+  const auto count = [&](TopicKind kind, decltype(&ListChannels) reply_to) {
+    context.server.roster.Count(
+        kind, [&words, context, reply_to, then = std::move(respond)](
+                  const std::variant<Roster::Counts, Reply>& found) mutable {
+          const auto* counts = std::get_if<Roster::Counts>(&found);
+          then(counts != nullptr ? reply_to(*counts, words, context) : std::get<Reply>(found));
+        });
+  };
+  if (Is(words[1], "channels")) return count(TopicKind::kChannel, ListChannels);
+  if (Is(words[1], "shardchannels")) return count(TopicKind::kShardChannel, ListChannels);
+  if (Is(words[1], "numsub")) return count(TopicKind::kChannel, CountSubscribers);
+  if (Is(words[1], "shardnumsub")) return count(TopicKind::kShardChannel, CountSubscribers);
+  if (Is(words[1], "numpat")) return count(TopicKind::kPattern, CountPatterns);
+  respond(UnknownSubcommand(words));
+}
+
+}  // namespace
+
+void DeliverMessage(Session& session, const Topic& topic, const Message& message,
+                    Backend& backend) {
+  const Client& client = session.dialogue().client();
+  if (!client.subscriptions.names[topic.kind].contains(topic.name)) return;
+  if (IsMute(topic.kind, message.channel, backend)) return;
+  if (!client.May(AccessToChannel(message.channel), backend)) {
+    return session.Drop("it has lost the right to read a channel that it subscribes to");
+  }
+  if (session.unsent_bytes() >= Session::kMaxUnsentBytes) {
+    return session.Drop(fmt::format("it has subscribed, and leaves {} of messages unread",
+                                    FormatBytes(Session::kMaxUnsentBytes)));
+  }
+  Reply push = PushOf(topic.kind, "message");
+  if (topic.kind == TopicKind::kPattern) push.items.push_back(Reply::Bulk(topic.name));
+  push.items.push_back(Reply::Bulk(message.channel));
+  push.items.push_back(Reply::Bulk(message.payload));
+  session.Push(push);
+}
+
+void EndSubscriptions(Client& client, Audience& audience) {
+  for (const TopicKind kind : kTopicKinds) {
+    for (const std::string& name : client.subscriptions.names[kind])
+      audience.Remove(client.id, kind, name);
+  }
+  client.subscriptions = {};
+}
+
+std::span<const Command> PubSubCommands() {
+  constexpr Flags kOfSubscriber = kRunsInTurn | kWhileSubscribed;
+  static constexpr std::array kCommands = {
+      Command{"subscribe", -2, kNoKey, kOfSubscriber, &Subscribe<TopicKind::kChannel>},
+      Command{"psubscribe", -2, kNoKey, kOfSubscriber, &Subscribe<TopicKind::kPattern>},
+      Command{"ssubscribe", -2, kNoKey, kOfSubscriber, &Subscribe<TopicKind::kShardChannel>},
+      Command{"unsubscribe", -1, kNoKey, kOfSubscriber, &Unsubscribe<TopicKind::kChannel>},
+      Command{"punsubscribe", -1, kNoKey, kOfSubscriber, &Unsubscribe<TopicKind::kPattern>},
+      Command{"sunsubscribe", -1, kNoKey, kOfSubscriber, &Unsubscribe<TopicKind::kShardChannel>},
+      Command{"publish", 3, kNoKey, kWrites | kPublishes, &PublishMessage<false>},
+      Command{"spublish", 3, kNoKey, kWrites | kPublishes, &PublishMessage<true>},
+      Command{"pubsub", -2, kNoKey, kRunsInTurn, PubSub},
+  };
+  return kCommands;
+}
+
+}  // namespace kvd::resp

@@ -1,0 +1,29 @@
+// The writes with which a round ends.
+//
+// Pure. Threading: confined to the port's thread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "server/node/core/operation.h"
+#include "server/resp/pubsub/message.h"
+#include "server/resp/session/backend.h"
+#include "server/resp/session/task.h"
+
+namespace kvd::resp {
+
+// The cheapest command that has these items.
+[[nodiscard]] node::Command CommandOf(std::vector<node::KeyWrite> items,
+                                      node::Age reservation = {});
+
+// Puts the messages into a new key. All such keys are in one partition, whose log orders them. This
+// must be a transaction's first item, or the messages of a later transaction could overtake.
+[[nodiscard]] node::KeyWrite ItemOfMessages(std::span<const Message> messages, Backend& backend);
+
+// If all tasks are increments of one key, they need no read: the owner can add this sum.
+[[nodiscard]] std::optional<int64_t> SumOfSteps(std::span<Task* const> tasks);
+
+}  // namespace kvd::resp

@@ -1,0 +1,112 @@
+#include "server/resp/rounds/delivery.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "server/resp/commands/key_names.h"
+
+namespace kvd::resp {
+namespace {
+
+Call CallOf(Words words, uint32_t database) {
+  const Command& command = *FindCommand(words.front());
+  return std::get<Call>(Call::Make(command, std::move(words), database));
+}
+
+void BeginWaiting(Task& task, Workspace::Wait wait, Instant now) {
+  Blocking& blocking = *task.blocking;
+  std::ranges::sort(wait.keys);
+  wait.keys.erase(std::unique(wait.keys.begin(), wait.keys.end()), wait.keys.end());
+  blocking.awaited = std::move(wait.keys);
+  if (wait.timeout > Duration::zero() && wait.timeout < Instant::max() - now) {
+    blocking.deadline = now + wait.timeout;
+  }
+  if (wait.again.empty()) return;
+  Call& call = task.calls.front();
+  call = CallOf(std::move(wait.again), call.database);
+  task.keys = task.reads = call.keys;
+  SortUnique(task.keys);
+}
+
+// Whether fewer tasks might not be refused.
+bool MayBeOfOneTask(Reason reason) {
+  return reason == Reason::kBadRequest || reason == Reason::kKeyTooLarge ||
+         reason == Reason::kValueTooLarge || reason == Reason::kDiskFull ||
+         reason == Reason::kDataDamaged || reason == Reason::kNodeTooOld;
+}
+
+bool HasSeveralCallers(std::span<Task* const> tasks, std::span<const Waiters::Line> lines) {
+  std::vector<std::string_view> callers;
+  const auto add = [&callers](const Task* task) {
+    if (task->kind == Task::Kind::kWake) return;
+    callers.push_back(task->caller ? std::string_view(task->caller->uri) : "");
+  };
+  std::ranges::for_each(tasks, add);
+  for (const Waiters::Line& line : lines) std::ranges::for_each(line.tasks, add);
+  SortUnique(callers);
+  return callers.size() > 1;
+}
+
+// Messages put keys in quotes.
+std::string WithoutKeys(std::string message) {
+  constexpr std::string_view kQuotes = "\"'";
+  const size_t first = message.find_first_of(kQuotes);
+  const size_t last = message.find_last_of(kQuotes);
+  if (first != last) message.replace(first, last - first + 1, "(of this or another client)");
+  return message;
+}
+
+}  // namespace
+
+void DeliverOutcome(Pass::Outcome outcome, Instant tried_at) {
+  Task& task = *outcome.task;
+  if (outcome.wait) {
+    task.blocking->must_park = true;
+    task.blocking->tried_at = tried_at;
+    if (task.blocking->awaited.empty()) BeginWaiting(task, *std::move(outcome.wait), tried_at);
+    return;
+  }
+  task.reply = std::move(outcome.reply);
+  if (outcome.put_back.empty()) return;
+  task.blocking->put_back = CallOf(std::move(outcome.put_back), task.calls.front().database);
+}
+
+void LogEffects(const Workspace::Effects& effects, Backend& backend) {
+  for (const auto& [level, text] : effects.log) {
+    backend.Log("script log " + std::to_string(static_cast<int>(level)),
+                {level, "resp", "a script has logged", {{"text", text}}});
+  }
+  for (const auto& [caller, access, key] : effects.denials) {
+    (void)backend.Authorize(*caller, {access.verb, RightsFor(access.flags), key});
+  }
+  if (effects.undone_scripts == 0) return;
+  backend.Log("script undone",
+              {LogLevel::kWarn,
+               "resp",
+               "the writes of a script were undone, because it failed or returned an error; Redis "
+               "would keep them, see resp.script_errors",
+               {}});
+}
+
+void DeliverRefusal(Refusal refusal, std::span<Task* const> tasks,
+                    std::span<const Waiters::Line> lines, const Pass* pass) {
+  const bool is_unknown = refusal.reason == Reason::kOutcomeUnknown;
+  if ((tasks.size() > 1 || !lines.empty()) && MayBeOfOneTask(refusal.reason)) {
+    for (Task* task : tasks) task->runs_alone = true;
+    return;
+  }
+  if (HasSeveralCallers(tasks, lines)) refusal.message = WithoutKeys(std::move(refusal.message));
+  const auto answer = [is_unknown, error = ErrorOf(refusal)](Task* task) {
+    task->reply = error;
+    task->is_unknown = is_unknown;
+  };
+  std::ranges::for_each(tasks, answer);
+  if (is_unknown && pass != nullptr) {
+    for (const Pass::Outcome& outcome : pass->outcomes) answer(outcome.task);
+  }
+}
+
+}  // namespace kvd::resp

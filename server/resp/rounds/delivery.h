@@ -1,0 +1,24 @@
+// Gives the result of a round to its tasks and to the log. Nothing of a pass is seen before that.
+//
+// Pure. Threading: confined to the port's thread.
+#pragma once
+
+#include <span>
+
+#include "common/refusal.h"
+#include "server/resp/rounds/pass.h"
+#include "server/resp/session/backend.h"
+
+namespace kvd::resp {
+
+// Gives the task its reply, or tells it to park. Its attempt began at `tried_at`.
+void DeliverOutcome(Pass::Outcome outcome, Instant tried_at);
+
+void LogEffects(const Workspace::Effects& effects, Backend& backend);
+
+// Answers the tasks with an error, or tells them to run alone if one of them may be the cause.
+// The waiters that `pass` has served are answered only if the outcome is unknown.
+void DeliverRefusal(Refusal refusal, std::span<Task* const> tasks,
+                    std::span<const Waiters::Line> lines, const Pass* pass);
+
+}  // namespace kvd::resp

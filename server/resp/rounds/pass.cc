@@ -1,0 +1,125 @@
+#include "server/resp/rounds/pass.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/container/flat_hash_set.h"
+#include "server/resp/scripts/sandbox.h"
+
+namespace kvd::resp {
+namespace {
+
+class PassRunner {
+ public:
+  PassRunner(KeyTable& table, const Pass::Input& input, Pass& pass)
+      : table_(table), input_(input), pass_(pass), workspace_(table, input.around) {}
+
+  void Run() {
+    for (size_t line = 0; line < input_.lines.size(); ++line) {
+      if (input_.lines[line].is_due) fed_.push_back(line);
+    }
+    ServeFedLines();
+    pass_.outcomes.reserve(input_.tasks.size());
+    for (Task* task : input_.tasks) {
+      pass_.outcomes.push_back(task->has(kRunsScript) ? RunScripts(*task) : RunTask(*task));
+      ServeFedLines();
+      ++pass_.tasks_run;
+      if (!is_guessing()) ++pass_.sure_tasks;
+      if (pass_.is_out_of_time || HasDoneEnough()) break;
+    }
+    pass_.effects = std::move(workspace_.effects());
+  }
+
+ private:
+  [[nodiscard]] bool is_guessing() const { return !table_.unread().keys.empty(); }
+
+  [[nodiscard]] bool HasDoneEnough() {
+    return workspace_.work() >= Pass::kEnoughWork || keys_ >= Pass::kEnoughKeys ||
+           time_ >= Pass::kEnoughTime ||
+           workspace_.effects().message_bytes > input_.around.max_value_bytes / 2;
+  }
+
+  Pass::Outcome RunTask(Task& task) {
+    workspace_.BeginTask({.flags = task.flags, .caller = task.caller ? &*task.caller : nullptr});
+    Workspace::TaskState& state = workspace_.task();
+    if (task.blocking != nullptr) state.awaited = task.blocking->awaited;
+    Pass::Outcome outcome{&task, task.Run(workspace_)};
+    keys_ += state.used.size();
+    if (task.blocking != nullptr && !outcome.reply.is_error()) {
+      outcome.wait = std::move(state.wait);
+      outcome.put_back = std::move(state.put_back);
+    }
+    if (!outcome.wait && task.has(kWrites) && !input_.lines.empty()) NoteFedLines();
+    return outcome;
+  }
+
+  Pass::Outcome RunScripts(Task& task) {
+    Sandbox& sandbox = *input_.around.sandbox;
+    sandbox.Allow(
+        std::min(input_.script_time, is_guessing() ? Workspace::kTimeToGuess : Duration::max()));
+    Pass::Outcome outcome = RunTask(task);
+    time_ += sandbox.time_used();
+    pass_.is_out_of_time = sandbox.is_out_of_time();
+    for (const KeyTable::Slot* slot : workspace_.task().used) {
+      if (slot->known == Extent::kNothing && !slot->is_noted) continue;
+      if (!std::ranges::binary_search(task.keys, slot->key)) outcome.found.push_back(slot->key);
+    }
+    return outcome;
+  }
+
+  void NoteFedLines() {
+    const auto lines = input_.lines;
+    for (const KeyTable::Slot* slot : workspace_.task().used) {
+      if (!slot->is_changed() || !slot->exists()) continue;
+      const auto line = std::ranges::lower_bound(lines, slot->key, {}, &Waiters::Line::key);
+      if (line == lines.end() || line->key != slot->key) continue;
+      const auto place = static_cast<size_t>(line - lines.begin());
+      if (std::ranges::find(fed_, place) == fed_.end()) fed_.push_back(place);
+    }
+  }
+
+  // A waiter that moves its element feeds a further line.
+  void ServeFedLines() {
+    while (!fed_.empty()) {
+      for (const size_t line : std::exchange(fed_, {})) Serve(line);
+    }
+  }
+
+  // If this stops early, the key's watch brings another round.
+  void Serve(size_t line) {
+    const KeyTable::Slot& slot = table_.At(input_.lines[line].key);
+    for (Task* waiter : input_.lines[line].tasks) {
+      if (!slot.exists() || (!served_.empty() && HasDoneEnough())) break;
+      if (served_.contains(waiter)) continue;
+      Pass::Outcome outcome = RunTask(*waiter);
+      if (outcome.wait) {
+        pass_.unserved.push_back(waiter);
+      } else {
+        served_.insert(waiter);
+        pass_.outcomes.push_back(std::move(outcome));
+      }
+    }
+    const bool is_known = slot.known != Extent::kNothing || slot.is_changed();
+    if (is_known && !slot.exists()) pass_.drained.push_back(line);
+  }
+
+  KeyTable& table_;
+  const Pass::Input& input_;
+  Pass& pass_;
+  Workspace workspace_;
+  std::vector<size_t> fed_;  // The lines that are to be served.
+  absl::flat_hash_set<const Task*> served_;
+  size_t keys_ = 0;  // With repetitions.
+  Duration time_{};
+};
+
+}  // namespace
+
+Pass Pass::Run(KeyTable& table, const Input& input) {
+  Pass pass;
+  table.BeginPass();
+  PassRunner(table, input, pass).Run();
+  return pass;
+}
+
+}  // namespace kvd::resp

@@ -1,0 +1,53 @@
+// Runs the tasks of a round once, on what has been read so far. After each task it serves the
+// waiters of the keys that the task has written. It changes no task, so it can be discarded.
+//
+// Pure. Threading: any one thread, while no other touches the table or changes the tasks' calls.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "server/resp/commands/workspace.h"
+#include "server/resp/session/task.h"
+#include "server/resp/waiting/waiters.h"
+
+namespace kvd::resp {
+
+struct Pass {
+  // No further task is run after this much, so that other connections get their turn.
+  static constexpr uint64_t kEnoughWork = uint64_t{2} << 20U;
+  static constexpr size_t kEnoughKeys = 4000;
+  static constexpr Duration kEnoughTime = std::chrono::milliseconds(5);
+
+  struct Input {
+    std::span<Task* const> tasks;
+    std::span<const Waiters::Line> lines;
+    Workspace::Surroundings around;
+    Duration script_time;  // For each task.
+  };
+
+  struct Outcome {
+    Task* task;
+    Reply reply;
+    std::optional<Workspace::Wait> wait = {};  // If set, the reply does not count.
+    Words put_back = {};
+    std::vector<std::string_view> found = {};  // The undeclared keys that its scripts have read.
+  };
+
+  [[nodiscard]] static Pass Run(KeyTable& table, const Input& input);
+
+  std::vector<Outcome> outcomes;  // Of the first tasks, and of the waiters that were served.
+  std::vector<Task*> unserved;    // The waiters that were tried in vain.
+  std::vector<size_t> drained;    // The lines whose key was absent.
+  Workspace::Effects effects;
+  size_t tasks_run = 0;
+  size_t sure_tasks = 0;  // Those that had ended before the first unread key.
+  bool is_out_of_time = false;
+};
+
+}  // namespace kvd::resp

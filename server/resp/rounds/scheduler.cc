@@ -1,0 +1,188 @@
+#include "server/resp/rounds/scheduler.h"
+
+#include <algorithm>
+#include <deque>
+#include <utility>
+
+#include "common/hash.h"
+
+namespace kvd::resp {
+namespace {
+
+std::vector<std::string_view> KeysOf(const Scheduler::Group& group) {
+  std::vector<std::string_view> keys;
+  for (const Task* task : group.tasks) {
+    keys.insert(keys.end(), task->keys.begin(), task->keys.end());
+    if (task->recurring) keys.insert(keys.end(), task->recurring->begin(), task->recurring->end());
+  }
+  return keys;
+}
+
+bool RunsAlone(const Scheduler::Group& group) {
+  return group.tasks.front()->runs_alone;
+}
+
+// The rest of the error may name the key, which log.keys may hide.
+LogLine LossOf(const Task& put_back) {
+  const std::string& error = put_back.reply->text;
+  return {LogLevel::kWarn,
+          "resp",
+          "an element may be lost: its client left during the pop, and putting it back failed",
+          {LogField::StoredKey("key", std::string(put_back.keys.front())),
+           {"error", error.substr(0, error.find(' '))}}};
+}
+
+}  // namespace
+
+void Scheduler::Run(Group group) {
+  for (Task* task : group.tasks) {
+    if (task->has(kRunsScript)) task->recurring = context_.recurring.Predict(*task);
+  }
+  if (NeedsTurn(group)) {
+    waiting_.push_back(std::move(group));
+    return DispatchSoon();
+  }
+  auto ended = [ended = std::move(group.ended)](const Round::Report&) mutable { ended(); };
+  Round::Start(context_, {.tasks = std::move(group.tasks), .ended = std::move(ended)});
+}
+
+// An owner takes any number of puts of one key per commit, so a lone put waits only if it would
+// make a round lose.
+bool Scheduler::NeedsTurn(const Group& group) const {
+  const auto writes = [](const Task* task) { return task->has(kWrites); };
+  if (std::ranges::none_of(group.tasks, writes)) return false;
+  const Task& first = *group.tasks.front();
+  const bool is_lone_put = std::ranges::all_of(group.tasks, [&](const Task* task) {
+    return !task->has(kReads | kReadsHeads) && task->reads.empty() &&
+           task->keys.size() <= (task == &first ? 1 : 0);
+  });
+  const auto is_in_use = [this](std::string_view key) {
+    return in_use_.contains(std::string(key));
+  };
+  return !is_lone_put || (!in_use_.empty() && std::ranges::any_of(first.keys, is_in_use));
+}
+
+void Scheduler::Wake(const std::string& key) {
+  auto name = std::make_unique<std::string>(key);
+  auto task =
+      std::make_unique<Task>(Task{.kind = Task::Kind::kWake, .keys = {*name}, .flags = kRewrites});
+  std::vector<Task*> tasks = {task.get()};
+  Run({std::move(tasks),
+       [this, name = std::move(name), task = std::move(task)] { waiters_.OnWoken(*name); }});
+}
+
+void Scheduler::PutBack(Call call) {
+  ++putting_back_;
+  RunPutBack(std::make_unique<Task>(Task::Of(std::move(call))));
+}
+
+void Scheduler::RunPutBack(std::unique_ptr<Task> task) {
+  std::vector<Task*> tasks = {task.get()};
+  auto ended = [this, task = std::move(task)]() mutable {
+    if (!task->reply) return RunPutBack(std::move(task));
+    --putting_back_;
+    if (task->reply->is_error()) return context_.backend.Log("put back", LossOf(*task));
+    ++context_.counts.put_back;
+  };
+  Run({std::move(tasks), std::move(ended)});
+}
+
+void Scheduler::DispatchSoon() {
+  if (std::exchange(will_dispatch_, true)) return;
+  context_.backend.After(Duration::zero(), [this] { Dispatch(); });
+}
+
+void Scheduler::Dispatch() {
+  will_dispatch_ = false;
+  std::deque<Batch> batches;
+  Takers takers;
+  for (Group& group : std::exchange(waiting_, {})) {
+    const std::vector<std::string_view> keys = KeysOf(group);
+    std::optional<Batch*> batch = FindBatch(group, keys, takers);
+    if (batch == nullptr) batch = &batches.emplace_back();
+    for (const std::string_view key : keys) takers[key] = batch.value_or(nullptr);
+    if (batch) (*batch)->keys += keys.size();
+    (batch ? (*batch)->groups : waiting_).push_back(std::move(group));
+  }
+  for (Batch& batch : batches) {
+    if (!batch.groups.empty()) Start(std::move(batch));
+  }
+}
+
+std::optional<Scheduler::Batch*> Scheduler::FindBatch(const Group& group,
+                                                      std::span<const std::string_view> keys,
+                                                      Takers& takers) const {
+  std::vector<Batch*> linked;
+  size_t all_keys = keys.size();
+  for (const std::string_view key : keys) {
+    if (in_use_.contains(std::string(key))) return std::nullopt;
+    const auto taken = takers.find(key);
+    if (taken == takers.end()) continue;
+    Batch* batch = taken->second;
+    if (batch == nullptr || RunsAlone(group) || RunsAlone(batch->groups.front()))
+      return std::nullopt;
+    if (std::ranges::find(linked, batch) != linked.end()) continue;
+    linked.push_back(batch);
+    all_keys += batch->keys;
+    if (all_keys > node::kMaxItems) return std::nullopt;
+  }
+  if (linked.empty()) return nullptr;
+  for (Batch* other : std::span(linked).subspan(1)) Merge(*other, *linked.front(), takers);
+  return linked.front();
+}
+
+void Scheduler::Merge(Batch& from, Batch& to, Takers& takers) {
+  to.keys += from.keys;
+  for (Group& group : std::exchange(from.groups, {})) {
+    for (const std::string_view key : KeysOf(group)) {
+      if (Batch*& taker = takers.at(key); taker != nullptr) taker = &to;
+    }
+    to.groups.push_back(std::move(group));
+  }
+}
+
+void Scheduler::Start(Batch batch) {
+  auto running = std::make_unique<Running>(Running{std::move(batch.groups)});
+  Round::Plan plan;
+  for (const Group& group : running->groups) {
+    plan.tasks.insert(plan.tasks.end(), group.tasks.begin(), group.tasks.end());
+    Occupy(KeysOf(group), *running);
+  }
+  if (!RunsAlone(running->groups.front())) running->claim = waiters_.ClaimLines(running->keys);
+  plan.lines = running->claim.lines;
+  plan.is_hot = !hot_.empty() && std::ranges::any_of(running->keys, [this](const std::string& key) {
+    return hot_.contains(Hash64(key));
+  });
+  plan.on_found = [this, &round = *running](std::span<const std::string_view> keys) {
+    Occupy(keys, round);
+  };
+  plan.ended = [this, round = std::move(running)](const Round::Report& report) {
+    OnRoundEnded(*round, report);
+  };
+  Round::Start(context_, std::move(plan));
+}
+
+// A key that a round finds may be in use already. Waiting for it could deadlock, so they race.
+void Scheduler::Occupy(std::span<const std::string_view> keys, Running& running) {
+  for (const std::string_view key : keys) {
+    if (in_use_.insert(std::string(key)).second) running.keys.emplace_back(key);
+  }
+}
+
+void Scheduler::OnRoundEnded(Running& running, const Round::Report& report) {
+  constexpr size_t kMaxHotKeys = 16'384;  // Forgetting a key costs it one conflict.
+  waiters_.Release(running.claim, report.is_refused);
+  for (Group& group : running.groups) group.ended();
+  if (hot_.size() > kMaxHotKeys) hot_.clear();
+  for (const std::string& key : running.keys) {
+    in_use_.erase(key);
+    if (report.is_contended) {
+      hot_.insert(Hash64(key));
+    } else if (!hot_.empty()) {
+      hot_.erase(Hash64(key));
+    }
+  }
+  if (!waiting_.empty()) DispatchSoon();
+}
+
+}  // namespace kvd::resp

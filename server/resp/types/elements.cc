@@ -1,0 +1,125 @@
+#include "server/resp/types/elements.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <string>
+#include <utility>
+
+#include "absl/container/flat_hash_map.h"
+#include "common/random.h"
+
+namespace kvd::resp {
+
+Ranks PartOf(Ranks ranks, Side side, size_t count, size_t skipped) {
+  skipped = std::min(skipped, ranks.size());
+  count = std::min(count, ranks.size() - skipped);
+  const size_t begin = side == Side::kFront ? ranks.begin + skipped : ranks.end - skipped - count;
+  return {begin, begin + count};
+}
+
+Ranks RanksBetween(int64_t start, int64_t stop, size_t size) {
+  const auto length = static_cast<int64_t>(size);
+  const int64_t first = std::max<int64_t>(start < 0 ? start + length : start, 0);
+  const int64_t last = std::min(stop < 0 ? stop + length : stop, length - 1);
+  if (first > last) return {};
+  return {static_cast<size_t>(first), static_cast<size_t>(last) + 1};
+}
+
+bool MayHandle(size_t bytes, Workspace& keys) {
+  keys.Spend(sizeof(Element) + bytes);
+  return !keys.has_failed();
+}
+
+bool IsOverfull(const Collection& grown, const Workspace& keys) {
+  return grown.elements.bytes() + grown.by_score.bytes() > keys.around().max_value_bytes;
+}
+
+std::vector<Element> ReadElements(const Sequence& sequence, Ranks ranks, Workspace& keys,
+                                  Side from) {
+  if (!MayHandle(ranks.size() * sizeof(Element), keys)) return {};
+  std::vector<Element> elements = sequence.Read(ranks);
+  if (from == Side::kBack) std::ranges::reverse(elements);
+  return elements;
+}
+
+std::vector<Member> ReadMembers(const Collection& members, Ranks ranks, Workspace& keys,
+                                Side from) {
+  const bool is_sorted = members.type() == CollectionType::kSortedSet;
+  const Sequence& sequence = is_sorted ? members.by_score : members.elements;
+  std::vector<Member> read;
+  for (const Element& element : ReadElements(sequence, ranks, keys, from)) {
+    read.push_back(is_sorted ? RankedMember(element) : MemberIn(members, element));
+  }
+  return read;
+}
+
+std::optional<std::string_view> LookUp(const Collection& members, std::string_view name,
+                                       Workspace& keys) {
+  constexpr size_t kWorkOfSeek = 96;
+  return MayHandle(kWorkOfSeek + name.size(), keys) ? FindMember(members, name) : std::nullopt;
+}
+
+std::vector<Member> DrawMembers(const Collection& members, int64_t count, Workspace& keys) {
+  size_t pool = members.size();
+  if (pool == 0 || std::cmp_greater_equal(count, pool)) {
+    return ReadMembers(members, AllRanks(members), keys);
+  }
+  const size_t draws = std::min<size_t>(std::abs(count), Workspace::kMaxWork);
+  if (!MayHandle(draws * sizeof(Member), keys)) return {};
+  Random random(keys.around().seed + keys.work());
+
+  // The shuffle of Fisher and Yates, which notes only the places that it has changed.
+  absl::flat_hash_map<size_t, size_t> moved;
+  const auto rank_at = [&](size_t place) { return moved.contains(place) ? moved[place] : place; };
+  std::vector<Member> drawn(draws);
+  for (Member& member : drawn) {
+    const size_t place = random.Below(pool);
+    member = MemberIn(members, members.elements.At(rank_at(place)));
+    if (count > 0) moved.insert_or_assign(place, rank_at(--pool));
+  }
+  return drawn;
+}
+
+Reply Copied(std::string_view bytes, Workspace& keys) {
+  keys.Spend(sizeof(Reply) + bytes.size());
+  return keys.has_failed() ? Reply() : Reply::Bulk(std::string(bytes));
+}
+
+Reply ValueReply(CollectionType type, std::string_view value, Workspace& keys) {
+  if (type != CollectionType::kSortedSet) return Copied(value, keys);
+  return MayHandle(sizeof(Reply), keys) ? Reply::Double(collection::ScoreIn(value)) : Reply();
+}
+
+Reply MembersReply(CollectionType type, const std::vector<Member>& members, bool with_values,
+                   Workspace& keys) {
+  Reply reply = with_values ? Reply::Pairs() : Reply::Array();
+  for (const Member& member : members) {
+    if (keys.has_failed()) break;
+    reply.items.push_back(Copied(member.name, keys));
+    if (with_values) reply.items.push_back(ValueReply(type, member.value, keys));
+  }
+  return reply;
+}
+
+// Redis gives a small set of integers in ascending order, and programs have come to rely on it.
+Reply SetReply(const Collection& set, Workspace& keys) {
+  constexpr size_t kSmallSet = 512;
+  std::vector<Member> members = ReadMembers(set, AllRanks(set), keys);
+  const auto number = [](const Member& member) { return ToInteger(member.name.substr(0, 21)); };
+  const auto is_number = [&](const Member& member) { return number(member).has_value(); };
+  if (members.size() <= kSmallSet && std::ranges::all_of(members, is_number)) {
+    std::ranges::sort(members, {}, number);
+  }
+  return Reply::Set(MembersReply(set.type(), members, /*with_values=*/false, keys).items);
+}
+
+Reply FirstItemOf(Reply array) {
+  return array.items.empty() ? Reply::Null() : std::move(array.items.front());
+}
+
+Reply StoreResult(std::string_view key, const Collection& result, Workspace& keys) {
+  keys.PutCollection(key, result, Expiry());
+  return Reply::Integer(result.size());
+}
+
+}  // namespace kvd::resp

@@ -1,0 +1,77 @@
+// What operators and their tools learn: INFO, the log of refused commands, and CLIENT LIST.
+
+#include "tests/unit/server/resp/talking.h"
+
+namespace kvd::resp {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+class InfoTest : public Talking {
+ protected:
+  [[nodiscard]] std::string Logged() const {
+    std::string text;
+    for (const LogLine& line : backend_.logged) {
+      for (const LogField& field : line.fields) text += field.value + " ";
+    }
+    return text;
+  }
+};
+
+TEST_F(InfoTest, ErrorsAreCountedAlsoWithinATransaction) {
+  Say("nosuch\nGET\nSET k v\nMULTI\nHGET k f\nEXEC");
+  EXPECT_THAT(Say("INFO all"),
+              AllOf(HasSubstr("total_error_replies:3 "),
+                    HasSubstr("errorstat_ERR:count=2 errorstat_WRONGTYPE:count=1 "),
+                    HasSubstr("cmdstat_set:calls=1,")));
+  EXPECT_THAT(Say("CONFIG RESETSTAT\nINFO stats"), HasSubstr("total_error_replies:0 "));
+}
+
+TEST_F(InfoTest, LogNamesRefusedCommandsButNoKeysOrValues) {
+  Say("nosuch secret\nGET secret" + std::string(5000, 'k') +
+      "\nEVAL \"return {err='BAD secret'}\" 0\nEVALSHA 0 0");
+  EXPECT_THAT(Logged(), AllOf(HasSubstr("nosuch"), HasSubstr("get ERR"), HasSubstr("eval BAD"),
+                              Not(HasSubstr("secret")), Not(HasSubstr("NOSCRIPT"))));
+}
+
+TEST_F(InfoTest, KeyspaceCountsEachDatabase) {
+  EXPECT_THAT(Say("MSET a 1 z 1\nSELECT 12\nSET a 1\nINFO keyspace"),
+              HasSubstr("db0:keys=2,expires=0,avg_ttl=0 db12:keys=1,"));
+}
+
+TEST_F(InfoTest, CensusRestsAfterSlowScansAndInfoOutlivesAnOutage) {
+  Say("SET a 1\nINFO");
+  backend_.served.clear();
+  backend_.before = [this](const node::Operation&) {
+    backend_.Pass(std::chrono::milliseconds(100));
+    return Refusal{Reason::kNoMajority, "down"};
+  };
+  for (int i = 0; i < 10; ++i) EXPECT_THAT(Say("INFO"), HasSubstr("db0:keys=1,"));
+  EXPECT_EQ(backend_.served.size(), 3U);
+}
+
+TEST_F(InfoTest, ClientSeesAndKillsOnlyConnectionsOfItsIdentity) {
+  Session& own = Connect();
+  Session& other = Connect(
+      {.certified = security::Identity{config::IdentityRole::kClient, "a", "kvd://test/client/a"}});
+  Say(own, "CLIENT SETNAME mine");
+  Say(other, "CLIENT SETNAME theirs");
+  EXPECT_THAT(Say("CLIENT LIST"), AllOf(HasSubstr("name=mine"), Not(HasSubstr("theirs"))));
+  EXPECT_EQ(Say("CLIENT KILL TYPE normal"), ":1");
+  EXPECT_NE(own.why_dropped(), "");
+  EXPECT_EQ(other.why_dropped(), "");
+}
+
+TEST_F(InfoTest, ReaderCannotFlushTheScriptsOfOthers) {
+  backend_.rules = {{"kvd://test/client/a", {config::Permission::kRead}, ""}};
+  Say("SCRIPT LOAD return");
+  Say(Connect({.certified =
+                   security::Identity{config::IdentityRole::kClient, "a", "kvd://test/client/a"}}),
+      "SCRIPT FLUSH");
+  EXPECT_THAT(Say("INFO memory"), HasSubstr("number_of_cached_scripts:1 "));
+}
+
+}  // namespace
+}  // namespace kvd::resp
