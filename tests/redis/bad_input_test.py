@@ -3,13 +3,14 @@
 
 import contextlib
 import os
+import resource
 import socket
 import time
 from collections import Counter
 
 from cluster import await_that
 from fixtures import MIB, ClusterCase, code, main, meanwhile
-from wire import encode
+from wire import Error, encode
 
 
 class BadInputCase(ClusterCase):
@@ -43,7 +44,7 @@ class BadInputCase(ClusterCase):
 
 
 class StrictBadInputTest(BadInputCase):
-    SETTINGS = BadInputCase.LIMITS + "resp: { order: strict }"
+    SETTINGS = BadInputCase.LIMITS + "resp: { order: strict, script_time: 20ms }"
 
     def test_wrong_lengths_and_nesting_get_an_error_and_end_the_connection(self):
         for request in (b"*1\r\n$-5\r\n", b"*1\r\n$9999999999\r\n", b"*9999999999\r\n",
@@ -135,7 +136,120 @@ class StrictBadInputTest(BadInputCase):
 
 
 class PerKeyBadInputTest(StrictBadInputTest):
-    SETTINGS = BadInputCase.LIMITS + "resp: { order: per_key }"
+    SETTINGS = BadInputCase.LIMITS + "resp: { order: per_key, script_time: 20ms }"
+
+
+class CollectionsBadInputTest(BadInputCase):
+    SETTINGS = "limits: { max_inflight_bytes: 64MiB, max_connections: 12000 }"
+    # For each type, which is also the key: the words that add an element, and those that read all.
+    TYPES = {"list": ("rpush list", "lrange list 0 -1"), "set": ("sadd set", "smembers set"),
+             "zset": ("zadd zset 1", "zrange zset 0 -1"), "hash": ("hset hash f", "hgetall hash"),
+             "stream": ("xadd stream * f", "xrange stream - +")}
+
+    def setUp(self):
+        super().setUp()
+        self.client("del", *self.TYPES)
+        self.client.pipeline(*((*add.split(), "a") for add, _ in self.TYPES.values()))
+        self.before = self.read_all()
+
+    def say(self, line, *more):
+        return self.client(*line.split(), *more)
+
+    def read_all(self):
+        return [self.say(read) for _, read in self.TYPES.values()]
+
+    def test_a_collection_beyond_its_limit_names_the_limit_and_stays_as_it_was(self):
+        for add, _ in self.TYPES.values():
+            self.assert_error(self.say(add, b"v" * (MIB - 10)), "max_value_bytes")
+        self.assert_error(self.say("sadd set", *(b"%01000d" % i for i in range(2000))), "max_value")
+        self.assertEqual(self.read_all(), self.before)
+
+    def test_an_element_that_does_not_fit_its_destination_stays_at_its_source(self):
+        for add, move, count in (("rpush", "brpoplpush from to 0", "llen"),
+                                 ("sadd", "smove from to " + "f" * 600_000, "scard")):
+            self.client.pipeline(("del", "from", "to"), (add, "from", "f" * 600_000),
+                                 (add, "to", "t" * 600_000))
+            self.assert_error(self.say(move), "max_value_bytes")
+            self.assertEqual([self.say(count, "from"), self.say(count, "to")], [1, 1])
+
+    def test_a_wrong_type_changes_nothing_and_does_not_wait(self):
+        for line in ("blmove list set left left 0", "smove set zset a", "blpop hash 0",
+                     "bzpopmin list 0", "xread block 0 streams set $", "append stream a",
+                     "zunionstore zset 2 set list", "bitfield list set u8 0 1", "incr set"):
+            self.assertEqual(code(self.say(line)), "WRONGTYPE", line)
+        self.assertEqual(self.read_all(), self.before)
+
+    def test_a_huge_count_or_range_gives_what_there_is(self):
+        for line in ("lrange list -N N", "zrange zset -N N", "zrangebyscore zset 0 1 limit 0 N",
+                     "srandmember set N", "zrandmember zset N", "hrandfield hash N",
+                     "lpos list a count N maxlen N", "sort list alpha limit 0 N",
+                     "xrange stream - + count N", "lpop list N", "spop set N"):
+            self.assertEqual(len(self.say(line.replace("N", str(2**63 - 1)))), 1, line)
+
+    def test_a_huge_count_that_would_need_memory_is_refused(self):
+        for line in ("srandmember set -N", "zrandmember zset -N withscores", "hrandfield hash -N",
+                     "zunion N zset", "lmpop N list left", "bitfield bits set u8 N 1"):
+            for count in (10**9, 2**63 - 1, 2**63):
+                self.assertEqual(code(self.say(line.replace("N", str(count)))), "ERR", line)
+
+    def test_a_command_takes_16000_keys_and_with_more_writes_none(self):
+        words = [word for number in range(16_001) for word in (f"many{number}", "v")]
+        self.assert_error(self.say("mset", *words), "16,?000")
+        self.assertEqual(self.say("mget", *words[2::2]), [None] * 16_000)
+
+    def test_deep_or_huge_json_and_messagepack_fail_and_the_script_has_written_nothing(self):
+        for call, text in (("cjson.decode(ARGV[1])", b"[" * MIB),
+                           ("cjson.decode(ARGV[1])", b'{"a":' * 100_000),
+                           ("cmsgpack.unpack(ARGV[1])", b"\x91" * MIB),
+                           ("cmsgpack.unpack(ARGV[1])", b"\xdd\xff\xff\xff\xff"),
+                           ("cmsgpack.unpack(ARGV[1])", b"\xdb\x7f\xff\xff\xff"),
+                           ("local t = {} t[1] = t cjson.encode(t)", b""),
+                           ("local t = ARGV for i = 1, 14 do t = {t, t} end cjson.encode(t)",
+                            b"a" * MIB),
+                           ("local t = ARGV for i = 1, 14 do t = {t, t} end cmsgpack.pack(t)",
+                            b"a" * MIB),
+                           ("struct.unpack('c2000000000', ARGV[1])", b"a")):
+            reply = self.client("eval", f"redis.call('del', 'list') {call}", 0, text)
+            self.assertEqual(code(reply), "ERR", call)
+        self.assertEqual(self.read_all(), self.before)
+
+    def test_a_collection_that_is_overwritten_with_garbage_is_an_error_and_can_be_deleted(self):
+        for key, (add, read) in self.TYPES.items():
+            value = self.kvctl("get", key)
+            for garbage in (value[:-2], value[:22] + b"\xff" * 40):
+                self.kvctl("put", key, "--file", "-", input=garbage)
+                for reply in (self.say(read), self.say(add, "b")):
+                    self.assert_error(reply, f"^WRONGTYPE .*{key}")
+            self.assertEqual([self.say("del", key), self.say(read)], [1, []])
+
+    def test_a_subscriber_that_does_not_read_is_closed_and_another_one_misses_nothing(self):
+        deaf, reader, sent = self.connect(), self.connect(), []
+        deaf("subscribe", "loud")
+        deaf.pipeline(*(("psubscribe", "loud" + "*" * stars) for stars in range(7)))
+        reader("subscribe", "loud")
+        while self.say("pubsub numpat"):
+            self.assertLess(len(sent), 100)
+            sent.append(b"%0500000d" % len(sent))
+            self.say("publish loud", sent[-1])
+            self.assertEqual(reader.read()[-1], sent[-1])
+        got = [reply[-1] for reply in deaf.read_to_end() if not isinstance(reply, Error)][::8]
+        self.assertEqual(got, sent[:len(got)])
+
+    def test_ten_thousand_waiters_get_an_element_each_and_those_that_left_get_none(self):
+        """Or as many as the machine's limit of open files allows."""
+        _, files = resource.getrlimit(resource.RLIMIT_NOFILE)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
+        count = min(10_000, int(self.client.info()["maxclients"]) * 7 // 8 - 10)
+        waiters = [self.connect() for _ in range(count)]
+        for number, waiter in enumerate(waiters):
+            waiter.socket.sendall(encode("blpop", f"own{number}", "shared", 0))
+        self.await_metric("blocked_clients", count)
+        for waiter in waiters[:10]:
+            waiter.close()
+        self.await_metric("blocked_clients", count - 10)
+        self.assertEqual(self.say("rpush shared", *range(count)), count)
+        self.assertCountEqual([int(waiter.read()[1]) for waiter in waiters[10:]], range(count - 10))
+        self.assertEqual(self.say("llen shared"), 10)
 
 
 if __name__ == "__main__":

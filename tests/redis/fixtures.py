@@ -7,6 +7,7 @@ import contextlib
 import hashlib
 import itertools
 import random
+import re
 import signal
 import subprocess
 import tempfile
@@ -38,6 +39,14 @@ def users(*entries):
         f"    - {{ name: {name}, role: {role}, "
         f"password_sha256: '{hashlib.sha256(password.encode()).hexdigest()}' }}\n"
         for name, password, role in entries)
+
+
+def with_any_lua(settings):
+    """The tests' own scripts may run on a Lua library that lacks security fixes."""
+    return re.sub(r"resp: \{|resp:\n|\Z", lambda found: {
+        "resp: {": "resp: { allow_unfixed_lua: true,",
+        "resp:\n": "resp:\n  allow_unfixed_lua: true\n",
+        "": "\nresp: { allow_unfixed_lua: true }"}[found[0]], settings, count=1)
 
 
 def issue(folder, role, name):
@@ -87,7 +96,7 @@ class ClusterCase(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        cls.cluster = cls.CLUSTER(cls.folder, cls.NODES, settings=cls.prepare())
+        cls.cluster = cls.CLUSTER(cls.folder, cls.NODES, settings=with_any_lua(cls.prepare()))
         cls.addClassCleanup(cls.cluster.end)
         cls.cluster.start_all()
 
@@ -102,7 +111,7 @@ class ClusterCase(unittest.TestCase):
 
     def reload(self, settings):
         before = self.cluster.log("n1").count("configuration reloaded")
-        self.cluster.reload(settings)
+        self.cluster.reload(with_any_lua(settings))
         await_that("the file is read again",
                    lambda: self.cluster.log("n1").count("configuration reloaded") > before)
 
@@ -152,6 +161,14 @@ class Caller:
         elif isinstance(reply, Error) and reply.code not in NOT_APPLIED:
             raise AssertionError(f"{commands}: {reply}")
         return reply
+
+    def repeating(self, job):
+        """A work for meanwhile()."""
+        def work(stop):
+            with contextlib.closing(self):
+                while not stop.wait(0.005):
+                    job(self)
+        return work
 
     def close(self):
         if self._client:

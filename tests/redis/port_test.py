@@ -196,12 +196,35 @@ class OneNodeTest(ClusterCase):
         self.kvctl("del", "ours")
         self.assertEqual(client("mget", "ours", "theirs"), [None, b"43"])
 
-    def test_the_operator_sees_a_client_of_another_database_which_cannot_flush(self):
+    def test_the_operator_sees_a_client_of_an_absent_database_which_cannot_flush(self):
         client = self.connect()
-        self.assertEqual([code(client("select", 1)), client("set", "db", 1)], ["ERR", "OK"])
+        self.assertEqual([code(client("select", 16)), client("set", "db", 1)], ["ERR", "OK"])
         self.await_metric("wrong_database_total", 1)
         await_that("it is logged", lambda: "asked for a database" in self.cluster.log("n1"))
         self.assertEqual([code(client("flushdb")), client("get", "db")], ["ERR", b"1"])
+
+    def test_a_database_has_its_own_keys_which_kvctl_reaches_and_a_flush_spares_the_others(self):
+        clients = [self.connect() for _ in range(3)]
+        for database, client in zip((0, 1, 15), clients):
+            client.pipeline(("select", database), ("set", "where", database))
+        self.assertEqual(self.kvctl("--db", "15", "get", "where").strip(), b"15")
+        self.assertEqual(clients[1].pipeline(("keys", "*"), ("flushdb",)), [[b"where"], "OK"])
+        self.assertEqual([client("get", "where") for client in clients], [b"0", None, b"15"])
+
+    def test_a_refused_command_shows_in_the_log_the_metrics_and_info(self):
+        client, counted = self.connect(), 'errors_total{code="NOSCRIPT"}'
+        client.pipeline(("pfadd", "visitors", "a"), *[("evalsha", "0" * 40, 0)] * 3)
+        self.assertEqual(client.info()["errorstat_NOSCRIPT"], "count=3")
+        self.await_metric(counted, 3)
+        await_that("it is logged", lambda: "pfadd" in self.cluster.log("n1").lower())
+
+    def test_a_reload_turns_scripts_off_also_those_in_the_cache(self):
+        client = self.connect()
+        cached = client("script", "load", "return 1")
+        self.addCleanup(self.reload, "")
+        self.reload("resp: { scripts: false }")
+        await_that("EVAL is refused", lambda: code(client("eval", "return 1", 0)) == "ERR")
+        self.assert_error(client("evalsha", cached, 0), "turned off")
 
     def leave_a_flush(self, rest):
         client, old = self.connect(), [f"flushed:{i:05}" for i in range(20000)]
@@ -238,7 +261,7 @@ class OneNodeTest(ClusterCase):
         self.assertEqual(client("get", "watched"), b"theirs")
 
     def test_the_page_lists_exactly_the_commands_of_the_port(self):
-        page = (ROOT / "deploy/redis.md").read_text().split("\n## Commands\n")[1].split("\n## ")[0]
+        page = (ROOT / "deploy/redis-commands.md").read_text().split("\n## ")[0]
         rows = re.findall(r"^\| [a-z ]+ \| (.*) \|$", re.sub(r" \(.*?\)", "", page), re.MULTILINE)
         self.assertCountEqual(", ".join(rows).split(", "),
                               [name.decode().upper() for name in self.connect()("command", "list")])
@@ -489,19 +512,12 @@ class StrictClusterTest(ClusterCase):
                                 register.use, register.use) for _ in self.NODES]
         callers = [Caller(self.cluster, number) for number in range(len(jobs))]
 
-        def repeat(job, caller):
-            def work(stop):
-                with contextlib.closing(caller):
-                    while not stop.wait(0.005):
-                        job(caller)
-            return work
-
         def await_progress(when, frozen=None):
             goals = [(caller, caller.successes + 3) for caller in callers]
             await_that(f"all callers succeed {when}", lambda: stop.is_set() or all(
                 caller.successes >= goal or caller.node == frozen for caller, goal in goals))
 
-        with meanwhile(*map(repeat, jobs, callers)) as stop:
+        with meanwhile(*map(Caller.repeating, callers, jobs)) as stop:
             await_progress("at first")
             for frozen in self.NODES[1:]:
                 late = self.connect(frozen)

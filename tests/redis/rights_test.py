@@ -118,7 +118,7 @@ class CertificateTest(TlsCase):
                            "eval return 1 secret", "dbsize", "randomkey", "flushall",
                            "watch secret")
         self.assertEqual(client("unwatch"), "OK")
-        self.assertEqual(code(client("eval", "return redis.call('get', 'secret')", 0)), "ERR")
+        self.assert_denied(client, "eval return(redis.call('get','secret')) 0")
         replies = client.pipeline(("multi",), ("incr", "billing/a"), ("del", "secret"), ("exec",))
         self.assertEqual([code(reply) for reply in replies[2:]], ["NOPERM", "EXECABORT"])
         replies = client.pipeline(("multi",), ("incr", "billing/a"), ("dbsize",), ("exec",))
@@ -135,6 +135,33 @@ class CertificateTest(TlsCase):
         self.assert_denied(reader, "set n 2", "del n", "persist n", *both)
         self.assertEqual(code(reader("eval_ro", "return redis.call('del', 'n')", 1, "n")), "ERR")
         self.assertEqual(reader("get", "n"), b"1")
+
+    def test_rules_judge_channels_and_the_keys_that_a_command_finds(self):
+        client = self.secure("billing")
+        self.assertEqual(client("rpush", "billing/list", "t"), 1)
+        self.assert_denied(client, "subscribe secret", "psubscribe *", "publish secret 1",
+                           "blpop billing/list secret 0", "rpoplpush billing/list secret",
+                           "sort billing/list alpha get secre*", "sort billing/list store secret",
+                           "zunion 2 billing/z secret", "xread streams secret 0",
+                           "move billing/list 1")
+        self.assertEqual(client("lrange", "billing/list", 0, -1), [b"t"])
+        self.assertEqual(client("psubscribe", "billing/*"), [b"psubscribe", b"billing/*", 1])
+
+    def test_a_reader_cannot_empty_the_script_cache_of_others(self):
+        client = self.secure("billing")
+        cached = client("script", "load", "return 7")
+        self.logged_in("reader", "first")("script", "flush")
+        self.assertEqual(client("evalsha", cached, 0), 7)
+
+    def test_a_waiter_and_a_subscriber_get_nothing_once_they_may_not_read(self):
+        admin, waiter, subscriber = map(self.secure, ("alice", "billing", "billing"))
+        subscriber("subscribe", "billing/news")
+        waiter.socket.sendall(encode("blpop", "billing/jobs", 0))
+        self.await_metric("blocked_clients", 1)
+        self.change(self.USERS + self.RULES % "write")
+        admin.pipeline(("rpush", "billing/jobs", "job"), ("publish", "billing/news", "secret"))
+        self.assertEqual([code(waiter.read()), admin("llen", "billing/jobs")], ["NOPERM", 1])
+        self.assertNotIn("secret", str(subscriber.read_to_end()))
 
     def test_new_rules_hold_for_open_connections_and_open_transactions(self):
         client, queuing = self.secure("billing"), self.secure("billing")

@@ -1,8 +1,9 @@
-"""A small client for RESP2, and a cluster whose nodes have the port for Redis clients.
+"""A small client for RESP, and a cluster whose nodes have the port for Redis clients.
 
 Needs tests/support in PYTHONPATH. The programs are KVD_BIN, and the kvctl beside it.
 """
 
+import contextlib
 import os
 import re
 import signal
@@ -10,7 +11,7 @@ import socket
 import ssl
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from cluster import PATIENCE, Cluster, Port, await_that, fetch
 
@@ -30,6 +31,13 @@ class Error:
     @property
     def code(self) -> str:
         return self.line.split(" ", 1)[0]
+
+
+class Typed(NamedTuple):
+    """A reply that only RESP3 has. `kind` is its first byte. A map's value is a list of pairs."""
+
+    kind: str
+    value: Any
 
 
 def encode(*words: Word) -> bytes:
@@ -73,17 +81,31 @@ class Client:
         kind, text = line[:1], line[1:-2].decode(errors="replace")
         if kind in b"+-":
             return text if kind == b"+" else Error(text)
+        if kind == b"_":
+            return None
+        if kind in b",#(":
+            return Typed(kind.decode(), text)
         number = int(text)
         if kind == b":":
             return number
         if number < 0:
-            return None
-        if kind == b"*":
-            return [self.read() for _ in range(number)]
+            return self.null(kind)
+        if kind == b"%":
+            return Typed("%", [[self.read(), self.read()] for _ in range(number)])
+        if kind in b"*~>":
+            items = [self.read() for _ in range(number)]
+            return items if kind == b"*" else Typed(kind.decode(), items)
         bulk = self._input.read(number + 2)
         if len(bulk) < number + 2:
             raise ConnectionError("the node has closed the connection within a reply")
         return bulk[:-2]
+
+    def null(self, kind: bytes) -> Any:
+        """What stands for RESP2's null string and null array."""
+        return None
+
+    def info(self) -> dict[str, str]:
+        return dict(re.findall(r"^(\w+):(.*)\r$", self("info", "everything").decode(), re.M))
 
     def read_to_end(self) -> list[Any]:
         """All replies until the node closes the connection."""
@@ -93,6 +115,12 @@ class Client:
                 replies.append(self.read())
         except (ConnectionError, ssl.SSLError):
             return replies
+
+
+def answers(address: str) -> bool:
+    with contextlib.suppress(ConnectionError), Client(address) as client:
+        return client("ping") == "PONG"
+    return False
 
 
 class RespCluster(Cluster):
@@ -112,11 +140,11 @@ class RespCluster(Cluster):
         """As HOST:PORT."""
         return self._resp[node].address
 
-    def start_all(self) -> None:
+    def start_all(self, kvd: Path = KVD) -> None:
         """Waits until they are ready. If they do not get so, none is left running."""
         try:
             for node in self.nodes:
-                self.start(node, KVD)
+                self.start(node, kvd)
             await_that("all nodes are ready", self._is_ready_or_raises)
         except BaseException:
             self.end()
@@ -141,10 +169,10 @@ class RespCluster(Cluster):
         return (self._folder / f"{node}.log").read_text(encoding="utf-8", errors="replace")
 
     def metric(self, node: str, name: str) -> float:
-        """One without labels."""
+        """`name` includes the labels. NaN if the node does not show it."""
         page = fetch(self.http(node), "/metrics") or ""
-        (value,) = re.findall(rf"^{name} (\S+)$", page, re.MULTILINE)
-        return float(value)
+        found = re.search(rf"^{name} (\S+)$", page, re.MULTILINE)
+        return float(found[1] if found else "nan")
 
     def peak_bytes(self, node: str) -> int:
         """The most memory that the process has had."""
