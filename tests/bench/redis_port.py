@@ -10,7 +10,6 @@ import contextlib
 import csv
 import os
 import resource
-import shutil
 import statistics
 import subprocess
 import sys
@@ -23,6 +22,7 @@ HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent / "support"), str(HERE.parent / "redis")]
 
 from cluster import Port, await_that  # noqa: E402
+from reference import find_valkey  # noqa: E402
 from wire import ROOT, Client, RespCluster  # noqa: E402
 
 MADE = ROOT / "build/redis"
@@ -67,14 +67,6 @@ def start_kvd(stack: contextlib.ExitStack, folder: Path, order: str) -> Store:
     stack.callback(nodes.end)
     nodes.start_all()
     return Store(f"kvd, {order}", nodes.resp("n1"), nodes.pids())
-
-
-def find_valkey() -> Path:
-    if "VALKEY_BIN" in os.environ:
-        return Path(os.environ["VALKEY_BIN"]).resolve()
-    subprocess.run([ROOT / "tests/bench/contestants", "valkey"], check=True,
-                   stdout=subprocess.DEVNULL)
-    return Path(shutil.which("valkey-server") or ROOT / "build/contestants/bin/valkey-server")
 
 
 def start_valkey(stack: contextlib.ExitStack, folder: Path) -> Store:

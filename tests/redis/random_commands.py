@@ -1,0 +1,176 @@
+"""Draws commands from templates.
+
+In a template, [a|b] is one of its choices or nothing, (a|b) is one of them, {a} is there one to
+three times, and a word in capitals is drawn from WORDS. A semicolon ends a command.
+"""
+
+import random
+import re
+
+Command = tuple[str, ...]
+
+KEYS = {kind: [f"{kind.lower()}{number}" for number in (1, 1, 2, 3)]
+        for kind in ("LIST", "SET", "ZSET", "HASH", "STREAM", "STRING")}
+ALL_KEYS = sorted({key for keys in KEYS.values() for key in keys})
+IDS = [f"{time}{sequence}" for time in range(12) for sequence in ("", "-0", "-1", "-2")]
+# Left out, because Redis 7.0 and Valkey differ: scores that are not exact in binary, negative
+# offsets of LIMIT, indexes beyond 32 bits, and the empty string as a number.
+SCORES = ["0", "1", "1", "2", "3", "-1", "1.5", "-2.25", "1e2", "inf", "-inf", "+inf"]
+WORDS = {kind: keys * 40 + ALL_KEYS for kind, keys in KEYS.items()} | {
+    "KEY": ALL_KEYS,
+    "ITEM": [*"aabbccdef", "", "1", "2", "10", "-3", "\r\n\0é", "long" * 40],
+    "INDEX": [*map(str, range(-5, 6)), "0", "0", "-1", "-1", "100", "-100", str(2**30)],
+    "COUNT": ["0", "1", "1", "2", "2", "3", "50", "-1", "-4"],
+    "SKIP": ["0", "0", "1", "2", "50"],
+    "SCORE": SCORES,
+    "MIN": SCORES + ["-inf"] * 8 + ["(0", "(1", "(-inf"],
+    "MAX": SCORES + ["+inf"] * 8 + ["(2", "(3", "(inf"],
+    "FIRST": ["-", "-", "-", "+", "[", "(", "[a", "(a", "[c", "(1", "b"],
+    "LAST": ["+", "+", "+", "-", "[", "[c", "(c", "[f", "(long", "+x"],
+    "WEIGHT": ["1", "2", "0.5", "3"],
+    "ID": IDS,
+    "NEW": IDS + [f"{time}-*" for time in range(12)] * 4,
+    "FROM": IDS + ["-"] * 40 + [f"({each}" for each in IDS[::3]],
+    "TO": IDS + ["+"] * 40 + [f"({each}" for each in IDS[::3]],
+    "SIDE": ["left", "RIGHT"],
+    "GLOB": ["*", "?", "[a-c]", "l*g", "[^a]*", "1*"],
+    "BITS": ["u1", "u4", "u8", "u63", "i1", "i5", "i16", "i64", "u64"],
+    "OFFSET": ["0", "3", "17", "#0", "#2", "100"],
+    "NUMBER": ["0", "1", "-1", "7", "200", "-200", str(2**62)],
+}
+NONSENSE = ["nonsense", "1.5", "nan", "1x", "1 "]
+
+# These are drawn more often, so that collections are seldom empty.
+FILLING = """
+(lpush|rpush) LIST {ITEM} {ITEM}
+sadd SET {ITEM} {ITEM}
+zadd ZSET {SCORE ITEM} {SCORE ITEM}
+hset HASH {ITEM ITEM}
+xadd STREAM NEW {ITEM ITEM}
+""".strip().splitlines()
+
+ORDINARY = """
+(lpushx|rpushx) LIST {ITEM}
+(lpop|rpop) LIST [COUNT]
+llen LIST
+lindex LIST INDEX
+(lrange|ltrim) LIST INDEX INDEX
+lset LIST INDEX ITEM
+linsert LIST (before|after) ITEM ITEM
+lrem LIST COUNT ITEM
+lpos LIST ITEM [rank COUNT] [count COUNT] [maxlen COUNT]
+lmove LIST LIST SIDE SIDE
+rpoplpush LIST LIST
+lmpop (1 LIST|2 LIST LIST) SIDE [count COUNT]
+(srem|smismember) SET {ITEM}
+(scard|smembers) SET
+sismember SET ITEM
+smove SET SET ITEM
+srandmember SET [COUNT]
+(sinter|sunion|sdiff) {SET}
+(sinterstore|sunionstore|sdiffstore) SET {SET}
+sintercard (1 SET|2 SET SET) [limit COUNT]
+zadd ZSET [nx|xx] [gt|lt] [ch] {SCORE ITEM}
+zadd ZSET [nx|xx] [gt|lt] incr SCORE ITEM
+zincrby ZSET SCORE ITEM
+(zrem|zmscore) ZSET {ITEM}
+zcard ZSET
+zscore ZSET ITEM
+(zcount|zremrangebyscore) ZSET MIN MAX
+zremrangebyrank ZSET INDEX INDEX
+zrange ZSET INDEX INDEX [rev] [withscores]
+zrange ZSET (MIN MAX|MAX MIN rev) byscore [limit SKIP COUNT] [withscores]
+zrevrange ZSET INDEX INDEX [withscores]
+(zrangebyscore ZSET MIN MAX|zrevrangebyscore ZSET MAX MIN) [withscores] [limit SKIP COUNT]
+zrangestore ZSET ZSET (INDEX INDEX [rev]|MIN MAX byscore [limit SKIP COUNT])
+(zpopmin|zpopmax) ZSET [COUNT]
+zmpop (1 ZSET|2 ZSET ZSET) (min|max) [count COUNT]
+zrandmember ZSET [COUNT [withscores]]
+(zunion|zinter) 2 ZSET (ZSET|SET) [weights WEIGHT WEIGHT] [aggregate (sum|min|max)] [withscores]
+(zunionstore|zinterstore) ZSET 2 (ZSET|SET) ZSET [weights WEIGHT WEIGHT] [aggregate (sum|min|max)]
+zdiff (1 ZSET|2 ZSET ZSET|3 SET ZSET ZSET) [withscores]
+zdiffstore ZSET 2 ZSET (ZSET|SET)
+zintercard 2 ZSET (ZSET|SET) [limit COUNT]
+hmset HASH {ITEM ITEM}
+hsetnx HASH ITEM ITEM
+(hget|hexists|hstrlen) HASH ITEM
+(hdel|hmget) HASH {ITEM}
+(hlen|hkeys|hvals|hgetall) HASH
+hincrby HASH ITEM COUNT
+hincrbyfloat HASH ITEM WEIGHT
+hrandfield HASH [COUNT [withvalues]]
+xadd STREAM [nomkstream] [maxlen [=] COUNT|minid [=] ID] NEW {ITEM ITEM}
+xlen STREAM
+(xrange STREAM FROM TO|xrevrange STREAM TO FROM) [count COUNT]
+xdel STREAM {ID}
+xtrim STREAM (maxlen [=] COUNT|minid [=] ID)
+xread [count COUNT] streams (STREAM ID|STREAM STREAM (ID|$) ID)
+(set|append|getset|setnx) STRING ITEM
+(get|strlen|getdel) STRING
+mget {KEY}
+bitfield STRING {(get BITS OFFSET|[overflow (wrap|sat|fail)] (set|incrby) BITS OFFSET NUMBER)}
+bitfield_ro STRING {get BITS OFFSET}
+(del|exists|type|persist|pexpiretime) KEY
+(rename|renamenx) (LIST LIST|SET SET|ZSET ZSET|HASH HASH|STREAM STREAM)
+copy (LIST LIST|SET SET|ZSET ZSET|HASH HASH|STREAM STREAM) [db (0|1)] [replace]
+move KEY (0|1)
+""".strip().splitlines()
+
+# These are sent as drawn. With a wrong word they could wait, or have more than one right reply.
+EXACT = """
+(blpop|brpop) {LIST} 0.002
+blmove LIST LIST SIDE SIDE 0.002
+brpoplpush LIST LIST 0.002
+blmpop 0.002 2 LIST LIST SIDE [count COUNT]
+(bzpopmin|bzpopmax) {ZSET} 0.002
+bzmpop 0.002 2 ZSET ZSET (min|max) [count COUNT]
+xread block 2 streams STREAM (ID|$)
+xadd new NEW a b; xsetid new ID [entriesadded COUNT] [maxdeletedid ID]; rename new STREAM
+xinfo stream STREAM [full [count COUNT]]
+copy SET popped; spop popped [COUNT]; scard popped; del popped
+(sscan SET|hscan HASH|zscan ZSET) 0 [match GLOB] count 1000
+(zrank|zrevrank) ZSET ITEM
+zadd level {0 ITEM} {0 ITEM}
+(zlexcount|zremrangebylex) level FIRST LAST
+(zrangebylex level FIRST LAST|zrevrangebylex level LAST FIRST) [limit SKIP COUNT]
+(zrange|zrangestore ZSET) level (FIRST LAST|LAST FIRST rev) bylex [limit SKIP COUNT]
+(sort|sort_ro) (LIST|SET|ZSET) [limit SKIP COUNT] [get # [get string*|get hash*->a]] [desc] alpha
+sort (LIST|SET|ZSET) alpha store LIST
+rpush numbers {NUMBER} {SCORE}; sort numbers [desc]; del numbers
+pexpireat KEY 4000000000000
+select (0|0|1)
+""".strip().splitlines()
+
+
+class RandomCommands:
+    def __init__(self, seed: int) -> None:
+        self.random = random.Random(seed)
+
+    def draw(self) -> list[Command]:
+        """The commands of one template. Some have a wrong word, or run in a script."""
+        template = self.random.choice(FILLING * 5 + ORDINARY + EXACT)
+        commands = [self._fill(text) for text in self._expand(template).split(";")]
+        luck = self.random.random()
+        if template in EXACT or luck > 0.25:
+            return commands
+        if luck > 0.1:
+            return [("eval", "return redis.pcall(unpack(ARGV))", "0", *commands[0])]
+        return [self._spoil(commands[0])]
+
+    def _expand(self, template: str) -> str:
+        def choose(group: re.Match[str]) -> str:
+            is_left_out = group[1] == "[" and self.random.random() < 0.5
+            return "" if is_left_out else self.random.choice(group[2].split("|"))
+
+        text = re.sub(r"{(.*?)}", lambda group: f"{group[1]} " * self.random.randint(1, 3),
+                      template)
+        while "(" in text or "[" in text:
+            text = re.sub(r"([(\[])([^()\[\]]*)[)\]]", choose, text)
+        return text
+
+    def _fill(self, text: str) -> Command:
+        return tuple(self.random.choice(WORDS.get(word, [word])) for word in text.split())
+
+    def _spoil(self, words: Command) -> Command:
+        at, wrong = self.random.randint(1, len(words)), self.random.choice(NONSENSE)
+        return self.random.choice((words[:at], (*words[:at], wrong, *words[at + 1:])))
