@@ -10,7 +10,8 @@ from pathlib import Path
 # A path counts for the step that has its longest prefix.
 PATHS = {
     "memory": ("server/node/", "server/driver/", "server/resp/", "server/rpc/codec/", "proto/",
-               "tests/integration/", "tests/simulation/", "tests/redis/port_test.py"),
+               "tests/integration/", "tests/simulation/", "tests/redis/bad_input_test.py",
+               "tests/redis/faults_test.py", "tests/redis/port_test.py"),
     "memory_server": ("server/", "tests/unit/server/"),
     "memory_client": ("client/", "common/", "config/", "tests/unit/"),
     "races": ("server/daemon/", "server/gateway/", "server/resp/port/", "server/rpc/",
@@ -19,7 +20,7 @@ PATHS = {
                     "server/storage/", "tests/sanitizers/"),
     "alone": ("tests/tidy/headers.py", "tests/tidy/compilations.py"),
     "upgrade": ("common/features.h", "proto/kvd/peer/", "server/topology/", "tests/released/"),
-    "redis": ("server/resp/commands/", "tests/redis/"),
+    "redis": ("server/resp/commands/", "server/resp/types/", "tests/redis/"),
     "package": ("CMake", "client/library/", "deploy/", "tests/bench/", "tests/library/",
                 "tests/package/"),
 }
