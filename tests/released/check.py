@@ -6,7 +6,8 @@ written against its C++ library runs.
 With the programs of a release: an aged cluster of it is upgraded node by node under writes, and one
 node goes back meanwhile; new features wait for the last node; a backup of the upgraded cluster
 restores into both releases; its kvctl works on a cluster with key tags; a copy that it has begun
-goes on; everything that people and programs see of it is still there.
+goes on; its Redis clients get the same replies; everything that people and programs see of it is
+still there.
 
 Ends with 0, or says what was not so.
 """
@@ -27,6 +28,7 @@ from cluster import Cluster, await_that
 from copies import check_copies
 from key_tags import check_key_tags
 from programs import programs_of
+from redis_port import check_redis_port
 from release import (CLUSTERS, PARTITIONS, all_releases, ask, compare, expected_of,
                      last_of_each_level, run, unpack)
 from writer import Writer
@@ -248,6 +250,7 @@ def main() -> None:
             run_in_folder(check_upgrade, old, binaries)
             run_in_folder(check_key_tags, old, binaries)
             run_in_folder(check_copies, old, binaries)
+            run_in_folder(check_redis_port, old, binaries)
             run_in_folder(check_surface, release, old, binaries)
 
 

@@ -1,0 +1,148 @@
+"""The port for Redis clients through a rolling upgrade.
+
+Hashes and scripts answer as in the release, at old and new nodes. What the release lacks is refused
+until the last node is upgraded. The release's kvctl then copies every type whole.
+"""
+
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+from cluster import PATIENCE, await_that
+from release import ask, run
+from wire import Client, Error, RespCluster, Word
+
+Command = tuple[Word, ...]
+
+FIELDS = {b"field%04d" % number: b"%d" % number * 300 for number in range(1000)}  # 884 kB.
+SCRIPTS = (
+    "return {1, 2.9, 'a', true, false, {ok = 'fine'}, {KEYS[1], ARGV[1]}, nil, 5}",
+    "redis.call('hset', KEYS[1], 'undone', 1) return redis.error_reply('MINE no')",
+    "redis.call('hset', KEYS[1], 'undone', 1) error('no')",
+    "redis.call('hset', KEYS[1], 'undone', 1) return redis.call('incr', KEYS[1])",
+    "return type(redis.pcall('incr', KEYS[1]).err)",
+    "local ok, why = pcall(redis.call, 'incr', KEYS[1]) return type(why)",
+    "total = redis.call('hincrby', KEYS[1], 'n', 2) return total",
+    "function twice(n) return 2 * n end return {twice(4), type(undefined)}",
+    "redis.replicate_commands() return {redis.sha1hex(''), redis.status_reply('fine')}",
+    "return redis.error_reply('word')",
+    "return {string.gsub('a,b', '(%w)', '<%1>'), string.match('k=v', '(.-)=(.*)')}",
+    "redis.call('hset', KEYS[1], 'x', 0.1, 'y', 1e15) return redis.call('hgetall', KEYS[1])")
+RELEASED: list[Command] = [
+    ("hset", "h", "b", 1, "a", "007", "", ""), ("hkeys", "h"), ("hscan", "h", 0, "count", 1),
+    ("hincrby", "h", "a", 1), ("hincrbyfloat", "h", "b", "0.1"), ("type", "h"), ("get", "h"),
+    ("pexpireat", "h", 4 * 10**12), ("hdel", "h", ""), ("pexpiretime", "h"),
+    ("watch", "h"), ("hset", "h", "a", 8), ("multi",), ("exec",),
+    *(("eval", script, 1, "h", "argument") for script in SCRIPTS),
+    ("copy", "h", "g"), ("rename", "g", "h"), ("hgetall", "h"), ("del", "h"), ("select", 1)]
+# Each write, and how to read what it has stored.
+COLLECTIONS: dict[Command, Command] = {
+    ("rpush", "list", "a", "b"): ("lrange", "list", 0, -1),
+    ("sadd", "set", "a", "b"): ("smembers", "set"),
+    ("zadd", "zset", 2, "a", 1, "b"): ("zrange", "zset", 0, -1, "withscores"),
+    ("xadd", "stream", "*", "a", "b"): ("xrange", "stream", "-", "+")}
+GAINED: list[Command] = [
+    *COLLECTIONS, ("publish", "news", "a"),
+    ("eval", "redis.call('set', KEYS[1], 1) redis.call('lpush', KEYS[2], 1)", 2, "half", "list"),
+    ("subscribe", "news")]
+
+
+def expect(what: str, found: Any, expected: Any) -> None:
+    if found != expected:
+        sys.exit(f"{what}: expected {expected!r:.500}, found {found!r:.500}")
+
+
+def say(cluster: RespCluster, node: str, *commands: Command) -> list[Any]:
+    with Client(cluster.resp(node)) as client:
+        return [client(*words) for words in commands]
+
+
+def released_replies(cluster: RespCluster, node: str) -> list[Any]:
+    return [Error(reply.code) if isinstance(reply, Error) else reply
+            for reply in say(cluster, node, *RELEASED)]
+
+
+def check_as_released(cluster: RespCluster, replies: list[Any], fields: dict[bytes, bytes]) -> None:
+    """Each node also adds to the large hash, and sees what the others have added."""
+    for node in cluster.nodes:
+        for words, found, expected in zip(RELEASED, released_replies(cluster, node), replies):
+            expect(f"{node}, {words}", found, expected)
+        field = b"added%d" % len(fields)
+        fields[field] = node.encode()
+        expect(f"the large hash at {node}",
+               say(cluster, node, ("hset", "large", field, node), ("hgetall", "large")),
+               [1, [word for pair in sorted(fields.items()) for word in pair]])
+
+
+def check_refused(cluster: RespCluster, node: str) -> None:
+    for words, reply in zip(GAINED, say(cluster, node, *GAINED)):
+        if not isinstance(reply, Error) or "NODE_TOO_OLD" not in reply.line:
+            sys.exit(f"{node} of a half-upgraded cluster answers {words} with {reply}")
+    expect("the keys after these refusals", say(cluster, node, ("keys", "*")), [[b"large"]])
+
+
+def check_watch(kvctl: Path, cluster: RespCluster) -> None:
+    """A change of one field arrives as the whole value."""
+    command = [str(kvctl), "-e", cluster.endpoints(), "-o", "json", "watch", "large"]
+    with subprocess.Popen(["timeout", str(PATIENCE), *command], stdout=subprocess.PIPE,
+                          text=True) as watch:
+        try:
+            for _ in range(2):
+                value = (ask(kvctl, cluster.endpoints(), "get", "large") or {})["value"]
+                expect("a watch has the hash", any(value in line for line in watch.stdout or ()),
+                       True)
+                say(cluster, "n1", ("hincrby", "large", "changes", 1))
+        finally:
+            watch.terminate()
+
+
+def check_tools(kvctl: Path, cluster: RespCluster, target: RespCluster, folder: Path) -> None:
+    """Messages are no keys, and every copy has the collections."""
+    reads: list[Command] = [("keys", "*"), ("hgetall", "large"), *COLLECTIONS.values()]
+    stored = say(cluster, "n1", *reads)
+    expect("kvctl count", ask(kvctl, cluster.endpoints(), "count"), {"count": len(stored[0])})
+    backup, export = str(folder / "backup"), str(folder / "export.jsonl")
+    for steps in (((cluster, "backup", backup), (target, "restore", backup)),
+                  ((cluster, "export", export), (target, "import", export)),
+                  ((cluster, "replicate", "", "--confirm=demo", "--once", "--to", target.endpoints(),
+                    f"--state={folder}/copy.json"),)):
+        for where, *words in steps:
+            ran = run(kvctl, where.endpoints(), *words)
+            expect(f"{words}: {ran.stderr}", ran.returncode, 0)
+        expect(f"after {words[0]}", say(target, "n1", *reads, ("flushall",)), [*stored, "OK"])
+
+
+def upgrade(cluster: RespCluster, new: Path) -> None:
+    fields, replies = dict(FIELDS), released_replies(cluster, "n1")
+    say(cluster, "n1", ("hset", "large", *(word for pair in fields.items() for word in pair)))
+    gains_collections = say(cluster, "n1", ("llen", "list")) != [0]
+    for node in cluster.nodes:
+        cluster.stop(node)
+        cluster.start(node, new / "kvd")
+        await_that(f"{node} is upgraded", cluster.is_ready)
+        if node == cluster.nodes[-1]:
+            await_that("all nodes take messages", lambda: all(
+                say(cluster, each, ("publish", "news", "a")) == [0] for each in cluster.nodes))
+        elif gains_collections:
+            check_refused(cluster, node)
+        check_as_released(cluster, replies, fields)
+    expect("errors after the upgrade",
+           [reply for reply in say(cluster, "n1", *GAINED) if isinstance(reply, Error)], [])
+
+
+def check_redis_port(old: Path, new: Path, folder: Path) -> None:
+    if b"--resp-listen" not in subprocess.check_output([old / "kvd", "--help"]):
+        return
+    (folder / "target").mkdir()
+    cluster, target = RespCluster(folder), RespCluster(folder / "target", ("n1",))
+    try:
+        cluster.start_all(old / "kvd")
+        upgrade(cluster, new)
+        check_watch(old / "kvctl", cluster)
+        target.start_all(new / "kvd")
+        check_tools(old / "kvctl", cluster, target, folder)
+        print("hashes and scripts are as they were, and the release copies every type")
+    finally:
+        cluster.end()
+        target.end()
