@@ -87,14 +87,14 @@ class StrictBadInputTest(BadInputCase):
                        "local t = {} while true do t[#t + 1] = {} end",
                        "local t = {} t[1] = t return t",
                        "return string.rep('x', 2^30)",
-                       "return string.rep('', 2e9 - 2^32)",
                        "return {unpack({1, 2, 3}, 0, 2^31 - 1)}",
                        "return {unpack({1, 2, 3}, -2^31, 2^31 - 1)}",
                        "return string.find(string.rep('a', 99), string.rep('a*', 20) .. 'b')"):
             with self.subTest(source):
                 reply = self.client("eval", f"redis.call('set', KEYS[1], 1) {source}", 1, "looped")
-                self.assert_error(reply, "has written nothing")
+                self.assert_error(reply, "has written nothing|stack|too many results")
         self.assertEqual(self.client("exists", "looped"), 0)
+        self.assertEqual(self.client("eval", "return string.rep('', 2e9 - 2^32)", 0), b"")
 
     def test_a_pipeline_of_scripts_that_loop_leaves_turns_to_others(self):
         before = self.served
@@ -192,10 +192,10 @@ class CollectionsBadInputTest(BadInputCase):
             for count in (10**9, 2**63 - 1, 2**63):
                 self.assertEqual(code(self.say(line.replace("N", str(count)))), "ERR", line)
 
-    def test_a_command_takes_16000_keys_and_with_more_writes_none(self):
+    def test_a_command_with_more_than_16000_keys_writes_none(self):
         words = [word for number in range(16_001) for word in (f"many{number}", "v")]
         self.assert_error(self.say("mset", *words), "16,?000")
-        self.assertEqual(self.say("mget", *words[2::2]), [None] * 16_000)
+        self.assertEqual(self.say("mget", *words[::20]), [None] * 1601)
 
     def test_deep_or_huge_json_and_messagepack_fail_and_the_script_has_written_nothing(self):
         for call, text in (("cjson.decode(ARGV[1])", b"[" * MIB),

@@ -103,7 +103,7 @@ def check_tools(kvctl: Path, cluster: RespCluster, target: RespCluster, folder: 
     stored = say(cluster, "n1", *reads)
     expect("kvctl count", ask(kvctl, cluster.endpoints(), "count"), {"count": len(stored[0])})
     backup, export = str(folder / "backup"), str(folder / "export.jsonl")
-    for steps in (((cluster, "backup", backup), (target, "restore", backup)),
+    for steps in (((cluster, "backup", "create", backup), (target, "restore", backup)),
                   ((cluster, "export", export), (target, "import", export)),
                   ((cluster, "replicate", "", "--confirm=demo", "--once", "--to", target.endpoints(),
                     f"--state={folder}/copy.json"),)):
