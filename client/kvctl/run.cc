@@ -25,6 +25,8 @@
 namespace kvd::kvctl {
 namespace {
 
+constexpr std::string_view kBackupsGroup = "Backups";
+
 std::vector<CommandSpec> MakeCommands() {
   std::vector<CommandSpec> all;
   const auto add = [&](std::string_view group, std::vector<CommandSpec> commands) {
@@ -34,7 +36,7 @@ std::vector<CommandSpec> MakeCommands() {
   add("Keys", {BatchCommand(), TxnCommand(), LockCommand()});
   add("Many keys", ScanCommands());
   add("Many keys", {WatchCommand(), ExportCommand(), ImportCommand()});
-  add("Backups", {BackupCommand(), RestoreCommand(), ReplicateCommand(), CompareCommand()});
+  add(kBackupsGroup, {BackupCommand(), RestoreCommand(), ReplicateCommand(), CompareCommand()});
   add("State of the cluster", StatusCommands());
   add("Changes of the cluster", ChangeCommands());
   add("Changes of the cluster", {JobsCommand()});
@@ -65,11 +67,24 @@ ExitCode CompleteLine(std::span<const std::string> words, const Environment& env
   return session.Report(PrintCompletion(session, words));
 }
 
+// A command that ignored --db would use other keys than were meant.
+Result<> CheckDatabase(const CommandLine& line) {
+  const CommandSpec& command = *line.command;
+  const bool takes_keys =
+      std::ranges::count(command.options, kKeyEncoding.name, &OptionSpec::name) > 0;
+  if (!line.Has("db") || (takes_keys && command.group != kBackupsGroup)) return Ok();
+  return UsageFailure(
+      std::string(command.name) +
+      ": --db goes with commands on keys, such as get, scan and export; leave it out");
+}
+
 Result<> Dispatch(Session& session, const CommandLine& line) {
   if (line.WantsHelp()) {
     return session.Print(line.command == nullptr ? GeneralHelp() : CommandHelp(*line.command));
   }
-  return line.Has("version") ? ShowVersion(session, line) : line.command->run(session, line);
+  if (line.Has("version")) return ShowVersion(session, line);
+  KVD_RETURN_IF_ERROR(CheckDatabase(line));
+  return line.command->run(session, line);
 }
 
 // Runs one command line. `shell` is the `kvctl shell` that read it, or null outside a shell.

@@ -12,6 +12,7 @@
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/ttl.h"
 #include "common/machine/user_path.h"
+#include "common/reserved_keys.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
@@ -93,10 +94,11 @@ Result<> TakeRange(const CommandLine& line, const std::string* prefix, client::K
     return UsageFailure("PREFIX and --prefix are two prefixes; give one");
   }
   if (prefix == nullptr) prefix = line.Value("prefix");
+  KVD_ASSIGN_OR_RETURN(range.prefix, DatabasePrefixOf(line));
   for (const auto& [text, bound] :
        {std::pair(prefix, &range.prefix), std::pair(line.Value("from"), &range.start),
         std::pair(line.Value("to"), &range.end)}) {
-    if (text == nullptr) continue;
+    if (text == nullptr || text->empty()) continue;
     KVD_ASSIGN_OR_RETURN(*bound, KeyOf(*text, line));
   }
   if (range.end.empty() || range.start <= range.end) return Ok();
@@ -173,16 +175,25 @@ bool LacksValue(const CommandLine& line) {
          !line.Has("empty");
 }
 
+Result<std::string> DatabasePrefixOf(const CommandLine& line) {
+  const std::string* text = line.Value("db");
+  if (text == nullptr) return std::string();
+  const auto number = config::ParseNumber(*text);
+  if (number.ok() && *number < kMaxDatabases) return DatabasePrefix(static_cast<uint32_t>(*number));
+  return BadOption("db", config::Refused(*text, fmt::format("is not 0 to {}", kMaxDatabases - 1)));
+}
+
 Result<std::string> KeyOf(const std::string& argument, const CommandLine& line) {
+  KVD_ASSIGN_OR_RETURN(const std::string prefix, DatabasePrefixOf(line));
   const std::string* encoding = line.Value("key-encoding");
-  if (encoding == nullptr) return argument;
+  if (encoding == nullptr) return prefix + argument;
   if (*encoding != "hex" && *encoding != "base64") {
     return UsageFailure(
         fmt::format("--key-encoding: {} is not one of hex, base64", config::InQuotes(*encoding)));
   }
   auto key = *encoding == "hex" ? formats::FromHex(argument) : formats::FromBase64(argument);
   if (!key.ok()) return UsageFailure("key " + Message(key.status()));
-  return *std::move(key);
+  return prefix + *key;
 }
 
 Result<std::vector<std::string>> KeysOf(const CommandLine& line) {

@@ -75,7 +75,10 @@ Result<> ResolvePaths(CommandLine& line, std::string_view home,
 // Whether the command line is a put command that has no value yet.
 [[nodiscard]] bool LacksValue(const CommandLine& line);
 
-// The bytes of a KEY argument, decoded as --key-encoding says.
+// What the keys of the database of --db begin with; empty without that option.
+Result<std::string> DatabasePrefixOf(const CommandLine& line);
+
+// The bytes of a KEY argument, decoded as --key-encoding says, and with the prefix of --db.
 Result<std::string> KeyOf(const std::string& argument, const CommandLine& line);
 
 Result<std::vector<std::string>> KeysOf(const CommandLine& line);

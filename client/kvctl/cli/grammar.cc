@@ -13,6 +13,7 @@ std::span<const OptionSpec> GlobalOptions() {
       {"insecure", 0, "", "", "plaintext to other machines"},
       {"context", 0, "NAME", "KVCTL_CONTEXT", "a cluster saved with kvctl context add", false,
        "CONTEXT"},
+      {"db", 0, "N", "", "keys of this database of the Redis port"},
       {"timeout", 't', "DUR", "KVCTL_TIMEOUT", "whole command, default 5s; 0: none"},
       {"output", 'o', "FORMAT", "KVCTL_OUTPUT", "text json table raw hex base64", false,
        "text|json|table|raw|hex|base64"},

@@ -10,6 +10,7 @@
 #include "client/kvctl/cli/ttl.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
+#include "common/collection_format.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -74,6 +75,21 @@ std::string RenderValue(std::string_view value, Format format, bool as_line) {
   if (format == Format::kBase64) return formats::ToBase64(value) + "\n";
   std::string out(value);
   if (format != Format::kRaw && as_line) out += '\n';
+  return out;
+}
+
+std::optional<std::string> RenderCollection(std::string_view value) {
+  if (!collection::IsMarked(value)) return std::nullopt;
+  const auto root = collection::DecodeRoot(value);
+  if (!root.ok()) return std::nullopt;
+  const auto rows = collection::RowsOf(*root);
+  std::string out =
+      fmt::format("({}, {})", collection::NameOf(root->type),
+                  Plural(rows.size(), root->type == collection::Type::kHash ? "field" : "element"));
+  for (const std::vector<std::string>& row : rows) {
+    for (size_t i = 0; i < row.size(); ++i)
+      out.append(i == 0 ? "\n" : "\t").append(KeyOnTerminal(row[i]));
+  }
   return out;
 }
 

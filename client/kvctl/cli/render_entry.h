@@ -17,6 +17,10 @@ namespace kvd::kvctl {
 // newline if `as_line`. Hex and base64 always end in a newline.
 [[nodiscard]] std::string RenderValue(std::string_view value, Format format, bool as_line);
 
+// A collection of the Redis port for a terminal: its type and size, and a line for each element,
+// without a final newline. nullopt if the value is no valid collection.
+[[nodiscard]] std::optional<std::string> RenderCollection(std::string_view value);
+
 // A key or a value as a field of a line whose fields are separated by tabs. Only the format raw can
 // break the line.
 [[nodiscard]] std::string KeyInLine(std::string_view key, Format format, bool on_terminal);

@@ -165,8 +165,8 @@ class BatchReader {
 
   Result<> AddWords(const formats::Words& words) {
     KVD_ASSIGN_OR_RETURN(CommandLine line, ParseItem(words));
-    if (const std::string* encoding = batch_.Value("key-encoding")) {
-      line.options.emplace("key-encoding", *encoding);
+    for (const char* option : {"key-encoding", "db"}) {
+      if (const std::string* value = batch_.Value(option)) line.options.emplace(option, *value);
     }
     KVD_RETURN_IF_ERROR(ResolvePaths(line, home_));
     return AddItem(line);

@@ -29,14 +29,17 @@ Result<> WriteToFile(Session& session, const std::string& file, const EntryView&
 
 // Outputs one result of get. With several keys, each value gets a line. A single value is written
 // exactly as stored, plus a newline if it goes to a terminal and --out is not given.
-Result<> WriteEntry(Session& session, const CommandLine& line, const EntryView& entry) {
+Result<> WriteEntry(Session& session, const CommandLine& line, EntryView entry) {
   const std::string* out = line.Value("out");
   const Format format = session.settings().output;
   const bool with_meta = line.Has("with-meta") || format == Format::kTable;
   if (out != nullptr && *out != "-") return WriteToFile(session, *out, entry, with_meta);
   if (session.json()) return session.Print(EntryJson(entry));
-  if (with_meta) return session.Print(RenderMeta(entry, format));
   const bool to_terminal = out == nullptr && session.console().out_is_terminal();
+  const bool for_people = to_terminal && (format == Format::kText || format == Format::kTable);
+  const auto elements = for_people ? RenderCollection(*entry.value) : std::nullopt;
+  if (elements) entry.value = *elements;
+  if (with_meta) return session.Print(RenderMeta(entry, format));
   const bool bytes = format == Format::kText || format == Format::kRaw;
   if (to_terminal && bytes && !IsUtf8(*entry.value)) {
     return Failure{
@@ -139,7 +142,8 @@ CommandSpec GetCommand() {
           .more =
               "Writes exactly the bytes that were put, and a newline only on a terminal. What\n"
               "is not text is not written to a terminal, and control characters are escaped\n"
-              "there. rc 3 if a key does not exist.\n"
+              "there. A terminal gets a hash or other collection of the Redis port as a line\n"
+              "for each element. rc 3 if a key does not exist.\n"
               "Of several keys, and in a shell, each value ends in a newline; not with -o raw.\n"
               "A key that does not exist has no line, so later values move up. A script\n"
               "that reads values by position needs --default '', or -o json, which names keys.",

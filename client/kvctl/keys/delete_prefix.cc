@@ -22,8 +22,12 @@ namespace {
 // Fails unless the user consents to the deletion. Returns false if the keys were counted for the
 // prompt and there are none.
 Result<bool> MayDelete(Session& session, const CommandLine& line, const RangeQuery& query) {
-  if (query.range.prefix.empty() || line.Has("confirm")) {
-    KVD_RETURN_IF_ERROR(ConfirmCluster(session, line, "an empty prefix deletes all keys"));
+  KVD_ASSIGN_OR_RETURN(const std::string database, DatabasePrefixOf(line));
+  if (query.range.prefix == database || line.Has("confirm")) {
+    KVD_RETURN_IF_ERROR(ConfirmCluster(session, line,
+                                       database.empty()
+                                           ? "an empty prefix deletes all keys"
+                                           : "an empty prefix deletes the whole database"));
     return true;
   }
   if (session.settings().yes) return true;

@@ -31,7 +31,9 @@ Result<client::WatchedKeys> WatchedKeysOf(const CommandLine& line) {
   KVD_ASSIGN_OR_RETURN(std::string bytes,
                        KeyOf(line.arguments.empty() ? "" : line.arguments[0], line));
   if (!line.Has(kWatchedKey)) return client::WatchedKeys{.prefix = std::move(bytes)};
-  if (bytes.empty()) return UsageFailure("watch: --key needs a key: kvctl watch --key KEY");
+  if (bytes.empty() || line.arguments.empty()) {
+    return UsageFailure("watch: --key needs a key: kvctl watch --key KEY");
+  }
   return client::WatchedKeys{.key = std::move(bytes)};
 }
 

@@ -8,6 +8,7 @@
 
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/session.h"
+#include "common/collection_format.h"
 #include "tests/unit/client/kvctl/run_world.h"
 
 namespace kvd::kvctl {
@@ -169,6 +170,36 @@ TEST_F(RunWriteTest, AWaiterForALockSaysWhenTheKeyLosesItsExpiryTime) {
   EXPECT_EQ(Do({"lock", "job", "--wait-timeout", "60s", "--", "true"}), ExitCode::kNotPermitted);
   EXPECT_THAT(console_.err,
               HasSubstr("\nkvctl: waiting: lock \"job\" is held by a key that never expires"));
+}
+
+TEST_F(RunWriteTest, DbNamesTheKeysOfOneDatabase) {
+  Out({"put", "k", "zero"});
+  Out({"--db", "1", "put", "k", "one"});
+  Out({"batch", "put k eleven", "--db", "11"});
+  EXPECT_EQ(Out({"get", "k", "--db", "0"}), "zero");
+  EXPECT_EQ(Out({"get", "6b", "--db", "11", "--key-encoding", "hex"}), "eleven");
+  EXPECT_EQ(Out({"scan", "--db", "1"}), "kvd-025eb52877d4:1:k\tone\n");
+  EXPECT_EQ(Out({"count", "--db", "1", "--from", "a", "--to", ""}), "1\n");
+}
+
+TEST_F(RunWriteTest, DbIsNeverIgnoredAndAnEmptyPrefixStillNeedsConfirmation) {
+  EXPECT_THAT(Err(ExitCode::kUsage, {"keys", "--db", "16"}), HasSubstr("0 to 15"));
+  EXPECT_THAT(Err(ExitCode::kUsage, {"keys", "--db", ""}), HasSubstr("0 to 15"));
+  EXPECT_THAT(Err(ExitCode::kUsage, {"import", "-", "--db", "1"}), HasSubstr("--db goes with"));
+  EXPECT_THAT(Err(ExitCode::kUsage, {"restore", "d", "--db", "1"}), HasSubstr("--db goes with"));
+  EXPECT_THAT(Err(ExitCode::kUsage, {"del", "--prefix", "", "--db", "1", "-y"}),
+              HasSubstr("the whole database"));
+}
+
+TEST_F(RunWriteTest, OnlyATerminalGetsTheElementsOfACollection) {
+  const std::string hash = collection::EncodeHead(collection::Type::kHash, "", 2) +
+                           collection::RecordOf({"a", "1"}) + collection::RecordOf({"b\t", "\x1b"});
+  Out({"put", "hash", hash});
+  Out({"put", "garbage", hash + "\xff"});
+  EXPECT_EQ(Out({"get", "hash"}), hash);
+  console_.terminal = true;
+  EXPECT_EQ(Out({"get", "hash"}), "(hash, 2 fields)\na\t1\nb\\x09\t\\x1b\n");
+  EXPECT_THAT(Err(ExitCode::kError, {"get", "garbage"}), HasSubstr("-o hex"));
 }
 
 }  // namespace
