@@ -15,7 +15,7 @@ add_library(kvd_simulation STATIC
   leftovers.cc oracle.cc simulation.cc sweep.cc wholeness.cc
   actors/clients.cc actors/expiring_keys.cc actors/nemesis.cc actors/operator.cc
   actors/overload.cc actors/scanner.cc actors/transaction_calls.cc actors/transactors.cc
-  actors/bit_rot.cc actors/time_travel.cc actors/trials.cc actors/watchers.cc
+  actors/bit_rot.cc actors/time_travel.cc actors/trials.cc actors/value_cache.cc actors/watchers.cc
   machine/applier.cc machine/log_writer.cc machine/machine.cc machine/process.cc
   rules/consensus.cc rules/electorate.cc rules/history.cc rules/key_rules.cc rules/ledger.cc
   rules/intents.cc rules/truth.cc

@@ -25,7 +25,7 @@ void TransactionCalls::Call(node::Operation operation,
                       [this, sent = std::move(operation), reply] { Deliver(sent, reply); });
 }
 
-void TransactionCalls::Deliver(const node::Operation& operation,
+void TransactionCalls::Deliver(node::Operation operation,
                                const std::function<void(node::Result)>& reply) {
   Process* process = AnyProcess();
   if (process == nullptr)
@@ -34,8 +34,12 @@ void TransactionCalls::Deliver(const node::Operation& operation,
   const PartitionId partition = around_.ledger.key_placement().PartitionOf(key);
   const Truth::Arrival arrival{around_.truth.committed(partition), around_.clocks.TrueTime()};
   const Index owed = around_.truth.intents().OwedTo(partition, key);
-  process->Call(operation, DrawBudget(), [=, this](const std::optional<node::Answer>& answer) {
+  const std::vector<node::Found> named = cache_.NameVersions(operation);
+  process->Call(operation, DrawBudget(), [=, this](std::optional<node::Answer> answer) {
     if (!answer) return reply(Refusal{.reason = Reason::kOutcomeUnknown, .message = "reset"});
+    if (!cache_.Complete(operation, named, answer->result)) {
+      around_.world.Fail(FailureKind::kWrong, "a read gets a value that it has cached");
+    }
     if (std::holds_alternative<node::Get>(operation)) {
       around_.truth.Answered(operation, arrival, *answer);
       const bool is_read = !std::holds_alternative<Refusal>(answer->result);
@@ -94,6 +98,7 @@ void TransactionCalls::Write(node::Command command, std::function<void(Outcome)>
     const uint64_t base = process != nullptr ? process->node().ViewCluster(process->Now()).base : 0;
     command.id = node::RequestId{.client = random_.Next(), .sequence = 1, .base = base};
   }
+  cache_.Patch(command.mutation);
   Repeat(command, 1, std::move(done));
 }
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "common/random.h"
+#include "tests/simulation/actors/value_cache.h"
 #include "tests/simulation/machine/machine.h"
 #include "tests/simulation/machine/surroundings.h"
 #include "tests/support/append_history.h"
@@ -22,8 +23,8 @@ class TransactionCalls {
   using Machines = std::vector<std::unique_ptr<Machine>>;
   using Outcome = testing::AppendTransaction::Outcome;
 
-  TransactionCalls(const Surroundings& around, Machines& machines, Random& random)
-      : around_(around), machines_(machines), random_(random) {}
+  TransactionCalls(const Surroundings& around, Machines& machines, Random& random, uint64_t seed)
+      : around_(around), machines_(machines), random_(random), cache_(seed) {}
 
   // One call. A lost answer is the refusal OUTCOME_UNKNOWN.
   void Call(node::Operation operation, std::function<void(const node::Result&)> done);
@@ -38,7 +39,7 @@ class TransactionCalls {
   [[nodiscard]] const Refusal& last_refusal() const { return last_refusal_; }
 
  private:
-  void Deliver(const node::Operation& operation, const std::function<void(node::Result)>& reply);
+  void Deliver(node::Operation operation, const std::function<void(node::Result)>& reply);
   [[nodiscard]] Duration DrawBudget();
   void PerhapsPauseOwnerOf(PartitionId home);
   void Judge(const Refusal& refusal);
@@ -50,6 +51,7 @@ class TransactionCalls {
   const Surroundings& around_;
   Machines& machines_;
   Random& random_;
+  ValueCache cache_;
   uint32_t waiting_ = 0;
   bool is_patient_ = false;
   Refusal last_refusal_;

@@ -56,7 +56,7 @@ Transactors::Transactors(const Surroundings& around, TransactionCalls::Machines&
                          uint64_t seed)
     : around_(around),
       random_(seed ^ Hash64("transactions")),
-      calls_(around, machines, random_),
+      calls_(around, machines, random_, seed),
       accounts_(KeysNamed('a', random_.Between(2, 4))),
       lists_(KeysNamed('q', random_.Between(2, 5))),
       twins_(KeysNamed('t', 2)),

@@ -2,6 +2,8 @@
 
 #include <cstdlib>
 
+#include "common/bytes.h"
+
 namespace kvd::simulation {
 namespace {
 
@@ -17,10 +19,25 @@ UnixMillis NextEnd(const KeyWrite& write, const KeyState& state, UnixMillis time
   return kind != Lifetime::Kind::kUnset || write.action == Action::kIncrement ? state.end : 0;
 }
 
+// The simulator's patches fit the version that they name.
+std::string Patched(std::string value, std::string_view patch) {
+  ByteReader in(patch);
+  if (in.U32() != value.size()) return value;
+  for (size_t at = 0; !in.exhausted();) {
+    at += *in.U32();
+    const uint32_t erased = *in.U32();
+    const std::string_view inserted = *in.String();
+    value.replace(at, erased, inserted);
+    at += inserted.size();
+  }
+  return value;
+}
+
 KeyState NextState(const KeyWrite& write, const KeyState& state, Version version, UnixMillis time) {
   if (write.action == Action::kDelete) return {};
   KeyState next{.version = version, .value = state.value, .end = NextEnd(write, state, time)};
   if (write.action == Action::kPut) next.value = write.value;
+  if (write.action == Action::kPatch) next.value = Patched(state.value, write.value);
   if (write.action == Action::kIncrement) {
     next.value = std::to_string(std::strtoll(state.value.c_str(), nullptr, 10) + write.by);
   }

@@ -233,6 +233,8 @@ enum class Sabotage : uint8_t {
   kIndexIgnoresIntents,
   kReservationNeverBreaks,
   kReservationNeverLapses,
+  kPatchIgnoresVersion,
+  kAnyCacheCounts,
   kCutOmitsIntents,
   kScanSkipsApplying,
   kReaderIgnoresGate,
