@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <charconv>
 #include <cmath>
 #include <functional>
 #include <utility>
@@ -111,6 +112,11 @@ StatusOr<Root> DecodeHash(std::string_view value) {
   if (!records) return Invalid("it ends within a field");
   SortFields(*records);
   return Root{.records = *std::move(records)};
+}
+
+std::string Shortest(double number, std::chars_format format) {
+  std::array<char, 32> text{};
+  return {text.data(), std::to_chars(text.data(), text.data() + text.size(), number, format).ptr};
 }
 
 std::vector<std::string> RowOf(Type type, const Element& element) {
@@ -223,10 +229,23 @@ double ScoreIn(std::string_view bytes) {
   return std::bit_cast<double>(number < kSignBit ? ~number : number ^ kSignBit);
 }
 
-// Programs keep timestamps in scores, and parse them as integers. So those have no exponent.
+// It has an exponent where Valkey's has one. Programs parse timestamps in scores as integers.
 std::string FormatScore(double score) {
-  const bool is_integer = std::abs(score) <= 0x1p62 && score == std::trunc(score);
-  return is_integer ? fmt::to_string(static_cast<int64_t>(score)) : fmt::to_string(score);
+  if (!std::isfinite(score)) return fmt::to_string(score);
+  if (std::abs(score) <= 0x1p62 && score == std::trunc(score)) {
+    return fmt::to_string(static_cast<int64_t>(score));
+  }
+  const std::string scientific = Shortest(score, std::chars_format::scientific);
+  std::string mantissa = scientific.substr(0, scientific.find('e'));
+  const int exponent = std::stoi(scientific.substr(mantissa.size() + 1));
+  const auto digits = std::ranges::count_if(mantissa, [](char c) { return c != '-' && c != '.'; });
+  const auto zeros = exponent + 1 - digits;  // Negative: so many decimal places.
+  if (zeros > 7 || (zeros < -6 && std::abs(exponent) > 3)) {
+    return fmt::format("{}e{:+}", mantissa, exponent);
+  }
+  if (zeros < 0) return Shortest(score, std::chars_format::fixed);
+  std::erase(mantissa, '.');
+  return mantissa + std::string(zeros, '0');
 }
 
 StreamId StreamId::In(std::string_view bytes) {

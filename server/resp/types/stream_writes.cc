@@ -56,12 +56,13 @@ class StreamTrim {
   }
 
   // Returns the number of entries that it has removed.
-  size_t Apply(Sequence& entries) const {
+  size_t Apply(Collection& stream) const {
+    Sequence& entries = stream.elements;
     size_t count = min_id_ ? entries.Seek(min_id_->Key())
                            : entries.size() - std::min(entries.size(), max_length_);
     if (is_approximate_) {
       if (limit_ != size_t{0}) count = std::min(count, limit_.value_or(100 * kBlockEntries));
-      count = InWholeBlocks(entries, count);
+      count = InWholeBlocks(stream, count);
     }
     entries.Erase({0, count});
     return count;
@@ -72,14 +73,15 @@ class StreamTrim {
   static constexpr size_t kBlockEntries = 100;
   static constexpr size_t kBlockBytes = 4096;
 
-  static size_t InWholeBlocks(const Sequence& entries, size_t count) {
-    if (count == entries.size()) return count;
+  static size_t InWholeBlocks(const Collection& stream, size_t count) {
+    if (count == stream.size()) return count;
+    const uint64_t gone = StreamAttributes::In(stream.attributes).entries_added - stream.size();
     Ranks block;
     size_t bytes = 0;
-    for (const Element& entry : entries.Read({0, count})) {
+    for (const Element& entry : stream.elements.Read({0, count})) {
       ++block.end;
       bytes += entry.value.size();
-      if (block.size() < kBlockEntries && bytes < kBlockBytes) continue;
+      if ((gone + block.end) % kBlockEntries != 0 && bytes < kBlockBytes) continue;
       block.begin = block.end;
       bytes = 0;
     }
@@ -147,7 +149,7 @@ Reply XAdd(const Words& words, Workspace& keys) {
       ChooseStreamId(allowed, StreamAttributes::In(stream.attributes).last_id, keys);
   if (keys.has_failed()) return {};
   AppendStreamEntry(stream, id, options.rest());
-  trim.Apply(stream.elements);
+  trim.Apply(stream);
   keys.PutCollection(words[1], std::move(stream));
   return Reply::Bulk(id.Text());
 }
@@ -159,7 +161,7 @@ Reply XTrim(const Words& words, Workspace& keys) {
   }
   trim.Check(/*is_required=*/true, keys);
   Collection stream = keys.FindCollection(words[1], CollectionType::kStream);
-  const size_t removed = trim.Apply(stream.elements);
+  const size_t removed = trim.Apply(stream);
   if (removed > 0) keys.PutCollection(words[1], std::move(stream));
   return Reply::Integer(removed);
 }

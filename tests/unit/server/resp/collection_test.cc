@@ -156,6 +156,14 @@ TEST(CollectionTest, TheFieldsOfAHashMayBeStoredInAnyOrder) {
                                                                 ::testing::ElementsAre("b", "1")));
 }
 
+TEST(CollectionTest, ScoresAreWrittenAsValkeyWritesThem) {
+  for (const char* text :
+       {"-inf", "-0.00001", "1e-7", "0.0012345678", "1.2345678e-4", "1798580000.123456",
+        "1.7985800001234567e+9", "12345678901230000000", "1.234567890123e+20"}) {
+    EXPECT_EQ(collection::FormatScore(std::stod(text)), text);
+  }
+}
+
 TEST(CollectionTest, ScoreKeysSortAsScoresDo) {
   std::string last;
   for (const double score : {-HUGE_VAL, -1e300, -1.0, -5e-324, 0.0, 5e-324, 0.1, HUGE_VAL}) {
