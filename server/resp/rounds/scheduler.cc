@@ -104,9 +104,17 @@ void Scheduler::Dispatch() {
     if (batch) (*batch)->keys += keys.size();
     (batch ? (*batch)->groups : waiting_).push_back(std::move(group));
   }
+  // All get their own keys, before any takes those of its waiters.
+  std::vector<std::unique_ptr<Running>> rounds;
   for (Batch& batch : batches) {
-    if (!batch.groups.empty()) Start(std::move(batch));
+    if (batch.groups.empty()) continue;
+    Running& round = *rounds.emplace_back(std::make_unique<Running>());
+    round.groups = std::move(batch.groups);
+    for (const Group& group : round.groups) {
+      for (const std::string_view key : KeysOf(group)) Occupy(key, round);
+    }
   }
+  for (auto& round : rounds) Start(std::move(round));
 }
 
 std::optional<Scheduler::Batch*> Scheduler::FindBatch(const Group& group,
@@ -141,21 +149,22 @@ void Scheduler::Merge(Batch& from, Batch& to, Takers& takers) {
   }
 }
 
-void Scheduler::Start(Batch batch) {
-  auto running = std::make_unique<Running>(Running{std::move(batch.groups)});
+void Scheduler::Start(std::unique_ptr<Running> running) {
+  const auto occupy = [this, &round = *running](std::string_view key) {
+    return Occupy(key, round);
+  };
   Round::Plan plan;
   for (const Group& group : running->groups) {
     plan.tasks.insert(plan.tasks.end(), group.tasks.begin(), group.tasks.end());
-    Occupy(KeysOf(group), *running);
   }
-  if (!RunsAlone(running->groups.front())) running->claim = waiters_.ClaimLines(running->keys);
+  if (!RunsAlone(running->groups.front())) {
+    running->claim = waiters_.ClaimLines(running->keys, occupy);
+  }
   plan.lines = running->claim.lines;
   plan.is_hot = !hot_.empty() && std::ranges::any_of(running->keys, [this](const std::string& key) {
     return hot_.contains(Hash64(key));
   });
-  plan.on_found = [this, &round = *running](std::span<const std::string_view> keys) {
-    Occupy(keys, round);
-  };
+  plan.on_found = [occupy](auto keys) { std::ranges::for_each(keys, occupy); };
   plan.ended = [this, round = std::move(running)](const Round::Report& report) {
     OnRoundEnded(*round, report);
   };
@@ -163,10 +172,10 @@ void Scheduler::Start(Batch batch) {
 }
 
 // A key that a round finds may be in use already. Waiting for it could deadlock, so they race.
-void Scheduler::Occupy(std::span<const std::string_view> keys, Running& running) {
-  for (const std::string_view key : keys) {
-    if (in_use_.insert(std::string(key)).second) running.keys.emplace_back(key);
-  }
+bool Scheduler::Occupy(std::string_view key, Running& running) {
+  const bool was_free = in_use_.insert(std::string(key)).second;
+  if (was_free) running.keys.emplace_back(key);
+  return was_free;
 }
 
 void Scheduler::OnRoundEnded(Running& running, const Round::Report& report) {

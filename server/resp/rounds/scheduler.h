@@ -76,8 +76,8 @@ class Scheduler {
                                                 std::span<const std::string_view> keys,
                                                 Takers& takers) const;
   static void Merge(Batch& from, Batch& to, Takers& takers);
-  void Start(Batch batch);
-  void Occupy(std::span<const std::string_view> keys, Running& running);
+  void Start(std::unique_ptr<Running> running);
+  bool Occupy(std::string_view key, Running& running);
   void OnRoundEnded(Running& running, const Round::Report& report);
 
   Round::Context context_;

@@ -62,27 +62,38 @@ bool Waiters::MayClaim(const Waiter& waiter, const std::string& key) const {
          (is_due(key) || std::ranges::none_of(waiter.blocking().awaited, is_due));
 }
 
-Waiters::Claim Waiters::ClaimLines(std::span<const std::string> keys) {
+Waiters::Claim Waiters::ClaimLines(std::span<const std::string> keys,
+                                   absl::FunctionRef<bool(std::string_view)> occupy) {
+  constexpr size_t kEnoughLines = 64;
   if (lines_.empty()) return {};
   Claim claim{.at = backend_.Now()};
   ++last_claim_;
-  for (const std::string& key : keys) {
-    const auto waiting = lines_.find(key);
-    if (waiting == lines_.end()) continue;
-    Line line{waiting->first};
-    for (const auto& [ticket, waiter] : waiting->second) {
-      if (MayClaim(*waiter, key)) {
-        waiter->claim = last_claim_;
-        claim.tickets.push_back(ticket);
-      }
-      if (waiter->claim != last_claim_) continue;
-      line.tasks.push_back(waiter->task);
-      line.is_due = line.is_due || IsDue(*waiter, key);
+  for (const std::string& key : keys) ClaimLine(key, claim);
+  for (size_t i = 0; i < claim.tickets.size() && claim.lines.size() < kEnoughLines; ++i) {
+    const Task& task = *waiters_.at(claim.tickets[i]).task;
+    if (task.keys.size() == task.blocking->awaited.size()) continue;
+    for (const std::string_view key : task.keys) {
+      if (lines_.contains(std::string(key)) && occupy(key)) ClaimLine(std::string(key), claim);
     }
-    if (!line.tasks.empty()) claim.lines.push_back(std::move(line));
   }
   std::ranges::sort(claim.lines, {}, &Line::key);
   return claim;
+}
+
+void Waiters::ClaimLine(const std::string& key, Claim& claim) {
+  const auto waiting = lines_.find(key);
+  if (waiting == lines_.end()) return;
+  Line line{waiting->first};
+  for (const auto& [ticket, waiter] : waiting->second) {
+    if (MayClaim(*waiter, key)) {
+      waiter->claim = last_claim_;
+      claim.tickets.push_back(ticket);
+    }
+    if (waiter->claim != last_claim_) continue;
+    line.tasks.push_back(waiter->task);
+    line.is_due = line.is_due || IsDue(*waiter, key);
+  }
+  if (!line.tasks.empty()) claim.lines.push_back(std::move(line));
 }
 
 void Waiters::Release(const Claim& claim, bool was_refused) {

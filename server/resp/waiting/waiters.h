@@ -21,6 +21,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
 #include "common/lookup_map.h"
 #include "server/resp/session/task.h"
 #include "server/resp/waiting/key_watches.h"
@@ -52,7 +53,10 @@ class Waiters {
   // Ends the wait with `reply`, unless a round serves it first. A no-op if it has ended.
   void Interrupt(const Task& task, std::optional<Reply> reply);
 
-  [[nodiscard]] Claim ClaimLines(std::span<const std::string> keys);
+  // Also claims the lines to which these waiters move elements, if `occupy` gets the round their
+  // key. `keys` is not used once `occupy` is called.
+  [[nodiscard]] Claim ClaimLines(std::span<const std::string> keys,
+                                 absl::FunctionRef<bool(std::string_view)> occupy);
 
   // The waiters of a refused round run again by themselves, so each gets an error of its own.
   void Release(const Claim& claim, bool was_refused);
@@ -73,6 +77,7 @@ class Waiters {
 
   [[nodiscard]] bool IsDue(const Waiter& waiter, const std::string& key) const;
   [[nodiscard]] bool MayClaim(const Waiter& waiter, const std::string& key) const;
+  void ClaimLine(const std::string& key, Claim& claim);
   void Wake(const std::string& key);
   void WakeIfDue(const Waiter& waiter);
   [[nodiscard]] Waiter Take(uint64_t ticket);

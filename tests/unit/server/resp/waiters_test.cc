@@ -90,10 +90,11 @@ TEST_F(WaitersTest, LaterCommandsOfTheConnectionWaitInEitherOrder) {
   }
 }
 
-TEST_F(WaitersTest, AMovedElementFeedsTheNextWaiter) {
+TEST_F(WaitersTest, AMovedElementFeedsTheNextWaiterInTheSameRound) {
   Session& last = Block("BLPOP b 0");
   Block("BLMOVE a b LEFT LEFT 0");
-  Tell(remote_, "RPUSH a x");
+  backend_.holds_updates = true;
+  Tell(session_, "RPUSH a x");
   EXPECT_EQ(Heard(last), "*2 $1 b $1 x");
 }
 
