@@ -9,6 +9,8 @@
 namespace kvd::resp {
 namespace {
 
+constexpr uint32_t kCensusPageKeys = 2000;
+
 // A page delays the next scan by this many times its duration, which counts up to a limit, because
 // waiting for a failover is no work. Some unused time is saved up.
 constexpr int kCensusRestFactor = 50;
@@ -47,7 +49,7 @@ void Census::Refresh(absl::AnyInvocable<void()> then) {
 
 void Census::Fetch(std::string start) {
   auto scan = node::MakeScan(
-      {.start = std::move(start), .limit = node::kMaxScanLimit, .want = node::ScanWant::kHeads});
+      {.start = std::move(start), .limit = kCensusPageKeys, .want = node::ScanWant::kHeads});
   backend_.Ask(std::nullopt, std::get<node::Scan>(std::move(scan)),
                [this, asked_at = backend_.Now()](const node::Result& result) {
                  due_at_ +=
@@ -71,7 +73,7 @@ void Census::OnPage(const node::ScanPage& page) {
   std::string next = node::KeyOfScanToken(page.next);
   if (running_->large) next = SkipDatabase(*running_->large, std::move(next));
   if (!next.empty()) return Fetch(std::move(next));
-  last_ = *std::exchange(running_, std::nullopt);
+  last_ = std::exchange(running_, std::nullopt);
   Release();
 }
 
@@ -80,14 +82,15 @@ void Census::Release() {
 }
 
 Census::Counts Census::counts() const {
-  Counts counts = last_.counts;
-  if (!last_.large) return counts;
-  Count& large = counts.at(*last_.large);
+  Counts counts = last_.value_or(running_.value_or(Tally())).counts;
+  if (last_ && !last_->large) return counts;
+  Count& large =
+      last_ ? counts.at(*last_->large) : *std::ranges::max_element(counts, {}, &Count::keys);
   uint64_t rest = total_;
   for (const Count& count : counts) {
     if (&count != &large) rest -= std::min(rest, count.keys);
   }
-  large.expiring = large.expiring * rest / large.keys;
+  large.expiring = large.expiring * rest / std::max<uint64_t>(large.keys, 1);
   large.keys = rest;
   return counts;
 }

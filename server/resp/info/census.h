@@ -39,6 +39,7 @@ class Census {
   // The keys of all databases, as the nodes report them in their heartbeats.
   void SetTotal(uint64_t keys) { total_ = keys; }
 
+  // Until a scan has ended, the database with the most keys so far counts as large.
   [[nodiscard]] Counts counts() const;
 
  private:
@@ -52,7 +53,7 @@ class Census {
   void Release();
 
   Backend& backend_;
-  Tally last_;
+  std::optional<Tally> last_;
   std::optional<Tally> running_;
   uint64_t scans_ = 0;
   Instant due_at_ = Instant::min();

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <chrono>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "server/observability/metrics_page.h"
 
@@ -15,8 +14,9 @@ namespace {
 std::string_view CodeOfError(std::string_view error) {
   constexpr size_t kLongestCode = 32;
   const std::string_view code = error.substr(0, error.find(' '));
-  const bool is_code = !code.empty() && code.size() <= kLongestCode &&
-                       std::ranges::all_of(code, absl::ascii_isupper);
+  const bool is_code =
+      !code.empty() && code.size() <= kLongestCode &&
+      code.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ_") == std::string_view::npos;
   return is_code ? code : "ERR";
 }
 
@@ -27,13 +27,16 @@ bool IsRoutineError(std::string_view error) {
 }
 
 // The log must have no keys and values. Errors have them in quotes, and those of scripts anywhere.
-std::string_view WithoutData(std::string_view error, bool is_of_script) {
+std::string WithoutData(std::string_view error, bool is_of_script) {
   constexpr size_t kMostLogged = 200;
-  error = error.substr(0, kMostLogged);
-  if (error.starts_with("ERR unknown command") || error.starts_with("ERR unknown subcommand"))
-    return error;
-  if (is_of_script) return CodeOfError(error);
-  return error.substr(0, std::min(error.find(" '"), error.find('"')));
+  const bool names_command = error.starts_with("ERR unknown command") ||
+                             error.starts_with("ERR unknown subcommand") ||
+                             error.starts_with("ERR This Redis command");
+  if (is_of_script && !names_command) return std::string(CodeOfError(error));
+  const size_t first = std::min(error.find(" '"), error.find('"'));
+  if (names_command || first >= kMostLogged) return std::string(error.substr(0, kMostLogged));
+  const size_t last = error.find_last_of("'\"");
+  return fmt::format("{} ...{}", error.substr(0, first), error.substr(last + 1, kMostLogged));
 }
 
 }  // namespace

@@ -31,14 +31,21 @@ TEST_F(InfoTest, ErrorsAreCountedAlsoWithinATransaction) {
 
 TEST_F(InfoTest, LogNamesRefusedCommandsButNoKeysOrValues) {
   Say("nosuch secret\nGET secret" + std::string(5000, 'k') +
-      "\nEVAL \"return {err='BAD secret'}\" 0\nEVALSHA 0 0");
-  EXPECT_THAT(Logged(), AllOf(HasSubstr("nosuch"), HasSubstr("get ERR"), HasSubstr("eval BAD"),
-                              Not(HasSubstr("secret")), Not(HasSubstr("NOSCRIPT"))));
+      "\nEVAL \"return {err='BAD_PIN secret'}\" 0\nEVALSHA 0 0");
+  EXPECT_THAT(Logged(), AllOf(HasSubstr("nosuch"), HasSubstr("limits.max_key_bytes"),
+                              HasSubstr("eval BAD_PIN"), Not(HasSubstr("secret")),
+                              Not(HasSubstr("NOSCRIPT"))));
 }
 
 TEST_F(InfoTest, KeyspaceCountsEachDatabase) {
   EXPECT_THAT(Say("MSET a 1 z 1\nSELECT 12\nSET a 1\nINFO keyspace"),
               HasSubstr("db0:keys=2,expires=0,avg_ttl=0 db12:keys=1,"));
+}
+
+TEST_F(InfoTest, KeysThatWereNeverCountedAreEstimated) {
+  commons_.server.census.SetTotal(7);
+  backend_.before = [](const node::Operation&) { return Refusal{Reason::kNoMajority, "down"}; };
+  EXPECT_THAT(Say("INFO"), HasSubstr("db0:keys=7,"));
 }
 
 TEST_F(InfoTest, CensusRestsAfterSlowScansAndInfoOutlivesAnOutage) {
