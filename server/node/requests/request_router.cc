@@ -9,6 +9,7 @@
 #include <variant>
 
 #include <array>
+#include "server/node/core/validation.h"
 #include "server/node/requests/refusals.h"
 #include "server/node/requests/request_base.h"
 #include "server/topology/reports.h"
@@ -45,6 +46,12 @@ void DemoteToBatch(Operation& operation, const topology::Topology& topology, Par
       });
 }
 
+// The Redis port sets no timeouts, and its many keys may have to come from the disk.
+Duration DefaultBudget(const Operation& operation, const RequestLimits& limits) {
+  constexpr size_t kKeysPerBudget = 2 * kMaxItems;
+  return limits.request_default * static_cast<int64_t>(1 + CountItems(operation) / kKeysPerBudget);
+}
+
 // How long the leader of the system group waits for reads and writes of its own group.
 constexpr Duration kSystemBudget = std::chrono::seconds(5);
 
@@ -52,8 +59,9 @@ constexpr Duration kSystemBudget = std::chrono::seconds(5);
 
 void RequestRouter::OnCall(CallId call, Operation operation, std::optional<Duration> budget,
                            Instant now, Duration waited) {
-  const Duration allowed = std::min(budget.value_or(admission_.limits().request_default),
-                                    admission_.limits().request_max);
+  const RequestLimits& limits = admission_.limits();
+  const Duration allowed =
+      std::min(budget ? *budget : DefaultBudget(operation, limits), limits.request_max);
   // The refusal must arrive before the caller gives up: a caller that hears nothing has to assume
   // that its write may be applied.
   const Duration margin = std::min<Duration>(allowed / 10, std::chrono::milliseconds(20));

@@ -115,6 +115,16 @@ TEST_F(ForPortTest, SixteenThousandKeysAreWrittenAndReadAtOnce) {
   EXPECT_TRUE(Do(read) == expected);
 }
 
+TEST_F(ForPortTest, ManyKeysGetMoreTime) {
+  world_.HoldApplier(kN1);
+  const CallId few = world_.Call(kN3, ReadOfMany(kMaxItems));
+  const CallId many = world_.Call(kN3, ReadOfMany(2 * kMaxItems));
+  world_.Pass(2500ms);
+  world_.ReleaseApplier(kN1);
+  EXPECT_TRUE(std::holds_alternative<Refusal>(world_.ResultOf(few)));
+  EXPECT_THAT(world_.InTime(many), StartsWith("values"));
+}
+
 TEST_F(ForPortTest, TheKeysOfAReadFitAFrame) {
   AtomicRead read = ReadOfMany(1025);
   for (std::string& key : read.keys) key.resize(4096);
