@@ -238,6 +238,17 @@ void Workspace::IfUndelivered(Words put_back) {
   if ((task_.flags & kBlocks) != 0) task_.put_back = std::move(put_back);
 }
 
+const Reply* Workspace::FindListed(std::string_view pattern) {
+  constexpr size_t kMaxListings = 8;  // Each further one repeats the walks of the others.
+  Listing wanted{database_, std::string(pattern)};
+  const auto found = std::ranges::find(task_.listings, wanted);
+  if (found != task_.listings.end()) return &task_.listed[found - task_.listings.begin()];
+  if (task_.listings.size() < kMaxListings) task_.unlisted = std::move(wanted);
+  FailTask(fmt::format("ERR a script may give KEYS and SCAN {} patterns; nothing was written",
+                       kMaxListings));
+  return nullptr;
+}
+
 void Workspace::Publish(Message message) {
   if (!IsUpgraded() || !Permits({access_.verb, kWrites}, message.channel)) return;
   const uint64_t bytes = EncodeMessages({&message, 1}).size();

@@ -68,6 +68,14 @@ class Workspace {
     Words again;
   };
 
+  // The KEYS of a script.
+  struct Listing {
+    uint32_t database;
+    std::string pattern;
+
+    friend bool operator==(const Listing&, const Listing&) = default;
+  };
+
   // What is known of the running task. The first three fields are given.
   struct TaskState {
     Flags flags = 0;
@@ -77,6 +85,9 @@ class Workspace {
     uint64_t key_bytes = 0;  // Of `used`.
     std::optional<Wait> wait = {};
     Words put_back = {};
+    std::span<const Listing> listings = {};  // Given too, with what their walks have found.
+    std::span<const Reply> listed = {};
+    std::optional<Listing> unlisted = {};
   };
 
   // What is to happen beside the writes, if the pass counts.
@@ -142,6 +153,10 @@ class Workspace {
 
   // Names the command that undoes a blocking pop whose reply cannot be delivered.
   void IfUndelivered(Words put_back);
+
+  // The keys that matched `pattern` just before the round. If there was no such walk, this returns
+  // nullptr and undoes the task, which then runs again after one.
+  [[nodiscard]] const Reply* FindListed(std::string_view pattern);
 
   void Publish(Message message);
   void Log(LogLevel level, std::string text);

@@ -69,6 +69,11 @@ void DeliverOutcome(Pass::Outcome outcome, Instant tried_at) {
     if (task.blocking->awaited.empty()) BeginWaiting(task, *std::move(outcome.wait), tried_at);
     return;
   }
+  if (outcome.unlisted) {
+    task.listings.push_back(*std::move(outcome.unlisted));
+    task.flags |= kWalks | kBarrier;
+    return;
+  }
   task.reply = std::move(outcome.reply);
   if (outcome.put_back.empty()) return;
   task.blocking->put_back = CallOf(std::move(outcome.put_back), task.calls.front().database);

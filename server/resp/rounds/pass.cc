@@ -25,7 +25,7 @@ class PassRunner {
       ServeFedLines();
       ++pass_.tasks_run;
       if (!is_guessing()) ++pass_.sure_tasks;
-      if (pass_.is_out_of_time || HasDoneEnough()) break;
+      if (pass_.is_out_of_time || needs_walk_ || HasDoneEnough()) break;
     }
     pass_.effects = std::move(workspace_.effects());
   }
@@ -43,6 +43,8 @@ class PassRunner {
     workspace_.BeginTask({.flags = task.flags, .caller = task.caller ? &*task.caller : nullptr});
     Workspace::TaskState& state = workspace_.task();
     if (task.blocking != nullptr) state.awaited = task.blocking->awaited;
+    state.listings = task.listings;
+    state.listed = std::span(task.walked).last(task.listings.size());
     Pass::Outcome outcome{&task, task.Run(workspace_)};
     keys_ += state.used.size();
     if (task.blocking != nullptr && !outcome.reply.is_error()) {
@@ -57,7 +59,16 @@ class PassRunner {
     Sandbox& sandbox = *input_.around.sandbox;
     sandbox.Allow(
         std::min(input_.script_time, is_guessing() ? Workspace::kTimeToGuess : Duration::max()));
+    Workspace::Effects& effects = workspace_.effects();
+    const size_t logged = effects.log.size();
+    const uint32_t undone = effects.undone_scripts;
     Pass::Outcome outcome = RunTask(task);
+    outcome.unlisted = std::move(workspace_.task().unlisted);
+    if (outcome.unlisted) {
+      needs_walk_ = true;
+      effects.log.resize(logged);
+      effects.undone_scripts = undone;
+    }
     time_ += sandbox.time_used();
     pass_.is_out_of_time = sandbox.is_out_of_time();
     for (const KeyTable::Slot* slot : workspace_.task().used) {
@@ -111,6 +122,7 @@ class PassRunner {
   absl::flat_hash_set<const Task*> served_;
   size_t keys_ = 0;  // With repetitions.
   Duration time_{};
+  bool needs_walk_ = false;  // The last task has to run again, and later ones must not overtake it.
 };
 
 }  // namespace

@@ -34,7 +34,8 @@ struct Pass {
   struct Outcome {
     Task* task;
     Reply reply;
-    std::optional<Workspace::Wait> wait = {};  // If set, the reply does not count.
+    std::optional<Workspace::Wait> wait = {};         // If set, the reply does not count.
+    std::optional<Workspace::Listing> unlisted = {};  // The same.
     Words put_back = {};
     std::vector<std::string_view> found = {};  // The undeclared keys that its scripts have read.
   };

@@ -11,6 +11,7 @@
 #include "server/resp/commands/errors.h"
 #include "server/resp/commands/key_names.h"
 #include "server/resp/scripts/libraries.h"
+#include "server/resp/scripts/listing.h"
 #include "server/resp/scripts/lua_stack.h"
 #include "server/resp/scripts/reply_conversion.h"
 #include "server/resp/scripts/script_cache.h"
@@ -45,7 +46,7 @@ std::variant<Call, Reply> CallOfArguments(lua_State* lua) {
   auto read = WordsOfArguments(lua);
   if (auto* error = std::get_if<Reply>(&read)) return std::move(*error);
   auto& words = std::get<Words>(read);
-  const Command* command = FindCommand(words[0]);
+  const Command* command = FindCommandOfScript(words[0]);
   if (command == nullptr) {
     return Reply::Error(UnknownCommand(words[0]).text +
                         " (Unknown Redis command called from script)");

@@ -63,7 +63,8 @@ struct Task {
   const Command* command = nullptr;  // As the client has named it; nullptr if it is unknown.
   std::vector<Call> calls = {};
   std::shared_ptr<Watched> watched = nullptr;
-  std::vector<Reply> walked = {};  // What the walks among `calls` have found.
+  std::vector<Workspace::Listing> listings = {};  // The walks that its scripts have asked for.
+  std::vector<Reply> walked = {};  // What the walks among `calls` have found, and then these.
   MemoryPool::Share walk_memory = {};
   gateway::Caller caller = {};
   Instant arrived_at = {};

@@ -36,12 +36,9 @@ class Walk : public std::enable_shared_from_this<Walk> {
   void StartNext() {
     next_ = std::find_if(next_, task_.calls.end(),
                          [](const Call& call) { return call.command->has(kWalks); });
-    if (next_ == task_.calls.end()) return ended_();
-    database_ = next_->database;
-    request_ = {.prefix = DatabasePrefix(database_), .limit = kPageKeys, .want = ScanWant::kKeys};
-    found_ = Reply::Array();
-    count_ = 0;
+    if (next_ == task_.calls.end()) return StartNextListing();
     const Call& call = *next_++;
+    BeginIn(call.database);
     (this->*std::get<Command::OnAllKeys>(call.command->run))(call.words);
   }
 
@@ -52,6 +49,20 @@ class Walk : public std::enable_shared_from_this<Walk> {
   static constexpr uint64_t kPageBytes = uint64_t{1} << 20U;
 
   using OnPage = void (Walk::*)(ScanPage&);
+
+  void StartNextListing() {
+    if (listed_ == task_.listings.size()) return ended_();
+    const auto& [database, pattern] = task_.listings[listed_++];
+    BeginIn(database);
+    StartKeys({"keys", pattern});
+  }
+
+  void BeginIn(uint32_t database) {
+    database_ = database;
+    request_ = {.prefix = DatabasePrefix(database_), .limit = kPageKeys, .want = ScanWant::kKeys};
+    found_ = Reply::Array();
+    count_ = 0;
+  }
 
   // Reads the page that `request_` describes, and then makes that describe the next one.
   void Fetch(OnPage on_page) {
@@ -94,7 +105,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
 
   void End(Reply reply) {
     const bool is_queued = task_.kind == Task::Kind::kExec;
-    if (is_queued && !reply.is_error()) {
+    if ((is_queued || listed_ > 0) && !reply.is_error()) {
       task_.walked.push_back(std::move(reply));
       return StartNext();
     }
@@ -231,6 +242,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
   MemoryPool& memory_;
   absl::AnyInvocable<void()> ended_;
   std::vector<Call>::iterator next_ = task_.calls.begin();
+  size_t listed_ = 0;  // The listings that have begun.
   uint32_t database_ = 0;
   std::vector<KeyRange> uncounted_;  // DBSIZE is at the last one.
   node::ScanRequest request_;

@@ -12,9 +12,9 @@
 
 namespace kvd::resp {
 
-// Runs the task's walks in turn, and then calls `ended`, never within this call. An EXEC gets a
-// reply only if one of them has failed. Release the task's `walk_memory` from `memory` when the
-// task has ended.
+// Runs the task's walks in turn, and then calls `ended`, never within this call. An EXEC or a
+// script gets a reply only if one of them has failed. Release the task's `walk_memory` from
+// `memory` when the task has ended.
 void RunWalks(Task& task, Backend& backend, Cursors& cursors, MemoryPool& memory,
               absl::AnyInvocable<void()> ended);
 

@@ -88,6 +88,20 @@ TEST_F(ScriptTest, ResultsMayHaveTheTypesOfResp3) {
   EXPECT_EQ(Eval("local t = {} t.map = t return t"), "-ERR reached lua stack limit");
 }
 
+TEST_F(ScriptTest, KeysSeesEarlierWritesAndNoLaterOnes) {
+  const std::string list =
+      "EVAL \"redis.call('incr', 'a3') redis.call('del', 'a1') "
+      "local all = redis.call('keys', 'a*') table.sort(all) return table.concat(all)\" 0\n";
+  EXPECT_EQ(Say("MSET a1 1 a2 1 b 1\n" + list + "SET a4 1\nGET a3"), "+OK $4 a2a3 +OK $1 1");
+  EXPECT_THAT(Say("MULTI\nKEYS b\nINCR a5\n" + list + "EXEC"),
+              ::testing::EndsWith("*3 *1 $1 b :1 $8 a2a3a4a5"));
+  EXPECT_EQ(commons_.scheduler.counts().undone_scripts, 0U);
+  Say("HSET a6 f v");
+  EXPECT_EQ(Eval("return redis.call('scan', 0, 'match', 'a*', 'type', 'hash')"),
+            "*2 $1 0 *1 $2 a6");
+  EXPECT_THAT(Eval("for i = 1, 9 do redis.pcall('keys', i) end"), HasSubstr("8 patterns"));
+}
+
 TEST_F(ScriptTest, AnErrorNamesItsLine) {
   EXPECT_THAT(Eval("#!lua\\n\\nredis.call('get')"),
               ::testing::MatchesRegex("-ERR Wrong number of args .*, on @user_script:3."));
