@@ -1,0 +1,92 @@
+// Bytes that the Redis port finds in a value or gives to a script. The first byte picks the
+// decoder: JSON, MessagePack, struct, a pattern, the root of a collection, or published messages.
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "common/check.h"
+#include "server/resp/collections/collection.h"
+#include "server/resp/pubsub/message.h"
+#include "server/resp/scripts/lua_stack.h"
+#include "server/resp/scripts/sandbox.h"
+
+namespace kvd::resp {
+namespace {
+
+constexpr char kChecks[] = R"(
+  local input, open_string = ...
+  local kind, bytes = input:sub(1, 1), input:sub(2)
+  local line, rest = bytes:match('^([^\n]*)\n?(.*)')
+  local function outcome(ok, ...) return ok and table.concat({...}, '|') end
+
+  if kind == 'j' then
+    cjson.encode_invalid_numbers(true)
+    local ok, value = pcall(cjson.decode, bytes)
+    if ok then assert(type(cjson.decode(cjson.encode(value))) == type(value)) end
+    assert(cjson.decode(cjson.encode(bytes)) == bytes)
+  elseif kind == 'm' then
+    local ok, value = pcall(cmsgpack.unpack, bytes)
+    if ok then assert(#cmsgpack.pack(value) <= 2 * #input) end
+    assert(cmsgpack.unpack(cmsgpack.pack(bytes)) == bytes)
+  elseif kind == 's' then
+    local values, has_size, size = {pcall(struct.unpack, line, rest)}, pcall(struct.size, line)
+    if values[1] and has_size then
+      assert(values[#values] == size + 1 and #struct.pack(line, unpack(values, 2)) == size)
+    end
+  else
+    local function results()
+      return outcome(pcall(string.find, rest, line)), outcome(pcall(string.gsub, rest, line, '<%1>'))
+    end
+    local found, replaced = results()
+    open_string()  -- Lua's own matcher.
+    local theirs = {results()}
+    assert(#line > 1000 or found == theirs[1] and replaced == theirs[2])
+  end
+)";
+
+int RunChecks(lua_State* lua) {
+  KVD_CHECK_OP(==, luaL_loadstring(lua, kChecks), 0);
+  PushText(lua, *static_cast<std::string_view*>(Sandbox::Of(lua).context()));
+  lua_pushcfunction(lua, luaopen_string);
+  lua_call(lua, 2, 0);
+  return 0;
+}
+
+Duration Tick() {
+  static Duration now;
+  return now += std::chrono::milliseconds(1);
+}
+
+void CheckInScript(std::string_view input) {
+  static Sandbox sandbox(Tick, Tick);
+  sandbox.Allow(std::chrono::seconds(1));
+  const auto error = sandbox.Run(RunChecks, &input);
+  KVD_CHECK(!error || sandbox.is_out_of_time(), *error);
+}
+
+void CheckStored(std::string_view value) {
+  if (const auto messages = DecodeMessages(value)) {
+    KVD_CHECK(DecodeMessages(EncodeMessages(*messages)) == messages, "messages stay the same");
+  }
+  const auto decoded = Collection::Decode(std::make_shared<const std::string>(value));
+  if (!decoded.ok()) return;
+  const std::string encoded = decoded->Encode();
+  KVD_CHECK_OP(==, encoded.size(), decoded->bytes());
+  const auto again = collection::DecodeRoot(encoded);
+  KVD_CHECK(again.ok() && RowsOf(*again) == RowsOf(*collection::DecodeRoot(value)),
+            "a collection keeps its elements");
+}
+
+}  // namespace
+}  // namespace kvd::resp
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  const std::string_view input(reinterpret_cast<const char*>(data), size);
+  input.find_first_of("jmsp") == 0 ? kvd::resp::CheckInScript(input)
+                                   : kvd::resp::CheckStored(input);
+  return 0;
+}
