@@ -18,7 +18,8 @@ kvd_module(server/resp
           scripts/msgpack_library.cc scripts/pattern.cc scripts/pattern_library.cc
           scripts/redis_library.cc scripts/reply_conversion.cc scripts/sandbox.cc scripts/script.cc
           scripts/script_cache.cc scripts/shebang.cc scripts/standard_library.cc
-          scripts/struct_library.cc scripts/listing.cc
+          scripts/struct_library.cc
+          scripts/listing.cc
           session/client.cc session/dialogue.cc session/flush.cc session/memory_pool.cc
           session/sentinel.cc session/server_state.cc session/session.cc
           session/task.cc session/walks.cc

@@ -39,7 +39,8 @@ constexpr char kChecks[] = R"(
     end
   else
     local function results()
-      return outcome(pcall(string.find, rest, line)), outcome(pcall(string.gsub, rest, line, '<%1>'))
+      return outcome(pcall(string.find, rest, line)),
+             outcome(pcall(string.gsub, rest, line, '<%1>'))
     end
     local found, replaced = results()
     open_string()  -- Lua's own matcher.
