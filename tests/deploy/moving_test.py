@@ -147,6 +147,40 @@ class MovingTest(NodeCase):
         self.assertAlmostEqual(int(self.call(*kvd, "pexpiretime", "small")), 4102444800000,
                                delta=60_000)
 
+    def test_every_type_and_database_arrives_and_can_be_changed(self):
+        self.lua("""
+            for database, count in pairs({[0] = 5000, [15] = 20}) do
+              redis.call('select', database)
+              for i = 1, count do
+                redis.call('rpush', 'list', i % 7 == 0 and '' or '\\0\\255' .. i % 100)
+                redis.call('sadd', 'set', i)
+                redis.call('zadd', 'zset', i % 9 / 4 - 1, 'm' .. i)
+                redis.call('xadd', 'stream', i .. '-1', 'f', i, 'f', '')
+              end
+              redis.call('zadd', 'zset', '-inf', '', 'inf', 'last')
+              redis.call('xadd', 'emptied', 'maxlen', 0, '7-7', 'f', 'v')
+              redis.call('set', '', database)
+            end""")
+        moved = self.from_redis()
+        self.assertEqual((moved.returncode, moved.stderr), (0, ""))
+        self.call("kvctl", "import", "-", given=moved.stdout.encode())
+
+        kvd = ("redis-cli", "-u", f"redis://{self.resp.address}")
+        commands = b"""dbsize
+            get ""
+            rpush list more
+            lrange list 0 -1
+            sadd set 7 0
+            sort set
+            zincrby zset 2 m3
+            zrange zset 0 -1 withscores
+            xrange stream - +
+            xadd emptied 7-* f v
+            """
+        for database in ("0", "15"):
+            self.assertEqual(*(self.call(*cli, "-n", database, "--csv", given=commands)
+                               for cli in (kvd, self.redis)))
+
     def test_no_step_keeps_redis_busy_for_long(self):
         self.lua("for i = 1, 40 do redis.call('set', i, string.rep('x', 500000)) end "
                  "for i = 1, 200000 do redis.call('hset', 'many', i, i) end "
@@ -162,11 +196,13 @@ class MovingTest(NodeCase):
         self.assertLess(sent / scripts, 1 << 20)
 
     def test_what_is_left_out_of_redis_is_no_success(self):
-        self.call(*self.redis, "lpush", "queue", "1")
+        self.call(*self.redis, "xgroup", "create", "queue", "workers", "$", "mkstream")
         left_out = self.from_redis()
-        self.assertEqual((left_out.returncode, left_out.stderr), (3, 'left out the list "queue"\n'))
+        self.assertEqual((left_out.returncode, len(left_out.stdout.splitlines())), (3, 1))
+        self.assertRegex(left_out.stderr, '^left out the consumer groups of the stream "queue"')
 
-        self.lua("redis.call('del', 'queue') redis.call('set', '', 1)"
+        self.lua("redis.call('del', 'queue') redis.call('set', 'kvd-025eb52877d4:1:k', 1)"
+                 "redis.call('sadd', 'set', 1, 2, 3, 4)"
                  "redis.call('set', 'marked\\27', '\\255\\0kvd:resp:hash\\1')"
                  "redis.call('set', 'long', string.rep('x', 101))"
                  "redis.call('hset', 'wide', 'f', string.rep('x', 76))"
@@ -174,7 +210,7 @@ class MovingTest(NodeCase):
         left_out = self.from_redis("--max-value-bytes", "100")
         self.assertEqual((left_out.returncode, len(left_out.stdout.splitlines())), (3, 1))
         self.assertCountEqual(re.findall(r'"(.*)"', left_out.stderr),
-                              ["", "marked\\x1b", "long", "wide"])
+                              ["kvd-025eb52877d4:1:k", "set", "marked\\x1b", "long", "wide"])
 
         self.call(*self.redis, "config", "set", "requirepass", "secret")
         self.assertEqual(self.from_redis().returncode, 1)
@@ -189,7 +225,7 @@ class MovingTest(NodeCase):
     def test_a_user_with_few_commands_moves_what_it_may_read(self):
         self.lua("redis.call('set', 'k', 'v') redis.call('hset', 'h', 'f', 'v')")
         for rights, expected in (("+eval +scan +time +type +pttl +get", (3, 1)),
-                                 ("+eval +scan +time +type +pttl +get +hscan +info", (0, 2)),
+                                 ("+eval +scan +time +type +pttl +get +hscan", (0, 2)),
                                  ("+@read +eval +time +@connection", (0, 2))):
             self.call(*self.redis, *f"acl setuser mover reset on >pw ~* {rights}".split())
             moved = self.from_redis("--user", "mover", "--pass", "pw")
@@ -206,9 +242,10 @@ class MovingTest(NodeCase):
     def test_other_databases_are_named_and_never_taken_for_the_one_asked_for(self):
         self.call(*self.redis, "set", "zero", "0")
         self.call(*self.redis, "-n", "2", "set", "two", "2")
-        for options, other in (((), 2), (("-n", "2"), 0)):
+        for options, other in ((("-n", "0"), 2), (("-u", self.redis[2] + "/2"), 0)):
             left_out = self.from_redis(*options)
             self.assertEqual(left_out.returncode, 3)
+            self.assertIn(base64.b64decode(json.loads(left_out.stdout)["key"]), (b"zero", b"two"))
             self.assertRegex(left_out.stderr, f"^left out the database {other}, which has 1 key:")
         self.assertEqual(self.from_redis("--only-this-database").returncode, 0)
         absent = self.from_redis("-n", "99")
