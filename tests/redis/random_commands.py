@@ -108,15 +108,14 @@ xread [count COUNT] streams (STREAM ID|STREAM STREAM (ID|$) ID)
 (set|append|getset|setnx) STRING ITEM
 (get|strlen|getdel) STRING
 mget {KEY}
-bitfield STRING {(get BITS OFFSET|[overflow (wrap|sat|fail)] (set|incrby) BITS OFFSET NUMBER)}
-bitfield_ro STRING {get BITS OFFSET}
 (del|exists|type|persist|pexpiretime) KEY
 (rename|renamenx) (LIST LIST|SET SET|ZSET ZSET|HASH HASH|STREAM STREAM)
 copy (LIST LIST|SET SET|ZSET ZSET|HASH HASH|STREAM STREAM) [db (0|1)] [replace]
 move KEY (0|1)
 """.strip().splitlines()
 
-# These are sent as drawn. With a wrong word they could wait, or have more than one right reply.
+# These are sent as drawn. With a wrong word or in a script, they could wait, or have more than one
+# right reply.
 EXACT = """
 (blpop|brpop) {LIST} 0.002
 blmove LIST LIST SIDE SIDE 0.002
@@ -127,6 +126,8 @@ bzmpop 0.002 2 ZSET ZSET (min|max) [count COUNT]
 xread block 2 streams STREAM (ID|$)
 xadd new NEW a b; xsetid new ID [entriesadded COUNT] [maxdeletedid ID]; rename new STREAM
 xinfo stream STREAM [full [count COUNT]]
+bitfield STRING {(get BITS OFFSET|[overflow (wrap|sat|fail)] (set|incrby) BITS OFFSET NUMBER)}
+bitfield_ro STRING {get BITS OFFSET}
 copy SET popped; spop popped [COUNT]; scard popped; del popped
 (sscan SET|hscan HASH|zscan ZSET) 0 [match GLOB] count 1000
 (zrank|zrevrank) ZSET ITEM
