@@ -9,7 +9,6 @@
 #include "common/features.h"
 #include "server/resp/commands/errors.h"
 #include "server/resp/commands/key_names.h"
-#include "server/resp/scripts/sandbox.h"
 
 namespace kvd::resp {
 namespace {
@@ -100,7 +99,7 @@ Workspace::Slot* Workspace::UseStored(std::string_view key, Extent extent) {
   }
   const bool was_sure = table_.unread().keys.empty();
   table_.Need(slot, extent);
-  if (was_sure && slot.is_noted) around_.sandbox->Shorten(kTimeToGuess);
+  if (was_sure && slot.is_noted) on_guess_();
   return &slot;
 }
 

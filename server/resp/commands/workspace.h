@@ -11,6 +11,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -22,11 +23,11 @@
 #include "absl/functional/function_ref.h"
 #include "common/clock.h"
 #include "common/log.h"
+#include "server/resp/codec/message.h"
 #include "server/resp/codec/reply.h"
 #include "server/resp/codec/words.h"
 #include "server/resp/commands/flags.h"
 #include "server/resp/commands/key_table.h"
-#include "server/resp/pubsub/message.h"
 #include "server/security/rules.h"
 
 namespace kvd::resp {
@@ -105,7 +106,9 @@ class Workspace {
     uint32_t undone_scripts = 0;
   };
 
-  Workspace(KeyTable& table, const Surroundings& around) : table_(table), around_(around) {}
+  // `on_guess` is called at the first use of a key that was not read.
+  Workspace(KeyTable& table, const Surroundings& around, std::function<void()> on_guess)
+      : table_(table), around_(around), on_guess_(std::move(on_guess)) {}
 
   void BeginTask(TaskState task);
 
@@ -191,6 +194,7 @@ class Workspace {
 
   KeyTable& table_;
   const Surroundings around_;
+  const std::function<void()> on_guess_;
   TaskState task_;
   uint32_t task_number_ = 0;
   Access access_;  // Of the innermost command.

@@ -15,7 +15,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "common/reserved_keys.h"
-#include "server/resp/session/backend.h"
+#include "server/resp/tasks/backend.h"
 
 namespace kvd::resp {
 

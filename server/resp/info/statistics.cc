@@ -46,9 +46,9 @@ void Statistics::NoteRequest() {
   commands_.Add();
 }
 
-void Statistics::NoteReply(const Task& task, const Reply& reply, const Client& client) {
+void Statistics::NoteReply(const Task& task, const Reply& reply, const std::string& host) {
   if (reply.is_error())
-    NoteError(task.command, WithoutData(reply.text, task.has(kRunsScript)), client);
+    NoteError(task.command, WithoutData(reply.text, task.has(kRunsScript)), host);
   if (task.command == nullptr) return;
   OfCommand& counts = totals_.by_command[task.command];
   if (reply.is_error() && task.kind == Task::Kind::kAnswered) {
@@ -63,23 +63,24 @@ void Statistics::NoteReply(const Task& task, const Reply& reply, const Client& c
     if (!reply.items[i].is_error()) continue;
     const Command* queued = task.calls[i].command;
     ++totals_.by_command[queued].failed;
-    NoteError(queued, WithoutData(reply.items[i].text, queued->has(kRunsScript)), client);
+    NoteError(queued, WithoutData(reply.items[i].text, queued->has(kRunsScript)), host);
   }
 }
 
-void Statistics::NoteError(const Command* command, std::string_view error, const Client& client) {
+void Statistics::NoteError(const Command* command, std::string_view error,
+                           const std::string& host) {
   constexpr size_t kMostCodes = 128;
   const std::string code(CodeOfError(error));
   ++totals_.errors;
   auto& by_code = totals_.errors_by_code;
   if (by_code.size() < kMostCodes || by_code.contains(code)) ++by_code[code];
   errors_.at(std::find(kCodes.begin(), kCodes.end() - 1, code) - kCodes.begin()).Add();
-  if (!IsRoutineError(error))
-    LogError(command != nullptr ? command->name : "unknown", error, client);
+  if (!IsRoutineError(error)) LogError(command != nullptr ? command->name : "unknown", error, host);
 }
 
 // The node logs a limited number of different refusals, and these must leave room for others.
-void Statistics::LogError(std::string_view command, std::string_view error, const Client& client) {
+void Statistics::LogError(std::string_view command, std::string_view error,
+                          const std::string& host) {
   constexpr size_t kMostLines = 20;
   constexpr Duration kLinesCountFor = std::chrono::seconds(10);
   if (const Instant now = backend_.Now(); now - logged_since_ >= kLinesCountFor) {
@@ -90,12 +91,11 @@ void Statistics::LogError(std::string_view command, std::string_view error, cons
       fmt::format("{} {}", command, error.substr(0, error.find_first_of("0123456789")));
   if (logged_.size() < kMostLines) logged_.insert(same);
   if (!logged_.contains(same)) return;
-  backend_.Log(same, {LogLevel::kWarn,
-                      "resp",
-                      "a command was refused",
-                      {{"command", std::string(command)},
-                       {"error", std::string(error)},
-                       {"from", client.address.host}}});
+  backend_.Log(
+      same, {LogLevel::kWarn,
+             "resp",
+             "a command was refused",
+             {{"command", std::string(command)}, {"error", std::string(error)}, {"from", host}}});
 }
 
 void Statistics::AddTo(observability::MetricsPage& page) const {

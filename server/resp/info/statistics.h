@@ -14,8 +14,8 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "server/observability/metrics.h"
-#include "server/resp/session/client.h"
-#include "server/resp/session/task.h"
+#include "server/resp/tasks/backend.h"
+#include "server/resp/tasks/task.h"
 
 namespace kvd::observability {
 class MetricsPage;
@@ -43,7 +43,7 @@ class Statistics {
   explicit Statistics(Backend& backend) : backend_(backend) {}
 
   void NoteRequest();
-  void NoteReply(const Task& task, const Reply& reply, const Client& client);
+  void NoteReply(const Task& task, const Reply& reply, const std::string& host);
   void Reset() { totals_ = {}; }
 
   [[nodiscard]] const Totals& totals() const { return totals_; }
@@ -55,8 +55,8 @@ class Statistics {
       "CLUSTERDOWN", "ERR",     "EXECABORT", "NOAUTH",    "NOPERM", "NOSCRIPT",
       "TRYAGAIN",    "UNKNOWN", "WRONGPASS", "WRONGTYPE", "other"};
 
-  void NoteError(const Command* command, std::string_view error, const Client& client);
-  void LogError(std::string_view command, std::string_view error, const Client& client);
+  void NoteError(const Command* command, std::string_view error, const std::string& host);
+  void LogError(std::string_view command, std::string_view error, const std::string& host);
 
   Backend& backend_;
   Totals totals_;

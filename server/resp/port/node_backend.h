@@ -20,7 +20,7 @@
 #include "server/gateway/gateway.h"
 #include "server/resp/port/worker.h"
 #include "server/resp/scripts/sandbox.h"
-#include "server/resp/session/backend.h"
+#include "server/resp/tasks/backend.h"
 #include "server/runtime/runtime.h"
 #include "server/runtime/steady_clock.h"
 

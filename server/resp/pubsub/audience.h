@@ -13,8 +13,8 @@
 #include <string>
 #include <vector>
 
+#include "server/resp/codec/message.h"
 #include "server/resp/commands/glob.h"
-#include "server/resp/pubsub/message.h"
 
 namespace kvd::resp {
 

@@ -16,7 +16,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "server/resp/pubsub/audience.h"
-#include "server/resp/session/backend.h"
+#include "server/resp/tasks/backend.h"
 
 namespace kvd::resp {
 

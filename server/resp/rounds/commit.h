@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "server/node/core/operation.h"
-#include "server/resp/pubsub/message.h"
-#include "server/resp/session/backend.h"
-#include "server/resp/session/task.h"
+#include "server/resp/codec/message.h"
+#include "server/resp/tasks/backend.h"
+#include "server/resp/tasks/task.h"
 
 namespace kvd::resp {
 

@@ -7,7 +7,7 @@
 
 #include "common/refusal.h"
 #include "server/resp/rounds/pass.h"
-#include "server/resp/session/backend.h"
+#include "server/resp/tasks/backend.h"
 
 namespace kvd::resp {
 

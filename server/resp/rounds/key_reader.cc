@@ -5,7 +5,7 @@
 #include <utility>
 #include <variant>
 
-#include "server/resp/session/task.h"
+#include "server/resp/tasks/task.h"
 
 namespace kvd::resp {
 

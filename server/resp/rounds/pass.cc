@@ -12,7 +12,9 @@ namespace {
 class PassRunner {
  public:
   PassRunner(KeyTable& table, const Pass::Input& input, Pass& pass)
-      : table_(table), input_(input), pass_(pass), workspace_(table, input.around) {}
+      : table_(table), input_(input), pass_(pass), workspace_(table, input.around, [this] {
+          input_.around.sandbox->Shorten(Workspace::kTimeToGuess);
+        }) {}
 
   void Run() {
     for (size_t line = 0; line < input_.lines.size(); ++line) {

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "server/resp/commands/workspace.h"
-#include "server/resp/session/task.h"
+#include "server/resp/tasks/task.h"
 #include "server/resp/waiting/waiters.h"
 
 namespace kvd::resp {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "server/resp/rounds/lru_map.h"
-#include "server/resp/session/task.h"
+#include "server/resp/tasks/task.h"
 
 namespace kvd::resp {
 

@@ -22,8 +22,8 @@
 #include "server/resp/rounds/key_reader.h"
 #include "server/resp/rounds/pass.h"
 #include "server/resp/rounds/recurring_keys.h"
-#include "server/resp/session/backend.h"
-#include "server/resp/session/task.h"
+#include "server/resp/tasks/backend.h"
+#include "server/resp/tasks/task.h"
 
 namespace kvd::resp {
 

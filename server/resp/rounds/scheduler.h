@@ -21,8 +21,8 @@
 #include "absl/functional/any_invocable.h"
 #include "common/lookup_map.h"
 #include "server/resp/rounds/round.h"
-#include "server/resp/session/backend.h"
-#include "server/resp/session/task.h"
+#include "server/resp/tasks/backend.h"
+#include "server/resp/tasks/task.h"
 
 namespace kvd::resp {
 

@@ -9,7 +9,7 @@
 
 #include "server/resp/commands/value.h"
 #include "server/resp/rounds/lru_map.h"
-#include "server/resp/session/backend.h"
+#include "server/resp/tasks/backend.h"
 
 namespace kvd::resp {
 

@@ -12,8 +12,8 @@
 #include "server/resp/commands/command.h"
 #include "server/resp/commands/errors.h"
 #include "server/resp/commands/key_names.h"
-#include "server/resp/info/client_list.h"
 #include "server/resp/scripts/script.h"
+#include "server/resp/session/client_list.h"
 #include "server/resp/session/sentinel.h"
 #include "server/resp/session/server_state.h"
 

@@ -10,7 +10,7 @@
 
 #include "server/resp/codec/words.h"
 #include "server/resp/pubsub/audience.h"
-#include "server/resp/session/backend.h"
+#include "server/resp/tasks/backend.h"
 
 namespace kvd::resp {
 

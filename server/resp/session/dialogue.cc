@@ -11,8 +11,8 @@
 #include "server/resp/codec/request_parser.h"
 #include "server/resp/commands/errors.h"
 #include "server/resp/commands/key_names.h"
-#include "server/resp/pubsub/subscriber.h"
 #include "server/resp/scripts/script.h"
+#include "server/resp/session/subscriber.h"
 
 namespace kvd::resp {
 namespace {

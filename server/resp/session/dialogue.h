@@ -17,7 +17,7 @@
 #include "absl/container/inlined_vector.h"
 #include "server/resp/session/client.h"
 #include "server/resp/session/server_state.h"
-#include "server/resp/session/task.h"
+#include "server/resp/tasks/task.h"
 
 namespace kvd::resp {
 

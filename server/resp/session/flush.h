@@ -10,8 +10,8 @@
 #include <optional>
 
 #include "absl/functional/any_invocable.h"
-#include "server/resp/session/backend.h"
-#include "server/resp/session/task.h"
+#include "server/resp/tasks/backend.h"
+#include "server/resp/tasks/task.h"
 
 namespace kvd::resp {
 

@@ -1,7 +1,7 @@
 #include "server/resp/session/server_state.h"
 
-#include "server/resp/pubsub/subscriber.h"
 #include "server/resp/session/session.h"
+#include "server/resp/session/subscriber.h"
 
 namespace kvd::resp {
 namespace {

@@ -126,7 +126,7 @@ void Session::WriteReplies() {
     queued_bytes_ -= entry.bytes;
     if (const auto reply = Join(entry.task)) {
       output_.Append(*reply, entry.protocol);
-      commons_.server.statistics.NoteReply(entry.task, *reply, dialogue_.client());
+      commons_.server.statistics.NoteReply(entry.task, *reply, dialogue_.client().address.host);
     }
   }
 }

@@ -6,9 +6,9 @@
 #pragma once
 
 #include "absl/functional/any_invocable.h"
-#include "server/resp/session/backend.h"
 #include "server/resp/session/cursors.h"
-#include "server/resp/session/task.h"
+#include "server/resp/tasks/backend.h"
+#include "server/resp/tasks/task.h"
 
 namespace kvd::resp {
 

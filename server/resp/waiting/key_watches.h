@@ -13,7 +13,7 @@
 #include <utility>
 
 #include "common/lookup_map.h"
-#include "server/resp/session/backend.h"
+#include "server/resp/tasks/backend.h"
 
 namespace kvd::resp {
 

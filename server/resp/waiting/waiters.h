@@ -23,7 +23,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "common/lookup_map.h"
-#include "server/resp/session/task.h"
+#include "server/resp/tasks/task.h"
 #include "server/resp/waiting/key_watches.h"
 
 namespace kvd::resp {

@@ -9,8 +9,8 @@
 #include <string_view>
 
 #include "common/check.h"
+#include "server/resp/codec/message.h"
 #include "server/resp/collections/collection.h"
-#include "server/resp/pubsub/message.h"
 #include "server/resp/scripts/lua_stack.h"
 #include "server/resp/scripts/sandbox.h"
 

@@ -18,7 +18,7 @@
 
 #include "common/random.h"
 #include "server/resp/scripts/sandbox.h"
-#include "server/resp/session/backend.h"
+#include "server/resp/tasks/backend.h"
 
 namespace kvd::resp {
 

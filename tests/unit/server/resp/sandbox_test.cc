@@ -25,7 +25,7 @@ class SandboxTest : public ::testing::Test {
     steady = {};
     cpu_readings = 0;
     KeyTable table;
-    Workspace workspace(table, {.sandbox = &sandbox_});
+    Workspace workspace(table, {.sandbox = &sandbox_}, [] {});
     workspace.BeginTask({});
     sandbox_.Allow(time);
     const auto call = Call::Make(*FindCommand("eval"), {"eval", script, "0"}, 0);

@@ -10,7 +10,7 @@
 #include <deque>
 
 #include "absl/functional/any_invocable.h"
-#include "server/resp/session/backend.h"
+#include "server/resp/tasks/backend.h"
 
 namespace kvd::resp {
 

@@ -18,7 +18,7 @@
 #include "server/gateway/authorizer.h"
 #include "server/resp/codec/reply.h"
 #include "server/resp/commands/command.h"
-#include "server/resp/session/memory_pool.h"
+#include "server/resp/tasks/memory_pool.h"
 
 namespace kvd::resp {
 

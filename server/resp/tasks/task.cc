@@ -1,4 +1,4 @@
-#include "server/resp/session/task.h"
+#include "server/resp/tasks/task.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "server/resp/pubsub/subscriber.h"
+#include "server/resp/session/subscriber.h"
 
 #include <fmt/format.h>
 

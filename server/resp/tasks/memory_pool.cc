@@ -1,4 +1,4 @@
-#include "server/resp/session/memory_pool.h"
+#include "server/resp/tasks/memory_pool.h"
 
 #include <utility>
 

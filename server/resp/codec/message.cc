@@ -1,4 +1,4 @@
-#include "server/resp/pubsub/message.h"
+#include "server/resp/codec/message.h"
 
 #include "common/bytes.h"
 

@@ -1,4 +1,4 @@
-#include "server/resp/info/client_list.h"
+#include "server/resp/session/client_list.h"
 
 #include <fmt/format.h>
 
