@@ -103,9 +103,10 @@ def check_tools(kvctl: Path, cluster: RespCluster, target: RespCluster, folder: 
     stored = say(cluster, "n1", *reads)
     expect("kvctl count", ask(kvctl, cluster.endpoints(), "count"), {"count": len(stored[0])})
     backup, export = str(folder / "backup"), str(folder / "export.jsonl")
+    to = f"--to={target.endpoints()}"
     for steps in (((cluster, "backup", "create", backup), (target, "restore", backup)),
                   ((cluster, "export", export), (target, "import", export)),
-                  ((cluster, "replicate", "", "--confirm=demo", "--once", "--to", target.endpoints(),
+                  ((cluster, "replicate", "", "--confirm=demo", "--once", to,
                     f"--state={folder}/copy.json"),)):
         for where, *words in steps:
             ran = run(kvctl, where.endpoints(), *words)
