@@ -115,9 +115,9 @@ Reply Ping(const Words& words, Workspace& keys) {
 }
 
 Reply Time(const Words& /*words*/, Workspace& keys) {
-  const UnixMillis now = keys.around().now;
+  const uint64_t now = keys.time_in_micros();
   return Reply::Array(
-      {Reply::Bulk(std::to_string(now / 1000)), Reply::Bulk(std::to_string(now % 1000 * 1000))});
+      {Reply::Bulk(std::to_string(now / 1'000'000)), Reply::Bulk(std::to_string(now % 1'000'000))});
 }
 
 constexpr std::array kKeyCommands = {

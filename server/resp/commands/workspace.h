@@ -45,7 +45,8 @@ class Workspace {
   static constexpr Duration kTimeToGuess = std::chrono::milliseconds(50);
 
   struct Surroundings {
-    UnixMillis now = 0;  // The cluster's time.
+    UnixMillis now = 0;       // The cluster's time.
+    uint64_t now_micros = 0;  // About the same, and later than that of the node's earlier scripts.
     uint64_t seed = 0;
     uint64_t max_key_bytes = 0;
     uint64_t max_value_bytes = 0;
@@ -166,6 +167,9 @@ class Workspace {
 
   // Another one for each script of a pass, and the same ones in the next pass.
   [[nodiscard]] uint64_t NextScriptSeed() { return around_.seed + ++scripts_; }
+
+  // What TIME tells. Each script has its own microsecond, because limiters name their calls by it.
+  [[nodiscard]] uint64_t time_in_micros() const { return around_.now_micros + scripts_; }
 
   // Whether a value of this size may be stored. If not, the command fails.
   [[nodiscard]] bool Fits(uint64_t value_bytes);

@@ -37,6 +37,20 @@ void AddFirstReads(const Round::Plan& plan, std::vector<std::string_view>& reads
   SortUnique(reads);
 }
 
+// Returns the time of an attempt, and sets aside a microsecond after it for each script. The
+// cluster's time has only milliseconds. Random further digits keep the nodes apart.
+uint64_t TakeMicros(const Workspace::Surroundings& around, const Round::Plan& plan,
+                    uint64_t& last) {
+  constexpr uint64_t kMostAhead = 100'000;  // Beyond that, the time was set back.
+  uint64_t micros = around.now * 1000 + around.seed % 1000;
+  if (last >= micros && last - micros < kMostAhead) micros = last + 1;
+  last = micros;
+  for (const Task* task : plan.tasks) {
+    if (task->has(kRunsScript)) last += task->calls.size();
+  }
+  return micros;
+}
+
 Workspace::Surroundings SurroundingsIn(Round::Context& context, const security::Rules* rules) {
   Backend& backend = context.backend;
   const Settings& settings = backend.settings();
@@ -131,6 +145,7 @@ void Round::RunPass() {
   if (!around_) {
     if ((FlagsOfPlan(plan_) & kOpenEnded) != 0) rules_ = backend_.access_rules();
     around_ = SurroundingsIn(context_, rules_.get());
+    around_->now_micros = TakeMicros(*around_, plan_, context_.last_micros);
   }
   ++passes_;
   pass_.reset();

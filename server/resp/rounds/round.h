@@ -52,6 +52,7 @@ class Round : public std::enable_shared_from_this<Round> {
     ValueCache cache{backend};
     RecurringKeys recurring = {};
     Counts counts = {};
+    uint64_t last_micros = 0;  // The latest time that TIME may have told.
   };
 
   struct Report {

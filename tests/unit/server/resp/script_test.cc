@@ -122,6 +122,16 @@ TEST_F(ScriptTest, TwoScriptsOfOneTransactionDrawDifferentNumbers) {
   EXPECT_EQ(Say("HLEN k"), ":2");
 }
 
+TEST_F(ScriptTest, ALimiterThatNamesItsCallsByTheTimeCountsThemAll) {
+  const std::string note =
+      "EVAL \"local t = redis.call('time') redis.call('zadd', 'k', t[1], t[1] .. t[2])\" 1 k\n";
+  for (int i = 0; i < 10; ++i) Send(Connect(), note);
+  Settle();
+  Say("MULTI\n" + note + note + "EXEC");
+  Say(note);
+  EXPECT_EQ(Say("ZCARD k"), ":13");
+}
+
 TEST_F(ScriptTest, TheOperatorDecidesWhetherScriptsRun) {
   config::RespSettings settings;
   EXPECT_FALSE(RefuseScripting(settings, /*is_lua_fixed=*/true));
