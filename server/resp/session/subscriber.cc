@@ -52,11 +52,16 @@ bool IsMute(TopicKind kind, std::string_view name, Backend& backend) {
   return kind != TopicKind::kShardChannel && IsSentinelChannel(name, backend.settings());
 }
 
+std::optional<Reply> RefuseChannelSize(std::string_view name, uint64_t longest) {
+  if (name.size() <= longest) return std::nullopt;
+  return Reply::Error(fmt::format("ERR the channel {} is longer than {} (limits.max_key_bytes)",
+                                  Cited(name), FormatBytes(longest)));
+}
+
 std::variant<Topic, Reply> MakeTopic(TopicKind kind, const std::string& name,
                                      const gateway::Caller& caller, Backend& backend) {
-  if (const uint64_t longest = backend.settings().limits.max_key_bytes; name.size() > longest) {
-    return Reply::Error(fmt::format("ERR the channel {} is longer than {} (limits.max_key_bytes)",
-                                    Cited(name), FormatBytes(longest)));
+  if (auto error = RefuseChannelSize(name, backend.settings().limits.max_key_bytes)) {
+    return *std::move(error);
   }
   Topic topic{kind, name};
   if (IsMute(kind, name, backend)) return topic;
@@ -154,6 +159,9 @@ void Unsubscribe(const Words& words, const ServerContext& context, Respond respo
 
 template <bool kIsSharded>
 Reply PublishMessage(const Words& words, Workspace& workspace) {
+  if (auto error = RefuseChannelSize(words[1], workspace.around().max_key_bytes)) {
+    return *std::move(error);
+  }
   workspace.Publish({words[1], words[2], kIsSharded});
   if (workspace.has_failed()) return {};
   const Audience::Matches matches = workspace.around().audience->Match({words[1], {}, kIsSharded});

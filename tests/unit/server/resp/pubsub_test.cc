@@ -73,6 +73,14 @@ TEST_F(PubSubTest, SubscribeIsRefusedDuringAnOutageOrAnUpgrade) {
   EXPECT_EQ(Say("GET k"), "$-1");
 }
 
+TEST_F(PubSubTest, AChannelIsNoLongerThanAKey) {
+  const std::string longest(backend_.in_effect.limits.max_key_bytes, 'c');
+  EXPECT_EQ(Say("PUBLISH " + longest + " m"), ":0");
+  for (const char* command : {"PUBLISH ", "SPUBLISH ", "SUBSCRIBE "}) {
+    EXPECT_THAT(Say(command + longest + "c m"), HasSubstr("limits.max_key_bytes")) << command;
+  }
+}
+
 TEST_F(PubSubTest, WatchThatEndsIsResumedWithoutAGap) {
   Say(subscriber_, "SUBSCRIBE c");
   backend_.EndWatches(Reason::kOverloaded);
