@@ -33,7 +33,15 @@ Backend::Answered Broker::AfterDelivery(std::string key, Backend::Answered answe
   };
 }
 
+std::shared_ptr<const Audience> Broker::FrozenAudience() {
+  if (frozen_ == nullptr || frozen_->changes() != audience_.changes()) {
+    frozen_ = std::make_shared<const Audience>(audience_);
+  }
+  return frozen_;
+}
+
 void Broker::Tick() {
+  if (frozen_ != nullptr && frozen_->changes() != audience_.changes()) frozen_.reset();
   if (feed_ == nullptr || StopIfLagging()) return;
   const Instant now = backend_.Now();
   if (feed_->is_caught_up && !audience_.empty()) feed_->needed_at = now;

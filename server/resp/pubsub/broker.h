@@ -55,6 +55,9 @@ class Broker {
 
   [[nodiscard]] Audience& audience() { return audience_; }
 
+  // A copy that another thread may read. Callers share it until the audience changes.
+  [[nodiscard]] std::shared_ptr<const Audience> FrozenAudience();
+
  private:
   struct Receiver {
     uint64_t client = 0;
@@ -91,6 +94,7 @@ class Broker {
   Backend& backend_;
   const Subscribers subscribers_;
   Audience audience_;
+  std::shared_ptr<const Audience> frozen_;
   std::shared_ptr<Feed> feed_;  // nullptr while nobody subscribes.
 };
 

@@ -162,9 +162,9 @@ void Round::Offload(Pass::Input input) {
   input.script_time = backend_.settings().resp.script_time;
   is_offloaded_ = true;
   KeepReservation(passes_);
-  auto work = [this, input, audience = context_.broker.audience()](Sandbox& sandbox) mutable {
+  auto work = [this, input, audience = context_.broker.FrozenAudience()](Sandbox& sandbox) mutable {
     input.around.sandbox = &sandbox;
-    input.around.audience = &audience;
+    input.around.audience = audience.get();
     pass_ = Pass::Run(table_, input);
   };
   backend_.Offload(give_up_at_, std::move(work), [self = shared_from_this()] {

@@ -81,6 +81,15 @@ TEST_F(PubSubTest, AChannelIsNoLongerThanAKey) {
   }
 }
 
+TEST_F(PubSubTest, SlowScriptsShareOneCopyOfTheAudienceUntilItChanges) {
+  Broker& broker = commons_.server.broker;
+  const auto before = broker.FrozenAudience();
+  EXPECT_TRUE(broker.FrozenAudience() == before);
+  Say(subscriber_, "SUBSCRIBE c");
+  EXPECT_TRUE(before->empty());
+  EXPECT_EQ(broker.FrozenAudience()->size(), 1U);
+}
+
 TEST_F(PubSubTest, WatchThatEndsIsResumedWithoutAGap) {
   Say(subscriber_, "SUBSCRIBE c");
   backend_.EndWatches(Reason::kOverloaded);
