@@ -27,7 +27,6 @@ std::shared_ptr<const RecurringKeys::Keys> RecurringKeys::Predict(const Task& ta
 }
 
 void RecurringKeys::Learn(const Task& task, std::vector<std::string_view> found) {
-  constexpr size_t kMostKeys = 32;
   constexpr size_t kCapacity = size_t{2} << 20U;
   if (found.empty() && task.recurring == nullptr) return;
   found.resize(std::min(found.size(), kMostKeys));

@@ -5,6 +5,7 @@
 // Pure. Threading: confined to the port's thread.
 #pragma once
 
+#include <cstddef>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -18,6 +19,7 @@ namespace kvd::resp {
 class RecurringKeys {
  public:
   using Keys = std::vector<std::string>;
+  static constexpr size_t kMostKeys = 32;
 
   // nullptr if nothing is known.
   [[nodiscard]] std::shared_ptr<const Keys> Predict(const Task& task);

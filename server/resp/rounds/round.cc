@@ -196,9 +196,30 @@ void Round::OnPassed(bool had_all_time) {
   }
   const auto& [unread, extent] = table_.unread();
   if (unread.empty()) return pass_ ? Conclude() : RunPass();
-  if (plan_.on_found) plan_.on_found(unread);
+  if (plan_.on_found && !plan_.on_found(unread) && MayYield()) return Yield();
   reader_.Add(unread, extent);
   ReadOn();
+}
+
+// A task yields only once, because it may find other keys each time.
+bool Round::MayYield() const {
+  const auto has_found = [](const Pass::Outcome& outcome) { return !outcome.found.empty(); };
+  return pass_ && std::ranges::any_of(pass_->outcomes, has_found) &&
+         std::ranges::none_of(plan_.tasks, [](const Task* task) { return task->has_yielded; });
+}
+
+// Ends without replies. The tasks then wait for the keys that they have found, and share a round.
+void Round::Yield() {
+  AskAndForget(reader_.Release());  // Its keys may be views of `recurring`.
+  for (Pass::Outcome& outcome : pass_->outcomes) {
+    std::vector<std::string_view>& found = outcome.found;
+    if (found.empty()) continue;
+    found.resize(std::min(found.size(), RecurringKeys::kMostKeys));
+    outcome.task->recurring = std::make_shared<RecurringKeys::Keys>(found.begin(), found.end());
+    outcome.task->has_yielded = true;
+  }
+  report_.is_contended = report_.is_contended || plan_.is_hot;
+  End();
 }
 
 // Returns whether the pass has served a blocking command whose client is gone.

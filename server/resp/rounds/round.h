@@ -4,7 +4,8 @@
 // need several passes.
 //
 // When it has ended, a task has its reply, must park, or has not taken effect and is to be run
-// again: because the round was large enough, or was refused for what may be another task's fault.
+// again: because the round was large enough, has found a key that another round uses, or was
+// refused for what may be another task's fault.
 //
 // Pure. Threading: confined to the port's thread. It keeps itself alive until it has ended.
 #pragma once
@@ -65,8 +66,8 @@ class Round : public std::enable_shared_from_this<Round> {
     std::vector<Task*> tasks;
     std::span<Waiters::Line> lines = {};
     bool is_hot = false;  // The first read reserves already.
-    absl::AnyInvocable<void(std::span<const std::string_view>)> on_found =
-        nullptr;  // Further keys.
+    // Gets further keys. Returns false if another round of this node uses one of them.
+    absl::AnyInvocable<bool(std::span<const std::string_view>)> on_found = nullptr;
     absl::AnyInvocable<void(const Report&)> ended;
   };
 
@@ -89,6 +90,8 @@ class Round : public std::enable_shared_from_this<Round> {
   void Offload(Pass::Input input);
   void KeepReservation(uint32_t during_pass);
   void OnPassed(bool had_all_time);
+  [[nodiscard]] bool MayYield() const;
+  void Yield();
   [[nodiscard]] bool DropAbandoned();
 
   void Conclude();

@@ -36,7 +36,8 @@ LogLine LossOf(const Task& put_back) {
 
 void Scheduler::Run(Group group) {
   for (Task* task : group.tasks) {
-    if (task->has(kRunsScript)) task->recurring = context_.recurring.Predict(*task);
+    if (!task->has(kRunsScript) || task->has_yielded) continue;
+    task->recurring = context_.recurring.Predict(*task);
   }
   if (NeedsTurn(group)) {
     waiting_.push_back(std::move(group));
@@ -164,16 +165,23 @@ void Scheduler::Start(std::unique_ptr<Running> running) {
   plan.is_hot = !hot_.empty() && std::ranges::any_of(running->keys, [this](const std::string& key) {
     return hot_.contains(Hash64(key));
   });
-  plan.on_found = [occupy](auto keys) { std::ranges::for_each(keys, occupy); };
+  plan.on_found = [this, round = running.get()](std::span<const std::string_view> keys) {
+    bool has_all = true;
+    for (const std::string_view key : keys) {
+      if (!Occupy(key, *round) && in_use_.at(std::string(key)) != round) has_all = false;
+    }
+    return has_all;
+  };
   plan.ended = [this, round = std::move(running)](const Round::Report& report) {
     OnRoundEnded(*round, report);
   };
   Round::Start(context_, std::move(plan));
 }
 
-// A key that a round finds may be in use already. Waiting for it could deadlock, so they race.
+// A key that a round finds may be in use already. Waiting for it could deadlock, so the round
+// yields, or else they race.
 bool Scheduler::Occupy(std::string_view key, Running& running) {
-  const bool was_free = in_use_.insert(std::string(key)).second;
+  const bool was_free = in_use_.try_emplace(std::string(key), &running).second;
   if (was_free) running.keys.emplace_back(key);
   return was_free;
 }

@@ -17,6 +17,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/functional/any_invocable.h"
 #include "common/lookup_map.h"
@@ -83,7 +84,7 @@ class Scheduler {
   Round::Context context_;
   Waiters waiters_;
   std::vector<Group> waiting_;
-  absl::flat_hash_set<std::string> in_use_;
+  absl::flat_hash_map<std::string, const Running*> in_use_;
   absl::flat_hash_set<uint64_t> hot_;  // The hashes of keys whose last round was contended.
   bool will_dispatch_ = false;
   size_t putting_back_ = 0;

@@ -77,6 +77,7 @@ struct Task {
 
   // The undeclared keys that its scripts are expected to use, or nullptr.
   std::shared_ptr<const std::vector<std::string>> recurring = nullptr;
+  bool has_yielded = false;  // Its round has found a key in use, and has set `recurring`.
 
   bool runs_alone = false;  // It was refused together with others, and may not be the cause.
   bool is_part = false;     // Its reply is a count, to which that of the next task is added.

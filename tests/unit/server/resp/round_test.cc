@@ -106,6 +106,15 @@ TEST_F(RoundTest, ScriptsShareARoundByAKeyThatRecurs) {
   EXPECT_EQ(commons_.scheduler.counts().conflicts, 0U);
 }
 
+TEST_F(RoundTest, ScriptsWithKeysOfTheirOwnTakeTurnsAtAKeyThatTheyFind) {
+  for (int i = 0; i < 10; ++i) {
+    Send(Connect(), "EVAL \"return redis.call('incr','hits')\" 1 own" + std::to_string(i));
+  }
+  Settle();
+  EXPECT_EQ(backend_.keys.at("hits").value, "10");
+  EXPECT_EQ(commons_.scheduler.counts().conflicts, 0U);
+}
+
 TEST_F(RoundTest, AFailedScriptIsUndoneAndReportedUnlessItsWritesAreKept) {
   const std::string fails = Script("c('incr','k') c('incr','k') error('no')");
   EXPECT_THAT(Say("MULTI\nINCR k\n" + fails + "\nEXEC\nGET k"), EndsWith("$1 1"));
