@@ -60,7 +60,7 @@ void Sequence::Insert(size_t rank, const Element& element) {
   if (inserted_ == nullptr) inserted_ = std::make_shared<std::forward_list<std::string>>();
   const std::string_view record = inserted_->emplace_front(collection::RecordOf(element));
   bytes_ += record.size();
-  work_ += sizeof(std::string) + sizeof record + record.size();
+  work_ += sizeof(std::string) + sizeof(std::string_view) + record.size();
 
   Leaves& leaves = OwnLeaves();
   if (leaves.empty()) leaves.push_back({std::make_shared<Records>()});

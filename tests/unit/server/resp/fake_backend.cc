@@ -49,7 +49,10 @@ void FakeBackend::Ask(const gateway::Caller& /*caller*/, node::Operation operati
                       Answered answered) {
   const auto invalid = node::Validate(operation);
   KVD_CHECK(!invalid, invalid->message);
-  if (!shuffles_) return asked_.push_back({std::move(operation), std::move(answered)});
+  if (!shuffles_) {
+    asked_.emplace_back(std::move(operation), std::move(answered));
+    return;
+  }
   After(Delay(), [this, asked = std::move(operation), then = std::move(answered)]() mutable {
     After(Delay(), [result = Serve(asked), then = std::move(then)]() mutable { then(result); });
   });

@@ -14,7 +14,6 @@
 namespace kvd::topology {
 namespace {
 
-using ::testing::ElementsAre;
 using ::testing::SizeIs;
 using Loss = GroupSalvage::Loss;
 
