@@ -15,7 +15,8 @@ enum class DataSpace : uint8_t {
   kSessions = 1,
   kValues = 2,
   kExpiryIndex = 3,
-  kNotes = 4
+  kNotes = 4,
+  kParts = 5
 };
 
 template <typename T>
@@ -44,6 +45,10 @@ std::string SpacePrefix(PartitionId partition, Generation generation, int space)
   return DataPrefix(partition, generation) + static_cast<char>(space);
 }
 
+int SpaceOfValues(Generation table) {
+  return static_cast<int>(IsPartTable(table) ? DataSpace::kParts : DataSpace::kValues);
+}
+
 // Begins a key that is above those of all partitions.
 std::string BeyondPartitions(char kind) {
   return std::string(kDataPrefixBytes, '\xff') + kind;
@@ -66,7 +71,8 @@ void CheckGeneration(Generation generation) {
 
 std::string DataKey(PartitionId partition, Generation generation, std::string_view key) {
   CheckGeneration(generation);
-  std::string bytes = SpacePrefix(partition, generation, static_cast<int>(DataSpace::kValues));
+  std::string bytes =
+      SpacePrefix(partition, generation & ~kPartTableBit, SpaceOfValues(generation));
   bytes += key;
   return bytes;
 }
@@ -154,7 +160,7 @@ std::string EndOfSessions(PartitionId partition, Generation generation) {
 
 std::string EndOfValues(PartitionId partition, Generation generation) {
   CheckGeneration(generation);
-  return SpacePrefix(partition, generation, static_cast<int>(DataSpace::kValues) + 1);
+  return SpacePrefix(partition, generation & ~kPartTableBit, SpaceOfValues(generation) + 1);
 }
 
 std::string EndOfExpiryIndex(PartitionId partition, Generation generation) {

@@ -5,6 +5,7 @@
 //   data             partition u32 | generation u64 | space u8 | key, client u64, or index u64
 //   expiry index     partition u32 | generation u64 | space u8 | due u64 | key
 //   note             partition u32 | generation u64 | space u8 | number u32
+//   table of parts   partition u32 | generation u64 | space u8 | key
 //   applied record   partition u32 | generation 0, which no data has
 //   its seal         partition u32 | generation 0 | 's'
 //   order to purge   12 bytes 0xff | 'd' | partition u32
@@ -28,7 +29,8 @@
 
 namespace kvd::storage {
 
-// These functions build database keys. REQUIRES, in this whole file: 1 <= generation < 2^64 - 1.
+// These functions build database keys. REQUIRES, in this whole file: 1 <= generation < 2^63.
+// DataKey() and EndOfValues() also take a table of parts.
 [[nodiscard]] std::string DataKey(PartitionId partition, Generation generation,
                                   std::string_view key);
 [[nodiscard]] std::string SessionKey(PartitionId partition, Generation generation, uint64_t client);

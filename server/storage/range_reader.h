@@ -27,7 +27,8 @@ struct RangeRecord {
 };
 
 [[nodiscard]] inline RangeRecord RangeRecordOf(std::string_view key, const StoredValue& stored) {
-  return {key, StoredHead{stored.version, stored.value.size(), stored.expires_at}, stored.value};
+  return {key, StoredHead{stored.version, stored.value.size(), stored.expires_at, stored.parts},
+          stored.value};
 }
 
 class RangeReader {
@@ -39,7 +40,7 @@ class RangeReader {
   [[nodiscard]] virtual StatusOr<AppliedRecord> Applied() const = 0;
 
   // Visits the records in `direction`, expired ones too, until `visit` returns false. May block on
-  // the disk. REQUIRES: `generation` is the generation in Applied().
+  // the disk. REQUIRES: `generation` is the generation in Applied(), or its table of parts.
   using Visitor = std::function<bool(const RangeRecord&)>;
   [[nodiscard]] virtual Status Visit(Generation generation, Direction direction,
                                      const Visitor& visit) const = 0;

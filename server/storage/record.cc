@@ -16,7 +16,11 @@ constexpr uint8_t kFormatWithTime = 2;
 constexpr uint8_t kFormatWithTransactions = 3;
 // The format of applied records that name their reign. They may count transactions too.
 constexpr uint8_t kFormatWithReign = 4;
-constexpr uint8_t kPlainBytes = 0;  // The only kind of value so far.
+// The format of applied records that count parts. It encloses one of the others.
+constexpr uint8_t kFormatWithParts = 5;
+// The kinds of values.
+constexpr uint8_t kPlainBytes = 0;
+constexpr uint8_t kBytesWithParts = 1;
 constexpr size_t kChecksumBytes = 4;
 constexpr size_t kLeastBytes = 2 + kChecksumBytes;
 
@@ -198,10 +202,11 @@ StatusOr<ReplicaId> DecodeTombstone(GroupId group, std::string_view bytes) {
 }
 
 std::string EncodeStoredValue(const StoredValue& value) {
-  const bool expires = value.expires_at != 0;
-  ByteWriter record = BeginRecord(RecordKind::kStoredValue, expires ? kFormatWithTime : 1);
+  const bool has_kind = value.expires_at != 0 || value.has_parts();
+  ByteWriter record = BeginRecord(RecordKind::kStoredValue, has_kind ? kFormatWithTime : 1);
   record.U64(value.version);
-  if (expires) record.U64(value.expires_at).U8(kPlainBytes);
+  if (has_kind) record.U64(value.expires_at).U8(value.has_parts() ? kBytesWithParts : kPlainBytes);
+  if (value.has_parts()) record.U64(value.parts);
   record.Reserve(record.bytes().size() + value.value.size() + kChecksumBytes);
   record.Raw(value.value);
   return Seal(std::move(record));
@@ -212,13 +217,20 @@ StatusOr<StoredValue> DecodeStoredValue(PartitionId partition, std::string_view 
   auto fields = Unseal(RecordKind::kStoredValue, bytes, kFormatWithTime);
   if (!fields.ok()) return Annotate(fields.status(), ValueName(partition, key));
   const auto version = fields->U64();
-  const bool expires = bytes.front() == kFormatWithTime;
-  const UnixMillis end = expires ? fields->U64().value_or(0) : 0;
-  const uint8_t kind = expires ? fields->U8().value_or(0) : kPlainBytes;
+  const bool has_kind = bytes.front() == kFormatWithTime;
+  const UnixMillis end = has_kind ? fields->U64().value_or(0) : 0;
+  const uint8_t kind = has_kind ? fields->U8().value_or(0) : kPlainBytes;
+  const PartsId parts = kind == kBytesWithParts ? fields->U64().value_or(0) : 0;
   if (!fields->ok()) return Annotate(MalformedRecord("too short"), ValueName(partition, key));
-  if (kind != kPlainBytes) return Annotate(NewerKind(kind, kPlainBytes), ValueName(partition, key));
-  if (expires && end == 0) return Annotate(MalformedRecord("end 0"), ValueName(partition, key));
-  return StoredValue{.version = *version, .value = std::string(fields->rest()), .expires_at = end};
+  if (kind > kBytesWithParts) {
+    return Annotate(NewerKind(kind, kBytesWithParts), ValueName(partition, key));
+  }
+  if (has_kind && (kind == kPlainBytes ? end : parts) == 0) {
+    return Annotate(MalformedRecord(kind == kPlainBytes ? "end 0" : "parts 0"),
+                    ValueName(partition, key));
+  }
+  return StoredValue{
+      .version = *version, .value = std::string(fields->rest()), .expires_at = end, .parts = parts};
 }
 
 namespace {
@@ -228,6 +240,10 @@ DataSize ReadDataSize(ByteReader& fields) {
   data_size.keys = fields.U64().value_or(0);
   data_size.bytes = fields.U64().value_or(0);
   return data_size;
+}
+
+PartsSize ReadPartsSize(ByteReader& fields) {
+  return {fields.U64().value_or(0), fields.U64().value_or(0)};
 }
 
 // Decodes a SizeEstimate. Records of older releases have no sample, so it is derived from `total`.
@@ -244,7 +260,11 @@ std::string EncodeApplied(const AppliedRecord& record) {
   uint8_t format = record.time != 0 ? kFormatWithTime : 1;
   if (record.transactions) format = kFormatWithTransactions;
   if (record.reign_nonce) format = kFormatWithReign;
-  ByteWriter writer = BeginRecord(RecordKind::kApplied, format);
+  ByteWriter writer = BeginRecord(RecordKind::kApplied, record.parts ? kFormatWithParts : format);
+  if (record.parts) {
+    const auto& [live, trash] = *record.parts;
+    writer.Integers(live.count, live.bytes, trash.count, trash.bytes, format);
+  }
   if (format >= kFormatWithTime) writer.U64(record.time);
   if (format == kFormatWithReign) writer.U8(record.transactions ? 1 : 0);
   if (const auto& open = record.transactions) writer.Integers(open->intents, open->records);
@@ -261,10 +281,17 @@ std::string EncodeApplied(const AppliedRecord& record) {
 }
 
 StatusOr<AppliedRecord> DecodeApplied(PartitionId partition, std::string_view bytes) {
-  auto fields = Unseal(RecordKind::kApplied, bytes, kFormatWithReign);
+  auto fields = Unseal(RecordKind::kApplied, bytes, kFormatWithParts);
   if (!fields.ok()) return Annotate(fields.status(), AppliedName(partition));
   AppliedRecord record;
-  const auto format = static_cast<uint8_t>(bytes.front());
+  auto format = static_cast<uint8_t>(bytes.front());
+  if (format == kFormatWithParts) {
+    record.parts = {ReadPartsSize(*fields), ReadPartsSize(*fields)};
+    format = fields->U8().value_or(0);
+    if (format == 0 || format >= kFormatWithParts) {
+      return Annotate(MalformedRecord("unknown inner format"), AppliedName(partition));
+    }
+  }
   if (format >= kFormatWithTime) record.time = fields->U64().value_or(0);
   if (format == kFormatWithTime && record.time == 0) {
     return Annotate(MalformedRecord("time 0"), AppliedName(partition));

@@ -79,6 +79,7 @@ void WriteEntry(const LogEntry& entry, ByteWriter& out);
 [[nodiscard]] StatusOr<ReplicaId> DecodeTombstone(GroupId group, std::string_view bytes);
 
 // A value that expires has format 2: version u64 | expiry time u64 | kind of value u8 | bytes.
+// So has a value with parts. Its kind is 1, followed by their id u64, and its time may be 0.
 // Errors name a key by its length and hash: stored keys do not belong in logs.
 [[nodiscard]] std::string EncodeStoredValue(const StoredValue& value);
 [[nodiscard]] StatusOr<StoredValue> DecodeStoredValue(PartitionId partition, std::string_view key,
@@ -86,7 +87,8 @@ void WriteEntry(const LogEntry& entry, ByteWriter& out);
 
 // An applied record with a nonzero `time` has format 2, in which the time is the first field.
 // Format 3 adds the counts of transactions. Format 4 has a flag before these, and after them the
-// nonce and the removals that are kept.
+// nonce and the removals that are kept. Format 5 begins with the totals of parts, and with the
+// format u8 of the rest.
 [[nodiscard]] std::string EncodeApplied(const AppliedRecord& record);
 [[nodiscard]] StatusOr<AppliedRecord> DecodeApplied(PartitionId partition, std::string_view bytes);
 

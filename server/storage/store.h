@@ -31,10 +31,27 @@ namespace kvd::storage {
 // beside the current copy, under the next generation number.
 using Generation = uint64_t;
 
+// A generation has a second table of values, for the parts of its keys (common/parts.h). Values are
+// put, deleted, looked up and visited there by naming the table in place of the generation. It is
+// dropped with its generation, and is not in the key index.
+inline constexpr Generation kPartTableBit = Generation{1} << 63U;
+constexpr Generation PartTableOf(Generation generation) {
+  return generation | kPartTableBit;
+}
+constexpr bool IsPartTable(Generation generation) {
+  return (generation & kPartTableBit) != 0;
+}
+
+// Names the parts of one key in that table; 0 means none.
+using PartsId = uint64_t;
+
 struct StoredValue {
   Version version = 0;
   std::string value;
   UnixMillis expires_at = 0;  // When the value expires; 0 means never.
+  PartsId parts = 0;
+
+  [[nodiscard]] bool has_parts() const { return parts != 0; }
 
   friend bool operator==(const StoredValue&, const StoredValue&) = default;
 };
@@ -50,14 +67,17 @@ struct StoredHead {
   Version version = 0;
   uint64_t bytes = 0;  // The size of the value.
   UnixMillis expires_at = 0;
+  PartsId parts = 0;
 
   friend bool operator==(const StoredHead&, const StoredHead&) = default;
 };
 
 [[nodiscard]] inline std::optional<StoredHead> HeadOf(const std::optional<StoredValue>& value) {
   if (!value) return std::nullopt;
-  return StoredHead{
-      .version = value->version, .bytes = value->value.size(), .expires_at = value->expires_at};
+  return StoredHead{.version = value->version,
+                    .bytes = value->value.size(),
+                    .expires_at = value->expires_at,
+                    .parts = value->parts};
 }
 
 // Whether a value has expired at the partition's time `time`. An `expires_at` of 0 means never.
@@ -79,6 +99,23 @@ struct RemovalsKept {
   uint64_t pages = 0;  // How many pages were ever begun.
 
   friend bool operator==(const RemovalsKept&, const RemovalsKept&) = default;
+};
+
+struct PartsSize {
+  uint64_t count = 0;
+  uint64_t bytes = 0;
+
+  void operator+=(const PartsSize& other) { *this = {count + other.count, bytes + other.bytes}; }
+  void operator-=(const PartsSize& other) { *this = {count - other.count, bytes - other.bytes}; }
+
+  friend bool operator==(const PartsSize&, const PartsSize&) = default;
+};
+
+struct PartTotals {
+  PartsSize live = {};   // Of keys and drafts.
+  PartsSize trash = {};  // Those that this replica has yet to delete.
+
+  friend bool operator==(const PartTotals&, const PartTotals&) = default;
 };
 
 // How far a partition's Raft log has been applied. Written atomically with the entries' effects.
@@ -108,6 +145,15 @@ struct AppliedRecord {
   // (partition/history.h).
   std::optional<uint64_t> reign_nonce = {};
   RemovalsKept removals = {};  // Only with `reign_nonce`.
+
+  std::optional<PartTotals> parts = {};  // nullopt until the partition has had parts.
+
+  // The keys with their values and parts.
+  [[nodiscard]] DataSize size() const {
+    DataSize total = size_estimate.total();
+    if (parts) total.bytes += parts->live.bytes;
+    return total;
+  }
 
   friend bool operator==(const AppliedRecord&, const AppliedRecord&) = default;
 };
@@ -233,6 +279,10 @@ class PartitionSnapshot {
   // The applied record at the time of the snapshot; a default record if the partition was never
   // applied. The methods below read this record's generation.
   [[nodiscard]] virtual const AppliedRecord& applied() const = 0;
+
+  // `table` is that generation, or its table of parts. Leaves the caches as they are.
+  [[nodiscard]] virtual StatusOr<std::optional<StoredValue>> Get(Generation table,
+                                                                 std::string_view key) const = 0;
 
   [[nodiscard]] virtual StatusOr<std::vector<StoredKey>> Scan(std::string_view from,
                                                               size_t max_keys) const = 0;

@@ -1,5 +1,6 @@
 #include "server/storage/value_table.h"
 
+#include <cstring>
 #include <new>
 #include <string>
 #include <utility>
@@ -14,21 +15,30 @@ constexpr uint64_t kRowBookkeeping = 32;
 constexpr int kMaxSparedRows = 16;
 
 uint32_t ValueBytes(const StoredValue* value) {
-  return value == nullptr ? 0 : static_cast<uint32_t>(value->value.size());
+  if (value == nullptr) return 0;
+  return static_cast<uint32_t>(value->value.size() + (value->has_parts() ? sizeof(PartsId) : 0));
 }
 
 }  // namespace
 
+PartsId TableRow::parts() const {
+  PartsId id = 0;
+  if (has_parts_) std::memcpy(&id, bytes() + key_bytes_ + value_size(), sizeof(id));
+  return id;
+}
+
 std::optional<StoredHead> TableRow::head() const {
   if (!is_present_) return std::nullopt;
-  return StoredHead{.version = version_, .bytes = value_bytes_, .expires_at = expires_at_};
+  return StoredHead{
+      .version = version_, .bytes = value_size(), .expires_at = expires_at_, .parts = parts()};
 }
 
 std::optional<StoredValue> TableRow::value() const {
   if (!is_present_) return std::nullopt;
   return StoredValue{.version = version_,
-                     .value = std::string(bytes() + key_bytes_, value_bytes_),
-                     .expires_at = expires_at_};
+                     .value = std::string(bytes() + key_bytes_, value_size()),
+                     .expires_at = expires_at_,
+                     .parts = parts()};
 }
 
 const TableRow* ValueTable::Find(std::string_view key) const {
@@ -94,7 +104,10 @@ void ValueTable::Fill(TableRow& row, const StoredValue* value) {
   if (value == nullptr) return;
   row.version_ = value->version;
   row.expires_at_ = value->expires_at;
-  value->value.copy(row.bytes() + row.key_bytes_, row.value_bytes_);
+  row.has_parts_ = value->has_parts();
+  char* const to = row.bytes() + row.key_bytes_;
+  const size_t size = value->value.copy(to, value->value.size());
+  if (row.has_parts_) std::memcpy(to + size, &value->parts, sizeof(PartsId));
 }
 
 TableRow& ValueTable::AddDirty(std::string_view key, const StoredValue* value) {

@@ -22,7 +22,8 @@
 
 namespace kvd::storage {
 
-// The header of a row. The bytes of the key and of the value follow the header in memory.
+// The header of a row. The bytes of the key and of the value follow the header in memory,
+// and then the id of the parts, if the key has any.
 class TableRow {
  public:
   [[nodiscard]] std::string_view key() const { return {bytes(), key_bytes_}; }
@@ -50,14 +51,19 @@ class TableRow {
 
   [[nodiscard]] const char* bytes() const { return reinterpret_cast<const char*>(this + 1); }
   [[nodiscard]] char* bytes() { return reinterpret_cast<char*>(this + 1); }
+  [[nodiscard]] size_t value_size() const {
+    return value_bytes_ - (has_parts_ ? sizeof(PartsId) : 0);
+  }
+  [[nodiscard]] PartsId parts() const;
 
   Version version_ = 0;
   UnixMillis expires_at_ = 0;
   uint32_t key_bytes_ = 0;
-  uint32_t value_bytes_ = 0;
-  uint32_t position_ = 0;  // The index of this row in ValueTable::rows_.
+  uint32_t value_bytes_ = 0;  // With the id of the parts.
+  uint32_t position_ = 0;     // The index of this row in ValueTable::rows_.
   bool is_present_ = false;
   bool is_stored_ = false;
+  bool has_parts_ = false;
   mutable std::atomic<bool> was_read_ = false;
 };
 

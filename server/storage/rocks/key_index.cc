@@ -132,9 +132,10 @@ Status KeyIndex::Write(std::span<const StoreBatch::Change* const> changes,
   uint64_t deleted = 0;
   for (const StoreBatch::Change* change : changes) {
     if (const auto* put = std::get_if<StoreBatch::Put>(change)) {
-      if (put->is_overwrite) continue;
+      if (put->is_overwrite || IsPartTable(put->generation)) continue;
       MustAdd(batch.Put(KeyIndexKey({put->key, put->partition, put->generation}), ""));
     } else if (const auto* gone = std::get_if<StoreBatch::Delete>(change)) {
+      if (IsPartTable(gone->generation)) continue;
       MustAdd(batch.Delete(KeyIndexKey({gone->key, gone->partition, gone->generation})));
       ++deleted;
     } else if (const auto* set = std::get_if<StoreBatch::SetApplied>(change)) {

@@ -24,6 +24,16 @@ constexpr absl::Duration kTryAgainAfter = absl::Seconds(20);
 
 constexpr PartitionId kLastPartition{std::numeric_limits<uint32_t>::max()};
 
+// Parts in the trash count too, because a compaction cannot drop them yet.
+uint64_t BytesOfValues(const AppliedRecord& applied) {
+  constexpr uint64_t kPartKeyBytes = 16;
+  const DataSize keys = applied.size_estimate.total();
+  auto [parts, trash] = applied.parts.value_or(PartTotals());
+  parts += trash;
+  return keys.bytes + keys.keys * kOverhead + parts.bytes +
+         parts.count * (kOverhead + kPartKeyBytes);
+}
+
 }  // namespace
 
 Reclaimer::Reclaimer(Database& db, uint64_t busy_bytes)
@@ -150,12 +160,12 @@ StatusOr<uint64_t> Reclaimer::GarbageIn(const Stretch& stretch, double bytes_on_
   if (received) return 0;
   uint64_t used = 0;
   if (applied) {
-    const DataSize keys = applied->size_estimate.total();
-    const auto bytes = static_cast<double>(keys.bytes + keys.keys * kOverhead);
+    const auto bytes = static_cast<double>(BytesOfValues(*applied));
     used = static_cast<uint64_t>(bytes * bytes_on_disk) +
            db_.BytesIn(BeginOfGeneration(stretch.partition, generation),
                        EndOfSessions(stretch.partition, generation)) +
-           db_.BytesIn(EndOfValues(stretch.partition, generation), next);
+           db_.BytesIn(EndOfValues(stretch.partition, generation),
+                       DataKey(stretch.partition, PartTableOf(generation), ""));
   }
   const uint64_t bytes = db_.BytesIn(stretch.from, stretch.to);
   return bytes - std::min(bytes, used);

@@ -204,6 +204,15 @@ class RocksSnapshot : public PartitionSnapshot {
       : db_(db), moment_(std::move(moment)), partition_(partition), applied_(std::move(applied)) {}
 
   [[nodiscard]] const AppliedRecord& applied() const override { return applied_; }
+  [[nodiscard]] StatusOr<std::optional<StoredValue>> Get(Generation table,
+                                                         std::string_view key) const override {
+    rocksdb::ReadOptions uncached = moment_->options();
+    uncached.fill_cache = false;
+    KVD_ASSIGN_OR_RETURN(const auto record, db_.Get(uncached, DataKey(partition_, table, key)));
+    if (!record) return std::nullopt;
+    KVD_ASSIGN_OR_RETURN(StoredValue value, DecodeStoredValue(partition_, key, *record));
+    return value;
+  }
   [[nodiscard]] StatusOr<std::vector<StoredKey>> Scan(std::string_view from,
                                                       size_t max_keys) const override {
     return ScanValues(db_, moment_.get(), {partition_, applied_.generation}, from, max_keys);
@@ -461,6 +470,10 @@ rocksdb::Options StoreOptions(const RocksStoreOptions& options) {
   rocks.level0_stop_writes_trigger = std::numeric_limits<int>::max();
   rocks.max_bytes_for_level_base = options.sizing.level_bytes;
   rocks.target_file_size_base = options.sizing.file_bytes;
+  // The deletions of a huge key fit one small file. It must be split, or a full disk would have no
+  // room to merge it with the files that it overlaps.
+  rocks.max_compaction_bytes =
+      (options.sizing.needed_bytes() - options.sizing.flush_bytes()) / 3 * 2;
   // Most lookups miss the memtable. A Bloom filter lets them skip the search.
   rocks.memtable_whole_key_filtering = true;
   rocks.memtable_prefix_bloom_size_ratio = kMemtableFilterShare;

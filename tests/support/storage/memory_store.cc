@@ -45,6 +45,10 @@ class MemoryStore::Snapshot : public PartitionSnapshot {
   }
 
   [[nodiscard]] const AppliedRecord& applied() const override { return applied_; }
+  [[nodiscard]] StatusOr<std::optional<StoredValue>> Get(Generation table,
+                                                         std::string_view key) const override {
+    return store_.Get(partition_, table, key);
+  }
   [[nodiscard]] StatusOr<std::vector<StoredKey>> Scan(std::string_view from,
                                                       size_t max_keys) const override {
     return store_.Scan(partition_, applied_.generation, from, max_keys);
@@ -57,12 +61,12 @@ class MemoryStore::Snapshot : public PartitionSnapshot {
     return *store_.OpenRange(partition_, range);
   }
 
-  [[nodiscard]] std::vector<std::string> KeysIn(const KeyRange& range) const {
+  [[nodiscard]] std::vector<std::string> KeysIn(Generation table, const KeyRange& range) const {
     const absl::ReaderMutexLock lock(&store_.mu_);
     std::vector<std::string> keys;
     for (const auto& [place, value] : store_.latest_.values) {
       const auto& [partition, generation, key] = place;
-      if (generation == applied_.generation && range.Contains(key)) keys.push_back(key);
+      if (generation == table && range.Contains(key)) keys.push_back(key);
     }
     return keys;
   }
@@ -99,12 +103,12 @@ class MemoryStore::Range final : public RangeReader {
     return snapshot_->applied();
   }
 
-  [[nodiscard]] Status Visit(Generation /*generation*/, Direction direction,
+  [[nodiscard]] Status Visit(Generation generation, Direction direction,
                              const Visitor& visit) const override {
-    KVD_RETURN_IF_ERROR(record_);
-    for (const std::string& key : InDirection(snapshot_->KeysIn(range_), direction)) {
-      KVD_ASSIGN_OR_RETURN(const auto found, snapshot_->Scan(key, 1));
-      if (!visit(RangeRecordOf(key, found.front().value))) break;
+    if (!IsPartTable(generation)) KVD_RETURN_IF_ERROR(record_);
+    for (const std::string& key : InDirection(snapshot_->KeysIn(generation, range_), direction)) {
+      KVD_ASSIGN_OR_RETURN(const auto found, snapshot_->Get(generation, key));
+      if (!visit(RangeRecordOf(key, *found))) break;
     }
     return OkStatus();
   }
@@ -135,6 +139,7 @@ class MemoryStore::KeyIndex final : public IndexReader {
     store_.latest_.applied = state.applied;
     for (const auto& [place, value] : state.values) {
       const auto& [partition, generation, key] = place;
+      if (IsPartTable(generation)) continue;
       entries_.emplace(key, partition, generation);
       entries_.emplace(key + '\0', partition, generation);
       if (Covers(partition)) store_.latest_.values.emplace(place, value);
@@ -213,7 +218,9 @@ void MemoryStore::Apply(State& state, const StoreBatch& batch) {
             Drop(state, {c.partition, 0, ""}, {c.partition, kBeyond, ""});
             state.applied.erase(c.partition);
           } else {
-            Drop(state, {c.partition, c.generation, ""}, {c.partition, c.generation + 1, ""});
+            for (const Generation table : {c.generation, PartTableOf(c.generation)}) {
+              Drop(state, {c.partition, table, ""}, {c.partition, table + 1, ""});
+            }
           }
         },
         change);
@@ -228,8 +235,10 @@ void MemoryStore::ForgetDamageLocked(const StoreBatch& batch) {
     } else if (const auto* gone = std::get_if<StoreBatch::Delete>(&change)) {
       damaged_.erase({gone->partition, gone->generation, gone->key});
     } else if (const auto* drop = std::get_if<StoreBatch::DropGeneration>(&change)) {
-      damaged_.erase(damaged_.lower_bound({drop->partition, drop->generation, ""}),
-                     damaged_.lower_bound({drop->partition, drop->generation + 1, ""}));
+      for (const Generation table : {drop->generation, PartTableOf(drop->generation)}) {
+        damaged_.erase(damaged_.lower_bound({drop->partition, table, ""}),
+                       damaged_.lower_bound({drop->partition, table + 1, ""}));
+      }
     } else if (const auto* set = std::get_if<StoreBatch::SetApplied>(&change)) {
       damaged_records_.erase(set->partition);
     } else if (const auto* all = std::get_if<StoreBatch::DropPartition>(&change)) {

@@ -131,7 +131,7 @@ TEST(RecordTest, AnEndAndATimeAreKeptInTheSecondFormat) {
   const std::string head = "\2v\1\0\0\0\0\0\0\0\7\0\0\0\0\0\0\0"s;
   EXPECT_EQ(EncodeStoredValue(value), Sealed(head + "\0v"s));
   EXPECT_EQ(DecodeStoredValue({}, "k", EncodeStoredValue(value)).value(), value);
-  EXPECT_EQ(DecodeStoredValue({}, "k", Sealed(head + "\1v")).status().code(),
+  EXPECT_EQ(DecodeStoredValue({}, "k", Sealed(head + "\2v")).status().code(),
             StatusCode::kFailedPrecondition)
       << "a later kind of value";
   AppliedRecord applied = kApplied;
@@ -159,15 +159,26 @@ TEST(RecordTest, OnlyAPartitionWithReignsNamesOne) {
   EXPECT_EQ(DecodeNote({}, EncodeNote("state")).value(), "state");
 }
 
+TEST(RecordTest, PartsHaveFormatsOfTheirOwn) {
+  using namespace std::string_literals;
+  const StoredValue root{.version = 3, .value = "r", .parts = 7};
+  EXPECT_EQ(EncodeStoredValue(root),
+            Sealed("\2v\3\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\1\7\0\0\0\0\0\0\0r"s));
+  EXPECT_EQ(DecodeStoredValue({}, "k", EncodeStoredValue(root)).value(), root);
+  const AppliedRecord record{.index = 9, .reign_nonce = 8, .parts = PartTotals{{1, 2}, {3, 4}}};
+  EXPECT_EQ(EncodeApplied(record).front(), 5);
+  EXPECT_EQ(DecodeApplied({}, EncodeApplied(record)).value(), record);
+}
+
 TEST(RecordTest, FutureFormatIsRefusedNamingBoth) {
   for (const Case& c : Cases()) {
     std::string body = c.bytes.substr(0, c.bytes.size() - 4);
-    body[0] = '\x05';
+    body[0] = '\x06';
     const Status status = c.decode(Sealed(body + "more fields"));
     EXPECT_EQ(status.code(), StatusCode::kFailedPrecondition) << c.name;
     EXPECT_THAT(Message(status),
-                ::testing::AllOf(HasSubstr(c.name), HasSubstr("written in format 5")));
-    EXPECT_THAT(Message(status), ::testing::ContainsRegex("up to format [1-4]"));
+                ::testing::AllOf(HasSubstr(c.name), HasSubstr("written in format 6")));
+    EXPECT_THAT(Message(status), ::testing::ContainsRegex("up to format [1-5]"));
   }
 }
 

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "server/storage/index_reader.h"
 #include "server/storage/range_reader.h"
 #include "server/storage/store.h"
 #include "tests/unit/server/storage/ids.h"
@@ -305,6 +306,23 @@ TYPED_TEST(StoreContractTest, ANoteIsReplacedAndGoesWithItsGeneration) {
   this->Drop(1).Write();
   EXPECT_EQ(stored(1), "");
   EXPECT_EQ(stored(2), "later");
+}
+
+TYPED_TEST(StoreContractTest, PartsAreNoKeysAndGoWithTheirGeneration) {
+  this->Put("a", 1, "root").Put("a", 0, "part", PartTableOf(1)).Put("b", 0, "", PartTableOf(1));
+  this->Put("a", 0, "later", PartTableOf(2)).SetApplied(1).Write();
+  EXPECT_THAT(this->Scan(""), ElementsAre("a"));
+  int entries = 0;
+  const auto count = [&](const IndexEntry& /*entry*/) { return ++entries > 0; };
+  const auto index = this->store().OpenIndex({&kPartition, 1}).value();
+  ASSERT_TRUE(index->Visit({"b"}, Direction::kForward, count).ok());
+  EXPECT_EQ(entries, 0);
+
+  const auto snapshot = this->store().OpenSnapshot(kPartition).value();
+  this->Drop(1).Write();
+  EXPECT_EQ(snapshot->Get(PartTableOf(1), "a").value(), (StoredValue{0, "part"}));
+  EXPECT_FALSE(this->store().Get(kPartition, PartTableOf(1), "a").value());
+  EXPECT_TRUE(this->store().Get(kPartition, PartTableOf(2), "a").value());
 }
 
 TYPED_TEST(StoreContractTest, ACrashTakesSessionsAndValuesTogether) {

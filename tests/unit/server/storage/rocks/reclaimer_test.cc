@@ -70,6 +70,37 @@ TEST_F(ReclaimTest, WhatIsDeletedLeavesTheDiskByItself) {
   EXPECT_EQ(store_->Scan(kPartition, 1, "", 1000).value().size(), 50U);
 }
 
+// All deletions are in one small file, which overlaps far more data than there is room to merge.
+TEST_F(ReclaimTest, ThePartsOfAKeyThatFilledTheDiskLeaveIt) {
+  const Sizing sizing{.write_buffer_bytes = 2 * kBytes,
+                      .merge_after = 2,
+                      .stop_after = 24,
+                      .level_bytes = 16 * kBytes,
+                      .file_bytes = 4 * kBytes};
+  store_ = OpenRocksStore(dir_ / "small", {.sizing = sizing, .on_fatal = {}}).value();
+  std::string part(kBytes, '\0');
+  for (char& byte : part) byte = static_cast<char>(random_.Next());
+  StoreBatch puts;
+  StoreBatch deletes;
+  for (uint64_t i = 1; i <= 360; ++i) {
+    const std::string key = std::to_string(1000 + i);
+    puts.Add(StoreBatch::Put{kPartition, PartTableOf(1), key, {0, part}});
+    if (i <= 280) deletes.Add(StoreBatch::Delete{kPartition, PartTableOf(1), key});
+    if (i % 5 != 0) continue;
+    puts.Add(StoreBatch::SetApplied{kPartition, {.parts = PartTotals{.trash = {i, i * kBytes}}}});
+    ASSERT_TRUE(store_->Write(std::exchange(puts, {})).ok() && store_->Flush().ok());
+  }
+  while (store_->unmerged_bytes() > 60 * kBytes || store_->passing_bytes() > 0) {
+    std::this_thread::yield();
+  }
+  EXPECT_GE(KeysOnDisk(), 360U);
+
+  store_->SetFreeSpace(sizing.needed_bytes());
+  deletes.Add(StoreBatch::SetApplied{kPartition, {.parts = PartTotals{.live = {80, 80 * kBytes}}}});
+  ASSERT_TRUE(store_->Write(std::move(deletes)).ok() && store_->Flush().ok());
+  AwaitKeysOnDisk(200);
+}
+
 TEST_F(ReclaimTest, ADroppedPartitionLeavesTheDiskByItself) {
   constexpr PartitionId kDropped{kPartition.value + 1};
   Put(kPartition, 50);
