@@ -3,6 +3,8 @@ kvd_module(server/partition
           reads/scan_page.cc reads/scan_read.cc reads/scan_snapshots.cc sessions.cc snapshot.cc snapshot_chunk.cc
           patch.cc state_machines.cc transfers.cc watch.cc reads/watch_read.cc
           event_batch.cc history.cc phase.cc phase_applier.cc removals.cc rescue.cc transactions.cc
+          parts/audit.cc parts/difference.cc parts/edit.cc parts/ledger.cc parts/part_rescue.cc
+          parts/part_space.cc parts/part_table.cc parts/parts_view.cc parts/trash.cc reads/parts_read.cc
   DEPS kvd::common kvd::raft kvd::storage
   PRIVATE fmt::fmt)
 

@@ -11,6 +11,8 @@
 #include "server/partition/command.h"
 #include "server/partition/key_space.h"
 #include "server/partition/mutate.h"
+#include "server/partition/parts/part_space.h"
+#include "server/partition/parts/trash.h"
 #include "server/partition/phase_applier.h"
 #include "server/partition/rules.h"
 
@@ -44,14 +46,15 @@ void Explain(Decision decision, Index index, const Mutation& mutation, Outcome& 
 class Run {
  public:
   Run(PartitionId partition, storage::AppliedRecord applied, Sessions& sessions, ExpiryIndex& index,
-      RemovalWriter& removals, Transactions& open, SharedHistory& history,
+      RemovalWriter& removals, Transactions& open, SharedHistory& history, PartLedger& ledger,
       const storage::Store& store, const AfterExpiredKey& after_key, EventBatch::Builder* events)
       : partition_(partition),
         applied_(std::move(applied)),
         sessions_(sessions),
         open_(open),
         history_(history),
-        keys_(partition, applied_, index, removals, store, after_key, events),
+        parts_(partition, applied_, ledger, store),
+        keys_(partition, applied_, index, removals, parts_, store, after_key, events),
         phases_(partition, applied_, open, keys_) {}
 
   StatusOr<Outcome> Step(const storage::LogEntry& entry) {
@@ -66,6 +69,7 @@ class Run {
       auto command = DecodeCommand(entry.payload);
       if (!command.ok()) return command.status();
       applied_.time = std::max(applied_.time, command->now);
+      if (!parts_.ledger().drafts.empty()) parts_.ExpireDrafts(open_);
       KVD_RETURN_IF_ERROR(command->phase ? ExecutePhase(*command, outcome)
                                          : Execute(*command, outcome));
       if (const auto* begun = command->phase_as<BeginReign>()) nonce = begun->nonce;
@@ -76,7 +80,10 @@ class Run {
     return outcome;
   }
 
-  storage::AppliedRecord FlushTo(storage::StoreBatch& batch) {
+  Status FlushTo(storage::StoreBatch& batch) {
+    if (applied_.parts) {
+      KVD_RETURN_IF_ERROR(parts_.MoveChangesTo(batch));
+    }
     keys_.MoveChangesTo(batch);
     has_changed_transactions_ = phases_.MoveChangesTo(batch);
     sessions_.AddChangesTo(batch, partition_, applied_.generation);
@@ -86,9 +93,10 @@ class Run {
                                              history_->Encode()});
     }
     batch.Add(storage::StoreBatch::SetApplied{partition_, applied_});
-    return applied_;
+    return OkStatus();
   }
 
+  [[nodiscard]] storage::AppliedRecord& applied() { return applied_; }
   [[nodiscard]] const RunCounts& counts() const { return keys_.counts(); }
   [[nodiscard]] bool has_changed_transactions() const { return has_changed_transactions_; }
   [[nodiscard]] const std::optional<Checkpoint>& checkpoint() const { return checkpoint_; }
@@ -175,6 +183,7 @@ class Run {
   Sessions& sessions_;
   const Transactions& open_;
   SharedHistory& history_;
+  PartSpace parts_;
   KeySpace keys_;
   PhaseApplier phases_;
   bool has_changed_transactions_ = false;
@@ -185,13 +194,14 @@ class Run {
 }  // namespace
 
 Applier::Applier(PartitionId partition, storage::AppliedRecord applied, Sessions sessions,
-                 Transactions open, SharedHistory history)
+                 Transactions open, SharedHistory history, PartLedger ledger)
     : partition_(partition),
       applied_(std::move(applied)),
       sessions_(std::move(sessions)),
       index_(partition, applied_),
       open_(std::move(open)),
-      history_(std::move(history)) {
+      history_(std::move(history)),
+      ledger_(std::move(ledger)) {
   KVD_CHECK_OP(==, applied_.floor, sessions_.floor());
 }
 
@@ -200,8 +210,8 @@ StatusOr<std::vector<Outcome>> Applier::Apply(std::span<const storage::LogEntry>
                                               storage::StoreBatch& batch,
                                               const AfterExpiredKey& after_key,
                                               EventBatch::Builder* events) {
-  Run run(partition_, applied_, sessions_, index_, removals_, open_, history_, store, after_key,
-          events);
+  Run run(partition_, applied_, sessions_, index_, removals_, open_, history_, ledger_, store,
+          after_key, events);
   std::vector<Outcome> outcomes;
   outcomes.reserve(entries.size());
   for (const storage::LogEntry& entry : entries) {
@@ -213,11 +223,46 @@ StatusOr<std::vector<Outcome>> Applier::Apply(std::span<const storage::LogEntry>
     outcomes.push_back(*std::move(outcome));
     if (run.counts().touched_bytes >= kEnoughTouchedBytes || run.checkpoint()) break;
   }
-  applied_ = run.FlushTo(batch);
+  if (const Status flushed = run.FlushTo(batch); !flushed.ok()) {
+    return Annotate(flushed, fmt::format("apply partition {}", partition_.value));
+  }
+  applied_ = std::move(run.applied());
   counts_ = run.counts();
   has_changed_transactions_ = run.has_changed_transactions();
   checkpoint_ = run.checkpoint();
   return outcomes;
+}
+
+Status Applier::EmptySomeTrash(storage::Store& store) {
+  KVD_ASSIGN_OR_RETURN(TrashStep step,
+                       NextTrashStep(store, partition_, applied_.generation, ledger_.trash));
+  ledger_.trash = step.left;
+  applied_.parts->trash -= step.freed;
+  if (step.left.empty()) applied_.parts->trash = {};  // A damaged key may have lacked parts.
+  step.deletions.Add(ledger_.Note(partition_, applied_.generation));
+  step.deletions.Add(storage::StoreBatch::SetApplied{partition_, applied_});
+  return store.Write(std::move(step.deletions));
+}
+
+StatusOr<Swept> Applier::Sweep(const SweepJob& job, storage::Store& store,
+                               const AfterExpiredKey& after_key) {
+  if (!ledger_.trash.empty()) KVD_RETURN_IF_ERROR(EmptySomeTrash(store));
+  storage::StoreBatch batch;
+  KVD_ASSIGN_OR_RETURN(Swept swept, index_.Sweep(job, store, batch, after_key, open_));
+  if (!batch.empty()) KVD_RETURN_IF_ERROR(store.Write(std::move(batch)));
+  for (const auto& [index, draft] : ledger_.drafts) {
+    const bool is_due = draft.expires_at <= job.now && open_.WriterOf(draft.key) == nullptr;
+    if (is_due && job.is_owner && swept.expired.empty()) swept.expired.push_back(draft.key);
+  }
+  swept.has_more = swept.has_more || !ledger_.trash.empty();
+  swept.next_due = next_due();
+  return swept;
+}
+
+UnixMillis Applier::next_due() const {
+  UnixMillis due = ledger_.trash.empty() ? index_.next_due() : 0;
+  for (const auto& [index, draft] : ledger_.drafts) due = std::min(due, draft.expires_at);
+  return due;
 }
 
 }  // namespace kvd::partition

@@ -3,7 +3,7 @@
 // and outcomes on every replica. Nothing else is consulted: no clock, no setting, and no memory
 // that is not part of the partition's state.
 //
-// Pure but for reading the store. Threading: confined to the thread that applies.
+// Pure but for the store. Threading: confined to the thread that applies.
 #pragma once
 
 #include <span>
@@ -18,6 +18,7 @@
 #include "server/partition/history.h"
 #include "server/partition/key_space.h"
 #include "server/partition/outcome.h"
+#include "server/partition/parts/ledger.h"
 #include "server/partition/removals.h"
 #include "server/partition/sessions.h"
 #include "server/partition/transactions.h"
@@ -36,9 +37,9 @@ class Applier {
   static constexpr uint64_t kEnoughTouchedBytes = uint64_t{4} << 20U;
 
   // `applied`: the partition's record in the store, or a default one if it was never applied.
-  // `sessions`, `open` and `history`: what is stored with that record.
+  // `sessions`, `open`, `history` and `ledger`: what is stored with that record.
   Applier(PartitionId partition, storage::AppliedRecord applied, Sessions sessions = Sessions(),
-          Transactions open = {}, SharedHistory history = nullptr);
+          Transactions open = {}, SharedHistory history = nullptr, PartLedger ledger = {});
 
   // Adds the effects of `entries` and the new applied record to `batch`, and returns one outcome
   // per entry. The caller writes `batch` before the next call and before it reveals an outcome. An
@@ -54,11 +55,19 @@ class Applier {
                                                      const AfterExpiredKey& after_key = {},
                                                      EventBatch::Builder* events = nullptr);
 
+  // Deletes some of the trash, and finds expired keys (ExpiryIndex::Sweep()). The key of an expired
+  // draft is among them, because any further entry ends that draft.
+  [[nodiscard]] StatusOr<Swept> Sweep(const SweepJob& job, storage::Store& store,
+                                      const AfterExpiredKey& after_key);
+
+  // No sweep is needed before this time.
+  [[nodiscard]] UnixMillis next_due() const;
+
   [[nodiscard]] const storage::AppliedRecord& applied() const { return applied_; }
   [[nodiscard]] const Sessions& sessions() const { return sessions_; }
-  [[nodiscard]] ExpiryIndex& expiry_index() { return index_; }
   [[nodiscard]] const ExpiryIndex& expiry_index() const { return index_; }
 
+  [[nodiscard]] const PartLedger& ledger() const { return ledger_; }
   [[nodiscard]] const Transactions& transactions() const { return open_; }
   [[nodiscard]] const SharedHistory& history() const { return history_; }
 
@@ -69,6 +78,8 @@ class Applier {
   [[nodiscard]] const std::optional<Checkpoint>& checkpoint() const { return checkpoint_; }
 
  private:
+  [[nodiscard]] Status EmptySomeTrash(storage::Store& store);
+
   const PartitionId partition_;
   storage::AppliedRecord applied_;
   Sessions sessions_;
@@ -76,6 +87,7 @@ class Applier {
   RemovalWriter removals_;
   Transactions open_;
   SharedHistory history_;
+  PartLedger ledger_;
   RunCounts counts_;
   bool has_changed_transactions_ = false;
   std::optional<Checkpoint> checkpoint_;

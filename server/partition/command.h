@@ -33,6 +33,10 @@ struct Command {
   // In a request, never in the log: the keys of `mutation` may be in several partitions.
   bool is_transaction = false;
 
+  // In a request, never in the log: the revision of the access policy that has allowed it. 0: its
+  // client needs no rights.
+  uint32_t access_revision = 0;
+
   // In a request, never in the log: the age of the reservation whose turn this batch takes.
   Age reservation = {};
 

@@ -23,6 +23,7 @@ struct EventView {
   std::string_view key = {};
   std::string_view value = {};
   UnixMillis expires_at = 0;
+  bool has_parts = false;
 };
 
 class EventBatch {

@@ -5,7 +5,10 @@
 namespace kvd::partition {
 
 StatusOr<KeySpace::Before> KeySpace::Find(const std::string& key, Need need) const {
-  if (need == Need::kNothing && !applied_.size_estimate.Counts(key)) return Before{};
+  if (need == Need::kNothing && !applied_.size_estimate.Counts(key) &&
+      !parts_.ledger().owners.MayHave(key)) {
+    return Before{};
+  }
   Before before{.is_known = true};
   if (const auto it = changed_.find(key); it != changed_.end()) {
     before.stored = storage::HeadOf(it->second);
@@ -22,7 +25,11 @@ StatusOr<KeySpace::Before> KeySpace::Find(const std::string& key, Need need) con
 }
 
 void KeySpace::Write(std::string&& key, const Before& before, storage::StoredValue&& value) {
-  if (storage::HasExpired(value.expires_at, applied_.time)) return Erase(key, before);
+  if (storage::HasExpired(value.expires_at, applied_.time)) {
+    if (value.has_parts() && value.parts != before.parts()) parts_.Discard(value.parts);
+    return Erase(key, before);
+  }
+  if (value.parts != before.parts()) parts_.Replace(key, before.parts(), value.parts);
   if (before.stored) applied_.size_estimate.Remove(key, before.stored->bytes);
   applied_.size_estimate.Add(key, value.value.size());
   UpdateExpiryIndex(key, before, value.expires_at);
@@ -30,13 +37,15 @@ void KeySpace::Write(std::string&& key, const Before& before, storage::StoredVal
     events_->Add({.version = value.version,
                   .key = key,
                   .value = value.value,
-                  .expires_at = value.expires_at});
+                  .expires_at = value.expires_at,
+                  .has_parts = value.has_parts()});
   }
   changed_.insert_or_assign(std::move(key), std::move(value));
 }
 
 void KeySpace::Erase(const std::string& key, const Before& before) {
   if (before.stored) applied_.size_estimate.Remove(key, before.stored->bytes);
+  if (before.parts() != 0) parts_.Replace(key, before.parts(), 0);
   UpdateExpiryIndex(key, before, 0);
   changed_[key] = std::nullopt;
   if (before.is_known && !before.stored) return;

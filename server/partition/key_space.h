@@ -1,5 +1,6 @@
 // A view of one partition's keys while a run of log entries is applied: the store, overlaid with
-// the run's changes so far. Keeps the key count and the expiry index consistent with the values.
+// the run's changes so far. Keeps the key count, the expiry index and the parts consistent with the
+// values.
 //
 // Pure except for reading the store. Threading: confined to the applier thread.
 #pragma once
@@ -14,6 +15,7 @@
 #include "common/types.h"
 #include "server/partition/event_batch.h"
 #include "server/partition/expiry_index.h"
+#include "server/partition/parts/part_space.h"
 #include "server/partition/removals.h"
 #include "server/storage/store.h"
 
@@ -39,26 +41,31 @@ class KeySpace {
 
     [[nodiscard]] Version version() const { return exists ? stored->version : 0; }
     [[nodiscard]] UnixMillis end() const { return exists ? stored->expires_at : 0; }
+    [[nodiscard]] PartsId parts() const { return stored ? stored->parts : 0; }
   };
 
   // All reference arguments must outlive this object. Changes are added to `events`, unless it is
   // null.
   KeySpace(PartitionId partition, storage::AppliedRecord& applied, ExpiryIndex& index,
-           RemovalWriter& removals, const storage::Store& store, const AfterExpiredKey& after_key,
-           EventBatch::Builder* events)
+           RemovalWriter& removals, PartSpace& parts, const storage::Store& store,
+           const AfterExpiredKey& after_key, EventBatch::Builder* events)
       : partition_(partition),
         applied_(applied),
         index_(index),
         removals_(removals),
+        parts_(parts),
         store_(store),
         after_key_(after_key),
         events_(events) {}
 
   [[nodiscard]] UnixMillis time() const { return applied_.time; }
+  [[nodiscard]] PartSpace& parts() { return parts_; }
+  [[nodiscard]] const PartSpace& parts() const { return parts_; }
 
   [[nodiscard]] StatusOr<Before> Find(const std::string& key, Need need) const;
 
-  // Stores `value`, or erases the key if `value` has already expired.
+  // Stores `value`, or erases the key if `value` has already expired. The parts of `before` become
+  // trash, unless they are stored again.
   void Write(std::string&& key, const Before& before, storage::StoredValue&& value);
   void Erase(const std::string& key, const Before& before);
 
@@ -79,6 +86,7 @@ class KeySpace {
   storage::AppliedRecord& applied_;
   ExpiryIndex& index_;
   RemovalWriter& removals_;
+  PartSpace& parts_;
   const storage::Store& store_;
   const AfterExpiredKey& after_key_;
   EventBatch::Builder* const events_;

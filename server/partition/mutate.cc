@@ -1,5 +1,6 @@
 #include "server/partition/mutate.h"
 
+#include <algorithm>
 #include <charconv>
 #include <limits>
 #include <optional>
@@ -8,6 +9,7 @@
 #include <utility>
 
 #include "common/check.h"
+#include "server/partition/parts/edit.h"
 #include "server/partition/patch.h"
 #include "server/partition/rules.h"
 
@@ -27,12 +29,13 @@ std::optional<int64_t> ParseNumber(std::string_view text) {
 
 KeySpace::Need NeedOf(const KeyWrite& write) {
   if (write.if_value || write.traits().computes || write.action == Action::kTouch ||
-      write.is_patch()) {
+      write.is_patch() || (write.if_version && write.has_edit())) {
     return KeySpace::Need::kValue;
   }
   const bool may_keep_expiry = write.lifetime.kind == Lifetime::Kind::kKeep ||
                                write.lifetime.kind == Lifetime::Kind::kTtlIfNew;
-  const bool is_blind = write.action == Action::kPut && !write.has_condition() && !may_keep_expiry;
+  const bool replaces = write.action == Action::kPut || write.has_edit();
+  const bool is_blind = replaces && !write.has_condition() && !may_keep_expiry;
   return is_blind ? KeySpace::Need::kNothing : KeySpace::Need::kHead;
 }
 
@@ -72,14 +75,9 @@ bool ExpiryIs(KeyWrite::IfExpiry condition, UnixMillis end, UnixMillis new_expir
   return false;
 }
 
-bool PatchFits(const KeyWrite& patch, const Before& before) {
-  const auto sizes = SizesOfPatch(patch.value);
-  return before.exists && sizes && sizes->before == before.stored->bytes;
-}
-
 bool ConditionsHold(const KeyWrite& write, const Before& before, UnixMillis time) {
   if (write.is_patch()) {
-    if (!PatchFits(write, before)) return false;
+    if (!before.exists || !PatchFits(write.value, before.stored->bytes)) return false;
     if (IsBroken(TransactionRule::kPatchIgnoresVersion)) return true;
   }
   if (write.if_version && *write.if_version != before.version()) return false;
@@ -99,12 +97,57 @@ Decision Sum(const Before& before, int64_t by) {
   return {.kind = Decision::Kind::kComputed, .value = static_cast<uint64_t>(sum)};
 }
 
-// REQUIRES: the conditions of the write hold.
+// Whether the value and the parts that `edit` changes are there.
+bool EditFits(const Edit& edit, const KeyWrite& write, const Before& before) {
+  const bool keeps_parts = edit.base == Edit::Base::kKey;
+  if (!edit.is_patch && !keeps_parts) return true;
+  if (!write.if_version || !before.exists) return false;
+  if (edit.is_patch && !PatchFits(edit.value, before.stored->bytes)) return false;
+  return !keeps_parts || before.parts() != 0;
+}
+
+bool LacksDraft(const Edit& edit, const KeyWrite& write, const KeySpace& keys) {
+  return edit.base == Edit::Base::kDraft &&
+         keys.parts().ledger().FindDraft(edit.draft, write.key) == nullptr;
+}
+
+StatusOr<std::optional<Decision>> WhyNotEdit(const KeyWrite& write, uint32_t item,
+                                             const KeySpace& keys) {
+  KVD_ASSIGN_OR_RETURN(
+      const Before before,
+      keys.Find(write.key, write.if_value ? KeySpace::Need::kValue : KeySpace::Need::kHead));
+  Decision mismatch{.kind = Decision::Kind::kMismatch, .item = item, .value = before.version()};
+  const auto edit = DecodeEdit(write.value);
+  if (!edit || write.action != Action::kEdit || !EditFits(*edit, write, before)) return mismatch;
+  if (!ConditionsHold(write, before, keys.time()) && !IsBroken(PartsRule::kEditIgnoresVersion)) {
+    return mismatch;
+  }
+  KVD_ASSIGN_OR_RETURN(const bool fits, keys.parts().PatchesFit(before.parts(), edit->parts));
+  if (!fits) return Decision{.kind = Decision::Kind::kPartsDoNotFit, .bytes = write.key};
+  if (!LacksDraft(*edit, write, keys)) return std::nullopt;
+  return Decision{.kind = Decision::Kind::kDraftIsGone, .bytes = write.key};
+}
+
+// The edit fits, unless a rescue has lost the key or the draft of its intent. It then does nothing.
+Status PerformEdit(const KeyWrite& write, const Before& before, Index index, KeySpace& keys) {
+  const auto edit = DecodeEdit(write.value);
+  if (!edit || LacksDraft(*edit, write, keys)) return OkStatus();
+  auto value = edit->ValueAfter(before.value);
+  if (!value || (edit->base == Edit::Base::kKey && before.parts() == 0)) return OkStatus();
+  KVD_ASSIGN_OR_RETURN(const PartsId parts, keys.parts().Apply(*edit, before.parts()));
+  const uint64_t logged = write.value.size();
+  keys.CountTouched(std::max(edit->stored_bytes(), logged) - logged);
+  keys.Write(std::string(write.key), before,
+             {index, *std::move(value), ExpiryAfter(write, before, keys.time()), parts});
+  return OkStatus();
+}
+
+// REQUIRES: the conditions of the write hold, and it has no edit.
 Decision Perform(KeyWrite& write, Before& before, Index index, KeySpace& keys) {
-  const auto store = [&](std::string&& value) {
+  const auto store = [&](std::string&& value, PartsId parts = 0) {
     const UnixMillis end = ExpiryAfter(write, before, keys.time());
     keys.Write(std::move(write.key), before,
-               {.version = index, .value = std::move(value), .expires_at = end});
+               {.version = index, .value = std::move(value), .expires_at = end, .parts = parts});
   };
   switch (write.action) {
     case Action::kPut:
@@ -123,16 +166,18 @@ Decision Perform(KeyWrite& write, Before& before, Index index, KeySpace& keys) {
     case Action::kTouch:
       if (!before.exists) return {.kind = Decision::Kind::kAbsent};
       keys.CountTouched(before.value.size());
-      store(std::move(before.value));
+      store(std::move(before.value), IsBroken(PartsRule::kTouchDropsParts) ? 0 : before.parts());
       break;
     case Action::kPatch:
       // It fits, unless a rescue has lost the key of its intent. That key stays lost.
       if (auto patched = ApplyPatch(write.value, before.value)) {
         keys.CountTouched(patched->size());
-        store(*std::move(patched));
+        store(*std::move(patched), before.parts());
       }
       break;
     case Action::kCheck:
+    case Action::kEdit:
+    case Action::kDraft:
       break;
     case Action::kExpire:
       keys.Expire(write.key, before);
@@ -141,13 +186,19 @@ Decision Perform(KeyWrite& write, Before& before, Index index, KeySpace& keys) {
   return {.kind = Decision::Kind::kWritten};
 }
 
+Status PerformItem(KeyWrite& write, Before& before, Index index, KeySpace& keys) {
+  if (write.has_edit()) return PerformEdit(write, before, index, keys);
+  (void)Perform(write, before, index, keys);
+  return OkStatus();
+}
+
 StatusOr<Decision> WriteBatch(Mutation& batch, Index index, KeySpace& keys) {
   KVD_ASSIGN_OR_RETURN(const auto why_not, WhyNotWrite(batch, keys));
   if (why_not) return *why_not;
   for (KeyWrite& write : batch.writes) {
     if (write.action == Action::kCheck) continue;
     KVD_ASSIGN_OR_RETURN(Before before, keys.Find(write.key, NeedOf(write)));
-    (void)Perform(write, before, index, keys);
+    KVD_RETURN_IF_ERROR(PerformItem(write, before, index, keys));
   }
   return Decision{.kind = Decision::Kind::kWritten};
 }
@@ -171,6 +222,11 @@ StatusOr<std::optional<Decision>> WhyNotWrite(const Mutation& batch, const KeySp
   uint64_t touched_bytes = 0;
   for (uint32_t item = 0; item < batch.writes.size(); ++item) {
     const KeyWrite& write = batch.writes[item];
+    if (write.has_edit()) {
+      auto why_not = WhyNotEdit(write, item, keys);
+      if (!why_not.ok() || *why_not) return why_not;
+      continue;
+    }
     const bool is_touch = write.action == Action::kTouch;
     if (!write.has_condition() && !is_touch && !write.traits().computes) continue;
     const auto need = write.is_patch() && !write.if_value ? KeySpace::Need::kHead : NeedOf(write);
@@ -196,7 +252,7 @@ Status WritePrepared(std::span<const KeyWrite> items, Index index, KeySpace& key
     before.exists = before.stored.has_value();
     keys.CountTouched(item.value.size());  // The entry is tiny, as that of a touch is.
     KeyWrite write = item;
-    (void)Perform(write, before, index, keys);
+    KVD_RETURN_IF_ERROR(PerformItem(write, before, index, keys));
   }
   return OkStatus();
 }
@@ -209,6 +265,13 @@ std::optional<storage::StoredValue> ValueAfter(const KeyWrite& item,
   Before before{.stored = storage::HeadOf(stored), .exists = stored.has_value()};
   storage::StoredValue after{index, item.value, ExpiryAfter(item, before, time)};
   if (is_touch) after.value = std::move(stored->value);
+  if (is_touch || item.is_patch()) after.parts = before.parts();
+  if (item.has_edit()) {
+    const auto edit = DecodeEdit(item.value);
+    auto edited = edit ? edit->ValueAfter(stored ? stored->value : "") : std::nullopt;
+    if (!edited) return stored;
+    after.value = *std::move(edited);
+  }
   if (item.is_patch()) {
     auto patched = stored ? ApplyPatch(item.value, stored->value) : std::nullopt;
     if (!patched) return stored;
@@ -225,7 +288,10 @@ std::optional<storage::StoredValue> ValueAfter(const KeyWrite& item,
 
 StatusOr<Decision> Mutate(Mutation& mutation, Index index, KeySpace& keys) {
   if (mutation.is_batch) return WriteBatch(mutation, index, keys);
-  return WriteOne(mutation.writes.front(), index, keys);
+  KeyWrite& write = mutation.writes.front();
+  if (!write.has_edit()) return WriteOne(write, index, keys);
+  const auto draft = write.action == Action::kDraft ? DecodeEdit(write.value) : std::nullopt;
+  return draft ? keys.parts().WriteDraft(write.key, *draft) : WriteBatch(mutation, index, keys);
 }
 
 }  // namespace kvd::partition

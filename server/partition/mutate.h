@@ -29,7 +29,8 @@ namespace kvd::partition {
 // as present even if its expiry time has passed under the lock.
 [[nodiscard]] Status WritePrepared(std::span<const KeyWrite> items, Index index, KeySpace& keys);
 
-// What WritePrepared() would store for one item that writes, at the partition's time `time`.
+// What WritePrepared() would store for one item that writes, at the partition's time `time`. The
+// result of an edit lacks its parts, see parts/parts_view.h.
 [[nodiscard]] std::optional<storage::StoredValue> ValueAfter(
     const KeyWrite& item, std::optional<storage::StoredValue> stored, Index index, UnixMillis time);
 

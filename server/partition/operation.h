@@ -44,7 +44,7 @@ struct Lifetime {
 struct ActionTraits {
   std::string_view name;
   bool has_value = false;  // The write carries KeyWrite::value.
-  bool may_grow = false;   // The write is refused on a full disk. A patch is if it grows.
+  bool may_grow = false;   // Refused on a full disk. A patch or an edit is if it grows.
   // Whether the action computes a number from the stored value and, outside of a batch, returns it.
   // Such an action needs read permission, and keeps the key's expiry time.
   bool computes = false;
@@ -60,6 +60,8 @@ inline constexpr std::array kActions = {
     ActionTraits{.name = "check"},
     ActionTraits{.name = "expire"},
     ActionTraits{.name = "patch", .has_value = true, .feature = Feature::kPatches},
+    ActionTraits{.name = "edit", .has_value = true, .feature = Feature::kParts},
+    ActionTraits{.name = "draft", .has_value = true, .may_grow = true, .feature = Feature::kParts},
 };
 
 // A write of one key, with its expiry and conditions, as kvd.v1.KeyWrite describes them.
@@ -72,6 +74,8 @@ struct KeyWrite {
     kCheck = 4,
     kExpire = 5,  // Deletes the key if it has expired. Owners propose this, clients cannot.
     kPatch = 6,   // A put whose `value` is a patch (patch.h) of the version `if_version`.
+    kEdit = 7,    // A put or patch that also changes the key's parts (parts/edit.h).
+    kDraft = 8,   // Changes parts that the key is to get later. Never in a batch; no conditions.
   };
   enum class IfExpiry : uint8_t { kAny = 0, kNone = 1, kSet = 2, kBefore = 3, kAfter = 4 };
 
@@ -93,6 +97,9 @@ struct KeyWrite {
   [[nodiscard]] const ActionTraits& traits() const { return kActions[static_cast<size_t>(action)]; }
   [[nodiscard]] bool writes() const { return action != Action::kCheck; }
   [[nodiscard]] bool is_patch() const { return action == Action::kPatch; }
+  [[nodiscard]] bool has_edit() const {
+    return action == Action::kEdit || action == Action::kDraft;
+  }
   [[nodiscard]] bool has_condition() const {
     return if_version || if_value || if_exists.has_value() || if_expiry != IfExpiry::kAny;
   }

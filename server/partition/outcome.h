@@ -97,7 +97,10 @@ struct Decision {
     kNotANumber = 5,
     kOverflow = 6,
     kTouchesTooMuch = 7,
-    kLast = kTouchesTooMuch,
+    kDraftIsGone = 8,
+    kTooManyDrafts = 9,
+    kPartsDoNotFit = 10,
+    kLast = kPartsDoNotFit,
   };
 
   Kind kind = Kind::kWritten;
@@ -115,6 +118,15 @@ struct Decision {
         return Impossible{"by", "the sum does not fit a 64-bit number", bytes};
       case Kind::kTouchesTooMuch:
         return Impossible{"items", "the touched values of one partition may have 4 MiB at most"};
+      case Kind::kDraftIsGone:
+        return Impossible{"draft", "the draft has ended, or is for another key; begin a new one",
+                          bytes};
+      case Kind::kTooManyDrafts:
+        return Impossible{"drafts", "the partition has 256 drafts; unused ones end in ten minutes",
+                          bytes};
+      case Kind::kPartsDoNotFit:
+        return Impossible{
+            "parts", "a part of the key is missing or wrong; delete or restore the key", bytes};
       default:
         return std::nullopt;
     }
@@ -123,7 +135,8 @@ struct Decision {
   // The inverse of impossible(). nullopt if no decision blames that field.
   [[nodiscard]] static std::optional<Decision> Blaming(std::string_view field,
                                                        const std::string& key) {
-    for (const Kind kind : {Kind::kNotANumber, Kind::kOverflow, Kind::kTouchesTooMuch}) {
+    for (const Kind kind : {Kind::kNotANumber, Kind::kOverflow, Kind::kTouchesTooMuch,
+                            Kind::kDraftIsGone, Kind::kPartsDoNotFit}) {
       Decision decision{.kind = kind, .bytes = key};
       if (decision.impossible()->field == field) return decision;
     }

@@ -32,6 +32,11 @@ struct PatchSizes {
 // nullopt if the patch is malformed.
 [[nodiscard]] std::optional<PatchSizes> SizesOfPatch(std::string_view patch);
 
+[[nodiscard]] inline bool PatchFits(std::string_view patch, uint64_t value_bytes) {
+  const auto sizes = SizesOfPatch(patch);
+  return sizes && sizes->before == value_bytes;
+}
+
 // nullopt if the patch is malformed, or is for a value of another size.
 [[nodiscard]] std::optional<std::string> ApplyPatch(std::string_view patch,
                                                     std::string_view before);

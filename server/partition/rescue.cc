@@ -1,12 +1,12 @@
 #include "server/partition/rescue.h"
 
 #include <algorithm>
-#include <functional>
 #include <utility>
 #include <variant>
 #include <vector>
 
 #include "server/partition/mutate.h"
+#include "server/partition/parts/edit.h"
 
 namespace kvd::partition {
 namespace {
@@ -50,10 +50,15 @@ Status Rescue::Offer(storage::Generation generation, std::string_view key) {
   if (!old_ && newest_ == 0) record_.generation = generation;
   if (generation != record_.generation) return OkStatus();
   KVD_ASSIGN_OR_RETURN(const auto copied, to_.Get(partition_, generation, key));
-  if (copied) return OkStatus();
+  if (copied || loss_.keys.contains(std::string(key))) return OkStatus();
   auto read = from_.Get(partition_, generation, key);
+  if (read.ok() && *read && (*read)->has_parts()) {
+    const Status parts = parts_.CopyKey(generation, key, (*read)->parts);
+    if (!parts.ok()) read = parts;
+  }
   if (read.status().code() == StatusCode::kDataLoss) {
-    if (loss_.keys.emplace(key).second) named_.Add(key);
+    loss_.keys.emplace(key);
+    named_.Add(key);
     return OkStatus();
   }
   KVD_ASSIGN_OR_RETURN(auto value, std::move(read));
@@ -90,7 +95,9 @@ StatusOr<Loss> Rescue::Finish(const raft::Restored& log) && {
   if (record_.index == 0) GuessRecord(log);
   KVD_ASSIGN_OR_RETURN(Sessions sessions, CopySessions());
   KVD_ASSIGN_OR_RETURN(Transactions open, CopyTransactions());
-  Applier applier(partition_, record_, std::move(sessions), std::move(open), nullptr);
+  KVD_ASSIGN_OR_RETURN(PartLedger ledger, CopyDrafts(open));
+  Applier applier(partition_, record_, std::move(sessions), std::move(open), nullptr,
+                  std::move(ledger));
   for (const storage::LogEntry& entry : log.tail) {
     if (entry.index > record_.index) KVD_RETURN_IF_ERROR(Apply(entry, applier));
   }
@@ -138,6 +145,26 @@ StatusOr<Transactions> Rescue::CopyTransactions() {
   return open;
 }
 
+// Without a record, it is unknown which entries the drafts reflect.
+StatusOr<PartLedger> Rescue::CopyDrafts(const Transactions& open) {
+  if (old_) {
+    KVD_ASSIGN_OR_RETURN(has_all_drafts_, parts_.CopyDrafts(*old_));
+  }
+  KVD_ASSIGN_OR_RETURN(PartLedger ledger, parts_.Finish(record_));
+  for (const auto& [vote, intent] : open.list().intents) {
+    for (const KeyWrite& item : intent->items) {
+      if (NeedsLostDraft(ledger, item)) loss_.has_lost_transactions = true;
+    }
+  }
+  return ledger;
+}
+
+bool Rescue::NeedsLostDraft(const PartLedger& ledger, const KeyWrite& write) const {
+  if (has_all_drafts_ || write.action != KeyWrite::Action::kEdit) return false;
+  const Index draft = DecodeEdit(write.value).value_or(Edit()).draft;
+  return draft != 0 && draft <= record_.index && !ledger.drafts.contains(draft);
+}
+
 // Without a record, a later removal of the key may have been applied already.
 bool Rescue::DependsOnLoss(Index index, const KeyWrite& write) const {
   const auto removal = last_removals_.find(write.key);
@@ -149,10 +176,11 @@ bool Rescue::DependsOnLoss(Index index, const KeyWrite& write) const {
 
 Status Rescue::Apply(storage::LogEntry entry, Applier& applier) {
   KVD_ASSIGN_OR_RETURN(Command command, CommandIn(entry));
-  const bool is_lost =
-      command.phase_as<partition::Finish>() == nullptr &&
-      std::ranges::any_of(command.mutation.writes,
-                          std::bind_front(&Rescue::DependsOnLoss, this, entry.index));
+  const auto is_unknown = [&](const KeyWrite& write) {
+    return DependsOnLoss(entry.index, write) || NeedsLostDraft(applier.ledger(), write);
+  };
+  const bool is_lost = command.phase_as<partition::Finish>() == nullptr &&
+                       std::ranges::any_of(command.mutation.writes, is_unknown);
   if (is_lost) {
     loss_.has_lost_transactions = loss_.has_lost_transactions || command.phase;
     command.phase.reset();

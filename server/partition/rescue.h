@@ -17,6 +17,7 @@
 #include "common/status.h"
 #include "server/partition/applier.h"
 #include "server/partition/command.h"
+#include "server/partition/parts/part_rescue.h"
 #include "server/raft/replica.h"
 #include "server/storage/store.h"
 
@@ -35,8 +36,8 @@ class Rescue {
   Rescue(PartitionId partition, const std::optional<storage::AppliedRecord>& record,
          const storage::Store& from, storage::Store& to);
 
-  // Copies a key, or notes it as lost. A name may be offered twice. Without a record, the first
-  // copied key says which generation counts.
+  // Copies a key with all its parts, or notes it as lost. A name may be offered twice. Without a
+  // record, the first copied key says which generation counts.
   [[nodiscard]] Status Offer(storage::Generation generation, std::string_view key);
 
   // Applies all entries of `log` as if they were committed. An entry that depends on a lost key
@@ -48,8 +49,10 @@ class Rescue {
   void GuessRecord(const raft::Restored& log);
   [[nodiscard]] StatusOr<Sessions> CopySessions();
   [[nodiscard]] StatusOr<Transactions> CopyTransactions();
+  [[nodiscard]] StatusOr<PartLedger> CopyDrafts(const Transactions& open);
   [[nodiscard]] Status Apply(storage::LogEntry entry, Applier& applier);
   [[nodiscard]] bool DependsOnLoss(Index index, const KeyWrite& write) const;
+  [[nodiscard]] bool NeedsLostDraft(const PartLedger& ledger, const KeyWrite& write) const;
 
   const PartitionId partition_;
   const storage::Store& from_;
@@ -60,6 +63,8 @@ class Rescue {
   std::map<std::string, Index> last_removals_;  // By the log. Only without a record.
   Version newest_ = 0;
   bool has_lost_sessions_ = false;
+  bool has_all_drafts_ = false;
+  PartRescue parts_{partition_, from_, to_};
   Loss loss_;
 };
 

@@ -14,4 +14,8 @@ bool IsBroken(DamageRule /*rule*/) {
   return false;
 }
 
+bool IsBroken(PartsRule /*rule*/) {
+  return false;
+}
+
 }  // namespace kvd::partition

@@ -44,8 +44,19 @@ enum class DamageRule : uint8_t {
   kFitnessOfNodesOnly,  // No replica on a damaged node takes over from a damaged replica.
 };
 
+enum class PartsRule : uint8_t {
+  kPutLeavesParts,           // The parts of a key that is put or deleted do not become trash.
+  kEditIgnoresVersion,       // An edit changes the parts of any version.
+  kTouchDropsParts,          // A touch is like a put.
+  kSnapshotWithoutDrafts,    // A replica that starts from a Raft snapshot knows no draft.
+  kLockedDraftExpires,       // A draft ends although an intent names it.
+  kCutOmitsParts,            // A cut has the value of a committed intent, but the parts before it.
+  kDifferenceOmitsRemovals,  // A difference has only the parts that are present.
+};
+
 [[nodiscard]] bool IsBroken(TransactionRule rule);
 [[nodiscard]] bool IsBroken(ReadRule rule);
 [[nodiscard]] bool IsBroken(DamageRule rule);
+[[nodiscard]] bool IsBroken(PartsRule rule);
 
 }  // namespace kvd::partition

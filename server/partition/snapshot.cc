@@ -16,6 +16,7 @@ namespace kvd::partition {
 namespace {
 
 constexpr size_t kReadAtOnce = 64;  // Records per read. Kept low, as a value may have a few MiB.
+constexpr uint64_t kPartBytesAtOnce = uint64_t{256} << 10U;
 
 uint64_t SizeOf(const storage::StoredSession& session) {
   return 12 + session.state.size();
@@ -52,6 +53,21 @@ StatusOr<std::string> HistoryIn(const storage::PartitionSnapshot& stored) {
   return state;
 }
 
+// Returns ChunkContents::End::ledger. DATA_LOSS unless `audit` has seen all keys and parts.
+StatusOr<std::string> AuditedLedgerIn(PartitionId partition,
+                                      const storage::PartitionSnapshot& stored,
+                                      const PartAudit& audit) {
+  if (!stored.applied().parts) return std::string();
+  KVD_ASSIGN_OR_RETURN(const PartLedger ledger,
+                       PartLedger::Load(*stored.OpenRange({}), stored.applied()));
+  auto found = audit.Finish(ledger);
+  if (found.ok() && *found != stored.applied().parts->live) {
+    found = MakeStatus(StatusCode::kDataLoss, "a key is lost with all its parts");
+  }
+  if (!found.ok()) return Annotate(found.status(), fmt::format("partition {}", partition.value));
+  return ledger.Replicated().Encode();
+}
+
 template <typename See>
 Status VisitAllButValues(const storage::PartitionSnapshot& stored, See see) {
   KVD_ASSIGN_OR_RETURN(const auto transactions, TransactionsIn(stored));
@@ -78,6 +94,7 @@ class Digest {
     Add(ByteWriter()
             .Integers(hash_, record.head->version, record.head->expires_at, Hash64(record.value))
             .String(record.key));
+    if (record.head->parts != 0) Add(ByteWriter().Integers(hash_, record.head->parts));
   }
   // Omits the generation, `snapshot_index`, the removals and the size estimate, which differ
   // between replicas.
@@ -89,8 +106,8 @@ class Digest {
       Add(ByteWriter().Integers(hash_, open->intents, open->records));
     }
   }
-  void AddHistory(std::string_view history) {
-    if (!history.empty()) Add(ByteWriter().U64(hash_).Raw(history));
+  void AddNote(std::string_view note) {
+    if (!note.empty()) Add(ByteWriter().U64(hash_).Raw(note));
   }
 
   [[nodiscard]] uint64_t hash() const { return hash_; }
@@ -141,6 +158,13 @@ StatusOr<bool> SnapshotReader::HasValue() {
   return !values_.empty();
 }
 
+StatusOr<bool> SnapshotReader::HasPart() {
+  if (!parts_.empty()) return true;
+  KVD_ASSIGN_OR_RETURN(auto parts, part_reader_.Next(*stored_, kPartBytesAtOnce));
+  std::ranges::move(parts, std::back_inserter(parts_));
+  return !parts_.empty();
+}
+
 StatusOr<std::string> SnapshotReader::Next(uint64_t max_bytes) {
   KVD_CHECK(!done_, "the last chunk has been read");
   ChunkContents chunk{.partition = partition_,
@@ -175,19 +199,34 @@ StatusOr<std::string> SnapshotReader::Next(uint64_t max_bytes) {
     values_.pop_front();
     sent_keys_.Add(chunk.values.back().key);
     sent_bytes_ += BytesOf(chunk.values.back());
+    audit_.AddOwner(chunk.values.back().value.parts);
   }
-  KVD_RETURN_IF_ERROR(CheckComplete(partition_, point(), sent_keys_));
-  chunk.end = ChunkContents::End{.keys = sent_keys_.all,
-                                 .value_bytes = sent_bytes_,
-                                 .sessions = sent_sessions_,
-                                 .floor = point().floor,
-                                 .configuration = point().configuration,
-                                 .time = point().time,
-                                 .transactions = point().transactions};
-  KVD_ASSIGN_OR_RETURN(chunk.end->history, HistoryIn(*stored_));
-  if (!transactions_->empty()) chunk.end->transactions.emplace();  // Only if the rule is broken.
+  while (true) {
+    KVD_ASSIGN_OR_RETURN(const bool more, HasPart());
+    if (!more) break;
+    if (!fits(parts_.front())) return EncodeChunk(chunk);
+    audit_.AddRecord(parts_.front().key, parts_.front().value.value);
+    chunk.parts.push_back(std::move(parts_.front()));
+    parts_.pop_front();
+  }
+  KVD_ASSIGN_OR_RETURN(chunk.end, End());
   done_ = true;
   return EncodeChunk(chunk);
+}
+
+StatusOr<ChunkContents::End> SnapshotReader::End() const {
+  KVD_RETURN_IF_ERROR(CheckComplete(partition_, point(), sent_keys_));
+  ChunkContents::End end{.keys = sent_keys_.all,
+                         .value_bytes = sent_bytes_,
+                         .sessions = sent_sessions_,
+                         .floor = point().floor,
+                         .configuration = point().configuration,
+                         .time = point().time,
+                         .transactions = point().transactions};
+  KVD_ASSIGN_OR_RETURN(end.history, HistoryIn(*stored_));
+  KVD_ASSIGN_OR_RETURN(end.ledger, AuditedLedgerIn(partition_, *stored_, audit_));
+  if (!transactions_->empty()) end.transactions.emplace();  // Only if the rule is broken.
+  return end;
 }
 
 SnapshotWriter::SnapshotWriter(storage::Store& store, PartitionId partition,
@@ -246,6 +285,8 @@ void SnapshotWriter::Count(const ChunkContents& chunk) {
   for (const storage::StoredKey& value : chunk.values) {
     sums_.value_bytes += BytesOf(value);
     size_estimate_.Add(value.key, value.value.value.size());
+    audit_.AddOwner(value.value.parts);
+    if (value.value.has_parts()) owners_.Add(value.key);
   }
   if (!chunk.sessions.empty()) last_client_ = chunk.sessions.back().client;
   if (!chunk.values.empty()) last_key_ = chunk.values.back().key;
@@ -265,6 +306,21 @@ Status SnapshotWriter::CheckSums(const ChunkContents& chunk) const {
                                    sums_.keys, sums_.value_bytes, sums_.sessions));
 }
 
+Status SnapshotWriter::AddParts(ChunkContents& chunk, storage::StoreBatch& batch) {
+  for (auto& [key, part] : chunk.parts) {
+    audit_.AddRecord(key, part.value);
+    batch.Add(storage::StoreBatch::Put{partition_, storage::PartTableOf(generation_),
+                                       std::move(key), std::move(part)});
+  }
+  if (!chunk.end) return OkStatus();
+  if (chunk.end->ledger.empty() && owners_.keys == 0) return audit_.Finish().status();
+  KVD_ASSIGN_OR_RETURN(PartLedger sent, PartLedger::Decode(chunk.end->ledger));
+  KVD_ASSIGN_OR_RETURN(parts_.emplace().live, audit_.Finish(sent));
+  if (IsBroken(PartsRule::kSnapshotWithoutDrafts)) sent.drafts.clear();
+  batch.Add(PartLedger{sent.last_id, sent.drafts, owners_}.Note(partition_, generation_));
+  return OkStatus();
+}
+
 Status SnapshotWriter::Add(std::string_view bytes) {
   KVD_ASSIGN_OR_RETURN(ChunkContents chunk, DecodeChunk(bytes));
   KVD_RETURN_IF_ERROR(Check(chunk));
@@ -282,6 +338,9 @@ Status SnapshotWriter::Add(std::string_view bytes) {
   if (chunk.end) KVD_RETURN_IF_ERROR(CheckSums(chunk));
 
   storage::StoreBatch batch;
+  if (const Status sound = AddParts(chunk, batch); !sound.ok()) {
+    return Refuse(chunk, Message(sound));
+  }
   if (chunk.end && !chunk.end->history.empty()) {
     const auto history = History::Decode(chunk.end->history);
     if (!history.ok()) return Refuse(chunk, Message(history.status()));
@@ -318,7 +377,8 @@ storage::AppliedRecord SnapshotWriter::received() const {
           .snapshot_index = index_,
           .time = end_->time,
           .transactions = end_->transactions,
-          .reign_nonce = reign_nonce_};
+          .reign_nonce = reign_nonce_,
+          .parts = parts_};
 }
 
 StatusOr<StateDigest> DigestOf(PartitionId partition, const storage::PartitionSnapshot& stored,
@@ -326,22 +386,35 @@ StatusOr<StateDigest> DigestOf(PartitionId partition, const storage::PartitionSn
   Digest digest;
   digest(stored.applied());
   KVD_ASSIGN_OR_RETURN(const std::string history, HistoryIn(stored));
-  digest.AddHistory(history);
+  digest.AddNote(history);
   KVD_RETURN_IF_ERROR(VisitAllButValues(stored, [&](const auto& record) { digest(record); }));
   storage::KeyCount keys;
+  PartAudit audit;
   uint64_t bytes = 0;
   const auto add = [&](const storage::RangeRecord& record) {
     if (record.head) {
       digest(record);
       keys.Add(record.key);
+      audit.AddOwner(record.head->parts);
       bytes += record.key.size() + record.value.size();
     }
     return !is_cancelled();
   };
   KVD_RETURN_IF_ERROR(
       stored.OpenRange({})->Visit(stored.applied().generation, Direction::kForward, add));
+  for (LivePartReader reader; !is_cancelled();) {
+    KVD_ASSIGN_OR_RETURN(const auto parts, reader.Next(stored, kPartBytesAtOnce));
+    if (parts.empty()) break;
+    for (const auto& [key, part] : parts) {
+      digest(storage::RangeRecordOf(key, part));
+      audit.AddRecord(key, part.value);
+    }
+  }
   if (is_cancelled()) return MakeStatus(StatusCode::kCancelled, "the node stops");
   KVD_RETURN_IF_ERROR(CheckComplete(partition, stored.applied(), keys));
+  KVD_ASSIGN_OR_RETURN(const std::string ledger, AuditedLedgerIn(partition, stored, audit));
+  digest.AddNote(ledger);
+  if (const auto& parts = stored.applied().parts) bytes += parts->live.bytes;
   return StateDigest{digest.hash(), {keys.all, bytes}};
 }
 

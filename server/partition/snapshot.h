@@ -21,6 +21,10 @@
 // The last chunk of a partition with reigns has format 4, which is format 3 with a flag u8 for
 // whether the intents and records follow, and after them the history.
 //
+// A chunk that speaks of parts has format 5, which is format 4 with these additions. After each
+// expiry time: the id of the parts u64. After the values, the records of parts/part_table.h: count
+// u32, each key | value. After the history: the ledger. Trash is not sent.
+//
 // Pure except for access to the store.
 #pragma once
 
@@ -34,6 +38,8 @@
 
 #include "common/status.h"
 #include "common/types.h"
+#include "server/partition/parts/audit.h"
+#include "server/partition/parts/ledger.h"
 #include "server/partition/sessions.h"
 #include "server/partition/transactions.h"
 #include "server/storage/store.h"
@@ -45,8 +51,8 @@ namespace kvd::partition {
 [[nodiscard]] Status CheckComplete(PartitionId partition, const storage::AppliedRecord& applied,
                                    const storage::KeyCount& found);
 
-// A decoded chunk. A stream has all transactions, by index, then all sessions, by client, and then
-// all values, by key.
+// A decoded chunk. A stream has all transactions, by index, then all sessions, by client, then
+// all values, by key, and then the table of parts.
 struct ChunkContents {
   PartitionId partition;
   Index index = 0;  // The last log entry that the snapshot includes.
@@ -55,6 +61,7 @@ struct ChunkContents {
   std::vector<storage::StoredTransaction> transactions = {};
   std::vector<storage::StoredSession> sessions = {};
   std::vector<storage::StoredKey> values = {};
+  std::vector<storage::StoredKey> parts = {};
 
   // Totals and metadata of the whole snapshot. Only the last chunk has them.
   struct End {
@@ -66,6 +73,7 @@ struct ChunkContents {
     UnixMillis time = 0;
     std::optional<storage::TransactionCounts> transactions = {};
     std::string history = {};  // From History::Encode(); empty without reigns.
+    std::string ledger = {};   // The replicated PartLedger; empty if there never were parts.
 
     friend bool operator==(const End&, const End&) = default;
   };
@@ -97,6 +105,9 @@ class SnapshotReader {
   [[nodiscard]] StatusOr<bool> HasTransaction();
   [[nodiscard]] StatusOr<bool> HasSession();
   [[nodiscard]] StatusOr<bool> HasValue();
+  [[nodiscard]] StatusOr<bool> HasPart();
+
+  [[nodiscard]] StatusOr<ChunkContents::End> End() const;
 
   PartitionId partition_;
   std::unique_ptr<storage::PartitionSnapshot> stored_;
@@ -104,6 +115,7 @@ class SnapshotReader {
   uint64_t sent_sessions_ = 0;
   storage::KeyCount sent_keys_;
   uint64_t sent_bytes_ = 0;
+  PartAudit audit_;
   bool done_ = false;
 
   // Records read but not yet sent, and the positions to read next (nullopt at the end).
@@ -112,6 +124,8 @@ class SnapshotReader {
   std::deque<storage::StoredKey> values_;
   std::optional<uint64_t> next_client_ = 0;
   std::optional<std::string> next_key_ = "";
+  std::deque<storage::StoredKey> parts_;
+  LivePartReader part_reader_;
 };
 
 // Writes a received snapshot into the store as a new copy (generation) of the partition's data,
@@ -142,6 +156,7 @@ class SnapshotWriter {
   [[nodiscard]] Status CheckOrder(const ChunkContents& chunk) const;
   [[nodiscard]] Status CheckSums(const ChunkContents& chunk) const;
   void Count(const ChunkContents& chunk);
+  [[nodiscard]] Status AddParts(ChunkContents& chunk, storage::StoreBatch& batch);
 
   storage::Store* store_;
   PartitionId partition_;
@@ -158,11 +173,14 @@ class SnapshotWriter {
   std::optional<std::string> last_key_;
   std::optional<ChunkContents::End> end_;
   std::optional<uint64_t> reign_nonce_;
+  PartAudit audit_;
+  OwnerFilter owners_;
+  std::optional<storage::PartTotals> parts_;
 };
 
 // A hash of a partition's replicated state: its applied record, values, versions, expiry times,
-// sessions, transactions and reigns. Barring collisions, two replicas are equal exactly if their
-// hashes are.
+// parts, drafts, sessions, transactions and reigns. Barring collisions, two replicas are equal
+// exactly if their hashes are.
 struct StateDigest {
   uint64_t hash = 0;
   storage::DataSize size = {};

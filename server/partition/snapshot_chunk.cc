@@ -15,7 +15,8 @@ namespace {
 constexpr uint8_t kChunkFormatWithoutTimes = 1;
 constexpr uint8_t kChunkFormatWithTimes = 2;
 constexpr uint8_t kChunkFormatWithTransactions = 3;
-constexpr uint8_t kChunkFormat = 4;
+constexpr uint8_t kChunkFormatWithHistory = 4;
+constexpr uint8_t kChunkFormat = 5;
 constexpr size_t kChecksumBytes = 4;
 
 Status Damaged(std::string_view why) {
@@ -28,9 +29,16 @@ bool HasTimes(const ChunkContents& chunk) {
   return (chunk.end && chunk.end->time != 0) || std::ranges::any_of(chunk.values, expires);
 }
 
+bool HasParts(const ChunkContents& chunk) {
+  return (chunk.end && !chunk.end->ledger.empty()) || !chunk.parts.empty() ||
+         std::ranges::any_of(chunk.values, &storage::StoredValue::has_parts,
+                             &storage::StoredKey::value);
+}
+
 // The oldest format that can hold the chunk, so that earlier releases can read it.
 uint8_t FormatFor(const ChunkContents& chunk) {
-  if (chunk.end && !chunk.end->history.empty()) return kChunkFormat;
+  if (HasParts(chunk)) return kChunkFormat;
+  if (chunk.end && !chunk.end->history.empty()) return kChunkFormatWithHistory;
   if (!chunk.transactions.empty() || (chunk.end && chunk.end->transactions)) {
     return kChunkFormatWithTransactions;
   }
@@ -53,15 +61,25 @@ void ReadTransactions(ByteReader& in, ChunkContents& chunk) {
   }
 }
 
-void ReadValues(ByteReader& in, bool has_times, ChunkContents& chunk) {
+void ReadValues(ByteReader& in, uint8_t format, ChunkContents& chunk) {
   const uint32_t count = in.U32().value_or(0);
   for (uint32_t i = 0; i < count && in.ok(); ++i) {
     storage::StoredKey value;
     value.key = in.String().value_or("");
     value.value.version = in.U64().value_or(0);
     value.value.value = in.String().value_or("");
-    if (has_times) value.value.expires_at = in.U64().value_or(0);
+    if (format >= kChunkFormatWithTimes) value.value.expires_at = in.U64().value_or(0);
+    if (format == kChunkFormat) value.value.parts = in.U64().value_or(0);
     chunk.values.push_back(std::move(value));
+  }
+}
+
+void ReadPartTable(ByteReader& in, ChunkContents& chunk) {
+  const uint32_t count = in.U32().value_or(0);
+  for (uint32_t i = 0; i < count && in.ok(); ++i) {
+    storage::StoredKey& record = chunk.parts.emplace_back();
+    record.key = in.String().value_or("");
+    record.value.value = in.String().value_or("");
   }
 }
 
@@ -74,12 +92,13 @@ std::optional<ChunkContents::End> ReadEnd(ByteReader& in, uint8_t format) {
   end.floor = in.U64().value_or(0);
   end.configuration = in.String().value_or("");
   if (format >= kChunkFormatWithTimes) end.time = in.U64().value_or(0);
-  const uint8_t flag = format == kChunkFormat ? in.U8().value_or(0) : 0;
+  const uint8_t flag = format >= kChunkFormatWithHistory ? in.U8().value_or(0) : 0;
   if (flag > 1) return std::nullopt;
   if (flag == 1 || format == kChunkFormatWithTransactions) {
     end.transactions = {in.U32().value_or(0), in.U32().value_or(0)};
   }
-  if (format == kChunkFormat) end.history = in.String().value_or("");
+  if (format >= kChunkFormatWithHistory) end.history = in.String().value_or("");
+  if (format == kChunkFormat) end.ledger = in.String().value_or("");
   return end;
 }
 
@@ -101,14 +120,18 @@ std::string EncodeChunk(const ChunkContents& chunk) {
   for (const auto& [key, value] : chunk.values) {
     out.String(key).U64(value.version).String(value.value);
     if (has_times) out.U64(value.expires_at);
+    if (format == kChunkFormat) out.U64(value.parts);
   }
+  if (format == kChunkFormat) out.U32(static_cast<uint32_t>(chunk.parts.size()));
+  for (const auto& [key, part] : chunk.parts) out.String(key).String(part.value);
   if (const auto& end = chunk.end) {
     out.U64(end->keys).U64(end->value_bytes).U64(end->sessions).U64(end->floor);
     out.String(end->configuration);
     if (has_times) out.U64(end->time);
-    if (format == kChunkFormat) out.U8(end->transactions ? 1 : 0);
+    if (format >= kChunkFormatWithHistory) out.U8(end->transactions ? 1 : 0);
     if (const auto& open = end->transactions) out.Integers(open->intents, open->records);
-    if (format == kChunkFormat) out.String(end->history);
+    if (format >= kChunkFormatWithHistory) out.String(end->history);
+    if (format == kChunkFormat) out.String(end->ledger);
   }
   out.U32(Checksum32(out.bytes()));
   return out.Take();
@@ -136,7 +159,8 @@ StatusOr<ChunkContents> DecodeChunk(std::string_view bytes) {
   const uint8_t last = in.U8().value_or(0);
   if (format >= kChunkFormatWithTransactions) ReadTransactions(in, chunk);
   ReadSessions(in, chunk);
-  ReadValues(in, format >= kChunkFormatWithTimes, chunk);
+  ReadValues(in, format, chunk);
+  if (format == kChunkFormat) ReadPartTable(in, chunk);
   if (last == 1) chunk.end = ReadEnd(in, format);
   if (!in.exhausted() || last != (chunk.end ? 1 : 0))
     return Damaged("fields are missing or too many");

@@ -75,12 +75,12 @@ Status ApplyAll(std::span<const storage::LogEntry> entries, Applier& applier, st
     done.transactions = std::make_shared<const TransactionList>(applier.transactions().list());
   }
   if (applier.history() != history) done.history = applier.history();
-  const storage::DataSize held = applier.applied().size_estimate.total();
+  const storage::DataSize held = applier.applied().size();
   if (is_watched) done.events = events.Build();
   done.keys = held.keys;
   done.bytes = held.bytes;
   done.time = applier.applied().time;
-  done.next_due = applier.expiry_index().next_due();
+  done.next_due = applier.next_due();
   return OkStatus();
 }
 
@@ -178,6 +178,11 @@ const ExpiryIndex* StateMachines::expiry_index(PartitionId partition) const {
   return it == appliers_.end() ? nullptr : &it->second.expiry_index();
 }
 
+const PartLedger* StateMachines::ledger(PartitionId partition) const {
+  const auto it = appliers_.find(partition);
+  return it == appliers_.end() ? nullptr : &it->second.ledger();
+}
+
 SharedTransactions StateMachines::transactions(PartitionId partition) const {
   if (!applied(partition).transactions || halted_.contains(partition)) return nullptr;
   return std::make_shared<const TransactionList>(appliers_.at(partition).transactions().list());
@@ -191,9 +196,24 @@ SharedHistory StateMachines::history(PartitionId partition) const {
 uint64_t StateMachines::average_bytes() const {
   uint64_t bytes = 0;
   for (const PartitionId partition : appliers_.SortedKeys()) {
-    bytes += applied(partition).size_estimate.total().bytes;
+    bytes += applied(partition).size().bytes;
   }
   return appliers_.empty() ? 0 : bytes / appliers_.size();
+}
+
+PartCounts StateMachines::part_counts() const {
+  PartCounts counts;
+  for (const PartitionId partition : appliers_.SortedKeys()) {
+    const Applier& applier = appliers_.at(partition);
+    const auto& totals = applier.applied().parts;
+    if (!totals) continue;
+    counts.keys += applier.ledger().owners.keys;
+    counts.parts += totals->live.count;
+    counts.bytes += totals->live.bytes;
+    counts.drafts += applier.ledger().drafts.size();
+    counts.trash_parts += totals->trash.count;
+  }
+  return counts;
 }
 
 uint64_t StateMachines::session_bytes() const {
@@ -217,19 +237,24 @@ StatusOr<Applier> StateMachines::Load(PartitionId partition,
   KVD_ASSIGN_OR_RETURN(Sessions sessions, LoadSessions(store_, partition, record));
   Transactions open;
   SharedHistory history;
-  if (record.transactions || record.reign_nonce) {
+  PartLedger ledger;
+  if (record.transactions || record.reign_nonce || record.parts) {
     KVD_ASSIGN_OR_RETURN(const auto reader, store_.OpenRange(partition, {}));
     KVD_ASSIGN_OR_RETURN(open, Transactions::Load(*reader, record));
     KVD_ASSIGN_OR_RETURN(history, LoadHistory(*reader, record));
+    KVD_ASSIGN_OR_RETURN(ledger, PartLedger::Load(*reader, record));
   }
-  return NewApplier(partition, record, std::move(sessions), std::move(open), std::move(history));
+  return NewApplier(partition, record, std::move(sessions), std::move(open), std::move(history),
+                    std::move(ledger));
 }
 
 Applier StateMachines::NewApplier(PartitionId partition, storage::AppliedRecord record,
-                                  Sessions sessions, Transactions open,
-                                  SharedHistory history) const {
+                                  Sessions sessions, Transactions open, SharedHistory history,
+                                  PartLedger ledger) const {
   sessions.set_forget_after(forget_after_);
-  return {partition, std::move(record), std::move(sessions), std::move(open), std::move(history)};
+  ledger.draft_ms = draft_ms_;
+  return {partition,       std::move(record),  std::move(sessions),
+          std::move(open), std::move(history), std::move(ledger)};
 }
 
 StatusOr<std::vector<Applied>> StateMachines::Apply(std::span<const ApplyJob> jobs,
@@ -269,12 +294,7 @@ StatusOr<std::vector<Applied>> StateMachines::Apply(std::span<const ApplyJob> jo
 StatusOr<Swept> StateMachines::Sweep(const SweepJob& job, const AfterExpiredKey& after_key) {
   const auto it = appliers_.find(job.partition);
   if (it == appliers_.end()) return Swept{};
-  storage::StoreBatch batch;
-  Applier& applier = it->second;
-  KVD_ASSIGN_OR_RETURN(Swept swept, applier.expiry_index().Sweep(job, store_, batch, after_key,
-                                                                 applier.transactions()));
-  if (!batch.empty()) KVD_RETURN_IF_ERROR(store_.Write(std::move(batch)));
-  return swept;
+  return it->second.Sweep(job, store_, after_key);
 }
 
 StatusOr<std::optional<storage::StoredValue>> StateMachines::Read(PartitionId partition,

@@ -54,9 +54,9 @@ struct Applied {
   PartitionId partition;
   std::vector<Outcome> outcomes;
   uint64_t keys = 0;   // Keys in the partition afterwards; see storage::SizeEstimate.
-  uint64_t bytes = 0;  // The size of these keys and their values.
+  uint64_t bytes = 0;  // The size of these keys, their values and their parts.
   UnixMillis time = 0;
-  UnixMillis next_due = kNothingDue;  // No key needs to be checked for expiry before this time.
+  UnixMillis next_due = kNothingDue;  // No sweep is needed before this time.
   uint64_t expired = 0;               // See RunCounts for `expired`, `touched_bytes` and `filed`.
   uint64_t touched_bytes = 0;
   uint64_t filed = 0;
@@ -75,9 +75,10 @@ struct Applied {
 
 class StateMachines {
  public:
-  // `forget_after`: see Sessions::set_forget_after().
-  explicit StateMachines(storage::Store& store, Index forget_after = Sessions::kForgetAfter)
-      : store_(store), forget_after_(forget_after) {}
+  // `forget_after`: see Sessions::set_forget_after(). `draft_ms`: see PartLedger.
+  explicit StateMachines(storage::Store& store, Index forget_after = Sessions::kForgetAfter,
+                         uint64_t draft_ms = Draft::kLifetimeMs)
+      : store_(store), forget_after_(forget_after), draft_ms_(draft_ms) {}
 
   // Open() loads every partition of the store, and must be called once, first. Entries above the
   // applied index stay in the log until Raft commits them (see load_replica.h). `extents` come from
@@ -94,7 +95,7 @@ class StateMachines {
   [[nodiscard]] StatusOr<std::vector<Applied>> Apply(std::span<const ApplyJob> jobs,
                                                      const AfterExpiredKey& after_key = {});
 
-  // Finds expired keys (ExpiryIndex::Sweep()). Changes nothing but the expiry index.
+  // See Applier::Sweep(). Changes nothing but the expiry index and the trash.
   [[nodiscard]] StatusOr<Swept> Sweep(const SweepJob& job, const AfterExpiredKey& after_key = {});
 
   // The value of `key` as applied so far, expired or not; nullopt if none is stored.
@@ -120,6 +121,7 @@ class StateMachines {
 
   // nullptr if the partition was never applied, or has halted.
   [[nodiscard]] const ExpiryIndex* expiry_index(PartitionId partition) const;
+  [[nodiscard]] const PartLedger* ledger(PartitionId partition) const;
 
   // The partition's open transactions; null if it has never taken part in one.
   [[nodiscard]] SharedTransactions transactions(PartitionId partition) const;
@@ -128,6 +130,7 @@ class StateMachines {
   [[nodiscard]] SharedHistory history(PartitionId partition) const;
 
   [[nodiscard]] uint64_t average_bytes() const;
+  [[nodiscard]] PartCounts part_counts() const;
 
   // Approximate memory used by the recorded outcomes of requests, in all partitions.
   [[nodiscard]] uint64_t session_bytes() const;
@@ -175,11 +178,12 @@ class StateMachines {
   [[nodiscard]] StatusOr<Applier> Load(PartitionId partition,
                                        const storage::AppliedRecord& record) const;
   [[nodiscard]] Applier NewApplier(PartitionId partition, storage::AppliedRecord record,
-                                   Sessions sessions, Transactions open,
-                                   SharedHistory history) const;
+                                   Sessions sessions, Transactions open, SharedHistory history,
+                                   PartLedger ledger = {}) const;
 
   storage::Store& store_;
   const Index forget_after_;
+  const uint64_t draft_ms_;
   LookupMap<PartitionId, Applier> appliers_;
   std::map<PartitionId, Halt> halted_;
   storage::ReadGate gate_;  // Open for the partitions of `appliers_`.

@@ -50,6 +50,7 @@ struct WatchEvent {
   std::string key = {};
   SharedBytes value = {};  // For kRestart: the end of the range that begins at `key`.
   UnixMillis expires_at = 0;
+  bool has_parts = false;
 
   // Approximate size in memory, which is more than in a message.
   [[nodiscard]] uint64_t bytes() const { return sizeof(WatchEvent) + key.size() + value.size(); }

@@ -18,6 +18,8 @@ uint64_t ScanPage::bytes() const {
   constexpr uint64_t kPerEntry = 48;
   uint64_t sum = next.size() + sizeof(PartitionId) * partitions.size();
   for (const ScanEntry& entry : entries) sum += kPerEntry + PayloadBytes(entry);
+  if (!parts) return sum;
+  for (const Part& part : parts->parts) sum += part.bytes();
   return sum;
 }
 
@@ -45,6 +47,7 @@ void PageBuilder::CutAt(std::string_view bound) {
 void PageBuilder::Merge(ScanPage page) {
   CutAt(page.next);
   count_ += page.count;
+  if (page.parts) parts_ = std::move(page.parts);
   if (page.index != 0) index_ = page.index;
   has_transactions_ = has_transactions_ || page.has_transactions;
   entries_.reserve(entries_.size() + page.entries.size());
@@ -57,7 +60,8 @@ ScanPage PageBuilder::Build() && {
           .count = count_,
           .next = std::move(next_),
           .index = index_,
-          .has_transactions = has_transactions_};
+          .has_transactions = has_transactions_,
+          .parts = std::move(parts_)};
 }
 
 std::string PageBuilder::DropLast() {

@@ -11,11 +11,32 @@
 
 #include "common/clock.h"
 #include "common/key_range.h"
+#include "common/parts.h"
 #include "common/types.h"
 
 namespace kvd::partition {
 
 enum class ScanWant : uint8_t { kKeys, kHeads, kValues, kCount };
+
+// Asks for the parts of the one key in the range.
+struct PartsQuery {
+  // Not 0: the reader has this version, and wants only what has changed since. Further pages repeat
+  // it only if the first was a difference.
+  Version since = 0;
+  PartNumber from = 0;  // Not 0: a further page, which lacks the key's entry.
+
+  friend bool operator==(const PartsQuery&, const PartsQuery&) = default;
+};
+
+struct PartsPage {
+  std::vector<Part> parts = {};  // Ascending. Only a difference has parts without a value.
+  bool is_difference = false;
+  uint64_t total_parts = 0;  // Of the key.
+  uint64_t total_bytes = 0;
+  std::optional<PartNumber> next = {};  // Where the next page begins; nullopt on the last page.
+
+  friend bool operator==(const PartsPage&, const PartsPage&) = default;
+};
 
 // Makes all pages of a scan of one partition come from one snapshot, see scan_snapshots.h.
 struct ScanSnapshot {
@@ -27,6 +48,8 @@ struct ScanSnapshot {
   // intents with the votes `committed` count as written.
   uint64_t cut = 0;
   std::vector<Index> committed = {};
+
+  std::optional<PartsQuery> parts = {};
 
   friend bool operator==(const ScanSnapshot&, const ScanSnapshot&) = default;
 };
@@ -51,6 +74,7 @@ struct ScanEntry {
   UnixMillis expires_at = 0;   // When the key expires; 0: never.
   uint64_t expires_in_ms = 0;  // Time left; at least 1 if the key expires. 0 in a snapshot scan.
   std::optional<uint64_t> value_hash = {};
+  bool has_parts = false;
 
   friend bool operator==(const ScanEntry&, const ScanEntry&) = default;
 };
@@ -64,6 +88,7 @@ struct ScanPage {
   Index index = 0;                            // The applied index of the snapshot, if one was read.
   bool has_transactions = false;              // That snapshot's partition has taken part in one.
   Direction direction = Direction::kForward;  // Set only in the answer to the client.
+  std::optional<PartsPage> parts = {};        // Set if the query asks for parts.
 
   // Approximate size in memory or in a message.
   [[nodiscard]] uint64_t bytes() const;
@@ -116,6 +141,7 @@ class PageBuilder {
   Index index_ = 0;
   bool has_transactions_ = false;
   std::string next_;
+  std::optional<PartsPage> parts_;
 };
 
 }  // namespace kvd::partition

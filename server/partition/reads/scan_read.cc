@@ -10,6 +10,7 @@
 #include "common/hash.h"
 #include "common/reserved_keys.h"
 #include "server/partition/mutate.h"
+#include "server/partition/parts/parts_view.h"
 #include "server/partition/rules.h"
 #include "server/partition/transactions.h"
 #include "server/storage/range_reader.h"
@@ -67,6 +68,7 @@ ScanEntry ScanEntryOf(const storage::RangeRecord& record, ScanWant want, UnixMil
   entry.version = record.head->version;
   entry.value_bytes = record.head->bytes;
   entry.expires_at = record.head->expires_at;
+  entry.has_parts = record.head->parts != 0;
   if (entry.expires_at != 0) entry.expires_in_ms = std::max(entry.expires_at, time + 1) - time;
   return entry;
 }
@@ -154,15 +156,18 @@ class PageReader {
 
  private:
   Status AddCommitted(const KeyWrite& item, const storage::PartitionSnapshot& cut) {
-    KVD_ASSIGN_OR_RETURN(auto found, cut.Scan(item.key, 1));
-    std::optional<storage::StoredValue> stored;
-    if (!found.empty() && found.front().key == item.key) stored = std::move(found.front().value);
+    KVD_ASSIGN_OR_RETURN(auto stored, cut.Get(cut.applied().generation, item.key));
     const UnixMillis time = cut.applied().time;
     const auto value = ValueAfter(item, std::move(stored), cut.applied().index, time);
     replaced_.insert(item.key);
-    if (value && !storage::HasExpired(value->expires_at, time)) {
-      page_.Add(SnapshotEntryOf(storage::RangeRecordOf(item.key, *value)));
+    if (!value || storage::HasExpired(value->expires_at, time)) return OkStatus();
+    ScanEntry entry = SnapshotEntryOf(storage::RangeRecordOf(item.key, *value));
+    if (item.has_edit()) {
+      KVD_ASSIGN_OR_RETURN(const PartsView parts, PartsView::Open(cut, item.key, &item));
+      KVD_ASSIGN_OR_RETURN(const storage::PartsSize size, parts.Size());
+      entry.has_parts = size.count > 0;
     }
+    page_.Add(std::move(entry));
     return OkStatus();
   }
 
@@ -217,7 +222,8 @@ class PageReader {
     ScanEntry entry{.key = std::string(record.key),
                     .version = record.head->version,
                     .value_bytes = record.head->bytes,
-                    .expires_at = record.head->expires_at};
+                    .expires_at = record.head->expires_at,
+                    .has_parts = record.head->parts != 0};
     if (entry.version > query_.snapshot->known) {
       entry.value = record.value;
     } else {

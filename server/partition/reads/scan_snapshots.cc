@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <string>
 
 #include "common/hash.h"
 #include "server/partition/snapshot.h"
@@ -55,7 +56,7 @@ StatusOr<ScanRead> ScanSnapshots::OpenAndRead(const ScanQuery& query, const Scan
 
   Held held{.snapshot = std::move(snapshot), .opened = now};
   KVD_ASSIGN_OR_RETURN(ScanRead read, ReadFrom(held, source, query, pace, now));
-  const bool is_only_page = !query.snapshot->index && read.page.next.empty();
+  const bool is_only_page = !query.snapshot->index && held.is_finished();
   if (is_only_page || read.obstacle != ScanRead::Obstacle::kNone) return read;
   if (!FreeSlot()) return ScanRead{.obstacle = ScanRead::Obstacle::kTooManySnapshots};
   held_.emplace(std::pair(source.partition, index), std::move(held));
@@ -65,6 +66,7 @@ StatusOr<ScanRead> ScanSnapshots::OpenAndRead(const ScanQuery& query, const Scan
 StatusOr<ScanRead> ScanSnapshots::ReadFrom(Held& held, const ScanSource& source,
                                            const ScanQuery& query, const ScanPace& pace,
                                            Instant now) {
+  if (query.snapshot->parts) return ReadPartsFrom(held, source, query, pace, now);
   KVD_ASSIGN_OR_RETURN(ScanRead read, ReadPage(*held.snapshot, source, query, pace));
   if (read.obstacle != ScanRead::Obstacle::kNone) return read;
   const auto from = held.places.find(Hash64(query.range.start));
@@ -76,15 +78,38 @@ StatusOr<ScanRead> ScanSnapshots::ReadFrom(Held& held, const ScanSource& source,
     KVD_RETURN_IF_ERROR(CheckComplete(source.partition, held.snapshot->applied(), *found));
   }
 
-  if (from != held.places.end() && --from->second.readers == 0) held.places.erase(from);
-  if (!read.page.next.empty() && held.places.size() < kMaxPlaces) {
-    Place& next = held.places[Hash64(read.page.next)];
+  // The reader will ask for the parts, so an empty page follows to keep the snapshot.
+  std::string& next = read.page.next;
+  if (next.empty() && std::ranges::any_of(read.page.entries, &ScanEntry::has_parts)) {
+    next = read.page.entries.back().key + '\0';
+  }
+  held.Move(Hash64(query.range.start), next.empty() ? std::nullopt : std::optional(Hash64(next)),
+            found, now);
+  return read;
+}
+
+StatusOr<ScanRead> ScanSnapshots::ReadPartsFrom(Held& held, const ScanSource& source,
+                                                const ScanQuery& query, const ScanPace& pace,
+                                                Instant now) {
+  KVD_ASSIGN_OR_RETURN(ScanRead read, held.parts.Read(*held.snapshot, log_, source, query, pace));
+  if (read.obstacle != ScanRead::Obstacle::kNone) return read;
+  const auto place = [&](PartNumber number) { return ~Hash64(query.range.start) + number; };
+  const std::optional<PartNumber>& next = read.page.parts->next;
+  held.Move(place(query.snapshot->parts->from), next ? std::optional(place(*next)) : std::nullopt,
+            std::nullopt, now);
+  return read;
+}
+
+void ScanSnapshots::Held::Move(uint64_t from, std::optional<uint64_t> to,
+                               const std::optional<storage::KeyCount>& found, Instant now) {
+  const auto left = places.find(from);
+  if (left != places.end() && --left->second.readers == 0) places.erase(left);
+  if (to && places.size() < kMaxPlaces) {
+    Place& next = places[*to];
     ++next.readers;
     if (found) next.before = found;
   }
-  const Duration idle = held.is_finished() ? kMaxIdleFinished : kMaxIdle;
-  held.until = std::min(now + idle, held.opened + kMaxAge);
-  return read;
+  until = std::min(now + (is_finished() ? kMaxIdleFinished : kMaxIdle), opened + kMaxAge);
 }
 
 bool ScanSnapshots::FreeSlot() {

@@ -1,4 +1,4 @@
-// The snapshots that a node holds between the pages of ReadPartition.
+// The snapshots that a node holds between the pages of ReadPartition and ReadParts.
 //
 // A snapshot is identified by its partition and its applied index, because all replicas have the
 // same keys at one index. Readers of one index share a snapshot. Snapshots keep overwritten data on
@@ -23,7 +23,9 @@
 #include "common/clock.h"
 #include "common/status.h"
 #include "common/types.h"
+#include "server/partition/reads/parts_read.h"
 #include "server/partition/reads/scan_read.h"
+#include "server/storage/log.h"
 #include "server/storage/store.h"
 
 namespace kvd::partition {
@@ -36,8 +38,8 @@ class ScanSnapshots {
   static constexpr Duration kMaxAgeOnFullDisk = std::chrono::minutes(1);
   static constexpr Duration kMaxAge = std::chrono::hours(24);
 
-  // `store` must outlive this.
-  explicit ScanSnapshots(const storage::Store& store) : store_(store) {}
+  // `store` and `log` must outlive this.
+  ScanSnapshots(const storage::Store& store, const storage::Log& log) : store_(store), log_(log) {}
 
   // Like ReadPage(), but reads from a held snapshot if the query asks for one.
   // Reads of one `round` other than 0 share a view of the key index, if they follow closely.
@@ -63,6 +65,11 @@ class ScanSnapshots {
     Instant opened;
     Instant until = {};
     std::map<uint64_t, Place> places = {};  // Readers, by hash of their next page's first key.
+    PartsReader parts = {};
+
+    // Notes that a reader has gone on from one place to another; nullopt: it has finished.
+    void Move(uint64_t from, std::optional<uint64_t> to,
+              const std::optional<storage::KeyCount>& found, Instant now);
 
     // Whether all readers have received their last page. That response may get lost, so the
     // snapshot is kept until it times out or its slot is needed.
@@ -77,14 +84,18 @@ class ScanSnapshots {
 
   [[nodiscard]] StatusOr<ScanRead> OpenAndRead(const ScanQuery& query, const ScanSource& source,
                                                const ScanPace& pace, Instant now);
-  [[nodiscard]] static StatusOr<ScanRead> ReadFrom(Held& held, const ScanSource& source,
-                                                   const ScanQuery& query, const ScanPace& pace,
-                                                   Instant now);
+  [[nodiscard]] StatusOr<ScanRead> ReadPartsFrom(Held& held, const ScanSource& source,
+                                                 const ScanQuery& query, const ScanPace& pace,
+                                                 Instant now);
+  [[nodiscard]] StatusOr<ScanRead> ReadFrom(Held& held, const ScanSource& source,
+                                            const ScanQuery& query, const ScanPace& pace,
+                                            Instant now);
 
   // Evicts a finished snapshot if all slots are in use. Returns false if no snapshot is finished.
   [[nodiscard]] bool FreeSlot();
 
   const storage::Store& store_;
+  const storage::Log& log_;
   std::map<std::pair<PartitionId, Index>, Held> held_;
   std::optional<Shared> shared_;
 };

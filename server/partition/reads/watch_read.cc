@@ -53,7 +53,8 @@ class EventPage {
          .version = record.head->version,
          .key = std::string(record.key),
          .value = SharedBytes::CopyOf(query_.omit_values ? std::string_view() : record.value),
-         .expires_at = record.head->expires_at});
+         .expires_at = record.head->expires_at,
+         .has_parts = record.head->parts != 0});
   }
 
   [[nodiscard]] uint64_t bytes() const { return bytes_; }

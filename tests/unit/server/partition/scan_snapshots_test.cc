@@ -7,6 +7,7 @@
 #include <string>
 
 #include "common/hash.h"
+#include "tests/support/storage/memory_log.h"
 #include "tests/support/storage/memory_store.h"
 
 namespace kvd::partition {
@@ -36,7 +37,8 @@ class ScanSnapshotsTest : public ::testing::Test {
 
   storage::SizeEstimate counted_;
   storage::MemoryStore store_;
-  ScanSnapshots snapshots_{store_};
+  storage::MemoryLog log_;
+  ScanSnapshots snapshots_{store_, log_};
   ScanSource source_{PartitionId{0}};
   ScanQuery query_{.limit = 1, .max_bytes = 100, .snapshot = ScanSnapshot{}};
   Instant now_;
