@@ -11,6 +11,7 @@ namespace {
 
 template <typename T>
 void MoveBehind(std::vector<T>& from, std::vector<T>& to) {
+  if (from.empty()) return;
   if (to.empty()) return to.swap(from);
   std::ranges::move(from, std::back_inserter(to));
   from.clear();
@@ -21,13 +22,15 @@ void MoveBehind(std::vector<T>& from, std::vector<T>& to) {
 bool IsEmpty(const node::DiskJobs& jobs) {
   return jobs.applies.empty() && jobs.installs.empty() && jobs.reads.empty() &&
          jobs.fetches.empty() && jobs.chunk_reads.empty() && jobs.chunk_closes.empty() &&
-         jobs.chunk_writes.empty() && jobs.drops.empty() && jobs.sweeps.empty();
+         jobs.chunk_writes.empty() && jobs.drops.empty() && jobs.sweeps.empty() &&
+         jobs.part_reads.empty();
 }
 
 void MoveJobs(node::DiskJobs& from, node::DiskJobs& to) {
   MoveBehind(from.applies, to.applies);
   MoveBehind(from.installs, to.installs);
   MoveBehind(from.reads, to.reads);
+  MoveBehind(from.part_reads, to.part_reads);
   MoveBehind(from.fetches, to.fetches);
   MoveBehind(from.chunk_reads, to.chunk_reads);
   MoveBehind(from.chunk_closes, to.chunk_closes);
@@ -47,6 +50,7 @@ StatusOr<DiskWorker::Done> DiskWorker::Work(const node::DiskJobs& jobs) {
   }
   for (const node::InstallJob& job : jobs.installs) KVD_RETURN_IF_ERROR(Install(job, done));
   for (const node::ReadJob& job : jobs.reads) done.now.emplace_back(Read(job));
+  for (const node::PartsJob& job : jobs.part_reads) done.now.emplace_back(Read(job));
   for (const node::FetchJob& job : jobs.fetches) KVD_RETURN_IF_ERROR(Fetch(job, done.now));
   KVD_RETURN_IF_ERROR(Transfer(jobs, done));
   for (const PartitionId partition : jobs.drops) {
@@ -60,6 +64,13 @@ ReadResult DiskWorker::Read(const node::ReadJob& job) const {
   auto value = machines_.Read(job.partition, job.key);
   if (value.ok()) OmitUnwanted(job, *value);
   return {job.ticket, std::move(value)};
+}
+
+PartsResult DiskWorker::Read(const node::PartsJob& job) const {
+  if (const auto* halt = machines_.halt(job.partition)) return {job.ticket, halt->damage};
+  const auto pass = machines_.gate().Enter(job.partition);
+  if (pass) return LookUp(machines_, job, *pass, Instant::min());
+  return {job.ticket, node::FoundParts{.parts = {{job.numbers.front()}}}};
 }
 
 Status DiskWorker::Install(const node::InstallJob& job, Done& done) {

@@ -57,6 +57,7 @@ class DiskWorker {
 
  private:
   [[nodiscard]] ReadResult Read(const node::ReadJob& job) const;
+  [[nodiscard]] PartsResult Read(const node::PartsJob& job) const;
   [[nodiscard]] Status Install(const node::InstallJob& job, Done& done);
   [[nodiscard]] Status Fetch(const node::FetchJob& job, Reports& reports) const;
   [[nodiscard]] Status Transfer(const node::DiskJobs& jobs, Done& done);

@@ -1,13 +1,68 @@
 #include "server/driver/prefetcher.h"
 
-#include <set>
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <span>
 #include <string>
 
 #include "server/driver/disk_worker.h"
 #include "server/partition/command.h"
 #include "server/partition/mutate.h"
+#include "server/partition/parts/edit.h"
+#include "server/partition/parts/part_table.h"
+#include "server/partition/parts/trash.h"
 
 namespace kvd::driver {
+namespace {
+
+// One reader fetches so many parts of a key, one after the other.
+constexpr size_t kPartsPerPrefetch = 4;
+
+// A key, the head of its parts if it has any, and some of these.
+struct KeyPrefetch {
+  const storage::Store& store;
+  PartitionId partition;
+  storage::Generation generation = 0;
+  std::string key;
+  std::vector<PartNumber> numbers;
+
+  // Returns whether all could be read. `get(table, key)` returns nullopt if it cannot.
+  template <typename Get>
+  [[nodiscard]] bool ReadBy(const Get& get) const {
+    const std::optional<storage::KnownValue> root = get(generation, key);
+    if (!root || !root->value || !root->value->has_parts()) return root.has_value();
+    const auto read = [&](std::optional<PartNumber> number) {
+      return get(storage::PartTableOf(generation),
+                 partition::PartAddress{root->value->parts, number}.Key());
+    };
+    const auto record = read(std::nullopt);
+    if (!record || !record->value) return false;
+    const auto head = partition::SetHead::Decode(record->value->value);
+    return head.ok() && std::ranges::all_of(numbers, [&](PartNumber number) {
+             return !head->MayHave(number) || read(number).has_value();
+           });
+  }
+
+  [[nodiscard]] bool IsCached() const {
+    return ReadBy(std::bind_front(&storage::Store::Peek, &store, partition));
+  }
+
+  void operator()() const {
+    (void)ReadBy([this](storage::Generation table, const std::string& name) {
+      auto value = store.Get(partition, table, name);
+      return value.ok() ? std::optional(storage::KnownValue{*std::move(value)}) : std::nullopt;
+    });
+  }
+};
+
+void AddEditedParts(const partition::KeyWrite& write, std::vector<PartNumber>& numbers) {
+  const auto edit = write.has_edit() ? partition::DecodeEdit(write.value) : std::nullopt;
+  if (!edit || edit->base != partition::Edit::Base::kKey) return;
+  for (const partition::PartChange& change : edit->parts) numbers.push_back(change.number);
+}
+
+}  // namespace
 
 std::vector<Prefetcher::Prefetch> Prefetcher::Exchange(node::DiskJobs& jobs) {
   const bool is_slow = machines_.store().is_slow();
@@ -29,24 +84,30 @@ std::vector<Prefetcher::Prefetch> Prefetcher::Exchange(node::DiskJobs& jobs) {
 
 Prefetcher::Reads Prefetcher::ReadsFor(const partition::ApplyJob& job) const {
   const storage::AppliedRecord& applied = machines_.applied(job.partition);
-  std::set<std::string> keys;
+  const partition::PartLedger* ledger = machines_.ledger(job.partition);
+  std::map<std::string, std::vector<PartNumber>> keys;
   for (const storage::LogEntry& entry : job.entries) {
     if (entry.kind != storage::EntryKind::kCommand || entry.payload.empty()) continue;
     auto command = partition::DecodeCommand(entry.payload);
     if (!command.ok()) continue;
-    for (partition::KeyWrite& write : command->mutation.writes) {
+    for (const partition::KeyWrite& write : command->mutation.writes) {
       const bool is_read = command->phase || partition::ReadsItsKey(write) ||
-                           applied.size_estimate.Counts(write.key);
-      if (is_read) keys.insert(std::move(write.key));
+                           applied.size_estimate.Counts(write.key) ||
+                           write.action == partition::KeyWrite::Action::kEdit ||
+                           (ledger != nullptr && ledger->owners.MayHave(write.key));
+      if (is_read) AddEditedParts(write, keys[write.key]);
     }
   }
   const storage::Store& store = machines_.store();
   Reads reads;
-  for (const std::string& key : keys) {
-    if (store.Peek(job.partition, applied.generation, key)) continue;
-    reads.emplace_back([&store, partition = job.partition, generation = applied.generation, key] {
-      store.Get(partition, generation, key).IgnoreError();
-    });
+  for (const auto& [key, numbers] : keys) {
+    std::span<const PartNumber> rest = numbers;
+    do {
+      const auto some = rest.first(std::min(rest.size(), kPartsPerPrefetch));
+      KeyPrefetch read{store, job.partition, applied.generation, key, {some.begin(), some.end()}};
+      if (!read.IsCached()) reads.emplace_back(std::move(read));
+      rest = rest.subspan(some.size());
+    } while (!rest.empty());
   }
   return reads;
 }
@@ -67,8 +128,13 @@ bool Prefetcher::ParkSweep(const partition::SweepJob& job) {
   if (index == nullptr) return false;
   const Place place(job.partition, ++last_place_);
   sweeps_.emplace(place, job);
-  prefetches_.push_back(
-      {place, [&store = machines_.store(), copy = *index, job] { copy.Prefetch(job, store); }});
+  const storage::Generation generation = machines_.applied(job.partition).generation;
+  const partition::TrashList trash = machines_.ledger(job.partition)->trash;
+  const auto read = [&store = machines_.store(), copy = *index, job, generation, trash] {
+    copy.Prefetch(job, store);
+    partition::NextTrashStep(store, job.partition, generation, trash).IgnoreError();
+  };
+  prefetches_.push_back({place, read});
   return true;
 }
 

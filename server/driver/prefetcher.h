@@ -1,5 +1,5 @@
 // Keeps the applier from waiting for a slow disk. While Store::is_slow(), a job that needs uncached
-// keys is parked until readers have fetched them. Other partitions go on meanwhile.
+// keys or parts is parked until readers have fetched them. Other partitions go on meanwhile.
 //
 // Readers only warm the caches. A job is parked once, and then runs whatever they have found.
 //

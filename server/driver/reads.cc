@@ -1,8 +1,10 @@
 #include "server/driver/reads.h"
 
 #include <memory>
+#include <string>
 #include <utility>
 
+#include "server/partition/parts/part_table.h"
 #include "server/partition/rules.h"
 #include "server/partition/snapshot.h"
 
@@ -17,6 +19,30 @@ StatusOr<partition::StateDigest> DigestFor(const storage::Store& store, const no
   }
   if (state->applied().index == 0) return MakeStatus(StatusCode::kAborted, "the replica is empty");
   return partition::DigestOf(job.partition, *state, is_cancelled);
+}
+
+// `get(table, key)` looks up one value. A batch of the store becomes visible at once, so the key
+// shows a new version at the end if any part has changed meanwhile.
+template <typename Get>
+StatusOr<node::FoundParts> FindParts(const node::PartsJob& job, storage::Generation generation,
+                                     const Get& get) {
+  KVD_ASSIGN_OR_RETURN(const auto before, get(generation, job.key));
+  node::FoundParts found;
+  uint64_t bytes = 0;
+  for (const PartNumber number : job.numbers) {
+    Part part{number};
+    if (before && before->has_parts()) {
+      const partition::PartAddress address{before->parts, number};
+      KVD_ASSIGN_OR_RETURN(auto stored, get(storage::PartTableOf(generation), address.Key()));
+      if (stored) part.value = std::move(stored->value);
+    }
+    bytes += part.bytes();
+    if (bytes > node::kMaxReadBytes && !found.parts.empty()) break;
+    found.parts.push_back(std::move(part));
+  }
+  KVD_ASSIGN_OR_RETURN(const auto after, get(generation, job.key));
+  if (after) found.version = after->version;
+  return found;
 }
 
 }  // namespace
@@ -49,6 +75,32 @@ ReadResult LookUp(const partition::StateMachines& machines, const node::ReadJob&
   }
   if (value.ok()) OmitUnwanted(job, *value);
   return {job.ticket, std::move(value)};
+}
+
+std::optional<node::FoundParts> Peek(const partition::StateMachines& machines,
+                                     const node::PartsJob& job) {
+  const auto pass = machines.gate().Enter(job.partition);
+  if (!pass) return std::nullopt;
+  const auto peek = [&](storage::Generation table,
+                        const std::string& key) -> StatusOr<std::optional<storage::StoredValue>> {
+    auto known = machines.store().Peek(job.partition, table, key);
+    if (!known) return MakeStatus(StatusCode::kUnavailable, "");
+    return std::move(known->value);
+  };
+  auto found = FindParts(job, pass->generation, peek);
+  if (!found.ok() || !machines.gate().IsValid(job.partition, *pass)) return std::nullopt;
+  return *std::move(found);
+}
+
+PartsResult LookUp(const partition::StateMachines& machines, const node::PartsJob& job,
+                   const Pass& pass, Instant now) {
+  if (now >= job.deadline) return {job.ticket, MakeStatus(StatusCode::kAborted, "it is too late")};
+  const auto get = [&](storage::Generation table, const std::string& key) {
+    return machines.store().Get(job.partition, table, key);
+  };
+  auto found = FindParts(job, pass.generation, get);
+  if (machines.gate().IsValid(job.partition, pass)) return {job.ticket, std::move(found)};
+  return {job.ticket, MakeStatus(StatusCode::kAborted, "the replica was replaced")};
 }
 
 node::CheckResult CheckReplica(const storage::Store& store, const node::CheckJob& job,

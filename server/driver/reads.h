@@ -30,6 +30,12 @@ void OmitUnwanted(const node::ReadJob& job, std::optional<storage::StoredValue>&
 [[nodiscard]] ReadResult LookUp(const partition::StateMachines& machines, const node::ReadJob& job,
                                 const Pass& pass, Instant now);
 
+// The same two for chosen parts of a key.
+[[nodiscard]] std::optional<node::FoundParts> Peek(const partition::StateMachines& machines,
+                                                   const node::PartsJob& job);
+[[nodiscard]] PartsResult LookUp(const partition::StateMachines& machines,
+                                 const node::PartsJob& job, const Pass& pass, Instant now);
+
 // Verifies the files of a replica, and reads all its data. May take hours.
 [[nodiscard]] node::CheckResult CheckReplica(
     const storage::Store& store, const node::CheckJob& job,

@@ -14,6 +14,7 @@ struct Addressee {
   uint32_t operator()(const Durable& durable) const { return node::ShardOf(durable.group, shards); }
   uint32_t operator()(const Stored&) const { return node::kFirstShard; }
   uint32_t operator()(const ReadResult& read) const { return ByNumber(read.ticket.value); }
+  uint32_t operator()(const PartsResult& read) const { return ByNumber(read.ticket.value); }
   uint32_t operator()(const ScanResult& scan) const { return ByNumber(scan.ticket.value); }
   uint32_t operator()(const EventsResult& read) const { return ByNumber(read.ticket.value); }
   uint32_t operator()(const ChunkResult& read) const { return ByNumber(read.stream.value); }
@@ -39,6 +40,9 @@ struct Delivery {
   }
   void operator()(partition::Applied& applied) const { node.OnApplied(applied, now); }
   void operator()(ReadResult& read) const { node.OnRead(read.ticket, std::move(read.value), now); }
+  void operator()(PartsResult& read) const {
+    node.OnPartsRead(read.ticket, std::move(read.found), now);
+  }
   void operator()(ScanResult& scan) const {
     node.OnScanned(scan.ticket, std::move(scan.read), now);
   }

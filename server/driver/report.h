@@ -11,6 +11,7 @@
 #include "common/status.h"
 #include "common/types.h"
 #include "server/node/core/effects.h"
+#include "server/node/core/get_parts.h"
 
 namespace kvd::node {
 class Node;
@@ -30,6 +31,11 @@ enum class Stored : uint8_t { kBinding, kTopology, kIncarnations };
 struct ReadResult {
   node::Ticket ticket;
   StatusOr<std::optional<storage::StoredValue>> value;
+};
+
+struct PartsResult {
+  node::Ticket ticket;
+  StatusOr<node::FoundParts> found;
 };
 
 struct ScanResult {
@@ -82,7 +88,7 @@ using Flushed = partition::StateMachines::Truncation;
 
 using Report = std::variant<Durable, Stored, partition::Applied, ReadResult, ScanResult,
                             EventsResult, FetchResult, ChunkResult, WriteResult, InstallResult,
-                            SweepResult, DropResult, Flushed, node::CheckResult>;
+                            SweepResult, DropResult, Flushed, node::CheckResult, PartsResult>;
 using Reports = std::vector<Report>;
 
 // The shard that the report is for, in a node of `shards` shards.

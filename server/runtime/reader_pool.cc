@@ -19,6 +19,9 @@ uint64_t ValueBytesOf(const driver::Reports& reports) {
   for (const driver::Report& report : reports) {
     const auto* read = std::get_if<driver::ReadResult>(&report);
     if (read != nullptr && read->value.ok() && *read->value) bytes += (*read->value)->value.size();
+    const auto* parts = std::get_if<driver::PartsResult>(&report);
+    if (parts == nullptr || !parts->found.ok()) continue;
+    for (const Part& part : parts->found->parts) bytes += part.bytes();
   }
   return bytes;
 }

@@ -235,7 +235,9 @@ void Runtime::Run(Shard& shard, Wanted& wanted) {
   for (Event& event : shard.events) event(node, now);
   node.Advance(now);
   node::Effects& effects = wanted.emplace_back(node.TakeEffects());
-  if (AnswerFromMemory(node, effects.reads, now)) wanted.push_back(node.TakeEffects());
+  const bool has_parts =
+      !effects.part_reads.empty() && AnswerFromMemory(node, effects.part_reads, now);
+  if (AnswerFromMemory(node, effects.reads, now) || has_parts) wanted.push_back(node.TakeEffects());
 }
 
 // Answers those `reads` whose values are in memory, and removes them from the list. Returns whether
@@ -256,16 +258,40 @@ bool Runtime::AnswerFromMemory(node::Node& node, std::vector<node::ReadJob>& rea
          }) > 0;
 }
 
-void Runtime::Work(node::DiskJobs jobs) {
-  for (node::ReadJob& each : std::exchange(jobs.reads, {})) {
+// The same for parts. A round looks up only a few, because all its clients wait meanwhile.
+bool Runtime::AnswerFromMemory(node::Node& node, std::vector<node::PartsJob>& reads, Instant now) {
+  constexpr size_t kEnoughParts = 64;
+  size_t parts = 0;
+  uint64_t bytes = 0;
+  return std::erase_if(reads, [&](const node::PartsJob& job) {
+           parts += job.numbers.size();
+           if (parts > kEnoughParts || bytes >= node::kMaxReadBytes) return false;
+           auto found = driver::Peek(machines_, job);
+           if (!found) return false;
+           for (const Part& part : found->parts) bytes += part.bytes();
+           node.OnPartsRead(job.ticket, *std::move(found), now);
+           return true;
+         }) > 0;
+}
+
+// The jobs that get no pass stay in `reads`.
+template <typename Job>
+void Runtime::LeaveToReaders(std::vector<Job>& reads) {
+  if (reads.empty()) return;
+  for (Job& each : std::exchange(reads, {})) {
     if (const auto pass = machines_.gate().Enter(each.partition)) {
       readers_.Do([this, job = std::move(each), pass](driver::Reports& reports) {
         reports.emplace_back(driver::LookUp(machines_, job, *pass, clock_.Now()));
       });
     } else {
-      jobs.reads.push_back(std::move(each));
+      reads.push_back(std::move(each));
     }
   }
+}
+
+void Runtime::Work(node::DiskJobs jobs) {
+  LeaveToReaders(jobs.reads);
+  LeaveToReaders(jobs.part_reads);
   if (!driver::IsEmpty(jobs)) applier_->Do(std::move(jobs));
 }
 
@@ -280,8 +306,10 @@ void Runtime::Check(node::CheckJob job) {
 }
 
 void Runtime::Write(driver::LogJob job) {
-  const auto* topology = std::get_if<topology::Topology>(&job);
-  if (topology != nullptr) key_tags_ = topology->key_tags;
+  if (const auto* topology = std::get_if<topology::Topology>(&job)) {
+    key_tags_ = topology->key_tags;
+    options_.on_topology(*topology);
+  }
   writer_->Write(std::move(job));
 }
 

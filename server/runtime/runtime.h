@@ -74,6 +74,9 @@ class Runtime final : public RoundRunner, private driver::Host {
     // Why the process could not restart empty now; empty if it could. Called once a second while
     // the data is damaged, on a thread that may wait.
     std::function<std::string()> why_not_renew = [] { return std::string(); };
+
+    // Gets each new topology before it is stored, on the thread that runs the first shard.
+    std::function<void(const topology::Topology&)> on_topology = [](const topology::Topology&) {};
   };
 
   // All reference arguments must outlive the runtime. REQUIRES: `machines` has recovered.
@@ -178,6 +181,10 @@ class Runtime final : public RoundRunner, private driver::Host {
   void Run(Shard& shard, Wanted& wanted);
   [[nodiscard]] bool AnswerFromMemory(node::Node& node, std::vector<node::ReadJob>& reads,
                                       Instant now);
+  [[nodiscard]] bool AnswerFromMemory(node::Node& node, std::vector<node::PartsJob>& reads,
+                                      Instant now);
+  template <typename Job>
+  void LeaveToReaders(std::vector<Job>& reads);
   [[nodiscard]] bool HoldsFor(uint32_t shard,
                               const std::function<bool(const node::Node&)>& predicate);
   void OnDisk(const DiskUsage& disk);

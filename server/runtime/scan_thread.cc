@@ -12,7 +12,7 @@ ScanThread::ScanThread(const storage::Store& store, const storage::Log& log, con
                        const std::atomic<bool>& disk_full, OnDone on_done)
     : store_(store),
       log_(log),
-      snapshots_(store),
+      snapshots_(store, log),
       clock_(clock),
       disk_full_(disk_full),
       on_done_(std::move(on_done)),

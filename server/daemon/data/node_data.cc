@@ -202,6 +202,7 @@ StatusOr<std::optional<topology::IncarnationTable>> NodeData::ReadIncarnations(
 runtime::DiskUsage NodeData::Measure() {
   measuring_.Check();
   metrics_.NoteSessions(machines_->session_bytes());
+  metrics_.NoteParts(machines_->part_counts());
   CheckDiskSpeedOnce();
   disk_->Measure(on_disk_->passing_bytes());
   const storage::Volume& disk = disk_->volume();

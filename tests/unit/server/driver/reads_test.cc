@@ -6,10 +6,14 @@
 #include <gtest/gtest.h>
 
 #include <span>
+#include <string>
+#include <vector>
 
 #include "server/driver/disk_worker.h"
 #include "server/driver/prefetcher.h"
 #include "server/partition/command.h"
+#include "server/partition/parts/edit.h"
+#include "server/partition/parts/part_table.h"
 #include "tests/support/storage/memory_store.h"
 
 namespace kvd::driver {
@@ -27,6 +31,14 @@ class ReadsTest : public ::testing::Test {
   static partition::ApplyJob PutAt(Index index) {
     const partition::Command put{.mutation = partition::KeyWrite{.key = "k", .value = "v"}};
     return {kHome, {{.index = index, .term = 1, .payload = partition::EncodeCommand(put)}}};
+  }
+
+  static partition::ApplyJob EditAt(Index index, const partition::Edit& edit) {
+    const partition::KeyWrite write{.key = "k",
+                                    .action = partition::KeyWrite::Action::kEdit,
+                                    .value = partition::EncodeEdit(edit),
+                                    .if_version = index - 1};
+    return {kHome, {{index, 1, partition::EncodeCommand({.mutation = write})}}};
   }
 
   void ApplyFirst() {
@@ -62,6 +74,37 @@ TEST_F(ReadsTest, ALookupThatIsTooLateIsAnsweredWithoutTheDisk) {
   const Pass pass = machines_.gate().Enter(kHome).value();
   EXPECT_EQ(LookUp(machines_, job_, pass, job_.deadline).value.status().code(),
             StatusCode::kAborted);
+}
+
+TEST_F(ReadsTest, ChosenPartsComeInTheirOrderAsFarAsTheyFit) {
+  const std::string large(node::kMaxReadBytes, 'x');
+  const auto edit =
+      EditAt(2, {.parts = {{.number = 1, .bytes = "a"}, {.number = 2, .bytes = large}}});
+  ASSERT_TRUE(machines_.Apply({&edit, 1}).ok());
+  const Pass pass = machines_.gate().Enter(kHome).value();
+  const node::PartsJob job{{}, kHome, "k", {3, 1, 2}};
+  const node::FoundParts found{2, {{3}, {1, "a"}}};
+  EXPECT_EQ(Peek(machines_, job), found);
+  EXPECT_EQ(LookUp(machines_, job, pass, {}).found.value(), found);
+  EXPECT_THAT(Peek(machines_, node::PartsJob{{}, kHome, "k", {2, 1}})->parts, SizeIs(1));
+
+  store_.DamageValue(kHome, storage::PartTableOf(1), partition::PartAddress{1, 1}.Key());
+  EXPECT_EQ(Peek(machines_, job), std::nullopt);
+  EXPECT_EQ(LookUp(machines_, job, pass, {}).found.status().code(), StatusCode::kDataLoss);
+  ASSERT_TRUE(machines_.Drop(kHome).ok());
+  EXPECT_EQ(LookUp(machines_, job, pass, {}).found.status().code(), StatusCode::kAborted);
+}
+
+TEST_F(ReadsTest, OnASlowDiskSeveralReadersFetchThePartsOfAnEdit) {
+  const std::vector<partition::PartChange> parts = {{1}, {2}, {3}, {4}, {5}};
+  const auto edit = EditAt(2, {.parts = parts});
+  ASSERT_TRUE(machines_.Apply({&edit, 1}).ok());
+  store_.SetSlow(true);
+  node::DiskJobs jobs;
+  jobs.applies = {EditAt(3, {.base = partition::Edit::Base::kKey, .parts = parts})};
+  const auto prefetches = prefetcher_.Exchange(jobs);
+  EXPECT_THAT(prefetches, SizeIs(2));
+  for (const auto& prefetch : prefetches) prefetch.read();
 }
 
 TEST_F(ReadsTest, OnASlowDiskAPartitionWaitsForItsKeysInOrderAndOthersGoOn) {
