@@ -53,6 +53,8 @@ enum class Feature : uint32_t {
   kMessages = 7,           // Published messages are keys that only the Redis port sees.
   kCollections = 7,        // Values may be lists, sets, sorted sets and streams of the Redis port.
   kDatabases = 7,          // The Redis port has further databases; see reserved_keys.h.
+  kParts = 7,              // A key may own parts; see parts.h.
+  kAccess = 7,             // The topology holds rules, users and revocations.
 };
 
 constexpr bool Includes(uint32_t level, Feature feature) {

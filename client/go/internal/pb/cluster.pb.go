@@ -297,7 +297,9 @@ type GetStatusResponse struct {
 	MaxValueBytes uint64 `protobuf:"varint,19,opt,name=max_value_bytes,json=maxValueBytes,proto3" json:"max_value_bytes,omitempty"`
 	// Pairs of nodes that are up but cannot reach each other. A third node relays their requests, so
 	// losing that node may make their keys unavailable.
-	CutLinks      []*CutLink `protobuf:"bytes,20,rep,name=cut_links,json=cutLinks,proto3" json:"cut_links,omitempty"`
+	CutLinks []*CutLink `protobuf:"bytes,20,rep,name=cut_links,json=cutLinks,proto3" json:"cut_links,omitempty"`
+	// The answering node accepts keys with parts, see limits.large_collections.
+	AllowsParts   bool `protobuf:"varint,21,opt,name=allows_parts,json=allowsParts,proto3" json:"allows_parts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -470,6 +472,13 @@ func (x *GetStatusResponse) GetCutLinks() []*CutLink {
 		return x.CutLinks
 	}
 	return nil
+}
+
+func (x *GetStatusResponse) GetAllowsParts() bool {
+	if x != nil {
+		return x.AllowsParts
+	}
+	return false
 }
 
 // The names of two nodes, sorted.
@@ -769,6 +778,11 @@ type NodeLoad struct {
 	// The memory that the node's settings may need, and the limit of its cgroup. 0: none, or unknown.
 	MemoryNeededBytes uint64 `protobuf:"varint,23,opt,name=memory_needed_bytes,json=memoryNeededBytes,proto3" json:"memory_needed_bytes,omitempty"`
 	MemoryLimitBytes  uint64 `protobuf:"varint,24,opt,name=memory_limit_bytes,json=memoryLimitBytes,proto3" json:"memory_limit_bytes,omitempty"`
+	// The revision of the access policy that the node enforces and has on disk. 0: the node does not
+	// use mutual TLS, or runs a release without Admin.SetAccess.
+	AccessRevision uint32 `protobuf:"varint,25,opt,name=access_revision,json=accessRevision,proto3" json:"access_revision,omitempty"`
+	// The node's cluster file has other rules or users than the cluster holds, which have no effect.
+	IgnoresFileAccess bool `protobuf:"varint,26,opt,name=ignores_file_access,json=ignoresFileAccess,proto3" json:"ignores_file_access,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -955,6 +969,20 @@ func (x *NodeLoad) GetMemoryLimitBytes() uint64 {
 		return x.MemoryLimitBytes
 	}
 	return 0
+}
+
+func (x *NodeLoad) GetAccessRevision() uint32 {
+	if x != nil {
+		return x.AccessRevision
+	}
+	return 0
+}
+
+func (x *NodeLoad) GetIgnoresFileAccess() bool {
+	if x != nil {
+		return x.IgnoresFileAccess
+	}
+	return false
 }
 
 // What waits for transactions in the partitions that a node owns.
@@ -1368,7 +1396,7 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\aversion\x18\x05 \x01(\tR\aversion\x12#\n" +
 	"\rfeature_level\x18\x06 \x01(\rR\ffeatureLevel\x12\x12\n" +
 	"\x04base\x18\a \x01(\x04R\x04base\"\x12\n" +
-	"\x10GetStatusRequest\"\xeb\x05\n" +
+	"\x10GetStatusRequest\"\x8e\x06\n" +
 	"\x11GetStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x1d\n" +
 	"\n" +
@@ -1398,7 +1426,8 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\bclock_ms\x18\x11 \x01(\x04R\aclockMs\x12\"\n" +
 	"\rmax_key_bytes\x18\x12 \x01(\x04R\vmaxKeyBytes\x12&\n" +
 	"\x0fmax_value_bytes\x18\x13 \x01(\x04R\rmaxValueBytes\x122\n" +
-	"\tcut_links\x18\x14 \x03(\v2\x15.kvd.goclient.CutLinkR\bcutLinks\"7\n" +
+	"\tcut_links\x18\x14 \x03(\v2\x15.kvd.goclient.CutLinkR\bcutLinks\x12!\n" +
+	"\fallows_parts\x18\x15 \x01(\bR\vallowsParts\"7\n" +
 	"\aCutLink\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\tR\x05first\x12\x16\n" +
 	"\x06second\x18\x02 \x01(\tR\x06second\"7\n" +
@@ -1422,7 +1451,7 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\x06behind\x18\f \x01(\x04H\x00R\x06behind\x88\x01\x01\x12)\n" +
 	"\x0eclock_ahead_ms\x18\r \x01(\x12H\x01R\fclockAheadMs\x88\x01\x01B\t\n" +
 	"\a_behindB\x11\n" +
-	"\x0f_clock_ahead_ms\"\xe4\x06\n" +
+	"\x0f_clock_ahead_ms\"\xbd\a\n" +
 	"\bNodeLoad\x12\x12\n" +
 	"\x04keys\x18\x01 \x01(\x04R\x04keys\x12\x1d\n" +
 	"\n" +
@@ -1447,7 +1476,9 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\x11halted_partitions\x18\x15 \x03(\rR\x10haltedPartitions\x12)\n" +
 	"\x10renewal_obstacle\x18\x16 \x01(\tR\x0frenewalObstacle\x12.\n" +
 	"\x13memory_needed_bytes\x18\x17 \x01(\x04R\x11memoryNeededBytes\x12,\n" +
-	"\x12memory_limit_bytes\x18\x18 \x01(\x04R\x10memoryLimitBytes\"\xb5\x01\n" +
+	"\x12memory_limit_bytes\x18\x18 \x01(\x04R\x10memoryLimitBytes\x12'\n" +
+	"\x0faccess_revision\x18\x19 \x01(\rR\x0eaccessRevision\x12.\n" +
+	"\x13ignores_file_access\x18\x1a \x01(\bR\x11ignoresFileAccess\"\xb5\x01\n" +
 	"\x05Locks\x12\x18\n" +
 	"\aintents\x18\x01 \x01(\rR\aintents\x12\x18\n" +
 	"\awaiters\x18\x02 \x01(\rR\awaiters\x12\x1b\n" +

@@ -12,6 +12,12 @@
 // earlier, unanswered attempt may still be applied. An error without this ErrorInfo comes from
 // gRPC. If that is UNAVAILABLE, CANCELLED or DEADLINE_EXCEEDED, the outcome of a write is unknown.
 //
+// Parts. A large collection of the Redis port is a key whose value is only its root. The rest is in
+// the key's parts: numbered, opaque values that share its version and expiry time. A put, a deletion
+// or expiry removes them with the value, and a touch keeps them. A read, scan or watch that would
+// return the value of such a key fails with BAD_REQUEST, field "accepts_parts", unless it sets that
+// field. No client thus takes a root for the whole. To copy the key, use ReadParts and KeyWrite.Edit.
+//
 // Deadlines. A call without a deadline gets the server's timeouts.request (2 s). Longer deadlines
 // are capped at timeouts.request_max (30 s).
 
@@ -145,7 +151,7 @@ func (x KeyWrite_Touch_IfEnd) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use KeyWrite_Touch_IfEnd.Descriptor instead.
 func (KeyWrite_Touch_IfEnd) EnumDescriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{10, 3, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{11, 3, 0}
 }
 
 type ScanRequest_Want int32
@@ -203,7 +209,7 @@ func (x ScanRequest_Want) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ScanRequest_Want.Descriptor instead.
 func (ScanRequest_Want) EnumDescriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{22, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{23, 0}
 }
 
 type WatchRequest_From int32
@@ -255,7 +261,7 @@ func (x WatchRequest_From) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WatchRequest_From.Descriptor instead.
 func (WatchRequest_From) EnumDescriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{26, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{29, 0}
 }
 
 type WatchResponse_Event_Kind int32
@@ -315,7 +321,7 @@ func (x WatchResponse_Event_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WatchResponse_Event_Kind.Descriptor instead.
 func (WatchResponse_Event_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{27, 0, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{30, 0, 0}
 }
 
 // Makes a retry safe. `client` and `sequence` identify one operation, which is applied at most once
@@ -461,8 +467,10 @@ type GetRequest struct {
 	// 1 byte to limits.max_key_bytes (4 KiB).
 	Key []byte `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	// Return only the version, not the value.
-	OmitValue     bool        `protobuf:"varint,2,opt,name=omit_value,json=omitValue,proto3" json:"omit_value,omitempty"`
-	Consistency   Consistency `protobuf:"varint,3,opt,name=consistency,proto3,enum=kvd.goclient.Consistency" json:"consistency,omitempty"`
+	OmitValue   bool        `protobuf:"varint,2,opt,name=omit_value,json=omitValue,proto3" json:"omit_value,omitempty"`
+	Consistency Consistency `protobuf:"varint,3,opt,name=consistency,proto3,enum=kvd.goclient.Consistency" json:"consistency,omitempty"`
+	// See "Parts" above.
+	AcceptsParts  bool `protobuf:"varint,4,opt,name=accepts_parts,json=acceptsParts,proto3" json:"accepts_parts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -518,6 +526,13 @@ func (x *GetRequest) GetConsistency() Consistency {
 	return Consistency_CONSISTENCY_UNSPECIFIED
 }
 
+func (x *GetRequest) GetAcceptsParts() bool {
+	if x != nil {
+		return x.AcceptsParts
+	}
+	return false
+}
+
 type GetResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// False: the key is absent; the fields below are unset.
@@ -529,8 +544,10 @@ type GetResponse struct {
 	// the read was linearizable or the bound is not known.
 	StalenessMs *uint64 `protobuf:"varint,4,opt,name=staleness_ms,json=stalenessMs,proto3,oneof" json:"staleness_ms,omitempty"`
 	// Set if the key expires: its remaining lifetime (at least 1), and its expiry time in Unix time.
-	ExpiresInMs   *uint64 `protobuf:"varint,5,opt,name=expires_in_ms,json=expiresInMs,proto3,oneof" json:"expires_in_ms,omitempty"`
-	ExpiresAtMs   *uint64 `protobuf:"varint,6,opt,name=expires_at_ms,json=expiresAtMs,proto3,oneof" json:"expires_at_ms,omitempty"`
+	ExpiresInMs *uint64 `protobuf:"varint,5,opt,name=expires_in_ms,json=expiresInMs,proto3,oneof" json:"expires_in_ms,omitempty"`
+	ExpiresAtMs *uint64 `protobuf:"varint,6,opt,name=expires_at_ms,json=expiresAtMs,proto3,oneof" json:"expires_at_ms,omitempty"`
+	// The key has parts, so its value is only a root. Also set with `omit_value`.
+	HasParts      bool    `protobuf:"varint,7,opt,name=has_parts,json=hasParts,proto3" json:"has_parts,omitempty"`
 	Served        *Served `protobuf:"bytes,15,opt,name=served,proto3" json:"served,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -606,6 +623,13 @@ func (x *GetResponse) GetExpiresAtMs() uint64 {
 		return *x.ExpiresAtMs
 	}
 	return 0
+}
+
+func (x *GetResponse) GetHasParts() bool {
+	if x != nil {
+		return x.HasParts
+	}
+	return false
 }
 
 func (x *GetResponse) GetServed() *Served {
@@ -1022,6 +1046,60 @@ func (x *IncrementResponse) GetServed() *Served {
 	return nil
 }
 
+// See "Parts" above.
+type Part struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Number uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	// Unset: the part is removed, or is to be removed if it exists.
+	Value         []byte `protobuf:"bytes,2,opt,name=value,proto3,oneof" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Part) Reset() {
+	*x = Part{}
+	mi := &file_kvd_goclient_kv_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Part) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Part) ProtoMessage() {}
+
+func (x *Part) ProtoReflect() protoreflect.Message {
+	mi := &file_kvd_goclient_kv_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Part.ProtoReflect.Descriptor instead.
+func (*Part) Descriptor() ([]byte, []int) {
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *Part) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *Part) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
 // What to do with one key, under which conditions, and when the key expires.
 type KeyWrite struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1034,6 +1112,8 @@ type KeyWrite struct {
 	//	*KeyWrite_Increment_
 	//	*KeyWrite_Touch_
 	//	*KeyWrite_Check_
+	//	*KeyWrite_Edit_
+	//	*KeyWrite_Draft_
 	Action isKeyWrite_Action `protobuf_oneof:"action"`
 	// All conditions that are set must hold. An expired key is absent.
 	IfVersion *uint64 `protobuf:"varint,6,opt,name=if_version,json=ifVersion,proto3,oneof" json:"if_version,omitempty"`
@@ -1056,7 +1136,7 @@ type KeyWrite struct {
 
 func (x *KeyWrite) Reset() {
 	*x = KeyWrite{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[10]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1068,7 +1148,7 @@ func (x *KeyWrite) String() string {
 func (*KeyWrite) ProtoMessage() {}
 
 func (x *KeyWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[10]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1081,7 +1161,7 @@ func (x *KeyWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyWrite.ProtoReflect.Descriptor instead.
 func (*KeyWrite) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{10}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *KeyWrite) GetAction() isKeyWrite_Action {
@@ -1131,6 +1211,24 @@ func (x *KeyWrite) GetCheck() *KeyWrite_Check {
 	if x != nil {
 		if x, ok := x.Action.(*KeyWrite_Check_); ok {
 			return x.Check
+		}
+	}
+	return nil
+}
+
+func (x *KeyWrite) GetEdit() *KeyWrite_Edit {
+	if x != nil {
+		if x, ok := x.Action.(*KeyWrite_Edit_); ok {
+			return x.Edit
+		}
+	}
+	return nil
+}
+
+func (x *KeyWrite) GetDraft() *KeyWrite_Draft {
+	if x != nil {
+		if x, ok := x.Action.(*KeyWrite_Draft_); ok {
+			return x.Draft
 		}
 	}
 	return nil
@@ -1224,6 +1322,14 @@ type KeyWrite_Check_ struct {
 	Check *KeyWrite_Check `protobuf:"bytes,5,opt,name=check,proto3,oneof"`
 }
 
+type KeyWrite_Edit_ struct {
+	Edit *KeyWrite_Edit `protobuf:"bytes,13,opt,name=edit,proto3,oneof"`
+}
+
+type KeyWrite_Draft_ struct {
+	Draft *KeyWrite_Draft `protobuf:"bytes,14,opt,name=draft,proto3,oneof"`
+}
+
 func (*KeyWrite_Put_) isKeyWrite_Action() {}
 
 func (*KeyWrite_Delete_) isKeyWrite_Action() {}
@@ -1233,6 +1339,10 @@ func (*KeyWrite_Increment_) isKeyWrite_Action() {}
 func (*KeyWrite_Touch_) isKeyWrite_Action() {}
 
 func (*KeyWrite_Check_) isKeyWrite_Action() {}
+
+func (*KeyWrite_Edit_) isKeyWrite_Action() {}
+
+func (*KeyWrite_Draft_) isKeyWrite_Action() {}
 
 type isKeyWrite_Expiry interface {
 	isKeyWrite_Expiry()
@@ -1279,7 +1389,7 @@ type WriteRequest struct {
 
 func (x *WriteRequest) Reset() {
 	*x = WriteRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[11]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1291,7 +1401,7 @@ func (x *WriteRequest) String() string {
 func (*WriteRequest) ProtoMessage() {}
 
 func (x *WriteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[11]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1304,7 +1414,7 @@ func (x *WriteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteRequest.ProtoReflect.Descriptor instead.
 func (*WriteRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{11}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *WriteRequest) GetKey() []byte {
@@ -1345,7 +1455,7 @@ type WriteResponse struct {
 
 func (x *WriteResponse) Reset() {
 	*x = WriteResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[12]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1357,7 +1467,7 @@ func (x *WriteResponse) String() string {
 func (*WriteResponse) ProtoMessage() {}
 
 func (x *WriteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[12]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1370,7 +1480,7 @@ func (x *WriteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteResponse.ProtoReflect.Descriptor instead.
 func (*WriteResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{12}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *WriteResponse) GetVersion() uint64 {
@@ -1428,7 +1538,7 @@ type BatchItem struct {
 
 func (x *BatchItem) Reset() {
 	*x = BatchItem{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[13]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1440,7 +1550,7 @@ func (x *BatchItem) String() string {
 func (*BatchItem) ProtoMessage() {}
 
 func (x *BatchItem) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[13]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1453,7 +1563,7 @@ func (x *BatchItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchItem.ProtoReflect.Descriptor instead.
 func (*BatchItem) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{13}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *BatchItem) GetKey() []byte {
@@ -1538,7 +1648,7 @@ type BatchRequest struct {
 
 func (x *BatchRequest) Reset() {
 	*x = BatchRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[14]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1550,7 +1660,7 @@ func (x *BatchRequest) String() string {
 func (*BatchRequest) ProtoMessage() {}
 
 func (x *BatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[14]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1563,7 +1673,7 @@ func (x *BatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchRequest.ProtoReflect.Descriptor instead.
 func (*BatchRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{14}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *BatchRequest) GetItems() []*BatchItem {
@@ -1597,7 +1707,7 @@ type BatchResponse struct {
 
 func (x *BatchResponse) Reset() {
 	*x = BatchResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[15]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1609,7 +1719,7 @@ func (x *BatchResponse) String() string {
 func (*BatchResponse) ProtoMessage() {}
 
 func (x *BatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[15]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1622,7 +1732,7 @@ func (x *BatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchResponse.ProtoReflect.Descriptor instead.
 func (*BatchResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{15}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *BatchResponse) GetVersion() uint64 {
@@ -1675,7 +1785,7 @@ type TransactRequest struct {
 
 func (x *TransactRequest) Reset() {
 	*x = TransactRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[16]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1687,7 +1797,7 @@ func (x *TransactRequest) String() string {
 func (*TransactRequest) ProtoMessage() {}
 
 func (x *TransactRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[16]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1700,7 +1810,7 @@ func (x *TransactRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactRequest.ProtoReflect.Descriptor instead.
 func (*TransactRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{16}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *TransactRequest) GetItems() []*BatchItem {
@@ -1740,7 +1850,7 @@ type TransactResponse struct {
 
 func (x *TransactResponse) Reset() {
 	*x = TransactResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[17]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1752,7 +1862,7 @@ func (x *TransactResponse) String() string {
 func (*TransactResponse) ProtoMessage() {}
 
 func (x *TransactResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[17]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1765,7 +1875,7 @@ func (x *TransactResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactResponse.ProtoReflect.Descriptor instead.
 func (*TransactResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{17}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *TransactResponse) GetWritten() bool {
@@ -1808,14 +1918,16 @@ type ReadRequest struct {
 	Reserve bool `protobuf:"varint,3,opt,name=reserve,proto3" json:"reserve,omitempty"`
 	// ReadResponse.reservation of an earlier read. With `reserve`, the read keeps that place in the
 	// queues. Without it, the read ends the reservation of its keys.
-	Reservation   []byte `protobuf:"bytes,4,opt,name=reservation,proto3" json:"reservation,omitempty"`
+	Reservation []byte `protobuf:"bytes,4,opt,name=reservation,proto3" json:"reservation,omitempty"`
+	// See "Parts" above.
+	AcceptsParts  bool `protobuf:"varint,5,opt,name=accepts_parts,json=acceptsParts,proto3" json:"accepts_parts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReadRequest) Reset() {
 	*x = ReadRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[18]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1827,7 +1939,7 @@ func (x *ReadRequest) String() string {
 func (*ReadRequest) ProtoMessage() {}
 
 func (x *ReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[18]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1840,7 +1952,7 @@ func (x *ReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRequest.ProtoReflect.Descriptor instead.
 func (*ReadRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{18}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ReadRequest) GetKeys() [][]byte {
@@ -1871,6 +1983,13 @@ func (x *ReadRequest) GetReservation() []byte {
 	return nil
 }
 
+func (x *ReadRequest) GetAcceptsParts() bool {
+	if x != nil {
+		return x.AcceptsParts
+	}
+	return false
+}
+
 type ReadResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// One for each key, in the order of the request. `served.hops` is unset.
@@ -1885,7 +2004,7 @@ type ReadResponse struct {
 
 func (x *ReadResponse) Reset() {
 	*x = ReadResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[19]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1897,7 +2016,7 @@ func (x *ReadResponse) String() string {
 func (*ReadResponse) ProtoMessage() {}
 
 func (x *ReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[19]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1910,7 +2029,7 @@ func (x *ReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResponse.ProtoReflect.Descriptor instead.
 func (*ReadResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{19}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ReadResponse) GetValues() []*GetResponse {
@@ -1942,7 +2061,7 @@ type CutRequest struct {
 
 func (x *CutRequest) Reset() {
 	*x = CutRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[20]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1954,7 +2073,7 @@ func (x *CutRequest) String() string {
 func (*CutRequest) ProtoMessage() {}
 
 func (x *CutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[20]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1967,7 +2086,7 @@ func (x *CutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CutRequest.ProtoReflect.Descriptor instead.
 func (*CutRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{20}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{21}
 }
 
 type CutResponse struct {
@@ -1980,7 +2099,7 @@ type CutResponse struct {
 
 func (x *CutResponse) Reset() {
 	*x = CutResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[21]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1992,7 +2111,7 @@ func (x *CutResponse) String() string {
 func (*CutResponse) ProtoMessage() {}
 
 func (x *CutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[21]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2005,7 +2124,7 @@ func (x *CutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CutResponse.ProtoReflect.Descriptor instead.
 func (*CutResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{21}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CutResponse) GetTokens() [][]byte {
@@ -2033,14 +2152,16 @@ type ScanRequest struct {
 	Partition *uint32 `protobuf:"varint,9,opt,name=partition,proto3,oneof" json:"partition,omitempty"`
 	// In descending order. The range means the same, and all pages have the same direction. NODE_TOO_OLD
 	// below feature level 7. Earlier releases ignore this field, so check ScanResponse.reverse.
-	Reverse       bool `protobuf:"varint,10,opt,name=reverse,proto3" json:"reverse,omitempty"`
+	Reverse bool `protobuf:"varint,10,opt,name=reverse,proto3" json:"reverse,omitempty"`
+	// See "Parts" above.
+	AcceptsParts  bool `protobuf:"varint,11,opt,name=accepts_parts,json=acceptsParts,proto3" json:"accepts_parts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ScanRequest) Reset() {
 	*x = ScanRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[22]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2052,7 +2173,7 @@ func (x *ScanRequest) String() string {
 func (*ScanRequest) ProtoMessage() {}
 
 func (x *ScanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[22]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2065,7 +2186,7 @@ func (x *ScanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanRequest.ProtoReflect.Descriptor instead.
 func (*ScanRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{22}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ScanRequest) GetPrefix() []byte {
@@ -2138,6 +2259,13 @@ func (x *ScanRequest) GetReverse() bool {
 	return false
 }
 
+func (x *ScanRequest) GetAcceptsParts() bool {
+	if x != nil {
+		return x.AcceptsParts
+	}
+	return false
+}
+
 type ScanResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Entries []*ScanResponse_Entry  `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
@@ -2153,7 +2281,7 @@ type ScanResponse struct {
 
 func (x *ScanResponse) Reset() {
 	*x = ScanResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[23]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2165,7 +2293,7 @@ func (x *ScanResponse) String() string {
 func (*ScanResponse) ProtoMessage() {}
 
 func (x *ScanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[23]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2178,7 +2306,7 @@ func (x *ScanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanResponse.ProtoReflect.Descriptor instead.
 func (*ScanResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{23}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ScanResponse) GetEntries() []*ScanResponse_Entry {
@@ -2223,14 +2351,16 @@ type ReadPartitionRequest struct {
 	MaxBytes uint32 `protobuf:"varint,5,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
 	// The partition's token of a cut, in every page. The snapshot is then that of the cut, and any
 	// replica serves it. After NOT_FOUND, take a new cut and read all partitions again.
-	Cut           []byte `protobuf:"bytes,6,opt,name=cut,proto3" json:"cut,omitempty"`
+	Cut []byte `protobuf:"bytes,6,opt,name=cut,proto3" json:"cut,omitempty"`
+	// See "Parts" above. A page with such a key is never the last, so that the snapshot stays open.
+	AcceptsParts  bool `protobuf:"varint,7,opt,name=accepts_parts,json=acceptsParts,proto3" json:"accepts_parts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReadPartitionRequest) Reset() {
 	*x = ReadPartitionRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[24]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2242,7 +2372,7 @@ func (x *ReadPartitionRequest) String() string {
 func (*ReadPartitionRequest) ProtoMessage() {}
 
 func (x *ReadPartitionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[24]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2255,7 +2385,7 @@ func (x *ReadPartitionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPartitionRequest.ProtoReflect.Descriptor instead.
 func (*ReadPartitionRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{24}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ReadPartitionRequest) GetPartition() uint32 {
@@ -2300,6 +2430,13 @@ func (x *ReadPartitionRequest) GetCut() []byte {
 	return nil
 }
 
+func (x *ReadPartitionRequest) GetAcceptsParts() bool {
+	if x != nil {
+		return x.AcceptsParts
+	}
+	return false
+}
+
 type ReadPartitionResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// `expires_in_ms` is unset. May include a key that has just expired.
@@ -2317,7 +2454,7 @@ type ReadPartitionResponse struct {
 
 func (x *ReadPartitionResponse) Reset() {
 	*x = ReadPartitionResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[25]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2329,7 +2466,7 @@ func (x *ReadPartitionResponse) String() string {
 func (*ReadPartitionResponse) ProtoMessage() {}
 
 func (x *ReadPartitionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[25]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2342,7 +2479,7 @@ func (x *ReadPartitionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPartitionResponse.ProtoReflect.Descriptor instead.
 func (*ReadPartitionResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{25}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ReadPartitionResponse) GetEntries() []*ScanResponse_Entry {
@@ -2373,6 +2510,186 @@ func (x *ReadPartitionResponse) GetHasTransactions() bool {
 	return false
 }
 
+// All pages repeat the fields of the first, except for `after` and `max_bytes`.
+type ReadPartsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Key   []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// A version of the key whose parts the caller has, or 0. The response is then a difference, if
+	// the partition's log reaches back so far and the parts were not replaced since.
+	Since uint64 `protobuf:"varint,2,opt,name=since,proto3" json:"since,omitempty"`
+	// `next` of the previous page. Empty: the first page.
+	After []byte `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	// As in ScanRequest.
+	MaxBytes uint32 `protobuf:"varint,4,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
+	// To read the snapshot of a ReadPartition that has not ended: its `index`, or its `cut` if it has
+	// one. Without them the first page opens a snapshot, which has every write acknowledged before.
+	Index         uint64 `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"`
+	Cut           []byte `protobuf:"bytes,6,opt,name=cut,proto3" json:"cut,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadPartsRequest) Reset() {
+	*x = ReadPartsRequest{}
+	mi := &file_kvd_goclient_kv_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadPartsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadPartsRequest) ProtoMessage() {}
+
+func (x *ReadPartsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kvd_goclient_kv_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadPartsRequest.ProtoReflect.Descriptor instead.
+func (*ReadPartsRequest) Descriptor() ([]byte, []int) {
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *ReadPartsRequest) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *ReadPartsRequest) GetSince() uint64 {
+	if x != nil {
+		return x.Since
+	}
+	return 0
+}
+
+func (x *ReadPartsRequest) GetAfter() []byte {
+	if x != nil {
+		return x.After
+	}
+	return nil
+}
+
+func (x *ReadPartsRequest) GetMaxBytes() uint32 {
+	if x != nil {
+		return x.MaxBytes
+	}
+	return 0
+}
+
+func (x *ReadPartsRequest) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *ReadPartsRequest) GetCut() []byte {
+	if x != nil {
+		return x.Cut
+	}
+	return nil
+}
+
+type ReadPartsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The key with its value, as ReadPartition returns it. Only in the first page, and unset if the key
+	// is absent.
+	Entry *ScanResponse_Entry `protobuf:"bytes,1,opt,name=entry,proto3" json:"entry,omitempty"`
+	Parts []*Part             `protobuf:"bytes,2,rep,name=parts,proto3" json:"parts,omitempty"`
+	// The pages have only the parts that may have changed after `since`, the removed ones too.
+	IsDifference bool `protobuf:"varint,3,opt,name=is_difference,json=isDifference,proto3" json:"is_difference,omitempty"`
+	// The number and the size of all parts of the key.
+	TotalParts uint64 `protobuf:"varint,4,opt,name=total_parts,json=totalParts,proto3" json:"total_parts,omitempty"`
+	TotalBytes uint64 `protobuf:"varint,5,opt,name=total_bytes,json=totalBytes,proto3" json:"total_bytes,omitempty"`
+	// As in ScanResponse.
+	Next          []byte `protobuf:"bytes,6,opt,name=next,proto3" json:"next,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadPartsResponse) Reset() {
+	*x = ReadPartsResponse{}
+	mi := &file_kvd_goclient_kv_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadPartsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadPartsResponse) ProtoMessage() {}
+
+func (x *ReadPartsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kvd_goclient_kv_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadPartsResponse.ProtoReflect.Descriptor instead.
+func (*ReadPartsResponse) Descriptor() ([]byte, []int) {
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *ReadPartsResponse) GetEntry() *ScanResponse_Entry {
+	if x != nil {
+		return x.Entry
+	}
+	return nil
+}
+
+func (x *ReadPartsResponse) GetParts() []*Part {
+	if x != nil {
+		return x.Parts
+	}
+	return nil
+}
+
+func (x *ReadPartsResponse) GetIsDifference() bool {
+	if x != nil {
+		return x.IsDifference
+	}
+	return false
+}
+
+func (x *ReadPartsResponse) GetTotalParts() uint64 {
+	if x != nil {
+		return x.TotalParts
+	}
+	return 0
+}
+
+func (x *ReadPartsResponse) GetTotalBytes() uint64 {
+	if x != nil {
+		return x.TotalBytes
+	}
+	return 0
+}
+
+func (x *ReadPartsResponse) GetNext() []byte {
+	if x != nil {
+		return x.Next
+	}
+	return nil
+}
+
 type WatchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The keys that begin with this prefix. Empty, and without `key`: all keys.
@@ -2392,14 +2709,16 @@ type WatchRequest struct {
 	// Refuse with HISTORY_LOST instead of restarting, if the cluster may lack changes that `resume` has
 	// seen: it was started from old copies of its data, or is another cluster. NODE_TOO_OLD below
 	// feature level 7. Earlier releases ignore this field, so check WatchResponse.strict.
-	Strict        bool `protobuf:"varint,7,opt,name=strict,proto3" json:"strict,omitempty"`
+	Strict bool `protobuf:"varint,7,opt,name=strict,proto3" json:"strict,omitempty"`
+	// See "Parts" above.
+	AcceptsParts  bool `protobuf:"varint,8,opt,name=accepts_parts,json=acceptsParts,proto3" json:"accepts_parts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[26]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2411,7 +2730,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[26]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2424,7 +2743,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{26}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *WatchRequest) GetPrefix() []byte {
@@ -2476,6 +2795,13 @@ func (x *WatchRequest) GetStrict() bool {
 	return false
 }
 
+func (x *WatchRequest) GetAcceptsParts() bool {
+	if x != nil {
+		return x.AcceptsParts
+	}
+	return false
+}
+
 type WatchResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Events []*WatchResponse_Event `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
@@ -2501,7 +2827,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[27]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2513,7 +2839,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[27]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2526,7 +2852,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{27}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *WatchResponse) GetEvents() []*WatchResponse_Event {
@@ -2588,7 +2914,7 @@ type PipelineRequest struct {
 
 func (x *PipelineRequest) Reset() {
 	*x = PipelineRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[28]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2600,7 +2926,7 @@ func (x *PipelineRequest) String() string {
 func (*PipelineRequest) ProtoMessage() {}
 
 func (x *PipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[28]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2613,7 +2939,7 @@ func (x *PipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineRequest.ProtoReflect.Descriptor instead.
 func (*PipelineRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{28}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *PipelineRequest) GetOperations() []*PipelineRequest_Operation {
@@ -2632,7 +2958,7 @@ type PipelineResponse struct {
 
 func (x *PipelineResponse) Reset() {
 	*x = PipelineResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[29]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2644,7 +2970,7 @@ func (x *PipelineResponse) String() string {
 func (*PipelineResponse) ProtoMessage() {}
 
 func (x *PipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[29]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2657,7 +2983,7 @@ func (x *PipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineResponse.ProtoReflect.Descriptor instead.
 func (*PipelineResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{29}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *PipelineResponse) GetAnswers() []*PipelineResponse_Answer {
@@ -2677,7 +3003,7 @@ type KeyWrite_Put struct {
 
 func (x *KeyWrite_Put) Reset() {
 	*x = KeyWrite_Put{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[30]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2689,7 +3015,7 @@ func (x *KeyWrite_Put) String() string {
 func (*KeyWrite_Put) ProtoMessage() {}
 
 func (x *KeyWrite_Put) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[30]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2702,7 +3028,7 @@ func (x *KeyWrite_Put) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyWrite_Put.ProtoReflect.Descriptor instead.
 func (*KeyWrite_Put) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{10, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{11, 0}
 }
 
 func (x *KeyWrite_Put) GetValue() []byte {
@@ -2720,7 +3046,7 @@ type KeyWrite_Delete struct {
 
 func (x *KeyWrite_Delete) Reset() {
 	*x = KeyWrite_Delete{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[31]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2732,7 +3058,7 @@ func (x *KeyWrite_Delete) String() string {
 func (*KeyWrite_Delete) ProtoMessage() {}
 
 func (x *KeyWrite_Delete) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[31]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2745,7 +3071,7 @@ func (x *KeyWrite_Delete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyWrite_Delete.ProtoReflect.Descriptor instead.
 func (*KeyWrite_Delete) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{10, 1}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{11, 1}
 }
 
 // Without `expiry` the key keeps its expiry time. In a batch it needs feature level 7, and returns
@@ -2760,7 +3086,7 @@ type KeyWrite_Increment struct {
 
 func (x *KeyWrite_Increment) Reset() {
 	*x = KeyWrite_Increment{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[32]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2772,7 +3098,7 @@ func (x *KeyWrite_Increment) String() string {
 func (*KeyWrite_Increment) ProtoMessage() {}
 
 func (x *KeyWrite_Increment) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[32]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2785,7 +3111,7 @@ func (x *KeyWrite_Increment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyWrite_Increment.ProtoReflect.Descriptor instead.
 func (*KeyWrite_Increment) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{10, 2}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{11, 2}
 }
 
 func (x *KeyWrite_Increment) GetBy() int64 {
@@ -2806,7 +3132,7 @@ type KeyWrite_Touch struct {
 
 func (x *KeyWrite_Touch) Reset() {
 	*x = KeyWrite_Touch{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[33]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2818,7 +3144,7 @@ func (x *KeyWrite_Touch) String() string {
 func (*KeyWrite_Touch) ProtoMessage() {}
 
 func (x *KeyWrite_Touch) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[33]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2831,7 +3157,7 @@ func (x *KeyWrite_Touch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyWrite_Touch.ProtoReflect.Descriptor instead.
 func (*KeyWrite_Touch) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{10, 3}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{11, 3}
 }
 
 func (x *KeyWrite_Touch) GetIfEnd() KeyWrite_Touch_IfEnd {
@@ -2850,7 +3176,7 @@ type KeyWrite_Check struct {
 
 func (x *KeyWrite_Check) Reset() {
 	*x = KeyWrite_Check{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[34]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2862,7 +3188,7 @@ func (x *KeyWrite_Check) String() string {
 func (*KeyWrite_Check) ProtoMessage() {}
 
 func (x *KeyWrite_Check) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[34]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2875,7 +3201,170 @@ func (x *KeyWrite_Check) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyWrite_Check.ProtoReflect.Descriptor instead.
 func (*KeyWrite_Check) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{10, 4}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{11, 4}
+}
+
+// Like Put, but the key has parts afterwards. At most 4 MiB, of which each part takes 13 bytes
+// beside its value. NODE_TOO_OLD below feature level 7. Without `keep_parts` it fails with
+// BAD_REQUEST, field "large_collections", if that setting of the cluster forbids parts.
+type KeyWrite_Edit struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Value []byte                 `protobuf:"bytes,1,opt,name=value,proto3" json:"value,omitempty"`
+	// In ascending order.
+	Parts []*Part `protobuf:"bytes,2,rep,name=parts,proto3" json:"parts,omitempty"`
+	// The parts that `parts` changes. Unset: none, so they replace all that the key has.
+	//
+	// Types that are valid to be assigned to Base:
+	//
+	//	*KeyWrite_Edit_KeepParts
+	//	*KeyWrite_Edit_Draft
+	Base          isKeyWrite_Edit_Base `protobuf_oneof:"base"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyWrite_Edit) Reset() {
+	*x = KeyWrite_Edit{}
+	mi := &file_kvd_goclient_kv_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyWrite_Edit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyWrite_Edit) ProtoMessage() {}
+
+func (x *KeyWrite_Edit) ProtoReflect() protoreflect.Message {
+	mi := &file_kvd_goclient_kv_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyWrite_Edit.ProtoReflect.Descriptor instead.
+func (*KeyWrite_Edit) Descriptor() ([]byte, []int) {
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{11, 5}
+}
+
+func (x *KeyWrite_Edit) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *KeyWrite_Edit) GetParts() []*Part {
+	if x != nil {
+		return x.Parts
+	}
+	return nil
+}
+
+func (x *KeyWrite_Edit) GetBase() isKeyWrite_Edit_Base {
+	if x != nil {
+		return x.Base
+	}
+	return nil
+}
+
+func (x *KeyWrite_Edit) GetKeepParts() bool {
+	if x != nil {
+		if x, ok := x.Base.(*KeyWrite_Edit_KeepParts); ok {
+			return x.KeepParts
+		}
+	}
+	return false
+}
+
+func (x *KeyWrite_Edit) GetDraft() uint64 {
+	if x != nil {
+		if x, ok := x.Base.(*KeyWrite_Edit_Draft); ok {
+			return x.Draft
+		}
+	}
+	return 0
+}
+
+type isKeyWrite_Edit_Base interface {
+	isKeyWrite_Edit_Base()
+}
+
+type KeyWrite_Edit_KeepParts struct {
+	// Must be true. Those of the key. Needs `if_version`, and fails like it if the key has none.
+	KeepParts bool `protobuf:"varint,3,opt,name=keep_parts,json=keepParts,proto3,oneof"`
+}
+
+type KeyWrite_Edit_Draft struct {
+	// Those of this draft, which ends. BAD_REQUEST, field "draft", if the key has no such draft.
+	Draft uint64 `protobuf:"varint,4,opt,name=draft,proto3,oneof"`
+}
+
+func (*KeyWrite_Edit_KeepParts) isKeyWrite_Edit_Base() {}
+
+func (*KeyWrite_Edit_Draft) isKeyWrite_Edit_Base() {}
+
+// Stores parts for a later Edit of the key, if they are too many for one write. The key does not
+// change. A draft is dropped ten minutes after its last write. Not allowed in a batch, or with
+// conditions or expiry. Limits and errors are those of Edit.
+type KeyWrite_Draft struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// 0 begins a draft, whose id is the `version` of the response.
+	Id uint64 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	// In ascending order.
+	Parts         []*Part `protobuf:"bytes,2,rep,name=parts,proto3" json:"parts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyWrite_Draft) Reset() {
+	*x = KeyWrite_Draft{}
+	mi := &file_kvd_goclient_kv_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyWrite_Draft) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyWrite_Draft) ProtoMessage() {}
+
+func (x *KeyWrite_Draft) ProtoReflect() protoreflect.Message {
+	mi := &file_kvd_goclient_kv_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyWrite_Draft.ProtoReflect.Descriptor instead.
+func (*KeyWrite_Draft) Descriptor() ([]byte, []int) {
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{11, 6}
+}
+
+func (x *KeyWrite_Draft) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *KeyWrite_Draft) GetParts() []*Part {
+	if x != nil {
+		return x.Parts
+	}
+	return nil
 }
 
 type BatchItem_Put struct {
@@ -2887,7 +3376,7 @@ type BatchItem_Put struct {
 
 func (x *BatchItem_Put) Reset() {
 	*x = BatchItem_Put{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[35]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2899,7 +3388,7 @@ func (x *BatchItem_Put) String() string {
 func (*BatchItem_Put) ProtoMessage() {}
 
 func (x *BatchItem_Put) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[35]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2912,7 +3401,7 @@ func (x *BatchItem_Put) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchItem_Put.ProtoReflect.Descriptor instead.
 func (*BatchItem_Put) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{13, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{14, 0}
 }
 
 func (x *BatchItem_Put) GetValue() []byte {
@@ -2930,7 +3419,7 @@ type BatchItem_Delete struct {
 
 func (x *BatchItem_Delete) Reset() {
 	*x = BatchItem_Delete{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[36]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2942,7 +3431,7 @@ func (x *BatchItem_Delete) String() string {
 func (*BatchItem_Delete) ProtoMessage() {}
 
 func (x *BatchItem_Delete) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[36]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2955,7 +3444,7 @@ func (x *BatchItem_Delete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchItem_Delete.ProtoReflect.Descriptor instead.
 func (*BatchItem_Delete) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{13, 1}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{14, 1}
 }
 
 type ScanResponse_Entry struct {
@@ -2969,14 +3458,16 @@ type ScanResponse_Entry struct {
 	ExpiresInMs *uint64 `protobuf:"varint,5,opt,name=expires_in_ms,json=expiresInMs,proto3,oneof" json:"expires_in_ms,omitempty"`
 	ExpiresAtMs *uint64 `protobuf:"varint,6,opt,name=expires_at_ms,json=expiresAtMs,proto3,oneof" json:"expires_at_ms,omitempty"`
 	// The value's XXH3-64 with seed 0. Set only by ReadPartition, instead of `value`.
-	ValueHash     *uint64 `protobuf:"fixed64,7,opt,name=value_hash,json=valueHash,proto3,oneof" json:"value_hash,omitempty"`
+	ValueHash *uint64 `protobuf:"fixed64,7,opt,name=value_hash,json=valueHash,proto3,oneof" json:"value_hash,omitempty"`
+	// The key has parts, which `value`, `value_bytes` and `value_hash` leave out.
+	HasParts      bool `protobuf:"varint,8,opt,name=has_parts,json=hasParts,proto3" json:"has_parts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ScanResponse_Entry) Reset() {
 	*x = ScanResponse_Entry{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[37]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2988,7 +3479,7 @@ func (x *ScanResponse_Entry) String() string {
 func (*ScanResponse_Entry) ProtoMessage() {}
 
 func (x *ScanResponse_Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[37]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3001,7 +3492,7 @@ func (x *ScanResponse_Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanResponse_Entry.ProtoReflect.Descriptor instead.
 func (*ScanResponse_Entry) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{23, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{24, 0}
 }
 
 func (x *ScanResponse_Entry) GetKey() []byte {
@@ -3053,6 +3544,13 @@ func (x *ScanResponse_Entry) GetValueHash() uint64 {
 	return 0
 }
 
+func (x *ScanResponse_Entry) GetHasParts() bool {
+	if x != nil {
+		return x.HasParts
+	}
+	return false
+}
+
 type WatchResponse_Event struct {
 	state protoimpl.MessageState   `protogen:"open.v1"`
 	Kind  WatchResponse_Event_Kind `protobuf:"varint,1,opt,name=kind,proto3,enum=kvd.goclient.WatchResponse_Event_Kind" json:"kind,omitempty"`
@@ -3067,14 +3565,16 @@ type WatchResponse_Event struct {
 	// earlier changes of the key may be left out. Such a deletion may be of a key that was absent.
 	CatchingUp bool `protobuf:"varint,7,opt,name=catching_up,json=catchingUp,proto3" json:"catching_up,omitempty"`
 	// Only with KIND_RESTART. Exclusive; empty: no bound.
-	End           []byte `protobuf:"bytes,8,opt,name=end,proto3" json:"end,omitempty"`
+	End []byte `protobuf:"bytes,8,opt,name=end,proto3" json:"end,omitempty"`
+	// As in GetResponse.
+	HasParts      bool `protobuf:"varint,9,opt,name=has_parts,json=hasParts,proto3" json:"has_parts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WatchResponse_Event) Reset() {
 	*x = WatchResponse_Event{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[38]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3086,7 +3586,7 @@ func (x *WatchResponse_Event) String() string {
 func (*WatchResponse_Event) ProtoMessage() {}
 
 func (x *WatchResponse_Event) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[38]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3099,7 +3599,7 @@ func (x *WatchResponse_Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse_Event.ProtoReflect.Descriptor instead.
 func (*WatchResponse_Event) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{27, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{30, 0}
 }
 
 func (x *WatchResponse_Event) GetKind() WatchResponse_Event_Kind {
@@ -3158,6 +3658,13 @@ func (x *WatchResponse_Event) GetEnd() []byte {
 	return nil
 }
 
+func (x *WatchResponse_Event) GetHasParts() bool {
+	if x != nil {
+		return x.HasParts
+	}
+	return false
+}
+
 type PipelineRequest_Operation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Chosen by the client, and repeated in the answer.
@@ -3184,7 +3691,7 @@ type PipelineRequest_Operation struct {
 
 func (x *PipelineRequest_Operation) Reset() {
 	*x = PipelineRequest_Operation{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[39]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3196,7 +3703,7 @@ func (x *PipelineRequest_Operation) String() string {
 func (*PipelineRequest_Operation) ProtoMessage() {}
 
 func (x *PipelineRequest_Operation) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[39]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3209,7 +3716,7 @@ func (x *PipelineRequest_Operation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineRequest_Operation.ProtoReflect.Descriptor instead.
 func (*PipelineRequest_Operation) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{28, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{31, 0}
 }
 
 func (x *PipelineRequest_Operation) GetTag() uint64 {
@@ -3394,7 +3901,7 @@ type PipelineResponse_Answer struct {
 
 func (x *PipelineResponse_Answer) Reset() {
 	*x = PipelineResponse_Answer{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[40]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3406,7 +3913,7 @@ func (x *PipelineResponse_Answer) String() string {
 func (*PipelineResponse_Answer) ProtoMessage() {}
 
 func (x *PipelineResponse_Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[40]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3419,7 +3926,7 @@ func (x *PipelineResponse_Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineResponse_Answer.ProtoReflect.Descriptor instead.
 func (*PipelineResponse_Answer) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{29, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{32, 0}
 }
 
 func (x *PipelineResponse_Answer) GetTag() uint64 {
@@ -3605,20 +4112,22 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\x06Served\x12\x1c\n" +
 	"\tpartition\x18\x01 \x01(\rR\tpartition\x12\x14\n" +
 	"\x05owner\x18\x02 \x01(\tR\x05owner\x12\x12\n" +
-	"\x04hops\x18\x03 \x01(\rR\x04hops\"z\n" +
+	"\x04hops\x18\x03 \x01(\rR\x04hops\"\x9f\x01\n" +
 	"\n" +
 	"GetRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1d\n" +
 	"\n" +
 	"omit_value\x18\x02 \x01(\bR\tomitValue\x12;\n" +
-	"\vconsistency\x18\x03 \x01(\x0e2\x19.kvd.goclient.ConsistencyR\vconsistency\"\xb0\x02\n" +
+	"\vconsistency\x18\x03 \x01(\x0e2\x19.kvd.goclient.ConsistencyR\vconsistency\x12#\n" +
+	"\raccepts_parts\x18\x04 \x01(\bR\facceptsParts\"\xcd\x02\n" +
 	"\vGetResponse\x12\x14\n" +
 	"\x05found\x18\x01 \x01(\bR\x05found\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +
 	"\aversion\x18\x03 \x01(\x04R\aversion\x12&\n" +
 	"\fstaleness_ms\x18\x04 \x01(\x04H\x00R\vstalenessMs\x88\x01\x01\x12'\n" +
 	"\rexpires_in_ms\x18\x05 \x01(\x04H\x01R\vexpiresInMs\x88\x01\x01\x12'\n" +
-	"\rexpires_at_ms\x18\x06 \x01(\x04H\x02R\vexpiresAtMs\x88\x01\x01\x12,\n" +
+	"\rexpires_at_ms\x18\x06 \x01(\x04H\x02R\vexpiresAtMs\x88\x01\x01\x12\x1b\n" +
+	"\thas_parts\x18\a \x01(\bR\bhasParts\x12,\n" +
 	"\x06served\x18\x0f \x01(\v2\x14.kvd.goclient.ServedR\x06servedB\x0f\n" +
 	"\r_staleness_msB\x10\n" +
 	"\x0e_expires_in_msB\x10\n" +
@@ -3661,13 +4170,19 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\x11IncrementResponse\x12\x14\n" +
 	"\x05value\x18\x01 \x01(\x12R\x05value\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12,\n" +
-	"\x06served\x18\x0f \x01(\v2\x14.kvd.goclient.ServedR\x06served\"\xcb\x06\n" +
+	"\x06served\x18\x0f \x01(\v2\x14.kvd.goclient.ServedR\x06served\"C\n" +
+	"\x04Part\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x19\n" +
+	"\x05value\x18\x02 \x01(\fH\x00R\x05value\x88\x01\x01B\b\n" +
+	"\x06_value\"\x81\t\n" +
 	"\bKeyWrite\x12.\n" +
 	"\x03put\x18\x01 \x01(\v2\x1a.kvd.goclient.KeyWrite.PutH\x00R\x03put\x127\n" +
 	"\x06delete\x18\x02 \x01(\v2\x1d.kvd.goclient.KeyWrite.DeleteH\x00R\x06delete\x12@\n" +
 	"\tincrement\x18\x03 \x01(\v2 .kvd.goclient.KeyWrite.IncrementH\x00R\tincrement\x124\n" +
 	"\x05touch\x18\x04 \x01(\v2\x1c.kvd.goclient.KeyWrite.TouchH\x00R\x05touch\x124\n" +
-	"\x05check\x18\x05 \x01(\v2\x1c.kvd.goclient.KeyWrite.CheckH\x00R\x05check\x12\"\n" +
+	"\x05check\x18\x05 \x01(\v2\x1c.kvd.goclient.KeyWrite.CheckH\x00R\x05check\x121\n" +
+	"\x04edit\x18\r \x01(\v2\x1b.kvd.goclient.KeyWrite.EditH\x00R\x04edit\x124\n" +
+	"\x05draft\x18\x0e \x01(\v2\x1c.kvd.goclient.KeyWrite.DraftH\x00R\x05draft\x12\"\n" +
 	"\n" +
 	"if_version\x18\x06 \x01(\x04H\x02R\tifVersion\x88\x01\x01\x12\x1e\n" +
 	"\bif_value\x18\a \x01(\fH\x03R\aifValue\x88\x01\x01\x12 \n" +
@@ -3693,7 +4208,17 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"IF_END_SET\x10\x02\x12\x11\n" +
 	"\rIF_END_BEFORE\x10\x03\x12\x10\n" +
 	"\fIF_END_AFTER\x10\x04\x1a\a\n" +
-	"\x05CheckB\b\n" +
+	"\x05Check\x1a\x87\x01\n" +
+	"\x04Edit\x12\x14\n" +
+	"\x05value\x18\x01 \x01(\fR\x05value\x12(\n" +
+	"\x05parts\x18\x02 \x03(\v2\x12.kvd.goclient.PartR\x05parts\x12\x1f\n" +
+	"\n" +
+	"keep_parts\x18\x03 \x01(\bH\x00R\tkeepParts\x12\x16\n" +
+	"\x05draft\x18\x04 \x01(\x04H\x00R\x05draftB\x06\n" +
+	"\x04base\x1aA\n" +
+	"\x05Draft\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12(\n" +
+	"\x05parts\x18\x02 \x03(\v2\x12.kvd.goclient.PartR\x05partsB\b\n" +
 	"\x06actionB\b\n" +
 	"\x06expiryB\r\n" +
 	"\v_if_versionB\v\n" +
@@ -3748,13 +4273,14 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\n" +
 	"failed_key\x18\x04 \x01(\fR\tfailedKey\x12,\n" +
 	"\x06served\x18\x0f \x01(\v2\x14.kvd.goclient.ServedR\x06servedB\x11\n" +
-	"\x0f_actual_version\"~\n" +
+	"\x0f_actual_version\"\xa3\x01\n" +
 	"\vReadRequest\x12\x12\n" +
 	"\x04keys\x18\x01 \x03(\fR\x04keys\x12\x1f\n" +
 	"\vomit_values\x18\x02 \x01(\bR\n" +
 	"omitValues\x12\x18\n" +
 	"\areserve\x18\x03 \x01(\bR\areserve\x12 \n" +
-	"\vreservation\x18\x04 \x01(\fR\vreservation\"\x81\x01\n" +
+	"\vreservation\x18\x04 \x01(\fR\vreservation\x12#\n" +
+	"\raccepts_parts\x18\x05 \x01(\bR\facceptsParts\"\x81\x01\n" +
 	"\fReadResponse\x121\n" +
 	"\x06values\x18\x01 \x03(\v2\x19.kvd.goclient.GetResponseR\x06values\x12 \n" +
 	"\vreservation\x18\x02 \x01(\fR\vreservation\x12\x1c\n" +
@@ -3762,7 +4288,7 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\n" +
 	"CutRequest\"%\n" +
 	"\vCutResponse\x12\x16\n" +
-	"\x06tokens\x18\x01 \x03(\fR\x06tokens\"\xb0\x03\n" +
+	"\x06tokens\x18\x01 \x03(\fR\x06tokens\"\xd5\x03\n" +
 	"\vScanRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x12\x14\n" +
 	"\x05start\x18\x02 \x01(\fR\x05start\x12\x10\n" +
@@ -3774,7 +4300,8 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\vconsistency\x18\b \x01(\x0e2\x19.kvd.goclient.ConsistencyR\vconsistency\x12!\n" +
 	"\tpartition\x18\t \x01(\rH\x00R\tpartition\x88\x01\x01\x12\x18\n" +
 	"\areverse\x18\n" +
-	" \x01(\bR\areverse\"\\\n" +
+	" \x01(\bR\areverse\x12#\n" +
+	"\raccepts_parts\x18\v \x01(\bR\facceptsParts\"\\\n" +
 	"\x04Want\x12\x14\n" +
 	"\x10WANT_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tWANT_KEYS\x10\x01\x12\x0e\n" +
@@ -3784,12 +4311,12 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\n" +
 	"WANT_COUNT\x10\x04B\f\n" +
 	"\n" +
-	"_partition\"\xa4\x03\n" +
+	"_partition\"\xc1\x03\n" +
 	"\fScanResponse\x12:\n" +
 	"\aentries\x18\x01 \x03(\v2 .kvd.goclient.ScanResponse.EntryR\aentries\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\x12\x12\n" +
 	"\x04next\x18\x03 \x01(\fR\x04next\x12\x18\n" +
-	"\areverse\x18\x04 \x01(\bR\areverse\x1a\x93\x02\n" +
+	"\areverse\x18\x04 \x01(\bR\areverse\x1a\xb0\x02\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +
@@ -3799,22 +4326,40 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\rexpires_in_ms\x18\x05 \x01(\x04H\x00R\vexpiresInMs\x88\x01\x01\x12'\n" +
 	"\rexpires_at_ms\x18\x06 \x01(\x04H\x01R\vexpiresAtMs\x88\x01\x01\x12\"\n" +
 	"\n" +
-	"value_hash\x18\a \x01(\x06H\x02R\tvalueHash\x88\x01\x01B\x10\n" +
+	"value_hash\x18\a \x01(\x06H\x02R\tvalueHash\x88\x01\x01\x12\x1b\n" +
+	"\thas_parts\x18\b \x01(\bR\bhasPartsB\x10\n" +
 	"\x0e_expires_in_msB\x10\n" +
 	"\x0e_expires_at_msB\r\n" +
-	"\v_value_hash\"\xa7\x01\n" +
+	"\v_value_hash\"\xcc\x01\n" +
 	"\x14ReadPartitionRequest\x12\x1c\n" +
 	"\tpartition\x18\x01 \x01(\rR\tpartition\x12\x16\n" +
 	"\x06prefix\x18\x02 \x01(\fR\x06prefix\x12\x14\n" +
 	"\x05known\x18\x03 \x01(\x04R\x05known\x12\x14\n" +
 	"\x05after\x18\x04 \x01(\fR\x05after\x12\x1b\n" +
 	"\tmax_bytes\x18\x05 \x01(\rR\bmaxBytes\x12\x10\n" +
-	"\x03cut\x18\x06 \x01(\fR\x03cut\"\xa8\x01\n" +
+	"\x03cut\x18\x06 \x01(\fR\x03cut\x12#\n" +
+	"\raccepts_parts\x18\a \x01(\bR\facceptsParts\"\xa8\x01\n" +
 	"\x15ReadPartitionResponse\x12:\n" +
 	"\aentries\x18\x01 \x03(\v2 .kvd.goclient.ScanResponse.EntryR\aentries\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04next\x18\x03 \x01(\fR\x04next\x12)\n" +
-	"\x10has_transactions\x18\x04 \x01(\bR\x0fhasTransactions\"\x9b\x02\n" +
+	"\x10has_transactions\x18\x04 \x01(\bR\x0fhasTransactions\"\x95\x01\n" +
+	"\x10ReadPartsRequest\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
+	"\x05since\x18\x02 \x01(\x04R\x05since\x12\x14\n" +
+	"\x05after\x18\x03 \x01(\fR\x05after\x12\x1b\n" +
+	"\tmax_bytes\x18\x04 \x01(\rR\bmaxBytes\x12\x14\n" +
+	"\x05index\x18\x05 \x01(\x04R\x05index\x12\x10\n" +
+	"\x03cut\x18\x06 \x01(\fR\x03cut\"\xf0\x01\n" +
+	"\x11ReadPartsResponse\x126\n" +
+	"\x05entry\x18\x01 \x01(\v2 .kvd.goclient.ScanResponse.EntryR\x05entry\x12(\n" +
+	"\x05parts\x18\x02 \x03(\v2\x12.kvd.goclient.PartR\x05parts\x12#\n" +
+	"\ris_difference\x18\x03 \x01(\bR\fisDifference\x12\x1f\n" +
+	"\vtotal_parts\x18\x04 \x01(\x04R\n" +
+	"totalParts\x12\x1f\n" +
+	"\vtotal_bytes\x18\x05 \x01(\x04R\n" +
+	"totalBytes\x12\x12\n" +
+	"\x04next\x18\x06 \x01(\fR\x04next\"\xc0\x02\n" +
 	"\fWatchRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x123\n" +
 	"\x04from\x18\x02 \x01(\x0e2\x1f.kvd.goclient.WatchRequest.FromR\x04from\x12\x16\n" +
@@ -3824,12 +4369,13 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"omitValues\x12\x1f\n" +
 	"\vprogress_ms\x18\x06 \x01(\rR\n" +
 	"progressMs\x12\x16\n" +
-	"\x06strict\x18\a \x01(\bR\x06strict\":\n" +
+	"\x06strict\x18\a \x01(\bR\x06strict\x12#\n" +
+	"\raccepts_parts\x18\b \x01(\bR\facceptsParts\":\n" +
 	"\x04From\x12\x14\n" +
 	"\x10FROM_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
 	"FROM_STATE\x10\x01\x12\f\n" +
-	"\bFROM_NOW\x10\x02\"\xda\x04\n" +
+	"\bFROM_NOW\x10\x02\"\xf7\x04\n" +
 	"\rWatchResponse\x129\n" +
 	"\x06events\x18\x01 \x03(\v2!.kvd.goclient.WatchResponse.EventR\x06events\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x16\n" +
@@ -3838,7 +4384,7 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\bas_of_ms\x18\x05 \x01(\x04R\x06asOfMs\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x06 \x01(\fR\tclusterId\x12\x16\n" +
-	"\x06strict\x18\a \x01(\bR\x06strict\x1a\xf3\x02\n" +
+	"\x06strict\x18\a \x01(\bR\x06strict\x1a\x90\x03\n" +
 	"\x05Event\x12:\n" +
 	"\x04kind\x18\x01 \x01(\x0e2&.kvd.goclient.WatchResponse.Event.KindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +
@@ -3848,7 +4394,8 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\tpartition\x18\x06 \x01(\rR\tpartition\x12\x1f\n" +
 	"\vcatching_up\x18\a \x01(\bR\n" +
 	"catchingUp\x12\x10\n" +
-	"\x03end\x18\b \x01(\fR\x03end\"`\n" +
+	"\x03end\x18\b \x01(\fR\x03end\x12\x1b\n" +
+	"\thas_parts\x18\t \x01(\bR\bhasParts\"`\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\f\n" +
 	"\bKIND_PUT\x10\x01\x12\x10\n" +
@@ -3894,7 +4441,7 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\vConsistency\x12\x1b\n" +
 	"\x17CONSISTENCY_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18CONSISTENCY_LINEARIZABLE\x10\x01\x12\x15\n" +
-	"\x11CONSISTENCY_STALE\x10\x022\x85\a\n" +
+	"\x11CONSISTENCY_STALE\x10\x022\xd3\a\n" +
 	"\x02KV\x12:\n" +
 	"\x03Get\x12\x18.kvd.goclient.GetRequest\x1a\x19.kvd.goclient.GetResponse\x12:\n" +
 	"\x03Put\x12\x18.kvd.goclient.PutRequest\x1a\x19.kvd.goclient.PutResponse\x12C\n" +
@@ -3906,7 +4453,8 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\bPipeline\x12\x1d.kvd.goclient.PipelineRequest\x1a\x1e.kvd.goclient.PipelineResponse(\x010\x01\x12@\n" +
 	"\x05Write\x12\x1a.kvd.goclient.WriteRequest\x1a\x1b.kvd.goclient.WriteResponse\x12=\n" +
 	"\x04Scan\x12\x19.kvd.goclient.ScanRequest\x1a\x1a.kvd.goclient.ScanResponse\x12X\n" +
-	"\rReadPartition\x12\".kvd.goclient.ReadPartitionRequest\x1a#.kvd.goclient.ReadPartitionResponse\x12:\n" +
+	"\rReadPartition\x12\".kvd.goclient.ReadPartitionRequest\x1a#.kvd.goclient.ReadPartitionResponse\x12L\n" +
+	"\tReadParts\x12\x1e.kvd.goclient.ReadPartsRequest\x1a\x1f.kvd.goclient.ReadPartsResponse\x12:\n" +
 	"\x03Cut\x12\x18.kvd.goclient.CutRequest\x1a\x19.kvd.goclient.CutResponse\x12B\n" +
 	"\x05Watch\x12\x1a.kvd.goclient.WatchRequest\x1a\x1b.kvd.goclient.WatchResponse0\x01B/Z-git.example.org/kvd.git/client/go/internal/pbb\x06proto3"
 
@@ -3923,7 +4471,7 @@ func file_kvd_goclient_kv_proto_rawDescGZIP() []byte {
 }
 
 var file_kvd_goclient_kv_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_kvd_goclient_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
+var file_kvd_goclient_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
 var file_kvd_goclient_kv_proto_goTypes = []any{
 	(Consistency)(0),                  // 0: kvd.goclient.Consistency
 	(KeyWrite_Touch_IfEnd)(0),         // 1: kvd.goclient.KeyWrite.Touch.IfEnd
@@ -3940,38 +4488,43 @@ var file_kvd_goclient_kv_proto_goTypes = []any{
 	(*DeleteResponse)(nil),            // 12: kvd.goclient.DeleteResponse
 	(*IncrementRequest)(nil),          // 13: kvd.goclient.IncrementRequest
 	(*IncrementResponse)(nil),         // 14: kvd.goclient.IncrementResponse
-	(*KeyWrite)(nil),                  // 15: kvd.goclient.KeyWrite
-	(*WriteRequest)(nil),              // 16: kvd.goclient.WriteRequest
-	(*WriteResponse)(nil),             // 17: kvd.goclient.WriteResponse
-	(*BatchItem)(nil),                 // 18: kvd.goclient.BatchItem
-	(*BatchRequest)(nil),              // 19: kvd.goclient.BatchRequest
-	(*BatchResponse)(nil),             // 20: kvd.goclient.BatchResponse
-	(*TransactRequest)(nil),           // 21: kvd.goclient.TransactRequest
-	(*TransactResponse)(nil),          // 22: kvd.goclient.TransactResponse
-	(*ReadRequest)(nil),               // 23: kvd.goclient.ReadRequest
-	(*ReadResponse)(nil),              // 24: kvd.goclient.ReadResponse
-	(*CutRequest)(nil),                // 25: kvd.goclient.CutRequest
-	(*CutResponse)(nil),               // 26: kvd.goclient.CutResponse
-	(*ScanRequest)(nil),               // 27: kvd.goclient.ScanRequest
-	(*ScanResponse)(nil),              // 28: kvd.goclient.ScanResponse
-	(*ReadPartitionRequest)(nil),      // 29: kvd.goclient.ReadPartitionRequest
-	(*ReadPartitionResponse)(nil),     // 30: kvd.goclient.ReadPartitionResponse
-	(*WatchRequest)(nil),              // 31: kvd.goclient.WatchRequest
-	(*WatchResponse)(nil),             // 32: kvd.goclient.WatchResponse
-	(*PipelineRequest)(nil),           // 33: kvd.goclient.PipelineRequest
-	(*PipelineResponse)(nil),          // 34: kvd.goclient.PipelineResponse
-	(*KeyWrite_Put)(nil),              // 35: kvd.goclient.KeyWrite.Put
-	(*KeyWrite_Delete)(nil),           // 36: kvd.goclient.KeyWrite.Delete
-	(*KeyWrite_Increment)(nil),        // 37: kvd.goclient.KeyWrite.Increment
-	(*KeyWrite_Touch)(nil),            // 38: kvd.goclient.KeyWrite.Touch
-	(*KeyWrite_Check)(nil),            // 39: kvd.goclient.KeyWrite.Check
-	(*BatchItem_Put)(nil),             // 40: kvd.goclient.BatchItem.Put
-	(*BatchItem_Delete)(nil),          // 41: kvd.goclient.BatchItem.Delete
-	(*ScanResponse_Entry)(nil),        // 42: kvd.goclient.ScanResponse.Entry
-	(*WatchResponse_Event)(nil),       // 43: kvd.goclient.WatchResponse.Event
-	(*PipelineRequest_Operation)(nil), // 44: kvd.goclient.PipelineRequest.Operation
-	(*PipelineResponse_Answer)(nil),   // 45: kvd.goclient.PipelineResponse.Answer
-	(*status.Status)(nil),             // 46: google.rpc.Status
+	(*Part)(nil),                      // 15: kvd.goclient.Part
+	(*KeyWrite)(nil),                  // 16: kvd.goclient.KeyWrite
+	(*WriteRequest)(nil),              // 17: kvd.goclient.WriteRequest
+	(*WriteResponse)(nil),             // 18: kvd.goclient.WriteResponse
+	(*BatchItem)(nil),                 // 19: kvd.goclient.BatchItem
+	(*BatchRequest)(nil),              // 20: kvd.goclient.BatchRequest
+	(*BatchResponse)(nil),             // 21: kvd.goclient.BatchResponse
+	(*TransactRequest)(nil),           // 22: kvd.goclient.TransactRequest
+	(*TransactResponse)(nil),          // 23: kvd.goclient.TransactResponse
+	(*ReadRequest)(nil),               // 24: kvd.goclient.ReadRequest
+	(*ReadResponse)(nil),              // 25: kvd.goclient.ReadResponse
+	(*CutRequest)(nil),                // 26: kvd.goclient.CutRequest
+	(*CutResponse)(nil),               // 27: kvd.goclient.CutResponse
+	(*ScanRequest)(nil),               // 28: kvd.goclient.ScanRequest
+	(*ScanResponse)(nil),              // 29: kvd.goclient.ScanResponse
+	(*ReadPartitionRequest)(nil),      // 30: kvd.goclient.ReadPartitionRequest
+	(*ReadPartitionResponse)(nil),     // 31: kvd.goclient.ReadPartitionResponse
+	(*ReadPartsRequest)(nil),          // 32: kvd.goclient.ReadPartsRequest
+	(*ReadPartsResponse)(nil),         // 33: kvd.goclient.ReadPartsResponse
+	(*WatchRequest)(nil),              // 34: kvd.goclient.WatchRequest
+	(*WatchResponse)(nil),             // 35: kvd.goclient.WatchResponse
+	(*PipelineRequest)(nil),           // 36: kvd.goclient.PipelineRequest
+	(*PipelineResponse)(nil),          // 37: kvd.goclient.PipelineResponse
+	(*KeyWrite_Put)(nil),              // 38: kvd.goclient.KeyWrite.Put
+	(*KeyWrite_Delete)(nil),           // 39: kvd.goclient.KeyWrite.Delete
+	(*KeyWrite_Increment)(nil),        // 40: kvd.goclient.KeyWrite.Increment
+	(*KeyWrite_Touch)(nil),            // 41: kvd.goclient.KeyWrite.Touch
+	(*KeyWrite_Check)(nil),            // 42: kvd.goclient.KeyWrite.Check
+	(*KeyWrite_Edit)(nil),             // 43: kvd.goclient.KeyWrite.Edit
+	(*KeyWrite_Draft)(nil),            // 44: kvd.goclient.KeyWrite.Draft
+	(*BatchItem_Put)(nil),             // 45: kvd.goclient.BatchItem.Put
+	(*BatchItem_Delete)(nil),          // 46: kvd.goclient.BatchItem.Delete
+	(*ScanResponse_Entry)(nil),        // 47: kvd.goclient.ScanResponse.Entry
+	(*WatchResponse_Event)(nil),       // 48: kvd.goclient.WatchResponse.Event
+	(*PipelineRequest_Operation)(nil), // 49: kvd.goclient.PipelineRequest.Operation
+	(*PipelineResponse_Answer)(nil),   // 50: kvd.goclient.PipelineResponse.Answer
+	(*status.Status)(nil),             // 51: google.rpc.Status
 }
 var file_kvd_goclient_kv_proto_depIdxs = []int32{
 	0,  // 0: kvd.goclient.GetRequest.consistency:type_name -> kvd.goclient.Consistency
@@ -3982,84 +4535,92 @@ var file_kvd_goclient_kv_proto_depIdxs = []int32{
 	6,  // 5: kvd.goclient.DeleteResponse.served:type_name -> kvd.goclient.Served
 	5,  // 6: kvd.goclient.IncrementRequest.request_id:type_name -> kvd.goclient.RequestId
 	6,  // 7: kvd.goclient.IncrementResponse.served:type_name -> kvd.goclient.Served
-	35, // 8: kvd.goclient.KeyWrite.put:type_name -> kvd.goclient.KeyWrite.Put
-	36, // 9: kvd.goclient.KeyWrite.delete:type_name -> kvd.goclient.KeyWrite.Delete
-	37, // 10: kvd.goclient.KeyWrite.increment:type_name -> kvd.goclient.KeyWrite.Increment
-	38, // 11: kvd.goclient.KeyWrite.touch:type_name -> kvd.goclient.KeyWrite.Touch
-	39, // 12: kvd.goclient.KeyWrite.check:type_name -> kvd.goclient.KeyWrite.Check
-	15, // 13: kvd.goclient.WriteRequest.write:type_name -> kvd.goclient.KeyWrite
-	5,  // 14: kvd.goclient.WriteRequest.request_id:type_name -> kvd.goclient.RequestId
-	6,  // 15: kvd.goclient.WriteResponse.served:type_name -> kvd.goclient.Served
-	40, // 16: kvd.goclient.BatchItem.put:type_name -> kvd.goclient.BatchItem.Put
-	41, // 17: kvd.goclient.BatchItem.delete:type_name -> kvd.goclient.BatchItem.Delete
-	15, // 18: kvd.goclient.BatchItem.write:type_name -> kvd.goclient.KeyWrite
-	18, // 19: kvd.goclient.BatchRequest.items:type_name -> kvd.goclient.BatchItem
-	5,  // 20: kvd.goclient.BatchRequest.request_id:type_name -> kvd.goclient.RequestId
-	6,  // 21: kvd.goclient.BatchResponse.served:type_name -> kvd.goclient.Served
-	18, // 22: kvd.goclient.TransactRequest.items:type_name -> kvd.goclient.BatchItem
-	5,  // 23: kvd.goclient.TransactRequest.request_id:type_name -> kvd.goclient.RequestId
-	6,  // 24: kvd.goclient.TransactResponse.served:type_name -> kvd.goclient.Served
-	8,  // 25: kvd.goclient.ReadResponse.values:type_name -> kvd.goclient.GetResponse
-	2,  // 26: kvd.goclient.ScanRequest.want:type_name -> kvd.goclient.ScanRequest.Want
-	0,  // 27: kvd.goclient.ScanRequest.consistency:type_name -> kvd.goclient.Consistency
-	42, // 28: kvd.goclient.ScanResponse.entries:type_name -> kvd.goclient.ScanResponse.Entry
-	42, // 29: kvd.goclient.ReadPartitionResponse.entries:type_name -> kvd.goclient.ScanResponse.Entry
-	3,  // 30: kvd.goclient.WatchRequest.from:type_name -> kvd.goclient.WatchRequest.From
-	43, // 31: kvd.goclient.WatchResponse.events:type_name -> kvd.goclient.WatchResponse.Event
-	44, // 32: kvd.goclient.PipelineRequest.operations:type_name -> kvd.goclient.PipelineRequest.Operation
-	45, // 33: kvd.goclient.PipelineResponse.answers:type_name -> kvd.goclient.PipelineResponse.Answer
-	1,  // 34: kvd.goclient.KeyWrite.Touch.if_end:type_name -> kvd.goclient.KeyWrite.Touch.IfEnd
-	4,  // 35: kvd.goclient.WatchResponse.Event.kind:type_name -> kvd.goclient.WatchResponse.Event.Kind
-	7,  // 36: kvd.goclient.PipelineRequest.Operation.get:type_name -> kvd.goclient.GetRequest
-	9,  // 37: kvd.goclient.PipelineRequest.Operation.put:type_name -> kvd.goclient.PutRequest
-	11, // 38: kvd.goclient.PipelineRequest.Operation.delete:type_name -> kvd.goclient.DeleteRequest
-	13, // 39: kvd.goclient.PipelineRequest.Operation.increment:type_name -> kvd.goclient.IncrementRequest
-	19, // 40: kvd.goclient.PipelineRequest.Operation.batch:type_name -> kvd.goclient.BatchRequest
-	16, // 41: kvd.goclient.PipelineRequest.Operation.write:type_name -> kvd.goclient.WriteRequest
-	27, // 42: kvd.goclient.PipelineRequest.Operation.scan:type_name -> kvd.goclient.ScanRequest
-	21, // 43: kvd.goclient.PipelineRequest.Operation.transact:type_name -> kvd.goclient.TransactRequest
-	23, // 44: kvd.goclient.PipelineRequest.Operation.read:type_name -> kvd.goclient.ReadRequest
-	46, // 45: kvd.goclient.PipelineResponse.Answer.refusal:type_name -> google.rpc.Status
-	8,  // 46: kvd.goclient.PipelineResponse.Answer.get:type_name -> kvd.goclient.GetResponse
-	10, // 47: kvd.goclient.PipelineResponse.Answer.put:type_name -> kvd.goclient.PutResponse
-	12, // 48: kvd.goclient.PipelineResponse.Answer.delete:type_name -> kvd.goclient.DeleteResponse
-	14, // 49: kvd.goclient.PipelineResponse.Answer.increment:type_name -> kvd.goclient.IncrementResponse
-	20, // 50: kvd.goclient.PipelineResponse.Answer.batch:type_name -> kvd.goclient.BatchResponse
-	17, // 51: kvd.goclient.PipelineResponse.Answer.write:type_name -> kvd.goclient.WriteResponse
-	28, // 52: kvd.goclient.PipelineResponse.Answer.scan:type_name -> kvd.goclient.ScanResponse
-	22, // 53: kvd.goclient.PipelineResponse.Answer.transact:type_name -> kvd.goclient.TransactResponse
-	24, // 54: kvd.goclient.PipelineResponse.Answer.read:type_name -> kvd.goclient.ReadResponse
-	7,  // 55: kvd.goclient.KV.Get:input_type -> kvd.goclient.GetRequest
-	9,  // 56: kvd.goclient.KV.Put:input_type -> kvd.goclient.PutRequest
-	11, // 57: kvd.goclient.KV.Delete:input_type -> kvd.goclient.DeleteRequest
-	13, // 58: kvd.goclient.KV.Increment:input_type -> kvd.goclient.IncrementRequest
-	19, // 59: kvd.goclient.KV.Batch:input_type -> kvd.goclient.BatchRequest
-	21, // 60: kvd.goclient.KV.Transact:input_type -> kvd.goclient.TransactRequest
-	23, // 61: kvd.goclient.KV.Read:input_type -> kvd.goclient.ReadRequest
-	33, // 62: kvd.goclient.KV.Pipeline:input_type -> kvd.goclient.PipelineRequest
-	16, // 63: kvd.goclient.KV.Write:input_type -> kvd.goclient.WriteRequest
-	27, // 64: kvd.goclient.KV.Scan:input_type -> kvd.goclient.ScanRequest
-	29, // 65: kvd.goclient.KV.ReadPartition:input_type -> kvd.goclient.ReadPartitionRequest
-	25, // 66: kvd.goclient.KV.Cut:input_type -> kvd.goclient.CutRequest
-	31, // 67: kvd.goclient.KV.Watch:input_type -> kvd.goclient.WatchRequest
-	8,  // 68: kvd.goclient.KV.Get:output_type -> kvd.goclient.GetResponse
-	10, // 69: kvd.goclient.KV.Put:output_type -> kvd.goclient.PutResponse
-	12, // 70: kvd.goclient.KV.Delete:output_type -> kvd.goclient.DeleteResponse
-	14, // 71: kvd.goclient.KV.Increment:output_type -> kvd.goclient.IncrementResponse
-	20, // 72: kvd.goclient.KV.Batch:output_type -> kvd.goclient.BatchResponse
-	22, // 73: kvd.goclient.KV.Transact:output_type -> kvd.goclient.TransactResponse
-	24, // 74: kvd.goclient.KV.Read:output_type -> kvd.goclient.ReadResponse
-	34, // 75: kvd.goclient.KV.Pipeline:output_type -> kvd.goclient.PipelineResponse
-	17, // 76: kvd.goclient.KV.Write:output_type -> kvd.goclient.WriteResponse
-	28, // 77: kvd.goclient.KV.Scan:output_type -> kvd.goclient.ScanResponse
-	30, // 78: kvd.goclient.KV.ReadPartition:output_type -> kvd.goclient.ReadPartitionResponse
-	26, // 79: kvd.goclient.KV.Cut:output_type -> kvd.goclient.CutResponse
-	32, // 80: kvd.goclient.KV.Watch:output_type -> kvd.goclient.WatchResponse
-	68, // [68:81] is the sub-list for method output_type
-	55, // [55:68] is the sub-list for method input_type
-	55, // [55:55] is the sub-list for extension type_name
-	55, // [55:55] is the sub-list for extension extendee
-	0,  // [0:55] is the sub-list for field type_name
+	38, // 8: kvd.goclient.KeyWrite.put:type_name -> kvd.goclient.KeyWrite.Put
+	39, // 9: kvd.goclient.KeyWrite.delete:type_name -> kvd.goclient.KeyWrite.Delete
+	40, // 10: kvd.goclient.KeyWrite.increment:type_name -> kvd.goclient.KeyWrite.Increment
+	41, // 11: kvd.goclient.KeyWrite.touch:type_name -> kvd.goclient.KeyWrite.Touch
+	42, // 12: kvd.goclient.KeyWrite.check:type_name -> kvd.goclient.KeyWrite.Check
+	43, // 13: kvd.goclient.KeyWrite.edit:type_name -> kvd.goclient.KeyWrite.Edit
+	44, // 14: kvd.goclient.KeyWrite.draft:type_name -> kvd.goclient.KeyWrite.Draft
+	16, // 15: kvd.goclient.WriteRequest.write:type_name -> kvd.goclient.KeyWrite
+	5,  // 16: kvd.goclient.WriteRequest.request_id:type_name -> kvd.goclient.RequestId
+	6,  // 17: kvd.goclient.WriteResponse.served:type_name -> kvd.goclient.Served
+	45, // 18: kvd.goclient.BatchItem.put:type_name -> kvd.goclient.BatchItem.Put
+	46, // 19: kvd.goclient.BatchItem.delete:type_name -> kvd.goclient.BatchItem.Delete
+	16, // 20: kvd.goclient.BatchItem.write:type_name -> kvd.goclient.KeyWrite
+	19, // 21: kvd.goclient.BatchRequest.items:type_name -> kvd.goclient.BatchItem
+	5,  // 22: kvd.goclient.BatchRequest.request_id:type_name -> kvd.goclient.RequestId
+	6,  // 23: kvd.goclient.BatchResponse.served:type_name -> kvd.goclient.Served
+	19, // 24: kvd.goclient.TransactRequest.items:type_name -> kvd.goclient.BatchItem
+	5,  // 25: kvd.goclient.TransactRequest.request_id:type_name -> kvd.goclient.RequestId
+	6,  // 26: kvd.goclient.TransactResponse.served:type_name -> kvd.goclient.Served
+	8,  // 27: kvd.goclient.ReadResponse.values:type_name -> kvd.goclient.GetResponse
+	2,  // 28: kvd.goclient.ScanRequest.want:type_name -> kvd.goclient.ScanRequest.Want
+	0,  // 29: kvd.goclient.ScanRequest.consistency:type_name -> kvd.goclient.Consistency
+	47, // 30: kvd.goclient.ScanResponse.entries:type_name -> kvd.goclient.ScanResponse.Entry
+	47, // 31: kvd.goclient.ReadPartitionResponse.entries:type_name -> kvd.goclient.ScanResponse.Entry
+	47, // 32: kvd.goclient.ReadPartsResponse.entry:type_name -> kvd.goclient.ScanResponse.Entry
+	15, // 33: kvd.goclient.ReadPartsResponse.parts:type_name -> kvd.goclient.Part
+	3,  // 34: kvd.goclient.WatchRequest.from:type_name -> kvd.goclient.WatchRequest.From
+	48, // 35: kvd.goclient.WatchResponse.events:type_name -> kvd.goclient.WatchResponse.Event
+	49, // 36: kvd.goclient.PipelineRequest.operations:type_name -> kvd.goclient.PipelineRequest.Operation
+	50, // 37: kvd.goclient.PipelineResponse.answers:type_name -> kvd.goclient.PipelineResponse.Answer
+	1,  // 38: kvd.goclient.KeyWrite.Touch.if_end:type_name -> kvd.goclient.KeyWrite.Touch.IfEnd
+	15, // 39: kvd.goclient.KeyWrite.Edit.parts:type_name -> kvd.goclient.Part
+	15, // 40: kvd.goclient.KeyWrite.Draft.parts:type_name -> kvd.goclient.Part
+	4,  // 41: kvd.goclient.WatchResponse.Event.kind:type_name -> kvd.goclient.WatchResponse.Event.Kind
+	7,  // 42: kvd.goclient.PipelineRequest.Operation.get:type_name -> kvd.goclient.GetRequest
+	9,  // 43: kvd.goclient.PipelineRequest.Operation.put:type_name -> kvd.goclient.PutRequest
+	11, // 44: kvd.goclient.PipelineRequest.Operation.delete:type_name -> kvd.goclient.DeleteRequest
+	13, // 45: kvd.goclient.PipelineRequest.Operation.increment:type_name -> kvd.goclient.IncrementRequest
+	20, // 46: kvd.goclient.PipelineRequest.Operation.batch:type_name -> kvd.goclient.BatchRequest
+	17, // 47: kvd.goclient.PipelineRequest.Operation.write:type_name -> kvd.goclient.WriteRequest
+	28, // 48: kvd.goclient.PipelineRequest.Operation.scan:type_name -> kvd.goclient.ScanRequest
+	22, // 49: kvd.goclient.PipelineRequest.Operation.transact:type_name -> kvd.goclient.TransactRequest
+	24, // 50: kvd.goclient.PipelineRequest.Operation.read:type_name -> kvd.goclient.ReadRequest
+	51, // 51: kvd.goclient.PipelineResponse.Answer.refusal:type_name -> google.rpc.Status
+	8,  // 52: kvd.goclient.PipelineResponse.Answer.get:type_name -> kvd.goclient.GetResponse
+	10, // 53: kvd.goclient.PipelineResponse.Answer.put:type_name -> kvd.goclient.PutResponse
+	12, // 54: kvd.goclient.PipelineResponse.Answer.delete:type_name -> kvd.goclient.DeleteResponse
+	14, // 55: kvd.goclient.PipelineResponse.Answer.increment:type_name -> kvd.goclient.IncrementResponse
+	21, // 56: kvd.goclient.PipelineResponse.Answer.batch:type_name -> kvd.goclient.BatchResponse
+	18, // 57: kvd.goclient.PipelineResponse.Answer.write:type_name -> kvd.goclient.WriteResponse
+	29, // 58: kvd.goclient.PipelineResponse.Answer.scan:type_name -> kvd.goclient.ScanResponse
+	23, // 59: kvd.goclient.PipelineResponse.Answer.transact:type_name -> kvd.goclient.TransactResponse
+	25, // 60: kvd.goclient.PipelineResponse.Answer.read:type_name -> kvd.goclient.ReadResponse
+	7,  // 61: kvd.goclient.KV.Get:input_type -> kvd.goclient.GetRequest
+	9,  // 62: kvd.goclient.KV.Put:input_type -> kvd.goclient.PutRequest
+	11, // 63: kvd.goclient.KV.Delete:input_type -> kvd.goclient.DeleteRequest
+	13, // 64: kvd.goclient.KV.Increment:input_type -> kvd.goclient.IncrementRequest
+	20, // 65: kvd.goclient.KV.Batch:input_type -> kvd.goclient.BatchRequest
+	22, // 66: kvd.goclient.KV.Transact:input_type -> kvd.goclient.TransactRequest
+	24, // 67: kvd.goclient.KV.Read:input_type -> kvd.goclient.ReadRequest
+	36, // 68: kvd.goclient.KV.Pipeline:input_type -> kvd.goclient.PipelineRequest
+	17, // 69: kvd.goclient.KV.Write:input_type -> kvd.goclient.WriteRequest
+	28, // 70: kvd.goclient.KV.Scan:input_type -> kvd.goclient.ScanRequest
+	30, // 71: kvd.goclient.KV.ReadPartition:input_type -> kvd.goclient.ReadPartitionRequest
+	32, // 72: kvd.goclient.KV.ReadParts:input_type -> kvd.goclient.ReadPartsRequest
+	26, // 73: kvd.goclient.KV.Cut:input_type -> kvd.goclient.CutRequest
+	34, // 74: kvd.goclient.KV.Watch:input_type -> kvd.goclient.WatchRequest
+	8,  // 75: kvd.goclient.KV.Get:output_type -> kvd.goclient.GetResponse
+	10, // 76: kvd.goclient.KV.Put:output_type -> kvd.goclient.PutResponse
+	12, // 77: kvd.goclient.KV.Delete:output_type -> kvd.goclient.DeleteResponse
+	14, // 78: kvd.goclient.KV.Increment:output_type -> kvd.goclient.IncrementResponse
+	21, // 79: kvd.goclient.KV.Batch:output_type -> kvd.goclient.BatchResponse
+	23, // 80: kvd.goclient.KV.Transact:output_type -> kvd.goclient.TransactResponse
+	25, // 81: kvd.goclient.KV.Read:output_type -> kvd.goclient.ReadResponse
+	37, // 82: kvd.goclient.KV.Pipeline:output_type -> kvd.goclient.PipelineResponse
+	18, // 83: kvd.goclient.KV.Write:output_type -> kvd.goclient.WriteResponse
+	29, // 84: kvd.goclient.KV.Scan:output_type -> kvd.goclient.ScanResponse
+	31, // 85: kvd.goclient.KV.ReadPartition:output_type -> kvd.goclient.ReadPartitionResponse
+	33, // 86: kvd.goclient.KV.ReadParts:output_type -> kvd.goclient.ReadPartsResponse
+	27, // 87: kvd.goclient.KV.Cut:output_type -> kvd.goclient.CutResponse
+	35, // 88: kvd.goclient.KV.Watch:output_type -> kvd.goclient.WatchResponse
+	75, // [75:89] is the sub-list for method output_type
+	61, // [61:75] is the sub-list for method input_type
+	61, // [61:61] is the sub-list for extension type_name
+	61, // [61:61] is the sub-list for extension extendee
+	0,  // [0:61] is the sub-list for field type_name
 }
 
 func init() { file_kvd_goclient_kv_proto_init() }
@@ -4073,30 +4634,37 @@ func file_kvd_goclient_kv_proto_init() {
 	file_kvd_goclient_kv_proto_msgTypes[6].OneofWrappers = []any{}
 	file_kvd_goclient_kv_proto_msgTypes[7].OneofWrappers = []any{}
 	file_kvd_goclient_kv_proto_msgTypes[8].OneofWrappers = []any{}
-	file_kvd_goclient_kv_proto_msgTypes[10].OneofWrappers = []any{
+	file_kvd_goclient_kv_proto_msgTypes[10].OneofWrappers = []any{}
+	file_kvd_goclient_kv_proto_msgTypes[11].OneofWrappers = []any{
 		(*KeyWrite_Put_)(nil),
 		(*KeyWrite_Delete_)(nil),
 		(*KeyWrite_Increment_)(nil),
 		(*KeyWrite_Touch_)(nil),
 		(*KeyWrite_Check_)(nil),
+		(*KeyWrite_Edit_)(nil),
+		(*KeyWrite_Draft_)(nil),
 		(*KeyWrite_TtlMs)(nil),
 		(*KeyWrite_ExpiresAtMs)(nil),
 		(*KeyWrite_KeepTtl)(nil),
 		(*KeyWrite_TtlIfNewMs)(nil),
 	}
-	file_kvd_goclient_kv_proto_msgTypes[12].OneofWrappers = []any{}
-	file_kvd_goclient_kv_proto_msgTypes[13].OneofWrappers = []any{
+	file_kvd_goclient_kv_proto_msgTypes[13].OneofWrappers = []any{}
+	file_kvd_goclient_kv_proto_msgTypes[14].OneofWrappers = []any{
 		(*BatchItem_Put_)(nil),
 		(*BatchItem_Delete_)(nil),
 		(*BatchItem_Write)(nil),
 	}
-	file_kvd_goclient_kv_proto_msgTypes[15].OneofWrappers = []any{}
-	file_kvd_goclient_kv_proto_msgTypes[17].OneofWrappers = []any{}
-	file_kvd_goclient_kv_proto_msgTypes[22].OneofWrappers = []any{}
-	file_kvd_goclient_kv_proto_msgTypes[32].OneofWrappers = []any{}
-	file_kvd_goclient_kv_proto_msgTypes[37].OneofWrappers = []any{}
-	file_kvd_goclient_kv_proto_msgTypes[38].OneofWrappers = []any{}
-	file_kvd_goclient_kv_proto_msgTypes[39].OneofWrappers = []any{
+	file_kvd_goclient_kv_proto_msgTypes[16].OneofWrappers = []any{}
+	file_kvd_goclient_kv_proto_msgTypes[18].OneofWrappers = []any{}
+	file_kvd_goclient_kv_proto_msgTypes[23].OneofWrappers = []any{}
+	file_kvd_goclient_kv_proto_msgTypes[35].OneofWrappers = []any{}
+	file_kvd_goclient_kv_proto_msgTypes[38].OneofWrappers = []any{
+		(*KeyWrite_Edit_KeepParts)(nil),
+		(*KeyWrite_Edit_Draft)(nil),
+	}
+	file_kvd_goclient_kv_proto_msgTypes[42].OneofWrappers = []any{}
+	file_kvd_goclient_kv_proto_msgTypes[43].OneofWrappers = []any{}
+	file_kvd_goclient_kv_proto_msgTypes[44].OneofWrappers = []any{
 		(*PipelineRequest_Operation_Get)(nil),
 		(*PipelineRequest_Operation_Put)(nil),
 		(*PipelineRequest_Operation_Delete)(nil),
@@ -4107,7 +4675,7 @@ func file_kvd_goclient_kv_proto_init() {
 		(*PipelineRequest_Operation_Transact)(nil),
 		(*PipelineRequest_Operation_Read)(nil),
 	}
-	file_kvd_goclient_kv_proto_msgTypes[40].OneofWrappers = []any{
+	file_kvd_goclient_kv_proto_msgTypes[45].OneofWrappers = []any{
 		(*PipelineResponse_Answer_Refusal)(nil),
 		(*PipelineResponse_Answer_Get)(nil),
 		(*PipelineResponse_Answer_Put)(nil),
@@ -4125,7 +4693,7 @@ func file_kvd_goclient_kv_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvd_goclient_kv_proto_rawDesc), len(file_kvd_goclient_kv_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   41,
+			NumMessages:   46,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

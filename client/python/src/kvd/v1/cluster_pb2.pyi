@@ -49,7 +49,8 @@ class GetStatusRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class GetStatusResponse(_message.Message):
-    __slots__ = ["answered_by", "clock_ms", "cluster", "cluster_id", "cut_links", "epoch", "first_index", "halted", "leaderless", "max_key_bytes", "max_value_bytes", "nodes", "partitions", "replication", "replication_wished", "settling", "traffic", "waiting_for", "weakened_partitions", "weakened_system_group"]
+    __slots__ = ["allows_parts", "answered_by", "clock_ms", "cluster", "cluster_id", "cut_links", "epoch", "first_index", "halted", "leaderless", "max_key_bytes", "max_value_bytes", "nodes", "partitions", "replication", "replication_wished", "settling", "traffic", "waiting_for", "weakened_partitions", "weakened_system_group"]
+    ALLOWS_PARTS_FIELD_NUMBER: _ClassVar[int]
     ANSWERED_BY_FIELD_NUMBER: _ClassVar[int]
     CLOCK_MS_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_FIELD_NUMBER: _ClassVar[int]
@@ -70,6 +71,7 @@ class GetStatusResponse(_message.Message):
     WAITING_FOR_FIELD_NUMBER: _ClassVar[int]
     WEAKENED_PARTITIONS_FIELD_NUMBER: _ClassVar[int]
     WEAKENED_SYSTEM_GROUP_FIELD_NUMBER: _ClassVar[int]
+    allows_parts: bool
     answered_by: str
     clock_ms: int
     cluster: str
@@ -90,7 +92,7 @@ class GetStatusResponse(_message.Message):
     waiting_for: str
     weakened_partitions: int
     weakened_system_group: bool
-    def __init__(self, cluster: _Optional[str] = ..., cluster_id: _Optional[bytes] = ..., epoch: _Optional[int] = ..., partitions: _Optional[int] = ..., replication: _Optional[int] = ..., replication_wished: _Optional[int] = ..., answered_by: _Optional[str] = ..., nodes: _Optional[_Iterable[_Union[NodeStatus, _Mapping]]] = ..., waiting_for: _Optional[str] = ..., leaderless: _Optional[int] = ..., halted: _Optional[str] = ..., weakened_partitions: _Optional[int] = ..., weakened_system_group: bool = ..., traffic: _Optional[_Union[Traffic, _Mapping]] = ..., settling: bool = ..., first_index: _Optional[int] = ..., clock_ms: _Optional[int] = ..., max_key_bytes: _Optional[int] = ..., max_value_bytes: _Optional[int] = ..., cut_links: _Optional[_Iterable[_Union[CutLink, _Mapping]]] = ...) -> None: ...
+    def __init__(self, cluster: _Optional[str] = ..., cluster_id: _Optional[bytes] = ..., epoch: _Optional[int] = ..., partitions: _Optional[int] = ..., replication: _Optional[int] = ..., replication_wished: _Optional[int] = ..., answered_by: _Optional[str] = ..., nodes: _Optional[_Iterable[_Union[NodeStatus, _Mapping]]] = ..., waiting_for: _Optional[str] = ..., leaderless: _Optional[int] = ..., halted: _Optional[str] = ..., weakened_partitions: _Optional[int] = ..., weakened_system_group: bool = ..., traffic: _Optional[_Union[Traffic, _Mapping]] = ..., settling: bool = ..., first_index: _Optional[int] = ..., clock_ms: _Optional[int] = ..., max_key_bytes: _Optional[int] = ..., max_value_bytes: _Optional[int] = ..., cut_links: _Optional[_Iterable[_Union[CutLink, _Mapping]]] = ..., allows_parts: bool = ...) -> None: ...
 
 class Locks(_message.Message):
     __slots__ = ["has_transactions", "home", "intents", "oldest_ms", "partition", "waiters"]
@@ -109,7 +111,8 @@ class Locks(_message.Message):
     def __init__(self, intents: _Optional[int] = ..., waiters: _Optional[int] = ..., oldest_ms: _Optional[int] = ..., partition: _Optional[int] = ..., home: _Optional[int] = ..., has_transactions: bool = ...) -> None: ...
 
 class NodeLoad(_message.Message):
-    __slots__ = ["awaited_snapshots", "damaged", "damaged_partitions", "disk_bytes", "disk_capacity_bytes", "disk_free_bytes", "disk_full", "disk_stalled", "halted_partitions", "keys", "largest_partition", "largest_partition_keys", "locks", "memory_limit_bytes", "memory_needed_bytes", "reload_failed", "renewal_obstacle", "rules_variant", "uptime_ms", "users_variant", "version", "wall_clock_ahead_ms"]
+    __slots__ = ["access_revision", "awaited_snapshots", "damaged", "damaged_partitions", "disk_bytes", "disk_capacity_bytes", "disk_free_bytes", "disk_full", "disk_stalled", "halted_partitions", "ignores_file_access", "keys", "largest_partition", "largest_partition_keys", "locks", "memory_limit_bytes", "memory_needed_bytes", "reload_failed", "renewal_obstacle", "rules_variant", "uptime_ms", "users_variant", "version", "wall_clock_ahead_ms"]
+    ACCESS_REVISION_FIELD_NUMBER: _ClassVar[int]
     AWAITED_SNAPSHOTS_FIELD_NUMBER: _ClassVar[int]
     DAMAGED_FIELD_NUMBER: _ClassVar[int]
     DAMAGED_PARTITIONS_FIELD_NUMBER: _ClassVar[int]
@@ -119,6 +122,7 @@ class NodeLoad(_message.Message):
     DISK_FULL_FIELD_NUMBER: _ClassVar[int]
     DISK_STALLED_FIELD_NUMBER: _ClassVar[int]
     HALTED_PARTITIONS_FIELD_NUMBER: _ClassVar[int]
+    IGNORES_FILE_ACCESS_FIELD_NUMBER: _ClassVar[int]
     KEYS_FIELD_NUMBER: _ClassVar[int]
     LARGEST_PARTITION_FIELD_NUMBER: _ClassVar[int]
     LARGEST_PARTITION_KEYS_FIELD_NUMBER: _ClassVar[int]
@@ -132,6 +136,7 @@ class NodeLoad(_message.Message):
     USERS_VARIANT_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
     WALL_CLOCK_AHEAD_MS_FIELD_NUMBER: _ClassVar[int]
+    access_revision: int
     awaited_snapshots: int
     damaged: bool
     damaged_partitions: _containers.RepeatedScalarFieldContainer[int]
@@ -141,6 +146,7 @@ class NodeLoad(_message.Message):
     disk_full: bool
     disk_stalled: bool
     halted_partitions: _containers.RepeatedScalarFieldContainer[int]
+    ignores_file_access: bool
     keys: int
     largest_partition: int
     largest_partition_keys: int
@@ -154,7 +160,7 @@ class NodeLoad(_message.Message):
     users_variant: int
     version: str
     wall_clock_ahead_ms: int
-    def __init__(self, keys: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., uptime_ms: _Optional[int] = ..., version: _Optional[str] = ..., disk_free_bytes: _Optional[int] = ..., disk_capacity_bytes: _Optional[int] = ..., disk_full: bool = ..., disk_stalled: bool = ..., largest_partition: _Optional[int] = ..., largest_partition_keys: _Optional[int] = ..., awaited_snapshots: _Optional[int] = ..., damaged: bool = ..., wall_clock_ahead_ms: _Optional[int] = ..., locks: _Optional[_Union[Locks, _Mapping]] = ..., rules_variant: _Optional[int] = ..., users_variant: _Optional[int] = ..., reload_failed: bool = ..., damaged_partitions: _Optional[_Iterable[int]] = ..., halted_partitions: _Optional[_Iterable[int]] = ..., renewal_obstacle: _Optional[str] = ..., memory_needed_bytes: _Optional[int] = ..., memory_limit_bytes: _Optional[int] = ...) -> None: ...
+    def __init__(self, keys: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., uptime_ms: _Optional[int] = ..., version: _Optional[str] = ..., disk_free_bytes: _Optional[int] = ..., disk_capacity_bytes: _Optional[int] = ..., disk_full: bool = ..., disk_stalled: bool = ..., largest_partition: _Optional[int] = ..., largest_partition_keys: _Optional[int] = ..., awaited_snapshots: _Optional[int] = ..., damaged: bool = ..., wall_clock_ahead_ms: _Optional[int] = ..., locks: _Optional[_Union[Locks, _Mapping]] = ..., rules_variant: _Optional[int] = ..., users_variant: _Optional[int] = ..., reload_failed: bool = ..., damaged_partitions: _Optional[_Iterable[int]] = ..., halted_partitions: _Optional[_Iterable[int]] = ..., renewal_obstacle: _Optional[str] = ..., memory_needed_bytes: _Optional[int] = ..., memory_limit_bytes: _Optional[int] = ..., access_revision: _Optional[int] = ..., ignores_file_access: bool = ...) -> None: ...
 
 class NodeStatus(_message.Message):
     __slots__ = ["address", "behind", "clock_ahead_ms", "load", "name", "owned", "peer_address", "replicas", "silent_ms", "silent_reason", "state", "uuid", "zone"]

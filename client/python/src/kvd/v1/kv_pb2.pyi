@@ -89,20 +89,23 @@ class DeleteResponse(_message.Message):
     def __init__(self, found: bool = ..., version: _Optional[int] = ..., written: bool = ..., actual_version: _Optional[int] = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
 
 class GetRequest(_message.Message):
-    __slots__ = ["consistency", "key", "omit_value"]
+    __slots__ = ["accepts_parts", "consistency", "key", "omit_value"]
+    ACCEPTS_PARTS_FIELD_NUMBER: _ClassVar[int]
     CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     OMIT_VALUE_FIELD_NUMBER: _ClassVar[int]
+    accepts_parts: bool
     consistency: Consistency
     key: bytes
     omit_value: bool
-    def __init__(self, key: _Optional[bytes] = ..., omit_value: bool = ..., consistency: _Optional[_Union[Consistency, str]] = ...) -> None: ...
+    def __init__(self, key: _Optional[bytes] = ..., omit_value: bool = ..., consistency: _Optional[_Union[Consistency, str]] = ..., accepts_parts: bool = ...) -> None: ...
 
 class GetResponse(_message.Message):
-    __slots__ = ["expires_at_ms", "expires_in_ms", "found", "served", "staleness_ms", "value", "version"]
+    __slots__ = ["expires_at_ms", "expires_in_ms", "found", "has_parts", "served", "staleness_ms", "value", "version"]
     EXPIRES_AT_MS_FIELD_NUMBER: _ClassVar[int]
     EXPIRES_IN_MS_FIELD_NUMBER: _ClassVar[int]
     FOUND_FIELD_NUMBER: _ClassVar[int]
+    HAS_PARTS_FIELD_NUMBER: _ClassVar[int]
     SERVED_FIELD_NUMBER: _ClassVar[int]
     STALENESS_MS_FIELD_NUMBER: _ClassVar[int]
     VALUE_FIELD_NUMBER: _ClassVar[int]
@@ -110,11 +113,12 @@ class GetResponse(_message.Message):
     expires_at_ms: int
     expires_in_ms: int
     found: bool
+    has_parts: bool
     served: Served
     staleness_ms: int
     value: bytes
     version: int
-    def __init__(self, found: bool = ..., value: _Optional[bytes] = ..., version: _Optional[int] = ..., staleness_ms: _Optional[int] = ..., expires_in_ms: _Optional[int] = ..., expires_at_ms: _Optional[int] = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
+    def __init__(self, found: bool = ..., value: _Optional[bytes] = ..., version: _Optional[int] = ..., staleness_ms: _Optional[int] = ..., expires_in_ms: _Optional[int] = ..., expires_at_ms: _Optional[int] = ..., has_parts: bool = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
 
 class IncrementRequest(_message.Message):
     __slots__ = ["by", "key", "request_id"]
@@ -137,13 +141,31 @@ class IncrementResponse(_message.Message):
     def __init__(self, value: _Optional[int] = ..., version: _Optional[int] = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
 
 class KeyWrite(_message.Message):
-    __slots__ = ["check", "delete", "expires_at_ms", "if_exists", "if_value", "if_version", "increment", "keep_ttl", "put", "touch", "ttl_if_new_ms", "ttl_ms"]
+    __slots__ = ["check", "delete", "draft", "edit", "expires_at_ms", "if_exists", "if_value", "if_version", "increment", "keep_ttl", "put", "touch", "ttl_if_new_ms", "ttl_ms"]
     class Check(_message.Message):
         __slots__ = []
         def __init__(self) -> None: ...
     class Delete(_message.Message):
         __slots__ = []
         def __init__(self) -> None: ...
+    class Draft(_message.Message):
+        __slots__ = ["id", "parts"]
+        ID_FIELD_NUMBER: _ClassVar[int]
+        PARTS_FIELD_NUMBER: _ClassVar[int]
+        id: int
+        parts: _containers.RepeatedCompositeFieldContainer[Part]
+        def __init__(self, id: _Optional[int] = ..., parts: _Optional[_Iterable[_Union[Part, _Mapping]]] = ...) -> None: ...
+    class Edit(_message.Message):
+        __slots__ = ["draft", "keep_parts", "parts", "value"]
+        DRAFT_FIELD_NUMBER: _ClassVar[int]
+        KEEP_PARTS_FIELD_NUMBER: _ClassVar[int]
+        PARTS_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        draft: int
+        keep_parts: bool
+        parts: _containers.RepeatedCompositeFieldContainer[Part]
+        value: bytes
+        def __init__(self, value: _Optional[bytes] = ..., parts: _Optional[_Iterable[_Union[Part, _Mapping]]] = ..., keep_parts: bool = ..., draft: _Optional[int] = ...) -> None: ...
     class Increment(_message.Message):
         __slots__ = ["by"]
         BY_FIELD_NUMBER: _ClassVar[int]
@@ -168,6 +190,8 @@ class KeyWrite(_message.Message):
         def __init__(self, if_end: _Optional[_Union[KeyWrite.Touch.IfEnd, str]] = ...) -> None: ...
     CHECK_FIELD_NUMBER: _ClassVar[int]
     DELETE_FIELD_NUMBER: _ClassVar[int]
+    DRAFT_FIELD_NUMBER: _ClassVar[int]
+    EDIT_FIELD_NUMBER: _ClassVar[int]
     EXPIRES_AT_MS_FIELD_NUMBER: _ClassVar[int]
     IF_EXISTS_FIELD_NUMBER: _ClassVar[int]
     IF_VALUE_FIELD_NUMBER: _ClassVar[int]
@@ -180,6 +204,8 @@ class KeyWrite(_message.Message):
     TTL_MS_FIELD_NUMBER: _ClassVar[int]
     check: KeyWrite.Check
     delete: KeyWrite.Delete
+    draft: KeyWrite.Draft
+    edit: KeyWrite.Edit
     expires_at_ms: int
     if_exists: bool
     if_value: bytes
@@ -190,7 +216,15 @@ class KeyWrite(_message.Message):
     touch: KeyWrite.Touch
     ttl_if_new_ms: int
     ttl_ms: int
-    def __init__(self, put: _Optional[_Union[KeyWrite.Put, _Mapping]] = ..., delete: _Optional[_Union[KeyWrite.Delete, _Mapping]] = ..., increment: _Optional[_Union[KeyWrite.Increment, _Mapping]] = ..., touch: _Optional[_Union[KeyWrite.Touch, _Mapping]] = ..., check: _Optional[_Union[KeyWrite.Check, _Mapping]] = ..., if_version: _Optional[int] = ..., if_value: _Optional[bytes] = ..., if_exists: bool = ..., ttl_ms: _Optional[int] = ..., expires_at_ms: _Optional[int] = ..., keep_ttl: bool = ..., ttl_if_new_ms: _Optional[int] = ...) -> None: ...
+    def __init__(self, put: _Optional[_Union[KeyWrite.Put, _Mapping]] = ..., delete: _Optional[_Union[KeyWrite.Delete, _Mapping]] = ..., increment: _Optional[_Union[KeyWrite.Increment, _Mapping]] = ..., touch: _Optional[_Union[KeyWrite.Touch, _Mapping]] = ..., check: _Optional[_Union[KeyWrite.Check, _Mapping]] = ..., edit: _Optional[_Union[KeyWrite.Edit, _Mapping]] = ..., draft: _Optional[_Union[KeyWrite.Draft, _Mapping]] = ..., if_version: _Optional[int] = ..., if_value: _Optional[bytes] = ..., if_exists: bool = ..., ttl_ms: _Optional[int] = ..., expires_at_ms: _Optional[int] = ..., keep_ttl: bool = ..., ttl_if_new_ms: _Optional[int] = ...) -> None: ...
+
+class Part(_message.Message):
+    __slots__ = ["number", "value"]
+    NUMBER_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    number: int
+    value: bytes
+    def __init__(self, number: _Optional[int] = ..., value: _Optional[bytes] = ...) -> None: ...
 
 class PipelineRequest(_message.Message):
     __slots__ = ["operations"]
@@ -279,20 +313,22 @@ class PutResponse(_message.Message):
     def __init__(self, version: _Optional[int] = ..., written: bool = ..., actual_version: _Optional[int] = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
 
 class ReadPartitionRequest(_message.Message):
-    __slots__ = ["after", "cut", "known", "max_bytes", "partition", "prefix"]
+    __slots__ = ["accepts_parts", "after", "cut", "known", "max_bytes", "partition", "prefix"]
+    ACCEPTS_PARTS_FIELD_NUMBER: _ClassVar[int]
     AFTER_FIELD_NUMBER: _ClassVar[int]
     CUT_FIELD_NUMBER: _ClassVar[int]
     KNOWN_FIELD_NUMBER: _ClassVar[int]
     MAX_BYTES_FIELD_NUMBER: _ClassVar[int]
     PARTITION_FIELD_NUMBER: _ClassVar[int]
     PREFIX_FIELD_NUMBER: _ClassVar[int]
+    accepts_parts: bool
     after: bytes
     cut: bytes
     known: int
     max_bytes: int
     partition: int
     prefix: bytes
-    def __init__(self, partition: _Optional[int] = ..., prefix: _Optional[bytes] = ..., known: _Optional[int] = ..., after: _Optional[bytes] = ..., max_bytes: _Optional[int] = ..., cut: _Optional[bytes] = ...) -> None: ...
+    def __init__(self, partition: _Optional[int] = ..., prefix: _Optional[bytes] = ..., known: _Optional[int] = ..., after: _Optional[bytes] = ..., max_bytes: _Optional[int] = ..., cut: _Optional[bytes] = ..., accepts_parts: bool = ...) -> None: ...
 
 class ReadPartitionResponse(_message.Message):
     __slots__ = ["entries", "has_transactions", "index", "next"]
@@ -306,17 +342,51 @@ class ReadPartitionResponse(_message.Message):
     next: bytes
     def __init__(self, entries: _Optional[_Iterable[_Union[ScanResponse.Entry, _Mapping]]] = ..., index: _Optional[int] = ..., next: _Optional[bytes] = ..., has_transactions: bool = ...) -> None: ...
 
+class ReadPartsRequest(_message.Message):
+    __slots__ = ["after", "cut", "index", "key", "max_bytes", "since"]
+    AFTER_FIELD_NUMBER: _ClassVar[int]
+    CUT_FIELD_NUMBER: _ClassVar[int]
+    INDEX_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    MAX_BYTES_FIELD_NUMBER: _ClassVar[int]
+    SINCE_FIELD_NUMBER: _ClassVar[int]
+    after: bytes
+    cut: bytes
+    index: int
+    key: bytes
+    max_bytes: int
+    since: int
+    def __init__(self, key: _Optional[bytes] = ..., since: _Optional[int] = ..., after: _Optional[bytes] = ..., max_bytes: _Optional[int] = ..., index: _Optional[int] = ..., cut: _Optional[bytes] = ...) -> None: ...
+
+class ReadPartsResponse(_message.Message):
+    __slots__ = ["entry", "is_difference", "next", "parts", "total_bytes", "total_parts"]
+    ENTRY_FIELD_NUMBER: _ClassVar[int]
+    IS_DIFFERENCE_FIELD_NUMBER: _ClassVar[int]
+    NEXT_FIELD_NUMBER: _ClassVar[int]
+    PARTS_FIELD_NUMBER: _ClassVar[int]
+    TOTAL_BYTES_FIELD_NUMBER: _ClassVar[int]
+    TOTAL_PARTS_FIELD_NUMBER: _ClassVar[int]
+    entry: ScanResponse.Entry
+    is_difference: bool
+    next: bytes
+    parts: _containers.RepeatedCompositeFieldContainer[Part]
+    total_bytes: int
+    total_parts: int
+    def __init__(self, entry: _Optional[_Union[ScanResponse.Entry, _Mapping]] = ..., parts: _Optional[_Iterable[_Union[Part, _Mapping]]] = ..., is_difference: bool = ..., total_parts: _Optional[int] = ..., total_bytes: _Optional[int] = ..., next: _Optional[bytes] = ...) -> None: ...
+
 class ReadRequest(_message.Message):
-    __slots__ = ["keys", "omit_values", "reservation", "reserve"]
+    __slots__ = ["accepts_parts", "keys", "omit_values", "reservation", "reserve"]
+    ACCEPTS_PARTS_FIELD_NUMBER: _ClassVar[int]
     KEYS_FIELD_NUMBER: _ClassVar[int]
     OMIT_VALUES_FIELD_NUMBER: _ClassVar[int]
     RESERVATION_FIELD_NUMBER: _ClassVar[int]
     RESERVE_FIELD_NUMBER: _ClassVar[int]
+    accepts_parts: bool
     keys: _containers.RepeatedScalarFieldContainer[bytes]
     omit_values: bool
     reservation: bytes
     reserve: bool
-    def __init__(self, keys: _Optional[_Iterable[bytes]] = ..., omit_values: bool = ..., reserve: bool = ..., reservation: _Optional[bytes] = ...) -> None: ...
+    def __init__(self, keys: _Optional[_Iterable[bytes]] = ..., omit_values: bool = ..., reserve: bool = ..., reservation: _Optional[bytes] = ..., accepts_parts: bool = ...) -> None: ...
 
 class ReadResponse(_message.Message):
     __slots__ = ["contended", "reservation", "values"]
@@ -341,9 +411,10 @@ class RequestId(_message.Message):
     def __init__(self, client: _Optional[int] = ..., sequence: _Optional[int] = ..., done_below: _Optional[int] = ..., base: _Optional[int] = ...) -> None: ...
 
 class ScanRequest(_message.Message):
-    __slots__ = ["after", "consistency", "end", "limit", "max_bytes", "partition", "prefix", "reverse", "start", "want"]
+    __slots__ = ["accepts_parts", "after", "consistency", "end", "limit", "max_bytes", "partition", "prefix", "reverse", "start", "want"]
     class Want(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
         __slots__ = []
+    ACCEPTS_PARTS_FIELD_NUMBER: _ClassVar[int]
     AFTER_FIELD_NUMBER: _ClassVar[int]
     CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
     END_FIELD_NUMBER: _ClassVar[int]
@@ -359,6 +430,7 @@ class ScanRequest(_message.Message):
     WANT_KEYS: ScanRequest.Want
     WANT_UNSPECIFIED: ScanRequest.Want
     WANT_VALUES: ScanRequest.Want
+    accepts_parts: bool
     after: bytes
     consistency: Consistency
     end: bytes
@@ -369,14 +441,15 @@ class ScanRequest(_message.Message):
     reverse: bool
     start: bytes
     want: ScanRequest.Want
-    def __init__(self, prefix: _Optional[bytes] = ..., start: _Optional[bytes] = ..., end: _Optional[bytes] = ..., after: _Optional[bytes] = ..., limit: _Optional[int] = ..., max_bytes: _Optional[int] = ..., want: _Optional[_Union[ScanRequest.Want, str]] = ..., consistency: _Optional[_Union[Consistency, str]] = ..., partition: _Optional[int] = ..., reverse: bool = ...) -> None: ...
+    def __init__(self, prefix: _Optional[bytes] = ..., start: _Optional[bytes] = ..., end: _Optional[bytes] = ..., after: _Optional[bytes] = ..., limit: _Optional[int] = ..., max_bytes: _Optional[int] = ..., want: _Optional[_Union[ScanRequest.Want, str]] = ..., consistency: _Optional[_Union[Consistency, str]] = ..., partition: _Optional[int] = ..., reverse: bool = ..., accepts_parts: bool = ...) -> None: ...
 
 class ScanResponse(_message.Message):
     __slots__ = ["count", "entries", "next", "reverse"]
     class Entry(_message.Message):
-        __slots__ = ["expires_at_ms", "expires_in_ms", "key", "value", "value_bytes", "value_hash", "version"]
+        __slots__ = ["expires_at_ms", "expires_in_ms", "has_parts", "key", "value", "value_bytes", "value_hash", "version"]
         EXPIRES_AT_MS_FIELD_NUMBER: _ClassVar[int]
         EXPIRES_IN_MS_FIELD_NUMBER: _ClassVar[int]
+        HAS_PARTS_FIELD_NUMBER: _ClassVar[int]
         KEY_FIELD_NUMBER: _ClassVar[int]
         VALUE_BYTES_FIELD_NUMBER: _ClassVar[int]
         VALUE_FIELD_NUMBER: _ClassVar[int]
@@ -384,12 +457,13 @@ class ScanResponse(_message.Message):
         VERSION_FIELD_NUMBER: _ClassVar[int]
         expires_at_ms: int
         expires_in_ms: int
+        has_parts: bool
         key: bytes
         value: bytes
         value_bytes: int
         value_hash: int
         version: int
-        def __init__(self, key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., version: _Optional[int] = ..., value_bytes: _Optional[int] = ..., expires_in_ms: _Optional[int] = ..., expires_at_ms: _Optional[int] = ..., value_hash: _Optional[int] = ...) -> None: ...
+        def __init__(self, key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., version: _Optional[int] = ..., value_bytes: _Optional[int] = ..., expires_in_ms: _Optional[int] = ..., expires_at_ms: _Optional[int] = ..., value_hash: _Optional[int] = ..., has_parts: bool = ...) -> None: ...
     COUNT_FIELD_NUMBER: _ClassVar[int]
     ENTRIES_FIELD_NUMBER: _ClassVar[int]
     NEXT_FIELD_NUMBER: _ClassVar[int]
@@ -433,9 +507,10 @@ class TransactResponse(_message.Message):
     def __init__(self, written: bool = ..., actual_version: _Optional[int] = ..., failed_key: _Optional[bytes] = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
 
 class WatchRequest(_message.Message):
-    __slots__ = ["key", "omit_values", "prefix", "progress_ms", "resume", "strict"]
+    __slots__ = ["accepts_parts", "key", "omit_values", "prefix", "progress_ms", "resume", "strict"]
     class From(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
         __slots__ = []
+    ACCEPTS_PARTS_FIELD_NUMBER: _ClassVar[int]
     FROM_FIELD_NUMBER: _ClassVar[int]
     FROM_NOW: WatchRequest.From
     FROM_STATE: WatchRequest.From
@@ -446,23 +521,25 @@ class WatchRequest(_message.Message):
     PROGRESS_MS_FIELD_NUMBER: _ClassVar[int]
     RESUME_FIELD_NUMBER: _ClassVar[int]
     STRICT_FIELD_NUMBER: _ClassVar[int]
+    accepts_parts: bool
     key: bytes
     omit_values: bool
     prefix: bytes
     progress_ms: int
     resume: bytes
     strict: bool
-    def __init__(self, prefix: _Optional[bytes] = ..., resume: _Optional[bytes] = ..., key: _Optional[bytes] = ..., omit_values: bool = ..., progress_ms: _Optional[int] = ..., strict: bool = ..., **kwargs) -> None: ...
+    def __init__(self, prefix: _Optional[bytes] = ..., resume: _Optional[bytes] = ..., key: _Optional[bytes] = ..., omit_values: bool = ..., progress_ms: _Optional[int] = ..., strict: bool = ..., accepts_parts: bool = ..., **kwargs) -> None: ...
 
 class WatchResponse(_message.Message):
     __slots__ = ["as_of_ms", "caught_up", "cluster_id", "events", "more", "resume", "strict"]
     class Event(_message.Message):
-        __slots__ = ["catching_up", "end", "expires_at_ms", "key", "kind", "partition", "value", "version"]
+        __slots__ = ["catching_up", "end", "expires_at_ms", "has_parts", "key", "kind", "partition", "value", "version"]
         class Kind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
             __slots__ = []
         CATCHING_UP_FIELD_NUMBER: _ClassVar[int]
         END_FIELD_NUMBER: _ClassVar[int]
         EXPIRES_AT_MS_FIELD_NUMBER: _ClassVar[int]
+        HAS_PARTS_FIELD_NUMBER: _ClassVar[int]
         KEY_FIELD_NUMBER: _ClassVar[int]
         KIND_DELETED: WatchResponse.Event.Kind
         KIND_EXPIRED: WatchResponse.Event.Kind
@@ -476,12 +553,13 @@ class WatchResponse(_message.Message):
         catching_up: bool
         end: bytes
         expires_at_ms: int
+        has_parts: bool
         key: bytes
         kind: WatchResponse.Event.Kind
         partition: int
         value: bytes
         version: int
-        def __init__(self, kind: _Optional[_Union[WatchResponse.Event.Kind, str]] = ..., key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., version: _Optional[int] = ..., expires_at_ms: _Optional[int] = ..., partition: _Optional[int] = ..., catching_up: bool = ..., end: _Optional[bytes] = ...) -> None: ...
+        def __init__(self, kind: _Optional[_Union[WatchResponse.Event.Kind, str]] = ..., key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., version: _Optional[int] = ..., expires_at_ms: _Optional[int] = ..., partition: _Optional[int] = ..., catching_up: bool = ..., end: _Optional[bytes] = ..., has_parts: bool = ...) -> None: ...
     AS_OF_MS_FIELD_NUMBER: _ClassVar[int]
     CAUGHT_UP_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]

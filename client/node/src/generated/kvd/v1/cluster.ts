@@ -50,6 +50,7 @@ export interface GetStatusResponse {
   maxKeyBytes: bigint;
   maxValueBytes: bigint;
   cutLinks: CutLink[];
+  allowsParts: boolean;
 }
 
 export interface CutLink {
@@ -101,6 +102,8 @@ export interface NodeLoad {
   renewalObstacle: string;
   memoryNeededBytes: bigint;
   memoryLimitBytes: bigint;
+  accessRevision: number;
+  ignoresFileAccess: boolean;
 }
 
 export interface Locks {
@@ -358,6 +361,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     maxKeyBytes: 0n,
     maxValueBytes: 0n,
     cutLinks: [],
+    allowsParts: false,
   };
 }
 
@@ -437,6 +441,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     for (const v of message.cutLinks) {
       CutLink.encode(v!, writer.uint32(162).fork()).join();
+    }
+    if (message.allowsParts !== false) {
+      writer.uint32(168).bool(message.allowsParts);
     }
     return writer;
   },
@@ -612,6 +619,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             }
 
             message.cutLinks.push(CutLink.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 21: {
+            if (tag !== 168) {
+              break;
+            }
+
+            message.allowsParts = reader.bool();
             continue;
           }
         }
@@ -1000,6 +1015,8 @@ function createBaseNodeLoad(): NodeLoad {
     renewalObstacle: "",
     memoryNeededBytes: 0n,
     memoryLimitBytes: 0n,
+    accessRevision: 0,
+    ignoresFileAccess: false,
   };
 }
 
@@ -1105,6 +1122,12 @@ export const NodeLoad: MessageFns<NodeLoad> = {
         throw new globalThis.Error("value provided for field message.memoryLimitBytes of type uint64 too large");
       }
       writer.uint32(192).uint64(message.memoryLimitBytes);
+    }
+    if (message.accessRevision !== 0) {
+      writer.uint32(200).uint32(message.accessRevision);
+    }
+    if (message.ignoresFileAccess !== false) {
+      writer.uint32(208).bool(message.ignoresFileAccess);
     }
     return writer;
   },
@@ -1316,6 +1339,22 @@ export const NodeLoad: MessageFns<NodeLoad> = {
             }
 
             message.memoryLimitBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 25: {
+            if (tag !== 200) {
+              break;
+            }
+
+            message.accessRevision = reader.uint32();
+            continue;
+          }
+          case 26: {
+            if (tag !== 208) {
+              break;
+            }
+
+            message.ignoresFileAccess = reader.bool();
             continue;
           }
         }

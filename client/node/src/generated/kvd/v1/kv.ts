@@ -28,6 +28,7 @@ export interface GetRequest {
   key: Buffer;
   omitValue: boolean;
   consistency: Consistency;
+  acceptsParts: boolean;
 }
 
 export interface GetResponse {
@@ -37,6 +38,7 @@ export interface GetResponse {
   stalenessMs?: bigint | undefined;
   expiresInMs?: bigint | undefined;
   expiresAtMs?: bigint | undefined;
+  hasParts: boolean;
   served?: Served | undefined;
 }
 
@@ -80,12 +82,19 @@ export interface IncrementResponse {
   served?: Served | undefined;
 }
 
+export interface Part {
+  number: bigint;
+  value?: Buffer | undefined;
+}
+
 export interface KeyWrite {
   put?: KeyWrite_Put | undefined;
   delete?: KeyWrite_Delete | undefined;
   increment?: KeyWrite_Increment | undefined;
   touch?: KeyWrite_Touch | undefined;
   check?: KeyWrite_Check | undefined;
+  edit?: KeyWrite_Edit | undefined;
+  draft?: KeyWrite_Draft | undefined;
   ifVersion?: bigint | undefined;
   ifValue?: Buffer | undefined;
   ifExists?: boolean | undefined;
@@ -119,6 +128,18 @@ export enum KeyWrite_Touch_IfEnd {
 }
 
 export interface KeyWrite_Check {
+}
+
+export interface KeyWrite_Edit {
+  value: Buffer;
+  parts: Part[];
+  keepParts?: boolean | undefined;
+  draft?: bigint | undefined;
+}
+
+export interface KeyWrite_Draft {
+  id: bigint;
+  parts: Part[];
 }
 
 export interface WriteRequest {
@@ -181,6 +202,7 @@ export interface ReadRequest {
   omitValues: boolean;
   reserve: boolean;
   reservation: Buffer;
+  acceptsParts: boolean;
 }
 
 export interface ReadResponse {
@@ -207,6 +229,7 @@ export interface ScanRequest {
   consistency: Consistency;
   partition?: number | undefined;
   reverse: boolean;
+  acceptsParts: boolean;
 }
 
 export enum ScanRequest_Want {
@@ -232,6 +255,7 @@ export interface ScanResponse_Entry {
   expiresInMs?: bigint | undefined;
   expiresAtMs?: bigint | undefined;
   valueHash?: bigint | undefined;
+  hasParts: boolean;
 }
 
 export interface ReadPartitionRequest {
@@ -241,6 +265,7 @@ export interface ReadPartitionRequest {
   after: Buffer;
   maxBytes: number;
   cut: Buffer;
+  acceptsParts: boolean;
 }
 
 export interface ReadPartitionResponse {
@@ -248,6 +273,24 @@ export interface ReadPartitionResponse {
   index: bigint;
   next: Buffer;
   hasTransactions: boolean;
+}
+
+export interface ReadPartsRequest {
+  key: Buffer;
+  since: bigint;
+  after: Buffer;
+  maxBytes: number;
+  index: bigint;
+  cut: Buffer;
+}
+
+export interface ReadPartsResponse {
+  entry?: ScanResponse_Entry | undefined;
+  parts: Part[];
+  isDifference: boolean;
+  totalParts: bigint;
+  totalBytes: bigint;
+  next: Buffer;
 }
 
 export interface WatchRequest {
@@ -258,6 +301,7 @@ export interface WatchRequest {
   omitValues: boolean;
   progressMs: number;
   strict: boolean;
+  acceptsParts: boolean;
 }
 
 export enum WatchRequest_From {
@@ -285,6 +329,7 @@ export interface WatchResponse_Event {
   partition: number;
   catchingUp: boolean;
   end: Buffer;
+  hasParts: boolean;
 }
 
 export enum WatchResponse_Event_Kind {
@@ -491,7 +536,7 @@ export const Served: MessageFns<Served> = {
 };
 
 function createBaseGetRequest(): GetRequest {
-  return { key: Buffer.alloc(0), omitValue: false, consistency: 0 };
+  return { key: Buffer.alloc(0), omitValue: false, consistency: 0, acceptsParts: false };
 }
 
 export const GetRequest: MessageFns<GetRequest> = {
@@ -504,6 +549,9 @@ export const GetRequest: MessageFns<GetRequest> = {
     }
     if (message.consistency !== 0) {
       writer.uint32(24).int32(message.consistency);
+    }
+    if (message.acceptsParts !== false) {
+      writer.uint32(32).bool(message.acceptsParts);
     }
     return writer;
   },
@@ -545,6 +593,14 @@ export const GetRequest: MessageFns<GetRequest> = {
             message.consistency = reader.int32() as any;
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.acceptsParts = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -566,6 +622,7 @@ function createBaseGetResponse(): GetResponse {
     stalenessMs: undefined,
     expiresInMs: undefined,
     expiresAtMs: undefined,
+    hasParts: false,
     served: undefined,
   };
 }
@@ -601,6 +658,9 @@ export const GetResponse: MessageFns<GetResponse> = {
         throw new globalThis.Error("value provided for field message.expiresAtMs of type uint64 too large");
       }
       writer.uint32(48).uint64(message.expiresAtMs);
+    }
+    if (message.hasParts !== false) {
+      writer.uint32(56).bool(message.hasParts);
     }
     if (message.served !== undefined) {
       Served.encode(message.served, writer.uint32(122).fork()).join();
@@ -667,6 +727,14 @@ export const GetResponse: MessageFns<GetResponse> = {
             }
 
             message.expiresAtMs = reader.uint64() as bigint;
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.hasParts = reader.bool();
             continue;
           }
           case 15: {
@@ -1169,6 +1237,66 @@ export const IncrementResponse: MessageFns<IncrementResponse> = {
   },
 };
 
+function createBasePart(): Part {
+  return { number: 0n, value: undefined };
+}
+
+export const Part: MessageFns<Part> = {
+  encode(message: Part, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.number !== 0n) {
+      if (BigInt.asUintN(64, message.number) !== message.number) {
+        throw new globalThis.Error("value provided for field message.number of type uint64 too large");
+      }
+      writer.uint32(8).uint64(message.number);
+    }
+    if (message.value !== undefined) {
+      writer.uint32(18).bytes(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Part {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePart();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.number = reader.uint64() as bigint;
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseKeyWrite(): KeyWrite {
   return {
     put: undefined,
@@ -1176,6 +1304,8 @@ function createBaseKeyWrite(): KeyWrite {
     increment: undefined,
     touch: undefined,
     check: undefined,
+    edit: undefined,
+    draft: undefined,
     ifVersion: undefined,
     ifValue: undefined,
     ifExists: undefined,
@@ -1202,6 +1332,12 @@ export const KeyWrite: MessageFns<KeyWrite> = {
     }
     if (message.check !== undefined) {
       KeyWrite_Check.encode(message.check, writer.uint32(42).fork()).join();
+    }
+    if (message.edit !== undefined) {
+      KeyWrite_Edit.encode(message.edit, writer.uint32(106).fork()).join();
+    }
+    if (message.draft !== undefined) {
+      KeyWrite_Draft.encode(message.draft, writer.uint32(114).fork()).join();
     }
     if (message.ifVersion !== undefined) {
       if (BigInt.asUintN(64, message.ifVersion) !== message.ifVersion) {
@@ -1290,6 +1426,22 @@ export const KeyWrite: MessageFns<KeyWrite> = {
             }
 
             message.check = KeyWrite_Check.decode(reader, reader.uint32());
+            continue;
+          }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.edit = KeyWrite_Edit.decode(reader, reader.uint32());
+            continue;
+          }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.draft = KeyWrite_Draft.decode(reader, reader.uint32());
             continue;
           }
           case 6: {
@@ -1559,6 +1711,148 @@ export const KeyWrite_Check: MessageFns<KeyWrite_Check> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseKeyWrite_Edit(): KeyWrite_Edit {
+  return { value: Buffer.alloc(0), parts: [], keepParts: undefined, draft: undefined };
+}
+
+export const KeyWrite_Edit: MessageFns<KeyWrite_Edit> = {
+  encode(message: KeyWrite_Edit, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.value.length !== 0) {
+      writer.uint32(10).bytes(message.value);
+    }
+    for (const v of message.parts) {
+      Part.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.keepParts !== undefined) {
+      writer.uint32(24).bool(message.keepParts);
+    }
+    if (message.draft !== undefined) {
+      if (BigInt.asUintN(64, message.draft) !== message.draft) {
+        throw new globalThis.Error("value provided for field message.draft of type uint64 too large");
+      }
+      writer.uint32(32).uint64(message.draft);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): KeyWrite_Edit {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseKeyWrite_Edit();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.value = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.parts.push(Part.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.keepParts = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.draft = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseKeyWrite_Draft(): KeyWrite_Draft {
+  return { id: 0n, parts: [] };
+}
+
+export const KeyWrite_Draft: MessageFns<KeyWrite_Draft> = {
+  encode(message: KeyWrite_Draft, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== 0n) {
+      if (BigInt.asUintN(64, message.id) !== message.id) {
+        throw new globalThis.Error("value provided for field message.id of type uint64 too large");
+      }
+      writer.uint32(8).uint64(message.id);
+    }
+    for (const v of message.parts) {
+      Part.encode(v!, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): KeyWrite_Draft {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseKeyWrite_Draft();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.id = reader.uint64() as bigint;
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.parts.push(Part.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2217,7 +2511,7 @@ export const TransactResponse: MessageFns<TransactResponse> = {
 };
 
 function createBaseReadRequest(): ReadRequest {
-  return { keys: [], omitValues: false, reserve: false, reservation: Buffer.alloc(0) };
+  return { keys: [], omitValues: false, reserve: false, reservation: Buffer.alloc(0), acceptsParts: false };
 }
 
 export const ReadRequest: MessageFns<ReadRequest> = {
@@ -2233,6 +2527,9 @@ export const ReadRequest: MessageFns<ReadRequest> = {
     }
     if (message.reservation.length !== 0) {
       writer.uint32(34).bytes(message.reservation);
+    }
+    if (message.acceptsParts !== false) {
+      writer.uint32(40).bool(message.acceptsParts);
     }
     return writer;
   },
@@ -2280,6 +2577,14 @@ export const ReadRequest: MessageFns<ReadRequest> = {
             }
 
             message.reservation = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.acceptsParts = reader.bool();
             continue;
           }
         }
@@ -2456,6 +2761,7 @@ function createBaseScanRequest(): ScanRequest {
     consistency: 0,
     partition: undefined,
     reverse: false,
+    acceptsParts: false,
   };
 }
 
@@ -2490,6 +2796,9 @@ export const ScanRequest: MessageFns<ScanRequest> = {
     }
     if (message.reverse !== false) {
       writer.uint32(80).bool(message.reverse);
+    }
+    if (message.acceptsParts !== false) {
+      writer.uint32(88).bool(message.acceptsParts);
     }
     return writer;
   },
@@ -2585,6 +2894,14 @@ export const ScanRequest: MessageFns<ScanRequest> = {
             }
 
             message.reverse = reader.bool();
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.acceptsParts = reader.bool();
             continue;
           }
         }
@@ -2691,6 +3008,7 @@ function createBaseScanResponse_Entry(): ScanResponse_Entry {
     expiresInMs: undefined,
     expiresAtMs: undefined,
     valueHash: undefined,
+    hasParts: false,
   };
 }
 
@@ -2731,6 +3049,9 @@ export const ScanResponse_Entry: MessageFns<ScanResponse_Entry> = {
         throw new globalThis.Error("value provided for field message.valueHash of type fixed64 too large");
       }
       writer.uint32(57).fixed64(message.valueHash);
+    }
+    if (message.hasParts !== false) {
+      writer.uint32(64).bool(message.hasParts);
     }
     return writer;
   },
@@ -2804,6 +3125,14 @@ export const ScanResponse_Entry: MessageFns<ScanResponse_Entry> = {
             message.valueHash = reader.fixed64() as bigint;
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.hasParts = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2825,6 +3154,7 @@ function createBaseReadPartitionRequest(): ReadPartitionRequest {
     after: Buffer.alloc(0),
     maxBytes: 0,
     cut: Buffer.alloc(0),
+    acceptsParts: false,
   };
 }
 
@@ -2850,6 +3180,9 @@ export const ReadPartitionRequest: MessageFns<ReadPartitionRequest> = {
     }
     if (message.cut.length !== 0) {
       writer.uint32(50).bytes(message.cut);
+    }
+    if (message.acceptsParts !== false) {
+      writer.uint32(56).bool(message.acceptsParts);
     }
     return writer;
   },
@@ -2913,6 +3246,14 @@ export const ReadPartitionRequest: MessageFns<ReadPartitionRequest> = {
             }
 
             message.cut = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.acceptsParts = reader.bool();
             continue;
           }
         }
@@ -3010,6 +3351,220 @@ export const ReadPartitionResponse: MessageFns<ReadPartitionResponse> = {
   },
 };
 
+function createBaseReadPartsRequest(): ReadPartsRequest {
+  return { key: Buffer.alloc(0), since: 0n, after: Buffer.alloc(0), maxBytes: 0, index: 0n, cut: Buffer.alloc(0) };
+}
+
+export const ReadPartsRequest: MessageFns<ReadPartsRequest> = {
+  encode(message: ReadPartsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key.length !== 0) {
+      writer.uint32(10).bytes(message.key);
+    }
+    if (message.since !== 0n) {
+      if (BigInt.asUintN(64, message.since) !== message.since) {
+        throw new globalThis.Error("value provided for field message.since of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.since);
+    }
+    if (message.after.length !== 0) {
+      writer.uint32(26).bytes(message.after);
+    }
+    if (message.maxBytes !== 0) {
+      writer.uint32(32).uint32(message.maxBytes);
+    }
+    if (message.index !== 0n) {
+      if (BigInt.asUintN(64, message.index) !== message.index) {
+        throw new globalThis.Error("value provided for field message.index of type uint64 too large");
+      }
+      writer.uint32(40).uint64(message.index);
+    }
+    if (message.cut.length !== 0) {
+      writer.uint32(50).bytes(message.cut);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReadPartsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReadPartsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.since = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.after = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.maxBytes = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.index = reader.uint64() as bigint;
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.cut = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReadPartsResponse(): ReadPartsResponse {
+  return { entry: undefined, parts: [], isDifference: false, totalParts: 0n, totalBytes: 0n, next: Buffer.alloc(0) };
+}
+
+export const ReadPartsResponse: MessageFns<ReadPartsResponse> = {
+  encode(message: ReadPartsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.entry !== undefined) {
+      ScanResponse_Entry.encode(message.entry, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.parts) {
+      Part.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.isDifference !== false) {
+      writer.uint32(24).bool(message.isDifference);
+    }
+    if (message.totalParts !== 0n) {
+      if (BigInt.asUintN(64, message.totalParts) !== message.totalParts) {
+        throw new globalThis.Error("value provided for field message.totalParts of type uint64 too large");
+      }
+      writer.uint32(32).uint64(message.totalParts);
+    }
+    if (message.totalBytes !== 0n) {
+      if (BigInt.asUintN(64, message.totalBytes) !== message.totalBytes) {
+        throw new globalThis.Error("value provided for field message.totalBytes of type uint64 too large");
+      }
+      writer.uint32(40).uint64(message.totalBytes);
+    }
+    if (message.next.length !== 0) {
+      writer.uint32(50).bytes(message.next);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReadPartsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReadPartsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.entry = ScanResponse_Entry.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.parts.push(Part.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.isDifference = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.totalParts = reader.uint64() as bigint;
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.totalBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.next = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseWatchRequest(): WatchRequest {
   return {
     prefix: Buffer.alloc(0),
@@ -3019,6 +3574,7 @@ function createBaseWatchRequest(): WatchRequest {
     omitValues: false,
     progressMs: 0,
     strict: false,
+    acceptsParts: false,
   };
 }
 
@@ -3044,6 +3600,9 @@ export const WatchRequest: MessageFns<WatchRequest> = {
     }
     if (message.strict !== false) {
       writer.uint32(56).bool(message.strict);
+    }
+    if (message.acceptsParts !== false) {
+      writer.uint32(64).bool(message.acceptsParts);
     }
     return writer;
   },
@@ -3115,6 +3674,14 @@ export const WatchRequest: MessageFns<WatchRequest> = {
             }
 
             message.strict = reader.bool();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.acceptsParts = reader.bool();
             continue;
           }
         }
@@ -3263,6 +3830,7 @@ function createBaseWatchResponse_Event(): WatchResponse_Event {
     partition: 0,
     catchingUp: false,
     end: Buffer.alloc(0),
+    hasParts: false,
   };
 }
 
@@ -3297,6 +3865,9 @@ export const WatchResponse_Event: MessageFns<WatchResponse_Event> = {
     }
     if (message.end.length !== 0) {
       writer.uint32(66).bytes(message.end);
+    }
+    if (message.hasParts !== false) {
+      writer.uint32(72).bool(message.hasParts);
     }
     return writer;
   },
@@ -3376,6 +3947,14 @@ export const WatchResponse_Event: MessageFns<WatchResponse_Event> = {
             }
 
             message.end = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.hasParts = reader.bool();
             continue;
           }
         }
