@@ -15,6 +15,7 @@ type Entry struct {
 	Version   uint64
 	ExpiresAt time.Time     // By the cluster's clock. Zero: the key does not expire.
 	TTL       time.Duration // The time that was left at a get or a scan. 0 in a watch or a mirror.
+	HasParts  bool          // The key is a large collection of the Redis port, and Value is nil.
 }
 
 // A ReadOption changes a get or a scan.
@@ -56,7 +57,7 @@ func consistency(options []ReadOption) pb.Consistency {
 // Get returns the latest state of a key, or [ErrNotFound].
 func (c *Client) Get(ctx context.Context, key string, options ...ReadOption) (Entry, error) {
 	get := &pb.GetRequest{Key: []byte(key), Consistency: consistency(options),
-		OmitValue: slices.Contains(options, OmitValues)}
+		OmitValue: slices.Contains(options, OmitValues), AcceptsParts: true}
 	op := operation{name: "get", key: key,
 		request: &request{Request: &pb.PipelineRequest_Operation_Get{Get: get}}}
 	if key == "" {
@@ -75,7 +76,7 @@ func (c *Client) Get(ctx context.Context, key string, options ...ReadOption) (En
 // Read returns up to 1000 distinct keys as they were at one moment. Absent keys are left out.
 func (c *Client) Read(ctx context.Context, keys []string) (map[string]Entry, error) {
 	keys = distinct(keys)
-	response, err := c.read(ctx, keys, &pb.ReadRequest{})
+	response, err := c.read(ctx, keys, &pb.ReadRequest{AcceptsParts: true})
 	if err != nil {
 		return nil, err
 	}
@@ -116,16 +117,29 @@ func (c *Client) read(ctx context.Context, keys []string, read *pb.ReadRequest) 
 	return answer.GetRead(), err
 }
 
+type content interface {
+	GetValue() []byte
+	GetHasParts() bool
+}
+
+// valueOf leaves out the root of a key with parts, which no caller may take for the whole.
+func valueOf(c content) []byte {
+	if c.GetHasParts() {
+		return nil
+	}
+	return c.GetValue()
+}
+
 // stored is what a get and a scan say about a key.
 type stored interface {
-	GetValue() []byte
+	content
 	GetVersion() uint64
 	GetExpiresAtMs() uint64
 	GetExpiresInMs() uint64
 }
 
 func newEntry(key string, s stored) Entry {
-	return Entry{Key: key, Value: s.GetValue(), Version: s.GetVersion(),
+	return Entry{Key: key, Value: valueOf(s), Version: s.GetVersion(), HasParts: s.GetHasParts(),
 		ExpiresAt: unixTime(s.GetExpiresAtMs()),
 		TTL:       time.Duration(s.GetExpiresInMs()) * time.Millisecond}
 }

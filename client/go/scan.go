@@ -108,7 +108,7 @@ func (c *Client) DeletePrefix(ctx context.Context, prefix string) (deleted int, 
 func (r Range) request(options []ReadOption) *pb.ScanRequest {
 	scan := &pb.ScanRequest{Prefix: []byte(r.Prefix), Start: []byte(r.Start), End: []byte(r.End),
 		Want: pb.ScanRequest_WANT_VALUES, Consistency: consistency(options),
-		Reverse: slices.Contains(options, Reverse)}
+		Reverse: slices.Contains(options, Reverse), AcceptsParts: true}
 	if slices.Contains(options, OmitValues) {
 		scan.Want = pb.ScanRequest_WANT_HEADS
 	}

@@ -100,7 +100,7 @@ func (c *Client) Watch(ctx context.Context, options WatchOptions) iter.Seq2[Upda
 
 func (o WatchOptions) request() *pb.WatchRequest {
 	r := &pb.WatchRequest{Prefix: []byte(o.Prefix), Key: []byte(o.Key), Resume: o.Resume,
-		OmitValues: o.OmitValues, ProgressMs: uint32(progress.Milliseconds())}
+		OmitValues: o.OmitValues, ProgressMs: uint32(progress.Milliseconds()), AcceptsParts: true}
 	if o.FromNow {
 		r.From = pb.WatchRequest_FROM_NOW
 	}
@@ -108,7 +108,7 @@ func (o WatchOptions) request() *pb.WatchRequest {
 }
 
 func newEvent(e *pb.WatchResponse_Event) Event {
-	entry := Entry{Key: string(e.Key), Value: e.Value, Version: e.Version,
+	entry := Entry{Key: string(e.Key), Value: valueOf(e), Version: e.Version, HasParts: e.HasParts,
 		ExpiresAt: unixTime(e.GetExpiresAtMs())}
 	return Event{Kind: EventKind(e.Kind), Entry: entry, Partition: e.Partition,
 		CatchingUp: e.CatchingUp, End: string(e.End)}

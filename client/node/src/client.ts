@@ -56,12 +56,13 @@ export class Client {
 
   /** The value with its version and expiry time. */
   async getEntry(key: Bytes, options: ReadOptions = {}): Promise<Entry | undefined> {
-    return this.#run(operations.get(key, options), options);
+    return this.#run(operations.get(key, options, { acceptsParts: true }), options);
   }
 
   /** Does not transfer the value. */
   async exists(key: Bytes, options: ReadOptions = {}): Promise<boolean> {
-    return (await this.#run(operations.get(key, options, true), options)) !== undefined;
+    const head = operations.get(key, options, { omitValue: true });
+    return (await this.#run(head, options)) !== undefined;
   }
 
   /** Any number of keys, each at its own moment. The result has the order of `keys`. */
@@ -73,7 +74,8 @@ export class Client {
   async read(keys: readonly Bytes[], options: CallOptions = {}): Promise<(Entry | undefined)[]> {
     checkOptions("an atomic read", options, CALL);
     const [asked, budget] = [toKeys(keys), this.#engine.budget(options)];
-    return asked.length > 0 ? (await this.#engine.run(operations.read(asked), budget)).entries : [];
+    if (asked.length === 0) return [];
+    return (await this.#engine.run(operations.read(asked, { acceptsParts: true }), budget)).entries;
   }
 
   async put(key: Bytes, value: Bytes, options: api.WriteOptions = {}): Promise<api.WriteResult> {

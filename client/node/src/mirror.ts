@@ -4,6 +4,7 @@ import { now } from "./budget";
 import type { Engine } from "./engine";
 import { ClosedError, KvdError, RefusedError } from "./errors";
 import { CALL, checkFunction, checkOptions, nameOf, toBound, toKey } from "./input";
+import { markParts } from "./operations";
 import type { Bytes, CallOptions, Entry } from "./types";
 import { type WatchEvent, type WatchUpdate, warnOfOutage, watch } from "./watch";
 
@@ -157,9 +158,9 @@ export class Mirror implements Iterable<Entry> {
     }
   }
 
-  #put(name: string, { key, value, version, expiresAt, partition }: WatchEvent): void {
+  #put(name: string, { key, value, version, expiresAt, partition, hasParts }: WatchEvent): void {
     const old = this.#held.get(name)?.entry;
-    const entry = { key, value, version, expiresAt };
+    const entry = markParts({ key, value, version, expiresAt }, { hasParts });
     this.#held.set(name, { entry, partition });
     if (old?.version !== version || !old.value.equals(value)) {
       this.#tellChange(key, entry);

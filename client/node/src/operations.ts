@@ -62,11 +62,16 @@ export function consistencyOf(stale: unknown): pb.Consistency {
   return input.toFlag("stale", stale) ? CONSISTENCY_STALE : CONSISTENCY_UNSPECIFIED;
 }
 
+/** The value of a key with parts is only its root, which no caller may take for the whole. */
+export function markParts<T extends api.Entry>(entry: T, source: Pick<api.Entry, "hasParts">): T {
+  return source.hasParts ? { ...entry, value: input.EMPTY, hasParts: true } : entry;
+}
+
 export function toEntry(key: Buffer, found: pb.GetResponse | pb.ScanResponse_Entry): api.Entry {
   const entry: api.Entry = { key, value: found.value, version: found.version };
   if (found.expiresInMs !== undefined) entry.expiresIn = Number(found.expiresInMs);
   if (found.expiresAtMs !== undefined) entry.expiresAt = new Date(Number(found.expiresAtMs));
-  return entry;
+  return markParts(entry, found);
 }
 
 /** Throws if the node has answered another operation than it was asked for. */
@@ -84,11 +89,13 @@ export function urgent<T>(operation: Operation<T>): Operation<T> {
 export function get(
   given: api.Bytes,
   options: api.ReadOptions,
-  omitValue = false,
+  { omitValue = false, acceptsParts = false } = {},
 ): Operation<api.Entry | undefined> {
   input.checkOptions("a get", options, READ);
   const key = input.toKey(given);
-  const request = { get: { key, omitValue, consistency: consistencyOf(options.stale) } };
+  const request = {
+    get: { key, omitValue, acceptsParts, consistency: consistencyOf(options.stale) },
+  };
   const result = (answer: Answer) => {
     const got = expect(answer.get);
     return got.found ? toEntry(key, got) : undefined;
@@ -114,7 +121,8 @@ export function read(asked: Buffer[], how: Partial<pb.ReadRequest> = {}): Operat
     return { entries, reservation, contended };
   };
   const plain = { keys, omitValues: false, reserve: false, reservation: input.EMPTY };
-  return { name: "read", key, request: { read: { ...plain, ...how } }, bytes, result };
+  const request = { read: { ...plain, acceptsParts: false, ...how } };
+  return { name: "read", key, request, bytes, result };
 }
 
 function toValue(given: unknown): Buffer {

@@ -60,7 +60,8 @@ function requestOf(options: ScanOptions, want: ScanRequest_Want): ScanRequest {
   const consistency = consistencyOf(options.stale);
   const reverse = toFlag("reverse", options.reverse) ?? false;
   if (reverse && options.unordered) throw new TypeError("scan in reverse or unordered, not both");
-  return { prefix, start, end, limit, want, consistency, reverse, after: EMPTY, maxBytes: 0 };
+  const fixed = { after: EMPTY, maxBytes: 0, acceptsParts: true };
+  return { prefix, start, end, limit, want, consistency, reverse, ...fixed };
 }
 
 function toLimit(limit: number): number {

@@ -8,6 +8,7 @@ import { KvdError, RefusedError, TimeoutError, isOutage, refusedWith } from "./e
 import * as pb from "./generated/kvd/v1/kv";
 import { CALL, EMPTY, checkFunction, checkOptions, toBound, toBytes, toFlag, toKey } from "./input";
 import type { Nodes } from "./nodes";
+import { markParts } from "./operations";
 import { brokenOff, fromCall } from "./status";
 import type { Bytes } from "./types";
 
@@ -40,6 +41,8 @@ export interface WatchEvent {
   catchingUp: boolean;
   /** Only for "restart". Exclusive; empty: no bound. */
   end: Buffer;
+  /** Set if the key is a large collection of the Redis port. `value` is then empty. */
+  hasParts?: boolean | undefined;
 }
 
 /** Comes at least once a second, without events if there are none. */
@@ -80,6 +83,7 @@ function requestOf(options: WatchOptions): pb.WatchRequest {
     omitValues: toFlag("omitValues", options.omitValues) ?? false,
     progressMs: PROGRESS,
     strict: false,
+    acceptsParts: true,
   };
 }
 
@@ -89,7 +93,7 @@ function toEvent(event: pb.WatchResponse_Event): WatchEvent {
   if (!kind)
     throw new KvdError(`watch: an event is of the kind ${event.kind}; upgrade this client`);
   const expiresAt = expiresAtMs === undefined ? undefined : new Date(Number(expiresAtMs));
-  return { kind, key, value, version, expiresAt, partition, catchingUp, end };
+  return markParts({ kind, key, value, version, expiresAt, partition, catchingUp, end }, event);
 }
 
 export async function* watch(

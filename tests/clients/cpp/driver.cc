@@ -62,7 +62,7 @@ Result<Json> Scan(const Client& client, const Json& request) {
     const auto next = scan.Next();
     if (!next.ok()) return next.error();
     if (!*next) return Json{{"entries", entries}};
-    entries.push_back(ToJson((*next)->key, {(*next)->value, (*next)->version}));
+    entries.push_back(ToJson((*next)->key, {(*next)->value, (*next)->version, (*next)->has_parts}));
   }
 }
 

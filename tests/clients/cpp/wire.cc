@@ -121,6 +121,7 @@ std::vector<client::BatchItem> ItemsOf(const Json& request) {
 Json ToJson(const std::string& key, const client::Entry& entry) {
   return {{"key", absl::Base64Escape(key)},
           {"value", absl::Base64Escape(entry.value)},
+          {"has_parts", entry.has_parts},
           {"version", std::to_string(entry.version)}};
 }
 
@@ -128,6 +129,7 @@ Json ToJson(const client::GetAnswer& answer) {
   if (!answer.entry) return {{"found", false}};
   Json out = {{"found", true},
               {"value", absl::Base64Escape(answer.entry->value)},
+              {"has_parts", answer.entry->has_parts},
               {"version", std::to_string(answer.entry->version)}};
   if (answer.expires) out["expires_in_ms"] = answer.expires->in.count();
   return out;
@@ -172,7 +174,7 @@ Json ToJson(const client::TransactAnswer& answer) {
 Json ToJson(const client::ScanPage& page) {
   Json out = {{"entries", Json::array()}};
   for (const client::ScanEntry& entry : page.entries) {
-    out["entries"].push_back(ToJson(entry.key, {entry.value, entry.version}));
+    out["entries"].push_back(ToJson(entry.key, {entry.value, entry.version, entry.has_parts}));
   }
   if (!page.next.empty()) out["cursor"] = absl::Base64Escape(page.next);
   return out;
@@ -193,7 +195,7 @@ Json ToJson(const client::WatchUpdate& update) {
                                              {Kind::kRestart, "restart"}};
   Json events = Json::array();
   for (const client::WatchEvent& event : update.events) {
-    events.push_back(ToJson(event.key, {event.value, event.version}));
+    events.push_back(ToJson(event.key, {event.value, event.version, event.has_parts}));
     events.back()["kind"] = kinds.at(event.kind);
   }
   return {{"events", events},

@@ -139,7 +139,8 @@ def wrong_put(what: str) -> Json:
 
 
 def _versioned(each: kvd.Entry | kvd.Event) -> Json:
-    return {"key": text(each.key), "value": text(each.value), "version": str(each.version)}
+    content = {"value": text(each.value), "has_parts": each.has_parts}
+    return {"key": text(each.key), "version": str(each.version), **content}
 
 
 # For an `op` that is one call: the method of the client, and the form of its answer.

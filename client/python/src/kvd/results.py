@@ -15,6 +15,8 @@ class Entry:
     version: int
     expires_in: float | None = None
     """The seconds that the key had left when it was read. None: it does not expire."""
+    has_parts: bool = False
+    """The key is a large collection of the Redis port, and `value` is empty."""
 
 
 @dataclass(slots=True)
@@ -54,6 +56,8 @@ class Event:
     """The event was read from the stored state, so earlier changes of the key may be left out."""
     end: bytes
     """Only for "restart". Exclusive; empty: no bound."""
+    has_parts: bool = False
+    """The key is a large collection of the Redis port, and `value` is empty."""
 
 
 @dataclass(slots=True)

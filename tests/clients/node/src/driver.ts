@@ -119,8 +119,8 @@ function range({ prefix, start, end, reverse, limit }: Request): kvd.PageOptions
 
 function entry(found: kvd.Entry | undefined): object {
   if (!found) return { found: false };
-  const { key, value, version, expiresIn } = found;
-  return { found: true, key: text(key), value: text(value), version, expires_in_ms: expiresIn };
+  const { key, value, version, expiresIn: expires_in_ms, hasParts: has_parts } = found;
+  return { found: true, key: text(key), value: text(value), version, expires_in_ms, has_parts };
 }
 
 function outcome(result: kvd.WriteResult | kvd.Incremented | kvd.TransactResult): object {

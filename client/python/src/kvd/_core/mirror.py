@@ -57,7 +57,8 @@ class Table:
         put = self._puts.get(key)
         if put is None or (put.expires_at or math.inf) <= self.as_of:
             return None
-        return Entry(key, put.value, put.version, put.expires_at and put.expires_at - self.as_of)
+        expires_in = put.expires_at and put.expires_at - self.as_of
+        return Entry(key, put.value, put.version, expires_in, put.has_parts)
 
     def count(self) -> int:
         return len(self._puts) - sum(time <= self.as_of for time in self._expiry_times.values())

@@ -35,7 +35,7 @@ class Operations:
     ) -> Entry | None:
         """Like `get`, with the version and the time left."""
         key = to_key(key)
-        found = await self._caller.read("get", _get(key, stale), timeout)
+        found = await self._caller.read("get", _get(key, stale, accepts_parts=True), timeout)
         return entry_of(key, found) if found.found else None
 
     async def exists(
@@ -158,7 +158,8 @@ class Operations:
         distinct = list(dict.fromkeys(wanted))
         if not distinct:
             return []
-        response = await self._caller.read("read", read_request(distinct), timeout)
+        request = read_request(distinct, accepts_parts=True)
+        response = await self._caller.read("read", request, timeout)
         found = dict(zip(distinct, response.values, strict=True))
         return [entry_of(key, found[key]) if found[key].found else None for key in wanted]
 
@@ -166,15 +167,16 @@ class Operations:
         self, keys: Iterable[Data], *, stale: bool = False, timeout: Seconds | None = None
     ) -> list[bytes | None]:
         """Gets any number of keys, in their order. Each is read at its own moment."""
-        entries = await self.get_entries(keys, stale=stale, timeout=timeout)
-        return [entry.value if entry else None for entry in entries]
+        requests = [("get", _get(key, stale)) for key in to_keys(keys)]
+        answers = await self._each(self._caller.read, requests, timeout)
+        return [found.value if found.found else None for found in answers]
 
     async def get_entries(
         self, keys: Iterable[Data], *, stale: bool = False, timeout: Seconds | None = None
     ) -> list[Entry | None]:
         """Like `get_many`, with the versions and the times left."""
         wanted = to_keys(keys)
-        requests = [("get", _get(key, stale)) for key in wanted]
+        requests = [("get", _get(key, stale, accepts_parts=True)) for key in wanted]
         answers = zip(wanted, await self._each(self._caller.read, requests, timeout), strict=True)
         return [entry_of(key, found) if found.found else None for key, found in answers]
 
@@ -274,8 +276,9 @@ class Operations:
         return responses
 
 
-def _get(key: bytes, stale: bool) -> pb.GetRequest:
-    return pb.GetRequest(key=key, consistency=pb.CONSISTENCY_STALE if stale else None)
+def _get(key: bytes, stale: bool, accepts_parts: bool = False) -> pb.GetRequest:
+    consistency = pb.CONSISTENCY_STALE if stale else None
+    return pb.GetRequest(key=key, consistency=consistency, accepts_parts=accepts_parts)
 
 
 def _actual_version(response: Any) -> int | None:

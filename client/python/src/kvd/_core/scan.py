@@ -14,7 +14,8 @@ _NO_LIMIT = 2**63 - 1
 
 def entry_of(key: bytes, found: Any) -> Entry:
     """`found` is a `GetResponse`, or an entry of a page."""
-    return Entry(key, found.value, found.version, found.expires_in_ms / 1000 or None)
+    value = b"" if found.has_parts else found.value
+    return Entry(key, value, found.version, found.expires_in_ms / 1000 or None, found.has_parts)
 
 
 class Scan:
@@ -47,6 +48,7 @@ class Scan:
             want=pb.ScanRequest.WANT_VALUES if values else pb.ScanRequest.WANT_HEADS,
             consistency=pb.CONSISTENCY_STALE if stale else None,
             reverse=reverse,
+            accepts_parts=True,
         )
 
     async def next_page(self) -> list[Entry]:

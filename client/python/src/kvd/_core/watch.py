@@ -42,6 +42,7 @@ def watch_request(
         resume=None if resume is None else to_bytes(resume, "resume"),
         omit_values=not values,
         progress_ms=1000,
+        accepts_parts=True,
     )
     setattr(request, "from", request.FROM_NOW if from_now else request.FROM_STATE)
     return request
@@ -246,10 +247,11 @@ def _event_of(event: Any) -> Event:
     return Event(
         _KINDS[event.kind],
         event.key,
-        event.value,
+        b"" if event.has_parts else event.value,
         event.version,
         event.expires_at_ms / 1000 or None,
         event.partition,
         event.catching_up,
         event.end,
+        event.has_parts,
     )

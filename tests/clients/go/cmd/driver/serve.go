@@ -110,7 +110,7 @@ func (c *call) open() error {
 }
 
 func encode(entry kvd.Entry) object {
-	encoded := object{"found": true, "key": []byte(entry.Key),
+	encoded := object{"found": true, "key": []byte(entry.Key), "has_parts": entry.HasParts,
 		"value": append([]byte{}, entry.Value...), "version": fmt.Sprint(entry.Version)}
 	if entry.TTL != 0 {
 		encoded["expires_in_ms"] = entry.TTL.Milliseconds()
