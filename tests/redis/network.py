@@ -11,8 +11,7 @@ import threading
 from pathlib import Path
 from typing import Any, Iterator
 
-from cluster import await_that
-from wire import KVD, RespCluster, answers
+from wire import RespCluster
 
 
 def _inodes_of_caller(accepted: socket.socket) -> set[str]:
@@ -56,18 +55,6 @@ class RelayedCluster(RespCluster):
         finally:
             self._is_linked[node].set()
             self._await_return(node)
-
-    @contextlib.contextmanager
-    def killed(self, node: str) -> Iterator[None]:
-        self.kill(node)
-        try:
-            yield
-        finally:
-            self.start(node, KVD)
-            self._await_return(node)
-
-    def _await_return(self, node: str) -> None:
-        await_that(f"{node} is back", lambda: self.is_ready() and answers(self.resp(node)))
 
     def _accept(self, listener: socket.socket, node: str) -> None:
         while True:

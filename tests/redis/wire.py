@@ -11,7 +11,7 @@ import socket
 import ssl
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, Iterator, NamedTuple
 
 from cluster import PATIENCE, Cluster, Port, await_that, fetch
 
@@ -156,6 +156,18 @@ class RespCluster(Cluster):
                 raise RuntimeError(f"{node} has ended:\n{self.log(node)}")
         return self.is_ready()
 
+    @contextlib.contextmanager
+    def killed(self, node: str) -> Iterator[None]:
+        self.kill(node)
+        try:
+            yield
+        finally:
+            self.start(node, KVD)
+            self._await_return(node)
+
+    def _await_return(self, node: str) -> None:
+        await_that(f"{node} is back", lambda: self.is_ready() and answers(self.resp(node)))
+
     def reload(self, settings: str) -> None:
         """Replaces the settings. Running nodes apply them a moment later."""
         self._file.write_text(f"{self._base}{settings}\n", encoding="utf-8")
@@ -173,6 +185,11 @@ class RespCluster(Cluster):
         page = fetch(self.http(node), "/metrics") or ""
         found = re.search(rf"^{name} (\S+)$", page, re.MULTILINE)
         return float(found[1] if found else "nan")
+
+    def stored_parts(self) -> float:
+        """Of all replicas together, with those in drafts and in the trash."""
+        return sum(self.metric(node, f"kvd_storage_{name}")
+                   for node in self.nodes for name in ("parts", "trash_parts"))
 
     def peak_bytes(self, node: str) -> int:
         """The most memory that the process has had."""

@@ -11,7 +11,8 @@ from pathlib import Path
 PATHS = {
     "memory": ("server/node/", "server/driver/", "server/resp/", "server/rpc/codec/", "proto/",
                "tests/integration/", "tests/simulation/", "tests/redis/bad_input_test.py",
-               "tests/redis/faults_test.py", "tests/redis/port_test.py"),
+               "tests/redis/faults_test.py", "tests/redis/large_test.py",
+               "tests/redis/port_test.py"),
     "memory_server": ("server/", "tests/unit/server/"),
     "memory_client": ("client/", "common/", "config/", "tests/unit/"),
     "races": ("server/daemon/", "server/gateway/", "server/resp/port/", "server/rpc/",
@@ -21,6 +22,9 @@ PATHS = {
     "alone": ("tests/tidy/headers.py", "tests/tidy/compilations.py"),
     "upgrade": ("common/features.h", "proto/kvd/peer/", "server/topology/", "tests/released/"),
     "redis": ("server/resp/commands/", "server/resp/types/", "tests/redis/"),
+    "queues": ("tests/redis/queues", "tests/redis/job_queues.py", "tests/redis/clients/go/asynq/",
+               "tests/redis/clients/node/queues/", "tests/redis/clients/python/queues/",
+               "tests/redis/clients/ruby/", "server/resp/waiting/"),
     "package": ("CMake", "client/library/", "deploy/", "tests/bench/", "tests/library/",
                 "tests/package/"),
 }
