@@ -140,7 +140,8 @@ class PerKeyBadInputTest(StrictBadInputTest):
 
 
 class CollectionsBadInputTest(BadInputCase):
-    SETTINGS = "limits: { max_inflight_bytes: 64MiB, max_connections: 12000 }"
+    SETTINGS = ("limits: { max_inflight_bytes: 64MiB, max_connections: 12000, "
+                "large_collections: false }")
     # For each type, which is also the key: the words that add an element, and those that read all.
     TYPES = {"list": ("rpush list", "lrange list 0 -1"), "set": ("sadd set", "smembers set"),
              "zset": ("zadd zset 1", "zrange zset 0 -1"), "hash": ("hset hash f", "hgetall hash"),

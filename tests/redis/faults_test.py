@@ -48,7 +48,7 @@ class Carousel:
     """Tokens move among lists. Each is in exactly one of them at any moment."""
 
     LISTS = ("waiting", "active", "done")
-    TOKENS = [b"a", b"b", b"c", b"d"]
+    TOKENS = [b"token %03d" % number for number in range(60)]  # Enough for pages.
     SCRIPT = """local token = redis.call('lpop', ARGV[1])
                 return token and redis.call('rpush', ARGV[2], token) and token"""
 
@@ -87,7 +87,7 @@ def numbers_until_end(subscriber):
 
 class FaultsTest(ClusterCase):
     NODES = ("n1", "n2", "n3")
-    SETTINGS = "resp: { sentinel_name: kvd }"
+    SETTINGS = "resp: { sentinel_name: kvd, page_bytes: 64 }"
     CLUSTER = RelayedCluster
 
     def subscribe(self, node):

@@ -1,7 +1,8 @@
 """Draws commands from templates.
 
 In a template, [a|b] is one of its choices or nothing, (a|b) is one of them, {a} is there one to
-three times, and a word in capitals is drawn from WORDS. A semicolon ends a command.
+three times, <a> up to a hundred times, and a word in capitals is drawn from WORDS. A semicolon ends
+a command.
 """
 
 import random
@@ -38,6 +39,11 @@ WORDS = {kind: keys * 40 + ALL_KEYS for kind, keys in KEYS.items()} | {
     "OFFSET": ["0", "3", "17", "#0", "#2", "100"],
     "NUMBER": ["0", "1", "-1", "7", "200", "-200", str(2**62)],
 }
+# In large collections, commands must also reach the middle.
+LARGE_WORDS = WORDS | {name: WORDS[name] * times + list(map(str, more)) for name, times, more in (
+    ("ITEM", 4, [f"{'abcdef'[number % 6] * (number % 23)}{number}" for number in range(200)]),
+    ("INDEX", 2, range(-150, 150, 7)), ("COUNT", 1, (9, 30, 120)), ("SKIP", 1, (9, 30)),
+    ("SCORE", 3, range(60)), ("MIN", 1, range(0, 40, 3)), ("MAX", 1, range(20, 60, 3)))}
 NONSENSE = ["nonsense", "1.5", "nan", "1x", "1 "]
 
 # These are drawn more often, so that collections are seldom empty.
@@ -47,6 +53,15 @@ sadd SET {ITEM} {ITEM}
 zadd ZSET {SCORE ITEM} {SCORE ITEM}
 hset HASH {ITEM ITEM}
 xadd STREAM NEW {ITEM ITEM}
+""".strip().splitlines()
+
+BULK = """
+(lpush|rpush) LIST <ITEM>
+(sadd|sadd|srem) SET <ITEM>
+zadd (ZSET <SCORE ITEM>|ZSET <SCORE ITEM>|level <0 ITEM>)
+hset HASH <ITEM ITEM>
+(zrem ZSET|hdel HASH) <ITEM>
+<xadd new 1-* a ITEM;> <xadd new 5-* b ITEM;> xadd new 8-* c ITEM; rename new STREAM
 """.strip().splitlines()
 
 ORDINARY = """
@@ -144,15 +159,17 @@ select (0|0|1)
 
 
 class RandomCommands:
-    def __init__(self, seed: int) -> None:
+    def __init__(self, seed: int, is_large: bool) -> None:
         self.random = random.Random(seed)
+        self._words = LARGE_WORDS if is_large else WORDS
+        self._templates = FILLING * 5 + ORDINARY + EXACT + BULK * 3 * is_large
 
     def draw(self) -> list[Command]:
         """The commands of one template. Some have a wrong word, or run in a script."""
-        template = self.random.choice(FILLING * 5 + ORDINARY + EXACT)
+        template = self.random.choice(self._templates)
         commands = [self._fill(text) for text in self._expand(template).split(";")]
         luck = self.random.random()
-        if template in EXACT or luck > 0.25:
+        if template in EXACT + BULK or luck > 0.25:
             return commands
         if luck > 0.1:
             return [("eval", "return redis.pcall(unpack(ARGV))", "0", *commands[0])]
@@ -163,14 +180,16 @@ class RandomCommands:
             is_left_out = group[1] == "[" and self.random.random() < 0.5
             return "" if is_left_out else self.random.choice(group[2].split("|"))
 
-        text = re.sub(r"{(.*?)}", lambda group: f"{group[1]} " * self.random.randint(1, 3),
-                      template)
+        def repeat(group: re.Match[str]) -> str:
+            return f"{group[2]} " * self.random.randint(1, 3 if group[1] == "{" else 100)
+
+        text = re.sub(r"([{<])(.*?)[}>]", repeat, template)
         while "(" in text or "[" in text:
             text = re.sub(r"([(\[])([^()\[\]]*)[)\]]", choose, text)
         return text
 
     def _fill(self, text: str) -> Command:
-        return tuple(self.random.choice(WORDS.get(word, [word])) for word in text.split())
+        return tuple(self.random.choice(self._words.get(word, [word])) for word in text.split())
 
     def _spoil(self, words: Command) -> Command:
         at, wrong = self.random.randint(1, len(words)), self.random.choice(NONSENSE)

@@ -1,7 +1,8 @@
 """The port for Redis clients through a rolling upgrade.
 
 Hashes and scripts answer as in the release, at old and new nodes. What the release lacks is refused
-until the last node is upgraded. The release's kvctl then copies every type whole.
+until the last node is upgraded. The release's kvctl then copies every type whole. Once the
+operator has allowed large collections, it fails at one, and never copies a part of it.
 """
 
 import subprocess
@@ -42,6 +43,8 @@ COLLECTIONS: dict[Command, Command] = {
     ("sadd", "set", "a", "b"): ("smembers", "set"),
     ("zadd", "zset", 2, "a", 1, "b"): ("zrange", "zset", 0, -1, "withscores"),
     ("xadd", "stream", "*", "a", "b"): ("xrange", "stream", "-", "+")}
+GROW: Command = ("rpush", "list", *[b"v" * 1000] * 700)
+REFUSAL = ("list", "is a large collection", "newer than 0.9.0")
 GAINED: list[Command] = [
     *COLLECTIONS, ("publish", "news", "a"),
     ("eval", "redis.call('set', KEYS[1], 1) redis.call('lpush', KEYS[2], 1)", 2, "half", "list"),
@@ -97,21 +100,67 @@ def check_watch(kvctl: Path, cluster: RespCluster) -> None:
             watch.terminate()
 
 
+def ways_to_copy(target: RespCluster, folder: Path) -> list[tuple[list[str], list[str]]]:
+    """For each, the words of kvctl at the source, and any that follow at the target."""
+    folder.mkdir()
+    backup, export = str(folder / "backup"), str(folder / "export.jsonl")
+    return [(["backup", "create", backup], ["restore", backup]),
+            (["export", export], ["import", export]),
+            (["replicate", "", "--confirm=demo", "--once", f"--to={target.endpoints()}",
+              f"--state={folder}/copy.json"], [])]
+
+
 def check_tools(kvctl: Path, cluster: RespCluster, target: RespCluster, folder: Path) -> None:
     """Messages are no keys, and every copy has the collections."""
     reads: list[Command] = [("keys", "*"), ("hgetall", "large"), *COLLECTIONS.values()]
     stored = say(cluster, "n1", *reads)
     expect("kvctl count", ask(kvctl, cluster.endpoints(), "count"), {"count": len(stored[0])})
-    backup, export = str(folder / "backup"), str(folder / "export.jsonl")
-    to = f"--to={target.endpoints()}"
-    for steps in (((cluster, "backup", "create", backup), (target, "restore", backup)),
-                  ((cluster, "export", export), (target, "import", export)),
-                  ((cluster, "replicate", "", "--confirm=demo", "--once", to,
-                    f"--state={folder}/copy.json"),)):
-        for where, *words in steps:
+    for way in ways_to_copy(target, folder):
+        for where, words in zip((cluster, target), filter(None, way)):
             ran = run(kvctl, where.endpoints(), *words)
             expect(f"{words}: {ran.stderr}", ran.returncode, 0)
         expect(f"after {words[0]}", say(target, "n1", *reads, ("flushall",)), [*stored, "OK"])
+
+
+def check_not_allowed(cluster: RespCluster) -> None:
+    """A list grows as one value, and its refusal at the limit names the setting."""
+    length, refusal = say(cluster, "n1", GROW, GROW)
+    expect(f"a list at its limit: {refusal}",
+           (length, "large_collections" in str(refusal), cluster.stored_parts()), (703, True, 0))
+
+
+def allow_large(cluster: RespCluster) -> None:
+    cluster.reload("limits: { large_collections: true }")
+    await_that("the list outgrows a value", lambda: say(cluster, "n1", GROW) == [1403])
+
+
+def check_tools_stop(old: Path, new: Path, cluster: RespCluster, target: RespCluster,
+                     folder: Path) -> None:
+    """The old kvctl neither reads a large list, nor the files that the new one makes of it."""
+    def fails(where: RespCluster, words: list[str], *told: str) -> None:
+        ran = run(old, where.endpoints(), *words)
+        if ran.returncode == 0 or not all(word in ran.stderr for word in told):
+            sys.exit(f"{words} of the release: rc {ran.returncode}, {ran.stderr}")
+        expect(f"the list after {words}", say(target, "n1", ("exists", "list"), ("flushall",)),
+               [0, "OK"])
+
+    for command in ("get", "scan", "watch"):
+        fails(cluster, [command, "list"], *REFUSAL)
+    for at_source, at_target in ways_to_copy(target, folder):
+        fails(cluster, at_source, *REFUSAL)
+        if at_target:
+            fails(target, at_target)  # Nothing is left that passes for a copy.
+            run(new, cluster.endpoints(), *at_source).check_returncode()
+            fails(target, at_target)
+
+
+def check_names_work(kvctl: Path, cluster: RespCluster) -> None:
+    """What needs no value treats a large list like any key."""
+    for line in ("keys list", "count", "exists list", "ttl list --set 1h"):
+        run(kvctl, cluster.endpoints(), *line.split()).check_returncode()
+    expect("the list after a touch", say(cluster, "n2", ("lindex", "list", 700)), [GROW[-1]])
+    ask(kvctl, cluster.endpoints(), "del", "list")
+    await_that("its parts are gone", lambda: cluster.stored_parts() == 0)
 
 
 def upgrade(cluster: RespCluster, new: Path) -> None:
@@ -142,8 +191,15 @@ def check_redis_port(old: Path, new: Path, folder: Path) -> None:
         upgrade(cluster, new)
         check_watch(old / "kvctl", cluster)
         target.start_all(new / "kvd")
-        check_tools(old / "kvctl", cluster, target, folder)
+        check_not_allowed(cluster)
+        check_tools(old / "kvctl", cluster, target, folder / "small")
         print("hashes and scripts are as they were, and the release copies every type")
+        allow_large(cluster)
+        check_watch(old / "kvctl", cluster)
+        check_tools_stop(old / "kvctl", new / "kvctl", cluster, target, folder / "stopped")
+        check_tools(new / "kvctl", cluster, target, folder / "large")
+        check_names_work(old / "kvctl", cluster)
+        print("the release stops at a large list, and this build copies it")
     finally:
         cluster.end()
         target.end()
