@@ -1,7 +1,7 @@
 kvd_module(client EXCEPTIONS
   SOURCES api/admin.cc api/answers.cc api/change.cc api/client.cc api/error.cc api/lock.cc
           api/lock_keeper.cc api/mirror.cc api/mirror_table.cc api/operations.cc api/page_fetcher.cc
-          api/partition_reader.cc api/pipeline.cc api/request_id.cc api/scan.cc
+          api/partition_reader.cc api/parts.cc api/pipeline.cc api/request_id.cc api/scan.cc
           api/lock_acquisition.cc api/reservation.cc api/transact.cc api/transaction.cc
           api/transaction_run.cc api/wait_ready.cc api/watch.cc
           codec/decode.cc codec/from_proto.cc codec/op.cc codec/translate.cc

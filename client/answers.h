@@ -30,6 +30,11 @@ struct Served {
 struct Entry {
   std::string value;
   Version version = 0;  // The key's version. Each write in a partition gets a higher one.
+
+  // The key is a large collection of the Redis port. `value` is then empty, and `root` is the
+  // opaque value that the key has beside its parts. To copy such a key, see parts.h.
+  bool has_parts = false;
+  std::string root{};
 };
 
 // The result of Get(). A read with Consistency::kStale reflects at least the writes that were
@@ -106,6 +111,10 @@ struct ScanEntry {
   Version version = 0;
   uint64_t value_bytes = 0;
   std::optional<Expires> expires{};
+
+  // As in Entry.
+  bool has_parts = false;
+  std::string root{};
 };
 
 struct ScanPage {
@@ -195,6 +204,10 @@ struct NodeLoad {
   uint64_t memory_needed_bytes = 0;
   uint64_t memory_limit_bytes = 0;
 
+  // The revision of the access policy that the node enforces and has on disk. 0: no mutual TLS.
+  uint32_t access_revision = 0;
+  bool ignores_file_access = false;  // Its file has other rules or users than the cluster holds.
+
   // Returns the free share of the disk in percent, rounded down; nullopt: the capacity is unknown.
   [[nodiscard]] std::optional<uint64_t> disk_free_percent() const {
     if (disk_capacity_bytes == 0) return std::nullopt;
@@ -267,6 +280,8 @@ struct ClusterStatus {
 
   // Pairs of nodes, by name, that are up but cannot reach each other.
   std::vector<std::pair<std::string, std::string>> cut_links = {};
+
+  bool allows_parts = false;  // Keys may get parts: see parts.h.
 };
 
 struct RingNode {

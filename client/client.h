@@ -314,6 +314,8 @@ class Client {
   friend class Lock;
   friend class PageFetcher;
   friend class PartitionReader;
+  friend class PartsReader;
+  friend class PartsWriter;
   friend class Watcher;
   friend class Mirror;
 

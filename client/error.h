@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "client/request_id.h"
 #include "common/clock.h"
 #include "common/refusal.h"
 
@@ -60,6 +61,11 @@ struct Error {
 
 // Whether the cluster or the way to it is out of service, so that the same call may succeed later.
 [[nodiscard]] bool IsOutage(const Error& error);
+
+// The id under which to repeat a write that was sent with `used` and has failed. nullopt: no
+// attempt can be applied any more, so the write may take a new id.
+[[nodiscard]] std::optional<RequestId> IdForRetry(const Error& error,
+                                                  const std::optional<RequestId>& used);
 
 // Whether a lock of Transaction::Require() is not held. The error is kRefused with BAD_REQUEST, and
 // its metadata "lost_lock" is the lock's key.

@@ -37,6 +37,7 @@ struct PartitionEntry {
   std::optional<std::string> value{};  // nullopt if `version` <= PartitionReadOptions::known.
   uint64_t value_bytes = 0;
   uint64_t value_hash = 0;  // Hash64() of the value, even if `value` is omitted.
+  bool has_parts = false;   // The value is only a root. Read the rest with a PartsReader.
 };
 
 struct PartitionPage {
@@ -59,6 +60,9 @@ struct PartitionReadOptions {
   std::optional<Duration> timeout{};  // The timeout for fetching one page.
   std::stop_token stop{};             // Cancels the call in progress.
   std::string cut{};                  // The partition's token from PartitionReader::TakeCut().
+
+  // The caller heeds PartitionEntry::has_parts. Otherwise such a key fails with BAD_REQUEST.
+  bool accepts_parts = false;
 };
 
 // Whether an error of NextPage() means that the partition must be read again from the start.

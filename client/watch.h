@@ -85,6 +85,10 @@ struct WatchEvent {
   // earlier changes of the key may be left out. Such a deletion may be of a key that was absent.
   bool catching_up = false;
   std::string end{};  // Only for kRestart. Exclusive; empty: no bound.
+
+  // As in Entry.
+  bool has_parts = false;
+  std::string root{};
 };
 
 // Events in their order. Those of one batch are in one update, unless they are `catching_up`.

@@ -1,4 +1,5 @@
 #include "client/error.h"
+#include "client/codec/translate.h"
 
 namespace kvd::client {
 
@@ -29,6 +30,14 @@ bool IsOutage(const Error& error) {
          error.kind == ErrorKind::kOutcomeUnknown || error.reason == Reason::kNoMajority ||
          error.reason == Reason::kNodeDraining || error.reason == Reason::kNodeJoining ||
          error.reason == Reason::kOverloaded;
+}
+
+std::optional<RequestId> IdForRetry(const Error& error, const std::optional<RequestId>& used) {
+  const bool is_forgotten =
+      error.metadata.contains("base") || error.reason == Reason::kStaleRequest;
+  if (is_forgotten) return std::nullopt;
+  const std::optional<RequestId> id = IdToRepeat(error);
+  return id ? id : used;
 }
 
 bool IsLockLost(const Error& error) {

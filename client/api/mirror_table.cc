@@ -32,13 +32,15 @@ void MirrorTable::BeginAnew() {
 void MirrorTable::Put(WatchEvent event, Changes* changes) {
   const auto [at, is_new] = keys_.try_emplace(std::move(event.key));
   auto& [key, held] = *at;
-  const bool is_same =
-      !is_new && held.entry.version == event.version && held.entry.value == event.value;
+  const bool is_same = !is_new && held.entry.version == event.version &&
+                       held.entry.value == event.value && held.entry.root == event.root;
   if (is_new || held.partition != event.partition) {
     by_partition_.erase({held.partition, key});
     by_partition_.emplace(event.partition, key);
   }
-  held = {{std::move(event.value), event.version}, event.expires_at_ms, event.partition};
+  held = {{std::move(event.value), event.version, event.has_parts, std::move(event.root)},
+          event.expires_at_ms,
+          event.partition};
   if (changes != nullptr && !is_same) changes->emplace_back(key, held.entry);
 }
 

@@ -16,7 +16,8 @@ PartitionEntry TakePartitionEntry(v1::ScanResponse::Entry& sent) {
                        .version = sent.version(),
                        .expires_at = sent.expires_at_ms(),
                        .value_bytes = sent.value_bytes(),
-                       .value_hash = sent.value_hash()};
+                       .value_hash = sent.value_hash(),
+                       .has_parts = sent.has_parts()};
   if (sent.has_value_hash()) return entry;
   entry.value_bytes = sent.value().size();
   entry.value_hash = Hash64(sent.value());
@@ -51,6 +52,7 @@ Result<std::optional<PartitionPage>> PartitionReader::NextPage() {
   request.set_known(options_.known);
   request.set_after(after_);
   request.set_cut(options_.cut);
+  request.set_accepts_parts(options_.accepts_parts);
   request.set_max_bytes(options_.max_bytes);
   auto reply = core_->Call(
       &v1::KV::Stub::ReadPartition, request,

@@ -33,6 +33,15 @@ Error WithCause(Error error, const std::string& cause) {
   return error;
 }
 
+Error NoSingleValue(const std::string& key) {
+  return {.kind = ErrorKind::kRefused,
+          .reason = Reason::kBadRequest,
+          .message = fmt::format("key {} is a large collection, which a transaction function "
+                                 "cannot read; not written; use the Redis port",
+                                 Quoted(key)),
+          .metadata = {{"field", "accepts_parts"}}};
+}
+
 Error FunctionTooSlow() {
   return {.kind = ErrorKind::kTimedOut,
           .message =
@@ -102,7 +111,11 @@ std::optional<Error> TransactionRun::Read(const Keys& keys) {
     read_.insert(prefetched_.extract(key));
     if (!read_.contains(key)) unknown.push_back(key);
   }
-  return Fetch(unknown, read_);
+  if (auto error = Fetch(unknown, read_)) return error;
+  for (const std::string& key : keys) {
+    if (const auto& entry = read_.at(key); entry && entry->has_parts) return NoSingleValue(key);
+  }
+  return std::nullopt;
 }
 
 std::optional<Error> TransactionRun::Fetch(const Keys& keys, Entries& into) {

@@ -47,6 +47,7 @@ void DecodeGet(v1::GetResponse& get, const Response& response, GetAnswer& answer
   if (!get.found()) return;
   answer.expires = ExpiresOf(get);
   answer.entry = Entry{.value = std::move(*get.mutable_value()), .version = get.version()};
+  if (get.has_parts()) SetRootAside(*answer.entry);
 }
 
 using RequestKind = Op::Request;
@@ -138,6 +139,7 @@ void DecodeInto(const Response& response, ScanPage& page) {
                             .version = entry.version(),
                             .value_bytes = entry.value_bytes(),
                             .expires = ExpiresOf(entry)});
+    if (entry.has_parts()) SetRootAside(page.entries.back());
   }
 }
 

@@ -46,6 +46,13 @@ struct ReservedRead {
 
 [[nodiscard]] Served ServedOf(const Summary& summary, const Response& response);
 
+// Keeps the root of a key with parts from passing for its value.
+template <typename EntryOrEvent>
+void SetRootAside(EntryOrEvent& entry) {
+  entry.has_parts = true;
+  entry.root = std::exchange(entry.value, {});
+}
+
 // These overloads move keys and values out of the response.
 void DecodeInto(const Response& response, GetAnswer& answer);
 void DecodeInto(const Response& response, ExistsAnswer& answer);

@@ -95,6 +95,8 @@ NodeStatus NodeFromProto(const v1::NodeStatus& node) {
     status.load->renewal_obstacle = node.load().renewal_obstacle();
     status.load->memory_needed_bytes = node.load().memory_needed_bytes();
     status.load->memory_limit_bytes = node.load().memory_limit_bytes();
+    status.load->access_revision = node.load().access_revision();
+    status.load->ignores_file_access = node.load().ignores_file_access();
   }
   return status;
 }
@@ -286,6 +288,7 @@ ClusterStatus FromProto(const v1::GetStatusResponse& response) {
       .clock = response.clock_ms(),
       .max_key_bytes = response.max_key_bytes(),
       .max_value_bytes = response.max_value_bytes(),
+      .allows_parts = response.allows_parts(),
   };
   for (const auto& node : response.nodes()) status.nodes.push_back(NodeFromProto(node));
   for (const auto& cut : response.cut_links()) {

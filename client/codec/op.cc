@@ -242,6 +242,7 @@ Result<Op> Op::Get(std::string_view key, bool omit_value, const ReadOptions& opt
   v1::GetRequest& get = *op.request->mutable_get();
   get.set_key(std::string(key));
   get.set_omit_value(omit_value);
+  get.set_accepts_parts(true);
   if (options.consistency == Consistency::kStale) get.set_consistency(v1::CONSISTENCY_STALE);
   return op;
 }
@@ -322,6 +323,7 @@ Result<Op> Op::Read(const std::vector<std::string>& keys, bool omit_values,
                     const CallOptions& options) {
   Op op{.options = {options.timeout}};
   op.request->mutable_read()->set_omit_values(omit_values);
+  op.request->mutable_read()->set_accepts_parts(true);
   absl::flat_hash_map<std::string_view, size_t> distinct;
   for (const std::string& key : keys) {
     if (auto bad = BadKey(key)) return *std::move(bad);
@@ -346,6 +348,7 @@ Result<Op> Op::Scan(const KeyRange& range, const ScanOptions& options) {
   scan.set_end(range.end);
   scan.set_after(options.after);
   scan.set_reverse(options.reverse);
+  scan.set_accepts_parts(true);
   scan.set_limit(options.limit);
   scan.set_max_bytes(options.max_bytes);
   scan.set_want(WantToProto(options.want));
@@ -361,6 +364,8 @@ std::string_view Op::name() const {
   if (request->has_delete_() || write.has_delete_()) return "delete";
   if (request->has_increment() || write.has_increment()) return "increment";
   if (write.has_touch()) return "touch";
+  if (write.has_edit()) return "edit";
+  if (write.has_draft()) return "draft";
   if (request->has_batch()) return "batch";
   if (request->has_transact()) return "transact";
   return request->has_read() ? "read" : "scan";

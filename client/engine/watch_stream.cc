@@ -3,6 +3,7 @@
 #include <chrono>
 #include <utility>
 
+#include "client/codec/decode.h"
 #include "client/codec/own_errors.h"
 #include "client/codec/translate.h"
 #include "client/net/grpc_time.h"
@@ -92,6 +93,7 @@ bool WatchStream::TakeResponse() {
                               .partition = PartitionId{in.partition()},
                               .catching_up = in.catching_up(),
                               .end = in.end()});
+    if (in.has_parts()) SetRootAside(update_.events.back());
   }
   if (response_.more()) return true;
   const auto cluster_id = Uuid::FromBytes(response_.cluster_id());
