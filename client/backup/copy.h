@@ -7,16 +7,20 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string>
 
 #include "client/backup/format.h"
 #include "client/backup/piece.h"
 #include "client/partition_reader.h"
+#include "common/parts.h"
 #include "common/status.h"
 
 namespace kvd::backup {
 
 // The code by which a Source says that it reads another moment now than for the partitions so far.
 inline constexpr StatusCode kStartOver = StatusCode::kOutOfRange;
+
+using PartSink = std::function<Status(PartNumber number, std::string value)>;
 
 // Reads partitions from the cluster for a backup. Implementations wait, retry and limit the rate.
 class Source {
@@ -33,6 +37,11 @@ class Source {
   // Returns the next page, or nullopt at the end. Fails with kAborted if the node no longer has the
   // snapshot; then start over with Begin(). After kStartOver, begin with the first partition.
   [[nodiscard]] virtual StatusOr<std::optional<client::PartitionPage>> NextPage() = 0;
+
+  // Passes all parts of `entry` to `take`, in ascending order. `entry` is of the latest page, and
+  // the parts are of its snapshot. Fails like NextPage().
+  [[nodiscard]] virtual Status ReadParts(const client::PartitionEntry& entry,
+                                         const PartSink& take) = 0;
 
   // Whether all partitions since the last kStartOver are of one moment.
   [[nodiscard]] virtual bool is_one_moment() const { return false; }

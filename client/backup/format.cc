@@ -11,11 +11,17 @@ namespace {
 
 constexpr uint32_t kMaxSlots = kMaxPieceBytes / sizeof(uint32_t);
 
-// Only the manifest of one moment has the newer format, so that earlier releases read all others.
+// Each file has the oldest format that can hold it, so that earlier releases read all that they
+// can.
 constexpr uint32_t kFirstFormat = 1;
 constexpr uint32_t kFormatOfOneMoment = 2;
+constexpr uint32_t kFormatOfParts = 3;
 
-std::string Seal(std::string_view body, uint32_t format = kFirstFormat) {
+// What a key list says about each entry, if one of them has or is a part.
+constexpr uint8_t kEntryIsKey = 0;
+constexpr uint8_t kEntryIsPart = 1;
+
+std::string Seal(std::string_view body, uint32_t format) {
   std::string bytes = ByteWriter().Raw(kMagic).U32(format).Raw(body).Take();
   return bytes + DigestOf(bytes);
 }
@@ -34,6 +40,11 @@ StatusOr<ByteReader> Unseal(std::string_view bytes) {
       fmt::format(
           "the backup has format {}, and this kvctl reads up to format {}; use a newer kvctl",
           format, kFormat));
+}
+
+// REQUIRES: Unseal() accepts `bytes`.
+uint32_t FormatOfSealed(std::string_view bytes) {
+  return ByteReader(bytes.substr(kMagic.size())).U32().value_or(0);
 }
 
 // Decodes a list. Stops at the end of the input, so a corrupt count cannot exhaust the memory.
@@ -79,7 +90,36 @@ ListedKey TakeListedKey(ByteReader& in) {
           .slot = in.U32().value_or(0)};
 }
 
+void PutParts(const KeyList& list, ByteWriter& out) {
+  const auto is_plain = [](const ListedKey& key) { return !key.part && key.parts == 0; };
+  if (std::ranges::all_of(list.keys, is_plain)) return;
+  for (const ListedKey& key : list.keys) {
+    out.Integers(key.part ? kEntryIsPart : kEntryIsKey, key.part.value_or(key.parts));
+  }
+}
+
+// Returns false if they are malformed.
+bool TakeParts(ByteReader& in, KeyList& list) {
+  if (in.exhausted()) return true;
+  for (ListedKey& key : list.keys) {
+    const std::optional<uint8_t> kind = in.U8();
+    if (kind == kEntryIsPart) {
+      key.part = in.U64();
+    } else if (kind == kEntryIsKey) {
+      key.parts = in.U64().value_or(0);
+    } else {
+      return false;
+    }
+  }
+  return in.exhausted();
+}
+
 }  // namespace
+
+void PartitionRecord::Count(const ListedKey& key) {
+  ++(key.part ? parts : keys);
+  bytes += (key.part ? 0 : key.key.size()) + key.value_bytes;
+}
 
 uint64_t Manifest::keys() const {
   uint64_t sum = 0;
@@ -113,21 +153,29 @@ std::string EncodeManifest(const Manifest& manifest) {
                manifest.partition_count);
   out.U32(static_cast<uint32_t>(manifest.partitions.size()));
   for (const PartitionRecord& partition : manifest.partitions) PutPartition(partition, out);
-  return Seal(out.bytes(), manifest.is_one_moment ? kFormatOfOneMoment : kFirstFormat);
+  if (std::ranges::all_of(manifest.partitions, [](const auto& each) { return each.parts == 0; })) {
+    return Seal(out.bytes(), manifest.is_one_moment ? kFormatOfOneMoment : kFirstFormat);
+  }
+  out.U8(manifest.is_one_moment ? 1 : 0);
+  for (const PartitionRecord& partition : manifest.partitions) out.U64(partition.parts);
+  return Seal(out.bytes(), kFormatOfParts);
 }
 
 StatusOr<Manifest> DecodeManifest(std::string_view bytes) {
   KVD_ASSIGN_OR_RETURN(ByteReader in, Unseal(bytes));
   const auto cluster_id = Uuid::FromBytes(in.Raw(sizeof(Uuid::bytes)).value_or(""));
-  Manifest manifest{
-      .series = {cluster_id.value_or(Uuid{}), TakeString(in)},
-      .cluster = TakeString(in),
-      .started_at = in.U64().value_or(0),
-      .finished_at = in.U64().value_or(0),
-      .written_bytes = in.U64().value_or(0),
-      .partition_count = in.U32().value_or(0),
-      .partitions = TakeList(in, TakePartition),
-      .is_one_moment = ByteReader(bytes.substr(kMagic.size())).U32() == kFormatOfOneMoment};
+  Manifest manifest{.series = {cluster_id.value_or(Uuid{}), TakeString(in)},
+                    .cluster = TakeString(in),
+                    .started_at = in.U64().value_or(0),
+                    .finished_at = in.U64().value_or(0),
+                    .written_bytes = in.U64().value_or(0),
+                    .partition_count = in.U32().value_or(0),
+                    .partitions = TakeList(in, TakePartition),
+                    .is_one_moment = FormatOfSealed(bytes) == kFormatOfOneMoment};
+  if (FormatOfSealed(bytes) == kFormatOfParts) {
+    manifest.is_one_moment = in.U8() == 1;
+    for (PartitionRecord& partition : manifest.partitions) partition.parts = in.U64().value_or(0);
+  }
   if (!in.exhausted() || manifest.partitions.size() > manifest.partition_count) {
     return Damaged("malformed manifest");
   }
@@ -137,12 +185,14 @@ StatusOr<Manifest> DecodeManifest(std::string_view bytes) {
 std::string EncodePartition(const PartitionRecord& partition) {
   ByteWriter out;
   PutPartition(partition, out);
-  return Seal(out.bytes());
+  if (partition.parts == 0) return Seal(out.bytes(), kFirstFormat);
+  return Seal(out.U64(partition.parts).bytes(), kFormatOfParts);
 }
 
 StatusOr<PartitionRecord> DecodePartition(std::string_view bytes) {
   KVD_ASSIGN_OR_RETURN(ByteReader in, Unseal(bytes));
   PartitionRecord partition = TakePartition(in);
+  if (FormatOfSealed(bytes) == kFormatOfParts) partition.parts = in.U64().value_or(0);
   if (!in.exhausted()) return Damaged("malformed partition");
   return partition;
 }
@@ -156,6 +206,7 @@ Piece EncodeKeyList(const KeyList& list) {
     out.String(key.key);
     out.Integers(key.version, key.expires_at, key.value_hash, key.value_bytes, key.piece, key.slot);
   }
+  PutParts(list, out);
   return Pack(out.bytes());
 }
 
@@ -166,7 +217,7 @@ StatusOr<KeyList> DecodeKeyList(const Piece& piece) {
   const auto has_place = [&](const ListedKey& key) {
     return key.piece < list.pieces.size() && key.slot < kMaxSlots;
   };
-  if (!in.exhausted() || list.keys.empty() || !std::ranges::all_of(list.keys, has_place)) {
+  if (!TakeParts(in, list) || list.keys.empty() || !std::ranges::all_of(list.keys, has_place)) {
     return Damaged("malformed key list");
   }
   return list;

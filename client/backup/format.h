@@ -6,6 +6,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "absl/numeric/int128.h"
 #include "client/backup/piece.h"
 #include "common/clock.h"
+#include "common/parts.h"
 #include "common/status.h"
 #include "common/types.h"
 #include "common/uuid.h"
@@ -20,7 +22,7 @@
 namespace kvd::backup {
 
 inline constexpr std::string_view kMagic = "KVDBACK\n";  // The first bytes of every manifest.
-inline constexpr uint32_t kFormat = 2;                   // The newest format that this build reads.
+inline constexpr uint32_t kFormat = 3;                   // The newest format that this build reads.
 inline constexpr size_t kMaxManifestBytes = size_t{256} << 20U;
 
 // A series is all backups of one cluster and key prefix. Backups share stored values, and make
@@ -32,11 +34,16 @@ struct Series {
   friend auto operator<=>(const Series&, const Series&) = default;
 };
 
+struct ListedKey;
+
 struct PartitionRecord {
   Index index = 0;  // The log index of the partition's snapshot.
   uint64_t keys = 0;
   uint64_t bytes = 0;               // The size of keys and values.
   std::vector<Digest> key_lists{};  // The digests of the partition's KeyLists, in key order.
+  uint64_t parts = 0;               // Of all its keys. `bytes` includes their size.
+
+  void Count(const ListedKey& key);
 
   friend bool operator==(const PartitionRecord&, const PartitionRecord&) = default;
 };
@@ -66,6 +73,7 @@ struct ValuePiece {
   uint32_t value_bytes = 0;  // The size of all values in the piece, including unreferenced ones.
 };
 
+// A key, or a part of one. The parts of a key come directly before it, in ascending order.
 struct ListedKey {
   std::string key{};
   Version version = 0;
@@ -74,6 +82,8 @@ struct ListedKey {
   uint32_t value_bytes = 0;
   uint32_t piece = 0;  // The piece that holds the value, as an index into KeyList::pieces.
   uint32_t slot = 0;   // The index of the value within that piece.
+  std::optional<PartNumber> part{};  // Set for a part, whose `version` is 0.
+  uint64_t parts = 0;                // How many parts the key has.
 };
 
 // The encoded size of a ListedKey, excluding the key itself.

@@ -28,18 +28,27 @@ Status VisitKeyList(const Folder& folder, const KeyList& list, std::string_view 
 
 Status PartitionCheck::Add(const KeyList& list) {
   for (const ListedKey& key : list.keys) {
-    if (key.key <= last_key_) return Damaged("keys out of order");
+    KVD_RETURN_IF_ERROR(CheckPlace(key));
     if (!key.key.starts_with(series_.prefix)) return Damaged("a key outside the prefix");
     if (key.version > record_.index) return Damaged("a version above the partition's index");
     last_key_ = key.key;
-    ++keys_;
-    bytes_ += key.key.size() + key.value_bytes;
+    last_part_ = key.part;
+    open_parts_ = key.part ? open_parts_ + 1 : 0;
+    counted_.Count(key);
   }
   return OkStatus();
 }
 
+Status PartitionCheck::CheckPlace(const ListedKey& key) const {
+  if (last_part_ ? key.key != last_key_ : key.key <= last_key_) return Damaged("keys out of order");
+  if (key.part) return key.part > last_part_ ? OkStatus() : Damaged("parts out of order");
+  return key.parts == open_parts_ ? OkStatus() : Damaged("a wrong number of parts");
+}
+
 Status PartitionCheck::Finish() const {
-  return keys_ == record_.keys && bytes_ == record_.bytes ? OkStatus() : Damaged("wrong counts");
+  const bool is_complete = open_parts_ == 0 && counted_.keys == record_.keys &&
+                           counted_.parts == record_.parts && counted_.bytes == record_.bytes;
+  return is_complete ? OkStatus() : Damaged("wrong counts");
 }
 
 StatusOr<std::vector<Record>> RecordsOf(const KeyList& list, uint32_t number, const Piece& piece,
@@ -53,7 +62,7 @@ StatusOr<std::vector<Record>> RecordsOf(const KeyList& list, uint32_t number, co
     if (value.size() != key.value_bytes || Hash64(value) != key.value_hash) {
       return Damaged("a value differs from its key list");
     }
-    records.push_back({key.key, value, key.expires_at});
+    records.push_back({key.key, value, key.expires_at, key.part, key.parts});
   }
   return records;
 }

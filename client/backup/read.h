@@ -17,10 +17,13 @@
 
 namespace kvd::backup {
 
+// A key, or a part of one. A key and its parts are visited in any order, and between other keys.
 struct Record {
   std::string_view key{};
   std::string_view value{};
   UnixMillis expires_at = 0;  // The key's expiry time; 0: the key never expires.
+  std::optional<PartNumber> part{};
+  uint64_t parts = 0;  // How many parts the key has.
 };
 
 struct Position {
@@ -37,7 +40,8 @@ using Visitor = std::function<Status(const Position&, const std::vector<Record>&
 // Receives the progress of a long task. Returning an error ends the task.
 using Progress = std::function<Status(uint64_t keys, uint64_t done, uint64_t total)>;
 
-// Checks that a partition's key lists are in order, and match the totals in its PartitionRecord.
+// Checks that a partition's key lists are in order, have all parts of their keys, and match the
+// totals in its PartitionRecord.
 class PartitionCheck {
  public:
   PartitionCheck(const Series& series, const PartitionRecord& record)
@@ -47,11 +51,14 @@ class PartitionCheck {
   [[nodiscard]] Status Finish() const;
 
  private:
+  [[nodiscard]] Status CheckPlace(const ListedKey& key) const;
+
   const Series& series_;
   const PartitionRecord& record_;
   std::string last_key_;
-  uint64_t keys_ = 0;
-  uint64_t bytes_ = 0;
+  std::optional<PartNumber> last_part_;  // Set if the last entry was a part.
+  uint64_t open_parts_ = 0;              // Those whose key has not come yet.
+  PartitionRecord counted_;
 };
 
 // Returns the records of `list` whose values are in `piece`, which is list.pieces[number]. The

@@ -66,7 +66,8 @@ std::optional<Misfit> CheckLimit(Misfit::Kind kind, std::string_view what, uint6
 }  // namespace
 
 uint64_t SizeSampler::Add(const Record& record) {
-  block_.append(record.key).append(record.value);
+  if (!record.part) block_.append(record.key);
+  block_.append(record.value);
   if (block_.size() < kBlockBytes) return 0;
   const bool is_exact = ++blocks_ <= kFirstBlocks || block_.size() >= kLargeBlockBytes;
   const uint64_t weight = is_exact ? 1 : kBlocksPerSample;
@@ -81,16 +82,19 @@ std::vector<Record> RestorePlan::Add(const std::vector<Record>& records, std::st
   for (const Record& record : records) {
     if (!record.key.starts_with(prefix)) continue;
     if (record.expires_at != 0 && record.expires_at <= now) {
-      ++expired;
+      if (!record.part) ++expired;
       continue;
     }
+    wanted.push_back(record);
+    bytes += record.value.size();
+    stored_bytes += sampler.Add(record);
+    has_parts = has_parts || record.part.has_value();
+    if (record.part) continue;
     ++keys;
     if (record.expires_at != 0) ++expiring;
-    bytes += record.key.size() + record.value.size();
-    stored_bytes += sampler.Add(record);
+    bytes += record.key.size();
     largest_key = std::max<uint64_t>(largest_key, record.key.size());
     largest_value = std::max<uint64_t>(largest_value, record.value.size());
-    wanted.push_back(record);
   }
   return wanted;
 }
@@ -114,6 +118,11 @@ std::optional<Misfit> FindMisfit(const RestorePlan& plan, const client::ClusterS
     return Misfit{Kind::kNoExpiry,
                   "the backup has keys that expire, and a node's release has no expiry; "
                   "upgrade every node"};
+  }
+  if (plan.has_parts && !target.allows_parts) {
+    return Misfit{Kind::kNoParts,
+                  "the backup has large collections, and the cluster takes none; upgrade every "
+                  "node, and set limits.large_collections: true"};
   }
   return FindSmallNode(plan.keys, plan.stored_bytes, target);
 }

@@ -35,6 +35,7 @@ struct RestorePlan {
   uint64_t stored_bytes = 0;  // The minimum space that the records take on disk.
   uint64_t largest_key = 0;
   uint64_t largest_value = 0;
+  bool has_parts = false;
   SizeSampler sampler{};
 
   // Adds the records whose keys begin with `prefix` to the totals; returns the unexpired ones.
@@ -48,7 +49,7 @@ struct RestorePlan {
 [[nodiscard]] Index FirstIndexFor(const Manifest& manifest, UnixMillis now);
 
 struct Misfit {
-  enum class Kind : uint8_t { kKeyTooLarge, kValueTooLarge, kNoExpiry, kTooSmall };
+  enum class Kind : uint8_t { kKeyTooLarge, kValueTooLarge, kNoExpiry, kNoParts, kTooSmall };
   Kind kind = Kind::kTooSmall;
   std::string message{};
 };

@@ -8,7 +8,8 @@ Status Spool::Append(std::string_view bytes) {
     return OkStatus();
   }
   const Status opened = rest_.is_open() ? OkStatus() : rest_.OpenTemporary();
-  return Annotate(opened.ok() ? rest_.Write(bytes) : opened, "TMPDIR must hold one partition");
+  return Annotate(opened.ok() ? rest_.Write(bytes) : opened,
+                  "TMPDIR must hold one partition or collection");
 }
 
 Status Spool::Drain(const ByteSink& sink) {

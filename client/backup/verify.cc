@@ -54,7 +54,9 @@ class Verifier {
     for (const Digest& digest : record.key_lists) {
       const auto list = folder_.ReadKeyList(digest);
       const std::string path = folder_.PathOf(digest);
-      const Status status = list.ok() ? Annotate(check.Add(*list), path) : list.status();
+      // Behind a damaged list, a sound one may seem to lack parts.
+      const Status status =
+          list.ok() && has_all_keys ? Annotate(check.Add(*list), path) : list.status();
       Note(path, status);
       has_all_keys = has_all_keys && status.ok();
       if (status.ok()) CheckValues(*list);

@@ -12,7 +12,7 @@ kvd_test(client_test
   DEPS kvd::client kvd_fake_cluster kvd_proto kvd_test_support)
 
 kvd_test(backup_files_test
-  SOURCES backup/create_test.cc backup/folder_test.cc backup/prune_test.cc
+  SOURCES backup/create_test.cc backup/folder_test.cc backup/parts_test.cc backup/prune_test.cc
           backup/restore_plan_test.cc backup/stream_test.cc backup/verify_test.cc
   DEPS kvd::backup kvd_test_support)
 target_compile_definitions(backup_files_test
@@ -30,7 +30,7 @@ kvd_test(load_test
 
 kvd_test(kvctl_test
   SOURCES kvctl/bench_plan_test.cc kvctl/command_line_test.cc kvctl/completion_test.cc
-          kvctl/copy_claim_test.cc kvctl/crowding_test.cc
+          kvctl/copy_claim_test.cc kvctl/crowding_test.cc kvctl/policy_editor_test.cc
           kvctl/diagnosis_test.cc kvctl/escape_test.cc kvctl/failure_test.cc kvctl/health_test.cc
           kvctl/layout_test.cc kvctl/manual_test.cc kvctl/progress_test.cc
           kvctl/render_bench_test.cc kvctl/render_jobs_test.cc kvctl/render_plan_test.cc

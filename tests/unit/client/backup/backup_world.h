@@ -10,6 +10,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -24,18 +25,27 @@
 
 namespace kvd::backup {
 
-// Value and end, by key.
+// Value and end, by key. Part 7 of a key is there as "KEY#7".
 using Contents = std::map<std::string, std::pair<std::string, UnixMillis>>;
+
+inline std::string NameOf(std::string_view key, std::optional<PartNumber> part) {
+  return std::string(key) + (part ? "#" + std::to_string(*part) : "");
+}
 
 class MemorySource final : public Source {
  public:
   void Put(const std::string& key, const std::string& value, UnixMillis end = 0) {
     entries[key] = {key, ++index, end, value, value.size(), Hash64(value)};
+    entries[key].has_parts = parts.contains(key);
   }
 
   [[nodiscard]] Contents contents() const {
     Contents all;
     for (const auto& [key, entry] : entries) all[key] = {*entry.value, entry.expires_at};
+    for (const auto& [key, values] : parts) {
+      for (const auto& [number, value] : values)
+        all[NameOf(key, number)] = {value, entries.at(key).expires_at};
+    }
     return all;
   }
 
@@ -58,11 +68,21 @@ class MemorySource final : public Source {
     return pages_[next_++];
   }
 
+  Status ReadParts(const client::PartitionEntry& entry, const PartSink& take) override {
+    for (const auto& [number, value] : parts.at(entry.key)) {
+      if (before_page) KVD_RETURN_IF_ERROR(before_page(partition_));
+      ++values_sent;
+      KVD_RETURN_IF_ERROR(take(number, value));
+    }
+    return OkStatus();
+  }
+
   [[nodiscard]] UnixMillis Now() const override { return head.started_at; }
   [[nodiscard]] bool is_one_moment() const override { return has_cut; }
 
   Manifest head{.cluster = "demo", .started_at = 1'800'000'000'000, .partition_count = 2};
   std::map<std::string, client::PartitionEntry> entries;
+  std::map<std::string, std::map<PartNumber, std::string>> parts;  // Put() the key after a change.
   Index index = 0;
   size_t values_sent = 0;
   bool has_cut = false;
@@ -82,7 +102,8 @@ inline Visitor CollectInto(Contents& contents) {
   return [&contents](const Position&, const std::vector<Record>& records) {
     for (const Record& record : records) {
       EXPECT_TRUE(
-          contents.try_emplace(std::string(record.key), record.value, record.expires_at).second);
+          contents.try_emplace(NameOf(record.key, record.part), record.value, record.expires_at)
+              .second);
     }
     return OkStatus();
   };
