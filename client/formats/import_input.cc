@@ -107,8 +107,9 @@ StatusOr<Item> ImportInput::Next() {
       return Flaw{{.line = in_.place().line}, Message(in_.status()), /*is_final=*/true};
     }
     KVD_RETURN_IF_ERROR(in_.status());
-    if (has_ended_) return item;
-    if ((flaw != nullptr ? flaw->place.line : record->line) >= options_.first_line) return item;
+    if (has_ended_ || (flaw != nullptr ? flaw->place.line : record->line) >= options_.first_line) {
+      return parts_.Check(std::move(item));
+    }
   }
   return End{};
 }

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "client/formats/cursor.h"
+#include "client/formats/part_sequence.h"
 #include "client/formats/record.h"
 #include "client/formats/table_records.h"
 #include "common/clock.h"
@@ -64,6 +65,7 @@ class ImportInput {
   const Options options_;
   Cursor in_;
   std::unique_ptr<RecordReader> reader_;
+  PartSequence parts_;
   bool has_ended_ = false;
 };
 

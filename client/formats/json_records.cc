@@ -184,7 +184,7 @@ class JsonRecords final : public RecordReader {
       flags_ += name.text == "flags" && is_set ? 1 : 0;
       return std::nullopt;
     }
-    const Field field = FieldNamed(name.text);
+    const Field field = JsonFieldNamed(name.text);
     if (field == nullptr) return Flaw{name.place, "field " + NoSuchField(name.text) + Hint(name)};
     if (field != &Fields::ignored && fields.*field) {
       return Flaw{name.place, fmt::format("field {} is there twice", Quoted(name.text))};
@@ -196,6 +196,7 @@ class JsonRecords final : public RecordReader {
   [[nodiscard]] std::string Hint(const Cell& name) const {
     if (IsOfEtcd(name.text)) return "; for keys of etcd add --format etcd";
     if (IsOfConsul(name.text)) return "; for keys of Consul add --format consul";
+    if (name.text == "has_parts") return "; only kvctl export writes all of a large collection";
     const bool may_be_object = is_alone_ && begun_.line == 1;
     return may_be_object ? "; if the names of the fields are the keys, add --format object" : "";
   }

@@ -44,19 +44,38 @@ std::optional<Flaw> Decode(Cell& cell, std::string_view name, bool is_base64, si
                                       FormatBytes(max_bytes))};
 }
 
+// Checks that the line of a root or a part has its two fields, and no others.
+std::optional<Flaw> CheckCollectionFields(const Fields& fields) {
+  const bool of_root = fields.root || fields.parts;
+  const bool of_part = fields.part || fields.data;
+  if (!of_root && !of_part) return std::nullopt;
+  const bool has_pair = (fields.root && fields.parts) || (fields.part && fields.data);
+  if (!has_pair || (of_root && of_part) || fields.value) {
+    return Flaw{fields.place,
+                R"(needs either "value", or "root" and "parts", or "part" and "data")"};
+  }
+  if (of_root || (!fields.ttl_ms && !fields.expires_at_ms)) return std::nullopt;
+  return Flaw{fields.place, R"(a part cannot expire; give the expiry in the line with "root")"};
+}
+
+// Leaves the bytes of a root or a part in `fields.value`.
 std::optional<Flaw> DecodeKeyAndValue(Fields& fields) {
   const bool is_base64 = fields.encoding && fields.encoding->text != "utf-8";
   if (is_base64 && fields.encoding->text != "base64") {
     return Flaw{fields.encoding->place, R"("encoding" is not one of utf-8, base64)"};
   }
   if (!fields.key) return Flaw{fields.place, R"(has no "key")"};
-  if (!fields.value) return Flaw{fields.place, R"(has no "value")"};
+  std::optional<Cell>& opaque = fields.root ? fields.root : fields.data;
+  if (!fields.value && !opaque) return Flaw{fields.place, R"(has no "value")"};
   if (fields.key->text.empty()) {
     return Flaw{fields.key->place, R"("key" is empty; a key has at least 1 byte)"};
   }
   if (auto flaw = Decode(*fields.key, "key", is_base64 && !fields.has_plain_key, kMaxKeyBytes))
     return flaw;
-  return Decode(*fields.value, "value", is_base64, client::kMaxValueBytes);
+  if (!opaque) return Decode(*fields.value, "value", is_base64, client::kMaxValueBytes);
+  fields.value = Cell{std::move(opaque->text), opaque->place};
+  return Decode(*fields.value, fields.root ? "root" : "data", /*is_base64=*/true,
+                client::kMaxValueBytes);
 }
 
 // Accepts 1000.0 and the JSON number 1e3, because some programs write integers that way. Rejects
@@ -94,11 +113,29 @@ std::variant<client::Expiry, Flaw> ExpiryOf(const Fields& fields, UnixMillis now
                                       *ms)};
 }
 
+Item WithPartNumbers(Record record, const Fields& fields) {
+  const std::optional<Cell>& cell = fields.part ? fields.part : fields.parts;
+  if (!cell) return record;
+  uint64_t& number = fields.part ? record.part.emplace() : record.parts;
+  const std::string digits =
+      cell->text.substr(0, cell->text.size() - (cell->text.ends_with(".0") ? 2 : 0));
+  if (absl::SimpleAtoi(digits, &number) && !record.is_whole_key()) return record;
+  return Flaw{cell->place, fields.part ? R"("part" is not a whole number of 0 or more)"
+                                       : R"("parts" is not a whole number of 1 or more)"};
+}
+
 }  // namespace
 
 Field FieldNamed(std::string_view name) {
   const auto* field = std::ranges::find(kFields, name, &std::pair<std::string_view, Field>::first);
   return field == kFields.end() ? nullptr : field->second;
+}
+
+Field JsonFieldNamed(std::string_view name) {
+  if (name == "root") return &Fields::root;
+  if (name == "parts") return &Fields::parts;
+  if (name == "part") return &Fields::part;
+  return name == "data" ? &Fields::data : FieldNamed(name);
 }
 
 std::string NoSuchField(std::string_view name) {
@@ -116,14 +153,16 @@ std::optional<Flaw> CheckIsText(const Cell& cell) {
 }
 
 Item MakeRecord(Fields fields, UnixMillis now) {
+  if (auto flaw = CheckCollectionFields(fields)) return *std::move(flaw);
   if (auto flaw = DecodeKeyAndValue(fields)) return *std::move(flaw);
   auto expiry = ExpiryOf(fields, now);
   if (auto* flaw = std::get_if<Flaw>(&expiry)) return std::move(*flaw);
-  return Record{.key = std::move(fields.key->text),
+  Record record{.key = std::move(fields.key->text),
                 .value = std::move(fields.value->text),
                 .expiry = std::get<client::Expiry>(expiry),
                 .line = fields.place.line,
                 .next_line = fields.place.line + 1};
+  return WithPartNumbers(std::move(record), fields);
 }
 
 }  // namespace kvd::formats

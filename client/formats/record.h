@@ -15,6 +15,7 @@
 #include "client/expiry.h"
 #include "client/formats/cursor.h"
 #include "common/clock.h"
+#include "common/parts.h"
 
 namespace kvd::formats {
 
@@ -25,6 +26,12 @@ struct Record {
 
   uint64_t line = 0;       // The record's first line; 0: the input has no lines.
   uint64_t next_line = 0;  // The line at which an import can resume after this record.
+
+  // A large collection is several records: its root with the number of its parts, and each part.
+  std::optional<PartNumber> part{};
+  uint64_t parts = 0;
+
+  [[nodiscard]] bool is_whole_key() const { return !part && parts == 0; }
 };
 
 // No cluster accepts a longer key.
@@ -45,11 +52,15 @@ struct Fields {
   std::optional<Cell> key{}, value{}, encoding{}, expires_at_ms{}, ttl_ms{}, expires_in_ms{};
   std::optional<Cell> ignored{};  // Receives fields that import ignores, such as "version".
   bool has_plain_key = false;     // `encoding` applies only to the value.
+  std::optional<Cell> root{}, parts{}, part{}, data{};  // Of a large collection.
 };
 using Field = std::optional<Cell> Fields::*;
 
 // Returns the member of Fields for a column or JSON field name; nullptr for an unknown name.
 [[nodiscard]] Field FieldNamed(std::string_view name);
+
+// Like FieldNamed(), but also knows the fields of large collections, which only JSON has.
+[[nodiscard]] Field JsonFieldNamed(std::string_view name);
 
 [[nodiscard]] std::string NoSuchField(std::string_view name);
 

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstdint>
 #include <map>
 #include <string>
 #include <utility>
@@ -321,6 +322,42 @@ TEST(ImportInputTest, AnExportedTableComesBackTheSameAndHasNoFormula) {
     }
   }
   EXPECT_THAT(Import("key,value\na,'=1\n").pairs, ElementsAre(Pair("a", "'=1"))) << "no export";
+}
+
+class ImportPartsTest : public ::testing::Test {
+ protected:
+  const std::string root_ = R"({"key":"q","root":"cg==","parts":2})" + "\n"s;
+  const std::string first_ = R"({"key":"q","part":0,"data":"YQ=="})" + "\n"s;
+  const std::string second_ = R"({"data":"","part":18446744073709551615,"key":"q"})" + "\n"s;
+  const std::string plain_ = R"({"key":"k","value":"v"})" + "\n"s;
+};
+
+TEST_F(ImportPartsTest, AnImportResumesAtTheRootUntilTheLastPart) {
+  const Imported all = Import(plain_ + root_ + first_ + second_);
+  ASSERT_THAT(all.pairs,
+              ElementsAre(Pair("k", "v"), Pair("q", "r"), Pair("q", "a"), Pair("q", "")));
+  EXPECT_EQ(all.records[1].next_line, 2U);
+  EXPECT_EQ(all.records[2].next_line, 2U);
+  EXPECT_EQ(all.records[3].next_line, 5U);
+  EXPECT_EQ(all.records[3].part, UINT64_MAX);
+  EXPECT_THAT(FirstFlaw(root_ + first_ + second_, {.first_line = 2}), HasSubstr("follows no"));
+}
+
+TEST_F(ImportPartsTest, AMissingOrMisplacedLineIsOneFlaw) {
+  for (const std::string& text :
+       {root_ + first_, root_ + second_ + plain_, root_ + first_ + plain_ + second_}) {
+    EXPECT_THAT(Import(text).flaws, ElementsAre(HasSubstr("followed by 1 of its 2 parts")));
+  }
+  EXPECT_THAT(Import(root_ + first_ + first_ + second_).flaws, ElementsAre(HasSubstr("repeated")));
+  EXPECT_THAT(FirstFlaw(root_ + R"({"key":"Q","part":0,"data":""})"), HasSubstr("the same key"));
+  EXPECT_THAT(Import(first_ + second_).flaws, ElementsAre(HasSubstr("follows no")));
+}
+
+TEST_F(ImportPartsTest, ARootNeverPassesForAValue) {
+  EXPECT_THAT(FirstFlaw(R"({"key":"q","root":"cg=="})"), HasSubstr("needs either"));
+  EXPECT_THAT(FirstFlaw(R"({"key":"q","value":"r","parts":1})"), HasSubstr("needs either"));
+  EXPECT_THAT(FirstFlaw(R"({"key":"q","root":"cg==","parts":0})"), HasSubstr("1 or more"));
+  EXPECT_THAT(FirstFlaw(R"({"key":"q","has_parts":true})"), HasSubstr("only kvctl export"));
 }
 
 }  // namespace
