@@ -1,13 +1,17 @@
 kvd_module(client/kvctl
   SOURCES run.cc
+          access/commands_access.cc access/password.cc access/policy_editor.cc
+          access/policy_rollout.cc access/render_access.cc
           bench/bench_plan.cc bench/commands_bench.cc bench/render_bench.cc
+          cert/bundle.cc cert/cert_options.cc cert/commands_cert.cc cert/new_files.cc
+          cert/render_cert.cc cert/x509.cc
           cli/arguments.cc cli/command_line.cc cli/contexts.cc cli/exit_code.cc cli/failure.cc
           cli/grammar.cc cli/help.cc cli/live_line.cc cli/render_entry.cc cli/replace_file.cc
           cli/session.cc cli/settings.cc cli/ttl.cc
           jobs/commands_change.cc jobs/commands_jobs.cc jobs/follow.cc jobs/progress.cc
           jobs/refresh.cc jobs/render_jobs.cc jobs/render_plan.cc
           keys/bulk.cc keys/commands_batch.cc keys/commands_data.cc keys/commands_read.cc
-          keys/commands_scan.cc keys/delete_prefix.cc keys/lock_guard.cc
+          keys/commands_scan.cc keys/delete_prefix.cc keys/lock_guard.cc keys/whole_key.cc
           lock/commands_lock.cc lock/descendants.cc lock/signal_relay.cc
           lock/supervised_command.cc lock/supervisor.cc
           replicate/clock_check.cc replicate/commands_compare.cc replicate/commands_replicate.cc
@@ -15,9 +19,10 @@ kvd_module(client/kvctl
           replicate/copy_claim_rules.cc replicate/copy_monitor.cc
           replicate/copy_report.cc replicate/copy_state.cc replicate/page_merge.cc
           replicate/replicator.cc replicate/second_cluster.cc replicate/source_watch.cc
-          replicate/target_history.cc replicate/target_writer.cc
+          replicate/target_history.cc replicate/target_writer.cc replicate/collection_copier.cc
           shell/commands_completion.cc shell/commands_context.cc shell/commands_shell.cc
           shell/completion.cc shell/grouped_puts.cc shell/line_reader.cc shell/shell_syntax.cc
+          status/activity_poller.cc status/cluster_activity.cc
           status/commands_cluster.cc status/commands_node.cc status/commands_top.cc
           status/commands_verify.cc status/crowding.cc status/diagnosis.cc status/health.cc
           status/outlook.cc status/partition_list.cc status/render_ring.cc status/render_status.cc
@@ -26,13 +31,14 @@ kvd_module(client/kvctl
           transfer/backup_source.cc transfer/cluster_clock.cc transfer/commands_backup.cc
           transfer/commands_export.cc transfer/commands_import.cc transfer/commands_restore.cc
           transfer/export_file.cc transfer/export_format.cc transfer/import_writer.cc
-          transfer/render_backup.cc transfer/restore_writer.cc
+          transfer/render_backup.cc transfer/restore_writer.cc transfer/collection_writer.cc
+          transfer/export_collections.cc
           watch/commands_watch.cc watch/event_command.cc watch/outage_notes.cc
           watch/patient_watch.cc watch/render_event.cc watch/resume_file.cc watch/state_file.cc
           watch/told_keys.cc watch/wait_for_key.cc
   DEPS kvd::backup kvd::client kvd::common kvd::config kvd::files kvd::formats kvd::load
        nlohmann_json::nlohmann_json
-  PRIVATE kvd::machine kvd::version absl::strings fmt::fmt PkgConfig::EDIT)
+  PRIVATE kvd::machine kvd::version absl::strings fmt::fmt OpenSSL::Crypto PkgConfig::EDIT)
 target_compile_options(kvd_client_kvctl PRIVATE ${KVD_COOL})
 
 add_executable(kvctl main.cc)

@@ -11,6 +11,7 @@ kvd_test(integration_test SEPARATE
           kvctl/bench_test.cc kvctl/cluster_test.cc kvctl/data_test.cc kvctl/examples_test.cc
           kvctl/input_test.cc kvctl/lock_test.cc kvctl/range_test.cc kvctl/shell_test.cc
           kvctl/copy_loop_test.cc kvctl/replicate_test.cc kvctl/txn_test.cc kvctl/watch_test.cc
+          kvctl/parts_test.cc
           support/backup_checker.cc support/backups.cc support/traffic.cc support/watching.cc
   DEPS kvd_test_support kvd_watch_history kvd::client kvd::common kvd_proto kvd::storage fmt::fmt
        nlohmann_json::nlohmann_json
@@ -48,3 +49,10 @@ add_test(NAME grpc_memory
   COMMAND ${KVD_PYTHON} -B -W ignore::ResourceWarning ${CMAKE_CURRENT_SOURCE_DIR}/memory_test.py)
 set_tests_properties(grpc_memory PROPERTIES LABELS long FAIL_REGULAR_EXPRESSION "Ran 0 tests"
   ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support:${PROJECT_SOURCE_DIR}/tests/redis;KVD_BIN=$<TARGET_FILE:kvd>")
+
+foreach(name busy cert)
+  add_test(NAME kvctl.${name}
+    COMMAND ${KVD_PYTHON} -B -W ignore::ResourceWarning ${CMAKE_CURRENT_SOURCE_DIR}/kvctl/${name}_test.py)
+  set_tests_properties(kvctl.${name} PROPERTIES FAIL_REGULAR_EXPRESSION "Ran 0 tests"
+    ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support:${PROJECT_SOURCE_DIR}/tests/redis;KVD_BIN=$<TARGET_FILE:kvd>")
+endforeach()

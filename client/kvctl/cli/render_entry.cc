@@ -40,6 +40,11 @@ std::string LineOnTerminal(std::string_view value) {
   return TextOnTerminal(EscapedKey(value));
 }
 
+std::string TypeAndSize(collection::Type type, uint64_t elements) {
+  return fmt::format("{}, {}", collection::NameOf(type),
+                     Plural(elements, type == collection::Type::kHash ? "field" : "element"));
+}
+
 }  // namespace
 
 std::string KeyInLine(std::string_view key, Format format, bool on_terminal) {
@@ -83,9 +88,7 @@ std::optional<std::string> RenderCollection(std::string_view value) {
   const auto root = collection::DecodeRoot(value);
   if (!root.ok()) return std::nullopt;
   const auto rows = collection::RowsOf(*root);
-  std::string out =
-      fmt::format("({}, {})", collection::NameOf(root->type),
-                  Plural(rows.size(), root->type == collection::Type::kHash ? "field" : "element"));
+  std::string out = fmt::format("({})", TypeAndSize(root->type, rows.size()));
   for (const std::vector<std::string>& row : rows) {
     for (size_t i = 0; i < row.size(); ++i)
       out.append(i == 0 ? "\n" : "\t").append(KeyOnTerminal(row[i]));
@@ -93,9 +96,29 @@ std::optional<std::string> RenderCollection(std::string_view value) {
   return out;
 }
 
+std::string DescribeLargeCollection(std::string_view root) {
+  const auto head = collection::PagedHeadOf(root);
+  return fmt::format("(large {})", head ? TypeAndSize(head->type, head->elements) : "collection");
+}
+
+std::string LargeCollectionInLine(std::string_view root) {
+  return DescribeLargeCollection(root) + "\thas_parts";
+}
+
+ordered_json LargeCollectionObject(std::string_view key, std::string_view root) {
+  ordered_json object = KeyObject(key);
+  object["has_parts"] = true;
+  if (const auto head = collection::PagedHeadOf(root)) {
+    object["type"] = collection::NameOf(head->type);
+    object["elements"] = head->elements;
+  }
+  return object;
+}
+
 std::string RenderMeta(const EntryView& entry, Format format) {
   std::string out = fmt::format("key        {}\n", KeyInField(entry.key));
   if (entry.value) out += fmt::format("value      {}\n", ShowValue(*entry.value, format));
+  if (entry.root) out += fmt::format("holds      {}\n", DescribeLargeCollection(*entry.root));
   out +=
       fmt::format("version    {}\n", entry.version ? std::to_string(*entry.version) : "- (absent)");
   out += fmt::format("partition  {}\nowner      {}\n", entry.served.partition.value,
@@ -111,7 +134,8 @@ std::string RenderMeta(const EntryView& entry, Format format) {
 }
 
 std::string EntryJson(const EntryView& entry) {
-  ordered_json object = KeyObject(entry.key, entry.value);
+  ordered_json object = entry.root ? LargeCollectionObject(entry.key, *entry.root)
+                                   : KeyObject(entry.key, entry.value);
   if (entry.version) {
     object["version"] = *entry.version;
   } else {

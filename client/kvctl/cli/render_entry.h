@@ -21,6 +21,16 @@ namespace kvd::kvctl {
 // without a final newline. nullopt if the value is no valid collection.
 [[nodiscard]] std::optional<std::string> RenderCollection(std::string_view value);
 
+// What stands for the value of a key with parts: "(large list, 5000 elements)".
+[[nodiscard]] std::string DescribeLargeCollection(std::string_view root);
+
+// The same in place of ValueInLine(), with a further field, so that no value looks like it.
+[[nodiscard]] std::string LargeCollectionInLine(std::string_view root);
+
+// KeyObject() of a key with parts. It has no "value".
+[[nodiscard]] nlohmann::ordered_json LargeCollectionObject(std::string_view key,
+                                                           std::string_view root);
+
 // A key or a value as a field of a line whose fields are separated by tabs. Only the format raw can
 // break the line.
 [[nodiscard]] std::string KeyInLine(std::string_view key, Format format, bool on_terminal);
@@ -34,6 +44,7 @@ struct EntryView {
   std::optional<Duration> stale_by;
   const client::Served& served;
   std::optional<client::Expires> expires{};
+  std::optional<std::string_view> root{};  // Set instead of `value` if the key has parts.
 };
 [[nodiscard]] std::string RenderMeta(const EntryView& entry, Format format);
 

@@ -21,12 +21,10 @@ constexpr Duration kBulkInterval = std::chrono::milliseconds(100);
 // Fetches the next page. `walk` uses a short timeout per page, so this retries transient errors.
 client::Result<std::optional<client::ScanPage>> AwaitPage(const Session& session,
                                                           client::PartitionWalk& walk) {
-  const auto asked_at = std::chrono::steady_clock::now();
-  const Duration timeout = BulkTimeout(session).value_or(Duration::max());
+  const Stopwatch waited;
   while (true) {
     auto page = walk.NextPage();
-    if (page.ok() || std::chrono::steady_clock::now() - asked_at >= timeout) return page;
-    if (!IsTransient(page.error()) || page.error().reason == Reason::kKeyTooLarge) return page;
+    if (page.ok() || !IsWorthRetrying(session, page.error(), waited.Elapsed())) return page;
     std::this_thread::sleep_for(kBulkInterval);
   }
 }
@@ -35,6 +33,11 @@ client::Result<std::optional<client::ScanPage>> AwaitPage(const Session& session
 
 std::optional<Duration> BulkTimeout(const Session& session) {
   return session.settings().timeout_given ? session.TimeLeft() : kBulkTimeout;
+}
+
+bool IsWorthRetrying(const Session& session, const client::Error& error, Duration waited) {
+  if (!IsTransient(error) || error.reason == Reason::kKeyTooLarge) return false;
+  return session.settings().timeout_given ? !session.IsOutOfTime() : waited < kBulkTimeout;
 }
 
 UnixMillis WallClockNow() {

@@ -24,6 +24,10 @@ namespace kvd::kvctl {
 // otherwise long enough for several failovers.
 [[nodiscard]] std::optional<Duration> BulkTimeout(const Session& session);
 
+// Whether a read that has failed for `waited` should be repeated, to outlast a failover.
+[[nodiscard]] bool IsWorthRetrying(const Session& session, const client::Error& error,
+                                   Duration waited);
+
 [[nodiscard]] UnixMillis WallClockNow();
 
 // Returns kDeadlineExceeded if the command's --timeout has passed, else OK.

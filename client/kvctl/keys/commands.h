@@ -47,7 +47,8 @@ auto SendWrite(const Send& send) {
 Result<> ReportPut(Session& session, const std::string& key,
                    const client::Result<client::PutAnswer>& put, bool prints_version = false);
 
-// Calls `run` for each key until one fails. A missing key is reported, but does not end the loop.
+// Calls `run` for each key until one fails. A missing key or a large collection is reported, but
+// does not end the loop.
 Result<> ForEachKey(Session& session, const std::vector<std::string>& keys,
                     const std::function<Result<>(const std::string& key)>& run);
 

@@ -332,8 +332,10 @@ Result<> ForEachKey(Session& session, const std::vector<std::string>& keys,
   for (const std::string& key : keys) {
     Result<> result = run(key);
     if (result.ok()) continue;
-    if (result.exit_code() != ExitCode::kNotFound) return result;
-    code = session.Report(result);
+    const bool is_absent = result.exit_code() == ExitCode::kNotFound;
+    if (!is_absent && result.status().reason != "LARGE_COLLECTION") return result;
+    const ExitCode reported = session.Report(result);
+    if (!is_absent || code == ExitCode::kDone) code = reported;
   }
   return ExitWith(code);
 }

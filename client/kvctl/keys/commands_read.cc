@@ -56,6 +56,22 @@ Result<> WriteEntry(Session& session, const CommandLine& line, EntryView entry) 
   return may_lack_newline ? session.PrintValue(value) : session.Print(value);
 }
 
+// Describes the key, except where a program would take the description for the value.
+Result<> ShowLargeCollection(Session& session, const CommandLine& line, const EntryView& entry) {
+  const Format format = session.settings().output;
+  const std::string description = DescribeLargeCollection(*entry.root);
+  if (!line.Has("out")) {
+    if (session.json()) return session.Print(EntryJson(entry));
+    if (line.Has("with-meta") || format == Format::kTable)
+      return session.Print(RenderMeta(entry, format));
+    if (session.console().out_is_terminal()) return session.Print(description + "\n");
+  }
+  return Failure{.reason = "LARGE_COLLECTION",
+                 .message = fmt::format("key {} {} is more than one value; read it at the Redis "
+                                        "port, or copy it with kvctl export",
+                                        ShowKey(entry.key), description)};
+}
+
 Result<> ShowAnswer(Session& session, const CommandLine& line, const std::string& key,
                     const client::GetAnswer& get) {
   session.Trace("get", get.served);
@@ -66,8 +82,12 @@ Result<> ShowAnswer(Session& session, const CommandLine& line, const std::string
                   .served = get.served,
                   .expires = get.expires};
   if (get.entry) {
-    entry.value = get.entry->value;
     entry.version = get.entry->version;
+    if (get.entry->has_parts) {
+      entry.root = get.entry->root;
+      return ShowLargeCollection(session, line, entry);
+    }
+    entry.value = get.entry->value;
   } else if (const std::string* text = line.Value("default")) {
     entry.value = *text;
   } else {
@@ -143,7 +163,8 @@ CommandSpec GetCommand() {
               "Writes exactly the bytes that were put, and a newline only on a terminal. What\n"
               "is not text is not written to a terminal, and control characters are escaped\n"
               "there. A terminal gets a hash or other collection of the Redis port as a line\n"
-              "for each element. rc 3 if a key does not exist.\n"
+              "for each element, and a large one as its type and size. A pipe or file gets no\n"
+              "large collection: rc 1. rc 3 if a key does not exist.\n"
               "Of several keys, and in a shell, each value ends in a newline; not with -o raw.\n"
               "A key that does not exist has no line, so later values move up. A script\n"
               "that reads values by position needs --default '', or -o json, which names keys.",

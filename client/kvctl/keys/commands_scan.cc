@@ -37,10 +37,12 @@ std::string ScanLine(const client::ScanEntry& entry, const ScanStyle& style) {
   if (format != Format::kJson) {
     const std::string key = KeyInLine(entry.key, format, on_terminal);
     if (keys_only) return key + end;
+    if (entry.has_parts) return key + "\t" + LargeCollectionInLine(entry.root) + end;
     return key + "\t" + ValueInLine(entry.value, format, on_terminal) + end;
   }
   if (keys_only) return KeyObject(entry.key).dump() + "\n";
-  nlohmann::ordered_json object = KeyObject(entry.key, entry.value);
+  nlohmann::ordered_json object = entry.has_parts ? LargeCollectionObject(entry.key, entry.root)
+                                                  : KeyObject(entry.key, entry.value);
   object["version"] = entry.version;
   AddExpires(object, entry.expires);
   return object.dump() + "\n";

@@ -50,7 +50,8 @@ Result<> ClockCheck::ReadBack(const KeyChanges& written) {
   };
   std::vector<std::string> keys;
   for (const auto& [key, change] : written) {
-    if (lives_on(change)) keys.push_back(key);
+    // A collection was read anew, and may rightly be gone.
+    if (lives_on(change) && !change.has_parts) keys.push_back(key);
   }
   if (first_lost_ || keys.empty()) return Ok();
   CopySide& target = monitor_.target();

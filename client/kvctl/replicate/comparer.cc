@@ -5,12 +5,14 @@
 #include <algorithm>
 #include <chrono>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/keys/whole_key.h"
 #include "client/kvctl/replicate/second_cluster.h"
 #include "client/kvctl/term/layout.h"
 #include "client/kvctl/transfer/cluster_clock.h"
@@ -74,6 +76,15 @@ class ComparedCluster {
     return Retry<RereadEntries>([&] { return GetAll(keys); });
   }
 
+  Result<std::optional<client::ScanEntry>> ReadHashed(const std::string& key) {
+    const auto on_page = [&] {
+      outage_.OnSuccess();
+      return command_.IsOutOfTime() ? NotDoneInTime() : Ok();
+    };
+    return WholeKeyReader(own_, std::bind_front(&ComparedCluster::OnError, this), on_page)
+        .ReadHashed(key);
+  }
+
  private:
   [[nodiscard]] Duration CallTimeout() const {
     return std::min(command_.TimeLeft().value_or(kCompareCallLimit), kCompareCallLimit);
@@ -89,30 +100,36 @@ class ComparedCluster {
       entries[i] = {.key = keys[i],
                     .value = std::move(answer.entry->value),
                     .version = answer.entry->version,
-                    .expires = answer.expires};
+                    .expires = answer.expires,
+                    .has_parts = answer.entry->has_parts,
+                    .root = std::move(answer.entry->root)};
     }
     return entries;
   }
 
-  // Outlasts a failover, but not an outage.
   template <typename Answer, typename Call>
   Result<Answer> Retry(const Call& call) {
-    const Duration patience = BulkTimeout(command_).value_or(Duration::max());
-    for (const Stopwatch waited;; Rest(command_, kComparePause)) {
+    for (const Stopwatch waited;;) {
       client::Result<Answer> answer = call();
       if (answer.ok()) {
         outage_.OnSuccess();
         return *std::move(answer);
       }
-      const client::Error& error = answer.error();
-      if (IsFinalRefusal(error) || !IsTransient(error) || waited.Elapsed() >= patience) {
-        Failure failure = BulkFailure(command_, error);
-        failure.message = outage_.subject() + ": " + failure.message;
-        return failure;
-      }
-      outage_.OnError(error);
-      outage_.WarnIfDue();
+      KVD_RETURN_IF_ERROR(OnError(answer.error(), waited.Elapsed()));
     }
+  }
+
+  // Outlasts a failover, but not an outage.
+  Result<> OnError(const client::Error& error, Duration waited) {
+    if (IsFinalRefusal(error) || !IsWorthRetrying(command_, error, waited)) {
+      Failure failure = BulkFailure(command_, error);
+      failure.message = outage_.subject() + ": " + failure.message;
+      return failure;
+    }
+    outage_.OnError(error);
+    outage_.WarnIfDue();
+    Rest(command_, kComparePause);
+    return Ok();
   }
 
   Session& command_;
@@ -141,6 +158,7 @@ class Comparer {
       MergedPages merged = MergePages(source_.page(), target_.page());
       found_.AddEqual(merged.equal);
       for (const EntryPair& pair : merged.unequal) KVD_RETURN_IF_ERROR(OnUnequal(pair));
+      for (const EntryPair& pair : merged.undecided) KVD_RETURN_IF_ERROR(CompareParts(pair.key()));
       behind = std::move(merged.behind);
       KVD_RETURN_IF_ERROR(Tick());
     }
@@ -155,6 +173,15 @@ class Comparer {
   Result<> Tick() {
     progress_.Show(found_.keys() + suspects_.size(), 0, 0);
     return session_.IsOutOfTime() ? NotDoneInTime() : Ok();
+  }
+
+  Result<> CompareParts(const std::string& key) {
+    KVD_ASSIGN_OR_RETURN(const auto in_source, source_.ReadHashed(key));
+    KVD_ASSIGN_OR_RETURN(const auto in_target, target_.ReadHashed(key));
+    const EntryPair pair = PairOf(in_source, in_target);
+    if (!pair.is_equal()) return OnUnequal(pair);
+    found_.AddEqual(1);
+    return Tick();
   }
 
   Result<> OnUnequal(const EntryPair& pair) {
@@ -193,13 +220,16 @@ class Comparer {
       keys.push_back(suspect.key);
       bytes += suspect.value_bytes;
     }
-    KVD_ASSIGN_OR_RETURN(const RereadEntries of_source, source_.Reread(keys));
-    KVD_ASSIGN_OR_RETURN(const RereadEntries of_target, target_.Reread(keys));
-    const ClusterTimes now = Now();
+    KVD_ASSIGN_OR_RETURN(RereadEntries of_source, source_.Reread(keys));
+    KVD_ASSIGN_OR_RETURN(RereadEntries of_target, target_.Reread(keys));
     for (size_t i = 0; i < keys.size(); ++i, suspects_.pop_front()) {
-      const EntryPair pair{of_source[i] ? &*of_source[i] : nullptr,
-                           of_target[i] ? &*of_target[i] : nullptr};
-      found_.Add(keys[i], JudgeSuspect(suspects_.front(), pair, now));
+      if (of_source[i] && of_source[i]->has_parts &&
+          PairOf(of_source[i], of_target[i]).is_equal()) {
+        KVD_ASSIGN_OR_RETURN(of_source[i], source_.ReadHashed(keys[i]));
+        KVD_ASSIGN_OR_RETURN(of_target[i], target_.ReadHashed(keys[i]));
+      }
+      const EntryPair pair = PairOf(of_source[i], of_target[i]);
+      found_.Add(keys[i], JudgeSuspect(suspects_.front(), pair, Now()));
     }
     return Ok();
   }

@@ -55,19 +55,18 @@ KeyVerdict JudgeKey(const EntryPair& pair, const ClusterTimes& now) {
     return IsAboutToExpire(*pair.target, now.target) ? KeyVerdict::kExpired
                                                      : KeyVerdict::kOnlyInTarget;
   }
-  return pair.source->value != pair.target->value ? KeyVerdict::kOtherValue
-                                                  : KeyVerdict::kOtherExpiry;
+  return pair.has_equal_values() ? KeyVerdict::kOtherExpiry : KeyVerdict::kOtherValue;
 }
 
 SuspectKey SuspectOf(const EntryPair& pair) {
   SuspectKey suspect{.key = pair.key()};
   if (pair.source != nullptr) {
     suspect.in_source = pair.source->version;
-    suspect.value_bytes += pair.source->value.size();
+    suspect.value_bytes += pair.source->value.size() + pair.source->root.size();
   }
   if (pair.target != nullptr) {
     suspect.in_target = pair.target->version;
-    suspect.value_bytes += pair.target->value.size();
+    suspect.value_bytes += pair.target->value.size() + pair.target->root.size();
   }
   return suspect;
 }

@@ -3,14 +3,33 @@
 #include <cstddef>
 
 namespace kvd::kvctl {
+namespace {
+
+void AddPair(const EntryPair& pair, MergedPages& merged) {
+  if (!pair.is_equal()) return merged.unequal.push_back(pair);
+  if (pair.source != nullptr && pair.source->has_parts) return merged.undecided.push_back(pair);
+  ++merged.equal;
+}
+
+}  // namespace
 
 UnixMillis ExpiryTimeOf(const client::ScanEntry& entry) {
   return entry.expires ? entry.expires->at : 0;
 }
 
+EntryPair PairOf(const std::optional<client::ScanEntry>& source,
+                 const std::optional<client::ScanEntry>& target) {
+  return {source ? &*source : nullptr, target ? &*target : nullptr};
+}
+
+bool EntryPair::has_equal_values() const {
+  return source->value == target->value && source->has_parts == target->has_parts &&
+         source->root == target->root;
+}
+
 bool EntryPair::is_equal() const {
   if (source == nullptr || target == nullptr) return source == target;
-  return source->value == target->value && ExpiryTimeOf(*source) == ExpiryTimeOf(*target);
+  return has_equal_values() && ExpiryTimeOf(*source) == ExpiryTimeOf(*target);
 }
 
 MergedPages MergePages(const EntryPage& source, const EntryPage& target) {
@@ -33,11 +52,7 @@ MergedPages MergePages(const EntryPage& source, const EntryPage& target) {
     }
     if (pair.source != nullptr) ++in_source;
     if (pair.target != nullptr) ++in_target;
-    if (pair.is_equal()) {
-      ++merged.equal;
-    } else {
-      merged.unequal.push_back(pair);
-    }
+    AddPair(pair, merged);
   }
 }
 

@@ -30,14 +30,23 @@ struct EntryPair {
     return (source != nullptr ? source : target)->key;
   }
 
+  // REQUIRES: both have the key.
+  [[nodiscard]] bool has_equal_values() const;
+
   // Compares the value and the expiry time. Versions are each cluster's own.
   [[nodiscard]] bool is_equal() const;
 };
+
+[[nodiscard]] EntryPair PairOf(const std::optional<client::ScanEntry>& source,
+                               const std::optional<client::ScanEntry>& target);
 
 struct MergedPages {
   uint64_t equal = 0;
   std::vector<EntryPair> unequal{};     // In key order. They point into the pages.
   std::optional<std::string> behind{};  // The next pages begin behind this key; nullopt: done.
+
+  // Keys that are equal but for their parts, which a scan does not show. Not counted in `equal`.
+  std::vector<EntryPair> undecided{};
 };
 
 // Compares two pages that begin behind the same key, as far as both reach.

@@ -21,7 +21,9 @@ constexpr Duration kCopyRefreshEvery = std::chrono::seconds(30);
 
 KeyChange ChangeOfEvent(client::WatchEvent& event) {
   if (event.kind != client::WatchEvent::Kind::kPut) return {};
-  return {.value = std::move(event.value), .expires_at_ms = event.expires_at_ms};
+  return {.value = std::move(event.value),
+          .expires_at_ms = event.expires_at_ms,
+          .has_parts = event.has_parts};
 }
 
 KeyChanges MendsOf(const MergedPages& merged, bool repairs) {
@@ -30,7 +32,7 @@ KeyChanges MendsOf(const MergedPages& merged, bool repairs) {
     if (pair.source == nullptr) {
       mends[pair.key()] = {};
     } else if (repairs) {
-      mends[pair.key()] = {pair.source->value, ExpiryTimeOf(*pair.source)};
+      mends[pair.key()] = {pair.source->value, ExpiryTimeOf(*pair.source), pair.source->has_parts};
     }
   }
   return mends;
@@ -134,7 +136,11 @@ Result<> Replicator::SweepOnePage() {
   };
   KVD_ASSIGN_OR_RETURN(const EntryPage of_target, read(monitor_.target()));
   KVD_ASSIGN_OR_RETURN(const EntryPage of_source, read(monitor_.source()));
-  const MergedPages merged = MergePages(of_source, of_target);
+  MergedPages merged = MergePages(of_source, of_target);
+  for (const EntryPair& pair : merged.undecided) {
+    KVD_ASSIGN_OR_RETURN(const bool is_equal, collections_.IsEqual(pair));
+    if (!is_equal) merged.unequal.push_back(pair);
+  }
   if (const KeyChanges mends = MendsOf(merged, place_.repairs); !mends.empty()) {
     // The source may have gone back in time since the last update.
     KVD_ASSIGN_OR_RETURN(const bool is_confirmed, watch_.Confirm());
@@ -165,7 +171,8 @@ Result<> Replicator::Write(const KeyChanges& changes) {
   if (changes.empty()) return Ok();
   if (!since_unconfirmed_) since_unconfirmed_.emplace();
   clocks_.OnWrite(changes);
-  return WriteToTarget(monitor_, claim_, changes);
+  KVD_RETURN_IF_ERROR(WriteToTarget(monitor_, claim_, changes));
+  return collections_.Copy(changes);
 }
 
 // Only a checkpoint ends an outage of the target, because writes need not reach all partitions.
@@ -185,9 +192,11 @@ Result<> Replicator::Checkpoint() {
                   "replicate --once and compare notice that; upgrade the target");
   }
   const std::optional<Stopwatch> unconfirmed = std::exchange(since_unconfirmed_, std::nullopt);
+  const bool has_restarted = unconfirmed && mark.least_uptime < unconfirmed->Elapsed();
+  collections_.OnCheckpoint(/*is_confirmed=*/!mark.has_lost && !has_restarted);
   if (mark.has_lost) {
     BeginRepair();
-  } else if (unconfirmed && mark.least_uptime < unconfirmed->Elapsed()) {
+  } else if (has_restarted) {
     // The target may have gone back to a moment between the last mark and the writes behind it.
     place_ = confirmed_;
     watch_.Rewind(place_.state.token);

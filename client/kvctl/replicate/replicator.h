@@ -19,6 +19,7 @@
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/replicate/clock_check.h"
+#include "client/kvctl/replicate/collection_copier.h"
 #include "client/kvctl/replicate/copy_claim.h"
 #include "client/kvctl/replicate/copy_monitor.h"
 #include "client/kvctl/replicate/copy_state.h"
@@ -85,6 +86,7 @@ class Replicator {
   CopyState saved_;
   SourceWatch watch_;
   CopyClaimKeeper claim_{monitor_, saved_, file_.name()};
+  CollectionCopier collections_{monitor_, claim_, watch_};
   ClockCheck clocks_{monitor_};
   bool has_warned_of_target_ = false;
   std::optional<Stopwatch> since_unconfirmed_;  // Since the first write behind the last checkpoint.

@@ -56,8 +56,11 @@ void SourceWatch::Rewind(std::string token) {
 
 Result<bool> SourceWatch::Confirm() {
   if (!is_strict_) return true;
-  const auto confirmed = monitor_.CatchUp(monitor_.source(), prefix_, token_);
-  if (confirmed.ok()) return true;
+  const auto confirmed = monitor_.CatchUp(monitor_.source(), prefix_, ahead_.value_or(token_));
+  if (confirmed.ok()) {
+    ahead_ = confirmed->token;
+    return true;
+  }
   if (HasReason(confirmed.status(), Reason::kNodeTooOld)) return false;  // Next() decides.
   return confirmed.status();
 }
@@ -72,6 +75,7 @@ void SourceWatch::Open(bool strict) {
 
 void SourceWatch::OnUpdate(const client::WatchUpdate& update) {
   token_ = update.token;
+  ahead_.reset();
   if (is_strict_) {
     was_strict_ = true;
     since_too_old_.reset();

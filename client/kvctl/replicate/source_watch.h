@@ -48,6 +48,7 @@ class SourceWatch {
   CopyMonitor& monitor_;
   const std::string prefix_;
   std::string token_;
+  std::optional<std::string> ahead_;  // How far Confirm() has followed the source beyond `token_`.
   std::optional<PatientWatch> watch_;
   bool is_strict_ = true;
   bool was_strict_;

@@ -44,28 +44,12 @@ WriteError SendToTarget(client::Pipeline& pipeline, const TargetWrite& write, Du
   return error;
 }
 
-// An id that the cluster has forgotten can no longer be applied, so the retry takes a new one.
-TargetWrite RetryOf(TargetWrite write, const client::Error& error) {
-  if (error.metadata.contains("base") || error.reason == Reason::kStaleRequest) {
-    write.request_id.reset();
-  } else if (const auto id = error.metadata.find("request_id"); id != error.metadata.end()) {
-    write.request_id = client::RequestId::Parse(id->second);
-  }
-  return write;
-}
-
-client::Error WithKeyAndAdvice(client::Error error, const std::string& key) {
-  error.message = fmt::format("key {}: {}", ShowKey(key), error.message);
-  if (error.reason == Reason::kValueTooLarge || error.reason == Reason::kKeyTooLarge) {
-    error.message += ". Copying has stopped: give the target the limits of the source";
-  }
-  return error;
-}
-
 class TargetWriter {
  public:
   TargetWriter(CopyMonitor& monitor, const KeyChanges& changes) : monitor_(monitor) {
-    for (const auto& change : changes) left_.push_back({.change = &change});
+    for (const auto& change : changes) {
+      if (!change.second.has_parts) left_.push_back({.change = &change});
+    }
   }
 
   [[nodiscard]] bool is_done() const { return left_.empty(); }
@@ -87,7 +71,7 @@ class TargetWriter {
         monitor_.CountWrite(/*is_deletion=*/!write.change->second.value);
         continue;
       }
-      left_.push_front(RetryOf(write, *error));
+      left_.push_front({write.change, client::IdForRetry(*error, write.request_id)});
       if (!worst || IsFinalRefusal(*error)) worst = WithKeyAndAdvice(*error, write.change->first);
     }
     if (worst) return monitor_.OnError(monitor_.target(), *worst);
@@ -112,6 +96,14 @@ class TargetWriter {
 };
 
 }  // namespace
+
+client::Error WithKeyAndAdvice(client::Error error, const std::string& key) {
+  error.message = fmt::format("key {}: {}", ShowKey(key), error.message);
+  if (error.reason == Reason::kValueTooLarge || error.reason == Reason::kKeyTooLarge) {
+    error.message += ". Copying has stopped: give the target the limits of the source";
+  }
+  return error;
+}
 
 Result<> WriteToTarget(CopyMonitor& monitor, CopyClaimKeeper& claim, const KeyChanges& changes) {
   TargetWriter writer(monitor, changes);

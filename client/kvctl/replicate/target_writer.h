@@ -20,13 +20,17 @@ namespace kvd::kvctl {
 struct KeyChange {
   std::optional<std::string> value{};  // nullopt: delete the key.
   UnixMillis expires_at_ms = 0;        // 0: the key does not expire.
+  bool has_parts = false;              // The key is a large collection, and `value` is empty.
 };
 
 // One change per key, so that their order does not matter.
 using KeyChanges = std::map<std::string, KeyChange>;
 
-// Returns when all changes are applied. Fails if a write is refused for good; no key is ever
-// skipped.
+// The error of a write to the target, as the user gets it.
+[[nodiscard]] client::Error WithKeyAndAdvice(client::Error error, const std::string& key);
+
+// Returns when all changes without parts are applied. Fails if a write is refused for good; no key
+// is ever skipped.
 Result<> WriteToTarget(CopyMonitor& monitor, CopyClaimKeeper& claim, const KeyChanges& changes);
 
 }  // namespace kvd::kvctl

@@ -6,6 +6,8 @@
 #include <thread>
 #include <utility>
 
+#include "client/kvctl/cli/render_entry.h"
+#include "client/parts.h"
 #include "common/bytes.h"
 #include "config/units.h"
 
@@ -76,15 +78,20 @@ std::optional<client::Error> BackupSource::TakeCut() {
   return std::nullopt;
 }
 
-client::PartitionReader BackupSource::NewReader(uint32_t partition, Index known) const {
+uint32_t BackupSource::PageBytes() const {
   const uint64_t page = rate_ == 0 ? kMaxBackupPage : rate_ / kBackupPagesPerSecond;
+  return static_cast<uint32_t>(std::clamp(page, kMinBackupPage, kMaxBackupPage));
+}
+
+client::PartitionReader BackupSource::NewReader(uint32_t partition, Index known) const {
   return {session_.cluster(),
           PartitionId{partition},
           {.prefix = prefix_,
            .known = known,
-           .max_bytes = static_cast<uint32_t>(std::clamp(page, kMinBackupPage, kMaxBackupPage)),
+           .max_bytes = PageBytes(),
            .timeout = CallTimeout(),
-           .cut = tokens_.empty() ? "" : tokens_[partition]}};
+           .cut = tokens_.empty() ? "" : tokens_[partition],
+           .accepts_parts = true}};
 }
 
 BackupSource::Page BackupSource::ReadPage() {
@@ -121,44 +128,78 @@ Status BackupSource::OnLost(const client::Error& error) {
   return MakeStatus(backup::kStartOver, what + "; run it again");
 }
 
-StatusOr<std::optional<client::PartitionPage>> BackupSource::NextPage() {
+Status BackupSource::OnError(const client::Error& error, bool is_first) {
+  const bool is_lost = client::IsSnapshotLost(error);
+  if (!is_lost && (!IsTransient(error) || error.reason == Reason::kKeyTooLarge))
+    return GiveUp(error);
+  if (is_lost) ++(tokens_.empty() ? lost_snapshots_ : lost_cuts_);
+  SleepUntil(steady_clock::now() + kBackupTick);
+  const bool is_hopeless = lost_snapshots_ > kMaxLostSnapshots || lost_cuts_ > kMaxLostCuts ||
+                           steady_clock::now() - asked_at_ > kMaxOutage;
+  if (session_.settings().timeout_given ? session_.IsOutOfTime() : is_hopeless)
+    return GiveUp(error);
+  if (is_lost) return OnLost(error);
+  if (!is_first) return OkStatus();
+  progress_.Erase();
+  const bool lacks_cut = cut_ >= Cut::kIfAllowed && tokens_.empty();
+  const std::string what = lacks_cut ? "a cut" : fmt::format("partition {}", partition_);
+  session_.Note(fmt::format("waiting for {}: {}", what, error.message));
+  return OkStatus();
+}
+
+template <typename Answer, typename Read>
+StatusOr<Answer> BackupSource::Fetch(const Read& read) {
   AwaitTurn(std::min(next_page_at_, steady_clock::now() + kMaxSnapshotIdle));
   KVD_RETURN_IF_ERROR(CheckTimeLeft(session_));
-  const Time asked_at = steady_clock::now();
+  asked_at_ = steady_clock::now();
   for (bool is_first = true;; is_first = false) {
-    auto page = ReadPage();
-    if (page.ok() && *page && (*page)->has_transactions && cut_ == Cut::kIfNeeded) {
-      cut_ = Cut::kIfAllowed;
-      keys_ = bytes_ = 0;
-      return MakeStatus(backup::kStartOver,
-                        "the first transaction came during the backup; run it again");
-    }
-    if (page.ok()) {
-      if (!*page) return std::nullopt;
-      Count(**page, asked_at);
-      ReadAhead();
-      return *std::move(page);
-    }
-    const client::Error& error = page.error();
-    const bool is_lost = client::IsSnapshotLost(error);
-    if (!is_lost && (!IsTransient(error) || error.reason == Reason::kKeyTooLarge))
-      return GiveUp(error);
-    if (is_lost) ++(tokens_.empty() ? lost_snapshots_ : lost_cuts_);
-    SleepUntil(steady_clock::now() + kBackupTick);
-    const bool is_hopeless = lost_snapshots_ > kMaxLostSnapshots || lost_cuts_ > kMaxLostCuts ||
-                             steady_clock::now() - asked_at > kMaxOutage;
-    if (session_.settings().timeout_given ? session_.IsOutOfTime() : is_hopeless)
-      return GiveUp(error);
-    if (is_lost) return OnLost(error);
-    if (!is_first) continue;
-    progress_.Erase();
-    const bool lacks_cut = cut_ >= Cut::kIfAllowed && tokens_.empty();
-    const std::string what = lacks_cut ? "a cut" : fmt::format("partition {}", partition_);
-    session_.Note(fmt::format("waiting for {}: {}", what, error.message));
+    client::Result<Answer> answer = read();
+    if (answer.ok()) return *std::move(answer);
+    KVD_RETURN_IF_ERROR(OnError(answer.error(), is_first));
   }
 }
 
-void BackupSource::Count(const client::PartitionPage& page, Time asked_at) {
+StatusOr<std::optional<client::PartitionPage>> BackupSource::NextPage() {
+  const auto read = [&] { return ReadPage(); };
+  KVD_ASSIGN_OR_RETURN(auto page, Fetch<std::optional<client::PartitionPage>>(read));
+  if (!page) return std::nullopt;
+  if (page->has_transactions && cut_ == Cut::kIfNeeded) {
+    cut_ = Cut::kIfAllowed;
+    keys_ = bytes_ = 0;
+    return MakeStatus(backup::kStartOver,
+                      "the first transaction came during the backup; run it again");
+  }
+  index_ = page->index;
+  Count(*page);
+  // The next page may end the snapshot, from which the parts have yet to be read.
+  if (std::ranges::none_of(page->entries, &client::PartitionEntry::has_parts)) ReadAhead();
+  return page;
+}
+
+Status BackupSource::ReadParts(const client::PartitionEntry& entry, const backup::PartSink& take) {
+  client::PartsReader reader(session_.cluster(), entry.key,
+                             {.index = index_,
+                              .cut = tokens_.empty() ? "" : tokens_[partition_],
+                              .max_bytes = PageBytes(),
+                              .timeout = CallTimeout()});
+  const auto read = [&] { return reader.NextPage(); };
+  while (true) {
+    KVD_ASSIGN_OR_RETURN(client::PartsPage page, Fetch<client::PartsPage>(read));
+    if (page.root.version != entry.version || page.root.parts == 0) {
+      return GiveUp({.message = fmt::format("the parts of key {} are not of the snapshot that has "
+                                            "listed it; run it again",
+                                            ShowKey(entry.key))});
+    }
+    for (Part& part : page.parts) {
+      bytes_ += part.value->size();
+      Charge(kCostOfKey + part.value->size());
+      KVD_RETURN_IF_ERROR(take(part.number, *std::move(part.value)));
+    }
+    if (page.is_last) return OkStatus();
+  }
+}
+
+void BackupSource::Count(const client::PartitionPage& page) {
   uint64_t cost = 0;
   for (const client::PartitionEntry& entry : page.entries) {
     bytes_ += entry.key.size() + entry.value_bytes;
@@ -166,9 +207,13 @@ void BackupSource::Count(const client::PartitionPage& page, Time asked_at) {
         kCostOfKey + entry.key.size() + entry.value_bytes / (entry.value ? 1 : kUnsentValueDivisor);
   }
   keys_ += page.entries.size();
+  Charge(cost);
+}
+
+void BackupSource::Charge(uint64_t cost) {
   if (rate_ == 0) return;
   // Do not catch up after a delay, because that would send a burst of requests.
-  next_page_at_ = std::max(next_page_at_, asked_at) + Duration(cost * std::nano::den / rate_);
+  next_page_at_ = std::max(next_page_at_, asked_at_) + Duration(cost * std::nano::den / rate_);
 }
 
 void BackupSource::AwaitTurn(Time turn) {

@@ -33,10 +33,12 @@ class BackupSource final : public backup::Source {
   void Begin(uint32_t partition, Index known) override;
   void Expect(Index known) override { next_known_ = known; }
   [[nodiscard]] StatusOr<std::optional<client::PartitionPage>> NextPage() override;
+  [[nodiscard]] Status ReadParts(const client::PartitionEntry& entry,
+                                 const backup::PartSink& take) override;
   [[nodiscard]] bool is_one_moment() const override { return !tokens_.empty(); }
   [[nodiscard]] UnixMillis Now() const override { return WallClockNow(); }
 
-  // Set if NextPage() gave up because of an error from the cluster.
+  // Set if a read gave up because of an error from the cluster.
   [[nodiscard]] const std::optional<Failure>& failure() const { return failure_; }
 
  private:
@@ -50,13 +52,22 @@ class BackupSource final : public backup::Source {
     std::optional<std::pair<uint32_t, Index>> begins;  // Of a first page, the arguments of Begin().
   };
 
+  // Calls `read` when the rate allows it, and again during an outage.
+  template <typename Answer, typename Read>
+  [[nodiscard]] StatusOr<Answer> Fetch(const Read& read);
+
+  // Returns OK if the page is to be requested again.
+  [[nodiscard]] Status OnError(const client::Error& error, bool is_first);
+
   [[nodiscard]] Page ReadPage();
+  [[nodiscard]] uint32_t PageBytes() const;
   [[nodiscard]] client::PartitionReader NewReader(uint32_t partition, Index known) const;
   void ReadAhead();
   [[nodiscard]] std::optional<client::Error> TakeCut();
   [[nodiscard]] Status OnLost(const client::Error& error);
   [[nodiscard]] Duration CallTimeout() const;
-  void Count(const client::PartitionPage& page, Time asked_at);
+  void Count(const client::PartitionPage& page);
+  void Charge(uint64_t cost);
   void AwaitTurn(Time turn);
   void SleepUntil(Time end);
   [[nodiscard]] Status GiveUp(const client::Error& error);
@@ -75,6 +86,8 @@ class BackupSource final : public backup::Source {
   Index next_known_ = 0;
   uint32_t lost_snapshots_ = 0;  // How often the current partition's snapshot was lost.
   uint32_t lost_cuts_ = 0;
+  Index index_ = 0;  // Of the current snapshot.
+  Time asked_at_{};  // When the latest page was first requested.
   Time next_page_at_{};
   Duration held_back_{};  // The total delay that the rate limit has caused.
   uint64_t keys_ = 0;

@@ -174,7 +174,7 @@ backup::Progress ShownBy(const Session& session, BulkProgress& shown) {
 StatusOr<backup::Verified> VerifyStream(Session& session, const backup::Progress& progress) {
   uint64_t keys = 0;
   const auto count = [&](const backup::Position& at, const std::vector<backup::Record>& records) {
-    keys += records.size();
+    for (const backup::Record& record : records) keys += record.part ? 0 : 1;
     return progress(keys, at.partition, at.partition_count);
   };
   backup::StreamReader stream = StreamOfInput(session);

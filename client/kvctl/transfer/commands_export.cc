@@ -5,12 +5,15 @@
 #include <unistd.h>
 
 #include <filesystem>
+#include <functional>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <utility>
 
+#include "client/backup/spool.h"
 #include "client/files/file.h"
 #include "client/formats/table.h"
 #include "client/kvctl/cli/arguments.h"
@@ -19,6 +22,7 @@
 #include "client/kvctl/term/interrupt.h"
 #include "client/kvctl/term/layout.h"
 #include "client/kvctl/transfer/commands.h"
+#include "client/kvctl/transfer/export_collections.h"
 #include "client/kvctl/transfer/export_file.h"
 #include "client/kvctl/transfer/export_format.h"
 #include "config/units.h"
@@ -85,6 +89,25 @@ class RetypedCells {
   std::string example_;
 };
 
+// A stream cannot take lines back, so `spool` holds each collection until it is complete.
+CollectionOutput ThroughSpool(std::optional<backup::Spool>& spool,
+                              std::function<Result<>(std::string)> print) {
+  const auto begin = [&spool] {
+    spool.emplace();
+    return OkStatus();
+  };
+  const auto end = [&spool, print = std::move(print)] {
+    Result<> printed = Ok();
+    const Status drained = spool->Drain([&](std::string_view lines) {
+      printed = print(std::string(lines));
+      return printed.ok() ? OkStatus() : MakeStatus(StatusCode::kCancelled, "not printed");
+    });
+    spool.reset();
+    return printed.ok() ? FromLocal(drained) : printed;
+  };
+  return {begin, [&spool](std::string_view lines) { return spool->Append(lines); }, end};
+}
+
 Result<> ExportToStream(Session& session, const RangeQuery& query, const ExportFormat& format,
                         const std::string& name) {
   static constexpr std::string_view kIncomplete = "the export is incomplete";
@@ -94,10 +117,7 @@ Result<> ExportToStream(Session& session, const RangeQuery& query, const ExportF
   bool is_first = true;
   RetypedCells retyped(format);
   const bool shows_lines = name == "-" && session.console().out_is_terminal();
-  const auto write = [&](const client::ScanPage& page, const client::PartitionWalk&) {
-    keys += page.entries.size();
-    retyped.Add(page);
-    std::string part = format.Encode(page.entries, std::exchange(is_first, false));
+  const auto print = [&](std::string part) {
     if (shows_lines) part = format.delimiter ? TextOnTerminal(part) : JsonOnTerminal(part);
     if (name == "-") {
       Result<> printed = session.Print(part, kIncomplete);
@@ -107,6 +127,14 @@ Result<> ExportToStream(Session& session, const RangeQuery& query, const ExportF
     const Status opened =
         file.is_open() ? OkStatus() : file.Open(name, O_WRONLY | O_CREAT | O_TRUNC);
     return FromLocal(opened.ok() ? file.Write(part) : opened);
+  };
+  std::optional<backup::Spool> spool;
+  const auto write = [&](const client::ScanPage& page, const client::PartitionWalk&) -> Result<> {
+    KVD_ASSIGN_OR_RETURN(const uint64_t added,
+                         ExportCollections(session, page, format, ThroughSpool(spool, print)));
+    keys += added;
+    retyped.Add(page);
+    return print(format.Encode(page.entries, std::exchange(is_first, false)));
   };
   const LastWords words(InterruptedText(session, kIncomplete));
   Result<> result = WalkRange(session, query, shows_lines ? "" : "exporting", write);
@@ -119,20 +147,34 @@ Result<> ExportToStream(Session& session, const RangeQuery& query, const ExportF
   return Ok();
 }
 
+Result<> AppendPage(Session& session, const client::ScanPage& page, std::string position,
+                    const ExportFormat& format, ExportFile& file) {
+  uint64_t complete_bytes = 0;
+  const auto end = [&] {
+    complete_bytes = file.staged_bytes();
+    return Ok();
+  };
+  const CollectionOutput output{.begin = [&] { return file.Unstage(complete_bytes); },
+                                .write = [&](std::string_view lines) { return file.Stage(lines); },
+                                .end = end};
+  KVD_ASSIGN_OR_RETURN(const uint64_t keys, ExportCollections(session, page, format, output));
+  const std::string lines = format.Encode(page.entries, /*is_first=*/file.position().empty());
+  return FromLocal(file.Append(lines, keys, std::move(position)));
+}
+
 Result<> ExportToFile(Session& session, RangeQuery query, const ExportFormat& format,
                       ExportFile& file) {
   query.options.after = file.position();
   RetypedCells retyped(format);
   const auto write = [&](const client::ScanPage& page, const client::PartitionWalk& walk) {
     retyped.Add(page);
-    const std::string part = format.Encode(page.entries, /*is_first=*/file.position().empty());
-    return FromLocal(file.Append(part, page.entries.size(), walk.position()));
+    return AppendPage(session, page, walk.position(), format, file);
   };
   const LastWords words(InterruptedText(session, "to continue: --resume"));
   Result<> result = WalkRange(session, query, "exporting", write);
   if (result.ok()) result = FromLocal(file.Finish());
   if (!result.ok()) {
-    if (!file.is_begun()) return result;
+    if (!file.is_begun() || result.status().reason == "LARGE_COLLECTION") return result;
     // Save the progress, unless writing the file failed. Then only the last checkpoint is reliable.
     if (result.status().reason != "LOCAL_FILE") file.Checkpoint().IgnoreError();
     return WithSuffix(result.status(), ". To continue: --resume");
@@ -176,6 +218,7 @@ CommandSpec ExportCommand() {
               "Writes a line per key, in no order, to FILE or standard output: CSV or TSV if\n"
               "FILE ends in .csv or .tsv, else JSON lines. A further .gz compresses it. A key\n"
               "that exists throughout comes exactly once, but an export is no snapshot.\n"
+              "A large collection of the Redis port takes many lines, and needs JSON lines.\n"
               "\n"
               "FILE appears when it is complete, and only you may read it. Until then there are\n"
               "FILE.partial and FILE.resume, from which --resume continues after any\n"

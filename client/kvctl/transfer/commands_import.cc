@@ -110,12 +110,15 @@ class ImportPass {
   // Passes each unexpired record to `take`, and stops early if that returns false.
   void ReadAll(std::string_view title, const std::function<bool(formats::Record)>& take) {
     BulkProgress progress(session_, title);
+    bool has_expired = false;  // Parts share this with the root before them.
     while (auto record = NextRecord()) {
       const bool has_expiry = record->expiry.kind == client::Expiry::Kind::kAt;
       const auto now = has_expiry ? clock_.Now() : UnixMillis{0};
       if (!now.ok()) return failures_.push_back(now.status());
-      const bool has_expired = has_expiry && std::cmp_less_equal(record->expiry.milliseconds, *now);
-      ++(has_expired ? expired_ : records_);
+      if (!record->part) {
+        has_expired = has_expiry && std::cmp_less_equal(record->expiry.milliseconds, *now);
+        ++(has_expired ? expired_ : records_);
+      }
       if (!has_expired && !take(*std::move(record))) return;
       progress.Show(records_, bytes_read_, size_);
     }

@@ -207,9 +207,7 @@ class Restoration {
       WarnOf(sent_, at.series, at.index);
     }
     for (const backup::Record& record : wanted) {
-      client::BatchItem put{.key = std::string(record.key), .value = std::string(record.value)};
-      if (record.expires_at != 0) put.expiry = client::Expiry::At(record.expires_at);
-      writer.Put(std::move(put));
+      writer.Put(record);
       if (writer.failure()) return MakeStatus(StatusCode::kCancelled, writer.failure()->message);
     }
     writer.Flush();  // The next records are mostly of other partitions, and a pipe may pause.

@@ -44,12 +44,22 @@ Status ExportFile::Resume() {
 }
 
 Status ExportFile::Append(std::string_view lines, uint64_t keys, std::string position) {
-  KVD_RETURN_IF_ERROR(OpenPartial());
-  KVD_RETURN_IF_ERROR(partial_.Write(lines));
-  bytes_ += lines.size();
+  KVD_RETURN_IF_ERROR(Stage(lines));
+  bytes_ += std::exchange(staged_bytes_, 0);
   keys_ += keys;
   position_ = std::move(position);
   return std::chrono::steady_clock::now() < next_checkpoint_at_ ? OkStatus() : Checkpoint();
+}
+
+Status ExportFile::Stage(std::string_view lines) {
+  KVD_RETURN_IF_ERROR(OpenPartial());
+  staged_bytes_ += lines.size();
+  return partial_.Write(lines);
+}
+
+Status ExportFile::Unstage(uint64_t bytes) {
+  if (std::exchange(staged_bytes_, bytes) == bytes) return OkStatus();
+  return partial_.Truncate(bytes_ + bytes);
 }
 
 Status ExportFile::Checkpoint() {

@@ -29,8 +29,15 @@ class ExportFile {
   [[nodiscard]] Status Resume();
 
   // Appends `lines`, which hold `keys` keys. `position` is where the scan resumes after them. No
-  // file is created or changed before the first call.
+  // file is created or changed before the first lines.
   [[nodiscard]] Status Append(std::string_view lines, uint64_t keys, std::string position);
+
+  // Writes lines that belong to the next Append(). Until then no checkpoint covers them.
+  [[nodiscard]] Status Stage(std::string_view lines);
+
+  // Takes back all but the first `bytes` of the staged lines.
+  [[nodiscard]] Status Unstage(uint64_t bytes);
+  [[nodiscard]] uint64_t staged_bytes() const { return staged_bytes_; }
 
   // Saves a checkpoint after the last successful Append(). REQUIRES: is_begun().
   [[nodiscard]] Status Checkpoint();
@@ -57,6 +64,7 @@ class ExportFile {
   const std::string format_;
   files::File partial_;
   uint64_t bytes_ = 0;
+  uint64_t staged_bytes_ = 0;
   uint64_t keys_ = 0;
   std::string position_;
   bool is_begun_ = false;

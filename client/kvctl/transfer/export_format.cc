@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <string_view>
 
+#include "client/formats/encoding.h"
 #include "client/formats/gzip.h"
 #include "client/formats/import_input.h"
 #include "client/formats/table.h"
@@ -34,11 +35,32 @@ std::string ExportLine(const client::ScanEntry& entry) {
 std::string ExportFormat::Encode(std::span<const client::ScanEntry> entries, bool is_first) const {
   std::string text = delimiter && is_first ? formats::ExportHeader(*delimiter) : "";
   for (const client::ScanEntry& entry : entries) {
+    if (entry.has_parts) continue;
     const UnixMillis expires_at = entry.expires ? entry.expires->at : 0;
     text += delimiter ? formats::ExportRow(entry.key, entry.value, expires_at, *delimiter)
                       : ExportLine(entry);
   }
   return is_gzip && (is_first || !text.empty()) ? formats::Gzip(text) : text;
+}
+
+// No line has a "value", so a program that knows only values finds none to mistake for the key's.
+std::string ExportFormat::Encode(const std::string& key, const client::PartsPage& page) const {
+  std::string start = KeyObject(key).dump();
+  start.back() = ',';
+  std::string text;
+  if (page.is_first) {
+    const client::KeyRoot& root = page.root;
+    text = fmt::format(R"({}"root":"{}","parts":{})", start, formats::ToBase64(root.value),
+                       root.parts);
+    if (root.expires_at != 0) text += fmt::format(R"(,"expires_at_ms":{})", root.expires_at);
+    text += "}\n";
+  }
+  for (const Part& part : page.parts) {
+    text += fmt::format(R"({}"part":{},"data":"{}")", start, part.number,
+                        formats::ToBase64(*part.value));
+    text += "}\n";
+  }
+  return is_gzip ? formats::Gzip(text) : text;
 }
 
 std::string ExportFormat::name() const {

@@ -11,6 +11,7 @@
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/failure.h"
 #include "client/kvctl/cli/result.h"
+#include "client/parts.h"
 
 namespace kvd::kvctl {
 
@@ -18,8 +19,12 @@ struct ExportFormat {
   std::optional<char> delimiter{};  // The field separator of CSV or TSV; nullopt: JSON lines.
   bool is_gzip = false;
 
-  // Encodes the next part of the file. The file is valid if it is truncated after any part.
+  // Encodes the next part of the file. The file is valid if it is truncated after any part. Leaves
+  // out large collections.
   [[nodiscard]] std::string Encode(std::span<const client::ScanEntry> entries, bool is_first) const;
+
+  // Encodes a page of a large collection. REQUIRES: the format is JSON lines.
+  [[nodiscard]] std::string Encode(const std::string& key, const client::PartsPage& page) const;
 
   // The name of the format, such as "csv.gz"; empty for uncompressed JSON lines.
   [[nodiscard]] std::string name() const;

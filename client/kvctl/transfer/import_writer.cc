@@ -22,6 +22,7 @@ bool HasForgottenId(const client::Error& error) {
 }
 
 void ImportWriter::Put(formats::Record record) {
+  if (!record.is_whole_key()) return AddToCollection(std::move(record));
   while (!pending_.empty() && (!HasCapacityFor(record.key) || IsOldestAnswered())) AwaitOldest();
   if (failure_) return;
   auto answer = Send(record);
@@ -66,14 +67,30 @@ void ImportWriter::AwaitOldest() {
   if (answer.ok()) ++(answer->written() ? written_ : existing_);
   if (failure_) return;
   next_line_ = answer.ok() ? put.record.next_line : put.record.line;
-  if (answer.ok()) return;
-  failure_ = BulkFailure(session_, answer.error());
-  if (put.record.line == 0) {
-    failure_->message = fmt::format("key {}: {}", ShowKey(put.record.key), failure_->message);
+  if (!answer.ok()) Fail(answer.error(), put.record.key, put.record.line);
+}
+
+void ImportWriter::AddToCollection(formats::Record record) {
+  AwaitAll();
+  if (failure_) return;
+  const std::string key = record.key;
+  const uint64_t line = record.line;
+  const uint64_t next_line = record.next_line;
+  const auto outcome = collections_.Add(std::move(record));
+  if (!outcome.ok()) return Fail(outcome.error(), key, line);
+  next_line_ = next_line;
+  if (*outcome == CollectionWriter::Outcome::kWritten) ++written_;
+  if (*outcome == CollectionWriter::Outcome::kExisting) ++existing_;
+}
+
+void ImportWriter::Fail(const client::Error& error, const std::string& key, uint64_t line) {
+  failure_ = BulkFailure(session_, error);
+  if (line == 0) {
+    failure_->message = fmt::format("key {}: {}", ShowKey(key), failure_->message);
     return;
   }
-  failure_->message = fmt::format("line {}: {}", put.record.line, failure_->message);
-  failure_->metadata["line"] = std::to_string(put.record.line);
+  failure_->message = fmt::format("line {}: {}", line, failure_->message);
+  failure_->metadata["line"] = std::to_string(line);
 }
 
 }  // namespace kvd::kvctl

@@ -14,6 +14,7 @@
 
 #include "client/formats/record.h"
 #include "client/kvctl/cli/session.h"
+#include "client/kvctl/transfer/collection_writer.h"
 
 namespace kvd::kvctl {
 
@@ -52,11 +53,14 @@ class ImportWriter {
   [[nodiscard]] bool HasCapacityFor(const std::string& key) const;
   [[nodiscard]] bool IsOldestAnswered() const;
   void AwaitOldest();
+  void AddToCollection(formats::Record record);
+  void Fail(const client::Error& error, const std::string& key, uint64_t line);
 
   const Session& session_;
   client::Pipeline& pipeline_;
   const bool if_absent_;
   uint64_t next_line_;
+  CollectionWriter collections_{session_, if_absent_};
   std::deque<Pending> pending_;
   std::unordered_set<std::string> pending_keys_;
   size_t pending_bytes_ = 0;

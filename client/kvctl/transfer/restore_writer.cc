@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <string>
 #include <utility>
 
 #include "client/kvctl/cli/exit_code.h"
@@ -25,7 +26,20 @@ bool MaySucceedKeyByKey(const client::Error& error) {
 
 }  // namespace
 
-void RestoreWriter::Put(client::BatchItem item) {
+void RestoreWriter::Put(const backup::Record& record) {
+  formats::Record put{.key = std::string(record.key),
+                      .value = std::string(record.value),
+                      .part = record.part,
+                      .parts = record.parts};
+  if (record.expires_at != 0) put.expiry = client::Expiry::At(record.expires_at);
+  if (put.is_whole_key()) {
+    AddToBatch({.key = std::move(put.key), .value = std::move(put.value), .expiry = put.expiry});
+  } else if (!failure_) {
+    singles_.Put(std::move(put));
+  }
+}
+
+void RestoreWriter::AddToBatch(client::BatchItem item) {
   if (if_absent_) item.if_version = 0;
   const size_t bytes = kBytesPerItem + item.key.size() + item.value->size();
   Batch& batch = filling_[placement_.PartitionOf(item.key)];

@@ -12,6 +12,7 @@
 #include <optional>
 #include <vector>
 
+#include "client/backup/read.h"
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/transfer/import_writer.h"
 #include "common/key_placement.h"
@@ -29,7 +30,7 @@ class RestoreWriter {
         singles_(session, pipeline, if_absent, /*first_line=*/0) {}
 
   // May wait for capacity. Sends nothing after a failure. REQUIRES: no key comes twice.
-  void Put(client::BatchItem item);
+  void Put(const backup::Record& record);
 
   // Sends the batches that are not full yet. Until then they stay in memory.
   void Flush();
@@ -48,6 +49,7 @@ class RestoreWriter {
     std::future<client::Result<client::BatchAnswer>> answer;
   };
 
+  void AddToBatch(client::BatchItem item);
   void Send(Batch batch);
   void AwaitOldest();
 

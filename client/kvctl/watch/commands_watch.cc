@@ -173,7 +173,11 @@ class WatchRun {
       if (read->entry) {
         state.kind = client::WatchEvent::Kind::kPut;
         state.version = read->entry->version;
-        if (!style_.keys_only) state.value = std::move(read->entry->value);
+        state.has_parts = read->entry->has_parts;
+        if (!style_.keys_only) {
+          state.value = std::move(read->entry->value);
+          state.root = std::move(read->entry->root);
+        }
         if (read->expires) state.expires_at_ms = read->expires->at;
       }
       KVD_RETURN_IF_ERROR(Tell({&state, 1}));

@@ -21,6 +21,7 @@ nlohmann::ordered_json RestartFields(const client::WatchEvent& event) {
 nlohmann::ordered_json ChangeFields(const client::WatchEvent& event, bool has_value) {
   nlohmann::ordered_json fields =
       has_value ? KeyObject(event.key, event.value) : KeyObject(event.key);
+  if (event.has_parts) fields = LargeCollectionObject(event.key, event.root);
   fields["version"] = event.version;
   if (event.expires_at_ms != 0) fields["expires_at_ms"] = event.expires_at_ms;
   fields["catching_up"] = event.catching_up;
@@ -61,6 +62,7 @@ std::string EventLine(const client::WatchEvent& event, const EventStyle& style) 
                        KeyInLine(event.end, format, on_terminal));
   }
   if (!has_value) return fmt::format("{}\t{}\n", EventKindName(event.kind), key);
+  if (event.has_parts) return fmt::format("put\t{}\t{}\n", key, LargeCollectionInLine(event.root));
   return fmt::format("put\t{}\t{}\n", key, ValueInLine(event.value, format, on_terminal));
 }
 
@@ -78,7 +80,8 @@ std::vector<std::string> EventVariables(const client::WatchEvent& event) {
           fmt::format("KVCTL_WATCH_ENCODING={}", in_hex ? "hex" : ""),
           fmt::format("KVCTL_WATCH_VERSION={}", event.version),
           "KVCTL_WATCH_EXPIRES_AT_MS=" + (expires ? std::to_string(event.expires_at_ms) : ""),
-          fmt::format("KVCTL_WATCH_PARTITION={}", event.partition.value)};
+          fmt::format("KVCTL_WATCH_PARTITION={}", event.partition.value),
+          fmt::format("KVCTL_WATCH_HAS_PARTS={}", event.has_parts ? "1" : "")};
 }
 
 }  // namespace kvd::kvctl

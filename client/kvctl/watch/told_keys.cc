@@ -21,7 +21,9 @@ uint64_t DigestOfEvent(const WatchEvent& event) {
   if (event.kind == WatchEvent::Kind::kRestart) {
     fields.U32(event.partition.value).String(event.key).String(event.end);
   } else if (event.kind == WatchEvent::Kind::kPut) {
-    fields.U64(event.version).U64(event.expires_at_ms).U64(Hash64(event.value));
+    fields.U64(event.version)
+        .U64(event.expires_at_ms)
+        .U64(Hash64(event.has_parts ? event.root : event.value));
   } else {
     return kAbsentDigest;
   }

@@ -36,9 +36,8 @@ class KeyWait {
       exists_ = event.kind == client::WatchEvent::Kind::kPut;
       expires_at_ = event.expires_at_ms;
       if (event.kind == client::WatchEvent::Kind::kRestart) continue;
-      if (wants_absence_ ? !exists_ : exists_ && (value_ == nullptr || *value_ == event.value)) {
-        return true;
-      }
+      const bool matches = value_ == nullptr || (!event.has_parts && *value_ == event.value);
+      if (wants_absence_ ? !exists_ : exists_ && matches) return true;
     }
     return wants_absence_ && !exists_ && update.caught_up;
   }

@@ -1,0 +1,74 @@
+#include "client/kvctl/keys/whole_key.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+
+#include "client/kvctl/cli/render_entry.h"
+#include "client/kvctl/jobs/follow.h"
+#include "client/partition_reader.h"
+#include "common/bytes.h"
+#include "common/hash.h"
+
+namespace kvd::kvctl {
+namespace {
+
+constexpr Duration kPartsPageTimeout = std::chrono::seconds(5);
+
+// Further lost snapshots of one key count as errors.
+constexpr uint32_t kMostRestartsOfKey = 50;
+
+}  // namespace
+
+Result<client::KeyRoot> WholeKeyReader::Read(const std::string& key, Version since,
+                                             const Visitor& visit) const {
+  const Duration timeout =
+      std::min(session_.TimeLeft().value_or(kPartsPageTimeout), kPartsPageTimeout);
+  const client::PartsReader at_start(session_.cluster(), key, {.since = since, .timeout = timeout});
+  client::PartsReader reader = at_start;
+  uint32_t restarts = 0;
+  for (Stopwatch waited;;) {
+    auto page = reader.NextPage();
+    if (page.ok()) {
+      KVD_RETURN_IF_ERROR(tick_());
+      KVD_ASSIGN_OR_RETURN(const bool reads_on, visit(*page));
+      if (!reads_on || page->is_last) return std::move(page->root);
+      waited = {};
+      continue;
+    }
+    client::Error error = page.error();
+    if (client::IsSnapshotLost(error)) {
+      reader = at_start;
+      if (++restarts <= kMostRestartsOfKey) continue;
+    }
+    error.message = fmt::format("key {}: {}", ShowKey(key), error.message);
+    KVD_RETURN_IF_ERROR(on_error_(error, waited.Elapsed()));
+  }
+}
+
+Result<std::optional<client::ScanEntry>> WholeKeyReader::ReadHashed(const std::string& key) const {
+  uint64_t hash = 0;
+  const auto add = [&](const client::PartsPage& page) {
+    if (page.is_first) hash = 0;
+    for (const Part& part : page.parts) {
+      hash = Hash64(ByteWriter().U64(hash).U64(part.number).U64(Hash64(*part.value)).bytes());
+    }
+    return true;
+  };
+  KVD_ASSIGN_OR_RETURN(client::KeyRoot root, Read(key, /*since=*/0, add));
+  std::optional<client::ScanEntry> entry = EntryOfRoot(key, std::move(root));
+  if (entry && entry->has_parts) entry->value = std::to_string(hash);
+  return entry;
+}
+
+std::optional<client::ScanEntry> EntryOfRoot(const std::string& key, client::KeyRoot root) {
+  if (root.version == 0) return std::nullopt;
+  client::ScanEntry entry{.key = key, .version = root.version, .has_parts = root.parts > 0};
+  if (root.expires_at != 0) entry.expires = client::Expires{.in = {}, .at = root.expires_at};
+  (entry.has_parts ? entry.root : entry.value) = std::move(root.value);
+  return entry;
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,49 @@
+// Reads a key with all its parts as of one moment, also through a failover.
+//
+// Threading: confined to the main thread.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "client/answers.h"
+#include "client/kvctl/cli/result.h"
+#include "client/kvctl/cli/session.h"
+#include "client/parts.h"
+#include "common/clock.h"
+#include "common/types.h"
+
+namespace kvd::kvctl {
+
+class WholeKeyReader {
+ public:
+  // Pauses before another attempt, or fails. `waited`: the time since the last page.
+  using OnError = std::function<Result<>(const client::Error& error, Duration waited)>;
+
+  // Returns whether to read on.
+  using Visitor = std::function<Result<bool>(client::PartsPage& page)>;
+
+  // `tick` is called for each page, and may end the read.
+  WholeKeyReader(const Session& session, OnError on_error, std::function<Result<>()> tick)
+      : session_(session), on_error_(std::move(on_error)), tick_(std::move(tick)) {}
+
+  // Visits the pages of the key, or of its difference `since` a version, and returns its root. If
+  // the snapshot is lost, a first page comes again, and those before it are void.
+  Result<client::KeyRoot> Read(const std::string& key, Version since, const Visitor& visit) const;
+
+  // Returns the key with a hash of all its parts as its value, or nullopt if it is absent.
+  Result<std::optional<client::ScanEntry>> ReadHashed(const std::string& key) const;
+
+ private:
+  const Session& session_;
+  const OnError on_error_;
+  const std::function<Result<>()> tick_;
+};
+
+// The key as a scan returns it, but without its remaining lifetime. nullopt if it is absent.
+[[nodiscard]] std::optional<client::ScanEntry> EntryOfRoot(const std::string& key,
+                                                           client::KeyRoot root);
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,222 @@
+#include "client/kvctl/replicate/collection_copier.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+
+namespace kvd::kvctl {
+namespace {
+
+constexpr size_t kMostRememberedKeys = 100'000;
+
+// A draft takes at most this many differences, in case the key changes faster than they are copied.
+constexpr int kMostCatchUps = 8;
+
+constexpr uint64_t kPartsOfLongCollection = 500;
+constexpr Duration kUpdateOthersEvery = std::chrono::milliseconds(500);
+
+// A node drops the snapshot from which the draft is filled after a minute without a page.
+constexpr Duration kLongestUpdateOfOthers = std::chrono::seconds(20);
+
+// No cluster stops and returns from snapshots within this time.
+constexpr Duration kConfirmationLasts = std::chrono::milliseconds(500);
+
+}  // namespace
+
+Result<> CollectionCopier::Copy(const KeyChanges& changes) {
+  for (const auto& [key, change] : changes) {
+    if (!change.has_parts) equal_at_.erase(key);
+    for (bool is_done = !change.has_parts; !is_done;) {
+      KVD_ASSIGN_OR_RETURN(is_done, TryCopy(key));
+    }
+  }
+  return Ok();
+}
+
+Result<bool> CollectionCopier::IsEqual(const EntryPair& pair) {
+  const std::string& key = pair.key();
+  if (const auto known = equal_at_.find(key); known != equal_at_.end()) {
+    return known->second.source == pair.source->version &&
+           known->second.target == pair.target->version;
+  }
+  KVD_ASSIGN_OR_RETURN(const auto in_source, ReaderOf(monitor_.source()).ReadHashed(key));
+  KVD_ASSIGN_OR_RETURN(const auto in_target, ReaderOf(monitor_.target()).ReadHashed(key));
+  if (!PairOf(in_source, in_target).is_equal()) return false;
+  if (in_source && in_target) Remember(key, {in_source->version, in_target->version});
+  return true;
+}
+
+// A target that went back in time may have attached a draft that had lost some of its parts.
+void CollectionCopier::OnCheckpoint(bool is_confirmed) {
+  for (const std::string& key : std::exchange(drafted_, {})) {
+    if (!is_confirmed) equal_at_.erase(key);
+  }
+}
+
+template <typename Answer, typename Write>
+Result<std::optional<Answer>> CollectionCopier::Persist(const std::string& key,
+                                                        const Write& write) {
+  while (true) {
+    KVD_RETURN_IF_ERROR(claim_.AwaitTurn());
+    const client::Result<Answer> answer = write();
+    if (answer.ok()) {
+      monitor_.target().outage.OnAnswer();
+      return std::optional(*answer);
+    }
+    if (client::IsDraftLost(answer.error())) return std::optional<Answer>();
+    KVD_RETURN_IF_ERROR(monitor_.OnError(monitor_.target(), WithKeyAndAdvice(answer.error(), key)));
+  }
+}
+
+// Forgets the key's versions, until a commit gives it new ones.
+CollectionCopier::Transfer CollectionCopier::Begin(const std::string& key) {
+  const auto known = equal_at_.extract(key);
+  return {.key = key,
+          .base = known ? known.mapped() : Versions{},
+          .writer = {monitor_.target().session.cluster(), key}};
+}
+
+Result<bool> CollectionCopier::TryCopy(const std::string& key) {
+  Transfer transfer = Begin(key);
+  KVD_RETURN_IF_ERROR(Fill(transfer));
+  if (!transfer.is_void && transfer.writer.has_draft()) KVD_RETURN_IF_ERROR(CatchUp(transfer));
+  if (!transfer.is_void) KVD_RETURN_IF_ERROR(Commit(transfer));
+  return !transfer.is_void;
+}
+
+// Takes at most half of the time.
+Result<> CollectionCopier::UpdateOthersIfDue() {
+  if (since_others_updated_.Elapsed() < std::max(kUpdateOthersEvery, others_took_)) return Ok();
+  const Stopwatch round;
+  // This also keeps short the confirmation before the commit, which follows all events up to then.
+  KVD_ASSIGN_OR_RETURN(const bool is_confirmed, ConfirmSource());
+  std::vector<std::string> keys;
+  for (const auto& [key, known] : equal_at_) {
+    if (is_confirmed && known.parts >= kPartsOfLongCollection) keys.push_back(key);
+  }
+  for (const std::string& key : keys) {
+    if (round.Elapsed() < kLongestUpdateOfOthers) KVD_RETURN_IF_ERROR(TryUpdate(key));
+  }
+  others_took_ = round.Elapsed();
+  since_others_updated_ = {};
+  return Ok();
+}
+
+// Applies the key's difference if that fits a write. Otherwise the key's event will copy it.
+Result<> CollectionCopier::TryUpdate(const std::string& key) {
+  Transfer transfer = Begin(key);
+  const auto take = [&](client::PartsPage& page) {
+    if (page.is_first) Restart(page, transfer);
+    for (Part& part : page.parts) transfer.writer.Add(std::move(part));
+    transfer.is_void = !page.is_difference || !transfer.writer.CanUpdate(page.root.value);
+    return !transfer.is_void;
+  };
+  KVD_ASSIGN_OR_RETURN(transfer.root,
+                       ReaderOf(monitor_.source()).Read(key, transfer.base.source, take));
+  if (transfer.is_void) return Ok();
+  if (transfer.root.version != transfer.base.source) return Commit(transfer);
+  Remember(key, transfer.base);
+  return Ok();
+}
+
+void CollectionCopier::Restart(const client::PartsPage& first, Transfer& transfer) {
+  transfer.writer = {monitor_.target().session.cluster(), transfer.key};
+  transfer.is_difference = first.is_difference;
+}
+
+Result<> CollectionCopier::Fill(Transfer& transfer) {
+  const auto take = [&](client::PartsPage& page) {
+    if (page.is_first) Restart(page, transfer);
+    return Take(page, transfer);
+  };
+  KVD_ASSIGN_OR_RETURN(transfer.root,
+                       ReaderOf(monitor_.source()).Read(transfer.key, transfer.base.source, take));
+  return Ok();
+}
+
+// Adds to the draft what has changed while it was filled, so that the next difference fits a write.
+Result<> CollectionCopier::CatchUp(Transfer& transfer) {
+  for (int round = 0; round < kMostCatchUps; ++round) {
+    uint64_t pages = 0;
+    const auto take = [&](client::PartsPage& page) -> Result<bool> {
+      transfer.is_void = page.is_first && pages > 0;  // The draft has half of a lost difference.
+      if (transfer.is_void || !page.is_difference) return false;
+      ++pages;
+      return Take(page, transfer);
+    };
+    KVD_ASSIGN_OR_RETURN(
+        client::KeyRoot root,
+        ReaderOf(monitor_.source()).Read(transfer.key, transfer.root.version, take));
+    if (pages > 0) transfer.root = std::move(root);
+    if (pages <= 1 || transfer.is_void) break;
+  }
+  return Ok();
+}
+
+// Returns whether to read on.
+Result<bool> CollectionCopier::Take(client::PartsPage& page, Transfer& transfer) {
+  for (Part& part : page.parts) transfer.writer.Add(std::move(part));
+  if (transfer.is_difference) {
+    transfer.is_void = !transfer.writer.CanUpdate(page.root.value);
+  } else if (transfer.writer.is_full()) {
+    const auto spill = [&] { return transfer.writer.Spill({monitor_.CallTimeout()}); };
+    KVD_ASSIGN_OR_RETURN(const auto spilled, Persist<uint64_t>(transfer.key, spill));
+    transfer.is_void = !spilled;
+    KVD_RETURN_IF_ERROR(UpdateOthersIfDue());
+  }
+  return !transfer.is_void;
+}
+
+// The source may have gone back in time since the event, and the target then has the better data.
+Result<bool> CollectionCopier::ConfirmSource() {
+  if (since_confirmed_ && since_confirmed_->Elapsed() < kConfirmationLasts) return true;
+  KVD_ASSIGN_OR_RETURN(const bool is_confirmed, watch_.Confirm());
+  if (is_confirmed) since_confirmed_.emplace();
+  return is_confirmed;
+}
+
+Result<> CollectionCopier::Commit(Transfer& transfer) {
+  KVD_ASSIGN_OR_RETURN(const bool is_confirmed, ConfirmSource());
+  transfer.is_void = !is_confirmed;
+  if (transfer.is_void) return Ok();
+  const client::KeyRoot& root = transfer.root;
+  if (root.parts == 0) {
+    const KeyChange change =
+        root.version == 0 ? KeyChange{} : KeyChange{root.value, root.expires_at};
+    return WriteToTarget(monitor_, claim_, {{transfer.key, change}});
+  }
+  const auto write = [&] {
+    client::WriteOptions options{.timeout = monitor_.CallTimeout()};
+    if (root.expires_at != 0) options.expiry = client::Expiry::At(root.expires_at);
+    if (!transfer.is_difference) return transfer.writer.Replace(root.value, options);
+    options.if_version = transfer.base.target;
+    return transfer.writer.Update(root.value, options);
+  };
+  KVD_ASSIGN_OR_RETURN(const auto answer, Persist<client::PutAnswer>(transfer.key, write));
+  transfer.is_void = !answer || !answer->written();
+  if (transfer.is_void) return Ok();
+  monitor_.CountWrite(/*is_deletion=*/false);
+  Remember(transfer.key, {root.version, answer->version, root.parts});
+  if (transfer.writer.has_draft()) drafted_.push_back(transfer.key);
+  return Ok();
+}
+
+WholeKeyReader CollectionCopier::ReaderOf(CopySide& side) {
+  const auto on_error = [this, &side](const client::Error& error, Duration /*waited*/) {
+    return monitor_.OnError(side, error);
+  };
+  const auto on_page = [this, &side] {
+    side.outage.OnAnswer();
+    return monitor_.Tick();
+  };
+  return {side.session, on_error, on_page};
+}
+
+void CollectionCopier::Remember(const std::string& key, Versions versions) {
+  if (equal_at_.size() >= kMostRememberedKeys) equal_at_.clear();
+  equal_at_[key] = versions;
+}
+
+}  // namespace kvd::kvctl

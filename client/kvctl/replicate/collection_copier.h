@@ -1,0 +1,93 @@
+// Copies large collections to the target of `replicate`. Their events have only a root, so it reads
+// the key anew. The target always has a collection as it was at one moment in the source.
+//
+// It remembers which version in the target equals which in the source. It then reads only the
+// difference, and applies it in one write on the condition of the target's version. Otherwise, or
+// if the difference exceeds a write, it copies all parts through a draft.
+//
+// While it fills a draft, it keeps the other long collections up to date. Otherwise their
+// differences would outgrow a write, and two busy ones would be copied in full by turns for ever.
+//
+// Threading: confined to the main thread.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/kvctl/cli/result.h"
+#include "client/kvctl/jobs/follow.h"
+#include "client/kvctl/keys/whole_key.h"
+#include "client/kvctl/replicate/copy_claim.h"
+#include "client/kvctl/replicate/copy_monitor.h"
+#include "client/kvctl/replicate/page_merge.h"
+#include "client/kvctl/replicate/source_watch.h"
+#include "client/kvctl/replicate/target_writer.h"
+#include "client/parts.h"
+#include "common/types.h"
+
+namespace kvd::kvctl {
+
+class CollectionCopier {
+ public:
+  CollectionCopier(CopyMonitor& monitor, CopyClaimKeeper& claim, SourceWatch& watch)
+      : monitor_(monitor), claim_(claim), watch_(watch) {}
+
+  // Copies the present state of the keys of `changes` that have parts. Waits through outages.
+  Result<> Copy(const KeyChanges& changes);
+
+  // Whether a key of MergedPages::undecided is known or found to be equal.
+  Result<bool> IsEqual(const EntryPair& pair);
+
+  // `is_confirmed`: the target cannot have lost a write since the last call.
+  void OnCheckpoint(bool is_confirmed);
+
+ private:
+  struct Versions {
+    Version source = 0;
+    Version target = 0;
+    uint64_t parts = UINT64_MAX;  // How many the key has, at most.
+  };
+
+  // A state of the source's key on its way to the target.
+  struct Transfer {
+    const std::string& key;
+    Versions base;  // Zeros: none is known.
+    client::PartsWriter writer;
+    client::KeyRoot root{};
+    bool is_difference = false;  // `writer` has only the changes since `base`.
+    bool is_void = false;        // The key must be copied anew, without a base.
+  };
+
+  // Returns false if the transfer was void.
+  Result<bool> TryCopy(const std::string& key);
+  Result<> UpdateOthersIfDue();
+  Result<> TryUpdate(const std::string& key);
+  [[nodiscard]] Transfer Begin(const std::string& key);
+  void Restart(const client::PartsPage& first, Transfer& transfer);
+  Result<> Fill(Transfer& transfer);
+  Result<> CatchUp(Transfer& transfer);
+  Result<bool> Take(client::PartsPage& page, Transfer& transfer);
+  Result<bool> ConfirmSource();
+  Result<> Commit(Transfer& transfer);
+
+  // Repeats `write` until it succeeds. Returns nullopt if its draft is lost.
+  template <typename Answer, typename Write>
+  Result<std::optional<Answer>> Persist(const std::string& key, const Write& write);
+
+  [[nodiscard]] WholeKeyReader ReaderOf(CopySide& side);
+  void Remember(const std::string& key, Versions versions);
+
+  CopyMonitor& monitor_;
+  CopyClaimKeeper& claim_;
+  SourceWatch& watch_;
+  std::map<std::string, Versions> equal_at_;
+  std::vector<std::string> drafted_;  // The keys that got a draft since the last checkpoint.
+  std::optional<Stopwatch> since_confirmed_;
+  Stopwatch since_others_updated_;
+  Duration others_took_{};
+};
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,61 @@
+#include "client/kvctl/transfer/collection_writer.h"
+
+#include <utility>
+
+#include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/transfer/import_writer.h"
+
+namespace kvd::kvctl {
+namespace {
+
+template <typename Write>
+auto AgainIfForgotten(const Write& write) {
+  auto answer = write();
+  if (!answer.ok() && HasForgottenId(answer.error())) answer = write();
+  return answer;
+}
+
+}  // namespace
+
+client::Result<CollectionWriter::Outcome> CollectionWriter::Add(formats::Record record) {
+  const auto [place, is_new] = incomplete_.try_emplace(record.key);
+  auto& [key, collection] = *place;
+  if (is_new) collection.writer.emplace(session_.cluster(), key);
+  if (record.part) {
+    ++collection.parts;
+    if (collection.writer) collection.writer->Add({*record.part, std::move(record.value)});
+    if (auto error = Spill(key, collection)) return *std::move(error);
+  } else {
+    collection.root = std::move(record);
+  }
+  if (!collection.root || collection.parts < collection.root->parts) return Outcome::kIncomplete;
+  return Commit(incomplete_.extract(place).mapped());
+}
+
+std::optional<client::Error> CollectionWriter::Spill(const std::string& key,
+                                                     Collection& collection) const {
+  std::optional<client::PartsWriter>& writer = collection.writer;
+  if (!writer || !writer->is_full()) return std::nullopt;
+  if (if_absent_ && !writer->has_draft()) {
+    // This only spares a draft. If it fails, as without the right to read, the commit decides.
+    const auto found = session_.cluster().Exists(key, {.timeout = BulkTimeout(session_)});
+    if (found.ok() && found->version) {
+      writer.reset();
+      return std::nullopt;
+    }
+  }
+  const auto spilled = AgainIfForgotten([&] { return writer->Spill({BulkTimeout(session_)}); });
+  return spilled.ok() ? std::nullopt : std::optional(spilled.error());
+}
+
+client::Result<CollectionWriter::Outcome> CollectionWriter::Commit(Collection& collection) const {
+  if (!collection.writer) return Outcome::kExisting;
+  client::WriteOptions options{.timeout = BulkTimeout(session_), .expiry = collection.root->expiry};
+  if (if_absent_) options.if_version = 0;
+  const auto answer =
+      AgainIfForgotten([&] { return collection.writer->Replace(collection.root->value, options); });
+  if (!answer.ok()) return answer.error();
+  return answer->written() ? Outcome::kWritten : Outcome::kExisting;
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,62 @@
+#include "client/kvctl/transfer/export_collections.h"
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <span>
+#include <string>
+
+#include "client/kvctl/cli/render_entry.h"
+#include "client/kvctl/jobs/follow.h"
+#include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/keys/whole_key.h"
+
+namespace kvd::kvctl {
+namespace {
+
+constexpr Duration kExportRetryPause = std::chrono::milliseconds(100);
+
+WholeKeyReader ReaderForExport(Session& session) {
+  const auto on_error = [&session](const client::Error& error, Duration waited) -> Result<> {
+    if (!IsWorthRetrying(session, error, waited)) return BulkFailure(session, error);
+    Rest(session, kExportRetryPause);
+    return Ok();
+  };
+  return {session, on_error, [&session] { return session.IsOutOfTime() ? NotDoneInTime() : Ok(); }};
+}
+
+// Since the scan, the key may have become one value, or may have gone.
+std::string LinesOfPage(const std::string& key, const client::PartsPage& page,
+                        const ExportFormat& format) {
+  if (page.root.parts > 0) return format.Encode(key, page);
+  const auto entry = EntryOfRoot(key, page.root);
+  return entry ? format.Encode(std::span(&*entry, 1), /*is_first=*/false) : "";
+}
+
+}  // namespace
+
+Result<uint64_t> ExportCollections(Session& session, const client::ScanPage& page,
+                                   const ExportFormat& format, const CollectionOutput& output) {
+  uint64_t keys = page.entries.size();
+  for (const client::ScanEntry& entry : page.entries) {
+    if (!entry.has_parts) continue;
+    if (format.delimiter) {
+      return Failure{.reason = "LARGE_COLLECTION",
+                     .message = fmt::format("key {} is a large collection, which no table can "
+                                            "hold; export JSON lines, or another --prefix",
+                                            ShowKey(entry.key))};
+    }
+    const auto write = [&](const client::PartsPage& parts) -> Result<bool> {
+      if (parts.is_first) KVD_RETURN_IF_ERROR(FromLocal(output.begin()));
+      KVD_RETURN_IF_ERROR(FromLocal(output.write(LinesOfPage(entry.key, parts, format))));
+      return true;
+    };
+    KVD_ASSIGN_OR_RETURN(const client::KeyRoot root,
+                         ReaderForExport(session).Read(entry.key, /*since=*/0, write));
+    KVD_RETURN_IF_ERROR(output.end());
+    if (root.version == 0) --keys;
+  }
+  return keys;
+}
+
+}  // namespace kvd::kvctl
