@@ -27,9 +27,10 @@ install(FILES systemd/kvd-backup.default RENAME kvd-backup DESTINATION /etc/defa
 install(FILES systemd/kvd-replicate.default RENAME kvd-replicate DESTINATION /etc/default ${service})
 install(FILES systemd/cluster.yaml DESTINATION /etc/kvd ${service})
 install(FILES debian/copyright operations.md backup.md recovery.md metrics.md errors.md releases.md
-  kvd.md moving.md redis.md redis-commands.md replication.md
-  tour.md systems.md glossary.md comparison.md from-redis
-  redis-scripts.md ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/SECURITY.md
+  kvd.md load.md moving.md redis.md redis-commands.md replication.md
+  tour.md systems.md glossary.md comparison.md queues.md from-redis
+  redis-scripts.md access.md
+  ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/SECURITY.md
   DESTINATION /usr/share/doc/kvd ${service})
 foreach(package libabsl-dev libc-ares-dev libgrpc-dev libprotobuf-dev libre2-dev)
   file(REAL_PATH /usr/share/doc/${package}/copyright terms)

@@ -5,6 +5,9 @@
 #include <utility>
 #include <variant>
 
+#include "server/security/policy_change.h"
+#include "server/security/policy_record.h"
+
 namespace kvd::gateway {
 namespace {
 
@@ -34,6 +37,7 @@ struct AccessRequestOf {
     return {"verify replicas", kAdmin};
   }
   AccessRequest operator()(const node::PlanChange&) const { return {"plan a change", kAdmin}; }
+  AccessRequest operator()(const node::SetAccess&) const { return {"change access", kAdmin}; }
   AccessRequest operator()(const node::AbortJob&) const { return {"abort a job", kAdmin}; }
   AccessRequest operator()(const node::StartChange& start) const {
     return std::visit(*this, start.change);
@@ -64,6 +68,8 @@ std::optional<Refusal> CheckAccess(const node::Operation& operation, const WhyNo
   }
   if (const auto* get = std::get_if<node::Get>(&operation))
     return why_not({"get", kRead, get->key});
+  if (const auto* get = std::get_if<node::GetParts>(&operation))
+    return why_not({"get", kRead, get->key});
   if (const auto* read = std::get_if<node::AtomicRead>(&operation)) {
     for (const std::string& key : read->keys) {
       if (auto refusal = why_not({"get", kRead, key})) return refusal;
@@ -84,17 +90,25 @@ std::optional<Refusal> CheckAccess(const node::Operation& operation, const WhyNo
   return std::nullopt;
 }
 
-}  // namespace
-
-Authorizer::Authorizer(std::vector<config::AuthRule> rules, std::string uri_prefix, LogRefusal log)
-    : uri_prefix_(std::move(uri_prefix)), log_(std::move(log)) {
-  SetRules(std::move(rules));
+std::optional<Refusal> CheckChange(const security::Rules& before, const security::Identity& caller,
+                                   node::SetAccess& set) {
+  auto policy = security::DecodePolicy(set.policy);
+  if (!policy) return node::BadRequest("policy", "the access policy is malformed");
+  const security::Rules after(before.file(), *std::move(policy));
+  set.summary = security::SummarizeChange(before, after);
+  // The system group accepts a change only if both revisions are its own.
+  if (set.if_revision != before.revision()) return std::nullopt;
+  return security::RefuseChange(before, after, caller);
 }
 
-void Authorizer::SetRules(std::vector<config::AuthRule> rules) {
-  auto fresh = std::make_shared<const security::Rules>(std::move(rules), uri_prefix_);
+}  // namespace
+
+Authorizer::Authorizer(std::shared_ptr<const security::Rules> rules, LogRefusal log)
+    : log_(std::move(log)), rules_(std::move(rules)) {}
+
+void Authorizer::SetRules(std::shared_ptr<const security::Rules> rules) {
   absl::MutexLock lock(&mu_);
-  rules_.swap(fresh);
+  rules_.swap(rules);
 }
 
 std::shared_ptr<const security::Rules> Authorizer::rules() const {
@@ -125,13 +139,18 @@ std::optional<Refusal> Authorizer::Authorize(const security::Identity& caller,
     return WhyNot(*current, caller, access);
   };
   if (auto refusal = CheckAccess(operation, why_not)) return refusal;
-  auto* command = std::get_if<node::Command>(&operation);
-  if (command != nullptr && command->id) command->purpose.who = security::DigestOf(caller);
+  if (auto* command = std::get_if<node::Command>(&operation)) {
+    command->access_revision = current->revision();
+    if (command->id) command->purpose.who = security::DigestOf(caller);
+  }
   auto* admin = std::get_if<node::Administer>(&operation);
-  auto* start = admin != nullptr ? std::get_if<node::StartChange>(&admin->request) : nullptr;
+  if (admin == nullptr) return std::nullopt;
+  admin->access_revision = current->revision();
   // A job records the proven identity, not the name that the request claims.
+  auto* start = std::get_if<node::StartChange>(&admin->request);
   if (start != nullptr) start->asked_by = security::Describe(caller);
-  return std::nullopt;
+  auto* set = std::get_if<node::SetAccess>(&admin->request);
+  return set != nullptr ? CheckChange(*current, caller, *set) : std::nullopt;
 }
 
 }  // namespace kvd::gateway

@@ -1,7 +1,7 @@
 // Decides whether a client may do what it asks for, and logs each refusal.
 //
 // Operations that another node forwards are not checked again: the node that the client called has
-// checked them.
+// checked them, and has noted under which revision (node/cluster/access_fence.h).
 //
 // Threading: thread-safe.
 #pragma once
@@ -30,13 +30,14 @@ class Authorizer {
   // A callback that logs a refusal. Equal refusals have the same `key`, so repeats can be omitted.
   using LogRefusal = std::function<void(const std::string& key, LogLine line)>;
 
-  Authorizer(std::vector<config::AuthRule> rules, std::string uri_prefix, LogRefusal log);
+  Authorizer(std::shared_ptr<const security::Rules> rules, LogRefusal log);
 
   // Replaces the access rules for all further requests, also on open connections and streams.
-  void SetRules(std::vector<config::AuthRule> rules) ABSL_LOCKS_EXCLUDED(mu_);
+  void SetRules(std::shared_ptr<const security::Rules> rules) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Returns a refusal if the caller lacks a right. Otherwise records the caller in `operation`, if
-  // that is a write with a request id or starts a cluster change.
+  // that is a write with a request id or starts a cluster change. A change of the access
+  // must also pass security::RefuseChange().
   [[nodiscard]] std::optional<Refusal> Authorize(const security::Identity& caller,
                                                  node::Operation& operation) const;
 
@@ -53,7 +54,6 @@ class Authorizer {
                                               const security::Identity& who,
                                               const security::AccessRequest& access) const;
 
-  const std::string uri_prefix_;
   const LogRefusal log_;
   mutable absl::Mutex mu_;
   std::shared_ptr<const security::Rules> rules_ ABSL_GUARDED_BY(mu_);

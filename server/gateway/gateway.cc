@@ -6,6 +6,7 @@
 #include <chrono>
 #include <variant>
 
+#include "absl/container/inlined_vector.h"
 #include "common/bytes.h"
 #include "common/check.h"
 #include "server/node/core/validation.h"
@@ -15,6 +16,15 @@ namespace kvd::gateway {
 namespace {
 
 constexpr Duration kRetryAfter = std::chrono::milliseconds(50);
+
+// An operator must get through, and a commit frees the keys that its transaction has reserved.
+bool NeverWaits(const node::Operation& operation) {
+  if (const auto* command = std::get_if<node::Command>(&operation)) {
+    return command->reservation != node::Age();
+  }
+  return std::holds_alternative<node::Administer>(operation) ||
+         std::holds_alternative<node::Cut>(operation);
+}
 
 }  // namespace
 
@@ -46,6 +56,30 @@ std::optional<Refusal> Gateway::Admit(const Caller& caller, const security::Acce
 void Gateway::SetMaxInflightBytes(uint64_t bytes) {
   request_budget_.SetMaxInflightBytes(bytes);
   response_budget_.SetCapacity(bytes);
+  fair_queue_.SetMaxInflightBytes(bytes);
+}
+
+// Scans, watches and transactions reach all nodes also if their client is alone.
+void Gateway::OnForwards(const std::vector<node::Forward>& forwards) {
+  const auto is_of_one_partition = [](const node::Forward& forward) {
+    return std::holds_alternative<node::Get>(forward.operation) ||
+           std::holds_alternative<node::Command>(forward.operation);
+  };
+  fair_queue_.CountForwarded(
+      static_cast<uint64_t>(std::ranges::count_if(forwards, is_of_one_partition)));
+}
+
+void Gateway::Tick() {
+  const Instant now = clock_.Now();
+  fair_queue_.Tick(now);
+  activity_.Tick(now);
+  audit_.Tick(now);
+}
+
+void Gateway::AddTo(observability::MetricsPage& page) {
+  metrics_.AddTo(page);
+  fair_queue_.AddTo(page);
+  activity_.AddTo(page, clock_.Now());
 }
 
 bool Gateway::Begin(const Asking& asking, Instant now) {
@@ -55,35 +89,116 @@ bool Gateway::Begin(const Asking& asking, Instant now) {
                             std::holds_alternative<node::AtomicRead>(asking.operation);
   call.request_bytes_ = may_be_large ? node::SizeOf(asking.operation) : 0;
   if (request_budget_.Take(call.request_bytes_)) return true;
-  metrics_.End(call.begun_, Reason::kOverloaded, now);
+  call.request_bytes_ = 0;
+  EndUnposted(call, now);
   return false;
 }
 
-void Gateway::End(const Call& call, std::optional<Reason> refused, Instant now) {
-  request_budget_.GiveBack(call.request_bytes_);
-  metrics_.End(call.begun_, refused, now);
-}
-
-bool Gateway::Post(Asking asking) {
-  Call& call = *asking.call;
-  if (!Begin(asking, clock_.Now())) return false;
-  const uint32_t shard = runtime_.ShardFor(asking.operation);
-  auto event = [asking = std::move(asking)](node::Node& node, Instant now) mutable {
-    HandOver(asking, node, now);
-  };
-  if (PostEvent(shard, 1, std::move(event))) return true;
-  End(call, Reason::kOverloaded, clock_.Now());
-  return false;
-}
-
-std::vector<Gateway::Call*> Gateway::Post(std::vector<Asking> asking) {
-  const Instant begun = clock_.Now();
+std::vector<Gateway::Call*> Gateway::BeginAll(std::vector<Asking>& asking, Instant now) {
   std::vector<Call*> refused;
   std::erase_if(asking, [&](const Asking& one) {
-    if (Begin(one, begun)) return false;
+    if (Begin(one, now)) return false;
     refused.push_back(one.call);
     return true;
   });
+  return refused;
+}
+
+void Gateway::End(Call& call, std::optional<Reason> refused, uint64_t answer_bytes, Instant now) {
+  request_budget_.GiveBack(call.request_bytes_);
+  metrics_.End(call.begun_, refused, now);
+  if (call.notes_ != nullptr) recorder_.End(std::move(*call.notes_), refused, answer_bytes);
+}
+
+void Gateway::EndUnposted(Call& call, Instant now) {
+  End(call, Reason::kOverloaded, 0, now);
+  if (call.turn_.account != nullptr) fair_queue_.Leave({&call.turn_, 1}, now);
+}
+
+uint64_t Gateway::CostOf(const Asking& asking) {
+  return kCostPerOperation + asking.call->begun_.bytes;
+}
+
+void Gateway::GiveTurn(const Asking& asking, const FairQueue::Turn& turn) {
+  asking.call->turn_ = {turn.account, CostOf(asking), turn.since,
+                        std::holds_alternative<node::Command>(asking.operation)};
+}
+
+bool Gateway::Post(const Origin& origin, Asking asking) {
+  const Instant now = clock_.Now();
+  asking.call->notes_ = recorder_.Begin(origin, asking.operation, now);
+  if (!Begin(asking, now)) return false;
+  if (!NeverWaits(asking.operation)) {
+    const auto turn = fair_queue_.TryEnter(origin.share_id(), CostOf(asking), now);
+    if (!turn) return PostLater(origin.share_id(), std::move(asking), now);
+    GiveTurn(asking, *turn);
+  }
+  return PostNow(std::move(asking), now);
+}
+
+std::vector<Gateway::Call*> Gateway::Post(const Origin& origin, std::vector<Asking> asking) {
+  const Instant now = clock_.Now();
+  for (Asking& one : asking) one.call->notes_ = recorder_.Begin(origin, one.operation, now);
+  std::vector<Call*> refused = BeginAll(asking, now);
+  if (asking.empty()) return refused;
+  const uint64_t client = origin.share_id();
+  uint64_t cost = 0;
+  for (const Asking& one : asking) cost += CostOf(one);
+  if (const auto turn = fair_queue_.TryEnter(client, cost, now)) {
+    for (const Asking& one : asking) GiveTurn(one, *turn);
+    PostNow(std::move(asking), now, refused);
+    return refused;
+  }
+  for (Asking& one : asking) {
+    Call* call = one.call;
+    if (!PostLater(client, std::move(one), now)) refused.push_back(call);
+  }
+  return refused;
+}
+
+std::vector<Gateway::Call*> Gateway::Post(std::vector<Asking> asking) {
+  const Instant now = clock_.Now();
+  std::vector<Call*> refused = BeginAll(asking, now);
+  PostNow(std::move(asking), now, refused);
+  return refused;
+}
+
+bool Gateway::PostLater(uint64_t client, Asking asking, Instant now) {
+  if (NeverWaits(asking.operation)) return PostNow(std::move(asking), now);
+  if (fair_queue_.IsFull(client, now)) {
+    EndUnposted(*asking.call, now);
+    return false;
+  }
+  {
+    const runtime::EffectLock lock(&mu_);
+    ++in_flight_;
+  }
+  const uint64_t cost = CostOf(asking);
+  // A turn usually comes among the effects of a shard, where no node may be run.
+  auto start = [this, asking = std::move(asking)](FairQueue::Turn turn) mutable {
+    GiveTurn(asking, turn);
+    const uint32_t shard = runtime_.ShardFor(asking.operation);
+    runtime_.Enqueue(shard, EventOf(std::move(asking)));
+  };
+  fair_queue_.Wait(client, cost, now, std::move(start));
+  return true;
+}
+
+runtime::Runtime::Event Gateway::EventOf(Asking&& asking) {
+  return [asking = std::move(asking)](node::Node& node, Instant now) mutable {
+    HandOver(asking, node, now);
+  };
+}
+
+bool Gateway::PostNow(Asking&& asking, Instant begun) {
+  Call& call = *asking.call;
+  const uint32_t shard = runtime_.ShardFor(asking.operation);
+  if (PostEvent(shard, 1, EventOf(std::move(asking)))) return true;
+  EndUnposted(call, begun);
+  return false;
+}
+
+void Gateway::PostNow(std::vector<Asking> asking, Instant begun, std::vector<Call*>& refused) {
   std::vector<std::vector<Asking>> dealt(runtime_.shards());
   if (dealt.size() == 1) {
     dealt.front() = std::move(asking);
@@ -98,10 +213,9 @@ std::vector<Gateway::Call*> Gateway::Post(std::vector<Asking> asking) {
       for (Asking& one : mine) HandOver(one, node, now);
     };
     if (PostEvent(shard, calls.size(), std::move(event))) continue;
-    for (const Call* call : calls) End(*call, Reason::kOverloaded, begun);
+    for (Call* call : calls) EndUnposted(*call, begun);
     refused.insert(refused.end(), calls.begin(), calls.end());
   }
-  return refused;
 }
 
 // Passes an operation to the node. Time spent in the shard's queue counts against its timeout.
@@ -150,18 +264,23 @@ ResponseBudget::Share Gateway::TakeShare(Call& call, node::Answer& answer) {
 void Gateway::Answer(std::vector<node::CallAnswer> answers) {
   const Instant now = clock_.Now();
   std::vector<std::pair<Batch*, uint64_t>> batches;
+  absl::InlinedVector<FairQueue::Turn, 64> turns;
+  turns.reserve(answers.size());
   for (node::CallAnswer& one : answers) {
     // NOLINTNEXTLINE(performance-no-int-to-ptr): the id is the call's address, see Call.
     auto* call = reinterpret_cast<Call*>(one.first.value);
     ResponseBudget::Share share = TakeShare(*call, one.second);
     const auto* refusal = std::get_if<Refusal>(&one.second.result);
-    End(*call, refusal == nullptr ? std::nullopt : std::optional(refusal->reason), now);
+    End(*call, refusal == nullptr ? std::nullopt : std::optional(refusal->reason), share.bytes(),
+        now);
+    if (call->turn_.account != nullptr) turns.push_back(call->turn_);
     Batch* batch = call->Answer(std::move(one.second), std::move(share));
     if (batch == nullptr) continue;
     const auto known = std::ranges::find(batches, batch, &std::pair<Batch*, uint64_t>::first);
     auto& [to, count] = known != batches.end() ? *known : batches.emplace_back(batch, 0);
     ++count;
   }
+  if (!turns.empty()) fair_queue_.Leave(turns, now);
   for (const auto& [batch, count] : batches) batch->Send(count);
   Answered(answers.size());
 }

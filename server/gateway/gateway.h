@@ -1,7 +1,7 @@
 // Carries clients' operations to the node and the answers back, for any protocol. The gateway
 // validates an operation, checks the caller's rights, posts it to its shard, limits the memory of
-// requests and unread answers, and updates the metrics. A protocol only parses requests and writes
-// answers.
+// requests and unread answers, gives each client its share, and records who does what. A protocol
+// only parses requests and writes answers.
 //
 // Threading: thread-safe. No method waits for a shard, except AwaitAnswered().
 #pragma once
@@ -15,7 +15,9 @@
 #include "absl/synchronization/mutex.h"
 #include "common/refusal.h"
 #include "server/gateway/authorizer.h"
+#include "server/gateway/fair_queue.h"
 #include "server/gateway/port_watches.h"
+#include "server/gateway/recorder.h"
 #include "server/gateway/request_budget.h"
 #include "server/gateway/request_metrics.h"
 #include "server/gateway/response_budget.h"
@@ -29,11 +31,14 @@ class Gateway {
  public:
   // `max_inflight_bytes` limits the requests in flight, and once more the values that clients have
   // yet to read.
-  Gateway(runtime::Runtime& runtime, const Authorizer& authorizer, uint64_t max_inflight_bytes)
+  Gateway(runtime::Runtime& runtime, const Authorizer& authorizer, uint64_t max_inflight_bytes,
+          Logger& logger)
       : runtime_(runtime),
         authorizer_(authorizer),
         request_budget_(max_inflight_bytes),
         response_budget_(max_inflight_bytes),
+        fair_queue_(max_inflight_bytes),
+        audit_(logger),
         port_watches_(runtime) {}
 
   // Collects the answers from one iteration of a shard's event loop, to send them together.
@@ -63,6 +68,8 @@ class Gateway {
 
     RequestMetrics::Begun begun_;
     uint64_t request_bytes_ = 0;  // Taken from the RequestBudget.
+    FairQueue::Turn turn_;        // Has no account if it counts toward no share.
+    std::unique_ptr<Recorder::Notes> notes_;
   };
 
   struct Asking {
@@ -82,11 +89,15 @@ class Gateway {
   [[nodiscard]] std::optional<Refusal> Admit(const Caller& caller,
                                              const security::AccessRequest& access);
 
-  // Queues an operation that passed Admit() for its shard. Returns false if the shard's queue is
+  // Queues an operation that passed Admit() for its shard. Returns false if a queue is
   // full; the caller must then answer with Overloaded().
-  [[nodiscard]] bool Post(Asking asking) ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] bool Post(const Origin& origin, Asking asking) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Posts several operations at once. Returns the calls of those that were not posted.
+  [[nodiscard]] std::vector<Call*> Post(const Origin& origin, std::vector<Asking> asking)
+      ABSL_LOCKS_EXCLUDED(mu_);
+
+  // The same for the Redis port, which charges its clients by itself.
   [[nodiscard]] std::vector<Call*> Post(std::vector<Asking> asking) ABSL_LOCKS_EXCLUDED(mu_);
 
   [[nodiscard]] static Refusal Overloaded();
@@ -96,9 +107,21 @@ class Gateway {
 
   void SetMaxInflightBytes(uint64_t bytes);
 
+  // Call it when operations arrive from another node, whose clients may suffer from a flood here.
+  void OnForwards(const std::vector<node::Forward>& forwards);
+
+  // Call it once a second.
+  void Tick();
+
+  void AddTo(observability::MetricsPage& page);
+
   [[nodiscard]] std::shared_ptr<const security::Rules> rules() const { return authorizer_.rules(); }
   [[nodiscard]] RequestMetrics& metrics() { return metrics_; }
   [[nodiscard]] ResponseBudget& response_budget() { return response_budget_; }
+  [[nodiscard]] FairQueue& fair_queue() { return fair_queue_; }
+  [[nodiscard]] ActivitySampler& activity() { return activity_; }
+  [[nodiscard]] AuditLog& audit() { return audit_; }
+  [[nodiscard]] Recorder& recorder() { return recorder_; }
   [[nodiscard]] PortWatches& port_watches() { return port_watches_; }
 
   [[nodiscard]] bool IsIdle() ABSL_LOCKS_EXCLUDED(mu_);
@@ -107,10 +130,25 @@ class Gateway {
  private:
   // Counts an operation as in flight until End(). Returns false if there is no memory for it.
   [[nodiscard]] bool Begin(const Asking& asking, Instant now);
-  void End(const Call& call, std::optional<Reason> refused, Instant now);
+  void End(Call& call, std::optional<Reason> refused, uint64_t answer_bytes, Instant now);
+  void EndUnposted(Call& call, Instant now);
+
+  // Removes the operations that Begin() refuses, and returns their calls.
+  [[nodiscard]] std::vector<Call*> BeginAll(std::vector<Asking>& asking, Instant now);
+
+  // Posts a begun operation when its client has room for it. Returns false if it has ended instead.
+  [[nodiscard]] bool PostLater(uint64_t client, Asking asking, Instant now)
+      ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] bool PostNow(Asking&& asking, Instant begun) ABSL_LOCKS_EXCLUDED(mu_);
+  void PostNow(std::vector<Asking> asking, Instant begun, std::vector<Call*>& refused)
+      ABSL_LOCKS_EXCLUDED(mu_);
+
+  [[nodiscard]] static uint64_t CostOf(const Asking& asking);
+  static void GiveTurn(const Asking& asking, const FairQueue::Turn& turn);
 
   [[nodiscard]] bool PostEvent(uint32_t shard, uint64_t operations, runtime::Runtime::Event event)
       ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] static runtime::Runtime::Event EventOf(Asking&& asking);
   static void HandOver(Asking& asking, node::Node& node, Instant now);
   void Answered(uint64_t operations) ABSL_LOCKS_EXCLUDED(mu_);
 
@@ -123,6 +161,10 @@ class Gateway {
   RequestMetrics metrics_;
   RequestBudget request_budget_;
   ResponseBudget response_budget_;
+  FairQueue fair_queue_;
+  ActivitySampler activity_{clock_.Now()};
+  AuditLog audit_;
+  Recorder recorder_{activity_, audit_};
   PortWatches port_watches_;
   absl::Mutex mu_;
   uint64_t in_flight_ ABSL_GUARDED_BY(mu_) = 0;  // Operations that the node has yet to answer.

@@ -127,7 +127,7 @@ LineLogger::LineLogger(const Options& options)
     : options_(options), level_(options.level), writer_(WriterOf(options)) {}
 
 void LineLogger::Write(const LogLine& line) {
-  if (line.level < level_.load(std::memory_order_relaxed)) return;
+  if (line.level < level_.load(std::memory_order_relaxed) && line.room != kAuditRoom) return;
   writer_.Write(LineOf(options_, line));
 }
 

@@ -13,12 +13,16 @@
 #include <atomic>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "common/log.h"
 #include "common/status.h"
 #include "server/observability/line_writer.h"
 
 namespace kvd::observability {
+
+// The lines of this room are written at every log level.
+inline constexpr std::string_view kAuditRoom = "audit";
 
 enum class LineFormat : uint8_t { kText, kJson, kJournal };
 enum class StoredKeys : uint8_t { kHashed, kPlain };

@@ -72,13 +72,12 @@ Server::Server(const Options& options, Credentials& credentials, runtime::Runtim
       credentials_(credentials),
       refusals_(std::make_shared<Refusals>(logger, kClock)),
       loop_(runtime),
-      authorizer_(
-          options.rules, credentials.uri_prefix(),
-          [this](const std::string& key, LogLine line) { refusals_->Tell(key, std::move(line)); }),
+      authorizer_(options.rules, [this](const std::string& key,
+                                        LogLine line) { refusals_->Tell(key, std::move(line)); }),
       response_timeout_(loop_, logger),
       flood_meter_(options.max_inflight_bytes),
       receive_quota_(options.max_inflight_bytes),
-      gateway_(runtime, authorizer_, options.max_inflight_bytes),
+      gateway_(runtime, authorizer_, options.max_inflight_bytes, logger),
       watches_(runtime, authorizer_, gateway_.metrics()),
       port_{gateway_, credentials, response_timeout_, flood_meter_, receive_quota_},
       health_(loop_),
@@ -88,7 +87,8 @@ Server::Server(const Options& options, Credentials& credentials, runtime::Runtim
       links_({.credentials = credentials,
               .self = options.self,
               .connect_timeout = options.peer_connect},
-             loop_, runtime, logger),
+             loop_, runtime, logger,
+             [this](const auto& forwards) { gateway_.OnForwards(forwards); }),
       peer_(loop_, runtime, links_, credentials, *refusals_),
       hello_client_(options.peer_connect, credentials, loop_, runtime),
       limiter_({.max_connections = options.max_connections,
@@ -120,7 +120,7 @@ Status Server::Start() {
   health_.Start();
   peer_.Start();
   loop_.Start();
-  response_timeout_.Start();
+  response_timeout_.Start([this] { gateway_.Tick(); });
   limiter_.Start();
   peer_limiter_.Start();
   return OkStatus();
@@ -173,7 +173,7 @@ Status Server::StartPeerServer() {
   return OkStatus();
 }
 
-void Server::SetRules(std::vector<config::AuthRule> rules) {
+void Server::SetRules(std::shared_ptr<const security::Rules> rules) {
   authorizer_.SetRules(std::move(rules));
   loop_.Post([this] { watches_.CheckRights(); });
 }
@@ -192,6 +192,7 @@ void Server::SetServing(bool serving) {
 void Server::SendClientsAway(Duration at_most) {
   health_.Stop();
   kv_.Stop();
+  gateway_.fair_queue().Drain(kClock.Now());
   limiter_.Close();
   const runtime::SteadyClock clock;
   const Instant begun = clock.Now();
@@ -211,6 +212,7 @@ void Server::Stop(Duration grace) {
   client_server_->Shutdown(std::chrono::system_clock::now());
   loop_.AwaitReported();  // Lets calls that arrived before the shutdown reach the node.
   gateway_.AwaitAnswered();
+  gateway_.audit().Flush();
   links_.Drain(std::min(grace, kLastFrames));
   hello_client_.Stop();
   peer_.Stop();

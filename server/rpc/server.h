@@ -48,7 +48,7 @@ class Server final : public driver::Transport {
     uint32_t max_connections;     // The connection limit of the client port.
     uint64_t max_inflight_bytes;  // Sizes the budgets for requests and for unread answers.
     bool reflection;
-    std::vector<config::AuthRule> rules;
+    std::shared_ptr<const security::Rules> rules;
     AdminService::Tuning tuning;
   };
 
@@ -65,11 +65,11 @@ class Server final : public driver::Transport {
 
   // Replaces the authorization rules, and ends the watches that they do not allow. Thread-safe.
   // REQUIRES: started.
-  void SetRules(std::vector<config::AuthRule> rules);
+  void SetRules(std::shared_ptr<const security::Rules> rules);
 
   // Adds the metrics of requests, refusals and the certificate. Thread-safe.
   void AddMetrics(observability::MetricsPage& page) {
-    gateway_.metrics().AddTo(page);
+    gateway_.AddTo(page);
     refusals_->AddTo(page);
     response_timeout_.AddTo(page);
     credentials_.AddTo(page);

@@ -102,6 +102,8 @@ Port::Port(Options options, std::vector<int> listeners, gateway::Gateway& gatewa
       last_id_(kListenersId),
       buffer_(kReadBytes) {
   KVD_CHECK(epoll_ >= 0, "an epoll instance can be made");
+  commons_.accounting.emplace(backend_, gateway.fair_queue(), gateway.activity(), gateway.audit(),
+                              [this](auto work) { backend_.Post(std::move(work)); });
   commons_.server.measure = [this] { return Measure(); };
   if (options_.certificates) tls_.emplace(*options_.certificates, options_.asks_clients);
   Watch(EPOLL_CTL_ADD, backend_.wake_fd(), EPOLLIN | EPOLLET, kWakeId);

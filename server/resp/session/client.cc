@@ -9,6 +9,7 @@
 #include <array>
 #include <utility>
 
+#include "server/gateway/audit.h"
 #include "server/resp/commands/command.h"
 #include "server/resp/commands/errors.h"
 #include "server/resp/commands/key_names.h"
@@ -113,6 +114,10 @@ Reply FlushScripts(const ServerContext& context) {
   if (context.client.May({.what = "flush", .needs = RightsFor(kWrites), .range = &all_keys},
                          context.backend)) {
     context.server.scripts = {};
+    const std::string identity = ScriptOwnerOf(context.caller());
+    const std::string& host = context.client.address.host;
+    context.backend.Log("script flush " + identity + host,
+                        gateway::AuditLine({identity, host}, "script flush"));
   } else {
     context.server.scripts.Flush(ScriptOwnerOf(context.caller()));
   }
@@ -206,9 +211,7 @@ std::optional<gateway::Caller> Client::CallerUnder(const Settings& settings) con
   const auto& users = settings.resp.users;
   if (user) {
     if (std::ranges::find(users, *user) == users.end()) return std::nullopt;
-    const std::string uri = fmt::format("{}{}/{}", settings.uri_prefix,
-                                        config::NameOf(config::kRoles, user->role), user->name);
-    return gateway::Caller({user->role, user->name, uri});
+    return gateway::Caller(security::IdentityOfUser(*user, settings.uri_prefix));
   }
   if (certified) return certified;
   if (needs_identity || !users.empty()) return std::nullopt;

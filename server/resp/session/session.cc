@@ -124,6 +124,7 @@ void Session::WriteReplies() {
       unsent_pops_.Add(std::move(put_back), bytes, unsent_bytes());
     }
     queued_bytes_ -= entry.bytes;
+    Record(entry);
     if (const auto reply = Join(entry.task)) {
       output_.Append(*reply, entry.protocol);
       commons_.server.statistics.NoteReply(entry.task, *reply, dialogue_.client().address.host);
@@ -191,17 +192,36 @@ void Session::Begin(std::vector<Entry*> entries) {
     tasks.push_back(&entry->task);
   }
   ++running_;
+  Entry& head = *entries.front();
   auto ended = [self = shared_from_this(), entries = std::move(entries)] {
     self->OnEnded(entries);
   };
   Task& first = *tasks.front();
   if (first.has(kInTurn)) return dialogue_.RunInTurn(first, std::move(ended));
   Scheduler::Group group{std::move(tasks), std::move(ended)};
-  if (!first.has(kWalks)) return commons_.scheduler.Run(std::move(group));
+  if (!first.has(kWalks)) return RunWithinShare(head, std::move(group));
   RunWalks(first, commons_.backend, commons_.cursors, commons_.walk_memory,
            [this, &first, group = std::move(group)]() mutable {
              first.reply ? group.ended() : commons_.scheduler.Run(std::move(group));
            });
+}
+
+void Session::RunWithinShare(Entry& first, Scheduler::Group group) {
+  auto& accounting = commons_.accounting;
+  if (accounting) first.turn = accounting->TryEnter(dialogue_.client(), group.tasks);
+  if (!accounting || first.turn) return commons_.scheduler.Run(std::move(group));
+  const std::vector<Task*> tasks = group.tasks;
+  accounting->Wait(dialogue_.client(), tasks,
+                   [this, &first, group = std::move(group)](Accounting::Turn turn) mutable {
+                     first.turn = turn;
+                     commons_.scheduler.Run(std::move(group));
+                   });
+}
+
+// A task that has run is recorded at its end, because its client may not stay for the reply.
+void Session::Record(Entry& entry) {
+  if (!commons_.accounting || !entry.task.reply || std::exchange(entry.is_recorded, true)) return;
+  commons_.accounting->Record(dialogue_.client(), entry.task);
 }
 
 void Session::MarkRunning(Entry& entry) {
@@ -230,7 +250,9 @@ void Session::PutBack(Task& task) {
 
 void Session::OnEnded(const std::vector<Entry*>& entries) {
   --running_;
+  if (const auto turn = std::exchange(entries.front()->turn, {})) commons_.accounting->Leave(*turn);
   for (Entry* entry : entries) {
+    Record(*entry);
     running_bytes_ -= entry->bytes;
     commons_.running_bytes -= entry->bytes;
     const size_t bytes = entry->task.reply ? FootprintOf(*entry->task.reply) : 0;

@@ -25,6 +25,7 @@
 #include "server/resp/codec/output_buffer.h"
 #include "server/resp/codec/request_parser.h"
 #include "server/resp/rounds/scheduler.h"
+#include "server/resp/session/accounting.h"
 #include "server/resp/session/cursors.h"
 #include "server/resp/session/dialogue.h"
 #include "server/resp/waiting/unsent_pops.h"
@@ -40,6 +41,7 @@ struct Commons {
   uint64_t running_bytes = 0;        // The requests of running tasks, also of closed connections.
   Scheduler scheduler{backend, reply_memory, server.broker};
   Cursors cursors = {};
+  std::optional<Accounting> accounting = {};  // nullopt: clients are not charged.
 };
 
 class Session : public std::enable_shared_from_this<Session> {
@@ -108,6 +110,8 @@ class Session : public std::enable_shared_from_this<Session> {
     Protocol protocol = Protocol::kResp2;
     size_t bytes = 0;
     bool is_running = false;
+    bool is_recorded = false;
+    std::optional<Accounting::Turn> turn = {};  // Of the running group that it is the first of.
   };
 
   [[nodiscard]] bool has_room() const;
@@ -117,6 +121,8 @@ class Session : public std::enable_shared_from_this<Session> {
   void BeginInStrictOrder();
   void BeginByKey();
   void Begin(std::vector<Entry*> entries);
+  void RunWithinShare(Entry& first, Scheduler::Group group);
+  void Record(Entry& entry);
   void MarkRunning(Entry& entry);
   void OnEnded(const std::vector<Entry*>& entries);
   void Halt();

@@ -32,8 +32,13 @@ Refusal WasRemoved(const topology::Removed& removed) {
 
 }  // namespace
 
-Links::Links(const Options& options, EventLoop& loop, runtime::Runtime& runtime, Logger& logger)
-    : options_(options), loop_(loop), runtime_(runtime), logger_(logger) {}
+Links::Links(const Options& options, EventLoop& loop, runtime::Runtime& runtime, Logger& logger,
+             PeerLink::OnForwards on_forwards)
+    : options_(options),
+      loop_(loop),
+      runtime_(runtime),
+      logger_(logger),
+      on_forwards_(std::move(on_forwards)) {}
 
 Links::~Links() {
   Stop();
@@ -88,7 +93,7 @@ void Links::AddLocked(node::LinkTarget target) {
   const auto [at, fresh] = peers_.try_emplace(target.id);
   if (!fresh) return;
   Peer& peer = at->second;
-  peer.link = std::make_shared<PeerLink>(std::move(target), runtime_, logger_);
+  peer.link = std::make_shared<PeerLink>(std::move(target), runtime_, logger_, on_forwards_);
   peer.connector = std::make_unique<Connector>(options_, cluster_id_, peer.link, loop_, logger_);
 }
 

@@ -31,7 +31,8 @@ class Links {
   using Options = Connector::Options;
 
   // Everything referred to must outlive this object.
-  Links(const Options& options, EventLoop& loop, runtime::Runtime& runtime, Logger& logger);
+  Links(const Options& options, EventLoop& loop, runtime::Runtime& runtime, Logger& logger,
+        PeerLink::OnForwards on_forwards = {});
   ~Links();
 
   // Updates the members without blocking. A peer with an unchanged target keeps its link. A peer
@@ -73,6 +74,7 @@ class Links {
   EventLoop& loop_;
   runtime::Runtime& runtime_;
   Logger& logger_;
+  const PeerLink::OnForwards on_forwards_;
   mutable absl::Mutex mu_;
   Uuid cluster_id_ ABSL_GUARDED_BY(mu_);
   std::vector<topology::Removed> removed_ ABSL_GUARDED_BY(mu_);

@@ -6,8 +6,13 @@
 
 namespace kvd::rpc {
 
-PeerLink::PeerLink(node::LinkTarget target, runtime::Runtime& runtime, Logger& logger)
-    : target_(std::move(target)), runtime_(runtime), logger_(logger), told_(runtime.shards()) {}
+PeerLink::PeerLink(node::LinkTarget target, runtime::Runtime& runtime, Logger& logger,
+                   OnForwards on_forwards)
+    : target_(std::move(target)),
+      runtime_(runtime),
+      logger_(logger),
+      on_forwards_(std::move(on_forwards)),
+      told_(runtime.shards()) {}
 
 std::shared_ptr<Link> PeerLink::link() const {
   runtime::EffectLock lock(&mu_);
@@ -120,6 +125,7 @@ void PeerLink::OnFrame(const std::shared_ptr<Link>& link, std::optional<node::Fr
 
 // The frame counts as handled once every shard has handled its part.
 void PeerLink::PostFrame(node::Frame&& frame, ReadToken token) {
+  if (!frame.forwards.empty() && on_forwards_) on_forwards_(frame.forwards);
   const NodeId peer = target_.id;
   if (runtime_.shards() == 1) {
     return runtime_.PostToFirst(

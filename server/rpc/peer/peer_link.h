@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -25,7 +26,11 @@ namespace kvd::rpc {
 
 class PeerLink final : public LinkListener, public std::enable_shared_from_this<PeerLink> {
  public:
-  PeerLink(node::LinkTarget target, runtime::Runtime& runtime, Logger& logger);
+  // Told of the operations that the peer forwards. May be empty.
+  using OnForwards = std::function<void(const std::vector<node::Forward>&)>;
+
+  PeerLink(node::LinkTarget target, runtime::Runtime& runtime, Logger& logger,
+           OnForwards on_forwards = {});
 
   [[nodiscard]] const node::LinkTarget& target() const { return target_; }
 
@@ -65,6 +70,7 @@ class PeerLink final : public LinkListener, public std::enable_shared_from_this<
   const node::LinkTarget target_;
   runtime::Runtime& runtime_;
   Logger& logger_;
+  const OnForwards on_forwards_;
   mutable absl::Mutex mu_;
   bool retired_ ABSL_GUARDED_BY(mu_) = false;
   std::shared_ptr<Link> link_ ABSL_GUARDED_BY(mu_);

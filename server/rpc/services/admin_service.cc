@@ -6,7 +6,9 @@
 #include <optional>
 #include <string>
 
+#include "server/node/cluster/access_fence.h"
 #include "server/rpc/codec/convert.h"
+#include "server/rpc/services/activity_call.h"
 #include "server/rpc/services/operation_call.h"
 #include "server/rpc/transport/unary_call.h"
 #include "server/security/identity.h"
@@ -28,7 +30,7 @@ pb::LogLevel LevelToProto(LogLevel level) {
 }
 static_assert(static_cast<int>(LogLevel::kError) + pb::LOG_LEVEL_TRACE == pb::LOG_LEVEL_ERROR);
 
-// Handles SetLogLevel, the only admin call that concerns the called node rather than the cluster.
+// Handles SetLogLevel, which concerns the called node rather than the cluster.
 class LogLevelCall final
     : public UnaryCall<pb::Admin, pb::SetLogLevelRequest, pb::SetLogLevelResponse> {
  public:
@@ -55,6 +57,10 @@ class LogLevelCall final
     const LogLevel level = *LevelOf(request().level());
     const std::string asked_by = caller ? security::Describe(*caller) : request().asked_by();
     response().set_before(LevelToProto(tuning_.set_log_level(level, asked_by)));
+    const std::string action =
+        fmt::format("log-level {}", config::NameOf(config::kLogLevels, level));
+    port_.gateway.audit().Write(gateway::AuditLine(OriginOf(caller, context().peer()), action),
+                                "OK");
     Finish(grpc::Status::OK);
   }
 
@@ -78,6 +84,36 @@ class LogLevelCall final
   const AdminService::Tuning& tuning_;
 };
 
+// Handles GetAccess, which shows what the called node enforces.
+class GetAccessCall final
+    : public UnaryCall<pb::Admin, pb::GetAccessRequest, pb::GetAccessResponse> {
+ public:
+  static void New(const Method& method, ClientPort& port, const std::string& node) {
+    (new GetAccessCall(method, port, node))->Announce();
+  }
+
+ private:
+  GetAccessCall(const Method& method, ClientPort& port, const std::string& node)
+      : UnaryCall(method), port_(port), node_(node) {}
+
+  void AnnounceNext() override { New(method(), port_, node_); }
+
+  void Handle() override {
+    const Caller caller = port_.CallerOf(context());
+    if (!caller) return Finish(ToGrpc(node::AccessNeedsMutualTls()));
+    constexpr std::array kAdmin = {config::Permission::kAdmin};
+    if (const auto refusal = port_.gateway.Admit(caller, {"manage access", kAdmin})) {
+      return Finish(ToGrpc(*refusal));
+    }
+    ToProto(*port_.gateway.rules(), response());
+    response().set_node(node_);
+    Finish(grpc::Status::OK);
+  }
+
+  ClientPort& port_;
+  const std::string& node_;
+};
+
 }  // namespace
 
 void AdminService::Start() {
@@ -98,6 +134,10 @@ void AdminService::Start() {
         {service_, service_.IndexOf("ListCopyClaims"), loop_}, &FromProto, port_);
     LogLevelCall::New({service_, service_.IndexOf("SetLogLevel"), loop_}, port_, tuning_);
   }
+  ActivityCall::New({service_, service_.IndexOf("GetActivity"), loop_}, port_, tuning_.node);
+  GetAccessCall::New({service_, service_.IndexOf("GetAccess"), loop_}, port_, tuning_.node);
+  AdminCall<pb::SetAccessRequest, pb::SetAccessResponse>::New(
+      {service_, service_.IndexOf("SetAccess"), loop_}, &FromProto, port_);
   AdminCall<pb::VerifyPartitionRequest, pb::VerifyPartitionResponse>::New(
       {service_, service_.IndexOf("VerifyPartition"), loop_}, &FromProto, port_);
 }

@@ -40,6 +40,8 @@ void KvService::Start() {
     KvCall<pb::ReadRequest, pb::ReadResponse>::New({service_, service_.IndexOf("Read"), loop_},
                                                    &FromProto, port_);
   }
+  KvCall<pb::ReadPartsRequest, pb::ReadPartsResponse>::New(
+      {service_, service_.IndexOf("ReadParts"), loop_}, &FromProto, port_);
   KvCall<pb::CutRequest, pb::CutResponse>::New({service_, service_.IndexOf("Cut"), loop_},
                                                &FromProto, port_);
   for (int i = 0; i < kStreamsAnnounced; ++i) {

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <string>
 #include <utility>
 #include <variant>
 
@@ -44,7 +45,7 @@ class OperationCall final : public UnaryCall<Api, Request, Response>, public Gat
   }
 
   ResponseBudget::Reader& Reader() override {
-    return reader_.emplace(port_.gateway.response_budget(), this->context().peer());
+    return reader_.emplace(port_.gateway.response_budget(), peer_);
   }
 
  private:
@@ -56,13 +57,14 @@ class OperationCall final : public UnaryCall<Api, Request, Response>, public Gat
   void Handle() override {
     port_.flood_meter.OnDelivered(this->request_bytes());
     Asked asked = parse_(this->request());
-    if (const auto refusal = port_.Admit(port_.CallerOf(this->context()), asked)) {
-      return Refuse(*refusal);
-    }
+    peer_ = this->context().peer();
+    const Caller caller = port_.CallerOf(this->context());
+    const gateway::Origin origin = OriginOf(caller, peer_);
+    if (const auto refusal = port_.Admit(caller, origin, asked)) return Refuse(*refusal);
     const bool posted =
-        port_.gateway.Post({.call = this,
-                            .operation = std::get<node::Operation>(std::move(asked)),
-                            .budget = Budget()});
+        port_.gateway.Post(origin, {.call = this,
+                                    .operation = std::get<node::Operation>(std::move(asked)),
+                                    .budget = Budget()});
     if (!posted) Refuse(Gateway::Overloaded());
   }
 
@@ -84,6 +86,7 @@ class OperationCall final : public UnaryCall<Api, Request, Response>, public Gat
 
   const Parse parse_;
   ClientPort& port_;
+  std::string peer_;
   std::optional<ResponseBudget::Reader> reader_;  // Counts response memory. Set only for reads.
   ResponseBudget::Share share_;  // Reserves the answer's memory until this call is deleted.
 };

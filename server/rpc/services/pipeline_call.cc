@@ -75,7 +75,9 @@ void PipelineCall::Began(bool ok) {
   pipelines_.open.insert(this);
   if (pipelines_.stopping) return Stop();
   caller_ = pipelines_.port.CallerOf(context_);
-  reader_.emplace(pipelines_.port.gateway.response_budget(), context_.peer());
+  peer_ = context_.peer();
+  origin_ = OriginOf(caller_, peer_);
+  reader_.emplace(pipelines_.port.gateway.response_budget(), peer_);
   {
     runtime::EffectLock lock(&mu_);
     flow_.Enter();
@@ -130,7 +132,7 @@ void PipelineCall::PostAll(Request& request) {
   asking.reserve(static_cast<size_t>(request.operations_size()));
   for (Request::Operation& in : *request.mutable_operations()) {
     Asked asked = FromProto(in);
-    if (auto refusal = pipelines_.port.Admit(caller_, asked)) {
+    if (auto refusal = pipelines_.port.Admit(caller_, origin_, asked)) {
       refused.emplace_back(in.tag(), *std::move(refusal));
       continue;
     }
@@ -147,7 +149,8 @@ void PipelineCall::PostAll(Request& request) {
 }
 
 void PipelineCall::Post(std::vector<Gateway::Asking> asking) {
-  const std::vector<Gateway::Call*> refused = pipelines_.port.gateway.Post(std::move(asking));
+  const std::vector<Gateway::Call*> refused =
+      pipelines_.port.gateway.Post(origin_, std::move(asking));
   if (refused.empty()) return;
   runtime::EffectLock lock(&mu_);
   flow_.End(refused.size());

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <optional>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -82,6 +83,8 @@ class PipelineCall final : public Gateway::Batch {
   Tag written_{[this](bool ok) { Written(ok); }};
   Tag end_{[this](bool) { Finished(); }};
   Caller caller_;
+  std::string peer_;
+  gateway::Origin origin_;                        // Points into the two above.
   std::optional<ResponseBudget::Reader> reader_;  // Counts the memory of unread responses.
   grpc::ByteBuffer bytes_;                        // The buffer of the pending read.
   PipelineFlow::Message writing_;                 // The message of the pending write.

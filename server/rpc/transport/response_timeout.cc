@@ -1,6 +1,7 @@
 #include "server/rpc/transport/response_timeout.h"
 
 #include <chrono>
+#include <utility>
 #include <vector>
 
 #include "server/observability/metrics_page.h"
@@ -39,6 +40,11 @@ void ResponseTimeout::End(grpc::ServerContext& call, bool ok) {
   if (write.mapped().since <= clock_.Now() - minimum_) ++unread_[write.mapped().client];
 }
 
+void ResponseTimeout::Start(std::function<void()> each_second) {
+  each_second_ = std::move(each_second);
+  Arm();
+}
+
 void ResponseTimeout::Arm() {
   alarm_.Set(&loop_.queue(), std::chrono::system_clock::now() + std::chrono::seconds(1),
              static_cast<Completion*>(this));
@@ -55,6 +61,7 @@ void ResponseTimeout::Proceed(bool) {
   if (stopping_) return;
   CancelLateCalls();
   LogUnreadCalls();
+  if (each_second_) each_second_();
   Arm();
 }
 

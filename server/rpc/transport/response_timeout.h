@@ -15,6 +15,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 
@@ -42,8 +43,9 @@ class ResponseTimeout final : private Completion {
   ResponseTimeout(EventLoop& loop, Logger& logger, Duration minimum = std::chrono::seconds(10))
       : loop_(loop), logger_(logger), minimum_(minimum) {}
 
-  // Call Start() after the loop has started, and Stop() before the loop stops.
-  void Start() { Arm(); }
+  // Call Start() after the loop has started, and Stop() before the loop stops. `each_second` shares
+  // the timer, so that an idle node wakes up no more often.
+  void Start(std::function<void()> each_second = {});
   void Stop();
 
   // Starts the timeout for writing `bytes` to the client of `call`. One write per call at a time.
@@ -76,6 +78,7 @@ class ResponseTimeout final : private Completion {
   const runtime::SteadyClock clock_;
   observability::Counter broken_off_;
   grpc::Alarm alarm_;
+  std::function<void()> each_second_;
   bool stopping_ = false;  // Stop() was called. Used only on the event loop's thread.
   absl::Mutex mu_;
   absl::flat_hash_map<grpc::ServerContext*, Write> in_flight_ ABSL_GUARDED_BY(mu_);

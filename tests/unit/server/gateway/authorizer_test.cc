@@ -6,6 +6,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <memory>
 #include <vector>
 
 #include "tests/support/mutations.h"
@@ -16,6 +17,10 @@ namespace {
 using config::Permission;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
+
+std::shared_ptr<const security::Rules> RulesOf(std::vector<config::AuthRule> rules) {
+  return std::make_shared<const security::Rules>(std::move(rules), "kvd://demo/");
+}
 
 class AuthorizerTest : public ::testing::Test {
  protected:
@@ -32,10 +37,9 @@ class AuthorizerTest : public ::testing::Test {
 
   std::vector<std::pair<std::string, LogLine>> logged_;
   Authorizer authorizer_{
-      {{"*", {Permission::kRead}, "r/"},
-       {"*", {Permission::kWrite}, "w/"},
-       {"*", {Permission::kRead, Permission::kWrite}, "rw/"}},
-      "kvd://demo/",
+      RulesOf({{"*", {Permission::kRead}, "r/"},
+               {"*", {Permission::kWrite}, "w/"},
+               {"*", {Permission::kRead, Permission::kWrite}, "rw/"}}),
       [this](const std::string& key, LogLine line) { logged_.emplace_back(key, std::move(line)); }};
   const security::Identity alice_ =
       security::IdentityOf({"kvd://demo/client/alice"}, "kvd://demo/");
@@ -134,7 +138,7 @@ TEST_F(AuthorizerTest, HowTheNodeWorksIsForAdminsToChange) {
   const auto refusal = authorizer_.Authorize(alice_, {"set the log level", admin});
   ASSERT_TRUE(refusal);
   EXPECT_THAT(refusal->message, HasSubstr("may not set the log level (needs admin)"));
-  authorizer_.SetRules({{"*", {Permission::kAdmin}, ""}});
+  authorizer_.SetRules(RulesOf({{"*", {Permission::kAdmin}, ""}}));
   EXPECT_FALSE(authorizer_.Authorize(alice_, {"set the log level", admin}));
 }
 
@@ -152,13 +156,13 @@ TEST_F(AuthorizerTest, ARefusalIsInTheLogWithWhoWhatAndWhichRule) {
 }
 
 TEST_F(AuthorizerTest, NewRulesApplyToWhoIsHereAlready) {
-  authorizer_.SetRules({{"*", {Permission::kRead}, ""}});
+  authorizer_.SetRules(RulesOf({{"*", {Permission::kRead}, ""}}));
   EXPECT_EQ(Refused(node::Get{"w/k"}), "");
   EXPECT_THAT(Refused(partition::Put{"w/k", ""}), HasSubstr("needs write"));
 }
 
 TEST_F(AuthorizerTest, AChangeIsOfWhoeverProvedToBeSomebody) {
-  authorizer_.SetRules({{"*", {Permission::kAdmin}, ""}});
+  authorizer_.SetRules(RulesOf({{"*", {Permission::kAdmin}, ""}}));
   node::Operation change = node::Administer{node::StartChange{node::Rebalance(), "root@anywhere"}};
   EXPECT_FALSE(authorizer_.Authorize(alice_, change));
   EXPECT_EQ(std::get<node::StartChange>(std::get<node::Administer>(change).request).asked_by,

@@ -1,0 +1,66 @@
+// Writes the audit lines of the log: who has changed the cluster or its access, or has deleted many
+// keys, and from where.
+//
+// Threading: thread-safe.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/container/flat_hash_map.h"
+#include "absl/synchronization/mutex.h"
+#include "common/clock.h"
+#include "common/log.h"
+#include "server/gateway/origin.h"
+#include "server/node/core/operation.h"
+
+namespace kvd::gateway {
+
+// What an audit line calls `operation`; nullopt if it needs none.
+[[nodiscard]] std::optional<std::string> AuditedActionOf(const node::Operation& operation);
+
+// A line that lacks only its outcome.
+[[nodiscard]] LogLine AuditLine(const Origin& origin, std::string action);
+
+class AuditLog {
+ public:
+  // So many deletions of one client within a minute get a line.
+  static constexpr uint64_t kManyDeletions = 100;
+
+  explicit AuditLog(Logger& logger) : logger_(logger) {}
+
+  // `outcome` is "OK", or the reason of a refusal.
+  void Write(LogLine line, std::string_view outcome);
+
+  // For what any client can cause. Only a few such lines are written between two ticks, so that
+  // they cannot push others out of the log.
+  void WriteSparingly(LogLine line, std::string_view outcome);
+
+  void CountDeletion(const Origin& origin, std::string_view key, Instant now)
+      ABSL_LOCKS_EXCLUDED(mu_);
+
+  // Writes the lines of deletions that have ended or have lasted a minute. Call it once a second.
+  void Tick(Instant now) ABSL_LOCKS_EXCLUDED(mu_);
+  void Flush() { Tick(Instant::max()); }
+
+ private:
+  struct Deletions {
+    LogLine line;
+    std::string prefix;  // That all keys have.
+    uint64_t keys = 0;
+    Instant first_at{};
+    Instant last_at{};
+  };
+
+  Logger& logger_;
+  std::atomic<uint64_t> sparing_lines_ = 0;
+  absl::Mutex mu_;
+  absl::flat_hash_map<uint64_t, Deletions> deletions_
+      ABSL_GUARDED_BY(mu_);  // By identity and host.
+};
+
+}  // namespace kvd::gateway

@@ -1,0 +1,49 @@
+#include "server/rpc/services/activity_call.h"
+
+#include <array>
+#include <string>
+
+#include "server/runtime/steady_clock.h"
+
+namespace kvd::rpc {
+namespace {
+
+void FillRates(const gateway::ActivityReport::Rates& rates, pb::GetActivityResponse::Rates& out) {
+  out.set_reads(rates.reads);
+  out.set_writes(rates.writes);
+  out.set_bytes(rates.bytes);
+  out.set_refused(rates.refused);
+}
+
+void FillRow(const gateway::ActivityReport::Row& row, pb::GetActivityResponse::Row& out) {
+  out.set_name(row.name);
+  FillRates(row.rates, *out.mutable_rates());
+  out.set_source(row.source);
+  out.set_source_accesses(row.source_accesses);
+}
+
+}  // namespace
+
+void ActivityCall::Handle() {
+  constexpr std::array kAdmin = {config::Permission::kAdmin};
+  constexpr std::array kRead = {config::Permission::kRead};
+  const Caller caller = port_.CallerOf(context());
+  if (const auto refusal = port_.gateway.Admit(caller, {"see who is busy", kAdmin})) {
+    return Finish(ToGrpc(*refusal));
+  }
+  const auto report = port_.gateway.activity().Report(runtime::SteadyClock().Now());
+  const auto rules = port_.gateway.rules();
+  response().set_node(std::string(node_));
+  FillRates(report.total, *response().mutable_total());
+  for (const auto& row : report.clients) FillRow(row, *response().add_clients());
+  for (const auto& row : report.keys) {
+    if (caller && rules->WhyNot(*caller, {"get", kRead, row.name})) {
+      response().set_hidden_accesses(response().hidden_accesses() + row.rates.accesses());
+    } else {
+      FillRow(row, *response().add_keys());
+    }
+  }
+  Finish(grpc::Status::OK);
+}
+
+}  // namespace kvd::rpc

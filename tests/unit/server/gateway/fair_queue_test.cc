@@ -1,0 +1,164 @@
+// A node in virtual time. It works on one request at a time, and answers each after a further delay
+// that load does not change, like that of a disk.
+
+#include "server/gateway/fair_queue.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <functional>
+#include <map>
+
+namespace kvd::gateway {
+namespace {
+
+using namespace std::chrono_literals;
+
+class FairQueueTest : public ::testing::Test {
+ protected:
+  enum Who : uint8_t { kHeavy, kLight, kOther };
+  struct Seen {
+    int answered = 0;
+    int waited = 0;
+    Duration slowest{};
+  };
+
+  // Each caller sends its next request `pause` after an answer.
+  void AddCallers(Who who, int callers, Duration pause = {}) {
+    for (int i = 0; i < callers; ++i) events_.emplace(now_, [=, this] { Send(who, pause); });
+  }
+
+  // Afterwards `seen_` is of this time alone.
+  void RunFor(Duration time) {
+    seen_ = {};
+    for (const Instant end = now_ + time; !events_.empty() && events_.begin()->first <= end;) {
+      const auto event = events_.extract(events_.begin());
+      now_ = event.key();
+      event.mapped()();
+    }
+  }
+
+  void Flood(int callers) {
+    AddCallers(kLight, 1, 10ms);
+    RunFor(1s);
+    AddCallers(kHeavy, callers);
+    RunFor(2s);
+  }
+
+  void Send(Who who, Duration pause) {
+    if (has_left_[who]) return;
+    const auto start = [=, this, sent = now_](FairQueue::Turn turn) {
+      if (now_ > sent) ++seen_[who].waited;
+      free_at_ = std::max(free_at_, now_) + work_;
+      events_.emplace(free_at_ + delay_, [=, this] {
+        ++seen_[who].answered;
+        seen_[who].slowest = std::max(seen_[who].slowest, now_ - sent);
+        queue_.Leave({&turn, 1}, now_);
+        events_.emplace(now_ + pause, [=, this] { Send(who, pause); });
+      });
+    };
+    const uint64_t cost = who == kHeavy ? heavy_cost_ : kCostPerOperation;
+    const auto turn = queue_.TryEnter(who, cost, now_);
+    turn ? start(*turn) : queue_.Wait(who, cost, now_, start);
+  }
+
+  FairQueue queue_{uint64_t{256} << 20U};
+  Instant now_ = Instant() + 1h;
+  Instant free_at_{};
+  Duration work_ = 200us;
+  Duration delay_ = 1ms;
+  uint64_t heavy_cost_ = kCostPerOperation;
+  std::multimap<Instant, std::function<void()>> events_;
+  std::array<Seen, 3> seen_;
+  std::array<bool, 3> has_left_{};
+};
+
+TEST_F(FairQueueTest, ALightClientDoesNotQueueBehindAFlood) {
+  Flood(500);  // 100 ms of work.
+  RunFor(2s);
+  EXPECT_LT(seen_[kLight].slowest, 10ms);
+  EXPECT_EQ(seen_[kLight].waited, 0);
+  EXPECT_GT(seen_[kHeavy].answered, 9000);
+}
+
+TEST_F(FairQueueTest, ALoneClientIsLimitedOnlyWhileALightOneIsThere) {
+  AddCallers(kHeavy, 500);
+  RunFor(1s);
+  EXPECT_EQ(seen_[kHeavy].waited, 0);
+  AddCallers(kLight, 1, 10ms);
+  RunFor(300ms);
+  RunFor(1s);
+  EXPECT_LT(seen_[kLight].slowest, 20ms);
+  has_left_[kLight] = true;
+  RunFor(1s);
+  RunFor(1s);
+  EXPECT_EQ(seen_[kHeavy].waited, 0);
+}
+
+TEST_F(FairQueueTest, NeitherAnEqualNorARareCallerCausesALimit) {
+  AddCallers(kHeavy, 500);
+  AddCallers(kOther, 300);
+  AddCallers(kLight, 1, 1s);
+  RunFor(3s);
+  EXPECT_EQ(seen_[kHeavy].waited, 0);
+}
+
+TEST_F(FairQueueTest, OnlyATrickleFromOtherNodesIsALightClient) {
+  AddCallers(kHeavy, 500);
+  for (const uint64_t forwarded : {300U, 3U}) {
+    for (int i = 0; i < 10; ++i) {
+      queue_.CountForwarded(forwarded);
+      RunFor(100ms);
+    }
+    EXPECT_EQ(seen_[kHeavy].waited > 0, forwarded == 3);
+  }
+}
+
+TEST_F(FairQueueTest, LimitedClientsGetEqualShares) {
+  Flood(1000);
+  AddCallers(kOther, 100);
+  RunFor(2s);
+  EXPECT_NEAR(seen_[kHeavy].answered, seen_[kOther].answered, 200);
+}
+
+TEST_F(FairQueueTest, ASlowDiskIsNoOverload) {
+  delay_ = 250ms;
+  Flood(500);
+  EXPECT_EQ(seen_[kHeavy].waited, 0);
+}
+
+TEST_F(FairQueueTest, ALimitThatDoesNotLowerLatencyEnds) {
+  Flood(100);
+  delay_ = 40ms;
+  RunFor(5s);
+  RunFor(1s);
+  EXPECT_EQ(seen_[kHeavy].waited, 0);
+}
+
+TEST_F(FairQueueTest, RequestsAboveTheLimitPassInTurn) {
+  heavy_cost_ = 16 * FairLimit::kFloor;
+  Flood(100);
+  RunFor(1s);
+  EXPECT_GT(seen_[kHeavy].waited, 500);
+}
+
+TEST_F(FairQueueTest, AQueueIsFullWhenItIsTooOldOrTooLarge) {
+  Flood(1000);
+  EXPECT_FALSE(queue_.IsFull(kHeavy, now_));
+  EXPECT_TRUE(queue_.IsFull(kHeavy, now_ + FairQueue::kLongestWait));
+  queue_.SetMaxInflightBytes(uint64_t{8} << 20U);
+  EXPECT_TRUE(queue_.IsFull(kHeavy, now_));
+  EXPECT_FALSE(queue_.IsFull(kLight, now_));
+}
+
+TEST_F(FairQueueTest, NothingWaitsAtANodeThatStops) {
+  Flood(500);
+  queue_.Drain(now_);
+  RunFor(1s);
+  EXPECT_EQ(seen_[kHeavy].waited, 0);
+}
+
+}  // namespace
+}  // namespace kvd::gateway
