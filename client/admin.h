@@ -19,6 +19,7 @@
 #include <variant>
 #include <vector>
 
+#include "client/activity.h"
 #include "client/change.h"
 #include "client/client.h"
 #include "client/result.h"
@@ -26,6 +27,7 @@
 #include "common/copy_claim.h"
 #include "common/log.h"
 #include "common/types.h"
+#include "config/access.h"
 
 namespace kvd::client {
 
@@ -37,6 +39,20 @@ struct ChangeOptions {
 struct ClaimOptions {
   std::optional<Duration> timeout{};  // For the check of the feature level, and again for the call.
   std::stop_token stop{};             // Ends the call early, with an error.
+};
+
+// Who may do what at one node.
+struct NodeAccess {
+  uint32_t revision = 0;
+  config::AccessPolicy
+      policy{};  // Until it is adopted, with the rules and users of the node's file.
+  std::string node{};
+
+  // Of the node's cluster file.
+  std::string uri_prefix{};
+  std::vector<std::string> revoked_by_file{};
+  std::string emergency_admin{};
+  bool file_has_access = false;  // It has auth.rules or resp.users.
 };
 
 // Threading: thread-safe.
@@ -75,6 +91,10 @@ class Admin {
   Result<LogLevel> SetLogLevel(const std::string& node, LogLevel level,
                                const ChangeOptions& options = {}) const;
 
+  // Returns the keys and clients that keep the answering node busy. It counts only the requests
+  // that it has received from clients. NODE_TOO_OLD before release 0.10.0.
+  Result<Activity> GetActivity(CallOptions options = {}) const;
+
   // Makes or renews the claim of a copy that writes to this cluster, or removes it. Both need only
   // the right to write the claim's prefix. Below feature level 7 they are refused with
   // NODE_TOO_OLD, as is ListCopyClaims().
@@ -94,6 +114,17 @@ class Admin {
   // The timeout applies to the check of that level, and again to the call.
   Result<Verification> VerifyPartition(PartitionId partition, uint64_t run,
                                        CallOptions options = {}) const;
+
+  // Returns what the answering node enforces, also without a majority. Both calls need mutual TLS
+  // and feature level 7.
+  Result<NodeAccess> GetAccess(CallOptions options = {}) const;
+
+  // Replaces the policy if it is still at `if_revision`, and returns its revision. A node enforces
+  // it once NodeLoad::access_revision has reached that. JOB_CONFLICT: somebody else was faster.
+  // UNSAFE_CHANGE: the caller would lose the right `admin`. After a timeout or NO_MAJORITY, the
+  // change may still take effect.
+  Result<uint32_t> SetAccess(const config::AccessPolicy& policy, uint32_t if_revision,
+                             CallOptions options = {}) const;
 
  private:
   std::shared_ptr<Core> core_;

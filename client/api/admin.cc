@@ -8,9 +8,11 @@
 
 #include "client/codec/from_proto.h"
 #include "client/codec/own_errors.h"
+#include "client/codec/translate.h"
 #include "client/engine/core.h"
 #include "common/bytes.h"
 #include "common/features.h"
+#include "config/access_message.h"
 #include "config/units.h"
 
 namespace kvd::client {
@@ -86,6 +88,7 @@ struct NeededFeature {
   const char* lack;  // Completes "the cluster ...".
 };
 constexpr NeededFeature kNeedsClaims{Feature::kCopyClaims, "keeps no claims of copies"};
+constexpr NeededFeature kNeedsAccess{Feature::kAccess, "has its access rules only in files"};
 constexpr NeededFeature kNeedsChecks{Feature::kReplicaChecks, "cannot verify its replicas"};
 
 // Asks for the feature level first, because a call that a node lacks costs the connection to it.
@@ -124,6 +127,14 @@ Result<std::monostate> SendCopyClaim(Core& core, const CopyClaim& claim, bool re
       CallWithFeature(core, kNeedsClaims, &v1::Admin::Stub::ClaimCopy, request, options);
   if (!reply.ok()) return reply.error();
   return std::monostate();
+}
+
+Activity::Rates ActivityRatesOf(const v1::GetActivityResponse::Rates& rates) {
+  return {rates.reads(), rates.writes(), rates.bytes(), rates.refused()};
+}
+
+Activity::Row ActivityRowOf(const v1::GetActivityResponse::Row& row) {
+  return {row.name(), ActivityRatesOf(row.rates()), row.source(), row.source_accesses()};
 }
 
 }  // namespace
@@ -214,6 +225,18 @@ Result<LogLevel> Admin::SetLogLevel(const std::string& node, LogLevel level,
   return static_cast<LogLevel>(before - v1::LOG_LEVEL_TRACE);
 }
 
+Result<Activity> Admin::GetActivity(CallOptions options) const {
+  const auto reply = core_->Call(&v1::Admin::Stub::GetActivity, {}, {.timeout = options.timeout});
+  if (!reply.ok()) return ExplainUnimplemented(reply.error());
+  const v1::GetActivityResponse& in = reply->response;
+  Activity activity{.node = in.node(),
+                    .total = ActivityRatesOf(in.total()),
+                    .hidden_accesses = in.hidden_accesses()};
+  for (const auto& row : in.keys()) activity.keys.push_back(ActivityRowOf(row));
+  for (const auto& row : in.clients()) activity.clients.push_back(ActivityRowOf(row));
+  return activity;
+}
+
 Result<std::monostate> Admin::ClaimCopy(const CopyClaim& claim, const ClaimOptions& options) const {
   return SendCopyClaim(*core_, claim, /*release=*/false, options);
 }
@@ -246,6 +269,33 @@ Result<Verification> Admin::VerifyPartition(PartitionId partition, uint64_t run,
   auto verification = FromProto(reply->response);
   if (!verification) return Nonsense("a list of replicas", reply->answered.endpoint);
   return *std::move(verification);
+}
+
+Result<NodeAccess> Admin::GetAccess(CallOptions options) const {
+  const auto reply = CallWithFeature(*core_, kNeedsAccess, &v1::Admin::Stub::GetAccess,
+                                     v1::GetAccessRequest(), {.timeout = options.timeout});
+  if (!reply.ok()) return reply.error();
+  const v1::GetAccessResponse& in = reply->response;
+  auto policy = config::PolicyFromMessage(in.policy());
+  if (!policy) return Nonsense("an access policy", reply->answered.endpoint);
+  return NodeAccess{.revision = in.revision(),
+                    .policy = *std::move(policy),
+                    .node = in.node(),
+                    .uri_prefix = in.uri_prefix(),
+                    .revoked_by_file = {in.revoked_by_file().begin(), in.revoked_by_file().end()},
+                    .emergency_admin = in.emergency_admin(),
+                    .file_has_access = in.file_has_access()};
+}
+
+Result<uint32_t> Admin::SetAccess(const config::AccessPolicy& policy, uint32_t if_revision,
+                                  CallOptions options) const {
+  v1::SetAccessRequest request;
+  request.set_if_revision(if_revision);
+  config::PolicyToMessage(policy, *request.mutable_policy());
+  const auto reply = CallWithFeature(*core_, kNeedsAccess, &v1::Admin::Stub::SetAccess, request,
+                                     {.timeout = options.timeout});
+  if (!reply.ok()) return reply.error();
+  return reply->response.revision();
 }
 
 }  // namespace kvd::client

@@ -15,6 +15,7 @@
 #include "client/kvctl/jobs/commands.h"
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/jobs/refresh.h"
+#include "client/kvctl/status/activity_poller.h"
 #include "client/kvctl/status/commands.h"
 #include "client/kvctl/status/diagnosis.h"
 #include "client/kvctl/status/render_ring.h"
@@ -228,6 +229,8 @@ Examination Examine(Session& session, client::ClusterStatus status) {
   auto jobs = std::async(std::launch::async, [&] { return admin.ListJobs(std::nullopt, call); });
   auto moving =
       std::async(std::launch::async, [&] { return admin.ListGroups(std::nullopt, call); });
+  auto activity = std::async(std::launch::async,
+                             [&session, status] { return ActivityPoller(session).Poll(status); });
 
   std::vector<Probe> probes;
   for (const std::string& endpoint : session.settings().client.endpoints) {
@@ -246,6 +249,7 @@ Examination Examine(Session& session, client::ClusterStatus status) {
   if (auto answer = ring.get(); answer.ok()) found.ring = *std::move(answer);
   if (auto answer = jobs.get(); answer.ok()) found.jobs = *std::move(answer);
   if (auto answer = moving.get(); answer.ok()) found.moving = *std::move(answer);
+  if (const auto answer = activity.get(); answer.ok()) found.activity = answer->sum;
   found.crowding = FindCrowding(found.status);
   if (found.crowding)
     found.crowding->tag = SampleTag(cluster, *found.crowding, PollTimeout(session));

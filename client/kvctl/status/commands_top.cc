@@ -12,6 +12,7 @@
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/jobs/refresh.h"
+#include "client/kvctl/status/activity_poller.h"
 #include "client/kvctl/status/commands.h"
 #include "client/kvctl/status/render_top.h"
 #include "config/units.h"
@@ -147,10 +148,43 @@ Result<uint64_t> CountOf(const CommandLine& line) {
   return count;
 }
 
+Result<ActivityView> ActivityViewOf(const CommandLine& line) {
+  constexpr uint64_t kMostRows = 100;
+  ActivityView view{line.Has("keys"), line.Has("clients"), line.Has("by-bytes")};
+  if (!view.keys && !view.clients && (view.by_bytes || line.Has("limit"))) {
+    return UsageFailure("top: --by-bytes and --limit go with --keys or --clients");
+  }
+  if (const std::string* text = line.Value("limit")) {
+    KVD_ASSIGN_OR_RETURN(view.rows, FromOption("limit", config::ParseNumber(*text)));
+    if (view.rows == 0 || view.rows > kMostRows) return UsageFailure("--limit: from 1 to 100");
+  }
+  return view;
+}
+
+Result<> TopActivity(Session& session, const ActivityView& view, Duration interval,
+                     uint64_t count) {
+  ActivityPoller poller(session);
+  uint64_t pages = 0;
+  return RefreshUntilDone(session, interval, [&]() -> Frame {
+    const auto status = session.cluster().GetStatus({.timeout = PollTimeout(session)});
+    if (!status.ok()) return {.error = status.error()};
+    const auto activity = poller.Poll(*status);
+    if (!activity.ok()) return {.error = activity.error()};
+    ++pages;
+    return {.page = session.json() ? ActivityJson(*activity, view)
+                                   : RenderActivity(*activity, view, session.settings().out_colour,
+                                                    session.columns()),
+            .state = std::to_string(pages),
+            .is_last = pages == count};
+  });
+}
+
 Result<> Top(Session& session, const CommandLine& line) {
   KVD_ASSIGN_OR_RETURN(const Duration interval, IntervalOf(line));
   KVD_ASSIGN_OR_RETURN(const uint64_t count, CountOf(line));
+  KVD_ASSIGN_OR_RETURN(const ActivityView view, ActivityViewOf(line));
   KVD_RETURN_IF_ERROR(session.Connect());
+  if (view.keys || view.clients) return TopActivity(session, view, interval, count);
 
   Sampler sampler(session);
   auto first = sampler.Take();
@@ -176,15 +210,23 @@ Result<> Top(Session& session, const CommandLine& line) {
 CommandSpec TopCommand() {
   return {.name = "top",
           .run = Top,
-          .usage = "[--interval DUR] [--count N]",
+          .usage = "[--keys] [--clients] [--interval DUR] [--count N]",
           .text = "what the nodes are doing, live",
           .more =
               "Reads per second by the node that was asked, writes by the one that owns their\n"
               "partition, and how long half of them and 99% took at most, about; how much the\n"
               "nodes hold, how fast that grows, and the partitions that are written most.\n"
-              "q ends it.",
-          .examples = {"kvctl top", "kvctl top --interval 5s --count 12 -o json"},
-          .options = {{"interval", 0, "DUR", "", "between two looks, default 1s"},
+              "q ends it.\n\n"
+              "--keys and --clients show who is busy instead, over gRPC and the Redis port,\n"
+              "from a sample of the last 3 to 4 s. They need the right admin, and show only\n"
+              "keys that you may read.",
+          .examples = {"kvctl top", "kvctl top --interval 5s --count 12 -o json",
+                       "kvctl top --keys --clients --count 1"},
+          .options = {{"keys", 0, "", "", "the busiest keys"},
+                      {"clients", 0, "", "", "the busiest clients"},
+                      {"by-bytes", 0, "", "", "rank them by bytes, not by reads and writes"},
+                      {"limit", 0, "N", "", "show N of them, default 10"},
+                      {"interval", 0, "DUR", "", "between two looks, default 1s"},
                       {"count", 0, "N", "", "stop after N pages"}}};
 }
 

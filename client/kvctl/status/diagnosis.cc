@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "client/kvctl/jobs/render_jobs.h"
+#include "client/kvctl/status/cluster_activity.h"
 #include "client/kvctl/status/health.h"
 #include "client/kvctl/status/outlook.h"
 #include "client/kvctl/term/layout.h"
@@ -43,6 +44,7 @@ class Examiner {
     ExamineMemory();
     ExamineVersions();
     ExamineSettings();
+    ExamineIgnoredAccess();
     ExamineClocks();
     if (found_.ring) {
       ExamineMajorities(*found_.ring);
@@ -50,6 +52,7 @@ class Examiner {
       ExamineBalance(*found_.ring);
     }
     ExamineCrowding();
+    ExamineHotKey();
     ExamineReplicas();
     ExamineJobs();
     return std::move(findings_);
@@ -110,6 +113,21 @@ class Examiner {
     if (compared < 2) return;
     AddFine("settings", fmt::format("{} of {} nodes report their access rules, and all agree",
                                     compared, nodes.size()));
+  }
+
+  void ExamineIgnoredAccess() {
+    std::vector<std::string> names;
+    for (const auto& node : found_.status.nodes) {
+      if (node.state == NodeState::kUp && node.load && node.load->ignores_file_access)
+        names.push_back(node.name);
+    }
+    if (names.empty()) return;
+    Add({.grade = Grade::kAdvice,
+         .subject = "access",
+         .what = fmt::format("the cluster file of {} has other rules or users than the cluster",
+                             fmt::join(names, ", ")),
+         .meaning = "since kvctl access adopt, those of the file have no effect",
+         .next = "delete auth.rules and resp.users there, and reload; see kvctl access show"});
   }
 
   void AddWrong(std::string_view subject, const Health& health) {
@@ -263,6 +281,16 @@ class Examiner {
          .what = DescribeCrowding(*found_.crowding),
          .meaning = "one node serves all keys of a tag, however many nodes the cluster has",
          .next = "share a tag only between keys that a batch writes together, such as one user's"});
+  }
+
+  void ExamineHotKey() {
+    auto hot = DescribeHotKey(found_.activity);
+    if (!hot) return;
+    Add({.grade = Grade::kAdvice,
+         .subject = "load",
+         .what = *std::move(hot),
+         .meaning = "one node serves a key, however many nodes the cluster has",
+         .next = "kvctl top --keys --clients; cache the key in its clients, or split it"});
   }
 
   // Whether some replicas may be missing or unusable although all nodes are up. The ring shows only

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "client/activity.h"
 #include "client/answers.h"
 #include "client/change.h"
 #include "client/kvctl/status/crowding.h"
@@ -33,6 +34,7 @@ struct Examination {
   // The Raft groups whose actual members differ from those that the ring assigns to them.
   std::optional<std::vector<client::Group>> moving{};
   std::optional<Crowding> crowding{};
+  client::Activity activity{};  // Of all nodes. Empty unless the caller is an admin.
 };
 
 struct Finding {

@@ -162,6 +162,7 @@ std::string NodesJson(const ClusterStatus& status) {
       object["renewal_obstacle"] = Visible(node.load->renewal_obstacle);
       object["memory_needed_bytes"] = node.load->memory_needed_bytes;
       object["memory_limit_bytes"] = node.load->memory_limit_bytes;
+      if (node.load->access_revision != 0) object["access_revision"] = node.load->access_revision;
       object["reload_failed"] = node.load->reload_failed;
       if (node.load->rules_variant != 0) object["rules_variant"] = node.load->rules_variant;
       if (node.load->users_variant != 0) object["users_variant"] = node.load->users_variant;

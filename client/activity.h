@@ -1,0 +1,37 @@
+// The keys and clients that keep one node busy. See Admin::GetActivity().
+//
+// Threading: values.
+#pragma once
+
+#include <string>
+#include <vector>
+
+namespace kvd::client {
+
+// An access is one key of an operation, or an operation without keys. All figures are per second,
+// and estimated from a sample of the last 3 to 4 seconds.
+struct Activity {
+  struct Rates {
+    [[nodiscard]] double accesses() const { return reads + writes; }
+
+    double reads = 0;
+    double writes = 0;
+    double bytes = 0;    // Of keys and values, in both directions.
+    double refused = 0;  // A part of the reads and writes.
+  };
+
+  struct Row {
+    std::string name{};  // A key. Or a client: the URI of its identity, or else its IP address.
+    Rates rates{};
+    std::string source{};  // A key's busiest client, or a client's busiest IP address.
+    double source_accesses = 0;
+  };
+
+  std::string node{};
+  Rates total{};
+  std::vector<Row> keys{};
+  std::vector<Row> clients{};
+  double hidden_accesses = 0;  // Of keys that are left out, because the caller may not read them.
+};
+
+}  // namespace kvd::client
