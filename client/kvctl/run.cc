@@ -5,7 +5,9 @@
 #include <span>
 #include <utility>
 
+#include "client/kvctl/access/commands.h"
 #include "client/kvctl/bench/commands.h"
+#include "client/kvctl/cert/commands.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/grammar.h"
@@ -39,8 +41,8 @@ std::vector<CommandSpec> MakeCommands() {
   add(kBackupsGroup, {BackupCommand(), RestoreCommand(), ReplicateCommand(), CompareCommand()});
   add("State of the cluster", StatusCommands());
   add("Changes of the cluster", ChangeCommands());
-  add("Changes of the cluster", {JobsCommand()});
-  add("Tools", {BenchCommand(), ShellCommand(), ContextCommand()});
+  add("Changes of the cluster", {JobsCommand(), AccessCommand()});
+  add("Tools", {BenchCommand(), ShellCommand(), ContextCommand(), CertCommand()});
   add("Tools", InfoCommands());
   return all;
 }

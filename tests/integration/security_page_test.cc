@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <filesystem>
+#include <list>
 #include <optional>
 #include <sstream>
 #include <string>
@@ -15,6 +16,7 @@
 #include "tests/support/binaries.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"
+#include "tests/support/hosts.h"
 #include "tests/support/http.h"
 
 namespace kvd::testing {
@@ -58,6 +60,88 @@ Finished Typed(const std::filesystem::path& folder, const std::string& script,
                    .directory = folder.string()});
 }
 
+// Three hosts and the operator's machine. The test does the work of rsync, ssh and systemd, and a
+// folder stands for each host's /etc/kvd.
+class Operator {
+ public:
+  explicit Operator(const std::string& cluster_file) {
+    WriteWholeFile(home_.path() / "cluster.yaml", Replaced(cluster_file, "10.0.0.", "10.93.0."));
+  }
+
+  // Returns the number of commands.
+  int Follow(const std::string& block) {
+    std::istringstream lines(block);
+    int commands = 0;
+    for (std::string line; std::getline(lines, line); ++commands) {
+      EXPECT_EQ(line.find_first_of(";&|$`"), std::string::npos) << "not one command: " << line;
+      if (DoAtHost(1, line) || DoAtHost(2, line) || DoAtHost(3, line)) continue;
+      const Finished done = Kvctl(Replaced(line, "kvctl ", ""));
+      EXPECT_EQ(done.code, 0) << line << done;
+    }
+    return commands;
+  }
+
+  [[nodiscard]] Finished Kvctl(const std::string& words) const {
+    return RunToEnd({.command = hosts_.On(0, {"sh", "-c", "\"$0\" " + words, KvctlBinary()}),
+                     .environment = {"XDG_CONFIG_HOME=" + home_.path().string(), "USER=alice",
+                                     "KVCTL_TIMEOUT=60s"},
+                     .directory = home_.path().string()});
+  }
+
+  [[nodiscard]] std::string log() const { return ReadWholeFile(home_.path() / "log"); }
+
+ private:
+  bool DoAtHost(int host, const std::string& line) {
+    const std::string node = NodeName(host);
+    const std::string made = "kvd-certs/node/" + node + "/";
+    const std::filesystem::path etc = home_.path() / node;
+    if (line == fmt::format("rsync -a --chown=root:kvd {} root@10.0.0.{}:/etc/kvd", made, host)) {
+      std::filesystem::copy(home_.path() / made, etc, std::filesystem::copy_options::recursive);
+      return true;
+    }
+    if (line != fmt::format("ssh root@10.0.0.{} systemctl enable --now kvd@{}", host, node)) {
+      return false;
+    }
+    const std::string file = etc / "cluster.yaml";
+    WriteWholeFile(file, Replaced(ReadWholeFile(file), "/etc/kvd", etc.string()));
+    nodes_.emplace_back(Process::Options{
+        .command = hosts_.On(
+            host, {KvdBinary(), "--config", file, "--node", node, "--data-dir", etc / "data"}),
+        .log_file = home_.path() / "log"});
+    return true;
+  }
+
+  const TempFolder home_;
+  const Hosts hosts_{3};
+  std::list<Process> nodes_;
+};
+
+TEST(SecurityPageTest, ThreeHostsTakeOneFileAndTenCommandsAGrantTwoAndARevocationOne) {
+  if (const std::string why = Hosts::WhyNone(); !why.empty()) GTEST_SKIP() << why;
+  constexpr int kNotPermitted = 8;
+  const std::string billing =
+      "--cert kvd-certs/client/billing/cert.pem --key kvd-certs/client/billing/key.pem ";
+  Operator alice(BlocksOf("yaml").at(0));
+  EXPECT_LE(alice.Follow(BlocksOf("bash").at(0)), 10);
+  ASSERT_EQ(alice.Kvctl("get greeting").out, "hello") << alice.log();
+
+  EXPECT_EQ(alice.Follow(BlocksOf("bash").at(1)), 2);
+  EXPECT_EQ(alice.Kvctl(billing + "put billing/1 v").code, 0);
+  EXPECT_EQ(alice.Kvctl(billing + "get greeting").code, kNotPermitted);
+
+  EXPECT_EQ(alice.Follow(BlocksOf("bash").at(2)), 1);
+  for (int host = 1; host <= 3; ++host) {
+    const Finished put = alice.Kvctl(fmt::format("{} --context demo -e {}:7400 put billing/1 w",
+                                                 billing, Hosts::AddressOf(host)));
+    EXPECT_EQ(put.code, kNotPermitted) << put;
+  }
+  EXPECT_TRUE(Eventually([&] {
+    return alice.log().find(
+               "identity=kvd://demo/admin/alice from=10.93.0.254 "
+               "action=\"change access: revoke") != std::string::npos;
+  })) << alice.log();
+}
+
 TEST(SecurityPageTest, WhatItShowsMakesAClusterWhereItsRulesHold) {
   const TempFolder temporary;
   const std::filesystem::path& folder = temporary.path();
@@ -74,7 +158,8 @@ TEST(SecurityPageTest, WhatItShowsMakesAClusterWhereItsRulesHold) {
                        .cert_file = folder / (who + ".pem"),
                        .key_file = folder / (who + ".key")};
   };
-  const std::string tls = Replaced(BlocksOf("yaml").at(0), "/etc/kvd/tls", folder.string());
+  const std::string file = BlocksOf("yaml").at(0);
+  const std::string tls = Replaced(file.substr(file.find("tls:")), "/etc/kvd/tls", folder.string());
   Cluster cluster({.nodes = 1,
                    .partitions = 16,
                    .settings = Cluster::kQuickStop + tls + BlocksOf("yaml").at(1),

@@ -1,5 +1,5 @@
 # The nodes of ../compose.yaml, which talk only to those who have a certificate. In this folder make
-# them with the commands of SECURITY.md:
+# them with the openssl commands of SECURITY.md ("With other tools"):
 #
 #   for node in n1 n2 n3; do issue node $node DNS:$node IP:127.0.0.1; done
 #   issue client health                      # Asks each node whether it answers.

@@ -132,9 +132,14 @@ const std::vector<Step>& Looks() {
       {"kvctl status --watch"},
       {"kvctl top"},
       {"kvctl top --interval 5s --count 12 -o json"},
+      {"kvctl top --keys --clients --count 1"},
       {"kvctl doctor"},
       {"kvctl verify"},
       {"kvctl verify --partition 7 -o json"},
+      // This cluster has no mutual TLS. tests/redis/access_test.py has one.
+      {"kvctl access grant client/billing read,write --prefix billing/", /*code=*/8},
+      {"kvctl access revoke client/billing", /*code=*/8},
+      {"kvctl access show", /*code=*/8},
       {"kvctl ring"},
       {"kvctl ring -o json"},
       {"kvctl nodes"},
@@ -150,6 +155,10 @@ const std::vector<Step>& Looks() {
       {"kvctl context add prod -e 10.0.0.1:7400 --cacert ca.pem"},
       {"kvctl context use prod"},
       {"kvctl --context prod status", /*code=*/5},  // There is no such place here.
+      {"kvctl cert init cluster.yaml"},
+      {"kvctl cert issue client/billing"},
+      {"kvctl cert issue node/n1 --config cluster.yaml --renew"},
+      {"kvctl cert show kvd-certs/client/billing/cert.pem"},
   };
   return steps;
 }
@@ -281,6 +290,8 @@ TEST_F(ExamplesTest, OfWatches) {
 TEST_F(ExamplesTest, OfLooks) {
   const Authority authority(folder_.path());
   Cluster cluster({.partitions = 16});
+  std::filesystem::copy(KVD_SOURCE_DIR "/config/examples/mutual-tls.yaml",
+                        folder_.path() / "cluster.yaml");
   Tell(Looks(), cluster);
 }
 

@@ -1,0 +1,41 @@
+// The folder that one node, admin or client gets: its certificate, its key and the authority's
+// certificate. A node's folder is laid out like /etc/kvd, and has the cluster file too.
+//
+// Threading: no shared state.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "client/kvctl/cert/new_files.h"
+#include "client/kvctl/cert/x509.h"
+#include "config/cluster_file.h"
+
+namespace kvd::kvctl {
+
+struct Bundle {
+  std::string identity;  // "client/billing", which is also its folder.
+  CertificateFacts certificate;
+  std::vector<NewFile> files;
+};
+
+struct ClusterText {
+  std::string text;
+  config::ClusterFile file;
+};
+
+struct Issuer {
+  Result<Bundle> ForUser(const std::string& identity) const;
+  Result<Bundle> ForNode(const ClusterText& cluster, size_t node) const;
+
+  CertificateAndKey authority;
+  std::string uri_prefix;
+  int days = 0;
+  std::vector<std::string> more_hosts;  // For each node, beside those of the cluster file.
+};
+
+// Whether a node finds its TLS files once its folder is copied to /etc/kvd.
+[[nodiscard]] bool FitsEtcKvd(const config::TlsSettings& tls);
+
+}  // namespace kvd::kvctl

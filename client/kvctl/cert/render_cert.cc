@@ -1,0 +1,66 @@
+#include "client/kvctl/cert/render_cert.h"
+
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
+#include <ctime>
+#include <nlohmann/json.hpp>
+#include <string_view>
+
+#include "client/kvctl/term/escape.h"
+
+namespace kvd::kvctl {
+namespace {
+
+std::string Rfc3339Of(std::chrono::sys_seconds time) {
+  const std::time_t seconds = time.time_since_epoch().count();
+  return fmt::format("{:%Y-%m-%dT%H:%M:%S}Z", fmt::gmtime(seconds));
+}
+
+std::string ValidityAt(const CertificateFacts& facts, std::chrono::sys_seconds now) {
+  if (now < facts.valid_from) return "NOT VALID before " + Rfc3339Of(facts.valid_from);
+  if (now > facts.valid_until) return "EXPIRED";
+  const auto days = std::chrono::round<std::chrono::days>(facts.valid_until - now).count();
+  return days <= 1 ? "in about a day or less" : fmt::format("in {} days", days);
+}
+
+}  // namespace
+
+std::string RenderCertificate(const std::string& path, const CertificateFacts& facts,
+                              std::chrono::system_clock::time_point now) {
+  std::string out;
+  const auto add = [&](std::string_view name, const std::string& value) {
+    out += fmt::format("{:<8} {}\n", name, KeyOnTerminal(value));
+  };
+  add("path", path);
+  if (facts.is_authority) add("kind", "authority");
+  for (const std::string& uri : facts.uris) add(facts.is_authority ? "for" : "identity", uri);
+  for (const std::string& host : facts.hosts) add("host", host);
+  add("issuer", facts.issuer);
+  add("expires", Rfc3339Of(facts.valid_until) + ", " +
+                     ValidityAt(facts, std::chrono::floor<std::chrono::seconds>(now)));
+  add("key", facts.key);
+  return out;
+}
+
+std::string CertificateJson(const std::string& path, const CertificateFacts& facts) {
+  using Json = nlohmann::ordered_json;
+  Json object = {{"path", EscapedKey(path)},
+                 {"authority", facts.is_authority},
+                 {"uris", Json::array()},
+                 {"hosts", Json::array()},
+                 {"issuer", Visible(facts.issuer)},
+                 {"valid_from", Rfc3339Of(facts.valid_from)},
+                 {"valid_until", Rfc3339Of(facts.valid_until)},
+                 {"key", facts.key}};
+  for (const std::string& uri : facts.uris) object["uris"].push_back(EscapedKey(uri));
+  for (const std::string& host : facts.hosts) object["hosts"].push_back(EscapedKey(host));
+  return object.dump() + "\n";
+}
+
+std::string ExpiryDateOf(const CertificateFacts& facts) {
+  const std::string time = Rfc3339Of(facts.valid_until);
+  return time.substr(0, time.find('T'));
+}
+
+}  // namespace kvd::kvctl
