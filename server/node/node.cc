@@ -218,6 +218,10 @@ void Node::OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredValue>> v
   parts.gets.OnRead(ticket, std::move(value));
 }
 
+void Node::OnPartsRead(Ticket ticket, StatusOr<FoundParts> parts, Instant now) {
+  At(now).gets.OnPartsRead(ticket, std::move(parts));
+}
+
 void Node::OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read, Instant now) {
   NodeParts& parts = At(now);
   parts.damage.Note(read.status());

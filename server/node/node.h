@@ -82,6 +82,7 @@ class Node {
   void OnDurable(GroupId group, uint64_t number, Instant now);
   void OnApplied(const partition::Applied& applied, Instant now);
   void OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredValue>> value, Instant now);
+  void OnPartsRead(Ticket ticket, StatusOr<FoundParts> parts, Instant now);
   void OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read, Instant now);
   void OnEventsRead(Ticket ticket, StatusOr<WatchPage> read, Instant now);
   void OnFetched(PartitionId partition, ReplicaId follower, std::vector<storage::LogEntry> entries,

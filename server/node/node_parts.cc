@@ -70,7 +70,7 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
       heartbeats(now, context, outbox, peers, replicas, disk, damage, leadership, clocks,
                  watches.recent, locks) {
   requests.SetExecutors({&gets, &writes, &admin, &scans.gatherer, &scans.executor, &watches.polls,
-                         &transactions.reader(), &transactions.reader(), &transactions},
+                         &transactions.reader(), &transactions.reader(), &transactions, &gets},
                         transactions.coordinator());
   if (founding.topology() != nullptr) Adopt(now);
   membership.TakeFoundingEffects();

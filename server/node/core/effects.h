@@ -36,6 +36,15 @@ struct ReadJob {
   Version cached = 0;  // The value of this version is not asked for either.
 };
 
+// Look up the parts of `key` and then its version, and call OnPartsRead().
+struct PartsJob {
+  Ticket ticket;
+  PartitionId partition;
+  std::string key;
+  std::vector<PartNumber> numbers;
+  Instant deadline = Instant::max();
+};
+
 // Read the log entries that a follower lacks, then call OnFetched().
 struct FetchJob {
   PartitionId partition;
@@ -102,6 +111,7 @@ struct DiskJobs {
   std::vector<partition::ApplyJob> applies;  // Committed entries; reported with OnApplied().
   std::vector<InstallJob> installs;
   std::vector<ReadJob> reads;
+  std::vector<PartsJob> part_reads;
   std::vector<FetchJob> fetches;
   std::vector<ChunkRead> chunk_reads;
   std::vector<partition::StreamId> chunk_closes;

@@ -5,9 +5,11 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 
 #include "common/clock.h"
 #include "common/types.h"
+#include "server/storage/store.h"
 
 namespace kvd::node {
 
@@ -16,8 +18,14 @@ struct Found {
   Version version = 0;
   UnixMillis expires_at = 0;  // When the key expires; 0: never.
   uint64_t expires_in_ms = 0;
+  bool has_parts = false;
 
   friend bool operator==(const Found&, const Found&) = default;
 };
+
+[[nodiscard]] inline Found FoundOf(storage::StoredValue&& stored, uint64_t expires_in_ms = 0) {
+  return {std::move(stored.value), stored.version, stored.expires_at, expires_in_ms,
+          stored.has_parts()};
+}
 
 }  // namespace kvd::node

@@ -12,6 +12,13 @@ struct FitsTo {
     return std::holds_alternative<Found>(result) || std::holds_alternative<Absent>(result);
   }
 
+  bool operator()(const GetParts& asked) const {
+    const auto* found = std::get_if<FoundParts>(&result);
+    if (found == nullptr || found->parts.empty()) return false;
+    return std::ranges::mismatch(found->parts, asked.numbers, {}, &Part::number).in1 ==
+           found->parts.end();
+  }
+
   bool operator()(const Command& command) const {
     const KeyWrite* single = command.mutation.is_batch ? nullptr : &command.mutation.writes.front();
     const bool computes = single != nullptr && single->traits().computes;
@@ -56,6 +63,9 @@ struct FitsTo {
 
   bool operator()(const Administer& asked) const {
     if (asked.is_of_copies()) return std::holds_alternative<CopyClaims>(result);
+    if (std::holds_alternative<SetAccess>(asked.request)) {
+      return std::holds_alternative<Written>(result);
+    }
     if (std::holds_alternative<VerifyPartition>(asked.request)) {
       return std::holds_alternative<Verification>(result);
     }
@@ -80,6 +90,7 @@ Kind KindOf(const Operation& operation) {
   if (std::holds_alternative<Administer>(operation)) return Kind::kAdmin;
   const auto* command = std::get_if<Command>(&operation);
   if (command == nullptr) {
+    if (std::holds_alternative<GetParts>(operation)) return Kind::kGet;
     if (std::holds_alternative<AtomicRead>(operation)) return Kind::kRead;
     if (std::holds_alternative<Errand>(operation)) return Kind::kTransact;
     return std::holds_alternative<WatchPoll>(operation) ? Kind::kWatch : Kind::kScan;
@@ -101,6 +112,7 @@ std::string_view KeyOf(const Operation& operation) {
   if (const auto* get = std::get_if<Get>(&operation)) return get->key;
   const auto writes = WritesOf(operation);
   if (!writes.empty()) return writes.front().key;
+  if (const auto* get = std::get_if<GetParts>(&operation)) return get->key;
   const auto* read = std::get_if<AtomicRead>(&operation);
   return read == nullptr || read->keys.empty() ? std::string_view() : read->keys.front();
 }
@@ -117,6 +129,9 @@ uint64_t SizeOf(const Operation& operation) {
   if (const auto* poll = std::get_if<WatchPoll>(&operation)) {
     return kOverheadPerKey + poll->query.key.size() + sizeof(WatchCursor) * poll->cursors.size();
   }
+  if (const auto* get = std::get_if<GetParts>(&operation)) {
+    return kOverheadPerKey + get->key.size() + sizeof(Part) * get->numbers.size();
+  }
   uint64_t bytes = 0;
   if (const auto* read = std::get_if<AtomicRead>(&operation)) {
     for (const std::string& key : read->keys) bytes += kOverheadPerKey + key.size();
@@ -129,6 +144,12 @@ uint64_t DataBytesOf(std::span<const Found> values) {
   constexpr uint64_t kPerValue = 32;
   uint64_t bytes = 0;
   for (const Found& found : values) bytes += kPerValue + found.value.size();
+  return bytes;
+}
+
+uint64_t DataBytesOf(std::span<const Part> parts) {
+  uint64_t bytes = 0;
+  for (const Part& part : parts) bytes += part.bytes();
   return bytes;
 }
 

@@ -17,6 +17,7 @@
 #include "common/types.h"
 #include "server/node/core/admin.h"
 #include "server/node/core/found.h"
+#include "server/node/core/get_parts.h"
 #include "server/node/core/scan.h"
 #include "server/node/core/transaction.h"
 #include "server/node/core/watch.h"
@@ -35,14 +36,15 @@ using partition::Written;
 struct Get {
   std::string key;
   bool omit_value = false;
-  bool stale = false;  // Allows any replica to answer from its possibly outdated state.
-  Version cached = 0;  // If the key has this version, the answer may lack the value.
+  bool stale = false;          // Allows any replica to answer from its possibly outdated state.
+  bool accepts_parts = false;  // Otherwise the value of a key with parts is refused.
+  Version cached = 0;          // If the key has this version, the answer may lack the value.
 
   friend bool operator==(const Get&, const Get&) = default;
 };
 
-using Operation =
-    std::variant<Get, Command, Administer, Scan, ScanPart, WatchPoll, AtomicRead, Cut, Errand>;
+using Operation = std::variant<Get, Command, Administer, Scan, ScanPart, WatchPoll, AtomicRead, Cut,
+                               Errand, GetParts>;
 
 // How metrics and the slow log name an operation. The names are a stable interface.
 enum class Kind : uint8_t {
@@ -79,10 +81,12 @@ inline constexpr uint64_t kOverheadPerKey = 512;
 
 // PlanChange is answered with a PlanView, ListGroups with Groups, the requests of copies with
 // CopyClaims, VerifyPartition with a Verification, and other admin requests with Jobs.
-using Result = std::variant<Found, Written, Absent, Refusal, Mismatch, PlanView, Jobs, Groups,
-                            ScanPage, WatchPage, Values, CutTokens, Held, CopyClaims, Verification>;
+using Result =
+    std::variant<Found, Written, Absent, Refusal, Mismatch, PlanView, Jobs, Groups, ScanPage,
+                 WatchPage, Values, CutTokens, Held, CopyClaims, Verification, FoundParts>;
 
 [[nodiscard]] uint64_t DataBytesOf(std::span<const Found> values);
+[[nodiscard]] uint64_t DataBytesOf(std::span<const Part> parts);
 
 // The bytes of stored data that a result carries. They count toward queue and memory limits.
 [[nodiscard]] inline uint64_t DataBytesOf(const Result& result) {
@@ -91,6 +95,7 @@ using Result = std::variant<Found, Written, Absent, Refusal, Mismatch, PlanView,
   if (std::holds_alternative<Written>(result)) return 0;
   if (const auto* read = std::get_if<Values>(&result)) return DataBytesOf(read->values);
   if (const auto* held = std::get_if<Held>(&result)) return DataBytesOf(held->values);
+  if (const auto* found = std::get_if<FoundParts>(&result)) return DataBytesOf(found->parts);
   const auto* page = std::get_if<ScanPage>(&result);
   return page != nullptr ? page->bytes() : 0;
 }

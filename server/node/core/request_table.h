@@ -139,8 +139,9 @@ struct Request {
   }
 
   [[nodiscard]] bool is_stale_read() const {
+    if (const auto* get = std::get_if<Get>(&operation)) return get->stale;
     if (const auto* part = std::get_if<ScanPart>(&operation)) return part->stale;
-    const auto* get = std::get_if<Get>(&operation);
+    const auto* get = std::get_if<GetParts>(&operation);
     return get != nullptr && get->stale;
   }
 

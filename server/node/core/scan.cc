@@ -9,6 +9,7 @@
 #include "common/bytes.h"
 #include "common/hash.h"
 #include "server/node/core/operation.h"
+#include "server/node/core/validation.h"
 
 namespace kvd::node {
 namespace {
@@ -28,6 +29,9 @@ constexpr size_t kTokenHeaderBytes = 9;
 // Cut token layout: format u8 | partition u32 | cut u64 | log index u64 | votes u64 | checksum u32.
 constexpr uint8_t kCutTokenFormat = 3;
 constexpr size_t kMaxCutTokenBytes = size_t{1} << 20U;
+
+// Parts token layout: format u8 | log index u64 | since u64 | next number u64 | checksum u64.
+constexpr uint8_t kPartsTokenFormat = 5;
 
 std::optional<Refusal> RefuseBound(std::string_view field, std::string_view bound) {
   if (bound.size() <= kMaxBoundBytes) return std::nullopt;
@@ -81,6 +85,34 @@ bool ResumeAt(Scan& scan, std::string_view token) {
   return token == ScanToken(scan, bound);
 }
 
+std::string EncodePartsToken(const Scan& scan, Index index, const partition::PartsQuery& rest) {
+  ByteWriter token;
+  token.Integers(kPartsTokenFormat, index, rest.since, rest.from);
+  return token.U64(scan.fingerprint ^ Hash64(token.bytes())).Take();
+}
+
+// Like ResumeAt(), for a scan of parts.
+bool ResumePartsAt(Scan& scan, std::string_view token) {
+  ScanSnapshot& snapshot = *scan.query.snapshot;
+  ByteReader in(token.substr(sizeof(kPartsTokenFormat)));
+  const Index index = in.U64().value_or(0);
+  if (!snapshot.index) snapshot.index = index;
+  snapshot.parts = {.since = in.U64().value_or(0), .from = in.U64().value_or(0)};
+  return token == EncodePartsToken(scan, *snapshot.index, *snapshot.parts);
+}
+
+// The partition that the token of a cut claims to be of; nullopt if the token is empty.
+std::optional<PartitionId> PartitionOfCutToken(std::string_view token) {
+  if (token.empty()) return std::nullopt;
+  return PartitionId{ByteReader(token.substr(sizeof(kCutTokenFormat))).U32().value_or(0)};
+}
+
+Refusal WrongCutToken(PartitionId partition) {
+  return BadRequest("cut", fmt::format("the token of the cut is damaged, or not that of partition "
+                                       "{}; give each partition its own",
+                                       partition.value));
+}
+
 // Makes `snapshot` the one that `token` names. Returns false if the token is invalid.
 bool ReadCutToken(std::string_view token, PartitionId partition, ScanSnapshot& snapshot) {
   if (token.size() > kMaxCutTokenBytes) return false;
@@ -97,6 +129,7 @@ bool ReadCutToken(std::string_view token, PartitionId partition, ScanSnapshot& s
 std::pair<Feature, std::string_view> FeatureOfScan(const ScanQuery& query) {
   if (query.direction == Direction::kReverse) return {Feature::kReverseScan, "reverse scans"};
   if (!query.snapshot) return {Feature::kScan, "scans"};
+  if (IsOfParts(query)) return {Feature::kParts, "large collections"};
   return {query.snapshot->cut != 0 ? Feature::kTransactions : Feature::kReadPartition, "backups"};
 }
 
@@ -116,22 +149,51 @@ std::variant<Scan, Refusal> MakeScan(const ScanRequest& request) {
                 .direction = request.direction,
                 .snapshot = request.snapshot},
       .stale = request.stale,
-      .partition = request.partition};
+      .partition = request.partition,
+      .accepts_parts = request.accepts_parts};
   if (request.want == ScanWant::kCount) {
     scan.query.limit = kMaxScanLimit;
     scan.query.max_bytes = kDefaultScanBytes;
   }
   scan.fingerprint = FingerprintOf(scan);
   if (!request.cut.empty() && !ReadCutToken(request.cut, *scan.partition, *scan.query.snapshot)) {
-    return BadRequest("cut",
-                      fmt::format("the token of the cut is damaged, or not that of partition "
-                                  "{}; give each partition its own",
-                                  scan.partition->value));
+    return WrongCutToken(*scan.partition);
   }
   if (request.after.empty() || ResumeAt(scan, request.after)) return scan;
   return BadRequest("after",
                     "the token is of another scan, or damaged; repeat the prefix, start, end, "
                     "direction and partition that it came from, or begin without a token");
+}
+
+std::variant<Scan, Refusal> MakePartsScan(const ReadPartsRequest& request) {
+  if (request.key.empty() || request.key.size() >= kMaxBoundBytes) {
+    return BadRequest("key", fmt::format("key is {} bytes; a key has 1 to {}", request.key.size(),
+                                         kMaxBoundBytes - 1));
+  }
+  if (auto refusal = RefuseIfMessage(request.key)) return *std::move(refusal);
+  ScanSnapshot snapshot{.parts = partition::PartsQuery{.since = request.since}};
+  if (request.index != 0) snapshot.index = request.index;
+  auto made = MakeScan({.start = request.key,
+                        .end = request.key + '\0',
+                        .max_bytes = request.max_bytes,
+                        .partition = PartitionOfCutToken(request.cut),
+                        .snapshot = snapshot,
+                        .cut = request.cut,
+                        .accepts_parts = true});
+  auto* scan = std::get_if<Scan>(&made);
+  if (scan == nullptr) return made;
+  scan->fingerprint += request.since;
+  if (request.after.empty() || ResumePartsAt(*scan, request.after)) return made;
+  return BadRequest("after",
+                    "the token is of another read, or damaged; repeat the key, since, index and "
+                    "cut that it came from, or begin without a token");
+}
+
+// If the first page has all parts, so must the others, even where the log reaches further back.
+std::string PartsToken(const Scan& scan, const ScanPage& page) {
+  if (!page.parts || !page.parts->next) return "";
+  const Version since = page.parts->is_difference ? scan.query.snapshot->parts->since : 0;
+  return EncodePartsToken(scan, page.index, {.since = since, .from = *page.parts->next});
 }
 
 std::string ScanToken(const Scan& scan, std::string_view bound) {
@@ -163,6 +225,10 @@ std::optional<Refusal> RefuseScan(const Scan& scan, const topology::Topology& cl
             "{} are refused until every node runs a release that has them; finish the upgrade",
             name)};
   }
+  if (IsOfParts(scan.query)) {
+    const PartitionId of_key = cluster.key_placement().PartitionOf(scan.query.range.start);
+    if (scan.partition.value_or(of_key) != of_key) return WrongCutToken(of_key);
+  }
   if (!scan.partition || scan.partition->value < cluster.partitions()) return std::nullopt;
   return BadRequest("partition", fmt::format("there is no partition {}; the cluster has 0 to {}",
                                              scan.partition->value, cluster.partitions() - 1));
@@ -187,6 +253,8 @@ bool IsPageOf(const ScanPart& part, const ScanPage& page) {
   if (snapshot && snapshot->index && !page.partitions.empty() && page.index != *snapshot->index) {
     return false;
   }
+  if (page.parts.has_value() != (IsOfParts(part.query) && !page.partitions.empty())) return false;
+  if (page.parts && page.parts->next && *page.parts->next <= snapshot->parts->from) return false;
   const KeyRange& range = part.query.range;
   const auto is_in_range = [&](const ScanEntry& entry) { return range.Contains(entry.key); };
   const bool moves_on = page.next.empty() || (page.next > range.start && range.Contains(page.next));

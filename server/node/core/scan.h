@@ -45,6 +45,17 @@ struct ScanRequest {
   // Requires `partition`. When the scan is resumed, the token `after` holds the snapshot's index.
   std::optional<ScanSnapshot> snapshot = {};
   std::string cut = {};  // Requires `snapshot`: a CutToken() of `partition`.
+  bool accepts_parts = false;
+};
+
+// The fields of kvd.v1.ReadPartsRequest, not validated yet.
+struct ReadPartsRequest {
+  std::string key;
+  Version since = 0;
+  std::string after = {};
+  uint32_t max_bytes = 0;
+  Index index = 0;
+  std::string cut = {};
 };
 
 // A client's request for one page. In the response, `next` is a token, see ScanToken().
@@ -52,7 +63,8 @@ struct Scan {
   ScanQuery query;  // What to read. The key range excludes the pages already returned.
   bool stale = false;
   std::optional<PartitionId> partition = {};
-  uint64_t fingerprint = 0;  // A hash of the original range and `partition`.
+  uint64_t fingerprint = 0;    // A hash of the original range and `partition`.
+  bool accepts_parts = false;  // As in Get.
 
   friend bool operator==(const Scan&, const Scan&) = default;
 };
@@ -67,13 +79,22 @@ struct ScanPart {
   friend bool operator==(const ScanPart&, const ScanPart&) = default;
 };
 
+// Whether `query` is for the parts of the key at which its range starts.
+[[nodiscard]] inline bool IsOfParts(const ScanQuery& query) {
+  return query.snapshot && query.snapshot->parts;
+}
+
 // Builds a Scan from `request`. Returns BAD_REQUEST if no cluster could accept the request.
 [[nodiscard]] std::variant<Scan, Refusal> MakeScan(const ScanRequest& request);
+[[nodiscard]] std::variant<Scan, Refusal> MakePartsScan(const ReadPartsRequest& request);
 
 // Returns the `after` token that resumes the scan at `bound`. A checksum distinguishes it from the
 // tokens of other scans. The token is not secret: permissions are checked for every page. REQUIRES:
 // the snapshot of `scan`, if any, has an index.
 [[nodiscard]] std::string ScanToken(const Scan& scan, std::string_view bound);
+
+// The `after` token that resumes a scan of parts behind `page`; empty if that is the last one.
+[[nodiscard]] std::string PartsToken(const Scan& scan, const ScanPage& page);
 
 // The key at which the token of a forward scan without a snapshot resumes; empty if the token is.
 [[nodiscard]] std::string KeyOfScanToken(std::string_view token);

@@ -46,6 +46,7 @@ struct AtomicRead {
   bool reserves = false;
   Age reservation = {};  // Of an earlier read. This one keeps it if it reserves, or else ends it.
   std::vector<Version> cached = {};  // Empty, or for each key as in Get.
+  bool accepts_parts = false;        // As in Get.
 
   friend bool operator==(const AtomicRead&, const AtomicRead&) = default;
 };

@@ -4,6 +4,7 @@
 
 #include "common/bytes.h"
 #include "common/reserved_keys.h"
+#include "server/partition/parts/edit.h"
 #include "server/partition/patch.h"
 
 namespace kvd::node {
@@ -13,7 +14,23 @@ using partition::Lifetime;
 
 constexpr uint64_t kMaxConditionBytes = 4096;
 
+[[gnu::noinline]] std::optional<Refusal> ValidateEdit(const KeyWrite& write, bool in_batch) {
+  const auto edit = partition::DecodeEdit(write.value);
+  if (!edit || write.is_plain) return BadRequest("parts", "the parts of the write are malformed");
+  if ((edit->is_patch || edit->base == partition::Edit::Base::kKey) && !write.if_version) {
+    return BadRequest("if_version", "an edit that keeps the key's parts needs if_version");
+  }
+  const bool is_bare =
+      !in_batch && !write.has_condition() && write.lifetime == Lifetime() && edit->value.empty();
+  if (write.action == KeyWrite::Action::kEdit || is_bare) return std::nullopt;
+  return BadRequest("action",
+                    "a draft is a write of its own, without conditions or expiry; give "
+                    "these to the edit that ends it");
+}
+
 std::optional<Refusal> ValidateAction(const KeyWrite& write, bool in_batch) {
+  if (write.action < KeyWrite::Action::kCheck) return std::nullopt;
+  if (write.has_edit()) return ValidateEdit(write, in_batch);
   if (write.action == KeyWrite::Action::kExpire) {
     return BadRequest("action", "the write has no action that this node knows");
   }

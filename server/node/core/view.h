@@ -78,6 +78,7 @@ struct ClusterView {
   UnixMillis clock = 0;
   uint64_t max_key_bytes = 0;
   uint64_t max_value_bytes = 0;
+  bool allows_parts = false;
 };
 
 struct PartitionView {

@@ -39,6 +39,7 @@ struct WatchRequest {
   std::string resume = {};
   Duration progress = std::chrono::minutes(1);
   bool strict = false;
+  bool accepts_parts = false;
 };
 
 // What a watcher is sent next. The node sends no further update until Node::OnWatchSent(), except

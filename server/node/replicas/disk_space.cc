@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/bytes.h"
+#include "server/partition/parts/edit.h"
 #include "server/partition/patch.h"
 
 namespace kvd::node {
@@ -16,15 +17,26 @@ namespace {
 
 constexpr size_t kNextToNothing = size_t{64} << 10U;
 
-// Deletes need none, and neither do patches that together do not grow their partition. But the old
-// values stay until a compaction, so large patches need space once no room is left for that.
+// What a patch or an edit replaces and stores. An edit that shrinks frees at least what it stores.
+std::optional<partition::PatchSizes> RewrittenBy(const KeyWrite& write) {
+  if (write.is_patch()) return partition::SizesOfPatch(write.value);
+  const auto edit = write.has_edit() ? partition::DecodeEdit(write.value) : std::nullopt;
+  if (!edit) return std::nullopt;
+  const uint64_t stored = edit->stored_bytes();
+  if (edit->shrinks) return partition::PatchSizes{stored, stored};
+  return partition::PatchSizes{0, std::max(stored, write.bytes())};
+}
+
+// Deletes need none, and neither do patches and edits that together do not grow their partition.
+// But the old values stay until a compaction, so large ones need space once no room is left for
+// that.
 bool NeedsSpace(const Operation& operation, const Headroom& headroom) {
   const bool spans_partitions =
       std::holds_alternative<Command>(operation) && std::get<Command>(operation).is_transaction;
   partition::PatchSizes all;
   for (const KeyWrite& write : WritesOf(operation)) {
     if (write.traits().may_grow) return true;
-    const auto sizes = write.is_patch() ? partition::SizesOfPatch(write.value) : std::nullopt;
+    const auto sizes = RewrittenBy(write);
     if (!sizes) continue;
     if (spans_partitions && sizes->after > sizes->before) return true;
     all = {all.before + sizes->before, all.after + sizes->after};

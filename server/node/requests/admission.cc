@@ -12,6 +12,7 @@
 #include "common/reserved_keys.h"
 #include "server/node/cluster/copy_claim_table.h"
 #include "server/node/core/validation.h"
+#include "server/partition/parts/edit.h"
 #include "server/partition/patch.h"
 
 namespace kvd::node {
@@ -55,6 +56,25 @@ std::optional<Refusal> RefuseValue(const KeyWrite& write, const RequestLimits& l
   return TooLarge(Reason::kValueTooLarge, "value", bytes, limits.max_value_bytes);
 }
 
+// REQUIRES: the write has passed Validate().
+partition::Edit ValidEditOf(const KeyWrite& write) {
+  return partition::DecodeEdit(write.value).value_or(partition::Edit());
+}
+
+// Whether a key may have parts through this write that has none without it.
+bool GivesParts(const KeyWrite& write, const partition::Edit& edit) {
+  using Base = partition::Edit::Base;
+  if (write.action == KeyWrite::Action::kDraft || edit.base == Base::kDraft) return true;
+  return edit.base == Base::kNone && !edit.parts.empty();
+}
+
+std::optional<Refusal> RefuseGetParts(const GetParts& get, const RequestLimits& limits) {
+  const size_t count = get.numbers.size();
+  if (count > 0 && count <= GetParts::kMaxNumbers) return RefuseKey(get.key, limits);
+  return BadRequest("numbers", fmt::format("a read has 1 to {} parts, this one has {}",
+                                           GetParts::kMaxNumbers, count));
+}
+
 Refusal OfKey(std::string_view key, Refusal refusal) {
   refusal.message = fmt::format("key {}: {}", Quoted(key), refusal.message);
   return refusal;
@@ -76,8 +96,9 @@ Refusal InDifferentPartitions(std::string_view a, std::string_view b, KeyPlaceme
 std::optional<Refusal> RefuseTotal(std::string_view field, std::string_view what, uint64_t bytes,
                                    uint64_t limit) {
   if (bytes <= limit) return std::nullopt;
-  return BadRequest(field, fmt::format("{} are {}, the limit is {}; use fewer keys at a time", what,
-                                       FormatBytesBeside(bytes, limit), FormatBytes(limit)));
+  return BadRequest(field, fmt::format("{} are {}, the limit is {}; use fewer {} at a time", what,
+                                       FormatBytesBeside(bytes, limit), FormatBytes(limit),
+                                       field == "parts" ? field : "keys"));
 }
 
 // The limits of the Redis port on a batch, a transaction or an atomic read. The gateway holds other
@@ -93,6 +114,7 @@ std::optional<Refusal> RefuseItems(const Operation& operation) {
   }
   for (const KeyWrite& write : WritesOf(operation)) {
     if (write.is_patch()) bytes += partition::StoredBytesOf(write);
+    if (write.has_edit()) bytes += ValidEditOf(write).stored_bytes();
   }
   return RefuseTotal("items", "the changed values", bytes, partition::Mutation::kMaxPatchedBytes);
 }
@@ -173,6 +195,10 @@ std::optional<Refusal> RefuseTooNewOfPort(const Operation& operation,
   if (!topology.Permits(Feature::kPatches) && std::ranges::any_of(writes, &KeyWrite::is_patch)) {
     return UntilUpgraded("patches", Feature::kPatches);
   }
+  if (!topology.Permits(Feature::kParts) && (std::holds_alternative<GetParts>(operation) ||
+                                             std::ranges::any_of(writes, &KeyWrite::has_edit))) {
+    return UntilUpgraded("large collections", Feature::kParts);
+  }
   if (!topology.Permits(Feature::kMessages) &&
       std::ranges::any_of(writes, IsMessageKey, &KeyWrite::key)) {
     return UntilUpgraded("messages", Feature::kMessages);
@@ -191,6 +217,10 @@ std::optional<Refusal> RefuseTooNew(const Operation& operation,
   if (asked != nullptr && std::holds_alternative<VerifyPartition>(asked->request) &&
       !topology.Permits(Feature::kReplicaChecks)) {
     return UntilUpgraded("checks of replicas", Feature::kReplicaChecks);
+  }
+  if (asked != nullptr && std::holds_alternative<SetAccess>(asked->request) &&
+      !topology.Permits(Feature::kAccess)) {
+    return UntilUpgraded("changes of access", Feature::kAccess);
   }
   const std::string_view name = NameIfOfTransactions(operation);
   if (!name.empty() && !topology.Permits(Feature::kTransactions)) {
@@ -302,13 +332,14 @@ std::optional<Refusal> Admission::Refuse(const WatchRequest& watch) const {
   return query.is_prefix && query.key.empty() ? std::nullopt : RefuseKey(query.key, limits_);
 }
 
-std::optional<Refusal> Admission::Refuse(const Operation& operation, uint64_t in_flight) const {
+std::optional<Refusal> Admission::Refuse(const Operation& operation, uint64_t in_flight,
+                                         bool is_forward) const {
   if (!is_open_ || context_.topology == nullptr) return RefuseAll();
   // The node that has a watch limits the memory of its polls.
   if (const auto* poll = std::get_if<WatchPoll>(&operation)) {
     return RefusePoll(*poll, *context_.topology);
   }
-  if (auto refusal = RefuseSizes(operation)) return refusal;
+  if (auto refusal = RefuseSizes(operation, is_forward)) return refusal;
   if (auto refusal = RefuseTooNew(operation, *context_.topology)) return refusal;
   // Other errands free keys and memory, so they always pass.
   const bool is_errand = std::holds_alternative<Errand>(operation);
@@ -328,7 +359,29 @@ std::optional<Refusal> Admission::Refuse(const Operation& operation, uint64_t in
                  .retry_after = kRetryAfter};
 }
 
-std::optional<Refusal> Admission::RefuseSizes(const Operation& operation) const {
+// Only the asked node judges its setting. A refusal by the owner would count as the outcome of all
+// attempts, although an earlier owner may have had another setting.
+std::optional<Refusal> Admission::RefuseEdit(const KeyWrite& write, bool is_forward) const {
+  const partition::Edit edit = ValidEditOf(write);
+  const topology::Topology& cluster = *context_.topology;
+  if (!is_forward && GivesParts(write, edit) && cluster.Permits(Feature::kParts) &&
+      !AllowsParts(cluster, limits_.large_collections)) {
+    return BadRequest("large_collections",
+                      fmt::format("{} does not allow large collections such as {}; not written: "
+                                  "upgrade each kvctl that copies this cluster, then set "
+                                  "limits.large_collections to true",
+                                  context_.card.name, Quoted(write.key)));
+  }
+  if (edit.value_bytes() > limits_.max_value_bytes && !edit.shrinks) {
+    return TooLarge(Reason::kValueTooLarge, "value", edit.value_bytes(), limits_.max_value_bytes);
+  }
+  if (auto refusal = RefuseTotal("parts", "the parts of the write", write.bytes(), kMaxBatchBytes))
+    return refusal;
+  return RefuseTotal("parts", "the changed parts", edit.stored_bytes(),
+                     partition::Mutation::kMaxPatchedBytes);
+}
+
+std::optional<Refusal> Admission::RefuseSizes(const Operation& operation, bool is_forward) const {
   if (const auto* asked = std::get_if<Administer>(&operation)) return RefuseNames(*asked);
   if (const auto* scan = std::get_if<Scan>(&operation)) {
     return RefuseScan(*scan, *context_.topology);
@@ -343,13 +396,16 @@ std::optional<Refusal> Admission::RefuseSizes(const Operation& operation) const 
       if (auto refusal = RefuseRead(*read, limits_)) return refusal;
       return RefuseItems(operation);
     }
+    if (const auto* get = std::get_if<GetParts>(&operation)) return RefuseGetParts(*get, limits_);
     const auto* errand = std::get_if<Errand>(&operation);
     return errand != nullptr ? RefuseErrand(*errand, *context_.topology) : std::nullopt;
   }
   const partition::Mutation& mutation = command->mutation;
   for (const KeyWrite& write : mutation.writes) {
     auto refusal = RefuseKey(write.key, limits_);
-    if (!refusal) refusal = RefuseValue(write, limits_);
+    if (!refusal) {
+      refusal = write.has_edit() ? RefuseEdit(write, is_forward) : RefuseValue(write, limits_);
+    }
     if (refusal) return command->is_transaction ? OfKey(write.key, *std::move(refusal)) : refusal;
   }
   if (!mutation.is_batch) return std::nullopt;
@@ -359,7 +415,7 @@ std::optional<Refusal> Admission::RefuseSizes(const Operation& operation) const 
 
 std::optional<Refusal> Admission::Refuse(NodeId peer, const Forward& forward,
                                          uint64_t in_flight) const {
-  if (auto refusal = Refuse(forward.operation, in_flight)) return refusal;
+  if (auto refusal = Refuse(forward.operation, in_flight, /*is_forward=*/true)) return refusal;
   if (forward.partition == context_.PartitionFor(forward.operation)) return std::nullopt;
   return BadRequest(
       "partition", fmt::format("{} forwarded a key under partition {}, to which it does not belong",

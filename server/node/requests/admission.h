@@ -30,7 +30,8 @@ class Admission {
 
   // Returns a refusal, or nullopt to accept the operation. `in_flight`: the bytes of all accepted
   // operations.
-  [[nodiscard]] std::optional<Refusal> Refuse(const Operation& operation, uint64_t in_flight) const;
+  [[nodiscard]] std::optional<Refusal> Refuse(const Operation& operation, uint64_t in_flight,
+                                              bool is_forward = false) const;
 
   // Returns a refusal if the node does not serve, or the cluster has no such watches or keys.
   [[nodiscard]] std::optional<Refusal> Refuse(const WatchRequest& watch) const;
@@ -40,7 +41,9 @@ class Admission {
 
  private:
   [[nodiscard]] std::optional<Refusal> RefuseAll() const;
-  [[nodiscard]] std::optional<Refusal> RefuseSizes(const Operation& operation) const;
+  [[nodiscard]] std::optional<Refusal> RefuseSizes(const Operation& operation,
+                                                   bool is_forward) const;
+  [[nodiscard]] std::optional<Refusal> RefuseEdit(const KeyWrite& write, bool is_forward) const;
 
   RequestLimits limits_;
   const Context& context_;

@@ -10,7 +10,7 @@ namespace kvd::node {
 
 void GetExecutor::Execute(Ticket ticket, Request& request) {
   // A stale get that reaches the owner is served like any other get, so its staleness is zero.
-  if (std::get<Get>(request.operation).stale) request.stale_by = Duration::zero();
+  if (request.is_stale_read()) request.stale_by = Duration::zero();
   Confirm(ticket, request);
 }
 
@@ -82,6 +82,7 @@ void GetExecutor::OnReadLost(raft::ReadId read) {
 void GetExecutor::ReadOrWait(Ticket ticket, Index confirmed) {
   if (locks_.empty()) return ReadHere(ticket);
   Request& request = *requests_.Find(ticket);
+  if (std::holds_alternative<GetParts>(request.operation)) return ReadHere(ticket);
   const Get& get = std::get<Get>(request.operation);
   const partition::Intent* writer = locks_.Of(request.partition).WriterOf(get.key);
   if (writer == nullptr || writer->vote > confirmed || get.stale ||
@@ -125,6 +126,7 @@ void GetExecutor::OnOwnershipLost(PartitionId partition) {
 void GetExecutor::ReadHere(Ticket ticket) {
   Request& request = *requests_.Find(ticket);
   if (request.owner.value == 0) request.owner = context_.self;
+  if (!std::holds_alternative<Get>(request.operation)) return ReadPartsHere(ticket, request);
   const Get& get = std::get<Get>(request.operation);
   request.read_at = expiry_.TimeOf(request.partition);
   request.awaited_home.reset();
@@ -138,6 +140,20 @@ void GetExecutor::ReadHere(Ticket ticket) {
   requests_.Move(ticket, Stage::kReading, context_.now);
 }
 
+void GetExecutor::ReadPartsHere(Ticket ticket, const Request& request) {
+  const auto& get = std::get<GetParts>(request.operation);
+  effects_.part_reads.push_back(
+      {ticket, request.partition, get.key, get.numbers, request.deadline});
+  requests_.Move(ticket, Stage::kReading, context_.now);
+}
+
+void GetExecutor::OnPartsRead(Ticket ticket, StatusOr<FoundParts> parts) {
+  const Request* request = requests_.Find(ticket);
+  if (request == nullptr) return;
+  if (!parts.ok()) return router_.OnUnread(ticket, request->partition, parts.status());
+  router_.Finish(ticket, *std::move(parts));
+}
+
 void GetExecutor::OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredValue>> value) {
   const Request* request = requests_.Find(ticket);
   if (request == nullptr) return;
@@ -145,7 +161,7 @@ void GetExecutor::OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredVa
   if (!value->has_value()) return router_.Finish(ticket, Absent{});
   storage::StoredValue& found = **value;
   if (found.expires_at != 0) return OnReadExpiring(ticket, std::move(found));
-  router_.Finish(ticket, Found{.value = std::move(found.value), .version = found.version});
+  router_.Finish(ticket, FoundOf(std::move(found)));
 }
 
 // Answers a get whose value has an expiry time. Only the timestamps in the log decide whether a key
@@ -163,10 +179,7 @@ void GetExecutor::OnReadExpiring(Ticket ticket, storage::StoredValue found) {
   if (replica == nullptr || request.answered) return router_.RouteElsewhere(ticket, context_.now);
   const UnixMillis now = expiry_.NowForReads(request.partition);
   if (now < end || storage::HasExpired(request.awaited_expiry, request.read_at)) {
-    return router_.Finish(ticket, Found{.value = std::move(found.value),
-                                        .version = found.version,
-                                        .expires_at = end,
-                                        .expires_in_ms = now < end ? end - now : 1});
+    return router_.Finish(ticket, FoundOf(std::move(found), now < end ? end - now : 1));
   }
   request.awaited_expiry = end;
   if (!replicas_->Owns(request.partition) || expiry_.TimeOf(request.partition) >= end) {
@@ -184,7 +197,7 @@ void GetExecutor::OnReadExpired(Ticket ticket, storage::StoredValue found) {
     return router_.Finish(ticket, Absent{});
   }
   if (!request.is_stale_read()) return router_.Wait(ticket, context_.now);
-  router_.Finish(ticket, Found{std::move(found.value), found.version, found.expires_at, 1});
+  router_.Finish(ticket, FoundOf(std::move(found), /*expires_in_ms=*/1));
 }
 
 void GetExecutor::OnApplied(PartitionId partition, Index applied) {

@@ -1,5 +1,5 @@
 // Serves gets. An owner has its leadership confirmed, waits until the confirmed index is applied,
-// and then reads the store. A stale get on a follower reads at once.
+// and then reads the store. A stale get on a follower reads at once. GetParts is served alike.
 //
 // The first of these confirms: the Voucher of a forwarded get, RollCalls, ReadConfirmations.
 //
@@ -58,6 +58,7 @@ class GetExecutor final : public Executor {
   void OnReadLost(raft::ReadId read);
   void OnApplied(PartitionId partition, Index applied);
   void OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredValue>> value);
+  void OnPartsRead(Ticket ticket, StatusOr<FoundParts> parts);
 
   // Routes the gets elsewhere that wait for an intent of the partition.
   void OnOwnershipLost(PartitionId partition);
@@ -68,6 +69,7 @@ class GetExecutor final : public Executor {
   void ReadOrWait(Ticket ticket, Index confirmed);
   void ReadUnlocked(PartitionId partition);
   void ReadHere(Ticket ticket);
+  void ReadPartsHere(Ticket ticket, const Request& request);
   void OnReadExpiring(Ticket ticket, storage::StoredValue found);
   void OnReadExpired(Ticket ticket, storage::StoredValue found);
 

@@ -5,6 +5,8 @@
 #include <utility>
 #include <variant>
 
+#include "server/node/core/unaccepted_parts.h"
+
 namespace kvd::node {
 namespace {
 
@@ -44,6 +46,7 @@ void RequestAnswers::Give(const Request& request, Result result) {
     outbox_.FrameTo(origin->peer).replies.push_back(std::move(reply));
     return;
   }
+  if (!request.is_write()) WithholdParts(request.operation, result);
   Answer answer{
       .result = std::move(result), .partition = request.partition, .stale_by = request.stale_by};
   if (auto* refusal = std::get_if<Refusal>(&answer.result)) {

@@ -9,6 +9,7 @@
 #include <variant>
 
 #include <array>
+#include "server/node/cluster/access_fence.h"
 #include "server/node/core/validation.h"
 #include "server/node/requests/refusals.h"
 #include "server/node/requests/request_base.h"
@@ -121,6 +122,7 @@ void RequestRouter::OnForward(NodeId peer, Forward forward, Instant now) {
 void RequestRouter::Route(Ticket ticket, Instant now) {
   Request& request = *requests_.Find(ticket);
   const auto* command = std::get_if<Command>(&request.operation);
+  if (command != nullptr && command->access_revision != 0 && !PassesFence(ticket, request)) return;
   const bool is_transaction = command != nullptr && command->is_transaction;
   Executor& executor = is_transaction ? *coordinator_ : *executors_[request.operation.index()];
   // An attempt may still commit after its owner has lost the partition, so all need one id.
@@ -152,6 +154,19 @@ void RequestRouter::Route(Ticket ticket, Instant now) {
   const auto way = routes_.FindWay(request);
   if (!way) return Wait(ticket, now);
   SendForward(ticket, *way, now);
+}
+
+// An owner that has heard of a newer topology waits for it, because it may revoke the client.
+bool RequestRouter::PassesFence(Ticket ticket, const Request& request) {
+  if (IsFenced(std::get<Command>(request.operation).access_revision, *context_.topology)) {
+    Finish(ticket, request.maybe_applied
+                       ? OutcomeUnknown(context_, request, "the access rules changed meanwhile")
+                       : AccessChanged());
+    return false;
+  }
+  if (!context_.AwaitsTopology() || !replicas_->Owns(request.partition)) return true;
+  Wait(ticket, context_.now);
+  return false;
 }
 
 // If no other node can be asked, the executor reports the cut as lost.
@@ -242,7 +257,8 @@ void RequestRouter::SendForward(Ticket ticket, const RoutingTable::Way& way, Ins
 }
 
 Voucher RequestRouter::VoucherFor(const Request& request) const {
-  const bool reads = request.is_errand() || std::holds_alternative<Get>(request.operation);
+  const bool reads = request.is_errand() || std::holds_alternative<Get>(request.operation) ||
+                     std::holds_alternative<GetParts>(request.operation);
   const raft::Replica* replica = reads ? replicas_->Find(request.partition) : nullptr;
   return replica != nullptr ? Voucher{replica->self().id, replica->term()} : Voucher();
 }

@@ -14,8 +14,10 @@ namespace {
 constexpr size_t kMaxPartsInFlight = 128;  // Limit on unanswered ScanParts per scan and shard.
 
 // Keys with the same {tag} in their name are in the same partition. If all keys of the range begin
-// with a prefix that contains a whole {tag}, returns that partition.
-std::optional<PartitionId> OnlyPartitionOf(const KeyRange& range, const KeyPlacement& placement) {
+// with a prefix that contains a whole {tag}, returns that partition. Parts are with their key.
+std::optional<PartitionId> OnlyPartitionOf(const ScanQuery& query, const KeyPlacement& placement) {
+  const KeyRange& range = query.range;
+  if (IsOfParts(query)) return placement.PartitionOf(range.start);
   const std::string_view start = range.start;
   const size_t close = start.find('}', start.find('{'));
   if (close == std::string_view::npos) return std::nullopt;
@@ -44,6 +46,7 @@ void PrepareForClient(Scan scan, ScanPage& page) {
   page.direction = scan.query.direction;
   if (scan.query.snapshot) scan.query.snapshot->index = page.index;
   if (!page.next.empty()) page.next = ScanToken(scan, page.next);
+  if (IsOfParts(scan.query)) page.next = PartsToken(scan, page);
   if (scan.query.want == ScanWant::kCount) page.count += std::exchange(page.entries, {}).size();
 }
 
@@ -100,7 +103,7 @@ void ScanGatherer::Start(ScanOrder order) {
     return router_.Finish(order.ticket, ScanPage{.direction = order.scan.query.direction});
   }
   if (!order.scan.partition) {
-    order.scan.partition = OnlyPartitionOf(range, context_.topology->key_placement());
+    order.scan.partition = OnlyPartitionOf(order.scan.query, context_.topology->key_placement());
   }
   const std::optional<PartitionId> only = order.scan.partition;
   Gathering& gathering = Begin(std::move(order));

@@ -96,7 +96,7 @@ void Holds::OnRead(Ticket read, StatusOr<std::optional<storage::StoredValue>> va
     reading.held.bytes += stored.value.size();
     if (reading.held.bytes > HoldOf(shard_.RequestOf(ticket)).max_bytes)
       stored.value = std::string();
-    reading.held.values[item] = {std::move(stored.value), stored.version, stored.expires_at};
+    reading.held.values[item] = FoundOf(std::move(stored));
   }
   EndIfRead(ticket, reading);
   ReadOn();

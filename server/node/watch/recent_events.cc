@@ -28,7 +28,8 @@ bool AddEvents(const EventBatch& batch, const WatchPoll& poll, WatchCursor& curs
                         .version = entry,
                         .key = std::string(event->key),
                         .value = poll.query.omit_values ? SharedBytes() : batch.ValueOf(*event),
-                        .expires_at = event->expires_at});
+                        .expires_at = event->expires_at,
+                        .has_parts = event->has_parts});
       after += events.back().bytes();
       const bool is_full = poll.catch_up ? bytes >= poll.max_bytes : after > poll.max_bytes;
       const bool fits_no_page = after - bytes > partition::kMaxEntryEventBytes;

@@ -8,6 +8,7 @@
 
 #include "common/bytes.h"
 #include "common/check.h"
+#include "server/node/core/unaccepted_parts.h"
 #include "server/node/watch/watch_token.h"
 
 namespace kvd::node {
@@ -51,6 +52,7 @@ void Watches::Open(WatchId id, const WatchRequest& request) {
   Watcher watcher(FirstLanes(id, request, std::get<0>(std::move(cursors)), shards),
                   TokenHead(request.query, *context_.topology), shards);
   Watch& watch = watches_[id] = {std::move(watcher), request.progress, context_.now};
+  watch.refuses_parts = !request.accepts_parts && !request.query.omit_values;
   if (id >= kFirstPortWatch) ++port_watches_;
   SetTimer(id, watch, context_.now);
   MarkReady(id, watch);
@@ -164,6 +166,9 @@ bool Watches::MayTake(WatchId id, Watch& watch, const LaneStep& step) {
 void Watches::Send(WatchId id, Watch& watch) {
   KVD_CHECK(!watch.is_sending, fmt::format("watch {} has one update in flight", id.value));
   WatchUpdate update = watch.watcher->TakeUpdate();
+  if (watch.refuses_parts) {
+    if (auto refusal = RefuseIfHasParts(update)) return End(id, watch, *std::move(refusal));
+  }
   update.id = id;
   update.cluster_id = context_.topology->cluster_id;
   for (const auto& page : update.pages) {

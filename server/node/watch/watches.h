@@ -61,6 +61,7 @@ class Watches {
     Instant sent_at;      // When the last update was sent, or the watch opened.
     Instant timer = {};   // The watch's key in `timers_`.
     uint64_t unread = 0;  // The bytes of the update that is being collected or sent.
+    bool refuses_parts = false;
     bool is_sending = false;
     bool is_ready = false;  // It is in `ready_`.
     bool is_held = false;   // It is in `held_`.

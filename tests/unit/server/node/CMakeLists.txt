@@ -1,5 +1,6 @@
 kvd_test(node_test
-  SOURCES administration_test.cc confirmation_test.cc copy_claims_test.cc counts_test.cc
+  SOURCES access_test.cc
+          administration_test.cc confirmation_test.cc copy_claims_test.cc counts_test.cc
           damage_test.cc expiry_test.cc failover_test.cc
           feature_level_test.cc first_index_test.cc forwarding_test.cc founding_test.cc
           frames_test.cc frugality_test.cc heartbeat_pauses_test.cc job_watch_test.cc
@@ -14,5 +15,5 @@ kvd_test(node_test
           transactions/commit_test.cc transactions/cut_test.cc transactions/locks_test.cc
           transactions/errand_reply_test.cc transactions/read_test.cc transactions/yield_test.cc
           transactions/increment_test.cc transactions/reservation_test.cc
-          transactions/port_test.cc
+          transactions/parts_test.cc transactions/port_test.cc
   DEPS kvd::driver kvd::node kvd::partition kvd::storage kvd::topology kvd_memory_storage)

@@ -56,6 +56,13 @@ struct Shown {
     for (const Found& found : read.values) shown += " " + (found.version == 0 ? "-" : found.value);
     return shown;
   }
+  std::string operator()(const FoundParts& found) const { return "parts" + (*this)(found.parts); }
+  std::string operator()(const std::vector<Part>& parts) const {
+    std::string shown;
+    for (const Part& part : parts)
+      shown += " " + std::to_string(part.number) + "=" + part.value.value_or("-");
+    return shown;
+  }
   std::string operator()(const CutTokens& /*cut*/) const { return "cut"; }
   std::string operator()(const Held& /*held*/) const { return "held"; }
   std::string operator()(const CopyClaims& all) const {
@@ -66,6 +73,7 @@ struct Shown {
   std::string operator()(const ScanPage& page) const {
     std::string shown = "page";
     for (const ScanEntry& entry : page.entries) shown += " " + entry.key;
+    if (page.parts) shown += (*this)(page.parts->parts);
     return shown + (page.next.empty() ? "" : " and more");
   }
   std::string operator()(const Jobs& jobs) const {
@@ -138,7 +146,7 @@ void World::Start(NodeId node) {
   ++machine.starts;
   machine.state = std::make_unique<partition::StateMachines>(*machine.store);
   machine.worker = std::make_unique<driver::DiskWorker>(*machine.state, *machine.log);
-  machine.scan_snapshots = std::make_unique<partition::ScanSnapshots>(*machine.store);
+  machine.scan_snapshots = std::make_unique<partition::ScanSnapshots>(*machine.store, *machine.log);
   Node::Options options = OptionsOf(node);
   options.founding.incarnation = IncarnationOf(node);
   Recovery recovery =

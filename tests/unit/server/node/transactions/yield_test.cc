@@ -64,3 +64,7 @@ bool kvd::partition::IsBroken(ReadRule /*rule*/) {
 bool kvd::partition::IsBroken(DamageRule /*rule*/) {
   return false;
 }
+
+bool kvd::partition::IsBroken(PartsRule /*rule*/) {
+  return false;
+}
