@@ -23,6 +23,7 @@
 #include "kvd/v1/kv.pb.h"
 #include "server/node/core/messages.h"
 #include "server/node/core/view.h"
+#include "server/security/rules.h"
 #include "server/topology/messages.h"
 
 namespace kvd::rpc {
@@ -79,6 +80,7 @@ using Asked = std::variant<node::Operation, Refusal>;
 [[nodiscard]] Asked FromProto(pb::GetRequest& in);
 [[nodiscard]] Asked FromProto(pb::ScanRequest& in);
 [[nodiscard]] Asked FromProto(pb::ReadPartitionRequest& in);
+[[nodiscard]] Asked FromProto(pb::ReadPartsRequest& in);
 [[nodiscard]] Asked FromProto(pb::PutRequest& in);
 [[nodiscard]] Asked FromProto(pb::DeleteRequest& in);
 [[nodiscard]] Asked FromProto(pb::IncrementRequest& in);
@@ -94,6 +96,7 @@ using Asked = std::variant<node::Operation, Refusal>;
 [[nodiscard]] Asked FromProto(pb::VerifyPartitionRequest& in);
 [[nodiscard]] Asked FromProto(pb::ClaimCopyRequest& in);
 [[nodiscard]] Asked FromProto(pb::ListCopyClaimsRequest& in);
+[[nodiscard]] Asked FromProto(pb::SetAccessRequest& in);
 [[nodiscard]] Asked PlanFromProto(pb::ChangeRequest& in);
 [[nodiscard]] Asked StartFromProto(pb::ChangeRequest& in);
 
@@ -101,6 +104,7 @@ using Asked = std::variant<node::Operation, Refusal>;
 void ToProto(node::Answer answer, pb::GetResponse& out);
 void ToProto(node::Answer answer, pb::ScanResponse& out);
 void ToProto(node::Answer answer, pb::ReadPartitionResponse& out);
+void ToProto(node::Answer answer, pb::ReadPartsResponse& out);
 void ToProto(node::Answer answer, pb::PutResponse& out);
 void ToProto(node::Answer answer, pb::DeleteResponse& out);
 void ToProto(node::Answer answer, pb::IncrementResponse& out);
@@ -116,6 +120,8 @@ void ToProto(node::Answer answer, pb::ListGroupsResponse& out);
 void ToProto(node::Answer answer, pb::VerifyPartitionResponse& out);
 void ToProto(node::Answer answer, pb::ClaimCopyResponse& out);
 void ToProto(node::Answer answer, pb::ListCopyClaimsResponse& out);
+void ToProto(node::Answer answer, pb::SetAccessResponse& out);
+void ToProto(const security::Rules& rules, pb::GetAccessResponse& out);
 
 // Converts the result or refusal of a pipeline operation of the kind `asked`.
 void ToProto(node::Answer answer, pb::PipelineRequest::Operation::RequestCase asked,

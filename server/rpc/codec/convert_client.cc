@@ -113,7 +113,8 @@ Asked FromProto(pb::GetRequest& in) {
   }
   return node::Get{.key = std::move(*in.mutable_key()),
                    .omit_value = in.omit_value(),
-                   .stale = in.consistency() == pb::CONSISTENCY_STALE};
+                   .stale = in.consistency() == pb::CONSISTENCY_STALE,
+                   .accepts_parts = in.accepts_parts()};
 }
 
 Asked FromProto(pb::PutRequest& in) {
@@ -231,6 +232,7 @@ void ToProto(node::Answer answer, pb::GetResponse& out) {
     out.set_found(true);
     out.set_value(std::move(found->value));
     out.set_version(found->version);
+    out.set_has_parts(found->has_parts);
     if (found->expires_at != 0) {
       out.set_expires_at_ms(found->expires_at);
       out.set_expires_in_ms(found->expires_in_ms);
@@ -318,6 +320,7 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
   out.set_clock_ms(view.clock);
   out.set_max_key_bytes(view.max_key_bytes);
   out.set_max_value_bytes(view.max_value_bytes);
+  out.set_allows_parts(view.allows_parts);
   out.set_weakened_partitions(view.weakened.partitions);
   out.set_weakened_system_group(view.weakened.system_group);
   for (const auto& [first, second] : view.cut_links) {
@@ -358,6 +361,8 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
     status.mutable_load()->set_reload_failed(node.load->configured.reload_failed);
     status.mutable_load()->set_memory_needed_bytes(node.load->configured.memory_needed_bytes);
     status.mutable_load()->set_memory_limit_bytes(node.load->configured.memory_limit_bytes);
+    status.mutable_load()->set_access_revision(node.load->configured.access_revision);
+    status.mutable_load()->set_ignores_file_access(node.load->configured.ignores_file_access);
     WriteDamage(node.load->damage, *status.mutable_load());
     if (node.load->locks != node::LockLoad())
       WriteLocks(node.load->locks, *status.mutable_load()->mutable_locks());

@@ -5,6 +5,7 @@
 #include "common/check.h"
 #include "server/node/core/validation.h"
 #include "server/rpc/codec/convert_frame.h"
+#include "server/rpc/codec/convert_parts.h"
 #include "server/rpc/codec/convert_transaction.h"
 #include "server/rpc/codec/convert_watch.h"
 
@@ -21,11 +22,16 @@ std::optional<Duration> StaleBy(const peer_pb::ForwardReply& in) {
 }
 
 std::optional<node::Operation> ReadOperation(peer_pb::Forward& in) {
-  if (in.has_administer()) return ReadAdmin(in.administer());
+  if (in.has_administer()) {
+    auto asked = ReadAdmin(in.administer());
+    if (asked) asked->access_revision = in.access_revision();
+    return asked;
+  }
   if (in.has_scan()) return ReadScan(in.scan());
   if (in.has_watch()) return ReadWatch(in.watch());
   if (in.has_errand()) return ReadErrand(PartitionId{in.partition()}, *in.mutable_errand());
   if (in.has_patching()) return ReadPatching(in.patching());
+  if (in.has_get_parts()) return ReadParts(in.get_parts());
   if (!in.has_request()) return ReadReleased(in);
   if (in.request().has_scan() || in.request().has_read()) return std::nullopt;  // Only their parts.
   Asked asked = FromProto(*in.mutable_request());
@@ -38,9 +44,13 @@ struct WriteOperation {
   bool as_released;
   peer_pb::Forward& out;
 
-  void operator()(node::Administer& asked) const { WriteAdmin(asked, *out.mutable_administer()); }
+  void operator()(node::Administer& asked) const {
+    out.set_access_revision(asked.access_revision);
+    WriteAdmin(asked, *out.mutable_administer());
+  }
   void operator()(node::ScanPart& part) const { WriteScan(part, *out.mutable_scan()); }
   void operator()(node::WatchPoll& poll) const { WriteWatch(poll, *out.mutable_watch()); }
+  void operator()(node::GetParts& get) const { WriteParts(get, *out.mutable_get_parts()); }
   void operator()(node::Errand& errand) const {
     WriteErrand(std::move(errand), *out.mutable_errand());
   }
@@ -52,7 +62,8 @@ struct WriteOperation {
     WriteRequest(get);
   }
   void operator()(node::Command& command) const {
-    if (!HasPatch(command.mutation)) return WriteRequest(command);
+    out.set_access_revision(command.access_revision);
+    if (!HasPatchOrEdit(command.mutation)) return WriteRequest(command);
     WritePatching(std::move(command), *out.mutable_patching());
   }
 
@@ -94,6 +105,9 @@ struct WriteResult {
   void operator()(node::ScanPage& page) const { WriteScan(std::move(page), *out.mutable_page()); }
   void operator()(const node::WatchPage& page) const { WriteWatch(page, *out.mutable_watch()); }
   void operator()(node::Held& held) const { WriteHeld(std::move(held), *out.mutable_held()); }
+  void operator()(node::FoundParts& found) const {
+    WriteParts(std::move(found), *out.mutable_parts());
+  }
   void operator()(const node::Values&) const { KVD_UNREACHABLE("a read is not forwarded"); }
   void operator()(const node::CutTokens&) const { KVD_UNREACHABLE("a cut is not forwarded"); }
 };
@@ -134,6 +148,8 @@ std::optional<node::Result> ReadResult(peer_pb::ForwardReply& in) {
       return std::nullopt;
     case peer_pb::ForwardReply::kHeld:
       return ReadHeld(*in.mutable_held());
+    case peer_pb::ForwardReply::kParts:
+      return ReadParts(*in.mutable_parts());
     case peer_pb::ForwardReply::RESULT_NOT_SET:
       return std::nullopt;
   }
@@ -146,7 +162,8 @@ node::Found ReadFound(peer_pb::ForwardReply::Value& in) {
   return {.value = std::move(*in.mutable_value()),
           .version = in.version(),
           .expires_at = in.expires_at_ms(),
-          .expires_in_ms = in.expires_in_ms()};
+          .expires_in_ms = in.expires_in_ms(),
+          .has_parts = in.has_parts()};
 }
 
 void WriteFound(node::Found in, peer_pb::ForwardReply::Value& out) {
@@ -154,6 +171,7 @@ void WriteFound(node::Found in, peer_pb::ForwardReply::Value& out) {
   out.set_version(in.version);
   out.set_expires_at_ms(in.expires_at);
   out.set_expires_in_ms(in.expires_in_ms);
+  out.set_has_parts(in.has_parts);
 }
 
 std::optional<node::Forward> Read(peer_pb::Forward& in) {
@@ -161,6 +179,7 @@ std::optional<node::Forward> Read(peer_pb::Forward& in) {
   if (!operation) return std::nullopt;
   auto* command = std::get_if<node::Command>(&*operation);
   if (command != nullptr && command->id) command->purpose.who = in.asker();
+  if (command != nullptr) command->access_revision = in.access_revision();
   if (auto* get = std::get_if<node::Get>(&*operation)) get->cached = in.cached_version();
   return node::Forward{.id = in.id(),
                        .remaining = FromMilliseconds(in.remaining_ms()),

@@ -6,6 +6,7 @@
 
 #include "server/rpc/codec/convert.h"
 #include "server/rpc/codec/convert_frame.h"
+#include "server/rpc/codec/convert_parts.h"
 
 namespace kvd::rpc {
 namespace {
@@ -46,22 +47,24 @@ Direction DirectionFromProto(bool reverse) {
   return reverse ? Direction::kReverse : Direction::kForward;
 }
 
-void MoveScanEntries(node::ScanPage& page, ProtoScanEntries& out) {
-  out.Reserve(static_cast<int>(page.entries.size()));
-  for (node::ScanEntry& entry : page.entries) {
-    pb::ScanResponse::Entry& written = *out.Add();
-    written.set_key(std::move(entry.key));
-    if (!entry.value.empty()) written.set_value(std::move(entry.value));
-    written.set_version(entry.version);
-    written.set_value_bytes(entry.value_bytes);
-    if (entry.value_hash) written.set_value_hash(*entry.value_hash);
-    if (entry.expires_at != 0) written.set_expires_at_ms(entry.expires_at);
-    if (entry.expires_in_ms != 0) written.set_expires_in_ms(entry.expires_in_ms);
-  }
+void MoveScanEntry(node::ScanEntry& entry, pb::ScanResponse::Entry& out) {
+  out.set_key(std::move(entry.key));
+  if (!entry.value.empty()) out.set_value(std::move(entry.value));
+  out.set_version(entry.version);
+  out.set_value_bytes(entry.value_bytes);
+  out.set_has_parts(entry.has_parts);
+  if (entry.value_hash) out.set_value_hash(*entry.value_hash);
+  if (entry.expires_at != 0) out.set_expires_at_ms(entry.expires_at);
+  if (entry.expires_in_ms != 0) out.set_expires_in_ms(entry.expires_in_ms);
 }
 
-Asked AskedScan(const node::ScanRequest& request) {
-  return std::visit([](auto made) { return Asked(std::move(made)); }, node::MakeScan(request));
+void MoveScanEntries(node::ScanPage& page, ProtoScanEntries& out) {
+  out.Reserve(static_cast<int>(page.entries.size()));
+  for (node::ScanEntry& entry : page.entries) MoveScanEntry(entry, *out.Add());
+}
+
+Asked AskedScan(std::variant<node::Scan, Refusal> scan) {
+  return std::visit([](auto& made) { return Asked(std::move(made)); }, scan);
 }
 
 }  // namespace
@@ -80,9 +83,10 @@ Asked FromProto(pb::ScanRequest& in) {
                             .max_bytes = in.max_bytes(),
                             .want = *want,
                             .direction = DirectionFromProto(in.reverse()),
-                            .stale = in.consistency() == pb::CONSISTENCY_STALE};
+                            .stale = in.consistency() == pb::CONSISTENCY_STALE,
+                            .accepts_parts = in.accepts_parts()};
   if (in.has_partition()) request.partition = PartitionId{in.partition()};
-  return AskedScan(request);
+  return AskedScan(node::MakeScan(request));
 }
 
 void ToProto(node::Answer answer, pb::ScanResponse& out) {
@@ -94,13 +98,14 @@ void ToProto(node::Answer answer, pb::ScanResponse& out) {
 }
 
 Asked FromProto(pb::ReadPartitionRequest& in) {
-  return AskedScan({.prefix = std::move(*in.mutable_prefix()),
-                    .after = std::move(*in.mutable_after()),
-                    .limit = node::kMaxScanLimit,
-                    .max_bytes = in.max_bytes(),
-                    .partition = PartitionId{in.partition()},
-                    .snapshot = node::ScanSnapshot{.known = in.known()},
-                    .cut = std::move(*in.mutable_cut())});
+  return AskedScan(node::MakeScan({.prefix = std::move(*in.mutable_prefix()),
+                                   .after = std::move(*in.mutable_after()),
+                                   .limit = node::kMaxScanLimit,
+                                   .max_bytes = in.max_bytes(),
+                                   .partition = PartitionId{in.partition()},
+                                   .snapshot = node::ScanSnapshot{.known = in.known()},
+                                   .cut = std::move(*in.mutable_cut()),
+                                   .accepts_parts = in.accepts_parts()}));
 }
 
 void ToProto(node::Answer answer, pb::ReadPartitionResponse& out) {
@@ -108,6 +113,22 @@ void ToProto(node::Answer answer, pb::ReadPartitionResponse& out) {
   MoveScanEntries(page, *out.mutable_entries());
   out.set_index(page.index);
   out.set_has_transactions(page.has_transactions);
+  out.set_next(std::move(page.next));
+}
+
+Asked FromProto(pb::ReadPartsRequest& in) {
+  return AskedScan(node::MakePartsScan({.key = std::move(*in.mutable_key()),
+                                        .since = in.since(),
+                                        .after = std::move(*in.mutable_after()),
+                                        .max_bytes = in.max_bytes(),
+                                        .index = in.index(),
+                                        .cut = std::move(*in.mutable_cut())}));
+}
+
+void ToProto(node::Answer answer, pb::ReadPartsResponse& out) {
+  auto& page = std::get<node::ScanPage>(answer.result);
+  if (!page.entries.empty()) MoveScanEntry(page.entries.front(), *out.mutable_entry());
+  if (page.parts) WriteParts(*std::move(page.parts), out);
   out.set_next(std::move(page.next));
 }
 
@@ -127,6 +148,10 @@ std::optional<node::ScanPart> ReadScan(const peer_pb::ScanPart& in) {
                          .cut = in.snapshot().cut(),
                          .committed = {committed.begin(), committed.end()}};
   if (in.snapshot().has_index()) part.query.snapshot->index = in.snapshot().index();
+  if (in.snapshot().has_parts()) {
+    const auto& parts = in.snapshot().parts();
+    part.query.snapshot->parts = {.since = parts.since(), .from = parts.first()};
+  }
   return part;
 }
 
@@ -145,6 +170,9 @@ void WriteScan(const node::ScanPart& in, peer_pb::ScanPart& out) {
   out.mutable_snapshot()->set_cut(snapshot->cut);
   for (const Index vote : snapshot->committed) out.mutable_snapshot()->add_committed(vote);
   if (snapshot->index) out.mutable_snapshot()->set_index(*snapshot->index);
+  if (!snapshot->parts) return;
+  out.mutable_snapshot()->mutable_parts()->set_since(snapshot->parts->since);
+  out.mutable_snapshot()->mutable_parts()->set_first(snapshot->parts->from);
 }
 
 node::ScanPage ReadScan(peer_pb::ScanPage& in) {
@@ -159,10 +187,14 @@ node::ScanPage ReadScan(peer_pb::ScanPage& in) {
                             .version = entry.version(),
                             .value_bytes = entry.value_bytes(),
                             .expires_at = entry.expires_at_ms(),
-                            .expires_in_ms = entry.expires_in_ms()});
+                            .expires_in_ms = entry.expires_in_ms(),
+                            .has_parts = entry.has_parts()});
     if (entry.has_value_hash()) page.entries.back().value_hash = entry.value_hash();
   }
   for (const uint32_t number : in.partitions()) page.partitions.push_back(PartitionId{number});
+  if (!in.has_parts()) return page;
+  page.parts = ReadParts(*in.mutable_parts());
+  if (in.has_next_part()) page.parts->next = in.next_part();
   return page;
 }
 
@@ -173,6 +205,9 @@ void WriteScan(node::ScanPage in, peer_pb::ScanPage& out) {
   out.set_has_transactions(in.has_transactions);
   out.set_next(std::move(in.next));
   for (const PartitionId each : in.partitions) out.add_partitions(each.value);
+  if (!in.parts) return;
+  if (in.parts->next) out.set_next_part(*in.parts->next);
+  WriteParts(*std::move(in.parts), *out.mutable_parts());
 }
 
 }  // namespace kvd::rpc

@@ -49,7 +49,7 @@ std::optional<node::Command> ValidCommandIn(Asked asked) {
 // Takes only what a request may have.
 std::optional<node::Command> DecodePatching(std::string_view bytes) {
   auto command = partition::DecodeCommand(bytes);
-  if (!command.ok() || !HasPatch(command->mutation)) return std::nullopt;
+  if (!command.ok() || !HasPatchOrEdit(command->mutation)) return std::nullopt;
   return ValidCommandIn(node::Command{.id = command->id, .mutation = std::move(command->mutation)});
 }
 
@@ -82,7 +82,7 @@ struct StepWriter {
   void operator()(const partition::Prepare& in) const {
     WriteField(in.attempt, out.mutable_prepare()->mutable_attempt());
     WriteField(in.age, out.mutable_prepare()->mutable_age());
-    if (HasPatch(items)) {
+    if (HasPatchOrEdit(items)) {
       return out.mutable_prepare()->set_command(
           partition::EncodeCommand({.mutation = std::move(items)}));
     }
@@ -161,7 +161,8 @@ Asked FromProto(pb::ReadRequest& in) {
   node::AtomicRead read{.keys = {},
                         .omit_values = in.omit_values(),
                         .reserves = in.reserve(),
-                        .reservation = *reservation};
+                        .reservation = *reservation,
+                        .accepts_parts = in.accepts_parts()};
   for (std::string& key : *in.mutable_keys()) read.keys.push_back(std::move(key));
   return read;
 }
@@ -196,8 +197,10 @@ void ToProto(node::Answer answer, pb::CutResponse& out) {
   }
 }
 
-bool HasPatch(const partition::Mutation& mutation) {
-  return std::ranges::any_of(mutation.writes, &node::KeyWrite::is_patch);
+bool HasPatchOrEdit(const partition::Mutation& mutation) {
+  return std::ranges::any_of(mutation.writes, [](const node::KeyWrite& write) {
+    return write.is_patch() || write.has_edit();
+  });
 }
 
 std::optional<node::Command> ReadPatching(const peer_pb::Forward::Patching& in) {

@@ -15,8 +15,8 @@ namespace kvd::rpc {
 [[nodiscard]] std::string ReservationToken(const node::Age& age);
 
 // The protocol of clients has no patches, so a write with one travels in the format of the log.
-// ReadPatching() returns nullopt if `in` is malformed.
-[[nodiscard]] bool HasPatch(const partition::Mutation& mutation);
+// So does every edit. ReadPatching() returns nullopt if `in` is malformed.
+[[nodiscard]] bool HasPatchOrEdit(const partition::Mutation& mutation);
 [[nodiscard]] std::optional<node::Command> ReadPatching(const peer_pb::Forward::Patching& in);
 void WritePatching(node::Command in, peer_pb::Forward::Patching& out);
 

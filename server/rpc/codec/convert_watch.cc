@@ -21,6 +21,7 @@ void WriteEvent(const node::WatchEvent& in, ProtoEvent& out) {
   out.set_version(in.version);
   out.set_partition(in.partition.value);
   out.set_catching_up(in.catching_up);
+  out.set_has_parts(in.has_parts);
   if (in.expires_at != 0) out.set_expires_at_ms(in.expires_at);
   if (in.value.empty()) return;
   const bool restarts = in.kind == node::WatchEvent::Kind::kRestart;
@@ -37,7 +38,8 @@ std::optional<node::WatchEvent> ReadEvent(ProtoEvent& in) {
       .version = in.version(),
       .key = std::move(*in.mutable_key()),
       .value = SharedBytes::CopyOf(*kind == ProtoEvent::KIND_RESTART ? in.end() : in.value()),
-      .expires_at = in.expires_at_ms()};
+      .expires_at = in.expires_at_ms(),
+      .has_parts = in.has_parts()};
 }
 
 template <typename PollOrPage>
@@ -71,7 +73,8 @@ std::variant<node::WatchRequest, Refusal> WatchFromProto(pb::WatchRequest& in) {
                 .omit_values = in.omit_values()},
       .from_now = in.from() == pb::WatchRequest::FROM_NOW,
       .resume = std::move(*in.mutable_resume()),
-      .strict = in.strict()};
+      .strict = in.strict(),
+      .accepts_parts = in.accepts_parts()};
   if (in.progress_ms() != 0) request.progress = std::chrono::milliseconds(in.progress_ms());
   return request;
 }

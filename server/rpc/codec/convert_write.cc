@@ -5,6 +5,7 @@
 
 #include "common/check.h"
 #include "server/rpc/codec/convert.h"
+#include "server/rpc/codec/convert_parts.h"
 
 namespace kvd::rpc {
 namespace {
@@ -35,6 +36,12 @@ bool ReadAction(pb::KeyWrite& in, KeyWrite& out) {
       return true;
     case pb::KeyWrite::kCheck:
       out.action = KeyWrite::Action::kCheck;
+      return true;
+    case pb::KeyWrite::kEdit:
+      out.action = KeyWrite::Action::kEdit;
+      return true;
+    case pb::KeyWrite::kDraft:
+      out.action = KeyWrite::Action::kDraft;
       return true;
     case pb::KeyWrite::ACTION_NOT_SET:
       break;
@@ -75,7 +82,9 @@ void WriteAction(KeyWrite& in, pb::KeyWrite& out) {
     case KeyWrite::Action::kExpire:
       KVD_UNREACHABLE("only an owner lets keys expire, so that is never forwarded");
     case KeyWrite::Action::kPatch:
-      KVD_UNREACHABLE("a patch travels in the format of the log");
+    case KeyWrite::Action::kEdit:
+    case KeyWrite::Action::kDraft:
+      KVD_UNREACHABLE("patches and parts travel in the format of the log");
   }
 }
 
@@ -111,7 +120,7 @@ std::optional<Refusal> ReadKeyWrite(pb::KeyWrite& in, KeyWrite& out) {
   if (in.has_if_version()) out.if_version = in.if_version();
   if (in.has_if_value()) out.if_value = std::move(*in.mutable_if_value());
   if (in.has_if_exists()) out.if_exists = in.if_exists();
-  return std::nullopt;
+  return out.has_edit() ? ReadEdit(in, out) : std::nullopt;
 }
 
 void WriteKeyWrite(KeyWrite& in, pb::KeyWrite& out) {

@@ -2,7 +2,7 @@ kvd_test(rpc_test
   SOURCES connection_limiter_test.cc connections_test.cc convert_client_test.cc
           convert_forward_test.cc convert_membership_test.cc convert_peer_test.cc
           convert_raft_test.cc convert_scan_test.cc convert_transaction_test.cc
-          convert_watch_test.cc convert_write_test.cc
+          convert_parts_test.cc convert_watch_test.cc convert_write_test.cc
           errors_test.cc event_loop_test.cc far_wire.cc file_budget_test.cc flood_meter_test.cc
           frame_queue_test.cc goaway_test.cc
           handover_test.cc health_service_test.cc library_log_test.cc lingering_close_test.cc
