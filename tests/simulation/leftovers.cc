@@ -2,17 +2,35 @@
 
 #include <fmt/format.h>
 
+#include <map>
+
 #include "common/bytes.h"
+#include "server/partition/parts/part_table.h"
 
 namespace kvd::simulation {
 namespace {
+
+using StoredParts = std::map<storage::PartsId, PartStates>;
+
+// All that is in the table of parts, whether anybody owns it or not.
+StoredParts PartsIn(const storage::Store& store, PartitionId partition,
+                    storage::Generation generation) {
+  StoredParts sets;
+  const auto records = store.Scan(partition, storage::PartTableOf(generation), "", 100'000).value();
+  for (const auto& [key, stored] : records) {
+    const auto [id, number] = partition::PartAddress::Of(key);
+    PartStates& parts = sets[id];
+    if (number) parts[*number] = stored.value;
+  }
+  return sets;
+}
 
 std::string FindLeftoverIn(const Surroundings& around, Machine& machine, PartitionId partition) {
   const auto& open = machine.process()->machines().applied(partition).transactions;
   if (open && *open != storage::TransactionCounts{}) {
     return fmt::format("{} intents and {} records are left", open->intents, open->records);
   }
-  if (around.swarm.expiring_ppm == 0) return "";
+  if (around.swarm.expiring_ppm == 0 && !around.swarm.has_parts) return "";
   // A short TTL that is still running is waited for.
   const UnixMillis through =
       around.clocks.MustKeepTime(partition)
@@ -21,12 +39,20 @@ std::string FindLeftoverIn(const Surroundings& around, Machine& machine, Partiti
   const storage::Store& store = machine.disk().store();
   const auto generation = machine.process()->machines().applied(partition).generation;
   const auto values = store.Scan(partition, generation, "", 1000).value();
+  StoredParts parts = PartsIn(store, partition, generation);
   KeyStates stored;
   for (const auto& [key, value] : values) {
     if (storage::HasExpired(value.expires_at, through)) return Quoted(key) + " is not cleared up";
     stored[key] = {value.version, value.value, value.expires_at};
+    if (!value.has_parts()) continue;
+    stored[key].parts = parts[value.parts];
+    parts.erase(value.parts);
   }
   if (stored != around.truth.present(partition)) return "its keys are not those of the log";
+  // Where the time of the partition is far ahead, drafts stay until the clocks get there.
+  const size_t drafts =
+      around.clocks.MustKeepTime(partition) ? 0 : around.truth.drafts(partition).size();
+  if (parts.size() != drafts) return fmt::format("{} sets of parts have no key", parts.size());
   const auto due = store.ScanDue(partition, generation, {}, through, 1).value();
   if (due.empty() || due.front().due > through) return "";
   return Quoted(due.front().key) + " is still in the expiry index";

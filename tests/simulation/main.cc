@@ -39,11 +39,11 @@ int Report(const SweepReport& report, const SweepOptions& options) {
   }
   if (options.from != options.to) {
     std::printf("%s\n", fmt::format("{} seeds, {} failed; {} operations done, {} refused, {} of "
-                                    "unknown outcome; {} transactions; {} events; {} steps; "
-                                    "{} processes; {} histories too hard to judge",
+                                    "unknown outcome; {} transactions; {} parts; {} events; "
+                                    "{} steps; {} processes; {} histories too hard to judge",
                                     report.runs, report.failures.size(), report.done,
-                                    report.refused, report.open, report.transactions, report.events,
-                                    report.steps, report.processes, report.too_hard)
+                                    report.refused, report.open, report.transactions, report.parts,
+                                    report.events, report.steps, report.processes, report.too_hard)
                             .c_str());
   }
   return report.failures.empty() ? 0 : static_cast<int>(report.failures.front().failure.kind);

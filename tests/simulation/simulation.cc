@@ -12,9 +12,11 @@
 #include "common/check.h"
 #include "common/hash.h"
 #include "tests/simulation/actors/clients.h"
+#include "tests/simulation/actors/editors.h"
 #include "tests/simulation/actors/nemesis.h"
 #include "tests/simulation/actors/operator.h"
 #include "tests/simulation/actors/overload.h"
+#include "tests/simulation/actors/revoker.h"
 #include "tests/simulation/actors/scanner.h"
 #include "tests/simulation/actors/time_travel.h"
 #include "tests/simulation/actors/transactors.h"
@@ -88,7 +90,11 @@ Swarm SwarmFor(const RunOptions& options, Random& random) {
   const bool breaks_transactions = options.sabotage >= Sabotage::kFinishIgnoresVote &&
                                    options.sabotage <= Sabotage::kCutOmitsIntents;
   swarm.transacts = draws_all || breaks_transactions;
-  if (swarm.transacts && (options.seed % 2 == 1 || breaks_transactions)) {
+  const bool breaks_parts = options.sabotage >= Sabotage::kPutLeavesParts &&
+                            options.sabotage <= Sabotage::kDifferenceOmitsRemovals;
+  swarm.has_parts = (draws_all && options.seed % 13 >= 6) || breaks_parts;
+  swarm.draft_ms = 100U << (options.seed % 17 % 7);
+  if ((draws_all && options.seed % 2 == 1) || breaks_transactions || breaks_parts) {
     swarm.late_errand_ppm = options.seed % 4 == 3 ? 200'000 : 500'000;
     swarm.stalls_transactions = options.seed % 8 < 4;
   }
@@ -118,10 +124,12 @@ class Simulation {
     Recover();
     ReadEverything();
     if (transactors_.Finish()) Recover();
+    editors_.Finish();
     scanner_.Mirror();
     watchers_.Finish();
     UnderTrial();
     TimeTravel(around_, machines_, options_.seed, [this] { Recover(); }).Run();
+    Revoker(around_, machines_, options_.seed).Run([this] { Recover(); });
     return Judge();
   }
 
@@ -196,10 +204,12 @@ class Simulation {
     scanner_.Start();
     watchers_.Start();
     transactors_.Start();
+    editors_.Start();
     world_.RunFor(swarm_.safety_phase);
     clients_.Stop();
     scanner_.Stop();
     transactors_.Stop();
+    editors_.Stop();
     oracle_.Stop();
     operator_.Stop();
     nemesis_.Heal();
@@ -230,6 +240,7 @@ class Simulation {
   std::string WhatIsMissing() {
     if (clients_.waiting() > 0) return "a client waits for an answer: " + clients_.last_refusal();
     if (transactors_.is_waiting()) return "a transaction waits for an answer";
+    if (editors_.is_waiting()) return "an editor of parts waits for an answer";
     std::string missing = wholeness_.WhatIsMissing();
     for (const auto& machine : machines_) {
       if (missing.empty()) missing = FindLeftover(around_, *machine);
@@ -301,6 +312,7 @@ class Simulation {
       report.refused += op.state == OpState::kRefused ? 1 : 0;
     }
     report.transactions = transactors_.done();
+    report.parts = editors_.parts_read();
     report.events = watchers_.events();
     report.steps = oracle_.steps();
     report.failure = world_.failure();
@@ -343,7 +355,7 @@ class Simulation {
   Network network_;
   Links links_;
   WallClocks clocks_{world_, swarm_};
-  Truth truth_{world_, clocks_};
+  Truth truth_{world_, clocks_, swarm_.draft_ms};
   Consensus consensus_{world_, truth_};
   Ledger ledger_{world_, consensus_};
   Surroundings around_{world_,  swarm_, options_.sabotage, network_, links_,
@@ -353,6 +365,7 @@ class Simulation {
   Scanner scanner_{around_, machines_, options_.seed};
   Watchers watchers_{around_, machines_, options_.seed};
   Transactors transactors_{around_, machines_, options_.seed};
+  Editors editors_{around_, machines_, options_.seed};
   Overload overload_{around_, machines_};
   BitRot rot_{around_, machines_};
   Nemesis nemesis_{around_, machines_, overload_, rot_};

@@ -35,6 +35,7 @@ struct RunReport {
   uint32_t refused = 0;
 
   uint32_t transactions = 0;  // Committed, with atomic reads and complete backups.
+  uint32_t parts = 0;         // That were read and judged.
   uint32_t events = 0;        // That watchers have received.
   uint32_t steps = 0;         // Changes of a group's members.
   uint32_t processes = 0;

@@ -35,7 +35,9 @@ SweepReport SweepCleanly(const SweepOptions& options) {
 class SeedsTest : public ::testing::TestWithParam<Seeds> {};
 
 TEST_P(SeedsTest, AreClean) {
-  EXPECT_EQ(SweepCleanly({.from = GetParam().from, .to = GetParam().to}).too_hard, 0U);
+  const SweepReport report = SweepCleanly({.from = GetParam().from, .to = GetParam().to});
+  EXPECT_EQ(report.too_hard, 0U);
+  EXPECT_GT(report.parts, report.runs * 10);
 }
 
 TEST_P(SeedsTest, AreCleanWhileReplicasMove) {

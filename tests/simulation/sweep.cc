@@ -25,6 +25,7 @@ struct SeedMessage {
   uint32_t refused = 0;
   uint32_t steps = 0;
   uint32_t transactions = 0;
+  uint32_t parts = 0;
   uint32_t events = 0;
   uint32_t processes = 0;
   uint32_t too_hard = 0;
@@ -70,6 +71,7 @@ SeedMessage MessageOf(uint64_t seed, const RunReport& report) {
                       .refused = report.refused,
                       .steps = report.steps,
                       .transactions = report.transactions,
+                      .parts = report.parts,
                       .events = report.events,
                       .processes = report.processes,
                       .too_hard = report.too_hard};
@@ -99,6 +101,7 @@ void Add(const SeedMessage& message, SweepReport& report) {
   report.refused += message.refused;
   report.steps += message.steps;
   report.transactions += message.transactions;
+  report.parts += message.parts;
   report.events += message.events;
   report.processes += message.processes;
   report.too_hard += message.too_hard;

@@ -35,6 +35,7 @@ struct SweepReport {
   uint64_t refused = 0;
   uint64_t steps = 0;
   uint64_t transactions = 0;
+  uint64_t parts = 0;
   uint64_t events = 0;
   uint64_t processes = 0;
   uint64_t too_hard = 0;

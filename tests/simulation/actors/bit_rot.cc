@@ -82,13 +82,17 @@ void BitRot::DamageValues(Machine& machine, PartitionId group, Duration found_af
   storage::MemoryStore& files = machine.disk().files();
   const auto record = files.Applied(group, storage::Store::Tier::kLatest).value_or(std::nullopt);
   if (!record) return;
-  const auto values = files.Scan(group, record->generation, "", 1000);
+  const bool hits_parts =
+      record->parts && record->parts->live.count > 0 && world.random().Below(2) == 0;
+  const storage::Generation table =
+      hits_parts ? storage::PartTableOf(record->generation) : record->generation;
+  const auto values = files.Scan(group, table, "", 1000);
   if (!values.ok() || values->empty()) return;
   world.Trace(machine.name(), fmt::format("a block of partition {} rots", group.value));
   const size_t first = world.random().Below(values->size());
   const size_t count = world.random().Between(1, values->size());
   for (size_t i = first; i < first + count; ++i) {
-    files.DamageValue(group, record->generation, (*values)[i % values->size()].key);
+    files.DamageValue(group, table, (*values)[i % values->size()].key);
   }
   machine.disk().FindDamageBy(world.now() + found_after);
 }

@@ -20,7 +20,8 @@ using ScanEntries = std::vector<node::ScanEntry>;
 // Of each scan that runs beside the faults.
 constexpr int kTurnsPerWalk = 40;
 
-node::Scan ScanFor(const node::ScanRequest& request) {
+node::Scan ScanFor(node::ScanRequest request) {
+  request.accepts_parts = true;
   return std::get<node::Scan>(node::MakeScan(request));
 }
 
@@ -32,6 +33,7 @@ ScanEntries EntriesAt(const Truth& truth, PartitionId partition, Index index,
     if (!query.range.Contains(key)) continue;
     (void)truth.Was(partition, key, index, index, [&](const KeyState& state) {
       node::ScanEntry entry{key, state.value, state.version, state.value.size(), state.end};
+      entry.has_parts = !state.parts.empty();
       if (query.want == ScanWant::kHeads) entry.value.clear();
       if (query.want == ScanWant::kKeys) entry = {key};
       if (query.snapshot && state.version <= query.snapshot->known) {

@@ -79,6 +79,8 @@ void TransactionCalls::Judge(const Refusal& refusal) {
   last_refusal_ = refusal;
   around_.world.Trace("transactor", refusal.message);
   const Reason why = refusal.reason;
+  const auto field = refusal.metadata.find("field");
+  if (field != refusal.metadata.end() && field->second == "draft") return;  // Truth judges that.
   if (why == Reason::kInternal || why == Reason::kBadRequest || why == Reason::kNotOwner ||
       (why == Reason::kDataDamaged && !around_.swarm.damage.strikes()) ||
       why == Reason::kRequestIdReused || why == Reason::kStaleRequest ||

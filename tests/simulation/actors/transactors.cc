@@ -301,7 +301,8 @@ void Transactors::ReadOn(const std::shared_ptr<Backup>& backup) {
                                   .limit = static_cast<uint32_t>(random_.Between(1, 20)),
                                   .partition = PartitionId{backup->partition},
                                   .snapshot = node::ScanSnapshot{},
-                                  .cut = backup->tokens[backup->partition]};
+                                  .cut = backup->tokens[backup->partition],
+                                  .accepts_parts = true};
   calls_.Call(
       std::get<node::Scan>(node::MakeScan(request)), [this, backup](const node::Result& result) {
         const auto* page = std::get_if<node::ScanPage>(&result);

@@ -27,7 +27,7 @@ void Watchers::Start() {
 
 // Mostly all keys, so that watchers share their polls. Otherwise a key or its beginning.
 node::WatchRequest Watchers::DrawRequest() {
-  node::WatchRequest request{.query = {}, .from_now = random_.Below(4) == 0};
+  node::WatchRequest request{.query = {}, .from_now = random_.Below(4) == 0, .accepts_parts = true};
   request.progress = random_.Below(2) == 0 ? std::chrono::seconds(1) : std::chrono::seconds(30);
   const PartitionId partition{static_cast<uint32_t>(random_.Below(around_.swarm.partitions))};
   const std::vector<std::string> keys = around_.truth.Keys(partition);
@@ -102,6 +102,14 @@ void Watchers::Record(Client& client, const node::WatchUpdate& update) {
                                                  static_cast<int>(event.kind), Quoted(event.key),
                                                  event.version, event.catching_up));
       ++events_;
+      const auto is_so = [&](const KeyState& state) {
+        return event.has_parts != state.parts.empty();
+      };
+      if (event.kind == node::WatchEvent::Kind::kPut &&
+          !around_.truth.Was(event.partition, event.key, event.version, event.version, is_so)) {
+        around_.world.Fail(FailureKind::kWrong,
+                           "an event is wrong about the parts of " + event.key);
+      }
       if (around_.sabotage == Sabotage::kSplitUpdates) client.seen.emplace_back();
       client.seen.back().events.push_back({static_cast<testing::SeenEvent::Kind>(event.kind),
                                            event.partition, event.key, event.version,

@@ -58,12 +58,14 @@ void Applier::FlushLater() {
 }
 
 void Applier::Do(node::DiskJobs jobs) {
-  std::erase_if(jobs.reads, std::bind_front(&Applier::StartLookUp, this));
+  std::erase_if(jobs.reads, [this](const node::ReadJob& job) { return StartLookUp(job); });
+  std::erase_if(jobs.part_reads, [this](const node::PartsJob& job) { return StartLookUp(job); });
   driver::MoveJobs(jobs, jobs_);
   Start();
 }
 
-bool Applier::StartLookUp(const node::ReadJob& job) {
+template <typename Job>
+bool Applier::StartLookUp(const Job& job) {
   const auto pass = machines().gate().Enter(job.partition);
   if (!pass || around_.swarm.read_max == Duration::zero()) return false;
   ReadAside([=, this] { return driver::LookUp(machines(), job, *pass, callbacks_.now()); });

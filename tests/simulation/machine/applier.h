@@ -48,7 +48,8 @@ class Applier final : private driver::DiskWorker {
   StatusOr<std::vector<partition::Applied>> Apply(
       std::span<const partition::ApplyJob> jobs) override;
 
-  [[nodiscard]] bool StartLookUp(const node::ReadJob& job);
+  template <typename Job>
+  [[nodiscard]] bool StartLookUp(const Job& job);
   void Prefetch(node::DiskJobs& jobs);
   void ReadAside(std::function<driver::Report()> read);
   void Start();

@@ -45,7 +45,7 @@ Process::Process(const Surroundings& around, Options options, Disk& disk)
       options_(std::move(options)),
       name_(options_.founding.self.name),
       disk_(disk),
-      machines_(disk.store(), around.swarm.forget_after),
+      machines_(disk.store(), around.swarm.forget_after, around.swarm.draft_ms),
       life_(around.world) {}
 
 std::unique_ptr<Process> Process::Start(const Surroundings& around, Options options, Disk& disk) {
@@ -108,6 +108,7 @@ node::Node::Options Process::NodeOptions() {
                               .incarnations = std::move(incarnations_)};
   if (swarm.pauses_heartbeats) options.peers.few_members = 0;
   options.recent_event_bytes = swarm.recent_event_bytes;
+  if (swarm.begins_old) options.limits.large_collections = true;
   options.stall_pause = swarm.stall_pause;
   options.system.reconciles = !swarm.steps.strikes();  // The oracle says who is where.
   options.system.removal.remove_after = swarm.remove_after;
@@ -294,6 +295,11 @@ void Process::OnFrame(NodeId peer, const node::Frame& frame) {
   if (delays) DelayErrands(peer, taken);
   if (around_.sabotage == Sabotage::kForwardOnce) {
     for (node::Forward& forward : taken.forwards) forward.relay = false;
+  }
+  if (around_.sabotage == Sabotage::kForwardsLackRevision) {
+    for (node::Forward& forward : taken.forwards) {
+      if (auto* write = std::get_if<node::Command>(&forward.operation)) write->access_revision = 0;
+    }
   }
   if (around_.sabotage == Sabotage::kAssumeNeighbours && taken.heartbeat) {
     taken.heartbeat->seen_ago.reset();

@@ -188,7 +188,7 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
   const std::string name_;
   Disk& disk_;
   partition::StateMachines machines_;
-  partition::ScanSnapshots scan_snapshots_{machines_.store()};
+  partition::ScanSnapshots scan_snapshots_{machines_.store(), disk_.log()};
   node::Recovery recovery_;
   std::optional<topology::IncarnationTable> incarnations_;
   std::vector<Shard> shards_;

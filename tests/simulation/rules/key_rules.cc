@@ -3,10 +3,12 @@
 #include <cstdlib>
 
 #include "common/bytes.h"
+#include "server/partition/parts/edit.h"
 
 namespace kvd::simulation {
 namespace {
 
+using partition::Edit;
 using partition::KeyWrite;
 using partition::Lifetime;
 using Action = KeyWrite::Action;
@@ -33,9 +35,55 @@ std::string Patched(std::string value, std::string_view patch) {
   return value;
 }
 
+PartStates Edited(PartStates parts, const Edit& edit) {
+  using Kind = partition::PartChange::Kind;
+  for (const auto& [number, kind, bytes] : edit.parts) {
+    if (kind == Kind::kPut) parts[number] = bytes;
+    if (kind == Kind::kPatch) parts[number] = Patched(parts[number], bytes);
+    if (kind == Kind::kRemove) parts.erase(number);
+  }
+  return parts;
+}
+
+// Adds an edit or a draft to `expected`, which has the key's next version. Returns false if it
+// fails.
+bool ExpectEdit(const KeyWrite& write, const KeyState& state, const DraftStates& drafts,
+                UnixMillis time, Expected& expected) {
+  const Edit edit = partition::DecodeEdit(write.value).value();
+  const bool is_draft = write.action == Action::kDraft;
+  PartStates base;
+  if (edit.base == Edit::Base::kKey) {
+    if (state.parts.empty()) {
+      expected = {.what = partition::Mismatch{write.key, state.version}};
+      return false;
+    }
+    base = state.parts;
+  } else if (edit.base == Edit::Base::kDraft) {
+    if (!drafts.contains(edit.draft) || drafts.at(edit.draft).key != write.key) {
+      expected = {
+          .what = *partition::Decision::Blaming("draft", is_draft ? "" : write.key)->impossible()};
+      return false;
+    }
+    base = drafts.at(edit.draft).parts;
+  }
+  KeyState& next = expected.changed.at(write.key);
+  if (is_draft) {
+    expected.drafted[edit.draft != 0 ? edit.draft : next.version] = {write.key, Edited(base, edit),
+                                                                     time};
+    expected.changed.clear();
+    return true;
+  }
+  if (edit.draft != 0) expected.attached.push_back(edit.draft);
+  if (next.version == 0) return true;
+  next.value = edit.is_patch ? Patched(state.value, edit.value) : std::string(edit.value);
+  next.parts = Edited(base, edit);
+  return true;
+}
+
 KeyState NextState(const KeyWrite& write, const KeyState& state, Version version, UnixMillis time) {
   if (write.action == Action::kDelete) return {};
   KeyState next{.version = version, .value = state.value, .end = NextEnd(write, state, time)};
+  if (write.action == Action::kTouch || write.action == Action::kPatch) next.parts = state.parts;
   if (write.action == Action::kPut) next.value = write.value;
   if (write.action == Action::kPatch) next.value = Patched(state.value, write.value);
   if (write.action == Action::kIncrement) {
@@ -58,8 +106,8 @@ bool MeetsConditions(const KeyWrite& write, const KeyState& state, UnixMillis ne
 
 }  // namespace
 
-Expected Expect(const partition::Mutation& mutation, const KeyStates& keys, Version version,
-                UnixMillis time) {
+Expected Expect(const partition::Mutation& mutation, const KeyStates& keys,
+                const DraftStates& drafts, Version version, UnixMillis time) {
   const bool is_batch = mutation.is_batch;
   Expected expected{.what = partition::Written{version}};
   for (const KeyWrite& write : mutation.writes) {
@@ -77,6 +125,7 @@ Expected Expect(const partition::Mutation& mutation, const KeyStates& keys, Vers
       expected.what = partition::Written{version, std::stoll(next.value)};
     }
     expected.changed[write.key] = next.end != 0 && next.end <= time ? KeyState{} : next;
+    if (write.has_edit() && !ExpectEdit(write, state, drafts, time, expected)) break;
   }
   return expected;
 }

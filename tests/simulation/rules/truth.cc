@@ -81,6 +81,7 @@ void Truth::Append(PartitionId partition, const storage::LogEntry& entry,
     }
     next.command = *std::move(command);
     PassTime(partition, known, next.command->now, entry.index);
+    EndDrafts(partition, known);
   }
   next.time = known.time;
   if (next.command) Execute(partition, known, next);
@@ -153,19 +154,19 @@ void Truth::JudgeWrite(PartitionId id, Partition& partition, const Entry& entry)
   if (intents_.Conflicts(id, command.mutation)) {
     return Fail(id, fmt::format("entry {} uses a locked key", version));
   }
-  const Expected expected = Expect(entry.command->mutation, partition.present, version, entry.time);
+  const Expected expected =
+      Expect(entry.command->mutation, partition.present, partition.drafts, version, entry.time);
   if (entry.outcome.what != expected.what) {
     return Fail(id, fmt::format("entry {} does what it should not", version));
   }
-  for (const auto& [key, state] : expected.changed)
-    Set(partition, key, version, state, clocks_.TrueTime());
+  Take(partition, expected, version, clocks_.TrueTime());
 }
 
 void Truth::JudgePrepare(PartitionId id, Partition& partition, const Entry& entry) {
   const Index index = entry.entry.index;
   const partition::Mutation& items = entry.command->mutation;
   const partition::Attempt& attempt = entry.command->phase_as<partition::Prepare>()->attempt;
-  What expected = Expect(items, partition.present, index, entry.time).what;
+  What expected = Expect(items, partition.present, partition.drafts, index, entry.time).what;
   if (const Intents::Intent* known = intents_.Find(id, attempt)) {
     expected = partition::Prepared{known->vote};
   } else if (intents_.Conflicts(id, items)) {
@@ -203,9 +204,9 @@ void Truth::Finish(PartitionId id, Partition& partition, const Entry& entry,
     return Fail(id, fmt::format("entry {} ends a transaction otherwise than its home", index));
   }
   if (!intent->is_committed) return;
-  const Expected expected = Expect(intent->items, partition.present, index, entry.time);
-  for (const auto& [key, state] : expected.changed)
-    Set(partition, key, index, state, intent->committed_at);
+  const Expected expected =
+      Expect(intent->items, partition.present, partition.drafts, index, entry.time);
+  Take(partition, expected, index, intent->committed_at);
 }
 
 void Truth::PassTime(PartitionId id, Partition& partition, UnixMillis time, Index index) {
@@ -228,6 +229,20 @@ void Truth::PassTime(PartitionId id, Partition& partition, UnixMillis time, Inde
     world_.Trace("truth", fmt::format("{} expires at entry {}", Quoted(key), index));
     Set(partition, key, index, {}, /*made_at=*/0);
   }
+}
+
+void Truth::EndDrafts(PartitionId id, Partition& partition) const {
+  std::erase_if(partition.drafts, [&](const auto& each) {
+    const DraftState& draft = each.second;
+    return draft.written_at + draft_ms_ <= partition.time &&
+           !intents_.WasWriting(id, {draft.key, draft.key + '\0'}, partition.entries.size());
+  });
+}
+
+void Truth::Take(Partition& partition, const Expected& expected, Index index, UnixMillis made_at) {
+  for (const auto& [key, state] : expected.changed) Set(partition, key, index, state, made_at);
+  for (const auto& [id, draft] : expected.drafted) partition.drafts[id] = draft;
+  for (const Index id : expected.attached) partition.drafts.erase(id);
 }
 
 // `made_at` is 0 if the key has expired.
@@ -304,8 +319,8 @@ bool Truth::Fits(PartitionId partition, const node::Operation& operation, Index 
   const auto was_absent = [](const KeyState& state) { return state.version == 0; };
   if (const auto* found = std::get_if<node::Found>(&result)) {
     return Was(partition, key, arrival, now, [&](const KeyState& state) {
-      return state.version != 0 &&
-             state == KeyState{found->version, found->value, found->expires_at};
+      return state.version != 0 && found->has_parts != state.parts.empty() &&
+             state == KeyState{found->version, found->value, found->expires_at, state.parts};
     });
   }
   if (std::holds_alternative<node::Absent>(result)) {

@@ -36,7 +36,8 @@ class Truth {
     UnixMillis time = 0;
   };
 
-  Truth(World& world, const WallClocks& clocks) : world_(world), clocks_(clocks) {}
+  Truth(World& world, const WallClocks& clocks, uint64_t draft_ms)
+      : world_(world), clocks_(clocks), draft_ms_(draft_ms) {}
 
   // `who` applied these entries, with these outcomes: they are what others applied there.
   void Applied(const std::string& who, const partition::ApplyJob& job,
@@ -58,6 +59,9 @@ class Truth {
   [[nodiscard]] UnixMillis time(PartitionId partition) const { return At(partition).time; }
   [[nodiscard]] const KeyStates& present(PartitionId partition) const {
     return At(partition).present;
+  }
+  [[nodiscard]] const DraftStates& drafts(PartitionId partition) const {
+    return At(partition).drafts;
   }
 
   // All keys that were ever written, in order.
@@ -88,6 +92,7 @@ class Truth {
     std::vector<Entry> entries;  // From index 1.
     std::map<std::string, std::vector<std::pair<Index, KeyState>>> keys;
     KeyStates present;
+    DraftStates drafts;
     std::map<std::string, std::vector<testing::TrueChange>> changes;
     std::map<std::string, Index> last_doubtful;
     bool has_reigns = false;
@@ -106,6 +111,8 @@ class Truth {
   void Finish(PartitionId id, Partition& partition, const Entry& entry,
               const partition::Finish& finish);
   void PassTime(PartitionId id, Partition& partition, UnixMillis time, Index index);
+  void EndDrafts(PartitionId id, Partition& partition) const;
+  static void Take(Partition& partition, const Expected& expected, Index index, UnixMillis made_at);
   static void Set(Partition& partition, const std::string& key, Index index, const KeyState& state,
                   UnixMillis made_at);
   static void NoteDoubts(Partition& partition, const Entry& entry);
@@ -119,6 +126,7 @@ class Truth {
 
   World& world_;
   const WallClocks& clocks_;
+  const uint64_t draft_ms_;
   std::map<PartitionId, Partition> partitions_;
   Intents intents_;
 };

@@ -259,7 +259,7 @@ struct Named {
   std::string_view name;
   NemesisKind nemesis = NemesisKind::kFaults;  // Under which it is to be noticed.
   std::variant<std::monostate, raft::RaftRule, topology::TopologyRule, partition::TransactionRule,
-               partition::ReadRule, partition::DamageRule>
+               partition::ReadRule, partition::DamageRule, partition::PartsRule>
       rule = {};
 };
 
@@ -297,6 +297,7 @@ constexpr std::array kNames = {
     Named{Sabotage::kReadyBeforeSnapshots, "ready-before-snapshots"},
     Named{Sabotage::kReadyWithCutLink, "ready-with-cut-link"},
     Named{Sabotage::kRenewBase, "renew-base"},
+    Named{Sabotage::kForwardsLackRevision, "forwards-lack-revision"},
     Named{Sabotage::kLoseChange, "lose-change"},
     Named{Sabotage::kLoseDeletions, "lose-deletions"},
     Named{Sabotage::kRestartInSilence, "restart-in-silence"},
@@ -383,6 +384,20 @@ constexpr std::array kNames = {
           partition::DamageRule::kRenewOutOfTurn},
     Named{Sabotage::kFitnessOfNodesOnly, "fitness-of-nodes-only", kFaultsAlone,
           partition::DamageRule::kFitnessOfNodesOnly},
+    Named{Sabotage::kPutLeavesParts, "put-leaves-parts", kFaultsAlone,
+          partition::PartsRule::kPutLeavesParts},
+    Named{Sabotage::kEditIgnoresVersion, "edit-ignores-version", kFaultsAlone,
+          partition::PartsRule::kEditIgnoresVersion},
+    Named{Sabotage::kTouchDropsParts, "touch-drops-parts", kFaultsAlone,
+          partition::PartsRule::kTouchDropsParts},
+    Named{Sabotage::kSnapshotWithoutDrafts, "snapshot-without-drafts", kReconfigure,
+          partition::PartsRule::kSnapshotWithoutDrafts},
+    Named{Sabotage::kLockedDraftExpires, "locked-draft-expires", kFaultsAlone,
+          partition::PartsRule::kLockedDraftExpires},
+    Named{Sabotage::kCutOmitsParts, "cut-omits-parts", kFaultsAlone,
+          partition::PartsRule::kCutOmitsParts},
+    Named{Sabotage::kDifferenceOmitsRemovals, "difference-omits-removals", kFaultsAlone,
+          partition::PartsRule::kDifferenceOmitsRemovals},
     Named{Sabotage::kTopologyRemoveWhoCounts, "topology-remove-who-counts", kMembers,
           topology::TopologyRule::kRemoveWhoCounts},
 };
@@ -450,6 +465,10 @@ bool kvd::partition::IsBroken(TransactionRule rule) {
 }
 
 bool kvd::partition::IsBroken(ReadRule rule) {
+  return simulation::broken_rule == simulation::Rule(rule);
+}
+
+bool kvd::partition::IsBroken(PartsRule rule) {
   return simulation::broken_rule == simulation::Rule(rule);
 }
 

@@ -79,6 +79,8 @@ struct Swarm {
   bool scans_snapshots = false;    // Every scan reads a snapshot of a partition.
   bool watches = false;
   bool transacts = false;
+  bool has_parts = false;
+  uint64_t draft_ms = 0;         // How long a draft lasts.
   uint32_t late_errand_ppm = 0;  // Steps of transactions that arrive late or twice, and late scans.
   bool stalls_transactions = false;  // Some of them by seconds, and owners pause when they decide.
   uint64_t recent_event_bytes = 32U << 20U;
@@ -183,6 +185,7 @@ enum class Sabotage : uint8_t {
   kReadyBeforeSnapshots,  // Nodes are not told that they need snapshots.
   kReadyWithCutLink,      // The operator takes a node for whole that knows of a cut link.
   kRenewBase,             // A client repeats a write with a new base.
+  kForwardsLackRevision,  // A forwarded write does not say which access policy has allowed it.
 
   // Rules of watches.
   kLoseChange,        // The applier now and then does not record a change.
@@ -241,6 +244,13 @@ enum class Sabotage : uint8_t {
   kRenewUnverified,
   kRenewOutOfTurn,
   kFitnessOfNodesOnly,
+  kPutLeavesParts,
+  kEditIgnoresVersion,
+  kTouchDropsParts,
+  kSnapshotWithoutDrafts,
+  kLockedDraftExpires,
+  kCutOmitsParts,
+  kDifferenceOmitsRemovals,
 
   // Rules of server/topology/rules.h.
   kTopologyRemoveWhoCounts,
