@@ -17,6 +17,7 @@
 
 #include "common/clock.h"
 #include "common/uuid.h"
+#include "config/access.h"
 #include "config/choices.h"
 #include "config/host_port.h"
 #include "config/units.h"
@@ -104,28 +105,14 @@ struct TlsSettings {
   friend bool operator==(const TlsSettings&, const TlsSettings&) = default;
 };
 
-// An access rule. The first rule whose identity (identity_pattern.h) and key prefix match decides.
-struct AuthRule {
-  std::string identity;
-  std::vector<Permission> allow;  // The permissions granted; empty: none.
-  std::string prefix;             // The rule covers keys with this prefix; empty: every key.
-
-  friend bool operator==(const AuthRule&, const AuthRule&) = default;
-};
-
 struct AuthSettings {
   std::vector<AuthRule> rules;
 
+  // These two count even if the cluster holds the rules.
+  std::vector<std::string> revoked = {};  // As in AccessPolicy.
+  std::string emergency_admin = {};       // An identity that has the right `admin`; empty: none.
+
   friend bool operator==(const AuthSettings&, const AuthSettings&) = default;
-};
-
-// A Redis client with this name and password has the identity PREFIX/ROLE/NAME.
-struct RespUser {
-  std::string name;
-  std::string password_sha256;  // In lower-case hexadecimal digits.
-  IdentityRole role = IdentityRole::kClient;
-
-  friend bool operator==(const RespUser&, const RespUser&) = default;
 };
 
 inline constexpr uint32_t kMaxRespDatabases = 16;
@@ -140,6 +127,8 @@ struct RespSettings {
   bool allow_unfixed_lua = false;
   ScriptErrors script_errors = ScriptErrors::kUndo;
   Duration script_time = std::chrono::seconds(1);
+  uint64_t page_bytes = 2 * kKiB;
+  std::optional<uint64_t> hash_pages_above = {};  // Unset: limits.max_value_bytes.
 
   friend bool operator==(const RespSettings&, const RespSettings&) = default;
 };
@@ -150,6 +139,7 @@ struct LimitSettings {
   uint64_t max_inflight_bytes = 256 * kMiB;
   uint32_t max_connections = 4096;
   uint32_t max_watches = 20000;
+  std::optional<bool> large_collections = {};  // Unset: if the cluster was founded with them.
 
   friend bool operator==(const LimitSettings&, const LimitSettings&) = default;
 };

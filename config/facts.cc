@@ -94,6 +94,8 @@ void AddSecurity(std::vector<Fact>& out, const TlsSettings& tls, const AuthSetti
   AddGiven(out, "tls.cert_file", tls.cert_file);
   AddGiven(out, "tls.key_file", tls.key_file);
   AddGiven(out, "tls.uri_prefix", tls.uri_prefix);
+  if (!auth.revoked.empty()) out.push_back({"auth.revoked", ListText(auth.revoked, ", ")});
+  AddGiven(out, "auth.emergency_admin", auth.emergency_admin);
   for (size_t i = 0; i < auth.rules.size(); ++i) {
     Append(out, fmt::format("auth.rules[{}].", i), FactsOf(auth.rules[i]));
   }
@@ -113,6 +115,12 @@ void AddResp(std::vector<Fact>& out, const RespSettings& resp) {
   if (resp.script_time != RespSettings().script_time) {
     out.push_back({"resp.script_time", FormatDuration(resp.script_time)});
   }
+  if (resp.page_bytes != RespSettings().page_bytes) {
+    out.push_back({"resp.page_bytes", FormatSize(resp.page_bytes)});
+  }
+  if (resp.hash_pages_above) {
+    out.push_back({"resp.hash_pages_above", FormatSize(*resp.hash_pages_above)});
+  }
   for (size_t i = 0; i < resp.users.size(); ++i) {
     Append(out, fmt::format("resp.users[{}].", i), FactsOf(resp.users[i]));
   }
@@ -124,6 +132,7 @@ void AddTuning(std::vector<Fact>& out, const ClusterFile& file) {
   out.push_back({"limits.max_inflight_bytes", FormatSize(file.limits.max_inflight_bytes)});
   out.push_back({"limits.max_connections", fmt::format("{}", file.limits.max_connections)});
   out.push_back({"limits.max_watches", fmt::format("{}", file.limits.max_watches)});
+  AddGiven(out, "limits.large_collections", file.limits.large_collections);
   out.push_back({"timeouts.request", FormatDuration(file.timeouts.request)});
   out.push_back({"timeouts.request_max", FormatDuration(file.timeouts.request_max)});
   out.push_back({"timeouts.peer_connect", FormatDuration(file.timeouts.peer_connect)});
@@ -149,6 +158,13 @@ void AddMachinery(std::vector<Fact>& out, const ClusterFile& file) {
 }
 
 }  // namespace
+
+std::string ListText(const std::vector<std::string>& texts, std::string_view separator) {
+  std::vector<std::string> quoted;
+  quoted.reserve(texts.size());
+  for (const std::string& text : texts) quoted.push_back(Text(text));
+  return fmt::format("[{}]", fmt::join(quoted, separator));
+}
 
 std::vector<Fact> FactsOf(const NodeOptions& options) {
   std::vector<Fact> out;

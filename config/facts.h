@@ -5,6 +5,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "config/cluster_file.h"
@@ -42,5 +43,9 @@ struct SettingChange {
 [[nodiscard]] std::vector<Fact> FactsOf(const NodeOptions& options);
 [[nodiscard]] std::vector<Fact> FactsOf(const AuthRule& rule);
 [[nodiscard]] std::vector<Fact> FactsOf(const RespUser& user);
+
+// A list of texts in the file's syntax. REQUIRES: `separator` is a comma and white space.
+[[nodiscard]] std::string ListText(const std::vector<std::string>& texts,
+                                   std::string_view separator);
 
 }  // namespace kvd::config

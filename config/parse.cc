@@ -74,6 +74,16 @@ bool IsSha256(std::string_view text) {
          text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
 }
 
+bool IsOneIdentity(std::string_view text) {
+  return IsIdentity(text) && text.find('*') == std::string_view::npos &&
+         text.find("://") != std::string_view::npos;
+}
+
+bool IsRevocation(std::string_view text) {
+  return text.starts_with(kKeyHashPrefix) ? IsSha256(text.substr(kKeyHashPrefix.size()))
+                                          : IsOneIdentity(text);
+}
+
 constexpr TextForm kSha256 = {IsSha256,
                               "the 64 lower-case digits of: printf %s PASSWORD | sha256sum, for a "
                               "password that is not empty"};
@@ -85,6 +95,11 @@ constexpr TextForm kPath = {
 constexpr TextForm kPathOrNothing = {
     IsPathOrNothing, "a path of at most 1024 bytes without variables or ~, or \"\""};
 constexpr TextForm kIdentity = {IsIdentity, "an identity like kvd://demo/client/app-*"};
+constexpr TextForm kOneIdentity = {IsOneIdentity,
+                                   "an identity without *, like kvd://demo/admin/alice"};
+constexpr TextForm kRevocation = {
+    IsRevocation,
+    "an identity without *, or sha256: and the 64 lower-case digits that kvctl cert show prints"};
 constexpr TextForm kUriPrefix = {IsUriPrefix, "a URI that ends in '/', like kvd://demo/"};
 constexpr TextForm kKeyPrefix = {IsKeyPrefix, "printable text of at most 4 KiB"};
 
@@ -197,6 +212,8 @@ void ReadRule(Section in, AuthRule& out) {
 
 void ReadAuth(Section in, AuthSettings& out) {
   for (Section& rule : in.Each("rules")) ReadRule(std::move(rule), out.rules.emplace_back());
+  out.revoked = in.Texts("revoked", kRevocation);
+  Set(out.emergency_admin, in.Text("emergency_admin", kOneIdentity));
   in.End();
 }
 
@@ -217,6 +234,8 @@ void ReadResp(Section in, RespSettings& out) {
   Set(out.allow_unfixed_lua, in.Boolean("allow_unfixed_lua"));
   Set(out.script_errors, in.OneOf("script_errors", kScriptErrors));
   Set(out.script_time, in.Interval("script_time", {milliseconds(20), seconds(5)}));
+  Set(out.page_bytes, in.Size("page_bytes", {64, 64 * kKiB}));
+  Set(out.hash_pages_above, in.Size("hash_pages_above", {0, 4 * kMiB}));
   for (Section& user : in.Each("users")) ReadUser(std::move(user), out.users.emplace_back());
   in.End();
 }
@@ -227,6 +246,7 @@ void ReadLimits(Section in, LimitSettings& out) {
   Set(out.max_inflight_bytes, in.Size("max_inflight_bytes", {8 * kMiB, kTiB}));
   Set(out.max_connections, in.Number("max_connections", {1, 1'000'000}));
   Set(out.max_watches, in.Number("max_watches", {0, 1'000'000}));
+  Set(out.large_collections, in.Boolean("large_collections"));
   in.End();
 }
 
@@ -291,6 +311,14 @@ void ReadFile(Section in, ClusterFile& out) {
   in.End();
 }
 
+void ReadPolicy(Section in, AccessPolicy& out) {
+  for (Section& rule : in.Each("rules")) ReadRule(std::move(rule), out.rules.emplace_back());
+  in.Require("rules");
+  for (Section& user : in.Each("users")) ReadUser(std::move(user), out.users.emplace_back());
+  out.revoked = in.Texts("revoked", kRevocation);
+  in.End();
+}
+
 }  // namespace
 
 std::vector<KnownKey> KnownKeys() {
@@ -318,6 +346,41 @@ ParseResult Parse(std::string_view text, ParseOptions options) {
   Sort(result.diagnostics);
   if (!HasErrors(result.diagnostics)) result.file = std::move(file);
   return result;
+}
+
+ParsedPolicy ParsePolicy(std::string_view text) {
+  YamlTree tree = ReadYaml(text);
+  if (!tree.root) return {std::nullopt, std::move(tree.errors)};
+
+  Reading reading;
+  AccessPolicy policy{.is_adopted = true};
+  if (tree.root->kind == YamlNode::Kind::kMap) {
+    ReadPolicy(Section(reading, &*tree.root, ""), policy);
+  } else {
+    reading.Error({}, "expected the keys rules, users and revoked, as in: kvctl access export");
+  }
+  ParsedPolicy result{std::nullopt, reading.TakeDiagnostics()};
+  Sort(result.diagnostics);
+  if (!HasErrors(result.diagnostics)) result.policy = std::move(policy);
+  return result;
+}
+
+std::optional<std::string> WhyMalformed(const AccessPolicy& policy) {
+  std::optional<std::string> why;
+  const auto check = [&why](std::string_view what, std::string_view text, const TextForm& form) {
+    if (why || form.accepts(text)) return;
+    why = fmt::format("{} {} must be {}", what, InQuotes(text), form.description);
+  };
+  for (const AuthRule& rule : policy.rules) {
+    check("the identity", rule.identity, kIdentity);
+    check("the prefix", rule.prefix, kKeyPrefix);
+  }
+  for (const RespUser& user : policy.users) {
+    check("the user", user.name, kLabel);
+    check("password_sha256", user.password_sha256, kSha256);
+  }
+  for (const std::string& revoked : policy.revoked) check("the revoked", revoked, kRevocation);
+  return why;
 }
 
 }  // namespace kvd::config

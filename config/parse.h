@@ -6,6 +6,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -26,5 +27,16 @@ struct ParseOptions {
 
 // Parses and validates `text`, which may be arbitrary bytes. Show the diagnostics with Render().
 [[nodiscard]] ParseResult Parse(std::string_view text, ParseOptions options = {});
+
+struct ParsedPolicy {
+  std::optional<AccessPolicy> policy;  // Adopted. Set if and only if there is no error.
+  std::vector<Diagnostic> diagnostics;
+};
+
+// Parses what PrintPolicy() prints, as strictly as a cluster file.
+[[nodiscard]] ParsedPolicy ParsePolicy(std::string_view text);
+
+// Describes the first text in `policy` that ParsePolicy() would refuse.
+[[nodiscard]] std::optional<std::string> WhyMalformed(const AccessPolicy& policy);
 
 }  // namespace kvd::config

@@ -48,9 +48,10 @@ void AppendSection(std::string& out, const std::vector<Fact>& facts, std::string
   }
 }
 
-void AppendRules(std::string& out, const AuthSettings& auth) {
-  if (auth.rules.empty()) return;
-  out += "auth:\n  rules:\n";
+void AppendAuth(std::string& out, const std::vector<Fact>& facts, const AuthSettings& auth) {
+  if (auth == AuthSettings()) return;
+  AppendSection(out, facts, "auth");
+  if (!auth.rules.empty()) out += "  rules:\n";
   for (const AuthRule& rule : auth.rules) AppendItem(out, "    ", FactsOf(rule));
 }
 
@@ -75,7 +76,7 @@ std::string Print(const ClusterFile& file, std::string out) {
   for (const NodeEntry& node : file.nodes) AppendItem(out, "  ", FactsOf(node));
   AppendSection(out, facts, "defaults");
   AppendSection(out, facts, "tls");
-  AppendRules(out, file.auth);
+  AppendAuth(out, facts, file.auth);
   AppendResp(out, facts, file.resp);
   for (const char* section : {"limits", "timeouts", "rebalance", "storage", "log", "debug"}) {
     AppendSection(out, facts, section);
@@ -93,6 +94,16 @@ std::string PrintEffective(const ClusterFile& file, const NodeSettings& settings
 
 std::string PrintClusterWide(const ClusterFile& file) {
   return Print(file, "# What all nodes run with; add --node NAME for what one of them does.\n");
+}
+
+std::string PrintPolicy(const AccessPolicy& policy) {
+  std::string out = policy.rules.empty() ? "rules: []\n" : "rules:\n";
+  for (const AuthRule& rule : policy.rules) AppendItem(out, "  ", FactsOf(rule));
+  if (!policy.users.empty()) out += "users:\n";
+  for (const RespUser& user : policy.users) AppendItem(out, "  ", FactsOf(user));
+  if (!policy.revoked.empty())
+    out += "revoked: " + ListText(policy.revoked, ",\n          ") + "\n";
+  return out;
 }
 
 }  // namespace kvd::config

@@ -20,6 +20,9 @@ namespace kvd::config {
 // Prints `file` with every default written out, but no node's settings merged.
 [[nodiscard]] std::string PrintClusterWide(const ClusterFile& file);
 
+// Prints the lists `rules`, `users` and `revoked`, with entries as in a cluster file.
+[[nodiscard]] std::string PrintPolicy(const AccessPolicy& policy);
+
 // Returns a sample cluster file for three nodes on loopback, with a comment for every key. Its tls
 // and auth sections are commented out, because they need certificates. The sample parses without
 // warnings, even if those sections are enabled.

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "common/text.h"
+#include "config/access_rules.h"
 #include "config/identity_pattern.h"
 #include "config/node_settings.h"
 
@@ -242,10 +243,28 @@ void CheckTls(const ClusterFile& file, Reading& reading) {
 }
 
 void CheckAuth(const ClusterFile& file, Reading& reading) {
-  if (file.auth.rules.empty() || file.tls.mode == TlsMode::kMutual) return;
-  if (!reading.Sound("tls.mode")) return;
-  reading.Error(reading.PlaceOf("auth.rules"),
-                "auth.rules need tls.mode: mutual; without it nobody has an identity");
+  if (file.tls.mode == TlsMode::kMutual || !reading.Sound("tls.mode")) return;
+  const auto refuse = [&](std::string_view path, std::string_view verb) {
+    reading.Error(
+        reading.PlaceOf(path),
+        fmt::format("{} {} tls.mode: mutual; without it nobody has an identity", path, verb));
+  };
+  if (!file.auth.rules.empty()) refuse("auth.rules", "need");
+  if (!file.auth.revoked.empty()) refuse("auth.revoked", "needs");
+  if (!file.auth.emergency_admin.empty()) refuse("auth.emergency_admin", "needs");
+}
+
+// A misspelt identity would revoke nobody, and let nobody in.
+void CheckNamedIdentities(const ClusterFile& file, Reading& reading) {
+  if (file.cluster.name.empty() || !reading.Sound("tls.uri_prefix")) return;
+  const auto check = [&](std::string_view path, const std::string& identity) {
+    if (const auto why = IdentityPattern(identity).WhyNobody(UriPrefixOf(file))) {
+      reading.Error(reading.PlaceOf(path),
+                    fmt::format("{}: {} {}", path, InQuotes(identity), *why));
+    }
+  };
+  for (const std::string& revoked : file.auth.revoked) check("auth.revoked", revoked);
+  if (!file.auth.emergency_admin.empty()) check("auth.emergency_admin", file.auth.emergency_admin);
 }
 
 // Warns if timeouts.peer_connect is too short. The first release's sample file set it to 500 ms.
@@ -262,10 +281,8 @@ void CheckDistance(const ClusterFile& file, Reading& reading) {
 // Returns the index of the first rule that precedes rule `later` and matches all of its requests.
 std::optional<size_t> CoveredBy(const std::vector<AuthRule>& rules, size_t later,
                                 std::string_view uri_prefix) {
-  const IdentityPattern identity(rules[later].identity);
   for (size_t i = 0; i < later; ++i) {
-    if (!rules[later].prefix.starts_with(rules[i].prefix)) continue;
-    if (IdentityPattern(rules[i].identity).Covers(identity, uri_prefix)) return i;
+    if (Covers(rules[i], rules[later], uri_prefix)) return i;
   }
   return std::nullopt;
 }
@@ -336,6 +353,7 @@ void CheckRules(const ClusterFile& file, bool cluster_exists, Reading& reading) 
   CheckResp(file, reading);
   CheckTls(file, reading);
   CheckAuth(file, reading);
+  CheckNamedIdentities(file, reading);
   CheckIdleRules(file, reading);
   CheckTimeouts(file, reading);
   CheckDistance(file, reading);

@@ -93,9 +93,15 @@ defaults:                        # These keys apply to all nodes. Any key of a n
 
 # Rules need tls.mode: mutual. Without rules, clients may read and write, and admins may do
 # everything. With rules, the first match decides, and a request that matches none is denied.
-# allow: [] grants nothing.
+# allow: [] grants nothing. After kvctl access adopt, auth.rules and resp.users are ignored.
 #
 # auth:
+#   revoked: ["kvd://demo/client/old"]
+#                                  # This node refuses these identities and keys (sha256:HEX, see
+#                                  # kvctl cert show), besides those of kvctl access revoke.
+#   emergency_admin: "kvd://demo/admin/rescue"
+#                                  # This identity has the right admin at this node, whatever the
+#                                  # rules say. Set it only while all admins are locked out.
 #   rules:
 #     - { identity: "kvd://demo/client/app-*", allow: [read, write], prefix: "app/" }
 #     - { identity: "kvd://demo/admin/*", allow: [read, write, admin] }
@@ -116,6 +122,10 @@ defaults:                        # These keys apply to all nodes. Any key of a n
 #   script_errors: undo            # With undo, a script that ends in an error writes nothing. With
 #                                  # keep, its earlier writes stay, as in Redis.
 #   script_time: 1s                # A script may run for this long, from 20ms to 5s.
+#   page_bytes: 2KiB               # Large collections get pages of this size, from 64 to 64KiB. A
+#                                  # list, set, sorted set or stream is large above four times this.
+#   hash_pages_above: 1MiB         # A hash above this size is stored in pages. The default is
+#                                  # limits.max_value_bytes.
 #   users:
 #     - name: billing              # A client gives this name in AUTH. For auth.rules, billing has
 #                                  # the identity kvd://CLUSTER/client/billing.
@@ -132,6 +142,10 @@ limits:
                                  # further ones. One address may have 7/8 of them.
   max_watches: 20000             # A node serves this many watches, and refuses further ones as
                                  # OVERLOADED.
+  # large_collections: true      # Collections of the Redis port may exceed one value. kvctl 0.9.0
+                                 # and older cannot back up, export or replicate such keys. The
+                                 # default is true, but false in a cluster that was founded below
+                                 # feature level 7.
 
 timeouts:
   request: 2s                    # A request without a deadline gets this much time.

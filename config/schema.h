@@ -19,6 +19,7 @@ enum class KeyKind : uint8_t {
   kShare,  // A percentage such as 5%, or a size.
   kDuration,
   kText,        // Text, validated per key.
+  kTextList,    // A list of such texts.
   kAddress,     // host:port.
   kChoice,      // One word from KnownKey::choices.
   kChoiceList,  // A list of words from KnownKey::choices.

@@ -15,6 +15,8 @@ std::string_view Describe(KeyKind kind) {
       return "a map of keys";
     case KeyKind::kList:
       return "a list of maps, each beginning with '-'";
+    case KeyKind::kTextList:
+      return R"(a list of texts, like ["a", "b"])";
     case KeyKind::kChoiceList:
       return "a list of words, like [read, write]";
     case KeyKind::kNumber:
@@ -246,6 +248,24 @@ std::optional<std::string> Section::Text(std::string_view key, const TextForm& f
     return std::nullopt;
   }
   return node->text;
+}
+
+std::vector<std::string> Section::Texts(std::string_view key, const TextForm& form) {
+  const YamlNode* list = Take(key, KeyKind::kTextList);
+  if (list == nullptr) return {};
+  if (list->kind != YamlNode::Kind::kList) {
+    WrongKind(key, *list, KeyKind::kTextList);
+    return {};
+  }
+  std::vector<std::string> texts;
+  for (const YamlNode& item : list->items) {
+    if (item.kind == YamlNode::Kind::kScalar && form.accepts(item.text)) {
+      texts.push_back(item.text);
+    } else {
+      Wrong(item, fmt::format("each of {} must be {}", key, form.description), true);
+    }
+  }
+  return texts;
 }
 
 std::optional<HostPort> Section::Address(std::string_view key, AddressUse use) {

@@ -91,6 +91,7 @@ class Section {
   std::optional<Duration> Interval(std::string_view key, DurationRange range);
   std::optional<bool> Boolean(std::string_view key);
   std::optional<std::string> Text(std::string_view key, const TextForm& form);
+  std::vector<std::string> Texts(std::string_view key, const TextForm& form);
   std::optional<HostPort> Address(std::string_view key, AddressUse use);
 
   // Reads a value with `parse`, whose error messages must begin with the quoted text.
