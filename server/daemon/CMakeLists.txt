@@ -9,7 +9,8 @@ kvd_module(server/daemon EXCEPTIONS
           process/service_manager.cc process/stack.cc process/timeout_extender.cc
           process/watchdog.cc
           recover/readable_copy.cc recover/recover.cc recover/recover_report.cc recover/survivor.cc
-          setup/access.cc setup/certificates.cc setup/dev.cc setup/memory_fit.cc
+          setup/access.cc setup/certificates.cc setup/dev.cc setup/effective_access.cc
+          setup/memory_fit.cc
           setup/module_options.cc setup/ports.cc setup/reach.cc setup/rights.cc setup/setup.cc
   DEPS kvd::common kvd::config kvd::machine kvd::node kvd::observability kvd::partition kvd::resp kvd::rpc
        kvd::runtime kvd::rocks kvd::security kvd::storage kvd::topology

@@ -17,7 +17,6 @@
 #include "server/daemon/setup/reach.h"
 #include "server/rpc/transport/file_budget.h"
 #include "server/runtime/collect_view.h"
-#include "server/security/access_digest.h"
 
 namespace kvd::daemon {
 namespace {
@@ -25,7 +24,7 @@ namespace {
 // Whether `key` is a TLS or authorization setting that can be reloaded.
 bool IsOfAccess(std::string_view key) {
   return key == "tls.ca_file" || key == "tls.cert_file" || key == "tls.key_file" ||
-         key.starts_with("auth.rules") || key.starts_with("resp.users");
+         key.starts_with("auth.") || key.starts_with("resp.users");
 }
 
 // How long a stopping node waits to hand over its partitions. An election takes milliseconds.
@@ -159,6 +158,7 @@ std::optional<ExitError> Instance::Serve(NodeData::Recovered recovered,
   if (!unreached.empty()) logger_.Write({LogLevel::kWarn, "daemon", unreached, {}});
   ExamineFiles();
   if (const auto line = DescribeMemory(setup_.file, setup_.memory)) logger_.Write(*line);
+  const EffectiveAccess access = StartAccess(recovered.node.topology);
   runtime_ = std::make_unique<runtime::Runtime>(
       runtime::Runtime::Options{
           .node = NodeOptions(std::move(recovered), unreached),
@@ -173,7 +173,8 @@ std::optional<ExitError> Instance::Serve(NodeData::Recovered recovered,
               [this] {
                 if (data_.WhyNotRenew(read_setup_()).empty()) data_.TryRenewal();
               },
-          .why_not_renew = [this] { return data_.WhyNotRenew(read_setup_()); }},
+          .why_not_renew = [this] { return data_.WhyNotRenew(read_setup_()); },
+          .on_topology = [this](const topology::Topology& topology) { OnTopology(topology); }},
       data_.log(), data_.dir(), data_.machines(), clock_, logger_);
   Secure(certificates);
   server_ = std::make_unique<rpc::Server>(
@@ -185,14 +186,14 @@ std::optional<ExitError> Instance::Serve(NodeData::Recovered recovered,
           .max_connections = setup_.file.limits.max_connections,
           .max_inflight_bytes = setup_.file.limits.max_inflight_bytes,
           .reflection = ServesReflection(setup_),
-          .rules = setup_.file.auth.rules,
+          .rules = access.rules(),
           .tuning = {.node = setup_.node.name,
                      .set_log_level =
                          [&logger = logger_](LogLevel level, const std::string& asked_by) {
                            return ChangeLogLevel(logger, level, asked_by);
                          }}},
       *credentials_, *runtime_, logger_);
-  if (auto failure = OpenRespPort(certificates)) return failure;
+  if (auto failure = OpenRespPort(certificates, access.resp_settings())) return failure;
   if (auto failure = BeObserved()) return failure;
   if (const Status started = server_->Start(); !started.ok()) {
     observation_.reset();  // Otherwise WhatIsTaken() would report our own ports.
@@ -234,11 +235,8 @@ void Instance::Secure(const MaybeCertificates& certificates) {
   }
 }
 
-resp::Settings Instance::RespSettings() const {
-  return {setup_.file.resp, setup_.file.limits, setup_.node.uri_prefix};
-}
-
-std::optional<ExitError> Instance::OpenRespPort(const MaybeCertificates& certificates) {
+std::optional<ExitError> Instance::OpenRespPort(const MaybeCertificates& certificates,
+                                                resp::Settings settings) {
   const auto& at = setup_.node.resp_listen;
   if (!at) return std::nullopt;
   const auto log = [this](const std::string& same, LogLine line) {
@@ -246,7 +244,7 @@ std::optional<ExitError> Instance::OpenRespPort(const MaybeCertificates& certifi
   };
   auto opened = resp::Port::Open(
       *at,
-      {.settings = RespSettings(),
+      {.settings = std::move(settings),
        .advertised = setup_.node.resp_advertise,
        .certificates = certificates,
        .asks_clients = credentials_->asks_clients(),
@@ -405,7 +403,6 @@ void Instance::LogState() {
 void Instance::SetAccess(const Setup& setup) {
   setup_.file.auth = setup.file.auth;
   setup_.file.resp.users = setup.file.resp.users;
-  server_->SetRules(setup.file.auth.rules);
   if (certificate_watch_ == nullptr) return;
   setup_.file.tls.ca_file = setup.file.tls.ca_file;
   setup_.file.tls.cert_file = setup.file.tls.cert_file;
@@ -413,13 +410,40 @@ void Instance::SetAccess(const Setup& setup) {
   certificate_watch_->SetFiles(FilesOf(setup.node));
 }
 
-void Instance::TellConfigured(bool reload_failed) {
-  const config::ClusterFile& file = setup_.file;
+// A node that has discarded its damaged data still knows whom to refuse.
+EffectiveAccess Instance::StartAccess(const std::optional<topology::Topology>& stored) {
   const absl::MutexLock lock(&configured_mu_);
-  configured_ = {.rules_digest = security::DigestOfRules(file.tls.mode, setup_.node.uri_prefix,
-                                                         file.auth.rules),
-                 .users_digest = resp_ != nullptr ? security::DigestOfUsers(file.resp.users) : 0,
-                 .reload_failed = reload_failed,
+  access_.SetFile(setup_);
+  const auto& topology = stored ? stored : data_.renewal().before();
+  if (topology) access_.SetHeld(topology->access);
+  if (const auto line = access_.DescribeIgnored()) logger_.Write(*line);
+  return access_;
+}
+
+void Instance::ReloadAccess() {
+  const absl::MutexLock lock(&configured_mu_);
+  access_.SetFile(setup_);
+  EnforceAccess();
+}
+
+void Instance::OnTopology(const topology::Topology& topology) {
+  const absl::MutexLock lock(&configured_mu_);
+  if (!access_.SetHeld(topology.access)) return;
+  logger_.Write(
+      {LogLevel::kInfo, "daemon", "access changed", {{"revision", topology.access.revision}}});
+  EnforceAccess();
+  PostConfigured();
+}
+
+void Instance::EnforceAccess() {
+  server_->SetRules(access_.rules());
+  if (resp_ != nullptr) resp_->SetSettings(access_.resp_settings());
+  if (const auto line = access_.DescribeIgnored()) logger_.Write(*line);
+}
+
+void Instance::TellConfigured(bool reload_failed) {
+  const absl::MutexLock lock(&configured_mu_);
+  configured_ = {.reload_failed = reload_failed,
                  .memory_needed_bytes = setup_.memory.needed_bytes,
                  .memory_limit_bytes = setup_.memory.limit_bytes};
   PostConfigured();
@@ -446,7 +470,12 @@ void Instance::NoteValidCertificates() {
 void Instance::PostConfigured() {
   node::Configured configured = configured_;
   configured.reload_failed = configured.reload_failed || certificates_failed_;
-  runtime_->PostToAll([configured](node::Node& node, Instant) { node.SetConfigured(configured); });
+  access_.AddTo(configured);
+  // This thread must not run the node, whose next topology would need the lock.
+  for (uint32_t shard = 0; shard < runtime_->shards(); ++shard) {
+    runtime_->Enqueue(shard,
+                      [configured](node::Node& node, Instant) { node.SetConfigured(configured); });
+  }
 }
 
 std::vector<std::string> Instance::Reload(const Setup& setup) {
@@ -500,7 +529,7 @@ std::vector<std::string> Instance::Reload(const Setup& setup) {
   auto users = std::move(setup_.file.resp.users);  // SetAccess() decides about these.
   setup_.file.resp = setup.file.resp;
   setup_.file.resp.users = std::move(users);
-  if (resp_ != nullptr) resp_->SetSettings(RespSettings());
+  ReloadAccess();
   CheckCertificates(setup);
   TellConfigured(/*reload_failed=*/false);
   return need_restart;

@@ -19,6 +19,7 @@
 #include "server/daemon/process/service_manager.h"
 #include "server/daemon/process/watchdog.h"
 #include "server/daemon/setup/certificates.h"
+#include "server/daemon/setup/effective_access.h"
 #include "server/daemon/setup/setup.h"
 #include "server/observability/line_logger.h"
 #include "server/resp/port/port.h"
@@ -78,13 +79,18 @@ class Instance {
   [[nodiscard]] node::Node::Options NodeOptions(NodeData::Recovered recovered,
                                                 const std::string& unreached) const;
   void Secure(const MaybeCertificates& certificates);
-  [[nodiscard]] std::optional<ExitError> OpenRespPort(const MaybeCertificates& certificates);
-  [[nodiscard]] resp::Settings RespSettings() const;
+  [[nodiscard]] std::optional<ExitError> OpenRespPort(const MaybeCertificates& certificates,
+                                                      resp::Settings settings);
   [[nodiscard]] std::optional<ExitError> BeObserved();
   void LogServing() const;
   void NotifyReady();
   void ExamineFiles() const;
   void SetAccess(const Setup& setup);
+  [[nodiscard]] EffectiveAccess StartAccess(const std::optional<topology::Topology>& stored)
+      ABSL_LOCKS_EXCLUDED(configured_mu_);
+  void ReloadAccess() ABSL_LOCKS_EXCLUDED(configured_mu_);
+  void OnTopology(const topology::Topology& topology) ABSL_LOCKS_EXCLUDED(configured_mu_);
+  void EnforceAccess() ABSL_EXCLUSIVE_LOCKS_REQUIRED(configured_mu_);
   void TellConfigured(bool reload_failed) ABSL_LOCKS_EXCLUDED(configured_mu_);
   void CheckCertificates(const Setup& setup) ABSL_LOCKS_EXCLUDED(configured_mu_);
   void NoteValidCertificates() ABSL_LOCKS_EXCLUDED(configured_mu_);
@@ -97,8 +103,9 @@ class Instance {
   const ServiceManager& manager_;
   runtime::SteadyClock clock_;
 
-  // Shared with the thread of `certificate_watch_`.
+  // Shared with the thread of `certificate_watch_`, and the one that runs the first shard.
   absl::Mutex configured_mu_;
+  EffectiveAccess access_ ABSL_GUARDED_BY(configured_mu_);
   node::Configured configured_ ABSL_GUARDED_BY(configured_mu_);
   bool certificates_failed_ ABSL_GUARDED_BY(configured_mu_) = false;  // At the last reload.
 

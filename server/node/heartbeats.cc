@@ -1,5 +1,6 @@
 #include "server/node/heartbeats.h"
 
+#include <algorithm>
 #include <chrono>
 #include <tuple>
 #include <vector>
@@ -16,6 +17,14 @@ auto NewsIn(const Heartbeat& heartbeat) {
                     IsCaughtUp(heartbeat.load.lag), heartbeat.watched, heartbeat.load.locks.is_used,
                     heartbeat.load.locks.oldest >= std::chrono::seconds(1),
                     heartbeat.load.configured, heartbeat.load.damage);
+}
+
+// The gateway enforces a policy before it is on disk, but a restart would forget it.
+Configured AsStored(Configured configured, const topology::Topology* stored) {
+  if (stored != nullptr) {
+    configured.access_revision = std::min(configured.access_revision, stored->access.revision);
+  }
+  return configured;
 }
 
 }  // namespace
@@ -94,7 +103,7 @@ Load Heartbeats::LoadAt(Instant now) const {
           .damaged = damage_.is_found(),
           .wall_clock_ahead = clocks_.WallClockLead(),
           .locks = locks_.Load(),
-          .configured = configured_,
+          .configured = AsStored(configured_, context_.topology),
           .damage = damage_.Report()};
 }
 

@@ -31,6 +31,18 @@ uint64_t DigestOfRules(config::TlsMode mode, std::string_view uri_prefix,
   return NonZeroHash(writer);
 }
 
+uint64_t DigestOfRules(config::TlsMode mode, const Rules& rules) {
+  const config::AuthSettings& auth = rules.file().auth;
+  const uint64_t digest = DigestOfRules(
+      mode, rules.file().uri_prefix, rules.policy().is_adopted ? rules.policy().rules : auth.rules);
+  if (auth.revoked.empty() && auth.emergency_admin.empty()) return digest;
+  ByteWriter writer;
+  writer.U64(digest).String(auth.emergency_admin);
+  for (const std::string& name : std::set(auth.revoked.begin(), auth.revoked.end()))
+    writer.String(name);
+  return NonZeroHash(writer);
+}
+
 uint64_t DigestOfUsers(const std::vector<config::RespUser>& users) {
   std::set<std::string> sorted;
   for (const config::RespUser& user : users) {
@@ -40,6 +52,15 @@ uint64_t DigestOfUsers(const std::vector<config::RespUser>& users) {
   ByteWriter writer;
   for (const std::string& user : sorted) writer.String(user);
   return NonZeroHash(writer);
+}
+
+bool IgnoresFile(const Rules& rules) {
+  const FileAccess& file = rules.file();
+  const auto digest = [](const auto& list) {
+    return DigestOfRules(config::TlsMode::kMutual, "", list);
+  };
+  return (!file.auth.rules.empty() && digest(file.auth.rules) != digest(rules.policy().rules)) ||
+         (!file.users.empty() && DigestOfUsers(file.users) != DigestOfUsers(rules.policy().users));
 }
 
 }  // namespace kvd::security

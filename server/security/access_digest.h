@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "config/cluster_file.h"
+#include "server/security/rules.h"
 
 namespace kvd::security {
 
@@ -19,7 +20,13 @@ namespace kvd::security {
 [[nodiscard]] uint64_t DigestOfRules(config::TlsMode mode, std::string_view uri_prefix,
                                      const std::vector<config::AuthRule>& rules);
 
+// Of the rules in effect, and the file's auth.revoked and auth.emergency_admin. Never 0.
+[[nodiscard]] uint64_t DigestOfRules(config::TlsMode mode, const Rules& rules);
+
 // The order of users does not count. Never 0.
 [[nodiscard]] uint64_t DigestOfUsers(const std::vector<config::RespUser>& users);
+
+// Whether the file has rules or users that differ from those in effect.
+[[nodiscard]] bool IgnoresFile(const Rules& rules);
 
 }  // namespace kvd::security

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/hash.h"
+#include "config/access_rules.h"
 #include "config/units.h"
 
 namespace kvd::security {
@@ -32,6 +33,12 @@ Identity IdentityOf(const std::vector<std::string>& uris, std::string_view prefi
     if (found.role != IdentityRole::kNone) return found;
   }
   return uris.empty() ? Identity() : Identity{.uri = uris.front()};
+}
+
+Identity IdentityOfUser(const config::RespUser& user, std::string_view prefix) {
+  Identity identity{user.role, user.name, config::UriOf(user, prefix)};
+  identity.password = (Hash64(identity.uri) ^ Hash64(user.password_sha256)) | 1U;
+  return identity;
 }
 
 std::string Describe(const Identity& identity) {

@@ -8,28 +8,41 @@
 // Pure. Threading: no shared state.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "config/access.h"
 #include "config/choices.h"
 
 namespace kvd::security {
 
 using config::IdentityRole;
 
+// The SHA-256 of a certificate's SubjectPublicKeyInfo.
+using KeyHash = std::array<uint8_t, 32>;
+
 struct Identity {
   IdentityRole role = IdentityRole::kNone;  // kNone: not an identity of this cluster.
   std::string name = {};
   std::string uri = {};  // The URI from the certificate; empty if it has none.
 
-  friend bool operator==(const Identity&, const Identity&) = default;
+  // How the client has proved its identity. At most one of them is not zero.
+  KeyHash key = {};
+  uint64_t password = 0;  // A digest of the user's entry.
+
+  // The proof does not count.
+  friend bool operator==(const Identity& a, const Identity& b) { return a.uri == b.uri; }
 };
 
 // Returns the identity in the first URI of the form `prefix`ROLE/NAME. If there is none, returns
 // the first URI with the role kNone.
 [[nodiscard]] Identity IdentityOf(const std::vector<std::string>& uris, std::string_view prefix);
+
+// The identity of a Redis client that has given the password of `user`.
+[[nodiscard]] Identity IdentityOfUser(const config::RespUser& user, std::string_view prefix);
 
 // Names `identity` for messages, such as "client 'alice'". Without a role, quotes its URI.
 [[nodiscard]] std::string Describe(const Identity& identity);

@@ -1,5 +1,9 @@
 #include "server/security/pem.h"
 
+#include <openssl/sha.h>
+
+#include "common/check.h"
+
 namespace kvd::security {
 
 Bio Reader(const std::string& text) {
@@ -28,6 +32,16 @@ std::vector<std::string> UrisOf(const Certificate& certificate) {
                       static_cast<size_t>(ASN1_STRING_length(uri)));
   }
   return uris;
+}
+
+KeyHash KeyHashOf(const Certificate& certificate) {
+  unsigned char* der = nullptr;
+  const int size = i2d_X509_PUBKEY(X509_get_X509_PUBKEY(certificate.get()), &der);
+  KVD_CHECK(size > 0, "a key that was parsed can be encoded");
+  KeyHash hash{};
+  SHA256(der, static_cast<size_t>(size), hash.data());
+  OPENSSL_free(der);
+  return hash;
 }
 
 }  // namespace kvd::security

@@ -10,6 +10,8 @@
 #include <string>
 #include <vector>
 
+#include "server/security/identity.h"
+
 namespace kvd::security {
 
 template <auto kFree>
@@ -32,5 +34,7 @@ using Key = std::unique_ptr<EVP_PKEY, Free<EVP_PKEY_free>>;
 
 // The URIs among the subject alternative names.
 [[nodiscard]] std::vector<std::string> UrisOf(const Certificate& certificate);
+
+[[nodiscard]] KeyHash KeyHashOf(const Certificate& certificate);
 
 }  // namespace kvd::security

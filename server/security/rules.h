@@ -1,11 +1,15 @@
-// Decides what a client may do. The first rule that matches both the client and the key applies. If
-// there are rules and none matches, the operation is denied. Without rules, clients may read and
-// write, admins may do everything, and nodes nothing, because they use the peer port.
+// Decides what a client may do, from this node's cluster file and the policy that the cluster
+// holds. A revoked client may do nothing. Otherwise the first rule that matches both the client and
+// the key applies. If none matches, the operation is denied. If the file decides and has no rules,
+// clients may read and write, admins may do everything, and nodes nothing, because they use the
+// peer port.
 //
 // Pure. Threading: immutable.
 #pragma once
 
+#include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -36,12 +40,25 @@ struct AccessRequest {
 // The permissions that apply to a request, and the rule that grants them.
 struct Rights {
   std::span<const config::Permission> allowed;
-  std::optional<size_t> rule = std::nullopt;  // Index in auth.rules; nullopt: no rule matches.
+  std::optional<size_t> rule = std::nullopt;  // Index among the rules; nullopt: none matches.
+  bool is_revoked = false;
+};
+
+// What a node's cluster file says about access.
+struct FileAccess {
+  config::AuthSettings auth = {};
+  std::vector<config::RespUser> users = {};
+  std::string uri_prefix = {};
+
+  [[nodiscard]] bool has_rules_or_users() const { return !auth.rules.empty() || !users.empty(); }
 };
 
 class Rules {
  public:
-  // `uri_prefix` is the prefix of the cluster's identities, used in messages.
+  // `revision` is that of `held`, or 0 if clients need no certificate.
+  explicit Rules(FileAccess file, config::AccessPolicy held = {}, uint32_t revision = 0);
+
+  // Only the rules of a file.
   Rules(std::vector<config::AuthRule> rules, std::string uri_prefix);
 
   // Returns the permissions of `who` for `request`. The result must not outlive this object.
@@ -55,9 +72,26 @@ class Rules {
   // Names the rule that decided `rights`, such as "auth.rules[2]", or says that no rule did.
   [[nodiscard]] std::string Name(const Rights& rights) const;
 
+  // The rules and users in effect, and the cluster's revocations. The rights of a file without
+  // rules are spelled out.
+  [[nodiscard]] const config::AccessPolicy& policy() const { return policy_; }
+  [[nodiscard]] const FileAccess& file() const { return file_; }
+  [[nodiscard]] uint32_t revision() const { return revision_; }
+
  private:
-  const std::vector<config::AuthRule> rules_;
-  const std::string uri_prefix_;
+  void Revoke(const std::string& name);
+  [[nodiscard]] bool IsProofRevoked(const Identity& who) const;
+  [[nodiscard]] bool IsEmergency(const Identity& who, const AccessRequest& request) const;
+  [[nodiscard]] bool goes_by_role() const {
+    return !policy_.is_adopted && file_.auth.rules.empty();
+  }
+
+  FileAccess file_;
+  config::AccessPolicy policy_;
+  uint32_t revision_;
+  std::set<std::string> revoked_uris_;
+  std::set<KeyHash> revoked_keys_;
+  std::set<uint64_t> passwords_;  // Identity::password of all users.
 };
 
 }  // namespace kvd::security

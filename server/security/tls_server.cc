@@ -50,7 +50,9 @@ TlsConnection TlsServer::Accept(int fd) const {
 std::optional<Identity> IdentityOf(const SSL& connection, std::string_view uri_prefix) {
   const Certificate certificate(SSL_get1_peer_certificate(&connection));
   if (certificate == nullptr) return std::nullopt;
-  return IdentityOf(UrisOf(certificate), uri_prefix);
+  Identity identity = IdentityOf(UrisOf(certificate), uri_prefix);
+  identity.key = KeyHashOf(certificate);
+  return identity;
 }
 
 }  // namespace kvd::security

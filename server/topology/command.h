@@ -130,8 +130,16 @@ struct RaiseLevel {
   friend bool operator==(const RaiseLevel&, const RaiseLevel&) = default;
 };
 
-using Command = std::variant<AddMembers, StartLeave, StartRemove, StartReplace, ReplaceWiped,
-                             StartRebalance, NoteCard, SetVoters, FinishJoin, FinishRemoval,
-                             FinishJob, StartAbort, RaiseLevel, StartRenewal, CancelRenewal>;
+// Makes `policy` the next revision of the access.
+struct ChangeAccess {
+  std::string policy;
+
+  friend bool operator==(const ChangeAccess&, const ChangeAccess&) = default;
+};
+
+using Command =
+    std::variant<AddMembers, StartLeave, StartRemove, StartReplace, ReplaceWiped, StartRebalance,
+                 NoteCard, SetVoters, FinishJoin, FinishRemoval, FinishJob, StartAbort, RaiseLevel,
+                 StartRenewal, CancelRenewal, ChangeAccess>;
 
 }  // namespace kvd::topology

@@ -393,6 +393,13 @@ Decision Apply(const Topology& now, Index /*at*/, const RaiseLevel& command) {
   return next;
 }
 
+Decision Apply(const Topology& now, Index /*at*/, const ChangeAccess& command) {
+  if (!now.Permits(Feature::kAccess)) return Rejection{.why = Rejection::Why::kTooOld};
+  Topology next = NextOf(now);
+  next.access = {now.access.revision + 1, command.policy};
+  return next;
+}
+
 }  // namespace
 
 Decision Decide(const Topology& now, Index at, const Command& command) {

@@ -108,6 +108,14 @@ struct Job {
   friend bool operator==(const Job&, const Job&) = default;
 };
 
+// Who may do what. Nodes only store it and compare revisions; their gateways enforce it.
+struct HeldAccess {
+  uint32_t revision = 1;
+  std::string policy = {};  // See security/policy_record.h. Empty: the cluster files decide.
+
+  friend bool operator==(const HeldAccess&, const HeldAccess&) = default;
+};
+
 inline constexpr Epoch kFoundingEpoch{1};
 
 struct Topology {
@@ -152,6 +160,8 @@ struct Topology {
   NodeId next_node{1};
   ReplicaId next_replica{1};
   JobId next_job{1};
+
+  HeldAccess access = {};
 
   [[nodiscard]] uint32_t partitions() const { return static_cast<uint32_t>(ring.size()); }
   [[nodiscard]] KeyPlacement key_placement() const { return {partitions(), key_tags}; }
@@ -212,7 +222,8 @@ struct Topology {
 // format or feature level newer than this build. Format 2 is the oldest that is read. Format 3 adds
 // the cards' feature levels, and is written once all members can read it. Format 4 has the same
 // fields, and means that the cluster has key tags. Format 5 adds a nonzero first index. Format 6
-// has any first index, and the founding level.
+// has any first index, and the founding level. Format 7 adds whether there are key tags, and the
+// access, once that has changed.
 [[nodiscard]] std::string EncodeTopology(const Topology& topology);
 [[nodiscard]] StatusOr<Topology> DecodeTopology(std::string_view bytes);
 

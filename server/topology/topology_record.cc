@@ -15,7 +15,8 @@
 namespace kvd::topology {
 namespace {
 
-constexpr uint8_t kTopologyFormat = 6;
+constexpr uint8_t kTopologyFormat = 7;
+constexpr uint8_t kFormatWithoutAccess = 6;
 constexpr uint8_t kFormatWithoutFoundingLevel = 5;
 constexpr uint8_t kFormatWithoutFirstIndex = 4;
 constexpr uint8_t kFormatWithoutTags = 3;
@@ -151,6 +152,13 @@ std::optional<Topology> ReadFields(ByteReader& in, uint8_t format) {
   if (!first_index) return std::nullopt;
   topology.first_index = *first_index;
   if (format > kFormatWithoutFoundingLevel) topology.founding_level = in.U32().value_or(0);
+  if (format <= kFormatWithoutAccess) return topology;
+  const auto key_tags = in.U8();
+  const auto revision = in.U32();
+  const auto policy = in.String();
+  if (!in.ok() || *key_tags > 1) return std::nullopt;
+  topology.key_tags = *key_tags == 1;
+  topology.access = {*revision, std::string(*policy)};
   return topology;
 }
 
@@ -199,8 +207,9 @@ bool IsConsistent(const Topology& topology) {
 }
 
 uint8_t FormatOf(const Topology& topology) {
+  if (topology.access.revision > 1 && topology.Permits(Feature::kAccess)) return kTopologyFormat;
   if (topology.founding_level != 0 && topology.Permits(Feature::kFoundingLevel)) {
-    return kTopologyFormat;
+    return kFormatWithoutAccess;
   }
   if (topology.first_index != 0 && topology.Permits(Feature::kFirstIndex)) {
     return kFormatWithoutFoundingLevel;
@@ -230,6 +239,9 @@ std::string EncodeTopology(const Topology& topology) {
   out.U32(topology.next_node.value).U64(topology.next_replica.value).U64(topology.next_job.value);
   if (format > kFormatWithoutFirstIndex) out.U64(topology.first_index);
   if (format > kFormatWithoutFoundingLevel) out.U32(topology.founding_level);
+  if (format > kFormatWithoutAccess) {
+    out.U8(topology.key_tags ? 1 : 0).U32(topology.access.revision).String(topology.access.policy);
+  }
   out.U32(Checksum32(out.bytes()));
   return out.Take();
 }

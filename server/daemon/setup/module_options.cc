@@ -48,7 +48,8 @@ node::RequestLimits LimitsOf(const config::ClusterFile& file) {
           .max_watches = file.limits.max_watches,
           .request_default = file.timeouts.request,
           .request_max = file.timeouts.request_max,
-          .slow = file.log.slow};
+          .slow = file.log.slow,
+          .large_collections = file.limits.large_collections};
 }
 
 // Default: one shard per four cores, as the event loop, log writer and applier need cores too.

@@ -7,6 +7,7 @@
 
 #include "common/bytes.h"
 #include "common/hash.h"
+#include "server/node/cluster/access_fence.h"
 #include "server/node/cluster/admin_view.h"
 #include "server/topology/decision.h"
 #include "server/topology/job_progress.h"
@@ -128,6 +129,25 @@ Result FindGroups(const ListGroups& list, const AdminRequests::Known& known) {
   return groups;
 }
 
+// The asked node has checked the policy against that of `access_revision`.
+std::variant<Result, Topology> DecideAccess(const SetAccess& set, uint32_t access_revision,
+                                            const Topology& topology) {
+  const topology::HeldAccess& held = topology.access;
+  if (access_revision == 0) return AccessNeedsMutualTls();
+  if (set.policy == held.policy) return Result(Written{.version = held.revision});
+  if (set.if_revision != held.revision) {
+    return Refusal{.reason = Reason::kJobConflict,
+                   .message = fmt::format("somebody else has changed the access: it is at revision "
+                                          "{}, not {}; see kvctl access show, and try again",
+                                          held.revision, set.if_revision)};
+  }
+  if (access_revision != held.revision) return AccessChanged();
+  auto decision =
+      topology::Decide(topology, topology.epoch.value + 1, topology::ChangeAccess{set.policy});
+  if (auto* next = std::get_if<Topology>(&decision)) return std::move(*next);
+  return topology::Explain(std::get<topology::Rejection>(decision), topology);
+}
+
 }  // namespace
 
 // A plan needs current partition sizes, and a listing of groups needs their current members. Both
@@ -162,6 +182,10 @@ std::optional<Topology> AdminRequests::Answer(const Known& known, const std::set
 void AdminRequests::OnWritten(const Known& known, Instant now) {
   if (!deciding_) return;
   const Deciding decided = *std::exchange(deciding_, std::nullopt);
+  if (std::holds_alternative<SetAccess>(decided.ask.asked.request)) {
+    answers_.emplace_back(decided.ask.ticket, Written{.version = known.topology.access.revision});
+    return;
+  }
   const topology::Job& job = *known.topology.FindJob(decided.job);
   answers_.emplace_back(decided.ask.ticket, OnlyJob(job, known, now));
 }
@@ -201,6 +225,11 @@ AdminRequests::Outcome AdminRequests::Decide(const Administer& asked, const Know
                                              Instant now) {
   if (const auto* list = std::get_if<ListJobs>(&asked.request)) return List(*list, known, now);
   if (const auto* list = std::get_if<ListGroups>(&asked.request)) return FindGroups(*list, known);
+  if (undecidable && undecidable->empty() && std::holds_alternative<SetAccess>(asked.request)) {
+    return Refusal{.reason = Reason::kOverloaded,
+                   .message = "the cluster is being founded; try again",
+                   .retry_after = kForReports};
+  }
   if (undecidable) {
     return Refusal{
         .reason = Reason::kUnsafeChange,
@@ -209,6 +238,10 @@ AdminRequests::Outcome AdminRequests::Decide(const Administer& asked, const Know
   if (const auto* plan = std::get_if<PlanChange>(&asked.request)) {
     return MakePlan(plan->change, known, silent);
   }
+  if (const auto* set = std::get_if<SetAccess>(&asked.request)) {
+    return DecideAccess(*set, asked.access_revision, known.topology);
+  }
+  if (IsFenced(asked.access_revision, known.topology)) return AccessChanged();
   if (const auto* abort = std::get_if<AbortJob>(&asked.request)) return Abort(*abort, known, now);
   return Start(std::get<StartChange>(asked.request), known, silent, now);
 }

@@ -21,6 +21,9 @@ constexpr Duration kSeekEvery = std::chrono::seconds(2);
 // The minimum interval between requests for a newer topology.
 constexpr Duration kFetchEvery = std::chrono::milliseconds(100);
 
+// For how long a newer topology is expected after a peer has last shown it. That peer may be lost.
+constexpr Duration kAwaitTopology = std::chrono::seconds(5);
+
 }  // namespace
 
 void ClusterMembership::TakeFoundingEffects() {
@@ -137,8 +140,12 @@ void ClusterMembership::Supersede(const topology::Topology& newer) {
 
 void ClusterMembership::OnMembership(NodeId peer, const topology::Envelope& envelope,
                                      const Membership& membership) {
-  if (!context_.shard.is_first()) return;
   const topology::Topology& ours = *context_.topology;
+  if (envelope.epoch > ours.epoch) {
+    context_.heard_epoch = std::max(context_.heard_epoch, envelope.epoch);
+    context_.awaits_topology_until = context_.now + kAwaitTopology;
+  }
+  if (!context_.shard.is_first()) return;
   if (!context_.departed.empty() && envelope.epoch >= ours.epoch) at_this_epoch_.insert(peer);
   if (membership.topology_wanted && envelope.epoch < ours.epoch) {
     outbox_.FrameTo(peer).membership.topology = topology::EncodeTopology(ours);

@@ -134,11 +134,21 @@ struct Verification {
   friend bool operator==(const Verification&, const Verification&) = default;
 };
 
+// See kvd.v1.Admin.SetAccess. The response is Written, with the revision as its version.
+struct SetAccess {
+  uint32_t if_revision = 0;
+  std::string policy;        // As in topology::HeldAccess.
+  std::string summary = {};  // What changes, for the log of the asked node. It is not forwarded.
+
+  friend bool operator==(const SetAccess&, const SetAccess&) = default;
+};
+
 // An operator's request. Idempotent: a change that is finished or in progress is not started again.
 struct Administer {
   std::variant<ListJobs, PlanChange, StartChange, AbortJob, ListGroups, ClaimCopy, ListCopyClaims,
-               VerifyPartition>
+               VerifyPartition, SetAccess>
       request;
+  uint32_t access_revision = 0;  // As in partition::Command.
 
   [[nodiscard]] bool is_of_copies() const {
     return std::holds_alternative<ClaimCopy>(request) ||

@@ -30,6 +30,15 @@ struct Context {
   const topology::Topology* topology = nullptr;  // The current one; null until founded or joined.
   std::map<NodeId, Departed> departed = {};
 
+  // The highest epoch that a peer has shown, and until when its topology is expected to arrive.
+  Epoch heard_epoch = {};
+  Instant awaits_topology_until = {};
+
+  // REQUIRES: `topology` is set.
+  [[nodiscard]] bool AwaitsTopology() const {
+    return heard_epoch > topology->epoch && now < awaits_topology_until;
+  }
+
   // The replicas that the topology assigns to a partition or to the system group, in order of
   // preference for leadership. REQUIRES: `topology` is set.
   [[nodiscard]] const std::vector<raft::ReplicaDescriptor>& DesiredReplicas(

@@ -138,6 +138,7 @@ class RequestRouter {
 
  private:
   void Route(Ticket ticket, Instant now);
+  [[nodiscard]] bool PassesFence(Ticket ticket, const Request& request);
   void RoutePageOfCut(Ticket ticket, Request& request, Instant now);
   [[nodiscard]] bool IsInCharge(PartitionId partition) const;
   void AssignId(Ticket ticket, Request& request);

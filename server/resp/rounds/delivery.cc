@@ -1,6 +1,7 @@
 #include "server/resp/rounds/delivery.h"
 
 #include <algorithm>
+#include <memory>
 #include <string>
 #include <utility>
 #include <variant>
@@ -41,7 +42,7 @@ bool MayBeOfOneTask(Reason reason) {
 bool HasSeveralCallers(std::span<Task* const> tasks, std::span<const Waiters::Line> lines) {
   std::vector<std::string_view> callers;
   const auto add = [&callers](const Task* task) {
-    if (task->kind == Task::Kind::kWake) return;
+    if (task->kind == Task::Kind::kWake || task->kind == Task::Kind::kSweep) return;
     callers.push_back(task->caller ? std::string_view(task->caller->uri) : "");
   };
   std::ranges::for_each(tasks, add);
@@ -57,6 +58,16 @@ std::string WithoutKeys(std::string message) {
   const size_t last = message.find_last_of(kQuotes);
   if (first != last) message.replace(first, last - first + 1, "(of this or another client)");
   return message;
+}
+
+std::optional<Refusal> WhyForbidden(const Task& task, const security::Rules& rules) {
+  for (const Call& call : task.calls) {
+    for (const std::string_view key : call.keys) {
+      auto refusal = rules.WhyNot(*task.caller, {call.command->name, RightsFor(call.flags), key});
+      if (refusal) return refusal;
+    }
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -112,6 +123,21 @@ void DeliverRefusal(Refusal refusal, std::span<Task* const> tasks,
   if (is_unknown && pass != nullptr) {
     for (const Pass::Outcome& outcome : pass->outcomes) answer(outcome.task);
   }
+}
+
+std::optional<uint32_t> JudgeAgain(std::span<Task* const> tasks, Backend& backend) {
+  std::shared_ptr<const security::Rules> rules;
+  bool all_may = true;
+  for (Task* task : tasks) {
+    if (!task->caller) continue;
+    if (rules == nullptr) rules = backend.access_rules();
+    if (const auto refusal = WhyForbidden(*task, *rules)) {
+      task->reply = ErrorOf(*refusal);
+      all_may = false;
+    }
+  }
+  if (!all_may) return std::nullopt;
+  return rules != nullptr ? rules->revision() : 0;
 }
 
 }  // namespace kvd::resp

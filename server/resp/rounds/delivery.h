@@ -3,6 +3,8 @@
 // Pure. Threading: confined to the port's thread.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <span>
 
 #include "common/refusal.h"
@@ -20,5 +22,10 @@ void LogEffects(const Workspace::Effects& effects, Backend& backend);
 // The waiters that `pass` has served are answered only if the outcome is unknown.
 void DeliverRefusal(Refusal refusal, std::span<Task* const> tasks,
                     std::span<const Waiters::Line> lines, const Pass* pass);
+
+// Judges the declared keys of the tasks again, since rights may have changed while they waited.
+// Returns the revision of the rules, or 0 if no task needs rights. nullopt: some tasks have got an
+// error as their reply.
+[[nodiscard]] std::optional<uint32_t> JudgeAgain(std::span<Task* const> tasks, Backend& backend);
 
 }  // namespace kvd::resp

@@ -16,6 +16,9 @@
 namespace kvd::resp {
 namespace {
 
+// A reservation lapses after twice this.
+constexpr Duration kRenewEvery = std::chrono::milliseconds(150);
+
 Flags FlagsOfPlan(const Round::Plan& plan) {
   Flags flags = plan.lines.empty() ? 0 : kRewrites | kBlocks;
   for (const Task* task : plan.tasks) flags |= task->flags;
@@ -54,16 +57,21 @@ uint64_t TakeMicros(const Workspace::Surroundings& around, const Round::Plan& pl
 Workspace::Surroundings SurroundingsIn(Round::Context& context, const security::Rules* rules) {
   Backend& backend = context.backend;
   const Settings& settings = backend.settings();
+  const ClusterFacts cluster = backend.cluster();
   return {.now = backend.ClusterTime(),
           .seed = backend.Draw(),
           .max_key_bytes = settings.limits.max_key_bytes,
           .max_value_bytes = settings.limits.max_value_bytes,
           .databases = backend.databases(),
-          .has_collections = backend.cluster().has_collections,
+          .has_collections = cluster.has_collections,
           .keeps_script_errors = settings.resp.script_errors == config::ScriptErrors::kKeep,
           .sandbox = &backend.sandbox(),
           .audience = &context.broker.audience(),
-          .rules = rules};
+          .rules = rules,
+          .paging = {cluster.allows_parts, settings.resp.page_bytes,
+                     settings.resp.hash_pages_above.value_or(settings.limits.max_value_bytes),
+                     settings.limits.max_value_bytes},
+          .page_cache = &backend.page_cache()};
 }
 
 Refusal OutOfPatience(std::string_view why) {
@@ -84,16 +92,34 @@ Round::Round(Context& context, Plan plan)
   if (plan_.is_hot && backend_.cluster().has_reservations) reader_.Reserve();
 }
 
-// A round asks with all rights. Those of its tasks are judged at their arrival, or in the pass.
+// A round asks with all rights. Those of its tasks are judged at their arrival or in the pass, and
+// again by MayWrite().
 void Round::Start(Context& context, Plan plan) {
   const auto sum = SumOfSteps(plan.tasks);
   const auto round = std::make_shared<Round>(context, std::move(plan));
   if (!sum) return round->BeginAttempt();
+  if (!round->MayWrite()) return;
   node::KeyWrite increment{.key = std::string(round->plan_.tasks.front()->keys.front()),
                            .action = node::KeyWrite::Action::kIncrement,
                            .by = *sum};
-  context.backend.Ask(std::nullopt, CommandOf({std::move(increment)}),
-                      round->Then(&Round::OnAdded));
+  round->Write(CommandOf({std::move(increment)}), round->Then(&Round::OnAdded));
+}
+
+// If some tasks have lost their rights, the others are run again without them.
+bool Round::MayWrite() {
+  if (const auto revision = JudgeAgain(plan_.tasks, backend_)) {
+    access_revision_ = rules_ != nullptr ? rules_->revision() : *revision;
+    return true;
+  }
+  AskAndForget(reader_.Release());
+  report_.is_refused = true;
+  backend_.After(Duration::zero(), [self = shared_from_this()] { self->End(); });
+  return false;
+}
+
+void Round::Write(node::Command&& command, Backend::Answered then) {
+  command.access_revision = access_revision_;
+  backend_.Ask(std::nullopt, std::move(command), std::move(then));
 }
 
 Backend::Answered Round::Then(Step step) {
@@ -170,13 +196,12 @@ void Round::Offload(Pass::Input input) {
   backend_.Offload(give_up_at_, std::move(work), [self = shared_from_this()] {
     self->is_offloaded_ = false;
     if (!self->pass_) return self->OnRefused(OutOfPatience("long scripts kept this node busy"));
-    self->OnPassed(/*had_all_time=*/self->table_.unread().keys.empty());
+    self->OnPassed(/*had_all_time=*/!self->table_.is_guessing());
   });
 }
 
 // A reservation lapses sooner than a long script ends.
 void Round::KeepReservation(uint32_t during_pass) {
-  constexpr Duration kRenewEvery = std::chrono::milliseconds(150);
   if (!reader_.reserves()) return;
   backend_.After(kRenewEvery, [round = weak_from_this(), during_pass] {
     const auto self = round.lock();
@@ -189,16 +214,50 @@ void Round::KeepReservation(uint32_t during_pass) {
 void Round::OnPassed(bool had_all_time) {
   // Each task may need passes of its own, which would repeat all the tasks before it.
   constexpr uint32_t kPassesForAll = 4;
-  most_tasks_ = std::max<size_t>(1, passes_ < kPassesForAll ? pass_->tasks_run : pass_->sure_tasks);
+  constexpr uint32_t kPageReadsForAll = 16;
+  const bool runs_all = passes_ < kPassesForAll + std::min(page_reads_, kPageReadsForAll);
+  most_tasks_ = std::max<size_t>(1, runs_all ? pass_->tasks_run : pass_->sure_tasks);
   if (pass_->is_out_of_time && !had_all_time) {
     is_slow_ = true;
     pass_.reset();
   }
+  const std::vector<std::string_view>& found = table_.unread().keys;
+  if (!found.empty() && plan_.on_found && !plan_.on_found(found) && MayYield()) return Yield();
+  table_.lacks_pages() ? ReadPages() : ReadNotedKeys();
+}
+
+void Round::ReadNotedKeys() {
   const auto& [unread, extent] = table_.unread();
   if (unread.empty()) return pass_ ? Conclude() : RunPass();
-  if (plan_.on_found && !plan_.on_found(unread) && MayYield()) return Yield();
   reader_.Add(unread, extent);
   ReadOn();
+}
+
+// While nodes take turns, a follower mostly lacks the pages of the last turn.
+void Round::ReadPages() {
+  ++page_reads_;
+  pass_.reset();
+  PageTable& pages = *table_.pages();
+  if (pages.footprint() > Workspace::kMaxWork / 4) pages.ForgetUnused();
+  if (!MayGoOn()) return;
+  RenewIfDue();
+  context_.pages.Read(table_, /*asks_owner=*/reader_.reserves(),
+                      [self = shared_from_this()](const auto& read) { self->OnPagesRead(read); });
+}
+
+// Pages are changed in place, so a reader too may have to make the writers wait.
+void Round::OnPagesRead(const PageReader::Outcome& outcome) {
+  constexpr uint32_t kTriesOfReaders = 3;
+  if (outcome.refusal) return OnRefused(*outcome.refusal);
+  if (!outcome.changed_key) return ReadNotedKeys();
+  const bool races = (FlagsOfPlan(plan_) & kWrites) == 0 && ++conflicts_ < kTriesOfReaders;
+  if (!races || !TryAgainAfter(Duration::zero())) OnConflict(*outcome.changed_key);
+}
+
+void Round::RenewIfDue() {
+  if (backend_.Now() < std::max(attempt_began_, renewed_at_) + kRenewEvery / 2) return;
+  renewed_at_ = backend_.Now();
+  AskAndForget(reader_.Renewal());
 }
 
 // A task yields only once, because it may find other keys each time.
@@ -251,8 +310,10 @@ void Round::Validate() {
 }
 
 void Round::Commit() {
+  if (!MayWrite()) return;
   const std::vector<Message> messages = std::move(pass_->effects.messages);
-  std::vector<node::KeyWrite> items = table_.Items(/*may_patch=*/around_->has_collections);
+  auto [items, trees] = table_.Seal(/*may_patch=*/around_->has_collections, around_->seed);
+  trees_ = std::move(trees);
   if (!messages.empty()) items.insert(items.begin(), ItemOfMessages(messages, backend_));
   if (!Hold(KeepWritten(items.front().key))) return;
   committed_reads_ = std::ranges::count_if(items, &node::KeyWrite::has_condition);
@@ -260,14 +321,58 @@ void Round::Commit() {
   // A next attempt reads the keys that were found at once.
   if ((FlagsOfPlan(plan_) & kOpenEnded) != 0) reads_ = table_.UsedKeys(Extent::kValue);
   table_.ForgetAll();
+  const bool needs_drafts = !trees_.empty() && Drafts::AreNeededFor(items);
+  needs_drafts ? BeginDrafts(std::move(items)) : Send(std::move(items));
+}
+
+// The drafts of a failed attempt take space for minutes.
+void Round::BeginDrafts(std::vector<node::KeyWrite> items) {
+  constexpr uint32_t kMaxAttempts = 3;
+  if (++drafted_attempts_ > kMaxAttempts) {
+    return OnRefused({.reason = Reason::kOverloaded,
+                      .message = "other clients kept changing the keys while a large collection "
+                                 "was stored; not written"});
+  }
+  for (KeyTable::Tree& tree : trees_) tree.writes.clear();  // They would flush the cache.
+  drafts_ = std::make_unique<Drafts>(std::move(items));
+  WriteDraft();
+}
+
+void Round::WriteDraft() {
+  RenewIfDue();
+  if (auto write = drafts_->Next()) {
+    return backend_.Ask(std::nullopt, node::Command{.mutation = *std::move(write)},
+                        Then(&Round::OnDraftWritten));
+  }
+  if (!DropAbandoned()) return Send(drafts_->TakeItems());
+  DropAttempt();
+  BeginAttempt();
+}
+
+void Round::OnDraftWritten(node::Result result) {
+  if (auto* refusal = std::get_if<Refusal>(&result)) {
+    if (refusal->reason != Reason::kOutcomeUnknown) return OnRefused(*refusal);
+    return OnRefused(
+        {.reason = Reason::kOverloaded,
+         .message = "a large collection could not be sent ahead in time; not written"});
+  }
+  drafts_->OnWritten(std::get<node::Written>(result).version);
+  WriteDraft();
+}
+
+void Round::Send(std::vector<node::KeyWrite> items) {
   Backend::Answered then = Then(&Round::OnCommitted);
-  if (!messages.empty()) then = context_.broker.AfterDelivery(items.front().key, std::move(then));
-  backend_.Ask(std::nullopt, CommandOf(std::move(items), reader_.reservation()), std::move(then));
+  if (pass_->effects.message_bytes > 0)
+    then = context_.broker.AfterDelivery(items.front().key, std::move(then));
+  Write(CommandOf(std::move(items), reader_.reservation()), std::move(then));
 }
 
 // A commit tells its version only for the partition of its first key.
 uint64_t Round::KeepWritten(std::string_view first_key) {
   uint64_t bytes = 0;
+  for (const KeyTable::Tree& tree : trees_) {
+    for (const PageWrite& page : tree.writes) bytes += page.part ? page.part->size() : 0;
+  }
   for (auto& [key, slot] : table_.slots()) {
     if (!slot.is_changed() || !ValueCache::IsWorthKeeping(slot.value())) continue;
     const ClusterFacts cluster = backend_.cluster();
@@ -284,6 +389,10 @@ void Round::OnCommitted(node::Result result) {
   if (const auto* conflict = std::get_if<node::Mismatch>(&result)) return OnConflict(conflict->key);
   if (const auto* written = std::get_if<node::Written>(&result)) {
     for (const auto& [key, value] : written_) context_.cache.Put(key, written->version, value);
+  }
+  for (const auto& [key, writes, needs_sweep] : trees_) {
+    for (const PageWrite& page : writes) backend_.page_cache().Put(key, page.number, page.part);
+    if (needs_sweep) report_.unswept.push_back(key);
   }
   reader_.OnCommitted(committed_reads_);
   Deliver();
@@ -346,6 +455,8 @@ void Round::DropAttempt() {
   around_.reset();
   pass_.reset();
   written_.clear();
+  trees_.clear();
+  drafts_.reset();
   table_.ForgetAll();
 }
 

@@ -20,7 +20,9 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "server/resp/rounds/drafts.h"
 #include "server/resp/rounds/key_reader.h"
+#include "server/resp/rounds/page_reader.h"
 #include "server/resp/rounds/pass.h"
 #include "server/resp/rounds/recurring_keys.h"
 #include "server/resp/tasks/backend.h"
@@ -51,6 +53,7 @@ class Round : public std::enable_shared_from_this<Round> {
     MemoryPool& memory;
     Broker& broker;
     ValueCache cache{backend};
+    PageReader pages{backend};
     RecurringKeys recurring = {};
     Counts counts = {};
     uint64_t last_micros = 0;  // The latest time that TIME may have told.
@@ -59,6 +62,7 @@ class Round : public std::enable_shared_from_this<Round> {
   struct Report {
     bool is_contended = false;  // Other writers wanted its keys, so the next round should reserve.
     bool is_refused = false;
+    std::vector<std::string_view> unswept = {};  // The keys that it has left with trimmed pages.
   };
 
   // What it points to must live until `ended` is called, which is never within Start().
@@ -81,6 +85,7 @@ class Round : public std::enable_shared_from_this<Round> {
   [[nodiscard]] Backend::Answered Then(Step step);
   void AskAndForget(std::optional<node::AtomicRead> read);
   void OnAdded(node::Result result);
+  void Write(node::Command&& command, Backend::Answered then);
 
   void BeginAttempt();
   void ReadOn();
@@ -90,6 +95,10 @@ class Round : public std::enable_shared_from_this<Round> {
   void Offload(Pass::Input input);
   void KeepReservation(uint32_t during_pass);
   void OnPassed(bool had_all_time);
+  void ReadNotedKeys();
+  void ReadPages();
+  void OnPagesRead(const PageReader::Outcome& outcome);
+  void RenewIfDue();
   [[nodiscard]] bool MayYield() const;
   void Yield();
   [[nodiscard]] bool DropAbandoned();
@@ -98,11 +107,16 @@ class Round : public std::enable_shared_from_this<Round> {
   void Validate();
   void Commit();
   [[nodiscard]] uint64_t KeepWritten(std::string_view first_key);
+  void BeginDrafts(std::vector<node::KeyWrite> items);
+  void WriteDraft();
+  void OnDraftWritten(node::Result result);
+  void Send(std::vector<node::KeyWrite> items);
   void OnCommitted(node::Result result);
   void OnConflict(std::string_view key);
 
   // These return false if the attempt has ended instead.
   [[nodiscard]] bool MayGoOn();
+  [[nodiscard]] bool MayWrite();
   [[nodiscard]] bool Hold(uint64_t bytes);
 
   [[nodiscard]] bool TryAgainAfter(Duration pause);
@@ -120,7 +134,10 @@ class Round : public std::enable_shared_from_this<Round> {
   MemoryPool::Share share_;
   size_t most_tasks_;  // That a pass runs.
   uint32_t passes_ = 0;
+  uint32_t page_reads_ = 0;
   uint32_t conflicts_ = 0;
+  uint32_t drafted_attempts_ = 0;
+  Instant renewed_at_;
   bool is_slow_ = false;
   bool is_offloaded_ = false;  // The worker thread has `table_` and `pass_`.
   Report report_;
@@ -130,9 +147,12 @@ class Round : public std::enable_shared_from_this<Round> {
   std::vector<std::string_view> reads_;
   std::optional<Workspace::Surroundings> around_;
   std::shared_ptr<const security::Rules> rules_;
+  uint32_t access_revision_ = 0;  // The oldest by which a task was judged.
   std::optional<Pass> pass_;
   size_t committed_reads_ = 0;
   std::vector<std::pair<std::string_view, Value>> written_;  // For the cache.
+  std::vector<KeyTable::Tree> trees_;
+  std::unique_ptr<Drafts> drafts_;
 };
 
 }  // namespace kvd::resp

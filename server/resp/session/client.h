@@ -30,7 +30,7 @@ struct Client {
   std::optional<security::Identity> certified = {};  // By its certificate.
   bool needs_identity = false;                       // The cluster asks for certificates.
 
-  std::optional<config::RespUser> user = {};  // By its password, as the cluster file had it then.
+  std::optional<config::RespUser> user = {};  // By its password, as the settings had it then.
   uint32_t wrong_passwords = 0;
   Protocol protocol = Protocol::kResp2;
   uint32_t database = 0;

@@ -33,6 +33,15 @@ Reply QueuedUnwatch(const Words& /*words*/, Workspace& /*keys*/) {
   return Reply::Ok();
 }
 
+// Some commands need no right, such as CLIENT KILL among the connections of one identity.
+std::optional<Reply> RefuseRevoked(const security::Identity& caller, const Command& command,
+                                   Backend& backend) {
+  const security::AccessRequest access{command.name, {}};
+  if (!backend.access_rules()->RightsFor(caller, access).is_revoked) return std::nullopt;
+  const auto refusal = backend.Authorize(caller, access);
+  return refusal ? std::optional(ErrorOf(*refusal)) : std::nullopt;
+}
+
 }  // namespace
 
 size_t BytesOf(const Words& words) {
@@ -196,6 +205,9 @@ std::optional<Reply> Dialogue::RefuseCall(const Call& call) {
   const Command& command = *call.command;
   if (!caller_) return std::nullopt;  // Only a command with kNoAuth comes so far.
   if (auto error = RefuseKeys(call.keys, call.flags, command.name)) return error;
+  if (*caller_ && call.keys.empty() && !command.has(kNoAuth)) {
+    if (auto error = RefuseRevoked(**caller_, command, backend_)) return error;
+  }
   if (!command.has(kScripting)) return std::nullopt;
   if (const auto refusal = backend_.Authorize(*caller_, {"use scripts", {}}))
     return ErrorOf(*refusal);

@@ -112,6 +112,10 @@ struct WriteRequest {
     out.mutable_verify()->set_partition(verify.partition.value);
     out.mutable_verify()->set_run(verify.run);
   }
+  void operator()(const node::SetAccess& set) const {
+    out.mutable_access()->set_if_revision(set.if_revision);
+    out.mutable_access()->set_policy(set.policy);
+  }
   void operator()(const node::ClaimCopy& copy) const {
     WriteClaim(copy.claim, *out.mutable_claim()->mutable_claim());
     out.mutable_claim()->set_release(copy.release);
@@ -356,6 +360,8 @@ std::optional<node::Administer> ReadAdmin(const peer_pb::Forward::Administer& in
     case Case::kVerify:
       return node::Administer{
           node::VerifyPartition{PartitionId{in.verify().partition()}, in.verify().run()}};
+    case Case::kAccess:
+      return node::Administer{node::SetAccess{in.access().if_revision(), in.access().policy()}};
     case Case::kClaim:
       return ReadClaim(in.claim());
     case Case::kClaims:

@@ -117,6 +117,8 @@ std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
   out.load.configured = {.rules_digest = in.rules_digest(),
                          .users_digest = in.users_digest(),
                          .reload_failed = in.reload_failed(),
+                         .ignores_file_access = in.ignores_file_access(),
+                         .access_revision = in.access_revision(),
                          .memory_needed_bytes = in.memory_needed_bytes(),
                          .memory_limit_bytes = in.memory_limit_bytes()};
   out.load.damage = ReadDamage(in);
@@ -167,6 +169,8 @@ void Write(const node::Heartbeat& in, peer_pb::Heartbeat& out) {
   out.set_users_digest(in.load.configured.users_digest);
   out.set_reload_failed(in.load.configured.reload_failed);
   out.set_memory_needed_bytes(in.load.configured.memory_needed_bytes);
+  out.set_ignores_file_access(in.load.configured.ignores_file_access);
+  out.set_access_revision(in.load.configured.access_revision);
   out.set_memory_limit_bytes(in.load.configured.memory_limit_bytes);
   WriteDamage(in.load.damage, out);
   out.set_disk_delay_ms(ToMilliseconds(in.disk_delay));

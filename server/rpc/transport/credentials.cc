@@ -172,4 +172,9 @@ std::vector<std::string> UrisOf(const grpc::AuthContext& other_end) {
   return uris;
 }
 
+std::string_view CertificateOf(const grpc::AuthContext& other_end) {
+  const auto found = other_end.FindPropertyValues(GRPC_X509_PEM_CERT_PROPERTY_NAME);
+  return found.empty() ? std::string_view() : std::string_view(found[0].data(), found[0].size());
+}
+
 }  // namespace kvd::rpc

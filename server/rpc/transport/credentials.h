@@ -14,6 +14,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -97,5 +98,8 @@ class Credentials {
 [[nodiscard]] Refusal NotCertified(const std::string& as);
 
 [[nodiscard]] std::vector<std::string> UrisOf(const grpc::AuthContext& other_end);
+
+// The certificate in PEM, which lives as long as `other_end`; empty if there is none.
+[[nodiscard]] std::string_view CertificateOf(const grpc::AuthContext& other_end);
 
 }  // namespace kvd::rpc
