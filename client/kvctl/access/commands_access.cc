@@ -1,0 +1,331 @@
+// access: who may do what.
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <functional>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "client/kvctl/access/commands.h"
+#include "client/kvctl/access/password.h"
+#include "client/kvctl/access/policy_editor.h"
+#include "client/kvctl/access/policy_rollout.h"
+#include "client/kvctl/access/render_access.h"
+#include "client/kvctl/cert/x509.h"
+#include "client/kvctl/cli/arguments.h"
+#include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/term/escape.h"
+#include "client/kvctl/term/interrupt.h"
+#include "common/bytes.h"
+#include "config/access_rules.h"
+#include "config/load.h"
+#include "config/parse.h"
+#include "config/print.h"
+#include "config/units.h"
+
+namespace kvd::kvctl {
+namespace {
+
+struct PolicyChange {
+  // What becomes of rules and users that are still in the files.
+  enum class Files : uint8_t { kStay, kAdoptedIfEmpty, kAdopted };
+
+  Files files = Files::kAdoptedIfEmpty;
+  std::function<Result<>(PolicyEditor&)> edit = [](PolicyEditor&) { return Ok(); };
+  std::string drawn_password = {};  // Printed as soon as it is valid anywhere.
+};
+
+Result<> CheckAccessRevision(const CommandLine& line, uint32_t revision) {
+  KVD_ASSIGN_OR_RETURN(const uint64_t wanted, PositiveNumberOf(line, "if-revision", revision));
+  if (wanted == revision) return Ok();
+  return Failure{
+      .exit_code = ExitCode::kNotWritten,
+      .reason = "CONDITION_FAILED",
+      .message = fmt::format("access not changed: it is at revision {}, not {}", revision, wanted)};
+}
+
+Result<> AdoptFor(const PolicyChange& change, Session& session, const client::NodeAccess& access,
+                  PolicyEditor& editor) {
+  if (access.policy.is_adopted || change.files == PolicyChange::Files::kStay) return Ok();
+  if (access.file_has_access && change.files != PolicyChange::Files::kAdopted) {
+    return Failure{.exit_code = ExitCode::kUnsafe,
+                   .reason = std::string(ReasonName(Reason::kUnsafeChange)),
+                   .message =
+                       "access not changed: the rules and users are in the cluster files; move "
+                       "them into the cluster first: kvctl access adopt"};
+  }
+  editor.Adopt();
+  return CheckFilesAgree(session, access);
+}
+
+Result<> PrintPolicyChange(Session& session, const config::AccessPolicy& before,
+                           const PolicyEditor& editor, uint32_t revision,
+                           const std::string& password) {
+  constexpr std::string_view kDone = "the access was changed";
+  std::vector<std::string> changes = config::DescribeChanges(before, editor.policy());
+  std::ranges::transform(changes, changes.begin(), Visible);
+  if (changes.empty()) session.Note("nothing to change");
+  for (const std::string& change : changes) session.Note(change);
+  for (const std::string& remark : editor.remarks()) session.Note(Visible(remark));
+  if (!session.json()) return password.empty() ? Ok() : session.Print(password + "\n", kDone);
+  nlohmann::ordered_json out = {{"revision", revision}, {"changes", changes}};
+  if (!password.empty()) out["password"] = password;
+  return session.Print(out.dump() + "\n", kDone);
+}
+
+// A change without effect is sent too: the answering node may be behind.
+Result<> ChangePolicy(Session& session, const CommandLine& line, const PolicyChange& change) {
+  session.StartClock();
+  KVD_ASSIGN_OR_RETURN(const client::NodeAccess access, FetchAccess(session));
+  KVD_RETURN_IF_ERROR(CheckAccessRevision(line, access.revision));
+  PolicyEditor editor(access.policy, access.uri_prefix);
+  KVD_RETURN_IF_ERROR(change.edit(editor));
+  KVD_RETURN_IF_ERROR(AdoptFor(change, session, access, editor));
+
+  const LastWords words(
+      InterruptedText(session, "the change may take effect; see kvctl access show"));
+  KVD_ASSIGN_OR_RETURN(const uint32_t revision,
+                       CommitPolicy(session, editor.policy(), access.revision));
+  KVD_RETURN_IF_ERROR(
+      PrintPolicyChange(session, access.policy, editor, revision, change.drawn_password));
+  KVD_RETURN_IF_ERROR(AwaitEnforced(session, revision));
+  session.Note(fmt::format("all nodes enforce revision {}", revision));
+  return Ok();
+}
+
+Result<std::string> RulePrefixOf(const CommandLine& line) {
+  const std::string* prefix = line.Value("prefix");
+  if ((prefix != nullptr) == line.Has("all-keys")) {
+    return UsageFailure("access: which keys? Give either --prefix PREFIX or --all-keys");
+  }
+  if (prefix == nullptr) return std::string();
+  if (prefix->empty())
+    return UsageFailure("--prefix is empty; if all keys are meant, write --all-keys");
+  if (!IsUtf8(*prefix)) return UsageFailure("--prefix: a rule's prefix must be UTF-8");
+  if (prefix->ends_with('*'))
+    return UsageFailure("--prefix: a prefix is no pattern; leave out the *");
+  return *prefix;
+}
+
+// The identity or key that the line names.
+Result<std::string> RevokedNameOf(const CommandLine& line, const std::string& uri_prefix) {
+  const std::string* file = line.Value("certificate");
+  if ((file != nullptr) == (line.arguments.size() == 2)) {
+    return UsageFailure("access: give either an identity, or sha256:HEX, or --certificate FILE");
+  }
+  if (file == nullptr) return line.arguments[1];
+  KVD_ASSIGN_OR_RETURN(const CertificateFacts facts, ReadCertificate(*file));
+  const auto is_of_client = [&](const std::string& uri) {
+    return !uri.starts_with(uri_prefix + "node/") && ParseIdentityPattern(uri, uri_prefix).ok();
+  };
+  if (facts.is_authority || std::ranges::none_of(facts.uris, is_of_client)) {
+    return UsageFailure(
+        fmt::format("{} is of no client or admin of this cluster; a stolen key of a node or an "
+                    "authority needs a new authority",
+                    *file));
+  }
+  return facts.key;
+}
+
+Result<config::AccessPolicy> LoadPolicy(const std::string& file) {
+  const auto path = file == "-" ? FileOfStandardInput() : StatusOr<std::string>(file);
+  if (!path.ok()) return LocalFailure(path.status());
+  const auto text = config::Load(*path);
+  if (!text.ok()) return LocalFailure(text.status());
+  config::ParsedPolicy parsed = config::ParsePolicy(*text);
+  if (parsed.policy) return *std::move(parsed.policy);
+  const config::Diagnostic& first = parsed.diagnostics.front();
+  return UsageFailure(
+      fmt::format("{}:{}:{}: {}", NameOfInput(file), first.line, first.column, first.message));
+}
+
+Result<> AccessShow(Session& session, const CommandLine& line) {
+  KVD_ASSIGN_OR_RETURN(const client::NodeAccess access, FetchAccess(session));
+  std::string only;
+  if (line.arguments.size() == 2) {
+    KVD_ASSIGN_OR_RETURN(only, ParseIdentityPattern(line.arguments[1], access.uri_prefix));
+  }
+  return session.Print(session.json() ? AccessJson(access, only)
+                                      : AccessText(access, only, session.settings().out_colour));
+}
+
+Result<> AccessGrant(Session& session, const CommandLine& line) {
+  config::AuthRule rule{line.arguments[1], {}, ""};
+  KVD_ASSIGN_OR_RETURN(rule.allow, ParseRights(line.arguments[2]));
+  KVD_ASSIGN_OR_RETURN(rule.prefix, RulePrefixOf(line));
+  return ChangePolicy(session, line,
+                      {.edit = [&](PolicyEditor& editor) { return editor.Grant(rule); }});
+}
+
+Result<> AccessRemove(Session& session, const CommandLine& line) {
+  KVD_ASSIGN_OR_RETURN(const std::string prefix, RulePrefixOf(line));
+  const auto remove = [&](PolicyEditor& editor) {
+    return editor.Remove(line.arguments[1], prefix);
+  };
+  return ChangePolicy(session, line, {.edit = remove});
+}
+
+Result<> AccessRevoke(Session& session, const CommandLine& line) {
+  const auto revoke = [&](PolicyEditor& editor) -> Result<> {
+    KVD_ASSIGN_OR_RETURN(const std::string name, RevokedNameOf(line, editor.uri_prefix()));
+    return editor.Revoke(name, line.Has("unlisted"));
+  };
+  return ChangePolicy(session, line, {.files = PolicyChange::Files::kStay, .edit = revoke});
+}
+
+Result<> AccessUnrevoke(Session& session, const CommandLine& line) {
+  const auto unrevoke = [&](PolicyEditor& editor) -> Result<> {
+    KVD_ASSIGN_OR_RETURN(const std::string name, RevokedNameOf(line, editor.uri_prefix()));
+    return editor.Unrevoke(name);
+  };
+  return ChangePolicy(session, line, {.files = PolicyChange::Files::kStay, .edit = unrevoke});
+}
+
+Result<> AccessUser(Session& session, const CommandLine& line) {
+  const std::string& user = line.arguments[1];
+  const std::string* file = line.Value("password-file");
+  if (line.Has("remove")) {
+    if (file != nullptr || line.Has("keep-old")) {
+      return UsageFailure(
+          "access user: --remove removes all passwords of the user, and takes none");
+    }
+    const auto remove = [&](PolicyEditor& editor) { return editor.RemoveUser(user); };
+    return ChangePolicy(session, line, {.edit = remove});
+  }
+  KVD_ASSIGN_OR_RETURN(const std::string password,
+                       file != nullptr ? ReadPassword(session, *file) : DrawPassword());
+  const auto set = [&](PolicyEditor& editor) {
+    return editor.SetUser(user, HashPassword(password), line.Has("keep-old"));
+  };
+  return ChangePolicy(session, line,
+                      {.edit = set, .drawn_password = file != nullptr ? "" : password});
+}
+
+Result<> AccessAdopt(Session& session, const CommandLine& line) {
+  return ChangePolicy(session, line, {.files = PolicyChange::Files::kAdopted});
+}
+
+Result<> AccessWait(Session& session, const CommandLine& line) {
+  return ChangePolicy(session, line, {.files = PolicyChange::Files::kStay});
+}
+
+Result<> AccessExport(Session& session, const CommandLine& /*line*/) {
+  KVD_ASSIGN_OR_RETURN(const client::NodeAccess access, FetchAccess(session));
+  KVD_RETURN_IF_ERROR(
+      session.Print(fmt::format("# kvctl access import --file FILE --if-revision {}\n{}",
+                                access.revision, config::PrintPolicy(access.policy))));
+  return FromLocal(session.console().FinishOut());
+}
+
+Result<> AccessImport(Session& session, const CommandLine& line) {
+  const std::string* file = line.Value("file");
+  if (file == nullptr) return UsageFailure("access import: from where? Give --file FILE");
+  KVD_ASSIGN_OR_RETURN(const config::AccessPolicy imported, LoadPolicy(*file));
+  const auto replace = [&](PolicyEditor& editor) {
+    editor.Import(imported);
+    return Ok();
+  };
+  return ChangePolicy(session, line, {.edit = replace});
+}
+
+struct AccessVerb {
+  std::string_view name;
+  Result<> (*run)(Session&, const CommandLine&);
+  size_t min_arguments;
+  size_t max_arguments;
+  std::string_view usage;  // It names all options that the verb takes.
+};
+
+constexpr std::array kAccessVerbs = {
+    AccessVerb{"show", AccessShow, 0, 1, " [IDENTITY]"},
+    AccessVerb{"grant", AccessGrant, 2, 2, " IDENTITY RIGHTS --prefix PREFIX|--all-keys"},
+    AccessVerb{"remove", AccessRemove, 1, 1, " IDENTITY --prefix PREFIX|--all-keys"},
+    AccessVerb{"revoke", AccessRevoke, 0, 1,
+               " IDENTITY [--unlisted] | sha256:HEX | --certificate FILE"},
+    AccessVerb{"unrevoke", AccessUnrevoke, 0, 1, " IDENTITY | sha256:HEX | --certificate FILE"},
+    AccessVerb{"user", AccessUser, 1, 1,
+               " IDENTITY [--password-file FILE] [--keep-old] | IDENTITY --remove"},
+    AccessVerb{"adopt", AccessAdopt, 0, 0, ""},
+    AccessVerb{"wait", AccessWait, 0, 0, ""},
+    AccessVerb{"export", AccessExport, 0, 0, " > FILE"},
+    AccessVerb{"import", AccessImport, 0, 0, " --file FILE [--if-revision N]"},
+};
+
+// An ignored option could do harm: `revoke --prefix` would take far more than was meant.
+bool FitsAccessVerb(const CommandLine& line, const AccessVerb& verb) {
+  const size_t arguments = line.arguments.size() - 1;
+  const auto is_foreign = [&](const OptionSpec& option) {
+    return line.Has(option.name) &&
+           verb.usage.find(fmt::format("--{}", option.name)) == std::string_view::npos;
+  };
+  return arguments >= verb.min_arguments && arguments <= verb.max_arguments &&
+         std::ranges::none_of(line.command->options, is_foreign);
+}
+
+Result<> ManageAccess(Session& session, const CommandLine& line) {
+  for (const char* option : {"file", "password-file"}) {
+    if (line.Has(option) && *line.Value(option) == "-") session.TakeInput();
+  }
+  const std::string& word = line.arguments[0];
+  const auto* verb = std::ranges::find(kAccessVerbs, word, &AccessVerb::name);
+  if (verb == kAccessVerbs.end()) {
+    return UsageFailure(
+        fmt::format("access: {} is not known; see kvctl help access", config::InQuotes(word)));
+  }
+  if (FitsAccessVerb(line, *verb)) return verb->run(session, line);
+  return UsageFailure(fmt::format("usage: kvctl access {}{}", verb->name, verb->usage));
+}
+
+}  // namespace
+
+CommandSpec AccessCommand() {
+  return {
+      .name = "access",
+      .run = ManageAccess,
+      .usage = "show | grant | revoke | user | ... [IDENTITY [RIGHTS]]",
+      .text = "show and change who may do what",
+      .more =
+          "  show [IDENTITY]         the rules, Redis users and revocations\n"
+          "  grant IDENTITY RIGHTS   set its rights on --prefix or --all-keys\n"
+          "  remove IDENTITY         delete its rule for --prefix or --all-keys\n"
+          "  revoke IDENTITY         take all rights; of one key: sha256:HEX, --certificate\n"
+          "  unrevoke IDENTITY       undo that\n"
+          "  user IDENTITY           print a new password for the Redis port\n"
+          "  adopt                   move auth.rules and resp.users into the cluster\n"
+          "  export, import          all of it as YAML: to standard output, from --file\n"
+          "  wait                    until all nodes enforce the latest change\n"
+          "\n"
+          "IDENTITY is client/NAME, admin/NAME or a URI; in a rule it may end in *. RIGHTS\n"
+          "is none, or some of read,write,admin. It needs mutual TLS and the right admin.\n"
+          "rc 0: all nodes enforce the change, also on open connections. rc 12: it is\n"
+          "decided, but the named nodes have not confirmed it.",
+      .examples = {"kvctl access grant client/billing read,write --prefix billing/",
+                   "kvctl access revoke client/billing", "kvctl access show"},
+      .min_arguments = 1,
+      .max_arguments = 3,
+      .choices =
+          "show|grant|remove|revoke|unrevoke|user|adopt|export|import|wait IDENTITY "
+          "read|write|read,write|read,write,admin|none",
+      .options = {kKeyPrefix,
+                  {"all-keys", 0, "", "", "the rule is for all keys"},
+                  {.name = "certificate",
+                   .value = "FILE",
+                   .text = "revoke: the key of this certificate",
+                   .once = true},
+                  {"unlisted", 0, "", "", "revoke: though no rule or user has the name"},
+                  {"password-file", 0, "FILE", "", "user: take this password; -: standard input"},
+                  {"keep-old", 0, "", "", "user: its other passwords stay valid"},
+                  {"remove", 0, "", "", "user: remove it"},
+                  {.name = "file",
+                   .value = "FILE",
+                   .text = "import: from here; -: standard input",
+                   .once = true},
+                  {"if-revision", 0, "N", "", "import: only if the access is at revision N"}}};
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,65 @@
+// Makes the changes of `kvctl access` in a copy of the policy.
+// Identities are given as typed: as a URI, or without the cluster's prefix, like client/billing.
+//
+// Pure. Threading: values.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "client/kvctl/cli/result.h"
+#include "config/access.h"
+
+namespace kvd::kvctl {
+
+// Parses "read,write", or "none".
+Result<std::vector<config::Permission>> ParseRights(std::string_view text);
+
+// The URI, or pattern of URIs, that `typed` stands for. Fails if it can be nobody's.
+Result<std::string> ParseIdentityPattern(const std::string& typed, const std::string& uri_prefix);
+
+class PolicyEditor {
+ public:
+  PolicyEditor(config::AccessPolicy policy, std::string uri_prefix)
+      : policy_(std::move(policy)), uri_prefix_(std::move(uri_prefix)) {}
+
+  void Adopt() { policy_.is_adopted = true; }
+
+  // Sets the rights on the rule's prefix. The rule goes before the first one that would hide it. A
+  // client that had all keys only by the default rule loses the others.
+  Result<> Grant(config::AuthRule rule);
+  Result<> Remove(const std::string& identity, const std::string& prefix);
+
+  // `name`: an identity or the hash of a key. An identity that no rule or user names is taken for
+  // a typing error, unless `may_be_unlisted`.
+  Result<> Revoke(const std::string& name, bool may_be_unlisted);
+  Result<> Unrevoke(const std::string& name);
+
+  Result<> SetUser(const std::string& identity, std::string password_sha256, bool keeps_old);
+  Result<> RemoveUser(const std::string& identity);
+
+  // Replaces the rules and users. Revocations are only added, so that an old file revives nobody.
+  void Import(config::AccessPolicy imported);
+
+  [[nodiscard]] const config::AccessPolicy& policy() const { return policy_; }
+  [[nodiscard]] const std::string& uri_prefix() const { return uri_prefix_; }
+
+  // Consequences that the admin may not expect.
+  [[nodiscard]] const std::vector<std::string>& remarks() const { return remarks_; }
+
+ private:
+  [[nodiscard]] std::vector<config::AuthRule>::iterator FindCover(const config::AuthRule& rule);
+  void Place(const config::AuthRule& rule);
+  void ConfineIfByDefault(const std::string& uri);
+  Result<std::string> ParseUnrevoked(const std::string& identity) const;
+  Result<> CheckListed(const std::string& uri) const;
+  [[nodiscard]] bool IsRevoked(const std::string& name) const;
+
+  config::AccessPolicy policy_;
+  std::string uri_prefix_;
+  std::vector<std::string> remarks_;
+};
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,131 @@
+#include "client/kvctl/access/policy_rollout.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/kvctl/jobs/follow.h"
+
+namespace kvd::kvctl {
+namespace {
+
+using NodePredicate = std::function<bool(const client::NodeStatus&)>;
+
+// While a node that has lost its disk is refilled, its former entry is listed under the same name,
+// and never reports again. One entry of a name therefore suffices.
+std::string NodesFailing(const client::ClusterStatus& status, const NodePredicate& holds) {
+  std::set<std::string> names;
+  for (const client::NodeStatus& node : status.nodes) names.insert(node.name);
+  for (const client::NodeStatus& node : status.nodes) {
+    if (holds(node)) names.erase(node.name);
+  }
+  return fmt::format("{}", fmt::join(names, ", "));
+}
+
+// Returns the first status in which `holds` for all nodes, or the last one when the time is up.
+Result<client::ClusterStatus> PollUntilAllNodes(Session& session, const NodePredicate& holds) {
+  constexpr Duration kPause = std::chrono::milliseconds(25);
+  const auto ask = [&] { return session.cluster().GetStatus({.timeout = session.TimeLeft()}); };
+  auto last = ask();
+  if (last.ok()) session.Widen(*last);
+  while (!(last.ok() && NodesFailing(*last, holds).empty()) && !session.IsOutOfTime()) {
+    Rest(session, kPause);
+    auto next = ask();
+    if (!next.ok() && next.error().reason == Reason::kPermissionDenied) return next.error();
+    if (next.ok()) last = std::move(next);
+  }
+  if (!last.ok()) return last.error();
+  return *std::move(last);
+}
+
+Failure NotAdopted(const std::string& why) {
+  return {
+      .exit_code = ExitCode::kUnsafe,
+      .reason = std::string(ReasonName(Reason::kUnsafeChange)),
+      .message = "access not changed, because the cluster cannot adopt the files' rules: " + why};
+}
+
+}  // namespace
+
+Result<client::NodeAccess> FetchAccess(Session& session) {
+  KVD_RETURN_IF_ERROR(session.Connect());
+  KVD_RETURN_IF_ERROR(session.PinHere(session.TimeLeft()));
+  auto access = client::Admin(session.cluster()).GetAccess({.timeout = session.TimeLeft()});
+  if (!access.ok()) return access.error();
+  return *std::move(access);
+}
+
+Result<> CheckFilesAgree(Session& session, const client::NodeAccess& access) {
+  const auto reports = [](const auto& node) { return node.load && node.load->rules_variant != 0; };
+  KVD_ASSIGN_OR_RETURN(auto status, PollUntilAllNodes(session, reports));
+  std::string silent = NodesFailing(status, reports);
+  std::erase_if(status.nodes, std::not_fn(reports));
+  const auto asked = std::ranges::find(status.nodes, access.node, &client::NodeStatus::name);
+  if (asked == status.nodes.end()) silent = access.node;
+  if (!silent.empty())
+    return NotAdopted(fmt::format("those of {} are not known; start all nodes", silent));
+
+  const client::NodeLoad& own = *asked->load;
+  const std::string differing = NodesFailing(status, [&](const client::NodeStatus& node) {
+    const uint32_t users = node.load->users_variant;
+    return node.load->rules_variant == own.rules_variant &&
+           (users == 0 || own.users_variant == 0 || users == own.users_variant);
+  });
+  if (!differing.empty()) {
+    return NotAdopted(fmt::format(
+        "those of {} differ from those of {}; give all nodes the same file, and reload it",
+        differing, access.node));
+  }
+  const std::string with_users =
+      NodesFailing(status, [](const auto& node) { return node.load->users_variant == 0; });
+  if (own.users_variant != 0 || with_users.empty()) return Ok();
+  return NotAdopted(
+      fmt::format("{} has no Redis port, so it may lack users; ask one of {} with --endpoints",
+                  access.node, with_users));
+}
+
+Result<uint32_t> CommitPolicy(Session& session, const config::AccessPolicy& policy,
+                              uint32_t if_revision) {
+  const client::Admin admin(session.cluster());
+  // Without a leader of the system group, nothing is sent whose outcome could be unknown.
+  if (const auto jobs = admin.ListJobs(std::nullopt, {.timeout = session.TimeLeft()}); !jobs.ok()) {
+    return WithSuffix(
+        FromError(jobs.error()),
+        ". Access was not changed; auth.revoked in the cluster file works without a majority");
+  }
+  const auto revision = admin.SetAccess(policy, if_revision, {.timeout = session.TimeLeft()});
+  if (revision.ok()) return *revision;
+  if (!IsTransient(revision.error())) return revision.error();
+  return Failure{.exit_code = ExitCode::kOutcomeUnknown,
+                 .reason = std::string(ReasonName(Reason::kOutcomeUnknown)),
+                 .message = "access may or may not be changed; repeat the command: " +
+                            revision.error().message};
+}
+
+Result<> AwaitEnforced(Session& session, uint32_t revision) {
+  const auto enforces = [revision](const client::NodeStatus& node) {
+    return node.load && node.load->access_revision >= revision;
+  };
+  const auto status = PollUntilAllNodes(session, enforces);
+  Failure failure{.exit_code = ExitCode::kDegraded,
+                  .reason = "NOT_DONE",
+                  .message = fmt::format("revision {} of the access is decided, but ", revision)};
+  if (!status.ok())
+    return WithSuffix(failure, "who enforces it is not known: " + status.status().message);
+  const std::string missing = NodesFailing(*status, enforces);
+  if (missing.empty()) return Ok();
+  failure.metadata["nodes"] = missing;
+  return WithSuffix(
+      failure, fmt::format("not confirmed by {}. A node gets it when it returns, and enforces it "
+                           "with tls.mode: mutual. See kvctl status, then kvctl access wait",
+                           missing));
+}
+
+}  // namespace kvd::kvctl
