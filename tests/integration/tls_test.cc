@@ -232,6 +232,28 @@ TEST_F(TlsTest, NewRulesEndTheWatchesThatTheyDoNotAllow) {
   EXPECT_TRUE(Eventually([&] { return !of_app.Next()->events.empty(); }));
 }
 
+TEST_F(TlsTest, ARevocationEndsTheWatchesAndStopsThePipelinesOfAnotherNode) {
+  const Cluster cluster({.nodes = 2,
+                         .partitions = 16,
+                         .divided = true,
+                         .settings = Settings("mutual"),
+                         .tls = FilesOf("root")});
+  auto pipeline =
+      *client::Pipeline::Open({.endpoints = {cluster.address(2)}, .tls = FilesOf("alice")});
+  const auto alice = ClientAt(cluster.address(2), FilesOf("alice"));
+  client::Watcher watcher(alice, {.prefix = "app/"});
+  ASSERT_TRUE(pipeline.Put("k", "v").get().ok() && watcher.Next().ok());
+
+  const Finished revoked =
+      cluster.KvctlAt(1, {"access", "revoke", "--certificate", ours_.certificate("alice")});
+  ASSERT_EQ(revoked.code, 0) << revoked;
+  const auto late = pipeline.Put("k", "late").get();
+  EXPECT_TRUE(!late.ok() && late.error().reason == Reason::kPermissionDenied);
+  EXPECT_TRUE(Eventually([&] { return !watcher.Next().ok(); }));
+  ours_.Issue("client", "alice");
+  EXPECT_EQ(KvctlWith(FilesOf("alice"), cluster.address(2), {"get", "k"}).out, "v");
+}
+
 TEST_F(TlsTest, StatusNamesANodeThatHasMissedNewRulesOrFailedToReload) {
   Cluster cluster(
       {.partitions = 16, .settings = Settings("mutual"), .tls = FilesOf("root"), .http = true});

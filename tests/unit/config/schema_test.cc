@@ -75,6 +75,8 @@ bool IsKind(const json& schema, KeyKind kind) {
       return type == "string" || Refers(schema, "path");
     case KeyKind::kChoice:
       return schema.contains("enum");
+    case KeyKind::kTextList:
+      return type == "array" && schema.at("items").at("type") == "string";
     case KeyKind::kChoiceList:
       return type == "array" && schema.at("items").contains("enum");
     case KeyKind::kIgnored:

@@ -204,5 +204,29 @@ TEST_F(RoundTest, MessagesAreTheFirstItemAndInPartitionZero) {
   }
 }
 
+TEST_F(RoundTest, AWriteThatHasWaitedIsJudgedAgainAndOthersOfItsRoundGoOn) {
+  for (const char* write : {"SET k 5", "INCRBY k 5", "APPEND k 5"}) {
+    backend_.rules = {};
+    backend_.Put("k", "1");
+    Session& loser = ConnectAs("a");
+    Session& other = ConnectAs("b");
+    Send(loser, write);
+    Send(other, "INCR k");
+    backend_.rules = {
+        {"kvd://test/client/b", {config::Permission::kRead, config::Permission::kWrite}, ""}};
+    Settle();
+    EXPECT_THAT(Heard(loser), StartsWith("-NOPERM")) << write;
+    EXPECT_EQ(Heard(other), ":2") << write;
+  }
+}
+
+TEST_F(RoundTest, APipelineKeepsItsOrderAroundAWriteThatHasLostItsRight) {
+  Session& session = ConnectAs("a");
+  Send(session, "INCR mine\r\nSET lost 1\r\nINCR mine");
+  backend_.rules = {{"*", {config::Permission::kRead, config::Permission::kWrite}, "mine"}};
+  Settle();
+  EXPECT_THAT(Heard(session), ::testing::MatchesRegex(":1 -NOPERM .* :2"));
+}
+
 }  // namespace
 }  // namespace kvd::resp

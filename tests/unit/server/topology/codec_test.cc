@@ -6,6 +6,7 @@
 #include "server/topology/topology.h"
 #include "tests/unit/server/storage/record_bytes.h"
 #include "tests/unit/server/topology/cards.h"
+#include "tests/unit/server/topology/world.h"
 
 namespace kvd::topology {
 namespace {
@@ -176,10 +177,10 @@ TEST(TopologyCodecTest, FieldsThatAreMissingOrTooManyAreRefused) {
 
 TEST(TopologyCodecTest, NewerFormatIsRefusedNamingBoth) {
   std::string body = BodyOf(Small());
-  body[0] = 7;
+  body[0] = 8;
   const Status status = DecodeTopology(Sealed(body)).status();
   EXPECT_EQ(status.code(), StatusCode::kFailedPrecondition);
-  EXPECT_EQ(Message(status), "topology record has format 7, this kvd reads 6; run a newer kvd");
+  EXPECT_EQ(Message(status), "topology record has format 8, this kvd reads 7; run a newer kvd");
 }
 
 // Its directory may hold anything that this build cannot read.
@@ -280,6 +281,18 @@ TEST(TopologyCodecTest, StatesOfLaterReleasesAreRefused) {
   topology = Small();
   topology.jobs[0].state = JobState{0};
   EXPECT_THAT(Contradiction(topology), HasSubstr("fields"));
+}
+
+TEST(HeldAccessTest, ItsFormatKeepsWhatAClusterOfAnyAgeWasFoundedWith) {
+  for (const bool is_old : {false, true}) {
+    Topology topology = FoundedBy(3);
+    topology.key_tags = !is_old;
+    if (is_old) topology.founding_level = 0;
+    topology.access = {2, std::string("a\0\xff", 3)};
+    const auto decoded = DecodeTopology(EncodeTopology(topology));
+    ASSERT_TRUE(decoded.ok());
+    EXPECT_EQ(*decoded, topology);
+  }
 }
 
 }  // namespace

@@ -1,0 +1,227 @@
+#!/usr/bin/env python3
+"""kvctl access on real nodes, as clients of both ports notice it."""
+
+import itertools
+import json
+import signal
+import ssl
+
+from cluster import await_that
+from fixtures import TLS_FILES, ClusterCase, code, issue, main, meanwhile, run, users
+from network import RelayedCluster
+from wire import KVCTL, KVD, encode
+
+
+class SecureCluster(RelayedCluster):
+    def _await_return(self, node):
+        await_that(f"{node} is back", self.is_ready)
+
+
+class AccessCase(ClusterCase):
+    CLUSTER = SecureCluster
+
+    @classmethod
+    def settings(cls, more):
+        return f"tls: {{ mode: mutual, {TLS_FILES.format(cls.folder)} }}\n{more}"
+
+    @classmethod
+    def prepare(cls):
+        for node in cls.NODES:
+            issue(cls.folder, "node", node)
+        issue(cls.folder, "admin", "root")
+        return cls.settings(cls.SETTINGS)
+
+    def ask(self, line, who="root", node="n1", timeout="60s", **options):
+        return run(KVCTL, "-e", self.cluster.endpoints(node), "--timeout", timeout, "--cacert",
+                   "ca.pem", "--cert", f"{who}.pem", "--key", f"{who}.key", *line.split(" "),
+                   cwd=self.folder, text=True, **options)
+
+    def expect(self, line, exit_code=0, says="", **options):
+        done = self.ask(line, **options)
+        self.assertEqual(done.returncode, exit_code, f"{line}: {done.stderr}")
+        self.assertIn(says, done.stderr)
+        return done.stdout
+
+    def shown(self, **options):
+        return json.loads(self.expect("access show -o json", **options))
+
+    def admit(self, name):
+        issue(self.folder, "client", name)
+        self.expect(f"access grant client/{name} read,write --prefix {name}/")
+
+    def secure(self, name=None, node="n1"):
+        tls = ssl.create_default_context(cafile=self.folder / "ca.pem")
+        if name:
+            tls.load_cert_chain(self.folder / f"{name}.pem", self.folder / f"{name}.key")
+        return self.connect(node, tls)
+
+    def revoke_without(self, node, name):
+        """A busy machine may need several attempts to get that far in time."""
+        await_that(f"all but {node} refuse {name}", lambda: f"not confirmed by {node}." in self.ask(
+            f"access revoke client/{name}", timeout="1500ms").stderr)
+
+
+class HeldByTheCluster(AccessCase):
+    NODES = ("n1", "n2", "n3")
+
+    def test_one_command_grants_a_prefix_and_one_revokes_it_on_open_connections(self):
+        self.admit("billing")
+        clients = [self.secure("billing", node) for node in self.NODES]
+        for client in clients:
+            self.assertEqual(client("set", "billing/k", "v"), "OK")
+            self.assertEqual(code(client("get", "other")), "NOPERM")
+        self.assertEqual(clients[0].pipeline(("multi",), ("del", "billing/k")), ["OK", "QUEUED"])
+        waiter = self.secure("billing", "n2")
+        waiter.socket.sendall(encode("blpop", "billing/jobs", 0))
+
+        self.expect("access revoke client/billing")
+        self.assertEqual(code(clients[0]("exec")), "EXECABORT")
+        for node, client in zip(self.NODES, clients):
+            self.assert_error(client("set", "billing/k", "late"), "NOPERM.*revoked")
+            self.expect("put billing/k late", 8, "revoked", who="billing", node=node)
+        self.assertEqual(self.secure("root")("rpush", "billing/jobs", "job"), 1)
+        self.assertEqual(code(waiter.read()), "NOPERM")
+        self.expect("access unrevoke client/billing")
+        self.assertEqual(clients[2]("get", "billing/k"), b"v")
+        self.expect("access revoke --certificate billing.pem")
+        self.assertEqual(code(clients[2]("get", "billing/k")), "NOPERM")
+        self.assertEqual(code(clients[2]("client", "list")), "NOPERM")
+
+    def test_a_password_is_replaced_without_a_gap_and_never_shown_again(self):
+        first = self.expect("access user client/shop").strip()
+        old, new = self.secure(node="n3"), self.secure(node="n2")
+        self.assertEqual(old("auth", "shop", first), "OK")
+        self.expect("access user client/shop --password-file - --keep-old", input="\ufeffa b\r\n")
+        self.assertEqual([new("auth", "shop", "a b"), old("set", "k", 1)], ["OK", "OK"])
+        self.expect("access user client/shop --password-file -", input="a b")
+        self.assertEqual([new("set", "k", 1), code(old("set", "k", 1))], ["OK", "NOAUTH"])
+        self.assertNotRegex(self.expect("access show") + self.cluster.log("n1"),
+                            rf"{first}|(?<!sha256:)[0-9a-f]{{64}}")
+        self.expect("access user client/shop --remove")
+        self.assertEqual(code(new("get", "k")), "NOAUTH")
+
+    def test_other_clients_notice_no_change(self):
+        def counting(node):
+            def work(stop):
+                client = self.secure("root", node)
+                for count in itertools.takewhile(lambda _: not stop.is_set(), itertools.count(1)):
+                    self.assertEqual(client("incr", node), count)
+            return work
+
+        with meanwhile(*map(counting, self.NODES)):
+            for number in range(4):
+                self.expect(f"access grant client/c{number} read --prefix c/")
+
+    def test_a_node_that_was_cut_off_applies_nothing_of_a_revoked_client(self):
+        self.admit("cut")
+        clients = [self.secure("cut", "n3") for _ in range(8)]
+        with self.cluster.cut_off("n3"):
+            self.revoke_without("n3", "cut")
+            self.assertEqual(self.expect("count cut/"), "0\n")
+            for i, client in enumerate(clients):
+                client.socket.sendall(b"".join(encode("set", f"cut/{i}", n) + encode("dbsize")
+                                               + encode("incr", f"cut/{i}-{n}") for n in range(5)))
+        self.expect("access wait")
+        for client in clients:
+            self.assertNotIn("OK", [client.read() for _ in range(15)])
+        self.assertEqual(self.expect("count cut/"), "0\n")
+
+    def test_a_node_that_was_down_applies_nothing_of_a_revoked_client(self):
+        self.admit("down")
+        self.cluster.kill("n3")
+        self.revoke_without("n3", "down")
+        with self.cluster.cut_off("n3"):
+            self.cluster.start("n3", KVD)
+            await_that("n3 has its old rules",
+                       lambda: self.ask("nodes", "down", "n3").returncode == 0)
+            client = self.secure("down", "n3")
+            client.socket.sendall(encode("set", "down/k", "v"))
+        self.assertNotEqual(client.read(), "OK")
+        self.assertEqual(self.expect("count down/"), "0\n")
+
+    def test_bad_input_changes_nothing(self):
+        self.admit("plain")
+        (self.folder / "all.yaml").write_text(self.expect("access export"))
+        (self.folder / "none.yaml").write_text("rules: []\n")
+        (self.folder / "typo.yaml").write_text("rules:\n- {identity: '*', allow: [raed]}\n")
+        (self.folder / "big.yaml").write_text(
+            "rules:\n" + f"- {{identity: '*', allow: [], prefix: {'p' * 4000}}}\n" * 33)
+        before = self.shown()
+        for line, exit_code, says in (
+                ("grant clinet/a read --prefix a/", 2, "is no identity"),
+                ("grant client/a wirte --prefix a/", 2, "is no right"),
+                ("grant client/a read --prefix ", 2, "--prefix is empty"),
+                ("grant client/a read", 2, "which keys"),
+                ("grant client/a read --prefix \x1b[2J", 2, "printable"),
+                ("revoke client/plian", 3, "did you mean 'client/plain'"),
+                ("revoke client/plain --prefix a/", 2, "usage"),
+                ("revoke sha256:abc", 2, "64 lower-case digits"),
+                ("revoke --certificate n2.pem", 2, "new authority"),
+                ("revoke --certificate root.pem", 10, "would lose"),
+                ("remove admin/* --all-keys", 10, "would lose"),
+                ("user client/a --password-file /dev/null", 2, "one line"),
+                ("import --file none.yaml", 10, "would lose"),
+                ("import --file typo.yaml", 2, "typo.yaml:2:"),
+                ("import --file big.yaml", 2, "128 KiB"),
+                ("import --file all.yaml --if-revision 1", 4, "not 1"),
+                ("import --file all.yaml", 0, "nothing to change")):
+            self.expect(f"access {line}", exit_code, says)
+        self.expect("access export", 8, who="plain")
+        self.assertEqual(self.shown(), before)
+
+
+class RulesInFiles(AccessCase):
+    NODES = ("n1", "n2")
+    RULES = """auth:
+  rules:
+    - { identity: 'kvd://demo/client/*', allow: [write, read], prefix: app/ }
+    - { identity: 'kvd://demo/admin/root', allow: [read, write, admin] }
+"""
+    SETTINGS = RULES + users(("shop", "secret", "client"))
+
+    def test_they_are_adopted_and_outlast_the_files_and_a_recovery(self):
+        for role, name in (("client", "app"), ("client", "thief"), ("admin", "rescue")):
+            issue(self.folder, role, name)
+        self.expect("access revoke client/thief --unlisted")
+        self.expect("access grant client/app read --all-keys", 10, "kvctl access adopt")
+        self.adopt_only_equal_files()
+
+        self.reload(self.settings(self.RULES.replace("app/", "new/")))
+        await_that("doctor complains", lambda: "other rules or users" in self.ask("doctor").stdout)
+        self.expect("put new/k v", 8, who="app")
+        self.cluster.kill("n2")
+        self.manage_without_a_majority()
+
+        self.reload(self.settings(""))
+        self.cluster.kill("n1")
+        run(KVD, "recover", "-d", "n1", "-c", "cluster.yaml", "--accept-data-loss",
+            cwd=self.folder).check_returncode()
+        self.cluster.start("n1", KVD)
+        await_that("n1 serves", lambda: self.ask("put app/k v", "app").returncode == 0)
+        self.expect("put app/k w", 8, "revoked", who="thief")
+        self.assertEqual(self.secure().pipeline(("auth", "shop", "secret"), ("get", "app/k")),
+                         ["OK", b"v"])
+        self.expect("access grant client/app read --all-keys")
+
+    def adopt_only_equal_files(self):
+        file = self.folder / "cluster.yaml"
+        file.write_text(file.read_text().replace("app/", "new/"))
+        self.cluster.signal("n2", signal.SIGHUP)
+        await_that("n2 differs", lambda: "access rules" in self.ask("status").stdout)
+        self.expect("access adopt", 10, "those of n2 differ")
+        self.reload(self.settings(self.SETTINGS))
+        await_that("they are adopted", lambda: self.ask("access adopt").returncode == 0)
+
+    def manage_without_a_majority(self):
+        await_that("the majority is missed", lambda: self.ask("jobs", timeout="300ms").returncode)
+        await_that("a change is refused", lambda: "was not changed" in self.ask(
+            "access revoke client/app --unlisted", timeout="1s").stderr)
+        self.expect("access show", 8, who="rescue")
+        self.reload(self.settings("auth: { revoked: ['kvd://demo/admin/root'], "
+                                  "emergency_admin: 'kvd://demo/admin/rescue' }"))
+        self.expect("access show", 8, "revoked")
+        self.assertEqual(self.shown(who="rescue")["revoked"], ["kvd://demo/client/thief"])
+
+
+if __name__ == "__main__":
+    main()

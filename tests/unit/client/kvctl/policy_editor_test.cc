@@ -1,0 +1,74 @@
+// Changes of a policy that begins as that of a cluster without rules.
+
+#include "client/kvctl/access/policy_editor.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "config/access_rules.h"
+
+namespace kvd::kvctl {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+
+class PolicyEditorTest : public ::testing::Test {
+ protected:
+  static constexpr std::string_view kOurs = "kvd://demo/";
+
+  void Grant(const std::string& identity, const char* rights, const std::string& prefix) {
+    ASSERT_TRUE(editor_.Grant({identity, *ParseRights(rights), prefix}).ok());
+  }
+
+  [[nodiscard]] std::vector<std::string> Rules() const {
+    std::vector<std::string> texts;
+    for (const auto& rule : editor_.policy().rules)
+      texts.push_back(config::RuleText(rule).substr(kOurs.size()));
+    return texts;
+  }
+
+  PolicyEditor editor_{{.rules = {config::DefaultClientRule(kOurs)}}, std::string(kOurs)};
+};
+
+TEST_F(PolicyEditorTest, AFirstGrantConfinesAClientAndNoGrantIsHiddenByAWiderRule) {
+  Grant("client/a", "read", "x/");
+  Grant("client/a", "none", "x/secret");
+  Grant("client/a", "write,read", "x/");
+  EXPECT_THAT(Rules(),
+              ElementsAre(R"(client/a none on "x/secret")", R"(client/a read,write on "x/")",
+                          "client/a none on all keys", "client/* read,write on all keys"));
+}
+
+TEST_F(PolicyEditorTest, AGrantKeepsWhatOtherPatternsAllowAndForbid) {
+  Grant("client/*", "read", "");
+  Grant("client/*", "none", "x/secret");
+  Grant("client/a", "write", "x/");
+  EXPECT_THAT(Rules(), ElementsAre(R"(client/* none on "x/secret")", R"(client/a write on "x/")",
+                                   "client/* read on all keys"));
+  ASSERT_TRUE(editor_.Remove("client/a", "x/").ok());
+  EXPECT_THAT(editor_.remarks().back(), HasSubstr("applies instead"));
+}
+
+TEST_F(PolicyEditorTest, MisspeltWordsAreRefused) {
+  for (const char* rights : {"", "wirte", "read,", "none,read"})
+    EXPECT_FALSE(ParseRights(rights).ok()) << rights;
+  for (const char* identity :
+       {"", "a", "client/", "clinet/a", "client:a", "kvd://dmeo/client/a", "client/*a"}) {
+    EXPECT_FALSE(editor_.Grant({identity, {}, ""}).ok()) << identity;
+    EXPECT_FALSE(editor_.Revoke(identity, /*may_be_unlisted=*/true).ok()) << identity;
+  }
+  Grant("client/billing", "read", "b/");
+  EXPECT_THAT(editor_.Revoke("client/biling", false).status().message,
+              HasSubstr("did you mean 'client/billing'"));
+}
+
+TEST_F(PolicyEditorTest, NeitherAGrantNorAnImportUndoesARevocation) {
+  ASSERT_TRUE(editor_.Revoke("client/a", /*may_be_unlisted=*/true).ok());
+  EXPECT_FALSE(editor_.Grant({"client/a", {}, ""}).ok());
+  editor_.Import({.revoked = {"kvd://demo/client/b"}});
+  EXPECT_THAT(editor_.policy().revoked, ElementsAre("kvd://demo/client/a", "kvd://demo/client/b"));
+}
+
+}  // namespace
+}  // namespace kvd::kvctl
