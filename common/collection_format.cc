@@ -22,6 +22,7 @@ using Records = std::vector<std::string_view>;
 constexpr std::string_view kMark("\xff\x00kvd:resp:hash\x01", 16);
 constexpr uint32_t kNoHash = 0xffffffff;  // No field is so long.
 constexpr uint8_t kFormat = 1;
+constexpr uint8_t kPagedFormat = 2;
 constexpr uint64_t kSignBit = uint64_t{1} << 63U;
 
 Status Invalid(std::string_view why) {
@@ -30,16 +31,6 @@ Status Invalid(std::string_view why) {
 
 uint64_t HashOf(std::string_view member, uint64_t seed) {
   return XXH3_64bits_withSeed(member.data(), member.size(), seed) >> 12U;
-}
-
-std::optional<Records> SplitRecords(std::string_view bytes) {
-  Records records;
-  for (ByteReader in(bytes); !in.exhausted(); bytes = in.rest()) {
-    const auto key = in.String();
-    if (!key || !in.String()) return std::nullopt;
-    records.push_back(bytes.substr(0, bytes.size() - in.rest().size()));
-  }
-  return records;
 }
 
 std::string_view KeyOf(std::string_view record) {
@@ -88,12 +79,7 @@ bool ScoresAgree(const Root& root) {
 bool AreEntries(const Root& root) {
   if (root.attributes.size() != StreamAttributes().Encode().size()) return false;
   const auto is_entry = [last = StreamAttributes::In(root.attributes).last_id](auto record) {
-    const auto [id, fields] = ElementOf(record);
-    ByteReader in(fields);
-    size_t words = 0;
-    while (!in.exhausted() && in.String()) ++words;
-    return in.ok() && words > 0 && words % 2 == 0 && id.size() == 2 * kNumberBytes &&
-           StreamId::In(id) <= last;
+    return IsStreamEntry(ElementOf(record)) && StreamId::In(KeyOf(record)) <= last;
   };
   return std::ranges::all_of(root.records, is_entry) && Ascend(root.records);
 }
@@ -142,7 +128,7 @@ std::optional<Type> TypeOf(std::string_view value) {
   ByteReader in(value.substr(kMark.size()));
   if (in.U32() != kNoHash) return Type::kHash;
   const Type type{in.U8().value_or(0)};
-  if (type < Type::kList || type > Type::kStream) return std::nullopt;
+  if (type > Type::kStream || (type == Type::kHash && in.U8() != kPagedFormat)) return std::nullopt;
   return type;
 }
 
@@ -168,9 +154,41 @@ Element ElementOf(std::string_view record) {
           record.substr(2 * sizeof(uint32_t) + key_bytes)};
 }
 
+std::optional<Records> SplitRecords(std::string_view bytes) {
+  Records records;
+  for (ByteReader in(bytes); !in.exhausted(); bytes = in.rest()) {
+    const auto key = in.String();
+    if (!key || !in.String()) return std::nullopt;
+    records.push_back(bytes.substr(0, bytes.size() - in.rest().size()));
+  }
+  return records;
+}
+
+bool IsStreamEntry(const Element& element) {
+  ByteReader in(element.value);
+  size_t words = 0;
+  while (!in.exhausted() && in.String()) ++words;
+  return in.ok() && words > 0 && words % 2 == 0 && element.key.size() == 2 * kNumberBytes;
+}
+
+std::string PagedHead::Encode() const {
+  ByteWriter out;
+  out.Raw(kMark).Integers(kNoHash, static_cast<uint8_t>(type), kPagedFormat);
+  return out.Integers(elements, pages, unswept).Take();
+}
+
+std::optional<PagedHead> PagedHeadOf(std::string_view value) {
+  const auto type = TypeOf(value);
+  if (!type || value.size() < PagedHead::kBytes) return std::nullopt;
+  ByteReader in(value.substr(kMark.size()));
+  if (in.U32() != kNoHash || !in.U8() || in.U8() != kPagedFormat) return std::nullopt;
+  return PagedHead{*type, in.U64().value_or(0), in.U64().value_or(0), in.U32().value_or(0)};
+}
+
 StatusOr<Root> DecodeRoot(std::string_view value) {
   const auto type = TypeOf(value);
   if (!type) return Invalid("this release does not know its type");
+  if (PagedHeadOf(value)) return Invalid("its elements are in the parts of its key");
   if (type == Type::kHash) return DecodeHash(value);
   ByteReader in(value.substr(kMark.size() + sizeof kNoHash + sizeof(Type)));
   if (in.U8() != kFormat) return Invalid("this release does not know its format");

@@ -16,6 +16,9 @@
 // Each sequence of records is sorted by the bytes of its keys. Numbers in keys and attributes are
 // therefore big-endian.
 //
+// A large collection of any type has its records in pages, which are parts of its key. Its root
+// begins with a PagedHead, and server/resp/collections/collection.h has the rest.
+//
 // Pure. Threading: no shared state.
 #pragma once
 
@@ -56,7 +59,28 @@ struct Element {
 // REQUIRES: `record` is well-formed.
 [[nodiscard]] Element ElementOf(std::string_view record);
 
-// Its views point into the value.
+// nullopt if `bytes` ends within a record.
+[[nodiscard]] std::optional<std::vector<std::string_view>> SplitRecords(std::string_view bytes);
+
+// Whether it has the form of a stream's entry.
+[[nodiscard]] bool IsStreamEntry(const Element& element);
+
+// Stored as the mark, `ff ff ff ff`, the type, the format 2, and these numbers.
+struct PagedHead {
+  static constexpr size_t kBytes = 42;
+
+  [[nodiscard]] std::string Encode() const;
+
+  Type type = Type::kHash;
+  uint64_t elements = 0;
+  uint64_t pages = 0;    // The number of the key's parts.
+  uint32_t unswept = 0;  // Subtrees that were trimmed off, and whose pages are still to be removed.
+};
+
+// nullopt unless `value` is the root of a collection in pages.
+[[nodiscard]] std::optional<PagedHead> PagedHeadOf(std::string_view value);
+
+// A collection that is one value. Its views point into that value.
 struct Root {
   Type type = Type::kHash;
   std::string_view attributes = {};

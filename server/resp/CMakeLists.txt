@@ -3,16 +3,18 @@ pkg_search_module(LUA REQUIRED IMPORTED_TARGET GLOBAL lua5.1 lua-5.1 lua<5.2)
 kvd_module(server/resp
   SOURCES codec/message.cc codec/output_buffer.cc codec/reply.cc codec/request_parser.cc
           codec/words.cc
-          collections/collection.cc collections/members.cc collections/sequence.cc
+          collections/collection.cc collections/members.cc collections/page.cc
+          collections/page_cache.cc collections/page_format.cc collections/sequence.cc
           commands/arguments.cc commands/bit_fields.cc commands/bits.cc commands/command.cc
           commands/errors.cc commands/expiry.cc commands/glob.cc commands/key_names.cc
-          commands/key_table.cc commands/keys.cc commands/numbers.cc commands/scan_options.cc
-          commands/strings.cc commands/workspace.cc
+          commands/key_table.cc commands/keys.cc commands/numbers.cc commands/page_table.cc
+          commands/scan_options.cc commands/strings.cc commands/workspace.cc
           info/census.cc info/statistics.cc
           port/availability.cc port/node_backend.cc port/port.cc port/socket.cc port/worker.cc
           pubsub/audience.cc pubsub/broker.cc pubsub/roster.cc
-          rounds/commit.cc rounds/delivery.cc rounds/key_reader.cc rounds/pass.cc
-          rounds/recurring_keys.cc rounds/round.cc rounds/scheduler.cc
+          rounds/commit.cc rounds/delivery.cc rounds/drafts.cc rounds/key_reader.cc
+          rounds/page_reader.cc rounds/pass.cc rounds/recurring_keys.cc rounds/round.cc
+          rounds/scheduler.cc
           scripts/bit_library.cc scripts/code_cache.cc scripts/json_decoder.cc
           scripts/json_encoder.cc scripts/json_library.cc scripts/listing.cc scripts/lua_stack.cc
           scripts/msgpack_library.cc scripts/pattern.cc scripts/pattern_library.cc
@@ -21,13 +23,13 @@ kvd_module(server/resp
           scripts/struct_library.cc
           session/client.cc session/client_list.cc session/dialogue.cc session/flush.cc
           session/info.cc session/sentinel.cc session/server_state.cc session/session.cc
-          session/subscriber.cc session/walks.cc
+          session/accounting.cc session/subscriber.cc session/walks.cc
           tasks/memory_pool.cc tasks/task.cc
           types/any_members.cc types/elements.cc types/hashes.cc types/lists.cc types/pops.cc
           types/set_algebra.cc types/sets.cc types/sort.cc types/sorted_ranges.cc
           types/sorted_sets.cc types/stream_ids.cc types/stream_reads.cc types/stream_writes.cc
           waiting/key_watches.cc waiting/waiters.cc
-  DEPS kvd::common kvd::config kvd::gateway kvd::node kvd::observability kvd::runtime kvd::security
-       absl::any_invocable absl::btree absl::flat_hash_map absl::synchronization
-  PRIVATE kvd::machine kvd::partition absl::flat_hash_set absl::int128 absl::strings fmt::fmt
+  DEPS kvd::common kvd::config kvd::gateway kvd::node kvd::observability kvd::partition kvd::runtime
+       kvd::security absl::any_invocable absl::btree absl::flat_hash_map absl::synchronization
+  PRIVATE kvd::machine absl::flat_hash_set absl::int128 absl::strings fmt::fmt
           OpenSSL::Crypto OpenSSL::SSL PkgConfig::LUA)

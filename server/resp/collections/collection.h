@@ -1,16 +1,24 @@
 // A hash, list, set, sorted set or stream, decoded. common/collection_format.h says what its
-// elements are.
+// elements are, and how it is stored as one value. The root of a collection in pages is
 //
-// Pure. Threading: as for a Sequence. A copy takes constant time.
+//   PagedHead | size of a leaf u32 | next page number u64 | attributes | tops | unswept subtrees
+//
+// The attributes and the top of each sequence have a u32 length. A top is the body of an inner
+// page, and an unswept subtree is a lone link (page_format.h). A hash has a seed, as a set does.
+//
+// Pure. Threading: as for a Sequence. A copy shares the elements.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "common/collection_format.h"
 #include "common/status.h"
+#include "server/resp/collections/page_format.h"
 #include "server/resp/collections/sequence.h"
 
 namespace kvd::resp {
@@ -19,21 +27,48 @@ using CollectionType = collection::Type;
 
 class Collection {
  public:
+  static constexpr size_t kMinPageBytes = 64;
+
+  // What stores a collection in pages.
+  struct Sealed {
+    std::string root;
+    std::vector<PageWrite> writes;  // By number.
+  };
+
   // An empty one. `seed` decides the order of a set's members.
   Collection(CollectionType type, uint64_t seed);
 
-  // Fails as collection::DecodeRoot() does.
+  // Fails as collection::DecodeRoot() does, but takes the root of a collection in pages too.
   [[nodiscard]] static StatusOr<Collection> Decode(std::shared_ptr<const std::string> value);
 
+  // REQUIRES: !is_paged().
   [[nodiscard]] std::string Encode() const;
+
+  // `stamp` must differ from all that the key has had. REQUIRES: is_paged(), it has elements, and
+  // no page was missing.
+  [[nodiscard]] Sealed Seal(uint64_t stamp) const;
+
+  // See Sequence::UsePages().
+  void UsePages(PageSource& source);
+
+  // A copy that shares no stored page: in leaves of `page_bytes`, or one value if that is 0.
+  // nullopt if a page is missing. `seed` is for a hash that gets pages.
+  [[nodiscard]] std::optional<Collection> Rebuilt(size_t page_bytes, uint64_t seed) const;
+
+  // Removes about `most` pages of the subtrees that earlier commits have trimmed off. Returns
+  // whether there were any.
+  bool Sweep(size_t most, PageSource& source);
 
   [[nodiscard]] CollectionType type() const { return type_; }
   [[nodiscard]] size_t size() const { return elements.size(); }
+  [[nodiscard]] size_t page_bytes() const { return page_bytes_; }
+  [[nodiscard]] bool is_paged() const { return page_bytes_ != 0; }
+  [[nodiscard]] bool has_stored_pages() const { return next_page_ > 1; }
 
   // Whether its key is to be deleted. Only a stream exists without elements.
   [[nodiscard]] bool is_void() const { return size() == 0 && type_ != CollectionType::kStream; }
 
-  // The size of Encode(), in constant time.
+  // Its size as one value, in constant time.
   [[nodiscard]] size_t bytes() const;
 
   // The memory that it takes beside its value, when it was just decoded.
@@ -47,12 +82,18 @@ class Collection {
   Sequence by_score;  // Of a sorted set.
 
  private:
-  Collection(const collection::Root& root, std::shared_ptr<const std::string> origin);
+  Collection(collection::Root root, std::shared_ptr<const std::string> origin, size_t page_bytes);
 
+  [[nodiscard]] static std::optional<Collection> DecodePaged(
+      const collection::PagedHead& head, const std::shared_ptr<const std::string>& value);
   [[nodiscard]] std::string Head() const;
 
   CollectionType type_;
   std::shared_ptr<const std::string> origin_;  // Owns the records that were decoded.
+  size_t page_bytes_;
+  uint64_t stored_pages_ = 0;
+  PartNumber next_page_ = 1;
+  std::vector<PageLink> unswept_;  // Those of level 0 go with the next commit.
 };
 
 }  // namespace kvd::resp

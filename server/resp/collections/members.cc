@@ -48,4 +48,11 @@ bool RemoveMember(Collection& members, std::string_view name) {
   return members.elements.Remove(KeyOfMember(members, name));
 }
 
+void RemoveRanked(Collection& members, Ranks ranks) {
+  for (const Element& ranked : members.by_score.Read(ranks)) {
+    members.elements.Remove(KeyOfMember(members, RankedMember(ranked).name));
+  }
+  members.by_score.Erase(ranks);
+}
+
 }  // namespace kvd::resp

@@ -38,4 +38,7 @@ bool PutMember(Collection& members, const Member& member);
 // Returns whether the member was there.
 bool RemoveMember(Collection& members, std::string_view name);
 
+// Removes the members of a sorted set that have these ranks by score.
+void RemoveRanked(Collection& members, Ranks ranks);
+
 }  // namespace kvd::resp

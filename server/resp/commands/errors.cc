@@ -54,6 +54,12 @@ Reply InvalidCollection(std::string_view key, const Status& why) {
                   Cited(key), kvd::Message(why)));
 }
 
+Reply DamagedCollection(std::string_view key, std::string_view how) {
+  return Reply::Error(fmt::format(
+      "ERR the collection {} is damaged: {}; restore the key from a backup, or delete it",
+      Cited(key), how));
+}
+
 std::optional<Reply> RefuseDatabase(std::string_view word, uint32_t databases) {
   const auto number = ToInteger(word);
   if (!number) return NotAnInteger();

@@ -27,6 +27,9 @@ namespace kvd::resp {
 // For a value that has the mark of a collection, and cannot be decoded.
 [[nodiscard]] Reply InvalidCollection(std::string_view key, const Status& why);
 
+// For a collection whose pages do not fit its root.
+[[nodiscard]] Reply DamagedCollection(std::string_view key, std::string_view how);
+
 // An error unless `word` is the number of one of so many `databases`.
 [[nodiscard]] std::optional<Reply> RefuseDatabase(std::string_view word, uint32_t databases);
 

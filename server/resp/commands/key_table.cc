@@ -1,8 +1,11 @@
 #include "server/resp/commands/key_table.h"
 
 #include <algorithm>
+#include <deque>
+#include <span>
 #include <utility>
 
+#include "server/partition/parts/edit.h"
 #include "server/partition/patch.h"
 
 namespace kvd::resp {
@@ -33,7 +36,60 @@ std::optional<std::string> PatchFor(KeyTable::Slot& slot) {
   return patch;
 }
 
-node::KeyWrite ItemFor(KeyTable::Slot& slot, bool may_patch) {
+// Replaces `bytes` by a patch of `before`, if that is smaller. Returns whether it has.
+bool TryPatch(std::string_view before, std::string_view& bytes, std::deque<std::string>& patches) {
+  if (before.empty()) return false;
+  std::string patch = partition::MakePatch(before, bytes);
+  if (patch.size() >= bytes.size()) return false;
+  bytes = patches.emplace_back(std::move(patch));
+  return true;
+}
+
+std::string EncodeWithPages(partition::Edit edit, std::string_view old_root,
+                            std::span<const PageWrite> writes) {
+  using Kind = partition::PartChange::Kind;
+  std::deque<std::string> patches;
+  edit.is_patch = TryPatch(old_root, edit.value, patches);
+  for (const auto& [number, part, before] : writes) {
+    partition::PartChange change{number, Kind::kRemove};
+    if (part != nullptr) {
+      change.bytes = *part;
+      change.kind = TryPatch(before, change.bytes, patches) ? Kind::kPatch : Kind::kPut;
+    }
+    edit.parts.push_back(change);
+  }
+  return EncodeEdit(edit);
+}
+
+// Whether it is a collection that has pages, or replaces one. A patch would keep the old pages.
+bool NeedsEdit(KeyTable::Slot& slot) {
+  if (slot.value().is_string()) return false;
+  return slot.value().is_paged() || (slot.stored.is_set() && slot.stored.is_paged());
+}
+
+// Leaves the new root in the slot.
+std::string EditFor(KeyTable::Slot& slot, uint64_t stamp, std::vector<KeyTable::Tree>& trees) {
+  Value& value = slot.value();
+  const Collection* old = slot.stored.collection();
+  partition::Edit edit{.shrinks = old != nullptr && value.size() <= old->bytes()};
+  if (!value.is_paged()) {
+    edit.value = value.Bytes();
+    return EncodeEdit(edit);
+  }
+  std::string_view old_root;
+  if (value.collection()->has_stored_pages()) {
+    edit.base = partition::Edit::Base::kKey;
+    old_root = slot.stored.Bytes();
+  }
+  auto [root, writes] = value.collection()->Seal(stamp);
+  value = Value(std::move(root));
+  edit.value = value.Bytes();
+  trees.push_back({slot.key, std::move(writes), collection::PagedHeadOf(edit.value)->unswept > 0});
+  return EncodeWithPages(std::move(edit), old_root, trees.back().writes);
+}
+
+node::KeyWrite ItemFor(KeyTable::Slot& slot, bool may_patch, uint64_t stamp,
+                       std::vector<KeyTable::Tree>& trees) {
   using Action = node::KeyWrite::Action;
   node::KeyWrite write{.key = std::string(slot.key), .action = Action::kCheck};
   if (slot.known != Extent::kNothing) write.if_version = slot.version;
@@ -43,6 +99,9 @@ node::KeyWrite ItemFor(KeyTable::Slot& slot, bool may_patch) {
     write.action = Action::kDelete;
   } else if (!slot.change.value) {
     write.action = Action::kTouch;
+  } else if (NeedsEdit(slot)) {
+    write.action = Action::kEdit;
+    write.value = EditFor(slot, stamp, trees);
   } else if (auto patch = may_patch ? PatchFor(slot) : std::nullopt) {
     write.action = Action::kPatch;
     write.value = *std::move(patch);
@@ -60,6 +119,7 @@ void KeyTable::Load(std::string_view key, const node::Found& head, Value value) 
   const Version assumed = std::exchange(slot.is_noted, false) ? 0 : slot.version;
   has_guessed_wrong_ = has_guessed_wrong_ || head.version != assumed || slot.version != assumed;
   slot.known = head.version == 0 || value.is_set() ? Extent::kValue : Extent::kHead;
+  slot.has_parts = head.has_parts;
   slot.version = head.version;
   slot.stored = std::move(value);
   slot.stored_expiry = ExpiryIn(head);
@@ -72,11 +132,13 @@ void KeyTable::BeginPass() {
     slot.used_by = 0;
   }
   unread_ = {};
+  if (pages_ != nullptr) pages_->BeginPass();
   has_guessed_wrong_ = false;
 }
 
 void KeyTable::ForgetAll() {
   for (auto& [key, slot] : slots_) slot = {.key = key};
+  pages_.reset();
 }
 
 void KeyTable::ForgetUnused() {
@@ -92,6 +154,11 @@ KeyTable::Slot& KeyTable::At(std::string_view key) {
     at->second.key = at->first;
   }
   return at->second;
+}
+
+PageSource& KeyTable::PagesOf(const Slot& slot, PageCache& cache) {
+  if (pages_ == nullptr) pages_ = std::make_unique<PageTable>(cache);
+  return pages_->Of(slot.key);
 }
 
 void KeyTable::Need(Slot& slot, Extent extent) {
@@ -132,13 +199,14 @@ bool KeyTable::Undo(size_t savepoint) {
   return had_writes;
 }
 
-std::vector<node::KeyWrite> KeyTable::Items(bool may_patch) {
-  std::vector<node::KeyWrite> items;
+KeyTable::Commit KeyTable::Seal(bool may_patch, uint64_t stamp) {
+  Commit commit;
   for (auto& [key, slot] : slots_) {
     const bool was_read = slot.used_by != 0 && slot.known != Extent::kNothing;
-    if (was_read || slot.is_changed()) items.push_back(ItemFor(slot, may_patch));
+    if (!was_read && !slot.is_changed()) continue;
+    commit.items.push_back(ItemFor(slot, may_patch, stamp, commit.trees));
   }
-  return items;
+  return commit;
 }
 
 bool KeyTable::HasWrites() const {
@@ -154,7 +222,7 @@ std::vector<std::string_view> KeyTable::UsedKeys(Extent extent) const {
 }
 
 uint64_t KeyTable::Footprint() const {
-  uint64_t bytes = 0;
+  uint64_t bytes = pages_ != nullptr ? pages_->footprint() : 0;
   for (const auto& [key, slot] : slots_) {
     bytes += sizeof slot + key.size() + (slot.stored.is_set() ? slot.stored.size() : 0);
   }

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,6 +17,7 @@
 #include "absl/container/inlined_vector.h"
 #include "common/clock.h"
 #include "server/node/core/operation.h"
+#include "server/resp/commands/page_table.h"
 #include "server/resp/commands/value.h"
 
 namespace kvd::resp {
@@ -49,6 +51,7 @@ class KeyTable {
 
     std::string_view key;
     Extent known = Extent::kNothing;
+    bool has_parts = false;
     Version version = 0;
     Value stored = {};
     Expiry stored_expiry = {};
@@ -63,6 +66,18 @@ class KeyTable {
   struct Unread {
     std::vector<std::string_view> keys = {};
     Extent extent = Extent::kNothing;
+  };
+
+  // A collection in pages that a commit writes.
+  struct Tree {
+    std::string_view key;
+    std::vector<PageWrite> writes;
+    bool needs_sweep = false;
+  };
+
+  struct Commit {
+    std::vector<node::KeyWrite> items;  // The writes, with checks of the keys that were only read.
+    std::vector<Tree> trees;
   };
 
   // Adds a key as it was read. `value` is unset if the key is absent or only its head was read.
@@ -89,17 +104,25 @@ class KeyTable {
 
   [[nodiscard]] const Unread& unread() const { return unread_; }
 
+  // pages() is nullptr until the attempt has called PagesOf().
+  [[nodiscard]] PageSource& PagesOf(const Slot& slot, PageCache& cache);
+  [[nodiscard]] PageTable* pages() { return pages_.get(); }
+  [[nodiscard]] bool lacks_pages() const { return pages_ != nullptr && pages_->lacks_pages(); }
+
+  // Whether the pass has used a key or a page that was not read.
+  [[nodiscard]] bool is_guessing() const { return !unread_.keys.empty() || lacks_pages(); }
+
   // Whether a key was loaded that is not as the pass took it to be, so that the pass is void.
   [[nodiscard]] bool has_guessed_wrong() const { return has_guessed_wrong_; }
 
-  // The writes, with checks of the keys that were only read. REQUIRES: noted keys were loaded.
-  [[nodiscard]] std::vector<node::KeyWrite> Items(bool may_patch);
+  // Changed pages get `stamp`. REQUIRES: noted keys were loaded, and no page is lacking.
+  [[nodiscard]] Commit Seal(bool may_patch, uint64_t stamp);
   [[nodiscard]] bool HasWrites() const;
 
   // The keys that the pass has used, and of which at least `extent` was read.
   [[nodiscard]] std::vector<std::string_view> UsedKeys(Extent extent) const;
 
-  // The memory of the keys, and of the values that were read.
+  // The memory of the keys, and of the values and pages that were read.
   [[nodiscard]] uint64_t Footprint() const;
 
   [[nodiscard]] std::map<std::string, Slot, std::less<>>& slots() { return slots_; }
@@ -115,6 +138,7 @@ class KeyTable {
   absl::InlinedVector<Saved, 1> journal_;
   uint32_t depth_ = 0;  // Of savepoints.
   Unread unread_;
+  std::unique_ptr<PageTable> pages_;
   bool has_guessed_wrong_ = false;
 };
 

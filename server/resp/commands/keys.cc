@@ -2,6 +2,7 @@
 
 #include <array>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "server/resp/commands/arguments.h"
@@ -43,14 +44,17 @@ bool CopyKey(std::string_view from, const CopyTarget& to, Workspace& keys) {
   if (from == to.key && selected == to.database) {
     keys.Fail("ERR source and destination objects are the same");
   }
-  const std::string* value = keys.Find(from);
-  if (value == nullptr) return false;
+  if (!keys.Exists(from)) return false;
+  keys.Select(to.database);
+  const bool is_taken = !to.replaces && keys.Exists(to.key);
+  keys.Select(selected);
+  if (is_taken) return false;
+  Value value = keys.CopyOf(from);
   const Expiry expiry = keys.ExpiryOf(from);
   keys.Select(to.database);
-  const bool copies = to.replaces || !keys.Exists(to.key);
-  if (copies) keys.Put(to.key, *value, expiry);
+  keys.PutCopy(to.key, std::move(value), expiry);
   keys.Select(selected);
-  return copies;
+  return true;
 }
 
 Reply Rename(const Words& words, Workspace& keys) {

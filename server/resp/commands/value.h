@@ -24,6 +24,7 @@ class Value {
   explicit Value(Collection decoded)
       : collection_(std::make_shared<const Collection>(std::move(decoded))) {}
 
+  // REQUIRES: it is no changed collection in pages.
   [[nodiscard]] const std::string& Bytes() {
     if (bytes_ == nullptr) bytes_ = std::make_shared<const std::string>(collection_->Encode());
     return *bytes_;
@@ -41,6 +42,9 @@ class Value {
   [[nodiscard]] bool is_set() const { return bytes_ != nullptr || collection_ != nullptr; }
   [[nodiscard]] size_t size() const { return bytes_ ? bytes_->size() : collection_->bytes(); }
   [[nodiscard]] bool is_string() const { return !collection_ && !collection::IsMarked(*bytes_); }
+  [[nodiscard]] bool is_paged() const {
+    return collection_ ? collection_->is_paged() : collection::PagedHeadOf(*bytes_).has_value();
+  }
   [[nodiscard]] std::optional<CollectionType> type() const {
     return collection_ ? collection_->type() : collection::TypeOf(*bytes_);
   }

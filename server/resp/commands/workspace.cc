@@ -7,6 +7,7 @@
 
 #include "common/bytes.h"
 #include "common/features.h"
+#include "common/reserved_keys.h"
 #include "server/resp/commands/errors.h"
 #include "server/resp/commands/key_names.h"
 
@@ -47,7 +48,9 @@ Reply Workspace::Attempt(Access access, std::span<const std::string_view> keys,
   if ((outer.flags & kRunsScript) != 0) {
     for (const std::string_view key : keys) UseStored(key, ExtentToFetch(access.flags));
   }
+  const bool was_sure = !table_.is_guessing();
   Reply reply = failure_ ? Reply() : command();
+  if (table_.pages() != nullptr) LookAtPages(was_sure);
   access_ = outer;
 
   const bool is_script = (access.flags & kRunsScript) != 0;
@@ -62,6 +65,15 @@ Reply Workspace::Attempt(Access access, std::span<const std::string_view> keys,
   if (failure_) reply = Reply::Error(*failure_);
   if (!has_task_failed_) failure_.reset();
   return reply;
+}
+
+// Behind a damaged page the command has only guessed, so its own failure does not count.
+void Workspace::LookAtPages(bool was_sure) {
+  if (was_sure && table_.lacks_pages()) on_guess_();
+  if (const auto damage = table_.pages()->TakeDamage()) {
+    const std::string how = fmt::format("its page {} is missing or wrong", damage->page);
+    failure_ = DamagedCollection(NameInDatabase(damage->key), how).text;
+  }
 }
 
 void Workspace::Fail(std::string error) {
@@ -136,10 +148,6 @@ const std::string* Workspace::BytesIn(Value* value) {
   return failure_ ? nullptr : &value->Bytes();
 }
 
-const std::string* Workspace::Find(std::string_view key) {
-  return BytesIn(ValueIn(Use(key, Extent::kValue)));
-}
-
 bool Workspace::Exists(std::string_view key) {
   const Slot* slot = Use(key, Extent::kHead);
   return slot != nullptr && slot->exists();
@@ -168,14 +176,27 @@ const std::string* Workspace::FindString(std::string_view key) {
   return nullptr;
 }
 
+std::optional<Collection> Workspace::CollectionIn(Slot& slot) {
+  Value& value = slot.value();
+  if (const Status decoded = value.Decode(); !decoded.ok()) {
+    Fail(InvalidCollection(NameInDatabase(slot.key), decoded).text);
+    Spend(value.size());
+    return std::nullopt;
+  }
+  Collection found = *value.collection();
+  if (found.has_stored_pages() && !slot.has_parts) {
+    Fail(DamagedCollection(NameInDatabase(slot.key), "it has no pages").text);
+    return std::nullopt;
+  }
+  if (found.has_stored_pages()) found.UsePages(table_.PagesOf(slot, *around_.page_cache));
+  return found;
+}
+
 Collection Workspace::FindCollection(std::string_view key, CollectionType type) {
   Slot* slot = Use(key, Extent::kValue);
   Value* value = ValueIn(slot);
   if (value != nullptr && value->type() == type) {
-    const Status decoded = value->Decode();
-    if (decoded.ok()) return *value->collection();
-    Fail(InvalidCollection(key, decoded).text);
-    Spend(value->size());
+    if (auto found = CollectionIn(*slot)) return *std::move(found);
   } else if (value != nullptr && !std::ranges::binary_search(task_.awaited, slot->key)) {
     Fail(WrongType().text);
   }
@@ -188,15 +209,47 @@ void Workspace::Store(Slot* slot, Value value, std::optional<Expiry> expiry) {
   table_.Write(*slot, {std::move(value), expiry});
 }
 
-void Workspace::Put(std::string_view key, std::string value, std::optional<Expiry> expiry) {
-  if (!Fits(value.size())) return;
-  Spend(value.size());
-  Store(Use(key, expiry ? Extent::kNothing : Extent::kHead), Value(std::move(value)), expiry);
+Value Workspace::CopyOf(std::string_view key) {
+  Slot* slot = Use(key, Extent::kValue);
+  Value* value = ValueIn(slot);
+  if (value == nullptr) return {};
+  if (!value->is_paged()) return Fits(value->size()) && BytesIn(value) ? value->Encoded() : Value();
+  const auto source = CollectionIn(*slot);
+  if (!source) return {};
+  if (source->bytes() > kMaxWork) {
+    Fail(
+        fmt::format("ERR the {} {} has {}, and one command may copy {}; not written, move its "
+                    "elements in parts",
+                    NameOf(source->type()), Cited(key),
+                    FormatBytesBeside(source->bytes(), kMaxWork), FormatBytes(kMaxWork)));
+    return {};
+  }
+  Spend(source->bytes());
+  auto copy = failure_ ? std::nullopt : source->Rebuilt(source->page_bytes(), around_.seed);
+  return copy ? Value(*std::move(copy)) : Value();
+}
+
+void Workspace::PutCopy(std::string_view key, Value value, const Expiry& expiry) {
+  Store(Use(key, Extent::kNothing), std::move(value), expiry);
+}
+
+void Workspace::Sweep(std::string_view stored_key) {
+  constexpr size_t kPagesPerCommit = 1000;
+  Slot* slot = UseStored(stored_key, Extent::kValue);
+  const Value* value = ValueIn(slot);
+  auto tree = value != nullptr && value->is_paged() ? CollectionIn(*slot) : std::nullopt;
+  if (!tree || !tree->Sweep(kPagesPerCommit, table_.PagesOf(*slot, *around_.page_cache))) return;
+  Store(slot, Value(*std::move(tree)), std::nullopt);
 }
 
 void Workspace::PutString(std::string_view key, std::string value, std::optional<Expiry> expiry) {
-  if (!collection::IsMarked(value)) return Put(key, std::move(value), expiry);
-  Fail("ERR a string may not begin with the 16 bytes that mark a hash or another collection");
+  if (collection::IsMarked(value)) {
+    return Fail(
+        "ERR a string may not begin with the 16 bytes that mark a hash or another collection");
+  }
+  if (!Fits(value.size())) return;
+  Spend(value.size());
+  Store(Use(key, expiry ? Extent::kNothing : Extent::kHead), Value(std::move(value)), expiry);
 }
 
 void Workspace::PutCollection(std::string_view key, Collection value,
@@ -206,17 +259,37 @@ void Workspace::PutCollection(std::string_view key, Collection value,
   const Collection* before = old != nullptr ? old->collection() : nullptr;
   const size_t spent = before != nullptr ? before->work() : 0;
   Spend(value.work() > spent ? value.work() - spent : 0);  // Also if the change is refused.
+  const bool is_torn =
+      value.type() == CollectionType::kSortedSet && value.by_score.size() != value.size();
+  if (is_torn && !table_.lacks_pages()) Fail(DamagedCollection(key, "its pages disagree").text);
+  if (failure_) return;
   if (value.is_void()) return Erase(key);
   if (value.type() != CollectionType::kHash && !IsUpgraded()) return;
-  const bool grows = old == nullptr || value.bytes() > old->size();
-  if (grows && value.bytes() > around_.max_value_bytes) {
-    return Fail(fmt::format(
-        "ERR the {} {} would have {}, and the limit is {} (limits.max_value_bytes); not written, "
-        "remove elements or split it",
-        NameOf(value.type()), Cited(key), FormatBytesBeside(value.bytes(), around_.max_value_bytes),
-        FormatBytes(around_.max_value_bytes)));
+  // One value that does not grow stays one, so that a full disk or a lowered limit takes it.
+  if (old == nullptr || old->is_paged() || value.bytes() > old->size()) {
+    const size_t page_bytes = around_.paging.PageBytesFor(value);
+    if (!MayStore(key, value, /*in_pages=*/page_bytes != 0)) return;
+    if (page_bytes != value.page_bytes() && !is_torn) {
+      if (auto rebuilt = value.Rebuilt(page_bytes, around_.seed)) value = *std::move(rebuilt);
+    }
   }
   Store(slot, Value(std::move(value)), expiry);
+}
+
+bool Workspace::MayStore(std::string_view key, const Collection& value, bool in_pages) {
+  const uint64_t bytes = in_pages ? value.elements.largest() : value.bytes();
+  if (bytes <= around_.max_value_bytes) return true;
+  const char* remedy = in_pages ? "store its data elsewhere"
+                       : around_.paging.is_allowed
+                           ? "remove elements or split it"
+                           : "remove elements or split it, or set limits.large_collections";
+  Fail(
+      fmt::format("ERR {}the {} {} would have {}, and the limit is {} (limits.max_value_bytes); "
+                  "not written, {}",
+                  in_pages ? "an element of " : "", NameOf(value.type()), Cited(key),
+                  FormatBytesBeside(bytes, around_.max_value_bytes),
+                  FormatBytes(around_.max_value_bytes), remedy));
+  return false;
 }
 
 void Workspace::Erase(std::string_view key) {

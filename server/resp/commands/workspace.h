@@ -4,6 +4,7 @@
 //
 // A command may use any key, and need not test for a missing right, a key of the wrong type or a
 // value that is too large. The workspace notes such a failure, and Attempt() undoes the command.
+// Nor need it test for a page that is damaged or was not read.
 //
 // Pure. Threading: confined to one thread at a time.
 #pragma once
@@ -26,6 +27,7 @@
 #include "server/resp/codec/message.h"
 #include "server/resp/codec/reply.h"
 #include "server/resp/codec/words.h"
+#include "server/resp/collections/paging.h"
 #include "server/resp/commands/flags.h"
 #include "server/resp/commands/key_table.h"
 #include "server/security/rules.h"
@@ -56,6 +58,8 @@ class Workspace {
     Sandbox* sandbox = nullptr;
     const Audience* audience = nullptr;
     const security::Rules* rules = nullptr;
+    Paging paging = {};
+    PageCache* page_cache = nullptr;
   };
 
   // What a command does to keys, as rules judge it.
@@ -107,7 +111,7 @@ class Workspace {
     uint32_t undone_scripts = 0;
   };
 
-  // `on_guess` is called at the first use of a key that was not read.
+  // `on_guess` is called at the first use of a key or page that was not read.
   Workspace(KeyTable& table, const Surroundings& around, std::function<void()> on_guess)
       : table_(table), around_(around), on_guess_(std::move(on_guess)) {}
 
@@ -127,8 +131,6 @@ class Workspace {
   void Select(uint32_t database) { database_ = database; }
   [[nodiscard]] uint32_t database() const { return database_; }
 
-  // nullptr if the key is absent. The value stays valid until the command has ended.
-  [[nodiscard]] const std::string* Find(std::string_view key);
   [[nodiscard]] bool Exists(std::string_view key);
   [[nodiscard]] Expiry ExpiryOf(std::string_view key);
   [[nodiscard]] std::string_view TypeNameOf(std::string_view key);
@@ -136,12 +138,19 @@ class Workspace {
   // The version that was read; nullopt if a command has changed the key since.
   [[nodiscard]] std::optional<Version> VersionOf(std::string_view stored_key);
 
-  // These fail the command at a key of another type. An absent collection is empty.
+  // These fail the command at a key of another type. An absent collection is empty, and an absent
+  // string is nullptr. A string stays valid until the command has ended.
   [[nodiscard]] const std::string* FindString(std::string_view key);
   [[nodiscard]] Collection FindCollection(std::string_view key, CollectionType type);
 
+  // The value of any type, with pages of its own, for PutCopy(). Unset if the key is absent.
+  [[nodiscard]] Value CopyOf(std::string_view key);
+  void PutCopy(std::string_view key, Value value, const Expiry& expiry);
+
+  // Removes some of the pages that trims have left.
+  void Sweep(std::string_view stored_key);
+
   // The key keeps its expiry time, unless `expiry` is set. A void collection deletes it.
-  void Put(std::string_view key, std::string value, std::optional<Expiry> expiry = {});
   void PutString(std::string_view key, std::string value, std::optional<Expiry> expiry = {});
   void PutCollection(std::string_view key, Collection value, std::optional<Expiry> expiry = {});
   void Erase(std::string_view key);
@@ -168,6 +177,9 @@ class Workspace {
   // Another one for each script of a pass, and the same ones in the next pass.
   [[nodiscard]] uint64_t NextScriptSeed() { return around_.seed + ++scripts_; }
 
+  // The same for each command that draws members.
+  [[nodiscard]] uint64_t NextDrawSeed() { return around_.seed - ++draws_; }
+
   // What TIME tells. Each script has its own microsecond, because limiters name their calls by it.
   [[nodiscard]] uint64_t time_in_micros() const { return around_.now_micros + scripts_; }
 
@@ -191,6 +203,9 @@ class Workspace {
 
   [[nodiscard]] static Value* ValueIn(Slot* slot);
   [[nodiscard]] const std::string* BytesIn(Value* value);
+  [[nodiscard]] std::optional<Collection> CollectionIn(Slot& slot);
+  [[nodiscard]] bool MayStore(std::string_view key, const Collection& value, bool in_pages);
+  void LookAtPages(bool was_sure);
   void Store(Slot* slot, Value value, std::optional<Expiry> expiry);
   [[nodiscard]] bool Permits(Access access, std::string_view key);
   [[nodiscard]] bool IsUpgraded();
@@ -204,6 +219,7 @@ class Workspace {
   Access access_;  // Of the innermost command.
   uint32_t database_ = 0;
   uint32_t scripts_ = 0;
+  uint32_t draws_ = 0;
   std::optional<std::string> failure_;
   bool has_task_failed_ = false;
   uint64_t work_ = 0;

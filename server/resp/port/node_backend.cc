@@ -7,6 +7,7 @@
 #include <ctime>
 
 #include "common/check.h"
+#include "server/node/core/settings.h"
 #include "server/runtime/effect_lock.h"
 
 namespace kvd::resp {
@@ -53,12 +54,12 @@ NodeBackend::NodeBackend(gateway::Gateway& gateway, runtime::Runtime& runtime, S
       runtime_(runtime),
       wake_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
       reader_(gateway.response_budget(), "resp:"),
-      settings_(std::move(settings)),
       random_(seed),
       log_(std::move(log)),
       sandbox_(ReadClock<CLOCK_THREAD_CPUTIME_ID>, ReadClock<CLOCK_MONOTONIC>),
       worker_sandbox_(ReadClock<CLOCK_THREAD_CPUTIME_ID>, ReadClock<CLOCK_MONOTONIC>) {
   KVD_CHECK(wake_fd_ >= 0, "an event can be made");
+  SetSettings(std::move(settings));
   gateway_.port_watches().SetReceiver([this](std::vector<node::WatchUpdate> updates) {
     Post([this, updates = std::move(updates)] {
       for (const node::WatchUpdate& update : updates) Deliver(update);
@@ -69,6 +70,11 @@ NodeBackend::NodeBackend(gateway::Gateway& gateway, runtime::Runtime& runtime, S
 NodeBackend::~NodeBackend() {
   StopWorker();
   close(wake_fd_);
+}
+
+void NodeBackend::SetSettings(Settings settings) {
+  settings_ = std::move(settings);
+  page_cache_.SetCapacity(settings_.limits.max_inflight_bytes / 4);
 }
 
 void NodeBackend::Post(absl::AnyInvocable<void()> work) {
@@ -166,7 +172,8 @@ void NodeBackend::Offload(Instant deadline, absl::AnyInvocable<void(Sandbox&)> w
 }
 
 void NodeBackend::LookAtCluster() {
-  runtime_.Enqueue(node::kFirstShard, [this](node::Node& node, Instant now) {
+  const std::optional<bool> large_collections = settings_.limits.large_collections;
+  runtime_.Enqueue(node::kFirstShard, [this, large_collections](node::Node& node, Instant now) {
     const topology::Topology* topology = node.topology();
     if (topology == nullptr) return;
     const ClusterFacts facts{topology->partitions(),
@@ -174,7 +181,8 @@ void NodeBackend::LookAtCluster() {
                              topology->key_tags,
                              topology->Permits(Feature::kReservations),
                              topology->Permits(Feature::kCollections),
-                             topology->WasFoundedWith(Feature::kDatabases)};
+                             topology->WasFoundedWith(Feature::kDatabases),
+                             node::AllowsParts(*topology, large_collections)};
     Post([this, facts, now, time = node.ClusterTime()] {
       cluster_ = facts;
       if (time) cluster_time_ = {now, *time};

@@ -18,6 +18,7 @@
 #include "absl/synchronization/mutex.h"
 #include "common/random.h"
 #include "server/gateway/gateway.h"
+#include "server/resp/port/shared_page_cache.h"
 #include "server/resp/port/worker.h"
 #include "server/resp/scripts/sandbox.h"
 #include "server/resp/tasks/backend.h"
@@ -59,7 +60,7 @@ class NodeBackend final : public Backend, private gateway::Gateway::Batch {
   // Waits for offloaded work that is running, and drops the rest.
   void StopWorker() { worker_.Stop(); }
 
-  void SetSettings(Settings settings) { settings_ = std::move(settings); }
+  void SetSettings(Settings settings);
 
   std::optional<Refusal> Authorize(const gateway::Caller& caller,
                                    const security::AccessRequest& access) override {
@@ -77,6 +78,7 @@ class NodeBackend final : public Backend, private gateway::Gateway::Batch {
   uint64_t Draw() override { return random_.Next(); }
   UnixMillis ClusterTime() override;
   Sandbox& sandbox() override { return sandbox_; }
+  PageCache& page_cache() override { return page_cache_; }
   std::shared_ptr<const security::Rules> access_rules() override { return gateway_.rules(); }
   const Settings& settings() override { return settings_; }
   ClusterFacts cluster() override { return cluster_; }
@@ -96,6 +98,7 @@ class NodeBackend final : public Backend, private gateway::Gateway::Batch {
   Random random_;
   const Logger log_;
   Sandbox sandbox_;
+  SharedPageCache page_cache_;
   ClusterFacts cluster_;
   std::optional<std::pair<Instant, UnixMillis>> cluster_time_;  // As last seen.
   std::vector<gateway::Gateway::Asking> asking_;

@@ -18,7 +18,7 @@ node::Command CommandOf(std::vector<node::KeyWrite> items, node::Age reservation
   }
   node::KeyWrite& write = items.front();
   write.is_plain = write.action != node::KeyWrite::Action::kTouch && !write.is_patch() &&
-                   write.lifetime == partition::Lifetime();
+                   !write.has_edit() && write.lifetime == partition::Lifetime();
   return {.mutation = std::move(write)};
 }
 

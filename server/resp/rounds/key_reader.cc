@@ -42,11 +42,14 @@ node::Operation KeyReader::Next() {
     copies_[i] = std::move(copy);
   }
   if (keys.size() == 1 && !reserves_) {
-    return node::Get{.key = std::string(keys.front()),
-                     .omit_value = omits_values_,
-                     .cached = copies_.empty() ? 0 : copies_.front().version};
+    node::Get get{.key = std::string(keys.front()),
+                  .omit_value = omits_values_,
+                  .cached = copies_.empty() ? 0 : copies_.front().version};
+    get.accepts_parts = true;
+    return get;
   }
   node::AtomicRead read{{keys.begin(), keys.end()}, omits_values_, reserves_, reservation_};
+  read.accepts_parts = true;
   for (const ValueCache::Entry& copy : copies_) read.cached.push_back(copy.version);
   return read;
 }

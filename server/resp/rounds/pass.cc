@@ -26,18 +26,17 @@ class PassRunner {
       pass_.outcomes.push_back(task->has(kRunsScript) ? RunScripts(*task) : RunTask(*task));
       ServeFedLines();
       ++pass_.tasks_run;
-      if (!is_guessing()) ++pass_.sure_tasks;
+      if (!table_.is_guessing()) ++pass_.sure_tasks;
       if (pass_.is_out_of_time || needs_walk_ || HasDoneEnough()) break;
     }
     pass_.effects = std::move(workspace_.effects());
   }
 
  private:
-  [[nodiscard]] bool is_guessing() const { return !table_.unread().keys.empty(); }
-
   [[nodiscard]] bool HasDoneEnough() {
     return workspace_.work() >= Pass::kEnoughWork || keys_ >= Pass::kEnoughKeys ||
            time_ >= Pass::kEnoughTime ||
+           (table_.pages() != nullptr && table_.pages()->used_bytes() >= Pass::kEnoughPageBytes) ||
            workspace_.effects().message_bytes > input_.around.max_value_bytes / 2;
   }
 
@@ -59,8 +58,8 @@ class PassRunner {
 
   Pass::Outcome RunScripts(Task& task) {
     Sandbox& sandbox = *input_.around.sandbox;
-    sandbox.Allow(
-        std::min(input_.script_time, is_guessing() ? Workspace::kTimeToGuess : Duration::max()));
+    sandbox.Allow(std::min(input_.script_time,
+                           table_.is_guessing() ? Workspace::kTimeToGuess : Duration::max()));
     Workspace::Effects& effects = workspace_.effects();
     const size_t logged = effects.log.size();
     const uint32_t undone = effects.undone_scripts;

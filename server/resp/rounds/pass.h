@@ -21,6 +21,7 @@ namespace kvd::resp {
 struct Pass {
   // No further task is run after this much, so that other connections get their turn.
   static constexpr uint64_t kEnoughWork = uint64_t{2} << 20U;
+  static constexpr uint64_t kEnoughPageBytes = uint64_t{8} << 20U;
   static constexpr size_t kEnoughKeys = 4000;
   static constexpr Duration kEnoughTime = std::chrono::milliseconds(5);
 
@@ -47,7 +48,7 @@ struct Pass {
   std::vector<size_t> drained;    // The lines whose key was absent.
   Workspace::Effects effects;
   size_t tasks_run = 0;
-  size_t sure_tasks = 0;  // Those that had ended before the first unread key.
+  size_t sure_tasks = 0;  // Those that had ended before the first unread key or page.
   bool is_out_of_time = false;
 };
 

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/resp/rounds/lru_map.h"
+#include "server/resp/collections/lru_map.h"
 #include "server/resp/tasks/task.h"
 
 namespace kvd::resp {

@@ -72,6 +72,21 @@ void Scheduler::Wake(const std::string& key) {
        [this, name = std::move(name), task = std::move(task)] { waiters_.OnWoken(*name); }});
 }
 
+// If the sweep is refused or this node stops, the key's next write begins another.
+void Scheduler::Sweep(std::string_view key, bool runs_alone) {
+  auto name = std::make_unique<std::string>(key);
+  if (!sweeping_.insert(*name).second) return;
+  auto task = std::make_unique<Task>(
+      Task{.kind = Task::Kind::kSweep, .keys = {*name}, .reads = {*name}, .flags = kRewrites});
+  task->runs_alone = runs_alone;
+  std::vector<Task*> tasks = {task.get()};
+  auto ended = [this, name = std::move(name), task = std::move(task)] {
+    sweeping_.erase(*name);
+    if (!task->reply) Sweep(*name, task->runs_alone);
+  };
+  Run({std::move(tasks), std::move(ended)});
+}
+
 void Scheduler::PutBack(Call call) {
   ++putting_back_;
   RunPutBack(std::make_unique<Task>(Task::Of(std::move(call))));
@@ -190,6 +205,7 @@ void Scheduler::OnRoundEnded(Running& running, const Round::Report& report) {
   constexpr size_t kMaxHotKeys = 16'384;  // Forgetting a key costs it one conflict.
   waiters_.Release(running.claim, report.is_refused);
   for (Group& group : running.groups) group.ended();
+  for (const std::string_view key : report.unswept) Sweep(key);
   if (hot_.size() > kMaxHotKeys) hot_.clear();
   for (const std::string& key : running.keys) {
     in_use_.erase(key);

@@ -67,6 +67,7 @@ class Scheduler {
 
   [[nodiscard]] bool NeedsTurn(const Group& group) const;
   void Wake(const std::string& key);
+  void Sweep(std::string_view key, bool runs_alone = false);
   void RunPutBack(std::unique_ptr<Task> task);
   void DispatchSoon();
   void Dispatch();
@@ -86,6 +87,7 @@ class Scheduler {
   std::vector<Group> waiting_;
   absl::flat_hash_map<std::string, const Running*> in_use_;
   absl::flat_hash_set<uint64_t> hot_;  // The hashes of keys whose last round was contended.
+  absl::flat_hash_set<std::string> sweeping_;
   bool will_dispatch_ = false;
   size_t putting_back_ = 0;
 };

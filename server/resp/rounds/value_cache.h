@@ -7,8 +7,8 @@
 #include <cstddef>
 #include <string_view>
 
+#include "server/resp/collections/lru_map.h"
 #include "server/resp/commands/value.h"
-#include "server/resp/rounds/lru_map.h"
 #include "server/resp/tasks/backend.h"
 
 namespace kvd::resp {

@@ -30,7 +30,8 @@ struct Demand {
   Demand(const Client& client, std::span<Task* const> tasks)
       : share_id(OriginOf(client, tasks.front()->caller).share_id()) {
     for (const Task* task : tasks) {
-      cost += gateway::kCostPerOperation + RequestBytesOf(*task);
+      cost += gateway::kCostPerOperation + node::kOverheadPerKey * task->keys.size() +
+              RequestBytesOf(*task);
       writes |= task->has(kWrites);
     }
   }

@@ -82,6 +82,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
     if (request_.partition && backend_.cluster().partitions == 0) {
       return Fail(ClusterIsUnknown());
     }
+    request_.accepts_parts = true;
     auto scan = node::MakeScan(request_);
     if (const auto* refusal = std::get_if<Refusal>(&scan)) return Fail(*refusal);
     backend_.Ask(task_.caller, std::get<node::Scan>(std::move(scan)),

@@ -36,6 +36,7 @@ struct ClusterFacts {
   bool has_reservations = false;
   bool has_collections = false;  // And with them patches, databases and messages.
   bool was_founded_with_databases = false;
+  bool allows_parts = false;
 };
 
 class Backend {
@@ -72,6 +73,7 @@ class Backend {
   [[nodiscard]] virtual uint64_t Draw() = 0;
   [[nodiscard]] virtual UnixMillis ClusterTime() = 0;
   [[nodiscard]] virtual Sandbox& sandbox() = 0;
+  [[nodiscard]] virtual PageCache& page_cache() = 0;  // Offloaded work may use it too.
   [[nodiscard]] virtual const Settings& settings() = 0;
   [[nodiscard]] virtual ClusterFacts cluster() = 0;
 

@@ -112,6 +112,12 @@ Reply Task::Run(Workspace& workspace) const {
   if (kind == Kind::kExec)
     return workspace.Attempt({}, {}, [&] { return RunExec(*this, workspace); });
   if (kind == Kind::kWake) return Reply::Ok();
+  if (kind == Kind::kSweep) {
+    return workspace.Attempt({}, {}, [&] {
+      workspace.Sweep(keys.front());
+      return Reply::Ok();
+    });
+  }
   for (const std::string_view key : keys) watched->find(key)->second = workspace.VersionOf(key);
   return Reply::Ok();
 }

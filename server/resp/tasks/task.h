@@ -43,6 +43,7 @@ struct Task {
     kExec,      // All in `calls`, unless a key of `watched` has changed.
     kWatch,     // Notes the versions of `keys` in `watched`.
     kWake,      // Does nothing, but its round serves the waiters of its key.
+    kSweep,     // Removes pages that were trimmed off its key.
   };
 
   [[nodiscard]] static Task Answered(Reply reply) { return {.reply = std::move(reply)}; }

@@ -83,7 +83,7 @@ MemberPage ReadMemberPage(const Collection& members, const ScanOptions& options,
   MemberPage page;
   if (ranks.end < all.size()) {
     page.next_cursor = collection::NumberIn(all.At(ranks.end - 1).key) + 1;
-    ranks.end = seek(page.next_cursor);
+    ranks.end = std::max(ranks.end, seek(page.next_cursor));
   }
   for (const Element& element : ReadElements(all, ranks, keys)) {
     page.members.push_back(MemberIn(members, element));

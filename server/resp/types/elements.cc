@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/numeric/int128.h"
 #include "common/random.h"
 
 namespace kvd::resp {
@@ -30,13 +31,33 @@ bool MayHandle(size_t bytes, Workspace& keys) {
   return !keys.has_failed();
 }
 
-bool IsOverfull(const Collection& grown, const Workspace& keys) {
-  return grown.elements.bytes() + grown.by_score.bytes() > keys.around().max_value_bytes;
+bool IsOverfull(const Collection& grown, Workspace& keys) {
+  if (!grown.is_paged() && !keys.around().paging.gives_pages()) {
+    return grown.elements.bytes() + grown.by_score.bytes() > keys.around().max_value_bytes;
+  }
+  return grown.work() > Workspace::kMaxWork && !MayHandle(grown.work(), keys);
+}
+
+bool MayRead(const Sequence& sequence, Ranks ranks, Workspace& keys) {
+  const size_t bytes = sequence.bytes() > Workspace::kMaxWork ? sequence.BytesWithin(ranks) : 0;
+  return MayHandle(bytes > Workspace::kMaxWork ? bytes : ranks.size() * sizeof(Element), keys);
+}
+
+// It stops at a missing page, or a search would ask for all pages behind that one.
+void VisitElements(const Sequence& sequence, Ranks ranks, Side from, Workspace& keys,
+                   absl::FunctionRef<bool(const Element&)> visit) {
+  constexpr size_t kMostAtOnce = 65'536;
+  for (size_t done = 0; done < ranks.size();) {
+    const Ranks part = PartOf(ranks, from, std::min(done + 1, kMostAtOnce), done);
+    const std::vector<Element> elements = ReadElements(sequence, part, keys, from);
+    if (elements.size() < part.size() || !std::ranges::all_of(elements, visit)) return;
+    done += part.size();
+  }
 }
 
 std::vector<Element> ReadElements(const Sequence& sequence, Ranks ranks, Workspace& keys,
                                   Side from) {
-  if (!MayHandle(ranks.size() * sizeof(Element), keys)) return {};
+  if (!MayRead(sequence, ranks, keys)) return {};
   std::vector<Element> elements = sequence.Read(ranks);
   if (from == Side::kBack) std::ranges::reverse(elements);
   return elements;
@@ -55,7 +76,6 @@ std::vector<Member> ReadMembers(const Collection& members, Ranks ranks, Workspac
 
 std::optional<std::string_view> LookUp(const Collection& members, std::string_view name,
                                        Workspace& keys) {
-  constexpr size_t kWorkOfSeek = 96;
   return MayHandle(kWorkOfSeek + name.size(), keys) ? FindMember(members, name) : std::nullopt;
 }
 
@@ -66,14 +86,15 @@ std::vector<Member> DrawMembers(const Collection& members, int64_t count, Worksp
   }
   const size_t draws = std::min<size_t>(std::abs(count), Workspace::kMaxWork);
   if (!MayHandle(draws * sizeof(Member), keys)) return {};
-  Random random(keys.around().seed + keys.work());
+  Random random(Random(keys.NextDrawSeed()).Next());
 
   // The shuffle of Fisher and Yates, which notes only the places that it has changed.
   absl::flat_hash_map<size_t, size_t> moved;
   const auto rank_at = [&](size_t place) { return moved.contains(place) ? moved[place] : place; };
   std::vector<Member> drawn(draws);
   for (Member& member : drawn) {
-    const size_t place = random.Below(pool);
+    // A pass that has guessed the size a little wrong still asks for the right page.
+    const size_t place = absl::Uint128High64(absl::uint128(random.Next()) * pool);
     member = MemberIn(members, members.elements.At(rank_at(place)));
     if (count > 0) moved.insert_or_assign(place, rank_at(--pool));
   }

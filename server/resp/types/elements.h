@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "server/resp/collections/members.h"
 #include "server/resp/commands/workspace.h"
 
@@ -20,6 +21,7 @@ namespace kvd::resp {
 enum class Side : uint8_t { kFront, kBack };
 
 inline constexpr size_t kAllElements = std::numeric_limits<size_t>::max();
+inline constexpr size_t kWorkOfSeek = 96;
 
 [[nodiscard]] inline Ranks AllRanks(const Collection& of) {
   return {0, of.size()};
@@ -35,7 +37,14 @@ inline constexpr size_t kAllElements = std::numeric_limits<size_t>::max();
 [[nodiscard]] bool MayHandle(size_t bytes, Workspace& keys);
 
 // Whether it is too large to be stored, so that a command need not add more.
-[[nodiscard]] bool IsOverfull(const Collection& grown, const Workspace& keys);
+[[nodiscard]] bool IsOverfull(const Collection& grown, Workspace& keys);
+
+// Counts the work of reading them. Too many fail the command before their pages are read.
+[[nodiscard]] bool MayRead(const Sequence& sequence, Ranks ranks, Workspace& keys);
+
+// Gives each element to `visit` until that returns false. It reads at most twice as many.
+void VisitElements(const Sequence& sequence, Ranks ranks, Side from, Workspace& keys,
+                   absl::FunctionRef<bool(const Element&)> visit);
 
 [[nodiscard]] std::vector<Element> ReadElements(const Sequence& sequence, Ranks ranks,
                                                 Workspace& keys, Side from = Side::kFront);

@@ -90,21 +90,22 @@ struct ListSearch {
 
 // The ranks of the matches, in the order of the search.
 std::vector<size_t> SearchList(const Collection& list, ListSearch search, Workspace& keys) {
-  const size_t end =
-      std::min(search.max_compared == 0 ? kAllElements : search.max_compared, list.size());
+  const Ranks compared = PartOf(AllRanks(list), search.from,
+                                search.max_compared == 0 ? kAllElements : search.max_compared);
   std::vector<size_t> ranks;
-  for (size_t step = 0; step < end; ++step) {
-    const size_t rank = search.from == Side::kFront ? step : list.size() - 1 - step;
-    const std::string_view value = list.elements.At(rank).value;
-    if (!MayHandle(value.size() == search.value.size() ? value.size() : 0, keys)) break;
-    if (value != search.value) continue;
+  size_t steps = 0;
+  VisitElements(list.elements, compared, search.from, keys, [&](const Element& element) {
+    ++steps;
+    if (element.value.size() != search.value.size()) return true;
+    keys.Spend(element.value.size() / 2);  // Comparing is cheaper than copying.
+    if (element.value != search.value) return true;
     if (search.skipped_matches > 0) {
       --search.skipped_matches;
-      continue;
+      return true;
     }
-    ranks.push_back(rank);
-    if (ranks.size() == search.max_matches) break;
-  }
+    ranks.push_back(search.from == Side::kFront ? steps - 1 : list.size() - steps);
+    return ranks.size() != search.max_matches;
+  });
   return ranks;
 }
 

@@ -42,7 +42,7 @@ Reply PopFrom(std::string_view key, const PopRequest& pop, Workspace& keys) {
   } else {
     const std::vector<Member> members = ReadMembers(queue, ranks, keys, pop.side);
     popped = MembersReply(pop.type, members, /*with_values=*/true, keys);
-    for (const Member& member : members) RemoveMember(queue, member.name);
+    if (!keys.has_failed()) RemoveRanked(queue, ranks);
   }
   keys.PutCollection(key, std::move(queue));
   return popped;

@@ -86,13 +86,12 @@ std::optional<double> ScoreIfKept(const Member& member, const SetQuery& query, W
 ScoredNames FilterFirstOperand(const SetQuery& query, Workspace& keys) {
   const Collection& first = query.operands.front().set;
   ScoredNames kept;
-  for (size_t rank = 0; rank < first.size() && MayHandle(0, keys); ++rank) {
-    const Member member = MemberIn(first, first.elements.At(rank));
+  VisitElements(first.elements, AllRanks(first), Side::kFront, keys, [&](const Element& element) {
+    const Member member = MemberIn(first, element);
     const auto score = ScoreIfKept(member, query, keys);
-    if (!score) continue;
-    kept.emplace_back(member.name, *score);
-    if (kept.size() == query.limit) break;
-  }
+    if (score) kept.emplace_back(member.name, *score);
+    return !score || kept.size() != query.limit;
+  });
   return kept;
 }
 

@@ -139,7 +139,7 @@ std::vector<std::string_view> SortNames(const Collection& source, const SortOpti
   std::ranges::stable_sort(weighed, [&](const WeighedName& a, const WeighedName& b) {
     return options.from == Side::kFront ? a.weight < b.weight : b.weight < a.weight;
   });
-  const Ranks wanted = PartOf(all, Side::kFront, options.count, options.offset);
+  const Ranks wanted = PartOf({0, weighed.size()}, Side::kFront, options.count, options.offset);
   std::vector<std::string_view> names;
   for (size_t rank = wanted.begin; rank < wanted.end; ++rank) names.push_back(weighed[rank].name);
   return names;

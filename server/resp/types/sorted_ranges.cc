@@ -41,9 +41,14 @@ struct NameBound {
     }
   }
 
-  // No Seek(), because Redis also finds names that ascend along with different scores.
+  // Redis also finds names that ascend along with different scores. That reads more pages.
   [[nodiscard]] size_t RankIn(const Sequence& by_score) const {
-    Ranks open{is_behind_all ? by_score.size() : 0, by_score.size()};
+    Ranks open{0, by_score.size()};
+    if (is_behind_all || open.size() == 0) return open.end;
+    const std::string_view score = RankedMember(by_score.At(0)).value;
+    if (score == RankedMember(by_score.At(open.end - 1)).value) {
+      return by_score.Seek(RankingKey({name, score}));
+    }
     while (open.size() > 0) {
       const size_t middle = open.begin + open.size() / 2;
       const bool is_below = RankedMember(by_score.At(middle)).name < name;
@@ -130,7 +135,9 @@ Reply RunRangeQuery(const Words& words, const RangeQuery& named, Workspace& keys
   const std::vector<Member> members = ReadMembers(set, ranks, keys, *query.from);
   if (!query.stores) return MembersReply(set.type(), members, query.with_scores, keys);
   Collection result(set.type(), keys.around().seed);
-  for (const Member& member : members) PutMember(result, member);
+  for (const Member& member : members) {
+    if (PutMember(result, member) && result.work() > Workspace::kMaxWork) break;
+  }
   keys.Spend(result.work());
   return StoreResult(words[1], result, keys);
 }
@@ -151,11 +158,38 @@ Reply ZCount(const Words& words, Workspace& keys) {
   return Reply::Integer(range.ranks.size());
 }
 
+// Each removed member changes a page of its own, and too many would not fit a commit. A new tree of
+// the others can go ahead in drafts.
+bool IsBetterRebuilt(const Collection& set, Ranks removed, const Workspace& keys) {
+  constexpr size_t kManyMembers = 20'000;
+  constexpr size_t kWorkOfMember = 192;
+  const size_t kept = set.size() - removed.size();
+  if (kept == 0) return true;
+  return removed.size() >= kManyMembers && set.is_paged() && keys.around().paging.gives_pages() &&
+         kept * (kWorkOfMember + set.bytes() / set.size()) < Workspace::kMaxWork;
+}
+
+Collection WithoutRanks(const Collection& set, Ranks removed, Workspace& keys) {
+  Collection rest(set.type(), collection::NumberIn(set.attributes));  // Cursors stay valid.
+  const std::array sides = {ReadMembers(set, {0, removed.begin}, keys),
+                            ReadMembers(set, {removed.end, set.size()}, keys)};
+  if (sides[0].size() + sides[1].size() + removed.size() < set.size()) return set;  // A guess.
+  for (const std::vector<Member>& side : sides) {
+    for (const Member& member : side) PutMember(rest, member);
+  }
+  return rest;
+}
+
 template <RangeBy kBy>
 Reply ZRemRange(const Words& words, Workspace& keys) {
   auto [set, ranks] = FindSortedRange(std::span(words).subspan(1), kBy, Side::kFront, keys);
-  for (const Member& member : ReadMembers(set, ranks, keys)) RemoveMember(set, member.name);
-  if (ranks.size() > 0) keys.PutCollection(words[1], set);
+  if (ranks.size() == 0) return Reply::Integer(0);
+  if (IsBetterRebuilt(set, ranks, keys)) {
+    set = WithoutRanks(set, ranks, keys);
+  } else if (MayHandle(ranks.size() * kWorkOfSeek, keys) && MayRead(set.by_score, ranks, keys)) {
+    RemoveRanked(set, ranks);
+  }
+  keys.PutCollection(words[1], set);
   return Reply::Integer(ranks.size());
 }
 

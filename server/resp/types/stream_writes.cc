@@ -73,15 +73,18 @@ class StreamTrim {
   static constexpr size_t kBlockEntries = 100;
   static constexpr size_t kBlockBytes = 4096;
 
+  // It reads only the entries behind the last full hundred, and none if they are large.
   static size_t InWholeBlocks(const Collection& stream, size_t count) {
     if (count == stream.size()) return count;
     const uint64_t gone = StreamAttributes::In(stream.attributes).entries_added - stream.size();
-    Ranks block;
+    const size_t whole = count - std::min<size_t>(count, (gone + count) % kBlockEntries);
+    if (stream.elements.BytesWithin({whole, count}) > kBlockEntries * kBlockBytes) return count;
+    Ranks block{whole, whole};
     size_t bytes = 0;
-    for (const Element& entry : stream.elements.Read({0, count})) {
+    for (const Element& entry : stream.elements.Read({whole, count})) {
       ++block.end;
       bytes += entry.value.size();
-      if ((gone + block.end) % kBlockEntries != 0 && bytes < kBlockBytes) continue;
+      if (bytes < kBlockBytes) continue;
       block.begin = block.end;
       bytes = 0;
     }

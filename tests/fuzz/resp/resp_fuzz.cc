@@ -14,6 +14,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace kvd::resp;
   FakeBackend backend;
   backend.in_effect.limits.max_value_bytes = 4096;
+  backend.in_effect.resp.page_bytes = 64;
+  backend.in_effect.resp.hash_pages_above = 64;
+  if (size % 3 == 0) backend.page_cache().SetCapacity(0);
   if (size % 2 == 1) backend.in_effect.resp.order = kvd::config::RespOrder::kPerKey;
   Commons commons{backend};
   const auto session = std::make_shared<Session>(Client(), commons, [] {});

@@ -1,16 +1,18 @@
 // Bytes that the Redis port finds in a value or gives to a script. The first byte picks the
-// decoder: JSON, MessagePack, struct, a pattern, the root of a collection, or published messages.
+// decoder: JSON, MessagePack, struct, a pattern, the root of a collection, a root with pages, or
+// published messages.
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
 
 #include "common/check.h"
 #include "server/resp/codec/message.h"
-#include "server/resp/collections/collection.h"
+#include "server/resp/collections/members.h"
 #include "server/resp/scripts/lua_stack.h"
 #include "server/resp/scripts/sandbox.h"
 
@@ -69,12 +71,58 @@ void CheckInScript(std::string_view input) {
   KVD_CHECK(!error || sandbox.is_out_of_time(), *error);
 }
 
+class FuzzedPages final : public PageSource {
+ public:
+  void Add(std::string_view part) {
+    const auto stored = DecodePage(std::make_shared<const std::string>(part));
+    if (!stored) return;
+    PageWriter writer{stored->link.stamp};
+    const PageLink link = writer.Write({stored->link, {}, std::make_shared<Page>(*stored->page)});
+    const auto again = DecodePage(writer.writes.at(0).part);
+    KVD_CHECK(again && again->link == link && again->page->records == stored->page->records,
+              "a page keeps its records");
+    pages_[link.number] = *stored;
+  }
+
+  const Page* Find(const PageLink& link) override {
+    return IsDamaged(link) ? nullptr : pages_.at(link.number).page.get();
+  }
+  [[nodiscard]] bool IsDamaged(const PageLink& link) const override {
+    return !pages_.contains(link.number) || pages_.at(link.number).link != link;
+  }
+  void Prefetch(const PageLink& /*link*/) override {}
+  [[nodiscard]] uint64_t read_ahead() const override { return 256; }
+
+ private:
+  std::map<PartNumber, StoredPage> pages_;
+};
+
+// A root and its parts, each with a u32 length. Whatever they say, using them is safe.
+void CheckTree(ByteReader in) {
+  auto tree = Collection::Decode(std::make_shared<const std::string>(in.String().value_or("")));
+  FuzzedPages pages;
+  while (const auto part = in.String()) pages.Add(*part);
+  if (!tree.ok() || !tree->is_paged()) return;
+  tree->UsePages(pages);
+  tree->Sweep(100, pages);
+  if (tree->bytes() < 100'000) (void)tree->Rebuilt(/*page_bytes=*/0, /*seed=*/1);
+  if (tree->type() == CollectionType::kSortedSet) RemoveRanked(*tree, {0, 3});
+  Sequence& elements = tree->elements;
+  for (const Element& element : elements.Read({0, 20})) {
+    elements.Remove(element.key);
+    elements.Insert(elements.size() / 2, element);
+  }
+  elements.Erase({1, elements.size() / 2});
+  (void)tree->Seal(/*stamp=*/1);
+}
+
 void CheckStored(std::string_view value) {
+  if (value.starts_with('t')) return CheckTree(ByteReader(value.substr(1)));
   if (const auto messages = DecodeMessages(value)) {
     KVD_CHECK(DecodeMessages(EncodeMessages(*messages)) == messages, "messages stay the same");
   }
   const auto decoded = Collection::Decode(std::make_shared<const std::string>(value));
-  if (!decoded.ok()) return;
+  if (!decoded.ok() || decoded->is_paged()) return;
   const std::string encoded = decoded->Encode();
   KVD_CHECK_OP(==, encoded.size(), decoded->bytes());
   const auto again = collection::DecodeRoot(encoded);

@@ -7,6 +7,7 @@
 #include "common/hash.h"
 #include "common/reserved_keys.h"
 #include "server/node/core/validation.h"
+#include "server/partition/parts/edit.h"
 #include "server/partition/patch.h"
 #include "server/resp/codec/words.h"
 
@@ -27,6 +28,7 @@ bool FakeBackend::Step(Duration wait) {
 
 void FakeBackend::Put(const std::string& key, const std::string& value) {
   keys[key] = {value, ++version_};
+  parts.erase(key);
   Report(key);
 }
 
@@ -147,7 +149,47 @@ node::Result FakeBackend::Serve(const node::Operation& operation) {
     return found.version == 0 ? node::Result(node::Absent{}) : found;
   }
   if (const auto* read = std::get_if<node::AtomicRead>(&operation)) return Read(*read);
+  if (const auto* read = std::get_if<node::GetParts>(&operation)) return ReadParts(*read);
   return Commit(WritesOf(operation));
+}
+
+node::FoundParts FakeBackend::ReadParts(const node::GetParts& read) {
+  constexpr size_t kMostParts = 500;  // Stands for the limit of an answer.
+  served.back() = "parts";
+  node::FoundParts found{Find(read.key).version};
+  const auto owned = parts.find(read.key);
+  for (const PartNumber number : read.numbers) {
+    if (found.parts.size() == kMostParts) break;
+    found.parts.push_back({number});
+    if (owned == parts.end() || !owned->second.contains(number)) continue;
+    sent_bytes += found.parts.back().value.emplace(owned->second.at(number)).size();
+  }
+  return found;
+}
+
+void FakeBackend::Edit(const node::KeyWrite& write, UnixMillis end) {
+  using Base = partition::Edit::Base;
+  using Change = partition::PartChange::Kind;
+  const partition::Edit edit = partition::DecodeEdit(write.value).value();
+  Parts own;
+  if (edit.base == Base::kKey) own = std::move(parts.at(write.key));
+  if (edit.base == Base::kDraft) own = std::move(drafts.at(edit.draft));
+  drafts.erase(edit.draft);
+  for (const auto& [number, kind, bytes] : edit.parts) {
+    if (kind == Change::kPut) own[number] = bytes;
+    if (kind == Change::kPatch) own[number] = partition::ApplyPatch(bytes, own.at(number)).value();
+    if (kind == Change::kRemove) own.erase(number);
+  }
+  if (write.action == node::KeyWrite::Action::kDraft) {
+    drafts[edit.draft != 0 ? edit.draft : version_] = std::move(own);
+    return;
+  }
+  node::Found& key = keys[write.key];
+  key = {edit.is_patch ? partition::ApplyPatch(edit.value, key.value).value()
+                       : std::string(edit.value),
+         version_, end};
+  parts.erase(write.key);
+  if (!own.empty()) parts[write.key] = std::move(own);
 }
 
 node::Result FakeBackend::Read(const node::AtomicRead& read) {
@@ -185,6 +227,7 @@ node::Found FakeBackend::Find(const std::string& key, bool omits_value, Version 
   const auto stored = keys.find(key);
   if (stored == keys.end()) return {};
   node::Found found = stored->second;
+  found.has_parts = parts.contains(key);
   if (found.expires_at != 0 && found.expires_at <= time()) return {};
   if (found.expires_at != 0) found.expires_in_ms = found.expires_at - time();
   if (omits_value || found.version == cached) found.value.clear();
@@ -202,6 +245,8 @@ node::Result FakeBackend::Write(const node::KeyWrite& write) {
     KVD_CHECK(has_collections, "a patch needs its feature level");
     keys[write.key] = {partition::ApplyPatch(write.value, old.value).value(), version_, end};
   }
+  if (write.has_edit()) Edit(write, end);
+  if (write.action == Action::kPut || write.action == Action::kDelete) parts.erase(write.key);
   if (write.action == Action::kDelete) keys.erase(write.key);
   if (write.action != Action::kIncrement) return node::Written{version_};
   int64_t sum = 0;

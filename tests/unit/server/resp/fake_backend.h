@@ -24,10 +24,15 @@ namespace kvd::resp {
 
 class FakeBackend final : public Backend {
  public:
+  using Parts = std::map<PartNumber, std::string>;
+
   static constexpr UnixMillis kStartTime = 1'800'000'000'000;
   static constexpr uint32_t kPartitions = 4;
 
-  FakeBackend() { in_effect.resp.allow_unfixed_lua = true; }
+  FakeBackend() {
+    in_effect.resp.allow_unfixed_lua = true;
+    page_cache_.SetCapacity(size_t{64} << 20U);
+  }
 
   // Carries out what has been asked so far. If that is nothing, time passes to the next timer,
   // unless that is more than `wait` away. Returns false if nothing was done.
@@ -62,22 +67,32 @@ class FakeBackend final : public Backend {
   uint64_t Draw() override { return random_.Next(); }
   UnixMillis ClusterTime() override { return time(); }
   Sandbox& sandbox() override { return sandbox_; }
+  PageCache& page_cache() override { return page_cache_; }
   std::shared_ptr<const security::Rules> access_rules() override {
     return std::make_shared<const security::Rules>(rules, in_effect.uri_prefix);
   }
   const Settings& settings() override { return in_effect; }
   ClusterFacts cluster() override {
-    return {kPartitions, 3, false, has_reservations, has_collections, true};
+    return {kPartitions,
+            3,
+            false,
+            has_reservations,
+            has_collections,
+            true,
+            has_collections && allows_parts};
   }
 
   Settings in_effect{.resp = {}, .limits = {}, .uri_prefix = "kvd://test/"};
   bool has_reservations = true;
   bool has_collections = true;
+  bool allows_parts = true;
   bool holds_updates = false;  // Watches report nothing meanwhile.
   std::vector<LogLine> logged;
   uint64_t sent_bytes = 0;  // Of the values that reads have returned.
   std::vector<config::AuthRule> rules;
   std::map<std::string, node::Found> keys;
+  std::map<std::string, Parts> parts;
+  std::map<Version, Parts> drafts;
   std::vector<std::string> served;  // The kind of each operation so far: "get", "transact".
 
   // Sees each operation before it is carried out, and may refuse it.
@@ -106,11 +121,14 @@ class FakeBackend final : public Backend {
   [[nodiscard]] node::Found Find(const std::string& key, bool omits_value = false,
                                  Version cached = 0) const;
   [[nodiscard]] node::Result Write(const node::KeyWrite& write);
+  void Edit(const node::KeyWrite& write, UnixMillis end);
+  [[nodiscard]] node::FoundParts ReadParts(const node::GetParts& read);
   [[nodiscard]] node::ScanPage Page(const node::Scan& scan) const;
 
   Instant now_;
   Version version_ = 0;
   Random random_{1};
+  PageCache page_cache_;
   Sandbox sandbox_{
       [] { return Duration(std::clock() * (1'000'000'000 / CLOCKS_PER_SEC)); },
       []() -> Duration { return std::chrono::steady_clock::now().time_since_epoch(); }};

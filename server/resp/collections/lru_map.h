@@ -27,12 +27,16 @@ class LruMap {
 
   // `bytes` is the memory that `value` owns.
   void Put(std::string_view key, T value, size_t bytes, size_t capacity) {
-    if (const auto old = by_key_.find(key); old != by_key_.end()) Erase(old->second);
+    Remove(key);
     const auto entry = entries_.insert(
         entries_.end(), {std::string(key), std::move(value), sizeof(Entry) + key.size() + bytes});
     by_key_[entry->key] = entry;
     bytes_ += entry->bytes;
     while (bytes_ > capacity) Erase(entries_.begin());
+  }
+
+  void Remove(std::string_view key) {
+    if (const auto old = by_key_.find(key); old != by_key_.end()) Erase(old->second);
   }
 
  private:

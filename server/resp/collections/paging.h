@@ -1,0 +1,38 @@
+// Decides whether a collection is one value or has pages.
+//
+// Pure. Threading: a value.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+
+#include "server/resp/collections/collection.h"
+
+namespace kvd::resp {
+
+struct Paging {
+  // A root must fit one value, with two inner pages and what a trim has cut from others.
+  static constexpr uint64_t kLeavesPerValue = 32;
+
+  [[nodiscard]] bool gives_pages() const {
+    return is_allowed && max_value_bytes >= kLeavesPerValue * Collection::kMinPageBytes;
+  }
+
+  // The size of the leaves that it should have; 0: it should be one value.
+  [[nodiscard]] size_t PageBytesFor(const Collection& of) const {
+    const uint64_t leaf = std::min(page_bytes, max_value_bytes / kLeavesPerValue);
+    const uint64_t threshold =
+        of.type() == CollectionType::kHash ? std::min(hashes_above, max_value_bytes) : 4 * leaf;
+    if (of.is_paged()) return of.size() == 0 || of.bytes() < threshold / 2 ? 0 : of.page_bytes();
+    // A single element gains nothing, and a short queue of large jobs often has just one.
+    return gives_pages() && of.bytes() > (of.size() > 1 ? threshold : max_value_bytes) ? leaf : 0;
+  }
+
+  bool is_allowed = false;  // Whether keys may get parts.
+  uint64_t page_bytes = 0;
+  uint64_t hashes_above = 0;
+  uint64_t max_value_bytes = 0;
+};
+
+}  // namespace kvd::resp

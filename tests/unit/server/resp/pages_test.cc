@@ -1,0 +1,269 @@
+// Commands on collections with tiny pages, at a node that caches none unless a test says so.
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <string>
+#include <variant>
+
+#include "server/partition/parts/edit.h"
+#include "tests/unit/server/resp/talking.h"
+
+namespace kvd::resp {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::EndsWith;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::StartsWith;
+
+class PagesTest : public Talking {
+ protected:
+  PagesTest() {
+    backend_.in_effect.resp.page_bytes = 64;
+    backend_.in_effect.resp.hash_pages_above = 256;
+    backend_.in_effect.resp.script_time = std::chrono::seconds(60);
+    backend_.page_cache().SetCapacity(0);
+  }
+
+  ~PagesTest() override {
+    for (const auto& [key, parts] : backend_.parts) {
+      const auto head = collection::PagedHeadOf(backend_.keys.at(key).value);
+      EXPECT_TRUE(head && head->pages == parts.size() && head->unswept == 0) << key;
+    }
+  }
+
+  // The operations of that kind since the last call.
+  int64_t Served(const char* kind) {
+    return std::ranges::count(std::exchange(backend_.served, {}), kind);
+  }
+
+  void PushMegabytes(int count) {
+    Say("EVAL \"local job = ('x'):rep(1000):rep(1000) for i = 1, ARGV[1] do redis.call('rpush', "
+        "'l', job) end\" 0 " +
+        std::to_string(count));
+  }
+};
+
+// ? stands for one of two keys, # for a number, and @ for many of them.
+std::string DrawCommand(Random& random) {
+  static constexpr std::array kForms = {"RPUSH l? @",
+                                        "LPUSH l? @",
+                                        "LPOP l? #",
+                                        "RPOPLPUSH l? l?",
+                                        "LTRIM l? 3 -#",
+                                        "LREM l? -2 #",
+                                        "LINSERT l? AFTER # x",
+                                        "LSET l? # y",
+                                        "LRANGE l? 0 -1",
+                                        "LPOS l? # COUNT 0",
+                                        "RENAME l? l?",
+                                        "ZADD z? @",
+                                        "ZADD z? GT CH @",
+                                        "ZREM z? @",
+                                        "ZPOPMAX z? 5",
+                                        "ZRANK z? #",
+                                        "ZCOUNT z? # #",
+                                        "ZREMRANGEBYSCORE z? # #",
+                                        "ZRANGE z? 0 -1",
+                                        "ZUNIONSTORE z? 2 z? s?",
+                                        "COPY z? z? REPLACE",
+                                        "SADD s? @",
+                                        "SREM s? @",
+                                        "SINTER s? s?",
+                                        "SDIFFSTORE s? s? s?",
+                                        "SORT s? STORE l?",
+                                        "HSET h? @",
+                                        "HDEL h? @ @ @",
+                                        "HMGET h? @",
+                                        "HINCRBY h? # 1",
+                                        "EXPIRE h? 9999",
+                                        "DEL l? z?",
+                                        "XADD x 1-* @",
+                                        "XADD x 1-* a b",
+                                        "XDEL x 1-#",
+                                        "XTRIM x MAXLEN #",
+                                        "XREVRANGE x + 1-#"};
+  std::string command;
+  for (const char letter : std::string_view(kForms[random.Below(kForms.size())])) {
+    if (letter == '?' || letter == '#') {
+      command += std::to_string(random.Below(letter == '?' ? 2 : 60));
+    } else if (letter == '@') {
+      for (int i = 0; i < 40; ++i) command += " " + std::to_string(random.Below(60));
+    } else {
+      command += letter;
+    }
+  }
+  return command + "\n";
+}
+
+TEST_F(PagesTest, RandomCommandsAnswerAsWithoutPages) {
+  Session& plain = Connect();
+  Say(plain, "SELECT 1");
+  Random random(62);
+  for (int step = 0; step < 400; ++step) {
+    std::string lines;
+    for (uint64_t left = random.Between(1, 8); left > 0; --left) lines += DrawCommand(random);
+    if (step % 3 == 0) lines = "MULTI\n" + lines + "EXEC";
+    backend_.page_cache().SetCapacity(step % 50 * 1000);
+    backend_.allows_parts = false;
+    const std::string expected = Say(plain, lines);
+    backend_.allows_parts = true;
+    ASSERT_EQ(Say(lines), expected) << "step " << step << ": " << lines;
+  }
+  EXPECT_GT(Served("parts"), 100);
+}
+
+TEST_F(PagesTest, AHashStaysOneValueWhileItFitsAndGetsPagesOnlyIfThatIsAllowed) {
+  backend_.in_effect.resp.hash_pages_above.reset();
+  backend_.in_effect.limits.max_value_bytes = 4096;
+  EXPECT_EQ(Say("HSET h" + Numbered("f", 500)), ":250");
+  EXPECT_THAT(backend_.parts, IsEmpty());
+  backend_.allows_parts = false;
+  EXPECT_THAT(Say("HSET h" + Numbered("f", 600)), HasSubstr("limits.large_collections"));
+  backend_.allows_parts = true;
+  EXPECT_EQ(Say("HSET h" + Numbered("f", 600) + "\nTYPE h"), ":50 +hash");
+  EXPECT_THAT(Say("HSET h big " + std::string(4096, 'x')),
+              StartsWith("-ERR an element of the hash"));
+  EXPECT_EQ(Say("HDEL h" + Numbered("f", 598) + "\nHGETALL h"), ":299 *2 $4 f598 $4 f599");
+  EXPECT_THAT(backend_.parts, IsEmpty());
+}
+
+TEST_F(PagesTest, ANodeReadsNoPageThatItHasWritten) {
+  backend_.page_cache().SetCapacity(1'000'000);
+  Say("RPUSH l" + Numbered("e", 500));
+  backend_.served.clear();
+  EXPECT_EQ(Say("LPOP l\nRPUSH l x"), "$2 e0 :500");
+  EXPECT_THAT(backend_.served, ElementsAre("get", "write"));
+}
+
+TEST_F(PagesTest, CommandsOfManyClientsShareTheirReadsOfPages) {
+  backend_.in_effect.resp.page_bytes = 256;
+  Say("ZADD z" + Numbered("", 4000) + "\nSADD s" + Numbered("", 2000) + "\nRPUSH l" +
+      Numbered("", 2000));
+  for (const char* form : {"ZRANK z #", "ZADD z 7 #", "ZPOPMIN z", "SPOP s", "LPOP l 9"}) {
+    for (int i = 0; i < 40; ++i) {
+      Send(Connect(), absl::StrReplaceAll(form, {{"#", std::to_string(i * 100 + 1)}}));
+    }
+    Settle();
+    EXPECT_LE(Served("parts"), 10) << form;
+  }
+}
+
+TEST_F(PagesTest, AScriptThatFollowsAChainNeedsNoPassForEachLink) {
+  backend_.in_effect.resp.page_bytes = 256;
+  Say("EVAL \"for i = 1, 1000 do redis.call('hset', 'h', i, i + 1) end\" 0");
+  backend_.page_cache().SetCapacity(1'000'000);
+  EXPECT_EQ(Say("EVAL \"local at = 1 for i = 1, 300 do at = redis.call('hget', 'h', at) end return "
+                "at\" 0"),
+            "$3 301");
+  EXPECT_LT(Served("parts"), 30);
+}
+
+TEST_F(PagesTest, WaitersAreServedFromPagesThatAnotherNodeHasWritten) {
+  Say("RPUSH from" + Numbered("e", 500));
+  Session& second = Connect();
+  Send(session_, "BLPOP l 0");
+  Send(second, "BRPOPLPUSH l from 0");
+  Settle(std::chrono::milliseconds(100));
+  backend_.Put("l", backend_.keys["from"].value);
+  backend_.parts["l"] = backend_.parts["from"];
+  Settle();
+  EXPECT_EQ(Heard(session_), "*2 $1 l $2 e0");
+  EXPECT_EQ(Heard(second), "$4 e499");
+  EXPECT_EQ(Say("LLEN l\nLLEN from"), ":498 :501");
+}
+
+TEST_F(PagesTest, AMissingOrWrongPageIsAnErrorAndDelStillWorks) {
+  Say("RPUSH l" + Numbered("e", 100));
+  const std::string outdated = backend_.parts["l"].at(1);
+  Say("LSET l 0 e9");
+  const std::string right = backend_.parts["l"].at(1);
+  const Version version = backend_.keys["l"].version;
+  for (const std::string& wrong :
+       {outdated, right.substr(0, right.size() - 10), backend_.parts["l"].at(2), std::string()}) {
+    backend_.parts["l"][1] = wrong;
+    if (wrong.empty()) backend_.parts["l"].erase(1);
+    for (const char* command : {"LRANGE l 0 -1", "LPOP l 100", "BLPOP l 0", "LREM l 0 x", "SORT l",
+                                "RENAME l m", "EVAL \"return redis.call('lpop', 'l')\" 0"}) {
+      EXPECT_THAT(Say(command), StartsWith("-ERR the collection 'l' is damaged")) << command;
+    }
+  }
+  EXPECT_EQ(backend_.keys["l"].version, version);
+  EXPECT_THAT(Say("LPOP l\nRPOP l\nDEL l m"), EndsWith("delete it $3 e99 :1"));
+}
+
+TEST_F(PagesTest, ARootWithoutPartsIsDamaged) {
+  Say("RPUSH l" + Numbered("e", 100));
+  backend_.Put("bare", backend_.keys["l"].value);
+  EXPECT_THAT(Say("LPUSH bare x"), HasSubstr("'bare' is damaged: it has no pages"));
+}
+
+TEST_F(PagesTest, RemovingMostOfASortedSetReadsOnlyTheRest) {
+  backend_.in_effect.resp.page_bytes = 512;
+  Say("EVAL \"for i = 1, 21000 do redis.call('zadd', 'z', i, i) end\" 0\nEXPIRE z 100");
+  backend_.sent_bytes = 0;
+  EXPECT_EQ(Say("ZREMRANGEBYSCORE z 2 20900"), ":20899");
+  EXPECT_LT(backend_.sent_bytes, 100'000U);
+  EXPECT_EQ(Say("ZCARD z\nZRANK z 20901\nPERSIST z"), ":101 :1 :1");
+}
+
+TEST_F(PagesTest, AReaderWhosePagesKeepChangingMakesTheWritersWait) {
+  Say("RPUSH a" + Numbered("e", 100) + "\nCOPY a l");
+  Say("COPY l a REPLACE");
+  backend_.before = [this](const node::Operation& operation) -> std::optional<Refusal> {
+    const auto* read = std::get_if<node::GetParts>(&operation);
+    if (read == nullptr || !read->stale) return std::nullopt;
+    backend_.parts["a"].swap(backend_.parts["l"]);
+    std::swap(backend_.keys["a"], backend_.keys["l"]);
+    return Refusal{Reason::kNoMajority, "this replica is cut off"};
+  };
+  EXPECT_EQ(Say("LINDEX l 50"), "$3 e50");
+  EXPECT_EQ(backend_.served.back(), "release");
+}
+
+TEST_F(PagesTest, PopsAndTrimsTellAFullDiskThatTheyShrink) {
+  Say("RPUSH l" + Numbered("e", 9000) + "\nZADD z" + Numbered("", 200));
+  backend_.before = [](const node::Operation& operation) -> std::optional<Refusal> {
+    for (const node::KeyWrite& write : WritesOf(operation)) {
+      const auto edit = partition::DecodeEdit(write.value);
+      if (!edit || !edit->shrinks) return Refusal{Reason::kDiskFull, "full"};
+      EXPECT_LT(edit->parts.size(), 1100U);
+    }
+    return std::nullopt;
+  };
+  EXPECT_THAT(Say("RPUSH l x"), HasSubstr("full"));
+  EXPECT_EQ(Say("LPOP l\nZPOPMIN z\nLTRIM l 0 49"), "$2 e0 *2 $1 1 $1 0 +OK");
+  EXPECT_LT(backend_.parts["l"].size(), 15U);
+  EXPECT_EQ(Say("LTRIM l 0 0\nLRANGE l 0 -1"), "+OK *1 $2 e1");
+  EXPECT_FALSE(backend_.parts.contains("l"));
+}
+
+TEST_F(PagesTest, ACopyThatExceedsOneWriteAppearsWholeOrNotAtAll) {
+  PushMegabytes(5);
+  int writes = 0;
+  backend_.before = [&](const node::Operation& operation) -> std::optional<Refusal> {
+    for (const node::KeyWrite& write : WritesOf(operation)) {
+      EXPECT_LE(write.bytes(), partition::Mutation::kMaxBytes);
+      if (++writes == 2) return Refusal{Reason::kOutcomeUnknown, "lost"};
+    }
+    return std::nullopt;
+  };
+  EXPECT_THAT(Say("RENAME l m"), HasSubstr("not written"));
+  EXPECT_EQ(Say("LLEN l\nEXISTS m"), ":5 :0");
+  EXPECT_EQ(Say("RENAME l m"), "+OK");
+  EXPECT_EQ(Say("EXISTS l\nLLEN m\nLPOS m y"), ":0 :5 $-1");
+}
+
+TEST_F(PagesTest, WhatExceedsItsLimitIsRefusedBeforeTheLeavesAreRead) {
+  for (int i = 0; i < 18; ++i) PushMegabytes(4);
+  EXPECT_EQ(Say("LPUSH l first"), ":73");
+  EXPECT_THAT(Say("LRANGE l 2 -1"), HasSubstr("more than 64 MiB"));
+  EXPECT_THAT(Say("RENAME l m"), HasSubstr("may copy 64 MiB"));
+  EXPECT_EQ(Say("LREM l 1 first\nLTRIM l 5 9\nLLEN l"), ":1 +OK :5");
+  EXPECT_LT(backend_.sent_bytes, 100'000U);
+}
+
+}  // namespace
+}  // namespace kvd::resp
