@@ -148,12 +148,19 @@ class MovingTest(NodeCase):
                                delta=60_000)
 
     def test_every_type_and_database_arrives_and_can_be_changed(self):
+        self.move_every_type()
+
+    def test_collections_above_one_value_arrive_in_pages(self):
+        self.move_every_type("--large-collections", "--max-value-bytes", "8192")
+
+    def move_every_type(self, *options):
         self.lua("""
             for database, count in pairs({[0] = 5000, [15] = 20}) do
               redis.call('select', database)
               for i = 1, count do
                 redis.call('rpush', 'list', i % 7 == 0 and '' or '\\0\\255' .. i % 100)
                 redis.call('sadd', 'set', i)
+                redis.call('hset', 'hash', i, -i)
                 redis.call('zadd', 'zset', i % 9 / 4 - 1, 'm' .. i)
                 redis.call('xadd', 'stream', i .. '-1', 'f', i, 'f', '')
               end
@@ -161,7 +168,7 @@ class MovingTest(NodeCase):
               redis.call('xadd', 'emptied', 'maxlen', 0, '7-7', 'f', 'v')
               redis.call('set', '', database)
             end""")
-        moved = self.from_redis()
+        moved = self.from_redis(*options)
         self.assertEqual((moved.returncode, moved.stderr), (0, ""))
         self.call("kvctl", "import", "-", given=moved.stdout.encode())
 
@@ -172,6 +179,7 @@ class MovingTest(NodeCase):
             lrange list 0 -1
             sadd set 7 0
             sort set
+            hmget hash 1 17 4321 none
             zincrby zset 2 m3
             zrange zset 0 -1 withscores
             xrange stream - +
