@@ -25,10 +25,11 @@ double FairLimit::Latency::TakeMeanMs() {
   return std::exp(std::exchange(sum_of_logs, 0) / static_cast<double>(std::exchange(count, 0)));
 }
 
-// It rises slowly, because the load of other nodes delays this one's operations too.
+// It rises slowly, because a stall or the load of other nodes delays operations too.
 void FairLimit::Latency::UpdateBaseline(double mean_ms) {
   if (baseline_ms == 0) baseline_ms = mean_ms;
-  baseline_ms += (mean_ms - baseline_ms) / (mean_ms < baseline_ms ? 2 : 16);
+  baseline_ms +=
+      std::min(mean_ms - baseline_ms, 2 * baseline_ms) / (mean_ms < baseline_ms ? 2 : 16);
 }
 
 void FairLimit::OnAnswered(bool writes, Duration took, uint64_t count) {

@@ -13,6 +13,7 @@ import json
 import os
 import signal
 import subprocess
+import sys
 import tempfile
 import time
 from pathlib import Path
@@ -53,7 +54,8 @@ class Stage:
 
 
 def result(process: subprocess.Popen[str]) -> Any:
-    return json.loads(process.communicate()[0].splitlines()[0])
+    lines = process.communicate()[0].splitlines()
+    return json.loads(lines[0]) if lines else sys.exit("kvctl has printed no result")
 
 
 @contextlib.contextmanager

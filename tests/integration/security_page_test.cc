@@ -105,8 +105,8 @@ class Operator {
     const std::string file = etc / "cluster.yaml";
     WriteWholeFile(file, Replaced(ReadWholeFile(file), "/etc/kvd", etc.string()));
     nodes_.emplace_back(Process::Options{
-        .command = hosts_.On(
-            host, {KvdBinary(), "--config", file, "--node", node, "--data-dir", etc / "data"}),
+        .command = hosts_.On(host, {KvdBinary(), "--config", file, "--node", node,
+                                    "--log-format=text", "--data-dir", etc / "data"}),
         .log_file = home_.path() / "log"});
     return true;
   }

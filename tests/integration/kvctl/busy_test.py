@@ -12,10 +12,11 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, Iterator
 
-from cluster import await_that
+import grpc
+from cluster import PATIENCE, await_that
 from wire import KVCTL, KVD, Client, Error, RespCluster, Word
 
-SETTINGS = """log: { level: error, keys: plain }
+SETTINGS = """log: { level: error, format: text, keys: plain }
 tls:
   mode: mutual
   ca_file: CERTS/ca.pem
@@ -88,6 +89,15 @@ class BusyTest(unittest.TestCase):
             finally:
                 process.kill()
 
+    def abort_job_9(self, who: str) -> None:
+        """kvctl would find out first that there is none."""
+        files = [(self.certs / who / f"{name}.pem").read_bytes() for name in ("ca", "key", "cert")]
+        channel = grpc.secure_channel(self.cluster.endpoints("n1"),
+                                      grpc.ssl_channel_credentials(*files),
+                                      [("grpc.enable_http_proxy", 0)])
+        with channel, self.assertRaises(grpc.RpcError):
+            channel.unary_unary("/kvd.v1.Admin/AbortJob")(b"\x08\x09", timeout=PATIENCE)
+
     def await_audit(self, who: str, rest: str) -> None:
         line = f"audit  request  identity=kvd://demo/{who} from=127.0.0.1 action={rest}"
         await_that(line, lambda: line in self.cluster.log("n1"))
@@ -143,13 +153,13 @@ class BusyTest(unittest.TestCase):
         app("DEL", *(f"old/{number}" for number in range(100)))
         app.pipeline(*(("SET", f"tmp/{number}", "") for number in range(600)))
         self.kvctl("del --prefix tmp/ --yes")
-        self.kvctl("jobs --node n9 --abort --yes", APP)
-        self.kvctl("jobs --node n9 --abort --yes")
+        self.abort_job_9(APP)
+        self.abort_job_9(ADMIN)
         self.kvctl("log-level n1 error")
         app("FLUSHALL")
         admin.pipeline(("SELECT", 1), ("FLUSHDB",))
-        self.await_audit(APP, '"withdraw n9" outcome=PERMISSION_DENIED')
-        self.await_audit(ADMIN, '"withdraw n9" outcome=NOT_FOUND')
+        self.await_audit(APP, '"abort job 9" outcome=PERMISSION_DENIED')
+        self.await_audit(ADMIN, '"abort job 9" outcome=NOT_FOUND')
         self.await_audit(ADMIN, '"log-level error" outcome=OK')
         self.await_audit(APP, '"flushall in database 0" outcome=NOPERM')
         self.await_audit(ADMIN, '"flushdb in database 1" outcome=OK')
