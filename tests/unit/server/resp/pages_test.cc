@@ -138,6 +138,18 @@ TEST_F(PagesTest, ANodeReadsNoPageThatItHasWritten) {
   EXPECT_THAT(backend_.served, ElementsAre("get", "write"));
 }
 
+TEST_F(PagesTest, ChangedPagesAreSentAsPatches) {
+  backend_.in_effect.resp.page_bytes = 2048;
+  Say("ZADD z" + Numbered("", 4000));
+  uint64_t written = 0;
+  backend_.before = [&](const node::Operation& operation) {
+    for (const node::KeyWrite& write : WritesOf(operation)) written += write.bytes();
+    return std::nullopt;
+  };
+  EXPECT_EQ(Say("ZREM z 2001"), ":1");
+  EXPECT_LT(written, 500U);
+}
+
 TEST_F(PagesTest, CommandsOfManyClientsShareTheirReadsOfPages) {
   backend_.in_effect.resp.page_bytes = 256;
   Say("ZADD z" + Numbered("", 4000) + "\nSADD s" + Numbered("", 2000) + "\nRPUSH l" +

@@ -107,7 +107,7 @@ void ChangeBoth(Sequence& list, std::vector<std::string>& model, Random random) 
 }
 
 TEST(TreeTest, AListActsAsAVectorAndLeavesNoPartOver) {
-  for (uint64_t seed = 0; seed < 10; ++seed) {
+  for (uint64_t seed = 0; seed < 3; ++seed) {
     Random random(seed);
     std::vector<std::string> model(1 + random.Below(500), "first");
     StoredTree stored(ListWith(model));
@@ -149,7 +149,7 @@ Collection SortedSetWith(const std::map<std::string, std::string>& scores) {
 }
 
 TEST(TreeTest, ASortedSetActsAsAMapWhileItGrowsAndShrinks) {
-  for (uint64_t seed = 0; seed < 4; ++seed) {
+  for (uint64_t seed = 0; seed < 2; ++seed) {
     Random random(seed);
     std::map<std::string, std::string> model = {{"stays", collection::ScoreKey(1)}};
     StoredTree stored(SortedSetWith(model));

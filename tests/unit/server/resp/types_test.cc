@@ -145,6 +145,7 @@ TEST_F(TypesTest, AScanFindsEachLastingMemberOnceWhileOthersAreRemoved) {
 }
 
 TEST_F(TypesTest, ASmallChangeOfALargeCollectionIsASmallWrite) {
+  backend_.allows_parts = false;
   Say("HSET h" + Numbered("f", 2000) + "\nZADD z" + Numbered("", 2000));
   Say("RPUSH l" + Numbered("e", 1000) + "\nSADD s" + Numbered("m", 1000));
   size_t written = 0;
