@@ -27,6 +27,12 @@ std::optional<partition::PatchSizes> RewrittenBy(const KeyWrite& write) {
   return partition::PatchSizes{0, std::max(stored, write.bytes())};
 }
 
+bool DiscardsDraft(const KeyWrite& write) {
+  if (write.action != KeyWrite::Action::kDraft) return false;
+  const auto edit = partition::DecodeEdit(write.value);
+  return edit && edit->draft != 0 && edit->parts.empty();
+}
+
 // Deletes need none, and neither do patches and edits that together do not grow their partition.
 // But the old values stay until a compaction, so large ones need space once no room is left for
 // that.
@@ -35,7 +41,7 @@ bool NeedsSpace(const Operation& operation, const Headroom& headroom) {
       std::holds_alternative<Command>(operation) && std::get<Command>(operation).is_transaction;
   partition::PatchSizes all;
   for (const KeyWrite& write : WritesOf(operation)) {
-    if (write.traits().may_grow) return true;
+    if (write.traits().may_grow) return !DiscardsDraft(write);
     const auto sizes = RewrittenBy(write);
     if (!sizes) continue;
     if (spans_partitions && sizes->after > sizes->before) return true;

@@ -64,7 +64,8 @@ partition::Edit ValidEditOf(const KeyWrite& write) {
 // Whether a key may have parts through this write that has none without it.
 bool GivesParts(const KeyWrite& write, const partition::Edit& edit) {
   using Base = partition::Edit::Base;
-  if (write.action == KeyWrite::Action::kDraft || edit.base == Base::kDraft) return true;
+  if (write.action == KeyWrite::Action::kDraft) return edit.draft == 0 || !edit.parts.empty();
+  if (edit.base == Base::kDraft) return true;
   return edit.base == Base::kNone && !edit.parts.empty();
 }
 
@@ -98,7 +99,7 @@ std::optional<Refusal> RefuseTotal(std::string_view field, std::string_view what
   if (bytes <= limit) return std::nullopt;
   return BadRequest(field, fmt::format("{} are {}, the limit is {}; use fewer {} at a time", what,
                                        FormatBytesBeside(bytes, limit), FormatBytes(limit),
-                                       field == "parts" ? field : "keys"));
+                                       field == "parts" ? "elements" : "keys"));
 }
 
 // The limits of the Redis port on a batch, a transaction or an atomic read. The gateway holds other
@@ -375,9 +376,10 @@ std::optional<Refusal> Admission::RefuseEdit(const KeyWrite& write, bool is_forw
   if (edit.value_bytes() > limits_.max_value_bytes && !edit.shrinks) {
     return TooLarge(Reason::kValueTooLarge, "value", edit.value_bytes(), limits_.max_value_bytes);
   }
-  if (auto refusal = RefuseTotal("parts", "the parts of the write", write.bytes(), kMaxBatchBytes))
+  if (auto refusal =
+          RefuseTotal("parts", "the collection's changes", write.bytes(), kMaxBatchBytes))
     return refusal;
-  return RefuseTotal("parts", "the changed parts", edit.stored_bytes(),
+  return RefuseTotal("parts", "the changed pages", edit.stored_bytes(),
                      partition::Mutation::kMaxPatchedBytes);
 }
 

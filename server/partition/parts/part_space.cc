@@ -91,6 +91,10 @@ StatusOr<Decision> PartSpace::WriteDraft(const std::string& key, const Edit& edi
   if (ledger_.FindDraft(begun, key) == nullptr) {
     return Decision{.kind = Decision::Kind::kDraftIsGone};
   }
+  if (edit.draft != 0 && edit.parts.empty()) {
+    Discard(ledger_.drafts.extract(begun).mapped().id);
+    return Decision{.kind = Decision::Kind::kWritten};
+  }
   Draft& draft = ledger_.drafts.at(begun);
   draft.expires_at = applied_.time + ledger_.draft_ms;
   has_changed_ledger_ = true;

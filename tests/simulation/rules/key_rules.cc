@@ -67,6 +67,11 @@ bool ExpectEdit(const KeyWrite& write, const KeyState& state, const DraftStates&
     base = drafts.at(edit.draft).parts;
   }
   KeyState& next = expected.changed.at(write.key);
+  if (is_draft && edit.draft != 0 && edit.parts.empty()) {
+    expected.attached.push_back(edit.draft);  // To no key: it is discarded.
+    expected.changed.clear();
+    return true;
+  }
   if (is_draft) {
     expected.drafted[edit.draft != 0 ? edit.draft : next.version] = {write.key, Edited(base, edit),
                                                                      time};

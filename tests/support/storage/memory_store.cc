@@ -108,7 +108,7 @@ class MemoryStore::Range final : public RangeReader {
     if (!IsPartTable(generation)) KVD_RETURN_IF_ERROR(record_);
     for (const std::string& key : InDirection(snapshot_->KeysIn(generation, range_), direction)) {
       KVD_ASSIGN_OR_RETURN(const auto found, snapshot_->Get(generation, key));
-      if (!visit(RangeRecordOf(key, *found))) break;
+      if (!visit(RangeRecordOf(key, found.value()))) break;
     }
     return OkStatus();
   }

@@ -46,8 +46,9 @@ class PartsPropertyTest : public ::testing::TestWithParam<int> {
     Edit edit{.value = Bytes()};
     model = {.value = std::string(edit.value)};
     for (uint64_t writes = random_.Below(3); writes > 0; --writes) {
-      const Version version =
-          owner_.Do(DraftOf(key, edit.draft, Changes(model.parts, false))).version;
+      const std::vector<PartChange> changes = Changes(model.parts, false);
+      if (changes.empty() && edit.draft != 0) continue;  // That would discard it.
+      const Version version = owner_.Do(DraftOf(key, edit.draft, changes)).version;
       edit.base = Edit::Base::kDraft;
       if (edit.draft == 0) edit.draft = version;
     }

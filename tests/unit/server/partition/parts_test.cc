@@ -152,7 +152,7 @@ TEST_F(PartsTest, ADraftIsAttachedOnceAndOnlyToItsKey) {
 TEST_F(PartsTest, ADraftEndsTenMinutesAfterItsLastWriteAlsoInAnIdlePartition) {
   const Index draft = BeginDraft();
   now += Draft::kLifetimeMs - 1;
-  Do(DraftOf("k", draft, {}));
+  Do(DraftOf("k", draft, {{8, Kind::kRemove}}));
   EXPECT_THAT(Sweep().expired, IsEmpty());
   now += Draft::kLifetimeMs;
   EXPECT_EQ(last.next_due, now);
@@ -168,6 +168,13 @@ TEST_F(PartsTest, AnIntentKeepsItsDraftAsItIs) {
   now += Draft::kLifetimeMs;
   Do({}, Finish{kTry, vote});
   EXPECT_EQ(Read("k").parts, (PartMap{{7, "d"}}));
+}
+
+TEST_F(PartsTest, AWriteWithoutPartsDiscardsItsDraft) {
+  const Index draft = BeginDraft();
+  Do(DraftOf("k", draft, {}));
+  EXPECT_EQ(machines->part_counts(), (PartCounts{1, 3, 3, 0, 1}));
+  EXPECT_EQ(Blamed(Do(Attach("k", draft))), "draft");
 }
 
 TEST_F(PartsTest, DraftsAreLimited) {

@@ -130,7 +130,7 @@ TEST_F(KeyWithPartsTest, TheLimitOnValuesIsForTheRootAndThatOnBatchesForTheParts
   EXPECT_THAT(Write(EditOf(a_, {.value = large})), StartsWith("VALUE_TOO_LARGE"));
   EXPECT_THAT(Write(EditOf(a_, {.parts = {{1, Change::kPut, large}}})), StartsWith("written"));
   EXPECT_THAT(Write(EditOf(a_, {.parts = {{1, Change::kPut, large}, {2, Change::kPut, large}}})),
-              HasSubstr("the limit is 4 MiB; use fewer parts"));
+              HasSubstr("the limit is 4 MiB; use fewer elements"));
 }
 
 TEST_F(KeyWithPartsTest, OnFullDisksItCanOnlyShrink) {
@@ -138,6 +138,9 @@ TEST_F(KeyWithPartsTest, OnFullDisksItCanOnlyShrink) {
   world_.Pass(1s);
   EXPECT_THAT(Write(BeginDraft(b_)), StartsWith("DISK_FULL"));
   EXPECT_THAT(Write(Pop(/*shrinks=*/false)), StartsWith("DISK_FULL"));
+  KeyWrite discard = BeginDraft(b_);
+  discard.value = partition::EncodeEdit({.base = Base::kDraft, .draft = 1});
+  EXPECT_THAT(Write(discard), HasSubstr("the draft has ended"));
   EXPECT_THAT(Write(Pop()), StartsWith("written"));
   ExpectWritten(world_.Delete(kN3, b_));
 }
