@@ -219,6 +219,14 @@ void StorageMetrics::NoteDisk(const Disk& disk) {
   disk_known_ = true;
 }
 
+void StorageMetrics::NoteParts(const partition::PartCounts& counts) {
+  keys_with_parts_.Set(counts.keys);
+  parts_.Set(counts.parts);
+  part_bytes_.Set(counts.bytes);
+  drafts_.Set(counts.drafts);
+  trash_parts_.Set(counts.trash_parts);
+}
+
 void StorageMetrics::AddTo(MetricsPage& page, const storage::RocksFigures& rocks,
                            const storage::CacheFigures& cache, uint64_t put_bytes) const {
   page.AddHistogram("kvd_storage_fsync_seconds",
@@ -229,6 +237,15 @@ void StorageMetrics::AddTo(MetricsPage& page, const storage::RocksFigures& rocks
   AddGauge(page, "kvd_partition_dedup_bytes",
            "Memory of decided requests, by which a retry is not applied again.",
            session_bytes_.value());
+  AddGauge(page, "kvd_storage_keys_with_parts",
+           "Keys that have parts: the large collections of the Redis port.",
+           keys_with_parts_.value());
+  AddGauge(page, "kvd_storage_parts", "Parts of keys and of drafts.", parts_.value());
+  AddGauge(page, "kvd_storage_part_bytes", "Size of the parts of keys and of drafts.",
+           part_bytes_.value());
+  AddGauge(page, "kvd_storage_drafts", "Unfinished copies of keys with parts.", drafts_.value());
+  AddGauge(page, "kvd_storage_trash_parts", "Parts of deleted keys that are not removed yet.",
+           trash_parts_.value());
   // Write amplification is the sum of the three counters after this one, divided by this one.
   AddCounter(page, "kvd_storage_put_bytes_total", "Keys and values put into the replicas here.",
              put_bytes);

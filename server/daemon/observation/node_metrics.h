@@ -10,6 +10,7 @@
 #include "common/clock.h"
 #include "server/daemon/observation/node_probe.h"
 #include "server/observability/metrics.h"
+#include "server/partition/parts/ledger.h"
 #include "server/observability/metrics_page.h"
 #include "server/storage/rocks/figures.h"
 #include "server/storage/write_back.h"
@@ -27,6 +28,8 @@ class StorageMetrics {
 
   // Records the memory used by the client sessions of all partitions.
   void NoteSessions(uint64_t bytes) { session_bytes_.Set(bytes); }
+
+  void NoteParts(const partition::PartCounts& counts);
 
   struct Disk {
     uint64_t log_bytes = 0;
@@ -47,6 +50,11 @@ class StorageMetrics {
   observability::Histogram apply_;
   observability::Counter written_bytes_;
   observability::Gauge session_bytes_;
+  observability::Gauge keys_with_parts_;
+  observability::Gauge parts_;
+  observability::Gauge part_bytes_;
+  observability::Gauge drafts_;
+  observability::Gauge trash_parts_;
   observability::Gauge log_bytes_;
   observability::Gauge data_bytes_;
   observability::Gauge free_bytes_;
