@@ -231,6 +231,9 @@ Result<> IssueBundle(Session& session, const CommandLine& line, const CertOption
   if (session.settings().quiet) return Ok();
   KVD_RETURN_IF_ERROR(PrintCertificate(session, folder, bundle.certificate));
   if (node) NoteHowToCopy(session, options.folder, cluster->file, *node);
+  if (identity.starts_with("client/") && !line.Has("renew")) {
+    session.Note("by default a client may use all keys; kvctl access grant sets its rights");
+  }
   return Ok();
 }
 

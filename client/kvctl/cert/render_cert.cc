@@ -40,6 +40,9 @@ std::string RenderCertificate(const std::string& path, const CertificateFacts& f
   add("expires", Rfc3339Of(facts.valid_until) + ", " +
                      ValidityAt(facts, std::chrono::floor<std::chrono::seconds>(now)));
   add("key", facts.key);
+  const bool is_node = !facts.uris.empty() && facts.uris[0].find("/node/") != std::string::npos;
+  if (is_node || facts.is_authority)
+    add("note", "cannot be revoked; if it is stolen, change the authority");
   return out;
 }
 
