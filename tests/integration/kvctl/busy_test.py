@@ -120,7 +120,7 @@ class BusyTest(unittest.TestCase):
 
     def test_keys_of_redis_stay_text_and_are_shown_only_to_an_admin_who_may_read_them(self) -> None:
         odd = b"\x1b[2J\n\xff"
-        commands = [("SET", odd, bytes(10_000)), ("GET", "secret/7")] * 20
+        commands: list[tuple[Word, ...]] = [("SET", odd, bytes(10_000)), ("GET", "secret/7")] * 20
         with self.repeating([self.redis(APP, "n2")], *commands):
             await_that("top names it", lambda: [base64.b64encode(odd).decode()] == [
                 row["key"] for row in self.top("--by-bytes --limit 1")["keys"]])
