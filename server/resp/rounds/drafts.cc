@@ -52,8 +52,12 @@ std::optional<node::KeyWrite> Drafts::Next() {
 }
 
 void Drafts::OnWritten(Version version) {
-  if (edit_->draft == 0) edit_->draft = version;
-  edit_->base = partition::Edit::Base::kDraft;
+  if (edit_->draft == 0) {
+    edit_->base = partition::Edit::Base::kDraft;
+    edit_->draft = version;
+    discards_.push_back({items_[item_].key, node::KeyWrite::Action::kDraft,
+                         partition::EncodeEdit({.base = edit_->base, .draft = version})});
+  }
   if (!edit_->parts.empty()) return;
   items_[item_].value = EncodeEdit(*edit_);
   edit_.reset();

@@ -28,8 +28,12 @@ class Drafts {
   // The commit, which attaches the drafts.
   [[nodiscard]] std::vector<node::KeyWrite> TakeItems() { return std::move(items_); }
 
+  // The writes that free the drafts, if the commit has not happened.
+  [[nodiscard]] const std::vector<node::KeyWrite>& discards() const { return discards_; }
+
  private:
   std::vector<node::KeyWrite> items_;
+  std::vector<node::KeyWrite> discards_;
   size_t item_ = 0;                      // Whose pages are being sent.
   std::optional<partition::Edit> edit_;  // Of that item, with the pages that are left.
 };

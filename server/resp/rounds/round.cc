@@ -74,6 +74,12 @@ Workspace::Surroundings SurroundingsIn(Round::Context& context, const security::
           .page_cache = &backend.page_cache()};
 }
 
+void DiscardDrafts(const Drafts& drafts, Backend& backend) {
+  for (const node::KeyWrite& discard : drafts.discards()) {
+    backend.Ask(std::nullopt, node::Command{.mutation = discard}, [](const node::Result&) {});
+  }
+}
+
 Refusal OutOfPatience(std::string_view why) {
   return {.reason = Reason::kOverloaded,
           .message =
@@ -325,13 +331,13 @@ void Round::Commit() {
   needs_drafts ? BeginDrafts(std::move(items)) : Send(std::move(items));
 }
 
-// The drafts of a failed attempt take space for minutes.
+// Each attempt writes all pages again, and may outlast its reservation.
 void Round::BeginDrafts(std::vector<node::KeyWrite> items) {
   constexpr uint32_t kMaxAttempts = 3;
   if (++drafted_attempts_ > kMaxAttempts) {
     return OnRefused({.reason = Reason::kOverloaded,
                       .message = "other clients kept changing the keys while a large collection "
-                                 "was stored; not written"});
+                                 "was stored; not written: stop its writers, or do it in parts"});
   }
   for (KeyTable::Tree& tree : trees_) tree.writes.clear();  // They would flush the cache.
   drafts_ = std::make_unique<Drafts>(std::move(items));
@@ -341,8 +347,7 @@ void Round::BeginDrafts(std::vector<node::KeyWrite> items) {
 void Round::WriteDraft() {
   RenewIfDue();
   if (auto write = drafts_->Next()) {
-    return backend_.Ask(std::nullopt, node::Command{.mutation = *std::move(write)},
-                        Then(&Round::OnDraftWritten));
+    return Write({.mutation = *std::move(write)}, Then(&Round::OnDraftWritten));
   }
   if (!DropAbandoned()) return Send(drafts_->TakeItems());
   DropAttempt();
@@ -456,6 +461,7 @@ void Round::DropAttempt() {
   pass_.reset();
   written_.clear();
   trees_.clear();
+  if (drafts_ != nullptr) DiscardDrafts(*drafts_, backend_);
   drafts_.reset();
   table_.ForgetAll();
 }
@@ -465,6 +471,9 @@ void Round::OnRefused(const Refusal& refusal) {
       refusal.reason == Reason::kOverloaded && refusal.retry_after &&
       (!refusal.metadata.contains(node::kBusy) || refusal.metadata.contains(node::kQueue));
   if (passes && TryAgainAfter(*refusal.retry_after)) return;
+  if (drafts_ != nullptr && refusal.reason != Reason::kOutcomeUnknown) {
+    DiscardDrafts(*drafts_, backend_);
+  }
   report_.is_refused = true;
   AskAndForget(reader_.Release());
   DeliverRefusal(refusal, plan_.tasks, plan_.lines, pass_ ? &*pass_ : nullptr);

@@ -161,11 +161,11 @@ Reply ZCount(const Words& words, Workspace& keys) {
 // Each removed member changes a page of its own, and too many would not fit a commit. A new tree of
 // the others can go ahead in drafts.
 bool IsBetterRebuilt(const Collection& set, Ranks removed, const Workspace& keys) {
-  constexpr size_t kManyMembers = 20'000;
   constexpr size_t kWorkOfMember = 192;
   const size_t kept = set.size() - removed.size();
   if (kept == 0) return true;
-  return removed.size() >= kManyMembers && set.is_paged() && keys.around().paging.gives_pages() &&
+  const size_t many = std::clamp<size_t>(kept, 20'000, 60'000);
+  return removed.size() >= many && set.is_paged() && keys.around().paging.gives_pages() &&
          kept * (kWorkOfMember + set.bytes() / set.size()) < Workspace::kMaxWork;
 }
 
@@ -182,10 +182,14 @@ Collection WithoutRanks(const Collection& set, Ranks removed, Workspace& keys) {
 
 template <RangeBy kBy>
 Reply ZRemRange(const Words& words, Workspace& keys) {
+  constexpr size_t kMoreThanACommitRemoves = 200'000;
   auto [set, ranks] = FindSortedRange(std::span(words).subspan(1), kBy, Side::kFront, keys);
   if (ranks.size() == 0) return Reply::Integer(0);
   if (IsBetterRebuilt(set, ranks, keys)) {
     set = WithoutRanks(set, ranks, keys);
+  } else if (ranks.size() > kMoreThanACommitRemoves) {
+    return Reply::Error("ERR this would change too many pages of " + Cited(words[1]) +
+                        "; nothing was written: remove the range in parts");
   } else if (MayHandle(ranks.size() * kWorkOfSeek, keys) && MayRead(set.by_score, ranks, keys)) {
     RemoveRanked(set, ranks);
   }

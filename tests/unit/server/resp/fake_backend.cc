@@ -181,7 +181,7 @@ void FakeBackend::Edit(const node::KeyWrite& write, UnixMillis end) {
     if (kind == Change::kRemove) own.erase(number);
   }
   if (write.action == node::KeyWrite::Action::kDraft) {
-    drafts[edit.draft != 0 ? edit.draft : version_] = std::move(own);
+    if (!edit.parts.empty()) drafts[edit.draft != 0 ? edit.draft : version_] = std::move(own);
     return;
   }
   node::Found& key = keys[write.key];

@@ -264,6 +264,7 @@ TEST_F(PagesTest, ACopyThatExceedsOneWriteAppearsWholeOrNotAtAll) {
   };
   EXPECT_THAT(Say("RENAME l m"), HasSubstr("not written"));
   EXPECT_EQ(Say("LLEN l\nEXISTS m"), ":5 :0");
+  EXPECT_THAT(backend_.drafts, IsEmpty());
   EXPECT_EQ(Say("RENAME l m"), "+OK");
   EXPECT_EQ(Say("EXISTS l\nLLEN m\nLPOS m y"), ":0 :5 $-1");
 }
