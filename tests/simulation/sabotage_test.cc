@@ -47,6 +47,7 @@ const std::map<std::string_view, uint64_t> kSeedThatNotices = {
     {"forget-sessions", 3},
     {"forget-tombstones", 3},
     {"forward-once", 3},
+    {"forwards-lack-revision", 3},
     {"get-ignores-intent", 72},
     {"ignore-replica-ids", 8},
     {"index-ignores-intents", 19},
