@@ -82,7 +82,8 @@ class PartsReader {
 struct Op;
 
 // Parts that exceed one write go ahead into a draft, which no reader sees. The cluster drops a
-// draft ten minutes after its last write.
+// draft ten minutes after its last write. A writer that is given up discards its draft, and waits
+// up to two seconds for that.
 //
 // After an error, repeat the same call or give up the writer. Each write is applied at most once.
 class PartsWriter {
@@ -93,7 +94,7 @@ class PartsWriter {
   void Add(Part part);
 
   [[nodiscard]] bool is_full() const;
-  [[nodiscard]] bool has_draft() const { return draft_ != 0; }
+  [[nodiscard]] bool has_draft() const { return draft_ != nullptr; }
 
   // Moves parts into the draft while is_full(), and returns how many stay in the buffer.
   Result<uint64_t> Spill(CallOptions options = {});
@@ -108,6 +109,8 @@ class PartsWriter {
   [[nodiscard]] bool CanUpdate(std::string_view root) const;
 
  private:
+  struct Draft;
+
   [[nodiscard]] std::optional<Error> SpillDownTo(uint64_t bytes, std::optional<Duration> timeout);
   Result<PutAnswer> Edit(std::string_view root, bool keeps_parts, const WriteOptions& options);
   Result<PutAnswer> Send(Result<Op> op);
@@ -116,7 +119,7 @@ class PartsWriter {
   std::string key_;
   std::map<PartNumber, Part> buffer_;
   uint64_t buffered_bytes_ = 0;
-  uint64_t draft_ = 0;
+  std::shared_ptr<Draft> draft_;
   std::optional<RequestId> unsettled_;  // Of a write that may still be applied.
 };
 

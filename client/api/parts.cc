@@ -1,5 +1,6 @@
 #include "client/parts.h"
 
+#include <chrono>
 #include <utility>
 
 #include "client/codec/op.h"
@@ -16,6 +17,8 @@ constexpr uint64_t kDraftWriteBytes = uint64_t{1} << 20U;
 
 // What a write takes beside its key, root and parts, at most.
 constexpr uint64_t kEditOverheadBytes = 256;
+
+constexpr Duration kDiscardTimeout = std::chrono::seconds(2);
 
 void PartToProto(const Part& part, v1::Part& out) {
   out.set_number(part.number);
@@ -80,6 +83,21 @@ bool IsDraftLost(const Error& error) {
   return field != error.metadata.end() && field->second == "draft";
 }
 
+struct PartsWriter::Draft {
+  // A write without parts discards a draft. If that fails, the draft lapses.
+  ~Draft() {
+    if (is_attached) return;
+    v1::KeyWrite write;
+    write.mutable_draft()->set_id(id);
+    (void)core->Execute<PutAnswer>(Op::Write(key, std::move(write), {.timeout = kDiscardTimeout}));
+  }
+
+  std::shared_ptr<Core> core;
+  std::string key;
+  uint64_t id = 0;
+  bool is_attached = false;
+};
+
 PartsWriter::PartsWriter(const Client& client, std::string key)
     : core_(client.core_), key_(std::move(key)) {}
 
@@ -118,7 +136,7 @@ Result<PutAnswer> PartsWriter::Update(std::string_view root, const WriteOptions&
 std::optional<Error> PartsWriter::SpillDownTo(uint64_t bytes, std::optional<Duration> timeout) {
   while (buffered_bytes_ > bytes) {
     v1::KeyWrite write;
-    write.mutable_draft()->set_id(draft_);
+    write.mutable_draft()->set_id(has_draft() ? draft_->id : 0);
     uint64_t taken = 0;
     auto end = buffer_.begin();
     do {
@@ -127,7 +145,12 @@ std::optional<Error> PartsWriter::SpillDownTo(uint64_t bytes, std::optional<Dura
     } while (++end != buffer_.end() && taken + end->second.bytes() <= kDraftWriteBytes);
     const auto written = Send(Op::Write(key_, std::move(write), {.timeout = timeout}));
     if (!written.ok()) return written.error();
-    if (!has_draft()) draft_ = written->version;
+    if (!has_draft()) {
+      draft_ = std::make_shared<Draft>();
+      draft_->core = core_;
+      draft_->key = key_;
+      draft_->id = written->version;
+    }
     buffer_.erase(buffer_.begin(), end);
     buffered_bytes_ -= taken;
   }
@@ -140,9 +163,11 @@ Result<PutAnswer> PartsWriter::Edit(std::string_view root, bool keeps_parts,
   v1::KeyWrite::Edit& edit = *write.mutable_edit();
   edit.set_value(std::string(root));
   if (keeps_parts) edit.set_keep_parts(true);
-  if (has_draft()) edit.set_draft(draft_);
+  if (has_draft()) edit.set_draft(draft_->id);
   for (const auto& [number, part] : buffer_) PartToProto(part, *edit.add_parts());
-  return Send(Op::Write(key_, std::move(write), options));
+  auto answer = Send(Op::Write(key_, std::move(write), options));
+  if (has_draft() && answer.ok() && answer->written()) draft_->is_attached = true;
+  return answer;
 }
 
 Result<PutAnswer> PartsWriter::Send(Result<Op> op) {
