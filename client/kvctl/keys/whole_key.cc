@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <future>
 
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/jobs/follow.h"
@@ -17,20 +18,46 @@ namespace {
 
 constexpr Duration kPartsPageTimeout = std::chrono::seconds(5);
 
+// A call that --timeout cuts short would look like an outage.
+constexpr Duration kLeastPartsPageTimeout = std::chrono::milliseconds(500);
+
 // Further lost snapshots of one key count as errors.
 constexpr uint32_t kMostRestartsOfKey = 50;
 
 }  // namespace
 
+client::PartsReader WholeKeyReader::NewReader(const Request& request) const {
+  const Duration timeout = std::clamp(session_.TimeLeft().value_or(kPartsPageTimeout),
+                                      kLeastPartsPageTimeout, kPartsPageTimeout);
+  return {session_.cluster(), request.first, {.since = request.second, .timeout = timeout}};
+}
+
+WholeKeyReader::Begun WholeKeyReader::Begin(client::PartsReader reader) {
+  auto page = reader.NextPage();
+  return {std::move(reader), std::move(page)};
+}
+
+void WholeKeyReader::Prefetch(const std::vector<Request>& requests) {
+  prefetched_.clear();
+  std::map<Request, std::future<Begun>> reads;
+  for (const Request& request : requests) {
+    reads[request] = std::async(std::launch::async, Begin, NewReader(request));
+  }
+  for (auto& [request, read] : reads) prefetched_.emplace(request, read.get());
+}
+
+bool WholeKeyReader::HasAllOf(const Request& request) const {
+  const auto found = prefetched_.find(request);
+  return found != prefetched_.end() && found->second.page.ok() && found->second.page->is_last;
+}
+
 Result<client::KeyRoot> WholeKeyReader::Read(const std::string& key, Version since,
-                                             const Visitor& visit) const {
-  const Duration timeout =
-      std::min(session_.TimeLeft().value_or(kPartsPageTimeout), kPartsPageTimeout);
-  const client::PartsReader at_start(session_.cluster(), key, {.since = since, .timeout = timeout});
-  client::PartsReader reader = at_start;
+                                             const Visitor& visit) {
+  const Request request(key, since);
+  auto ahead = prefetched_.extract(request);
+  auto [reader, page] = ahead ? std::move(ahead.mapped()) : Begin(NewReader(request));
   uint32_t restarts = 0;
-  for (Stopwatch waited;;) {
-    auto page = reader.NextPage();
+  for (Stopwatch waited;; page = reader.NextPage()) {
     if (page.ok()) {
       KVD_RETURN_IF_ERROR(tick_());
       KVD_ASSIGN_OR_RETURN(const bool reads_on, visit(*page));
@@ -40,7 +67,7 @@ Result<client::KeyRoot> WholeKeyReader::Read(const std::string& key, Version sin
     }
     client::Error error = page.error();
     if (client::IsSnapshotLost(error)) {
-      reader = at_start;
+      reader = NewReader(request);
       if (++restarts <= kMostRestartsOfKey) continue;
     }
     error.message = fmt::format("key {}: {}", ShowKey(key), error.message);
@@ -48,7 +75,7 @@ Result<client::KeyRoot> WholeKeyReader::Read(const std::string& key, Version sin
   }
 }
 
-Result<std::optional<client::ScanEntry>> WholeKeyReader::ReadHashed(const std::string& key) const {
+Result<std::optional<client::ScanEntry>> WholeKeyReader::ReadHashed(const std::string& key) {
   uint64_t hash = 0;
   const auto add = [&](const client::PartsPage& page) {
     if (page.is_first) hash = 0;

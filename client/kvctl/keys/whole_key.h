@@ -3,10 +3,13 @@
 // Threading: confined to the main thread.
 #pragma once
 
+#include <cstddef>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "client/answers.h"
 #include "client/kvctl/cli/result.h"
@@ -29,17 +32,37 @@ class WholeKeyReader {
   WholeKeyReader(const Session& session, OnError on_error, std::function<Result<>()> tick)
       : session_(session), on_error_(std::move(on_error)), tick_(std::move(tick)) {}
 
+  static constexpr size_t kKeysAtOnce = 16;
+
+  using Request = std::pair<std::string, Version>;  // The arguments of a Read().
+
+  // Fetches the first pages of up to kKeysAtOnce reads side by side, on a thread each. Drops those
+  // of the last call.
+  void Prefetch(const std::vector<Request>& requests);
+
+  // Whether Prefetch() has fetched all of this read.
+  [[nodiscard]] bool HasAllOf(const Request& request) const;
+
   // Visits the pages of the key, or of its difference `since` a version, and returns its root. If
   // the snapshot is lost, a first page comes again, and those before it are void.
-  Result<client::KeyRoot> Read(const std::string& key, Version since, const Visitor& visit) const;
+  Result<client::KeyRoot> Read(const std::string& key, Version since, const Visitor& visit);
 
   // Returns the key with a hash of all its parts as its value, or nullopt if it is absent.
-  Result<std::optional<client::ScanEntry>> ReadHashed(const std::string& key) const;
+  Result<std::optional<client::ScanEntry>> ReadHashed(const std::string& key);
 
  private:
+  struct Begun {
+    client::PartsReader reader;
+    client::Result<client::PartsPage> page;
+  };
+
+  [[nodiscard]] client::PartsReader NewReader(const Request& request) const;
+  static Begun Begin(client::PartsReader reader);
+
   const Session& session_;
   const OnError on_error_;
   const std::function<Result<>()> tick_;
+  std::map<Request, Begun> prefetched_;
 };
 
 // The key as a scan returns it, but without its remaining lifetime. nullopt if it is absent.

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <utility>
 
 namespace kvd::kvctl {
@@ -28,11 +29,61 @@ constexpr Duration kConfirmationLasts = std::chrono::milliseconds(500);
 Result<> CollectionCopier::Copy(const KeyChanges& changes) {
   for (const auto& [key, change] : changes) {
     if (!change.has_parts) equal_at_.erase(key);
-    for (bool is_done = !change.has_parts; !is_done;) {
+  }
+  std::vector<WholeKeyReader::Request> requests;
+  for (const auto& [key, change] : changes) {
+    if (!change.has_parts) continue;
+    const auto known = equal_at_.find(key);
+    requests.emplace_back(key, known == equal_at_.end() ? 0 : known->second.source);
+    if (requests.size() < WholeKeyReader::kKeysAtOnce) continue;
+    KVD_RETURN_IF_ERROR(CopyTogether(std::exchange(requests, {})));
+  }
+  return CopyTogether(requests);
+}
+
+// Copies the keys that fit one page side by side, and then the others one by one.
+Result<> CollectionCopier::CopyTogether(const std::vector<WholeKeyReader::Request>& requests) {
+  source_.Prefetch(requests);
+  std::vector<Transfer> transfers;
+  std::vector<std::string> left;
+  for (const WholeKeyReader::Request& request : requests) {
+    if (source_.HasAllOf(request)) {
+      KVD_RETURN_IF_ERROR(Fill(transfers.emplace_back(Begin(request.first))));
+    } else {
+      left.push_back(request.first);
+    }
+  }
+  if (transfers.size() > 1) KVD_RETURN_IF_ERROR(SendAll(transfers));
+  for (Transfer& transfer : transfers) {
+    if (!transfer.is_void) KVD_RETURN_IF_ERROR(Commit(transfer));
+    if (transfer.is_void) left.push_back(transfer.key);
+  }
+  for (const std::string& key : left) {
+    for (bool is_done = false; !is_done;) {
       KVD_ASSIGN_OR_RETURN(is_done, TryCopy(key));
     }
   }
   return Ok();
+}
+
+Result<> CollectionCopier::SendAll(std::vector<Transfer>& transfers) {
+  KVD_ASSIGN_OR_RETURN(const bool is_confirmed, ConfirmSource());
+  KVD_RETURN_IF_ERROR(claim_.AwaitTurn());
+  for (Transfer& transfer : transfers) {
+    if (!is_confirmed || transfer.is_void || transfer.root.parts == 0) continue;
+    transfer.sent =
+        std::async(std::launch::async, Send, std::ref(transfer), monitor_.CallTimeout());
+  }
+  return Ok();
+}
+
+client::Result<client::PutAnswer> CollectionCopier::Send(Transfer& transfer, Duration timeout) {
+  const client::KeyRoot& root = transfer.root;
+  client::WriteOptions options{.timeout = timeout};
+  if (root.expires_at != 0) options.expiry = client::Expiry::At(root.expires_at);
+  if (!transfer.is_difference) return transfer.writer.Replace(root.value, options);
+  options.if_version = transfer.base.target;
+  return transfer.writer.Update(root.value, options);
 }
 
 Result<bool> CollectionCopier::IsEqual(const EntryPair& pair) {
@@ -41,7 +92,7 @@ Result<bool> CollectionCopier::IsEqual(const EntryPair& pair) {
     return known->second.source == pair.source->version &&
            known->second.target == pair.target->version;
   }
-  KVD_ASSIGN_OR_RETURN(const auto in_source, ReaderOf(monitor_.source()).ReadHashed(key));
+  KVD_ASSIGN_OR_RETURN(const auto in_source, source_.ReadHashed(key));
   KVD_ASSIGN_OR_RETURN(const auto in_target, ReaderOf(monitor_.target()).ReadHashed(key));
   if (!PairOf(in_source, in_target).is_equal()) return false;
   if (in_source && in_target) Remember(key, {in_source->version, in_target->version});
@@ -113,8 +164,7 @@ Result<> CollectionCopier::TryUpdate(const std::string& key) {
     transfer.is_void = !page.is_difference || !transfer.writer.CanUpdate(page.root.value);
     return !transfer.is_void;
   };
-  KVD_ASSIGN_OR_RETURN(transfer.root,
-                       ReaderOf(monitor_.source()).Read(key, transfer.base.source, take));
+  KVD_ASSIGN_OR_RETURN(transfer.root, source_.Read(key, transfer.base.source, take));
   if (transfer.is_void) return Ok();
   if (transfer.root.version != transfer.base.source) return Commit(transfer);
   Remember(key, transfer.base);
@@ -131,8 +181,7 @@ Result<> CollectionCopier::Fill(Transfer& transfer) {
     if (page.is_first) Restart(page, transfer);
     return Take(page, transfer);
   };
-  KVD_ASSIGN_OR_RETURN(transfer.root,
-                       ReaderOf(monitor_.source()).Read(transfer.key, transfer.base.source, take));
+  KVD_ASSIGN_OR_RETURN(transfer.root, source_.Read(transfer.key, transfer.base.source, take));
   return Ok();
 }
 
@@ -146,9 +195,8 @@ Result<> CollectionCopier::CatchUp(Transfer& transfer) {
       ++pages;
       return Take(page, transfer);
     };
-    KVD_ASSIGN_OR_RETURN(
-        client::KeyRoot root,
-        ReaderOf(monitor_.source()).Read(transfer.key, transfer.root.version, take));
+    KVD_ASSIGN_OR_RETURN(client::KeyRoot root,
+                         source_.Read(transfer.key, transfer.root.version, take));
     if (pages > 0) transfer.root = std::move(root);
     if (pages <= 1 || transfer.is_void) break;
   }
@@ -179,7 +227,7 @@ Result<bool> CollectionCopier::ConfirmSource() {
 
 Result<> CollectionCopier::Commit(Transfer& transfer) {
   KVD_ASSIGN_OR_RETURN(const bool is_confirmed, ConfirmSource());
-  transfer.is_void = !is_confirmed;
+  transfer.is_void = !is_confirmed && !transfer.sent.valid();
   if (transfer.is_void) return Ok();
   const client::KeyRoot& root = transfer.root;
   if (root.parts == 0) {
@@ -188,11 +236,7 @@ Result<> CollectionCopier::Commit(Transfer& transfer) {
     return WriteToTarget(monitor_, claim_, {{transfer.key, change}});
   }
   const auto write = [&] {
-    client::WriteOptions options{.timeout = monitor_.CallTimeout()};
-    if (root.expires_at != 0) options.expiry = client::Expiry::At(root.expires_at);
-    if (!transfer.is_difference) return transfer.writer.Replace(root.value, options);
-    options.if_version = transfer.base.target;
-    return transfer.writer.Update(root.value, options);
+    return transfer.sent.valid() ? transfer.sent.get() : Send(transfer, monitor_.CallTimeout());
   };
   KVD_ASSIGN_OR_RETURN(const auto answer, Persist<client::PutAnswer>(transfer.key, write));
   transfer.is_void = !answer || !answer->written();

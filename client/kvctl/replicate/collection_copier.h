@@ -8,10 +8,12 @@
 // While it fills a draft, it keeps the other long collections up to date. Otherwise their
 // differences would outgrow a write, and two busy ones would be copied in full by turns for ever.
 //
-// Threading: confined to the main thread.
+// Threading: confined to the main thread. Short collections are read and written side by side, on a
+// thread each.
 #pragma once
 
 #include <cstdint>
+#include <future>
 #include <map>
 #include <optional>
 #include <string>
@@ -59,7 +61,12 @@ class CollectionCopier {
     client::KeyRoot root{};
     bool is_difference = false;  // `writer` has only the changes since `base`.
     bool is_void = false;        // The key must be copied anew, without a base.
+    std::future<client::Result<client::PutAnswer>> sent{};  // A first attempt of the commit.
   };
+
+  Result<> CopyTogether(const std::vector<WholeKeyReader::Request>& requests);
+  Result<> SendAll(std::vector<Transfer>& transfers);
+  static client::Result<client::PutAnswer> Send(Transfer& transfer, Duration timeout);
 
   // Returns false if the transfer was void.
   Result<bool> TryCopy(const std::string& key);
@@ -83,6 +90,7 @@ class CollectionCopier {
   CopyMonitor& monitor_;
   CopyClaimKeeper& claim_;
   SourceWatch& watch_;
+  WholeKeyReader source_ = ReaderOf(monitor_.source());
   std::map<std::string, Versions> equal_at_;
   std::vector<std::string> drafted_;  // The keys that got a draft since the last checkpoint.
   std::optional<Stopwatch> since_confirmed_;

@@ -17,7 +17,8 @@ auto AgainIfForgotten(const Write& write) {
 
 }  // namespace
 
-client::Result<CollectionWriter::Outcome> CollectionWriter::Add(formats::Record record) {
+client::Result<std::optional<CollectionWriter::LastWrite>> CollectionWriter::Add(
+    formats::Record record) {
   const auto [place, is_new] = incomplete_.try_emplace(record.key);
   auto& [key, collection] = *place;
   if (is_new) collection.writer.emplace(session_.cluster(), key);
@@ -28,8 +29,9 @@ client::Result<CollectionWriter::Outcome> CollectionWriter::Add(formats::Record 
   } else {
     collection.root = std::move(record);
   }
-  if (!collection.root || collection.parts < collection.root->parts) return Outcome::kIncomplete;
-  return Commit(incomplete_.extract(place).mapped());
+  if (!collection.root || collection.parts < collection.root->parts)
+    return std::optional<LastWrite>();
+  return std::optional(Commit(std::move(incomplete_.extract(place).mapped())));
 }
 
 std::optional<client::Error> CollectionWriter::Spill(const std::string& key,
@@ -40,6 +42,7 @@ std::optional<client::Error> CollectionWriter::Spill(const std::string& key,
     // This only spares a draft. If it fails, as without the right to read, the commit decides.
     const auto found = session_.cluster().Exists(key, {.timeout = BulkTimeout(session_)});
     if (found.ok() && found->version) {
+      collection.existing = *found->version;
       writer.reset();
       return std::nullopt;
     }
@@ -48,14 +51,15 @@ std::optional<client::Error> CollectionWriter::Spill(const std::string& key,
   return spilled.ok() ? std::nullopt : std::optional(spilled.error());
 }
 
-client::Result<CollectionWriter::Outcome> CollectionWriter::Commit(Collection& collection) const {
-  if (!collection.writer) return Outcome::kExisting;
+CollectionWriter::LastWrite CollectionWriter::Commit(Collection collection) const {
+  const uint64_t line = collection.root->line;
   client::WriteOptions options{.timeout = BulkTimeout(session_), .expiry = collection.root->expiry};
   if (if_absent_) options.if_version = 0;
-  const auto answer =
-      AgainIfForgotten([&] { return collection.writer->Replace(collection.root->value, options); });
-  if (!answer.ok()) return answer.error();
-  return answer->written() ? Outcome::kWritten : Outcome::kExisting;
+  const auto write = [options](Collection whole) -> client::Result<client::PutAnswer> {
+    if (!whole.writer) return client::PutAnswer{.actual_version = whole.existing, .served = {}};
+    return AgainIfForgotten([&] { return whole.writer->Replace(whole.root->value, options); });
+  };
+  return {line, std::async(std::launch::async, write, std::move(collection))};
 }
 
 }  // namespace kvd::kvctl

@@ -14,6 +14,7 @@ namespace {
 // order, so the count exceeds the pipeline's limit. Otherwise one slow partition would stall all.
 constexpr size_t kMaxPendingPuts = 4000;
 constexpr size_t kMaxPendingBytes = size_t{16} << 20U;
+constexpr size_t kMaxPendingCollections = 32;
 
 }  // namespace
 
@@ -22,14 +23,18 @@ bool HasForgottenId(const client::Error& error) {
 }
 
 void ImportWriter::Put(formats::Record record) {
-  if (!record.is_whole_key()) return AddToCollection(std::move(record));
   while (!pending_.empty() && (!HasCapacityFor(record.key) || IsOldestAnswered())) AwaitOldest();
   if (failure_) return;
+  if (!record.is_whole_key()) return AddToCollection(std::move(record));
   auto answer = Send(record);
   const size_t bytes = record.key.size() + record.value.size();
-  pending_bytes_ += bytes;
-  pending_keys_.insert(record.key);
-  pending_.push_back({std::move(record), bytes, std::move(answer)});
+  Track({std::move(record), bytes, std::move(answer)});
+}
+
+void ImportWriter::Track(Pending put) {
+  pending_bytes_ += put.bytes;
+  pending_keys_.insert(put.record.key);
+  pending_.push_back(std::move(put));
 }
 
 std::future<client::Result<client::PutAnswer>> ImportWriter::Send(const formats::Record& record) {
@@ -62,7 +67,8 @@ void ImportWriter::AwaitOldest() {
   pending_keys_.erase(put.record.key);
   pending_bytes_ -= put.bytes;
   auto first = put.answer.get();
-  const bool sends_again = !failure_ && !first.ok() && HasForgottenId(first.error());
+  const bool sends_again =
+      !failure_ && put.record.is_whole_key() && !first.ok() && HasForgottenId(first.error());
   const auto answer = sends_again ? Send(put.record).get() : std::move(first);
   if (answer.ok()) ++(answer->written() ? written_ : existing_);
   if (failure_) return;
@@ -71,16 +77,20 @@ void ImportWriter::AwaitOldest() {
 }
 
 void ImportWriter::AddToCollection(formats::Record record) {
-  AwaitAll();
-  if (failure_) return;
-  const std::string key = record.key;
-  const uint64_t line = record.line;
-  const uint64_t next_line = record.next_line;
-  const auto outcome = collections_.Add(std::move(record));
-  if (!outcome.ok()) return Fail(outcome.error(), key, line);
-  next_line_ = next_line;
-  if (*outcome == CollectionWriter::Outcome::kWritten) ++written_;
-  if (*outcome == CollectionWriter::Outcome::kExisting) ++existing_;
+  formats::Record place{.key = record.key,
+                        .line = record.line,
+                        .next_line = record.next_line,
+                        .part = record.part,
+                        .parts = record.parts};
+  auto last = collections_.Add(std::move(record));
+  if (!last.ok()) {
+    AwaitAll();
+    if (!failure_) Fail(last.error(), place.key, place.line);
+  } else if (*last) {
+    place.line = (*last)->line;
+    Track(
+        {std::move(place), kMaxPendingBytes / kMaxPendingCollections, std::move((*last)->answer)});
+  }
 }
 
 void ImportWriter::Fail(const client::Error& error, const std::string& key, uint64_t line) {

@@ -52,6 +52,7 @@ class ImportWriter {
   [[nodiscard]] std::future<client::Result<client::PutAnswer>> Send(const formats::Record& record);
   [[nodiscard]] bool HasCapacityFor(const std::string& key) const;
   [[nodiscard]] bool IsOldestAnswered() const;
+  void Track(Pending put);
   void AwaitOldest();
   void AddToCollection(formats::Record record);
   void Fail(const client::Error& error, const std::string& key, uint64_t line);

@@ -193,6 +193,20 @@ TEST_F(KeyWithPartsTest, ACopyIsWholeAtEveryMomentAndEndsEqual) {
   EXPECT_TRUE(Eventually([&] { return Compare() == 0; }));
 }
 
+TEST_F(KeyWithPartsTest, ManyShortCollectionsAreCopiedBesideALongOne) {
+  Shift(kPartsOfADraft, 0);
+  for (uint64_t i = 0; i < 40; ++i) {
+    client::PartsWriter writer(client_, "a/{one}" + std::to_string(i));
+    writer.Add({i, "part"});
+    ASSERT_TRUE(writer.Replace("root").ok());
+  }
+  ASSERT_EQ(RunToEnd(Replicate({"--once"})).code, 0);
+  EXPECT_EQ(Compare(), 0);
+  ASSERT_EQ(*target_.ClientOf(1).DeletePrefix("a/"), 41U);
+  EXPECT_EQ(target_.Kvctl({"import", "-"}, source_.Kvctl({"export", "-"}).out).code, 0);
+  EXPECT_EQ(Compare(), 0);
+}
+
 TEST_F(KeyWithPartsTest, AWrongPartUnderAnEqualRootIsFoundAndRepaired) {
   Shift(3, 0);
   ASSERT_EQ(RunToEnd(Replicate({"--once"})).code, 0);
