@@ -471,9 +471,9 @@ rocksdb::Options StoreOptions(const RocksStoreOptions& options) {
   rocks.max_bytes_for_level_base = options.sizing.level_bytes;
   rocks.target_file_size_base = options.sizing.file_bytes;
   // The deletions of a huge key fit one small file. It must be split, or a full disk would have no
-  // room to merge it with the files that it overlaps.
-  rocks.max_compaction_bytes =
-      (options.sizing.needed_bytes() - options.sizing.flush_bytes()) / 3 * 2;
+  // room to merge it with the files that it overlaps. A manual compaction can take twice this
+  // limit.
+  rocks.max_compaction_bytes = (options.sizing.needed_bytes() - options.sizing.flush_bytes()) / 3;
   // Most lookups miss the memtable. A Bloom filter lets them skip the search.
   rocks.memtable_whole_key_filtering = true;
   rocks.memtable_prefix_bloom_size_ratio = kMemtableFilterShare;

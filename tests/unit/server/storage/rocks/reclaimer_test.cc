@@ -90,9 +90,7 @@ TEST_F(ReclaimTest, ThePartsOfAKeyThatFilledTheDiskLeaveIt) {
     puts.Add(StoreBatch::SetApplied{kPartition, {.parts = PartTotals{.trash = {i, i * kBytes}}}});
     ASSERT_TRUE(store_->Write(std::exchange(puts, {})).ok() && store_->Flush().ok());
   }
-  while (store_->unmerged_bytes() > 60 * kBytes || store_->passing_bytes() > 0) {
-    std::this_thread::yield();
-  }
+  while (store_->unmerged_bytes() > 30 * kBytes) std::this_thread::yield();
   EXPECT_GE(KeysOnDisk(), 360U);
 
   store_->SetFreeSpace(sizing.needed_bytes());
