@@ -70,7 +70,9 @@ PartsResult DiskWorker::Read(const node::PartsJob& job) const {
   if (const auto* halt = machines_.halt(job.partition)) return {job.ticket, halt->damage};
   const auto pass = machines_.gate().Enter(job.partition);
   if (pass) return LookUp(machines_, job, *pass, Instant::min());
-  return {job.ticket, node::FoundParts{.parts = {{job.numbers.front()}}}};
+  node::FoundParts none;  // The replica has no data yet.
+  for (const PartNumber number : job.numbers) none.parts.push_back({number});
+  return {job.ticket, std::move(none)};
 }
 
 Status DiskWorker::Install(const node::InstallJob& job, Done& done) {
