@@ -99,7 +99,7 @@ class TinyPagesTest(LargeCase):
         self.assertEqual(self.lengths(), {len(NUMBERS)})
 
     def test_expiry_an_overwrite_and_a_trim_leave_no_part(self):
-        self.assertGreater(self.cluster.stored_parts(), 0)
+        await_that("the metrics show parts", lambda: self.cluster.stored_parts() > 0)
         for line in ("pexpire set 1", "set hash plain", "ltrim list 80 120", "rename stream zset"):
             self.assertIn(self.say(line), (1, "OK"))
         self.await_no_stray_part()

@@ -58,7 +58,7 @@ TEST_F(ConvertPartsTest, RequestsReachTheOwnerUnchanged) {
            node::GetParts{"k", {7, 0}, true}, node::ScanPart{.query = {.snapshot = snapshot}}}) {
     peer_pb::Forward sent;
     Write(node::Forward{.partition = {}, .replica = {}, .operation = operation}, sent);
-    EXPECT_TRUE(Read(sent).value().operation == operation) << operation.index();
+    EXPECT_TRUE(rpc::Read(sent).value().operation == operation) << operation.index();
   }
 }
 
@@ -72,7 +72,7 @@ TEST_F(ConvertPartsTest, ResultsComeBackUnchanged) {
            node::WatchPage{.events = {{.has_parts = true}}, .cursors = {{PartitionId{1}}}}}) {
     peer_pb::ForwardReply sent;
     Write(node::ForwardReply{.result = result}, sent);
-    EXPECT_TRUE(Read(sent).value().result == result) << result.index();
+    EXPECT_TRUE(rpc::Read(sent).value().result == result) << result.index();
   }
 }
 
