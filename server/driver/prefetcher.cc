@@ -8,8 +8,8 @@
 
 #include "server/driver/disk_worker.h"
 #include "server/partition/command.h"
+#include "server/partition/edit.h"
 #include "server/partition/mutate.h"
-#include "server/partition/parts/edit.h"
 #include "server/partition/parts/part_table.h"
 #include "server/partition/parts/trash.h"
 

@@ -1,10 +1,10 @@
 kvd_module(server/partition
-  SOURCES applier.cc command.cc expiry_index.cc key_space.cc load_replica.cc mutate.cc rules.cc
+  SOURCES applier.cc command.cc expiry_index.cc key_space.cc recovery/load_replica.cc mutate.cc rules.cc
           reads/scan_page.cc reads/scan_read.cc reads/scan_snapshots.cc sessions.cc snapshot.cc snapshot_chunk.cc
           patch.cc state_machines.cc transfers.cc watch.cc reads/watch_read.cc
-          event_batch.cc history.cc phase.cc phase_applier.cc removals.cc rescue.cc transactions.cc
-          parts/audit.cc parts/difference.cc parts/edit.cc parts/ledger.cc parts/part_rescue.cc
-          parts/part_space.cc parts/part_table.cc parts/parts_view.cc parts/trash.cc reads/parts_read.cc
+          event_batch.cc history.cc phase.cc phase_applier.cc removals.cc recovery/rescue.cc transactions.cc
+          parts/audit.cc reads/difference.cc edit.cc parts/ledger.cc recovery/part_rescue.cc
+          part_space.cc parts/part_table.cc reads/parts_view.cc parts/trash.cc reads/parts_read.cc
   DEPS kvd::common kvd::raft kvd::storage
   PRIVATE fmt::fmt)
 

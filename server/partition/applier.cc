@@ -11,7 +11,7 @@
 #include "server/partition/command.h"
 #include "server/partition/key_space.h"
 #include "server/partition/mutate.h"
-#include "server/partition/parts/part_space.h"
+#include "server/partition/part_space.h"
 #include "server/partition/parts/trash.h"
 #include "server/partition/phase_applier.h"
 #include "server/partition/rules.h"

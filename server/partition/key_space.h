@@ -15,7 +15,7 @@
 #include "common/types.h"
 #include "server/partition/event_batch.h"
 #include "server/partition/expiry_index.h"
-#include "server/partition/parts/part_space.h"
+#include "server/partition/part_space.h"
 #include "server/partition/removals.h"
 #include "server/storage/store.h"
 

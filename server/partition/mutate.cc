@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "common/check.h"
-#include "server/partition/parts/edit.h"
+#include "server/partition/edit.h"
 #include "server/partition/patch.h"
 #include "server/partition/rules.h"
 

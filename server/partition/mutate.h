@@ -30,7 +30,7 @@ namespace kvd::partition {
 [[nodiscard]] Status WritePrepared(std::span<const KeyWrite> items, Index index, KeySpace& keys);
 
 // What WritePrepared() would store for one item that writes, at the partition's time `time`. The
-// result of an edit lacks its parts, see parts/parts_view.h.
+// result of an edit lacks its parts, see reads/parts_view.h.
 [[nodiscard]] std::optional<storage::StoredValue> ValueAfter(
     const KeyWrite& item, std::optional<storage::StoredValue> stored, Index index, UnixMillis time);
 

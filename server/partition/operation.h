@@ -74,7 +74,7 @@ struct KeyWrite {
     kCheck = 4,
     kExpire = 5,  // Deletes the key if it has expired. Owners propose this, clients cannot.
     kPatch = 6,   // A put whose `value` is a patch (patch.h) of the version `if_version`.
-    kEdit = 7,    // A put or patch that also changes the key's parts (parts/edit.h).
+    kEdit = 7,    // A put or patch that also changes the key's parts (edit.h).
     kDraft = 8,   // Changes parts that the key is to get later. Never in a batch; no conditions.
   };
   enum class IfExpiry : uint8_t { kAny = 0, kNone = 1, kSet = 2, kBefore = 3, kAfter = 4 };

@@ -81,9 +81,9 @@ class StateMachines {
       : store_(store), forget_after_(forget_after), draft_ms_(draft_ms) {}
 
   // Open() loads every partition of the store, and must be called once, first. Entries above the
-  // applied index stay in the log until Raft commits them (see load_replica.h). `extents` come from
-  // the log. Leftover data of removed replicas is dropped. DATA_LOSS if a partition has data but
-  // no log.
+  // applied index stay in the log until Raft commits them (see recovery/load_replica.h). `extents`
+  // come from the log. Leftover data of removed replicas is dropped. DATA_LOSS if a partition has
+  // data but no log.
   struct Opened {
     PartitionId partition;
     uint64_t clients = 0;  // The number of sessions loaded, which determines the recovery time.

@@ -12,7 +12,7 @@
 
 #include "common/status.h"
 #include "server/node/replicas/recovery.h"
-#include "server/partition/rescue.h"
+#include "server/partition/recovery/rescue.h"
 #include "server/storage/rocks/rocks_store.h"
 
 namespace kvd::daemon {

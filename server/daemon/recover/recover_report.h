@@ -8,7 +8,7 @@
 #include <string>
 
 #include "common/types.h"
-#include "server/partition/rescue.h"
+#include "server/partition/recovery/rescue.h"
 #include "server/partition/transactions.h"
 #include "server/topology/salvage.h"
 

@@ -4,7 +4,7 @@
 
 #include "common/bytes.h"
 #include "common/reserved_keys.h"
-#include "server/partition/parts/edit.h"
+#include "server/partition/edit.h"
 #include "server/partition/patch.h"
 
 namespace kvd::node {

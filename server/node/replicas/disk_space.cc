@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "common/bytes.h"
-#include "server/partition/parts/edit.h"
+#include "server/partition/edit.h"
 #include "server/partition/patch.h"
 
 namespace kvd::node {

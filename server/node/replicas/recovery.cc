@@ -5,7 +5,7 @@
 #include <span>
 #include <utility>
 
-#include "server/partition/load_replica.h"
+#include "server/partition/recovery/load_replica.h"
 
 namespace kvd::node {
 namespace {

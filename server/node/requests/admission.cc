@@ -12,7 +12,7 @@
 #include "common/reserved_keys.h"
 #include "server/node/cluster/copy_claim_table.h"
 #include "server/node/core/validation.h"
-#include "server/partition/parts/edit.h"
+#include "server/partition/edit.h"
 #include "server/partition/patch.h"
 
 namespace kvd::node {

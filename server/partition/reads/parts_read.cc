@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "server/partition/parts/parts_view.h"
+#include "server/partition/reads/parts_view.h"
 #include "server/partition/rules.h"
 #include "server/partition/transactions.h"
 

@@ -9,7 +9,7 @@
 
 #include "common/parts.h"
 #include "common/status.h"
-#include "server/partition/parts/difference.h"
+#include "server/partition/reads/difference.h"
 #include "server/partition/reads/scan_read.h"
 #include "server/storage/log.h"
 #include "server/storage/store.h"

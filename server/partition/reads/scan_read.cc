@@ -10,7 +10,7 @@
 #include "common/hash.h"
 #include "common/reserved_keys.h"
 #include "server/partition/mutate.h"
-#include "server/partition/parts/parts_view.h"
+#include "server/partition/reads/parts_view.h"
 #include "server/partition/rules.h"
 #include "server/partition/transactions.h"
 #include "server/storage/range_reader.h"

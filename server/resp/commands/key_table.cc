@@ -5,7 +5,7 @@
 #include <span>
 #include <utility>
 
-#include "server/partition/parts/edit.h"
+#include "server/partition/edit.h"
 #include "server/partition/patch.h"
 
 namespace kvd::resp {

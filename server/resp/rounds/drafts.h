@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "server/node/core/operation.h"
-#include "server/partition/parts/edit.h"
+#include "server/partition/edit.h"
 
 namespace kvd::resp {
 

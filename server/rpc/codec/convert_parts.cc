@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/partition/parts/edit.h"
+#include "server/partition/edit.h"
 
 namespace kvd::rpc {
 namespace {

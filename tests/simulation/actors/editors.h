@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "common/random.h"
-#include "server/partition/parts/edit.h"
+#include "server/partition/edit.h"
 #include "tests/simulation/actors/transaction_calls.h"
 #include "tests/simulation/rules/key_rules.h"
 

@@ -3,7 +3,7 @@
 #include <cstdlib>
 
 #include "common/bytes.h"
-#include "server/partition/parts/edit.h"
+#include "server/partition/edit.h"
 
 namespace kvd::simulation {
 namespace {

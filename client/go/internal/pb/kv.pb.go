@@ -3316,6 +3316,7 @@ func (*KeyWrite_Edit_Draft) isKeyWrite_Edit_Base() {}
 type KeyWrite_Draft struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 0 begins a draft, whose id is the `version` of the response.
+	// Any other id without `parts` discards the draft, also on a full disk.
 	Id uint64 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	// In ascending order.
 	Parts         []*Part `protobuf:"bytes,2,rep,name=parts,proto3" json:"parts,omitempty"`

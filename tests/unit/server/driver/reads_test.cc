@@ -12,7 +12,7 @@
 #include "server/driver/disk_worker.h"
 #include "server/driver/prefetcher.h"
 #include "server/partition/command.h"
-#include "server/partition/parts/edit.h"
+#include "server/partition/edit.h"
 #include "server/partition/parts/part_table.h"
 #include "tests/support/storage/memory_store.h"
 

@@ -1,6 +1,6 @@
 // Log and data of partition 5 as crashes may leave them, and what Raft is to start from.
 
-#include "server/partition/load_replica.h"
+#include "server/partition/recovery/load_replica.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "server/partition/command.h"
-#include "server/partition/parts/edit.h"
+#include "server/partition/edit.h"
 #include "server/partition/reads/scan_snapshots.h"
 #include "server/partition/state_machines.h"
 #include "server/storage/write_back.h"

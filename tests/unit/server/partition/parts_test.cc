@@ -8,7 +8,7 @@
 
 #include "server/partition/parts/part_table.h"
 #include "server/partition/patch.h"
-#include "server/partition/rescue.h"
+#include "server/partition/recovery/rescue.h"
 #include "tests/unit/server/partition/parts_replica.h"
 
 namespace kvd::partition {

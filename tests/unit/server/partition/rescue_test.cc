@@ -1,6 +1,6 @@
 // A replica with the keys "bad", which cannot be read, and "good".
 
-#include "server/partition/rescue.h"
+#include "server/partition/recovery/rescue.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

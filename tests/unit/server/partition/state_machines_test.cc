@@ -9,8 +9,8 @@
 #include <memory>
 
 #include "server/partition/command.h"
-#include "server/partition/load_replica.h"
 #include "server/partition/reads/watch_read.h"
+#include "server/partition/recovery/load_replica.h"
 #include "tests/support/mutations.h"
 #include "tests/support/storage/memory_log.h"
 #include "tests/support/storage/memory_store.h"

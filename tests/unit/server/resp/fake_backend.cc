@@ -7,7 +7,7 @@
 #include "common/hash.h"
 #include "common/reserved_keys.h"
 #include "server/node/core/validation.h"
-#include "server/partition/parts/edit.h"
+#include "server/partition/edit.h"
 #include "server/partition/patch.h"
 #include "server/resp/codec/words.h"
 

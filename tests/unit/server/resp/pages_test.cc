@@ -6,7 +6,7 @@
 #include <string>
 #include <variant>
 
-#include "server/partition/parts/edit.h"
+#include "server/partition/edit.h"
 #include "tests/unit/server/resp/talking.h"
 
 namespace kvd::resp {

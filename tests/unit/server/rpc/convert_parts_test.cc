@@ -7,7 +7,7 @@
 #include <variant>
 #include <vector>
 
-#include "server/partition/parts/edit.h"
+#include "server/partition/edit.h"
 #include "server/rpc/codec/convert_frame.h"
 #include "tests/unit/server/rpc/why_refused.h"
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "common/reserved_keys.h"
-#include "server/partition/parts/edit.h"
+#include "server/partition/edit.h"
 #include "tests/unit/server/node/transactions/transacting.h"
 
 namespace kvd::node {

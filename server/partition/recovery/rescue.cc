@@ -1,12 +1,12 @@
-#include "server/partition/rescue.h"
+#include "server/partition/recovery/rescue.h"
 
 #include <algorithm>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include "server/partition/edit.h"
 #include "server/partition/mutate.h"
-#include "server/partition/parts/edit.h"
 
 namespace kvd::partition {
 namespace {

@@ -10,8 +10,8 @@
 
 #include "common/parts.h"
 #include "common/status.h"
+#include "server/partition/edit.h"
 #include "server/partition/operation.h"
-#include "server/partition/parts/edit.h"
 #include "server/partition/parts/part_table.h"
 #include "server/storage/store.h"
 

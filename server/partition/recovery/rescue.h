@@ -17,7 +17,7 @@
 #include "common/status.h"
 #include "server/partition/applier.h"
 #include "server/partition/command.h"
-#include "server/partition/parts/part_rescue.h"
+#include "server/partition/recovery/part_rescue.h"
 #include "server/raft/replica.h"
 #include "server/storage/store.h"
 

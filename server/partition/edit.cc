@@ -1,4 +1,4 @@
-#include "server/partition/parts/edit.h"
+#include "server/partition/edit.h"
 
 #include "common/bytes.h"
 #include "server/partition/patch.h"

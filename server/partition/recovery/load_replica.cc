@@ -1,4 +1,4 @@
-#include "server/partition/load_replica.h"
+#include "server/partition/recovery/load_replica.h"
 
 #include <fmt/format.h>
 

@@ -13,8 +13,8 @@
 
 #include "common/status.h"
 #include "common/types.h"
+#include "server/partition/edit.h"
 #include "server/partition/outcome.h"
-#include "server/partition/parts/edit.h"
 #include "server/partition/parts/ledger.h"
 #include "server/partition/parts/part_table.h"
 #include "server/partition/transactions.h"

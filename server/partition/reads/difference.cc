@@ -1,11 +1,11 @@
-#include "server/partition/parts/difference.h"
+#include "server/partition/reads/difference.h"
 
 #include <algorithm>
 #include <set>
 #include <utility>
 
 #include "server/partition/command.h"
-#include "server/partition/parts/edit.h"
+#include "server/partition/edit.h"
 
 namespace kvd::partition {
 namespace {

@@ -1,4 +1,4 @@
-#include "server/partition/parts/parts_view.h"
+#include "server/partition/reads/parts_view.h"
 
 #include <algorithm>
 #include <utility>

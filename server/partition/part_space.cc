@@ -1,4 +1,4 @@
-#include "server/partition/parts/part_space.h"
+#include "server/partition/part_space.h"
 
 #include <algorithm>
 #include <utility>

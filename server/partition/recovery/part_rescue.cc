@@ -1,4 +1,4 @@
-#include "server/partition/parts/part_rescue.h"
+#include "server/partition/recovery/part_rescue.h"
 
 #include <algorithm>
 #include <string>
