@@ -21,9 +21,9 @@ class [[nodiscard]] Result {
   [[nodiscard]] bool ok() const { return held_.index() == 0; }
 
   // REQUIRES: ok().
-  [[nodiscard]] const T& value() const& { return Checked(), *std::get_if<0>(&held_); }
-  [[nodiscard]] T& value() & { return Checked(), *std::get_if<0>(&held_); }
-  [[nodiscard]] T&& value() && { return Checked(), std::move(*std::get_if<0>(&held_)); }
+  [[nodiscard]] const T& value() const& { return Checked(), std::get<0>(held_); }
+  [[nodiscard]] T& value() & { return Checked(), std::get<0>(held_); }
+  [[nodiscard]] T&& value() && { return Checked(), std::move(std::get<0>(held_)); }
   const T& operator*() const& { return value(); }
   T& operator*() & { return value(); }
   T&& operator*() && { return std::move(*this).value(); }
@@ -33,13 +33,13 @@ class [[nodiscard]] Result {
   // REQUIRES: !ok().
   [[nodiscard]] const Error& error() const {
     KVD_CHECK(!ok(), "error() of a result that has a value");
-    return *std::get_if<1>(&held_);
+    return std::get<1>(held_);
   }
 
  private:
   void Checked() const {
     if (ok()) return;
-    KVD_CHECK(ok(), "value() of a failed result: " + std::get_if<1>(&held_)->message);
+    KVD_CHECK(ok(), "value() of a failed result: " + std::get<1>(held_).message);
   }
 
   std::variant<T, Error> held_;
