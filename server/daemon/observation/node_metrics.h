@@ -10,8 +10,8 @@
 #include "common/clock.h"
 #include "server/daemon/observation/node_probe.h"
 #include "server/observability/metrics.h"
-#include "server/partition/parts/ledger.h"
 #include "server/observability/metrics_page.h"
+#include "server/partition/parts/ledger.h"
 #include "server/storage/rocks/figures.h"
 #include "server/storage/write_back.h"
 
