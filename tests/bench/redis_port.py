@@ -23,7 +23,7 @@ sys.path[:0] = [str(HERE.parent / "support"), str(HERE.parent / "redis")]
 
 from cluster import Port, await_that  # noqa: E402
 from reference import find_valkey  # noqa: E402
-from wire import ROOT, Client, RespCluster  # noqa: E402
+from wire import KVD, ROOT, Client, RespCluster  # noqa: E402
 
 MADE = ROOT / "build/redis"
 CONNECTIONS = 64
@@ -61,11 +61,11 @@ class KvdNodes(RespCluster):
         return [process.pid for process in self._running.values()]
 
 
-def start_kvd(stack: contextlib.ExitStack, folder: Path, order: str) -> Store:
+def start_kvd(stack: contextlib.ExitStack, folder: Path, order: str, program: Path = KVD) -> Store:
     folder.mkdir()
     nodes = KvdNodes(folder, partitions=256, settings=f"resp: {{ order: {order} }}")
     stack.callback(nodes.end)
-    nodes.start_all()
+    nodes.start_all(program)
     return Store(f"kvd, {order}", nodes.resp("n1"), nodes.pids())
 
 
@@ -169,20 +169,26 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, default=5, help="of each turn; default 5")
     parser.add_argument("--rounds", type=int, default=3, help="default 3")
     parser.add_argument("--keys", type=int, default=100_000, help="default 100000")
+    parser.add_argument("--previous", type=Path, metavar="KVD",
+                        help="compare with this program, in place of Valkey")
     options = parser.parse_args()
     if min(options.seconds, options.rounds, options.keys) <= 0:
         parser.error("seconds, rounds and keys must be above 0")
     subprocess.run(["go", "build", "-o", MADE / "load", HERE / "redis_load.go"], check=True)
     with contextlib.ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        valkey = start_valkey(stack, folder / "valkey")
+        if options.previous:
+            other = start_kvd(stack, folder / "previous", "strict", options.previous)
+            other = other._replace(name="previous")
+        else:
+            other = start_valkey(stack, folder / "valkey")
         kvd = {order: start_kvd(stack, folder / order, order) for order in ("strict", "per_key")}
-        for store in (valkey, *kvd.values()):
+        for store in (other, *kvd.values()):
             write(store, "fill", 16, options)
             await_idle(store)
         print(f"{'':35}   ops/s  ratio  p50/ms  p99/ms  CPU/us  load/us", flush=True)
         for case in CASES:
-            compare(case, [kvd[order] for order in case.orders] + [valkey], options)
+            compare(case, [kvd[order] for order in case.orders] + [other], options)
 
 
 if __name__ == "__main__":
