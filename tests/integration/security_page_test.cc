@@ -126,6 +126,8 @@ TEST(SecurityPageTest, ThreeHostsTakeOneFileAndTenCommandsAGrantTwoAndARevocatio
   ASSERT_EQ(alice.Kvctl("get greeting").out, "hello") << alice.log();
 
   EXPECT_EQ(alice.Follow(BlocksOf("bash").at(1)), 2);
+  const Finished misspelt = alice.Kvctl("access grant client/biling read --all-keys");
+  EXPECT_NE(misspelt.err.find("did you mean 'client/billing'"), std::string::npos) << misspelt;
   EXPECT_EQ(alice.Kvctl(billing + "put billing/1 v").code, 0);
   EXPECT_EQ(alice.Kvctl(billing + "get greeting").code, kNotPermitted);
 

@@ -16,6 +16,7 @@
 #include "client/kvctl/access/policy_editor.h"
 #include "client/kvctl/access/policy_rollout.h"
 #include "client/kvctl/access/render_access.h"
+#include "client/kvctl/cert/bundle.h"
 #include "client/kvctl/cert/x509.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/keys/bulk.h"
@@ -83,7 +84,8 @@ Result<> ChangePolicy(Session& session, const CommandLine& line, const PolicyCha
   session.StartClock();
   KVD_ASSIGN_OR_RETURN(const client::NodeAccess access, FetchAccess(session));
   KVD_RETURN_IF_ERROR(CheckAccessRevision(line, access.revision));
-  PolicyEditor editor(access.policy, access.uri_prefix);
+  const client::Tls tls = session.settings().client.tls.value_or(client::Tls{});
+  PolicyEditor editor(access.policy, access.uri_prefix, IssuedBeside(tls.cert_file));
   KVD_RETURN_IF_ERROR(change.edit(editor));
   KVD_RETURN_IF_ERROR(AdoptFor(change, session, access, editor));
 
@@ -112,24 +114,29 @@ Result<std::string> RulePrefixOf(const CommandLine& line) {
   return *prefix;
 }
 
-// The identity or key that the line names.
-Result<std::string> RevokedNameOf(const CommandLine& line, const std::string& uri_prefix) {
+struct RevokedName {
+  std::string name;        // An identity, or the hash of a key.
+  std::string owner = {};  // Of the key, if its certificate was given.
+};
+
+Result<RevokedName> RevokedNameOf(const CommandLine& line, const std::string& uri_prefix) {
   const std::string* file = line.Value("certificate");
   if ((file != nullptr) == (line.arguments.size() == 2)) {
     return UsageFailure("access: give either an identity, or sha256:HEX, or --certificate FILE");
   }
-  if (file == nullptr) return line.arguments[1];
+  if (file == nullptr) return RevokedName{line.arguments[1]};
   KVD_ASSIGN_OR_RETURN(const CertificateFacts facts, ReadCertificate(*file));
   const auto is_of_client = [&](const std::string& uri) {
     return !uri.starts_with(uri_prefix + "node/") && ParseIdentityPattern(uri, uri_prefix).ok();
   };
-  if (facts.is_authority || std::ranges::none_of(facts.uris, is_of_client)) {
+  const auto owner = std::ranges::find_if(facts.uris, is_of_client);
+  if (facts.is_authority || owner == facts.uris.end()) {
     return UsageFailure(
         fmt::format("{} is of no client or admin of this cluster; a stolen key of a node or an "
                     "authority needs a new authority",
                     *file));
   }
-  return facts.key;
+  return RevokedName{facts.key, *owner};
 }
 
 Result<config::AccessPolicy> LoadPolicy(const std::string& file) {
@@ -158,8 +165,8 @@ Result<> AccessGrant(Session& session, const CommandLine& line) {
   config::AuthRule rule{line.arguments[1], {}, ""};
   KVD_ASSIGN_OR_RETURN(rule.allow, ParseRights(line.arguments[2]));
   KVD_ASSIGN_OR_RETURN(rule.prefix, RulePrefixOf(line));
-  return ChangePolicy(session, line,
-                      {.edit = [&](PolicyEditor& editor) { return editor.Grant(rule); }});
+  const auto grant = [&](PolicyEditor& editor) { return editor.Grant(rule, line.Has("unlisted")); };
+  return ChangePolicy(session, line, {.edit = grant});
 }
 
 Result<> AccessRemove(Session& session, const CommandLine& line) {
@@ -172,16 +179,20 @@ Result<> AccessRemove(Session& session, const CommandLine& line) {
 
 Result<> AccessRevoke(Session& session, const CommandLine& line) {
   const auto revoke = [&](PolicyEditor& editor) -> Result<> {
-    KVD_ASSIGN_OR_RETURN(const std::string name, RevokedNameOf(line, editor.uri_prefix()));
-    return editor.Revoke(name, line.Has("unlisted"));
+    KVD_ASSIGN_OR_RETURN(const RevokedName revoked, RevokedNameOf(line, editor.uri_prefix()));
+    if (revoked.owner.empty() && revoked.name.starts_with(config::kKeyHashPrefix)) {
+      session.Note("a hash stops only a client or admin with exactly this key, never a node");
+    }
+    editor.RemarkOnPassword(revoked.owner);
+    return editor.Revoke(revoked.name, line.Has("unlisted"));
   };
   return ChangePolicy(session, line, {.files = PolicyChange::Files::kStay, .edit = revoke});
 }
 
 Result<> AccessUnrevoke(Session& session, const CommandLine& line) {
   const auto unrevoke = [&](PolicyEditor& editor) -> Result<> {
-    KVD_ASSIGN_OR_RETURN(const std::string name, RevokedNameOf(line, editor.uri_prefix()));
-    return editor.Unrevoke(name);
+    KVD_ASSIGN_OR_RETURN(const RevokedName revoked, RevokedNameOf(line, editor.uri_prefix()));
+    return editor.Unrevoke(revoked.name);
   };
   return ChangePolicy(session, line, {.files = PolicyChange::Files::kStay, .edit = unrevoke});
 }
@@ -243,7 +254,8 @@ struct AccessVerb {
 
 constexpr std::array kAccessVerbs = {
     AccessVerb{"show", AccessShow, 0, 1, " [IDENTITY]"},
-    AccessVerb{"grant", AccessGrant, 2, 2, " IDENTITY RIGHTS --prefix PREFIX|--all-keys"},
+    AccessVerb{"grant", AccessGrant, 2, 2,
+               " IDENTITY RIGHTS --prefix PREFIX|--all-keys [--unlisted]"},
     AccessVerb{"remove", AccessRemove, 1, 1, " IDENTITY --prefix PREFIX|--all-keys"},
     AccessVerb{"revoke", AccessRevoke, 0, 1,
                " IDENTITY [--unlisted] | sha256:HEX | --certificate FILE"},
@@ -317,7 +329,7 @@ CommandSpec AccessCommand() {
                    .value = "FILE",
                    .text = "revoke: the key of this certificate",
                    .once = true},
-                  {"unlisted", 0, "", "", "revoke: though no rule or user has the name"},
+                  {"unlisted", 0, "", "", "grant, revoke: though the name is not known"},
                   {"password-file", 0, "FILE", "", "user: take this password; -: standard input"},
                   {"keep-old", 0, "", "", "user: its other passwords stay valid"},
                   {"remove", 0, "", "", "user: remove it"},

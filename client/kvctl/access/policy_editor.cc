@@ -61,12 +61,16 @@ Result<std::string> ParseIdentityPattern(const std::string& typed, const std::st
   return uri;
 }
 
-Result<> PolicyEditor::Grant(config::AuthRule rule) {
+Result<> PolicyEditor::Grant(config::AuthRule rule, bool may_be_unlisted) {
   KVD_ASSIGN_OR_RETURN(rule.identity, ParseUnrevoked(rule.identity));
   if (!rule.prefix.empty() && std::ranges::count(rule.allow, config::Permission::kAdmin) > 0) {
     return UsageFailure("the right admin is not about keys, so it goes only with --all-keys");
   }
+  if (!may_be_unlisted && !issued_.empty() && !rule.identity.ends_with('*')) {
+    KVD_RETURN_IF_ERROR(CheckListed(rule.identity));
+  }
   Place(rule);
+  RemarkOnEarlierRules(rule);
   if (!rule.prefix.empty() && !rule.allow.empty()) ConfineIfByDefault(rule.identity);
   return Ok();
 }
@@ -84,6 +88,20 @@ void PolicyEditor::Place(const config::AuthRule& rule) {
     *cover = rule;
   } else {
     policy_.rules.insert(cover, rule);
+  }
+}
+
+void PolicyEditor::RemarkOnEarlierRules(const config::AuthRule& rule) {
+  const config::IdentityPattern own(rule.identity);
+  for (const config::AuthRule& earlier : policy_.rules) {
+    if (earlier == rule) return;
+    const config::IdentityPattern other(earlier.identity);
+    const bool shares_clients = own.Covers(other, uri_prefix_) || other.Covers(own, uri_prefix_);
+    const bool shares_keys =
+        rule.prefix.starts_with(earlier.prefix) || earlier.prefix.starts_with(rule.prefix);
+    if (shares_clients && shares_keys && earlier.allow != rule.allow) {
+      remarks_.push_back("this rule still comes first: " + config::RuleText(earlier));
+    }
   }
 }
 
@@ -129,18 +147,26 @@ Result<> PolicyEditor::Revoke(const std::string& name, bool may_be_unlisted) {
   return Ok();
 }
 
+void PolicyEditor::RemarkOnPassword(const std::string& uri) {
+  const auto is_meant = [&](const auto& user) { return config::UriOf(user, uri_prefix_) == uri; };
+  if (std::ranges::none_of(policy_.users, is_meant)) return;
+  remarks_.push_back(
+      fmt::format("the Redis password of {0} is still valid; to replace it: kvctl access user {0}",
+                  AbbreviateIdentity(uri, uri_prefix_)));
+}
+
 Result<> PolicyEditor::CheckListed(const std::string& uri) const {
-  std::vector<std::string> listed;
-  listed.reserve(policy_.rules.size() + policy_.users.size());
+  std::vector<std::string> listed = issued_;
   for (const auto& rule : policy_.rules)
     listed.push_back(AbbreviateIdentity(rule.identity, uri_prefix_));
   for (const auto& user : policy_.users) listed.push_back(config::UriOf(user, ""));
   const std::string name = AbbreviateIdentity(uri, uri_prefix_);
   if (std::ranges::count(listed, name) > 0) return Ok();
   std::erase_if(listed, [](const std::string& each) { return each.ends_with('*'); });
-  return NotInPolicy(fmt::format(
-      "nothing was revoked: no rule or user names {}; if it is spelt right, add --unlisted{}",
-      config::InQuotes(name), config::DidYouMean(name, listed)));
+  return NotInPolicy(
+      fmt::format("access not changed: no rule, user or known certificate names {}; if it is spelt "
+                  "right, add --unlisted{}",
+                  config::InQuotes(name), config::DidYouMean(name, listed)));
 }
 
 Result<> PolicyEditor::Unrevoke(const std::string& name) {

@@ -22,19 +22,25 @@ Result<std::string> ParseIdentityPattern(const std::string& typed, const std::st
 
 class PolicyEditor {
  public:
-  PolicyEditor(config::AccessPolicy policy, std::string uri_prefix)
-      : policy_(std::move(policy)), uri_prefix_(std::move(uri_prefix)) {}
+  // `issued`: the identities that have a certificate, if those are known.
+  PolicyEditor(config::AccessPolicy policy, std::string uri_prefix,
+               std::vector<std::string> issued = {})
+      : policy_(std::move(policy)),
+        uri_prefix_(std::move(uri_prefix)),
+        issued_(std::move(issued)) {}
 
   void Adopt() { policy_.is_adopted = true; }
 
   // Sets the rights on the rule's prefix. The rule goes before the first one that would hide it. A
-  // client that had all keys only by the default rule loses the others.
-  Result<> Grant(config::AuthRule rule);
+  // client that had all keys only by the default rule loses the others. Where the certificates are
+  // known, the name is checked as by Revoke().
+  Result<> Grant(config::AuthRule rule, bool may_be_unlisted = false);
   Result<> Remove(const std::string& identity, const std::string& prefix);
 
-  // `name`: an identity or the hash of a key. An identity that no rule or user names is taken for
-  // a typing error, unless `may_be_unlisted`.
+  // `name`: an identity or the hash of a key. An identity that no rule, user or certificate names
+  // is taken for a typing error, unless `may_be_unlisted`.
   Result<> Revoke(const std::string& name, bool may_be_unlisted);
+  void RemarkOnPassword(const std::string& uri);  // For the owner of a revoked key.
   Result<> Unrevoke(const std::string& name);
 
   Result<> SetUser(const std::string& identity, std::string password_sha256, bool keeps_old);
@@ -52,6 +58,7 @@ class PolicyEditor {
  private:
   [[nodiscard]] std::vector<config::AuthRule>::iterator FindCover(const config::AuthRule& rule);
   void Place(const config::AuthRule& rule);
+  void RemarkOnEarlierRules(const config::AuthRule& rule);
   void ConfineIfByDefault(const std::string& uri);
   Result<std::string> ParseUnrevoked(const std::string& identity) const;
   Result<> CheckListed(const std::string& uri) const;
@@ -59,6 +66,7 @@ class PolicyEditor {
 
   config::AccessPolicy policy_;
   std::string uri_prefix_;
+  std::vector<std::string> issued_;
   std::vector<std::string> remarks_;
 };
 

@@ -105,8 +105,10 @@ Result<uint32_t> CommitPolicy(Session& session, const config::AccessPolicy& poli
   if (!IsTransient(revision.error())) return revision.error();
   return Failure{.exit_code = ExitCode::kOutcomeUnknown,
                  .reason = std::string(ReasonName(Reason::kOutcomeUnknown)),
-                 .message = "access may or may not be changed; repeat the command: " +
-                            revision.error().message};
+                 .message =
+                     "the connection or the system group's majority was lost, and the change may "
+                     "still take effect; see kvctl status, and repeat the command. auth.revoked in "
+                     "the cluster file works without a majority"};
 }
 
 Result<> AwaitEnforced(Session& session, uint32_t revision) {

@@ -4,7 +4,9 @@
 #include <optional>
 #include <set>
 #include <string_view>
+#include <system_error>
 
+#include "client/kvctl/cert/cert_options.h"
 #include "config/node_settings.h"
 
 namespace kvd::kvctl {
@@ -68,6 +70,21 @@ Result<Bundle> Issuer::ForNode(const ClusterText& cluster, size_t node) const {
                  // It may hold the hashes of passwords.
                  {identity + "/cluster.yaml", cluster.text,
                   cluster.file.resp.users.empty() ? 0644U : 0640U}}};
+}
+
+std::vector<std::string> IssuedBeside(const std::filesystem::path& own) {
+  const std::filesystem::path root = own.parent_path().parent_path().parent_path();
+  std::error_code error;
+  if (!std::filesystem::exists(root / "ca.pem", error)) return {};
+  std::vector<std::string> identities;
+  for (const std::filesystem::path role : {"admin", "client"}) {
+    std::filesystem::directory_iterator folder(root / role, error);
+    for (; folder != end(folder); folder.increment(error)) {
+      const std::string identity = role / folder->path().filename();
+      if (CheckNewIdentity(identity).ok()) identities.push_back(identity);
+    }
+  }
+  return identities;
 }
 
 bool FitsEtcKvd(const config::TlsSettings& tls) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <filesystem>
 #include <string>
 #include <vector>
 
@@ -34,6 +35,10 @@ struct Issuer {
   int days = 0;
   std::vector<std::string> more_hosts;  // For each node, beside those of the cluster file.
 };
+
+// The admins and clients that have a folder beside that of the certificate `own`. Empty unless it
+// lies in an authority's folder.
+[[nodiscard]] std::vector<std::string> IssuedBeside(const std::filesystem::path& own);
 
 // Whether a node finds its TLS files once its folder is copied to /etc/kvd.
 [[nodiscard]] bool FitsEtcKvd(const config::TlsSettings& tls);

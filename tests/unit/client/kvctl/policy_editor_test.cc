@@ -63,6 +63,32 @@ TEST_F(PolicyEditorTest, MisspeltWordsAreRefused) {
               HasSubstr("did you mean 'client/billing'"));
 }
 
+TEST_F(PolicyEditorTest, WhereCertificatesAreKnownAGrantNeedsAKnownName) {
+  PolicyEditor editor({}, std::string(kOurs), {"client/billing", "admin/bob"});
+  EXPECT_THAT(editor.Grant({"client/biling", {}, ""}).status().message,
+              HasSubstr("did you mean 'client/billing'"));
+  EXPECT_TRUE(editor.policy().rules.empty());
+  EXPECT_TRUE(editor.Grant({"client/billing", {}, ""}).ok());
+  EXPECT_TRUE(editor.Grant({"client/shop-*", {}, ""}).ok());
+  EXPECT_TRUE(editor.Grant({"client/later", {}, ""}, /*may_be_unlisted=*/true).ok());
+  EXPECT_TRUE(editor.Revoke("admin/bob", /*may_be_unlisted=*/false).ok());
+}
+
+TEST_F(PolicyEditorTest, ADenialNamesTheRuleThatHidesAPartOfIt) {
+  Grant("client/a", "read", "x/");
+  Grant("client/a", "read", "y/");
+  Grant("client/*", "none", "x/secret");
+  EXPECT_EQ(editor_.remarks().back(),
+            R"(this rule still comes first: kvd://demo/client/a read on "x/")");
+}
+
+TEST_F(PolicyEditorTest, TheOwnerOfARevokedKeyIsNamedIfItHasAPassword) {
+  ASSERT_TRUE(editor_.SetUser("client/a", "hash", /*keeps_old=*/false).ok());
+  editor_.RemarkOnPassword("kvd://demo/client/a");
+  editor_.RemarkOnPassword("kvd://demo/client/b");
+  EXPECT_THAT(editor_.remarks(), ElementsAre(HasSubstr("kvctl access user client/a")));
+}
+
 TEST_F(PolicyEditorTest, NeitherAGrantNorAnImportUndoesARevocation) {
   ASSERT_TRUE(editor_.Revoke("client/a", /*may_be_unlisted=*/true).ok());
   EXPECT_FALSE(editor_.Grant({"client/a", {}, ""}).ok());
