@@ -42,10 +42,14 @@ int AppendBytecode(lua_State* /*lua*/, const void* bytes, size_t size, void* cod
 
 }  // namespace
 
+const std::string* CodeCache::Find(const std::string& source) const {
+  const auto found = by_source_.find(source);
+  return found != by_source_.end() ? &found->second : nullptr;
+}
+
 bool CodeCache::Load(lua_State* lua, const std::string& source) {
-  if (const auto found = by_source_.find(source); found != by_source_.end()) {
-    const std::string& code = found->second;
-    return luaL_loadbuffer(lua, code.data(), code.size(), kChunkName) == 0;
+  if (const std::string* code = Find(source)) {
+    return luaL_loadbuffer(lua, code->data(), code->size(), kChunkName) == 0;
   }
   if (!CompileSource(lua, source)) return false;
   Keep(lua, source);

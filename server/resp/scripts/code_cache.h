@@ -23,6 +23,9 @@ class CodeCache {
   // A first line that begins with #! is left out. REQUIRES: `lua` runs in a Sandbox.
   [[nodiscard]] bool Load(lua_State* lua, const std::string& source);
 
+  // nullptr unless the script was compiled. Valid until the next Load().
+  [[nodiscard]] const std::string* Find(const std::string& source) const;
+
  private:
   void Keep(lua_State* lua, const std::string& source);
 

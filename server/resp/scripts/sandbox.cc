@@ -15,6 +15,10 @@
 namespace kvd::resp {
 namespace {
 
+constexpr int kInstructionsPerStep = 20;
+constexpr size_t kMaxImageBytes = size_t{512} << 10U;
+constexpr int kLoadedScript = 1;  // Its index in Lua's registry.
+
 void StepEvery(lua_State* lua, int instructions) {
   const lua_Hook step = [](lua_State* of, lua_Debug* /*where*/) { Sandbox::Step(of); };
   lua_sethook(lua, step, LUA_MASKCOUNT | LUA_MASKCALL, instructions);
@@ -49,7 +53,7 @@ void* AllocateInImage(void* vector, void* block, size_t old_size, size_t new_siz
   auto& image = *static_cast<std::vector<char>*>(vector);
   if (new_size == 0) return nullptr;
   const size_t size = (new_size | (alignof(std::max_align_t) - 1)) + 1;
-  KVD_CHECK_OP(<=, image.size() + size, image.capacity());
+  if (image.size() + size > image.capacity()) return nullptr;
   void* added = &*image.insert(image.end(), size, 0);
   return old_size > 0 ? std::memcpy(added, block, std::min(old_size, new_size)) : added;
 }
@@ -84,8 +88,7 @@ bool IsLuaFixed() {
 
 Sandbox::Sandbox(Duration (*cpu_time)(), Duration (*steady_time)())
     : cpu_time_(cpu_time), steady_time_(steady_time) {
-  constexpr int kInstructionsPerStep = 20;
-  image_.reserve(size_t{128} << 10U);
+  image_.reserve(kMaxImageBytes);
   lua_ = lua_newstate(AllocateInImage, &image_);
   KVD_CHECK_OP(==, lua_cpcall(lua_, OpenLibraries, nullptr), 0);
   lua_setallocf(lua_, Allocate, this);
@@ -109,11 +112,48 @@ Duration Sandbox::TimeUsedNow() const {
   return began_ ? used_ + cpu_time_() - *began_ : used_;
 }
 
-std::optional<std::string> Sandbox::Run(lua_CFunction body, void* context) {
+void Sandbox::RestoreImage() {
+  constexpr size_t kShortBytes = 2048;
+  constexpr size_t kCapacity = size_t{8} << 20U;
+  const auto restore = [this](const auto& image) { image_.assign(image.begin(), image.end()); };
+  if (source_->size() <= kShortBytes) return restore(pristine_);
+  if (const auto* loaded = loaded_images_.Find(*source_)) return restore(*loaded);
+  restore(pristine_);
+  if (code_.Find(*source_) == nullptr) return;
+  if (!LoadIntoImage()) restore(pristine_);
+  loaded_images_.Put(*source_, image_, image_.size(), kCapacity);
+}
+
+// Fails if the script does not fit. The hook is off meanwhile, because Of() needs Allocate().
+bool Sandbox::LoadIntoImage() {
+  const lua_CFunction load = [](lua_State* lua) {
+    Sandbox& self = *static_cast<Sandbox*>(lua_touserdata(lua, 1));
+    if (!self.code_.Load(lua, *self.source_)) return lua_error(lua);
+    lua_rawseti(lua, LUA_REGISTRYINDEX, kLoadedScript);
+    return 0;
+  };
+  lua_sethook(lua_, nullptr, 0, 0);
+  lua_setallocf(lua_, AllocateInImage, &image_);
+  const bool fits = lua_cpcall(lua_, load, this) == 0;
+  lua_setallocf(lua_, Allocate, this);
+  StepEvery(lua_, kInstructionsPerStep);
+  return fits;
+}
+
+bool Sandbox::PushScript() {
+  lua_rawgeti(lua_, LUA_REGISTRYINDEX, kLoadedScript);
+  if (lua_isfunction(lua_, -1)) return true;
+  lua_pop(lua_, 1);
+  return code_.Load(lua_, *source_);
+}
+
+std::optional<std::string> Sandbox::Run(lua_CFunction body, void* context,
+                                        const std::string& source) {
   check_at_ = steady_time_() + allowed_ - used_;
   began_ = cpu_time_();
   context_ = context;
-  std::ranges::copy(pristine_, image_.begin());
+  source_ = &source;
+  RestoreImage();
   bytes_ = image_.size();
   if (MayGoOn() && lua_cpcall(lua_, body, nullptr) != 0) {
     Stop(lua_type(lua_, -1) == LUA_TSTRING ? lua_tostring(lua_, -1) : "an error without a message");

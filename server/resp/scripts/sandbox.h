@@ -2,7 +2,8 @@
 // other scripts. Their memory and time are limited.
 //
 // Lua has no state outside of the memory that it allocates. So the libraries are loaded once, and
-// restoring the image of that memory gives each script a new interpreter.
+// restoring the image of that memory gives each script a new interpreter. Loading a long script
+// takes longer than running it, so such a script gets an image in which it is loaded too.
 //
 // Threading: confined to its owner. Each thread that runs scripts has its own.
 #pragma once
@@ -14,6 +15,7 @@
 #include <vector>
 
 #include "common/clock.h"
+#include "server/resp/collections/lru_map.h"
 #include "server/resp/scripts/code_cache.h"
 
 struct lua_State;
@@ -39,7 +41,9 @@ class Sandbox {
   void Shorten(Duration time);
 
   // Calls `body` in a new interpreter. Returns the reason if it raises an error or is stopped.
-  [[nodiscard]] std::optional<std::string> Run(int (*body)(lua_State*), void* context);
+  // `source` is the script for PushScript().
+  [[nodiscard]] std::optional<std::string> Run(int (*body)(lua_State*), void* context,
+                                               const std::string& source = "");
 
   // Both count since Allow().
   [[nodiscard]] bool is_out_of_time() const { return is_out_of_time_; }
@@ -48,7 +52,9 @@ class Sandbox {
   // The rest is for functions that run within `body`.
   [[nodiscard]] static Sandbox& Of(lua_State* lua);
   [[nodiscard]] void* context() const { return context_; }
-  [[nodiscard]] CodeCache& code() { return code_; }
+
+  // As CodeCache::Load().
+  [[nodiscard]] bool PushScript();
 
   // Makes every further instruction fail, also the one behind a pcall. The first reason counts.
   void Stop(std::string reason);
@@ -65,6 +71,8 @@ class Sandbox {
 
  private:
   static void* Allocate(void* sandbox, void* block, size_t old_size, size_t new_size);
+  void RestoreImage();
+  [[nodiscard]] bool LoadIntoImage();
   [[nodiscard]] bool MayGrowBy(size_t bytes);
   [[nodiscard]] Duration TimeUsedNow() const;
 
@@ -72,6 +80,7 @@ class Sandbox {
   Duration (*const steady_time_)();
   std::vector<char> image_;  // It never moves.
   std::vector<char> pristine_;
+  LruMap<std::vector<char>> loaded_images_;  // By source.
   lua_State* lua_;
   CodeCache code_;
 
@@ -81,6 +90,7 @@ class Sandbox {
 
   // Of the running script.
   void* context_ = nullptr;
+  const std::string* source_ = nullptr;
   std::optional<Duration> began_;
   Duration check_at_ = {};  // By the steady clock. The CPU time cannot run out sooner.
   size_t bytes_ = 0;

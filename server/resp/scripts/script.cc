@@ -57,7 +57,7 @@ int RunScript(lua_State* lua) {
   SetGlobalList(lua, "KEYS", run.keys);
   SetGlobalList(lua, "ARGV", run.arguments);
   lua_pushcfunction(lua, NoteFailedLine);
-  if (!Sandbox::Of(lua).code().Load(lua, run.source)) {
+  if (!Sandbox::Of(lua).PushScript()) {
     run.result = Reply::Error(
         fmt::format("ERR Error compiling script (new function): {}", MessageOnTop(lua)));
   } else if (lua_pcall(lua, 0, 1, -2) != 0) {
@@ -80,7 +80,7 @@ Reply Evaluate(const Words& words, Workspace& workspace, bool may_write) {
   const auto keys = static_cast<size_t>(*ToInteger(words[2]));
   ScriptRun run{words[1], rest.first(keys), rest.subspan(keys), may_write, workspace};
   run.random_state = Random(workspace.NextScriptSeed()).Next();
-  if (const auto why = workspace.around().sandbox->Run(RunScript, &run)) {
+  if (const auto why = workspace.around().sandbox->Run(RunScript, &run, run.source)) {
     workspace.Fail(fmt::format("ERR {}; the script has written nothing", *why));
   }
   return std::move(run.result);

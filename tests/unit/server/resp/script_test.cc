@@ -57,6 +57,27 @@ TEST_F(ScriptTest, ItReachesNeitherFilesNorClocksNorOtherScripts) {
   EXPECT_EQ(Eval("return string.len('ab')"), ":2");
 }
 
+TEST_F(ScriptTest, ALongScriptBeginsAnewEachTimeWhetherItFitsAnImageOrNot) {
+  for (const int constants : {500, 9000}) {
+    std::string script = "math.runs = (math.runs or 0) + 1 local t = {";
+    for (int i = 0; i < constants; ++i) script += "'" + std::to_string(i) + "',";
+    script += "} for i = 1, 9000 do local garbage = {i} end return {math.runs, #t}";
+    for (int run = 0; run < 4; ++run) {
+      EXPECT_EQ(Eval(script), "*2 :1 :" + std::to_string(constants));
+      EXPECT_EQ(Eval("return math.runs or 0"), ":0");
+    }
+  }
+}
+
+TEST_F(ScriptTest, TheLimitsHoldForEachRunOfALongScript) {
+  const std::string padding(4096, ' ');
+  for (int run = 0; run < 3; ++run) {
+    EXPECT_THAT(Eval(padding + "while true do end"), HasSubstr("resp.script_time"));
+    EXPECT_THAT(Eval(padding + "local s = 'x' while true do s = s .. s end"),
+                HasSubstr("of memory"));
+  }
+}
+
 TEST_F(ScriptTest, NothingThatAScriptDoesToItsInterpreterReachesTheNext) {
   const std::string census =
       "local n = 0 for _, t in ipairs{_G, string, table, math, redis, getmetatable(_G), "
