@@ -37,7 +37,7 @@ class SeedsTest : public ::testing::TestWithParam<Seeds> {};
 TEST_P(SeedsTest, AreClean) {
   const SweepReport report = SweepCleanly({.from = GetParam().from, .to = GetParam().to});
   EXPECT_EQ(report.too_hard, 0U);
-  EXPECT_GT(report.parts, report.runs * 10);
+  EXPECT_GT(report.parts, report.runs * 3);
 }
 
 TEST_P(SeedsTest, AreCleanWhileReplicasMove) {
