@@ -12,7 +12,7 @@ constexpr double kOverloadFactor = 3;
 constexpr double kOverloadExcessMs = 4;
 constexpr int kOverloadIntervals = 4;
 
-constexpr double kTargetFactor = 2;
+constexpr double kTargetFactor = 1.5;
 constexpr double kNoiseMs = 0.1;
 
 // How far the limit moves in one interval.

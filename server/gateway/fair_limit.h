@@ -3,8 +3,8 @@
 // A limit costs throughput, because batches shrink. So there is one only while the node is
 // overloaded and a light client would suffer from it. A slow disk or a far peer is no overload:
 // latency is compared with a baseline, which is measured whenever no client has more than kFloor
-// in flight. The limit begins at kFloor, and grows until latency is twice the baseline. If latency
-// does not depend on the limit, it grows until nobody waits, and ends.
+// in flight. The limit begins at kFloor, and grows until latency is 1.5 times the baseline. If
+// latency does not depend on the limit, it grows until nobody waits, and ends.
 //
 // Pure. Threading: confined to its owner's lock.
 #pragma once
