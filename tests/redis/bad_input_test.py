@@ -236,8 +236,8 @@ class CollectionsBadInputTest(BadInputCase):
         got = [reply[-1] for reply in deaf.read_to_end() if not isinstance(reply, Error)][::8]
         self.assertEqual(got, sent[:len(got)])
 
-    def test_ten_thousand_waiters_get_an_element_each_and_those_that_left_get_none(self):
-        """Or as many as the machine's limit of open files allows."""
+    def test_thousands_of_waiters_get_an_element_each_and_those_that_left_get_none(self):
+        """10,000, or as many as the machine's limit of open files allows."""
         _, files = resource.getrlimit(resource.RLIMIT_NOFILE)
         resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
         count = min(10_000, int(self.client.info()["maxclients"]) * 7 // 8 - 10)
