@@ -9,6 +9,8 @@ namespace {
 constexpr uint64_t kMostLackingBytes = uint64_t{8} << 20U;
 constexpr uint64_t kMostBytesAhead = uint64_t{1} << 20U;
 
+constexpr uint64_t kMostBytesUncut = uint64_t{4} << 20U;
+
 }  // namespace
 
 const Page* PageTable::OfKey::Find(const PageLink& link) {
@@ -23,8 +25,12 @@ const Page* PageTable::OfKey::Find(const PageLink& link) {
 // Only the first use in a pass asks the cache, which another thread may fill meanwhile.
 void PageTable::OfKey::BeginUse(Entry& entry, const PageLink& link) {
   entry.used_in = table_.pass_;
-  if (entry.stored.link != link)
+  if (entry.stored.link != link) {
+    if (table_.cut_pass_ == 0 && table_.used_bytes_ >= kMostBytesUncut)
+      table_.cut_pass_ = table_.pass_;
+    if (table_.is_cut_short()) return Replace(entry, {});
     Replace(entry, table_.cache_.Find(key_, link).value_or(StoredPage()));
+  }
   table_.used_bytes_ += entry.bytes();
   if (entry.stored.link == link || table_.lacking_bytes_ >= kMostLackingBytes) return;
   wanted_[link.number] = {link, /*is_needed=*/true};

@@ -79,7 +79,12 @@ class PageTable {
   // A damaged page that was asked for since the last call.
   [[nodiscard]] std::optional<Damage> TakeDamage() { return std::exchange(damage_, {}); }
 
-  [[nodiscard]] bool lacks_pages() const { return lacking_bytes_ > 0; }
+  [[nodiscard]] bool lacks_pages() const { return lacking_bytes_ > 0 || is_cut_short(); }
+
+  // The first pass that uses many pages gets no further ones, so that it can move to another
+  // thread.
+  [[nodiscard]] bool is_cut_short() const { return cut_pass_ == pass_; }
+
   [[nodiscard]] std::map<std::string_view, OfKey>& keys() { return keys_; }
 
   // The size of the pages that this pass has asked for, and of all. Both include the noted ones.
@@ -90,6 +95,7 @@ class PageTable {
   PageCache& cache_;
   std::map<std::string_view, OfKey> keys_;
   uint32_t pass_ = 1;
+  uint32_t cut_pass_ = 0;
   uint64_t held_bytes_ = 0;
 
   // Of the present pass.

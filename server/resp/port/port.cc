@@ -478,7 +478,8 @@ void Port::AddTo(observability::MetricsPage& page) const {
   page.AddCounter("kvd_resp_undone_scripts_total",
                   "Scripts whose writes were undone after an error.", value(undone_scripts_));
   page.AddCounter("kvd_resp_slow_passes_total",
-                  "Times that scripts were run again on the worker thread.", value(slow_passes_));
+                  "Times that scripts or large commands were run again on the worker thread.",
+                  value(slow_passes_));
   page.AddCounter("kvd_resp_put_back_total",
                   "Blocking pops that were undone, because their client had left.",
                   value(put_back_));

@@ -218,6 +218,10 @@ void Round::KeepReservation(uint32_t during_pass) {
 }
 
 void Round::OnPassed(bool had_all_time) {
+  if (table_.lacks_pages() && table_.pages()->is_cut_short()) {
+    is_slow_ = true;
+    return RunPass();
+  }
   // Each task may need passes of its own, which would repeat all the tasks before it.
   constexpr uint32_t kPassesForAll = 4;
   constexpr uint32_t kPageReadsForAll = 16;

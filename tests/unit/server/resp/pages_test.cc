@@ -269,6 +269,17 @@ TEST_F(PagesTest, ACopyThatExceedsOneWriteAppearsWholeOrNotAtAll) {
   EXPECT_EQ(Say("EXISTS l\nLLEN m\nLPOS m y"), ":0 :5 $-1");
 }
 
+TEST_F(PagesTest, ACommandOnManyCachedPagesMovesToTheWorkerThread) {
+  backend_.page_cache().SetCapacity(size_t{64} << 20U);
+  for (int i = 0; i < 8; ++i) PushMegabytes(1);
+  EXPECT_EQ(Say("RPUSH l last"), ":9");
+  const uint64_t before = commons_.scheduler.counts().slow_passes;
+  EXPECT_EQ(Say("LPOS l last"), ":8");
+  EXPECT_EQ(commons_.scheduler.counts().slow_passes, before + 1);
+  EXPECT_EQ(Say("LINDEX l -1"), "$4 last");
+  EXPECT_EQ(commons_.scheduler.counts().slow_passes, before + 1);
+}
+
 TEST_F(PagesTest, WhatExceedsItsLimitIsRefusedBeforeTheLeavesAreRead) {
   for (int i = 0; i < 18; ++i) PushMegabytes(4);
   EXPECT_EQ(Say("LPUSH l first"), ":73");
