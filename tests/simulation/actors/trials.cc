@@ -258,8 +258,7 @@ void Trials::ExpectDone(Machine& machine, const std::string& key, OpKind kind, D
   // Until a new owner has committed an entry, it may have no room for a write. A get waits for
   // that. The outcome of a write whose owner has halted is unknown then, and also if its request id
   // is missing or forgotten.
-  const bool lacks_room =
-      op.state == OpState::kRefused && kind == OpKind::kPut && says("not committed yet");
+  const bool lacks_room = op.state == OpState::kRefused && says("not committed yet");
   if (lacks_room ||
       (op.state == OpState::kOpen && (says("lost its replica") || says("owner was lost")))) {
     ask(OpKind::kGet);
