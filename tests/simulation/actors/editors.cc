@@ -167,7 +167,9 @@ void Editors::FillDraft(const std::string& key, Index draft, KeyState state, con
   const partition::Edit edit{.base = draft == 0 ? EditBase::kNone : EditBase::kDraft,
                              .draft = draft};
   if (draft != 0 && random_.Below(2) == 0) {
-    const std::string& target = random_.Below(8) == 0 ? keys_.front() : key;
+    // Only within a partition is an id sure not to name a draft of the other key.
+    const bool errs = random_.Below(8) == 0 && PartitionOfKey(keys_.front()) == PartitionOfKey(key);
+    const std::string& target = errs ? keys_.front() : key;
     node::KeyWrite attach{.key = target, .action = WriteAction::kEdit, .lifetime = DrawLifetime()};
     if (random_.Below(3) == 0) attach.if_version = TrueState(target).version;
     return Write(DrawEdit(attach, edit, state), then);
