@@ -123,6 +123,8 @@ def main() -> None:
     arguments = parser.parse_args()
     if not all((PROGRAMS / name).exists() for name in ("kvd", "kvctl")):
         parser.error(f"{PROGRAMS} lacks kvd or kvctl; ./tests/run builds them")
+    # A background job ignores SIGINT, and the flood would inherit that.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
     with running(PROGRAMS / "kvd") as stage:
         find_hot_key(stage, arguments.rate)
         compare_floods(stage, arguments.seconds)
