@@ -37,10 +37,10 @@ void Replica::State::OnAppendRequest(const AppendRequest& request, const Message
 
 // A log that has a committed entry also has all those before it.
 void Replica::State::OnCommitted(Position entry) {
-  awaited_commit.reset();
+  if (awaited_commit && awaited_commit->index <= entry.index) awaited_commit.reset();
   if (leadership || log.IsInstalling()) return;
   if (entry.index > log.commit() && log.entries().TermAt(entry.index) != entry.term) {
-    awaited_commit = entry;
+    if (!awaited_commit) awaited_commit = entry;
     return;
   }
   log.CommitTo(entry.index);
