@@ -1,6 +1,7 @@
 #include "server/partition/reads/scan_page.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace kvd::partition {
@@ -33,6 +34,10 @@ void PageBuilder::Add(ScanEntry entry) {
   if (entries_.empty()) entries_.reserve(std::min<size_t>(limit_, kUsualEntries) + 1);
   entries_.push_back(std::move(entry));
   if (!is_sorted_) std::ranges::push_heap(entries_, order_, &ScanEntry::key);
+  Trim();
+}
+
+void PageBuilder::Trim() {
   while (entries_.size() > 1 && (entries_.size() > limit_ || bytes_ > max_bytes_)) {
     next_ = BoundBefore(DropLast(), order_.direction);
   }
@@ -50,8 +55,23 @@ void PageBuilder::Merge(ScanPage page) {
   if (page.parts) parts_ = std::move(page.parts);
   if (page.index != 0) index_ = page.index;
   has_transactions_ = has_transactions_ || page.has_transactions;
-  entries_.reserve(entries_.size() + page.entries.size());
+  // A merge moves all entries. For a few more, the heap is cheaper.
+  const bool is_few = entries_.size() > kUsualEntries + 16 * page.entries.size();
+  if (is_sorted_ && !is_few) return MergeSorted(std::move(page.entries));
   for (ScanEntry& entry : page.entries) Add(std::move(entry));
+}
+
+void PageBuilder::MergeSorted(std::vector<ScanEntry> more) {
+  while (!more.empty() && !Reaches(more.back().key)) more.pop_back();
+  for (const ScanEntry& entry : more) bytes_ += PayloadBytes(entry);
+  if (entries_.empty()) {
+    entries_ = std::move(more);
+  } else {
+    const auto middle = entries_.insert(entries_.end(), std::make_move_iterator(more.begin()),
+                                        std::make_move_iterator(more.end()));
+    std::ranges::inplace_merge(entries_, middle, order_, &ScanEntry::key);
+  }
+  Trim();
 }
 
 ScanPage PageBuilder::Build() && {

@@ -128,6 +128,8 @@ class PageBuilder {
     return is_sorted_ ? entries_.back() : entries_.front();
   }
   void CutAt(std::string_view bound);
+  void MergeSorted(std::vector<ScanEntry> more);
+  void Trim();
   std::string DropLast();
 
   uint32_t limit_;
