@@ -47,6 +47,7 @@ enum class Feature : uint32_t {
   kReservations = 7,       // An atomic read may reserve its keys for a transaction.
   kBatchIncrements = 7,    // An increment may be an item of a batch or a transaction.
   kReverseScan = 7,        // A scan may run in descending order.
+  kScanRounds = 7,         // Any replica reads pages for a peer that names their read indexes.
   kFoundingLevel = 7,      // The topology records the level at which its cluster was founded.
   kPatches = 7,            // A write may replace byte ranges of a value.
   kManyKeys = 7,           // The Redis port may read and write more than 1000 keys at once.

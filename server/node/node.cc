@@ -57,7 +57,7 @@ Instant Node::NextWakeAt() const {
                    parts.snapshots.NextWakeAt(), parts.system.NextWakeAt(),
                    parts.expiry.NextWakeAt(), parts.watches.NextWakeAt(),
                    parts.transactions.NextWakeAt(), parts.cuts.NextWakeAt(),
-                   parts.scans.local.NextWakeAt(), parts.verifier.NextWakeAt()});
+                   parts.scans.rounds.NextWakeAt(), parts.verifier.NextWakeAt()});
 }
 
 Effects Node::TakeEffects() {

@@ -57,9 +57,11 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
                  system_client),
       roll_calls(context, outbox, peers, replicas, digests, table, LastNumber(context)),
       scans{.inbox = scan_inbox,
-            .local = {context, effects, outbox, peers, replicas, digests, expiry, scan_inbox,
-                      LastNumber(context)},
-            .gatherer = {context, effects, routes, admission, cuts, scans.local, requests,
+            .indexes = {context, outbox, replicas, digests},
+            .reader = {context, effects, outbox, replicas, expiry},
+            .rounds = {context, outbox, peers, replicas, scans.indexes, scans.reader, scan_inbox,
+                       LastNumber(context)},
+            .gatherer = {context, effects, routes, admission, cuts, scans.rounds, requests,
                          scan_inbox},
             .executor = {context, effects, peers, replicas, expiry, locks, cuts, roll_calls,
                          requests}},
@@ -164,9 +166,13 @@ void NodeParts::OnFrame(NodeId peer, Frame&& frame, Instant now) {
   membership.OnMembership(peer, envelope, frame.membership);
   OnMembership(peer, envelope, frame.membership, now);
   for (Forward& forward : frame.forwards) requests.OnForward(peer, std::move(forward), now);
-  for (ForwardReply& reply : frame.replies) requests.OnForwardReply(peer, std::move(reply), now);
+  for (ForwardReply& reply : frame.replies) {
+    ScanRounds::IsOfRound(reply.id) ? scans.rounds.OnReply(peer, std::move(reply))
+                                    : requests.OnForwardReply(peer, std::move(reply), now);
+  }
+  for (ScanBatch& batch : frame.scan_batches) scans.reader.Add(peer, std::move(batch));
   for (RollCall& message : frame.roll_calls) {
-    message.for_scans ? scans.local.OnMessage(peer, std::move(message))
+    message.for_scans ? scans.indexes.OnMessage(peer, std::move(message))
                       : roll_calls.OnMessage(peer, message);
   }
   cuts.Renew(frame.cuts);
@@ -212,7 +218,7 @@ void NodeParts::Settle() {
     gets.ConfirmReads();
     SettleReplicas();
     if (roll_calls.HasWork() && !replicas->HasEffects()) SettleRollCalls();
-    if (scans.local.HasWork() && !replicas->HasEffects()) scans.local.Settle();
+    if (scans.rounds.HasWork() && !replicas->HasEffects()) scans.rounds.Settle();
     for (auto& [partition, follower, sent] : snapshots.Collect(effects, frame_to)) {
       LocalReplica* replica = replicas->Change(partition);
       if (replica != nullptr) replica->OnSnapshotSent(follower, std::move(sent));

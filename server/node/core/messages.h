@@ -242,7 +242,16 @@ struct Commit {
   friend bool operator==(const Commit&, const Commit&) = default;
 };
 
-// The question or the answer of a roll call, see requests/roll_calls.h and scan/local_scans.h.
+// A third node that is asked for read indexes too. Only an answer has the sender's digests for it.
+struct Witness {
+  NodeId node;
+  uint64_t following = 0;  // FollowerDigests::Following().
+  uint64_t led = 0;        // FollowerDigests::Led() if the commits count on the node, or else 0.
+
+  friend bool operator==(const Witness&, const Witness&) = default;
+};
+
+// The question or the answer of a roll call, see requests/roll_calls.h and scan/read_indexes.h.
 struct RollCall {
   uint64_t number = 0;  // Chosen by the shard that asks.
   Shard shard = {};     // The sender.
@@ -251,8 +260,25 @@ struct RollCall {
       0;  // FollowerDigests::Following() of the sender. In a question, only for scans.
   bool for_scans = false;
   std::vector<Commit> commits = {};  // In an answer for scans.
+  std::vector<Witness> witnesses = {};
 
   friend bool operator==(const RollCall&, const RollCall&) = default;
+};
+
+// Pages to read from replicas that have applied `commits`, see scan/batch_reader.h.
+struct ScanBatch {
+  struct Page {
+    uint64_t id = 0;  // Of its ForwardReply.
+    ScanQuery query;
+    Duration remaining{};
+
+    friend bool operator==(const Page&, const Page&) = default;
+  };
+
+  std::vector<Commit> commits;  // Ascending, and of one shard. In a frame, at least one.
+  std::vector<Page> pages = {};
+
+  friend bool operator==(const ScanBatch&, const ScanBatch&) = default;
 };
 
 // The unit of transfer between nodes: all messages that were pending for one peer.
@@ -273,12 +299,14 @@ struct Frame {
   Membership membership;
   std::vector<uint64_t> cuts = {};  // The ids of cuts that are being read, and must be kept.
   std::vector<RollCall> roll_calls = {};
+  std::vector<ScanBatch> scan_batches = {};
 
   [[nodiscard]] bool empty() const { return raft.empty() && HasOnlyRaft(); }
 
   [[nodiscard]] bool HasOnlyRaft() const {
     return !heartbeat && forwards.empty() && replies.empty() && chunk_acks.empty() &&
-           chunks.empty() && membership.empty() && cuts.empty() && roll_calls.empty();
+           chunks.empty() && membership.empty() && cuts.empty() && roll_calls.empty() &&
+           scan_batches.empty();
   }
 };
 

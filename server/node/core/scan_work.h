@@ -20,7 +20,7 @@ struct ScanOrder {
   Instant deadline;
 };
 
-// The page or the refusal that resulted from a ScanPart or a ScanOrder, or from LocalScans.
+// The page or the refusal that resulted from a ScanPart or a ScanOrder, or from ScanRounds.
 struct ScanResult {
   Ticket ticket;  // Identifies the client's scan.
   Result result;

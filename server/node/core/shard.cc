@@ -86,11 +86,15 @@ std::map<uint32_t, Frame> Split(Frame frame, uint32_t count) {
   const auto of_forward = [count](const Forward& one) { return ShardOf(one.partition, count); };
   const auto of_reply = [count](const ForwardReply& one) { return ShardOfNumber(one.id, count); };
   const auto of_ack = [count](const SnapshotAck& one) { return ShardOfNumber(one.stream, count); };
+  const auto of_batch = [count](const ScanBatch& one) {
+    return ShardOf(one.commits.front().partition, count);
+  };
   if (frame.heartbeat) SplitHeartbeat(*frame.heartbeat, count, parts);
   Deal(frame.raft, of_group, &Frame::raft, parts);
   for (auto& [shard, part] : parts) part.reply_now = frame.reply_now && !part.raft.empty();
   Deal(frame.forwards, of_forward, &Frame::forwards, parts);
   Deal(frame.replies, of_reply, &Frame::replies, parts);
+  Deal(frame.scan_batches, of_batch, &Frame::scan_batches, parts);
   Deal(frame.chunk_acks, of_ack, &Frame::chunk_acks, parts);
   Deal(frame.chunks, of_group, &Frame::chunks, parts);
   for (const RollCall& message : frame.roll_calls) SplitRollCall(message, count, parts);

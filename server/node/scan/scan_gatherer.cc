@@ -7,6 +7,7 @@
 
 #include "common/key_placement.h"
 #include "server/node/core/shard.h"
+#include "server/node/scan/scan_shares.h"
 
 namespace kvd::node {
 namespace {
@@ -24,22 +25,6 @@ std::optional<PartitionId> OnlyPartitionOf(const ScanQuery& query, const KeyPlac
   const std::string_view prefix = start.substr(0, close + 1);
   if (!KeyRange::OfPrefix(prefix).Covers(range)) return std::nullopt;
   return placement.PartitionOfPrefix(prefix);
-}
-
-// Scales down the limits of a query that is sent to only `some` of `all` partitions. The key limit
-// is their expected share plus three standard deviations. The margin is needed because the merged
-// page must end where the first partial result was cut off.
-ScanQuery ShareOfQuery(ScanQuery query, uint64_t some, uint64_t all) {
-  const uint64_t mean = query.limit * some / all;
-  uint64_t deviation = 0;
-  while (deviation * deviation < mean) ++deviation;
-  query.limit = std::min(query.limit, static_cast<uint32_t>(mean + 3 * deviation + 8));
-  query.max_bytes =
-      std::min(query.max_bytes, static_cast<uint32_t>(2 * some * query.max_bytes / all));
-  // Fetch keys even if only a count is wanted. The partial results may end at different keys, and
-  // merging must drop all keys beyond the earliest end.
-  if (query.want == ScanWant::kCount) query.want = ScanWant::kKeys;
-  return query;
 }
 
 void PrepareForClient(Scan scan, ScanPage& page) {
@@ -125,8 +110,9 @@ ScanGatherer::Gathering& ScanGatherer::Begin(ScanOrder order) {
   Gathering& gathering =
       running_.emplace(ticket, Gathering{std::move(order), std::move(page)}).first->second;
   const Scan& scan = gathering.order.scan;
-  if (local_.MayServe(scan)) {
-    local_.Add(ticket, ShareOfQuery(scan.query, 1, context_.shard.count), gathering.order.deadline);
+  if (rounds_.MayServe(scan)) {
+    rounds_.Add(ticket, ShareOfQuery(scan.query, 1, context_.shard.count),
+                gathering.order.deadline);
     ++gathering.in_flight;
   } else {
     gathering.unasked = GroupByServer(scan);

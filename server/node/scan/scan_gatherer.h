@@ -4,7 +4,7 @@
 // The first shard accepts all scans, and lets a few run at a time. Each shard asks for its own
 // partitions, because only it knows their owners: one ScanPart for each owner. RequestRouter
 // delivers and retries the parts, and answers each by the deadline of the scan. A shard first
-// offers the page to LocalScans.
+// offers the page to ScanRounds.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -23,7 +23,7 @@
 #include "server/node/requests/admission.h"
 #include "server/node/requests/request_router.h"
 #include "server/node/requests/routing_table.h"
-#include "server/node/scan/local_scans.h"
+#include "server/node/scan/scan_rounds.h"
 
 namespace kvd::node {
 
@@ -36,14 +36,14 @@ class ScanGatherer final : public Executor {
   static constexpr uint32_t kEntriesPerScan = 64;
 
   ScanGatherer(const Context& context, Effects& effects, const RoutingTable& routes,
-               const Admission& admission, KeptCuts& cuts, LocalScans& local, RequestRouter& router,
-               ScanInbox& inbox)
+               const Admission& admission, KeptCuts& cuts, ScanRounds& rounds,
+               RequestRouter& router, ScanInbox& inbox)
       : context_(context),
         effects_(effects),
         routes_(routes),
         admission_(admission),
         cuts_(cuts),
-        local_(local),
+        rounds_(rounds),
         router_(router),
         inbox_(inbox) {}
 
@@ -81,7 +81,7 @@ class ScanGatherer final : public Executor {
   const RoutingTable& routes_;
   const Admission& admission_;
   KeptCuts& cuts_;
-  LocalScans& local_;
+  ScanRounds& rounds_;
   RequestRouter& router_;
   ScanInbox& inbox_;
   std::deque<Ticket> waiting_;

@@ -6,9 +6,11 @@
 #include <utility>
 
 #include "server/node/core/counts.h"
-#include "server/node/scan/local_scans.h"
+#include "server/node/scan/batch_reader.h"
+#include "server/node/scan/read_indexes.h"
 #include "server/node/scan/scan_executor.h"
 #include "server/node/scan/scan_gatherer.h"
+#include "server/node/scan/scan_rounds.h"
 
 namespace kvd::node {
 
@@ -19,11 +21,11 @@ struct ScanService {
   }
 
   void OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read) {
-    if (LocalScans::IsOfRound(ticket)) return local.OnScanned(ticket, std::move(read));
+    if (ScanRounds::IsOfRound(ticket.value)) return reader.OnScanned(ticket, std::move(read));
     executor.OnScanned(ticket, std::move(read));
   }
 
-  [[nodiscard]] bool HasWork() const { return !inbox.empty() || local.HasWork(); }
+  [[nodiscard]] bool HasWork() const { return !inbox.empty() || rounds.HasWork(); }
 
   void Settle() {
     if (!inbox.empty()) {
@@ -35,17 +37,19 @@ struct ScanService {
   }
 
   void GiveUp() {
-    local.GiveUp();
+    rounds.GiveUp();
     Settle();
   }
 
   void AddTo(Counts& counts) const {
-    counts.scan_records = executor.records() + local.records();
+    counts.scan_records = executor.records() + reader.records();
     counts.scans_waiting = gatherer.waiting();
   }
 
   ScanInbox& inbox;
-  LocalScans local;
+  ReadIndexes indexes;
+  BatchReader reader;
+  ScanRounds rounds;
   ScanGatherer gatherer;  // Serves clients.
   ScanExecutor executor;  // Serves as an owner.
 };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "server/node/core/shard.h"
 #include "server/rpc/codec/convert.h"
@@ -53,14 +54,31 @@ std::optional<node::Shard> ReadShard(const Message& in) {
   return shard;
 }
 
-std::optional<node::RollCall> Read(const peer_pb::RollCall& in) {
-  const auto shard = ReadShard(in);
-  if (!shard || in.commits_size() % 3 != 0) return std::nullopt;
-  node::RollCall out{in.number(), *shard, in.is_answer(), in.digest(), in.for_scans()};
-  out.commits.reserve(static_cast<size_t>(in.commits_size() / 3));
+template <typename Message>
+bool ReadCommits(const Message& in, std::vector<node::Commit>& out) {
+  if (in.commits_size() % 3 != 0) return false;
+  out.reserve(static_cast<size_t>(in.commits_size() / 3));
   for (int i = 0; i < in.commits_size(); i += 3) {
     const PartitionId partition{static_cast<uint32_t>(in.commits(i))};
-    out.commits.push_back({partition, in.commits(i + 1), in.commits(i + 2)});
+    out.push_back({partition, in.commits(i + 1), in.commits(i + 2)});
+  }
+  return true;
+}
+
+template <typename Message>
+void WriteCommits(const std::vector<node::Commit>& in, Message& out) {
+  for (const auto& [partition, term, index] : in) {
+    for (const uint64_t number : {uint64_t{partition.value}, term, index}) out.add_commits(number);
+  }
+}
+
+std::optional<node::RollCall> Read(const peer_pb::RollCall& in) {
+  const auto shard = ReadShard(in);
+  if (!shard) return std::nullopt;
+  node::RollCall out{in.number(), *shard, in.is_answer(), in.digest(), in.for_scans()};
+  if (!ReadCommits(in, out.commits)) return std::nullopt;
+  for (const peer_pb::RollCall::Witness& witness : in.witnesses()) {
+    out.witnesses.push_back({NodeId{witness.node()}, witness.following(), witness.led()});
   }
   return out;
 }
@@ -72,8 +90,32 @@ void Write(const node::RollCall& in, peer_pb::RollCall& out) {
   out.set_is_answer(in.is_answer);
   out.set_digest(in.digest);
   out.set_for_scans(in.for_scans);
-  for (const auto& [partition, term, index] : in.commits) {
-    for (const uint64_t number : {uint64_t{partition.value}, term, index}) out.add_commits(number);
+  WriteCommits(in.commits, out);
+  for (const node::Witness& witness : in.witnesses) {
+    peer_pb::RollCall::Witness& written = *out.add_witnesses();
+    written.set_node(witness.node.value);
+    written.set_following(witness.following);
+    written.set_led(witness.led);
+  }
+}
+
+bool Read(const peer_pb::ScanBatch& in, node::ScanBatch& out) {
+  out.pages.reserve(static_cast<size_t>(in.pages_size()));
+  for (const peer_pb::ScanBatch::Page& page : in.pages()) {
+    auto part = ReadScan(page.query());
+    if (!part) return false;
+    out.pages.push_back({page.id(), std::move(part->query), FromMilliseconds(page.remaining_ms())});
+  }
+  return ReadCommits(in, out.commits) && !out.commits.empty();
+}
+
+void Write(node::ScanBatch in, peer_pb::ScanBatch& out) {
+  WriteCommits(in.commits, out);
+  for (node::ScanBatch::Page& page : in.pages) {
+    peer_pb::ScanBatch::Page& written = *out.add_pages();
+    written.set_id(page.id);
+    WriteScan(node::ScanPart{std::move(page.query)}, *written.mutable_query());
+    written.set_remaining_ms(ToMilliseconds(page.remaining));
   }
 }
 
@@ -265,6 +307,9 @@ bool ReadFrame(peer_pb::Frame& in, node::Frame& out) {
     if (!read) return false;
     out.roll_calls.push_back(*std::move(read));
   }
+  for (const peer_pb::ScanBatch& batch : in.scan_batches()) {
+    if (!Read(batch, out.scan_batches.emplace_back())) return false;
+  }
   if (in.has_log()) Read(in.log(), out);
   return true;
 }
@@ -368,6 +413,7 @@ void Write(node::Frame frame, peer_pb::Frame& out, Appends appends) {
   for (node::SnapshotChunk& chunk : frame.chunks) Write(std::move(chunk), *out.add_chunks());
   for (const uint64_t cut : frame.cuts) out.add_cuts(cut);
   for (const node::RollCall& message : frame.roll_calls) Write(message, *out.add_roll_calls());
+  for (node::ScanBatch& one : frame.scan_batches) Write(std::move(one), *out.add_scan_batches());
   if (!frame.membership.empty()) Write(frame.membership, *out.mutable_membership());
 }
 

@@ -31,6 +31,14 @@ uint64_t SizeOf(const node::ForwardReply& reply) {
   return kOverhead + node::DataBytesOf(reply.result);
 }
 
+uint64_t SizeOf(const node::ScanBatch& batch) {
+  uint64_t bytes = kOverhead + sizeof(node::Commit) * batch.commits.size();
+  for (const node::ScanBatch::Page& page : batch.pages) {
+    bytes += kOverhead + page.query.range.start.size() + page.query.range.end.size();
+  }
+  return bytes;
+}
+
 uint64_t SizeOf(const node::SnapshotAck&) {
   return kOverhead;
 }
@@ -56,6 +64,7 @@ Refusal QueueFull() {
 
 template <typename T>
 void Fill(std::deque<T>& from, std::vector<T>& to, uint64_t max, uint64_t& bytes) {
+  if (from.empty()) return;
   to.reserve(std::min(from.size(), max / kOverhead));
   while (!from.empty() && bytes < max) {
     bytes += SizeOf(from.front());
@@ -104,6 +113,9 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame frame) {
   reply_now_ = reply_now_ || frame.reply_now;
   for (node::GroupMessage& message : frame.raft) {
     if (ReserveSpace(SizeOf(message))) raft_.push_back(std::move(message));
+  }
+  for (node::ScanBatch& batch : frame.scan_batches) {
+    if (ReserveSpace(SizeOf(batch))) scan_batches_.push_back(std::move(batch));
   }
   for (node::ForwardReply& reply : frame.replies) {
     if (MustYield(std::holds_alternative<node::WatchPage>(reply.result)) ||
@@ -175,6 +187,7 @@ std::optional<node::Frame> FrameQueue::Take() {
   reply_now_ = reply_now_ && !raft_.empty();  // The flag stays set while Raft messages remain.
   Fill(replies_, frame.replies, options_.max_frame_bytes, bytes);
   Fill(forwards_, frame.forwards, options_.max_frame_bytes, bytes);
+  Fill(scan_batches_, frame.scan_batches, options_.max_frame_bytes, bytes);
   Fill(chunk_acks_, frame.chunk_acks, options_.max_frame_bytes, bytes);
   Fill(chunks_, frame.chunks, options_.max_frame_bytes, bytes);
   queued_bytes_ -= bytes;

@@ -26,8 +26,9 @@ class FrameQueue {
 
   // Queues the contents of `frame`. A heartbeat replaces a queued one of the same shard, and each
   // outgoing frame carries at most one. If the queue is full, forwarded requests are dropped and
-  // their ids returned; Raft messages are dropped, which Raft tolerates; replies are queued, but
-  // their data is replaced by a refusal. Membership messages are small and always queued.
+  // their ids returned; Raft messages and scan batches are dropped, and time out; replies are
+  // queued, but their data is replaced by a refusal. Membership messages are small and always
+  // queued.
   [[nodiscard]] std::vector<uint64_t> Add(node::Frame frame);
 
   // The next frame; nullopt if nothing is queued.
@@ -50,6 +51,7 @@ class FrameQueue {
   bool reply_now_ = false;
   std::deque<node::ForwardReply> replies_;
   std::deque<node::Forward> forwards_;
+  std::deque<node::ScanBatch> scan_batches_;
   std::deque<node::SnapshotAck> chunk_acks_;
   std::deque<node::SnapshotChunk> chunks_;
   node::Membership membership_;

@@ -202,6 +202,7 @@ void Links::Send(HostId host, NodeId id, node::Frame frame) {
     frame.forwards.clear();
     frame.raft.clear();
     frame.membership = {};
+    frame.scan_batches.clear();
     for (node::ForwardReply& reply : frame.replies) {
       if (node::DataBytesOf(reply.result) > 0) {
         reply.result = Refusal{.reason = Reason::kOverloaded, .message = "no room"};

@@ -63,6 +63,7 @@ std::string BeyondFirstRelease(const node::Frame& frame) {
     if (command != nullptr && HasKeyWrite(*command))
       return "a write with expiry or further conditions";
   }
+  if (!frame.scan_batches.empty()) return "a batch of scans";
   for (const node::SnapshotChunk& chunk : frame.chunks) {
     if (std::string newer = BeyondIn(chunk); !newer.empty()) return newer;
   }

@@ -195,6 +195,67 @@ TEST_F(ScanTest, APageTakesOneRequestForEachOtherNode) {
   EXPECT_EQ(ForwardsFor({}), 3U);
 }
 
+TEST_F(ScanTest, ShortPagesShareTheirMessagesAndAtMostTwoPeersRead) {
+  size_t batches = 0;
+  world_.SetFilter([&](World::Sent& sent) {
+    batches += sent.frame.scan_batches.size();
+    EXPECT_TRUE(sent.frame.forwards.empty());
+    return true;
+  });
+  world_.HoldNetwork();
+  std::vector<CallId> calls;
+  for (int i = 0; i < 20; ++i) calls.push_back(world_.Call(kN1, ScanOf({.limit = 10})));
+  world_.ReleaseNetwork();
+  for (const CallId call : calls) EXPECT_EQ(PageOf(call).entries.at(9).key, keys_[9]);
+  EXPECT_LE(batches, 4U);  // The first page has a round of its own.
+}
+
+TEST_F(ScanTest, ShortPagesHaveEveryAnsweredWriteAtOnce) {
+  const Instant began = world_.now();
+  EXPECT_EQ(ListBothWays({.limit = 7}), keys_);
+  EXPECT_EQ(world_.now(), began);
+}
+
+TEST_F(ScanTest, RoundsGoOnWithoutOneNode) {
+  world_.Kill(kN2);
+  world_.Pass(2s);
+  EXPECT_EQ(ForwardsFor({.limit = 7}), 0U);
+  EXPECT_EQ(List({.limit = 7}), keys_);
+}
+
+TEST_F(ScanTest, AnOwnersReadIndexesCountOnlyIfItsWitnessesFollowIt) {
+  EXPECT_EQ(ForwardsFor({.limit = 7}), 0U);
+  world_.SetFilter([](World::Sent& sent) {
+    for (RollCall& message : sent.frame.roll_calls) {
+      for (Witness& witness : message.witnesses) ++witness.following;
+    }
+    return true;
+  });
+  EXPECT_GT(ForwardsFor({.limit = 7}), 0U);
+}
+
+TEST_F(ScanTest, TheOwnersServeIfABatchIsLostMalformedOrAheadOfItsReplicas) {
+  using Spoil = void (*)(ScanBatch&);
+  for (const Spoil spoil : {+[](ScanBatch& batch) { batch.pages.clear(); },
+                            +[](ScanBatch& batch) { batch.pages[0].query.snapshot.emplace(); },
+                            +[](ScanBatch& batch) { batch.commits.push_back(batch.commits[0]); },
+                            +[](ScanBatch& batch) { batch.commits[0].index += 1000; }}) {
+    world_.Pass(1s);  // Rounds have resumed.
+    world_.SetFilter([spoil](World::Sent& sent) {
+      for (ScanBatch& batch : sent.frame.scan_batches) spoil(batch);
+      return true;
+    });
+    const Instant began = world_.now();
+    EXPECT_GT(ForwardsFor({.limit = 7}), 0U);
+    EXPECT_LT(world_.now() - began, 400ms);  // Only the first page waits.
+  }
+}
+
+TEST_F(ScanTest, ARoundPassesOnNoKeyOutsideTheRange) {
+  ReplaceNextReply(ScanPage{.entries = {{.key = "a secret"}}});
+  EXPECT_EQ(List({.prefix = "k", .limit = 7}), keys_);
+}
+
 TEST_F(ScanTest, APrefixWithAWholeTagAsksOnePartition) {
   const Keys tagged = {"{u1}a", "{u1}b", "{u2}a", "{u3}a"};
   for (const std::string& key : tagged) (void)world_.Await(world_.Put(kN1, key, "v"));

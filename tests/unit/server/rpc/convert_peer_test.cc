@@ -129,11 +129,21 @@ TEST(ConvertPeerTest, VouchersAndRollCallsComeBackAsTheyWere) {
   frame.forwards = {
       {.partition = {}, .replica = {}, .operation = node::Get{"k"}, .voucher = {ReplicaId{5}, 6}}};
   frame.roll_calls = {{7, {1, 2}}, {8, {0, 1}, true, 9, true, {{PartitionId{1}, 2, 3}}}};
+  frame.roll_calls[1].witnesses = {{NodeId{4}, 5, 6}};
   const auto back = FromProto(ToProto(frame));
   ASSERT_TRUE(back);
   EXPECT_EQ(back->forwards.at(0).voucher, frame.forwards[0].voucher);
   EXPECT_EQ(back->roll_calls, frame.roll_calls);
   frame.roll_calls[0].shard = {2, 2};
+  EXPECT_FALSE(FromProto(ToProto(frame)));
+}
+
+TEST(ConvertPeerTest, AScanBatchComesBackAsItWasAndNeedsAPartition) {
+  node::Frame frame = SomeFrame();
+  const node::ScanQuery query{.range = {"a", "b"}, .limit = 5, .direction = Direction::kReverse};
+  frame.scan_batches = {{{{PartitionId{1}, 2, 3}}, {{4, query, std::chrono::seconds(1)}}}};
+  EXPECT_EQ(FromProto(ToProto(frame)).value().scan_batches, frame.scan_batches);
+  frame.scan_batches[0].commits.clear();
   EXPECT_FALSE(FromProto(ToProto(frame)));
 }
 

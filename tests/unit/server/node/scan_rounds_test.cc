@@ -1,4 +1,4 @@
-// Short pages, which a node of a cluster of three reads from its own replicas.
+// Short pages, which are read in rounds from any replicas.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -7,7 +7,7 @@
 #include <string>
 #include <variant>
 
-#include "server/node/scan/local_scans.h"
+#include "server/node/scan/scan_rounds.h"
 #include "tests/unit/server/node/transactions/transacting.h"
 
 namespace kvd::node {
@@ -17,7 +17,7 @@ using namespace std::chrono_literals;
 using ::testing::StartsWith;
 
 // n3 is asked. It owns neither a nor b.
-class LocalScanTest : public Transacting {
+class ScanRoundsTest : public Transacting {
  protected:
   CallId AskPage(Duration budget = 2s) {
     return world_.Call(kN3, std::get<Scan>(MakeScan({.limit = 10})), budget);
@@ -37,7 +37,7 @@ class LocalScanTest : public Transacting {
   uint64_t Forwards() { return world_.at(kN3).CountsAt(world_.now()).forwards; }
 };
 
-TEST_F(LocalScanTest, APageHasEveryAnsweredWriteAtOnceAndNoOwnerReads) {
+TEST_F(ScanRoundsTest, APageHasEveryAnsweredWriteAtOnceAndNoOwnerReads) {
   ExpectWritten(world_.Put(kN1, a_, "1"));
   ExpectWritten(world_.Put(kN2, b_, "1"));
   const CallId call = AskPage();
@@ -46,7 +46,7 @@ TEST_F(LocalScanTest, APageHasEveryAnsweredWriteAtOnceAndNoOwnerReads) {
   EXPECT_EQ(Forwards(), 0U);
 }
 
-TEST_F(LocalScanTest, PagesThatComeDuringARoundShareTheNextAndSeeWhatWasWrittenSince) {
+TEST_F(ScanRoundsTest, PagesThatComeDuringARoundShareTheNextAndSeeWhatWasWrittenSince) {
   int questions = 0;
   world_.SetFilter([&](World::Sent& sent) {
     questions += sent.from == kN3 && sent.to == kN1 && !sent.frame.roll_calls.empty() ? 1 : 0;
@@ -63,7 +63,7 @@ TEST_F(LocalScanTest, PagesThatComeDuringARoundShareTheNextAndSeeWhatWasWrittenS
   EXPECT_EQ(questions, 2);
 }
 
-TEST_F(LocalScanTest, ANodeThatLagsAsksTheOwnersAndForAWhileDoesSoAtOnce) {
+TEST_F(ScanRoundsTest, ANodeThatLagsAsksTheOwnersAndForAWhileDoesSoAtOnce) {
   world_.SetFilter([](World::Sent& sent) {
     if (sent.to == kN3) {
       std::erase_if(sent.frame.raft, [](const GroupMessage& one) {
@@ -74,12 +74,12 @@ TEST_F(LocalScanTest, ANodeThatLagsAsksTheOwnersAndForAWhileDoesSoAtOnce) {
   });
   ExpectWritten(world_.Put(kN1, a_, "1"));
   const CallId first = AskPage();
-  EXPECT_LE(world_.Await(first), LocalScans::kPatience + 10ms);
+  EXPECT_LE(world_.Await(first), BatchReader::kMaxLag + 10ms);
   EXPECT_EQ(ValuesOf(first), "1");
   EXPECT_EQ(world_.Await(AskPage()), 0ms);
 }
 
-TEST_F(LocalScanTest, APageWaitsForACommittedTransaction) {
+TEST_F(ScanRoundsTest, APageWaitsForACommittedTransaction) {
   CommitUnfinished("1");
   const CallId call = AskPage();
   world_.Pass(50ms);
@@ -88,7 +88,7 @@ TEST_F(LocalScanTest, APageWaitsForACommittedTransaction) {
   EXPECT_EQ(ValuesOf(call), "11");
 }
 
-TEST_F(LocalScanTest, AReversePageWaitsOnlyForTheLocksAtItsEndOfTheRange) {
+TEST_F(ScanRoundsTest, AReversePageWaitsOnlyForTheLocksAtItsEndOfTheRange) {
   const auto beside_b = [this](const std::string& name) { return "{" + b_ + "}" + name; };
   const auto last_below = [this](const std::string& end) {
     const ScanRequest request{.end = end, .limit = 1, .direction = Direction::kReverse};
@@ -105,7 +105,7 @@ TEST_F(LocalScanTest, AReversePageWaitsOnlyForTheLocksAtItsEndOfTheRange) {
   EXPECT_EQ(ValuesOf(call), "4");
 }
 
-TEST_F(LocalScanTest, OnlyItsOwnerLetsAKeyExpire) {
+TEST_F(ScanRoundsTest, OnlyItsOwnerLetsAKeyExpire) {
   world_.Pass(2s);  // Clocks are heard.
   const KeyWrite put{.key = a_, .value = "1", .lifetime = {partition::Lifetime::Kind::kTtl, 20}};
   ExpectWritten(world_.Call(kN1, Command{.mutation = put}));
@@ -119,7 +119,7 @@ TEST_F(LocalScanTest, OnlyItsOwnerLetsAKeyExpire) {
   EXPECT_EQ(ValuesOf(call), "");
 }
 
-TEST_F(LocalScanTest, TwoNodesOfThreeAreEnough) {
+TEST_F(ScanRoundsTest, TwoNodesOfThreeAreEnough) {
   ExpectWritten(SetBoth("1"));
   world_.Kill(kN1);
   world_.Pass(2s);
@@ -128,12 +128,22 @@ TEST_F(LocalScanTest, TwoNodesOfThreeAreEnough) {
   EXPECT_EQ(Forwards(), before);
 }
 
-TEST_F(LocalScanTest, ANodeThatIsCutOffDoesNotAnswerFromItsCopy) {
+TEST_F(ScanRoundsTest, AQuestionOfAnEarlierReleaseNamesNoWitnessesAndIsAnswered) {
+  ExpectWritten(world_.Put(kN1, a_, "1"));
+  world_.SetFilter([](World::Sent& sent) {
+    for (RollCall& message : sent.frame.roll_calls) message.witnesses.clear();
+    return true;
+  });
+  EXPECT_EQ(ValuesOf(AskPage()), "1");
+  EXPECT_EQ(Forwards(), 0U);
+}
+
+TEST_F(ScanRoundsTest, ANodeThatIsCutOffDoesNotAnswerFromItsCopy) {
   world_.Isolate(kN3);
   EXPECT_THAT(ValuesOf(AskPage()), StartsWith("NO_MAJORITY"));
 }
 
-TEST_F(LocalScanTest, APageIsAnsweredByItsDeadlineAndWhenTheNodeStops) {
+TEST_F(ScanRoundsTest, APageIsAnsweredByItsDeadlineAndWhenTheNodeStops) {
   world_.HoldApplier(kN3);
   EXPECT_LE(world_.Await(AskPage(30ms)), 35ms);
   const CallId call = AskPage();

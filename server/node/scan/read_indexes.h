@@ -1,0 +1,66 @@
+// Raft's ReadIndex for all partitions of a shard, with one question to each peer.
+//
+// A peer answers with the commit indexes of the partitions that it owns. They count if a majority
+// of each group was in the owner's term at some time after the question. Digests show that
+// (follower_digests.h): the question has this node's, and each answer has its sender's for all
+// other nodes. An owner thus asks nobody. It names the witnesses that it counts on, and this node
+// compares that with their answers.
+//
+// Pure. Threading: confined to the node.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "common/types.h"
+#include "server/node/core/context.h"
+#include "server/node/core/messages.h"
+#include "server/node/peers/peer_outbox.h"
+#include "server/node/replicas/follower_digests.h"
+#include "server/node/replicas/replicas.h"
+
+namespace kvd::node {
+
+class ReadIndexes {
+ public:
+  ReadIndexes(const Context& context, PeerOutbox& outbox, const std::optional<Replicas>& replicas,
+              FollowerDigests& digests)
+      : context_(context), outbox_(outbox), replicas_(replicas), digests_(digests) {}
+
+  // A question of a peer, or its answer, with RollCall::for_scans.
+  void OnMessage(NodeId peer, RollCall message);
+
+  [[nodiscard]] bool has_questions() const { return !questions_.empty(); }
+  [[nodiscard]] bool is_answered() const { return answers_.size() == asked_.size(); }
+  [[nodiscard]] const std::vector<NodeId>& asked() const { return asked_; }
+
+  // The rest REQUIRES: the replicas have not changed since Replicas::Collect().
+
+  void AnswerQuestions();
+
+  // Replaces the previous question. `number` is unique, even across restarts.
+  void Ask(uint64_t number, std::vector<NodeId> peers);
+
+  // The read index of every partition, in their order; nullopt if one has no confirmed owner.
+  [[nodiscard]] std::optional<std::vector<Commit>> Collect();
+
+ private:
+  [[nodiscard]] RollCall AnswerTo(NodeId peer, RollCall question);
+  void AddCommits(NodeId asker, RollCall& answer);
+  [[nodiscard]] bool IsWitnessed(NodeId owner, const RollCall& answer) const;
+
+  const Context& context_;
+  PeerOutbox& outbox_;
+  const std::optional<Replicas>& replicas_;
+  FollowerDigests& digests_;
+
+  std::vector<std::pair<NodeId, RollCall>> questions_;
+  uint64_t number_ = 0;
+  std::vector<NodeId> asked_;
+  std::map<NodeId, RollCall> answers_;
+};
+
+}  // namespace kvd::node

@@ -1,0 +1,173 @@
+#include "server/node/scan/scan_rounds.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+namespace kvd::node {
+
+// Longer pages are read partition by partition, and that work is better spread over the owners.
+bool ScanRounds::MayServe(const Scan& scan) const {
+  const topology::Topology& topology = *context_.topology;
+  const auto is_divided_alike = [this](NodeId peer) {
+    return peers_->ShardsOf(peer) == context_.shard.count;
+  };
+  return !scan.partition && !scan.stale &&
+         scan.query.limit <= partition::kLookupsPerSeek * topology.partitions() &&
+         context_.shard.index < topology.partitions() && topology.Permits(Feature::kScanRounds) &&
+         context_.now >= paused_until_ && std::ranges::all_of(peers_->ids(), is_divided_alike);
+}
+
+uint64_t ScanRounds::NewNumber() {
+  return std::exchange(next_number_, next_number_ + context_.shard.count);
+}
+
+Instant ScanRounds::After(Duration timeout) const {
+  return context_.now + timeout + 2 * replicas_->longest_round_trip();
+}
+
+void ScanRounds::Add(Ticket scan, ScanQuery query, Instant deadline) {
+  partition::PageBuilder found(query);
+  waiting_.push_back(NewNumber());
+  pages_.emplace(waiting_.back(),
+                 Page{scan, std::move(query), deadline, deadline, std::move(found)});
+  first_due_ = std::min(first_due_, deadline);
+}
+
+// Pages gather until they outnumber those that are being read, which makes rounds cheap.
+bool ScanRounds::MayBegin() const {
+  return 2 * waiting_.size() > pages_.size() && asking_.empty() && !reader_.IsOwnBatchWaiting();
+}
+
+bool ScanRounds::HasWork() const {
+  if (!asking_.empty() && (indexes_.is_answered() || asking_until_ <= context_.now)) return true;
+  return indexes_.has_questions() || first_due_ <= context_.now || MayBegin() || reader_.HasWork();
+}
+
+Instant ScanRounds::NextWakeAt() const {
+  const Instant wake = std::min(first_due_, reader_.NextWakeAt());
+  return asking_.empty() ? wake : std::min(wake, asking_until_);
+}
+
+void ScanRounds::Settle() {
+  indexes_.AnswerQuestions();
+  reader_.Settle();
+  for (ForwardReply& reply : reader_.TakeOwnReplies()) OnOwnReply(std::move(reply));
+  if (first_due_ <= context_.now) GiveBackDue(context_.now);
+  if (MayBegin()) Begin();
+  if (asking_.empty()) return;
+  if (indexes_.is_answered()) return ReadHere(std::exchange(asking_, {}));  // Changes replicas.
+  if (asking_until_ <= context_.now) Fail(std::exchange(asking_, {}));
+}
+
+void ScanRounds::Begin() {
+  asking_ = std::exchange(waiting_, {});
+  asking_until_ = After(kIndexTimeout);
+  std::vector<NodeId> reachable;
+  for (const NodeId peer : peers_->ids()) {
+    if (peers_->IsReachable(peer)) reachable.push_back(peer);
+  }
+  indexes_.Ask(NewNumber(), std::move(reachable));
+}
+
+void ScanRounds::ReadHere(std::vector<uint64_t> pages) {
+  std::erase_if(pages, [this](uint64_t page) { return !pages_.contains(page); });
+  if (pages.empty()) return;
+  const auto commits = indexes_.Collect();
+  if (!commits) return Fail(pages);
+  std::vector<Commit> here;
+  std::vector<Commit> elsewhere;
+  here.reserve(commits->size());
+  for (const Commit& one : *commits) (reader_.CanRead(one) ? here : elsewhere).push_back(one);
+  auto peers = ChooseReaders(context_, indexes_.asked(), std::move(elsewhere));
+  if (!peers) return Fail(pages);
+
+  std::vector<NodeId> readers = {context_.self};
+  for (const auto& [peer, its_commits] : *peers) readers.push_back(peer);
+  for (const uint64_t page : pages) pages_.at(page).awaited = readers;
+  Round round{pages, pages.size(), commits->size(), *std::move(peers)};
+  reader_.Add(context_.self, BatchOf(round, std::move(here)));
+  reading_.emplace(pages.back(), std::move(round));
+}
+
+void ScanRounds::OnOwnReply(ForwardReply reply) {
+  const auto round = reading_.lower_bound(reply.id);
+  Merge(context_.self, std::move(reply));
+  if (--round->second.unread == 0) AskPeers(std::move(reading_.extract(round).mapped()));
+}
+
+void ScanRounds::AskPeers(Round round) {
+  std::erase_if(round.pages, [this](uint64_t page) { return !pages_.contains(page); });
+  if (round.pages.empty()) return;
+  for (const uint64_t number : round.pages) {
+    Page& page = pages_.at(number);
+    page.query.range = page.query.range.Before(page.found.next(), page.query.direction);
+    page.give_up_at = std::min(page.deadline, After(kReadTimeout));
+    first_due_ = std::min(first_due_, page.give_up_at);
+  }
+  for (auto& [peer, commits] : round.peers) {
+    outbox_.FrameTo(peer).scan_batches.push_back(BatchOf(round, std::move(commits)));
+  }
+}
+
+ScanBatch ScanRounds::BatchOf(const Round& round, std::vector<Commit> commits) const {
+  ScanBatch batch{std::move(commits)};
+  batch.pages.reserve(round.pages.size());
+  for (const uint64_t number : round.pages) {
+    const Page& page = pages_.at(number);
+    batch.pages.push_back({number, ShareOfQuery(page.query, batch.commits.size(), round.partitions),
+                           std::max(page.give_up_at - context_.now, Duration::zero())});
+  }
+  return batch;
+}
+
+void ScanRounds::OnReply(NodeId peer, ForwardReply reply) {
+  const auto page = pages_.find(reply.id);
+  if (page == pages_.end()) return;
+  const auto* read = std::get_if<ScanPage>(&reply.result);
+  if (read != nullptr && !IsPageOf({page->second.query}, *read)) return Fail({reply.id});
+  Merge(peer, std::move(reply));
+}
+
+void ScanRounds::Merge(NodeId reader, ForwardReply reply) {
+  const auto found = pages_.find(reply.id);
+  if (found == pages_.end() || std::erase(found->second.awaited, reader) == 0) return;
+  if (std::holds_alternative<Absent>(reply.result)) return Finish(reply.id, Absent{});
+  auto* read = std::get_if<ScanPage>(&reply.result);
+  if (read == nullptr) return Fail({reply.id});
+  Page& page = found->second;
+  page.found.Merge(std::move(*read));
+  if (page.awaited.empty()) Finish(reply.id, std::move(page.found).Build());
+}
+
+void ScanRounds::Finish(uint64_t page, Result result) {
+  const auto ended = pages_.extract(page);
+  if (ended) inbox_.results.push_back({ended.mapped().scan, std::move(result)});
+}
+
+void ScanRounds::Fail(const std::vector<uint64_t>& pages) {
+  paused_until_ = context_.now + kPause + 10 * replicas_->longest_round_trip();
+  for (const uint64_t page : pages) Finish(page, Absent{});
+  for (const uint64_t page : std::exchange(waiting_, {})) Finish(page, Absent{});
+}
+
+void ScanRounds::GiveBackDue(Instant now) {
+  first_due_ = Instant::max();
+  std::vector<uint64_t> due;
+  bool is_peer_late = false;
+  for (const auto& [number, page] : pages_) {
+    if (page.give_up_at > now) {
+      first_due_ = std::min(first_due_, page.give_up_at);
+    } else {
+      due.push_back(number);
+      is_peer_late = is_peer_late || page.give_up_at < page.deadline;
+    }
+  }
+  if (is_peer_late) return Fail(due);
+  for (const uint64_t page : due) {
+    std::erase(waiting_, page);
+    Finish(page, Absent{});
+  }
+}
+
+}  // namespace kvd::node
