@@ -43,6 +43,7 @@ bool BatchReader::IsWellFormed(const ScanBatch& batch) const {
 void BatchReader::Add(NodeId asker, ScanBatch batch) {
   if (batch.pages.empty()) return;
   if (asker != context_.self && !IsWellFormed(batch)) return Refuse(asker, batch);
+  expiry_.OnRequest();
   Waiting waiting{asker, std::move(batch), context_.now};
   for (Commit& commit : waiting.batch.commits) {
     if (!CanRead(commit)) return Refuse(asker, waiting.batch);

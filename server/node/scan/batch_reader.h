@@ -1,5 +1,5 @@
-// Reads the pages of ScanBatches from this node's replicas, be they owners or followers. When the
-// replicas have applied a batch's read indexes, all its pages are read at one moment.
+// Reads the pages of ScanBatches from this node's replicas, be they owners or followers, as soon as
+// they have applied the batch's read indexes.
 //
 // Each page gets one reply: a ScanPage without `partitions`; Absent if it needs the owners, because
 // a key is locked or due to expire; or a Refusal if a replica is missing, damaged or behind. A peer
@@ -37,7 +37,7 @@ class BatchReader {
   static constexpr Duration kMaxLag = std::chrono::milliseconds(100);
 
   BatchReader(const Context& context, Effects& effects, PeerOutbox& outbox,
-              std::optional<Replicas>& replicas, const Expiry& expiry)
+              std::optional<Replicas>& replicas, Expiry& expiry)
       : context_(context),
         effects_(effects),
         outbox_(outbox),
@@ -88,7 +88,7 @@ class BatchReader {
   Effects& effects_;
   PeerOutbox& outbox_;
   std::optional<Replicas>& replicas_;
-  const Expiry& expiry_;
+  Expiry& expiry_;
 
   std::vector<Waiting> waiting_;         // Oldest first. Each has an unapplied commit.
   std::map<uint64_t, Reading> reading_;  // By the ticket of the first job; the others follow it.

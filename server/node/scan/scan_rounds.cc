@@ -12,9 +12,11 @@ bool ScanRounds::MayServe(const Scan& scan) const {
   const auto is_divided_alike = [this](NodeId peer) {
     return peers_->ShardsOf(peer) == context_.shard.count;
   };
+  const bool needs_no_peer = topology.members.size() <= std::min<size_t>(topology.replication, 3);
   return !scan.partition && !scan.stale &&
          scan.query.limit <= partition::kLookupsPerSeek * topology.partitions() &&
-         context_.shard.index < topology.partitions() && topology.Permits(Feature::kScanRounds) &&
+         context_.shard.index < topology.partitions() &&
+         topology.Permits(needs_no_peer ? Feature::kRollCalls : Feature::kScanRounds) &&
          context_.now >= paused_until_ && std::ranges::all_of(peers_->ids(), is_divided_alike);
 }
 
@@ -79,6 +81,7 @@ void ScanRounds::ReadHere(std::vector<uint64_t> pages) {
   std::vector<Commit> elsewhere;
   here.reserve(commits->size());
   for (const Commit& one : *commits) (reader_.CanRead(one) ? here : elsewhere).push_back(one);
+  if (!elsewhere.empty() && !context_.topology->Permits(Feature::kScanRounds)) return Fail(pages);
   auto peers = ChooseReaders(context_, indexes_.asked(), std::move(elsewhere));
   if (!peers) return Fail(pages);
 
@@ -145,8 +148,15 @@ void ScanRounds::Finish(uint64_t page, Result result) {
   if (ended) inbox_.results.push_back({ended.mapped().scan, std::move(result)});
 }
 
-void ScanRounds::Fail(const std::vector<uint64_t>& pages) {
-  paused_until_ = context_.now + kPause + 10 * replicas_->longest_round_trip();
+Duration ScanRounds::BackOff() {
+  if (context_.now < paused_until_) return backoff_;
+  const bool is_again = context_.now < paused_until_ + 4 * kReadTimeout;
+  return backoff_ = is_again ? std::min(2 * backoff_, kMaxPause) : kPause;
+}
+
+void ScanRounds::Fail(const std::vector<uint64_t>& pages, Duration pause) {
+  paused_until_ =
+      std::max(paused_until_, context_.now + pause + 10 * replicas_->longest_round_trip());
   for (const uint64_t page : pages) Finish(page, Absent{});
   for (const uint64_t page : std::exchange(waiting_, {})) Finish(page, Absent{});
 }
@@ -163,7 +173,7 @@ void ScanRounds::GiveBackDue(Instant now) {
       is_peer_late = is_peer_late || page.give_up_at < page.deadline;
     }
   }
-  if (is_peer_late) return Fail(due);
+  if (is_peer_late) return Fail(due, BackOff());
   for (const uint64_t page : due) {
     std::erase(waiting_, page);
     Finish(page, Absent{});

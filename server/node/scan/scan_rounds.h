@@ -37,6 +37,8 @@ class ScanRounds {
   static constexpr Duration kReadTimeout = std::chrono::milliseconds(300);
   // After a round has failed, the owners serve all pages for so long.
   static constexpr Duration kPause = std::chrono::milliseconds(500);
+  // The pause doubles up to this while peers stay too slow, because those pages are read twice.
+  static constexpr Duration kMaxPause = std::chrono::seconds(16);
 
   // Numbers begin above `last_number`, so that no answer to an earlier process counts.
   ScanRounds(const Context& context, PeerOutbox& outbox, const std::optional<Peers>& peers,
@@ -95,7 +97,8 @@ class ScanRounds {
   void Merge(NodeId reader, ForwardReply reply);
 
   void Finish(uint64_t page, Result result);
-  void Fail(const std::vector<uint64_t>& pages);
+  void Fail(const std::vector<uint64_t>& pages, Duration pause = kPause);
+  [[nodiscard]] Duration BackOff();
   void GiveBackDue(Instant now);
   [[nodiscard]] Instant After(Duration timeout) const;
   [[nodiscard]] uint64_t NewNumber();
@@ -115,6 +118,7 @@ class ScanRounds {
   std::map<uint64_t, Round> reading_;   // By the number of the last page.
   Instant first_due_ = Instant::max();  // No page is given up earlier.
   Instant paused_until_ = Instant::min();
+  Duration backoff_ = kPause;
   uint64_t next_number_;
 };
 

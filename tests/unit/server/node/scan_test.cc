@@ -118,11 +118,20 @@ class ScanTest : public ::testing::Test {
     return listed;
   }
 
-  // Also checks that a reverse scan lists the same.
-  Keys ListBothWays(ScanRequest request) {
+  // Also checks that a reverse scan lists the same, and that the owners do so without rounds.
+  Keys ListBothWays(const ScanRequest& request) {
     Keys listed = List(request);
-    request.direction = Direction::kReverse;
-    EXPECT_EQ(List(request), Keys(listed.rbegin(), listed.rend()));
+    ScanRequest reverse = request;
+    reverse.direction = Direction::kReverse;
+    EXPECT_EQ(List(reverse), Keys(listed.rbegin(), listed.rend()));
+    world_.SetFilter([](World::Sent& sent) {
+      for (RollCall& message : sent.frame.roll_calls) message.commits.clear();
+      return true;
+    });
+    EXPECT_EQ(List(request), listed);
+    EXPECT_EQ(List(reverse), Keys(listed.rbegin(), listed.rend()));
+    world_.SetFilter([](World::Sent& /*sent*/) { return true; });
+    if (!request.stale) world_.Pass(1s);  // Rounds have resumed.
     return listed;
   }
 
@@ -212,7 +221,7 @@ TEST_F(ScanTest, ShortPagesShareTheirMessagesAndAtMostTwoPeersRead) {
 
 TEST_F(ScanTest, ShortPagesHaveEveryAnsweredWriteAtOnce) {
   const Instant began = world_.now();
-  EXPECT_EQ(ListBothWays({.limit = 7}), keys_);
+  EXPECT_EQ(List({.limit = 7}), keys_);
   EXPECT_EQ(world_.now(), began);
 }
 
@@ -249,6 +258,19 @@ TEST_F(ScanTest, TheOwnersServeIfABatchIsLostMalformedOrAheadOfItsReplicas) {
     EXPECT_GT(ForwardsFor({.limit = 7}), 0U);
     EXPECT_LT(world_.now() - began, 400ms);  // Only the first page waits.
   }
+}
+
+TEST_F(ScanTest, RoundsAreTriedEverMoreRarelyWhilePeersAreTooSlow) {
+  world_.SetFilter([](World::Sent& sent) {
+    sent.frame.scan_batches.clear();
+    return true;
+  });
+  int delayed = 0;
+  for (int page = 0; page < 100; ++page) {
+    delayed += world_.Await(world_.Call(kN1, ScanOf({.limit = 7}))) > 200ms ? 1 : 0;
+    world_.Pass(100ms);
+  }
+  EXPECT_EQ(delayed, 5);
 }
 
 TEST_F(ScanTest, ARoundPassesOnNoKeyOutsideTheRange) {

@@ -66,6 +66,14 @@ class ReplicaTest : public ::testing::Test {
   Replica replica_;
 };
 
+TEST_F(ReplicaTest, AFollowerAwaitsTheHighestCommitThatItWasToldOf) {
+  for (const Index index : {5U, 4U, 3U}) replica_.OnCommitted(index, 5);
+  EXPECT_EQ(replica_.commit(), 3U);
+  Step(AppendRequest{
+      .previous_index = 3, .previous_term = 5, .entries = {EntryOf(4, 5), EntryOf(5, 5)}});
+  EXPECT_EQ(replica_.commit(), 5U);
+}
+
 TEST_F(ReplicaTest, GapsAndFallingTermsAreIgnored) {
   const auto append = [](std::vector<storage::LogEntry> entries) {
     return AppendRequest{
