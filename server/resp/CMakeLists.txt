@@ -12,7 +12,7 @@ kvd_module(server/resp
           info/census.cc info/statistics.cc
           port/availability.cc port/node_backend.cc port/port.cc port/socket.cc port/worker.cc
           pubsub/audience.cc pubsub/broker.cc pubsub/roster.cc
-          rounds/commit.cc rounds/delivery.cc rounds/drafts.cc rounds/key_reader.cc
+          rounds/commit.cc rounds/delivery.cc rounds/drafts.cc rounds/group_commit.cc rounds/key_reader.cc
           rounds/page_reader.cc rounds/pass.cc rounds/recurring_keys.cc rounds/round.cc
           rounds/scheduler.cc
           scripts/bit_library.cc scripts/code_cache.cc scripts/json_decoder.cc

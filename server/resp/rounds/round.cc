@@ -480,6 +480,7 @@ void Round::OnRefused(const Refusal& refusal) {
   }
   report_.is_refused = true;
   AskAndForget(reader_.Release());
+  if (plan_.is_shared && refusal.reason != Reason::kOutcomeUnknown) return End();
   DeliverRefusal(refusal, plan_.tasks, plan_.lines, pass_ ? &*pass_ : nullptr);
   End();
 }

@@ -69,7 +69,8 @@ class Round : public std::enable_shared_from_this<Round> {
   struct Plan {
     std::vector<Task*> tasks;
     std::span<Waiters::Line> lines = {};
-    bool is_hot = false;  // The first read reserves already.
+    bool is_hot = false;     // The first read reserves already.
+    bool is_shared = false;  // Its tasks are unrelated, so a refusal is the reply of none.
     // Gets further keys. Returns false if another round of this node uses one of them.
     absl::AnyInvocable<bool(std::span<const std::string_view>)> on_found = nullptr;
     absl::AnyInvocable<void(const Report&)> ended;

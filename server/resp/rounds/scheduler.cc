@@ -40,8 +40,13 @@ void Scheduler::Run(Group group) {
     task->recurring = context_.recurring.Predict(*task);
   }
   if (NeedsTurn(group)) {
+    const size_t keys = group.bulk_keys = GroupCommit::CountKeys(group.tasks);
     waiting_.push_back(std::move(group));
-    return DispatchSoon();
+    if (keys == 0) return DispatchSoon();
+    const Instant now = context_.backend.Now();
+    group_commit_.OnArrived(keys, context_.backend.cluster().partitions, now);
+    if (!group_commit_.MustWait(now)) DispatchSoon();
+    return;
   }
   auto ended = [ended = std::move(group.ended)](const Round::Report&) mutable { ended(); };
   Round::Start(context_, {.tasks = std::move(group.tasks), .ended = std::move(ended)});
@@ -108,25 +113,41 @@ void Scheduler::DispatchSoon() {
   context_.backend.After(Duration::zero(), [this] { Dispatch(); });
 }
 
-void Scheduler::Dispatch() {
-  will_dispatch_ = false;
+std::deque<Scheduler::Batch> Scheduler::TakeBatches() {
+  const Instant now = context_.backend.Now();
   std::deque<Batch> batches;
+  Batch* shared = nullptr;
   Takers takers;
   for (Group& group : std::exchange(waiting_, {})) {
     const std::vector<std::string_view> keys = KeysOf(group);
-    std::optional<Batch*> batch = FindBatch(group, keys, takers);
+    const bool shares = group.bulk_keys > 0 && group_commit_.IsOn(now);
+    std::optional<Batch*> batch;
+    if (!shares || !group_commit_.MustWait(now)) batch = FindBatch(group, keys, takers);
+    if (batch == nullptr && shares) {
+      if (shared == nullptr || !shared->HasRoomFor(keys.size())) {
+        shared = &batches.emplace_back(Batch{.is_shared = true});
+      }
+      batch = shared;
+    }
     if (batch == nullptr) batch = &batches.emplace_back();
     for (const std::string_view key : keys) takers[key] = batch.value_or(nullptr);
     if (batch) (*batch)->keys += keys.size();
     (batch ? (*batch)->groups : waiting_).push_back(std::move(group));
   }
+  return batches;
+}
+
+void Scheduler::Dispatch() {
+  will_dispatch_ = false;
   // All get their own keys, before any takes those of its waiters.
   std::vector<std::unique_ptr<Running>> rounds;
-  for (Batch& batch : batches) {
+  for (Batch& batch : TakeBatches()) {
     if (batch.groups.empty()) continue;
     Running& round = *rounds.emplace_back(std::make_unique<Running>());
     round.groups = std::move(batch.groups);
+    if (batch.is_shared) round.shared_since = context_.backend.Now();
     for (const Group& group : round.groups) {
+      group_commit_.OnBegun(group.bulk_keys);
       for (const std::string_view key : KeysOf(group)) Occupy(key, round);
     }
   }
@@ -157,6 +178,7 @@ std::optional<Scheduler::Batch*> Scheduler::FindBatch(const Group& group,
 
 void Scheduler::Merge(Batch& from, Batch& to, Takers& takers) {
   to.keys += from.keys;
+  to.is_shared = to.is_shared || from.is_shared;
   for (Group& group : std::exchange(from.groups, {})) {
     for (const std::string_view key : KeysOf(group)) {
       if (Batch*& taker = takers.at(key); taker != nullptr) taker = &to;
@@ -169,7 +191,12 @@ void Scheduler::Start(std::unique_ptr<Running> running) {
   const auto occupy = [this, &round = *running](std::string_view key) {
     return Occupy(key, round);
   };
+  if (running->shared_since) {
+    group_commit_.OnRoundBegun(*running->shared_since);
+    context_.backend.After(GroupCommit::kMaxWait, [this] { DispatchSoon(); });
+  }
   Round::Plan plan;
+  plan.is_shared = running->shared_since.has_value();
   for (const Group& group : running->groups) {
     plan.tasks.insert(plan.tasks.end(), group.tasks.begin(), group.tasks.end());
   }
@@ -204,7 +231,13 @@ bool Scheduler::Occupy(std::string_view key, Running& running) {
 void Scheduler::OnRoundEnded(Running& running, const Round::Report& report) {
   constexpr size_t kMaxHotKeys = 16'384;  // Forgetting a key costs it one conflict.
   waiters_.Release(running.claim, report.is_refused);
-  for (Group& group : running.groups) group.ended();
+  if (running.shared_since) {
+    group_commit_.OnRoundEnded(*running.shared_since, report.is_refused, context_.backend.Now());
+  }
+  for (Group& group : running.groups) {
+    group_commit_.OnEnded(group.bulk_keys);
+    group.ended();
+  }
   for (const std::string_view key : report.unswept) Sweep(key);
   if (hot_.size() > kMaxHotKeys) hot_.clear();
   for (const std::string& key : running.keys) {

@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <span>
@@ -21,6 +22,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "absl/functional/any_invocable.h"
 #include "common/lookup_map.h"
+#include "server/resp/rounds/group_commit.h"
 #include "server/resp/rounds/round.h"
 #include "server/resp/tasks/backend.h"
 #include "server/resp/tasks/task.h"
@@ -34,6 +36,7 @@ class Scheduler {
   struct Group {
     std::vector<Task*> tasks;
     absl::AnyInvocable<void()> ended;
+    size_t bulk_keys = 0;  // Run() sets it, for the group commit.
   };
 
   Scheduler(Backend& backend, MemoryPool& memory, Broker& broker)
@@ -53,13 +56,19 @@ class Scheduler {
  private:
   struct Batch {
     std::vector<Group> groups = {};
-    size_t keys = 0;  // With repetitions.
+    size_t keys = 0;         // With repetitions.
+    bool is_shared = false;  // By the group commit.
+
+    [[nodiscard]] bool HasRoomFor(size_t more) const {
+      return !groups.empty() && keys + more <= node::kMaxItems;
+    }
   };
 
   struct Running {
     std::vector<Group> groups;
     std::vector<std::string> keys = {};  // Its part of `in_use_`.
     Waiters::Claim claim = {};
+    std::optional<Instant> shared_since = {};
   };
 
   // The batch that has each key; nullptr: a group waits for it.
@@ -71,6 +80,7 @@ class Scheduler {
   void RunPutBack(std::unique_ptr<Task> task);
   void DispatchSoon();
   void Dispatch();
+  [[nodiscard]] std::deque<Batch> TakeBatches();
 
   // The batch that the group has to join, or nullptr for a new one. nullopt: it has to wait.
   // If the group links several batches, the first takes over the groups of the others.
@@ -88,6 +98,7 @@ class Scheduler {
   absl::flat_hash_map<std::string, const Running*> in_use_;
   absl::flat_hash_set<uint64_t> hot_;  // The hashes of keys whose last round was contended.
   absl::flat_hash_set<std::string> sweeping_;
+  GroupCommit group_commit_;
   bool will_dispatch_ = false;
   size_t putting_back_ = 0;
 };
