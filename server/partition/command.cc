@@ -48,6 +48,9 @@ class Encoder {
   std::string Encode(const Command& command) {
     const bool has_purpose = command.purpose.what != 0;
     KVD_CHECK(command.id || !has_purpose, "a purpose is one of a request id");
+    size_t bytes = 96;  // Enough for most heads.
+    for (const KeyWrite& write : command.mutation.writes) bytes += 32 + write.bytes();
+    out_.Reserve(bytes);
     if (command.now != 0) out_.Integers(kFormatWithTime, command.now);
     out_.U8(has_purpose ? kFormatWithPurpose : kFormatWithoutPurpose).U8(command.id ? 1 : 0);
     if (command.id) {

@@ -32,7 +32,7 @@ StatusOr<Outcome::What> PhaseApplier::Apply(const Prepare& prepare, Mutation& it
   if (why_not && why_not->impossible()) return *why_not->impossible();
   if (why_not) return Mismatch{items.writes[why_not->item].key, why_not->value};
   KVD_ASSIGN_OR_RETURN(const bool locks_expiring, EraseExpired(items.writes));
-  auto intent = std::make_shared<const Intent>(
+  auto intent = std::make_shared<Intent>(
       Intent{prepare.attempt, prepare.age, index, std::move(items.writes), locks_expiring});
   Store(index, EncodeIntent(*intent));
   open_.Add(std::move(intent));

@@ -15,7 +15,7 @@ namespace {
 constexpr uint8_t kTransactionFormat = 1;
 
 std::string EncodeStored(bool flag, const Command& command) {
-  return ByteWriter().U8(kTransactionFormat).U8(flag ? 1 : 0).Raw(EncodeCommand(command)).Take();
+  return ByteWriter().U8(kTransactionFormat).U8(flag ? 1 : 0).Take() + EncodeCommand(command);
 }
 
 Status MalformedTransaction(Index index) {
@@ -46,9 +46,12 @@ Index Record::VoteOf(PartitionId partition) const {
   return vote == votes.end() ? 0 : vote->index;
 }
 
-std::string EncodeIntent(const Intent& intent) {
-  return EncodeStored(intent.locks_expiring, {.mutation = Mutation(intent.items),
-                                              .phase = Prepare{intent.attempt, intent.age}});
+std::string EncodeIntent(Intent& intent) {
+  Command prepare{.mutation = Mutation(std::move(intent.items)),
+                  .phase = Prepare{intent.attempt, intent.age}};
+  std::string encoded = EncodeStored(intent.locks_expiring, prepare);
+  intent.items = std::move(prepare.mutation.writes);
+  return encoded;
 }
 
 std::string EncodeRecord(const Record& record) {

@@ -110,7 +110,7 @@ class Transactions {
 };
 
 // The `state` of a StoredTransaction: format u8 | flag u8 | a Prepare or Decide as in the log.
-[[nodiscard]] std::string EncodeIntent(const Intent& intent);
+[[nodiscard]] std::string EncodeIntent(Intent& intent);  // Borrows its items.
 [[nodiscard]] std::string EncodeRecord(const Record& record);
 
 }  // namespace kvd::partition
