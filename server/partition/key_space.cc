@@ -11,8 +11,9 @@ StatusOr<KeySpace::Before> KeySpace::Find(const std::string& key, Need need) con
   }
   Before before{.is_known = true};
   if (const auto it = changed_.find(key); it != changed_.end()) {
-    before.stored = storage::HeadOf(it->second);
-    if (it->second && need == Need::kValue) before.value = it->second->value;
+    const std::optional<storage::StoredValue>& changed = it->second.value;
+    before.stored = storage::HeadOf(changed);
+    if (changed && need == Need::kValue) before.value = changed->value;
   } else if (need == Need::kValue) {
     KVD_ASSIGN_OR_RETURN(auto stored, store_.Get(partition_, applied_.generation, key));
     before.stored = storage::HeadOf(stored);
@@ -40,14 +41,16 @@ void KeySpace::Write(std::string&& key, const Before& before, storage::StoredVal
                   .expires_at = value.expires_at,
                   .has_parts = value.has_parts()});
   }
-  changed_.insert_or_assign(std::move(key), std::move(value));
+  const auto [change, is_first] = changed_.try_emplace(std::move(key));
+  if (is_first) change->second.is_overwrite = before.stored.has_value();
+  change->second.value = std::move(value);
 }
 
 void KeySpace::Erase(const std::string& key, const Before& before) {
   if (before.stored) applied_.size_estimate.Remove(key, before.stored->bytes);
   if (before.parts() != 0) parts_.Replace(key, before.parts(), 0);
   UpdateExpiryIndex(key, before, 0);
-  changed_[key] = std::nullopt;
+  changed_[key].value.reset();
   if (before.is_known && !before.stored) return;
   const bool has_expired = before.is_known && !before.exists;
   const auto kind = has_expired ? WatchEvent::Kind::kExpired : WatchEvent::Kind::kDeleted;
@@ -95,9 +98,9 @@ void KeySpace::MoveChangesTo(storage::StoreBatch& batch) {
   while (!changed_.empty()) {
     auto change = changed_.extract(changed_.begin());
     std::string& key = change.key();
-    if (auto& value = change.mapped()) {
+    if (auto& [value, is_overwrite] = change.mapped(); value) {
       batch.Add(storage::StoreBatch::Put{partition_, applied_.generation, std::move(key),
-                                         *std::move(value)});
+                                         *std::move(value), is_overwrite});
     } else {
       batch.Add(storage::StoreBatch::Delete{partition_, applied_.generation, std::move(key)});
     }

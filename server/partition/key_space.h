@@ -80,6 +80,11 @@ class KeySpace {
   void MoveChangesTo(storage::StoreBatch& batch);
 
  private:
+  struct Change {
+    std::optional<storage::StoredValue> value;
+    bool is_overwrite = false;  // Of what the store had before the first change.
+  };
+
   void UpdateExpiryIndex(const std::string& key, const Before& before, UnixMillis end);
 
   const PartitionId partition_;
@@ -90,7 +95,7 @@ class KeySpace {
   const storage::Store& store_;
   const AfterExpiredKey& after_key_;
   EventBatch::Builder* const events_;
-  std::map<std::string, std::optional<storage::StoredValue>> changed_;
+  std::map<std::string, Change> changed_;
   storage::StoreBatch index_changes_;
   RunCounts counts_;
 };

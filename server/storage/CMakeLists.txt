@@ -1,5 +1,5 @@
 kvd_module(server/storage
-  SOURCES data_dir.cc extent.cc files.cc identity.cc keys.cc merge.cc record.cc reserve.cc
+  SOURCES data_dir.cc extent.cc files.cc identity.cc index_overlay.cc keys.cc merge.cc record.cc reserve.cc
           size_estimate.cc sizing.cc store.cc store_memory.cc value_table.cc write_back.cc
   DEPS kvd::common absl::flat_hash_set absl::hash absl::synchronization
   PRIVATE kvd::machine fmt::fmt)

@@ -7,6 +7,7 @@
 // the disk.
 #pragma once
 
+#include <cstddef>
 #include <functional>
 #include <optional>
 #include <string_view>
@@ -23,6 +24,13 @@ struct IndexEntry {
   Generation generation = 0;
 };
 
+// The first `count` entries of a range.
+struct IndexWindow {
+  KeyRange range = {};
+  Direction direction = Direction::kForward;
+  size_t count = 0;
+};
+
 class IndexReader {
  public:
   virtual ~IndexReader() = default;
@@ -30,11 +38,14 @@ class IndexReader {
   // False while the index of data that an earlier release wrote is still being built.
   [[nodiscard]] virtual bool Covers(PartitionId partition) const = 0;
 
+  // Whether it can visit only the window that it was opened for, and get only what it visits.
+  [[nodiscard]] virtual bool IsBoundToWindow() const { return false; }
+
   // As RangeReader::Applied().
   [[nodiscard]] virtual StatusOr<AppliedRecord> Applied(PartitionId partition) const = 0;
 
   // Visits the entries of `range` in `direction`, until `visit` returns false or fails. Returns
-  // false if it gave up before that, among many deleted entries.
+  // false if it gave up before that, among many deleted entries or at the end of its window.
   using Visitor = std::function<StatusOr<bool>(const IndexEntry&)>;
   [[nodiscard]] virtual StatusOr<bool> Visit(const KeyRange& range, Direction direction,
                                              const Visitor& visit) const = 0;

@@ -267,6 +267,7 @@ class StoreBatch {
 using IsCancelled = std::function<bool()>;
 
 class IndexReader;
+struct IndexWindow;
 class RangeReader;
 
 // A point-in-time view of one partition. Must not outlive its store.
@@ -346,6 +347,9 @@ class Store {
   // it visits the entries of others too.
   [[nodiscard]] virtual StatusOr<std::unique_ptr<IndexReader>> OpenIndex(
       std::span<const PartitionId> partitions) const = 0;
+  // The same, but the reader may be bound to `window` if it opens sooner that way.
+  [[nodiscard]] virtual StatusOr<std::unique_ptr<IndexReader>> OpenIndexFor(
+      std::span<const PartitionId> partitions, const IndexWindow& window) const;
 
   // Every partition that has an applied record, in order. DATA_LOSS if damage hides any.
   [[nodiscard]] virtual StatusOr<std::vector<PartitionId>> Partitions() const = 0;

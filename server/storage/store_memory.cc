@@ -56,7 +56,7 @@ void StoreMemory::Write(StoreBatch& batch) {
 }
 
 void StoreMemory::Keep(Partition& kept, const StoreBatch::Put& put) {
-  TableOf(kept, put.generation).Write(put.key, &put.value);
+  TableOf(kept, put.generation).Write(put.key, &put.value, put.is_overwrite);
 }
 
 void StoreMemory::Keep(Partition& kept, const StoreBatch::Delete& gone) {
@@ -163,6 +163,22 @@ bool StoreMemory::IsHandedOn(PartitionId partition) const {
   if (kept == partitions_.end()) return true;
   return handing_on_ != partition && !kept->second.is_applied_dirty &&
          DirtyBytesOf(kept->second) == 0;
+}
+
+std::vector<PartitionId> StoreMemory::DirtyAmong(std::span<const PartitionId> partitions) const {
+  std::vector<PartitionId> dirty;
+  for (const PartitionId partition : partitions) {
+    if (!IsHandedOn(partition)) dirty.push_back(partition);
+  }
+  return dirty;
+}
+
+size_t StoreMemory::QuickToHandOn(std::span<const PartitionId> dirty) const {
+  size_t count = 0;
+  for (uint64_t bytes = 0; count < dirty.size() && bytes <= limits_.dirty_bytes / 128; ++count) {
+    bytes += DirtyBytesOf(partitions_.at(dirty[count]));
+  }
+  return count;
 }
 
 StoreBatch StoreMemory::TakeChanges(PartitionId partition) {

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -43,6 +44,12 @@ class StoreMemory {
                 const std::optional<StoredValue>& value, uint64_t as_of);
   [[nodiscard]] uint64_t epoch() const { return epoch_; }
 
+  // Whether the next value that was read is worth caching. A full cache takes only every eighth,
+  // because most are not read again before they are evicted.
+  [[nodiscard]] bool Admits() {
+    return bytes_.clean <= limits_.cache_bytes - limits_.cache_bytes / 64 || ++offers_ % 8 == 0;
+  }
+
   // Whether the partition was written after changes() returned `since`, or is being bypassed.
   [[nodiscard]] bool HasChanged(PartitionId partition, uint64_t since) const;
   [[nodiscard]] uint64_t changes() const { return changes_; }
@@ -61,6 +68,13 @@ class StoreMemory {
   // The next partition to write to the backing store; nullopt if dirty data is within its limits.
   [[nodiscard]] std::optional<PartitionId> NextToHandOn();
 
+  // Those of `partitions` that are not handed on, and how many of them can be in a short time.
+  [[nodiscard]] std::vector<PartitionId> DirtyAmong(std::span<const PartitionId> partitions) const;
+  [[nodiscard]] size_t QuickToHandOn(std::span<const PartitionId> dirty) const;
+
+  [[nodiscard]] const std::map<Generation, ValueTable>& TablesOf(PartitionId dirty) const {
+    return partitions_.at(dirty).values;
+  }
   [[nodiscard]] std::vector<PartitionId> partitions() const { return partitions_.SortedKeys(); }
   [[nodiscard]] const TableBytes& bytes() const { return bytes_; }
 
@@ -103,6 +117,7 @@ class StoreMemory {
   size_t evict_turn_ = 0;
   std::vector<PartitionId> overfull_;
   std::optional<PartitionId> handing_on_;
+  uint64_t offers_ = 0;
   uint64_t changes_ = 0;
   uint64_t epoch_ = 0;  // Counts changes to the backing store.
 };

@@ -46,8 +46,8 @@ const TableRow* ValueTable::Find(std::string_view key) const {
   return found == index_.end() ? nullptr : *found;
 }
 
-void ValueTable::Write(std::string_view key, const StoredValue* value) {
-  bool is_stored = false;
+void ValueTable::Write(std::string_view key, const StoredValue* value, bool is_overwrite) {
+  bool is_stored = is_overwrite;
   if (const auto found = index_.find(key); found != index_.end()) {
     TableRow& row = **found;
     MakeDirty(row);

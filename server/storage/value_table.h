@@ -18,6 +18,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/hash/hash.h"
+#include "common/cpu_cache.h"
 #include "server/storage/store.h"
 
 namespace kvd::storage {
@@ -36,12 +37,8 @@ class TableRow {
   [[nodiscard]] bool is_stored() const { return is_stored_; }
   void MarkHandedOn() { is_stored_ = is_present_; }
 
-  // Loads the cache lines of a small row in parallel, instead of one after the other.
-  void Prefetch() const {
-    for (const int offset : {0, 64, 128}) {
-      __builtin_prefetch(reinterpret_cast<const char*>(this) + offset);
-    }
-  }
+  // Enough for a small row.
+  void Prefetch() const { LoadIntoCpuCache<192>(this); }
 
   // Makes eviction skip this row once.
   void MarkRead() const { was_read_.store(true, std::memory_order_relaxed); }
@@ -90,7 +87,8 @@ class ValueTable {
   [[nodiscard]] const TableRow* Find(std::string_view key) const;
 
   // Stores `value` as a dirty row. Here and in Remember(), a null `value` records an absent key.
-  void Write(std::string_view key, const StoredValue* value);
+  // `is_overwrite` says that the key is known to exist.
+  void Write(std::string_view key, const StoredValue* value, bool is_overwrite = false);
 
   // Adds a clean row, unless the key has a row.
   void Remember(std::string_view key, const StoredValue* value);
@@ -103,6 +101,7 @@ class ValueTable {
   bool EvictNext();
   void EvictDownTo(size_t clean_rows);
 
+  [[nodiscard]] std::span<const OwnedRow> dirty() const { return std::span(rows_).subspan(clean_); }
   [[nodiscard]] uint64_t dirty_bytes() const { return dirty_bytes_; }
   [[nodiscard]] bool empty() const { return rows_.empty(); }
 

@@ -1,15 +1,20 @@
 #include "server/storage/write_back.h"
 
 #include <algorithm>
+#include <limits>
 #include <set>
 #include <utility>
 #include <variant>
 
+#include "server/storage/index_overlay.h"
 #include "server/storage/index_reader.h"
 #include "server/storage/range_reader.h"
 
 namespace kvd::storage {
 namespace {
+
+// A reader of more entries than this waits until all buffered writes are handed on.
+constexpr size_t kMaxOverlay = 4096;
 
 bool DropsSomething(const StoreBatch& batch) {
   return std::ranges::any_of(batch.changes(), [](const StoreBatch::Change& change) {
@@ -173,7 +178,8 @@ void WriteBackStore::Remember(PartitionId partition, Generation generation, std:
   constexpr size_t kLargeValue = 128U << 10U;
   if (value && value->value.size() > kLargeValue) return;
   if (!mu_.TryLock()) return;
-  memory_.Remember(partition, generation, key, value, epoch);
+  // On a slow disk, values are read ahead for the applier.
+  if (memory_.Admits() || is_slow()) memory_.Remember(partition, generation, key, value, epoch);
   mu_.Unlock();
 }
 
@@ -249,20 +255,38 @@ StatusOr<std::unique_ptr<RangeReader>> WriteBackStore::OpenRange(PartitionId par
 
 StatusOr<std::unique_ptr<IndexReader>> WriteBackStore::OpenIndex(
     std::span<const PartitionId> partitions) const {
-  CachedIndex::AsOf as_of;
-  std::vector<PartitionId> dirty;
-  {
+  return OpenIndexFor(partitions, {.count = std::numeric_limits<size_t>::max()});
+}
+
+// Each reader hands on some partitions, so that a row of pages soon needs no overlay.
+StatusOr<std::unique_ptr<IndexReader>> WriteBackStore::OpenIndexFor(
+    std::span<const PartitionId> partitions, const IndexWindow& window) const {
+  mu_.ReaderLock();
+  const uint64_t changes = memory_.changes();
+  const std::vector<PartitionId> dirty = memory_.DirtyAmong(partitions);
+  const size_t some = window.count > kMaxOverlay ? dirty.size() : memory_.QuickToHandOn(dirty);
+  mu_.ReaderUnlock();
+  for (const PartitionId one : std::span(dirty).first(some)) KVD_RETURN_IF_ERROR(HandOn(one));
+  if (some == dirty.size()) return OpenCachedIndex(partitions, changes);
+
+  turnstile_.Lock();
+  const absl::MutexLock none_is_handed_on(&behind_mu_);
+  turnstile_.Unlock();
+  KVD_RETURN_IF_ERROR(handed_on_);
+  KVD_ASSIGN_OR_RETURN(auto below, OpenCachedIndex(partitions, changes));
+  auto overlay = std::make_unique<IndexOverlay>(std::move(below), window);
+  for (const PartitionId partition : std::span(dirty).subspan(some)) {
     const absl::ReaderMutexLock lock(&mu_);
-    as_of.changes = memory_.changes();
-    for (const PartitionId partition : partitions) {
-      if (!memory_.IsHandedOn(partition)) dirty.push_back(partition);
-    }
+    overlay->Add(memory_, partition);
   }
-  for (const PartitionId partition : dirty) KVD_RETURN_IF_ERROR(HandOn(partition));
-  {
-    const absl::ReaderMutexLock lock(&mu_);
-    as_of.epoch = memory_.epoch();
-  }
+  return overlay;
+}
+
+StatusOr<std::unique_ptr<IndexReader>> WriteBackStore::OpenCachedIndex(
+    std::span<const PartitionId> partitions, uint64_t changes) const {
+  mu_.ReaderLock();
+  const CachedIndex::AsOf as_of{.changes = changes, .epoch = memory_.epoch()};
+  mu_.ReaderUnlock();
   KVD_ASSIGN_OR_RETURN(auto behind, behind_.OpenIndex(partitions));
   return std::make_unique<CachedIndex>(*this, std::move(behind), as_of);
 }

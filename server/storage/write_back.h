@@ -59,6 +59,8 @@ class WriteBackStore final : public Store {
       PartitionId partition, const KeyRange& range) const override;
   [[nodiscard]] StatusOr<std::unique_ptr<IndexReader>> OpenIndex(
       std::span<const PartitionId> partitions) const override;
+  [[nodiscard]] StatusOr<std::unique_ptr<IndexReader>> OpenIndexFor(
+      std::span<const PartitionId> partitions, const IndexWindow& window) const override;
   [[nodiscard]] StatusOr<std::vector<PartitionId>> Partitions() const override;
   [[nodiscard]] StatusOr<std::optional<AppliedRecord>> Applied(PartitionId partition,
                                                                Tier tier) const override;
@@ -85,6 +87,8 @@ class WriteBackStore final : public Store {
               const std::optional<StoredValue>& value, uint64_t epoch) const;
   void Remember(PartitionId partition, Generation generation, std::string_view key,
                 const std::optional<StoredValue>& value, uint64_t epoch) const;
+  [[nodiscard]] StatusOr<std::unique_ptr<IndexReader>> OpenCachedIndex(
+      std::span<const PartitionId> partitions, uint64_t changes) const;
   [[nodiscard]] Status WriteThrough(StoreBatch batch);
   [[nodiscard]] Status HandOn(PartitionId partition) const ABSL_LOCKS_EXCLUDED(behind_mu_);
   [[nodiscard]] Status HandOnAll() const;

@@ -261,13 +261,16 @@ StatusOr<ScanRead> ReadRest(PageReader reader, const storage::Store& store,
 
 }  // namespace
 
-StatusOr<IndexView> IndexView::Open(const storage::Store& store,
+StatusOr<IndexView> IndexView::Open(const storage::Store& store, const ScanQuery& query,
                                     std::span<const ScanSource> sources) {
   IndexView view;
   if (sources.size() <= 1) return view;
   std::vector<PartitionId> ids(sources.size());
   std::ranges::transform(sources, ids.begin(), &ScanSource::partition);
-  KVD_ASSIGN_OR_RETURN(view.reader, store.OpenIndex(ids));
+  // Some of the entries may be deleted or expired.
+  const size_t entries = 2 * std::min<uint64_t>(query.limit, kLookupsPerSeek * ids.size()) + 16;
+  KVD_ASSIGN_OR_RETURN(view.reader,
+                       store.OpenIndexFor(ids, {query.range, query.direction, entries}));
   view.partitions.reserve(sources.size());
   for (const ScanSource& source : sources) {
     if (!view.reader->Covers(source.partition)) continue;
@@ -296,7 +299,7 @@ StatusOr<ScanRead> ReadPage(const storage::Store& store, const IndexView& view,
 
 StatusOr<ScanRead> ReadPage(const storage::Store& store, const ScanQuery& query,
                             std::span<const ScanSource> sources, const ScanPace& pace) {
-  KVD_ASSIGN_OR_RETURN(const IndexView view, IndexView::Open(store, sources));
+  KVD_ASSIGN_OR_RETURN(const IndexView view, IndexView::Open(store, query, sources));
   return ReadPage(store, view, query, sources, pace);
 }
 

@@ -74,8 +74,10 @@ struct IndexView {
     UnixMillis time = 0;
   };
 
-  [[nodiscard]] static StatusOr<IndexView> Open(const storage::Store& store,
+  [[nodiscard]] static StatusOr<IndexView> Open(const storage::Store& store, const ScanQuery& query,
                                                 std::span<const ScanSource> sources);
+
+  [[nodiscard]] bool ServesOtherQueries() const { return !reader || !reader->IsBoundToWindow(); }
 
   std::unique_ptr<storage::IndexReader> reader = {};  // Null if there is only one source.
   std::vector<Partition> partitions = {};             // Ascending.

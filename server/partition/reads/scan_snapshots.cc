@@ -22,8 +22,8 @@ StatusOr<ScanRead> ScanSnapshots::Read(const ScanQuery& query, std::span<const S
                                        const ScanPace& pace, Instant now, uint64_t round) {
   Advance(now);
   if (round != 0) {
-    if (!shared_ || shared_->round != round) {
-      KVD_ASSIGN_OR_RETURN(IndexView view, IndexView::Open(store_, sources));
+    if (!shared_ || shared_->round != round || !shared_->view.ServesOtherQueries()) {
+      KVD_ASSIGN_OR_RETURN(IndexView view, IndexView::Open(store_, query, sources));
       shared_ = {round, std::move(view), now + kSharedFor};
     }
     return ReadPage(store_, shared_->view, query, sources, pace);

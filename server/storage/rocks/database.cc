@@ -17,6 +17,8 @@
 #include "common/compat.h"
 #include "server/storage/files.h"
 #include "server/storage/first_error.h"
+#include "server/storage/keys.h"
+#include "server/storage/record.h"
 #include "server/storage/rocks/directed.h"
 #include "server/storage/rocks/owned_files.h"
 #include "server/storage/rocks/range_deletions.h"
@@ -320,6 +322,20 @@ StatusOr<std::optional<std::string>> Database::Get(const rocksdb::ReadOptions& o
   if (got.ok()) return value;
   if (got.IsNotFound()) return std::nullopt;
   return ReadError(got);
+}
+
+StatusOr<std::optional<StoredValue>> Database::GetValue(const rocksdb::ReadOptions& options,
+                                                        PartitionId partition,
+                                                        Generation generation,
+                                                        std::string_view key) const {
+  KVD_RETURN_IF_ERROR(Check());
+  rocksdb::PinnableSlice record;
+  const rocksdb::Status got =
+      db_->Get(options, db_->DefaultColumnFamily(), DataKey(partition, generation, key), &record);
+  if (got.IsNotFound()) return std::nullopt;
+  if (!got.ok()) return ReadError(got);
+  KVD_ASSIGN_OR_RETURN(StoredValue value, DecodeStoredValue(partition, key, View(record)));
+  return value;
 }
 
 std::optional<Database::Known> Database::Peek(const std::string& key) const {

@@ -23,6 +23,7 @@
 #include "common/status.h"
 #include "server/storage/rocks/figures.h"
 #include "server/storage/rocks/first_blocks.h"
+#include "server/storage/store.h"
 
 namespace kvd::storage {
 
@@ -92,6 +93,12 @@ class Database {
   // Reads `key`; nullopt if absent. A damaged block or a bad sector is DATA_LOSS.
   [[nodiscard]] StatusOr<std::optional<std::string>> Get(const rocksdb::ReadOptions& options,
                                                          const std::string& key) const;
+
+  // Like Get(), for a user's key or a part. It copies the value only once.
+  [[nodiscard]] StatusOr<std::optional<StoredValue>> GetValue(const rocksdb::ReadOptions& options,
+                                                              PartitionId partition,
+                                                              Generation generation,
+                                                              std::string_view key) const;
 
   // Peek() is like Get(), but reads only memory. It returns nullopt if the caller must use Get().
   struct Known {

@@ -77,11 +77,7 @@ class RocksIndexReader final : public IndexReader {
 
   [[nodiscard]] StatusOr<std::optional<StoredValue>> Get(const IndexEntry& entry,
                                                          Cache /*cache*/) const override {
-    const std::string key = DataKey(entry.partition, entry.generation, entry.key);
-    KVD_ASSIGN_OR_RETURN(const auto record, db_.Get(moment_.options(), key));
-    if (!record) return std::nullopt;
-    KVD_ASSIGN_OR_RETURN(StoredValue value, DecodeStoredValue(entry.partition, entry.key, *record));
-    return value;
+    return db_.GetValue(moment_.options(), entry.partition, entry.generation, entry.key);
   }
 
  private:

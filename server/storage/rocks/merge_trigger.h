@@ -1,16 +1,17 @@
-// Merges level 0 early while many pages are scanned, and after a burst of writes. Private to
+// Merges level 0 early while much is read from the files, and after a burst of writes. Private to
 // rocks/.
 //
-// Files pile up in level 0 to save compactions. A get passes them by their filters, but a page has
-// to seek in each. From about kManySeeks between two flushes on, that costs more than it saves.
+// Files pile up in level 0 to save compactions. A page has to seek in each, and a get asks the
+// filter of each. From about kManySeeks between two flushes on, that costs more than it saves.
 // And the files of a burst would stay until some small flush sets off their merge, at any time.
 //
-// Threading: thread-safe. A call that changes the trigger waits for the disk.
+// Threading: thread-safe. A change waits for the disk, so readers leave it to another thread.
 #pragma once
 
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
+#include <future>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
@@ -22,6 +23,7 @@ namespace kvd::storage {
 class MergeTrigger {
  public:
   static constexpr uint64_t kManySeeks = 10'000;
+  static constexpr uint64_t kGetsPerSeek = 4;  // They cost about the same.
   static constexpr int kFewFiles = 4;
 
   // `db` must outlive this object, and was opened with `sizing`.
@@ -29,7 +31,12 @@ class MergeTrigger {
       : db_(db), sizing_(sizing), files_(sizing.merge_after) {}
 
   void OnSeek() {
-    if (++seeks_ % kManySeeks == 0) Set(kFewFiles);
+    if (++seeks_ % kManySeeks != 0) return;
+    const absl::MutexLock lock(&setting_mu_);
+    setting_ = std::async(std::launch::async, [this] { Set(kFewFiles); });
+  }
+  void OnGet() {
+    if (++gets_ % kGetsPerSeek == 0) OnSeek();
   }
   void OnFlushed() {
     const uint64_t flushed = db_.flushed_bytes();
@@ -60,9 +67,12 @@ class MergeTrigger {
   const Sizing sizing_;
   std::atomic<uint64_t> flushed_bytes_ = 0;  // Until the last flush.
   std::atomic<uint64_t> seeks_ = 0;          // Since the last flush.
+  std::atomic<uint64_t> gets_ = 0;
   std::atomic<bool> has_space_ = true;
   absl::Mutex mu_;
   int files_ ABSL_GUARDED_BY(mu_);
+  absl::Mutex setting_mu_;
+  std::future<void> setting_ ABSL_GUARDED_BY(setting_mu_);  // Its destructor waits.
 };
 
 }  // namespace kvd::storage

@@ -208,10 +208,7 @@ class RocksSnapshot : public PartitionSnapshot {
                                                          std::string_view key) const override {
     rocksdb::ReadOptions uncached = moment_->options();
     uncached.fill_cache = false;
-    KVD_ASSIGN_OR_RETURN(const auto record, db_.Get(uncached, DataKey(partition_, table, key)));
-    if (!record) return std::nullopt;
-    KVD_ASSIGN_OR_RETURN(StoredValue value, DecodeStoredValue(partition_, key, *record));
-    return value;
+    return db_.GetValue(uncached, partition_, table, key);
   }
   [[nodiscard]] StatusOr<std::vector<StoredKey>> Scan(std::string_view from,
                                                       size_t max_keys) const override {
@@ -267,7 +264,7 @@ class RocksStore : public StoreOnDisk {
                                                          std::string_view key) const override {
     KVD_RETURN_IF_ERROR(db_->Check());
     if (!filters_.MayHold(partition, generation, key)) return std::nullopt;
-    KVD_ASSIGN_OR_RETURN(const auto value, Get(partition, generation, key));
+    KVD_ASSIGN_OR_RETURN(const auto value, db_->GetValue({}, partition, generation, key));
     // On a slow disk, reading a partition for its filter would hold up all writes.
     if (!value && !is_slow()) filters_.OnMiss(partition, generation);
     return HeadOf(value);
@@ -275,7 +272,10 @@ class RocksStore : public StoreOnDisk {
 
   [[nodiscard]] StatusOr<std::optional<StoredValue>> Get(PartitionId partition,
                                                          Generation generation,
-                                                         std::string_view key) const override;
+                                                         std::string_view key) const override {
+    trigger_.OnGet();
+    return db_->GetValue({}, partition, generation, key);
+  }
   [[nodiscard]] std::optional<KnownValue> Peek(PartitionId partition, Generation generation,
                                                std::string_view key) const override;
   [[nodiscard]] StatusOr<std::vector<StoredKey>> Scan(PartitionId partition, Generation generation,
@@ -334,19 +334,11 @@ class RocksStore : public StoreOnDisk {
   const Sizing sizing_;
   const std::unique_ptr<Database> db_;
   mutable KeyFilters filters_;
-  MergeTrigger trigger_;
+  mutable MergeTrigger trigger_;
   Reclaimer reclaimer_;
   KeyIndex index_;
   mutable Scrubber scrubber_;
 };
-
-StatusOr<std::optional<StoredValue>> RocksStore::Get(PartitionId partition, Generation generation,
-                                                     std::string_view key) const {
-  KVD_ASSIGN_OR_RETURN(const auto record, db_->Get({}, DataKey(partition, generation, key)));
-  if (!record) return std::nullopt;
-  KVD_ASSIGN_OR_RETURN(StoredValue value, DecodeStoredValue(partition, key, *record));
-  return value;
-}
 
 std::optional<KnownValue> RocksStore::Peek(PartitionId partition, Generation generation,
                                            std::string_view key) const {
@@ -489,6 +481,10 @@ rocksdb::Options StoreOptions(const RocksStoreOptions& options) {
   table.cache_index_and_filter_blocks = true;
   table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
   table.partition_filters = true;
+  // A lookup asks each file of level 0, so theirs stay in the cache, unless they could fill it.
+  if (options.block_cache_bytes >= options.sizing.write_buffer_bytes / 2) {
+    table.metadata_cache_options.partition_pinning = rocksdb::PinningTier::kFlushedAndSimilar;
+  }
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kFilterBitsPerKey));
   rocks.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return rocks;

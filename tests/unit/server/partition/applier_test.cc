@@ -71,6 +71,20 @@ class ApplierTest : public ::testing::Test {
   Index last_ = 0;
 };
 
+// The key index gets no entry for an overwrite.
+TEST_F(ApplierTest, OnlyAKeyThatTheStoreHasIsCalledOverwritten) {
+  Apply({Put("old", "1")});
+  const std::vector<LogEntry> entries = {Put("new", "1"), Put("new", "2"), Put("old", "2")};
+  storage::StoreBatch batch;
+  ASSERT_TRUE(applier_.Apply(entries, store_, batch).ok());
+  std::vector<std::string> overwritten;
+  for (const storage::StoreBatch::Change& change : batch.changes()) {
+    const auto* put = std::get_if<storage::StoreBatch::Put>(&change);
+    if (put != nullptr && put->is_overwrite) overwritten.push_back(put->key);
+  }
+  EXPECT_THAT(overwritten, ElementsAre("old"));
+}
+
 TEST_F(ApplierTest, PutWritesTheValueWithItsIndexAsVersion) {
   EXPECT_THAT(Apply({Put("a", "1")}), ElementsAre(Wrote(1)));
   EXPECT_EQ(Get("a"), (StoredValue{.version = 1, .value = "1"}));

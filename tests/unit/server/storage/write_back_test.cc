@@ -159,7 +159,15 @@ TEST_F(WriteBackTest, AValueIsReadFromBehindOnce) {
   EXPECT_EQ(store_.cache_figures().hits, 2U);
 }
 
+TEST_F(WriteBackTest, AFullCacheTakesAValueOnlyIfItIsReadAgainAndAgain) {
+  ASSERT_TRUE(behind_.Write(PutOf(PartitionId{1}, "k", 1)).ok());
+  FloodCache();
+  for (int read = 0; read < 20; ++read) EXPECT_EQ(VersionOf(1, "k"), 1U);
+  EXPECT_EQ(store_.cache_figures().misses, 8U);
+}
+
 TEST_F(WriteBackTest, ASlowReadDoesNotCacheWhatWasOverwrittenMeanwhile) {
+  behind_.SetSlow(true);  // So that a full cache admits the value.
   behind_.after_get = [this] {
     Put(1, "a", 1);
     ASSERT_TRUE(store_.Flush().ok());

@@ -112,6 +112,22 @@ class KeyIndexTest : public ::testing::Test {
     return entries;
   }
 
+  struct Seen {
+    std::vector<std::tuple<std::string, Version, Index>> keys;  // With their partition's index.
+    bool is_whole = false;
+  };
+  static Seen See(const IndexReader& reader, const IndexWindow& window) {
+    Seen seen;
+    const auto add = [&](const IndexEntry& entry) {
+      if (const auto value = reader.Get(entry, IndexReader::Cache::kFill).value()) {
+        seen.keys.emplace_back(entry.key, value->version, reader.Applied(entry.partition)->index);
+      }
+      return true;
+    };
+    seen.is_whole = reader.Visit(window.range, window.direction, add).value();
+    return seen;
+  }
+
   static bool Becomes(const std::function<bool()>& holds) {
     const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(60);
     while (!holds() && std::chrono::steady_clock::now() < until) std::this_thread::yield();
@@ -169,6 +185,38 @@ TEST_F(KeyIndexTest, ItHasEveryKeyAfterAnyChangesAndCrashes) {
     Write(StoreBatch::DropGeneration{partition, used + 1}, partition, used);
   }
   EXPECT_TRUE(Becomes([&] { return Indexed() == Stored(); }));
+}
+
+TEST_F(KeyIndexTest, AWindowShowsBufferedWritesAsOfItsOpening) {
+  Random random(64);
+  Open();
+  int overlays = 0;
+  int ended_early = 0;
+  for (int round = 0; round < 500; ++round) {
+    for (uint64_t left = random.Below(20); left > 0; --left) ChangeAtRandom(random);
+    const auto direction = round % 2 == 0 ? Direction::kForward : Direction::kReverse;
+    const IndexWindow window{{DrawKey(random)}, direction, random.Below(6)};
+    const auto reader = store_->OpenIndexFor(partitions_, window).value();
+    Seen expected = See(*Reader(), window);
+    for (int later = 0; later < 5; ++later) ChangeAtRandom(random);
+    const Seen seen = See(*reader, window);
+    if (!seen.is_whole) expected.keys.resize(seen.keys.size());
+    ASSERT_EQ(seen.keys, expected.keys) << round;
+    overlays += reader->IsBoundToWindow() ? 1 : 0;
+    ended_early += seen.is_whole ? 0 : 1;
+  }
+  EXPECT_GT(ended_early, 20);
+  EXPECT_GT(overlays, ended_early + 100);
+}
+
+TEST_F(KeyIndexTest, ARowOfReadersWritesTheBufferBackInSteps) {
+  Open();
+  for (const PartitionId one : partitions_) Write(StoreBatch::Put{one, 1, "k", {1, "v"}}, one);
+  for (const size_t written : {1U, 2U, 3U}) {
+    const auto reader = store_->OpenIndexFor(partitions_, {.count = 3}).value();
+    EXPECT_EQ(disk_->Partitions()->size(), written);
+    EXPECT_EQ(See(*reader, {}).keys.size(), 3U);
+  }
 }
 
 TEST_F(KeyIndexTest, ARangeHasItsStartAndNotItsEnd) {
@@ -308,6 +356,18 @@ TEST_F(KeyIndexTest, SmallFilesAreMergedEarlyOnlyWhileManyPagesAreRead) {
   ASSERT_TRUE(Becomes([&] { return files() == 1; }));
   add_files();
   EXPECT_EQ(files(), 1 + 2 * MergeTrigger::kFewFiles);
+}
+
+TEST_F(KeyIndexTest, SmallFilesAreMergedEarlyWhileManyGetsMissTheCache) {
+  Open();
+  for (int i = 0; i < MergeTrigger::kFewFiles; ++i) {
+    Put("a");
+    ASSERT_TRUE(store_->Flush().ok());
+  }
+  for (uint64_t i = 0; i < MergeTrigger::kGetsPerSeek * MergeTrigger::kManySeeks; ++i) {
+    ASSERT_TRUE(disk_->Get(PartitionId{0}, 1, "a").ok());
+  }
+  EXPECT_TRUE(Becomes([&] { return files() == 1; }));
 }
 
 TEST_F(KeyIndexTest, TheFilesOfABurstAreMergedWhenItIsOver) {
