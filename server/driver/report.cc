@@ -80,4 +80,13 @@ void Deliver(Report&& report, node::Node& node, Instant now) {
   std::visit(Delivery{node, now}, report);
 }
 
+void DeliverAll(Reports reports, node::Node& node, Instant now) {
+  for (size_t i = 0; i < reports.size(); ++i) {
+    const Report* later = i + 2 < reports.size() ? &reports[i + 2] : nullptr;
+    if (const auto* one = std::get_if<Durable>(later)) node.Announce(PartitionOf(one->group));
+    if (const auto* one = std::get_if<partition::Applied>(later)) node.Announce(one->partition);
+    Deliver(std::move(reports[i]), node, now);
+  }
+}
+
 }  // namespace kvd::driver

@@ -95,5 +95,6 @@ using Reports = std::vector<Report>;
 [[nodiscard]] uint32_t ShardOf(const Report& report, uint32_t shards);
 
 void Deliver(Report&& report, node::Node& node, Instant now);
+void DeliverAll(Reports reports, node::Node& node, Instant now);
 
 }  // namespace kvd::driver

@@ -184,6 +184,10 @@ void Node::OnNotSent(const std::vector<uint64_t>& forward_ids, Instant now) {
   At(now).requests.OnNotSent(forward_ids, now);
 }
 
+void Node::Announce(PartitionId partition) {
+  if (parts_->replicas) parts_->replicas->Announce(partition);
+}
+
 void Node::OnDurable(GroupId group, uint64_t number, Instant now) {
   At(now).lifecycle.OnDurable(group, number, now);
 }
@@ -307,6 +311,7 @@ void Node::OnDropped(PartitionId partition, Instant now) {
 void Node::OnDisk(uint64_t used_bytes, const topology::Disk& disk, const Headroom& headroom,
                   Instant now) {
   NodeParts& parts = At(now);
+  parts.expiry.SetLacksSpace(headroom.full || parts.disk.has_full_peer());
   if (parts.disk.OnMeasured(used_bytes, disk, headroom) && parts.peers)
     parts.leadership.HandOver(now);
 }

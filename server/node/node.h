@@ -161,6 +161,9 @@ class Node {
 
   [[nodiscard]] Counts CountsAt(Instant now) const;
 
+  // A hint that the event after the next one is for this partition.
+  void Announce(PartitionId partition);
+
  private:
   // Sets the time of the event that is being handled.
   NodeParts& At(Instant now);

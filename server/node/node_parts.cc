@@ -95,6 +95,8 @@ void NodeParts::Adopt(Instant now) {
   incarnations.Start(std::move(options.incarnations));
   peers.emplace(options.peers, context.shard, *context.topology, context.self, now);
   options.replicas.seed ^= ClientId(context);
+  // The applied entries that all replicas keep should fit the CPU's cache.
+  options.replicas.cache_bytes /= std::clamp(context.topology->partitions() / 256, 1U, 8U);
   replicas.emplace(options.replicas, context.self);
   LogReignsIfPermitted();
   std::map<PartitionId, Status> damages;
@@ -160,7 +162,10 @@ void NodeParts::OnFrame(NodeId peer, Frame&& frame, Instant now) {
   const bool is_stamp =
       settled != 0 && settled <= static_cast<uint64_t>(now.time_since_epoch().count());
   const Instant as_of = is_stamp ? Instant(Duration(settled)) : Instant::min();
-  for (const GroupMessage& message : frame.raft) {
+  for (size_t i = 0; i < frame.raft.size(); ++i) {
+    const size_t later = i + Replicas::kAnnounceAhead;
+    if (later < frame.raft.size()) replicas->Announce(PartitionOf(frame.raft[later].group));
+    const GroupMessage& message = frame.raft[i];
     if (!replicas->Step(peer, message, as_of, now)) lifecycle.OnAbsent(peer, message);
   }
   membership.OnMembership(peer, envelope, frame.membership);

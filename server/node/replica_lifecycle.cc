@@ -187,13 +187,11 @@ void ReplicaLifecycle::OnRemoval(const Removal& removal, Instant now) {
 }
 
 void ReplicaLifecycle::OnDurable(GroupId group, uint64_t number, Instant now) {
+  if (LocalReplica* here = replicas_->Change(PartitionOf(group)))
+    return here->OnDurable(number, now);
   auto [created, removed] = registry_.OnDurable(group, number);
   if (removed) effects_.drops.push_back(PartitionOf(group));
-  if (!created) {
-    LocalReplica* replica = replicas_->Change(PartitionOf(group));
-    if (replica != nullptr) replica->OnDurable(number, now);
-    return;
-  }
+  if (!created) return;
   RecoveredReplica blank;
   blank.partition = PartitionOf(group);
   blank.id = created->replica;

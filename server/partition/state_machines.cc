@@ -8,6 +8,7 @@
 
 #include "common/bytes.h"
 #include "common/check.h"
+#include "common/cpu_cache.h"
 #include "common/hash.h"
 
 namespace kvd::partition {
@@ -38,6 +39,14 @@ std::vector<storage::LogEntry> Join(std::span<const ApplyJob* const> jobs) {
     entries.insert(entries.end(), job->entries.begin(), job->entries.end());
   }
   return entries;
+}
+
+void LoadAhead(const ApplyJob& job, const LookupMap<PartitionId, Applier>& appliers) {
+  if (const auto it = appliers.find(job.partition); it != appliers.end())
+    LoadIntoCpuCache(it->second);
+  for (const storage::LogEntry& entry : job.entries) {
+    LoadIntoCpuCache<192>(std::string_view(entry.payload).data());
+  }
 }
 
 // Applies `entries` in one or more batches. Each batch is written to the store at once, while its
@@ -273,6 +282,7 @@ StatusOr<std::vector<Applied>> StateMachines::Apply(std::span<const ApplyJob> jo
     });
     const std::span<const ApplyJob* const> of_one(begin, end);
     begin = end;
+    if (end != order.end()) LoadAhead(**end, appliers_);
     if (halted_.contains(partition)) continue;
     std::span<const storage::LogEntry> entries = of_one.front()->entries;
     std::vector<storage::LogEntry> joined;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/check.h"
+#include "common/cpu_cache.h"
 #include "server/raft/rules.h"
 #include "server/raft/state.h"
 
@@ -193,6 +194,10 @@ void Replica::Advance(Instant now) {
 
 Instant Replica::NextWakeAt() const {
   return state_->NextWakeAt();
+}
+
+void Replica::LoadIntoCpuCache() const {
+  kvd::LoadIntoCpuCache(*state_);
 }
 
 void Replica::SetRoundTrip(Duration round_trip) {

@@ -327,6 +327,8 @@ class Replica {
   };
   [[nodiscard]] std::optional<Progress> ProgressOf(ReplicaId member) const;
 
+  void LoadIntoCpuCache() const;
+
  private:
   struct State;
   std::unique_ptr<State> state_;

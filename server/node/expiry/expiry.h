@@ -67,6 +67,7 @@ class Expiry {
 
   // Notes client activity, which slows sweeps down.
   void OnRequest() { pace_.OnRequest(context_.now); }
+  void SetLacksSpace(bool lacks_space) { pace_.SetLacksSpace(lacks_space); }
 
   // Starts the next sweep, if one is due.
   void Advance();

@@ -49,6 +49,7 @@ class DiskSpace {
   // Pauses replication to peers whose disks are full, and resumes it to the others. Call it when
   // heartbeats report disk space, and when leaders change.
   void SpareFullDisks(Instant now);
+  [[nodiscard]] bool has_full_peer() const { return spares_; }
 
  private:
   // What a leader may send to a peer, given the peer's free space. kAll: everything. kNeeded:

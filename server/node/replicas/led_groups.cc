@@ -1,6 +1,7 @@
 #include "server/node/replicas/led_groups.h"
 
 #include <algorithm>
+#include <chrono>
 
 #include "server/topology/reports.h"
 
@@ -22,15 +23,21 @@ void LedGroups::Remove(const LocalReplica& replica) {
 // hundreds of groups are most of an idle node's work. That is safe: followers campaign only after
 // ten heartbeat intervals. If there are few groups, all use the same frame, which is cheapest. If
 // there are many, they are spread over the four frames, so that no frame takes long to handle.
+//
+// Among many groups, one that keeps committing also waits for its turn. Its appends carry the
+// commit index, and each heartbeat would make the followers apply a batch of one or two entries.
 bool LedGroups::Beat(NodeId peer, Frame& frame, Instant now, bool of_all) {
   constexpr uint32_t kTurns = 4;
   constexpr size_t kFew = 200;
+  constexpr Duration kLately = std::chrono::milliseconds(100);
   const uint32_t turn = beats_[peer]++ % kTurns;
   const auto slots = static_cast<uint32_t>(std::min<size_t>(kTurns, 1 + leaders_.size() / kFew));
   const size_t before = frame.raft.size();
   if (turn < slots) frame.raft.reserve(before + leaders_.size() / slots + 1);
   for (LocalReplica* leader : leaders_) {
-    leader->Beat(peer, /*is_turn=*/of_all || leader->partition().value % slots == turn, frame, now);
+    const bool is_turn = of_all || leader->partition().value % slots == turn;
+    if (!is_turn && slots > 1 && now < leader->committed_at() + kLately) continue;
+    leader->Beat(peer, is_turn, frame, now);
   }
   return frame.raft.size() > before;
 }

@@ -122,6 +122,7 @@ raft::ReplicaEffects LocalReplica::TakeEffects(Instant now, GroupCounts& counts)
                        .through = entries.empty() ? 0 : entries.back().index});
   }
   if (!wanted.committed.empty()) {
+    committed_at_ = now;
     proposals_.Commit(wanted.committed.back().index, now, counts.commits);
     // Raft may then forget the entries. They stay in the log, because nothing is flushed.
     if (is_halted()) raft_.OnApplied(std::exchange(wanted.committed, {}).back().index);

@@ -122,6 +122,9 @@ class LocalReplica {
   // Adds this leader's Raft heartbeat to `frame`. An idle group adds it only if `is_turn` is set.
   void Beat(NodeId peer, bool is_turn, Frame& frame, Instant now);
 
+  // When committed entries last went to the applier.
+  [[nodiscard]] Instant committed_at() const { return committed_at_; }
+
   [[nodiscard]] raft::Lag LagOn(NodeId peer) const {
     return busy_ ? raft_.LagOn(peer) : raft::Lag{};
   }
@@ -198,6 +201,7 @@ class LocalReplica {
   Instant last_leader_until_ = Instant::min();
   Instant paused_until_ = Instant::min();
   Soundness soundness_ = Soundness::kSound;
+  Instant committed_at_ = Instant::min();
   bool serving_ = false;
   bool busy_ = true;  // Some follower may not have acknowledged the leader's latest state.
   Instant heard_at_;  // When the leader was last heard.

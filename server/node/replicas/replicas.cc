@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/check.h"
+#include "common/cpu_cache.h"
 #include "common/hash.h"
 #include "server/node/replicas/group_members.h"
 #include "server/partition/command.h"
@@ -77,6 +78,12 @@ LocalReplica* Replicas::Change(PartitionId partition) {
   Slot& slot = SlotOf(partition);
   Touch(slot);
   return slot.replica;
+}
+
+void Replicas::Announce(PartitionId partition) {
+  if (const LocalReplica* next = Get(announced_)) next->raft().LoadIntoCpuCache();
+  if (const LocalReplica* later = Get(partition)) LoadIntoCpuCache(*later);
+  announced_ = partition;
 }
 
 Replicas::Slot& Replicas::SlotOf(PartitionId partition) {
@@ -219,8 +226,9 @@ Replicas::Happened Replicas::Collect(Effects& effects,
                                      const std::function<Frame&(NodeId)>& frame_to) {
   Happened happened;
   std::ranges::sort(touched_);
-  for (const PartitionId partition : touched_) {
-    Slot& slot = SlotOf(partition);
+  for (size_t i = 0; i < touched_.size(); ++i) {
+    if (i + kAnnounceAhead < touched_.size()) Announce(touched_[i + kAnnounceAhead]);
+    Slot& slot = SlotOf(touched_[i]);
     slot.touched = false;
     if (slot.replica->raft().WantsBeat()) SendBeats(slot, frame_to);
     CollectOne(slot, effects, frame_to, happened);

@@ -139,6 +139,11 @@ class Replicas {
   // When the oldest log write in flight was issued; nullopt: there is none.
   [[nodiscard]] std::optional<Instant> OldestWrite() const;
 
+  // Says that the replica will be used after the next one. The replicas of a large node do not fit
+  // the CPU's cache, and are loaded in two steps, each while an earlier one is worked on.
+  static constexpr size_t kAnnounceAhead = 2;
+  void Announce(PartitionId partition);
+
  private:
   struct Slot {
     LocalReplica* replica = nullptr;  // The group's replica on this node; nullptr if there is none.
@@ -168,6 +173,7 @@ class Replicas {
   std::vector<Slot> slots_;  // The scheduling state of each group, indexed by group id.
   LedGroups led_;
   std::vector<PartitionId> touched_;  // Replicas that may have effects; no duplicates.
+  PartitionId announced_;
   // When to wake each replica. An entry may be earlier than the replica needs, but never later.
   std::set<std::pair<Instant, PartitionId>> wakes_;
   Instant look_at_ = Instant::min();  // Until then, Advance() looks at `wakes_` only if one is due.

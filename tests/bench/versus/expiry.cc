@@ -144,7 +144,7 @@ void MeasureMassExpiry(const Plan& plan, uint64_t keys, Findings& findings) {
   const auto await_clearing = [&] {
     const auto copies = static_cast<double>(keys * nodes.pids().size());
     while (nodes.SumOf("kvd_partition_expired_keys_total") < copies) {
-      KVD_CHECK(WallClock::now() < end + 10min, "the expired keys are not deleted");
+      KVD_CHECK(WallClock::now() < end + 30min, "the expired keys are not deleted");
       std::this_thread::sleep_for(1s);
     }
     clearing = WallClock::now() - end;

@@ -197,6 +197,21 @@ TEST_F(ReplicasTest, LeadersAreCountedAndGroupsWithoutOneAreKnown) {
   EXPECT_FALSE(replicas_->Get(kP4)->IsLeaderless(Nobody)) << "this node is";
 }
 
+TEST_F(ReplicasTest, AmongManyGroupsOneThatHasJustCommittedBeatsOnlyInItsTurn) {
+  constexpr uint32_t kGroups = 200;
+  for (uint32_t number = 0; number < kGroups; ++number) {
+    Add(PartitionId{number}, {1, 2, 3}, 0);
+    Lead(PartitionId{number}, 10);
+  }
+  const auto beats_in_four_frames = [this](int ms) {
+    Frame frames;
+    for (int turn = 0; turn < 4; ++turn) replicas_->led().Beat(kN2, frames, At(ms));
+    return frames.raft.size();
+  };
+  EXPECT_EQ(beats_in_four_frames(20), kGroups);
+  EXPECT_EQ(beats_in_four_frames(200), 4 * kGroups) << "n2 has not answered";
+}
+
 TEST_F(ReplicasTest, BeatsAreOfTheGroupsLedOnly) {
   Add(kP7, {2, 1, 3}, 0);
   Say(2, kP7, 1, raft::Beat{.round = 1}, 0);

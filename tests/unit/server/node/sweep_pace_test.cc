@@ -34,6 +34,17 @@ TEST_F(SweepPaceTest, SweepsKeepAheadOfTheWritesThatAddToABacklog) {
   EXPECT_EQ(Share(), SweepPace::kShareBesideClients);
 }
 
+TEST_F(SweepPaceTest, AMassExpiryYieldsMostUnlessADiskIsFullOrWritesAddToIt) {
+  pace_.OnRequest(now_);
+  EXPECT_EQ(pace_.OnSwept(1ms, SweepPace::kFullSweep, 1, now_),
+            SweepPace::kShareOfFullSweeps * 1ms);
+  pace_.SetLacksSpace(true);
+  EXPECT_EQ(pace_.OnSwept(1ms, SweepPace::kFullSweep, 1, now_),
+            SweepPace::kShareBesideClients * 1ms);
+  pace_.OnFiled(SweepPace::kFullSweep);
+  EXPECT_EQ(pace_.OnSwept(1ms, SweepPace::kFullSweep, 1, now_), SweepPace::kShare * 1ms);
+}
+
 TEST_F(SweepPaceTest, WritesBeforeABacklogDoNotHurryIt) {
   pace_.OnRequest(now_);
   pace_.OnFiled(1'000'000);
