@@ -61,8 +61,9 @@ void Runtime::Start(driver::Transport& transport) {
                            .on_fatal = std::bind_front(&Runtime::Fatal, this)});
   applier_ = std::make_unique<ApplierThread>(machines_, log_, clock_, options_.flush_every,
                                              ApplierCallbacks());
-  scanner_ = std::make_unique<ScanThread>(machines_.store(), log_, clock_, disk_full_,
-                                          std::bind_front(&Runtime::Deliver, this));
+  scanner_ =
+      std::make_unique<ScanThread>(machines_.store(), log_, clock_, disk_full_,
+                                   std::bind_front(&Runtime::Deliver, this), /*helpers=*/shards());
   auto divided = node::Divide(std::move(options_.node), shards());
   // Create all nodes before starting any thread, because shards post to each other.
   for (uint32_t i = 0; i < shards(); ++i) {
@@ -143,7 +144,7 @@ void Runtime::Deliver(driver::Reports reports) {
     const size_t work = dealt[i].size();
     if (work == 0) continue;
     auto event = [mine = std::move(dealt[i])](node::Node& node, Instant now) mutable {
-      for (driver::Report& report : mine) driver::Deliver(std::move(report), node, now);
+      driver::DeliverAll(std::move(mine), node, now);
     };
     if (shards() > 1 || work >= kWorthARound || !IsBusy()) {
       events.push_back({i, std::move(event), work});
@@ -278,6 +279,7 @@ bool Runtime::AnswerFromMemory(node::Node& node, std::vector<node::PartsJob>& re
 template <typename Job>
 void Runtime::LeaveToReaders(std::vector<Job>& reads) {
   if (reads.empty()) return;
+  std::ranges::sort(reads, {}, &Job::partition);  // Neighbours share blocks of RocksDB's indexes.
   for (Job& each : std::exchange(reads, {})) {
     if (const auto pass = machines_.gate().Enter(each.partition)) {
       readers_.Do([this, job = std::move(each), pass](driver::Reports& reports) {

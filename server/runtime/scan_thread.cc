@@ -7,15 +7,25 @@
 #include "server/runtime/yielder.h"
 
 namespace kvd::runtime {
+namespace {
+
+// Only these pages need no snapshot that a certain thread holds.
+bool IsShortPage(const ScanThread::Job& job) {
+  const auto* scan = std::get_if<node::ScanJob>(&job);
+  return scan != nullptr && scan->round != 0;
+}
+
+}  // namespace
 
 ScanThread::ScanThread(const storage::Store& store, const storage::Log& log, const Clock& clock,
-                       const std::atomic<bool>& disk_full, OnDone on_done)
+                       const std::atomic<bool>& disk_full, OnDone on_done, uint32_t helpers)
     : store_(store),
       log_(log),
       snapshots_(store, log),
       clock_(clock),
       disk_full_(disk_full),
       on_done_(std::move(on_done)),
+      helpers_(helpers),
       thread_([this] { Run(); }) {}
 
 ScanThread::~ScanThread() {
@@ -33,19 +43,32 @@ void ScanThread::Run() {
 }
 
 void ScanThread::WorkOff(std::vector<Job> jobs) {
-  const auto is_short = [](const Job& job) {
-    const auto* scan = std::get_if<node::ScanJob>(&job);
-    return scan != nullptr && scan->round != 0;
-  };
-  for (auto job = jobs.begin(); job != jobs.end() && !stopping_;) {
-    const Instant until = clock_.Now() + kTimePerBatch;
+  for (std::span<Job> left = jobs; !left.empty() && !stopping_;) {
+    const Instant begun = clock_.Now();
     driver::Reports reports;
     do {
-      reports.push_back(std::visit([this](auto& one) { return Read(one); }, *job++));
-    } while (job != jobs.end() && is_short(*job) && clock_.Now() < until);
+      reports.push_back(std::visit([this](auto& one) { return Read(one); }, left.front()));
+      left = left.subspan(1);
+    } while (!left.empty() && IsShortPage(left.front()) && clock_.Now() < begun + kTimePerBatch);
+    if ((clock_.Now() - begun) * std::ssize(left) >= kBacklog * std::ssize(reports))
+      left = Share(left);
     on_done_(std::move(reports));
-    if (job != jobs.end()) std::this_thread::yield();
+    if (!left.empty()) std::this_thread::yield();
   }
+}
+
+std::span<ScanThread::Job> ScanThread::Share(std::span<Job> jobs) {
+  if (helpers_ == 0 || (helper_ && !helper_->jobs_.IsEmpty())) return jobs;
+  const size_t own = (jobs.size() + helpers_) / (helpers_ + 1);
+  size_t kept = jobs.size();
+  while (kept > own && IsShortPage(jobs[kept - 1])) --kept;
+  for (Job& job : jobs.subspan(kept)) {
+    if (!helper_)
+      helper_ =
+          std::make_unique<ScanThread>(store_, log_, clock_, disk_full_, on_done_, helpers_ - 1);
+    helper_->Do(std::move(job));
+  }
+  return jobs.first(kept);
 }
 
 // A read takes at most half the time left until its deadline, so that a client with a short timeout

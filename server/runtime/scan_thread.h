@@ -1,12 +1,16 @@
 // The thread that reads the pages of scans and of watchers that catch up, one after the other, so
-// that they delay neither the shards nor the applier.
+// that they delay neither the shards nor the applier. It shares a backlog of short pages with a
+// helper, which is a ScanThread too.
 //
-// Owns: its thread. Threading: thread-safe.
+// Owns: its thread and its helpers. Threading: thread-safe.
 #pragma once
 
 #include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <functional>
+#include <memory>
+#include <span>
 #include <thread>
 #include <utility>
 #include <variant>
@@ -32,13 +36,16 @@ class ScanThread {
   // Short pages are read undisturbed for this long, and reported together.
   static constexpr Duration kTimePerBatch = std::chrono::microseconds(500);
 
-  // Receives the result of each job, once, on the scan thread.
+  // Pages are a backlog if they would take this long.
+  static constexpr Duration kBacklog = std::chrono::milliseconds(4);
+
+  // Receives the result of each job, once, on any of the threads.
   using OnDone = std::function<void(driver::Reports)>;
   using Job = std::variant<node::ScanJob, node::EventsJob>;
 
   // All reference arguments must outlive this object.
   ScanThread(const storage::Store& store, const storage::Log& log, const Clock& clock,
-             const std::atomic<bool>& disk_full, OnDone on_done);
+             const std::atomic<bool>& disk_full, OnDone on_done, uint32_t helpers = 0);
 
   // Drops what is queued, and ends the thread.
   ~ScanThread();
@@ -48,6 +55,8 @@ class ScanThread {
  private:
   void Run();
   void WorkOff(std::vector<Job> jobs);
+  // Gives the helper the later part of the jobs, and returns the others.
+  [[nodiscard]] std::span<Job> Share(std::span<Job> jobs);
   [[nodiscard]] driver::Report Read(node::ScanJob& job);
   [[nodiscard]] driver::Report Read(node::EventsJob& job);
   [[nodiscard]] partition::ScanPace PaceFor(Instant deadline, Duration undisturbed = {}) const;
@@ -58,6 +67,8 @@ class ScanThread {
   const Clock& clock_;
   const std::atomic<bool>& disk_full_;
   const OnDone on_done_;
+  const uint32_t helpers_;
+  std::unique_ptr<ScanThread> helper_;  // From the first backlog on. It has the other helpers.
   Queue<Job> jobs_;
   std::atomic<bool> stopping_ = false;
   std::thread thread_;

@@ -4,7 +4,10 @@
 
 #include <atomic>
 #include <future>
+#include <latch>
 #include <string>
+#include <thread>
+#include <vector>
 
 #include "tests/support/storage/memory_log.h"
 #include "tests/support/storage/memory_store.h"
@@ -16,11 +19,11 @@ namespace {
 class SteppingClock final : public Clock {
  public:
   explicit SteppingClock(Duration step) : step_(step) {}
-  [[nodiscard]] Instant Now() const override { return now_ += step_; }
+  [[nodiscard]] Instant Now() const override { return Instant() + ++looks_ * step_; }
 
  private:
   const Duration step_;
-  mutable Instant now_;
+  mutable std::atomic<int64_t> looks_ = 0;
 };
 
 partition::ScanPage ScanHundredKeys(Duration step, Instant deadline) {
@@ -48,6 +51,36 @@ TEST(ScanThreadTest, ASlowReadEndsWithAShortPage) {
   const auto page = ScanHundredKeys(ScanThread::kTimePerPage, Instant::max());
   EXPECT_EQ(page.entries.size(), partition::ScanPace().min_steps);
   EXPECT_NE(page.next, "");
+}
+
+TEST(ScanThreadTest, AHelperTakesOnlyTheShortPagesOfABacklog) {
+  constexpr uint64_t kPages = 10;
+  constexpr uint64_t kLongPage = 7;
+  const storage::MemoryStore store;
+  const storage::MemoryLog log;
+  const SteppingClock clock(ScanThread::kBacklog);
+  const std::atomic<bool> disk_full = false;
+  std::vector<std::thread::id> readers(kPages);
+  std::latch busy(1);
+  std::latch queued(1);
+  std::latch read(kPages);
+  const auto note = [&](const driver::Reports& done) {
+    const uint64_t page = std::get<driver::ScanResult>(done.at(0)).ticket.value;
+    if (page == 0) busy.count_down();
+    queued.wait();
+    readers.at(page) = std::this_thread::get_id();
+    read.count_down();
+  };
+  ScanThread thread(store, log, clock, disk_full, note, /*helpers=*/1);
+  for (uint64_t page = 0; page < kPages; ++page) {
+    const uint64_t round = page == kLongPage ? 0 : 1;
+    thread.Do(node::ScanJob{node::Ticket{page}, {.limit = 1}, {}, Instant::max(), round});
+    busy.wait();
+  }
+  queued.count_down();
+  read.wait();
+  EXPECT_EQ(readers[kLongPage], readers.front());
+  EXPECT_NE(readers.back(), readers.front());
 }
 
 TEST(ScanThreadTest, NothingIsReadAfterTheDeadline) {
