@@ -104,6 +104,9 @@ class Cluster:
     def is_running(self, node: str) -> bool:
         return node in self._running
 
+    def pid(self, node: str) -> int:
+        return self._running[node].pid
+
     def send_signal(self, node: str, number: int) -> None:
         self._running[node].send_signal(number)
 

@@ -1,0 +1,207 @@
+"""Loads two clusters that differ in one thing, in turns; README.md has the method."""
+
+import argparse
+import contextlib
+import json
+import os
+import statistics
+import subprocess
+import tempfile
+import time
+from collections import Counter
+from pathlib import Path
+from typing import Any, Iterator, NamedTuple
+
+from wire import KVCTL, KVD, RespCluster
+
+LOADS = {"pipelined gets": "--mix read=100 --keys uniform --threads 2000 --pipeline",
+         "short scans": "--workload e --threads 32",
+         "pipelined puts": "--mix update=100 --keys uniform --threads 2000 --pipeline"}
+CALLS = {"gets": "--mix read=100 --keys uniform --threads 64",
+         "puts": "--mix update=100 --keys uniform --threads 64"}
+
+# A node has one of each, however many cores it has.
+SINGLE_THREADS = ("kvd-loop", "kvd-apply", "kvd-log", "kvd-resp")
+CORES = (4, 16, 64)
+
+# Nanoseconds of CPU time, by node and name of the thread.
+CpuTimes = Counter[tuple[str, str]]
+
+
+class Shape(NamedTuple):
+    nodes: int = 3
+    partitions: int = 256
+    settings: str = ""
+    records: int = 100_000
+    value_bytes: int = 100
+    kvd: Path = KVD
+
+
+LARGE = Shape(records=200_000, value_bytes=1000, settings="storage: { block_cache: 1GiB }")
+PAIRS = {
+    "five-nodes": (Shape(), Shape(nodes=5)),
+    "beyond-cache": (LARGE, LARGE._replace(
+        settings="storage: { block_cache: 16MiB, write_buffer: 8MiB }")),
+    "many-partitions": (Shape(), Shape(partitions=2048)),
+}
+
+
+class Turn(NamedTuple):
+    operations: int
+    per_second: float
+    cpu: CpuTimes
+
+
+class Nodes(RespCluster):
+    def __init__(self, folder: Path, shape: Shape) -> None:
+        names = tuple(f"n{number + 1}" for number in range(shape.nodes))
+        super().__init__(folder, names, shape.partitions, shape.settings)
+        self._bench = f"bench --records {shape.records} --value-size {shape.value_bytes}"
+
+    def kvctl(self, words: str) -> str:
+        ran = subprocess.run([KVCTL, "-e", self.endpoints("n1"), "-t", "60s", *words.split()],
+                             capture_output=True, text=True, check=False)
+        if ran.returncode != 0:
+            raise SystemExit(f"kvctl {words} ended with {ran.returncode}:\n{ran.stderr}")
+        return ran.stdout
+
+    def fill(self) -> None:
+        self.kvctl(f"wait --ready --nodes {len(self.nodes)}")
+        self.kvctl(f"{self._bench} --no-run")
+
+    def bench(self, load: str, seconds: float) -> dict[str, Any]:
+        words = f"{self._bench} {load} -o json --no-load --duration {seconds * 1000:.0f}ms"
+        return json.loads(self.kvctl(words).splitlines()[-1])
+
+    def cpu(self) -> CpuTimes:
+        times: CpuTimes = Counter()
+        for node in self.nodes:
+            process = Path(f"/proc/{self.pid(node)}")
+            ticks = (process / "stat").read_text().rsplit(")")[-1].split()[11:13]
+            times[node, "all"] = sum(map(int, ticks)) * 10**9 // os.sysconf("SC_CLK_TCK")
+            for thread in (process / "task").iterdir():
+                with contextlib.suppress(OSError):  # It has ended.
+                    name = (thread / "comm").read_text().strip()
+                    times[node, name] += int((thread / "schedstat").read_text().split()[0])
+        return times
+
+    def await_idle(self) -> None:
+        """Until each node takes less than an eighth of a core, and for 10 s at most."""
+        for _ in range(50):
+            before = self.cpu()
+            time.sleep(0.2)
+            if max((self.cpu() - before).values(), default=0) < 0.025e9:
+                return
+
+    def turn(self, load: str, seconds: float) -> Turn:
+        before = self.cpu()
+        result = self.bench(load, seconds)
+        self.await_idle()
+        answered = sum(kind["answered"] for kind in result["operations"].values())
+        return Turn(answered, result["per_second"], self.cpu() - before)
+
+    def redis_turn(self, command: str, count: int) -> Turn:
+        host, port = self.resp("n1").split(":")
+        words = f"redis-benchmark -h {host} -p {port} -t {command} -n {count}"
+        before, began = self.cpu(), time.monotonic()
+        subprocess.run(f"{words} -c 64 -d 100 -r 10000".split(), capture_output=True, check=True)
+        return Turn(count, count / (time.monotonic() - began), self.cpu() - before)
+
+
+@contextlib.contextmanager
+def filled(shape: Shape) -> Iterator[Nodes]:
+    with tempfile.TemporaryDirectory() as folder:
+        nodes = Nodes(Path(folder), shape)
+        try:
+            for node in nodes.nodes:
+                nodes.start(node, shape.kvd)
+            nodes.fill()
+            yield nodes
+        finally:
+            nodes.end()
+
+
+def by_thread(turns: list[Turn]) -> dict[str, float]:
+    """Microseconds for an operation, of all nodes together, the largest first."""
+    times: Counter[str] = Counter()
+    for turn in turns:
+        for (_, thread), nanoseconds in turn.cpu.items():
+            times[thread] += nanoseconds
+    operations = sum(turn.operations for turn in turns)
+    return {thread: spent / operations / 1000 for thread, spent in times.most_common()}
+
+
+def describe(turns: list[Turn]) -> str:
+    times = by_thread(turns)
+    shown = ", ".join(f"{name} {us:.1f}" for name, us in times.items() if us > times["all"] / 50)
+    return f"{statistics.median(turn.per_second for turn in turns):9.0f}/s  CPU/us: {shown}"
+
+
+def compare(name: str, first: Shape, second: Shape, options: argparse.Namespace) -> None:
+    with filled(first) as usual, filled(second) as other:
+        for load, words in LOADS.items():
+            _warm_up, *rounds = [[nodes.turn(words, options.seconds) for nodes in (usual, other)]
+                                 for _ in range(1 + options.rounds)]
+            share = statistics.median(b.per_second / a.per_second for a, b in rounds)
+            print(f"{name}, {load}: {share:.2f}")
+            for turns in zip(*rounds):
+                print(describe(list(turns)), flush=True)
+
+
+def first_page(options: argparse.Namespace) -> None:
+    rounds = []
+    for _ in range(options.rounds):
+        with filled(Shape(records=150_000)) as nodes:
+            one, rest = (nodes.bench("--mix scan=100 --threads 1", seconds)["operations"]["scan"]
+                         for seconds in (0.01, options.seconds))
+            rounds.append((one["max_ms"], rest["p50_ms"], rest["max_ms"]))
+    first, later, slowest = map(statistics.median, zip(*rounds))
+    print(f"first-page: {first / later:.0f} ({first:.1f} ms against {later:.2f} ms; "
+          f"the slowest later page took {slowest:.1f} ms)", flush=True)
+
+
+def estimate_cores(options: argparse.Namespace) -> None:
+    """With clients spread evenly, a node is bound by its cores or by its busiest single thread."""
+    with filled(Shape()) as nodes:
+        nodes.await_idle()
+        turns = {load: nodes.turn(words, options.seconds)
+                 for load, words in (CALLS | LOADS).items()}
+        for command in ("SET", "GET"):
+            turns[f"Redis {command}s"] = nodes.redis_turn(command, int(10_000 * options.seconds))
+    for load, turn in turns.items():
+        times = by_thread([turn])
+        longest, thread = max((times.get(name, 0), name) for name in SINGLE_THREADS)
+        rates = ", ".join(f"{1e6 / max(times['all'] / cores, longest):.0f}/s on {cores}"
+                          for cores in CORES)
+        print(f"cores, {load}: a node adds about {rates}; {thread} is busiest\n{describe([turn])}")
+
+
+def main() -> None:
+    others = {"first-page": first_page, "cores": estimate_cores}
+    names = [*PAIRS, *others]
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("shapes", nargs="*", help=f"by default all: {' '.join(names)}")
+    parser.add_argument("--seconds", type=float, default=3, help="of each turn; default 3")
+    parser.add_argument("--rounds", type=int, default=3, help="default 3")
+    parser.add_argument("--previous", type=Path, metavar="KVD",
+                        help="compare with this program in the same shape; by default the usual")
+    options = parser.parse_args()
+    known = list(PAIRS) if options.previous else names
+    if not set(options.shapes) <= set(known):
+        parser.error(f"the shapes are {', '.join(known)}")
+    if min(options.seconds, options.rounds) <= 0:
+        parser.error("seconds and rounds must be above 0")
+    if options.previous:
+        shapes = {name: PAIRS[name][1] for name in options.shapes} or {"usual": Shape()}
+        for name, shape in shapes.items():
+            compare(name, shape._replace(kvd=options.previous), shape, options)
+        return
+    for name in options.shapes or names:
+        if name in PAIRS:
+            compare(name, *PAIRS[name], options)
+        else:
+            others[name](options)
+
+
+if __name__ == "__main__":
+    main()
