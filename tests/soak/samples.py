@@ -1,0 +1,60 @@
+"""What a soak test measures, how it is plotted, and whether it is steady."""
+
+import contextlib
+import os
+import statistics
+from pathlib import Path
+from typing import NamedTuple
+
+MIB = 1 << 20
+TOLERANCE = 0.1
+
+
+class Sample(NamedTuple):
+    seconds: float
+    memory_mib: float
+    open_files: int
+    disk_mib: float
+    get_p99_ms: float
+    put_p99_ms: float
+
+
+def usage(pid: int, data: Path) -> tuple[float, int, float]:
+    """Memory, open files and disk of a node."""
+    pages = int(Path(f"/proc/{pid}/statm").read_text().split()[1])
+    blocks = 0
+    for file in data.rglob("*"):
+        with contextlib.suppress(FileNotFoundError):
+            blocks += 0 if file.name == "RESERVE" else file.stat().st_blocks
+    files = len(os.listdir(f"/proc/{pid}/fd"))
+    return pages * os.sysconf("SC_PAGESIZE") / MIB, files, blocks * 512 / MIB
+
+
+def plot(samples: list[Sample]) -> str:
+    """As SVG: one panel for each measure, from 0 to its maximum."""
+    width, height, panel = 800, 100, 140
+    seconds, *columns = zip(*samples)
+    parts = [f'<svg xmlns="http://www.w3.org/2000/svg" width="{width + 20}" '
+             f'height="{panel * len(columns)}" font-family="sans-serif" style="background:white">']
+    for row, (name, values) in enumerate(zip(Sample._fields[1:], columns)):
+        top = max(values) or 1
+        points = " ".join(f"{at / seconds[-1] * width:.1f},{(1 - value / top) * height:.1f}"
+                          for at, value in zip(seconds, values))
+        parts.append(f'<g transform="translate(10,{row * panel + 30})">'
+                     f'<text y="-8">{name}: 0 to {top:.0f}, over {seconds[-1]:.0f} s</text>'
+                     f'<rect width="{width}" height="{height}" fill="#eee"/>'
+                     f'<polyline points="{points}" fill="none" stroke="navy"/></g>')
+    return "\n".join([*parts, "</svg>\n"])
+
+
+def unsteady(samples: list[Sample]) -> list[str]:
+    """Prints the means of the second and the last quarter. Returns the measures that differ."""
+    quarter = len(samples) // 4
+    names = []
+    for name in ("memory_mib", "open_files", "disk_mib") if quarter else ():
+        values = [getattr(sample, name) for sample in samples]
+        second, last = map(statistics.fmean, (values[quarter:2 * quarter], values[-quarter:]))
+        print(f"{name}: {second:.0f} in the second quarter, {last:.0f} in the last")
+        if abs(last - second) > TOLERANCE * second:
+            names.append(name)
+    return names
