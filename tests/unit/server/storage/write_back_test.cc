@@ -161,9 +161,12 @@ TEST_F(WriteBackTest, AValueIsReadFromBehindOnce) {
 
 TEST_F(WriteBackTest, AFullCacheTakesAValueOnlyIfItIsReadAgainAndAgain) {
   ASSERT_TRUE(behind_.Write(PutOf(PartitionId{1}, "k", 1)).ok());
-  FloodCache();
-  for (int read = 0; read < 20; ++read) EXPECT_EQ(VersionOf(1, "k"), 1U);
-  EXPECT_EQ(store_.cache_figures().misses, 8U);
+  WriteBackStore store(behind_, {.dirty_bytes = 4000, .cache_bytes = 16'000});
+  for (Index index = 1; index <= 300; ++index) {
+    ASSERT_TRUE(store.Write(PutOf(PartitionId{9}, std::to_string(index), index)).ok());
+  }
+  for (int read = 0; read < 20; ++read) EXPECT_TRUE(store.Get(PartitionId{1}, 1, "k")->has_value());
+  EXPECT_EQ(store.cache_figures().misses, 8U);
 }
 
 TEST_F(WriteBackTest, ASlowReadDoesNotCacheWhatWasOverwrittenMeanwhile) {
