@@ -155,7 +155,7 @@ def first_page(options: argparse.Namespace) -> None:
             one, rest = (nodes.bench("--mix scan=100 --threads 1", seconds)["operations"]["scan"]
                          for seconds in (0.01, options.seconds))
             rounds.append((one["max_ms"], rest["p50_ms"], rest["max_ms"]))
-    first, later, slowest = map(statistics.median, zip(*rounds))
+    first, later, slowest = (float(statistics.median(column)) for column in zip(*rounds))
     print(f"first-page: {first / later:.0f} ({first:.1f} ms against {later:.2f} ms; "
           f"the slowest later page took {slowest:.1f} ms)", flush=True)
 
