@@ -29,12 +29,13 @@ std::optional<ScanReaders> ChooseReaders(const Context& context, std::span<const
     }
     const auto best = std::ranges::max_element(peers, {}, [&](NodeId peer) { return held[peer]; });
     if (best == peers.end() || held[*best] == 0) return std::nullopt;
-    const auto taken = std::ranges::stable_partition(commits, [&](const Commit& commit) {
-      const auto& replicas = context.DesiredReplicas(commit.partition);
-      return std::ranges::count(replicas, *best, &raft::ReplicaDescriptor::node) == 0;
-    });
-    readers[*best].assign(taken.begin(), taken.end());
-    commits.erase(taken.begin(), taken.end());
+    const auto taken =
+        std::stable_partition(commits.begin(), commits.end(), [&](const Commit& commit) {
+          const auto& replicas = context.DesiredReplicas(commit.partition);
+          return std::ranges::count(replicas, *best, &raft::ReplicaDescriptor::node) == 0;
+        });
+    readers[*best].assign(taken, commits.end());
+    commits.erase(taken, commits.end());
   }
   return readers;
 }

@@ -127,7 +127,7 @@ class GroupCommitTest : public RoundTest {
       Send(*sessions.emplace_back(&Connect()), request);
     }
     Settle();
-    return std::ranges::count_if(sessions, [this](Session* one) { return Heard(*one) == "+OK"; });
+    return std::ranges::count_if(sessions, [](Session* one) { return Heard(*one) == "+OK"; });
   }
 };
 
