@@ -18,8 +18,12 @@ namespace {
 using SteadyClock = std::chrono::steady_clock;
 using Answer = v1::PipelineResponse::Answer;
 
-// The resolution of backoff pauses and timeouts.
+// The resolution of backoff pauses and timeouts, and the longest wait for a fuller message.
 constexpr Duration kTick = std::chrono::milliseconds(20);
+
+// With fewer operations in flight none waits for a fuller message. Their caller probably waits for
+// all of them, and would pay a second round trip.
+constexpr size_t kHeavyLoad = 512;
 
 // The background thread's timer keeps running this long after the last operation, so that a caller
 // that submits operations one by one does not have to wake it each time.
@@ -151,6 +155,7 @@ void PipelineCore::TickIfDue() {
     if (std::min(operation->next_at, operation->attempts.deadline()) <= now) due.push_back(tag);
   }
   for (const uint64_t tag : due) OnTick(tag, *operations_.at(tag));
+  streams_.HurryAll();
 }
 
 void PipelineCore::OnTick(uint64_t tag, Operation& operation) {
@@ -203,7 +208,9 @@ PipelineStream* PipelineCore::Send(uint64_t tag, Operation& operation) {
       if (!EnterWindow(tag, operation, *stream)) return nullptr;
       operation.delay = windows_[stream->number()].delay();
       if (!ChooseBase(operation, *stream, now)) return AwaitBase(tag, operation, *stream, now);
-      if (stream->Send(operation.Try(tag, now))) return operation.at = stream;
+      const bool may_wait = unfinished_ > kHeavyLoad && operation.in_window_of == nullptr &&
+                            now + 10 * kTick < operation.attempts.deadline();
+      if (stream->Send(operation.Try(tag, now), may_wait)) return operation.at = stream;
       operation.attempts.passed_over().insert(stream->number());
     }
   } else if (operation.in_window_of != nullptr && operation.in_window_of->was_open()) {

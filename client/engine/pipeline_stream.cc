@@ -3,15 +3,9 @@
 
 #include <grpcpp/channel.h>
 
+#include <algorithm>
+
 namespace kvd::client {
-namespace {
-
-// Limits per message, large enough to amortize its overhead. A node accepts more operations, but
-// larger messages would delay other clients.
-constexpr size_t kMaxOperations = 256;
-constexpr size_t kMessageBytes = size_t{256} << 10U;
-
-}  // namespace
 
 PipelineStream::PipelineStream(std::string address, size_t number, grpc::CompletionQueue& queue,
                                PipelineStreamListener& listener)
@@ -44,11 +38,17 @@ void PipelineStream::Open(const ConnectionOptions& options) {
   End();
 }
 
-bool PipelineStream::Send(std::shared_ptr<Operation> operation) {
+bool PipelineStream::Send(std::shared_ptr<Operation> operation, bool may_wait) {
   absl::MutexLock lock(&mu_);
   if (state_ != State::kOpening && state_ != State::kOpen) return false;
+  is_urgent_ = !may_wait || (is_urgent_ && !queued_.empty());
   queued_.push_back(std::move(operation));
   return true;
+}
+
+void PipelineStream::Hurry() {
+  absl::MutexLock lock(&mu_);
+  is_urgent_ = true;
 }
 
 void PipelineStream::Flush() {
@@ -56,6 +56,7 @@ void PipelineStream::Flush() {
   {
     absl::MutexLock lock(&mu_);
     if (state_ != State::kOpen || writing_ || queued_.empty()) return;
+    if (!is_urgent_ && coalescing_.MayWait(queued_.size())) return;
     writing_ = true;
     using_ += 2;  // One for this thread, one for the pending write.
     operations = TakeMessage();
@@ -72,12 +73,16 @@ void PipelineStream::Flush() {
 
 std::vector<std::shared_ptr<PipelineStream::Operation>> PipelineStream::TakeMessage() {
   std::vector<std::shared_ptr<Operation>> operations;
-  size_t bytes = 0;
-  while (!queued_.empty() && operations.size() < kMaxOperations && bytes < kMessageBytes) {
-    bytes += queued_.front()->ByteSizeLong();
+  Coalescing::Message message;
+  while (!queued_.empty() && message.operations < Coalescing::kMaxOperations &&
+         message.bytes < Coalescing::kMaxBytes) {
+    ++message.operations;
+    message.bytes += queued_.front()->ByteSizeLong();
+    message.highest_tag = std::max(message.highest_tag, queued_.front()->tag());
     operations.push_back(std::move(queued_.front()));
     queued_.pop_front();
   }
+  coalescing_.OnSent(message);
   return operations;
 }
 
@@ -122,6 +127,10 @@ void PipelineStream::ReadNext() {
 
 void PipelineStream::Read(bool ok) {
   if (ok) {
+    {
+      absl::MutexLock lock(&mu_);
+      for (const auto& answer : call_->response->answers()) coalescing_.OnAnswered(answer.tag());
+    }
     listener_.OnAnswers(*this, *call_->response);
     ReadNext();
     return;
@@ -159,6 +168,7 @@ void PipelineStream::Finished() {
     absl::MutexLock lock(&mu_);
     was_open = was_open_;
     queued_.clear();
+    coalescing_ = {};
     state_ = State::kClosed;
   }
   listener_.OnClosed(*this, was_open, call->ping_status.ok() ? call->status : call->ping_status);

@@ -1,6 +1,6 @@
 // One gRPC stream of KV.Pipeline to one node. If it breaks, it can be opened again. Operations that
-// are queued while a gRPC write is outstanding are batched into the next message. The stream is
-// open, and sends them, only after its listener has admitted the node's answer to a Ping.
+// are queued while a gRPC write is outstanding, or the node is busy, share the next message. The
+// stream is open, and sends them, only after its listener has admitted the node's answer to a Ping.
 //
 // Threading: thread-safe; completions are reported to the thread that polls the queue. Calls
 // neither gRPC nor its listener with its lock held.
@@ -21,6 +21,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "client/engine/coalescing.h"
 #include "client/net/connection.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "kvd/v1/kv.grpc.pb.h"
@@ -80,9 +81,12 @@ class PipelineStream {
 
   // Queues an operation, which must not be modified afterwards. Returns false if the stream is
   // neither open nor opening.
-  [[nodiscard]] bool Send(std::shared_ptr<Operation> operation) ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] bool Send(std::shared_ptr<Operation> operation, bool may_wait)
+      ABSL_LOCKS_EXCLUDED(mu_);
 
+  // Sends what is queued, unless all of it may wait for a fuller message. Hurry() ends that wait.
   void Flush() ABSL_LOCKS_EXCLUDED(mu_);
+  void Hurry() ABSL_LOCKS_EXCLUDED(mu_);
 
   // Cancels the call. The listener still gets OnClosed().
   void Cancel() ABSL_LOCKS_EXCLUDED(mu_);
@@ -135,6 +139,8 @@ class PipelineStream {
   int using_ ABSL_GUARDED_BY(mu_) = 0;  // Pending writes, plus threads that are using call_.
   bool writing_ ABSL_GUARDED_BY(mu_) = false;
   std::deque<std::shared_ptr<Operation>> queued_ ABSL_GUARDED_BY(mu_);
+  bool is_urgent_ ABSL_GUARDED_BY(mu_) = false;  // Something in `queued_` may not wait.
+  Coalescing coalescing_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace kvd::client

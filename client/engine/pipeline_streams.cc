@@ -243,6 +243,10 @@ void PipelineStreams::FlushAll() {
   for (auto& [address, place] : places_) place.stream->Flush();
 }
 
+void PipelineStreams::HurryAll() {
+  for (auto& [address, place] : places_) place.stream->Hurry();
+}
+
 void PipelineStreams::CancelAll() {
   for (auto& [address, place] : places_) place.stream->Cancel();
 }

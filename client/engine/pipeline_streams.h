@@ -77,6 +77,7 @@ class PipelineStreams {
   [[nodiscard]] Error WhyNobody() const;
 
   void FlushAll();
+  void HurryAll();
 
   void CancelAll();
   [[nodiscard]] bool AreClosed() const;

@@ -5,7 +5,7 @@ target_link_libraries(kvd_fake_cluster PUBLIC kvd::common PRIVATE kvd_proto kvd_
 
 kvd_test(client_test
   SOURCES admin_test.cc answer_time_test.cc client_test.cc cluster_guard_test.cc dial_test.cc
-          attempt_test.cc from_proto_test.cc hearing_test.cc hot_keys_test.cc
+          attempt_test.cc coalescing_test.cc from_proto_test.cc hearing_test.cc hot_keys_test.cc
           key_write_test.cc lock_test.cc mirror_table_test.cc pipeline_test.cc retry_test.cc
           routes_test.cc scan_test.cc seal_test.cc send_window_test.cc translate_test.cc
           transaction_test.cc wait_ready_test.cc write_ids_test.cc
