@@ -85,6 +85,12 @@ std::vector<Prefetcher::Prefetch> Prefetcher::Exchange(node::DiskJobs& jobs) {
 Prefetcher::Reads Prefetcher::ReadsFor(const partition::ApplyJob& job) const {
   const storage::AppliedRecord& applied = machines_.applied(job.partition);
   const partition::PartLedger* ledger = machines_.ledger(job.partition);
+  const storage::Store& store = machines_.store();
+  const auto needs_no_disk = [&](const partition::KeyWrite& write) {
+    if (write.action != partition::KeyWrite::Action::kPut || write.if_value) return false;
+    const auto head = store.PeekHead(job.partition, applied.generation, write.key);
+    return head && head->parts == 0;
+  };
   std::map<std::string, std::vector<PartNumber>> keys;
   for (const storage::LogEntry& entry : job.entries) {
     if (entry.kind != storage::EntryKind::kCommand || entry.payload.empty()) continue;
@@ -95,10 +101,9 @@ Prefetcher::Reads Prefetcher::ReadsFor(const partition::ApplyJob& job) const {
                            applied.size_estimate.Counts(write.key) ||
                            write.action == partition::KeyWrite::Action::kEdit ||
                            (ledger != nullptr && ledger->owners.MayHave(write.key));
-      if (is_read) AddEditedParts(write, keys[write.key]);
+      if (is_read && !needs_no_disk(write)) AddEditedParts(write, keys[write.key]);
     }
   }
-  const storage::Store& store = machines_.store();
   Reads reads;
   for (const auto& [key, numbers] : keys) {
     std::span<const PartNumber> rest = numbers;

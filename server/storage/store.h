@@ -317,6 +317,13 @@ class Store {
   [[nodiscard]] virtual std::optional<KnownValue> Peek(PartitionId partition, Generation generation,
                                                        std::string_view key) const = 0;
 
+  // The metadata of a key, if it exists and Head() would not have to read the disk.
+  [[nodiscard]] virtual std::optional<StoredHead> PeekHead(PartitionId /*partition*/,
+                                                           Generation /*generation*/,
+                                                           std::string_view /*key*/) const {
+    return std::nullopt;
+  }
+
   // Up to `max_keys` keys of a generation at or after `from`, in byte order.
   [[nodiscard]] virtual StatusOr<std::vector<StoredKey>> Scan(PartitionId partition,
                                                               Generation generation,

@@ -38,6 +38,11 @@ void AddDirtyValues(PartitionId partition, Generation generation, ValueTable& ta
   }
 }
 
+// Most writes to other partitions look up nothing, so heads would be kept in vain.
+bool IsCountedExactly(const std::optional<AppliedRecord>& applied) {
+  return applied && applied->size_estimate.all;
+}
+
 }  // namespace
 
 void StoreMemory::Write(StoreBatch& batch) {
@@ -103,6 +108,9 @@ void StoreMemory::Keep(Partition& kept, StoreBatch::SetNote& set) {
 }
 
 void StoreMemory::Keep(Partition& kept, StoreBatch::SetApplied& set) {
+  if (IsCountedExactly(kept.applied) && !set.record.size_estimate.all) {
+    for (auto& [generation, table] : kept.values) table.ForgetHeads();
+  }
   kept.applied = std::move(set.record);
   kept.is_applied_dirty = true;
 }
@@ -117,12 +125,25 @@ void StoreMemory::KeepSession(Partition& kept, std::pair<Generation, uint64_t> c
   at->second = std::move(state);
 }
 
-const TableRow* StoreMemory::Find(PartitionId partition, Generation generation,
-                                  std::string_view key) const {
+const ValueTable* StoreMemory::FindTable(PartitionId partition, Generation generation) const {
   const auto kept = partitions_.find(partition);
   if (kept == partitions_.end()) return nullptr;
   const auto table = kept->second.values.find(generation);
-  return table == kept->second.values.end() ? nullptr : table->second.Find(key);
+  return table == kept->second.values.end() ? nullptr : &table->second;
+}
+
+const TableRow* StoreMemory::Find(PartitionId partition, Generation generation,
+                                  std::string_view key) const {
+  const ValueTable* table = FindTable(partition, generation);
+  return table == nullptr ? nullptr : table->Find(key);
+}
+
+std::optional<std::optional<StoredHead>> StoreMemory::FindHead(PartitionId partition,
+                                                               Generation generation,
+                                                               std::string_view key) const {
+  const ValueTable* table = FindTable(partition, generation);
+  if (table == nullptr) return std::nullopt;
+  return table->FindHead(key);
 }
 
 std::optional<AppliedRecord> StoreMemory::Applied(PartitionId partition) const {
@@ -154,7 +175,10 @@ void StoreMemory::Forget(PartitionId partition) {
   kept.changed_at = ++changes_;
   if (!kept.is_applied_dirty) kept.applied.reset();
   auto& tables = kept.values;
-  for (auto& [generation, table] : tables) table.EvictDownTo(0);
+  for (auto& [generation, table] : tables) {
+    table.EvictDownTo(0);
+    table.ForgetHeads();
+  }
   std::erase_if(tables, [](const auto& each) { return each.second.empty(); });
 }
 
@@ -235,7 +259,7 @@ StoreMemory::Partition& StoreMemory::Of(PartitionId partition) {
 }
 
 ValueTable& StoreMemory::TableOf(Partition& kept, Generation generation) {
-  return kept.values.try_emplace(generation, bytes_).first->second;
+  return kept.values.try_emplace(generation, bytes_, limits_.hash_seed).first->second;
 }
 
 uint64_t StoreMemory::DirtyBytesOf(const Partition& kept) {
@@ -252,11 +276,20 @@ bool StoreMemory::IsOverfull(const Partition& kept) const {
 // Evicts clean rows until the cache is within its limits. REQUIRES: the backing store has them all.
 void StoreMemory::Evict(PartitionId grown) {
   for (auto& [generation, table] : Of(grown).values) table.EvictDownTo(ValueTable::kMaxCleanRows);
-  const auto evicts = [](auto& table) { return table.second.EvictNext(); };
-  while (bytes_.clean > limits_.cache_bytes) {
-    if (std::ranges::any_of(partitions_.at(turns_[evict_turn_]).values, evicts)) continue;
-    evict_turn_ = (evict_turn_ + 1) % turns_.size();
+  while (bytes_.cached() > limits_.cache_bytes) {
+    if (!EvictNext(partitions_.at(turns_[evict_turn_]))) {
+      evict_turn_ = (evict_turn_ + 1) % turns_.size();
+    }
   }
+}
+
+bool StoreMemory::EvictNext(Partition& kept) const {
+  const bool keeps_heads = limits_.hash_seed != 0 && IsCountedExactly(kept.applied) &&
+                           bytes_.heads + HeadTable::kEntryBytes <= limits_.cache_bytes / 3 * 2;
+  for (auto& [generation, table] : kept.values) {
+    if (table.EvictNext(keeps_heads && !IsPartTable(generation))) return true;
+  }
+  return false;
 }
 
 }  // namespace kvd::storage

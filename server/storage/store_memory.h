@@ -21,7 +21,8 @@ namespace kvd::storage {
 
 struct MemoryLimits {
   uint64_t dirty_bytes = 0;  // Limit for dirty changes. One partition may use a quarter of it.
-  uint64_t cache_bytes = 0;
+  uint64_t cache_bytes = 0;  // The metadata of evicted values may use two thirds of it.
+  uint64_t hash_seed = 0;    // For head_table.h, secret from clients. 0: no metadata is kept.
 };
 
 class StoreMemory {
@@ -36,6 +37,9 @@ class StoreMemory {
   // If these return nullptr or nullopt, the answer is not in memory: ask the backing store.
   [[nodiscard]] const TableRow* Find(PartitionId partition, Generation generation,
                                      std::string_view key) const;
+  [[nodiscard]] std::optional<std::optional<StoredHead>> FindHead(PartitionId partition,
+                                                                  Generation generation,
+                                                                  std::string_view key) const;
   [[nodiscard]] std::optional<AppliedRecord> Applied(PartitionId partition) const;
 
   // Caches a value that was read from the backing store, unless it may be stale by now. To detect
@@ -47,7 +51,7 @@ class StoreMemory {
   // Whether the next value that was read is worth caching. A full cache takes only every eighth,
   // because most are not read again before they are evicted.
   [[nodiscard]] bool Admits() {
-    return bytes_.clean <= limits_.cache_bytes - limits_.cache_bytes / 64 || ++offers_ % 8 == 0;
+    return bytes_.cached() <= limits_.cache_bytes - limits_.cache_bytes / 64 || ++offers_ % 8 == 0;
   }
 
   // Whether the partition was written after changes() returned `since`, or is being bypassed.
@@ -104,10 +108,12 @@ class StoreMemory {
                    std::optional<std::string> state);
 
   [[nodiscard]] Partition& Of(PartitionId partition);
+  [[nodiscard]] const ValueTable* FindTable(PartitionId partition, Generation generation) const;
   [[nodiscard]] ValueTable& TableOf(Partition& kept, Generation generation);
   [[nodiscard]] static uint64_t DirtyBytesOf(const Partition& kept);
   [[nodiscard]] bool IsOverfull(const Partition& kept) const;
   void Evict(PartitionId grown);
+  bool EvictNext(Partition& kept) const;
 
   const MemoryLimits limits_;
   TableBytes bytes_;

@@ -46,6 +46,12 @@ const TableRow* ValueTable::Find(std::string_view key) const {
   return found == index_.end() ? nullptr : *found;
 }
 
+std::optional<std::optional<StoredHead>> ValueTable::FindHead(std::string_view key) const {
+  if (const TableRow* row = Find(key)) return std::make_optional(row->head());
+  if (const auto head = heads_.Find(key)) return std::make_optional(head);
+  return std::nullopt;
+}
+
 void ValueTable::Write(std::string_view key, const StoredValue* value, bool is_overwrite) {
   bool is_stored = is_overwrite;
   if (const auto found = index_.find(key); found != index_.end()) {
@@ -75,11 +81,14 @@ std::span<const ValueTable::OwnedRow> ValueTable::TakeDirty() {
 }
 
 // The last clean row fills the gap. It lands just behind the CLOCK hand, so this sweep skips it.
-bool ValueTable::EvictNext() {
+bool ValueTable::EvictNext(bool may_keep_head) {
   for (int spared = 0; hand_ < clean_; ++spared) {
     TableRow& row = *rows_[hand_++];
     const bool was_read = row.was_read_.exchange(false, std::memory_order_relaxed);
     if (was_read && spared < kMaxSparedRows) continue;
+    total_.heads -= heads_.bytes();
+    heads_.Set(row.key(), row.head(), may_keep_head);
+    total_.heads += heads_.bytes();
     Remove(row);
     return true;
   }
@@ -93,6 +102,11 @@ bool ValueTable::EvictNext() {
 
 void ValueTable::EvictDownTo(size_t clean_rows) {
   while (clean_ > clean_rows) EvictNext();
+}
+
+void ValueTable::ForgetHeads() {
+  total_.heads -= heads_.bytes();
+  heads_.Clear();
 }
 
 uint64_t ValueTable::MemoryOf(const TableRow& row) {

@@ -1,6 +1,7 @@
 // Holds in memory the values of one generation (store.h) of a partition, one row per key. A row is
 // dirty from its write until TakeDirty() passes it on to be written to disk. It is then clean, and
-// stays cached until it is evicted. A row can also record that its key is absent.
+// stays cached until it is evicted. A row can also record that its key is absent. An evicted row
+// may leave its metadata behind (head_table.h). That is outdated while the key has a new row.
 //
 // A key and its value are one block of memory, which a value of the same size overwrites in place.
 // Nothing depends on the order of the hash table, so simulations can be repeated.
@@ -19,6 +20,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "absl/hash/hash.h"
 #include "common/cpu_cache.h"
+#include "server/storage/head_table.h"
 #include "server/storage/store.h"
 
 namespace kvd::storage {
@@ -68,6 +70,9 @@ class TableRow {
 struct TableBytes {
   uint64_t clean = 0;
   uint64_t dirty = 0;
+  uint64_t heads = 0;
+
+  [[nodiscard]] uint64_t cached() const { return clean + heads; }
 };
 
 class ValueTable {
@@ -81,10 +86,13 @@ class ValueTable {
   static constexpr size_t kMaxCleanRows = 50'000;
 
   // The table accounts for the memory of its rows in `total`.
-  explicit ValueTable(TableBytes& total) : total_(total) {}
+  ValueTable(TableBytes& total, uint64_t hash_seed) : total_(total), heads_(hash_seed) {}
 
   // The row of `key`, valid until the table changes; nullptr if the key is not in the table.
   [[nodiscard]] const TableRow* Find(std::string_view key) const;
+
+  // The metadata of `key`, or that it is absent; nullopt if the table does not know.
+  [[nodiscard]] std::optional<std::optional<StoredHead>> FindHead(std::string_view key) const;
 
   // Stores `value` as a dirty row. Here and in Remember(), a null `value` records an absent key.
   // `is_overwrite` says that the key is known to exist.
@@ -98,8 +106,9 @@ class ValueTable {
 
   // Evicts a clean row by the CLOCK algorithm. Returns false without evicting if the hand has
   // passed the last row. The next call then starts at the first row.
-  bool EvictNext();
+  bool EvictNext(bool may_keep_head = false);
   void EvictDownTo(size_t clean_rows);
+  void ForgetHeads();
 
   [[nodiscard]] std::span<const OwnedRow> dirty() const { return std::span(rows_).subspan(clean_); }
   [[nodiscard]] uint64_t dirty_bytes() const { return dirty_bytes_; }
@@ -127,6 +136,7 @@ class ValueTable {
   void MoveTo(TableRow& row, size_t position);
 
   TableBytes& total_;
+  HeadTable heads_;
   absl::flat_hash_set<TableRow*, ByKey, ByKey> index_;
   std::vector<OwnedRow> rows_;  // Clean rows first, then dirty rows.
   size_t clean_ = 0;

@@ -202,9 +202,16 @@ StatusOr<std::optional<StoredHead>> WriteBackStore::Head(PartitionId partition,
                                                          std::string_view key) const {
   {
     const absl::ReaderMutexLock lock(&mu_);
-    if (const TableRow* row = memory_.Find(partition, generation, key)) return row->head();
+    if (const auto known = memory_.FindHead(partition, generation, key)) return *known;
   }
   return behind_.Head(partition, generation, key);
+}
+
+std::optional<StoredHead> WriteBackStore::PeekHead(PartitionId partition, Generation generation,
+                                                   std::string_view key) const {
+  const absl::ReaderMutexLock lock(&mu_);
+  if (const TableRow* row = memory_.Find(partition, generation, key)) row->MarkRead();
+  return memory_.FindHead(partition, generation, key).value_or(std::nullopt);
 }
 
 std::optional<KnownValue> WriteBackStore::Peek(PartitionId partition, Generation generation,
@@ -312,7 +319,7 @@ Status WriteBackStore::Flush() {
 
 CacheFigures WriteBackStore::cache_figures() const {
   const absl::ReaderMutexLock lock(&mu_);
-  return {.bytes = memory_.bytes().clean,
+  return {.bytes = memory_.bytes().cached(),
           .hits = hits_,
           .misses = misses_,
           .dirty_bytes = memory_.bytes().dirty};

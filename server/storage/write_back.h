@@ -44,6 +44,8 @@ class WriteBackStore final : public Store {
                                                          std::string_view key) const override;
   [[nodiscard]] std::optional<KnownValue> Peek(PartitionId partition, Generation generation,
                                                std::string_view key) const override;
+  [[nodiscard]] std::optional<StoredHead> PeekHead(PartitionId partition, Generation generation,
+                                                   std::string_view key) const override;
   [[nodiscard]] StatusOr<std::vector<StoredKey>> Scan(PartitionId partition, Generation generation,
                                                       std::string_view from,
                                                       size_t max_keys) const override;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <random>
 #include <utility>
 #include <variant>
 
@@ -115,10 +116,11 @@ Status NodeData::OpenDatabases(bool was_clean) {
                                                        storage::FolderBytes(dir_->data_path()));
   }
   KVD_ASSIGN_OR_RETURN(on_disk_, std::move(rocks));
+  std::random_device entropy;
   store_ = std::make_unique<storage::WriteBackStore>(
-      *on_disk_,
-      storage::MemoryLimits{.dirty_bytes = disk_->sizing().write_buffer_bytes,
-                            .cache_bytes = setup_.file.storage.block_cache - block_bytes});
+      *on_disk_, storage::MemoryLimits{.dirty_bytes = disk_->sizing().write_buffer_bytes,
+                                       .cache_bytes = setup_.file.storage.block_cache - block_bytes,
+                                       .hash_seed = uint64_t{entropy()} << 32U | entropy()});
   machines_ = std::make_unique<partition::StateMachines>(
       is_unreadable ? static_cast<storage::Store&>(*on_disk_) : *store_);
   return OkStatus();

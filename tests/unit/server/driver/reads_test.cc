@@ -14,6 +14,7 @@
 #include "server/partition/command.h"
 #include "server/partition/edit.h"
 #include "server/partition/parts/part_table.h"
+#include "server/storage/write_back.h"
 #include "tests/support/storage/memory_store.h"
 
 namespace kvd::driver {
@@ -105,6 +106,25 @@ TEST_F(ReadsTest, OnASlowDiskSeveralReadersFetchThePartsOfAnEdit) {
   const auto prefetches = prefetcher_.Exchange(jobs);
   EXPECT_THAT(prefetches, SizeIs(2));
   for (const auto& prefetch : prefetches) prefetch.read();
+}
+
+TEST_F(ReadsTest, OnASlowDiskAPutDoesNotFetchTheValueThatItReplaces) {
+  storage::MemoryStore disk;
+  storage::WriteBackStore store(disk, {.cache_bytes = 500, .hash_seed = 1});
+  partition::StateMachines machines(store);
+  const auto job_of = [](Index index, const partition::KeyWrite& write) {
+    return partition::ApplyJob{kHome, {{index, 1, partition::EncodeCommand({.mutation = write})}}};
+  };
+  const auto large = job_of(1, {.key = "k", .value = std::string(1000, 'v')});
+  ASSERT_TRUE(machines.Apply({&large, 1}).ok());
+  disk.SetSlow(true);
+  const auto fetches = [&](const partition::ApplyJob& job) {
+    node::DiskJobs jobs;
+    jobs.applies = {job};
+    return Prefetcher(machines).Exchange(jobs).size();
+  };
+  EXPECT_EQ(fetches(PutAt(2)), 0U);
+  EXPECT_EQ(fetches(job_of(2, {.key = "k", .value = "new", .if_value = "old"})), 1U);
 }
 
 TEST_F(ReadsTest, OnASlowDiskAPartitionWaitsForItsKeysInOrderAndOthersGoOn) {

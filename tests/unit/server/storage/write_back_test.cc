@@ -6,6 +6,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <optional>
@@ -45,12 +46,14 @@ class WatchedStore : public MemoryStore {
                                                          Generation generation,
                                                          std::string_view key) const override {
     auto value = MemoryStore::Get(partition, generation, key);
+    ++gets;
     if (after_get) std::exchange(after_get, nullptr)();
     return value;
   }
 
   std::function<void()> before_write;
   mutable std::function<void()> after_get;
+  mutable std::atomic<int> gets = 0;
 };
 
 class WriteBackTest : public ::testing::Test {
@@ -76,7 +79,7 @@ class WriteBackTest : public ::testing::Test {
   }
 
   WatchedStore behind_;
-  WriteBackStore store_{behind_, {.dirty_bytes = 4000, .cache_bytes = 4000}};
+  WriteBackStore store_{behind_, {.dirty_bytes = 4000, .cache_bytes = 4000, .hash_seed = 1}};
 };
 
 TEST_F(WriteBackTest, WhatIsWrittenWaitsInMemory) {
@@ -204,8 +207,10 @@ TEST_F(WriteBackTest, AnswersAsAMapWouldAndKeepsItsLimit) {
       batch.Add(StoreBatch::Delete{partition, 1, key});
       value.reset();
     } else if (draw < 100) {
-      value = {index, std::string(random.Below(3) * 20, static_cast<char>(index)), draw % 2};
+      const size_t bytes = random.Below(3) * 20 + random.Below(2) * HeadTable::kMinValueBytes;
+      value = {index, std::string(bytes, static_cast<char>(index)), draw % 2, draw / 90};
       batch.Add(StoreBatch::Put{partition, 1, key, *value});
+      batch.Add(StoreBatch::SetApplied{partition, {.index = index, .term = 1}});
     } else {
       ASSERT_EQ(*store_.Head(partition, 1, key), HeadOf(value)) << index;
       ASSERT_EQ(*store_.Get(partition, 1, key), value) << index;
@@ -214,6 +219,46 @@ TEST_F(WriteBackTest, AnswersAsAMapWouldAndKeepsItsLimit) {
     ASSERT_LE(store_.cache_figures().bytes, 4000U);
   }
   EXPECT_GT(store_.cache_figures().misses, 1000U) << "values were evicted";
+}
+
+TEST_F(WriteBackTest, TheHeadOfALargeValueOutlastsItInTheCache) {
+  Put(1, "small", 1);
+  Put(1, "large", 2, 1000);
+  FloodCache();
+  EXPECT_EQ(*store_.Head(PartitionId{1}, 1, "large"), (StoredHead{.version = 2, .bytes = 1000}));
+  EXPECT_EQ(behind_.gets, 0);
+  EXPECT_EQ(store_.PeekHead(PartitionId{1}, 1, "small"), std::nullopt);
+  EXPECT_EQ(VersionOf(1, "large"), 2U);
+  EXPECT_EQ(behind_.gets, 1);
+}
+
+TEST_F(WriteBackTest, AHeadThatDoesNotFitAnEntryIsReadFromBehind) {
+  Put(1, "a", 1, 1000);
+  FloodCache();
+  const Index huge = Index{1} << 50U;
+  Put(1, "a", huge, 1000);
+  FloodCache();
+  EXPECT_EQ(store_.Head(PartitionId{1}, 1, "a").value()->version, huge);
+  EXPECT_EQ(behind_.gets, 1);
+}
+
+TEST_F(WriteBackTest, HeadsLeaveRoomForValues) {
+  for (Index index = 1; index <= 500; ++index) Put(1, std::to_string(index), index, 1000);
+  ASSERT_TRUE(store_.Flush().ok());
+  EXPECT_LE(store_.cache_figures().bytes, 4000U);
+  for (int read = 0; read < 20; ++read) EXPECT_EQ(VersionOf(1, "1"), 1U);
+  EXPECT_GT(store_.cache_figures().hits, 0U);
+}
+
+TEST_F(WriteBackTest, APartitionThatIsNotCountedExactlyKeepsNoHeads) {
+  Put(1, "a", 1, 1000);
+  FloodCache();
+  StoreBatch grown = PutOf(PartitionId{1}, "b", 2, 1000);
+  std::get<StoreBatch::SetApplied>(grown.changes().back()).record.size_estimate.all.reset();
+  ASSERT_TRUE(store_.Write(std::move(grown)).ok());
+  FloodCache();
+  EXPECT_EQ(store_.PeekHead(PartitionId{1}, 1, "a"), std::nullopt);
+  EXPECT_EQ(store_.PeekHead(PartitionId{1}, 1, "b"), std::nullopt);
 }
 
 TEST_F(WriteBackTest, ASlowReadDoesNotCacheWhatWasDroppedMeanwhile) {
