@@ -199,15 +199,17 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
       grpc::ServerContext* context,
       grpc::ServerReaderWriter<v1::PipelineResponse, v1::PipelineRequest>* stream) override {
     v1::PipelineRequest request;
+    v1::PipelineResponse response;
     while (stream->Read(&request)) {
       for (const auto& asked : request.operations()) {
         if (const Duration pause = PauseNow(); pause > Duration::zero()) {
           std::this_thread::sleep_for(pause);
         }
-        v1::PipelineResponse response;
         grpc::Status status = AnswerOne(context, asked, *response.add_answers());
         if (!status.ok()) return status;
+        if (response.answers_size() < together_) continue;
         stream->Write(response);
+        response.Clear();
       }
     }
     return grpc::Status::OK;
@@ -306,6 +308,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
   std::optional<grpc::Status> scripted_;
   bool hangs_ = false;
   Duration pause_{};
+  std::atomic<int> together_ = 1;
   int calls_ = 0;
   std::set<std::string> down_;
   std::map<std::string, std::string> addresses_;
@@ -519,6 +522,10 @@ void FakeKvd::FailWith(int code, std::string message) {
 
 void FakeKvd::SlowDown(Duration pause) {
   services_->Script([&](Services& services) { services.pause_ = pause; });
+}
+
+void FakeKvd::AnswerTogether(int operations) {
+  services_->Script([&](Services& services) { services.together_ = operations; });
 }
 
 void FakeKvd::AdvanceClock(Duration time) {

@@ -86,6 +86,9 @@ class FakeKvd {
   // From now on every operation of a pipeline takes so long, one after the other.
   void SlowDown(Duration pause);
 
+  // From now on a pipeline gets no answer until so many operations have arrived.
+  void AnswerTogether(int operations);
+
   // Of all nodes that share the store.
   void AdvanceClock(Duration time);
 

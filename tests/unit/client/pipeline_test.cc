@@ -348,6 +348,21 @@ TEST(PipelineTest, AWriteBehindAFullWindowIsNotSentAndTakesNoId) {
   EXPECT_EQ(node.ids().back().sequence, 4U);
 }
 
+TEST(PipelineTest, AnOperationThatWaitsForAFullerMessageIsSentThoughNothingFollows) {
+  constexpr int kBacklog = 600;
+  FakeKvd node;
+  auto pipeline =
+      Pipeline::Open({.endpoints = {node.address()}, .timeout = kTimeout, .try_timeout = {}});
+  ASSERT_TRUE(pipeline.ok());
+  Warm(*pipeline, node);
+  node.AnswerTogether(kBacklog + 1);
+  const int before = node.calls();
+  for (int i = 0; i < kBacklog; ++i) pipeline->Get("k", [](const Result<GetAnswer>&) {});
+  ASSERT_TRUE(Eventually([&] { return node.calls() >= before + kBacklog; }));
+  const auto last = pipeline->Get("k").get();
+  EXPECT_TRUE(last.ok()) << last.error().message;
+}
+
 TEST(PipelineTest, ANodeThatShedsItsStreamsIsAskedAgain) {
   FakeKvd node;
   Pipeline pipeline = PipelineAt({node.address()});
