@@ -19,6 +19,13 @@ LOADS = {"pipelined gets": "--mix read=100 --keys uniform --threads 2000 --pipel
          "pipelined puts": "--mix update=100 --keys uniform --threads 2000 --pipeline"}
 CALLS = {"gets": "--mix read=100 --keys uniform --threads 64",
          "puts": "--mix update=100 --keys uniform --threads 64"}
+# The loads of tests/bench/compare, with and without --ycsb.
+MAIN = {"gets of one caller": "--mix read=100 --keys uniform --threads 1",
+        "pipelined gets": LOADS["pipelined gets"],
+        **CALLS,
+        "puts of one caller": "--mix update=100 --keys uniform --threads 1",
+        **{f"YCSB {letter.upper()}": f"--workload {letter} --threads 64" for letter in "abcfde"},
+        "pipelined puts": LOADS["pipelined puts"]}
 
 # A node has one of each, however many cores it has.
 SINGLE_THREADS = ("kvd-loop", "kvd-apply", "kvd-log", "kvd-resp")
@@ -137,9 +144,10 @@ def describe(turns: list[Turn]) -> str:
     return f"{statistics.median(turn.per_second for turn in turns):9.0f}/s  CPU/us: {shown}"
 
 
-def compare(name: str, first: Shape, second: Shape, options: argparse.Namespace) -> None:
-    with filled(first) as usual, filled(second) as other:
-        for load, words in LOADS.items():
+def compare(name: str, pair: tuple[Shape, Shape], loads: dict[str, str],
+            options: argparse.Namespace) -> None:
+    with filled(pair[0]) as usual, filled(pair[1]) as other:
+        for load, words in loads.items():
             _warm_up, *rounds = [[nodes.turn(words, options.seconds) for nodes in (usual, other)]
                                  for _ in range(1 + options.rounds)]
             share = statistics.median(b.per_second / a.per_second for a, b in rounds)
@@ -152,12 +160,14 @@ def first_page(options: argparse.Namespace) -> None:
     rounds = []
     for _ in range(options.rounds):
         with filled(Shape(records=150_000)) as nodes:
-            one, rest = (nodes.bench("--mix scan=100 --threads 1", seconds)["operations"]["scan"]
-                         for seconds in (0.01, options.seconds))
-            rounds.append((one["max_ms"], rest["p50_ms"], rest["max_ms"]))
+            # The pages right after the first still empty the write buffer, so they are no baseline.
+            one, between, rest = (
+                nodes.bench("--mix scan=100 --threads 1", seconds)["operations"]["scan"]
+                for seconds in (0.01, options.seconds, options.seconds))
+            rounds.append((one["max_ms"], rest["p50_ms"], between["max_ms"]))
     first, later, slowest = (float(statistics.median(column)) for column in zip(*rounds))
     print(f"first-page: {first / later:.0f} ({first:.1f} ms against {later:.2f} ms; "
-          f"the slowest later page took {slowest:.1f} ms)", flush=True)
+          f"the slowest page in between took {slowest:.1f} ms)", flush=True)
 
 
 def estimate_cores(options: argparse.Namespace) -> None:
@@ -184,7 +194,8 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, default=3, help="of each turn; default 3")
     parser.add_argument("--rounds", type=int, default=3, help="default 3")
     parser.add_argument("--previous", type=Path, metavar="KVD",
-                        help="compare with this program in the same shape; by default the usual")
+                        help="compare with this program in the same shape; without a shape, "
+                             "with the keys and loads of tests/bench/compare")
     options = parser.parse_args()
     known = list(PAIRS) if options.previous else names
     if not set(options.shapes) <= set(known):
@@ -192,13 +203,14 @@ def main() -> None:
     if min(options.seconds, options.rounds) <= 0:
         parser.error("seconds and rounds must be above 0")
     if options.previous:
-        shapes = {name: PAIRS[name][1] for name in options.shapes} or {"usual": Shape()}
-        for name, shape in shapes.items():
-            compare(name, shape._replace(kvd=options.previous), shape, options)
+        shapes = {name: PAIRS[name][1] for name in options.shapes}
+        for name, shape in (shapes or {"main": Shape(records=1_000_000)}).items():
+            pair = (shape._replace(kvd=options.previous), shape)
+            compare(name, pair, LOADS if shapes else MAIN, options)
         return
     for name in options.shapes or names:
         if name in PAIRS:
-            compare(name, *PAIRS[name], options)
+            compare(name, PAIRS[name], LOADS, options)
         else:
             others[name](options)
 
