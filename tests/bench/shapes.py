@@ -203,6 +203,8 @@ def main() -> None:
     if min(options.seconds, options.rounds) <= 0:
         parser.error("seconds and rounds must be above 0")
     if options.previous:
+        if not options.previous.is_file():
+            parser.error(f"--previous: there is no file {options.previous}; name a kvd program")
         shapes = {name: PAIRS[name][1] for name in options.shapes}
         for name, shape in (shapes or {"main": Shape(records=1_000_000)}).items():
             pair = (shape._replace(kvd=options.previous), shape)
