@@ -126,6 +126,7 @@ Status KeyIndex::Write(std::span<const StoreBatch::Change* const> changes,
   const absl::MutexLock lock(&write_mu_);
   const auto unindexed = Unindexed();
   uint64_t deleted = 0;
+  std::vector<PartitionId> drops;
   for (const StoreBatch::Change* change : changes) {
     if (const auto* put = std::get_if<StoreBatch::Put>(change)) {
       if (put->is_overwrite || IsPartTable(put->generation)) continue;
@@ -142,11 +143,14 @@ Status KeyIndex::Write(std::span<const StoreBatch::Change* const> changes,
       const bool is_gone = std::holds_alternative<StoreBatch::DropPartition>(*change);
       if (is_gone) MustAdd(batch.Delete(SealKey(*dropped)));
       MustAdd(batch.Put(PurgeKey(*dropped), ""));
-      NoteDrop(*dropped);
+      drops.push_back(*dropped);
     }
   }
   options_.on_deleted(deleted);
-  return WriteTo(db_, batch);
+  KVD_RETURN_IF_ERROR(WriteTo(db_, batch));
+  // A purge that began before the write would still find the keys, and keep their entries.
+  for (const PartitionId partition : drops) NoteDrop(partition);
+  return OkStatus();
 }
 
 std::unique_ptr<IndexReader> KeyIndex::Open() const {

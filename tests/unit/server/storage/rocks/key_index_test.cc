@@ -261,6 +261,28 @@ TEST_F(KeyIndexTest, APurgeThatIsDueOutlivesARestart) {
   EXPECT_TRUE(Becomes([&] { return Indexed().empty(); }));
 }
 
+TEST_F(KeyIndexTest, APurgeDoesNotOvertakeTheSlowWriteOfItsDrop) {
+  const auto db = Database::Open(SafeOptions(/*must_exist=*/false), path_, {}, {}).value();
+  const auto stall = [](uint64_t) { std::this_thread::sleep_for(std::chrono::milliseconds(50)); };
+  KeyIndex index(*db, {.on_deleted = stall, .on_seek = {}});
+  index.Start({});
+  const auto has = [&](const std::string& key) { return db->Get({}, key).value().has_value(); };
+  const auto write = [&](const StoreBatch::Change& change, rocksdb::WriteBatch& batch) {
+    return index.Write(std::vector{&change}, batch);
+  };
+  rocksdb::WriteBatch put;
+  ASSERT_TRUE(put.Put(DataKey(kFirst, 1, "a"), "").ok());
+  ASSERT_TRUE(write(StoreBatch::Put{kFirst, 1, "a", {1, "v"}}, put).ok());
+  ASSERT_TRUE(has(KeyIndexKey({"a", kFirst, 1})));
+
+  rocksdb::WriteBatch drop;
+  ASSERT_TRUE(drop.Delete(DataKey(kFirst, 1, "a")).ok());
+  ASSERT_TRUE(write(StoreBatch::DropGeneration{kFirst, 1}, drop).ok());
+
+  ASSERT_TRUE(Becomes([&] { return !has(PurgeKey(kFirst)); }));
+  EXPECT_FALSE(has(KeyIndexKey({"a", kFirst, 1})));
+}
+
 TEST_F(KeyIndexTest, AReaderSeesOneMomentAndLeavesNoOldValueInTheCache) {
   Open();
   Put("a", "old");
