@@ -26,6 +26,7 @@ void IndexOverlay::Add(const IndexEntry& entry, const TableRow& row) {
     if (rows_.key_comp()(last->first, entry)) return;
     rows_.erase(last);
   }
+  if (const auto head = row.head()) copied_bytes_ += head->bytes;
   rows_.emplace(Name{std::string(entry.key), entry.partition, entry.generation}, row.value());
 }
 

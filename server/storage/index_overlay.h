@@ -4,6 +4,7 @@
 // Threading: as IndexReader.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
@@ -24,6 +25,7 @@ class IndexOverlay final : public IndexReader {
 
   // REQUIRES: nothing was handed on since `below` was opened.
   void Add(const StoreMemory& memory, PartitionId partition);
+  [[nodiscard]] uint64_t copied_bytes() const { return copied_bytes_; }
 
   [[nodiscard]] bool Covers(PartitionId partition) const override {
     return below_->Covers(partition);
@@ -62,6 +64,7 @@ class IndexOverlay final : public IndexReader {
   const IndexWindow window_;
   std::map<Name, std::optional<StoredValue>, Order> rows_;
   std::map<PartitionId, AppliedRecord> applied_;
+  uint64_t copied_bytes_ = 0;
 };
 
 }  // namespace kvd::storage

@@ -13,8 +13,9 @@
 namespace kvd::storage {
 namespace {
 
-// A reader of more entries than this waits until all buffered writes are handed on.
+// A reader of more entries or bytes than this waits until all buffered writes are handed on.
 constexpr size_t kMaxOverlay = 4096;
+constexpr uint64_t kMaxOverlayBytes = 4U << 20U;
 
 bool DropsSomething(const StoreBatch& batch) {
   return std::ranges::any_of(batch.changes(), [](const StoreBatch::Change& change) {
@@ -276,15 +277,25 @@ StatusOr<std::unique_ptr<IndexReader>> WriteBackStore::OpenIndexFor(
   for (const PartitionId one : std::span(dirty).first(some)) KVD_RETURN_IF_ERROR(HandOn(one));
   if (some == dirty.size()) return OpenCachedIndex(partitions, changes);
 
+  const auto rest = std::span(dirty).subspan(some);
+  KVD_ASSIGN_OR_RETURN(auto overlay, OpenOverlay(partitions, changes, rest, window));
+  if (overlay == nullptr) return OpenIndex(partitions);
+  return overlay;
+}
+
+StatusOr<std::unique_ptr<IndexReader>> WriteBackStore::OpenOverlay(
+    std::span<const PartitionId> partitions, uint64_t changes, std::span<const PartitionId> dirty,
+    const IndexWindow& window) const {
   turnstile_.Lock();
   const absl::MutexLock none_is_handed_on(&behind_mu_);
   turnstile_.Unlock();
   KVD_RETURN_IF_ERROR(handed_on_);
   KVD_ASSIGN_OR_RETURN(auto below, OpenCachedIndex(partitions, changes));
   auto overlay = std::make_unique<IndexOverlay>(std::move(below), window);
-  for (const PartitionId partition : std::span(dirty).subspan(some)) {
+  for (const PartitionId partition : dirty) {
     const absl::ReaderMutexLock lock(&mu_);
     overlay->Add(memory_, partition);
+    if (overlay->copied_bytes() > kMaxOverlayBytes) return nullptr;
   }
   return overlay;
 }

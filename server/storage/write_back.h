@@ -91,6 +91,10 @@ class WriteBackStore final : public Store {
                 const std::optional<StoredValue>& value, uint64_t epoch) const;
   [[nodiscard]] StatusOr<std::unique_ptr<IndexReader>> OpenCachedIndex(
       std::span<const PartitionId> partitions, uint64_t changes) const;
+  // Null if the buffered values of the window are too large to copy.
+  [[nodiscard]] StatusOr<std::unique_ptr<IndexReader>> OpenOverlay(
+      std::span<const PartitionId> partitions, uint64_t changes, std::span<const PartitionId> dirty,
+      const IndexWindow& window) const;
   [[nodiscard]] Status WriteThrough(StoreBatch batch);
   [[nodiscard]] Status HandOn(PartitionId partition) const ABSL_LOCKS_EXCLUDED(behind_mu_);
   [[nodiscard]] Status HandOnAll() const;

@@ -219,6 +219,19 @@ TEST_F(KeyIndexTest, ARowOfReadersWritesTheBufferBackInSteps) {
   }
 }
 
+TEST_F(KeyIndexTest, LargeValuesAreWrittenBackOnceAndNotCopiedForEachReader) {
+  Open();
+  store_.emplace(*disk_, MemoryLimits{.dirty_bytes = 32U << 20U});
+  std::vector<PartitionId> many;
+  for (uint32_t number = 0; number < 8; ++number) {
+    many.push_back(PartitionId{number});
+    Write(StoreBatch::Put{many.back(), 1, "k", {1, std::string(1U << 20U, 'v')}}, many.back());
+  }
+  const auto reader = store_->OpenIndexFor(many, {.count = 100}).value();
+  EXPECT_EQ(store_->cache_figures().dirty_bytes, 0U);
+  EXPECT_EQ(See(*reader, {}).keys.size(), many.size());
+}
+
 TEST_F(KeyIndexTest, ARangeHasItsStartAndNotItsEnd) {
   Open();
   const std::string zero(1, '\0');
