@@ -101,9 +101,9 @@ void BatchReader::Read(Waiting& waiting) {
   }
   const uint64_t first = next_number_;
   Reading reading{waiting.asker, commits.size(), pages.size()};
-  reading.replies.reserve(pages.size());
+  reading.ids.reserve(pages.size());
   for (ScanBatch::Page& page : pages) {
-    reading.replies.push_back({page.id, Absent{}});
+    reading.ids.push_back(page.id);
     effects_.scans.push_back({Ticket{next_number_}, std::move(page.query), sources,
                               waiting.arrived + page.remaining, first});
     next_number_ += context_.shard.count;
@@ -111,22 +111,27 @@ void BatchReader::Read(Waiting& waiting) {
   reading_.emplace(first, std::move(reading));
 }
 
+std::vector<ForwardReply>& BatchReader::RepliesTo(NodeId asker) {
+  return asker == context_.self ? own_ : outbox_.FrameTo(asker).replies;
+}
+
 void BatchReader::Refuse(NodeId asker, const ScanBatch& batch) {
-  auto& replies = asker == context_.self ? own_ : outbox_.FrameTo(asker).replies;
+  auto& replies = RepliesTo(asker);
   for (const ScanBatch::Page& page : batch.pages) replies.push_back({page.id, ReplicaUnfit()});
 }
 
 void BatchReader::OnScanned(Ticket job, StatusOr<partition::ScanRead> read) {
   const auto found = std::prev(reading_.upper_bound(job.value));
   auto& [first, reading] = *found;
-  ForwardReply& reply = reading.replies.at((job.value - first) / context_.shard.count);
-  reply.result = ResultOf(std::move(read), reading.partitions);
+  reading.unsent.push_back({reading.ids.at((job.value - first) / context_.shard.count),
+                            ResultOf(std::move(read), reading.partitions)});
+  reading.unsent_bytes += DataBytesOf(reading.unsent.back().result);
   --reading.unread;
-  if (reading.asker == context_.self) {
-    own_.push_back(std::move(reply));
-  } else if (reading.unread == 0) {
-    std::ranges::move(reading.replies, std::back_inserter(outbox_.FrameTo(reading.asker).replies));
-  }
+  const bool may_wait = reading.asker != context_.self && reading.unsent_bytes < kMaxUnsentBytes;
+  if (may_wait && reading.unread > 0) return;
+  std::ranges::move(reading.unsent, std::back_inserter(RepliesTo(reading.asker)));
+  reading.unsent.clear();
+  reading.unsent_bytes = 0;
   if (reading.unread == 0) reading_.erase(found);
 }
 

@@ -3,7 +3,7 @@
 //
 // Each page gets one reply: a ScanPage without `partitions`; Absent if it needs the owners, because
 // a key is locked or due to expire; or a Refusal if a replica is missing, damaged or behind. A peer
-// gets the replies of a batch together, which saves frames.
+// gets small replies of a batch together, which saves frames.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -35,6 +35,8 @@ class BatchReader {
  public:
   // How long a batch waits for its replicas, plus a round trip.
   static constexpr Duration kMaxLag = std::chrono::milliseconds(100);
+  // Replies leave once they have so many bytes. A whole batch could overflow the peer's queue.
+  static constexpr uint64_t kMaxUnsentBytes = 256U << 10U;
 
   BatchReader(const Context& context, Effects& effects, PeerOutbox& outbox,
               std::optional<Replicas>& replicas, Expiry& expiry)
@@ -73,7 +75,9 @@ class BatchReader {
     NodeId asker;
     size_t partitions = 0;
     size_t unread = 0;
-    std::vector<ForwardReply> replies = {};  // In the order of the jobs.
+    std::vector<uint64_t> ids = {};  // Of the pages, in the order of the jobs.
+    std::vector<ForwardReply> unsent = {};
+    uint64_t unsent_bytes = 0;
   };
 
   [[nodiscard]] bool IsWellFormed(const ScanBatch& batch) const;
@@ -81,6 +85,7 @@ class BatchReader {
   [[nodiscard]] Instant GiveUpAt(const Waiting& waiting) const;
   [[nodiscard]] bool TryRead(Waiting& waiting);
   void Read(Waiting& waiting);
+  [[nodiscard]] std::vector<ForwardReply>& RepliesTo(NodeId asker);
   void Refuse(NodeId asker, const ScanBatch& batch);
   [[nodiscard]] Result ResultOf(StatusOr<partition::ScanRead> read, size_t partitions);
 

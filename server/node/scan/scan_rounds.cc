@@ -82,7 +82,9 @@ void ScanRounds::ReadHere(std::vector<uint64_t> pages) {
   here.reserve(commits->size());
   for (const Commit& one : *commits) (reader_.CanRead(one) ? here : elsewhere).push_back(one);
   if (!elsewhere.empty() && !context_.topology->Permits(Feature::kScanRounds)) return Fail(pages);
-  auto peers = ChooseReaders(context_, indexes_.asked(), std::move(elsewhere));
+  std::vector<NodeId> fit(indexes_.asked().begin(), indexes_.asked().end());
+  std::erase_if(fit, [this](NodeId peer) { return !peers_->MayLead(peer); });
+  auto peers = ChooseReaders(context_, fit, std::move(elsewhere));
   if (!peers) return Fail(pages);
 
   std::vector<NodeId> readers = {context_.self};
@@ -102,10 +104,12 @@ void ScanRounds::OnOwnReply(ForwardReply reply) {
 void ScanRounds::AskPeers(Round round) {
   std::erase_if(round.pages, [this](uint64_t page) { return !pages_.contains(page); });
   if (round.pages.empty()) return;
+  const Instant timeout_at = After(kReadTimeout);
   for (const uint64_t number : round.pages) {
     Page& page = pages_.at(number);
     page.query.range = page.query.range.Before(page.found.next(), page.query.direction);
-    page.give_up_at = std::min(page.deadline, After(kReadTimeout));
+    page.give_up_at = std::min(context_.now + (page.deadline - context_.now) / 2, timeout_at);
+    page.waits_for_timeout = page.give_up_at == timeout_at;
     first_due_ = std::min(first_due_, page.give_up_at);
   }
   for (auto& [peer, commits] : round.peers) {
@@ -137,7 +141,7 @@ void ScanRounds::Merge(NodeId reader, ForwardReply reply) {
   if (found == pages_.end() || std::erase(found->second.awaited, reader) == 0) return;
   if (std::holds_alternative<Absent>(reply.result)) return Finish(reply.id, Absent{});
   auto* read = std::get_if<ScanPage>(&reply.result);
-  if (read == nullptr) return Fail({reply.id});
+  if (read == nullptr) return Fail({reply.id}, reader == context_.self ? kPause : BackOff());
   Page& page = found->second;
   page.found.Merge(std::move(*read));
   if (page.awaited.empty()) Finish(reply.id, std::move(page.found).Build());
@@ -170,7 +174,7 @@ void ScanRounds::GiveBackDue(Instant now) {
       first_due_ = std::min(first_due_, page.give_up_at);
     } else {
       due.push_back(number);
-      is_peer_late = is_peer_late || page.give_up_at < page.deadline;
+      is_peer_late = is_peer_late || page.waits_for_timeout;
     }
   }
   if (is_peer_late) return Fail(due, BackOff());

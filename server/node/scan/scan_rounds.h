@@ -76,9 +76,10 @@ class ScanRounds {
     Ticket scan;
     ScanQuery query;  // In step 3, its range ends where the page does.
     Instant deadline;
-    Instant give_up_at;  // Before `deadline` if a peer's time runs out first.
+    Instant give_up_at;  // In step 3, early enough for the owners to serve the page.
     partition::PageBuilder found;
     std::vector<NodeId> awaited = {};
+    bool waits_for_timeout = false;  // A page that gives up sooner says nothing about the peers.
   };
   // A round in step 2.
   struct Round {

@@ -68,9 +68,11 @@ bool Machine::WorkStore() {
   for (const auto& read : chunk_reads) done.emplace_back(read());
   for (const CheckJob& job : std::exchange(checks_, {}))
     done.emplace_back(driver::CheckReplica(*store, job));
-  for (const ScanJob& job : std::exchange(scans_, {})) {
+  if (!scans_.empty()) {  // The node gets a turn between two pages.
+    const ScanJob& job = scans_.front();
     done.emplace_back(driver::ScanResult{
         job.ticket, scan_snapshots->Read(job.query, job.sources, {}, now_, job.round)});
+    scans_.erase(scans_.begin());
   }
   for (const EventsJob& job : std::exchange(event_reads_, {})) {
     done.emplace_back(driver::EventsResult{

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -118,6 +119,15 @@ class ScanTest : public ::testing::Test {
     return listed;
   }
 
+  int DelayedOfAHundredPages() {
+    int delayed = 0;
+    for (int page = 0; page < 100; ++page) {
+      delayed += world_.Await(world_.Call(kN1, ScanOf({.limit = 7}))) >= 100ms ? 1 : 0;
+      world_.Pass(100ms);
+    }
+    return delayed;
+  }
+
   // Also checks that a reverse scan lists the same, and that the owners do so without rounds.
   Keys ListBothWays(const ScanRequest& request) {
     Keys listed = List(request);
@@ -219,6 +229,24 @@ TEST_F(ScanTest, ShortPagesShareTheirMessagesAndAtMostTwoPeersRead) {
   EXPECT_LE(batches, 4U);  // The first page has a round of its own.
 }
 
+TEST_F(ScanTest, LargePagesOfARoundDoNotLeaveAPeerAllAtOnce) {
+  for (const std::string& key : keys_) {
+    (void)world_.Await(world_.Put(kN1, key, std::string(20'000, 'v')));
+  }
+  world_.SetFilter([](World::Sent& sent) {
+    uint64_t bytes = 0;
+    for (const ForwardReply& reply : sent.frame.replies) bytes += DataBytesOf(reply.result);
+    EXPECT_LT(bytes, 1U << 20U);
+    EXPECT_TRUE(sent.frame.forwards.empty());
+    return true;
+  });
+  world_.HoldNetwork();
+  std::vector<CallId> calls;
+  for (int i = 0; i < 20; ++i) calls.push_back(world_.Call(kN1, ScanOf({.limit = 40})));
+  world_.ReleaseNetwork();
+  for (const CallId call : calls) EXPECT_EQ(PageOf(call).entries.at(9).key, keys_[9]);
+}
+
 TEST_F(ScanTest, ShortPagesHaveEveryAnsweredWriteAtOnce) {
   const Instant began = world_.now();
   EXPECT_EQ(List({.limit = 7}), keys_);
@@ -265,12 +293,42 @@ TEST_F(ScanTest, RoundsAreTriedEverMoreRarelyWhilePeersAreTooSlow) {
     sent.frame.scan_batches.clear();
     return true;
   });
-  int delayed = 0;
-  for (int page = 0; page < 100; ++page) {
-    delayed += world_.Await(world_.Call(kN1, ScanOf({.limit = 7}))) > 200ms ? 1 : 0;
-    world_.Pass(100ms);
-  }
-  EXPECT_EQ(delayed, 5);
+  EXPECT_EQ(DelayedOfAHundredPages(), 5);
+}
+
+TEST_F(ScanTest, RoundsAreTriedEverMoreRarelyWhilePeersLag) {
+  world_.SetFilter([](World::Sent& sent) {
+    for (ScanBatch& batch : sent.frame.scan_batches) batch.commits[0].index += 1000;
+    return true;
+  });
+  EXPECT_EQ(DelayedOfAHundredPages(), 5);
+}
+
+TEST_F(ScanTest, APageWithLittleTimeIsLeftToTheOwnersInTimeAndPausesNoRound) {
+  world_.SetFilter([](World::Sent& sent) {
+    sent.frame.scan_batches.clear();
+    return true;
+  });
+  EXPECT_THAT(world_.InTime(world_.Call(kN1, ScanOf({.limit = 7}), 200ms)), StartsWith("page"));
+  world_.SetFilter([](World::Sent& /*sent*/) { return true; });
+  EXPECT_EQ(ForwardsFor({.limit = 7}), 0U);
+}
+
+TEST_F(ScanTest, AnUnfitPeerIsNotAskedToRead) {
+  std::set<NodeId> readers;
+  world_.SetFilter([&](World::Sent& sent) {
+    if (!sent.frame.scan_batches.empty()) readers.insert(sent.to);
+    return true;
+  });
+  EXPECT_EQ(List({.limit = 7}), keys_);
+  ASSERT_FALSE(readers.empty());
+  const NodeId unfit = *readers.begin();
+  readers.clear();
+  world_.SetDiskFull(unfit, true);
+  world_.Pass(5s);
+  EXPECT_EQ(List({.limit = 7}), keys_);
+  EXPECT_FALSE(readers.empty());
+  EXPECT_FALSE(readers.contains(unfit));
 }
 
 TEST_F(ScanTest, ARoundPassesOnNoKeyOutsideTheRange) {
