@@ -71,7 +71,8 @@ class StoredTree final : public PageSource {
       }
     }
     root = std::make_shared<const std::string>(std::move(sealed.root));
-    KVD_CHECK_OP(==, collection::PagedHeadOf(*root)->pages, parts.size());
+    const auto head = collection::PagedHeadOf(*root);
+    KVD_CHECK_OP(==, head->pages, parts.size());
   }
 
   std::map<PartNumber, StoredPage> missed_;
