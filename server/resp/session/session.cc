@@ -115,6 +115,7 @@ void Session::Advance() {
 void Session::WriteReplies() {
   for (; !queue_.empty() && queue_.front().task.reply; queue_.pop_front()) {
     Entry& entry = queue_.front();
+    if (entry.is_running) return;  // A round may refuse a task, and use it until it ends.
     // WAIT must not vouch for a write whose outcome is unknown.
     if (is_halted_ && entry.task.has(kBarrier) && entry.task.kind == Task::Kind::kAnswered) return;
     if (HasPopped(entry.task)) {
