@@ -58,7 +58,7 @@ void Leadership::NoteStall(Instant now) {
     effects_.log.push_back({LogLevel::kError,
                             "node",
                             "the disk is stalled, a write to the log takes too long: handing over "
-                            "the partitions owned here",
+                            "the partitions owned here; check the disk, unless kvd was suspended",
                             {}});
     stalled_since_ = now;
   }
