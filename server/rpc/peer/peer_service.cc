@@ -134,11 +134,9 @@ void PeerService::Register(grpc::ServerBuilder& builder) {
 }
 
 void PeerService::Start() {
-  for (int i = 0; i < kAnnounced; ++i) {
-    HelloCall::New(*this);
-    LinkCall::New(*this);
-    UnknownCall::New(*this);
-  }
+  HelloCall::New(*this);
+  LinkCall::New(*this);
+  UnknownCall::New(*this);
 }
 
 grpc::Status PeerService::ToStatus(const Refusal& refusal, const grpc::ServerContext& call) {

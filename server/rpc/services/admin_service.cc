@@ -117,23 +117,21 @@ class GetAccessCall final
 }  // namespace
 
 void AdminService::Start() {
-  for (int i = 0; i < kAnnounced; ++i) {
-    AdminCall<pb::ChangeRequest, pb::PlanResponse>::New(
-        {service_, service_.IndexOf("PlanChange"), loop_}, &PlanFromProto, port_);
-    AdminCall<pb::ChangeRequest, pb::JobResponse>::New(
-        {service_, service_.IndexOf("StartChange"), loop_}, &StartFromProto, port_);
-    AdminCall<pb::AbortJobRequest, pb::JobResponse>::New(
-        {service_, service_.IndexOf("AbortJob"), loop_}, &FromProto, port_);
-    AdminCall<pb::ListJobsRequest, pb::ListJobsResponse>::New(
-        {service_, service_.IndexOf("ListJobs"), loop_}, &FromProto, port_);
-    AdminCall<pb::ListGroupsRequest, pb::ListGroupsResponse>::New(
-        {service_, service_.IndexOf("ListGroups"), loop_}, &FromProto, port_);
-    AdminCall<pb::ClaimCopyRequest, pb::ClaimCopyResponse>::New(
-        {service_, service_.IndexOf("ClaimCopy"), loop_}, &FromProto, port_);
-    AdminCall<pb::ListCopyClaimsRequest, pb::ListCopyClaimsResponse>::New(
-        {service_, service_.IndexOf("ListCopyClaims"), loop_}, &FromProto, port_);
-    LogLevelCall::New({service_, service_.IndexOf("SetLogLevel"), loop_}, port_, tuning_);
-  }
+  AdminCall<pb::ChangeRequest, pb::PlanResponse>::New(
+      {service_, service_.IndexOf("PlanChange"), loop_}, &PlanFromProto, port_);
+  AdminCall<pb::ChangeRequest, pb::JobResponse>::New(
+      {service_, service_.IndexOf("StartChange"), loop_}, &StartFromProto, port_);
+  AdminCall<pb::AbortJobRequest, pb::JobResponse>::New(
+      {service_, service_.IndexOf("AbortJob"), loop_}, &FromProto, port_);
+  AdminCall<pb::ListJobsRequest, pb::ListJobsResponse>::New(
+      {service_, service_.IndexOf("ListJobs"), loop_}, &FromProto, port_);
+  AdminCall<pb::ListGroupsRequest, pb::ListGroupsResponse>::New(
+      {service_, service_.IndexOf("ListGroups"), loop_}, &FromProto, port_);
+  AdminCall<pb::ClaimCopyRequest, pb::ClaimCopyResponse>::New(
+      {service_, service_.IndexOf("ClaimCopy"), loop_}, &FromProto, port_);
+  AdminCall<pb::ListCopyClaimsRequest, pb::ListCopyClaimsResponse>::New(
+      {service_, service_.IndexOf("ListCopyClaims"), loop_}, &FromProto, port_);
+  LogLevelCall::New({service_, service_.IndexOf("SetLogLevel"), loop_}, port_, tuning_);
   ActivityCall::New({service_, service_.IndexOf("GetActivity"), loop_}, port_, tuning_.node);
   GetAccessCall::New({service_, service_.IndexOf("GetAccess"), loop_}, port_, tuning_.node);
   AdminCall<pb::SetAccessRequest, pb::SetAccessResponse>::New(

@@ -95,14 +95,12 @@ class Question final : public UnaryCall<pb::Cluster, Request, Response> {
 }  // namespace
 
 void ClusterService::Start() {
-  for (int i = 0; i < kAnnounced; ++i) {
-    Question<pb::PingRequest, pb::PingResponse>::New({service_, service_.IndexOf("Ping"), loop_},
-                                                     runtime_, port_);
-    Question<pb::GetStatusRequest, pb::GetStatusResponse>::New(
-        {service_, service_.IndexOf("GetStatus"), loop_}, runtime_, port_);
-    Question<pb::GetRingRequest, pb::GetRingResponse>::New(
-        {service_, service_.IndexOf("GetRing"), loop_}, runtime_, port_);
-  }
+  Question<pb::PingRequest, pb::PingResponse>::New({service_, service_.IndexOf("Ping"), loop_},
+                                                   runtime_, port_);
+  Question<pb::GetStatusRequest, pb::GetStatusResponse>::New(
+      {service_, service_.IndexOf("GetStatus"), loop_}, runtime_, port_);
+  Question<pb::GetRingRequest, pb::GetRingResponse>::New(
+      {service_, service_.IndexOf("GetRing"), loop_}, runtime_, port_);
 }
 
 }  // namespace kvd::rpc

@@ -17,9 +17,6 @@
 
 namespace kvd::rpc {
 
-// How many objects wait for incoming calls of each method. Further calls queue in gRPC.
-inline constexpr int kAnnounced = 8;
-
 // Owns itself, and is deleted when its response is sent or its server shuts down.
 template <typename Api, typename Request, typename Response>
 class UnaryCall : public Completion {
