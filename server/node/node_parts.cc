@@ -168,8 +168,8 @@ void NodeParts::OnFrame(NodeId peer, Frame&& frame, Instant now) {
     const GroupMessage& message = frame.raft[i];
     if (!replicas->Step(peer, message, as_of, now)) lifecycle.OnAbsent(peer, message);
   }
-  membership.OnMembership(peer, envelope, frame.membership);
-  OnMembership(peer, envelope, frame.membership, now);
+  membership.OnMembership(peer, envelope, frame.membership);  // Needs the epoch of every frame.
+  if (!frame.membership.empty()) OnMembership(peer, envelope, frame.membership, now);
   for (Forward& forward : frame.forwards) requests.OnForward(peer, std::move(forward), now);
   for (ForwardReply& reply : frame.replies) {
     ScanRounds::IsOfRound(reply.id) ? scans.rounds.OnReply(peer, std::move(reply))

@@ -72,7 +72,7 @@ using node::BadRequest;
 enum class Appends : uint8_t { kSeparate, kPacked };
 
 // REQUIRES: `out` is empty.
-void Write(node::Frame frame, peer_pb::Frame& out, Appends appends = Appends::kSeparate);
+void Write(node::Frame&& frame, peer_pb::Frame& out, Appends appends = Appends::kSeparate);
 
 // The result of parsing a request: an operation, or a BAD_REQUEST refusal if the request is
 // invalid. The functions below move keys and values out of `in`.

@@ -401,7 +401,7 @@ std::optional<node::Frame> Take(peer_pb::Frame& in) {
   return out;
 }
 
-void Write(node::Frame frame, peer_pb::Frame& out, Appends appends) {
+void Write(node::Frame&& frame, peer_pb::Frame& out, Appends appends) {
   Write(frame.envelope, *out.mutable_envelope());
   if (frame.log || frame.membership.forgotten) Write(frame, *out.mutable_log());
   if (frame.heartbeat) Write(*frame.heartbeat, *out.mutable_heartbeat());

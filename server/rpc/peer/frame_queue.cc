@@ -81,8 +81,19 @@ bool FrameQueue::ReserveSpace(uint64_t bytes) {
   return true;
 }
 
-// Queues the membership messages that replace any queued message of the same kind.
-void FrameQueue::TakeNewer(node::Membership& from) {
+// Lists are appended. Other messages replace a queued one of the same kind.
+void FrameQueue::AddMembership(node::Membership& from) {
+  Append(membership_.not_here, from.not_here);
+  Append(membership_.creates, from.creates);
+  Append(membership_.inquiries, from.inquiries);
+  Append(membership_.removals, from.removals);
+  Append(membership_.reports, from.reports);
+  Append(membership_.steps, from.steps);
+  Append(membership_.step_answers, from.step_answers);
+  Append(membership_.announced, from.announced);
+  Append(membership_.join_answers, from.join_answers);
+  Append(membership_.check_orders, from.check_orders);
+  Append(membership_.check_reports, from.check_reports);
   if (from.poll) {
     membership_.poll = from.poll;
     membership_.halted = std::move(from.halted);
@@ -107,7 +118,7 @@ void FrameQueue::TakeNewer(node::Heartbeat heartbeat) {
   heartbeats_.insert_or_assign(shard.index, std::move(heartbeat));
 }
 
-std::vector<uint64_t> FrameQueue::Add(node::Frame frame) {
+std::vector<uint64_t> FrameQueue::Add(node::Frame&& frame) {
   envelope_ = frame.envelope;
   if (frame.heartbeat) TakeNewer(*std::move(frame.heartbeat));
   reply_now_ = reply_now_ || frame.reply_now;
@@ -127,18 +138,7 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame frame) {
     }
     replies_.push_back(std::move(reply));
   }
-  Append(membership_.not_here, frame.membership.not_here);
-  Append(membership_.creates, frame.membership.creates);
-  Append(membership_.inquiries, frame.membership.inquiries);
-  Append(membership_.removals, frame.membership.removals);
-  Append(membership_.reports, frame.membership.reports);
-  Append(membership_.steps, frame.membership.steps);
-  Append(membership_.step_answers, frame.membership.step_answers);
-  Append(membership_.announced, frame.membership.announced);
-  Append(membership_.join_answers, frame.membership.join_answers);
-  Append(membership_.check_orders, frame.membership.check_orders);
-  Append(membership_.check_reports, frame.membership.check_reports);
-  TakeNewer(frame.membership);
+  if (!frame.membership.empty()) AddMembership(frame.membership);
   Append(cuts_, frame.cuts);
   if (roll_calls_.size() < kMaxRollCalls) Append(roll_calls_, frame.roll_calls);
   // Snapshot chunks and their acks need no limit: only one chunk per peer is in flight.
@@ -163,22 +163,18 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame frame) {
 }
 
 std::optional<node::Frame> FrameQueue::Take() {
+  std::optional<node::Frame> taken;  // Built in place, because a frame is costly to move.
   if (queued_bytes_ == 0 && heartbeats_.empty() && membership_.empty() && cuts_.empty() &&
       roll_calls_.empty()) {
     reply_now_ = false;
-    return std::nullopt;
+    return taken;
   }
-  node::Frame frame{.envelope = envelope_,
-                    .heartbeat = std::nullopt,
-                    .raft = {},
-                    .reply_now = reply_now_,
-                    .forwards = {},
-                    .replies = {},
-                    .chunk_acks = {},
-                    .chunks = {},
-                    .membership = std::exchange(membership_, {}),
-                    .cuts = std::exchange(cuts_, {}),
-                    .roll_calls = std::exchange(roll_calls_, {})};
+  node::Frame& frame = taken.emplace();
+  frame.envelope = envelope_;
+  frame.reply_now = reply_now_;
+  if (!membership_.empty()) frame.membership = std::exchange(membership_, {});
+  frame.cuts.swap(cuts_);
+  frame.roll_calls.swap(roll_calls_);
   if (auto first = heartbeats_.begin(); first != heartbeats_.end()) {
     frame.heartbeat = std::move(heartbeats_.extract(first).mapped());
   }
@@ -191,7 +187,7 @@ std::optional<node::Frame> FrameQueue::Take() {
   Fill(chunk_acks_, frame.chunk_acks, options_.max_frame_bytes, bytes);
   Fill(chunks_, frame.chunks, options_.max_frame_bytes, bytes);
   queued_bytes_ -= bytes;
-  return frame;
+  return taken;
 }
 
 }  // namespace kvd::rpc

@@ -29,7 +29,7 @@ class FrameQueue {
   // their ids returned; Raft messages and scan batches are dropped, and time out; replies are
   // queued, but their data is replaced by a refusal. Membership messages are small and always
   // queued.
-  [[nodiscard]] std::vector<uint64_t> Add(node::Frame frame);
+  [[nodiscard]] std::vector<uint64_t> Add(node::Frame&& frame);
 
   // The next frame; nullopt if nothing is queued.
   [[nodiscard]] std::optional<node::Frame> Take();
@@ -41,7 +41,7 @@ class FrameQueue {
   [[nodiscard]] bool MustYield(bool is_of_watch) const {
     return is_of_watch && queued_bytes_ > options_.max_queued_bytes / 2;
   }
-  void TakeNewer(node::Membership& from);
+  void AddMembership(node::Membership& from);
   void TakeNewer(node::Heartbeat heartbeat);
 
   const Options options_;

@@ -268,7 +268,7 @@ void TryFrame(std::string_view bytes, bool sealed) {
   const auto again = FromProto(ToProto(*frame));
   Require(again && again->raft == frame->raft && again->membership == frame->membership);
   peer_pb::Frame packed;
-  rpc::Write(*frame, packed, rpc::Appends::kPacked);
+  rpc::Write(node::Frame(*frame), packed, rpc::Appends::kPacked);
   const auto unpacked = FromProto(packed);
   Require(unpacked && unpacked->raft == frame->raft);
   World world(/*founded=*/true);

@@ -282,9 +282,9 @@ TEST_F(FrameQueueTest, WordOfReplicasThatComeAndGoAlwaysHasRoom) {
   (void)queue_.Add(FrameOf({PutOf(1, 100 * kKiB)}));
   node::Frame frame;
   frame.membership.inquiries = {{GroupId{1}, ReplicaId{2}}};
-  (void)queue_.Add(frame);
+  (void)Add(frame);
   frame.membership = {.removals = {{GroupId{1}, ReplicaId{2}, 3, 4}}};
-  (void)queue_.Add(frame);
+  (void)Add(frame);
   const node::Membership all{.inquiries = {{GroupId{1}, ReplicaId{2}}},
                              .removals = {{GroupId{1}, ReplicaId{2}, 3, 4}}};
   EXPECT_EQ(queue_.Take()->membership, all);
