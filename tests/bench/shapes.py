@@ -193,13 +193,19 @@ def main() -> None:
     parser.add_argument("shapes", nargs="*", help=f"by default all: {' '.join(names)}")
     parser.add_argument("--seconds", type=float, default=3, help="of each turn; default 3")
     parser.add_argument("--rounds", type=int, default=3, help="default 3")
+    parser.add_argument("--load", action="append", default=[], metavar="NAME",
+                        help="compare only under this load, such as 'pipelined gets'; repeatable")
     parser.add_argument("--previous", type=Path, metavar="KVD",
                         help="compare with this program in the same shape; without a shape, "
                              "with the keys and loads of tests/bench/compare")
     options = parser.parse_args()
-    known = list(PAIRS) if options.previous else names
+    known = list(PAIRS) if options.previous or options.load else names
     if not set(options.shapes) <= set(known):
         parser.error(f"the shapes are {', '.join(known)}")
+    loads = MAIN if options.previous and not options.shapes else LOADS
+    if not set(options.load) <= set(loads):
+        parser.error(f"the loads are {', '.join(loads)}")
+    loads = {load: loads[load] for load in options.load or loads}
     if min(options.seconds, options.rounds) <= 0:
         parser.error("seconds and rounds must be above 0")
     if options.previous:
@@ -208,11 +214,11 @@ def main() -> None:
         shapes = {name: PAIRS[name][1] for name in options.shapes}
         for name, shape in (shapes or {"main": Shape(records=1_000_000)}).items():
             pair = (shape._replace(kvd=options.previous), shape)
-            compare(name, pair, LOADS if shapes else MAIN, options)
+            compare(name, pair, loads, options)
         return
-    for name in options.shapes or names:
+    for name in options.shapes or known:
         if name in PAIRS:
-            compare(name, PAIRS[name], LOADS, options)
+            compare(name, PAIRS[name], loads, options)
         else:
             others[name](options)
 
