@@ -158,7 +158,8 @@ std::optional<ExitError> Instance::Serve(NodeData::Recovered recovered,
   if (!unreached.empty()) logger_.Write({LogLevel::kWarn, "daemon", unreached, {}});
   ExamineFiles();
   if (const auto line = DescribeMemory(setup_.file, setup_.memory)) logger_.Write(*line);
-  const EffectiveAccess access = StartAccess(recovered.node.topology);
+  const std::optional<topology::Topology> stored = recovered.node.topology;
+  const EffectiveAccess access = StartAccess(stored);
   runtime_ = std::make_unique<runtime::Runtime>(
       runtime::Runtime::Options{
           .node = NodeOptions(std::move(recovered), unreached),
@@ -194,6 +195,7 @@ std::optional<ExitError> Instance::Serve(NodeData::Recovered recovered,
                          }}},
       *credentials_, *runtime_, logger_);
   if (auto failure = OpenRespPort(certificates, access.resp_settings())) return failure;
+  if (resp_ != nullptr && stored) resp_->OnTopology(*stored);
   if (auto failure = BeObserved()) return failure;
   if (const Status started = server_->Start(); !started.ok()) {
     observation_.reset();  // Otherwise WhatIsTaken() would report our own ports.
@@ -427,6 +429,7 @@ void Instance::ReloadAccess() {
 }
 
 void Instance::OnTopology(const topology::Topology& topology) {
+  if (resp_ != nullptr) resp_->OnTopology(topology);
   const absl::MutexLock lock(&configured_mu_);
   if (!access_.SetHeld(topology.access)) return;
   logger_.Write(

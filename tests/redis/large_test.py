@@ -8,7 +8,7 @@ import subprocess
 from cluster import await_that
 from exports import TINY_PAGES, export, has_no_stray_part
 from fixtures import MIB, ClusterCase, main, run
-from wire import KVCTL
+from wire import KVCTL, Error
 
 # For each type, which is also the key: how to add the element #, to read all, and to remove some.
 TYPES = {"list": ("rpush list #", "lrange list 0 -1", "lpop list"),
@@ -47,7 +47,8 @@ class TinyPagesTest(LargeCase):
     def setUp(self):
         super().setUp()
         for add, _, _ in TYPES.values():
-            self.say_each(add, NUMBERS)
+            for reply in self.say_each(add, NUMBERS):
+                self.assertNotIsInstance(reply, Error)
 
     def lengths(self):
         return {len(self.say(read)) for _, read, _ in TYPES.values()}

@@ -18,8 +18,8 @@ from typing import Any, NamedTuple
 
 from cluster import PATIENCE, Port, await_that
 from fixtures import (MIB, NOT_APPLIED, TLS_FILES, Caller, ClusterCase, code, issue, main,
-                      meanwhile, run, users)
-from wire import KVD, ROOT, Client, Error, encode
+                      meanwhile, run, users, with_any_lua)
+from wire import KVD, ROOT, Client, Error, RespCluster, answers, encode
 
 
 class Step(NamedTuple):
@@ -182,6 +182,39 @@ class StartTest(unittest.TestCase):
                                   "n1", *flags, env={**os.environ, **variables})
                     self.assertEqual(checked.returncode == 0, lack is None, checked.stderr)
                     self.assertIn(lack or b"", checked.stderr)
+
+
+class FoundingTest(unittest.TestCase):
+    def start_first_of(self, *nodes):
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        cluster = RespCluster(folder, nodes, settings=with_any_lua(""))
+        self.addCleanup(cluster.end)
+        cluster.start("n1", KVD)
+        return cluster
+
+    def test_a_node_without_a_cluster_tells_clients_to_try_again(self):
+        address = self.start_first_of("n1", "n2", "n3").resp("n1")
+        await_that("the port is open", lambda: answers(address))
+        for line in ("set key value", "rpush jobs one", "publish news hello", "subscribe news",
+                     "eval redis.call('publish','news','hello') 0"):
+            with self.subTest(line), Client(address) as client:
+                self.assertEqual(code(client(*line.split())), "TRYAGAIN")
+
+    def ask_once_ready(self, cluster, *commands):
+        give_up_at = time.monotonic() + PATIENCE
+        while not cluster.is_ready():
+            self.assertLess(time.monotonic(), give_up_at, cluster.log("n1"))
+            time.sleep(0.001)  # await_that() would miss the first moments.
+        with Client(cluster.resp("n1")) as client:
+            return [client(*words) for words in commands]
+
+    def test_a_node_has_lists_and_databases_from_the_moment_it_is_ready(self):
+        push, select = ("rpush", "jobs", "one"), ("select", 1)
+        cluster = self.start_first_of("n1")
+        self.assertEqual(self.ask_once_ready(cluster, push, select, push), [1, "OK", 1])
+        cluster.kill("n1")
+        cluster.start("n1", KVD)
+        self.assertEqual(self.ask_once_ready(cluster, select, push), ["OK", 2])
 
 
 class OneNodeTest(ClusterCase):

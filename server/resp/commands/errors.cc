@@ -78,6 +78,10 @@ Reply WrongDatabase() {
       "another; change its configuration, or see resp.databases");
 }
 
+Refusal ClusterIsUnknown() {
+  return {Reason::kNodeJoining, "the node is just learning its cluster; try again"};
+}
+
 Reply ExecAborted(const std::string& why) {
   return Reply::Error("EXECABORT Transaction discarded because of" + why);
 }

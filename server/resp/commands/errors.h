@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "common/refusal.h"
 #include "common/status.h"
 #include "server/resp/codec/reply.h"
 #include "server/resp/codec/words.h"
@@ -35,6 +36,9 @@ namespace kvd::resp {
 
 // For a flush that follows a refused SELECT.
 [[nodiscard]] Reply WrongDatabase();
+
+// For a command that needs ClusterFacts before the node has any.
+[[nodiscard]] Refusal ClusterIsUnknown();
 
 // Says what kvd lacks, if the command is one of Redis.
 [[nodiscard]] Reply UnknownCommand(std::string_view name, bool is_in_multi = false);

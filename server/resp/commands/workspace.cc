@@ -134,7 +134,7 @@ bool Workspace::IsUpgraded() {
       .reason = Reason::kNodeTooOld,
       .message = fmt::format("'{}' needs feature level {}; finish the upgrade of all nodes",
                              access_.verb, static_cast<uint32_t>(Feature::kCollections))};
-  Fail(ErrorOf(refusal).text);
+  Fail(ErrorOf(around_.knows_cluster ? refusal : ClusterIsUnknown()).text);
   return false;
 }
 

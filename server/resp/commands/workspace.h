@@ -53,6 +53,7 @@ class Workspace {
     uint64_t max_key_bytes = 0;
     uint64_t max_value_bytes = 0;
     uint32_t databases = 1;
+    bool knows_cluster = true;
     bool has_collections = false;
     bool keeps_script_errors = false;
     Sandbox* sandbox = nullptr;

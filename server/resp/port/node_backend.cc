@@ -20,6 +20,16 @@ Duration ReadClock() {
   return std::chrono::seconds(time.tv_sec) + Duration(time.tv_nsec);
 }
 
+ClusterFacts FactsOf(const topology::Topology& topology, std::optional<bool> large_collections) {
+  return {.partitions = topology.partitions(),
+          .replicas = static_cast<uint32_t>(topology.ring[0].size()),
+          .has_key_tags = topology.key_tags,
+          .has_reservations = topology.Permits(Feature::kReservations),
+          .has_collections = topology.Permits(Feature::kCollections),
+          .was_founded_with_databases = topology.WasFoundedWith(Feature::kDatabases),
+          .allows_parts = node::AllowsParts(topology, large_collections)};
+}
+
 }  // namespace
 
 // One operation. The gateway owns it from Flush() until it is answered.
@@ -171,20 +181,23 @@ void NodeBackend::Offload(Instant deadline, absl::AnyInvocable<void(Sandbox&)> w
   });
 }
 
+// Only the first topology is taken in advance. A later one may raise the feature level, and the
+// node refuses the new features until it has stored that.
+void NodeBackend::OnTopology(const topology::Topology& topology) {
+  Post([this, topology] {
+    if (cluster_.partitions == 0) cluster_ = FactsOf(topology, settings_.limits.large_collections);
+  });
+}
+
 void NodeBackend::LookAtCluster() {
   const std::optional<bool> large_collections = settings_.limits.large_collections;
   runtime_.Enqueue(node::kFirstShard, [this, large_collections](node::Node& node, Instant now) {
     const topology::Topology* topology = node.topology();
     if (topology == nullptr) return;
-    const ClusterFacts facts{topology->partitions(),
-                             static_cast<uint32_t>(topology->ring[0].size()),
-                             topology->key_tags,
-                             topology->Permits(Feature::kReservations),
-                             topology->Permits(Feature::kCollections),
-                             topology->WasFoundedWith(Feature::kDatabases),
-                             node::AllowsParts(*topology, large_collections)};
+    const ClusterFacts facts = FactsOf(*topology, large_collections);
     Post([this, facts, now, time = node.ClusterTime()] {
       cluster_ = facts;
+      has_seen_cluster_ = true;
       if (time) cluster_time_ = {now, *time};
     });
   });

@@ -56,6 +56,10 @@ class NodeBackend final : public Backend, private gateway::Gateway::Batch {
 
   // Asks the node for the cluster's time and size. REQUIRES: the runtime runs.
   void LookAtCluster();
+  [[nodiscard]] bool has_seen_cluster() const { return has_seen_cluster_; }
+
+  // See Port::OnTopology().
+  void OnTopology(const topology::Topology& topology);
 
   // Waits for offloaded work that is running, and drops the rest.
   void StopWorker() { worker_.Stop(); }
@@ -100,6 +104,7 @@ class NodeBackend final : public Backend, private gateway::Gateway::Batch {
   Sandbox sandbox_;
   SharedPageCache page_cache_;
   ClusterFacts cluster_;
+  bool has_seen_cluster_ = false;                               // LookAtCluster() has found one.
   std::optional<std::pair<Instant, UnixMillis>> cluster_time_;  // As last seen.
   std::vector<gateway::Gateway::Asking> asking_;
   std::deque<absl::AnyInvocable<void()>> due_;

@@ -357,7 +357,7 @@ void Port::KeepBudget(Connection& changed) {
 }
 
 void Port::Tick() {
-  const bool is_waiting = backend_.cluster().partitions == 0 || listeners_.empty();
+  const bool is_waiting = !backend_.has_seen_cluster() || listeners_.empty();
   backend_.After(is_waiting ? kTickEvery / 10 : kTickEvery, [this] { Tick(); });
   backend_.LookAtCluster();
   runtime::CollectView(runtime_, /*with_ring=*/false,

@@ -76,6 +76,10 @@ class Port {
   void Renew(const security::Certificates& certificates);
   void AddTo(observability::MetricsPage& page) const;
 
+  // Call it before the node uses `topology`, so that the port knows the cluster as soon as the node
+  // serves. Thread-safe.
+  void OnTopology(const topology::Topology& topology) { backend_.OnTopology(topology); }
+
   // With the actual port, if port 0 was asked for.
   [[nodiscard]] const config::HostPort& address() const { return address_; }
 

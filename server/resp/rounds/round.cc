@@ -63,6 +63,7 @@ Workspace::Surroundings SurroundingsIn(Round::Context& context, const security::
           .max_key_bytes = settings.limits.max_key_bytes,
           .max_value_bytes = settings.limits.max_value_bytes,
           .databases = backend.databases(),
+          .knows_cluster = cluster.partitions > 0,
           .has_collections = cluster.has_collections,
           .keeps_script_errors = settings.resp.script_errors == config::ScriptErrors::kKeep,
           .sandbox = &backend.sandbox(),

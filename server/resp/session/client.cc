@@ -227,10 +227,6 @@ Reply NotAuthenticated() {
   return Reply::Error("NOAUTH Authentication required.");
 }
 
-Refusal ClusterIsUnknown() {
-  return {Reason::kNodeJoining, "the node is just learning its cluster; try again"};
-}
-
 Reply UnknownSubcommand(const Words& words) {
   return Reply::Error(fmt::format("ERR unknown subcommand or wrong number of arguments for {} {}",
                                   Cited(words[0]), Cited(words[1])));

@@ -63,9 +63,6 @@ struct ServerContext {
 
 [[nodiscard]] Reply NotAuthenticated();
 
-// For a command that needs ClusterFacts before the node has any.
-[[nodiscard]] Refusal ClusterIsUnknown();
-
 // REQUIRES: there are at least two words.
 [[nodiscard]] Reply UnknownSubcommand(const Words& words);
 

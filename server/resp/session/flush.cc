@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "server/resp/commands/errors.h"
-#include "server/resp/session/client.h"
 #include "server/resp/session/database_scan.h"
 
 namespace kvd::resp {

@@ -13,7 +13,6 @@
 #include "common/collection_format.h"
 #include "server/resp/commands/errors.h"
 #include "server/resp/commands/scan_options.h"
-#include "server/resp/session/client.h"
 #include "server/resp/session/database_scan.h"
 #include "server/resp/session/flush.h"
 
