@@ -6,6 +6,9 @@
 #include <rocksdb/listener.h>
 #include <rocksdb/statistics.h>
 #include <rocksdb/table.h>
+#if __has_include(<rocksdb/advanced_cache.h>)  // Defines rocksdb::Cache from RocksDB 8.0 on.
+#include <rocksdb/advanced_cache.h>
+#endif
 
 #include <algorithm>
 #include <atomic>
