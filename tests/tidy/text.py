@@ -72,9 +72,11 @@ _LINK = re.compile(r"\]\(([^()\s]+)\)|^\[\w+\]: (\S+)$", re.MULTILINE)
 
 
 def _anchors_of(page: str) -> set[str]:
-    """Of its headings, as GitHub makes them."""
-    titles = re.findall(r"^#+ (.*)$", _FENCE.sub("", page), re.MULTILINE)
-    return {re.sub(r"[^\w -]", "", title.lower()).replace(" ", "-") for title in titles}
+    """Of its headings, as GitHub makes them, and the `<a id>` that renamed headings keep."""
+    prose = _FENCE.sub("", page)
+    titles = re.findall(r"^#+ (.*)$", prose, re.MULTILINE)
+    kept = set(re.findall(r'^<a id="([^"]+)"></a>$', prose, re.MULTILINE))
+    return kept | {re.sub(r"[^\w -]", "", title.lower()).replace(" ", "-") for title in titles}
 
 
 def check_links(texts: dict[str, str], paths: set[str]) -> list[Finding]:

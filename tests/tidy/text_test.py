@@ -60,6 +60,11 @@ class LinksTest(unittest.TestCase):
                 found = text.check_links(texts, paths)
                 self.assertEqual([f.line for f in found], [2])
 
+    def test_an_explicit_anchor_counts_unless_it_is_shown_as_code(self):
+        page = ('[x](#old)\n[x](#new)\n[x](#block)\n[x](#inline)\n<a id="old"></a>\n\n## New\n'
+                '```\n<a id="block"></a>\n```\n`<a id="inline"></a>`\n')
+        self.assertEqual([f.line for f in text.check_links({"a.md": page}, {"a.md"})], [3, 4])
+
 
 class ProgramsTest(unittest.TestCase):
     def test_a_program_of_the_first_page_stands_in_the_page_of_its_client(self):
