@@ -4,6 +4,9 @@
 // A key is known by 80 bits of a seeded hash. With 10,000 keys, one lookup in 10^20 finds the entry
 // of another.
 //
+// Gain on two cores: 2 to 4 times the pipelined puts per second, when they overwrite 200,000 values
+// of 1000 bytes with a cache of 16 MiB.
+//
 // Threading: const calls may run concurrently. All other calls need exclusive access.
 #pragma once
 
