@@ -10,11 +10,10 @@ import contextlib
 import json
 import os
 import statistics
-import subprocess
 import sys
 import tempfile
 import time
-from base64 import b64decode, b64encode
+from base64 import b64decode
 from pathlib import Path
 from typing import Any, Callable, NamedTuple
 
@@ -22,12 +21,11 @@ HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent / "support"), str(HERE.parent / "redis")]
 
 import libraries  # noqa: E402
-from redis_port import (MADE, KvdNodes, Store, await_idle, cpu_seconds, output_of,  # noqa: E402
-                        start_valkey)
+from redis_port import (Cycle, KvdNodes, Store, await_idle, build_cycles,  # noqa: E402
+                        cpu_seconds, output_of, run_cycles, start_valkey)
 from wire import KVD, Client, Error, Word  # noqa: E402
 
 MIB = 1 << 20
-Cycle = list[list[list[bytes]]]  # As in redis_cycles.go.
 
 # For each type: the command that adds elements, and the words of one.
 FILLING: dict[str, tuple[str, Callable[[int], tuple[Word, ...]]]] = {
@@ -79,13 +77,9 @@ def filled(store: Store, kind: str, size: int) -> str:
 
 def measure(load: Load, seconds: float) -> tuple[float, float]:
     """Cycles per second, and the servers' microseconds of CPU for each."""
-    cycle = [step + [[b"wait", b"1", b"0"]] * (load.store.waits and step[0][0] != b"exists")
-             for step in load.cycle]
     before = cpu_seconds(load.store)
-    count, took = map(float, subprocess.check_output(
-        [MADE / "cycles", f"-addresses={load.store.address}", f"-seconds={seconds}",
-         f"-range={load.numbers}", f"-text={load.text_bytes}"], text=True,
-        input=json.dumps(cycle, default=lambda word: b64encode(word).decode())).split())
+    count, took, _, _ = run_cycles(load.store, load.cycle, seconds=seconds, range=load.numbers,
+                                   text=load.text_bytes)
     await_idle(load.store)
     return count / took, (cpu_seconds(load.store) - before) / count * 1e6
 
@@ -226,7 +220,7 @@ def main() -> None:
         parser.error(f"the parts are: {', '.join(parts)}")
     if min(options.seconds, options.rounds, options.elements // 10, options.backlog) <= 0:
         parser.error("seconds, rounds and the backlog must be above 0, and the elements above 9")
-    subprocess.run(["go", "build", "-o", MADE / "cycles", HERE / "redis_cycles.go"], check=True)
+    build_cycles()
     for name in options.parts:
         print(f"== {name}", flush=True)
         with Bench(options) as bench:

@@ -1,6 +1,7 @@
-// The load of redis_collections.py, for any server of RESP. Its input is a cycle in JSON: a list of
-// steps, each a list of commands, each a list of words in base64. Every connection repeats the cycle,
-// with one round trip for each step. Prints the cycles and the seconds. An error or a null as a reply
+// The load of redis_port.py and redis_collections.py, for any server of RESP. Its input is a cycle
+// in JSON: a list of steps, each a list of commands, each a list of words in base64. Every
+// connection repeats the cycle, with one round trip for each step. Prints the cycles, the seconds,
+// and the median and the 99th percentile of a cycle's milliseconds. An error or a null as a reply
 // ends it with 1.
 //
 // A word may have one of these:
@@ -24,6 +25,7 @@ import (
 	"os"
 	"regexp"
 	"runtime"
+	"sort"
 	"strconv"
 	"strings"
 	"time"
@@ -122,9 +124,9 @@ func (c *connection) read() []byte {
 	return nil
 }
 
-func (c *connection) repeat(cycle [][][]word, end time.Time) (done int) {
+func (c *connection) repeat(cycle [][][]word, end time.Time) (took []time.Duration) {
 	must(c.link.SetDeadline(end.Add(2 * time.Minute)))
-	for ; time.Now().Before(end); done++ {
+	for began := time.Now(); len(took) == 0 || began.Before(end); began = time.Now() {
 		c.own = strconv.AppendUint(c.own[:0], rand.Uint64(), 16)
 		for _, step := range cycle {
 			c.send(step)
@@ -132,8 +134,9 @@ func (c *connection) repeat(cycle [][][]word, end time.Time) (done int) {
 				c.read()
 			}
 		}
+		took = append(took, time.Since(began))
 	}
-	return done
+	return took
 }
 
 func main() {
@@ -150,13 +153,17 @@ func main() {
 		must(err)
 		all[i] = connection{link: link, replies: bufio.NewReader(link)}
 	}
-	counts, total, began := make(chan int), 0, time.Now()
+	results, began := make(chan []time.Duration), time.Now()
 	end := began.Add(time.Duration(*seconds * float64(time.Second)))
 	for i := range all {
-		go func(c *connection) { counts <- c.repeat(cycle, end) }(&all[i])
+		go func(c *connection) { results <- c.repeat(cycle, end) }(&all[i])
 	}
+	var took []time.Duration
 	for range all {
-		total += <-counts
+		took = append(took, <-results...)
 	}
-	fmt.Println(total, time.Since(began).Seconds())
+	elapsed := time.Since(began)
+	sort.Slice(took, func(a, b int) bool { return took[a] < took[b] })
+	fmt.Println(len(took), elapsed.Seconds(), took[len(took)/2].Seconds()*1e3,
+		took[len(took)*99/100].Seconds()*1e3)
 }

@@ -8,13 +8,17 @@ by default build/release/bin/kvd. The stores keep their data in TMPDIR.
 import argparse
 import contextlib
 import csv
+import json
 import os
+import random
 import resource
 import statistics
+import string
 import subprocess
 import sys
 import tempfile
 import time
+from base64 import b64encode
 from pathlib import Path
 from typing import NamedTuple
 
@@ -27,6 +31,8 @@ from wire import KVD, ROOT, Client, RespCluster  # noqa: E402
 
 MADE = ROOT / "build/redis"
 CONNECTIONS = 64
+WRITES = {"set": b"set key:<random> <text>", "incr": b"incr counter"}
+Cycle = list[list[list[bytes]]]  # As in redis_cycles.go.
 
 
 class Store(NamedTuple):
@@ -115,12 +121,36 @@ def output_of(*command: object) -> str:
                           stdout=subprocess.PIPE).stdout
 
 
+def build_cycles() -> None:
+    subprocess.run(["go", "build", "-o", MADE / "cycles", HERE / "redis_cycles.go"], check=True)
+
+
+def run_cycles(store: Store, cycle: Cycle, **flags: float) -> list[float]:
+    """Returns cycles, seconds, p50 and p99. `flags` are those of redis_cycles.go."""
+    cycle = [step + [[b"wait", b"1", b"0"]] * (store.waits and step[0][0] != b"exists")
+             for step in cycle]
+    arguments = [f"-{name}={value}" for name, value in flags.items()]
+    return list(map(float, subprocess.check_output(
+        [MADE / "cycles", f"-addresses={store.address}", *arguments], text=True,
+        input=json.dumps(cycle, default=lambda word: b64encode(word).decode())).split()))
+
+
+def fill(store: Store, keys: int) -> None:
+    """Sets every key that redis-benchmark reads."""
+    with Client(store.address) as client:
+        for first in range(0, keys, 1000):
+            replies = client.pipeline(*(
+                ("SET", f"key:{number:012}", "".join(random.choices(string.ascii_lowercase, k=100)))
+                for number in range(first, min(first + 1000, keys))))
+            assert all(reply == "OK" for reply in replies), replies
+
+
 def write(store: Store, command: str, pipeline: int, options: argparse.Namespace) -> list[float]:
     """Operations, seconds, p50 and p99."""
-    return list(map(float, output_of(
-        MADE / "load", "-address", store.address, "-command", command, "-pipeline", pipeline,
-        "-connections", CONNECTIONS, "-keys", options.keys, "-seconds", options.seconds,
-        f"-wait={store.waits}").split()))
+    cycles, *times = run_cycles(store, [[WRITES[command].split()] * pipeline],
+                                connections=CONNECTIONS, range=options.keys,
+                                seconds=options.seconds)
+    return [cycles * pipeline, *times]
 
 
 def read(store: Store, count: int, options: argparse.Namespace) -> list[float]:
@@ -174,7 +204,7 @@ def main() -> None:
     options = parser.parse_args()
     if min(options.seconds, options.rounds, options.keys) <= 0:
         parser.error("seconds, rounds and keys must be above 0")
-    subprocess.run(["go", "build", "-o", MADE / "load", HERE / "redis_load.go"], check=True)
+    build_cycles()
     with contextlib.ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
         if options.previous:
@@ -184,7 +214,7 @@ def main() -> None:
             other = start_valkey(stack, folder / "valkey")
         kvd = {order: start_kvd(stack, folder / order, order) for order in ("strict", "per_key")}
         for store in (other, *kvd.values()):
-            write(store, "fill", 16, options)
+            fill(store, options.keys)
             await_idle(store)
         print(f"{'':35}   ops/s  ratio  p50/ms  p99/ms  CPU/us  load/us", flush=True)
         for case in CASES:
