@@ -26,7 +26,6 @@ class Comparison {
       for (const int outstanding : plan_.callers) Unary(operation, outstanding);
       Pipelined(operation);
     }
-    AddTargets();
     return std::move(findings_);
   }
 
@@ -72,7 +71,6 @@ class Comparison {
     std::vector<Contestant> all = {kvd_.Under("kvd", Api::kKvd, workload, outstanding),
                                    etcd_.Under(workload, outstanding, Route::kInTurn),
                                    etcd_.Under(workload, outstanding, Route::kLeader)};
-    previous_.AddTo(all, Api::kKvd, workload, outstanding);
     const bool has_echo = operation == Operation::kGet && outstanding == kEchoCallers;
     if (has_echo) all.push_back(Echo());
     const Figure& figure =
@@ -98,7 +96,6 @@ class Comparison {
         etcd_.Under(workload, 1000, Route::kLeader),
         Clustered(Fsync::kAlways, operation),
         Clustered(Fsync::kEverySecond, operation)};
-    previous_.AddTo(all, Api::kKvdPipeline, workload, kPipelined);
     const Figure& figure = operation == Operation::kPut
                                ? AddPipelinedPuts(all)
                                : Add(Measure("get, pipelined", all, plan_.rounds));
@@ -141,40 +138,11 @@ class Comparison {
     return best;
   }
 
-  void AddTargets() {
-    const auto ratio = [this](const char* name) { return findings_.ratios.at(name); };
-    findings_.targets = {
-        {"puts / gets, unary, 64 callers, against etcd",
-         {ratio("etcd_put_unary_64"), ratio("etcd_get_unary_64")},
-         {2.2, 2.6},
-         {3, 3.5}},
-        {"gets, unary, one caller, against etcd", {ratio("etcd_get_unary_1")}, {1.8}, {2.2}},
-        {"puts / gets, pipelined, against etcd's best of any concurrency",
-         {ratio("etcd_put_pipelined"), ratio("etcd_get_pipelined")},
-         {12, 19},
-         {16, 25}},
-        {"puts, pipelined, against Valkey with AOF always and WAIT 1",
-         {ratio("redis_wait_put_pipelined")},
-         {1.0},
-         {1.3}},
-        {"gets, unary, against a bare gRPC echo", {ratio("echo_get_unary")}, {0.6}, {0.75}},
-        {fmt::format("pipelined puts with {} keys against 10 thousand", plan_.records),
-         {ratio("keys_10k_put_pipelined")},
-         {0.8},
-         {0.95}},
-        {"p99.9 of pipelined puts, 100 thousand keys, in ms, at most",
-         {findings_.itself.front().Of("100 k keys").typical.p999_ms},
-         {100},
-         {50}},
-    };
-  }
-
   const Plan plan_;
   load::RecordCount records_{plan_.records};  // Of Redis Cluster and the echo.
   testing::ReservedPort echo_port_;
   testing::Process echo_{{.command = {"/proc/self/exe", "--serve-echo", echo_port_.address()}}};
   LoadedKvd kvd_{plan_.records, plan_.seconds};
-  LoadedPrevious previous_{plan_};
   LoadedEtcd etcd_{plan_};
   LoadedRedis redis_{plan_, RedisTrio::Indexed::kNo};
   RedisCluster redis_cluster_;

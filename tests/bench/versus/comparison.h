@@ -6,7 +6,6 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
 #include <vector>
 
 #include "tests/bench/versus/findings.h"
@@ -18,7 +17,6 @@ struct Plan {
   int rounds = 5;
   std::vector<int> callers = {1, 16, 64, 256};  // Of the unary figures; 64 is among them.
   uint64_t records = 1'000'000;                 // In each store.
-  std::string previous;  // The kvd of an earlier release, to take part too; empty: none.
 };
 
 // Starts everybody, measures and stops them; takes minutes. Prints each figure once it is there.

@@ -4,18 +4,9 @@
 
 namespace kvd::bench {
 
-LoadedKvd::LoadedKvd(uint64_t records, double seconds, int shards, const std::string& program)
-    : seconds_(seconds), records_(records), nodes_(3, shards, program) {
+LoadedKvd::LoadedKvd(uint64_t records, double seconds, int shards)
+    : seconds_(seconds), records_(records), nodes_(3, shards) {
   nodes_.Write(records, RecordPut);
-}
-
-LoadedPrevious::LoadedPrevious(const Plan& plan) {
-  if (!plan.previous.empty()) kvd_.emplace(plan.records, plan.seconds, /*shards=*/0, plan.previous);
-}
-
-void LoadedPrevious::AddTo(std::vector<Contestant>& all, Api api, const load::Workload& workload,
-                           int callers) {
-  if (kvd_) all.push_back(kvd_->Under("previous kvd", api, workload, callers));
 }
 
 LoadedEtcd::LoadedEtcd(const Plan& plan) : seconds_(plan.seconds), records_(plan.records) {

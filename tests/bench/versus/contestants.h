@@ -5,9 +5,7 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
-#include <vector>
 
 #include "client/load/records.h"
 #include "client/load/workload.h"
@@ -25,7 +23,7 @@ inline constexpr int kPipelined = 2000;
 class LoadedKvd {
  public:
   // `shards` of each node; 0: the default.
-  LoadedKvd(uint64_t records, double seconds, int shards = 0, const std::string& program = {});
+  LoadedKvd(uint64_t records, double seconds, int shards = 0);
 
   [[nodiscard]] Contestant Under(const std::string& name, Api api, const load::Workload& workload,
                                  int callers);
@@ -34,17 +32,6 @@ class LoadedKvd {
   const double seconds_;
   load::RecordCount records_;
   const KvdNodes nodes_;
-};
-
-// The kvd of Plan::previous, if there is one.
-class LoadedPrevious {
- public:
-  explicit LoadedPrevious(const Plan& plan);
-
-  void AddTo(std::vector<Contestant>& all, Api api, const load::Workload& workload, int callers);
-
- private:
-  std::optional<LoadedKvd> kvd_;
 };
 
 class LoadedEtcd {

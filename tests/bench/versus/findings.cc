@@ -1,15 +1,11 @@
 #include "tests/bench/versus/findings.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
 namespace kvd::bench {
-
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Target, figure, measured, must, goal)
-
 namespace {
 
 nlohmann::json JsonOf(const std::string& figure, const Standing& one) {
@@ -66,10 +62,10 @@ bool Findings::all_done() const {
 
 std::string ToJson(const Findings& findings) {
   const nlohmann::json all{
-      {"seconds", findings.seconds},         {"rounds", findings.rounds},
-      {"records", findings.records},         {"ycsb", findings.ycsb},
-      {"targets", findings.targets},         {"ratios", findings.ratios},
-      {"figures", JsonOf(findings.figures)}, {"itself", JsonOf(findings.itself)}};
+      {"seconds", findings.seconds},      {"rounds", findings.rounds},
+      {"records", findings.records},      {"ycsb", findings.ycsb},
+      {"ratios", findings.ratios},        {"figures", JsonOf(findings.figures)},
+      {"itself", JsonOf(findings.itself)}};
   return all.dump(2) + "\n";
 }
 
@@ -83,7 +79,6 @@ std::optional<Findings> FromJson(std::string_view json) {
     // Files of earlier releases lack these.
     findings.ycsb = all.value("ycsb", false);
     findings.records = all.value("records", uint64_t{10'000});
-    findings.targets = all.value("targets", std::vector<Target>{});
     return findings;
   } catch (const nlohmann::json::exception&) {
     return std::nullopt;
@@ -134,19 +129,6 @@ std::string ToTable(const Findings& findings) {
     table += " |\n";
   }
   return table;
-}
-
-void PrintTargets(const std::vector<Target>& targets) {
-  if (targets.empty()) return;
-  constexpr std::string_view kRow = "| {:<62} | {:<13} | {:<6} | {:<7} |\n";
-  fmt::print("\n");
-  fmt::print(kRow, "figure", "measured", "must", "goal");
-  fmt::print("|{0:-<64}|{0:-<15}|{0:-<8}|{0:-<9}|\n", "");
-  for (const Target& target : targets) {
-    fmt::print(kRow, target.figure, fmt::format("{:.2f}", fmt::join(target.measured, " / ")),
-               fmt::to_string(fmt::join(target.must, " / ")),
-               fmt::to_string(fmt::join(target.goal, " / ")));
-  }
 }
 
 const Figure& AddFigure(Findings& findings, Figure figure) {

@@ -12,14 +12,6 @@
 
 namespace kvd::bench {
 
-// A row of the table that ends a run. The three lists are equally long.
-struct Target {
-  std::string figure;
-  std::vector<double> measured;
-  std::vector<double> must;
-  std::vector<double> goal;
-};
-
 struct Findings {
   double seconds = 0;  // That each contestant was under load, per round.
   int rounds = 0;
@@ -27,8 +19,7 @@ struct Findings {
   std::vector<Figure> itself{};            // Not in table and plot: kvd beside kvd, and scans.
   std::map<std::string, double> ratios{};  // kvd's throughput, or latency, by another's.
   uint64_t records = 0;                    // In each store of `figures`.
-  std::vector<Target> targets{};
-  bool ycsb = false;  // `figures` are YCSB's workloads.
+  bool ycsb = false;                       // `figures` are YCSB's workloads.
 
   // False: something failed.
   [[nodiscard]] bool all_done() const;
@@ -57,9 +48,6 @@ struct Series {
 
 // In Markdown: a row for each figure, a column for each series in them, throughput and p99.
 [[nodiscard]] std::string ToTable(const Findings& findings);
-
-// As a table in Markdown; nothing if there are none.
-void PrintTargets(const std::vector<Target>& targets);
 
 // Adds a figure to `itself`, and prints it.
 const Figure& AddFigure(Findings& findings, Figure figure);

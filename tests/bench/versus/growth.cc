@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <chrono>
-#include <future>
 #include <string>
 #include <thread>
 
@@ -72,16 +71,6 @@ void MeasureGrowth(const Plan& plan, Findings& findings) {
   add("put", puts);
   add("get", gets);
   AddIdle(KvdNodes(kIdleNodes), 5 * plan.rounds * plan.seconds, findings);
-}
-
-// Both idle at the same time, so that the speed of the machine drops out.
-void CompareIdle(const Plan& plan, Findings& findings) {
-  const KvdNodes ours(kIdleNodes);
-  const KvdNodes previous(kIdleNodes, /*shards=*/0, plan.previous);
-  const double seconds = 3 * plan.rounds * plan.seconds;
-  auto theirs = std::async(std::launch::async, [&] { return IdlePercent(previous, seconds); });
-  const double percent = IdlePercent(ours, seconds);
-  findings.ratios["previous_idle_cpu"] = percent / theirs.get();
 }
 
 }  // namespace kvd::bench

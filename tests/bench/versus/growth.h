@@ -9,7 +9,4 @@ namespace kvd::bench {
 // Runs one cluster at a time, prints the figures, and adds them to the findings.
 void MeasureGrowth(const Plan& plan, Findings& findings);
 
-// "previous_idle_cpu": CPU time of 16 idle nodes, by that of Plan::previous.
-void CompareIdle(const Plan& plan, Findings& findings);
-
 }  // namespace kvd::bench

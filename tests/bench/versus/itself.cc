@@ -1,13 +1,11 @@
 #include "tests/bench/versus/itself.h"
 
-#include <algorithm>
 #include <string>
 #include <vector>
 
 #include "common/check.h"
 #include "tests/bench/versus/contestants.h"
 #include "tests/bench/versus/figure.h"
-#include "tests/bench/versus/load/cpu.h"
 #include "tests/bench/versus/load/load.h"
 
 namespace kvd::bench {
@@ -37,36 +35,6 @@ const std::vector<Shape>& Shapes() {
 Contestant Variant(const std::string& name, LoadedKvd& store, const Shape& shape) {
   return store.Under(name, shape.api, shape.workload, shape.outstanding);
 }
-
-// Three nodes that begin empty, and get new keys through a pipeline.
-struct Filling {
-  explicit Filling(const std::string& program) : nodes(3, /*shards=*/0, program) {}
-
-  void Insert(double seconds) {
-    const double before = CpuSeconds(nodes.pids());
-    const LoadResult turn = RunLoad({.api = Api::kKvdPipeline,
-                                     .work = {UniformWorkload(Operation::kPut), absent, seconds},
-                                     .endpoints = nodes.access().endpoints,
-                                     .outstanding = kPipelined});
-    KVD_CHECK(turn.failed == 0, turn.first_failure);
-    AwaitRest(nodes.pids());
-    cpu_seconds += CpuSeconds(nodes.pids()) - before;
-    keys += turn.operations;
-    turns.push_back(turn);
-  }
-
-  // The median turn, with the CPU time of all.
-  Standing Named(const std::string& name) {
-    std::ranges::sort(turns, {}, &LoadResult::per_second);
-    return {name, turns[turns.size() / 2], cpu_seconds * 1e6 / keys};
-  }
-
-  const KvdNodes nodes;
-  load::RecordCount absent{1'000'000'000};
-  std::vector<LoadResult> turns;
-  double keys = 0;
-  double cpu_seconds = 0;
-};
 
 }  // namespace
 
@@ -107,20 +75,6 @@ void CompareKeys(const Plan& plan, Findings& findings) {
     }
   }
   measure("scan_sustained", scans);
-}
-
-// Flushes and compactions fall into few turns, so all turns are summed. The store that has fewer
-// keys takes the next one.
-void CompareInserts(const Plan& plan, Findings& findings) {
-  Filling ours("");
-  Filling previous(plan.previous);
-  while (std::min(ours.keys, previous.keys) < static_cast<double>(plan.records)) {
-    (ours.keys < previous.keys ? ours : previous).Insert(plan.seconds);
-  }
-  PrintHeader();
-  const Figure& figure =
-      AddFigure(findings, {"insert", {ours.Named("kvd"), previous.Named("previous kvd")}});
-  findings.ratios["previous_insert_cpu"] = figure.standings[0].cpu_us / figure.standings[1].cpu_us;
 }
 
 }  // namespace kvd::bench

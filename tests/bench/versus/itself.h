@@ -1,4 +1,4 @@
-// kvd beside kvd: what it costs to be divided into shards, to hold more keys, and to insert them.
+// kvd beside kvd: what it costs to be divided into shards, and to hold more keys.
 // One cluster of three nodes under load at a time.
 //
 // Threading: confined to the program's main thread.
@@ -9,7 +9,7 @@
 
 namespace kvd::bench {
 
-// All add to findings.itself and to the ratios, and print as Compare() does.
+// Both add to findings.itself and to the ratios, and print as Compare() does.
 
 // "shards_cpu_...": what an operation costs the servers of two shards, by what it costs those of
 // one.
@@ -17,8 +17,5 @@ void CompareShards(const Plan& plan, Findings& findings);
 
 // "keys_...": throughput with Plan::records keys, by that with a tenth of them.
 void CompareKeys(const Plan& plan, Findings& findings);
-
-// "previous_insert_cpu": CPU time of a pipelined put of a new key, by that of Plan::previous.
-void CompareInserts(const Plan& plan, Findings& findings);
 
 }  // namespace kvd::bench

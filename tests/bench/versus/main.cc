@@ -38,7 +38,6 @@ struct Options {
   bool quick = false;
   bool shards = false;
   bool keys = false;
-  bool costs = false;
   bool ycsb = false;
   bool growth = false;
   bool transactions = false;
@@ -61,17 +60,12 @@ void AddTo(CLI::App& app, Options& options) {
   app.add_option("--seconds", options.plan.seconds, "For each figure and round")
       ->check(CLI::Range(0.01, 3600.0));
   app.add_option("--rounds", options.plan.rounds)->check(CLI::Range(1, 100));
-  app.add_option("--previous", options.plan.previous, "The kvd of an earlier release, to take part")
-      ->check(CLI::ExistingFile);
   app.add_flag("--quick", options.quick, "Three rounds of two seconds: about five minutes");
   app.add_option("--records", options.plan.records, "Keys in each store")
       ->capture_default_str()
       ->check(CLI::Range(100, 10'000'000));
   app.add_flag("--shards", options.shards, "Only kvd of two shards beside kvd of one");
   app.add_flag("--keys", options.keys, "Only kvd with --records keys beside kvd with a tenth");
-  app.add_flag("--costs", options.costs,
-               "Only CPU of inserts and of 16 idle nodes, beside --previous")
-      ->needs("--previous");
   app.add_flag("--ycsb", options.ycsb, "Only YCSB's workloads A to F, beside etcd and Valkey");
   app.add_flag("--growth", options.growth, "Only CPU of 1 to 12 nodes at one rate, and of 16 idle");
   app.add_flag("--transactions", options.transactions, "Only transfers beside etcd, and cuts");
@@ -120,8 +114,6 @@ void MeasureWatches(const Options& options, Findings& findings) {
 Findings MeasureAll(const Options& options) {
   Findings findings{.seconds = options.plan.seconds, .rounds = options.plan.rounds};
   if (options.ycsb) findings = CompareYcsb(options.plan);
-  if (options.costs) CompareInserts(options.plan, findings);
-  if (options.costs) CompareIdle(options.plan, findings);
   if (options.growth) MeasureGrowth(options.plan, findings);
   for (const uint64_t keys : options.ttl) CompareTtl(options.plan, keys, findings);
   for (const uint64_t keys : options.expiring) MeasureMassExpiry(options.plan, keys, findings);
@@ -156,7 +148,6 @@ bool Report(const Options& options, const Findings& findings) {
   fmt::print("\n");
   for (const auto& [name, ratio] : findings.ratios) fmt::print("{:<36} {:.2f}\n", name, ratio);
   if (findings.ycsb) fmt::print("\n{}", ToTable(findings));
-  PrintTargets(findings.targets);
   if (!options.json.empty()) testing::WriteWholeFile(options.json, ToJson(findings));
   if (!options.table.empty()) testing::WriteWholeFile(options.table, ToTable(findings));
   if (options.plot.empty()) return true;

@@ -6,10 +6,9 @@
 #include <chrono>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
-#include <optional>
-#include <utility>
 #include "client/partition_reader.h"
 #include "common/check.h"
 #include "tests/bench/versus/load/transfer_load.h"
@@ -24,8 +23,6 @@ constexpr uint64_t kAccounts = 100'000;
 class Banks {
  public:
   explicit Banks(const Plan& plan) : seconds_(plan.seconds) {
-    if (!plan.previous.empty())
-      previous_.emplace(3, 0, plan.previous).Write(kAccounts, EmptyAccount);
     kvd_.Write(kAccounts, EmptyAccount);
     etcd_.Fill(kAccounts, EmptyAccount);
   }
@@ -38,14 +35,9 @@ class Banks {
       load.endpoints = std::move(endpoints);
       return Contestant{name, [load] { return RunTransfers(load); }, std::move(pids)};
     };
-    std::vector<Contestant> all = {
-        contestant("kvd", Api::kKvd, kvd_.access().endpoints, kvd_.pids()),
-        contestant("etcd", Api::kEtcd, etcd_.endpoints(), etcd_.pids()),
-        contestant("etcd, leader", Api::kEtcd, {etcd_.AwaitLeader()}, etcd_.pids())};
-    if (previous_)
-      all.push_back(
-          contestant("previous", Api::kKvd, previous_->access().endpoints, previous_->pids()));
-    return all;
+    return {contestant("kvd", Api::kKvd, kvd_.access().endpoints, kvd_.pids()),
+            contestant("etcd", Api::kEtcd, etcd_.endpoints(), etcd_.pids()),
+            contestant("etcd, leader", Api::kEtcd, {etcd_.AwaitLeader()}, etcd_.pids())};
   }
 
   // Its values are no numbers, so no transfer may follow.
@@ -88,7 +80,6 @@ class Banks {
  private:
   const double seconds_;
   const KvdNodes kvd_;
-  std::optional<KvdNodes> previous_;
   const EtcdCluster etcd_;
   load::RecordCount records_{kAccounts};
 };

@@ -14,7 +14,6 @@ namespace kvd::bench {
 
 Findings CompareYcsb(const Plan& plan) {
   LoadedKvd ours(plan.records, plan.seconds);
-  LoadedPrevious previous(plan);
   LoadedEtcd etcd(plan);
   LoadedRedis redis(plan, RedisTrio::Indexed::kYes);
   Findings findings{
@@ -24,12 +23,11 @@ Findings CompareYcsb(const Plan& plan) {
   for (const std::string name : {"A, update heavy", "B, read mostly", "C, read only",
                                  "F, read-modify", "D, read latest", "E, short scans"}) {
     const load::Workload workload = *load::ParseWorkload(name.substr(0, 1));
-    std::vector<Contestant> all = {
+    const std::vector<Contestant> all = {
         ours.Under("kvd", Api::kKvd, workload, kYcsbCallers),
         etcd.Under(workload, kYcsbCallers, LoadedEtcd::Route::kInTurn),
         etcd.Under(workload, kYcsbCallers, LoadedEtcd::Route::kLeader),
         redis.Under("Valkey, WAIT 1", workload, kYcsbCallers, /*pipeline=*/1)};
-    previous.AddTo(all, Api::kKvd, workload, kYcsbCallers);
     const Figure& figure = findings.figures.emplace_back(Measure(name, all, plan.rounds));
     Print(figure);
     findings.ratios[fmt::format("etcd_ycsb_{}", workload.name)] = figure.RatioTo("etcd");

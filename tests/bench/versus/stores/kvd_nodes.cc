@@ -20,8 +20,8 @@ std::vector<std::string> EndpointsOf(const testing::Cluster& cluster) {
 
 }  // namespace
 
-KvdNodes::KvdNodes(int count, int shards, const std::string& program)
-    : cluster_({.nodes = count, .shards = shards, .http = true, .program = program}),
+KvdNodes::KvdNodes(int count, int shards)
+    : cluster_({.nodes = count, .shards = shards, .http = true}),
       access_{.endpoints = EndpointsOf(cluster_), .timeout = testing::kTimeout},
       client_(*client::Client::Open(access_)) {
   KVD_CHECK(!::testing::Test::HasFailure(), "kvd does not come up: " + cluster_.log(1));

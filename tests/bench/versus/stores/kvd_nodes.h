@@ -17,8 +17,8 @@ namespace kvd::bench {
 
 class KvdNodes {
  public:
-  // `shards` of each node; 0: the default. `program`: another kvd than this build's.
-  explicit KvdNodes(int count = 3, int shards = 0, const std::string& program = {});
+  // `shards` of each node; 0: the default.
+  explicit KvdNodes(int count = 3, int shards = 0);
 
   // Writes the items 0 to `count` - 1, in batches by partition. Aborts if one fails.
   void Write(uint64_t count, const std::function<client::BatchItem(uint64_t)>& item_of) const;
