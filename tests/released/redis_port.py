@@ -2,7 +2,7 @@
 
 Hashes and scripts answer as in the release, at old and new nodes. What the release lacks is refused
 until the last node is upgraded. The release's kvctl then copies every type whole. Once the
-operator has allowed large collections, it fails at one, and never copies a part of it.
+operator has allowed large collections, a kvctl before 0.10.0 fails at one, and copies no part.
 """
 
 import subprocess
@@ -163,10 +163,9 @@ def check_names_work(kvctl: Path, cluster: RespCluster) -> None:
     await_that("its parts are gone", lambda: cluster.stored_parts() == 0)
 
 
-def upgrade(cluster: RespCluster, new: Path) -> None:
+def upgrade(cluster: RespCluster, new: Path, gains_collections: bool) -> None:
     fields, replies = dict(FIELDS), released_replies(cluster, "n1")
     say(cluster, "n1", ("hset", "large", *(word for pair in fields.items() for word in pair)))
-    gains_collections = say(cluster, "n1", ("llen", "list")) != [0]
     for node in cluster.nodes:
         cluster.stop(node)
         cluster.start(node, new / "kvd")
@@ -188,18 +187,25 @@ def check_redis_port(old: Path, new: Path, folder: Path) -> None:
     cluster, target = RespCluster(folder), RespCluster(folder / "target", ("n1",))
     try:
         cluster.start_all(old / "kvd")
-        upgrade(cluster, new)
+        gains_collections = say(cluster, "n1", ("llen", "list")) != [0]
+        upgrade(cluster, new, gains_collections)
         check_watch(old / "kvctl", cluster)
         target.start_all(new / "kvd")
-        check_not_allowed(cluster)
+        if gains_collections:
+            check_not_allowed(cluster)
+        else:
+            expect("a list that fits a value", say(cluster, "n1", GROW), [703])
         check_tools(old / "kvctl", cluster, target, folder / "small")
         print("hashes and scripts are as they were, and the release copies every type")
         allow_large(cluster)
         check_watch(old / "kvctl", cluster)
-        check_tools_stop(old / "kvctl", new / "kvctl", cluster, target, folder / "stopped")
+        if gains_collections:
+            check_tools_stop(old / "kvctl", new / "kvctl", cluster, target, folder / "stopped")
+        else:
+            check_tools(old / "kvctl", cluster, target, folder / "released")
         check_tools(new / "kvctl", cluster, target, folder / "large")
         check_names_work(old / "kvctl", cluster)
-        print("the release stops at a large list, and this build copies it")
+        print("the release copies a large list whole or stops, and this build copies it")
     finally:
         cluster.end()
         target.end()
