@@ -22,7 +22,6 @@ Cluster::Cluster(const Options& options)
       shards_(options.shards),
       http_listen_(options.http ? "127.0.0.1:0" : ""),
       tls_(options.tls),
-      program_(options.program.empty() ? KvdBinary() : options.program),
       nodes_(static_cast<size_t>(options.nodes)) {
   WriteWholeFile(file(), FileText(options.settings));
   WriteWholeFile(file_of_joiners(), ListOf(size(), options.settings));
@@ -216,7 +215,7 @@ std::string Cluster::ListOf(int nodes, const std::string& settings) const {
 
 std::vector<std::string> Cluster::Command(int node) const {
   const auto& list = node > founders_ ? file_of_joiners() : file();
-  return {program_, "--config", list.string(), "--node", NodeName(node), "--log-format", "text"};
+  return {KvdBinary(), "--config", list.string(), "--node", NodeName(node), "--log-format", "text"};
 }
 
 std::string NodeName(int node) {

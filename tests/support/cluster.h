@@ -37,9 +37,7 @@ class Cluster {
     // As after long use, once it has started: replicas have moved, clients are forgotten, logs are
     // truncated and files merged. It has no keys. `settings` must have no section `storage`.
     bool aged = false;
-
-    std::string program = {};  // The kvd to run; empty: KvdBinary().
-    bool start = true;         // Every founder, and wait until all are up and own what they should.
+    bool start = true;  // Every founder, and wait until all are up and own what they should.
   };
   static constexpr const char* kQuickStop = "timeouts: { drain_delay: 0s }\n";
 
@@ -120,7 +118,6 @@ class Cluster {
   const int shards_;
   const std::string http_listen_;
   const std::optional<client::Tls> tls_;
-  const std::string program_;
   TempFolder folder_;
   std::vector<Node> nodes_;
 };
