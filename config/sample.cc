@@ -22,7 +22,7 @@ cluster:                         # These keys are the same on all nodes, and fix
                                  # nodes may then have only the new one.
   partitions: 256                # The keys are divided into this many partitions: a power of two
                                  # from 16 to 16384. Choose about 100 for each node that the cluster
-                                 # will ever have.
+                                 # will ever have. Many more slow down writes.
   replication: 3                 # Each key has this many replicas: 1 to 7, and at most the number
                                  # of listed nodes. Without this key there are 3 as soon as the
                                  # cluster has 3 nodes.

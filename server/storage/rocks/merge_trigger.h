@@ -5,8 +5,9 @@
 // filter of each. From about kManySeeks between two flushes on, that costs more than it saves.
 // And the files of a burst would stay until some small flush sets off their merge, at any time.
 //
-// Gain on two cores: roughly 1.3 times the pipelined gets per second beyond the cache, once the
-// merge has left 4 files instead of 12. Short scans of a million keys gain less than a tenth.
+// Gain on two cores, for pipelined gets beyond the cache: about 1.05 times the rate in a run that
+// includes the merge, and roughly 1.3 in its second half, with 4 files instead of 12. Short scans
+// of a million keys gain less than a tenth.
 //
 // Threading: thread-safe. A change waits for the disk, so readers leave it to another thread.
 #pragma once
