@@ -36,6 +36,9 @@ if(CCACHE)
   set(CMAKE_C_COMPILER_LAUNCHER ${CCACHE})
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
 endif()
+if(PROJECT_IS_TOP_LEVEL)  # No program names the folders that it was built in.
+  add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/= -fmacro-prefix-map=${PROJECT_BINARY_DIR}/=)
+endif()
 if(KVD_HAS_LLD)
   add_link_options(-fuse-ld=lld)
 endif()
@@ -81,6 +84,10 @@ if(KVD_PROGRAMS)
   target_compile_options(kvd_options INTERFACE
     -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wno-sign-conversion $<$<BOOL:${KVD_WERROR}>:-Werror>
     $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)
+  # Newer versions of GCC take the contents of an empty std::optional for used, in hundreds of lines.
+  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
+    target_compile_options(kvd_options INTERFACE -Wno-maybe-uninitialized)
+  endif()
   # It deprecates the only way to lock a mutex that Debian's abseil has.
   if(absl_VERSION VERSION_GREATER_EQUAL 20250814)
     target_compile_options(kvd_options INTERFACE -Wno-deprecated-declarations)
@@ -102,6 +109,10 @@ endif()
 # and KVD_COLD for code that sets a process up.
 set(KVD_COOL $<$<CONFIG:Release,RelWithDebInfo>:-O1>)
 set(KVD_COLD $<$<CONFIG:Release,RelWithDebInfo>:-Og>)
+if(KVD_SANITIZE AND NOT KVD_FUZZ)
+  set(KVD_COOL -O0)
+  set(KVD_COLD -O0)
+endif()
 
 # kvd_module(<folder> [EXCEPTIONS] SOURCES ... DEPS ... PRIVATE ...)
 #

@@ -14,6 +14,7 @@ root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
 # ignore which folder it is in, ccache compiles each once.
 export CCACHE_BASEDIR="$root" CCACHE_NOHASHDIR=1
 export CCACHE_DEPEND=1  # Otherwise it preprocesses each source that it lacks twice.
+export CCACHE_SLOPPINESS=pch_defines,time_macros  # Otherwise it skips users of precompiled headers.
 
 # The folder of the active environment of deploy/environment.yaml. Empty: the system's libraries.
 # Other environments often have gRPC, but not the rest.
@@ -73,8 +74,8 @@ configure() {
     return
   fi
   cat "$folder/configure.log" >&2
-  echo "configuring build/${folder##*/} failed; see above. If a tool or a library is missing, install" \
-    "it (deploy/packages.txt has Debian's names), or use deploy/environment.yaml" >&2
+  echo "configuring build/${folder##*/} failed; see above. If a tool or a library is missing or too" \
+    "old, install it (deploy/packages.txt has Debian's names), or see deploy/systems.md" >&2
   return 1
 }
 

@@ -2,6 +2,7 @@ find_package(GTest CONFIG REQUIRED)
 find_package(rapidcheck CONFIG REQUIRED)
 find_package(benchmark CONFIG REQUIRED)
 include(GoogleTest)
+include(precompiled.cmake)
 
 # The Python that belongs to the libraries. Another one earlier in PATH does not see their modules.
 find_program(KVD_PYTHON python3 HINTS /usr/bin REQUIRED)
@@ -19,25 +20,28 @@ function(kvd_build_for_long_tests target)
   add_dependencies(long_tests ${target})
 endfunction()
 
-# Lists the sources of each GoogleTest program, for support/programs_of.py.
-file(WRITE ${PROJECT_BINARY_DIR}/test_sources.txt "")
-function(kvd_note_sources program)
-  foreach(source IN LISTS ARGN)
+# kvd_test_program(<name> [EXCEPTIONS] SOURCES ... DEPS ...): a GoogleTest program. EXCEPTIONS is for
+# tests that throw or catch, or that must clean up when a library throws.
+file(WRITE ${PROJECT_BINARY_DIR}/test_sources.txt "")  # For support/programs_of.py.
+function(kvd_test_program name)
+  cmake_parse_arguments(TEST "EXCEPTIONS;SEPARATE" "" "SOURCES;DEPS;LONG" ${ARGN})
+  add_executable(${name} ${TEST_SOURCES})
+  target_link_libraries(${name} PRIVATE ${TEST_DEPS} GTest::gmock_main)
+  kvd_precompiled(${name} ${TEST_EXCEPTIONS})
+  foreach(source IN LISTS TEST_SOURCES)
     cmake_path(ABSOLUTE_PATH source)
-    file(APPEND ${PROJECT_BINARY_DIR}/test_sources.txt "${program} ${source}\n")
+    file(APPEND ${PROJECT_BINARY_DIR}/test_sources.txt "${name} ${source}\n")
   endforeach()
 endfunction()
 
-# kvd_test(<name> [SEPARATE] SOURCES ... DEPS ... LONG ...): a GoogleTest program. ctest lists each of
+# kvd_test(<name> [SEPARATE] ... LONG ...): such a program, and its entries in ctest. ctest lists each of
 # its tests, to be run by name in a process of its own. It also lists the program as a whole, which
 # takes far less time: a full run therefore leaves out tests with the label "single" (tests/run).
 # Programs whose tests take longer than to start a process are SEPARATE: ctest lists only their tests.
 # LONG has the patterns of those among them that get the label "long".
 function(kvd_test name)
   cmake_parse_arguments(TEST "SEPARATE" "" "SOURCES;DEPS;LONG" ${ARGN})
-  add_executable(${name} ${TEST_SOURCES})
-  kvd_note_sources(${name} ${TEST_SOURCES})
-  target_link_libraries(${name} PRIVATE ${TEST_DEPS} GTest::gmock_main kvd_options)
+  kvd_test_program(${name} ${ARGN})
   set(label "")
   if(NOT TEST_SEPARATE)
     set(label LABELS single)
@@ -56,10 +60,7 @@ endfunction()
 
 # kvd_long_test(<name> SOURCES ... DEPS ...): a GoogleTest program that is one long test.
 function(kvd_long_test name)
-  cmake_parse_arguments(TEST "" "" "SOURCES;DEPS" ${ARGN})
-  add_executable(${name} ${TEST_SOURCES})
-  kvd_note_sources(${name} ${TEST_SOURCES})
-  target_link_libraries(${name} PRIVATE ${TEST_DEPS} GTest::gmock_main kvd_options)
+  kvd_test_program(${name} ${ARGN})
   kvd_build_for_long_tests(${name})
   add_test(NAME ${name} COMMAND ${name} --gtest_shuffle)
   set_tests_properties(${name} PROPERTIES TIMEOUT 1200 LABELS long)

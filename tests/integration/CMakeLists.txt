@@ -1,6 +1,6 @@
 # Real processes, seen from the outside. Every test has a cluster of its own, in a folder and on
 # ports of its own, so that they may run side by side.
-kvd_test(integration_test SEPARATE
+kvd_test(integration_test EXCEPTIONS SEPARATE
   SOURCES backup_faults_test.cc backup_test.cc crash_test.cc damage_test.cc data_test.cc
           dev_test.cc disk_full_test.cc expiry_test.cc failover_test.cc foreign_clients_test.cc
           founding_test.cc garbage_test.cc hosts_test.cc joining_test.cc key_tags_test.cc

@@ -7,6 +7,7 @@ foreach(module raft topology)
   string(TOUPPER KVD_${module}_BREAKABLE switch)
   add_library(kvd_simulation_${module} OBJECT EXCLUDE_FROM_ALL ${sources})
   target_compile_definitions(kvd_simulation_${module} PRIVATE ${switch})
+  target_compile_options(kvd_simulation_${module} PRIVATE -fno-exceptions)
   target_link_libraries(kvd_simulation_${module} PRIVATE ${libraries})
   list(APPEND breakable $<TARGET_OBJECTS:kvd_simulation_${module}>)
 endforeach()
@@ -22,6 +23,7 @@ add_library(kvd_simulation STATIC
   world/disk.cc world/links.cc world/network.cc world/recovery.cc world/release.cc world/swarm.cc
   world/wall_clocks.cc world/world.cc)
 target_compile_definitions(kvd_simulation PRIVATE KVD_RAFT_BREAKABLE KVD_TOPOLOGY_BREAKABLE)
+target_compile_options(kvd_simulation PRIVATE -fno-exceptions ${KVD_COOL})
 target_link_libraries(kvd_simulation
   PUBLIC kvd::common kvd::driver kvd::node kvd::partition kvd::storage kvd::topology
          kvd_append_history kvd_memory_storage kvd_watch_history fmt::fmt
@@ -29,6 +31,7 @@ target_link_libraries(kvd_simulation
 
 add_executable(kvsim main.cc ${breakable})
 target_link_libraries(kvsim PRIVATE kvd_simulation CLI11::CLI11 fmt::fmt kvd_options)
+target_compile_options(kvsim PRIVATE -O0)  # The time of a run is spent in the libraries.
 kvd_build_for_long_tests(kvsim)
 
 kvd_test(simulation_test SEPARATE
@@ -37,8 +40,3 @@ kvd_test(simulation_test SEPARATE
   DEPS kvd_simulation
   LONG Further/*)
 kvd_long_test(sabotage_test SOURCES sabotage_test.cc ${breakable} DEPS kvd_simulation)
-
-# The time of a run is spent in the libraries.
-foreach(program kvsim sabotage_test simulation_test)
-  target_compile_options(${program} PRIVATE -O0)
-endforeach()

@@ -4,6 +4,7 @@ add_library(kvd_test_support STATIC
   reserved_port.cc small_disk.cc)
 target_link_libraries(kvd_test_support
   PUBLIC kvd::client kvd::common PRIVATE fmt::fmt GTest::gtest util kvd_options)
+kvd_precompiled(kvd_test_support ON)
 target_compile_definitions(kvd_test_support PRIVATE
   KVD_SECURITY_MD="${PROJECT_SOURCE_DIR}/SECURITY.md"
   KVD_BUILT_KVD="$<TARGET_FILE:kvd>"

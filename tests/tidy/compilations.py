@@ -41,16 +41,16 @@ def sources_of(compiled: Path) -> list[Path]:
 
 
 def flags_of(words: list[str], source: str) -> tuple[str, ...]:
-    """A compile command without its launcher, source and outputs."""
+    """A compile command without its launcher, source, outputs and precompiled header."""
     if PurePath(words[0]).name == "ccache":
         words = words[1:]
     kept, takes_value = [], False
     for word in words:
         if takes_value:
             takes_value = False
-        elif word in ("-o", "-MF", "-MT", "-MQ"):
+        elif word in ("-o", "-MF", "-MT", "-MQ", "-include"):
             takes_value = True
-        elif word not in ("-c", "-MD", "-MMD", source):
+        elif word not in ("-c", "-MD", "-MMD", "-ffold-simple-inlines", source):
             kept.append(word)
     return tuple(kept)
 

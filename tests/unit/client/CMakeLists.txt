@@ -1,9 +1,10 @@
 # The servers of a small world, for whatever tests need a cluster without having one.
 add_library(kvd_fake_cluster STATIC balancer.cc fake_admin.cc fake_kvd.cc fake_status.cc
   fake_store.cc raw_server.cc)
-target_link_libraries(kvd_fake_cluster PUBLIC kvd::common PRIVATE kvd_proto kvd_options)
+target_link_libraries(kvd_fake_cluster PUBLIC kvd::common PRIVATE kvd_proto)
+kvd_precompiled(kvd_fake_cluster OFF)
 
-kvd_test(client_test
+kvd_test(client_test EXCEPTIONS
   SOURCES admin_test.cc answer_time_test.cc client_test.cc cluster_guard_test.cc dial_test.cc
           attempt_test.cc coalescing_test.cc from_proto_test.cc hearing_test.cc hot_keys_test.cc
           key_write_test.cc lock_test.cc mirror_table_test.cc pipeline_test.cc retry_test.cc

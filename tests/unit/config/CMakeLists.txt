@@ -1,4 +1,4 @@
-kvd_test(config_test
+kvd_test(config_test EXCEPTIONS
   SOURCES cluster_id_test.cc diagnostic_test.cc facts_test.cc host_port_test.cc load_test.cc node_settings_test.cc
           parse_test.cc print_test.cc rules_test.cc schema_test.cc suggest_test.cc units_test.cc
           which_node_test.cc

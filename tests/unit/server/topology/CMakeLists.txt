@@ -1,4 +1,4 @@
-kvd_test(topology_test
+kvd_test(topology_test EXCEPTIONS
   SOURCES addressees_test.cc codec_test.cc convergence_test.cc decision_property_test.cc
           decision_test.cc feature_level_test.cc founding_recovery_test.cc founding_test.cc
           group_change_test.cc incarnation_table_test.cc joining_test.cc lost_node_test.cc
