@@ -15,6 +15,12 @@ foreach(page kvctl.1 kvd.8 kvd.yaml.5)
     DESTINATION ${CMAKE_INSTALL_MANDIR}/man${section} COMPONENT programs OPTIONAL)
 endforeach()
 
+function(kvd_install_manual package)
+  install(CODE "execute_process(COMMAND_ERROR_IS_FATAL ANY COMMAND
+    \"${CMAKE_CURRENT_SOURCE_DIR}/copy-manual\" ${package} \"\$ENV{DESTDIR}/usr/share/doc/${package}\")"
+    ${ARGN})
+endfunction()
+
 # The rest belongs to the system and names absolute paths: only the package brings it.
 set(service COMPONENT service EXCLUDE_FROM_ALL)
 install(FILES systemd/kvd@.service systemd/kvd-backup.service systemd/kvd-backup.timer
@@ -26,12 +32,8 @@ install(FILES systemd/kvd.default RENAME kvd DESTINATION /etc/default ${service}
 install(FILES systemd/kvd-backup.default RENAME kvd-backup DESTINATION /etc/default ${service})
 install(FILES systemd/kvd-replicate.default RENAME kvd-replicate DESTINATION /etc/default ${service})
 install(FILES systemd/cluster.yaml DESTINATION /etc/kvd ${service})
-install(FILES debian/copyright operations.md backup.md recovery.md metrics.md errors.md releases.md
-  kvd.md load.md moving.md redis.md redis-commands.md replication.md
-  tour.md systems.md glossary.md comparison.md queues.md from-redis
-  redis-scripts.md access.md
-  ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/SECURITY.md
-  DESTINATION /usr/share/doc/kvd ${service})
+install(FILES debian/copyright DESTINATION /usr/share/doc/kvd ${service})
+kvd_install_manual(kvd ${service})
 foreach(package libabsl-dev libc-ares-dev libgrpc-dev libprotobuf-dev libre2-dev)
   file(REAL_PATH /usr/share/doc/${package}/copyright terms)
   install(FILES ${terms} RENAME ${package}.copyright
@@ -43,8 +45,9 @@ install(SCRIPT debian/compress.cmake ${service})
 
 # What client/library installs is a package of its own, with the same papers.
 set(library COMPONENT library_page EXCLUDE_FROM_ALL)
-install(FILES debian/copyright ${CMAKE_CURRENT_BINARY_DIR}/changelog ${PROJECT_SOURCE_DIR}/client/README.md
-  ${PROJECT_SOURCE_DIR}/client/guide.md DESTINATION /usr/share/doc/libkvd-dev ${library})
+install(FILES debian/copyright ${CMAKE_CURRENT_BINARY_DIR}/changelog
+  DESTINATION /usr/share/doc/libkvd-dev ${library})
+kvd_install_manual(libkvd-dev ${library})
 install(SCRIPT debian/compress.cmake ${library})
 
 set(CPACK_GENERATOR DEB)
@@ -73,6 +76,8 @@ set(CPACK_INSTALL_CMAKE_PROJECTS
 # A file of each library that is built into the programs.
 get_target_property(CPACK_KVD_BUILT_IN kvd KVD_ARCHIVES)
 list(APPEND CPACK_KVD_BUILT_IN ${CLI11_CONFIG} ${nlohmann_json_CONFIG})
+list(JOIN CPACK_KVD_BUILT_IN "\n" built_in)
+file(WRITE ${PROJECT_BINARY_DIR}/built-in.txt "${built_in}\n")  # For build-archive.
 set(CPACK_PROJECT_CONFIG_FILE ${CMAKE_CURRENT_SOURCE_DIR}/debian/built_using.cmake)
 set(CPACK_VERBATIM_VARIABLES ON)
 include(CPack)
