@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks what the compiler does not: tests/tidy/check.py CHECK [--build FOLDER] [--since COMMIT]
+"""Checks what the compiler does not: tests/tidy/check.py CHECK [OPTION...]
 
   arrows    modules include only what they list, and never upwards
   walls     gRPC, RocksDB, clocks, threads and chance stay in their modules
@@ -20,6 +20,7 @@
   format    clang-format would change nothing
 
 With --since, alone and lint read only the files whose code has changed since the commit.
+With --pending they read the files that have not passed them yet, and record a pass in .ci/passed.
 Prints every breach as file:line: error: message; exit code 1 if there was one.
 """
 
@@ -29,10 +30,12 @@ import os
 import shutil
 import subprocess
 import sys
+from functools import partial
 from pathlib import Path
-from typing import NamedTuple
+from typing import Callable, NamedTuple
 
 import arrows
+import change
 import config_page
 import errors
 import headers
@@ -53,13 +56,21 @@ JOBS = len(os.sched_getaffinity(0))
 class Options(NamedTuple):
     build: Path
     since: str | None
-
-    def changed(self, texts: dict[str, str]) -> set[str]:
-        return set(texts) if self.since is None else tree.changed_since(ROOT, self.since, texts)
+    pending: bool
 
 
-def all_cpp() -> dict[str, str]:
-    return tree.cpp_sources(ROOT, tree.PRODUCT + ("tests",))
+def run_slow_check(name: str, options: Options,
+                   check: Callable[[dict[str, str], set[str]], list[tree.Finding]]
+                   ) -> list[tree.Finding]:
+    """Calls `check` with all C++ texts, and with the paths that the options select."""
+    texts = tree.all_cpp(ROOT)
+    if options.since:
+        return check(texts, tree.changed_since(ROOT, options.since, texts))
+    paths = change.pending(ROOT, name, texts) if options.pending else set(texts)
+    findings = check(texts, paths)
+    if options.pending and paths and not findings and change.record_pass(ROOT, name, texts):
+        print(f"{name}: commit {change.PASSED}, so that later runs skip these files")
+    return findings
 
 
 def check_arrows(options: Options) -> list[tree.Finding]:
@@ -72,18 +83,18 @@ def check_walls(_options: Options) -> list[tree.Finding]:
 
 
 def check_headers(_options: Options) -> list[tree.Finding]:
-    return headers.shape(all_cpp())
+    return headers.shape(tree.all_cpp(ROOT))
 
 
 def check_alone(options: Options) -> list[tree.Finding]:
-    texts = all_cpp()
-    return headers.check_alone(ROOT, options.build, texts, options.changed(texts), JOBS)
+    return run_slow_check("alone", options,
+                          partial(headers.check_alone, ROOT, options.build, jobs=JOBS))
 
 
 def check_lint(options: Options) -> list[tree.Finding]:
-    texts = all_cpp()
-    return lint.check(ROOT, options.build, texts, options.changed(texts), JOBS,
-                      is_quick=options.since is not None)
+    is_quick = options.pending or options.since is not None
+    return run_slow_check("lint", options,
+                          partial(lint.check, ROOT, options.build, jobs=JOBS, is_quick=is_quick))
 
 
 def check_text(_options: Options) -> list[tree.Finding]:
@@ -133,7 +144,7 @@ def check_format(_options: Options) -> list[tree.Finding]:
     formatter = shutil.which("clang-format-14") or shutil.which("clang-format")
     if not formatter:
         return [tree.Finding("deploy/packages.txt", 1, "clang-format is not installed: section ci")]
-    sources = sorted(all_cpp())
+    sources = sorted(tree.all_cpp(ROOT))
     ran = subprocess.run([formatter, "--dry-run", "--Werror", *sources], cwd=ROOT, text=True,
                          capture_output=True, check=False)
     if ran.returncode == 0:
@@ -171,9 +182,12 @@ def main() -> int:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("check", choices=CHECKS)
     parser.add_argument("--build", type=Path, default=ROOT / "build/release")
-    parser.add_argument("--since", metavar="COMMIT")
+    selection = parser.add_mutually_exclusive_group()
+    selection.add_argument("--since", metavar="COMMIT")
+    selection.add_argument("--pending", action="store_true")
     arguments = parser.parse_args()
-    findings = CHECKS[arguments.check](Options(arguments.build.resolve(), arguments.since))
+    options = Options(arguments.build.resolve(), arguments.since, arguments.pending)
+    findings = CHECKS[arguments.check](options)
     for finding in findings:
         print(finding)
     print(f"{arguments.check}: " + (f"{len(findings)} breaches" if findings else "clean"))

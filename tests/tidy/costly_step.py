@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
-"""Prints the costly step of .ci/run that a change gets. CONTRIBUTING.md has the rules."""
+"""Prints the costly steps of .ci/run that a change gets. CONTRIBUTING.md has the rules."""
 
-import os
 import subprocess
 import sys
 from collections import Counter
 from pathlib import Path
+
+from change import base_of, git
 
 # A path counts for the step that has its longest prefix.
 PATHS = {
@@ -33,7 +34,9 @@ _CHECKED_ALWAYS = ("client/go/", "client/node/", "client/python/")
 # A few lines change a format, or take an include from many sources. Each counts as this many.
 _FAR_REACHING = 100
 _FORMATS = ("common/features.h", "proto/kvd/peer/")
-_SECONDS_WITHOUT_BASE = 3 * 3600
+# What kvd is compiled from, and the steps that run kvd with a sanitizer.
+_SERVER = ("server/", "common/", "config/", "proto/")
+_SANITIZED_SERVER = ("memory", "races")
 
 
 def step_of(path: str) -> str | None:
@@ -44,32 +47,47 @@ def step_of(path: str) -> str | None:
     return max(found)[1] if found else None
 
 
-def pick(checkout: Path, base: str | None = None) -> str:
-    def git(*words: str) -> str:
-        return subprocess.check_output(["git", *words], cwd=checkout, text=True, errors="replace")
-
-    since = int(git("log", "-1", "--format=%ct")) - _SECONDS_WITHOUT_BASE
-    change = f"{base}..HEAD" if base else f"--max-age={since}"
-    if named := git("log", "--format=%(trailers:key=CI-Step,valueonly)", change).split():
-        if named[0] not in PATHS:
-            raise ValueError(f"a commit says 'CI-Step: {named[0]}'; let a later one name one of: "
-                             + ", ".join(PATHS))
-        return named[0]
+def _changed_lines(checkout: Path, commits: str) -> Counter[str]:
     lines: Counter[str] = Counter()
-    for row in git("log", "--format=", "--numstat", "--no-renames", change).splitlines():
+    for row in git(checkout, "log", "--format=", "--numstat", "--no-renames", commits).splitlines():
         added, deleted, path = row.split("\t")
+        lines[path] += 1 if added == "-" else int(added) + int(deleted)
+    return lines
+
+
+def _picked_by_paths(checkout: Path, commits: str) -> list[str]:
+    changed = _changed_lines(checkout, commits)
+    lines: Counter[str] = Counter()
+    for path, count in changed.items():
         if step := step_of(path):
-            weight = _FAR_REACHING if path.startswith(_FORMATS) else 1
-            lines[step] += weight * (1 if added == "-" else int(added) + int(deleted))
-    headers = git("log", "--format=", "--patch", change, "--", "*.h")
+            lines[step] += count * (_FAR_REACHING if path.startswith(_FORMATS) else 1)
+    headers = git(checkout, "log", "--format=", "--patch", commits, "--", "*.h")
     lines["alone"] += _FAR_REACHING * headers.count('\n-#include "')
-    if lines.total():
-        return max(PATHS, key=lambda step: lines[step])
-    return list(PATHS)[int(git("rev-parse", "HEAD"), 16) % len(PATHS)]
+    if not lines.total():
+        return [list(PATHS)[int(git(checkout, "rev-parse", "HEAD"), 16) % len(PATHS)]]
+    ranked = sorted(PATHS, key=lambda step: -lines[step])
+    if any(path.startswith(_SERVER) and step_of(path) for path in changed):
+        return [min(_SANITIZED_SERVER, key=ranked.index), ranked[0]]
+    return [ranked[0]]
+
+
+def _named_by_trailer(checkout: Path, commits: str) -> list[str]:
+    named = git(checkout, "log", "--format=%(trailers:key=CI-Step,valueonly)", commits).split()
+    if named and named[0] not in PATHS:
+        raise ValueError(f"a commit says 'CI-Step: {named[0]}'; let a later one name one of: "
+                         + ", ".join(PATHS))
+    return named[:1]
+
+
+def pick(checkout: Path) -> list[str]:
+    base = base_of(checkout)
+    commits = f"{base}..HEAD" if base else "HEAD"
+    steps = _picked_by_paths(checkout, commits) + _named_by_trailer(checkout, commits)
+    return list(dict.fromkeys(steps))
 
 
 if __name__ == "__main__":
     try:
-        print(pick(Path(__file__).resolve().parents[2], os.environ.get("KVD_CI_BASE")))
+        print(*pick(Path(__file__).resolve().parents[2]))
     except (ValueError, subprocess.CalledProcessError) as error:
-        sys.exit(f"ci: cannot pick the costly step: {error}")
+        sys.exit(f"ci: cannot pick the costly steps: {error}")

@@ -1,10 +1,14 @@
 """A temporary checkout for the tests of checks that run a tool."""
 
 import json
+import os
+import subprocess
 import tempfile
+import unittest
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Iterator
+from unittest import mock
 
 
 @contextmanager
@@ -22,3 +26,23 @@ def checkout_of(texts: dict[str, str]) -> Iterator[Path]:
             (root / path).parent.mkdir(parents=True, exist_ok=True)
             (root / path).write_text(text, encoding="utf-8")
         yield root
+
+
+class RepositoryTest(unittest.TestCase):
+    """Has an empty repository of git, and none of the variables of CI."""
+
+    def setUp(self) -> None:
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.enterContext(mock.patch.dict(os.environ, CI="", KVD_CI_BASE=""))
+        self.git("init", "-q")
+
+    def git(self, *arguments: str, date: str = "") -> None:
+        subprocess.run(
+            ["git", "-c", "user.name=test", "-c", "user.email=test@example.org", *arguments],
+            cwd=self.root, env=os.environ | {"GIT_COMMITTER_DATE": date}, check=True)
+
+    def commit_text(self, path: str, text: str, message: str = "change", date: str = "") -> None:
+        (self.root / path).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / path).write_text(text, encoding="utf-8")
+        self.git("add", "-A")
+        self.git("commit", "-qm", message, date=date)

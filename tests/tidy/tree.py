@@ -62,6 +62,10 @@ def cpp_sources(root: Path, folders: tuple[str, ...]) -> dict[str, str]:
     return texts
 
 
+def all_cpp(root: Path) -> dict[str, str]:
+    return cpp_sources(root, PRODUCT + ("tests",))
+
+
 def changed_since(root: Path, commit: str, texts: dict[str, str]) -> set[str]:
     """The files among `texts` whose code the commit has in no file."""
     def git(*words: str) -> str:

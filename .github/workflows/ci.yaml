@@ -1,0 +1,52 @@
+# Runs .ci/run on Debian 12, and attaches the archive and the packages to the release of a tag.
+name: ci
+"on":
+  pull_request:
+  push: { branches: [main], tags: ["v*"] }
+permissions: { contents: read }
+
+jobs:
+  check:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    # Tests make mounts, network namespaces and roots of other systems.
+    container: { image: "debian:12", options: --privileged --init }
+    steps:
+      - run: apt-get update && apt-get install -y ca-certificates git
+      - uses: actions/checkout@v4
+        with: { fetch-depth: 0 }
+      - run: git config --global --add safe.directory '*'
+      - uses: actions/setup-go@v5
+        with: { go-version: "1.26", cache: false }
+      - uses: actions/setup-node@v4
+        with: { node-version: 20 }
+      - run: bash .ci/run
+        env:
+          KVD_CI_BASE: >-
+            ${{ github.event.pull_request.base.sha
+            || !github.event.created && !github.event.forced && github.event.before || '' }}
+      - if: github.ref_type == 'tag'
+        run: tests/package/archive && ./deploy/build-packages
+      - if: github.ref_type == 'tag'
+        uses: actions/upload-artifact@v4
+        with:
+          name: release
+          path: |
+            build/archive/kvd-*.tar.gz*
+            build/packages/*deb
+
+  release:
+    if: github.ref_type == 'tag'
+    needs: check
+    runs-on: ubuntu-24.04
+    permissions: { contents: write }
+    steps:
+      - uses: actions/download-artifact@v4
+        with: { name: release }
+      - run: |
+          gh release view "$GITHUB_REF_NAME" ||
+            gh release create "$GITHUB_REF_NAME" --notes "See deploy/releases.md."
+          gh release upload --clobber "$GITHUB_REF_NAME" archive/* packages/*
+        env:
+          GH_REPO: ${{ github.repository }}
+          GH_TOKEN: ${{ github.token }}
