@@ -15,13 +15,19 @@ set(KVD_PARTS_OF_GRPC "^(absl_.*|address_sorting|cares|gpr|grpc|grpc\\+\\+.*|pro
 function(kvd_find_static_grpc)
   set(found "")
   set(others "")
-  # gRPC does not name the parts of abseil that RE2 needs.
-  pkg_check_modules(GRPC_CPP QUIET grpc++ protobuf re2 absl_failure_signal_handler)
-  list(PREPEND GRPC_CPP_STATIC_LIBRARIES grpc++_reflection)
-  list(REMOVE_DUPLICATES GRPC_CPP_STATIC_LIBRARIES)
   get_target_property(folder gRPC::grpc++ LOCATION)
   cmake_path(GET folder PARENT_PATH folder)
-  foreach(name IN LISTS GRPC_CPP_STATIC_LIBRARIES)
+  # gRPC does not name the parts of abseil that RE2 needs. One query takes seconds, and
+  # pkg_check_modules() would make dozens.
+  execute_process(OUTPUT_VARIABLE names ERROR_QUIET
+    COMMAND ${CMAKE_COMMAND} -E env --modify PKG_CONFIG_PATH=path_list_append:${folder}/pkgconfig
+    ${PKG_CONFIG_EXECUTABLE} --static --libs-only-l grpc++ protobuf re2 absl_failure_signal_handler)
+  separate_arguments(names UNIX_COMMAND "${names}")
+  list(TRANSFORM names REPLACE "^-l" "")
+  list(PREPEND names grpc++_reflection)
+  list(REMOVE_DUPLICATES names)
+  get_target_property(includes gRPC::grpc++ INTERFACE_INCLUDE_DIRECTORIES)
+  foreach(name IN LISTS names)
     if(NOT name MATCHES "${KVD_PARTS_OF_GRPC}")
       list(APPEND others ${name})
       continue()
@@ -42,7 +48,7 @@ function(kvd_find_static_grpc)
       return !grpc::CreateChannel(google::protobuf::Any().DebugString(), grpc::SslCredentials({}));
     }]])
   try_compile(links SOURCE_FROM_VAR trial.cc trial NO_CACHE
-    CMAKE_FLAGS "-DINCLUDE_DIRECTORIES=${GRPC_CPP_INCLUDE_DIRS}"
+    CMAKE_FLAGS "-DINCLUDE_DIRECTORIES=${includes}"
     LINK_LIBRARIES -Wl,--start-group ${found} -Wl,--end-group ${others})
   if(links)
     set(KVD_GRPC_ARCHIVES ${found} PARENT_SCOPE)
