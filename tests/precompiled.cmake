@@ -7,7 +7,8 @@
 add_library(kvd_test_options INTERFACE)
 target_link_libraries(kvd_test_options
   INTERFACE absl::statusor absl::synchronization fmt::fmt GTest::gmock kvd_options)
-target_compile_options(kvd_test_options INTERFACE -O0)
+# Some libraries add -pthread, and a precompiled header must have the options of its users.
+target_compile_options(kvd_test_options INTERFACE -O0 -pthread)
 
 if(CMAKE_UNITY_BUILD)
   # Otherwise each std::move and std::forward becomes a function.
