@@ -1,6 +1,7 @@
 #include "client/formats/table_records.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
