@@ -3,12 +3,11 @@ members of etcd. Then the hand-overs of one lock in Go, beside etcd's mutex. The
 client over a long scan, and over a watch with a slow consumer.
 
 KVD_BIN and KVCTL_BIN name the programs, by default those in build/release/bin. Exit code 1 if a
-scan or a watch misses keys, or if a client's memory keeps growing.
+figure misses what is required of it.
 """
 
 import argparse
 import contextlib
-import itertools
 import json
 import os
 import statistics
@@ -28,7 +27,7 @@ KVCTL = Path(os.environ.get("KVCTL_BIN", KVD.with_name("kvctl")))
 LANGUAGES = ("python", "node", "go")
 KEYS = [f"bench/{number}" for number in range(10_000)]
 VALUE = "v" * 100
-CALLERS = (1, 64)
+LEAST_RATIO = {1: 1.2, 64: 2.0}  # By the number of callers.
 LOCK_CALLERS = 64
 LOCK_CLIENTS = {"lock-shared": 1, "lock-separate": LOCK_CALLERS}
 MOST_GROWTH = 1.25  # Of the peak memory, from the first half of a run to the second.
@@ -111,36 +110,39 @@ def median_rate(runs: list[Run]) -> float:
 
 
 def compare(language: str, op: str, callers: int, stores: dict[str, str],
-            options: argparse.Namespace) -> None:
+            options: argparse.Namespace) -> bool:
     runs = take_turns(language, op, callers, stores, options)
     ours, theirs = median_rate(runs["kvd"]), median_rate(runs["etcd"])
-    print(f"{language:8}{op:4}{callers:7}{ours:9.0f}{theirs:9.0f}{ours / theirs:7.2f}", flush=True)
+    is_met = ours >= LEAST_RATIO[callers] * theirs
+    print(f"{language:8}{op:4}{callers:7}{ours:9.0f}{theirs:9.0f}{ours / theirs:7.2f}"
+          + ("" if is_met else f"   below {LEAST_RATIO[callers]}"), flush=True)
+    return is_met
 
 
-def measure_speed(stores: dict[str, str], options: argparse.Namespace) -> None:
+def measure_speed(stores: dict[str, str], options: argparse.Namespace) -> list[bool]:
     fill_kvd(stores["kvd"], KEYS)
     fill_etcd(stores["etcd"], KEYS)
     print(f"\n{'callers':>19}{'kvd/s':>9}{'etcd/s':>9}{'ratio':>7}")
     # Gets come first, because etcd 3.4 answers them more slowly after a burst of writes.
-    for op, callers, language in itertools.product(("get", "put"), CALLERS, options.languages):
-        compare(language, op, callers, stores, options)
+    return [compare(language, op, callers, stores, options) for op in ("get", "put")
+            for callers in LEAST_RATIO for language in options.languages]
 
 
-def compare_locks(op: str, stores: dict[str, str], options: argparse.Namespace) -> None:
+def compare_locks(op: str, stores: dict[str, str], options: argparse.Namespace) -> bool:
     runs = take_turns("go", op, LOCK_CALLERS, stores, options)
     ours, theirs = median_rate(runs["kvd"]), median_rate(runs["etcd"])
     spreads = [f"{min(run['fewest_turns'] for run in runs[store])} to "
                f"{max(run['most_turns'] for run in runs[store])}" for store in ("kvd", "etcd")]
     print(f"{LOCK_CLIENTS[op]:7}{ours:9.0f}{theirs:9.0f}{ours / theirs:7.2f}"
-          f"{spreads[0]:>12}{spreads[1]:>12}", flush=True)
+          f"{spreads[0]:>12}{spreads[1]:>12}" + "   below 1" * (ours < theirs), flush=True)
+    return ours >= theirs
 
 
-def measure_locks(stores: dict[str, str], options: argparse.Namespace) -> None:
+def measure_locks(stores: dict[str, str], options: argparse.Namespace) -> list[bool]:
     leader = next(filter(is_etcd_leader, stores["etcd"].split(",")))
     print(f"\nhand-overs of one lock among {LOCK_CALLERS} callers, and their turns in a round")
     print(f"clients{'kvd/s':>9}{'etcd/s':>9}{'ratio':>7}{'kvd turns':>12}{'etcd turns':>12}")
-    for op in LOCK_CLIENTS:
-        compare_locks(op, stores | {"etcd": leader}, options)
+    return [compare_locks(op, stores | {"etcd": leader}, options) for op in LOCK_CLIENTS]
 
 
 def is_flat(language: str, kind: str, kvd: str, options: argparse.Namespace) -> bool:
@@ -196,11 +198,11 @@ def main() -> int:
             with contextlib.ExitStack() as etcd:
                 stores = {"kvd": kvd, "etcd": start_etcd(folder, etcd)}
                 if options.only != "locks":
-                    measure_speed(stores, options)
+                    results += measure_speed(stores, options)
                 if options.only != "speed" and "go" in options.languages:
-                    measure_locks(stores, options)
+                    results += measure_locks(stores, options)
         if options.only in (None, "memory"):
-            results = measure_memory(kvd, options)
+            results += measure_memory(kvd, options)
     return 0 if all(results) else 1
 
 
