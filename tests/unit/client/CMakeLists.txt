@@ -29,7 +29,7 @@ kvd_test(load_test
           load/source_test.cc load/sweep_test.cc load/tally_test.cc load/workload_test.cc load/zipf_test.cc
   DEPS kvd::load kvd_fake_cluster kvd_test_support)
 
-kvd_test(kvctl_test
+kvd_test(kvctl_test EXCEPTIONS
   SOURCES kvctl/bench_plan_test.cc kvctl/command_line_test.cc kvctl/completion_test.cc
           kvctl/copy_claim_test.cc kvctl/crowding_test.cc kvctl/policy_editor_test.cc
           kvctl/diagnosis_test.cc kvctl/escape_test.cc kvctl/failure_test.cc kvctl/health_test.cc
