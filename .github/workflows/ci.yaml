@@ -26,7 +26,10 @@ jobs:
             ${{ github.event.pull_request.base.sha
             || !github.event.created && !github.event.forced && github.event.before || '' }}
       - if: github.ref_type == 'tag'
-        run: tests/package/archive && ./deploy/build-packages
+        run: |
+          grep -F "project(kvd VERSION ${GITHUB_REF_NAME#v} " CMakeLists.txt
+          bash .ci/run package
+          ./deploy/build-packages
       - if: github.ref_type == 'tag'
         uses: actions/upload-artifact@v4
         with:

@@ -49,13 +49,18 @@ def _last_passed(root: Path, check: str) -> str | None:
     return next((each for each in records if each and exists(root, each)), None)
 
 
+def _changed_since(root: Path, base: str | None, texts: dict[str, str]) -> set[str]:
+    return tree.changed_since(root, base, texts) if base else set(texts)
+
+
+def not_passed(root: Path, check: str, texts: dict[str, str]) -> set[str]:
+    return _changed_since(root, _last_passed(root, check), texts)
+
+
 def pending(root: Path, check: str, texts: dict[str, str]) -> set[str]:
     """The files that the check has to read. CI trusts no record for the change under review."""
-    bases = [_last_passed(root, check)]
-    if os.environ.get("CI"):
-        bases.append(base_of(root))
-    return {path for base in bases
-            for path in (tree.changed_since(root, base, texts) if base else texts)}
+    under_review = _changed_since(root, base_of(root), texts) if os.environ.get("CI") else set()
+    return not_passed(root, check, texts) | under_review
 
 
 def record_pass(root: Path, check: str, texts: dict[str, str]) -> bool:

@@ -68,8 +68,11 @@ def run_slow_check(name: str, options: Options,
         return check(texts, tree.changed_since(ROOT, options.since, texts))
     paths = change.pending(ROOT, name, texts) if options.pending else set(texts)
     findings = check(texts, paths)
-    if options.pending and paths and not findings and change.record_pass(ROOT, name, texts):
-        print(f"{name}: commit {change.PASSED}, so that later runs skip these files")
+    if options.pending and not findings and change.not_passed(ROOT, name, texts):
+        if change.record_pass(ROOT, name, texts):
+            print(f"{name}: commit {change.PASSED}, so that later runs skip these files")
+        else:
+            print(f"{name}: {change.PASSED} is behind; commit, and run: bash .ci/run {name}")
     return findings
 
 

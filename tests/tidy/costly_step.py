@@ -1,10 +1,14 @@
 #!/usr/bin/env python3
-"""Prints the costly steps of .ci/run that a change gets. CONTRIBUTING.md has the rules."""
+"""Prints the costly steps of .ci/run that a change gets. CONTRIBUTING.md has the rules.
+
+The first line has the required steps, and the second a step that runs if there is time for it.
+"""
 
 import subprocess
 import sys
 from collections import Counter
 from pathlib import Path
+from typing import NamedTuple
 
 from change import base_of, git
 
@@ -34,9 +38,12 @@ _CHECKED_ALWAYS = ("client/go/", "client/node/", "client/python/")
 # A few lines change a format, or take an include from many sources. Each counts as this many.
 _FAR_REACHING = 100
 _FORMATS = ("common/features.h", "proto/kvd/peer/")
-# What kvd is compiled from, and the steps that run kvd with a sanitizer.
-_SERVER = ("server/", "common/", "config/", "proto/")
-_SANITIZED_SERVER = ("memory", "races")
+_SERVER = ("server/", "common/", "config/", "proto/")  # What kvd is compiled from.
+
+
+class Steps(NamedTuple):
+    required: list[str]
+    optional: list[str]
 
 
 def step_of(path: str) -> str | None:
@@ -55,20 +62,25 @@ def _changed_lines(checkout: Path, commits: str) -> Counter[str]:
     return lines
 
 
-def _picked_by_paths(checkout: Path, commits: str) -> list[str]:
-    changed = _changed_lines(checkout, commits)
+def _sanitized_server(changed: Counter[str]) -> str | None:
+    """`races` if most changed lines of the server are in modules with threads, else `memory`."""
+    lines: Counter[str] = Counter()
+    for path, count in changed.items():
+        if path.startswith(_SERVER) and (step := step_of(path)):
+            lines["races" if step.startswith("races") else "memory"] += count
+    return max(sorted(lines), key=lambda step: lines[step], default=None)
+
+
+def _most_changed(checkout: Path, commits: str, changed: Counter[str]) -> str:
     lines: Counter[str] = Counter()
     for path, count in changed.items():
         if step := step_of(path):
             lines[step] += count * (_FAR_REACHING if path.startswith(_FORMATS) else 1)
     headers = git(checkout, "log", "--format=", "--patch", commits, "--", "*.h")
     lines["alone"] += _FAR_REACHING * headers.count('\n-#include "')
-    if not lines.total():
-        return [list(PATHS)[int(git(checkout, "rev-parse", "HEAD"), 16) % len(PATHS)]]
-    ranked = sorted(PATHS, key=lambda step: -lines[step])
-    if any(path.startswith(_SERVER) and step_of(path) for path in changed):
-        return [min(_SANITIZED_SERVER, key=ranked.index), ranked[0]]
-    return [ranked[0]]
+    if lines.total():
+        return max(PATHS, key=lambda step: lines[step])
+    return list(PATHS)[int(git(checkout, "rev-parse", "HEAD"), 16) % len(PATHS)]
 
 
 def _named_by_trailer(checkout: Path, commits: str) -> list[str]:
@@ -79,15 +91,19 @@ def _named_by_trailer(checkout: Path, commits: str) -> list[str]:
     return named[:1]
 
 
-def pick(checkout: Path) -> list[str]:
+def pick(checkout: Path) -> Steps:
     base = base_of(checkout)
     commits = f"{base}..HEAD" if base else "HEAD"
-    steps = _picked_by_paths(checkout, commits) + _named_by_trailer(checkout, commits)
-    return list(dict.fromkeys(steps))
+    changed = _changed_lines(checkout, commits)
+    most_changed = _most_changed(checkout, commits, changed)
+    required = [_sanitized_server(changed) or most_changed]
+    required += [step for step in _named_by_trailer(checkout, commits) if step not in required]
+    return Steps(required, [] if most_changed in required else [most_changed])
 
 
 if __name__ == "__main__":
     try:
-        print(*pick(Path(__file__).resolve().parents[2]))
+        for steps in pick(Path(__file__).resolve().parents[2]):
+            print(*steps)
     except (ValueError, subprocess.CalledProcessError) as error:
         sys.exit(f"ci: cannot pick the costly steps: {error}")
