@@ -2,7 +2,7 @@
 add_executable(storage_crash_writer segments/crash_writer.cc)
 target_link_libraries(storage_crash_writer PRIVATE kvd::segments kvd_options)
 
-kvd_test(storage_test
+kvd_test(storage_test EXCEPTIONS
   SOURCES data_dir_test.cc files_test.cc identity_test.cc keys_test.cc log_contract_test.cc
           memory_log_test.cc memory_store_test.cc merge_test.cc range_reader_test.cc record_test.cc
           reserve_test.cc rocks/reclaimer_test.cc rocks/damage_test.cc rocks/key_index_test.cc
