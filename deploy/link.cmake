@@ -64,11 +64,13 @@ endif()
 set(KVD_HOT_MODULES driver gateway node partition raft rocks rpc runtime segments storage)
 
 # kvd_link_first(<program> <name>...): of each template and inline function the linker keeps the
-# first copy. That has to be the one of these modules, and not one that is optimized less.
+# first copy. That has to be the one of these modules, and not one that is optimized less. As
+# options of the linker, their objects precede even the program's own, which in a test are not
+# optimized at all. The program must also link the modules' libraries.
 function(kvd_link_first program)
   foreach(name IN LISTS ARGN)
     get_target_property(target kvd::${name} ALIASED_TARGET)
-    target_link_libraries(${program} PRIVATE $<TARGET_OBJECTS:${target}>)
+    target_link_options(${program} PRIVATE $<TARGET_OBJECTS:${target}>)
   endforeach()
 endfunction()
 

@@ -22,6 +22,7 @@ add_library(kvd_simulation STATIC
   rules/intents.cc rules/truth.cc
   world/disk.cc world/links.cc world/network.cc world/recovery.cc world/release.cc world/swarm.cc
   world/wall_clocks.cc world/world.cc)
+add_library(kvd::simulation ALIAS kvd_simulation)
 target_compile_definitions(kvd_simulation PRIVATE KVD_RAFT_BREAKABLE KVD_TOPOLOGY_BREAKABLE)
 target_compile_options(kvd_simulation PRIVATE -fno-exceptions ${KVD_COOL})
 target_link_libraries(kvd_simulation
@@ -40,3 +41,8 @@ kvd_test(simulation_test SEPARATE
   DEPS kvd_simulation
   LONG Further/*)
 kvd_long_test(sabotage_test SOURCES sabotage_test.cc ${breakable} DEPS kvd_simulation)
+
+kvd_link_first(simulation_test node driver raft storage topology simulation)
+foreach(program kvsim sabotage_test)
+  kvd_link_first(${program} node driver storage simulation)
+endforeach()

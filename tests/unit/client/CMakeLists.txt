@@ -22,6 +22,7 @@ target_compile_definitions(backup_files_test
 kvd_test(formats_test
   SOURCES formats/encoding_test.cc formats/import_input_test.cc formats/words_test.cc
   DEPS kvd::formats kvd_test_support)
+kvd_link_first(formats_test formats)
 
 kvd_test(load_test
   SOURCES load/histogram_test.cc load/key_choice_test.cc load/mix_test.cc load/pace_test.cc

@@ -5,3 +5,4 @@ kvd_test(resp_test
           collection_test.cc pages_test.cc tree_test.cc types_test.cc
           database_test.cc info_test.cc pubsub_test.cc
   DEPS kvd::resp absl::strings)
+kvd_link_first(resp_test resp)

@@ -15,3 +15,4 @@ kvd_test(storage_test EXCEPTIONS
 target_compile_definitions(storage_test PRIVATE
   KVD_CRASH_WRITER="$<TARGET_FILE:storage_crash_writer>")
 add_dependencies(storage_test storage_crash_writer)
+kvd_link_first(storage_test storage rocks segments)

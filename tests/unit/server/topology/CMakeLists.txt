@@ -6,3 +6,4 @@ kvd_test(topology_test EXCEPTIONS
           reconciler_test.cc reports_test.cc salvage_test.cc silence_test.cc topology_test.cc
           voters_test.cc
   DEPS kvd::topology rapidcheck_gtest)
+kvd_link_first(topology_test topology ring)
