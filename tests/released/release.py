@@ -17,6 +17,7 @@ import re
 import subprocess
 import tarfile
 from base64 import b64decode
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -75,7 +76,8 @@ def expected_of(release: Path, cluster: str) -> list[dict[str, Any]]:
 
 def compare(kvctl: Path, endpoints: str, expected: list[dict[str, Any]]) -> None:
     """Ends the check unless each key has the fields that are expected of it."""
-    for each in expected:
-        found = answer_of(kvctl, endpoints, each["key"])
+    with ThreadPoolExecutor(4) as pool:
+        answers = list(pool.map(lambda each: answer_of(kvctl, endpoints, each["key"]), expected))
+    for each, found in zip(expected, answers):
         if not each.items() <= found.items():
             raise SystemExit(f"expected {each}, found {found}")
