@@ -19,6 +19,8 @@ MIB = 1 << 20
 PUT_OF_ONE_MIB = b"\x0a\x01k\x12\x80\x80\x40" + bytes(MIB)
 PIPELINED_GET = b"\x0a\x05\x1a\x03\x0a\x01k"
 WATCH_FROM_NOW = b"\x10\x02\x22\x01w\x30\xe0\xd4\x03"  # With progress once a minute.
+# Debian's gRPC receives a whole message before it checks the size. Python has the node's version.
+GRPC_CHECKS_THE_HEADER = not grpc.__version__.startswith("1.51.")
 
 
 class MemoryTest(unittest.IsolatedAsyncioTestCase):
@@ -44,6 +46,8 @@ class MemoryTest(unittest.IsolatedAsyncioTestCase):
         call = self.put(bytes(64 * MIB))
         if await call.code() == grpc.StatusCode.UNAVAILABLE:
             await_that("the log says why", lambda: "because it sent" in self.cluster.log("n1"))
+        elif GRPC_CHECKS_THE_HEADER:
+            self.assertIn("larger than max", await call.details())
         else:  # Too slow to count as a flood.
             self.assertIn("RST_STREAM", await call.details())
         await self.put(PUT_OF_ONE_MIB)
