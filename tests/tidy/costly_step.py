@@ -68,7 +68,7 @@ def _sanitized_server(changed: Counter[str]) -> str | None:
     for path, count in changed.items():
         if path.startswith(_SERVER) and (step := step_of(path)):
             lines["races" if step.startswith("races") else "memory"] += count
-    return max(sorted(lines), key=lambda step: lines[step], default=None)
+    return max(sorted(lines), key=lambda step: lines[step]) if lines else None
 
 
 def _most_changed(checkout: Path, commits: str, changed: Counter[str]) -> str:
