@@ -13,6 +13,9 @@ target_compile_options(kvd_test_options INTERFACE -O0 -pthread)
 if(CMAKE_UNITY_BUILD)
   # Otherwise each std::move and std::forward becomes a function.
   target_compile_options(kvd_test_options INTERFACE $<$<CXX_COMPILER_ID:GNU>:-ffold-simple-inlines>)
+  # GCC finds little garbage in a unit of tests, so let it collect only above 768 MiB.
+  target_compile_options(kvd_test_options
+    INTERFACE $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=786432>)
   file(CONFIGURE OUTPUT precompiled.cc CONTENT "")
   foreach(variant exceptions no-exceptions)
     set(target kvd_precompiled_${variant})
