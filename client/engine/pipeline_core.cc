@@ -42,7 +42,8 @@ uint32_t TimeoutMilliseconds(Duration time) {
 
 struct WakeUp {
   grpc::Alarm alarm;
-  CompletionTag step{[this](bool) { delete this; }};
+  std::shared_ptr<WakeUp> self;  // Until the alarm has fired.
+  CompletionTag step{[this](bool) { const auto owner = std::move(self); }};
 };
 
 }  // namespace
@@ -141,7 +142,9 @@ Deadline PipelineCore::NextTick() {
 
 void PipelineCore::Wake() {
   asleep_ = false;
-  auto* wake = new WakeUp;
+  // In current versions of gRPC, Set() writes to the alarm after it may have fired.
+  const auto wake = std::make_shared<WakeUp>();
+  wake->self = wake;
   wake->alarm.Set(&queue_, gpr_now(GPR_CLOCK_MONOTONIC), &wake->step);
 }
 

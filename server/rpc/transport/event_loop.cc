@@ -48,12 +48,13 @@ struct Posted final : Completion {
   explicit Posted(std::function<void()> f) : function(std::move(f)) {}
 
   void Proceed(bool) override {
-    function();
-    delete this;
+    const auto owner = std::move(self);
+    std::exchange(function, nullptr)();
   }
 
   std::function<void()> function;
   grpc::Alarm alarm;
+  std::shared_ptr<Posted> self;  // Until the alarm has fired.
 };
 
 // Converts `instant` to a gRPC deadline by way of the time left, because gRPC's monotonic clock has
@@ -159,8 +160,11 @@ void EventLoop::PostAtOnce(std::function<void()> function) {
 void EventLoop::PostAt(gpr_timespec time, std::function<void()> function) {
   const runtime::EffectLock lock(&mu_);
   if (stopped_) return;
-  auto* posted = new Posted(std::move(function));
-  posted->alarm.Set(queue_.get(), time, static_cast<Completion*>(posted));
+  // Shared with the loop: in current versions of gRPC, Set() writes to the alarm after it may have
+  // fired.
+  const auto posted = std::make_shared<Posted>(std::move(function));
+  posted->self = posted;
+  posted->alarm.Set(queue_.get(), time, static_cast<Completion*>(posted.get()));
 }
 
 bool EventLoop::IsCurrent() const {
