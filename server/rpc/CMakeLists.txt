@@ -12,11 +12,23 @@ kvd_module(server/rpc
           services/activity_call.cc services/watch_call.cc
           transport/channel.cc transport/connection_limiter.cc transport/credentials.cc
           transport/event_loop.cc transport/file_budget.cc transport/flood_meter.cc
-          transport/goaway.cc
+          transport/decompression.cc transport/goaway.cc
           transport/handover.cc transport/library_log.cc transport/lingering_close.cc
           transport/receive_quota.cc transport/refusals.cc transport/relay_queue.cc
           transport/response_timeout.cc
   DEPS kvd_proto kvd_health_proto kvd::common kvd::config kvd::driver kvd::gateway kvd::machine
        kvd::node kvd::observability kvd::raft kvd::runtime kvd::partition kvd::security kvd::topology
        absl::flat_hash_map absl::function_ref absl::synchronization
-  PRIVATE fmt::fmt gRPC::grpc++_reflection)
+  PRIVATE fmt::fmt gRPC::grpc++_reflection PkgConfig::ZLIB)
+
+# kvd_limit_decompression(<program>): makes gRPC call transport/decompression.cc in place of its
+# grpc_msg_decompress(). Current versions have no such function, and stop at their own size limit.
+function(kvd_limit_decompression program)
+  set(symbol _Z19grpc_msg_decompress26grpc_compression_algorithmP17grpc_slice_bufferS1_)
+  if(KVD_GRPC_ARCHIVES)
+    set(options --wrap=${symbol},--defsym=__wrap_${symbol})
+  else()
+    set(options --export-dynamic-symbol=${symbol},--defsym=${symbol})
+  endif()
+  target_link_options(${program} PRIVATE LINKER:${options}=KvdDecompressMessage)
+endfunction()

@@ -142,7 +142,7 @@ Status Server::StartClientServer() {
   Configure(builder, /*handshake_timeout=*/std::chrono::seconds(10));
   if (!options_.reflection) builder.SetOption(std::make_unique<WithoutReflection>());
   // This limit is above kvd's own, so that a slightly oversized message reaches BytesService and
-  // gets a helpful refusal. Beyond this limit, gRPC stops decompressing and rejects the message.
+  // gets a helpful refusal. Beyond this limit, gRPC rejects the message.
   builder.SetMaxReceiveMessageSize(4 * kMaxMessageBytes);
   builder.SetMaxSendMessageSize(kMaxMessageBytes);
   builder.SetResourceQuota(receive_quota_.quota());

@@ -6,7 +6,10 @@
 """
 
 import asyncio
+import functools
 import os
+import random
+import signal
 import tempfile
 import unittest
 from pathlib import Path
@@ -39,8 +42,37 @@ class MemoryTest(unittest.IsolatedAsyncioTestCase):
         self.addAsyncCleanup(channel.close)
         return channel
 
-    def put(self, request: bytes) -> grpc.aio.UnaryUnaryCall:
-        return self.connect().unary_unary("/kvd.v1.KV/Put")(request, timeout=PATIENCE)
+    def put(self, request: bytes, compression=None) -> grpc.aio.UnaryUnaryCall:
+        put = self.connect().unary_unary("/kvd.v1.KV/Put")
+        return put(request, timeout=PATIENCE, compression=compression)
+
+    async def test_a_compressed_request_arrives_unchanged(self) -> None:
+        get = self.connect().unary_unary("/kvd.v1.KV/Get")
+        for compression in (grpc.Compression.Gzip, grpc.Compression.Deflate):
+            value = random.Random(compression.name).randbytes(MIB // 2).hex().encode()
+            await self.put(PUT_OF_ONE_MIB[:-MIB] + value, compression)
+            self.assertIn(value, await get(b"\x0a\x01k", timeout=PATIENCE))
+
+    async def test_a_compressed_request_is_not_expanded_beyond_the_limit(self) -> None:
+        before = self.cluster.peak_bytes("n1")
+        details = await self.put(bytes(128 * MIB), grpc.Compression.Gzip).details()
+        self.assertRegex(details, "max" if GRPC_CHECKS_THE_HEADER else "expands to more than")
+        self.assertLess(self.cluster.peak_bytes("n1") - before, 64 * MIB)
+
+    @unittest.skipIf(GRPC_CHECKS_THE_HEADER, "this gRPC decompresses by itself")
+    async def test_compressed_requests_that_arrive_together_share_a_budget(self) -> None:
+        put = functools.partial(self.connect().unary_unary("/kvd.v1.KV/Put"), PUT_OF_ONE_MIB,
+                                timeout=PATIENCE, compression=grpc.Compression.Gzip)
+        await put()
+        before = self.cluster.peak_bytes("n1")
+        self.cluster.send_signal("n1", signal.SIGSTOP)
+        calls = [put() for _ in range(400)]
+        await asyncio.sleep(0)  # Each call compresses and sends its request.
+        self.cluster.send_signal("n1", signal.SIGCONT)
+        for call in calls:
+            self.assertRegex(await call.details(), "^$|try again")
+        self.assertLess(self.cluster.peak_bytes("n1") - before, 200 * MIB)
+        await put()
 
     async def test_a_request_is_cut_off_at_the_limit_until_a_reload_raises_that(self) -> None:
         call = self.put(bytes(64 * MIB))
@@ -62,7 +94,8 @@ class MemoryTest(unittest.IsolatedAsyncioTestCase):
             watches += [watch(WATCH_FROM_NOW, timeout=PATIENCE) for _ in range(500)]
             await asyncio.gather(*(call.read() for call in watches[-500:]))
         await self.put(PUT_OF_ONE_MIB)
-        self.cluster.stop("n1")
+        # A blocked event loop would silence the client, and the node waits for no silent client.
+        await asyncio.to_thread(self.cluster.stop, "n1")
         for call in watches:
             with self.assertRaisesRegex(grpc.RpcError, "the node is stopping"):
                 while await call.read() is not grpc.aio.EOF:
@@ -81,4 +114,5 @@ class MemoryTest(unittest.IsolatedAsyncioTestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    # The traceback of a failure keeps calls alive, and gRPC then never lets the interpreter end.
+    os._exit(0 if unittest.main(exit=False).result.wasSuccessful() else 1)

@@ -21,6 +21,7 @@
 #include "common/check.h"
 #include "server/rpc/codec/convert.h"
 #include "server/rpc/transport/channel.h"
+#include "server/rpc/transport/decompression.h"
 
 namespace kvd::rpc {
 
@@ -80,6 +81,7 @@ template <typename Request>
                                           FormatBytesBeside(size, kMost), FormatBytes(kMost)),
                    .metadata = {{"field", "message"}, {"limit", std::to_string(kMost)}}};
   }
+  if (auto refusal = DecompressionRefusal(bytes)) return refusal;
   if (grpc::SerializationTraits<Request>::Deserialize(&bytes, &request).ok()) return std::nullopt;
   return BadRequest("message", fmt::format("the message is no {}", Request::descriptor()->name()));
 }

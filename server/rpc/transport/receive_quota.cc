@@ -2,10 +2,14 @@
 
 #include <algorithm>
 
+#include "server/rpc/transport/decompression.h"
+
 namespace kvd::rpc {
 
 void ReceiveQuota::SetMaxInflightBytes(uint64_t bytes) {
-  max_inflight_bytes_ = bytes;
+  constexpr uint64_t kMinBytes = 32U << 20U;  // A few of the largest requests.
+  max_inflight_bytes_ = std::max(kMinBytes, bytes);
+  SetDecompressionBudget(max_inflight_bytes_);  // gRPC's quota counts only the compressed bytes.
   Resize();
 }
 
@@ -25,10 +29,9 @@ void ReceiveQuota::OnWatchClosed() {
 }
 
 void ReceiveQuota::Resize() {
-  constexpr uint64_t kMinBytes = 32U << 20U;  // A few of the largest requests.
   constexpr uint64_t kBytesPerConnection = 48U << 10U;
   constexpr uint64_t kBytesPerWatch = 16U << 10U;
-  quota_.Resize(std::max(kMinBytes, max_inflight_bytes_) + connections_ * kBytesPerConnection +
+  quota_.Resize(max_inflight_bytes_ + connections_ * kBytesPerConnection +
                 watches_ * kBytesPerWatch);
 }
 
