@@ -252,9 +252,9 @@ class MovingTest(NodeCase):
         self.call(*self.redis, "-n", "2", "set", "two", "2")
         for options, other in ((("-n", "0"), 2), (("-u", self.redis[2] + "/2"), 0)):
             left_out = self.from_redis(*options)
-            self.assertEqual(left_out.returncode, 3)
+            self.assertEqual(left_out.returncode, 0)
             self.assertIn(base64.b64decode(json.loads(left_out.stdout)["key"]), (b"zero", b"two"))
-            self.assertRegex(left_out.stderr, f"^left out the database {other}, which has 1 key:")
+            self.assertRegex(left_out.stderr, f"warning: the database {other}, which has 1 key,")
         self.assertEqual(self.from_redis("--only-this-database").returncode, 0)
         absent = self.from_redis("-n", "99")
         self.assertEqual((absent.returncode, absent.stdout), (1, ""))
