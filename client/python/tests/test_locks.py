@@ -112,3 +112,33 @@ def test_an_endless_wait_names_a_wrong_endpoint(
         waiter = pool.submit(wait, client)
         eventually(lambda: f"{dead} connection refused" in caplog.text)
         assert waiter.running()
+
+
+def test_a_block_that_is_left_on_another_thread_releases(client: kvd.Client, key: str) -> None:
+    lock = client.lock(key, ttl=3600)
+    with ThreadPoolExecutor(1) as a, ThreadPoolExecutor(1) as b:
+        for enters, leaves in (a, a), (b, a), (a, b):
+            enters.submit(lock.__enter__).result()
+            leaves.submit(lock.__exit__, None).result()
+            assert not client.exists(key)
+
+
+def test_a_block_that_is_left_in_another_task_releases(key: str) -> None:
+    async def main() -> None:
+        async def work() -> None:
+            async with lock:
+                pass
+            await both.wait()
+            await both.wait()
+            await lock.__aexit__(None)
+
+        async with kvd.aio.Client() as client, asyncio.timeout(PATIENCE):
+            lock, both = client.lock(key, ttl=3600), asyncio.Barrier(2)
+            worker = asyncio.create_task(work())
+            await both.wait()
+            await lock.__aenter__()
+            await both.wait()
+            await worker
+            assert not await client.exists(key)
+
+    asyncio.run(main())

@@ -96,9 +96,10 @@ class BaseLock:
                 f"somebody else holds the lock {quoted(self._key)}; give it a longer wait",
                 reason="LOCK_HELD",
             )
+        self._holders.enter_block()
 
     async def _exit(self, *, has_failed: bool) -> None:
-        lease = self._holders.own()
+        lease = self._holders.leave_block()
         if lease is None or lease.is_inherited() or lease.is_released:
             return
         try:
