@@ -7,6 +7,8 @@
 // Pure. Threading: confined to the owner of the interpreter.
 #pragma once
 
+#include <string_view>
+
 struct lua_State;
 
 namespace kvd::resp {
@@ -24,5 +26,9 @@ void OpenStructLibrary(lua_State* lua);
 
 // The table `redis`, and math.random. They need a ScriptRun as the sandbox's context.
 void OpenRedisLibrary(lua_State* lua);
+
+// Whether `text` is an error of redis.call for arguments that make no command. Such an error is
+// raised as a string that begins with its error code.
+[[nodiscard]] bool IsArgumentError(std::string_view text);
 
 }  // namespace kvd::resp

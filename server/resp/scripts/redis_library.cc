@@ -22,6 +22,12 @@ namespace {
 
 constexpr char kErrorMetatable[] = "error of redis.call";
 
+constexpr char kArgumentsTooLarge[] = "ERR a script's command may have 16 MiB";
+constexpr char kArgumentOfWrongType[] =
+    "ERR Lua redis lib command arguments must be strings or integers";
+constexpr char kArgumentsMissing[] =
+    "ERR Please specify at least one argument for this redis lib call";
+
 // Like the next three, it calls nothing of Lua that could raise an error.
 std::variant<Words, Reply> WordsOfArguments(lua_State* lua) {
   constexpr size_t kMaxCommandBytes = size_t{16} << 20U;
@@ -32,14 +38,14 @@ std::variant<Words, Reply> WordsOfArguments(lua_State* lua) {
       words.push_back(fmt::format("{:.17g}", lua_tonumber(lua, index)));
     } else if (lua_type(lua, index) == LUA_TSTRING) {
       bytes += lua_objlen(lua, index);
-      if (bytes > kMaxCommandBytes) return Reply::Error("ERR a script's command may have 16 MiB");
+      if (bytes > kMaxCommandBytes) return Reply::Error(kArgumentsTooLarge);
       words.emplace_back(TextAt(lua, index));
     } else {
-      return Reply::Error("ERR Lua redis lib command arguments must be strings or integers");
+      return Reply::Error(kArgumentOfWrongType);
     }
   }
   if (!words.empty()) return words;
-  return Reply::Error("ERR Please specify at least one argument for this redis lib call");
+  return Reply::Error(kArgumentsMissing);
 }
 
 std::variant<Call, Reply> CallOfArguments(lua_State* lua) {
@@ -89,7 +95,33 @@ int RaiseErrorReply(lua_State* lua, const Reply& error) {
   return lua_error(lua);
 }
 
-// An error that pcall has caught is a table, and in Redis a string. This is its tostring and `..`.
+// The __index of strings: `err` of an argument error is its text. All other fields come from the
+// upvalue, which is the library `string`.
+int IndexStringWithErr(lua_State* lua) {
+  lua_settop(lua, 2);
+  if (lua_type(lua, 2) == LUA_TSTRING && TextAt(lua, 2) == "err" &&
+      IsArgumentError(TextAt(lua, 1))) {
+    lua_pop(lua, 1);
+  } else {
+    lua_gettable(lua, lua_upvalueindex(1));
+  }
+  return 1;
+}
+
+// Raises a string, as Redis does. Scripts for 0.10.0 read its field `err`, so strings get an
+// __index that has this field. That lasts for this run only, and slows no other script.
+int RaiseArgumentError(lua_State* lua, std::string_view text) {
+  PushText(lua, text);
+  if (luaL_getmetafield(lua, -1, "__index") != 0 && lua_istable(lua, -1)) {
+    lua_getmetatable(lua, -2);
+    lua_insert(lua, -2);
+    SetClosures(lua, {{"__index", IndexStringWithErr}});
+  }
+  PushText(lua, text);
+  return lua_error(lua);
+}
+
+// The caught error of a command is a table, and in Redis a string. This is its tostring and `..`.
 int JoinErrorTexts(lua_State* lua) {
   const int count = std::min(2, lua_gettop(lua));
   for (int index = 1; index <= count; ++index) {
@@ -107,7 +139,10 @@ int CallCommand(lua_State* lua) {
   if (run.workspace.has_failed()) Sandbox::Of(lua).Stop(run.answered.text);
   Sandbox::Check(lua);
   lua_settop(lua, 0);  // The arguments may have filled the stack.
-  if (kRaises && run.answered.is_error()) return RaiseErrorReply(lua, run.answered);
+  if (kRaises && run.answered.is_error()) {
+    return IsArgumentError(run.answered.text) ? RaiseArgumentError(lua, run.answered.text)
+                                              : RaiseErrorReply(lua, run.answered);
+  }
   PushReply(lua, run.answered, run.protocol);
   return 1;
 }
@@ -220,6 +255,10 @@ void SetRedisConstants(lua_State* lua) {
 }
 
 }  // namespace
+
+bool IsArgumentError(std::string_view text) {
+  return text == kArgumentsTooLarge || text == kArgumentOfWrongType || text == kArgumentsMissing;
+}
 
 void OpenRedisLibrary(lua_State* lua) {
   SetFunctions(lua, "math", {{"random", DrawRandomNumber}, {"randomseed", SeedRandomNumbers}});

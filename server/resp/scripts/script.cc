@@ -10,6 +10,7 @@
 #include "common/bytes.h"
 #include "common/random.h"
 #include "server/resp/commands/command.h"
+#include "server/resp/scripts/libraries.h"
 #include "server/resp/scripts/lua_stack.h"
 #include "server/resp/scripts/reply_conversion.h"
 #include "server/resp/scripts/script_cache.h"
@@ -46,8 +47,9 @@ std::string_view MessageOnTop(lua_State* lua) {
 }
 
 Reply ReplyOfRaisedError(lua_State* lua, const ScriptRun& run) {
-  const bool has_code = lua_istable(lua, -1) && PushField(lua, "err", LUA_TSTRING);
+  const bool is_reply = lua_istable(lua, -1) && PushField(lua, "err", LUA_TSTRING);
   const std::string_view message = MessageOnTop(lua);
+  const bool has_code = is_reply || IsArgumentError(message);
   return Reply::Error(fmt::format("{}{} script: {}, on @user_script:{}.", has_code ? "" : "ERR ",
                                   message, Sha1Of(run.source), run.failed_line));
 }
