@@ -127,11 +127,18 @@ bool LooksRemote(std::string_view path, bool is_main_file) {
   return is_main_file || rest.find('/') != std::string_view::npos;
 }
 
+// Whether `path` is SCHEME://... or USER@HOST:/..., which nobody means as a local name.
+// REQUIRES: LooksRemote(path).
+bool IsClearlyRemote(std::string_view path) {
+  const size_t colon = path.find(':');
+  return path.substr(colon).starts_with(path.find('@') < colon ? ":/" : "://");
+}
+
 Result<> CheckIsLocal(const std::string& path, bool is_main_file,
                       std::vector<std::string>* warnings) {
   std::error_code ignored;
   if (!LooksRemote(path, is_main_file)) return Ok();
-  if (std::filesystem::exists(path.substr(0, path.find('/')), ignored)) {
+  if (!IsClearlyRemote(path) || std::filesystem::exists(path.substr(0, path.find('/')), ignored)) {
     if (warnings == nullptr) return Ok();
     warnings->push_back(fmt::format(
         "{} is a local path, and not on another machine or in a bucket; write {} if you mean that",

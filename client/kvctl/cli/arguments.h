@@ -67,8 +67,8 @@ Result<T> FromOption(std::string_view option, StatusOr<T> parsed) {
 }
 
 // Passes every FILE and DIR value of the command line through machine::ResolveUserPath(). Refuses
-// the name of another machine, unless it exists locally: that adds to `warnings`, if they are
-// given.
+// a URL and USER@HOST:/PATH, unless they exist locally. Any other name that looks remote adds to
+// `warnings`, if they are given.
 Result<> ResolvePaths(CommandLine& line, std::string_view home,
                       std::vector<std::string>* warnings = nullptr);
 

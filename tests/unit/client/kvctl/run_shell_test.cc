@@ -150,18 +150,21 @@ TEST_F(RunShellTest, NoFolderIsNamedAfterWhatAShellWouldHaveExpanded) {
               ::testing::HasSubstr("not expanded"));
 }
 
-TEST_F(RunShellTest, ANameOfAnotherMachineOrABucketIsNoLocalPath) {
-  for (const char* remote : {"user@host:/path", "host:/path", "10.0.0.5:backups", "remote:bucket",
-                             "s3://bucket/kvd", "remote:", ":s3:bucket", "remote:2026-backups",
-                             "b2:1backup/kvd", "nas:2222/kvd", "nas01:2222/kvd"}) {
+TEST_F(RunShellTest, ANameThatLooksRemoteIsRefusedOnlyIfItCannotBeMeantAsLocal) {
+  for (const char* remote : {"user@host:/path", "s3://bucket/kvd"}) {
     EXPECT_THAT(Err(ExitCode::kUsage, {"backup", "create", remote}),
                 ::testing::HasSubstr("only local files"));
   }
-  EXPECT_THAT(Err(ExitCode::kUsage, {"get", "k", "--out", "host:/tmp/k"}),
-              ::testing::HasSubstr("./host:/tmp/k"));
+  EXPECT_THAT(Err(ExitCode::kUsage, {"get", "k", "--out", "me@host:/tmp/k"}),
+              ::testing::HasSubstr("./me@host:/tmp/k"));
+  for (const char* ambiguous : {"user:.jsonl", "tenant:42/daily", "ann@example.org:cart",
+                                "host:/path", "remote:", ":s3:bucket", "nas01:2222/kvd"}) {
+    (void)Do({"backup", "list", ambiguous});
+    EXPECT_THAT(console_.err, ::testing::HasSubstr("is a local path")) << ambiguous;
+  }
   for (const char* local : {"./remote:bucket", "2030-01-31T02:00:00", "a/b:c"}) {
     (void)Do({"backup", "list", local});
-    EXPECT_THAT(console_.err, ::testing::Not(::testing::HasSubstr("only local files"))) << local;
+    EXPECT_THAT(console_.err, ::testing::Not(::testing::HasSubstr("another machine"))) << local;
   }
 }
 
