@@ -73,12 +73,13 @@ class WatchRun {
       : session_(session),
         style_(EventStyleOf(session, line)),
         command_(line.Value("exec")),
+        asks_for_restarts_(line.Has("restarts")),
         resume_(resume),
         range_{.prefix = keys.prefix},
         told_({.keys = keys,
                .has_values = !options.omit_values,
                .remembers_keys = command_ != nullptr,
-               .tells_restarts = command_ == nullptr || line.Has("restarts"),
+               .tells_restarts = command_ == nullptr || asks_for_restarts_,
                .begins_with_state = !options.from_now && options.resume.empty(),
                .has_token = !options.resume.empty()}),
         watch_(session, std::move(keys), std::move(options), outage_) {}
@@ -141,27 +142,36 @@ class WatchRun {
     if (told_.may_have_missed_deletions() && !std::exchange(has_warned_of_deletions_, true)) {
       session_.Warn("DELETIONS_UNKNOWN",
                     "the watch had to read its keys anew, and does not remember all that the "
-                    "command has, so it may have missed deletions; compare with kvctl keys. To "
-                    "give it that memory, remove the file of --resume once, and start without "
-                    "--from-now. For more than 4 MiB of keys, see --restarts");
+                    "command has, so a command that does not handle the event restart "
+                    "may have missed deletions; compare with kvctl keys. To give the watch that "
+                    "memory, remove the file of --resume once, and start without --from-now. "
+                    "If the command handles restart, add --restarts");
     }
     return Ok();
   }
 
   // Tells what the first of `events` means to the reader.
   Result<> Tell(std::span<const client::WatchEvent> events) {
-    const auto time_to_run = [&] {
-      const Duration unlimited = std::chrono::hours(24) * 365;
-      return MustEnd() ? Duration::zero() : session_.TimeLeft().value_or(unlimited);
-    };
     for (const client::WatchEvent& event : told_.NewsOf(events)) {
       if (resume_ != nullptr && command_ != nullptr) KVD_RETURN_IF_ERROR(resume_->BeforeCommand());
-      KVD_RETURN_IF_ERROR(command_ != nullptr ? RunForEvent(*command_, event, time_to_run)
+      KVD_RETURN_IF_ERROR(command_ != nullptr ? RunCommandFor(event)
                                               : PrintLines(EventLine(event, style_)));
       told_.OnTold(event);
       if (resume_ != nullptr) KVD_RETURN_IF_ERROR(resume_->OnTold());
     }
     return Ok();
+  }
+
+  // A command that has not asked for restarts may not know them. Its failure at a restart must not
+  // end the watch, because every later run would fail at the same event.
+  Result<> RunCommandFor(const client::WatchEvent& event) {
+    Result<> ran = RunForEvent(*command_, event, [&] {
+      const Duration unlimited = std::chrono::hours(24) * 365;
+      return MustEnd() ? Duration::zero() : session_.TimeLeft().value_or(unlimited);
+    });
+    const bool may_fail = event.kind == client::WatchEvent::Kind::kRestart && !asks_for_restarts_;
+    if (!ran.ok() && may_fail && !MustEnd() && ran.status().reason == "COMMAND_FAILED") return Ok();
+    return ran;
   }
 
   // A key that an outage keeps from being read stays in doubt, until a later update.
@@ -224,6 +234,7 @@ class WatchRun {
   Session& session_;
   const EventStyle style_;
   const std::string* const command_;  // That of --exec, or null.
+  const bool asks_for_restarts_;
   ResumeFile* const resume_;
   const client::KeyRange range_;
   ToldKeys told_;
@@ -279,6 +290,7 @@ CommandSpec WatchCommand() {
               "the rest. A key with a NUL byte is in hex, and KVCTL_WATCH_ENCODING is then hex.\n"
               "If COMMAND fails, the watch ends with its rc, and --resume repeats the event.\n"
               "Instead of a restart, COMMAND gets the keys that were changed or deleted.\n"
+              "If the watch cannot name them all, as with --from-now, it gets the restart too.\n"
               "\n"
               "The watch goes on through outages, and reports them on standard error. --timeout\n"
               "ends it: rc 0 if it has caught up, else 12. KVCTL_TIMEOUT does not. The private\n"

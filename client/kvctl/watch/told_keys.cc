@@ -85,7 +85,7 @@ std::vector<WatchEvent> ToldKeys::NewsOf(std::span<const WatchEvent> events) {
     return IsNews(event) ? std::vector{event} : std::vector<WatchEvent>();
   }
   if (options_.tells_restarts && !restarts_.contains(DigestOfEvent(event))) return {event};
-  return DeletionsOf(event, events.subspan(1));
+  return NewsOfRestart(event, events.subspan(1));
 }
 
 bool ToldKeys::IsNews(const WatchEvent& event) {
@@ -105,8 +105,8 @@ bool ToldKeys::IsNews(const WatchEvent& event) {
   return !options_.has_values || known == known_.end() || known->second != digest;
 }
 
-std::vector<WatchEvent> ToldKeys::DeletionsOf(const WatchEvent& restart,
-                                              std::span<const WatchEvent> following) {
+std::vector<WatchEvent> ToldKeys::NewsOfRestart(const WatchEvent& restart,
+                                                std::span<const WatchEvent> following) {
   std::set<std::string> gone;
   for (auto [at, end] = CoveredBy(restart, known_); at != end; ++at) gone.insert(at->first.second);
   const bool can_name_key = options_.keys.key && !may_be_elsewhere_;
@@ -125,12 +125,14 @@ std::vector<WatchEvent> ToldKeys::DeletionsOf(const WatchEvent& restart,
       has_the_key |= options_.keys.key.has_value();
     }
   }
-  may_have_missed_deletions_ |=
-      !knows_all_ && !can_name_key && !has_the_key && !options_.tells_restarts;
-  std::vector<WatchEvent> deletions;
-  deletions.reserve(gone.size());
-  for (const std::string& key : gone) deletions.push_back(DeletionAt(restart.partition, key));
-  return deletions;
+  std::vector<WatchEvent> news;
+  news.reserve(gone.size() + 1);
+  for (const std::string& key : gone) news.push_back(DeletionAt(restart.partition, key));
+  if (knows_all_ || can_name_key || has_the_key || options_.tells_restarts) return news;
+  may_have_missed_deletions_ = true;
+  const bool has_changed_cluster = !former_cluster_.is_nil();
+  if (!has_changed_cluster && !restarts_.contains(DigestOfEvent(restart))) news.push_back(restart);
+  return news;
 }
 
 void ToldKeys::OnTold(const WatchEvent& event) {

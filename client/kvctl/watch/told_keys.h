@@ -2,7 +2,8 @@
 // which events are news to that reader:
 //
 // - A restart becomes what has happened to keys. A known key that does not follow it was deleted,
-//   and a put that the reader knows is left out.
+//   and a put that the reader knows is left out. If the reader may have keys that are not known
+//   here, it gets the restart too, because nothing else can tell it of their deletion.
 // - A run that ends within an update resumes before that update. What the reader was told of it is
 //   *ahead* of the token, and is left out when the watch repeats it. The watch may not repeat it: a
 //   first state lacks a key that was deleted meanwhile, and a cluster can lose history. Such a key
@@ -107,7 +108,7 @@ class ToldKeys {
   };
 
   [[nodiscard]] bool IsNews(const client::WatchEvent& event);
-  [[nodiscard]] std::vector<client::WatchEvent> DeletionsOf(
+  [[nodiscard]] std::vector<client::WatchEvent> NewsOfRestart(
       const client::WatchEvent& restart, std::span<const client::WatchEvent> following);
   void Remember(const Place& place, uint64_t digest);
   void Forget(const Place& place);

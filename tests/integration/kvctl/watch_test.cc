@@ -155,8 +155,8 @@ TEST_F(KvctlWatchTest, ARunThatEndsAtAFullPipeGetsFurther) {
 }
 
 // The token of another cluster restarts all partitions, as a long absence does.
-TEST_F(KvctlWatchTest, ACommandGetsARestartOnlyIfItAsksForIt) {
-  const std::string tell = R"sh(echo "$KVCTL_WATCH_EVENT $KVCTL_WATCH_KEY $(cat)")sh";
+TEST_F(KvctlWatchTest, ACommandGetsARestartOnlyIfItAsksForItOrItsKeysAreUnknown) {
+  std::string tell = R"sh(echo "$KVCTL_WATCH_EVENT $KVCTL_WATCH_KEY $(cat)")sh";
   Put("k", "v");
   EXPECT_EQ(UntilCaughtUp(Command({"watch", "--resume", token_, "--exec", tell})), "put k v\n");
   const std::string saved = ReadWholeFile(token_);
@@ -175,10 +175,12 @@ TEST_F(KvctlWatchTest, ACommandGetsARestartOnlyIfItAsksForIt) {
   }
   EXPECT_THAT(UntilCaughtUp(resume(saved, {"--restarts"})), HasSubstr("restart"));
 
+  tell += "; [ $KVCTL_WATCH_EVENT != restart ]";  // That failure does not end the watch.
   const Process of_old_release(resume(saved.substr(0, saved.find('\n') + 1), {}));
   ASSERT_TRUE(Says(of_old_release, "caught up")) << of_old_release.err();
   EXPECT_THAT(of_old_release.err(), HasSubstr("may have missed deletions"));
-  EXPECT_EQ(of_old_release.out(), "put new w\n");
+  EXPECT_THAT(of_old_release.out(), HasSubstr("restart"));
+  EXPECT_THAT(of_old_release.out(), HasSubstr("put new w\n"));
 }
 
 TEST_F(KvctlWatchTest, ASignalEndsTheWatchEvenIfTheCommandSurvivesIt) {

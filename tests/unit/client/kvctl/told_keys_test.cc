@@ -123,8 +123,20 @@ TEST_F(ToldKeysTest, WithoutMemoryOnlyTheDeletionOfOneWatchedKeyIsKnown) {
 
   Use({.keys = {.key = "k"}, .begins_with_state = false});
   EXPECT_EQ(Update({Restart("k"), Put("k", 1)}), "put k=v;");
+}
 
+TEST_F(ToldKeysTest, AReaderThatMayHaveUnknownKeysGetsTheRestartOnceAndThenAllKeys) {
   Use({.begins_with_state = false});
+  Update({Put("gone", 1), Put("same", 2)});
+  std::string said;
+  for (int run = 0; run < 3; ++run) said += Update({Restart(), Put("same", 2)}, 1);
+  EXPECT_EQ(said, "deleted gone=;restart =;put same=v;");
+}
+
+TEST_F(ToldKeysTest, AnotherClusterCausesNoRestartThatWasNotAskedFor) {
+  Use({.begins_with_state = false});
+  told_.OnCluster(ClusterId('a'));
+  told_.OnCluster(ClusterId('b'));
   EXPECT_EQ(Update({Restart()}), "");
   EXPECT_TRUE(told_.may_have_missed_deletions());
 }
@@ -161,7 +173,7 @@ TEST_F(ToldKeysTest, BackAtItsClusterTheWatchTellsWhatHasHappenedThere) {
 TEST_F(ToldKeysTest, ATokenOfAnUnknownClusterDeletesNoWatchedKey) {
   Use({.keys = {.key = "k"}, .begins_with_state = false, .has_token = true});
   told_.OnCluster(ClusterId('b'));
-  EXPECT_EQ(Update({Restart("k")}), "");
+  EXPECT_EQ(Update({Restart("k")}), "restart k=;");
   EXPECT_TRUE(told_.may_have_missed_deletions());
 }
 
