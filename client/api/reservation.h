@@ -25,7 +25,7 @@ class Reservation {
   // Ends the reservation of these keys, if there is one, and returns their versions.
   Result<std::vector<GetAnswer>> Release(const Keys& keys);
 
-  // Records that the commit of a run which has read `keys` met a conflict.
+  // Records that a run which has read `keys` met a conflict.
   void OnConflict(const Keys& keys);
 
   // Empty until a read has reserved.

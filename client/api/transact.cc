@@ -40,21 +40,25 @@ Result<TransactAnswer> Client::Transact(const std::function<void(Transaction&)>&
                                         CallOptions options) const {
   const TimeLimit limit(options.timeout.value_or(core_->timeout()));
   Reservation reservation(*core_, limit);
-  std::vector<std::string> to_reserve;
+  std::vector<std::string> to_prefetch;
   for (int runs = 1;; ++runs) {
     const Duration began = limit.elapsed();
     TransactionRun run(*core_, limit, reservation);
-    Result<TransactAnswer> answer = run.Execute(function, to_reserve);
+    Result<TransactAnswer> answer = run.Execute(function, to_prefetch);
     if (!answer.ok() || answer->written()) return answer;
 
-    to_reserve.clear();
-    if (run.has_sent_commit() && reservation.is_possible()) {
-      to_reserve = run.ReadKeys();
-      reservation.OnConflict(to_reserve);
-    }
+    // Reads that could not be confirmed are repeated as one read, which needs no confirmation. If
+    // that does not help, the function chooses keys by what it reads, and has to reserve them.
+    const bool only_rereads = !run.has_sent_commit() && runs == 1;
+    const bool reserves = !only_rereads && reservation.is_possible();
+    to_prefetch.clear();
+    if (reserves || !run.has_sent_commit()) to_prefetch = run.ReadKeys();
+    if (reserves) reservation.OnConflict(to_prefetch);
+    if (only_rereads && limit.Allows(Retry::kLeastTime)) continue;
+
     // A run that reserves waits for its turn at the nodes instead.
     const Duration took = limit.elapsed() - began;
-    const Duration pause = to_reserve.empty() ? PauseAfterConflict(runs, took) : Duration::zero();
+    const Duration pause = reserves ? Duration::zero() : PauseAfterConflict(runs, took);
     // A commit that is cut short would have an unknown outcome.
     if (!limit.Allows(pause + 2 * took + Retry::kLeastTime)) {
       if (run.has_sent_commit()) run.Release();

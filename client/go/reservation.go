@@ -52,11 +52,12 @@ func (h *hotKeys) hasAny(keys []string, now time.Time) bool {
 
 // A reservation decides which reads of one call of Transact wait for a turn at their keys.
 type reservation struct {
-	client    *Client
-	token     []byte   // The call's place in the queues, through all runs.
-	expected  []string // What the last run has read, if the next one is to reserve that at once.
-	isDenied  bool     // The client may not write one of the keys.
-	isIgnored bool     // The cluster has no reservations.
+	client     *Client
+	token      []byte   // The call's place in the queues, through all runs.
+	expected   []string // What the last run has read, if the next one is to read that at once.
+	takesTurns bool     // A conflict has shown that reads must reserve.
+	isDenied   bool     // The client may not write one of the keys.
+	isIgnored  bool     // The cluster has no reservations.
 
 	// Of the current run.
 	isHeld bool
@@ -69,18 +70,19 @@ func (r *reservation) expect(keys []string) bool {
 		return false
 	}
 	r.client.hot.add(keys, time.Now())
-	r.expected = keys
+	r.expected, r.takesTurns = keys, true
 	return true
 }
 
 // read reads keys, together with the expected ones if they fit. It returns all that it has read.
 func (r *reservation) read(ctx context.Context, keys []string) (
 	[]string, *pb.ReadResponse, error) {
-	mustReserve := len(r.expected) > 0 || len(r.token) > 0 || r.client.hot.hasAny(keys, time.Now())
+	mustReserve := r.takesTurns && !r.isIgnored ||
+		len(r.token) > 0 || r.client.hot.hasAny(keys, time.Now())
 	all := distinct(keys, r.expected)
 	r.expected = nil
 	if len(all) > len(keys) && len(all) <= mostItems {
-		response, err := r.readOnce(ctx, all, true)
+		response, err := r.readOnce(ctx, all, mustReserve)
 		if !hasReason(err, ReasonBadRequest, ReasonValueTooLarge) {
 			return all, response, err
 		}

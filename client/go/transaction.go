@@ -38,9 +38,17 @@ func (c *Client) Transact(ctx context.Context, function func(*Tx) error) error {
 		if !isConflict {
 			return err
 		}
+		// Reads that could not be confirmed are repeated as one read, which needs no confirmation.
+		// If that does not help, the function chooses keys by what it reads, and has to reserve.
+		if !conflict.isAtCommit {
+			reservation.expected = keysOf(tx.read)
+			if runs == 1 && time.Until(deadline) > leastTime {
+				continue
+			}
+		}
 		took := time.Since(began) - reservation.waited
 		pause := rand.N(min(took<<min(runs-1, 3), longestConflictPause) + 1)
-		if len(tx.written) > 0 && reservation.expect(keysOf(tx.read)) {
+		if reservation.expect(keysOf(tx.read)) {
 			pause = 0
 		}
 		// A commit that is cut short would have an unknown outcome.
@@ -53,7 +61,10 @@ func (c *Client) Transact(ctx context.Context, function func(*Tx) error) error {
 }
 
 // A conflictError ends a run, and never leaves Transact.
-type conflictError struct{ key string }
+type conflictError struct {
+	key        string
+	isAtCommit bool
+}
 
 func (e conflictError) Error() string { return "key " + quote(e.key) + " has changed" }
 

@@ -38,6 +38,19 @@ func TestAFailureOnReadsOfTwoMomentsIsAConflict(t *testing.T) {
 	}
 }
 
+func TestAnErrorArrivesAlthoughAKeyChangesDuringEveryRun(t *testing.T) {
+	c, prefix := open(t)
+	soldOut, runs := errors.New("sold out"), 0
+	equal(t, c.Transact(ctx, func(tx *Tx) error {
+		runs++
+		tx.Get(prefix + "number")
+		must(c.Put(ctx, prefix+"number", nil))
+		tx.Get(prefix + "stock")
+		return soldOut
+	}), soldOut)
+	equal(t, runs, 2)
+}
+
 func TestAPanicOnConfirmedReadsIsPassedOn(t *testing.T) {
 	c, prefix := open(t)
 	equal(t, panicOf(func() {

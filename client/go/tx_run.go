@@ -68,7 +68,7 @@ func (tx *Tx) confirm() error {
 	now, err := tx.reservation.release(tx.ctx, keys)
 	for i, value := range now.GetValues() {
 		if seen := tx.read[keys[i]]; seen != nil && seen.Version != value.Version {
-			return conflictError{keys[i]}
+			return conflictError{key: keys[i]}
 		}
 	}
 	return err
@@ -143,7 +143,7 @@ func (tx *Tx) explain(failed *ConditionError) error {
 	if lock != nil && (seen == nil || seen.Version == failed.ActualVersion) {
 		return lock.lost(whyGone + "; the transaction is not written")
 	}
-	return conflictError{failed.Key}
+	return conflictError{key: failed.Key, isAtCommit: true}
 }
 
 func keysOf[V any](byKey map[string]V) []string { return slices.Collect(maps.Keys(byKey)) }

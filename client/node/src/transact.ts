@@ -15,8 +15,7 @@ import { Transaction } from "./transaction";
 
 interface Conflict {
   changed: Buffer;
-  /** The keys that the next run reserves at its start. */
-  toReserve: Buffer[];
+  isAtCommit: boolean;
 }
 
 type Outcome<T> = { result: T } | Conflict;
@@ -34,16 +33,22 @@ export class TransactCall<T> {
   }
 
   async run(): Promise<T> {
-    let toReserve: Buffer[] = [];
+    let toPrefetch: Buffer[] = [];
     for (let runs = 1; ; runs++) {
       const reads = new ReadSet(this.#reservation);
-      if (toReserve.length > 0) await reads.prefetch(toReserve);
+      if (toPrefetch.length > 0) await reads.prefetch(toPrefetch);
       const begun = now();
       const outcome = await this.#runOnce(reads);
       if ("result" in outcome) return outcome.result;
-      toReserve = outcome.toReserve;
+      // Reads that could not be confirmed are repeated as one read, which needs no confirmation.
+      // If that does not help, the function chooses keys by what it reads, and has to reserve.
+      const onlyRereads = !outcome.isAtCommit && runs === 1;
+      const reserves = !onlyRereads && this.#reservation.isPossible;
+      toPrefetch = reserves || !outcome.isAtCommit ? reads.keys : [];
+      if (!onlyRereads) this.hotKeys.add(reads.keys);
+      else if (this.budget.left > LEAST_TIME) continue;
       const took = now() - begun;
-      const pause = toReserve.length > 0 ? 0 : backOff(runs, took);
+      const pause = reserves ? 0 : backOff(runs, took);
       if (pause + 2 * took + LEAST_TIME >= this.budget.left) {
         await reads.release();
         throw tooManyConflicts(outcome.changed, runs);
@@ -68,7 +73,7 @@ export class TransactCall<T> {
     }
     const changed = await reads.confirm();
     await this.#checkGuards(tx);
-    return changed ? { changed, toReserve: [] } : { result };
+    return changed ? { changed, isAtCommit: false } : { result };
   }
 
   async #commit(
@@ -77,15 +82,14 @@ export class TransactCall<T> {
     items: operations.CheckedItem[],
     result: T,
   ): Promise<Outcome<T>> {
-    const { token, isPossible } = this.#reservation;
+    const { token } = this.#reservation;
     const changed = await sendCommit(this.engine, { items, result }, token, this.budget);
     if (!changed) return { result };
     if (tx.guards.has(nameOf(changed))) {
       if (!reads.used.has(nameOf(changed))) throw guardFailed(changed);
       await this.#checkGuards(tx); // The key was also read, and may only have been renewed.
     }
-    this.hotKeys.add(reads.keys);
-    return { changed, toReserve: isPossible ? reads.keys : [] };
+    return { changed, isAtCommit: true };
   }
 
   /** Only a written commit ends the reservation. A refused one may be made of torn reads. */
@@ -105,7 +109,7 @@ export class TransactCall<T> {
     });
     if (!changed) throw error;
     await this.#checkGuards(tx);
-    return { changed, toReserve: [] };
+    return { changed, isAtCommit: false };
   }
 
   /** A lock's value never comes back, so a lock that is held now was held during the run. */

@@ -59,6 +59,30 @@ def test_an_error_made_of_two_moments_is_a_conflict(client: kvd.Client, key: str
         client.transact(look)
 
 
+def test_an_error_arrives_although_a_key_changes_during_every_run(
+    client: kvd.Client, key: str, sent: Sent
+) -> None:
+    def order(transaction: kvd.Transaction) -> None:
+        transaction.get(key)
+        client.increment(key)
+        raise LookupError(transaction.get(f"{key}/stock"))
+
+    with pytest.raises(LookupError):
+        client.transact(order)
+    assert [(len(read.keys), read.reserve) for read in sent[3:]] == [(2, False)]
+
+
+def test_reads_that_are_torn_twice_are_reserved(client: kvd.Client, key: str, sent: Sent) -> None:
+    def look(transaction: kvd.Transaction) -> None:
+        number = int(transaction.get(key) or 0)
+        if number < 2:
+            client.increment(key)
+        transaction.get(f"{key}/{number}")
+
+    client.transact(look)
+    assert any(read.reserve for read in sent)
+
+
 def test_an_error_that_cannot_be_confirmed_is_only_the_cause(
     client: kvd.Client, key: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -74,6 +74,27 @@ TEST_F(ClientTransactionTest, OnlyTheExceptionOfARunWithoutTornReadsReachesTheCa
   EXPECT_EQ(Stored("b"), "absent");
 }
 
+TEST_F(ClientTransactionTest, AnExceptionArrivesAlthoughAKeyChangesDuringEveryRun) {
+  const auto function = [&](Transaction& txn) {
+    (void)txn.Get("a");
+    Interfere("a", 10);
+    (void)txn.Get("b");
+    throw std::out_of_range("sold out");
+  };
+  EXPECT_THROW((void)client_.Transact(function), std::out_of_range);
+  EXPECT_THAT(node_.TakeSteps(), ElementsAre("read a", "read b", "versions a b", "read a b"));
+}
+
+TEST_F(ClientTransactionTest, ReadsThatAreTornTwiceAreReserved) {
+  const auto function = [&](Transaction& txn) {
+    (void)txn.Get("a");
+    Interfere("a", 2);
+    (void)txn.Get("b" + std::to_string(runs_));
+  };
+  EXPECT_TRUE(client_.Transact(function).ok());
+  EXPECT_THAT(node_.TakeSteps(), ::testing::Contains("reserve a b2"));
+}
+
 TEST_F(ClientTransactionTest, ABadKeyMadeOfTornReadsIsAConflict) {
   const auto function = [&](Transaction& txn) {
     const std::string name = txn.Get("name")->value_or("");

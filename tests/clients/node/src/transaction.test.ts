@@ -37,6 +37,19 @@ describe("a client", { timeout: 5 * support.PATIENCE }, () => {
     assert.equal(await client.get("thrown"), undefined);
   });
 
+  test("passes on a function's error although a key changes during every run", async (t) => {
+    const client = clientAt(t, node.address);
+    let runs = 0;
+    const failing = client.transact(async (tx) => {
+      await tx.get("busy/number");
+      await client.put("busy/number", `${++runs}`);
+      await tx.get("busy/stock");
+      throw new Error("sold out");
+    });
+    await assert.rejects(failing, /^Error: sold out$/);
+    assert.equal(runs, 2);
+  });
+
   test("runs a function that only reads again if it saw two moments", async (t) => {
     const client = clientAt(t, node.address);
     const seen = await client.transact(async (tx) => {

@@ -18,7 +18,7 @@ from .retry import jitter
 from .runtime import now
 from .status import is_outage
 from .workspace import Workspace
-from .writes import PutTerms, item_messages
+from .writes import MAX_ITEMS, PutTerms, item_messages
 
 T = TypeVar("T")
 Run = TypeVar("Run", bound="BaseTransaction")
@@ -94,10 +94,12 @@ class BaseTransaction:
             raise
 
     async def _prefetch(self, keys: list[bytes]) -> None:
+        if len(keys) > MAX_ITEMS:
+            return
         try:
             self._workspace.learn(await self._reader.read(keys))
         except RefusedError as error:
-            if error.reason != "VALUE_TOO_LARGE":
+            if error.reason not in ("VALUE_TOO_LARGE", "BAD_REQUEST"):
                 raise
 
     async def _run(self, function: Callable[[Self], Awaitable[T]]) -> T | _Conflict:
@@ -201,19 +203,26 @@ async def transact(
     timeout: Seconds | None,
 ) -> T:
     reader = Reader(caller, now() + caller.timeout(timeout))
-    to_reserve: list[bytes] = []
+    to_prefetch: list[bytes] = []
     for runs in itertools.count(1):
         run = kind(reader)
-        if to_reserve:
-            await run._prefetch(to_reserve)
+        if to_prefetch:
+            await run._prefetch(to_prefetch)
         began = now()
         end = await run._run(function)
         if not isinstance(end, _Conflict):
             return end
-        to_reserve = list(run._workspace.versions) if end.at_commit and reader.may_reserve else []
-        caller.hot_keys.add(to_reserve, now())
+        # Reads that could not be confirmed are repeated as one read, which needs no confirmation.
+        # If that does not help, the function chooses keys by what it reads, and has to reserve.
+        only_rereads = not end.at_commit and runs == 1
+        reserves = not only_rereads and reader.may_reserve
+        to_prefetch = list(run._workspace.versions) if reserves or not end.at_commit else []
+        if reserves:
+            caller.hot_keys.add(to_prefetch, now())
+        if only_rereads and now() + LEAST_TIME < reader.deadline:
+            continue
         changed, took = end.key, now() - began
-        pause = 0 if to_reserve else jitter(0, min(took * 2 ** min(runs - 1, 3), 0.5))
+        pause = 0 if reserves else jitter(0, min(took * 2 ** min(runs - 1, 3), 0.5))
         if now() + pause + 2 * took + LEAST_TIME >= reader.deadline:
             if end.at_commit:
                 await run._release()
