@@ -229,7 +229,9 @@ func (a *attempts) onError(ctx context.Context, at *connection, err error) {
 
 // onUnreachable ends a round over all nodes.
 func (a *attempts) onUnreachable(ctx context.Context, err error) {
-	if len(a.passedOver) == 0 {
+	// A refusal says more than a later round, which the deadline may have cut short.
+	hasRefusal := as[*RefusedError](a.unreachable) != nil
+	if as[*RefusedError](err) != nil || len(a.passedOver) == 0 && !hasRefusal {
 		a.unreachable = err
 	}
 	hungUp := errors.Is(err, errHungUp) && time.Since(a.began) < hangUpPatience

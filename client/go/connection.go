@@ -48,6 +48,8 @@ type connection struct {
 	handshakeLimit time.Duration
 	window         *sendWindow // Shared by all connections to the node.
 	wasAsked       atomic.Bool // The node has asked for a client certificate.
+	isSealed       atomic.Bool // gRPC must not reconnect, which may reach another cluster.
+	isSpare        bool        // No call waits for it, so it starts no survey.
 
 	opened   chan struct{} // Closed when the fields below are set.
 	ips      []string
@@ -64,8 +66,8 @@ type issuedBase struct {
 	at   time.Time
 }
 
-// newConnection connects in the background. previous may be nil.
-func newConnection(life context.Context, nodes *nodes, to node, previous *connection) *connection {
+// newConnection does not connect yet. previous may be nil.
+func newConnection(life context.Context, to node, previous *connection) *connection {
 	c := &connection{node: to, dialledAt: time.Now(), handshakeLimit: firstHandshakeLimit,
 		opened: make(chan struct{}), pinging: make(chan struct{}, 1), window: newSendWindow()}
 	c.life, c.close = context.WithCancelCause(life)
@@ -75,18 +77,23 @@ func newConnection(life context.Context, nodes *nodes, to node, previous *connec
 			c.handshakeLimit = min(2*previous.handshakeLimit, lastHandshakeLimit)
 		}
 	}
-	go func() {
-		if err := c.open(nodes); err != nil {
-			c.close(err)
-			err = context.Cause(c.life)
-			nodes.failure.Store(&err)
-			return
-		}
-		if ring, err := c.ring(c.life); err == nil {
-			nodes.learn(ring)
-		}
-	}()
 	return c
+}
+
+func (c *connection) connect(nodes *nodes) {
+	if err := c.open(nodes); err != nil {
+		c.close(err)
+		err = context.Cause(c.life)
+		nodes.failure.Store(&err)
+		return
+	}
+	ring, err := c.ring(c.life)
+	if err == nil && len(c.pong.ClusterId) == 0 { // The node may have refused the Ping.
+		err = nodes.guard.admit(c, &pb.PingResponse{ClusterId: ring.ClusterId})
+	}
+	if err == nil {
+		nodes.learn(ring)
+	}
 }
 
 func (c *connection) isOpened() bool { return isClosed(c.opened) }
@@ -112,7 +119,27 @@ func (c *connection) await(ctx context.Context, deadline time.Time) error {
 	return errorf(errSlow, "%s no answer", c.address)
 }
 
-func (c *connection) open(nodes *nodes) (err error) {
+func (c *connection) open(nodes *nodes) error {
+	err := c.handshake(nodes)
+	if err == nil || nodes.guard.followsAny && as[*RefusedError](err) != nil {
+		err = nodes.guard.admit(c, c.pong)
+	}
+	if hasReason(err, ReasonNodeJoining, ReasonOverloaded) {
+		nodes.reached.Store(true) // Calls wait for such a node.
+	}
+	if err != nil {
+		return err
+	}
+	if c.pipeline, err = openPipeline(c); err != nil {
+		return c.explain(status.Convert(err), nodes.certificates != nil)
+	}
+	nodes.reached.Store(true)
+	close(c.opened)
+	return nil
+}
+
+// handshake connects, and asks the node who it is. After a RefusedError the connection is intact.
+func (c *connection) handshake(nodes *nodes) (err error) {
 	// The resolver has time limits of its own, and needs seconds to pass a dead name server.
 	host, _, _ := net.SplitHostPort(c.address)
 	if c.ips, err = nodes.lookUp(c.life, host); err != nil {
@@ -135,19 +162,15 @@ func (c *connection) open(nodes *nodes) (err error) {
 	}
 	context.AfterFunc(c.life, func() { c.grpc.Close() })
 	c.pong, err = c.ping(c.life)
-	if err != nil && !hasReason(translate(status.Convert(err), c.address), ReasonUnauthenticated,
-		ReasonPermissionDenied, ReasonOverloaded) {
-		return c.explain(status.Convert(err), nodes.certificates != nil)
+	c.isSealed.Store(true)
+	if err == nil {
+		return nil
 	}
-	if c.cluster != "" && c.cluster != string(c.pong.ClusterId) {
-		return errors.New(c.address + " is not a node of this cluster")
+	refusal := translate(status.Convert(err), c.address)
+	if hasReason(refusal, ReasonUnauthenticated, ReasonPermissionDenied, ReasonOverloaded) {
+		return refusal
 	}
-	if c.pipeline, err = openPipeline(c); err != nil {
-		return c.explain(status.Convert(err), nodes.certificates != nil)
-	}
-	nodes.reached.Store(true)
-	close(c.opened)
-	return nil
+	return c.explain(status.Convert(err), nodes.certificates != nil)
 }
 
 func (c *connection) credentials(certificates *certificates) credentials.TransportCredentials {
@@ -166,7 +189,7 @@ func (c *connection) credentials(certificates *certificates) credentials.Transpo
 // dialTCP begins with another address of the name for each connection, because the first may be
 // that of a frozen node. Its failure ends the connection.
 func (c *connection) dialTCP(ctx context.Context, _ string) (socket net.Conn, err error) {
-	if c.isOpened() {
+	if c.isSealed.Load() {
 		c.close(brokeOff(c.address, "the connection was closed"))
 		return nil, net.ErrClosed
 	}

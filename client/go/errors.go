@@ -44,6 +44,7 @@ const (
 	ReasonBaseTooOld       Reason = "BASE_TOO_OLD"
 	ReasonDataDamaged      Reason = "DATA_DAMAGED"
 	ReasonDiskFull         Reason = "DISK_FULL"
+	ReasonHistoryLost      Reason = "HISTORY_LOST"
 	ReasonInternal         Reason = "INTERNAL"
 	ReasonKeyTooLarge      Reason = "KEY_TOO_LARGE"
 	ReasonNodeDraining     Reason = "NODE_DRAINING"
@@ -57,6 +58,7 @@ const (
 	ReasonStaleRequest     Reason = "STALE_REQUEST"
 	ReasonUnauthenticated  Reason = "UNAUTHENTICATED"
 	ReasonValueTooLarge    Reason = "VALUE_TOO_LARGE"
+	ReasonWrongCluster     Reason = "WRONG_CLUSTER"
 )
 
 // A RefusedError says that a call was refused. Nothing was applied.

@@ -24,13 +24,13 @@ const warnAfter = 3 * time.Second
 // A node is an address that may be dialled.
 type node struct {
 	address string
-	cluster string // For a learned address, the id of the cluster that must answer there.
 }
 
 // nodes knows where the cluster is, and how to connect to it.
 type nodes struct {
 	endpoints    []node
 	onlyLoopback bool
+	guard        *clusterGuard
 	lookUp       func(ctx context.Context, host string) ([]string, error)
 	certificates *certificates          // Nil: plaintext.
 	all          atomic.Pointer[[]node] // The endpoints, and then the other nodes of the ring.
@@ -50,10 +50,25 @@ func newNodes(options Options) (n *nodes, err error) {
 		n.endpoints = append(n.endpoints, node{address: endpoint})
 	}
 	n.all.Store(&n.endpoints)
+	if n.guard, err = newClusterGuard(options, n.clusterAt); err != nil {
+		return nil, err
+	}
 	if options.TLS != nil {
 		n.certificates, err = newCertificates(*options.TLS)
 	}
 	return n, err
+}
+
+// clusterAt returns the id of the cluster at an address, or "" if no node tells it in time.
+func (n *nodes) clusterAt(address string) string {
+	ctx, cancel := context.WithTimeout(context.Background(), surveyTimeout)
+	defer cancel()
+	c := &connection{node: node{address}, handshakeLimit: surveyTimeout}
+	c.life, c.close = context.WithCancelCause(ctx)
+	if c.handshake(n) != nil {
+		return ""
+	}
+	return formatUUID(c.pong.ClusterId)
 }
 
 func (n *nodes) learn(ring *pb.GetRingResponse) {
@@ -61,7 +76,7 @@ func (n *nodes) learn(ring *pb.GetRingResponse) {
 	for _, member := range ring.Nodes {
 		isNew := !slices.Contains(all, node{address: member.Address})
 		if isNew && checkEndpoint(member.Address, n.onlyLoopback) == nil {
-			all = append(all, node{member.Address, string(ring.ClusterId)})
+			all = append(all, node{member.Address})
 		}
 	}
 	n.all.Store(&all)
@@ -120,7 +135,7 @@ func (p *pool) connect(ctx context.Context, deadline time.Time, passedOver []nod
 	if c := p.choose(candidates); c != nil {
 		return c, nil
 	}
-	return nil, nobodyAnswered(failures)
+	return nil, p.nobodyAnswered(failures)
 }
 
 // choose makes the first usable connection to one of the candidates the current one.
@@ -144,7 +159,8 @@ func (p *pool) dial(to node) *connection {
 	c := p.connections[to]
 	if c == nil ||
 		c.hasEnded() && (time.Since(c.dialledAt) >= leftAlone || !p.nodes.reached.Load()) {
-		c = newConnection(p.life, p.nodes, to, c)
+		c = newConnection(p.life, to, c)
+		go c.connect(p.nodes)
 		p.connections[to] = c
 	}
 	return c
@@ -159,12 +175,16 @@ func (p *pool) insteadOf(other *connection) *connection {
 }
 
 // nobodyAnswered lists why each node failed. The result matches the kinds of these failures.
-func nobodyAnswered(failures []error) error {
+// It is an outage, unless a certificate was refused or no endpoint leads to the pinned cluster.
+func (p *pool) nobodyAnswered(failures []error) error {
 	var whys []string
 	for _, failure := range failures {
 		whys = append(whys, failure.Error())
 	}
 	list, kinds := strings.Join(whys, ", "), errors.Join(failures...)
+	if hasReason(kinds, ReasonWrongCluster) && p.nodes.guard.rejectsAllEndpoints() {
+		return as[*RefusedError](kinds)
+	}
 	if errors.Is(kinds, errCertificate) {
 		return &RefusedError{Reason: ReasonUnauthenticated, Message: "not authenticated: " + list}
 	}

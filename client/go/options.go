@@ -38,6 +38,10 @@ type Options struct {
 	// OnAttempt is called after each attempt of a call, with the call's context. The call waits for
 	// it, and several calls may run it at once. A panic is logged, and does not change the call.
 	OnAttempt func(context.Context, Attempt)
+
+	// ClusterID pins the cluster, by the id that `kvctl ping -o json` shows. By default the client
+	// keeps to the cluster that it reaches first.
+	ClusterID string
 }
 
 // complete fills in what is unset.

@@ -67,7 +67,9 @@ func (p *pool) toOwner(key string) *connection {
 	for _, endpoint := range p.nodes.endpoints {
 		c := p.connections[endpoint]
 		if c == nil || c.hasEnded() && time.Since(c.dialledAt) >= lookForOwnersEvery {
-			p.connections[endpoint] = newConnection(p.life, p.nodes, endpoint, c)
+			c = newConnection(p.life, endpoint, c)
+			c.isSpare, p.connections[endpoint] = true, c
+			go c.connect(p.nodes)
 		} else if c.isUsable() && c.pong.Node == *owner &&
 			string(c.pong.ClusterId) == routes.cluster {
 			return c

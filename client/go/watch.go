@@ -27,6 +27,10 @@ type WatchOptions struct {
 	// OnOutage is called whenever no node has served the watch for [Options].Timeout. The watch
 	// goes on, unless the function cancels its context.
 	OnOutage func(error)
+
+	// Strict fails with [ReasonHistoryLost] instead of restarting, if the cluster may lack changes
+	// that the watch has seen.
+	Strict bool
 }
 
 // An Update has events in their order. Those of one batch are in one update, unless they are
@@ -100,7 +104,8 @@ func (c *Client) Watch(ctx context.Context, options WatchOptions) iter.Seq2[Upda
 
 func (o WatchOptions) request() *pb.WatchRequest {
 	r := &pb.WatchRequest{Prefix: []byte(o.Prefix), Key: []byte(o.Key), Resume: o.Resume,
-		OmitValues: o.OmitValues, ProgressMs: uint32(progress.Milliseconds()), AcceptsParts: true}
+		OmitValues: o.OmitValues, ProgressMs: uint32(progress.Milliseconds()), AcceptsParts: true,
+		Strict: o.Strict}
 	if o.FromNow {
 		r.From = pb.WatchRequest_FROM_NOW
 	}

@@ -43,6 +43,10 @@ function decoder<T>(type: { decode(bytes: Uint8Array): T }) {
   return (bytes: Buffer) => type.decode(bytes);
 }
 
+function formatUuid(bytes: Buffer): string {
+  return bytes.toString("hex").replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+}
+
 function openChannel(
   { address, host }: Endpoint,
   target: string,
@@ -65,7 +69,9 @@ export class Connection {
   readonly urgentPipeline: Pipeline;
   /** False once the connection takes no new calls. */
   isOpen = true;
-  clusterId: Buffer = EMPTY;
+  /** Empty while the node is in no cluster. */
+  clusterId = "";
+  clusterName = "";
   ring: GetRingResponse | undefined;
   /** For the ids of new writes, unless `isStale`. */
   base = 0n;
@@ -141,7 +147,8 @@ export class Connection {
     ]);
     this.ring = ring;
     this.base = ping.base;
-    this.clusterId = ping.clusterId;
+    this.clusterId = formatUuid(ping.clusterId);
+    this.clusterName = ping.cluster;
     const isJoining = ping.base === 0n && ping.featureLevel >= LEVEL_WITH_BASES;
     if (!isJoining) this.#freshUntil = askedAt + BASE_LIFETIME;
   }

@@ -1,6 +1,7 @@
 // Runs operations to their end: through failovers, under one deadline and one request id.
 
 import { Budget, now } from "./budget";
+import { ClusterGuard } from "./cluster-guard";
 import type { Connection } from "./connection";
 import { ClosedError, KvdError, RefusedError, refusedWith } from "./errors";
 import type { PipelineResponse_Answer as Answer } from "./generated/kvd/v1/kv";
@@ -45,7 +46,10 @@ export class Engine {
   #inFlight = 0;
 
   constructor(readonly settings: Settings) {
-    this.nodes = new Nodes(settings, this.#closing.signal);
+    const guard = new ClusterGuard(settings, this.#closing.signal, () => {
+      for (const { nodes } of [this, ...this.#watchPools]) nodes.retireOtherClusters();
+    });
+    this.nodes = new Nodes(settings, this.#closing.signal, guard);
   }
 
   get isClosed(): boolean {
@@ -87,7 +91,10 @@ export class Engine {
   watchPool(): { nodes: Nodes; watches: number } {
     let pool = this.#watchPools.find(({ watches }) => watches < WATCHES_PER_CONNECTION);
     if (!pool) {
-      pool = { nodes: new Nodes(this.settings, this.#closing.signal), watches: 0 };
+      pool = {
+        nodes: new Nodes(this.settings, this.#closing.signal, this.nodes.guard),
+        watches: 0,
+      };
       this.#watchPools.push(pool);
     }
     pool.nodes.learn(this.nodes.ring);
@@ -180,7 +187,8 @@ export class Engine {
   async #greet(connection: Connection, limit: number): Promise<void> {
     try {
       await connection.greet(connection.pipeline.extend(limit));
-      this.nodes.learn(connection.ring);
+      if (this.nodes.guard.troubleWith(connection)) connection.retire();
+      else this.nodes.learn(connection.ring);
     } catch {
       connection.retire();
     }

@@ -1,8 +1,9 @@
 // Knows the endpoints and the members of the cluster, and chooses the connection for an attempt.
 
 import { Budget, now } from "./budget";
+import type { ClusterGuard } from "./cluster-guard";
 import { Connection } from "./connection";
-import { UnreachableError } from "./errors";
+import { RefusedError, UnreachableError } from "./errors";
 import type { GetRingResponse } from "./generated/kvd/v1/cluster";
 import { probe } from "./probe";
 import type { Endpoint, Settings } from "./settings";
@@ -44,6 +45,7 @@ export class Nodes {
   constructor(
     private readonly settings: Settings,
     private readonly closing: AbortSignal,
+    readonly guard: ClusterGuard,
   ) {
     for (const endpoint of settings.endpoints) this.#places.set(endpoint.address, { endpoint });
   }
@@ -98,7 +100,10 @@ export class Nodes {
     return !this.#current && [...this.#places.values()].some(rejects);
   }
 
-  unreachable(): UnreachableError {
+  /** Why connect() has found no node. */
+  unreachable(): UnreachableError | RefusedError {
+    const refusal = [...this.#places.values()].find((at) => at.failure?.refusal)?.failure?.refusal;
+    if (refusal) return new RefusedError(refusal.message, refusal.reason, refusal.metadata);
     const whys = [...this.#places].map(([name, at]) => `${name} ${(at.failure ?? NO_ANSWER).why}`);
     return new UnreachableError(`no endpoint answered: ${whys.join(", ")}`);
   }
@@ -123,6 +128,12 @@ export class Nodes {
     }
   }
 
+  retireOtherClusters(): void {
+    for (const { connection } of this.#places.values()) {
+      if (connection && !this.guard.isCurrent(connection)) connection.retire();
+    }
+  }
+
   close(): void {
     for (const { connection } of this.#places.values()) connection?.retire();
   }
@@ -144,7 +155,7 @@ export class Nodes {
       place.window ??= new SendWindow();
       connection = new Connection(place.endpoint, target, context, place.window);
       await budget.race(connection.open(limit));
-      trouble = this.#troubleWith(place, connection);
+      trouble = this.closing.aborted ? NO_ANSWER : this.guard.troubleWith(connection);
     } catch (error) {
       trouble = troubleOf(error, context !== undefined);
     }
@@ -160,13 +171,5 @@ export class Nodes {
       this.#current ??= connection;
       this.learn(connection?.ring);
     }
-  }
-
-  /** Seen from here, the address of a member may lead to another cluster, as 127.0.0.1 does. */
-  #troubleWith(place: Place, connection: Connection): Trouble | undefined {
-    if (this.closing.aborted) return NO_ANSWER;
-    if (this.#isGiven(place) || this.#ring?.clusterId.equals(connection.clusterId))
-      return undefined;
-    return { why: "belongs to another cluster", isLasting: true };
   }
 }

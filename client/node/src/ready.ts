@@ -24,6 +24,9 @@ export async function waitReady(nodes: Nodes, budget: Budget): Promise<void> {
       asked.add(connection.address);
     } else {
       if (nodes.rejectsTlsSince(budget.begun)) throw nodes.unreachable();
+      if (nodes.guard.rejectsAllEndpoints && nodes.isHopelessSince(budget.begun)) {
+        throw nodes.unreachable();
+      }
       if (asked.size === 0) cause = undefined;
       asked.clear();
       await budget.sleep(between(50, 150));

@@ -39,6 +39,8 @@ export class Retry {
   notSentTo: string | undefined;
   #last: KvdError | undefined;
   #refusal: RefusedError | undefined;
+  /** Of the ClusterGuard, in the last round. */
+  #notAdmitted: RefusedError | undefined;
   #isStopped = false;
   #hasReconnected = false;
   #pause = 5;
@@ -67,8 +69,11 @@ export class Retry {
   }
 
   /** Every node has failed. Returns the pause before they are tried again. */
-  onRoundOver(error: UnreachableError, isHopeless: boolean): number {
-    if (!this.#last || this.#last instanceof UnreachableError) this.#last = error;
+  onRoundOver(error: UnreachableError | RefusedError, isHopeless: boolean): number {
+    this.#notAdmitted = error instanceof RefusedError ? error : undefined;
+    if (!this.#last || this.#last instanceof UnreachableError) {
+      this.#last = this.#notAdmitted ? new UnreachableError(error.message) : error;
+    }
     this.#isStopped = isHopeless;
     this.passedOver.clear();
     return this.#backOff();
@@ -88,8 +93,9 @@ export class Retry {
       return this.#unknown(what, isForgotten ? undefined : formatId(this.id));
     }
     if (this.budget.aborted) return this.budget.aborted.reason;
-    if (this.#refusal) {
-      const { message, reason, metadata, retryAfter } = this.#refusal;
+    const refusal = this.#refusal ?? this.#notAdmitted;
+    if (refusal) {
+      const { message, reason, metadata, retryAfter } = refusal;
       return new RefusedError(`${what}: ${message}`, reason, metadata, retryAfter);
     }
     if (this.notSentTo !== undefined) {

@@ -24,6 +24,8 @@ export interface ClientOptions {
   tls?: TlsFiles | undefined;
   /** Allows plaintext to other addresses than loopback. */
   insecure?: boolean | undefined;
+  /** Pins the cluster, by the id that `kvctl ping -o json` shows. Default: the first reached. */
+  clusterId?: string | undefined;
   /** Called after each attempt, in the caller's async context. Its errors change no call. */
   onAttempt?: AttemptHook | undefined;
 }
@@ -34,16 +36,20 @@ export interface Endpoint {
   port: number;
 }
 
+const OPTIONS = ["endpoints", "timeout", "tls", "insecure", "clusterId", "onAttempt"];
+
 export class Settings {
   readonly endpoints: Endpoint[];
   readonly timeout: number;
+  readonly clusterId: string | undefined;
   readonly onAttempt: AttemptHook | undefined;
   readonly #tls: TlsFiles | undefined;
   readonly #insecure: boolean;
   #context: SecureContext | undefined;
 
   constructor(options: ClientOptions, env: NodeJS.ProcessEnv) {
-    checkOptions("a client", options, ["endpoints", "timeout", "tls", "insecure", "onAttempt"]);
+    checkOptions("a client", options, OPTIONS);
+    this.clusterId = toClusterId(options.clusterId);
     if (options.onAttempt !== undefined) checkFunction("onAttempt", options.onAttempt);
     this.onAttempt = options.onAttempt && isolate(options.onAttempt);
     this.timeout = toTimeout(options.timeout ?? timeoutOf(env));
@@ -79,6 +85,13 @@ export class Settings {
     }
     return this.#context;
   }
+}
+
+function toClusterId(id: unknown): string | undefined {
+  if (id === undefined) return undefined;
+  if (typeof id !== "string") throw new TypeError("clusterId must be a string");
+  if (/^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i.test(id)) return id.toLowerCase();
+  throw new TypeError(`clusterId ${quote(id)} is not a UUID; kvctl ping -o json shows the id`);
 }
 
 /** An empty variable counts as unset. */

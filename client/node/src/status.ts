@@ -80,6 +80,8 @@ export interface Trouble {
   isOfTls?: boolean;
   /** gRPC's connection was closed right after its TLS handshake. */
   isHangUp?: boolean;
+  /** Set if a node has answered, but is not in the cluster of the client. */
+  refusal?: RefusedError;
 }
 
 export const NO_ANSWER: Trouble = { why: "no answer", isLasting: false };

@@ -21,6 +21,8 @@ export interface WatchOptions {
   /** WatchUpdate.resume of an earlier watch of the same keys, to go on behind that update. */
   resume?: Uint8Array | undefined;
   omitValues?: boolean | undefined;
+  /** Fail with HISTORY_LOST instead of restarting, if the cluster may lack changes seen before. */
+  strict?: boolean | undefined;
   /** Milliseconds of an outage after which `onOutage` is called, and called again. */
   timeout?: number | undefined;
   /** The watch goes on unless this throws. Default: one warning of the process for each outage. */
@@ -55,7 +57,7 @@ export interface WatchUpdate {
   asOf: Date | undefined;
 }
 
-const OPTIONS = ["prefix", "key", "fromNow", "resume", "omitValues", "onOutage", ...CALL];
+const OPTIONS = ["prefix", "key", "fromNow", "resume", "omitValues", "strict", "onOutage", ...CALL];
 const KINDS = [undefined, "put", "deleted", "expired", "restart"] as const;
 const PROGRESS = 1000;
 const LEAST_SILENCE = 3 * PROGRESS;
@@ -82,7 +84,7 @@ function requestOf(options: WatchOptions): pb.WatchRequest {
     resume: toBytes("resume", options.resume ?? EMPTY),
     omitValues: toFlag("omitValues", options.omitValues) ?? false,
     progressMs: PROGRESS,
-    strict: false,
+    strict: toFlag("strict", options.strict) ?? false,
     acceptsParts: true,
   };
 }
@@ -94,6 +96,11 @@ function toEvent(event: pb.WatchResponse_Event): WatchEvent {
     throw new KvdError(`watch: an event is of the kind ${event.kind}; upgrade this client`);
   const expiresAt = expiresAtMs === undefined ? undefined : new Date(Number(expiresAtMs));
   return markParts({ kind, key, value, version, expiresAt, partition, catchingUp, end }, event);
+}
+
+function ignoresStrict(address: string): RefusedError {
+  const message = `the release of ${address} has no strict watches; upgrade the cluster`;
+  return new RefusedError(message, "NODE_TOO_OLD");
 }
 
 export async function* watch(
@@ -167,8 +174,12 @@ class Session {
         if (!next) return this.#onSilence(connection.address);
         if (next instanceof KvdError) return next;
         if (next.done) return brokenOff(connection.address, "the stream has ended");
+        if (!this.nodes.guard.isCurrent(connection)) {
+          return brokenOff(connection.address, "the client has followed to another cluster");
+        }
         for (const event of next.value.events) events.push(toEvent(event));
         if (next.value.more) continue;
+        if (this.request.strict && !next.value.strict) return ignoresStrict(connection.address);
         const { resume, caughtUp, asOfMs } = next.value;
         this.#onUpdate(resume, caughtUp || now() - calledAt >= STEADY_AFTER);
         yield { events, resume, caughtUp, asOf: asOfMs ? new Date(Number(asOfMs)) : undefined };
@@ -194,8 +205,14 @@ class Session {
     return new TimeoutError(`no answer from ${address}`);
   }
 
+  /** Whether another node, or the same one later, may serve the watch. */
+  #mayPass(error: KvdError): boolean {
+    if (refusedWith(error, "WRONG_CLUSTER")) return !this.nodes.guard.rejectsAllEndpoints;
+    return refusedWith(error, "DATA_DAMAGED") || isOutage(error);
+  }
+
   #onFailure(error: KvdError): void {
-    if (!refusedWith(error, "DATA_DAMAGED") && !isOutage(error)) throw error as KvdError;
+    if (!this.#mayPass(error)) throw error;
     const outage = (this.#outage ??= { since: now(), cause: error, isReported: false });
     // A refusal says more than the silence of the other nodes.
     if (error instanceof RefusedError || !(outage.cause instanceof RefusedError)) {

@@ -195,7 +195,7 @@ def test_a_watch_waits_ever_longer_for_a_slow_connection(
 ) -> None:
     ping = Nodes._ping
 
-    async def resolve_slowly(nodes: Nodes, connection: Connection, seconds: float) -> str | None:
+    async def resolve_slowly(nodes: Nodes, connection: Connection, seconds: float) -> object:
         return await ping(nodes, connection, seconds) if seconds > 5 else "no answer"
 
     monkeypatch.setattr(Nodes, "_ping", resolve_slowly)

@@ -68,6 +68,13 @@ class Relay:
                 self._listener = socket.create_server(_pair(self.address))
                 threading.Thread(target=self._accept, args=[self._listener], daemon=True).start()
 
+    def lead_to(self, target: str) -> None:
+        """Ends all connections. New ones go to `target`."""
+        with self._lock:
+            self._target = target
+            for end in (end for link in self._links for end in link.ends):
+                _shut(end)
+
     def close(self) -> None:
         """Ends all connections, and refuses new ones until heal()."""
         with self._lock:

@@ -226,9 +226,10 @@ Driver::Answer Driver::Settle(const Client& client, const Json& request) {
 Driver::Answer Driver::Watch(const Client& client, const Json& request) {
   client::WatchedKeys keys{.prefix = BytesOf(request, "prefix")};
   if (request.contains("key")) keys.key = BytesOf(request, "key");
-  client::Watcher watcher(
-      client, keys,
-      {.from_now = request.value("from_now", false), .resume = BytesOf(request, "resume")});
+  client::Watcher watcher(client, keys,
+                          {.from_now = request.value("from_now", false),
+                           .resume = BytesOf(request, "resume"),
+                           .strict = request.value("strict", false)});
   while (!IsSignalled(request)) {
     const auto update = watcher.NextWithin(milliseconds(50));
     if (!update.ok() && !IsOutage(update.error())) return update.error();

@@ -105,6 +105,17 @@ def _has_open_channel() -> bool:
     return False
 
 
+def is_connected(channel: object) -> bool:
+    """Reads the state of a blocking channel from its `cygrpc.Channel`, behind any interceptors.
+
+    The public `subscribe` reports late, from a thread that would hold up a fork.
+    """
+    while channel := getattr(channel, "_channel", None):
+        if check := getattr(channel, "check_connectivity_state", None):
+            return bool(check(False) == grpc.ChannelConnectivity.READY.value[0])
+    return True
+
+
 def _close_links() -> bool:
     """Returns whether all are closed. A link stays open until its calls have ended."""
     for link in list(blocking_links):

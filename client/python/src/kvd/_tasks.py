@@ -9,7 +9,7 @@ import grpc
 
 from . import _fork
 from ._core import pipeline
-from ._core.runtime import CallError, Carried, Steps, open_channel
+from ._core.runtime import CallError, Carried, DisconnectedError, Steps, open_channel
 
 T = TypeVar("T")
 
@@ -105,6 +105,7 @@ class Link:
     def __init__(self, address: str, credentials: grpc.ChannelCredentials | None) -> None:
         self._loop = asyncio.get_running_loop()
         self._methods: dict[str, Any] = {}
+        self._was_answered = False
         self._closing = self._loop.create_future()
         with _fork.connecting():
             self._channel = open_channel(grpc.aio, address, credentials)
@@ -124,6 +125,7 @@ class Link:
         if method not in self._methods:
             self._methods[method] = self._channel.unary_unary(method)
         response: bytes = await _outcome(self._methods[method](request, timeout=max(seconds, 1e-3)))
+        self._was_answered = True
         return response
 
     def stream(self, method: str, request: bytes) -> Stream:
@@ -147,6 +149,8 @@ class Link:
     def _check_open(self) -> None:
         if self._closing.done():
             raise CallError.closed()
+        if self._was_answered and self._channel.get_state() != grpc.ChannelConnectivity.READY:
+            raise DisconnectedError
 
     async def _live(self) -> None:
         try:

@@ -18,7 +18,7 @@ import grpc
 
 from . import _fork
 from ._core import pipeline
-from ._core.runtime import CallError, Carried, Steps, now, open_channel
+from ._core.runtime import CallError, Carried, DisconnectedError, Steps, now, open_channel
 
 T = TypeVar("T")
 
@@ -133,6 +133,7 @@ def _gather(carried: Carried) -> bytes:
 class Link:
     def __init__(self, address: str, credentials: grpc.ChannelCredentials | None) -> None:
         self.is_closed = False
+        self._was_answered = False
         self._methods: dict[str, Any] = {}
         self._calls: list[str] = []  # Those in flight. Each step on a list is atomic.
         self._wakes: queue.SimpleQueue[bool] = queue.SimpleQueue()
@@ -144,8 +145,7 @@ class Link:
     async def call(self, method: str, request: bytes, seconds: float) -> bytes:
         self._calls.append(method)
         try:
-            if self.is_closed:
-                raise CallError.closed()
+            self._check_open()
             if method not in self._methods:
                 self._methods[method] = self._channel.unary_unary(method)
             response: bytes = self._methods[method](request, seconds)
@@ -155,6 +155,7 @@ class Link:
             self._calls.pop()
             if self.is_closed:
                 self.close()
+        self._was_answered = True
         return response
 
     def stream(self, method: str, request: bytes) -> Stream:
@@ -192,11 +193,16 @@ class Link:
     def abandon(self) -> None:
         self._wakes.put(False)
 
+    def _check_open(self) -> None:
+        if self.is_closed:
+            raise CallError.closed()
+        if self._was_answered and not _fork.is_connected(self._channel):
+            raise DisconnectedError
+
     @contextlib.contextmanager
     def _beginning(self) -> Iterator[None]:
         with _fork.gate:
-            if self.is_closed:
-                raise CallError.closed()
+            self._check_open()
             yield
 
 

@@ -143,9 +143,11 @@ class Client(Operations):
         cert_file: File | None = None,
         key_file: File | None = None,
         insecure: bool = False,
+        cluster_id: str | None = None,
         on_attempt: OnAttempt | None = None,
     ) -> None:
-        settings = Settings(endpoints, timeout, tls, (ca_file, cert_file, key_file), insecure)
+        files = ca_file, cert_file, key_file
+        settings = Settings(endpoints, timeout, tls, files, insecure, cluster_id)
         self._tasks = Tasks()
         super().__init__(Caller(settings, self._tasks, on_attempt))
         _fork.survive(self._caller)
@@ -178,9 +180,11 @@ class Client(Operations):
         from_now: bool = False,
         resume: bytes | None = None,
         values: bool = True,
+        strict: bool = False,
         on_outage: OnError | None = None,
     ) -> Watch:
-        return Watch(self._caller, watch_request(prefix, key, from_now, resume, values), on_outage)
+        request = watch_request(prefix, key, from_now, resume, values, strict)
+        return Watch(self._caller, request, on_outage)
 
     def mirror(
         self, prefix: Data, *, on_change: OnChange | None = None, on_error: OnError | None = None

@@ -115,6 +115,8 @@ class Client:
     operation with all its attempts, and is 5 s by default. `tls` alone trusts gRPC's default
     authorities. `insecure` allows plaintext to other addresses than loopback. `on_attempt` is
     called with each `Attempt` when it has ended, in the context of its caller.
+
+    The client keeps to the cluster that it reaches first. `cluster_id` pins the cluster instead.
     """
 
     def __init__(
@@ -127,9 +129,11 @@ class Client:
         cert_file: File | None = None,
         key_file: File | None = None,
         insecure: bool = False,
+        cluster_id: str | None = None,
         on_attempt: OnAttempt | None = None,
     ) -> None:
-        settings = Settings(endpoints, timeout, tls, (ca_file, cert_file, key_file), insecure)
+        files = ca_file, cert_file, key_file
+        settings = Settings(endpoints, timeout, tls, files, insecure, cluster_id)
         self._caller = Caller(settings, Threads(), on_attempt)
         self._operations = Operations(self._caller)
         _fork.survive(self._caller)
@@ -197,15 +201,20 @@ class Client:
         from_now: bool = False,
         resume: bytes | None = None,
         values: bool = True,
+        strict: bool = False,
         on_outage: OnError | None = None,
     ) -> Watch:
         """Follows a prefix or a key: first what exists, unless `from_now`, and then the changes.
 
         The watch goes on through any outage. One that lasts is reported to `on_outage`, which may
         raise to end the loop, or else to the logger "kvd".
+
+        If the cluster may lack changes that the watch has seen, a `strict` watch is refused with
+        HISTORY_LOST instead of restarting.
         """
         _refuse_async(on_outage=on_outage)
-        return Watch(self._caller, watch_request(prefix, key, from_now, resume, values), on_outage)
+        request = watch_request(prefix, key, from_now, resume, values, strict)
+        return Watch(self._caller, request, on_outage)
 
     def mirror(
         self, prefix: Data, *, on_change: OnChange | None = None, on_error: OnError | None = None

@@ -12,6 +12,7 @@ interface Request {
   target: number;
   timeout_ms?: number;
   endpoints?: string[];
+  cluster_id?: string;
   ca_file?: string;
   cert_file?: string;
   key_file?: string;
@@ -47,6 +48,7 @@ interface Request {
   prefix?: string;
   start?: string;
   end?: string;
+  strict?: boolean;
   from_now?: boolean;
   resume?: string;
   wait_ms: number;
@@ -157,6 +159,7 @@ const watch: Handler = async (client, request, call) => {
   const updates = client.watch({
     prefix: maybeBytes(request.prefix),
     key: maybeBytes(request.key),
+    strict: request.strict,
     fromNow: request.from_now,
     resume: maybeBytes(request.resume),
     ...limits(request, call),
@@ -257,11 +260,11 @@ function recorder(client: string): (attempt: kvd.Attempt) => void {
 }
 
 function open(request: Request): kvd.Client {
-  const { endpoints, timeout_ms, ca_file, cert_file, key_file } = request;
+  const { endpoints, timeout_ms, ca_file, cert_file, key_file, cluster_id: clusterId } = request;
   const onAttempt = request.record_attempts ? recorder(request.client) : undefined;
   const hasTls = (ca_file ?? cert_file ?? key_file) !== undefined;
   const tls = hasTls ? { caFile: ca_file, certFile: cert_file, keyFile: key_file } : undefined;
-  return new kvd.Client({ endpoints, timeout: timeout_ms, tls, onAttempt });
+  return new kvd.Client({ endpoints, timeout: timeout_ms, tls, clusterId, onAttempt });
 }
 
 async function handle(request: Request, call: Call): Promise<object> {

@@ -13,12 +13,13 @@ from ..v1 import cluster_pb2
 from ..v1 import kv_pb2 as pb
 from .arguments import Seconds, to_timeout
 from .callbacks import log, refuse_async, tell
+from .cluster_guard import ClusterGuard
 from .hot_keys import HotKeys
 from .lock_queues import LockQueues
 from .nodes import Connection, Nodes, NoGreetingError
 from .request_ids import RequestId, RequestIds
 from .retry import Retry
-from .runtime import CallError, Runtime, now
+from .runtime import CallError, DisconnectedError, Runtime, now
 from .settings import Settings
 from .status import translate
 from .window import SMALL_WRITE_BYTES, Feedback, Slot
@@ -101,6 +102,7 @@ class Caller:
         self.settings = settings
         self.runtime = runtime
         self.closed = runtime.signal()
+        self.guard = ClusterGuard(settings, runtime)
         self.hot_keys = HotKeys()
         self._on_attempt = on_attempt
         self._has_warned = False
@@ -166,8 +168,8 @@ class Caller:
         return response
 
     def _begin(self) -> None:
-        self.nodes = Nodes(self.settings, self.runtime)
-        self.watch_nodes = Nodes(self.settings, self.runtime, _WATCHES_PER_CONNECTION)
+        self.nodes = Nodes(self.settings, self.runtime, self.guard)
+        self.watch_nodes = Nodes(self.settings, self.runtime, self.guard, _WATCHES_PER_CONNECTION)
         self.lock_queues = LockQueues()
         self._ids = RequestIds()
 
@@ -209,10 +211,13 @@ class Caller:
                     return None, 0
                 began = now()
             response, feedback = await self._attempt(operation, connection), "answered"
+        except DisconnectedError:
+            is_broken = True
+            return None, 0
         except NoGreetingError as why:
-            error = UnreachableError(f"{connection.address} {why}")
+            error = why.refusal or UnreachableError(f"{connection.address} {why}")
             is_broken = connection.failure is not None
-            operation.failed().on_unreachable(connection.address, str(why))
+            operation.failed().on_unreachable(connection.address, str(why), why.refusal)
         except CallError as status:
             error = translate(status, connection.address, writes=operation.write is not None)
             pause, is_broken, feedback = self._on_status(operation, connection, status, error)

@@ -12,10 +12,12 @@ from contextlib import AbstractContextManager
 
 from google.protobuf.message import DecodeError
 
+from ..errors import RefusedError
 from ..v1 import cluster_pb2
+from .cluster_guard import ClusterGuard, ping
 from .pipeline import Pipeline
 from .routes import Routes
-from .runtime import CallError, Link, Runtime, Signal, now
+from .runtime import CallError, DisconnectedError, Link, Runtime, Signal, now
 from .settings import Settings
 from .status import why_no_greeting
 from .window import SendWindow
@@ -30,7 +32,11 @@ _BUSY_SILENCE = 0.03  # Calls also pile up at a node that hangs.
 
 
 class NoGreetingError(Exception):
-    """No node answered the `Ping` on a connection. The message says why."""
+    """No node of the cluster answered the `Ping` on a connection. The message says why."""
+
+    def __init__(self, why: RefusedError | str) -> None:
+        super().__init__(str(why))
+        self.refusal = why if isinstance(why, RefusedError) else None
 
 
 class Connection:
@@ -40,13 +46,14 @@ class Connection:
         self.address = address
         self.link = link
         self.window = window
+        self.cluster_id = b""
         self.node: tuple[bytes, str] | None = None
         """The id of the cluster and the name of the node, if it is an endpoint."""
         self.users: list[None] = []
         """One item for each. Unlike a number, a list is changed in one step."""
         self.is_greeted = False
         self.greeting: Signal | None = None
-        self.failure: str | None = None
+        self.failure: RefusedError | str | None = None
         self.base = 0
         self.base_at = -math.inf
         self._pipeline: Pipeline | None = None
@@ -68,13 +75,20 @@ class Connection:
 
 
 class Nodes:
-    def __init__(self, settings: Settings, runtime: Runtime, most_users: float = math.inf) -> None:
+    def __init__(
+        self,
+        settings: Settings,
+        runtime: Runtime,
+        guard: ClusterGuard,
+        most_users: float = math.inf,
+    ) -> None:
         self.has_connected = False
         self.learned: tuple[bytes, list[str]] = (b"", [])
         """The id of the cluster, and the addresses of its nodes."""
         self.routes = Routes(cluster_pb2.GetRingResponse())
         self._settings = settings
         self._runtime = runtime
+        self._guard = guard
         self._most_users = most_users
         self._mutex = runtime.mutex
         self._current = settings.endpoints[0]
@@ -116,7 +130,11 @@ class Nodes:
         return 1 << min(self._silent_greetings.get(address, 0), 4)
 
     def is_open(self, connection: Connection) -> bool:
-        return self._open.get(connection.address) is connection and not connection.link.is_closed
+        return (
+            self._open.get(connection.address) is connection
+            and not connection.link.is_closed
+            and self._guard.is_current(connection.cluster_id)
+        )
 
     def release(self, connection: Connection, *, is_broken: bool = False) -> None:
         """A broken connection gets no further users, and is closed when its last one is done."""
@@ -167,6 +185,7 @@ class Nodes:
         is_closed = self._is_closed or connection.link.is_closed
         connection.users.append(None)
         is_open = not is_closed and self._open.get(connection.address) is connection
+        is_open = is_open and self._guard.is_current(connection.cluster_id)
         if is_open and len(connection.users) <= self._most_users:
             return True
         self.release(connection, is_broken=True)
@@ -229,25 +248,28 @@ class Nodes:
 
     async def _ping(
         self, connection: Connection, seconds: float, *, is_spare: bool = False
-    ) -> str | None:
+    ) -> RefusedError | str | None:
         """Returns why the connection is of no use, if so. A spare one must not change the ring."""
         began = now()
         try:
-            answer = await connection.link.call("/kvd.v1.Cluster/Ping", b"", seconds)
-            node = cluster_pb2.PingResponse.FromString(answer)
+            node = await ping(connection.link, seconds)
+        except DisconnectedError:
+            raise  # The node has not failed, so a new connection may work at once.
         except CallError as status:
             return why_no_greeting(status, tls=self._settings.tls)
         except DecodeError:
             return "does not answer like kvd"
-        is_endpoint = connection.address in self._settings.endpoints
-        if (is_spare or not is_endpoint) and node.cluster_id != self.learned[0]:
-            return "is a node of another cluster"  # The ring's addresses may be those of elsewhere.
+        if why := self._guard.why_not(connection.address, node, may_follow=not is_spare):
+            self.has_connected |= not node.cluster_id  # Calls wait for the founding.
+            return why
+        connection.cluster_id = node.cluster_id
         is_ring_old = now() - self._learned_at > _RING_GOOD_FOR
         if not is_spare and (is_ring_old or not connection.is_greeted):
             await self._learn(connection.link, began + seconds - now())
         if node.base or node.feature_level < _LEVEL_OF_BASES:  # Otherwise it is still joining.
             connection.base, connection.base_at = node.base, began
         self._failed_at.pop(connection.address, None)
+        is_endpoint = connection.address in self._settings.endpoints
         connection.node = (node.cluster_id, node.node) if is_endpoint else None
         connection.is_greeted = self.has_connected = True
         return None

@@ -35,6 +35,7 @@ class Retry:
         self._sent_before = sent_before
         self._last: Error | None = None
         self._refusal: Error | None = None
+        self._not_admitted: RefusedError | None = None
         self._unreachable: dict[str, str] = {}
         self._rounds = 0
         self._pause = 0.005
@@ -55,8 +56,9 @@ class Retry:
         self.passed_over.add(address)
         return 0
 
-    def on_unreachable(self, address: str, why: str) -> None:
-        """Notes an address to which nothing was sent."""
+    def on_unreachable(self, address: str, why: str, refusal: RefusedError | None = None) -> None:
+        """Notes an address to which nothing was sent. `refusal` is that of the `ClusterGuard`."""
+        self._not_admitted = refusal or self._not_admitted
         self.passed_over.add(address)
         if why == "no answer":
             self._slow_down()
@@ -93,13 +95,15 @@ class Retry:
         last = self._last
         if last is None:
             whys = ", ".join(f"{address} {why}" for address, why in self._unreachable.items())
-            error = UnreachableError(f"no endpoint answered: {whys or 'out of time'}")
+            error = self._not_admitted or UnreachableError(
+                f"no endpoint answered: {whys or 'out of time'}"
+            )
             return self._unknown(error, False) if self._sent_before and not self.is_over else error
         is_forgotten = last.reason == "BASE_TOO_OLD"
         if self.is_unanswered or (self._sent_before and (is_forgotten or not self.is_over)):
             return self._unknown(last, is_forgotten)
-        if self._refusal:
-            return self._refusal
+        if refusal := self._refusal or self._not_admitted:
+            return refusal
         if isinstance(last, TimedOutError):
             return TimedOutError(f"no answer after {format_seconds(self._timeout)} ({last})")
         return UnreachableError(f"no endpoint answered: {last}")

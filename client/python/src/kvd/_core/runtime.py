@@ -69,6 +69,13 @@ class CallError(Exception):
         return cls(grpc.StatusCode.UNAVAILABLE, "the connection was closed")
 
 
+class DisconnectedError(CallError):
+    """The call was not sent, because its link has lost the connection since the last call."""
+
+    def __init__(self) -> None:
+        super().__init__(grpc.StatusCode.UNAVAILABLE, "the connection was closed")
+
+
 class Signal(Protocol):
     """A flag that is set once, for any number of waiters."""
 
@@ -102,7 +109,11 @@ class Carried(Protocol):
 
 
 class Link(Protocol):
-    """A gRPC channel to one address. Calls on a closed link raise `CallError`."""
+    """A gRPC channel to one address. Calls on a closed link raise `CallError`.
+
+    gRPC would replace a lost connection by itself, and the new one may lead to another cluster.
+    After its first answer, a link therefore raises `DisconnectedError` instead of connecting.
+    """
 
     @property
     def is_closed(self) -> bool: ...

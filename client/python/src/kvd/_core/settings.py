@@ -26,7 +26,9 @@ class Settings:
         tls: bool,
         files: tuple[File | None, File | None, File | None],
         insecure: bool,
+        cluster_id: str | None,
     ) -> None:
+        self.cluster_id = b"" if cluster_id is None else _parse_cluster_id(cluster_id)
         if endpoints is None:
             endpoints = _endpoints_of_environment()
             timeout = _timeout_of_environment() if timeout is None else timeout
@@ -84,6 +86,14 @@ def _timeout_of_environment() -> float | None:
             f"KVCTL_TIMEOUT: {text!r} is not a duration (examples: 250ms, 5s, 10m, 2h, 7d)"
         )
     return (float(match[1]) * _UNITS[match[2]] if match[1] else 0) or math.inf
+
+
+def _parse_cluster_id(text: str) -> bytes:
+    if not isinstance(text, str):
+        raise wrong_type("cluster_id", text, "a str")
+    if not re.fullmatch(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", text.lower()):
+        raise ValueError(f"cluster_id {text!r} is not a UUID; kvctl ping -o json shows the id")
+    return bytes.fromhex(text.replace("-", ""))
 
 
 def _split(endpoints: str | Iterable[str]) -> list[str]:

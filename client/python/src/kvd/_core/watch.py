@@ -8,7 +8,7 @@ from typing import Any
 from google.protobuf.message import DecodeError
 from grpc import StatusCode
 
-from ..errors import Error, UnreachableError
+from ..errors import Error, RefusedError, UnreachableError
 from ..results import Event, Update
 from ..v1 import kv_pb2 as pb
 from . import callbacks
@@ -17,7 +17,7 @@ from .callbacks import log
 from .caller import Caller
 from .nodes import Connection, Nodes, NoGreetingError
 from .retry import jitter
-from .runtime import CallError, Stream, now
+from .runtime import CallError, DisconnectedError, Stream, now
 from .status import is_outage, translate
 
 _SILENCE = 3.0
@@ -33,6 +33,7 @@ def watch_request(
     from_now: bool = False,
     resume: bytes | None = None,
     values: bool = True,
+    strict: bool = False,
 ) -> pb.WatchRequest:
     if key is not None and prefix:
         raise ValueError("watch a prefix or a key, not both")
@@ -43,6 +44,7 @@ def watch_request(
         omit_values=not values,
         progress_ms=1000,
         accepts_parts=True,
+        strict=strict,
     )
     setattr(request, "from", request.FROM_NOW if from_now else request.FROM_STATE)
     return request
@@ -60,6 +62,7 @@ class _Call:
         self.connection = connection
         self.stream = stream
         self.began = now()
+        self.is_strict = False  # As the node has confirmed.
         self.silence = 0.0  # Only time spent waiting counts, since the consumer may be slow.
         self._events: list[Event] = []
 
@@ -79,6 +82,7 @@ class _Call:
             raise CallError(StatusCode.INTERNAL, "its update cannot be read") from None
         if response.more:
             return None
+        self.is_strict = response.strict
         events, self._events = self._events, []
         return Update(events, response.resume, response.caught_up, response.as_of_ms / 1000)
 
@@ -104,7 +108,9 @@ class Session:
         """
         while not self.closed.is_set and now() < until:
             if call := next(iter(self._calls), None):
-                if update := await self._read(call, until):
+                if not self._caller.guard.is_current(call.connection.cluster_id):
+                    self.hang_up(is_broken=True)
+                elif update := await self._read(call, until):
                     return update
             elif now() < self._call_at:
                 await self.closed.wait(min(self._call_at, until) - now())
@@ -113,6 +119,12 @@ class Session:
         if self.closed.is_set:
             self.hang_up()  # `close` may have come while the call began.
         return None
+
+    def may_pass(self, error: Error) -> bool:
+        """Whether another node, or the same one later, may serve the watch."""
+        if error.reason == "WRONG_CLUSTER":
+            return not self._caller.guard.rejects_all_endpoints()
+        return is_outage(error) or error.reason == "DATA_DAMAGED"
 
     def hang_up(self, *, is_broken: bool = False) -> None:
         try:
@@ -129,6 +141,7 @@ class Session:
     def _end_outage(self) -> None:
         self._outage_since = math.inf
         self._cause: Error | None = None
+        self._wrong_cluster: Error | None = None
         self._passed_over: set[str] = set()
         self._pause = 0.0
 
@@ -136,6 +149,9 @@ class Session:
         self._passed_over.clear()
         self._pause = min(max(2 * self._pause, 0.05), 1)
         self._call_at = now() + self._pause * jitter(0.5, 1)
+        refusal, self._wrong_cluster = self._wrong_cluster, None
+        if refusal and not self.may_pass(refusal):
+            raise refusal
         if self._cause and self._timeout > _REPORT_WITHIN:
             self._caller.warn_if_never_connected("a watch", self._cause)
 
@@ -152,10 +168,14 @@ class Session:
                 await nodes.greet(connection, max(min(seconds, until - now()), _HANDSHAKE))
             stream = connection.link.stream("/kvd.v1.KV/Watch", self._request.SerializeToString())
         except BaseException as why:
-            nodes.release(connection, is_broken=connection.failure is not None)
+            is_lost = isinstance(why, DisconnectedError)
+            nodes.release(connection, is_broken=is_lost or connection.failure is not None)
+            if is_lost:
+                return None
             if not isinstance(why, (NoGreetingError, CallError)):
                 raise
-            error = UnreachableError(f"no endpoint answered: {connection.address} {why}")
+            refusal = why.refusal if isinstance(why, NoGreetingError) else None
+            error = refusal or UnreachableError(f"no endpoint answered: {connection.address} {why}")
         else:
             return self._calls.append(_Call(nodes, connection, stream))
         self._on_failure(error, connection.address, silence=0)
@@ -170,6 +190,9 @@ class Session:
         except CallError as status:
             error = translate(status, call.connection.address, writes=False)
         else:
+            if update and self._request.strict and not call.is_strict:
+                self.hang_up()
+                raise _ignores_strict(call.connection.address)
             if update:
                 self._request.resume, self._most_silence = update.resume, _SILENCE
                 if update.caught_up or now() - call.began > _STEADY_AFTER:
@@ -182,7 +205,9 @@ class Session:
 
     def _on_failure(self, error: Error, address: str, silence: float) -> None:
         self._passed_over.add(address)
-        if not _may_pass(error):
+        if error.reason == "WRONG_CLUSTER":
+            self._wrong_cluster = error  # Other nodes are still to be tried.
+        elif not self.may_pass(error):
             raise error
         self._outage_since = min(self._outage_since, now() - silence)
         if error.reason or not self._cause or not self._cause.reason:
@@ -233,14 +258,16 @@ class BaseWatch:
             try:
                 return await self._session.next()
             except Error as error:
-                if not _may_pass(error):
+                if not self._session.may_pass(error):
                     raise
                 await callbacks.call(self._on_outage, error)
 
 
-def _may_pass(error: Error) -> bool:
-    """Whether another node, or the same one later, may serve the watch."""
-    return is_outage(error) or error.reason == "DATA_DAMAGED"
+def _ignores_strict(address: str) -> RefusedError:
+    return RefusedError(
+        f"the release of {address} has no strict watches; upgrade the cluster",
+        reason="NODE_TOO_OLD",
+    )
 
 
 def _event_of(event: Any) -> Event:

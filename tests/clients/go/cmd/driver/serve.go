@@ -92,7 +92,7 @@ func (c *call) serve() (object, error) {
 }
 
 func (c *call) open() error {
-	options := kvd.Options{Endpoints: c.Endpoints}
+	options := kvd.Options{Endpoints: c.Endpoints, ClusterID: c.ClusterID}
 	if c.TimeoutMs != nil {
 		options.Timeout = cmp.Or(milliseconds(*c.TimeoutMs), -1)
 	}
@@ -192,7 +192,7 @@ func (c *call) scanPage(ctx context.Context, client *kvd.Client) (object, error)
 }
 
 func (c *call) watch(client *kvd.Client) error {
-	options := kvd.WatchOptions{
+	options := kvd.WatchOptions{Strict: c.Strict,
 		Prefix: string(c.Prefix), Key: string(c.Key), FromNow: c.FromNow, Resume: c.Resume}
 	for update, err := range client.Watch(c.ctx, options) {
 		if errors.Is(err, context.Canceled) {
