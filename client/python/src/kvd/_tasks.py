@@ -124,18 +124,20 @@ class Link:
         self._check_open()
         if method not in self._methods:
             self._methods[method] = self._channel.unary_unary(method)
-        response: bytes = await _outcome(self._methods[method](request, timeout=max(seconds, 1e-3)))
+        call = self._begin(self._methods[method], request, timeout=max(seconds, 1e-3))
+        response: bytes = await _outcome(call)
         self._was_answered = True
         return response
 
     def stream(self, method: str, request: bytes) -> Stream:
         self._check_open()
-        return Stream(self._channel.unary_stream(method)(request))
+        return Stream(self._begin(self._channel.unary_stream(method), request))
 
     def carry(self, carried: Carried) -> Callable[[], None]:
         self._check_open()
         has_more = asyncio.Event()
-        _start(_receive(self._channel.stream_stream(pipeline.METHOD)(), carried, has_more))
+        call = self._begin(self._channel.stream_stream(pipeline.METHOD))
+        _start(_receive(call, carried, has_more))
         return has_more.set
 
     def close(self) -> None:
@@ -151,6 +153,24 @@ class Link:
             raise CallError.closed()
         if self._was_answered and self._channel.get_state() != grpc.ChannelConnectivity.READY:
             raise DisconnectedError
+
+    def _begin(self, method: Any, *request: bytes, timeout: float | None = None) -> Any:
+        """gRPC starts a call in a new task, and the connection may end before that task runs.
+
+        The loop keeps the order of its callbacks, so a second check runs directly before the task.
+        """
+        call: Any = None
+
+        def check_again() -> None:
+            try:
+                self._check_open()
+            except CallError:
+                if call is not None:
+                    call.cancel()
+
+        self._loop.call_soon(check_again)
+        call = method(*request, timeout=timeout)
+        return call
 
     async def _live(self) -> None:
         try:
