@@ -8,7 +8,6 @@ import {
   LockHeldError,
   OutcomeUnknownError,
   TimeoutError,
-  isOutage,
   quote,
   refusedWith,
 } from "./errors";
@@ -95,7 +94,8 @@ export class Acquisition {
   }
 
   #onError(error: unknown): void {
-    if (!isOutage(error) || this.#lateAnswers === MOST_LATE_ANSWERS) throw error;
+    const { guard } = this.engine.nodes;
+    if (!guard.isWorthWaiting(error) || this.#lateAnswers === MOST_LATE_ANSWERS) throw error;
     const mayBeMisdirected = !this.engine.nodes.wasEverReached && !this.#wait.isOver;
     const isWorthWarning = mayBeMisdirected || this.#wait.timeout === Infinity;
     if (isWorthWarning && !this.#outage) warnOfOutage("a lock", error);

@@ -3,7 +3,7 @@
 
 import { Budget } from "./budget";
 import { Connection } from "./connection";
-import { RefusedError, quote } from "./errors";
+import { type KvdError, RefusedError, isOutage, quote, refusedWith } from "./errors";
 import { probe } from "./probe";
 import type { Endpoint, Settings } from "./settings";
 import type { Trouble } from "./status";
@@ -40,6 +40,11 @@ export class ClusterGuard {
   /** Whether the cluster is pinned, and each endpoint has last led to another one. */
   get rejectsAllEndpoints(): boolean {
     return this.#isPinned && this.#leadElsewhere.size === this.#endpoints.size;
+  }
+
+  /** Another cluster counts as an outage, unless no endpoint leads to the pinned one. */
+  isWorthWaiting(error: unknown): error is KvdError {
+    return refusedWith(error, "WRONG_CLUSTER") ? !this.rejectsAllEndpoints : isOutage(error);
   }
 
   /** Whether a connection that was admitted may still be used. */

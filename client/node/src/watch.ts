@@ -4,7 +4,7 @@ import type { StatusObject } from "@grpc/grpc-js";
 import { type Budget, between, now } from "./budget";
 import type { Connection } from "./connection";
 import type { Engine } from "./engine";
-import { KvdError, RefusedError, TimeoutError, isOutage, refusedWith } from "./errors";
+import { KvdError, RefusedError, TimeoutError, refusedWith } from "./errors";
 import * as pb from "./generated/kvd/v1/kv";
 import { CALL, EMPTY, checkFunction, checkOptions, toBound, toBytes, toFlag, toKey } from "./input";
 import type { Nodes } from "./nodes";
@@ -207,8 +207,7 @@ class Session {
 
   /** Whether another node, or the same one later, may serve the watch. */
   #mayPass(error: KvdError): boolean {
-    if (refusedWith(error, "WRONG_CLUSTER")) return !this.nodes.guard.rejectsAllEndpoints;
-    return refusedWith(error, "DATA_DAMAGED") || isOutage(error);
+    return refusedWith(error, "DATA_DAMAGED") || this.nodes.guard.isWorthWaiting(error);
   }
 
   #onFailure(error: KvdError): void {

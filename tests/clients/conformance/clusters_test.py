@@ -84,6 +84,26 @@ def a_client_does_not_fail_over_into_another_cluster(stage: Stage) -> None:
             expect_equal(story_of(watcher), ["put k before", "put k after"])
 
 
+@scenario(without=("cpp",))
+def another_cluster_at_one_endpoint_ends_no_wait_for_the_own(stage: Stage) -> None:
+    other = Site(stage, "staging")
+    pin = json.loads(stage.nodes.kvctl("ping", "-o", "json"))["cluster_id"]
+
+    @stage.each
+    def _(me: Player) -> None:
+        own = stage.relay(stage.nodes.endpoints()[0])
+        own.close()
+        me.open([own.address, other.address], cluster_id=pin)
+        ready = me.send("wait_ready")
+        waiter = me.send("lock", key="lock", ttl_ms=60_000, wait_ms=60_000)
+        for _ in range(3):  # Meanwhile the waits meet the other cluster too.
+            expect_wrong_cluster(me, CALLS[:1], timeout_ms=2000)
+        own.heal()
+        ready.ok()
+        waiter.note("token")
+        me.cancel(waiter).ok()
+
+
 @scenario()
 def a_pinned_client_uses_only_its_cluster(stage: Stage) -> None:
     own, other = Site(stage, "prod"), Site(stage, "prod")

@@ -19,7 +19,6 @@ from .lock_queues import LockQueue
 from .operations import Operations
 from .retry import jitter
 from .runtime import now
-from .status import is_outage
 from .watch import Session, watch_request
 
 _MOST_LATE_ANSWERS = 3
@@ -95,7 +94,8 @@ class Acquisition:
                     if is_race:
                         await self._back_off(now() - began)
             except Error as error:
-                if not is_outage(error) or self._late_answers == _MOST_LATE_ANSWERS:
+                is_too_slow = self._late_answers == _MOST_LATE_ANSWERS
+                if is_too_slow or not self._caller.guard.is_worth_waiting(error):
                     raise
                 is_free = False
                 await self._on_outage(error)

@@ -9,10 +9,11 @@ import uuid
 
 from google.protobuf.message import DecodeError
 
-from ..errors import RefusedError
+from ..errors import Error, RefusedError
 from ..v1.cluster_pb2 import PingResponse
 from .runtime import CallError, Link, Runtime, now
 from .settings import Settings
+from .status import is_outage
 
 _SURVEY_TIMEOUT = 1.5
 
@@ -36,9 +37,11 @@ class ClusterGuard:
         """Whether a connection that was admitted with this id may still be used."""
         return cluster_id == self._id or not cluster_id
 
-    def rejects_all_endpoints(self) -> bool:
-        """Whether the cluster is pinned, and each endpoint has last led to another one."""
-        return bool(self._settings.cluster_id) and self._lead_elsewhere == self._endpoints
+    def is_worth_waiting(self, error: Error) -> bool:
+        """Another cluster counts as an outage, unless no endpoint leads to the pinned one."""
+        if error.reason != "WRONG_CLUSTER":
+            return is_outage(error)
+        return not self._settings.cluster_id or self._lead_elsewhere != self._endpoints
 
     def why_not(
         self, address: str, node: PingResponse, *, may_follow: bool

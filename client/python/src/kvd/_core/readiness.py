@@ -6,7 +6,7 @@ from ..v1 import kv_pb2 as pb
 from .arguments import format_seconds
 from .caller import Caller
 from .runtime import now
-from .status import has_tls_failed, is_outage
+from .status import has_tls_failed
 
 _PAUSE = 0.1
 _ANSWERING = (cluster_pb2.NODE_STATE_UP, cluster_pb2.NODE_STATE_DRAINING)
@@ -21,7 +21,7 @@ async def wait_ready(caller: Caller, timeout: float) -> None:
             if probe is _scan and error.reason in ("PERMISSION_DENIED", "NODE_TOO_OLD"):
                 probe = _check_ring
                 continue
-            if not is_outage(error) or has_tls_failed(error):
+            if not caller.guard.is_worth_waiting(error) or has_tls_failed(error):
                 raise
             await caller.closed.wait(min(_PAUSE, deadline - now()))
             if now() >= deadline:

@@ -18,7 +18,7 @@ from .caller import Caller
 from .nodes import Connection, Nodes, NoGreetingError
 from .retry import jitter
 from .runtime import CallError, DisconnectedError, Stream, now
-from .status import is_outage, translate
+from .status import translate
 
 _SILENCE = 3.0
 _HANDSHAKE = 1.0
@@ -122,9 +122,7 @@ class Session:
 
     def may_pass(self, error: Error) -> bool:
         """Whether another node, or the same one later, may serve the watch."""
-        if error.reason == "WRONG_CLUSTER":
-            return not self._caller.guard.rejects_all_endpoints()
-        return is_outage(error) or error.reason == "DATA_DAMAGED"
+        return self._caller.guard.is_worth_waiting(error) or error.reason == "DATA_DAMAGED"
 
     def hang_up(self, *, is_broken: bool = False) -> None:
         try:
