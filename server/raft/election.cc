@@ -1,5 +1,6 @@
 // Elections: timeouts, suspicion of the leader, campaigns and votes.
 #include <algorithm>
+#include <utility>
 
 #include "server/raft/rules.h"
 #include "server/raft/state.h"
@@ -88,7 +89,12 @@ void Replica::State::AskVoters(const VoteRequest& request, Term in_term) {
 void Replica::State::AskVoter(const ReplicaDescriptor& voter, VoteRequest request, Term in_term) {
   request.last_index = log.last();
   request.last_term = log.entries().last_term();
-  SendInTerm(in_term, voter.id, voter.node, request);
+  if (request.pre) {
+    request.configuration = EncodeConfiguration(configuration());
+    request.since_index = std::max(log.commit(), log.configuration_index());
+    request.since_term = log.entries().TermAt(request.since_index).value_or(0);
+  }
+  SendInTerm(in_term, voter.id, voter.node, std::move(request));
 }
 
 void Replica::State::CountOwnVote() {
@@ -108,6 +114,17 @@ void Replica::State::CountVotes() {
     case VoteOutcome::kWon:
       return role == Role::kPreCandidate ? StartElection(false) : BecomeLeader();
   }
+}
+
+// Two logs that share an entry have the same configuration at that entry (Log Matching). A replica
+// that lacks its configuration has no membership change in its log, so the candidate's
+// configuration at any shared entry holds for this entire log.
+void Replica::State::LearnConfiguration(const VoteRequest& request) {
+  const bool shares_entry = log.entries().TermAt(request.last_index) == request.last_term ||
+                            log.entries().TermAt(request.since_index) == request.since_term;
+  if (!shares_entry) return;
+  auto decoded = DecodeConfiguration(request.configuration);
+  if (decoded.ok()) log.RestoreConfiguration(*std::move(decoded));
 }
 
 void Replica::State::OnVoteRequest(const VoteRequest& request, const Message& message,
@@ -132,8 +149,8 @@ void Replica::State::OnVoteRequest(const VoteRequest& request, const Message& me
     // A learner is asked only by a voter that has its promotion. If that entry was overwritten
     // here, the voter cannot win and may keep all others from it. The learner then leads until it
     // has committed an entry.
-    const bool blocks = !log.MayBeVoter(id()) && configuration().Contains(id()) &&
-                        !log.IsInstalling() && !HearsLeader();
+    const bool blocks = log.KnowsConfiguration() && !log.MayBeVoter(id()) &&
+                        configuration().Contains(id()) && !log.IsInstalling() && !HearsLeader();
     const bool campaigns = blocks || (leaderless && CanCampaign());
     if (request.pre && !covered && rival && idle && campaigns) StartPreVote();
     return;

@@ -36,6 +36,12 @@ LocalLog::LocalLog(const Replica::Options& options, const Restored& restored)
   }
 }
 
+void LocalLog::RestoreConfiguration(Configuration configuration) {
+  KVD_CHECK_OP(<, configuration_index(), known_from_);
+  configurations_ = ConfigurationHistory(configuration_index(), std::move(configuration));
+  known_from_ = 0;
+}
+
 void LocalLog::Append(storage::LogEntry entry) {
   if (entry.kind == storage::EntryKind::kConfiguration) {
     configurations_.Append(entry.index, DecodeOwn(entry));

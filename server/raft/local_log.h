@@ -31,6 +31,9 @@ class LocalLog {
   [[nodiscard]] bool MayBeVoter(ReplicaId id) const { return configurations_.MayBeVoter(id); }
   [[nodiscard]] bool KnowsConfiguration() const { return configuration_index() >= known_from_; }
 
+  // Replaces the guess by the real configuration. REQUIRES: !KnowsConfiguration().
+  void RestoreConfiguration(Configuration configuration);
+
   [[nodiscard]] const Durability& durability() const { return durability_; }
   [[nodiscard]] Durability& durability() { return durability_; }
 
@@ -75,7 +78,7 @@ class LocalLog {
   const Replica::Options& options_;
   EntryLog entries_;
   ConfigurationHistory configurations_;
-  const Index known_from_;  // A configuration below this index is a guess.
+  Index known_from_;  // A configuration below this index is a guess.
   Durability durability_;
   Index commit_;
   Index handed_out_;

@@ -24,6 +24,12 @@ struct VoteRequest {
   Index last_index = 0;
   Term last_term = 0;
 
+  // With a pre-vote: the candidate's encoded configuration, for a voter that has lost its own. It
+  // is in effect from the entry `since_index` of `since_term` to the last entry. May be empty.
+  std::string configuration = {};
+  Index since_index = 0;
+  Term since_term = 0;
+
   friend bool operator==(const VoteRequest&, const VoteRequest&) = default;
 };
 

@@ -43,6 +43,10 @@ void Replica::State::Step(const Message& message, NodeId node) {
   if (message.to != id() || message.from == id() || !IsWellFormed(message)) return;
   if (IsAnswer(message) && !configuration().Contains(message.from)) return;
 
+  if (const auto* request = std::get_if<VoteRequest>(&message.body);
+      request != nullptr && !log.KnowsConfiguration()) {
+    LearnConfiguration(*request);
+  }
   if (const auto* reply = std::get_if<BeatReply>(&message.body);
       reply != nullptr && leadership && IsBroken(RaftRule::kConfirmationAcrossTerms)) {
     leadership->OnBeatReply(*reply, message.from);

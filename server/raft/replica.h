@@ -66,7 +66,7 @@ struct Restored {
   std::vector<storage::LogEntry> tail;
 
   // `configuration` is a guess, because its record is damaged. The replica then does not campaign
-  // until its log has a configuration.
+  // until its log has a configuration, or a candidate has sent one (VoteRequest).
   bool is_configuration_lost = false;
 };
 

@@ -50,6 +50,7 @@ struct Replica::State {
   void CountOwnVote();
   void CountVotes();
   void BecomeLeader();
+  void LearnConfiguration(const VoteRequest& request);
   void OnVoteRequest(const VoteRequest& request, const Message& message, NodeId node);
   [[nodiscard]] bool MayVoteFor(const VoteRequest& request, const Message& message) const;
   [[nodiscard]] bool GoesBefore(const VoteRequest& rival, const Message& message) const;

@@ -146,6 +146,7 @@ bool LocalReplica::NoteLeader(Instant now) {
 
 std::optional<raft::Configuration> LocalReplica::TakeReplaced() {
   if (settled_index_ == raft_.configuration_index() || !IsSettled(raft_)) return std::nullopt;
+  if (!raft_.KnowsConfiguration()) return std::nullopt;
   settled_index_ = raft_.configuration_index();
   if (settled_ == raft_.configuration()) return std::nullopt;
   return std::exchange(settled_, raft_.configuration());

@@ -47,6 +47,9 @@ struct WriteBody {
     request.set_transfer(in.transfer);
     request.set_last_index(in.last_index);
     request.set_last_term(in.last_term);
+    request.set_configuration(in.configuration);
+    request.set_since_index(in.since_index);
+    request.set_since_term(in.since_term);
   }
   void operator()(const raft::VoteReply& in) const {
     out.mutable_vote_reply()->set_pre(in.pre);
@@ -116,7 +119,10 @@ bool ReadBody(peer_pb::RaftMessage& in, raft::Message& out) {
       out.body = raft::VoteRequest{.pre = in.vote_request().pre(),
                                    .transfer = in.vote_request().transfer(),
                                    .last_index = in.vote_request().last_index(),
-                                   .last_term = in.vote_request().last_term()};
+                                   .last_term = in.vote_request().last_term(),
+                                   .configuration = in.vote_request().configuration(),
+                                   .since_index = in.vote_request().since_index(),
+                                   .since_term = in.vote_request().since_term()};
       return true;
     case peer_pb::RaftMessage::kVoteReply:
       out.body =

@@ -66,6 +66,50 @@ class ReplicaTest : public ::testing::Test {
   Replica replica_;
 };
 
+// Replica 1 has lost its applied record. By its guess it is a learner of the voters 2 and 3.
+class LostConfigurationTest : public ReplicaTest {
+ protected:
+  LostConfigurationTest() {
+    Restored restored = Start();
+    restored.configuration = {.voters = Members({2, 3}), .outgoing = {}, .learners = Members({1})};
+    restored.is_configuration_lost = true;
+    replica_ = Replica(Options(), restored, Instant{});
+  }
+
+  const Configuration real_{.voters = Members({1, 2, 4}), .outgoing = {}, .learners = {}};
+
+  // The pre-vote of a candidate whose log is behind, and which names no entry that replica 1 has.
+  VoteRequest request_{.pre = true,
+                       .last_index = 3,
+                       .last_term = 4,
+                       .configuration = EncodeConfiguration(real_),
+                       .since_index = 2,
+                       .since_term = 4};
+};
+
+TEST_F(LostConfigurationTest, ALearnerDoesNotCampaignByAGuess) {
+  Step(VoteRequest{.pre = true, .last_index = 2, .last_term = 2}, 6);
+  EXPECT_EQ(replica_.role(), Role::kFollower);
+}
+
+TEST_F(LostConfigurationTest, ACandidateWithoutASharedEntryTeachesNothing) {
+  Step(request_, 6);
+  EXPECT_FALSE(replica_.KnowsConfiguration());
+}
+
+TEST_F(LostConfigurationTest, ItIsLearnedFromACandidateWhoseLastEntryIsShared) {
+  request_.last_term = 5;
+  Step(request_, 6);
+  EXPECT_EQ(replica_.configuration(), real_);
+}
+
+TEST_F(LostConfigurationTest, ItIsLearnedDespiteTheCandidatesUncommittedEntries) {
+  request_.since_term = 2;
+  Step(request_, 6);
+  EXPECT_EQ(replica_.configuration(), real_);
+  EXPECT_EQ(replica_.role(), Role::kPreCandidate);
+}
+
 TEST_F(ReplicaTest, AFollowerAwaitsTheHighestCommitThatItWasToldOf) {
   for (const Index index : {5U, 4U, 3U}) replica_.OnCommitted(index, 5);
   EXPECT_EQ(replica_.commit(), 3U);

@@ -60,7 +60,13 @@ std::vector<node::GroupMessage> LinesOfBeats() {
 
 TEST(ConvertRaftTest, EveryMessageComesBackAsItWas) {
   const std::vector<decltype(raft::Message::body)> bodies = {
-      raft::VoteRequest{.pre = true, .transfer = false, .last_index = 3, .last_term = 2},
+      raft::VoteRequest{.pre = true,
+                        .transfer = false,
+                        .last_index = 3,
+                        .last_term = 2,
+                        .configuration = "members",
+                        .since_index = 2,
+                        .since_term = 1},
       raft::VoteRequest{.pre = false, .transfer = true, .last_index = 0, .last_term = 0},
       raft::VoteReply{.pre = true, .granted = false},
       raft::VoteReply{.pre = false, .granted = true},
