@@ -41,6 +41,7 @@ std::string In(const std::string& path, std::string_view name) {
 }
 
 std::string_view FileOf(KeptRecord which) {
+  if (which == KeptRecord::kOutvoted) return "OUTVOTED";
   return which == KeptRecord::kTopology ? "TOPOLOGY" : "BOOTS";
 }
 
@@ -249,14 +250,14 @@ Status DataDir::SetIdentity(const NodeIdentity& identity) {
 }
 
 StatusOr<std::optional<std::string>> DataDir::Read(KeptRecord which) const {
-  auto record = ReadFile(In(state_->path, FileOf(which)));
+  auto record = ReadFile(PathOf(which));
   if (record.ok()) return *std::move(record);
   if (record.status().code() == StatusCode::kNotFound) return std::nullopt;
   return AsDataDirError(record.status(), state_->path);
 }
 
 Status DataDir::Keep(KeptRecord which, std::string_view record) {
-  const Status replaced = ReplaceFile(In(state_->path, FileOf(which)), record);
+  const Status replaced = ReplaceFile(PathOf(which), record);
   return replaced.ok() ? replaced : AsDataDirError(replaced, state_->path);
 }
 
@@ -306,6 +307,14 @@ Status DataDir::MarkClean() {
 
 const std::string& DataDir::path() const {
   return state_->path;
+}
+
+std::string DataDir::identity_path() const {
+  return In(state_->path, kIdentity);
+}
+
+std::string DataDir::PathOf(KeptRecord which) const {
+  return In(state_->path, FileOf(which));
 }
 
 std::string DataDir::log_path() const {

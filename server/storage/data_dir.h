@@ -4,6 +4,7 @@
 //   IDENTITY  cluster id, node UUID, names, format, incarnation; replaced atomically, fsynced
 //   TOPOLOGY  the newest topology that this node knows; replaced in the same way
 //   BOOTS     the incarnation last heard from each other node; replaced in the same way
+//   OUTVOTED  the replicas that differ from their majority, if any; replaced in the same way
 //   CONDEMNED why the directory must not be used again; absent otherwise
 //   CLEAN     present after a clean stop; removed, durably, before anything is written
 //   RESERVE   space that is released when the disk is full, see reserve.h
@@ -62,7 +63,7 @@ struct NodeIdentity {
 [[nodiscard]] std::optional<int> SignerOfLock(const std::string& path);
 
 // Opaque records that DataDir stores for other modules, which add their own checksums.
-enum class KeptRecord : uint8_t { kTopology, kIncarnations };
+enum class KeptRecord : uint8_t { kTopology, kIncarnations, kOutvoted };
 
 class DataDir {
  public:
@@ -117,6 +118,8 @@ class DataDir {
   [[nodiscard]] Status MarkClean();
 
   [[nodiscard]] const std::string& path() const;
+  [[nodiscard]] std::string identity_path() const;
+  [[nodiscard]] std::string PathOf(KeptRecord which) const;
   [[nodiscard]] std::string log_path() const;
   [[nodiscard]] std::string data_path() const;
 

@@ -12,6 +12,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -143,6 +144,12 @@ class Log {
 
   // Returns how many batches this log has made durable. Thread-safe, even during a write.
   [[nodiscard]] virtual LogReach reach() const = 0;
+
+  // Reads from the disk all that opening the log would need. DATA_LOSS names a damaged file; see
+  // ReadFromDisk() for other errors. Asks `is_cancelled` before each file. Thread-safe.
+  [[nodiscard]] virtual Status VerifyFiles(const std::function<bool()>& /*is_cancelled*/) const {
+    return OkStatus();
+  }
 
   // Approximate size on disk.
   [[nodiscard]] virtual uint64_t disk_bytes() const = 0;

@@ -39,6 +39,7 @@ enum class RecordKind : uint8_t {
   kCheckpoint = 'x',
   kTransaction = 'n',
   kNote = 'y',
+  kOutvoted = 'o',
 };
 
 // The first index of a group's truncated log, and the term of the entry before that index.

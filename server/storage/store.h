@@ -378,8 +378,9 @@ class Store {
   // Whether reads have had to wait for the disk lately. Never blocks.
   [[nodiscard]] virtual bool is_slow() const { return false; }
 
-  // Verifies the checksums of the files that hold the partition, except those that an earlier call
-  // with the same `run` has verified. DATA_LOSS if any file is known to be damaged.
+  // Verifies the checksums of the files that hold the partition or that the next start needs,
+  // except those that an earlier call with the same `run` has verified. DATA_LOSS if any file is
+  // known to be damaged. Other errors mean that the check is incomplete.
   [[nodiscard]] virtual Status VerifyFiles(PartitionId /*partition*/, uint64_t /*run*/,
                                            const IsCancelled& /*is_cancelled*/) const {
     return OkStatus();

@@ -15,14 +15,17 @@
 #include <chrono>
 #include <cstdlib>
 #include <map>
+#include <system_error>
 #include <utility>
 
 #include "common/compat.h"
+#include "server/storage/disk_check.h"
 #include "server/storage/files.h"
 #include "server/storage/first_error.h"
 #include "server/storage/keys.h"
 #include "server/storage/record.h"
 #include "server/storage/rocks/directed.h"
+#include "server/storage/rocks/manifest.h"
 #include "server/storage/rocks/owned_files.h"
 #include "server/storage/rocks/range_deletions.h"
 #include "server/storage/rocks/watched_reads.h"
@@ -47,6 +50,13 @@ Status Convert(const rocksdb::Status& status, std::string_view doing, std::strin
   std::string message = fmt::format("{}: {}", doing, status.ToString());
   if (!status.IsCorruption()) message += fmt::format("; {}", remedy);
   return MakeStatus(CodeOf(status), std::move(message));
+}
+
+// RocksDB reports errno only as text.
+bool LacksResources(const rocksdb::Status& status) {
+  return std::ranges::any_of(kResourceErrors, [&](int error) {
+    return status.ToString().find(std::generic_category().message(error)) != std::string::npos;
+  });
 }
 
 // SstFileManager fails the database when the files reach its space limit, and postpones compactions
@@ -256,24 +266,33 @@ std::vector<Database::File> Database::Files() const {
   return files;
 }
 
-bool Database::Verify(const File& file, const std::shared_ptr<rocksdb::RateLimiter>& pace) const {
+Status Database::Verify(const File& file, const std::shared_ptr<rocksdb::RateLimiter>& pace) const {
   rocksdb::Options options;  // With a block cache of its own.
   options.env = env_.get();
   options.rate_limiter = pace;
   rocksdb::ReadOptions read;
   read.fill_cache = false;
   read.rate_limiter_priority = rocksdb::Env::IO_LOW;
+  rocksdb::Status verified;
   for (const bool is_direct : {true, false}) {  // Some file systems have no direct I/O.
     rocksdb::EnvOptions access;
     access.use_direct_reads = is_direct;
-    const auto verified = rocksdb::VerifySstFileChecksum(options, access, read, file.path);
-    if (verified.ok()) return true;
-    if (verified.IsIOError()) continue;
-    errors_->damage.Fail(MakeStatus(StatusCode::kDataLoss,
-                                    fmt::format("verify {}: {}", file.path, verified.ToString())));
-    break;
+    verified = rocksdb::VerifySstFileChecksum(options, access, read, file.path);
+    if (!verified.IsIOError()) break;
   }
-  return false;
+  const bool is_deleted =
+      verified.IsIOError() && std::ranges::count(Files(), file.path, &File::path) == 0;
+  if (verified.ok() || is_deleted) return OkStatus();
+  return MakeStatus(LacksResources(verified) ? StatusCode::kUnavailable : StatusCode::kDataLoss,
+                    fmt::format("verify {}: {}", file.path, verified.ToString()));
+}
+
+Status Database::VerifyManifest() const {
+  return storage::VerifyManifest(*db_);
+}
+
+void Database::NoteDamage(const Status& found) const {
+  errors_->damage.Fail(MakeStatus(StatusCode::kDataLoss, Message(found)));
 }
 
 void Database::EmptyCache() const {

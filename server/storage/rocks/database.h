@@ -73,10 +73,17 @@ class Database {
   };
   [[nodiscard]] std::vector<File> Files() const;  // Newer data first.
 
-  // Reads a file past the caches, at `pace` unless that is null, and returns whether it is sound.
-  // If not, it has vanished or cannot be opened, or damage() says what is wrong.
-  [[nodiscard]] bool Verify(const File& file,
-                            const std::shared_ptr<rocksdb::RateLimiter>& pace) const;
+  // Reads a file past the caches, at `pace` unless that is null. OK also if a compaction has
+  // deleted the file. UNAVAILABLE if the process lacks the resources, and DATA_LOSS for any other
+  // failure.
+  [[nodiscard]] Status Verify(const File& file,
+                              const std::shared_ptr<rocksdb::RateLimiter>& pace) const;
+
+  // See manifest.h.
+  [[nodiscard]] Status VerifyManifest() const;
+
+  // Sets damage(), unless it is set already.
+  void NoteDamage(const Status& found) const;
 
   void EmptyCache() const;
   [[nodiscard]] bool is_slow() const;

@@ -241,7 +241,7 @@ class RocksStore : public StoreOnDisk {
         index_(*db_, {.purge_after = options.purge_after,
                       .on_deleted = std::bind_front(&Reclaimer::OnEntriesDeleted, &reclaimer_),
                       .on_seek = [this] { trigger_.OnSeek(); }}),
-        scrubber_(*db_, options.scrub_every) {}
+        scrubber_(*db_, options.scrub_every, options.verify_other_files) {}
 
   [[nodiscard]] Status StartIndex() {
     const auto partitions = Partitions();

@@ -40,6 +40,11 @@ struct RocksStoreOptions {
   // Each file's checksums are verified once in this time; zero: never.
   Duration scrub_every{};
 
+  // Verifies the files outside the database that the node needs for its next start. It runs with
+  // each check of the MANIFEST, on any thread. Errors other than UNAVAILABLE and CANCELLED are
+  // damage().
+  std::function<Status(const IsCancelled&)> verify_other_files = {};
+
   // Opens the store also if some of its files cannot be opened, and merges none.
   bool for_salvage = false;
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -14,6 +15,7 @@ namespace {
 
 constexpr int64_t kScrubbedPerSecond = int64_t{32} << 20U;
 constexpr size_t kMaxRuns = 16;
+constexpr const char* kStartupFiles = "startup files";  // Takes the place of a path.
 
 rocksdb::RateLimiter* NewScrubPace() {
   return rocksdb::NewGenericRateLimiter(kScrubbedPerSecond, /*refill_period_us=*/100'000,
@@ -26,8 +28,12 @@ UnixMillis WallTime() {
 
 }  // namespace
 
-Scrubber::Scrubber(const Database& db, Duration period)
-    : db_(db), period_(period), pace_(NewScrubPace()), thread_([this] { Run(); }) {}
+Scrubber::Scrubber(const Database& db, Duration period, VerifyOthers verify_others)
+    : db_(db),
+      period_(period),
+      verify_others_(std::move(verify_others)),
+      pace_(NewScrubPace()),
+      thread_([this] { Run(); }) {}
 
 Scrubber::~Scrubber() {
   stop_.Notify();
@@ -36,10 +42,7 @@ Scrubber::~Scrubber() {
 }
 
 void Scrubber::Run() {
-  if (db_.was_damaged()) {
-    for (const Database::File& file : db_.Files()) Verify(file, pace_);
-    if (!stop_.HasBeenNotified() && db_.damage().ok()) db_.ForgetEarlierDamage();
-  }
+  if (db_.was_damaged() && VerifyAll().ok() && db_.damage().ok()) db_.ForgetEarlierDamage();
   if (period_ == Duration::zero()) return;
   const Duration pause = std::min<Duration>(period_ / 8, std::chrono::minutes(1));
   UnixMillis last = WallTime();
@@ -51,35 +54,68 @@ void Scrubber::Run() {
 
 void Scrubber::VerifyDue(UnixMillis after, UnixMillis through) {
   const auto period = static_cast<uint64_t>(Milliseconds(period_));
+  const auto is_due = [&](std::string_view name) {
+    const uint64_t phase = Hash64(name) % period;
+    return (through + phase) / period > (after + phase) / period;
+  };
+  if (is_due(kStartupFiles)) VerifyStartupFilesSlowly().IgnoreError();
   std::vector<Database::File> due = db_.Files();
-  std::erase_if(due, [&](const Database::File& file) {
-    const uint64_t phase = Hash64(file.path) % period;
-    return (through + phase) / period <= (after + phase) / period;
-  });
+  std::erase_if(due, [&](const Database::File& file) { return !is_due(file.path); });
   for (const Database::File& file : due) due_bytes_ += file.bytes;
   for (const Database::File& file : due) {
-    Verify(file, pace_);
+    Verify(file, pace_).IgnoreError();
     due_bytes_ -= file.bytes;
   }
 }
 
+Status Scrubber::VerifyAll() {
+  for (const Database::File& file : db_.Files()) KVD_RETURN_IF_ERROR(Verify(file, pace_));
+  return VerifyStartupFilesSlowly();
+}
+
 // Once there is damage, further damage would tell nothing new.
-void Scrubber::Verify(const Database::File& file,
-                      const std::shared_ptr<rocksdb::RateLimiter>& pace) {
-  if (stop_.HasBeenNotified() || !db_.damage().ok()) return;
-  if (db_.Verify(file, pace)) verified_bytes_ += file.bytes;
+Status Scrubber::Verify(const Database::File& file,
+                        const std::shared_ptr<rocksdb::RateLimiter>& pace) {
+  if (stop_.HasBeenNotified()) return MakeStatus(StatusCode::kCancelled, "the node stops");
+  if (!db_.damage().ok()) return OkStatus();
+  const Status verified = db_.Verify(file, pace);
+  if (verified.ok()) verified_bytes_ += file.bytes;
+  return Record(verified);
+}
+
+Status Scrubber::VerifyStartupFiles(const IsCancelled& is_cancelled) const {
+  if (!db_.damage().ok()) return OkStatus();
+  KVD_RETURN_IF_ERROR(Record(db_.VerifyManifest()));
+  return verify_others_ ? Record(verify_others_(is_cancelled)) : OkStatus();
+}
+
+// A file of the log has 4 MiB, so this pause before each file keeps to kScrubbedPerSecond.
+Status Scrubber::VerifyStartupFilesSlowly() const {
+  return VerifyStartupFiles(
+      [this] { return stop_.WaitForNotificationWithTimeout(absl::Milliseconds(125)); });
+}
+
+Status Scrubber::Record(const Status& verified) const {
+  const StatusCode code = verified.code();
+  if (code == StatusCode::kUnavailable || code == StatusCode::kCancelled) return verified;
+  if (!verified.ok()) db_.NoteDamage(verified);
+  return OkStatus();
 }
 
 Status Scrubber::VerifyFiles(PartitionId partition, uint64_t run, const IsCancelled& is_cancelled) {
   const absl::MutexLock lock(&mu_);
   if (runs_.size() == kMaxRuns && !runs_.contains(run)) runs_.clear();
+  std::set<std::string>& verified = runs_[run];
+  if (!verified.contains(kStartupFiles)) KVD_RETURN_IF_ERROR(VerifyStartupFiles(is_cancelled));
+  verified.insert(kStartupFiles);
   for (const Database::File& file : db_.Files()) {
     if (is_cancelled()) return MakeStatus(StatusCode::kCancelled, "the node stops");
     const bool holds_partition =
         file.first_key < EndOfPartition(partition) && file.last_key >= AppliedKey(partition);
     const bool holds_index = file.last_key >= KeyIndexBound("");
-    if ((holds_partition || holds_index) && runs_[run].insert(file.path).second) {
-      Verify(file, /*pace=*/nullptr);
+    if ((holds_partition || holds_index) && !verified.contains(file.path)) {
+      KVD_RETURN_IF_ERROR(Verify(file, /*pace=*/nullptr));
+      verified.insert(file.path);
     }
   }
   // The caller reads the partition next, and must not be content with cached blocks.

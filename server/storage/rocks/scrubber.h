@@ -5,6 +5,9 @@
 // spreads the work, and a restart loses no progress. All files are due at the start if damage was
 // found in an earlier run.
 //
+// The *startup files* count as one file. They are those that only the next start would read: the
+// MANIFEST, and the files of RocksStoreOptions::verify_other_files.
+//
 // Owns: a thread. Threading: thread-safe.
 #pragma once
 
@@ -12,6 +15,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -30,8 +34,10 @@ namespace kvd::storage {
 
 class Scrubber {
  public:
+  using VerifyOthers = std::function<Status(const IsCancelled&)>;  // May be empty.
+
   // `db` must outlive this object. A `period` of zero verifies nothing by the clock.
-  Scrubber(const Database& db, Duration period);
+  Scrubber(const Database& db, Duration period, VerifyOthers verify_others);
   ~Scrubber();
   Scrubber(const Scrubber&) = delete;
   Scrubber& operator=(const Scrubber&) = delete;
@@ -46,10 +52,18 @@ class Scrubber {
  private:
   void Run();
   void VerifyDue(UnixMillis after, UnixMillis through);
-  void Verify(const Database::File& file, const std::shared_ptr<rocksdb::RateLimiter>& pace);
+
+  // These record the damage that they find. They fail only if the check is incomplete.
+  [[nodiscard]] Status VerifyAll();
+  [[nodiscard]] Status Verify(const Database::File& file,
+                              const std::shared_ptr<rocksdb::RateLimiter>& pace);
+  [[nodiscard]] Status VerifyStartupFiles(const IsCancelled& is_cancelled) const;
+  [[nodiscard]] Status VerifyStartupFilesSlowly() const;
+  [[nodiscard]] Status Record(const Status& verified) const;
 
   const Database& db_;
   const Duration period_;
+  const VerifyOthers verify_others_;
   const std::shared_ptr<rocksdb::RateLimiter> pace_;
   std::atomic<uint64_t> verified_bytes_ = 0;
   std::atomic<uint64_t> due_bytes_ = 0;

@@ -7,6 +7,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "server/storage/disk_check.h"
 
 namespace kvd::storage {
 namespace {
@@ -52,7 +53,7 @@ class WatchedReads::File final : public rocksdb::FSRandomAccessFileOwnerWrapper 
     errno = 0;
     rocksdb::IOStatus read = target()->Read(offset, bytes, options, result, scratch, debug);
     if (read.ok() && !use_direct_io()) reads_.OnRead(bytes, begun);
-    if (read.ok() || errno != EIO) return read;
+    if (read.ok() || !IsMediaError(errno)) return read;
     const absl::MutexLock lock(&mu_);
     has_failed_ = true;
     return failures_[offset] = rocksdb::IOStatus::Corruption(read.ToString());
@@ -68,7 +69,9 @@ class WatchedReads::File final : public rocksdb::FSRandomAccessFileOwnerWrapper 
 rocksdb::IOStatus WatchedReads::NewRandomAccessFile(
     const std::string& path, const rocksdb::FileOptions& options,
     std::unique_ptr<rocksdb::FSRandomAccessFile>* file, rocksdb::IODebugContext* debug) {
+  errno = 0;
   rocksdb::IOStatus opened = target()->NewRandomAccessFile(path, options, file, debug);
+  if (!opened.ok() && IsMediaError(errno)) return rocksdb::IOStatus::Corruption(opened.ToString());
   if (opened.ok()) *file = std::make_unique<File>(std::move(*file), *this);
   return opened;
 }

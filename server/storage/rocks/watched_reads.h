@@ -2,9 +2,9 @@
 //
 // It times them, to tell a disk that readers wait for from the kernel's cache.
 //
-// It also reports a bad sector (EIO) as corruption, so that it costs one replica and not the
-// process. The sector is not tried again. A second try may take half a minute, and its success
-// would hide an error that an iterator has dropped (first_blocks.h).
+// It also reports a bad sector (see IsMediaError()) as corruption, so that it costs one replica and
+// not the process. The sector is not tried again. A second try may take half a minute, and its
+// success would hide an error that an iterator has dropped (first_blocks.h).
 //
 // Threading: thread-safe.
 #pragma once

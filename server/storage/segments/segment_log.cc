@@ -27,6 +27,7 @@
 #include "server/storage/segments/recover_log.h"
 #include "server/storage/segments/segment_file.h"
 #include "server/storage/segments/segment_supply.h"
+#include "server/storage/segments/verify_segment.h"
 
 namespace kvd::storage {
 namespace {
@@ -73,6 +74,7 @@ class SegmentLog : public Log {
   [[nodiscard]] LogReach reach() const override {
     return {.synced = last_batch_, .at_opening = at_opening_};
   }
+  [[nodiscard]] Status VerifyFiles(const std::function<bool()>& is_cancelled) const override;
   [[nodiscard]] uint64_t disk_bytes() const override { return FolderBytes(path_); }
 
  private:
@@ -96,6 +98,7 @@ class SegmentLog : public Log {
   // The last segment, or a new one if a batch of `body_bytes` does not fit into the last.
   [[nodiscard]] StatusOr<Segment> SegmentFor(uint64_t body_bytes);
   [[nodiscard]] Segment LastSegment() const;
+  [[nodiscard]] std::optional<Segment> FindSegment(SegmentNumber number) const;
 
   // Returns about `max_bytes` of kMoved changes, which copy entries out of the oldest segment.
   [[nodiscard]] StatusOr<std::string> MovedEntries(uint64_t max_bytes);
@@ -304,6 +307,24 @@ Status SegmentLog::WriteSynced(const Segment& segment, const std::string& batch)
 Segment SegmentLog::LastSegment() const {
   const std::shared_lock lock(mu_);
   return segments_.rbegin()->second;
+}
+
+std::optional<Segment> SegmentLog::FindSegment(SegmentNumber number) const {
+  const std::shared_lock lock(mu_);
+  const auto found = segments_.find(number);
+  return found == segments_.end() ? std::nullopt : std::optional(found->second);
+}
+
+// Goes from the newest segment to the oldest. An error counts only if its segment is still in use.
+Status SegmentLog::VerifyFiles(const std::function<bool()>& is_cancelled) const {
+  const SegmentNumber last = LastSegment().file->number();
+  KVD_RETURN_IF_ERROR(VerifyPreparedSegment(path_ + "/" + SegmentName(last + 1)));
+  for (SegmentNumber number = last; const auto segment = FindSegment(number); --number) {
+    if (is_cancelled()) return MakeStatus(StatusCode::kCancelled, "the node stops");
+    Status verified = VerifySegment(*segment, number == last);
+    if (!verified.ok() && FindSegment(number)) return verified;
+  }
+  return OkStatus();
 }
 
 // A file that was not filled with zeros in advance may grow to `segment_bytes_`.

@@ -4,8 +4,11 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <filesystem>
+#include <fstream>
+#include <memory>
 #include <string>
 #include <thread>
 #include <vector>
@@ -16,6 +19,7 @@
 #include "server/storage/record.h"
 #include "server/storage/rocks/database.h"
 #include "server/storage/rocks/rocks_store.h"
+#include "server/storage/rocks/watched_reads.h"
 #include "tests/unit/server/storage/ids.h"
 #include "tests/unit/server/storage/temp_dir.h"
 
@@ -167,6 +171,84 @@ TEST_F(DamagedBlockTest, IsFoundByTheScrubberAndAgainAtOnceAfterARestart) {
     while (store->damage().ok()) std::this_thread::yield();
     EXPECT_EQ(store->damage().code(), StatusCode::kDataLoss);
   }
+}
+
+TEST_F(DamagedBlockTest, ATableThatCannotBeOpenedAgainIsDamage) {
+  const auto store = OpenRocksStore(dir_ / "whole", {.on_fatal = {}}).value();
+  std::filesystem::remove(FirstTableIn(dir_ / "whole"));
+  EXPECT_EQ(store->VerifyFiles(kPartition, /*run=*/1, [] { return false; }).code(),
+            StatusCode::kDataLoss);
+}
+
+TEST_F(DamagedBlockTest, EveryByteOfTheManifestIsVerified) {
+  const auto db = Database::Open(SafeOptions(/*must_exist=*/true), dir_ / "whole", {}, {}).value();
+  std::string manifest = ReadFile(dir_ / "whole/CURRENT").value();
+  manifest.pop_back();
+  for (const std::string& path : {dir_ / "whole/CURRENT", dir_ / ("whole/" + manifest)}) {
+    const std::string bytes = ReadFile(path).value();
+    std::fstream file(path);
+    for (std::streamoff at = 0; at < std::ssize(bytes); ++at) {
+      const char right = bytes[static_cast<size_t>(at)];
+      file.seekp(at).put(static_cast<char>(right ^ 0x40)).flush();
+      ASSERT_FALSE(db->VerifyManifest().ok()) << path << " at " << at;
+      file.seekp(at).put(right).flush();
+    }
+  }
+  EXPECT_EQ(db->VerifyManifest(), OkStatus());
+  std::filesystem::resize_file(dir_ / ("whole/" + manifest), 0);
+  EXPECT_EQ(db->VerifyManifest().code(), StatusCode::kDataLoss);
+}
+
+TEST_F(DamagedBlockTest, AManifestOfSeveralBlocksIsIntact) {
+  const auto db = Database::Open(SafeOptions(/*must_exist=*/true), dir_ / "whole", {}, {}).value();
+  rocksdb::WriteBatch batch;  // The MANIFEST has the first and the last key of each table.
+  ASSERT_TRUE(batch.Put(std::string(50'000, 'k'), "").ok());
+  ASSERT_TRUE(db->Write({}, batch).ok());
+  ASSERT_TRUE(db->Flush().ok());
+  EXPECT_EQ(db->VerifyManifest(), OkStatus());
+}
+
+TEST_F(DamagedBlockTest, AnIncompleteCheckIsNoVerdictAndIsRepeated) {
+  Status others = MakeStatus(StatusCode::kUnavailable, "too many open files");
+  const auto verify_others = [&](const IsCancelled&) { return others; };
+  const auto store =
+      OpenRocksStore(dir_ / "whole", {.verify_other_files = verify_others, .on_fatal = {}}).value();
+  const auto verify = [&] {
+    return store->VerifyFiles(kPartition, /*run=*/1, [] { return false; });
+  };
+  EXPECT_EQ(verify(), others);
+  EXPECT_TRUE(store->damage().ok());
+  others = MakeStatus(StatusCode::kNotFound, "IDENTITY is missing");
+  EXPECT_EQ(verify().code(), StatusCode::kDataLoss);
+}
+
+// A file system whose reads fail as they do for a wrong checksum on ext4 or XFS.
+struct BadMessageFiles : rocksdb::FileSystemWrapper {
+  struct File : rocksdb::FSRandomAccessFile {
+    rocksdb::IOStatus Read(uint64_t /*offset*/, size_t /*bytes*/,
+                           const rocksdb::IOOptions& /*options*/, rocksdb::Slice* /*result*/,
+                           char* /*scratch*/, rocksdb::IODebugContext* /*debug*/) const override {
+      errno = EBADMSG;
+      return rocksdb::IOStatus::IOError();
+    }
+  };
+
+  using FileSystemWrapper::FileSystemWrapper;
+  [[nodiscard]] const char* Name() const override { return "BadMessageFiles"; }
+  rocksdb::IOStatus NewRandomAccessFile(const std::string& /*path*/,
+                                        const rocksdb::FileOptions& /*options*/,
+                                        std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
+                                        rocksdb::IODebugContext* /*debug*/) override {
+    *file = std::make_unique<File>();
+    return rocksdb::IOStatus::OK();
+  }
+};
+
+TEST(WatchedReadsTest, AChecksumErrorOfTheFileSystemIsCorruption) {
+  WatchedReads reads(std::make_shared<BadMessageFiles>(rocksdb::FileSystem::Default()));
+  std::unique_ptr<rocksdb::FSRandomAccessFile> file;
+  ASSERT_TRUE(reads.NewRandomAccessFile("table", {}, &file, nullptr).ok());
+  EXPECT_TRUE(file->Read(0, 1, {}, nullptr, nullptr, nullptr).IsCorruption());
 }
 
 // The values compress, so that the file is mostly filters, indexes and properties.

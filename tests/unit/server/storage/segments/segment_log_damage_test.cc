@@ -133,6 +133,21 @@ class SegmentLogDamageTest : public ::testing::Test {
   size_t last_end_ = 0;
 };
 
+TEST_F(SegmentLogDamageTest, AnOpenLogFindsDamageThatItsNextStartWouldRefuse) {
+  const std::string path = Copy(stopped_);
+  const auto log = Open(path, /*last_stop_was_clean=*/true).value().log;
+  const auto verify = [&] { return log->VerifyFiles([] { return false; }); };
+  for (const std::string& name : {Segments(path).front(), last_}) {
+    const std::string bytes = Bytes(path, name);
+    for (const std::string& damaged : {Flip(bytes, 3), Flip(bytes, 100), bytes.substr(0, 100)}) {
+      Replace(path, name, damaged);
+      EXPECT_THAT(Message(verify()), HasSubstr(name));
+    }
+    Replace(path, name, bytes);
+  }
+  EXPECT_EQ(verify(), OkStatus());
+}
+
 TEST_F(SegmentLogDamageTest, WithoutDamageNothingIsCut) {
   for (const bool clean : {false, true}) {
     const auto opened = Open(Copy(clean ? stopped_ : crashed_), clean);
