@@ -140,7 +140,8 @@ node::Node::Options Instance::NodeOptions(NodeData::Recovered recovered,
       .limits = LimitsOf(setup_.file),
       .recovered = std::move(recovered.node.replicas),
       .tombstones = std::move(recovered.node.tombstones),
-      .incarnations = std::move(recovered.incarnations)};
+      .incarnations = std::move(recovered.incarnations),
+      .outvoted = std::move(recovered.node.outvoted)};
   const auto& before = data_.renewal().before();
   if (before && !options.founding.topology) JoinAgain(*before, options.founding);
   return options;

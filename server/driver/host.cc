@@ -26,6 +26,7 @@ void CarryOutOnDisk(std::span<node::Effects> all, Host& host) {
     if (effects.founding.bind) host.Write(*effects.founding.bind);
     if (effects.founding.store) host.Write(*std::move(effects.founding.store));
     if (effects.incarnations) host.Write(IncarnationsRecord{*std::move(effects.incarnations)});
+    if (effects.outvoted) host.Write(OutvotedRecord{*std::move(effects.outvoted)});
   }
   node::DiskJobs& jobs = all.front();
   for (node::Effects& effects : all.subspan(1)) MoveJobs(effects, jobs);

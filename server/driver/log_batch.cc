@@ -58,6 +58,8 @@ std::vector<LogStep> StepsOf(std::vector<LogJob> jobs) {
       newest = std::move(*topology);
     } else if (auto* incarnations = std::get_if<IncarnationsRecord>(&job)) {
       steps.emplace_back(std::move(*incarnations));
+    } else if (auto* outvoted = std::get_if<OutvotedRecord>(&job)) {
+      steps.emplace_back(std::move(*outvoted));
     } else if (auto* done = std::get_if<std::function<void()>>(&job)) {
       told.push_back(std::move(*done));
     } else {
@@ -85,6 +87,7 @@ Reports ReportsOf(const LogStep& step) {
   if (std::holds_alternative<topology::Binding>(step)) reports.emplace_back(Stored::kBinding);
   if (std::holds_alternative<topology::Topology>(step)) reports.emplace_back(Stored::kTopology);
   if (std::holds_alternative<IncarnationsRecord>(step)) reports.emplace_back(Stored::kIncarnations);
+  if (std::holds_alternative<OutvotedRecord>(step)) reports.emplace_back(Stored::kOutvoted);
   return reports;
 }
 

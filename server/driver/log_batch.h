@@ -28,11 +28,16 @@ struct IncarnationsRecord {
   std::string bytes;
 };
 
+struct OutvotedRecord {
+  std::string bytes;
+};
+
 using LogTruncations = std::vector<storage::Log::Prefix>;
 
 // A job for the log writer. A std::function job is called once all earlier jobs are durable.
-using LogJob = std::variant<std::vector<raft::Write>, topology::Binding, topology::Topology,
-                            IncarnationsRecord, LogTruncations, std::function<void()>>;
+using LogJob =
+    std::variant<std::vector<raft::Write>, topology::Binding, topology::Topology,
+                 IncarnationsRecord, OutvotedRecord, LogTruncations, std::function<void()>>;
 
 // A LogAppend of this size takes no more groups. That bounds the copy that the log makes of it.
 inline constexpr uint64_t kEnoughAppendBytes = uint64_t{8} << 20U;
@@ -44,8 +49,8 @@ struct LogAppend {
   std::vector<std::pair<GroupId, uint64_t>> durable;
 };
 
-using LogStep = std::variant<topology::Binding, IncarnationsRecord, LogAppend, topology::Topology,
-                             LogTruncations, std::function<void()>>;
+using LogStep = std::variant<topology::Binding, IncarnationsRecord, OutvotedRecord, LogAppend,
+                             topology::Topology, LogTruncations, std::function<void()>>;
 
 // Merges `jobs` into steps. Keeps only the last topology; skips truncations of removed replicas.
 [[nodiscard]] std::vector<LogStep> StepsOf(std::vector<LogJob> jobs);

@@ -21,6 +21,20 @@ StatusOr<partition::StateDigest> DigestFor(const storage::Store& store, const no
   return partition::DigestOf(job.partition, *state, is_cancelled);
 }
 
+// Reads what the applier would read to change the job's parts in the set `id`, or to drop the set.
+template <typename Get>
+Status ProbeParts(const node::PartsJob& job, storage::Generation table, storage::PartsId id,
+                  const Get& get) {
+  KVD_ASSIGN_OR_RETURN(const auto stored, get(table, partition::PartAddress{id}.Key()));
+  if (!stored) return OkStatus();  // The key was replaced meanwhile.
+  KVD_ASSIGN_OR_RETURN(const auto head, partition::SetHead::Decode(stored->value));
+  for (const PartNumber number : job.numbers) {
+    const partition::PartAddress address{id, number};
+    if (head.MayHave(number)) KVD_RETURN_IF_ERROR(get(table, address.Key()).status());
+  }
+  return OkStatus();
+}
+
 // `get(table, key)` looks up one value. A batch of the store becomes visible at once, so the key
 // shows a new version at the end if any part has changed meanwhile.
 template <typename Get>
@@ -28,6 +42,11 @@ StatusOr<node::FoundParts> FindParts(const node::PartsJob& job, storage::Generat
                                      const Get& get) {
   KVD_ASSIGN_OR_RETURN(const auto before, get(generation, job.key));
   node::FoundParts found;
+  if (job.is_probe) {
+    if (!before || !before->has_parts()) return found;
+    KVD_RETURN_IF_ERROR(ProbeParts(job, storage::PartTableOf(generation), before->parts, get));
+    return found;
+  }
   uint64_t bytes = 0;
   for (const PartNumber number : job.numbers) {
     Part part{number};

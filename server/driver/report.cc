@@ -37,6 +37,7 @@ struct Delivery {
     if (stored == Stored::kBinding) node.OnBound(now);
     if (stored == Stored::kTopology) node.OnTopologyStored(now);
     if (stored == Stored::kIncarnations) node.OnIncarnationsStored(now);
+    if (stored == Stored::kOutvoted) node.OnOutvotedStored(now);
   }
   void operator()(partition::Applied& applied) const { node.OnApplied(applied, now); }
   void operator()(ReadResult& read) const { node.OnRead(read.ticket, std::move(read.value), now); }

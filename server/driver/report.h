@@ -26,7 +26,7 @@ struct Durable {
 };
 
 // Reports which node-wide record has become durable.
-enum class Stored : uint8_t { kBinding, kTopology, kIncarnations };
+enum class Stored : uint8_t { kBinding, kTopology, kIncarnations, kOutvoted };
 
 struct ReadResult {
   node::Ticket ticket;

@@ -1,10 +1,11 @@
 kvd_module(server/node
-  SOURCES heartbeats.cc node.cc node_parts.cc node_view.cc options.cc readiness.cc replica_lifecycle.cc
+  SOURCES heartbeats.cc node.cc node_parts.cc node_view.cc options.cc quarantine.cc readiness.cc
+          replica_lifecycle.cc
           cluster/admin_requests.cc cluster/admin_view.cc cluster/awaited_changes.cc
           cluster/cluster_membership.cc cluster/copy_claim_table.cc cluster/job_watch.cc
           cluster/system_group.cc cluster/system_group_client.cc cluster/transfer_budget.cc
           core/context.cc core/errand_reply.cc core/liveness_reports.cc core/operation.cc
-          core/request_table.cc core/unaccepted_parts.cc
+          core/outvoted.cc core/request_table.cc core/unaccepted_parts.cc
           core/scan.cc core/shard.cc core/validation.cc core/view.cc core/watch.cc
           expiry/expiry.cc
           locks/claim.cc locks/lock_table.cc

@@ -6,6 +6,7 @@
 
 #include "common/check.h"
 #include "server/node/node_parts.h"
+#include "server/node/quarantine.h"
 
 namespace kvd::node {
 
@@ -62,7 +63,10 @@ Instant Node::NextWakeAt() const {
 
 Effects Node::TakeEffects() {
   NodeParts& parts = *parts_;
-  parts.Settle();
+  do {
+    parts.Settle();
+  } while (parts.damage.is_outvoted() &&
+           FailQuarantinedReads(*this, parts.effects, parts.context.now));
   if (parts.watches.recent.is_recording()) {
     for (partition::ApplyJob& job : parts.effects.applies) job.is_watched = true;
   }
@@ -118,7 +122,8 @@ void Node::OnShardMessage(ShardMessage message, Instant now) {
     parts.transactions.OnResult(std::move(result));
   parts.cuts.Renew(message.cuts);
   // These come from any shard, and may overtake the topology that the first one sends.
-  const bool may_be_early = !message.errand_orders.empty() || message.damaged;
+  const bool may_be_early = !message.errand_orders.empty() || message.damaged ||
+                            !message.outvoted.empty() || message.stored_outvoted;
   if (parts.membership.has_left() || (!parts.peers && may_be_early)) return;
   KVD_CHECK(parts.peers.has_value(), "the topology comes before what depends on it");
   if (message.incarnations) {
@@ -133,6 +138,10 @@ void Node::OnIncarnationsStored(Instant now) {
   NodeParts& parts = At(now);
   parts.incarnations.OnStored();
   parts.HearAgain(now);
+}
+
+void Node::OnOutvotedStored(Instant now) {
+  At(now).damage.OnMarksStored();
 }
 
 void Node::OnLinkUp(NodeId peer, Instant now) {
@@ -209,6 +218,11 @@ void Node::OnApplied(const partition::Applied& applied, Instant now) {
   const Index index = applied.outcomes.back().index;
   if (applied.history) parts.replicas->SetHistory(applied.partition, applied.history);
   parts.watches.polls.OnApplied(applied);
+  if (parts.damage.is_outvoted() && !parts.replicas->Get(applied.partition)->MayServe()) {
+    // A poll could read these events from memory, and a cut could outlast the mark.
+    parts.watches.recent.Forget(applied.partition);
+    parts.cuts.Forget(applied.partition);
+  }
   parts.replicas->OnApplied(applied.partition, {index, applied.time}, now);
   parts.gets.OnApplied(applied.partition, index);
   parts.transactions.OnApplied(applied);
@@ -218,12 +232,12 @@ void Node::OnApplied(const partition::Applied& applied, Instant now) {
 void Node::OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredValue>> value, Instant now) {
   NodeParts& parts = At(now);
   if (Holds::IsOfHold(ticket)) return parts.transactions.holds().OnRead(ticket, std::move(value));
-  if (parts.damage.is_found() && parts.writes.OnProbed(ticket, value.status())) return;
   parts.gets.OnRead(ticket, std::move(value));
 }
 
 void Node::OnPartsRead(Ticket ticket, StatusOr<FoundParts> parts, Instant now) {
-  At(now).gets.OnPartsRead(ticket, std::move(parts));
+  if (At(now).writes.OnProbed(ticket, parts.status())) return;
+  parts_->gets.OnPartsRead(ticket, std::move(parts));
 }
 
 void Node::OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read, Instant now) {
@@ -288,6 +302,7 @@ void Node::OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapsho
   parts.watches.recent.Forget(partition);
   parts.locks.OnReplaced(partition, open);
   replica->OnInstalled(snapshot);
+  parts.damage.OnInstalled(partition);
   parts.replicas->SetHistory(partition, std::move(history));
   parts.writes.OnInstalled(partition, snapshot);
   parts.effects.log.push_back(

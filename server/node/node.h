@@ -80,6 +80,7 @@ class Node {
 
   // Results of disk work. OnDurable(): the group's writes up to `number` are on disk.
   void OnDurable(GroupId group, uint64_t number, Instant now);
+  void OnOutvotedStored(Instant now);  // Only the first shard gets this.
   void OnApplied(const partition::Applied& applied, Instant now);
   void OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredValue>> value, Instant now);
   void OnPartsRead(Ticket ticket, StatusOr<FoundParts> parts, Instant now);

@@ -36,7 +36,7 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
       incarnations(context, effects, outbox),
       routes(options.majority_timeout, context, peers, replicas),
       disk(context, outbox, peers, replicas, snapshots),
-      damage(effects, outbox, replicas),
+      damage(context.shard, effects, outbox, replicas),
       leadership({.handback = options.handback,
                   .hand_back_every = options.replicas.rebalance_every,
                   .rank_delay = options.replicas.rank_delay,
@@ -106,6 +106,7 @@ void NodeParts::Adopt(Instant now) {
   }
   lifecycle.Start(std::exchange(options.recovered, {}), options.tombstones, now);
   for (const auto& [partition, why] : damages) damage.Note(partition, why, Soundness::kHalted);
+  damage.Restore(std::exchange(options.outvoted, {}));
   membership.Publish();
 }
 
@@ -197,11 +198,20 @@ void NodeParts::OnMembership(NodeId peer, const topology::Envelope& envelope,
   lifecycle.OnMembership(peer, message, now);
   system_client.OnMembership(peer, envelope, message);
   lifecycle.OnSteps(peer, envelope.epoch, message, now);
-  for (const CheckOrder& order : message.check_orders) checks.OnOrder(peer, envelope.epoch, order);
+  for (const CheckOrder& order : message.check_orders) OnCheckOrder(peer, envelope.epoch, order);
   for (const CheckReport& report : message.check_reports) {
     verifier.OnReport(peer, report);
     renewal.OnReport(peer, report);
   }
+}
+
+void NodeParts::OnCheckOrder(NodeId peer, Epoch epoch, const CheckOrder& order) {
+  if (order.kind != CheckOrder::Kind::kOutvoted) return checks.OnOrder(peer, epoch, order);
+  const LocalReplica* replica = replicas->Get(order.partition);
+  if (replica == nullptr) return;
+  damage.OnOutvoted(*replica);
+  cuts.Forget(order.partition);
+  requests.OnReplicaRemoved(order.partition);
 }
 
 void NodeParts::Beat(Instant now) {

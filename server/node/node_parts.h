@@ -74,6 +74,7 @@ struct NodeParts {
   void OnFrame(NodeId peer, Frame&& frame, Instant now);
   void OnMembership(NodeId peer, const topology::Envelope& envelope, const Membership& message,
                     Instant now);
+  void OnCheckOrder(NodeId peer, Epoch epoch, const CheckOrder& order);
   void HearAgain(Instant now);
   void OnHealth(const heartbeat::HealthChange& change, Instant now);
   void Beat(Instant now);

@@ -49,6 +49,7 @@ struct NodeOptions {
   std::vector<RecoveredReplica> recovered;
   std::map<PartitionId, ReplicaId> tombstones;
   std::optional<topology::IncarnationTable> incarnations;  // As stored; nullopt: none is on disk.
+  OutvotedMarks outvoted = {};                             // Of all shards.
 };
 
 // Splits the options of a whole node into those for each of its `count` shards.

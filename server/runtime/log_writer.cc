@@ -49,6 +49,10 @@ Status LogWriter::Do(const driver::IncarnationsRecord& incarnations) {
   return data_dir_.Keep(storage::KeptRecord::kIncarnations, incarnations.bytes);
 }
 
+Status LogWriter::Do(const driver::OutvotedRecord& outvoted) {
+  return data_dir_.Keep(storage::KeptRecord::kOutvoted, outvoted.bytes);
+}
+
 // Frees the entries right after appending them, because the rest of the batch may take long.
 Status LogWriter::Do(driver::LogAppend& append) {
   return Annotate(log_.Append(std::exchange(append.writes, {})), "write the log");

@@ -36,6 +36,7 @@ class LogWriter {
   [[nodiscard]] Status WriteBatch(std::vector<driver::LogJob> jobs);
   [[nodiscard]] Status Do(const topology::Binding& binding);
   [[nodiscard]] Status Do(const driver::IncarnationsRecord& incarnations);
+  [[nodiscard]] Status Do(const driver::OutvotedRecord& outvoted);
   [[nodiscard]] Status Do(driver::LogAppend& append);
   [[nodiscard]] Status Do(const topology::Topology& topology);
   [[nodiscard]] Status Do(const driver::LogTruncations& truncations);

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <filesystem>
+#include <fstream>
 #include <string>
 
 #include "tests/integration/support/traffic.h"
@@ -97,6 +98,18 @@ TEST_F(DamageTest, RecoverKeepsEveryReadableKeyOfALoneNodeAndListsTheRest) {
   EXPECT_EQ(cluster.Kvctl({"get", "other"}).out, "only in the log");
   EXPECT_EQ(cluster.Kvctl({"count"}).out, "201\n");
   EXPECT_EQ(cluster.Kvctl({"verify"}).code, 0);
+}
+
+TEST(StartupFilesTest, VerifyFindsDamageWhileABackupCanStillBeMade) {
+  for (const char* name : {"IDENTITY", "TOPOLOGY", "data/CURRENT", "log/0000000001.segment"}) {
+    SCOPED_TRACE(name);
+    Cluster cluster({.nodes = 1, .partitions = 16});
+    ASSERT_TRUE(cluster.ClientOf(1).Put("key", "v").ok());
+    EXPECT_EQ(cluster.Kvctl({"verify"}).code, 0);
+    std::fstream(cluster.data_dir(1) / name).seekp(4) << "XXXX";
+    EXPECT_EQ(cluster.Kvctl({"verify"}).code, 11);
+    EXPECT_EQ(cluster.Kvctl({"backup", "create", cluster.folder() / "backup"}).code, 0);
+  }
 }
 
 TEST_F(DamageTest, WithThreeReplicasNobodyNoticesAndTheNodeCopiesItsDataAnew) {

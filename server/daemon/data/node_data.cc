@@ -9,6 +9,7 @@
 
 #include "server/daemon/data/data_claim.h"
 #include "server/daemon/data/fitness.h"
+#include "server/daemon/data/verify_records.h"
 #include "server/daemon/process/timeout_extender.h"
 #include "server/daemon/setup/certificates.h"
 #include "server/daemon/setup/module_options.h"
@@ -102,6 +103,10 @@ Status NodeData::OpenDatabases(bool was_clean) {
   if (opened.cut) logger_.Write({LogLevel::kWarn, "storage", *opened.cut, {}});
   log_ = std::move(opened.log);
   const uint64_t block_bytes = setup_.file.storage.block_cache / 4;  // 3/4 go to the value cache.
+  const auto verify_others = [this](const storage::IsCancelled& is_cancelled) -> Status {
+    KVD_RETURN_IF_ERROR(VerifyRecords(*dir_, *log_));
+    return log_->VerifyFiles(is_cancelled);
+  };
   auto rocks =
       storage::OpenRocksStore(dir_->data_path(), {.must_exist = bound,
                                                   .sizing = disk_->sizing(),
@@ -109,6 +114,7 @@ Status NodeData::OpenDatabases(bool was_clean) {
                                                   .compression = setup_.file.storage.compression,
                                                   .block_cache_bytes = block_bytes,
                                                   .scrub_every = setup_.file.storage.scrub_every,
+                                                  .verify_other_files = verify_others,
                                                   .on_fatal = fatal});
   const bool is_unreadable = CanRunWithout(rocks.status());
   if (is_unreadable) {
@@ -137,6 +143,11 @@ bool NodeData::CanRunWithout(const Status& store) const {
 
 std::string NodeData::WhyNotRenew(const OrFailure<Setup>& next) const {
   if (std::string why = renewal_->WhyNot(has_space_for_copy_); !why.empty()) return why;
+  if (const Status records = VerifyRecords(*dir_, *log_); !records.ok()) {
+    if (records.code() == StatusCode::kUnavailable) return "it lacks memory or file descriptors";
+    return "a file that a restart needs is damaged; keep it running until kvctl verify finds all "
+           "other nodes healthy, then replace its data as deploy/recovery.md says";
+  }
   const auto* setup = std::get_if<Setup>(&next);
   if (setup == nullptr || std::holds_alternative<ExitError>(CertificatesOf(*setup))) {
     return "it could not start with its cluster file; run kvd --check-config there";
@@ -156,8 +167,15 @@ std::string NodeData::WhyNotRenew(const OrFailure<Setup>& next) const {
 StatusOr<node::Recovery> NodeData::Recover() {
   const Instant started = clock_.Now();
   KVD_ASSIGN_OR_RETURN(const auto kept, dir_->Read(storage::KeptRecord::kTopology));
-  auto recovery = node::Recover(*log_, *machines_, kept);
+  KVD_ASSIGN_OR_RETURN(const auto outvoted, dir_->Read(storage::KeptRecord::kOutvoted));
+  auto recovery = node::Recover(*log_, *machines_, kept, outvoted);
   if (!recovery.ok()) return Annotate(recovery.status(), dir_->path());
+  // An obsolete mark would apply again if its replica lost its applied record. A full disk must not
+  // prevent the start.
+  if (const std::string marks = node::EncodeOutvoted(recovery->outvoted);
+      outvoted && *outvoted != marks) {
+    dir_->Keep(storage::KeptRecord::kOutvoted, marks).IgnoreError();
+  }
   logger_.Write({LogLevel::kInfo,
                  "storage",
                  "recovered",

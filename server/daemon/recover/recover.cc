@@ -205,6 +205,28 @@ std::string DescribeSoundButOlder(const Gathered& gathered, const ReadableCopy::
   return out;
 }
 
+std::string DescribeOutvoted(const Gathered& gathered, const topology::Salvage& salvage) {
+  std::map<std::string, size_t> kept;  // By data directory.
+  for (const topology::GroupSalvage& group : salvage.groups) {
+    const Survivor& survivor = *gathered.nodes.at(group.replica.node);
+    if (survivor.IsOutvoted(PartitionOf(group.group))) ++kept[survivor.path()];
+  }
+  std::string out;
+  for (const auto& [node, survivor] : gathered.nodes) {
+    if (!survivor->has_damaged_marks()) continue;
+    out +=
+        fmt::format("WARNING: {}/OUTVOTED is damaged, so all replicas there count as outvoted.\n",
+                    survivor->path());
+  }
+  for (const auto& [path, count] : kept) {
+    out += fmt::format(
+        "WARNING: kvctl verify has outvoted {} of the replicas that are kept from {}.\n"
+        "Their values may be WRONG. If you can, leave that directory out, or restore a backup.\n",
+        count, path);
+  }
+  return out;
+}
+
 // Adds to `report` what shows only when the logs have been applied.
 Status CarryOut(const Gathered& gathered, const topology::Salvage& salvage, std::string& report) {
   for (const auto& [node, survivor] : gathered.nodes) {
@@ -313,7 +335,8 @@ Ended Recover(const RecoverLine& line) {
     if (salvage.LosesNothing() && !unfinished && !unreadable) {
       return Refused({kUsage, DescribeNoLoss(*gathered.newest, given)});
     }
-    report = DescribeSalvage(salvage, *gathered.newest, given);
+    report =
+        DescribeSalvage(salvage, *gathered.newest, given) + DescribeOutvoted(gathered, salvage);
     if (unreadable)
       report += DescribeUnreadable(*unreadable) + DescribeSoundButOlder(gathered, *unreadable);
     if (unfinished) {

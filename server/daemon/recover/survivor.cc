@@ -182,7 +182,10 @@ Status Survivor::OpenStore(bool for_salvage) {
                                                           .for_salvage = for_salvage,
                                                           .on_fatal = [](const Status&) {}}));
   machines_ = std::make_unique<partition::StateMachines>(*store_);
-  KVD_ASSIGN_OR_RETURN(recovery_, node::Recover(*log_, *machines_, kept));
+  auto outvoted = dir_->Read(storage::KeptRecord::kOutvoted);
+  has_damaged_marks_ = !outvoted.ok() || (*outvoted && !node::DecodeOutvoted(**outvoted).ok());
+  if (has_damaged_marks_) outvoted = std::optional<std::string>();
+  KVD_ASSIGN_OR_RETURN(recovery_, node::Recover(*log_, *machines_, kept, *outvoted));
   return OkStatus();
 }
 
@@ -251,7 +254,7 @@ std::vector<topology::FoundReplica> Survivor::Replicas(NodeId self) const {
   std::vector<topology::FoundReplica> replicas;
   for (const node::RecoveredReplica& found : recovery_.replicas) {
     topology::FoundReplica replica = FoundReplicaOf(found, topology(), self);
-    replica.is_damaged = losses_.contains(found.partition);
+    replica.is_damaged = losses_.contains(found.partition) || IsOutvoted(found.partition);
     const bool is_of_cluster = replica.group.value <= topology().partitions();
     if (is_of_cluster && replica.replica.id != ReplicaId{}) replicas.push_back(std::move(replica));
   }
@@ -324,6 +327,7 @@ Status Survivor::Finish(const topology::Topology& topology) {
   KVD_RETURN_IF_ERROR(dir_->Absolve());
   // The old cluster's incarnation records are obsolete, and kvd would refuse a damaged file.
   KVD_RETURN_IF_ERROR(storage::RemoveFile(path() + "/BOOTS"));
+  KVD_RETURN_IF_ERROR(storage::RemoveFile(dir_->PathOf(storage::KeptRecord::kOutvoted)));
   KVD_RETURN_IF_ERROR(
       dir_->Keep(storage::KeptRecord::kTopology, topology::EncodeTopology(topology)));
   clean_ = true;

@@ -58,6 +58,13 @@ class Survivor {
   [[nodiscard]] bool is_damaged() const { return copy_.has_value(); }
   [[nodiscard]] const ReadableCopy::Losses& losses() const { return losses_; }
 
+  // Whether `kvctl verify` has found that this node's replica differs from a majority.
+  // If the file with these marks is damaged, every replica may be the one.
+  [[nodiscard]] bool has_damaged_marks() const { return has_damaged_marks_; }
+  [[nodiscard]] bool IsOutvoted(PartitionId partition) const {
+    return has_damaged_marks_ || recovery_.outvoted.contains(partition);
+  }
+
   // Returns where the damaged database is kept. REQUIRES: is_damaged(), and BindTo() came first.
   [[nodiscard]] StatusOr<std::string> ReplaceDatabase(const topology::Salvage& salvage, NodeId self,
                                                       const std::string& report);
@@ -102,6 +109,7 @@ class Survivor {
   ReadableCopy::Losses losses_;
   std::optional<topology::IncarnationTable> heard_;
   bool has_damaged_incarnations_ = false;
+  bool has_damaged_marks_ = false;
   bool clean_ = false;  // Whether the destructor marks the directory as cleanly stopped.
 };
 

@@ -14,6 +14,7 @@
 #include "common/types.h"
 #include "server/node/core/errand_work.h"
 #include "server/node/core/messages.h"
+#include "server/node/core/outvoted.h"
 #include "server/node/core/request_table.h"
 #include "server/node/core/scan_work.h"
 #include "server/node/core/watch_work.h"
@@ -43,6 +44,9 @@ struct PartsJob {
   std::string key;
   std::vector<PartNumber> numbers;
   Instant deadline = Instant::max();
+
+  // Only find out whether a write of the key and of these parts could read all that it needs.
+  bool is_probe = false;
 };
 
 // Read the log entries that a follower lacks, then call OnFetched().
@@ -93,8 +97,9 @@ struct ShardMessage {
   std::optional<topology::Topology> topology;              // A new, already durable topology.
   std::optional<topology::IncarnationTable> incarnations;  // The peers' stored incarnations.
   Membership membership;
-  bool damaged = false;  // The node's data is corrupt; see the class Damage.
-  bool outvoted = false;
+  bool damaged = false;         // The node's data is corrupt; see the class Damage.
+  OutvotedMarks outvoted = {};  // New marks. A mark without a replica ends the earlier one.
+  std::optional<OutvotedMarks> stored_outvoted = {};  // All marks, once they are durable.
   std::vector<ScanOrder> scan_orders = {};
   std::vector<ScanResult> scan_results = {};
   std::vector<PollOrder> poll_orders = {};
@@ -147,6 +152,9 @@ struct Effects : DiskJobs {
 
   // The encoded table of each peer's latest run. Make it durable, then call OnIncarnationsStored().
   std::optional<std::string> incarnations;
+
+  // The encoded marks of all outvoted replicas. Make them durable, then call OnOutvotedStored().
+  std::optional<std::string> outvoted;
 
   // Set, with the reason, if the disk has lost writes that the node acknowledged. The data must not
   // be used again, and no other effect may be carried out.

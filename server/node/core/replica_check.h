@@ -18,8 +18,9 @@ namespace kvd::node {
 
 enum class Soundness : uint8_t {
   kSound,
-  kDamaged,  // Some of its data cannot be read. It leads only if no sound replica can.
-  kHalted,   // It votes and logs, but neither applies nor serves.
+  kDamaged,   // Some of its data cannot be read. It leads only if no sound replica can.
+  kOutvoted,  // It differs from a majority. It applies, but serves nothing. Peers see kHalted.
+  kHalted,    // It votes and logs, but neither applies nor serves.
 };
 
 struct DamageReport {
@@ -74,6 +75,7 @@ struct CheckReport {
   bool is_done = false;
   std::optional<partition::StateDigest> digest = {};  // If it is done without one, it is damaged.
   bool has_damaged_files = false;
+  bool is_outvoted = false;  // The replica has a stored mark. Acknowledges Kind::kOutvoted.
 
   friend bool operator==(const CheckReport&, const CheckReport&) = default;
 };

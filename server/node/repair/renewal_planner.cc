@@ -77,7 +77,8 @@ std::string RenewalPlanner::ObstacleHere() const {
     return "there are too few replicas; see kvd recover --help";
   }
   if (damage_.is_outvoted()) {
-    return "a replica differs from the others, and a person has to say which is right";
+    return "a replica differs from the others, and a person has to say which is right; "
+           "kvctl verify names the next step";
   }
   if (!topology.Permits(Feature::kReplicaChecks)) {
     return "nodes of an earlier release cannot verify their replicas; finish the upgrade";

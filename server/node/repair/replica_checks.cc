@@ -7,6 +7,13 @@
 #include "server/partition/command.h"
 
 namespace kvd::node {
+namespace {
+
+bool IsConclusive(const Status& check) {
+  return check.ok() || check.code() == StatusCode::kDataLoss;
+}
+
+}  // namespace
 
 void ReplicaChecks::Send(NodeId to, const CheckOrder& order) {
   const uint32_t shard = ShardOf(order.partition, context_.shard.count);
@@ -25,7 +32,6 @@ ReplicaChecks::Entry& ReplicaChecks::EntryOf(PartitionId partition, uint64_t id)
 void ReplicaChecks::OnOrder(NodeId from, Epoch epoch, const CheckOrder& order) {
   const LocalReplica* replica = replicas_->Get(order.partition);
   if (replica == nullptr) return;
-  if (order.kind == CheckOrder::Kind::kOutvoted) return damage_.OnOutvoted(order.partition);
   const bool compares = order.kind == CheckOrder::Kind::kCompare;
   // In another epoch this node may have its own turn to start empty, unknown to the sender.
   if (!compares && (epoch != context_.topology->epoch || !CanBeReliedOn(*replica))) return;
@@ -96,7 +102,7 @@ void ReplicaChecks::OnChecked(const CheckResult& result) {
     report.is_done = true;
     report.has_damaged_files = !result.files.ok();
     if (result.digest.ok()) report.digest = *result.digest;
-    if (result.digest.ok() || result.digest.status().code() == StatusCode::kDataLoss) {
+    if (IsConclusive(result.files) && IsConclusive(result.digest.status())) {
       Report(found->second);
     } else {
       entries_.erase(found);  // The next order begins anew.
@@ -108,7 +114,9 @@ void ReplicaChecks::OnChecked(const CheckResult& result) {
 void ReplicaChecks::Report(const Entry& entry) {
   if (!entry.asker || context_.topology->Find(*entry.asker) == nullptr) return;
   if (entry.has_state || entry.report.is_done) {
-    outbox_.MembershipTo(*entry.asker).check_reports.push_back(entry.report);
+    CheckReport report = entry.report;
+    report.is_outvoted = damage_.HasStoredMark(report.partition);
+    outbox_.MembershipTo(*entry.asker).check_reports.push_back(report);
   }
 }
 

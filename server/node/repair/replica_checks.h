@@ -34,7 +34,7 @@ class ReplicaChecks {
   // Sends an order to any node, also this one.
   void Send(NodeId to, const CheckOrder& order);
 
-  // `epoch`: of the sender's topology.
+  // `epoch`: of the sender's topology. REQUIRES: the order is not of the kind kOutvoted.
   void OnOrder(NodeId from, Epoch epoch, const CheckOrder& order);
 
   void OnApplied(PartitionId partition, const partition::CheckedState& state);

@@ -19,11 +19,15 @@ constexpr Duration kAnswerWithin = std::chrono::seconds(1);
 // Replicas that have not reached the Check are waited for this long after the others are done.
 constexpr Duration kMissingAfter = std::chrono::seconds(5);
 
+// The verdict on an outvoted replica is repeated at this interval, and for at most this long.
+constexpr Duration kRepeatVerdictEvery = std::chrono::milliseconds(20);
+constexpr Duration kRepeatVerdictFor = std::chrono::seconds(10);
+
 // For each digest of the state at `index`, how many replicas have it.
 std::map<uint64_t, size_t> Tally(const std::map<NodeId, CheckReport>& reports, Index index) {
   std::map<uint64_t, size_t> tally;
   for (const auto& [node, report] : reports) {
-    if (report.digest && report.index == index) ++tally[report.digest->hash];
+    if (report.digest && report.index == index && !report.is_outvoted) ++tally[report.digest->hash];
   }
   return tally;
 }
@@ -67,7 +71,9 @@ void Verifier::OnReport(NodeId from, const CheckReport& report) {
       order.term = report.term;
       AskAll(comparison);
     }
-    if (!comparison.callers.empty() && IsComplete(comparison)) comparison.answer_at = context_.now;
+    if (comparison.callers.empty() || !IsComplete(comparison)) continue;
+    const Duration pause = comparison.outvoted_at ? kRepeatVerdictEvery : Duration::zero();
+    comparison.answer_at = std::min(comparison.answer_at, context_.now + pause);
   }
 }
 
@@ -79,6 +85,7 @@ Verification::State Verifier::StateOf(NodeId node, const Comparison& comparison)
     return context_.now < comparison.progress_at + kMissingAfter ? kReading : kMissing;
   }
   const CheckReport& report = found->second;
+  if (report.is_outvoted) return kDifferent;
   if (!report.digest) return kDamaged;
   if (report.index != comparison.order.index) return kMissing;
   const auto tally = Tally(comparison.reports, report.index);
@@ -92,21 +99,33 @@ bool Verifier::IsComplete(const Comparison& comparison) const {
   });
 }
 
+bool Verifier::Outvote(NodeId node, Comparison& comparison) {
+  if (comparison.reports.at(node).is_outvoted) return false;
+  const PartitionId partition = comparison.order.partition;
+  checks_.Send(node, {.kind = CheckOrder::Kind::kOutvoted, .partition = partition});
+  if (!comparison.outvoted_at) comparison.outvoted_at = context_.now;
+  // 0.10.0 stores no mark, and only reports the replica as damaged.
+  const bool is_noted =
+      node != context_.self && peers_->SoundnessOf(node, partition) == Soundness::kDamaged;
+  return !is_noted && context_.now < *comparison.outvoted_at + kRepeatVerdictFor;
+}
+
 bool Verifier::Answer(Comparison& comparison) {
   using enum Verification::State;
   const PartitionId partition = comparison.order.partition;
   const std::vector<NodeId> nodes = context_.DesiredNodes(partition);
   const bool has_majority =
       std::ranges::any_of(nodes, [&](NodeId node) { return StateOf(node, comparison) == kEqual; });
-  Verification answer{.is_done = IsComplete(comparison)};
+  const bool is_complete = IsComplete(comparison);
+  Verification answer{.is_done = is_complete};
   for (const NodeId node : nodes) {
     const Verification::State state = StateOf(node, comparison);
     const CheckReport& report = comparison.reports[node];
     const auto [keys, bytes] = report.digest.value_or(partition::StateDigest()).size;
     answer.replicas.push_back(
         {context_.NameOf(node), state, keys, bytes, report.has_damaged_files});
-    if (answer.is_done && has_majority && state == kDifferent) {
-      checks_.Send(node, {.kind = CheckOrder::Kind::kOutvoted, .partition = partition});
+    if (is_complete && has_majority && state == kDifferent && Outvote(node, comparison)) {
+      answer.is_done = false;
     }
   }
   comparison.answer_at = Instant::max();

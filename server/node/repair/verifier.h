@@ -36,11 +36,16 @@ class Verifier final : public Executor {
     std::map<NodeId, CheckReport> reports = {};
     std::vector<Ticket> callers = {};
     Instant answer_at = Instant::max();
+    std::optional<Instant> outvoted_at = {};  // When a replica was first told that it differs.
   };
 
   void AskAll(const Comparison& comparison);
   [[nodiscard]] Verification::State StateOf(NodeId node, const Comparison& comparison) const;
   [[nodiscard]] bool IsComplete(const Comparison& comparison) const;
+
+  // Tells `node` that its replica differs, unless its mark is stored. Returns whether to wait for
+  // that.
+  [[nodiscard]] bool Outvote(NodeId node, Comparison& comparison);
 
   // Answers the callers, and returns whether the answer is final.
   [[nodiscard]] bool Answer(Comparison& comparison);

@@ -1,6 +1,13 @@
 #include "server/node/replicas/damage.h"
 
 namespace kvd::node {
+namespace {
+
+Status DiffersFromMajority() {
+  return MakeStatus(StatusCode::kDataLoss, "it differs from the other replicas");
+}
+
+}  // namespace
 
 void Damage::Note(const Status& status) {
   if (status.code() != StatusCode::kDataLoss || std::exchange(is_found_, true)) return;
@@ -20,28 +27,71 @@ void Damage::Note(PartitionId partition, const Status& status, Soundness soundne
   replicas_->Change(partition)->Worsen(soundness);
   effects_.log.push_back({LogLevel::kWarn,
                           "node",
-                          replica->is_halted()
+                          !replica->MayServe()
                               ? "a damaged replica has halted: it votes, but serves nothing"
                               : "a replica is damaged: it serves only if no sound one can",
                           {{"partition", partition.value}, {"error", Message(status)}}});
 }
 
-void Damage::OnOutvoted(PartitionId partition) {
-  is_outvoted_ = true;
-  outbox_.TellShards([](ShardMessage& message) { message.outvoted = true; });
-  Note(partition, MakeStatus(StatusCode::kDataLoss, "it differs from the other replicas"));
+void Damage::OnOutvoted(const LocalReplica& replica) {
+  const PartitionId partition = replica.partition();
+  const OutvotedMark mark{.replica = replica.raft().self().id, .applied = replica.applied()};
+  if (replica.soundness() != Soundness::kOutvoted) SetMark(partition, mark);
+  Note(partition, DiffersFromMajority(), Soundness::kOutvoted);
+}
+
+void Damage::Restore(OutvotedMarks marks) {
+  marks_ = std::move(marks);
+  stored_marks_ = marks_;
+  for (const auto& [partition, mark] : marks_) {
+    if (replicas_->Get(partition) == nullptr) continue;  // Another shard has the replica.
+    Note(partition, DiffersFromMajority(), Soundness::kOutvoted);
+  }
+}
+
+void Damage::OnInstalled(PartitionId partition) {
+  if (marks_.contains(partition)) SetMark(partition, {});
+}
+
+void Damage::SetMark(PartitionId partition, const OutvotedMark& mark) {
+  UpdateMarks({{partition, mark}});
+  outbox_.TellShards([&](ShardMessage& message) { message.outvoted[partition] = mark; });
+}
+
+void Damage::UpdateMarks(const OutvotedMarks& marks) {
+  for (const auto& [partition, mark] : marks) {
+    stored_marks_.erase(partition);
+    marks_.erase(partition);
+    if (mark.replica != ReplicaId{}) marks_.emplace(partition, mark);
+  }
+  if (!stores_marks_) return;
+  if (!effects_.outvoted) ++writes_in_flight_;
+  effects_.outvoted = EncodeOutvoted(marks_);
+}
+
+void Damage::OnMarksStored() {
+  if (--writes_in_flight_ > 0) return;
+  stored_marks_ = marks_;
+  outbox_.TellShards([this](ShardMessage& message) { message.stored_outvoted = marks_; });
+}
+
+bool Damage::HasStoredMark(PartitionId partition) const {
+  const LocalReplica* replica = replicas_->Get(partition);
+  return replica != nullptr && !replica->MayServe() && stored_marks_.contains(partition);
 }
 
 void Damage::OnShardMessage(const ShardMessage& message) {
   is_found_ = is_found_ || message.damaged;
-  is_outvoted_ = is_outvoted_ || message.outvoted;
+  if (!message.outvoted.empty()) UpdateMarks(message.outvoted);
+  if (message.stored_outvoted) stored_marks_ = *message.stored_outvoted;
 }
 
 DamageReport Damage::Report() const {
   if (!is_found_ || !replicas_) return {};
   DamageReport report{.renewal_obstacle = renewal_obstacle_};
   for (const auto& [partition, replica] : replicas_->all()) {
-    if (!replica.is_sound()) report.replicas.emplace(partition, replica.soundness());
+    if (replica.is_sound()) continue;
+    report.replicas[partition] = replica.MayServe() ? Soundness::kDamaged : Soundness::kHalted;
   }
   return report;
 }

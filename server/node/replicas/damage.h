@@ -11,6 +11,8 @@
 
 #include "common/status.h"
 #include "server/node/core/effects.h"
+#include "server/node/core/outvoted.h"
+#include "server/node/core/shard.h"
 #include "server/node/peers/peer_outbox.h"
 #include "server/node/replicas/replicas.h"
 
@@ -18,31 +20,47 @@ namespace kvd::node {
 
 class Damage {
  public:
-  Damage(Effects& effects, PeerOutbox& outbox, std::optional<Replicas>& replicas)
-      : effects_(effects), outbox_(outbox), replicas_(replicas) {}
+  Damage(const Shard& shard, Effects& effects, PeerOutbox& outbox,
+         std::optional<Replicas>& replicas)
+      : stores_marks_(shard.is_first()), effects_(effects), outbox_(outbox), replicas_(replicas) {}
 
   // These record damage if `status`, the result of reading the store, is DATA_LOSS.
   void Note(const Status& status);
   void Note(PartitionId partition, const Status& status, Soundness soundness = Soundness::kDamaged);
 
-  // The replica can be read, but differs from a majority.
-  void OnOutvoted(PartitionId partition);
+  // The replica can be read, but differs from a majority. Has its mark stored.
+  void OnOutvoted(const LocalReplica& replica);
+
+  // A snapshot has durably replaced the partition's data. Ends its mark.
+  void OnInstalled(PartitionId partition);
+
+  void OnMarksStored();
+  [[nodiscard]] bool HasStoredMark(PartitionId partition) const;
+
+  // Takes the marks that the start of the node has found.
+  void Restore(OutvotedMarks marks);
 
   void OnShardMessage(const ShardMessage& message);
 
-  // Of any shard. Once true, they stay true until the process ends.
+  // Of any shard. Once true, is_found() stays true until the process ends.
   [[nodiscard]] bool is_found() const { return is_found_; }
-  [[nodiscard]] bool is_outvoted() const { return is_outvoted_; }
+  [[nodiscard]] bool is_outvoted() const { return !marks_.empty(); }
 
   void SetRenewalObstacle(std::string why) { renewal_obstacle_ = std::move(why); }
   [[nodiscard]] DamageReport Report() const;
 
  private:
+  void SetMark(PartitionId partition, const OutvotedMark& mark);
+  void UpdateMarks(const OutvotedMarks& marks);
+
+  const bool stores_marks_;
   Effects& effects_;
   PeerOutbox& outbox_;
   std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
   bool is_found_ = false;
-  bool is_outvoted_ = false;
+  OutvotedMarks marks_;  // Of all shards.
+  OutvotedMarks stored_marks_;
+  int writes_in_flight_ = 0;  // Of the marks.
   std::string renewal_obstacle_;
 };
 

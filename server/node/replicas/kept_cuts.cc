@@ -22,6 +22,10 @@ void KeptCuts::Keep(PartitionId partition, const partition::CutState& state) {
   kept_.try_emplace(state.cut, fresh).first->second.states[partition] = state.snapshot;
 }
 
+void KeptCuts::Forget(PartitionId partition) {
+  for (auto& [cut, kept] : kept_) kept.states.erase(partition);
+}
+
 std::shared_ptr<const storage::PartitionSnapshot> KeptCuts::Find(PartitionId partition,
                                                                  const ScanSnapshot& name) const {
   const auto kept = kept_.find(name.cut);

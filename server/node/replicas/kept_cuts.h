@@ -30,6 +30,9 @@ class KeptCuts {
 
   void Keep(PartitionId partition, const partition::CutState& state);
 
+  // Drops the states of the partition from all cuts.
+  void Forget(PartitionId partition);
+
   // nullptr if this shard does not have it.
   [[nodiscard]] std::shared_ptr<const storage::PartitionSnapshot> Find(
       PartitionId partition, const ScanSnapshot& name) const;

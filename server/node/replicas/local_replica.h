@@ -56,10 +56,12 @@ class LocalReplica {
   void Worsen(Soundness soundness) { soundness_ = std::max(soundness_, soundness); }
   [[nodiscard]] Soundness soundness() const { return soundness_; }
   [[nodiscard]] bool is_sound() const { return soundness_ == Soundness::kSound; }
+  [[nodiscard]] bool MayServe() const { return soundness_ < Soundness::kOutvoted; }
   [[nodiscard]] bool is_halted() const { return soundness_ == Soundness::kHalted; }
 
-  // Whether requests for the partition are executed here. A halted leader only hands over.
-  [[nodiscard]] bool Owns() const { return raft_.role() == raft::Role::kLeader && !is_halted(); }
+  // Whether requests for the partition are executed here. An outvoted or halted leader only hands
+  // over.
+  [[nodiscard]] bool Owns() const { return raft_.role() == raft::Role::kLeader && MayServe(); }
 
   // The reigns of the applied entries. SetHistory() may run ahead of applied() within one event.
   void SetHistory(partition::SharedHistory history) { history_ = std::move(history); }

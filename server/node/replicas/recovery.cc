@@ -22,10 +22,26 @@ Status TopologyIsMissing() {
                     "the log holds replicas, but the record of the topology is missing");
 }
 
+StatusOr<OutvotedMarks> MarksThatApply(const std::string& record,
+                                       std::span<const storage::GroupExtent> extents,
+                                       const partition::StateMachines& machines) {
+  const auto stored = DecodeOutvoted(record);
+  if (!stored.ok()) return Annotate(stored.status(), "the file OUTVOTED");
+  OutvotedMarks marks;
+  for (const storage::GroupExtent& extent : extents) {
+    const auto mark = stored->find(PartitionOf(extent.group));
+    if (mark == stored->end()) continue;
+    const Index snapshot_index = machines.applied(mark->first).snapshot_index;
+    if (mark->second.AppliesTo(extent.replica, snapshot_index)) marks.insert(*mark);
+  }
+  return marks;
+}
+
 }  // namespace
 
 StatusOr<Recovery> Recover(storage::Log& log, partition::StateMachines& machines,
-                           const std::optional<std::string>& topology) {
+                           const std::optional<std::string>& topology,
+                           const std::optional<std::string>& outvoted) {
   KVD_ASSIGN_OR_RETURN(const auto extents, log.Groups());
   KVD_RETURN_IF_ERROR(machines.Open(extents).status());
   Recovery recovery;
@@ -70,6 +86,9 @@ StatusOr<Recovery> Recover(storage::Log& log, partition::StateMachines& machines
                                  .transactions = machines.transactions(partition),
                                  .history = machines.history(partition),
                                  .damage = halt != nullptr ? halt->damage : OkStatus()});
+  }
+  if (outvoted) {
+    KVD_ASSIGN_OR_RETURN(recovery.outvoted, MarksThatApply(*outvoted, extents, machines));
   }
   return recovery;
 }

@@ -12,6 +12,7 @@
 
 #include "common/status.h"
 #include "common/types.h"
+#include "server/node/core/outvoted.h"
 #include "server/partition/state_machines.h"
 #include "server/raft/replica.h"
 #include "server/storage/log.h"
@@ -40,17 +41,20 @@ struct Recovery {
   // By partition, the highest replica id that was removed from this node.
   std::map<PartitionId, ReplicaId> tombstones;
 
+  OutvotedMarks outvoted;  // The stored marks that still apply.
+
   // The amount of log that was read, which determines the recovery time.
   uint64_t entries = 0;
   uint64_t bytes = 0;
 };
 
-// Opens the partitions in `machines` and loads their logs. Call it once, first. `topology`: the
-// stored record, if any. Resets logs on disk that a snapshot had replaced when the process died,
-// and drops the data of removed replicas. Returns DATA_LOSS, naming the partition, if its log and
-// data do not match. Also returns DATA_LOSS if there are replicas but no topology, because the
-// topology is durable before the first replica is created.
+// Opens the partitions in `machines` and loads their logs. Call it once, first. `topology` and
+// `outvoted`: the stored records, if any. Resets logs on disk that a snapshot had replaced when the
+// process died, and drops the data of removed replicas. Returns DATA_LOSS, naming the partition, if
+// its log and data do not match. Also returns DATA_LOSS if there are replicas but no topology,
+// because the topology is durable before the first replica is created.
 [[nodiscard]] StatusOr<Recovery> Recover(storage::Log& log, partition::StateMachines& machines,
-                                         const std::optional<std::string>& topology);
+                                         const std::optional<std::string>& topology,
+                                         const std::optional<std::string>& outvoted = std::nullopt);
 
 }  // namespace kvd::node

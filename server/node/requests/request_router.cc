@@ -136,7 +136,7 @@ void RequestRouter::Route(Ticket ticket, Instant now) {
     return executor.Execute(ticket, request);
   }
   if (request.is_system()) return Finish(ticket, routes_.NotOwner(request.partition));
-  if (replica != nullptr && replica->is_halted() && IsInCharge(request.partition)) {
+  if (replica != nullptr && !replica->MayServe() && IsInCharge(request.partition)) {
     return OnUnread(ticket, request.partition,
                     MakeStatus(StatusCode::kDataLoss, "damage has halted its replica"));
   }

@@ -123,7 +123,7 @@ class RequestRouter {
   // Answers all requests as if they had timed out.
   void GiveUp() { Expire(Instant::max()); }
 
-  // Also call it when a replica has halted.
+  // Also call it when a replica has halted or was outvoted.
   void OnReplicaRemoved(PartitionId partition);
 
   // The partition's applied index on this node; without a local replica, the group's first index.

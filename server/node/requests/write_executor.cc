@@ -9,6 +9,7 @@
 #include "server/node/requests/refusals.h"
 #include "server/node/requests/request_base.h"
 #include "server/partition/command.h"
+#include "server/partition/edit.h"
 
 namespace kvd::node {
 namespace {
@@ -20,6 +21,14 @@ Refusal IdReused(PartitionId partition) {
                    "the request id was used before, for another operation; not written: every "
                    "operation needs an id of its own",
                    {{"field", "request_id"}});
+}
+
+// The applier reads each of these parts, even to remove it, because it keeps count of their bytes.
+std::vector<partition::PartChange> ChangesOfStoredParts(const KeyWrite& write) {
+  if (write.action != KeyWrite::Action::kEdit) return {};
+  auto edit = partition::DecodeEdit(write.value);
+  if (!edit || edit->base != partition::Edit::Base::kKey) return {};
+  return std::move(edit->parts);
 }
 
 struct ToResult {
@@ -111,7 +120,7 @@ bool WriteExecutor::Admits(Ticket ticket, const Request& request,
     Refuse(ticket, request, *std::move(no_space));
   } else if (auto no_time = expiry_.Refuse(request.partition, mutation)) {
     Refuse(ticket, request, *std::move(no_time));
-  } else if (router_.damage().is_found() && request.probed < mutation.writes.size()) {
+  } else if (NextProbe(mutation.writes, request.probed) < mutation.writes.size()) {
     Probe(ticket, request);
   } else {
     return true;
@@ -119,10 +128,27 @@ bool WriteExecutor::Admits(Ticket ticket, const Request& request,
   return false;
 }
 
+bool WriteExecutor::NeedsProbe(const KeyWrite& write) const {
+  if (router_.damage().is_found()) return true;
+  if (write.action != KeyWrite::Action::kEdit || context_.topology->replication > 1) return false;
+  return std::ranges::any_of(ChangesOfStoredParts(write), [](const partition::PartChange& change) {
+    return change.kind == partition::PartChange::Kind::kRemove;
+  });
+}
+
+size_t WriteExecutor::NextProbe(std::span<const KeyWrite> writes, size_t from) const {
+  while (from < writes.size() && !NeedsProbe(writes[from])) ++from;
+  return std::min(from, writes.size());
+}
+
 void WriteExecutor::Probe(Ticket ticket, const Request& request) {
-  effects_.reads.push_back({ticket, request.partition,
-                            WritesOf(request.operation)[request.probed].key, /*omit_value=*/true,
-                            request.deadline});
+  const std::span<const KeyWrite> writes = WritesOf(request.operation);
+  const KeyWrite& write = writes[NextProbe(writes, request.probed)];
+  PartsJob job{ticket, request.partition, write.key, {}, request.deadline, /*is_probe=*/true};
+  for (const partition::PartChange& change : ChangesOfStoredParts(write)) {
+    job.numbers.push_back(change.number);
+  }
+  effects_.part_reads.push_back(std::move(job));
   router_.table().Move(ticket, Stage::kReading, context_.now);
 }
 
@@ -130,7 +156,8 @@ bool WriteExecutor::OnProbed(Ticket ticket, const Status& status) {
   Request* request = router_.table().Find(ticket);
   if (request == nullptr || !request->would_write()) return false;
   if (status.ok()) {
-    ++request->probed;
+    const size_t probed = NextProbe(WritesOf(request->operation), request->probed);
+    request->probed = static_cast<uint16_t>(probed + 1);
     router_.RouteElsewhere(ticket, context_.now);
   } else {
     router_.OnUnread(ticket, request->partition, status);
@@ -141,7 +168,7 @@ bool WriteExecutor::OnProbed(Ticket ticket, const Status& status) {
 bool WriteExecutor::IsUnhindered(const Request& request,
                                  const partition::Mutation& mutation) const {
   const Age& reservation = std::get<Command>(request.operation).reservation;
-  return !router_.damage().is_found() &&
+  return NextProbe(mutation.writes, 0) == mutation.writes.size() &&
          !locks_.IsInTheWay(request.partition, mutation.writes, reservation) &&
          !disk_.Refuse(request, context_.now) && !expiry_.Refuse(request.partition, mutation);
 }

@@ -2,14 +2,17 @@
 // applied. A write whose entry was lost to another leader is routed again. A write that meets a
 // lock waits in the LockTable.
 //
-// An entry that meets damage halts its replica. A damaged node therefore probes the keys of a write
-// before it proposes it.
+// An entry that meets damage halts its replica. A damaged node therefore probes the keys and parts
+// of a write before it proposes it. Without a second replica, a node also probes the parts that a
+// write removes, because nobody may have read them for a long time.
 //
 // Pure. Threading: confined to the node.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 
 #include "absl/container/btree_map.h"
@@ -42,7 +45,7 @@ class WriteExecutor final : public Executor {
 
   void OnTurn(Ticket ticket);
 
-  // Takes the result of a ReadJob if that was a probe, and returns whether it was.
+  // Takes the result of a PartsJob if that was a probe, and returns whether it was.
   [[nodiscard]] bool OnProbed(Ticket ticket, const Status& status);
 
   // Whether the disks and the clocks allow `mutation`. If not, the request is refused or waits.
@@ -80,6 +83,9 @@ class WriteExecutor final : public Executor {
 
   [[nodiscard]] bool Stamp(Ticket ticket, Request& request);
   Index Propose(Ticket ticket, Request& request, Command& entry);
+  [[nodiscard]] bool NeedsProbe(const KeyWrite& write) const;
+  // The position of the first write at or after `from` that needs a probe; writes.size() if none.
+  [[nodiscard]] size_t NextProbe(std::span<const KeyWrite> writes, size_t from) const;
   void Probe(Ticket ticket, const Request& request);
   void AwaitLock(Ticket ticket, Index vote);
   [[nodiscard]] std::optional<Refusal> RefuseBase(const Request& request) const;

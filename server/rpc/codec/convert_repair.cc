@@ -27,9 +27,10 @@ void ReadRepair(const peer_pb::Membership& in, node::Membership& out) {
   }
   for (const peer_pb::CheckReport& each : in.check_reports()) {
     const partition::StateDigest digest{each.digest(), {each.keys(), each.bytes()}};
-    out.check_reports.push_back(
-        {PartitionId{each.partition()}, each.id(), each.index(), each.term(), each.done(),
-         each.has_digest() ? std::optional(digest) : std::nullopt, each.damaged_files()});
+    out.check_reports.push_back({PartitionId{each.partition()}, each.id(), each.index(),
+                                 each.term(), each.done(),
+                                 each.has_digest() ? std::optional(digest) : std::nullopt,
+                                 each.damaged_files(), each.outvoted()});
   }
   if (in.has_renewal()) out.renewal = {Epoch{in.renewal().epoch()}, in.renewal().withdraws()};
 }
@@ -52,6 +53,7 @@ void WriteRepair(const node::Membership& in, peer_pb::Membership& out) {
     report.set_term(each.term);
     report.set_done(each.is_done);
     report.set_damaged_files(each.has_damaged_files);
+    report.set_outvoted(each.is_outvoted);
     if (!each.digest) continue;
     report.set_digest(each.digest->hash);
     report.set_keys(each.digest->size.keys);

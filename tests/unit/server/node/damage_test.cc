@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "server/partition/edit.h"
+#include "server/partition/parts/part_table.h"
 #include "tests/unit/server/node/world.h"
 
 namespace kvd::node {
@@ -40,6 +42,18 @@ class DamageTest : public ::testing::Test {
     }
     std::ranges::sort(last.replicas, {}, &Verification::Replica::node);
     return {last.replicas.at(0).state, last.replicas.at(1).state, last.replicas.at(2).state};
+  }
+
+  // Writes another key of the partition until the logs of `nodes` have dropped their first entries.
+  void TruncateLogsOf(const std::vector<NodeId>& nodes) {
+    const auto replica = [&] { return world_.at(nodes.front()).replicas()->Find(partition_); };
+    const Index last = replica()->last();
+    for (int i = 0; i < 20 && replica()->first() <= last + 1; ++i) {
+      (void)world_.Await(world_.Put(nodes.front(), world_.KeyIn(partition_, 5), "filler"));
+      world_.Pass(1s);
+      for (const NodeId node : nodes) world_.Flush(node);
+    }
+    ASSERT_GT(replica()->first(), last + 1);
   }
 
   World world_{3};
@@ -128,7 +142,7 @@ TEST_F(DamageTest, AReplicaThatCannotApplyHaltsAndGoesOnVoting) {
               StartsWith("found \"w\""));
 }
 
-TEST_F(DamageTest, AReplicaWithoutItsRecordVotesAndNeverLeads) {
+TEST_F(DamageTest, AReplicaWithoutItsRecordVotesAndNeverServes) {
   world_.Flush(kN1);
   world_.Kill(kN3);
   world_.store(kN1).DamageRecord(partition_);
@@ -147,6 +161,20 @@ TEST_F(DamageTest, NodesThatHaveLostRecordsDoNotWaitForEachOtherForEver) {
   (void)world_.PassUntil([this] { return world_.WantsRenewal(kN1) || world_.WantsRenewal(kN2); });
 }
 
+TEST_F(DamageTest, TwoReplicasWithoutRecordsPassTheirLogToAThirdThatIsBehind) {
+  TruncateLogsOf({kN1, kN2, kN3});
+  world_.Kill(kN3);
+  const Version late = world_.VersionOf(world_.Put(kN1, key_, "late"));
+  for (const NodeId node : {kN1, kN2}) {
+    world_.Kill(node);
+    world_.store(node).DamageRecord(partition_);
+  }
+  for (const NodeId node : world_.nodes()) world_.Restart(node);
+  (void)world_.PassUntil([this] { return world_.ServerOf(partition_) == kN3; });
+  EXPECT_EQ(world_.InTime(world_.Get(kN1, key_)), FoundAt("late", late));
+  (void)world_.PassUntil([this] { return world_.WantsRenewal(kN1) || world_.WantsRenewal(kN2); });
+}
+
 TEST_F(DamageTest, VerifyTellsEqualDamagedAndUnreachableReplicas) {
   using enum Verification::State;
   EXPECT_THAT(Verify(), ElementsAre(kEqual, kEqual, kEqual));
@@ -155,15 +183,145 @@ TEST_F(DamageTest, VerifyTellsEqualDamagedAndUnreachableReplicas) {
   EXPECT_THAT(Verify(), ElementsAre(kEqual, kDamaged, kUnreachable));
 }
 
-TEST_F(DamageTest, AReplicaThatDiffersFromTheMajorityStopsServingAndWaitsForAPerson) {
-  using enum Verification::State;
+TEST_F(DamageTest, VerifyRepeatsALostVerdictUntilTheMarkIsStored) {
+  const NodeId wrong = world_.ServerOf(topology::kSystemPartition) == kN3 ? kN1 : kN3;
   storage::StoreBatch batch;
   batch.Add(storage::StoreBatch::Put{partition_, 1, key_, {version_, "x"}});
-  ASSERT_TRUE(world_.store(kN1).Write(batch).ok());
-  EXPECT_THAT(Verify(), ElementsAre(kDifferent, kEqual, kEqual));
+  ASSERT_TRUE(world_.store(wrong).Write(batch).ok());
+  int verdicts = 0;
+  world_.SetFilter([&](World::Sent& sent) {
+    std::erase_if(sent.frame.membership.check_orders, [&](const CheckOrder& order) {
+      return order.kind == CheckOrder::Kind::kOutvoted && ++verdicts <= 3;
+    });
+    if (verdicts == 3) world_.HoldLog(wrong);
+    return true;
+  });
+  while (verdicts < 6) {
+    const CallId call = world_.Call(kN2, Administer{VerifyPartition{partition_}});
+    (void)world_.Await(call);
+    ASSERT_FALSE(std::get<Verification>(world_.ResultOf(call)).is_done);
+  }
+  world_.ReleaseLog(wrong);
+  const Instant released = world_.now();
+  (void)Verify();
+  EXPECT_LT(world_.now() - released, Duration(1s));
+  world_.Restart(wrong);
+  EXPECT_FALSE(world_.at(wrong).replicas()->Get(partition_)->MayServe());
+}
+
+// The store of n1 has a wrong value with a valid checksum, and a verification has found that.
+class OutvotedTest : public DamageTest {
+ protected:
+  using enum Verification::State;
+
+  OutvotedTest() {
+    SetValueAtN1("x");
+    EXPECT_THAT(Verify(), ElementsAre(kDifferent, kEqual, kEqual));
+  }
+
+  void SetValueAtN1(const std::string& value) {
+    storage::StoreBatch batch;
+    batch.Add(storage::StoreBatch::Put{partition_, 1, key_, {version_, value}});
+    ASSERT_TRUE(world_.store(kN1).Write(batch).ok());
+    world_.Flush(kN1);
+  }
+
+  void ExpectRightValue() {
+    for (const bool stale : {false, true}) {
+      EXPECT_EQ(world_.InTime(world_.Call(kN1, Get{.key = key_, .stale = stale})),
+                FoundAt("v", version_));
+    }
+  }
+};
+
+TEST_F(OutvotedTest, ItServesNothingAndWaitsForAPersonAlsoAfterARestart) {
+  ExpectRightValue();
   world_.Pass(10s);
-  EXPECT_EQ(world_.InTime(world_.Get(kN1, key_)), FoundAt("v", version_));
+  world_.Restart(kN1);
+  world_.Pass(30s);
+  ExpectRightValue();
+  EXPECT_THAT(ReportOfN1().replicas, ElementsAre(std::pair(partition_, Soundness::kHalted)));
   EXPECT_FALSE(world_.WantsRenewal(kN1));
+}
+
+TEST_F(OutvotedTest, ABackupReadsItsCutFromAnotherReplicaAlsoAfterTheMarkHasEnded) {
+  world_.Pass(1s);
+  const CallId cut = world_.Call(kN1, Cut{});
+  ASSERT_EQ(world_.InTime(cut), "cut");
+  world_.Pass(1s);
+  const ScanRequest request{
+      .partition = partition_,
+      .snapshot = ScanSnapshot{},
+      .cut = std::get<CutTokens>(world_.ResultOf(cut)).tokens.at(partition_.value)};
+  const auto expect_right_page = [&] {
+    const CallId page = world_.Call(kN1, std::get<Scan>(MakeScan(request)));
+    ASSERT_EQ(world_.InTime(page), "page " + key_);
+    EXPECT_EQ(std::get<ScanPage>(world_.ResultOf(page)).entries.at(0).value, "v");
+  };
+  expect_right_page();
+  world_.Isolate(kN1);
+  world_.Pass(3s);
+  TruncateLogsOf({kN2, kN3});
+  world_.Heal();
+  (void)world_.PassUntil([this] { return ReportOfN1().replicas.empty(); });
+  expect_right_page();
+}
+
+TEST_F(OutvotedTest, ItSendsNoSnapshotThoughNoOtherReplicaCan) {
+  world_.Kill(kN3);
+  world_.Pass(3s);
+  TruncateLogsOf({kN1, kN2});
+  world_.Kill(kN2);
+  world_.Restart(kN3);
+  world_.Pass(5s);
+  ASSERT_EQ(world_.at(kN1).replicas()->Find(partition_)->role(), raft::Role::kLeader);
+  EXPECT_THAT(world_.InTime(world_.Get(kN3, key_)), ::testing::Not(StartsWith("found")));
+  world_.Restart(kN2);
+  world_.Pass(5s);
+  EXPECT_THAT(Verify(), ElementsAre(kDifferent, kEqual, kEqual));
+}
+
+TEST_F(OutvotedTest, ItMatchesNoOtherReplicaUntilItIsReplaced) {
+  SetValueAtN1("v");
+  EXPECT_THAT(Verify(), ElementsAre(kDifferent, kEqual, kEqual));
+  for (const NodeId node : {kN2, kN3}) DamageAt(node);
+  EXPECT_THAT(Verify(), ElementsAre(kDifferent, kDamaged, kDamaged));
+}
+
+TEST_F(OutvotedTest, AnInstalledSnapshotEndsTheMark) {
+  world_.Kill(kN1);
+  world_.Pass(3s);
+  TruncateLogsOf({kN2, kN3});
+  for (int start = 0; start < 2; ++start) {
+    world_.Restart(kN1);
+    world_.Pass(3s);
+    EXPECT_THAT(ReportOfN1().replicas, ::testing::IsEmpty());
+    ExpectRightValue();
+  }
+  world_.store(kN1).DamageRecord(partition_);
+  world_.Restart(kN1);
+  (void)world_.PassUntil([this] { return world_.WantsRenewal(kN1); });
+}
+
+TEST(DamageOfOneTest, RemovingAnUnreadablePartIsRefusedAndItsPartitionGoesOn) {
+  using enum partition::PartChange::Kind;
+  World world(1);
+  const PartitionId partition = world.PartitionOfKey("list");
+  KeyWrite write{.key = "list",
+                 .action = KeyWrite::Action::kEdit,
+                 .value = partition::EncodeEdit({.parts = {{1, kPut, "x"}, {2, kPut, "y"}}})};
+  write.if_version = world.VersionOf(world.Call(kN1, Command{.mutation = write}));
+  const auto remove = [&](PartNumber number) {
+    write.value =
+        partition::EncodeEdit({.base = partition::Edit::Base::kKey, .parts = {{number, kRemove}}});
+    return world.InTime(world.Call(kN1, Command{.mutation = write}));
+  };
+  world.store(kN1).DamageValue(partition, storage::PartTableOf(1),
+                               partition::PartAddress{1, 1}.Key());
+  EXPECT_THAT(remove(1), StartsWith("DATA_DAMAGED")) << "before the damage is known";
+  EXPECT_THAT(remove(1), StartsWith("DATA_DAMAGED"));
+  EXPECT_THAT(remove(2), StartsWith("written"));
+  EXPECT_THAT(world.InTime(world.Delete(kN1, "list")), StartsWith("written"));
 }
 
 TEST(DamageOfOneTest, AWriteOfAnUnreadableKeyIsRefusedAndItsPartitionGoesOn) {

@@ -50,6 +50,8 @@ bool Machine::WorkLog() {
       ++batches;
     } else if (const auto* record = std::get_if<driver::IncarnationsRecord>(&step)) {
       kept_incarnations = record->bytes;
+    } else if (const auto* marks = std::get_if<driver::OutvotedRecord>(&step)) {
+      kept_outvoted = marks->bytes;
     } else if (const auto* truncations = std::get_if<driver::LogTruncations>(&step)) {
       KVD_CHECK(log->TruncatePrefixes(*truncations).ok(), "truncate");
     }

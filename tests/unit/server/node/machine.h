@@ -32,6 +32,7 @@ class Machine final : driver::Host, driver::Transport {
   uint64_t incarnations = 0;  // As the disk counts the starts.
   uint64_t starts = 0;        // As they really were.
   std::optional<std::string> kept_incarnations;
+  std::optional<std::string> kept_outvoted;
   std::optional<std::string> condemned;
   std::unique_ptr<storage::MemoryLog> log = std::make_unique<storage::MemoryLog>();
   std::unique_ptr<storage::MemoryStore> store = std::make_unique<storage::MemoryStore>();

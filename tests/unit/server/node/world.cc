@@ -149,10 +149,12 @@ void World::Start(NodeId node) {
   machine.scan_snapshots = std::make_unique<partition::ScanSnapshots>(*machine.store, *machine.log);
   Node::Options options = OptionsOf(node);
   options.founding.incarnation = IncarnationOf(node);
-  Recovery recovery =
-      Recover(*machine.log, *machine.state, topology::EncodeTopology(topology_)).value();
+  Recovery recovery = Recover(*machine.log, *machine.state, topology::EncodeTopology(topology_),
+                              machine.kept_outvoted)
+                          .value();
   options.recovered = std::move(recovery.replicas);
   options.tombstones = std::move(recovery.tombstones);
+  options.outvoted = std::move(recovery.outvoted);
   if (machine.kept_incarnations) {
     options.incarnations =
         topology::IncarnationTable::Decode(*machine.kept_incarnations, topology_.cluster_id)

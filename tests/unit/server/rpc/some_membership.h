@@ -54,7 +54,7 @@ inline node::Membership SomeMembership() {
       node::ForgottenLog{.incarnation = {.counter = 6, .nonce = 78}, .held = 8, .heard = 9};
   all.check_orders = {{node::CheckOrder::Kind::kCompare, PartitionId{2}, 11, 12, 70, 6}};
   all.check_reports = {
-      {PartitionId{2}, 11, 70, 6, true, partition::StateDigest{13, {14, 15}}, true},
+      {PartitionId{2}, 11, 70, 6, true, partition::StateDigest{13, {14, 15}}, true, true},
       {topology::kSystemPartition, 11}};
   all.renewal = {.epoch = Epoch{4}, .withdraws = true};
   return all;
