@@ -275,6 +275,9 @@ class HealthCheck {
       if (!ReportsDamage(node)) continue;
       for (const PartitionId partition : node.load->halted_partitions) ++halted[partition];
     }
+    has_halted_majority_ = std::ranges::any_of(halted, [this](const auto& each) {
+      return 2 * each.second > status_.replication && each.second < status_.replication;
+    });
     halted.erase(client::kSystemPartition);  // It has no keys of clients.
     std::vector<PartitionId> unserved;
     for (const auto& [partition, replicas] : halted) {
@@ -387,10 +390,7 @@ class HealthCheck {
     if (makes_copies_) {
       health_.next.emplace_back("stop no node before it is done: kvctl wait --ready");
     }
-    if (lost.empty() && health_.partitions_unavailable > all_halted_) {
-      health_.next.emplace_back(
-          "look again in a second (kvctl status --watch); an election is short");
-    }
+    if (lost.empty()) SayWhatNextWithAllUp();
     if (!full_disks_.empty()) {
       health_.next.push_back(fmt::format(
           "make room on the {} of {}: delete keys or other files, or add a node that "
@@ -398,6 +398,19 @@ class HealthCheck {
           full_disks_.size() == 1 ? "disk" : "disks", Listed(full_disks_), NextName(status_),
           status_.weakened_partitions > 0 ? "large partitions may want a larger disk, too"
                                           : "the rest happens by itself"));
+    }
+  }
+
+  // Halted replicas can pass on their logs, but cannot make a snapshot.
+  void SayWhatNextWithAllUp() {
+    const bool lacks_owners = health_.partitions_unavailable > all_halted_;
+    if (has_halted_majority_ && (lacks_owners || makes_copies_)) {
+      health_.next.emplace_back(
+          "if keys stay unavailable, see kvd recover --help, or restore a backup: the healthy "
+          "replicas may be too far behind to catch up from the logs of the halted ones");
+    } else if (lacks_owners) {
+      health_.next.emplace_back(
+          "look again in a second (kvctl status --watch); an election is short");
     }
   }
 
@@ -423,9 +436,10 @@ class HealthCheck {
   const Ring* const ring_;
   const std::span<const Job> jobs_;
   std::vector<std::string> full_disks_;
-  uint64_t unwritable_ = 0;    // Partitions whose owner's disk is full.
-  uint64_t all_halted_ = 0;    // Partitions whose running replicas are all halted.
-  bool makes_copies_ = false;  // All nodes are up, but replicas are missing.
+  uint64_t unwritable_ = 0;           // Partitions whose owner's disk is full.
+  uint64_t all_halted_ = 0;           // Partitions whose running replicas are all halted.
+  bool makes_copies_ = false;         // All nodes are up, but replicas are missing.
+  bool has_halted_majority_ = false;  // In some group most replicas are halted, but not all.
   Health health_;
 };
 
@@ -473,11 +487,12 @@ void CheckReloads(const ClusterStatus& status, Health& health) {
 }  // namespace
 
 std::string AdviceOnDamage(const std::string& node, uint32_t replication) {
-  return fmt::format("look at the disk of {}; {}", node,
-                     replication >= 3
-                         ? "it copies its data anew, or kvctl status says what it waits for"
-                         : "there are too few replicas to mend it: restore a backup, or stop it "
-                           "and see what is lost with kvd recover --unreadable");
+  return fmt::format(
+      "look at the disk of {}; {}", node,
+      replication >= 3
+          ? "it copies its data anew, or kvctl status says what it waits for"
+          : "there are too few replicas to mend it: try a backup now, as it may not start again; "
+            "then restore a backup, or stop it and see what is lost with kvd recover --unreadable");
 }
 
 bool IsDiskLow(const client::NodeLoad& load) {

@@ -251,6 +251,18 @@ TEST_F(HealthTest, APartitionWithOnlyHaltedReplicasIsNotServed) {
   EXPECT_EQ(Judged().partitions_unavailable, 1U);
 }
 
+TEST_F(HealthTest, AHaltedMajorityWithoutAnOwnerNamesRecovery) {
+  client::NodeLoad halted;
+  halted.damaged = true;
+  halted.halted_partitions = {PartitionId{2}};
+  Build(3, {});
+  status_.nodes[0].load = status_.nodes[1].load = halted;
+  const auto names_recovery = ::testing::Contains(::testing::HasSubstr("kvd recover"));
+  EXPECT_THAT(Judged().next, ::testing::Not(names_recovery));
+  status_.leaderless = 1;
+  EXPECT_THAT(Judged().next, names_recovery);
+}
+
 TEST_F(HealthTest, KeysThatStayLockedNameThePartitionThatHasToDecide) {
   Build(3, {});
   client::Locks& locks = status_.nodes[1].load.emplace().locks;
