@@ -17,6 +17,7 @@ add_library(kvd_simulation STATIC
   actors/clients.cc actors/editors.cc actors/expiring_keys.cc actors/nemesis.cc actors/operator.cc actors/revoker.cc
   actors/overload.cc actors/scanner.cc actors/transaction_calls.cc actors/transactors.cc
   actors/bit_rot.cc actors/time_travel.cc actors/trials.cc actors/value_cache.cc actors/watchers.cc
+  actors/silent_corruption.cc
   machine/applier.cc machine/log_writer.cc machine/machine.cc machine/process.cc
   rules/consensus.cc rules/electorate.cc rules/history.cc rules/key_rules.cc rules/ledger.cc
   rules/intents.cc rules/truth.cc

@@ -18,6 +18,7 @@
 #include "tests/simulation/actors/overload.h"
 #include "tests/simulation/actors/revoker.h"
 #include "tests/simulation/actors/scanner.h"
+#include "tests/simulation/actors/silent_corruption.h"
 #include "tests/simulation/actors/time_travel.h"
 #include "tests/simulation/actors/transactors.h"
 #include "tests/simulation/actors/trials.h"
@@ -62,6 +63,7 @@ std::string_view FaultFor(const RunOptions& options) {
     case Sabotage::kRenewUnverified:
     case Sabotage::kRenewOutOfTurn:
     case Sabotage::kFitnessOfNodesOnly:
+    case Sabotage::kForgetOutvoted:
       return "damage";
     default:
       return options.fault;
@@ -130,6 +132,7 @@ class Simulation {
     UnderTrial();
     TimeTravel(around_, machines_, options_.seed, [this] { Recover(); }).Run();
     Revoker(around_, machines_, options_.seed).Run([this] { Recover(); });
+    SilentCorruption(around_, machines_, rot_).Run([this] { Recover(); });
     return Judge();
   }
 

@@ -56,6 +56,9 @@ void LogWriter::Begin(driver::LogStep& step) {
   if (const auto* record = std::get_if<driver::IncarnationsRecord>(&step)) {
     disk_.BeginKeep(storage::KeptRecord::kIncarnations, record->bytes);
   }
+  if (const auto* record = std::get_if<driver::OutvotedRecord>(&step)) {
+    disk_.BeginKeep(storage::KeptRecord::kOutvoted, record->bytes);
+  }
 }
 
 void LogWriter::BeginAppend(driver::LogAppend& append) {
@@ -78,6 +81,9 @@ Status LogWriter::End(const driver::LogStep& step) {
     disk_.EndKeep(storage::KeptRecord::kTopology);
   if (std::holds_alternative<driver::IncarnationsRecord>(step)) {
     disk_.EndKeep(storage::KeptRecord::kIncarnations);
+  }
+  if (std::holds_alternative<driver::OutvotedRecord>(step)) {
+    disk_.EndKeep(storage::KeptRecord::kOutvoted);
   }
   if (const auto* truncations = std::get_if<driver::LogTruncations>(&step)) {
     return disk_.Truncate(*truncations);

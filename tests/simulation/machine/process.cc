@@ -22,7 +22,7 @@ constexpr uint64_t kDiskBytes = 1ULL << 40U;
 bool IsExpected(const LogLine& line, const Disk& disk) {
   return line.level != LogLevel::kError || line.message.starts_with("disk is full") ||
          (line.message.starts_with("the data is damaged") &&
-          disk.damage_found_at() != Duration::max()) ||
+          (disk.damage_found_at() != Duration::max() || disk.has_wrong_value())) ||
          line.message.starts_with("the disk is stalled") ||
          line.message.starts_with("peer frame dropped, the disk of the peer is older");
 }
@@ -105,7 +105,8 @@ node::Node::Options Process::NodeOptions() {
                               .limits = {.max_inflight_bytes = swarm.max_inflight_bytes},
                               .recovered = std::move(recovery_.replicas),
                               .tombstones = recovery_.tombstones,
-                              .incarnations = std::move(incarnations_)};
+                              .incarnations = std::move(incarnations_),
+                              .outvoted = recovery_.outvoted};
   if (swarm.pauses_heartbeats) options.peers.few_members = 0;
   options.recent_event_bytes = swarm.recent_event_bytes;
   if (swarm.begins_old) options.limits.large_collections = true;
@@ -158,7 +159,7 @@ void Process::NoteApplied(const partition::ApplyJob& job, const partition::Appli
   around_.ledger.Applied(job, applied);
   const Index index = machines_.applied(partition).index;
   around_.consensus.Applied(options_.host, partition, index);
-  if (index % kDigestEvery != 0) return;
+  if (index % kDigestEvery != 0 || disk_.has_wrong_value()) return;
   const auto digest = machines_.Digest(partition);
   if (digest.ok()) around_.truth.Digest(name_, partition, index, *digest);
 }

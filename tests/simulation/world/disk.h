@@ -101,6 +101,10 @@ class Disk {
   [[nodiscard]] Duration damage_found_at() const { return damage_found_at_; }
   void FindDamageBy(Duration time) { damage_found_at_ = std::min(damage_found_at_, time); }
 
+  // A value was changed on purpose, so the data is expected to differ from other replicas.
+  void NoteWrongValue() { has_wrong_value_ = true; }
+  [[nodiscard]] bool has_wrong_value() const { return has_wrong_value_; }
+
   // The log and the data are gone, who the node is remains: what a careful node makes impossible.
   void ForgetData();
 
@@ -133,6 +137,7 @@ class Disk {
   Incarnation incarnation_;
   uint64_t pretended_ = 0;  // Batches that the log never held.
   bool condemned_ = false;
+  bool has_wrong_value_ = false;
   Duration damage_found_at_ = Duration::max();
 };
 

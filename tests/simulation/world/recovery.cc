@@ -50,7 +50,10 @@ StatusOr<node::Recovery> RecoverFrom(Disk& disk, partition::StateMachines& machi
                                      Sabotage sabotage) {
   CountIncarnation(disk, random, sabotage);
   if (sabotage == Sabotage::kForgetSessions) KVD_RETURN_IF_ERROR(ForgetSessions(disk.store()));
-  KVD_ASSIGN_OR_RETURN(auto recovery, node::Recover(disk.log(), machines, disk.topology()));
+  auto outvoted = disk.Kept(storage::KeptRecord::kOutvoted);
+  if (sabotage == Sabotage::kForgetOutvoted) outvoted.reset();
+  KVD_ASSIGN_OR_RETURN(auto recovery,
+                       node::Recover(disk.log(), machines, disk.topology(), outvoted));
   disk.NoteRecovered();
   if (sabotage == Sabotage::kForgetTombstones) ForgetTombstones(recovery);
   return recovery;

@@ -384,6 +384,7 @@ constexpr std::array kNames = {
           partition::DamageRule::kRenewOutOfTurn},
     Named{Sabotage::kFitnessOfNodesOnly, "fitness-of-nodes-only", kFaultsAlone,
           partition::DamageRule::kFitnessOfNodesOnly},
+    Named{Sabotage::kForgetOutvoted, "forget-outvoted"},
     Named{Sabotage::kPutLeavesParts, "put-leaves-parts", kFaultsAlone,
           partition::PartsRule::kPutLeavesParts},
     Named{Sabotage::kEditIgnoresVersion, "edit-ignores-version", kFaultsAlone,

@@ -244,6 +244,7 @@ enum class Sabotage : uint8_t {
   kRenewUnverified,
   kRenewOutOfTurn,
   kFitnessOfNodesOnly,
+  kForgetOutvoted,  // A start ignores the marks of outvoted replicas.
   kPutLeavesParts,
   kEditIgnoresVersion,
   kTouchDropsParts,
