@@ -311,6 +311,16 @@ groups:
           next: >-
             kvctl status: are owners lost again and again, or is a node slow? Compare KvdFsyncSlow and
             KvdElections; allow more time than timeouts.request if clients give less.
+      - alert: KvdPopsUnsettled
+        expr: sum by (cluster, instance) (increase(kvd_resp_unsettled_pops_total[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} may have lost elements that Redis clients have popped"
+          description: >-
+            The node could neither send them to their clients nor put them back.
+          next: >-
+            Search its log for "a popped element may be lost", which names the keys and the reasons.
+            Check these queues for missing jobs.
       - alert: KvdFsyncSlow
         expr: >-
           histogram_quantile(0.99, sum by (cluster, instance, le) (

@@ -13,8 +13,9 @@ kvd_module(server/resp
           port/availability.cc port/node_backend.cc port/port.cc port/socket.cc port/worker.cc
           pubsub/audience.cc pubsub/broker.cc pubsub/roster.cc
           rounds/commit.cc rounds/delivery.cc rounds/drafts.cc rounds/group_commit.cc rounds/key_reader.cc
-          rounds/page_reader.cc rounds/pass.cc rounds/recurring_keys.cc rounds/round.cc
-          rounds/scheduler.cc
+          rounds/page_reader.cc rounds/pass.cc rounds/put_backs.cc rounds/recurring_keys.cc
+          rounds/round.cc rounds/round_commit.cc rounds/round_execute.cc rounds/rules.cc
+          rounds/scheduler.cc rounds/settler.cc
           scripts/bit_library.cc scripts/code_cache.cc scripts/json_decoder.cc
           scripts/json_encoder.cc scripts/json_library.cc scripts/listing.cc scripts/lua_stack.cc
           scripts/msgpack_library.cc scripts/pattern.cc scripts/pattern_library.cc
@@ -24,7 +25,7 @@ kvd_module(server/resp
           session/client.cc session/client_list.cc session/dialogue.cc session/flush.cc
           session/info.cc session/sentinel.cc session/server_state.cc session/session.cc
           session/accounting.cc session/subscriber.cc session/walks.cc
-          tasks/memory_pool.cc tasks/task.cc
+          tasks/backend.cc tasks/memory_pool.cc tasks/task.cc
           types/any_members.cc types/elements.cc types/hashes.cc types/lists.cc types/pops.cc
           types/set_algebra.cc types/sets.cc types/sort.cc types/sorted_ranges.cc
           types/sorted_sets.cc types/stream_ids.cc types/stream_reads.cc types/stream_writes.cc
@@ -33,3 +34,6 @@ kvd_module(server/resp
        kvd::security absl::any_invocable absl::btree absl::flat_hash_map absl::synchronization
   PRIVATE kvd::machine absl::flat_hash_set absl::int128 absl::strings fmt::fmt
           OpenSSL::Crypto OpenSSL::SSL PkgConfig::LUA)
+
+# An object of its own, so that the linker leaves it out of the simulator.
+set_source_files_properties(rounds/rules.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -325,6 +325,19 @@ tests:
           - labels: 'ALERTS{alertname="KvdNodeLate", alertstate="firing", severity="warning", cluster="c", instance="n1"}'
             value: 1
 
+  - name: a single unsettled pop
+    interval: 1m
+    input_series:
+      - { series: 'kvd_resp_unsettled_pops_total{cluster="c", instance="n1"}', values: "0x10 1x30" }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 9m, exp_samples: [] }
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 13m
+        exp_samples:
+          - labels: 'ALERTS{alertname="KvdPopsUnsettled", alertstate="firing", severity="warning", cluster="c", instance="n1"}'
+            value: 1
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 30m, exp_samples: [] }
+
   - name: elections without end; a lost node costs some, and owners that change places none
     interval: 1m
     input_series:

@@ -87,6 +87,8 @@ class ClusterCase(unittest.TestCase):
     NODES: tuple[str, ...] = ("n1",)
     SETTINGS = ""
     CLUSTER = RespCluster
+    folder: Path
+    cluster: RespCluster
 
     @classmethod
     def prepare(cls):

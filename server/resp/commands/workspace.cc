@@ -307,7 +307,7 @@ void Workspace::Await(std::span<const std::string> keys, Duration timeout, Words
 }
 
 void Workspace::IfUndelivered(Words put_back) {
-  if ((task_.flags & kBlocks) != 0) task_.put_back = std::move(put_back);
+  task_.pop = std::make_unique<Pop>(Pop{std::move(put_back), database_});
 }
 
 const Reply* Workspace::FindListed(std::string_view pattern) {

@@ -13,6 +13,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -30,6 +31,7 @@
 #include "server/resp/collections/paging.h"
 #include "server/resp/commands/flags.h"
 #include "server/resp/commands/key_table.h"
+#include "server/resp/commands/pop.h"
 #include "server/security/rules.h"
 
 namespace kvd::resp {
@@ -91,7 +93,8 @@ class Workspace {
     absl::InlinedVector<const KeyTable::Slot*, 2> used = {};
     uint64_t key_bytes = 0;  // Of `used`.
     std::optional<Wait> wait = {};
-    Words put_back = {};
+    std::unique_ptr<Pop> pop = nullptr;      // The latest one.
+    bool has_moved = false;                  // An element went from one list to another.
     std::span<const Listing> listings = {};  // Given too, with what their walks have found.
     std::span<const Reply> listed = {};
     std::optional<Listing> unlisted = {};
@@ -165,7 +168,7 @@ class Workspace {
   // `timeout`, unless that is 0, the client gets a null array.
   void Await(std::span<const std::string> keys, Duration timeout, Words again = {});
 
-  // Names the command that undoes a blocking pop whose reply cannot be delivered.
+  // Names the command that undoes a pop whose reply cannot be delivered.
   void IfUndelivered(Words put_back);
 
   // The keys that matched `pattern` just before the round. If there was no such walk, this returns

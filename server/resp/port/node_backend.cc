@@ -7,7 +7,6 @@
 #include <ctime>
 
 #include "common/check.h"
-#include "server/node/core/settings.h"
 #include "server/runtime/effect_lock.h"
 
 namespace kvd::resp {
@@ -18,16 +17,6 @@ Duration ReadClock() {
   timespec time{};
   clock_gettime(kClock, &time);
   return std::chrono::seconds(time.tv_sec) + Duration(time.tv_nsec);
-}
-
-ClusterFacts FactsOf(const topology::Topology& topology, std::optional<bool> large_collections) {
-  return {.partitions = topology.partitions(),
-          .replicas = static_cast<uint32_t>(topology.ring[0].size()),
-          .has_key_tags = topology.key_tags,
-          .has_reservations = topology.Permits(Feature::kReservations),
-          .has_collections = topology.Permits(Feature::kCollections),
-          .was_founded_with_databases = topology.WasFoundedWith(Feature::kDatabases),
-          .allows_parts = node::AllowsParts(topology, large_collections)};
 }
 
 }  // namespace

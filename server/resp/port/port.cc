@@ -124,6 +124,13 @@ void Port::Drain(Duration grace) {
   backend_.Post([this, grace] {
     stop_at_ = backend_.Now() + grace;
     SendClientsAway();
+    const Duration to_put_back = std::min<Duration>(grace / 2, std::chrono::seconds(1));
+    backend_.After(grace - to_put_back, [this] {
+      for (const auto& [id, session] : commons_.server.sessions) {
+        if (session->has_unsent_pops())
+          session->Drop("the node stops, and it does not read its pops");
+      }
+    });
   });
 }
 
@@ -151,7 +158,7 @@ void Port::Run() {
                          {}});
   }
   const auto is_busy = [this] {
-    return !connections_.empty() || commons_.scheduler.is_putting_back();
+    return !connections_.empty() || commons_.scheduler.has_open_pops();
   };
   Tick();
   std::array<epoll_event, 256> events{};
@@ -170,7 +177,12 @@ void Port::Run() {
     UpdateMetrics();
   }
   backend_.StopWorker();
+  for (const auto& [id, connection] : connections_) {
+    if (connection->session != nullptr) connection->session->Close();
+  }
   connections_.clear();
+  commons_.scheduler.Stop();
+  UpdateMetrics();
   backend_.Flush();
 }
 
@@ -371,12 +383,14 @@ void Port::Tick() {
 
 void Port::UpdateMetrics() {
   const auto& counts = commons_.scheduler.counts();
+  const PutBacks& put_backs = commons_.scheduler.put_backs();
   held_bytes_.Set(bytes_ + commons_.running_bytes + commons_.walk_memory.bytes() +
-                  commons_.reply_memory.bytes());
+                  commons_.reply_memory.bytes() + put_backs.held_bytes());
   conflicts_.Set(counts.conflicts);
   undone_scripts_.Set(counts.undone_scripts);
   slow_passes_.Set(counts.slow_passes);
-  put_back_.Set(counts.put_back);
+  put_back_.Set(put_backs.counts().put_back);
+  unsettled_.Set(put_backs.counts().unsettled);
   blocked_.Set(commons_.scheduler.waiters().size());
   topics_.Set(commons_.server.broker.audience().size());
 }
@@ -423,6 +437,7 @@ void Port::OnView(const node::ClusterView& view) {
   using State = Availability::State;
   commons_.server.census.SetTotal(KeysOfCluster(view));
   commons_.server.roster.SetNodes(view.self.name, OtherLiveNodes(view));
+  commons_.scheduler.settler().SetBase(view.base);
   if (stop_at_) return;
   const State before = availability_.state();
   availability_.Observe(view, IsSentinel(backend_.settings()), backend_.Now());
@@ -431,6 +446,7 @@ void Port::OnView(const node::ClusterView& view) {
   if (state == State::kServing || state == before) return;
   SendClientsAway();
   if (state != State::kCutOff) return;
+  commons_.scheduler.settler().StopWaiting();
   options_.log("cut off",
                {LogLevel::kWarn,
                 "resp",
@@ -481,8 +497,11 @@ void Port::AddTo(observability::MetricsPage& page) const {
                   "Times that scripts or large commands were run again on the worker thread.",
                   value(slow_passes_));
   page.AddCounter("kvd_resp_put_back_total",
-                  "Blocking pops that were undone, because their client had left.",
+                  "Pops that were undone, because their reply could not be sent.",
                   value(put_back_));
+  page.AddCounter("kvd_resp_unsettled_pops_total",
+                  "Pops whose elements may be lost. The log has their keys and the reasons.",
+                  value(unsettled_));
   page.AddCounter("kvd_resp_conflicts_total",
                   "Times that commands were run again, because a key had changed meanwhile.",
                   value(conflicts_));

@@ -156,6 +156,7 @@ class Port {
   observability::Gauge undone_scripts_;
   observability::Gauge slow_passes_;
   observability::Gauge put_back_;
+  observability::Gauge unsettled_;
   observability::Gauge conflicts_;
   observability::Counter dropped_;
   observability::Counter wrong_databases_;

@@ -6,6 +6,7 @@
 #include <iterator>
 #include <variant>
 
+#include "common/check.h"
 #include "common/reserved_keys.h"
 #include "server/resp/pubsub/roster.h"
 
@@ -54,6 +55,7 @@ void Broker::Tick() {
 }
 
 void Broker::OpenWatch() {
+  KVD_CHECK(!feed_->watch, "a second watch would deliver each message twice");
   feed_->watch = backend_.Watch({.query = {.key = std::string(kMessagePrefix)},
                                  .from_now = feed_->token.empty(),
                                  .resume = feed_->token,
@@ -62,7 +64,9 @@ void Broker::OpenWatch() {
 }
 
 void Broker::OnUpdate(const node::WatchUpdate& update) {
+  KVD_CHECK(feed_ != nullptr && feed_->watch == update.id, "only the open watch has updates");
   if (update.end) return feed_->is_caught_up ? feed_->watch.reset() : Stop(*update.end);
+  KVD_CHECK(feed_->messages.empty(), "an update follows the delivery of the previous one");
   if (StopIfLagging()) return;
   for (const auto& page : update.pages) {
     for (const node::WatchEvent& event : page->events) {
@@ -126,6 +130,7 @@ uint64_t Broker::DeliverNext() {
 }
 
 void Broker::OnDelivered() {
+  KVD_CHECK(feed_->receivers.empty(), "a publisher is answered after all local subscribers");
   for (const std::string& key : std::exchange(feed_->keys, {})) {
     auto own = feed_->published.extract(key);
     if (own && own.mapped() != nullptr) backend_.After(Duration::zero(), std::move(own.mapped()));

@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "common/check.h"
 #include "server/resp/commands/key_names.h"
 
 namespace kvd::resp {
@@ -74,6 +75,7 @@ std::optional<Refusal> WhyForbidden(const Task& task, const security::Rules& rul
 
 void DeliverOutcome(Pass::Outcome outcome, Instant tried_at) {
   Task& task = *outcome.task;
+  KVD_CHECK(!task.reply && task.pop == nullptr, "a task takes effect once");
   if (outcome.wait) {
     task.blocking->must_park = true;
     task.blocking->tried_at = tried_at;
@@ -86,8 +88,7 @@ void DeliverOutcome(Pass::Outcome outcome, Instant tried_at) {
     return;
   }
   task.reply = std::move(outcome.reply);
-  if (outcome.put_back.empty()) return;
-  task.blocking->put_back = CallOf(std::move(outcome.put_back), task.calls.front().database);
+  task.pop = std::move(outcome.pop);
 }
 
 void LogEffects(const Workspace::Effects& effects, Backend& backend) {
@@ -115,9 +116,10 @@ void DeliverRefusal(Refusal refusal, std::span<Task* const> tasks,
     return;
   }
   if (HasSeveralCallers(tasks, lines)) refusal.message = WithoutKeys(std::move(refusal.message));
-  const auto answer = [is_unknown, error = ErrorOf(refusal)](Task* task) {
+  const auto answer = [&, error = ErrorOf(refusal)](Task* task) {
     task->reply = error;
     task->is_unknown = is_unknown;
+    task->refused_for = refusal.reason;
   };
   std::ranges::for_each(tasks, answer);
   if (is_unknown && pass != nullptr) {

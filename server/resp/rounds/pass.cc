@@ -48,12 +48,22 @@ class PassRunner {
     state.listed = std::span(task.walked).last(task.listings.size());
     Pass::Outcome outcome{&task, task.Run(workspace_)};
     keys_ += state.used.size();
-    if (task.blocking != nullptr && !outcome.reply.is_error()) {
-      outcome.wait = std::move(state.wait);
-      outcome.put_back = std::move(state.put_back);
-    }
+    if (task.blocking != nullptr && !outcome.reply.is_error()) outcome.wait = std::move(state.wait);
+    NotePop(state, outcome);
     if (!outcome.wait && task.has(kWrites) && !input_.lines.empty()) NoteFedLines();
     return outcome;
+  }
+
+  void NotePop(Workspace::TaskState& state, Pass::Outcome& outcome) {
+    const Task& task = *outcome.task;
+    if (state.pop == nullptr && !state.has_moved && task.undoes == nullptr) return;
+    const bool keeps_writes = task.has(kRunsScript) && input_.around.keeps_script_errors;
+    if (outcome.reply.is_error() && !keeps_writes) return;
+    pass_.moves_elements = true;
+    if (state.pop == nullptr) return;
+    outcome.pop = std::move(state.pop);
+    outcome.pop->is_reversible = task.kind == Task::Kind::kCall && !task.has(kRunsScript);
+    if (!outcome.pop->is_reversible) outcome.pop->undo.resize(2);  // The log needs only the key.
   }
 
   Pass::Outcome RunScripts(Task& task) {

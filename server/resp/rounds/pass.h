@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -37,7 +38,7 @@ struct Pass {
     Reply reply;
     std::optional<Workspace::Wait> wait = {};         // If set, the reply does not count.
     std::optional<Workspace::Listing> unlisted = {};  // The same.
-    Words put_back = {};
+    std::unique_ptr<Pop> pop = nullptr;
     std::vector<std::string_view> found = {};  // The undeclared keys that its scripts have read.
   };
 
@@ -50,6 +51,7 @@ struct Pass {
   size_t tasks_run = 0;
   size_t sure_tasks = 0;  // Those that had ended before the first unread key or page.
   bool is_out_of_time = false;
+  bool moves_elements = false;  // A task pops, moves or puts back an element of a queue.
 };
 
 }  // namespace kvd::resp

@@ -1,7 +1,6 @@
-// Makes tasks take effect at one moment, in their order. It reads their keys, runs a Pass, and
-// commits the changes on the condition that nothing that it used has changed. Otherwise it makes
-// another attempt, and reserves the keys as it reads them. README.md explains why an attempt may
-// need several passes.
+// Runs a batch of Redis commands as one optimistic transaction: it reads their keys, runs a Pass,
+// and commits if no version has changed. A retry reserves its keys. README.md explains why an
+// attempt may need several passes.
 //
 // When it has ended, a task has its reply, must park, or has not taken effect and is to be run
 // again: because the round was large enough, has found a key that another round uses, or was
@@ -20,11 +19,13 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
-#include "server/resp/rounds/drafts.h"
+#include "server/resp/rounds/attempt.h"
 #include "server/resp/rounds/key_reader.h"
 #include "server/resp/rounds/page_reader.h"
 #include "server/resp/rounds/pass.h"
+#include "server/resp/rounds/phase.h"
 #include "server/resp/rounds/recurring_keys.h"
+#include "server/resp/rounds/settler.h"
 #include "server/resp/tasks/backend.h"
 #include "server/resp/tasks/task.h"
 
@@ -34,8 +35,8 @@ class Broker;
 
 class Round : public std::enable_shared_from_this<Round> {
  public:
-  // For how long it goes on after conflicts, unread keys, and while the node is overloaded.
-  static constexpr Duration kPatience = std::chrono::seconds(10);
+  // How long a batch is retried before its commands get TRYAGAIN.
+  static constexpr Duration kRetryTimeout = std::chrono::seconds(10);
 
   // A script that needs longer is run again on the worker thread.
   static constexpr Duration kTimeOnPort = std::chrono::milliseconds(10);
@@ -44,7 +45,6 @@ class Round : public std::enable_shared_from_this<Round> {
     uint64_t conflicts = 0;       // Commits that found a key changed.
     uint64_t undone_scripts = 0;  // Scripts that failed after a write.
     uint64_t slow_passes = 0;     // Passes on the worker thread.
-    uint64_t put_back = 0;        // Pops that were undone, because their client had left.
   };
 
   // What all rounds of a node share.
@@ -52,6 +52,7 @@ class Round : public std::enable_shared_from_this<Round> {
     Backend& backend;
     MemoryPool& memory;
     Broker& broker;
+    Settler& settler;
     ValueCache cache{backend};
     PageReader pages{backend};
     RecurringKeys recurring = {};
@@ -62,11 +63,14 @@ class Round : public std::enable_shared_from_this<Round> {
   struct Report {
     bool is_contended = false;  // Other writers wanted its keys, so the next round should reserve.
     bool is_refused = false;
+    bool is_delayed = false;                     // A commit had to be repeated.
     std::vector<std::string_view> unswept = {};  // The keys that it has left with trimmed pages.
   };
 
   // What it points to must live until `ended` is called, which is never within Start().
   struct Plan {
+    [[nodiscard]] Flags flags() const;  // Of all tasks and waiters.
+
     std::vector<Task*> tasks;
     std::span<Waiters::Line> lines = {};
     bool is_hot = false;     // The first read reserves already.
@@ -81,19 +85,38 @@ class Round : public std::enable_shared_from_this<Round> {
   Round(Context& context, Plan plan);
 
  private:
-  using Step = void (Round::*)(node::Result);
+  // Enters `phase`. Returns the callback that leaves it, and goes on with `step`.
+  template <typename... Arguments>
+  [[nodiscard]] auto Await(RoundPhase phase, void (Round::*step)(Arguments...)) {
+    Enter(phase);
+    return [self = shared_from_this(), phase, step](Arguments... arguments) {
+      self->Leave(phase);
+      (*self.*step)(std::forward<Arguments>(arguments)...);
+    };
+  }
 
-  [[nodiscard]] Backend::Answered Then(Step step);
+  // round.cc. MayGoOn(), Hold() and MayWrite() return false if the attempt has ended instead.
+  void Enter(RoundPhase phase);
+  void Leave(RoundPhase phase);
   void AskAndForget(std::optional<node::AtomicRead> read);
-  void OnAdded(node::Result result);
-  void Write(node::Command&& command, Backend::Answered then);
+  [[nodiscard]] static Refusal TimedOut(std::string_view why);
+  void OnConflict(std::string_view key);
+  [[nodiscard]] bool MayGoOn();
+  [[nodiscard]] bool Hold(uint64_t bytes);
+  void OnMemoryGranted();
+  [[nodiscard]] bool TryAgainAfter(Duration pause);
+  void DropAttempt();
+  void OnRefused(const Refusal& refusal);
+  void Deliver();
+  void End();
 
+  // round_execute.cc
   void BeginAttempt();
   void ReadOn();
   void OnRead(node::Result result);
-
   void RunPass();
   void Offload(Pass::Input input);
+  void OnWorkerDone();
   void KeepReservation(uint32_t during_pass);
   void OnPassed(bool had_all_time);
   void ReadNotedKeys();
@@ -103,28 +126,22 @@ class Round : public std::enable_shared_from_this<Round> {
   [[nodiscard]] bool MayYield() const;
   void Yield();
   [[nodiscard]] bool DropAbandoned();
-
   void Conclude();
   void Validate();
+
+  // round_commit.cc
+  [[nodiscard]] bool MayWrite();
+  void Write(node::Command&& command, Backend::Answered then);
+  void OnAdded(node::Result result);
   void Commit();
   [[nodiscard]] uint64_t KeepWritten(std::string_view first_key);
   void BeginDrafts(std::vector<node::KeyWrite> items);
   void WriteDraft();
   void OnDraftWritten(node::Result result);
+  void DiscardDrafts();
   void Send(std::vector<node::KeyWrite> items);
+  [[nodiscard]] Settler::Stakes TakeStakes();
   void OnCommitted(node::Result result);
-  void OnConflict(std::string_view key);
-
-  // These return false if the attempt has ended instead.
-  [[nodiscard]] bool MayGoOn();
-  [[nodiscard]] bool MayWrite();
-  [[nodiscard]] bool Hold(uint64_t bytes);
-
-  [[nodiscard]] bool TryAgainAfter(Duration pause);
-  void DropAttempt();
-  void OnRefused(const Refusal& refusal);
-  void Deliver();
-  void End();
 
   Context& context_;
   Backend& backend_;
@@ -140,20 +157,10 @@ class Round : public std::enable_shared_from_this<Round> {
   uint32_t drafted_attempts_ = 0;
   Instant renewed_at_;
   bool is_slow_ = false;
-  bool is_offloaded_ = false;  // The worker thread has `table_` and `pass_`.
   Report report_;
-
-  // Of the present attempt.
-  Instant attempt_began_;
-  std::vector<std::string_view> reads_;
-  std::optional<Workspace::Surroundings> around_;
-  std::shared_ptr<const security::Rules> rules_;
-  uint32_t access_revision_ = 0;  // The oldest by which a task was judged.
-  std::optional<Pass> pass_;
-  size_t committed_reads_ = 0;
-  std::vector<std::pair<std::string_view, Value>> written_;  // For the cache.
-  std::vector<KeyTable::Tree> trees_;
-  std::unique_ptr<Drafts> drafts_;
+  std::vector<std::string_view> reads_;  // A retry also reads the keys that were found so far.
+  RoundPhase phase_ = RoundPhase::kExecuting;
+  std::optional<Attempt> attempt_;
 };
 
 }  // namespace kvd::resp

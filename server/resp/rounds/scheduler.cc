@@ -22,16 +22,6 @@ bool RunsAlone(const Scheduler::Group& group) {
   return group.tasks.front()->runs_alone;
 }
 
-// The rest of the error may name the key, which log.keys may hide.
-LogLine LossOf(const Task& put_back) {
-  const std::string& error = put_back.reply->text;
-  return {LogLevel::kWarn,
-          "resp",
-          "an element may be lost: its client left during the pop, and putting it back failed",
-          {LogField::StoredKey("key", std::string(put_back.keys.front())),
-           {"error", error.substr(0, error.find(' '))}}};
-}
-
 }  // namespace
 
 void Scheduler::Run(Group group) {
@@ -88,22 +78,6 @@ void Scheduler::Sweep(std::string_view key, bool runs_alone) {
   auto ended = [this, name = std::move(name), task = std::move(task)] {
     sweeping_.erase(*name);
     if (!task->reply) Sweep(*name, task->runs_alone);
-  };
-  Run({std::move(tasks), std::move(ended)});
-}
-
-void Scheduler::PutBack(Call call) {
-  ++putting_back_;
-  RunPutBack(std::make_unique<Task>(Task::Of(std::move(call))));
-}
-
-void Scheduler::RunPutBack(std::unique_ptr<Task> task) {
-  std::vector<Task*> tasks = {task.get()};
-  auto ended = [this, task = std::move(task)]() mutable {
-    if (!task->reply) return RunPutBack(std::move(task));
-    --putting_back_;
-    if (task->reply->is_error()) return context_.backend.Log("put back", LossOf(*task));
-    ++context_.counts.put_back;
   };
   Run({std::move(tasks), std::move(ended)});
 }
@@ -228,8 +202,24 @@ bool Scheduler::Occupy(std::string_view key, Running& running) {
   return was_free;
 }
 
+// Marks the tasks of the round, and the tasks that wait for its keys.
+void Scheduler::MarkDelayed(const Running& running) {
+  const auto mark = [](const Group& group) {
+    for (Task* task : group.tasks) task->is_delayed = true;
+  };
+  const auto is_of_round = [&](std::string_view key) {
+    const auto user = in_use_.find(std::string(key));
+    return user != in_use_.end() && user->second == &running;
+  };
+  std::ranges::for_each(running.groups, mark);
+  for (const Group& group : waiting_) {
+    if (std::ranges::any_of(KeysOf(group), is_of_round)) mark(group);
+  }
+}
+
 void Scheduler::OnRoundEnded(Running& running, const Round::Report& report) {
   constexpr size_t kMaxHotKeys = 16'384;  // Forgetting a key costs it one conflict.
+  if (report.is_delayed) MarkDelayed(running);
   waiters_.Release(running.claim, report.is_refused);
   if (running.shared_since) {
     group_commit_.OnRoundEnded(*running.shared_since, report.is_refused, context_.backend.Now());

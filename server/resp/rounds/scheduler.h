@@ -40,15 +40,27 @@ class Scheduler {
   };
 
   Scheduler(Backend& backend, MemoryPool& memory, Broker& broker)
-      : context_{backend, memory, broker},
+      : put_backs_(backend,
+                   [this](Task& task, absl::AnyInvocable<void()> ended) {
+                     Run({{&task}, std::move(ended)});
+                   }),
+        settler_(backend, put_backs_),
+        context_{backend, memory, broker, settler_},
         waiters_(backend, [this](const std::string& key) { Wake(key); }) {}
 
   void Run(Group group);
 
-  // Runs the call that undoes a pop.
-  void PutBack(Call call);
-  [[nodiscard]] bool is_putting_back() const { return putting_back_ > 0; }
+  // Whether a popped element would be at risk if the node stopped now.
+  [[nodiscard]] bool has_open_pops() const { return !settler_.empty() || !put_backs_.empty(); }
 
+  // Logs and counts these pops. REQUIRES: the backend runs no more callbacks.
+  void Stop() {
+    settler_.Stop();
+    put_backs_.Stop();
+  }
+
+  [[nodiscard]] PutBacks& put_backs() { return put_backs_; }
+  [[nodiscard]] Settler& settler() { return settler_; }
   [[nodiscard]] Waiters& waiters() { return waiters_; }
   [[nodiscard]] const Waiters& waiters() const { return waiters_; }
   [[nodiscard]] const Round::Counts& counts() const { return context_.counts; }
@@ -77,7 +89,6 @@ class Scheduler {
   [[nodiscard]] bool NeedsTurn(const Group& group) const;
   void Wake(const std::string& key);
   void Sweep(std::string_view key, bool runs_alone = false);
-  void RunPutBack(std::unique_ptr<Task> task);
   void DispatchSoon();
   void Dispatch();
   [[nodiscard]] std::deque<Batch> TakeBatches();
@@ -90,8 +101,11 @@ class Scheduler {
   static void Merge(Batch& from, Batch& to, Takers& takers);
   void Start(std::unique_ptr<Running> running);
   bool Occupy(std::string_view key, Running& running);
+  void MarkDelayed(const Running& running);
   void OnRoundEnded(Running& running, const Round::Report& report);
 
+  PutBacks put_backs_;
+  Settler settler_;
   Round::Context context_;
   Waiters waiters_;
   std::vector<Group> waiting_;
@@ -100,7 +114,6 @@ class Scheduler {
   absl::flat_hash_set<std::string> sweeping_;
   GroupCommit group_commit_;
   bool will_dispatch_ = false;
-  size_t putting_back_ = 0;
 };
 
 }  // namespace kvd::resp

@@ -1,9 +1,11 @@
 #include "server/resp/session/session.h"
 
 #include <algorithm>
+#include <chrono>
 #include <variant>
 
 #include "absl/container/flat_hash_set.h"
+#include "common/check.h"
 #include "server/resp/session/walks.h"
 
 namespace kvd::resp {
@@ -27,10 +29,6 @@ size_t FootprintOf(const Task& task) {
   // The task keeps watched keys alive after the dialogue has dropped them.
   for (const std::string_view key : task.keys) bytes += sizeof(Watched::value_type) + key.size();
   return bytes;
-}
-
-bool HasPopped(const Task& task) {
-  return task.blocking != nullptr && task.blocking->put_back.has_value();
 }
 
 // After a plain assignment, a string would keep its memory.
@@ -84,6 +82,11 @@ void Session::EndInput() {
 }
 
 void Session::OnClientHungUp() {
+  constexpr Duration kPromptly = std::chrono::milliseconds(100);
+  if (hang_up_ == HangUp::kNone) {
+    const bool is_prompt = commons_.backend.Now() - dialogue_.client().heard_at < kPromptly;
+    hang_up_ = is_prompt ? HangUp::kPrompt : HangUp::kAfterWaiting;
+  }
   for (Entry& entry : queue_) entry.task.client_has_left = true;
   may_block_ = false;
   Unblock(std::nullopt);
@@ -106,10 +109,20 @@ void Session::Advance() {
     WriteReplies();
   }
   if (running_ == 0 && !queue_.empty() && queue_.front().task.is_abandoned()) Halt();
-  if (is_halted_ && running_ == 0) queue_.clear();
+  if (is_halted_ && running_ == 0) {
+    PutBackQueued();
+    queue_.clear();
+  }
   if (is_halted_ || queue_.empty() || unsent_bytes() >= kMaxUnsentBytes) return;
   if (commons_.backend.settings().resp.order == config::RespOrder::kPerKey) return BeginByKey();
   if (running_ == 0) BeginInStrictOrder();
+}
+
+// A client that closes its side right after its requests may still read, as `echo LPOP q | nc`
+// does. Any other has given up. A pop that cannot go back is sent in any case.
+bool Session::HasPoppedForNobody(const Task& task) const {
+  if (task.pop == nullptr || !task.pop->is_reversible || !task.client_has_left) return false;
+  return hang_up_ == HangUp::kAfterWaiting || task.blocking != nullptr || task.is_delayed;
 }
 
 void Session::WriteReplies() {
@@ -118,12 +131,10 @@ void Session::WriteReplies() {
     if (entry.is_running) return;  // A round may refuse a task, and use it until it ends.
     // WAIT must not vouch for a write whose outcome is unknown.
     if (is_halted_ && entry.task.has(kBarrier) && entry.task.kind == Task::Kind::kAnswered) return;
-    if (HasPopped(entry.task)) {
-      if (entry.task.client_has_left) return PutBack(entry.task);
-      Call& put_back = *entry.task.blocking->put_back;
-      const size_t bytes = sizeof put_back + BytesOf(put_back.words);
-      unsent_pops_.Add(std::move(put_back), bytes, unsent_bytes());
-    }
+    if (HasPoppedForNobody(entry.task)) return Halt();
+    if (const auto pop = std::move(entry.task.pop))
+      unsent_pops_.Add(std::move(*pop), unsent_bytes());
+    KVD_CHECK_OP(>=, queued_bytes_, entry.bytes);
     queued_bytes_ -= entry.bytes;
     Record(entry);
     if (const auto reply = Join(entry.task)) {
@@ -189,6 +200,8 @@ void Session::Begin(std::vector<Entry*> entries) {
   std::vector<Task*> tasks;
   tasks.reserve(entries.size());
   for (Entry* entry : entries) {
+    KVD_CHECK(!entry->is_running && !entry->task.reply,
+              "a task runs in one round, until it has a reply");
     MarkRunning(*entry);
     tasks.push_back(&entry->task);
   }
@@ -233,6 +246,7 @@ void Session::MarkRunning(Entry& entry) {
 
 // Closing the connection frees a parked task, so its bytes do not count as running meanwhile.
 void Session::Park(Entry& entry) {
+  KVD_CHECK(parked_ == nullptr, "a connection waits in one command at a time");
   parked_ = &entry.task;
   entry.is_running = true;
   ++running_;
@@ -243,20 +257,28 @@ void Session::Park(Entry& entry) {
   });
 }
 
-void Session::PutBack(Task& task) {
-  commons_.scheduler.PutBack(*std::exchange(task.blocking->put_back, std::nullopt));
-  task.reply.reset();
-  Halt();
+// Undoing the newest pop first restores the order of a list.
+void Session::PutBackQueued() {
+  for (size_t at = queue_.size(); at-- > 0;) {
+    Entry& entry = queue_[at];
+    if (entry.is_running || entry.task.pop == nullptr) continue;
+    commons_.scheduler.put_backs().Add(std::move(*std::exchange(entry.task.pop, nullptr)));
+    entry.task.reply.reset();
+  }
 }
 
 void Session::OnEnded(const std::vector<Entry*>& entries) {
+  KVD_CHECK_OP(>, running_, 0U);
   --running_;
   if (const auto turn = std::exchange(entries.front()->turn, {})) commons_.accounting->Leave(*turn);
   for (Entry* entry : entries) {
+    KVD_CHECK(entry->is_running, "only a running task ends");
+    KVD_CHECK_OP(>=, running_bytes_, entry->bytes);
     Record(*entry);
     running_bytes_ -= entry->bytes;
     commons_.running_bytes -= entry->bytes;
-    const size_t bytes = entry->task.reply ? FootprintOf(*entry->task.reply) : 0;
+    size_t bytes = entry->task.reply ? FootprintOf(*entry->task.reply) : 0;
+    if (entry->task.pop != nullptr) bytes += entry->task.pop->bytes();
     entry->bytes += bytes;
     queued_bytes_ += bytes;
     entry->is_running = false;
@@ -281,10 +303,9 @@ void Session::OnEnded(const std::vector<Entry*>& entries) {
 void Session::Close() {
   is_closed_ = true;
   OnClientLeft();
-  for (Entry& entry : queue_) {
-    if (!entry.is_running && HasPopped(entry.task)) PutBack(entry.task);
-  }
-  while (!unsent_pops_.empty()) commons_.scheduler.PutBack(unsent_pops_.TakeNewest());
+  is_halted_ = true;
+  PutBackQueued();
+  while (!unsent_pops_.empty()) commons_.scheduler.put_backs().Add(unsent_pops_.TakeNewest());
   while (!queue_.empty() && !queue_.back().is_running) queue_.pop_back();
   for (Entry& entry : queue_) {
     if (!entry.is_running) Free(entry.task);

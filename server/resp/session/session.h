@@ -92,6 +92,7 @@ class Session : public std::enable_shared_from_this<Session> {
   // The next bytes to send. More may follow them.
   [[nodiscard]] std::string_view unsent() const { return output_.front(); }
   [[nodiscard]] size_t unsent_bytes() const { return output_.unsent_bytes(); }
+  [[nodiscard]] bool has_unsent_pops() const { return !unsent_pops_.empty(); }
   void OnSent(size_t bytes) {
     output_.Consume(bytes);
     unsent_pops_.OnSent(bytes);
@@ -105,6 +106,9 @@ class Session : public std::enable_shared_from_this<Session> {
   [[nodiscard]] const std::string& why_dropped() const { return why_dropped_; }
 
  private:
+  // When the client has closed its side, counted from its last request.
+  enum class HangUp : uint8_t { kNone, kPrompt, kAfterWaiting };
+
   struct Entry {
     Task task;
     Protocol protocol = Protocol::kResp2;
@@ -116,6 +120,7 @@ class Session : public std::enable_shared_from_this<Session> {
 
   [[nodiscard]] bool has_room() const;
   void OnRequest(Words words);
+  [[nodiscard]] bool HasPoppedForNobody(const Task& task) const;
   void WriteReplies();
   [[nodiscard]] std::optional<Reply> Join(Task& task);
   void BeginInStrictOrder();
@@ -128,7 +133,7 @@ class Session : public std::enable_shared_from_this<Session> {
   void Halt();
   [[nodiscard]] std::unique_ptr<Blocking> NewBlocking();
   void Park(Entry& entry);
-  void PutBack(Task& task);
+  void PutBackQueued();
 
   Commons& commons_;
   std::string unparsed_;
@@ -143,6 +148,7 @@ class Session : public std::enable_shared_from_this<Session> {
   OutputBuffer output_;
   UnsentPops unsent_pops_;
   const Task* parked_ = nullptr;
+  HangUp hang_up_ = HangUp::kNone;
   bool may_block_ = true;
   std::string why_dropped_;
   bool is_closed_ = false;

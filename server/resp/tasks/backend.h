@@ -17,6 +17,7 @@
 #include "config/cluster_file.h"
 #include "server/gateway/authorizer.h"
 #include "server/node/core/operation.h"
+#include "server/node/core/settings.h"
 #include "server/resp/commands/workspace.h"
 
 namespace kvd::resp {
@@ -38,6 +39,9 @@ struct ClusterFacts {
   bool was_founded_with_databases = false;
   bool allows_parts = false;
 };
+
+[[nodiscard]] ClusterFacts FactsOf(const topology::Topology& topology,
+                                   std::optional<bool> large_collections);
 
 class Backend {
  public:

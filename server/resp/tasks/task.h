@@ -33,7 +33,6 @@ struct Blocking {
   Instant tried_at = {};  // It has seen all writes that were applied before then.
   uint64_t ticket = 0;    // Its place among the waiters.
   bool must_park = false;
-  std::optional<Call> put_back = {};  // Undoes its pop, if the reply cannot be delivered.
 };
 
 struct Task {
@@ -70,6 +69,7 @@ struct Task {
   gateway::Caller caller = {};
   Instant arrived_at = {};
   bool client_has_left = false;
+  bool is_delayed = false;  // It has waited for a commit that had to be repeated.
   std::unique_ptr<Blocking> blocking = nullptr;  // Of a single call with kBlocks.
 
   std::vector<std::string_view> keys = {};   // Stored names, without repetitions.
@@ -84,7 +84,10 @@ struct Task {
   bool is_part = false;     // Its reply is a count, to which that of the next task is added.
 
   std::optional<Reply> reply = {};
-  bool is_unknown = false;  // Its writes may or may not have been applied.
+  bool is_unknown = false;                 // Its writes may or may not have been applied.
+  std::optional<Reason> refused_for = {};  // Set if the reply is the refusal of its round.
+  std::unique_ptr<Pop> pop = nullptr;      // What is lost unless the reply is sent.
+  std::unique_ptr<Pop> undoes = nullptr;   // What the task puts back.
 };
 
 void SortUnique(std::vector<std::string_view>& keys);

@@ -28,8 +28,16 @@ Side ReadSide(std::string_view word, CollectionType type, Workspace& keys) {
   return is_front ? Side::kFront : Side::kBack;
 }
 
+// Read backwards, a list's elements regain their order, and each score precedes its member.
+Words UndoOfPop(const std::string& key, const PopRequest& pop, const Reply& popped) {
+  Words undo = {pop.side == Side::kFront ? "lpush" : "rpush", key};
+  if (pop.type == CollectionType::kSortedSet) undo = {"zadd", key, "nx"};
+  for (size_t at = popped.items.size(); at-- > 0;) undo.push_back(popped.items[at].text);
+  return undo;
+}
+
 // An array of a list's elements, or pairs of members and scores.
-Reply PopFrom(std::string_view key, const PopRequest& pop, Workspace& keys) {
+Reply PopFrom(const std::string& key, const PopRequest& pop, Workspace& keys) {
   Collection queue = keys.FindCollection(key, pop.type);
   const Ranks ranks = PartOf(AllRanks(queue), pop.side, pop.count);
   Reply popped = Reply::Array();
@@ -45,15 +53,8 @@ Reply PopFrom(std::string_view key, const PopRequest& pop, Workspace& keys) {
     if (!keys.has_failed()) RemoveRanked(queue, ranks);
   }
   keys.PutCollection(key, std::move(queue));
+  if (!keys.has_failed()) keys.IfUndelivered(UndoOfPop(key, pop, popped));
   return popped;
-}
-
-// Read backwards, a list's elements regain their order, and each score precedes its member.
-Words UndoOfPop(const std::string& key, const PopRequest& pop, const Reply& popped) {
-  Words undo = {pop.side == Side::kFront ? "lpush" : "rpush", key};
-  if (pop.type == CollectionType::kSortedSet) undo = {"zadd", key, "nx"};
-  for (size_t at = popped.items.size(); at-- > 0;) undo.push_back(popped.items[at].text);
-  return undo;
 }
 
 // Pops from the first of `names` that exists, and answers with that name and what PopFrom() gave.
@@ -63,7 +64,6 @@ std::optional<std::pair<Reply, Reply>> PopFromAny(std::span<const std::string> n
     Reply popped = PopFrom(key, pop, keys);
     if (keys.has_failed()) return std::nullopt;
     if (popped.items.empty()) continue;
-    if (pop.timeout) keys.IfUndelivered(UndoOfPop(key, pop, popped));
     return std::pair(Copied(key, keys), std::move(popped));
   }
   if (pop.timeout) keys.Await(names, *pop.timeout);
@@ -144,6 +144,7 @@ Reply MoveElement(const Words& words, Workspace& keys) {
   destination.elements.Insert(to == Side::kFront ? 0 : destination.size(), element);
   if (!rotates) keys.PutCollection(words[1], source);
   keys.PutCollection(words[2], std::move(destination));
+  keys.task().has_moved = true;
   return Copied(element.value, keys);
 }
 

@@ -45,6 +45,11 @@ Reply SPop(const Words& words, Workspace& keys) {
   for (const Member& member : drawn) RemoveMember(set, member.name);
   if (!drawn.empty()) keys.PutCollection(words[1], set);
   Reply names = MembersReply(set.type(), drawn, /*with_values=*/false, keys);
+  if (!drawn.empty() && !keys.has_failed()) {
+    Words undo = {"sadd", words[1]};
+    for (const Reply& name : names.items) undo.push_back(name.text);
+    keys.IfUndelivered(std::move(undo));
+  }
   return words.size() == 3 ? Reply::Set(std::move(names.items)) : FirstItemOf(std::move(names));
 }
 

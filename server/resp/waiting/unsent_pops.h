@@ -1,4 +1,4 @@
-// The blocking pops of a connection whose replies are in its output, and of which no byte was sent.
+// The pops of a connection whose replies are in its output, and of which no byte was sent.
 //
 // Pure. Threading: confined to its connection.
 #pragma once
@@ -8,15 +8,17 @@
 #include <list>
 #include <utility>
 
-#include "server/resp/commands/command.h"
+#include "common/check.h"
+#include "server/resp/commands/pop.h"
 
 namespace kvd::resp {
 
 class UnsentPops {
  public:
-  // The reply follows `unsent_bytes` of output. `put_back` takes `bytes` of memory.
-  void Add(Call put_back, size_t bytes, size_t unsent_bytes) {
-    pops_.push_back({std::move(put_back), bytes, sent_ + unsent_bytes});
+  // The reply follows `unsent_bytes` of output.
+  void Add(Pop pop, size_t unsent_bytes) {
+    const size_t bytes = pop.bytes();
+    pops_.push_back({std::move(pop), bytes, sent_ + unsent_bytes});
     bytes_ += bytes;
   }
 
@@ -27,24 +29,25 @@ class UnsentPops {
   }
 
   // Undoing the newest first restores the order of a list. REQUIRES: !empty().
-  [[nodiscard]] Call TakeNewest() {
-    Pop pop = std::move(pops_.back());
+  [[nodiscard]] Pop TakeNewest() {
+    KVD_CHECK(!empty() && pops_.back().offset >= sent_, "only a pop that was not sent goes back");
+    Unsent newest = std::move(pops_.back());
     pops_.pop_back();
-    bytes_ -= pop.bytes;
-    return std::move(pop.put_back);
+    bytes_ -= newest.bytes;
+    return std::move(newest.pop);
   }
 
   [[nodiscard]] bool empty() const { return pops_.empty(); }
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
  private:
-  struct Pop {
-    Call put_back;
+  struct Unsent {
+    Pop pop;
     size_t bytes;
     uint64_t offset;  // Of its reply, in all output so far.
   };
 
-  std::list<Pop> pops_;
+  std::list<Unsent> pops_;
   uint64_t sent_ = 0;
   size_t bytes_ = 0;
 };

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include "common/check.h"
+
 namespace kvd::resp {
 namespace {
 
@@ -24,6 +26,8 @@ Waiters::Waiters(Backend& backend, std::function<void(const std::string&)> wake)
 
 void Waiters::Park(Task& task, absl::AnyInvocable<void()> ended) {
   Blocking& blocking = *task.blocking;
+  KVD_CHECK(blocking.must_park && !blocking.awaited.empty(), "a waiter has keys to wait for");
+  KVD_CHECK(!waiters_.contains(blocking.ticket), "a task is parked once");
   blocking.must_park = false;
   task.runs_alone = false;
   const auto is_new = [this](const std::string& key) { return !lines_.contains(key); };
@@ -102,6 +106,7 @@ void Waiters::Release(const Claim& claim, bool was_refused) {
   }
   for (const uint64_t ticket : claim.tickets) {
     Waiter& waiter = waiters_.at(ticket);
+    KVD_CHECK(waiter.claim != 0, "a claim is released once");
     waiter.claim = 0;
     if (waiter.task->reply || waiter.is_interrupted || was_refused || waiter.task->is_abandoned()) {
       End(Take(ticket));
@@ -132,6 +137,7 @@ void Waiters::WakeIfDue(const Waiter& waiter) {
 
 Waiters::Waiter Waiters::Take(uint64_t ticket) {
   Waiter waiter = std::move(waiters_.extract(ticket).mapped());
+  KVD_CHECK(waiter.claim == 0, "a waiter that may be in a commit does not end");
   deadlines_.erase({waiter.blocking().deadline, ticket});
   for (const std::string& key : waiter.blocking().awaited) {
     auto& line = lines_.at(key);

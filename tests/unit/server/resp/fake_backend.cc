@@ -6,6 +6,7 @@
 #include "common/check.h"
 #include "common/hash.h"
 #include "common/reserved_keys.h"
+#include "server/node/cluster/access_fence.h"
 #include "server/node/core/validation.h"
 #include "server/partition/edit.h"
 #include "server/partition/patch.h"
@@ -150,7 +151,22 @@ node::Result FakeBackend::Serve(const node::Operation& operation) {
   }
   if (const auto* read = std::get_if<node::AtomicRead>(&operation)) return Read(*read);
   if (const auto* read = std::get_if<node::GetParts>(&operation)) return ReadParts(*read);
-  return Commit(WritesOf(operation));
+  node::Result result = CommitOnce(std::get<node::Command>(operation));
+  if (answers_to_lose == 0) return result;
+  --answers_to_lose;
+  return Refusal{Reason::kOutcomeUnknown, "no answer"};
+}
+
+node::Result FakeBackend::CommitOnce(const node::Command& command) {
+  if (command.access_revision != 0 && command.access_revision < access_revision) {
+    return node::AccessChanged();
+  }
+  if (!command.id) return Commit(command.mutation.writes);
+  const uint32_t digest = partition::DigestOf(command.mutation);
+  const auto [known, is_new] = decided_.try_emplace({command.id->client, command.id->sequence});
+  if (is_new) known->second = {digest, Commit(command.mutation.writes)};
+  if (known->second.first != digest) return Refusal{Reason::kRequestIdReused, "another write"};
+  return known->second.second;
 }
 
 node::FoundParts FakeBackend::ReadParts(const node::GetParts& read) {

@@ -69,7 +69,9 @@ class FakeBackend final : public Backend {
   Sandbox& sandbox() override { return sandbox_; }
   PageCache& page_cache() override { return page_cache_; }
   std::shared_ptr<const security::Rules> access_rules() override {
-    return std::make_shared<const security::Rules>(rules, in_effect.uri_prefix);
+    security::FileAccess file{.uri_prefix = in_effect.uri_prefix};
+    file.auth.rules = rules;
+    return std::make_shared<const security::Rules>(file, config::AccessPolicy(), access_revision);
   }
   const Settings& settings() override { return in_effect; }
   ClusterFacts cluster() override {
@@ -87,6 +89,8 @@ class FakeBackend final : public Backend {
   bool has_collections = true;
   bool allows_parts = true;
   bool holds_updates = false;  // Watches report nothing meanwhile.
+  int answers_to_lose = 0;     // So many writes are carried out, and get OUTCOME_UNKNOWN.
+  uint32_t access_revision = 0;
   std::vector<LogLine> logged;
   uint64_t sent_bytes = 0;  // Of the values that reads have returned.
   std::vector<config::AuthRule> rules;
@@ -113,6 +117,7 @@ class FakeBackend final : public Backend {
   void Report(const std::string& key);
   [[nodiscard]] node::WatchEvent EventOf(const std::string& key) const;
   [[nodiscard]] node::Result Read(const node::AtomicRead& read);
+  [[nodiscard]] node::Result CommitOnce(const node::Command& command);
   [[nodiscard]] node::Result Commit(std::span<const node::KeyWrite> writes);
   [[nodiscard]] UnixMillis time() const {
     return kStartTime + Milliseconds(now_.time_since_epoch());
@@ -135,6 +140,8 @@ class FakeBackend final : public Backend {
   std::deque<std::pair<node::Operation, Answered>> asked_;
   std::multimap<Instant, absl::AnyInvocable<void()>> timers_;
   std::map<node::WatchId, OpenWatch> watches_;
+  // The digest and the result of each request, by client and sequence.
+  std::map<std::pair<uint64_t, uint64_t>, std::pair<uint32_t, node::Result>> decided_;
   uint64_t last_watch_ = 0;
   bool shuffles_ = false;
 };

@@ -154,7 +154,7 @@ TEST_F(WaitersTest, AnElementIsPutBackIfItsClientLeftDuringTheCommit) {
   });
   EXPECT_EQ(Heard(gone), "");
   EXPECT_EQ(Tell(remote_, "LRANGE q 0 -1"), "*2 $1 a $1 b");
-  EXPECT_EQ(commons_.scheduler.counts().put_back, 1U);
+  EXPECT_EQ(commons_.scheduler.put_backs().counts().put_back, 1U);
 }
 
 TEST_F(WaitersTest, AnElementIsPutBackOnlyIfNoByteOfItsReplyWasSent) {
@@ -181,7 +181,10 @@ TEST_F(WaitersTest, AStoppingNodeAnswersTheCommitInFlightAndEndsOtherWaits) {
 TEST_F(WaitersTest, AnUnknownOutcomeClosesOnlyThoseInTheCommit) {
   Session& served = Block("BLMPOP 0 1 q LEFT COUNT 2");
   Session& next = Block("BLPOP q 0");
-  FeedAndActBefore(/*writes=*/true, [] { return Refusal{Reason::kOutcomeUnknown, "no"}; });
+  FeedAndActBefore(/*writes=*/true, [this] {
+    commons_.scheduler.settler().StopWaiting();
+    return Refusal{Reason::kOutcomeUnknown, "no"};
+  });
   EXPECT_THAT(Heard(served), StartsWith("-UNKNOWN"));
   EXPECT_TRUE(served.is_over());
   EXPECT_EQ(Heard(next), "*2 $1 q $1 a");

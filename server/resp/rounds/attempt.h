@@ -1,0 +1,36 @@
+// The state of one attempt of a Round: all that a retry discards.
+//
+// Pure. Threading: confined to the port's thread, except that the worker thread may set `pass`.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "server/resp/rounds/drafts.h"
+#include "server/resp/rounds/pass.h"
+
+namespace kvd::resp {
+
+struct Attempt {
+  Instant began;
+
+  // The first pass sets these, so all passes have the same time, seed and rules.
+  std::optional<Workspace::Surroundings> around = {};
+  std::shared_ptr<const security::Rules> rules = nullptr;
+
+  std::optional<Pass> pass = {};  // The latest pass, unless it is known not to count.
+
+  // Of the commit.
+  uint32_t access_revision = 0;  // The oldest by which a task was authorized.
+  size_t committed_reads = 0;
+  std::vector<std::pair<std::string_view, Value>> written = {};  // For the cache.
+  std::vector<KeyTable::Tree> trees = {};
+  std::unique_ptr<Drafts> drafts = nullptr;
+};
+
+}  // namespace kvd::resp

@@ -1,0 +1,166 @@
+// How a Round writes: an increment, or drafts and the commit.
+
+#include <algorithm>
+#include <variant>
+
+#include "common/check.h"
+#include "common/key_placement.h"
+#include "server/resp/pubsub/broker.h"
+#include "server/resp/rounds/commit.h"
+#include "server/resp/rounds/delivery.h"
+#include "server/resp/rounds/round.h"
+#include "server/resp/rounds/rules.h"
+
+namespace kvd::resp {
+
+// If some tasks have lost their rights, the others are run again without them.
+bool Round::MayWrite() {
+  if (const auto revision = JudgeAgain(plan_.tasks, backend_)) {
+    attempt_->access_revision =
+        attempt_->rules != nullptr ? attempt_->rules->revision() : *revision;
+    return true;
+  }
+  AskAndForget(reader_.Release());
+  report_.is_refused = true;
+  backend_.After(Duration::zero(), Await(RoundPhase::kForbidden, &Round::End));
+  return false;
+}
+
+void Round::Write(node::Command&& command, Backend::Answered then) {
+  command.access_revision = attempt_->access_revision;
+  backend_.Ask(std::nullopt, std::move(command), std::move(then));
+}
+
+void Round::OnAdded(node::Result result) {
+  if (const auto* refusal = std::get_if<Refusal>(&result)) {
+    // The value is no number or would overflow. The commands themselves find out which fail.
+    if (refusal->reason != Reason::kBadRequest) return OnRefused(*refusal);
+    DropAttempt();
+    return BeginAttempt();
+  }
+  int64_t number = *std::get<node::Written>(result).number - *SumOfSteps(plan_.tasks);
+  for (Task* task : plan_.tasks) {
+    task->reply = Reply::Integer(number += *StepOf(task->calls.front()));
+  }
+  End();
+}
+
+void Round::Commit() {
+  if (!MayWrite()) return;
+  const std::vector<Message> messages = std::move(attempt_->pass->effects.messages);
+  const uint64_t stamp = IsBroken(PortRule::kSameStamp) ? 1 : attempt_->around->seed;
+  auto [items, trees] = table_.Seal(/*may_patch=*/attempt_->around->has_collections, stamp);
+  attempt_->trees = std::move(trees);
+  if (!messages.empty()) items.insert(items.begin(), ItemOfMessages(messages, backend_));
+  KVD_CHECK(!items.empty(), "a commit has a write or a message");
+  if (!Hold(KeepWritten(items.front().key))) return;
+  attempt_->committed_reads = std::ranges::count_if(items, &node::KeyWrite::has_condition);
+  report_.is_contended = conflicts_ > 0 || reader_.has_met_writers();
+  // A next attempt reads the keys that were found at once.
+  if ((plan_.flags() & kOpenEnded) != 0) reads_ = table_.UsedKeys(Extent::kValue);
+  table_.ForgetAll();
+  const bool needs_drafts = !attempt_->trees.empty() && Drafts::AreNeededFor(items);
+  needs_drafts ? BeginDrafts(std::move(items)) : Send(std::move(items));
+}
+
+// A commit tells its version only for the partition of its first key.
+uint64_t Round::KeepWritten(std::string_view first_key) {
+  uint64_t bytes = 0;
+  for (const KeyTable::Tree& tree : attempt_->trees) {
+    for (const PageWrite& page : tree.writes) bytes += page.part ? page.part->size() : 0;
+  }
+  for (auto& [key, slot] : table_.slots()) {
+    if (!slot.is_changed() || !ValueCache::IsWorthKeeping(slot.value())) continue;
+    const ClusterFacts cluster = backend_.cluster();
+    if (cluster.partitions == 0) break;
+    const KeyPlacement placement{cluster.partitions, cluster.has_key_tags};
+    if (placement.PartitionOf(key) != placement.PartitionOf(first_key)) continue;
+    bytes += attempt_->written.emplace_back(key, slot.value().Encoded()).second.size();
+  }
+  return bytes;
+}
+
+// Each attempt writes all pages again, and may outlast its reservation.
+void Round::BeginDrafts(std::vector<node::KeyWrite> items) {
+  constexpr uint32_t kMaxAttempts = 3;
+  if (++drafted_attempts_ > kMaxAttempts) {
+    return OnRefused({.reason = Reason::kOverloaded,
+                      .message = "other clients kept changing the keys while a large collection "
+                                 "was stored; not written: stop its writers, or do it in parts"});
+  }
+  for (KeyTable::Tree& tree : attempt_->trees) tree.writes.clear();  // They would flush the cache.
+  attempt_->drafts = std::make_unique<Drafts>(std::move(items));
+  WriteDraft();
+}
+
+void Round::WriteDraft() {
+  RenewIfDue();
+  if (auto write = attempt_->drafts->Next()) {
+    return Write({.mutation = *std::move(write)},
+                 Await(RoundPhase::kStaging, &Round::OnDraftWritten));
+  }
+  if (!DropAbandoned()) return Send(attempt_->drafts->TakeItems());
+  DropAttempt();
+  BeginAttempt();
+}
+
+void Round::OnDraftWritten(node::Result result) {
+  if (auto* refusal = std::get_if<Refusal>(&result)) {
+    if (refusal->reason != Reason::kOutcomeUnknown) return OnRefused(*refusal);
+    return OnRefused(
+        {.reason = Reason::kOverloaded,
+         .message = "a large collection could not be sent ahead in time; not written"});
+  }
+  attempt_->drafts->OnWritten(std::get<node::Written>(result).version);
+  WriteDraft();
+}
+
+void Round::DiscardDrafts() {
+  if (!attempt_ || attempt_->drafts == nullptr) return;
+  for (const node::KeyWrite& discard : attempt_->drafts->discards()) {
+    backend_.Ask(std::nullopt, node::Command{.mutation = discard}, [](const node::Result&) {});
+  }
+}
+
+void Round::Send(std::vector<node::KeyWrite> items) {
+  Backend::Answered then = Await(RoundPhase::kCommitting, &Round::OnCommitted);
+  if (attempt_->pass->effects.message_bytes > 0)
+    then = context_.broker.AfterDelivery(items.front().key, std::move(then));
+  node::Command command = CommandOf(std::move(items), reader_.reservation());
+  if (!attempt_->pass->moves_elements) return Write(std::move(command), std::move(then));
+  command.access_revision = attempt_->access_revision;
+  context_.settler.Commit(std::move(command), {.answered = std::move(then),
+                                               .on_delay = [this] { report_.is_delayed = true; },
+                                               .take_stakes = [this] { return TakeStakes(); }});
+}
+
+Settler::Stakes Round::TakeStakes() {
+  KVD_CHECK_OP(==, phase_, RoundPhase::kCommitting);
+  Settler::Stakes stakes;
+  for (Pass::Outcome& outcome : attempt_->pass->outcomes) {
+    if (const auto pop = std::move(outcome.pop)) stakes.if_applied.push_back(std::move(*pop));
+    if (outcome.reply.is_error()) continue;
+    if (const auto pop = std::move(outcome.task->undoes)) {
+      stakes.if_not_applied.push_back(std::move(*pop));
+    }
+  }
+  std::ranges::reverse(stakes.if_applied);
+  return stakes;
+}
+
+void Round::OnCommitted(node::Result result) {
+  if (const auto* refusal = std::get_if<Refusal>(&result)) return OnRefused(*refusal);
+  if (const auto* conflict = std::get_if<node::Mismatch>(&result)) return OnConflict(conflict->key);
+  if (const auto* written = std::get_if<node::Written>(&result)) {
+    for (const auto& [key, value] : attempt_->written)
+      context_.cache.Put(key, written->version, value);
+  }
+  for (const auto& [key, writes, needs_sweep] : attempt_->trees) {
+    for (const PageWrite& page : writes) backend_.page_cache().Put(key, page.number, page.part);
+    if (needs_sweep) report_.unswept.push_back(key);
+  }
+  reader_.OnCommitted(attempt_->committed_reads);
+  Deliver();
+}
+
+}  // namespace kvd::resp

@@ -1,0 +1,248 @@
+// How a Round reads keys and pages, and runs passes until one counts.
+
+#include <algorithm>
+#include <variant>
+
+#include "common/check.h"
+#include "server/resp/pubsub/broker.h"
+#include "server/resp/rounds/round.h"
+#include "server/resp/rounds/rules.h"
+
+namespace kvd::resp {
+namespace {
+
+// A reservation lapses after twice this.
+constexpr Duration kRenewEvery = std::chrono::milliseconds(150);
+
+// The oldest waiter of a line is likely to be served, and the others mostly have the same keys.
+void AddFirstReads(const Round::Plan& plan, std::vector<std::string_view>& reads) {
+  constexpr size_t kFewKeys = 16;
+  const auto add = [&](const auto& keys) { reads.insert(reads.end(), keys.begin(), keys.end()); };
+  for (const Task* task : plan.tasks) {
+    add(task->reads);
+    if (task->recurring != nullptr && !task->runs_alone) add(*task->recurring);
+  }
+  for (const Waiters::Line& line : plan.lines) {
+    reads.push_back(line.key);
+    if (!line.tasks.empty() && line.tasks[0]->reads.size() <= kFewKeys) add(line.tasks[0]->reads);
+  }
+  SortUnique(reads);
+}
+
+// Returns the time of an attempt, and sets aside a microsecond after it for each script. The
+// cluster's time has only milliseconds. Random further digits keep the nodes apart.
+uint64_t TakeMicros(const Workspace::Surroundings& around, const Round::Plan& plan,
+                    uint64_t& last) {
+  constexpr uint64_t kMostAhead = 100'000;  // Beyond that, the time was set back.
+  uint64_t micros = around.now * 1000 + around.seed % 1000;
+  if (last >= micros && last - micros < kMostAhead) micros = last + 1;
+  last = micros;
+  for (const Task* task : plan.tasks) {
+    if (task->has(kRunsScript)) last += task->calls.size();
+  }
+  return micros;
+}
+
+Workspace::Surroundings SurroundingsIn(Round::Context& context, const security::Rules* rules) {
+  Backend& backend = context.backend;
+  const Settings& settings = backend.settings();
+  const ClusterFacts cluster = backend.cluster();
+  return {.now = backend.ClusterTime(),
+          .seed = backend.Draw(),
+          .max_key_bytes = settings.limits.max_key_bytes,
+          .max_value_bytes = settings.limits.max_value_bytes,
+          .databases = backend.databases(),
+          .knows_cluster = cluster.partitions > 0,
+          .has_collections = cluster.has_collections,
+          .keeps_script_errors = settings.resp.script_errors == config::ScriptErrors::kKeep,
+          .sandbox = &backend.sandbox(),
+          .audience = &context.broker.audience(),
+          .rules = rules,
+          .paging = {cluster.allows_parts, settings.resp.page_bytes,
+                     settings.resp.hash_pages_above.value_or(settings.limits.max_value_bytes),
+                     settings.limits.max_value_bytes},
+          .page_cache = &backend.page_cache()};
+}
+
+}  // namespace
+
+void Round::BeginAttempt() {
+  KVD_CHECK(!attempt_, "the previous attempt was dropped");
+  attempt_ = Attempt{.began = backend_.Now()};
+  AddFirstReads(plan_, reads_);
+  reader_.Begin(reads_, (plan_.flags() & kReads) != 0 ? Extent::kValue : Extent::kHead);
+  if (reader_.is_done())
+    return backend_.After(Duration::zero(), Await(RoundPhase::kReading, &Round::RunPass));
+  backend_.Ask(std::nullopt, reader_.Next(), Await(RoundPhase::kReading, &Round::OnRead));
+}
+
+void Round::ReadOn() {
+  if (MayGoOn())
+    backend_.Ask(std::nullopt, reader_.Next(), Await(RoundPhase::kReading, &Round::OnRead));
+}
+
+void Round::OnRead(node::Result result) {
+  if (const auto* refusal = std::get_if<Refusal>(&result)) {
+    // Several tasks rather run alone, because a pass would use only the first few megabytes.
+    const bool reads_in_parts = refusal->reason == Reason::kValueTooLarge &&
+                                plan_.tasks.size() == 1 && backend_.cluster().has_collections;
+    return reads_in_parts && reader_.Split() ? ReadOn() : OnRefused(*refusal);
+  }
+  reader_.Take(std::move(result));
+  if (!reader_.is_done()) return ReadOn();
+  attempt_->pass && !table_.has_guessed_wrong() ? Conclude() : RunPass();
+}
+
+void Round::RunPass() {
+  if (!attempt_->around) {
+    if ((plan_.flags() & kOpenEnded) != 0) attempt_->rules = backend_.access_rules();
+    attempt_->around = SurroundingsIn(context_, attempt_->rules.get());
+    attempt_->around->now_micros = TakeMicros(*attempt_->around, plan_, context_.last_micros);
+  }
+  ++passes_;
+  attempt_->pass.reset();
+  const auto tasks = std::span(plan_.tasks).first(std::min(plan_.tasks.size(), most_tasks_));
+  const Pass::Input input{tasks, plan_.lines, *attempt_->around, kTimeOnPort};
+  if (is_slow_) return Offload(input);
+  attempt_->pass = Pass::Run(table_, input);
+  OnPassed(/*had_all_time=*/false);
+}
+
+void Round::Offload(Pass::Input input) {
+  if (!MayGoOn()) return;
+  ++context_.counts.slow_passes;
+  input.script_time = backend_.settings().resp.script_time;
+  KeepReservation(passes_);
+  auto work = [this, input, audience = context_.broker.FrozenAudience()](Sandbox& sandbox) mutable {
+    input.around.sandbox = &sandbox;
+    input.around.audience = audience.get();
+    attempt_->pass = Pass::Run(table_, input);
+  };
+  backend_.Offload(give_up_at_, std::move(work),
+                   Await(RoundPhase::kOnWorker, &Round::OnWorkerDone));
+}
+
+void Round::OnWorkerDone() {
+  if (!attempt_->pass) return OnRefused(TimedOut("long scripts kept this node busy"));
+  OnPassed(/*had_all_time=*/!table_.is_guessing());
+}
+
+// A reservation lapses sooner than a long script ends.
+void Round::KeepReservation(uint32_t during_pass) {
+  if (!reader_.reserves()) return;
+  backend_.After(kRenewEvery, [round = weak_from_this(), during_pass] {
+    const auto self = round.lock();
+    if (self == nullptr || self->phase_ != RoundPhase::kOnWorker || self->passes_ != during_pass)
+      return;
+    self->AskAndForget(self->reader_.Renewal());
+    self->KeepReservation(during_pass);
+  });
+}
+
+void Round::OnPassed(bool had_all_time) {
+  if (table_.lacks_pages() && table_.pages()->is_cut_short()) {
+    is_slow_ = true;
+    return RunPass();
+  }
+  // Each task may need passes of its own, which would repeat all the tasks before it.
+  constexpr uint32_t kPassesForAll = 4;
+  constexpr uint32_t kPageReadsForAll = 16;
+  const bool runs_all = passes_ < kPassesForAll + std::min(page_reads_, kPageReadsForAll);
+  most_tasks_ =
+      std::max<size_t>(1, runs_all ? attempt_->pass->tasks_run : attempt_->pass->sure_tasks);
+  if (attempt_->pass->is_out_of_time && !had_all_time) {
+    is_slow_ = true;
+    attempt_->pass.reset();
+  }
+  const std::vector<std::string_view>& found = table_.unread().keys;
+  if (!found.empty() && plan_.on_found && !plan_.on_found(found) && MayYield()) return Yield();
+  table_.lacks_pages() ? ReadPages() : ReadNotedKeys();
+}
+
+void Round::ReadNotedKeys() {
+  const auto& [unread, extent] = table_.unread();
+  if (unread.empty()) return attempt_->pass ? Conclude() : RunPass();
+  reader_.Add(unread, extent);
+  ReadOn();
+}
+
+// While nodes take turns, a follower mostly lacks the pages of the last turn.
+void Round::ReadPages() {
+  ++page_reads_;
+  attempt_->pass.reset();
+  PageTable& pages = *table_.pages();
+  if (pages.footprint() > Workspace::kMaxWork / 4) pages.ForgetUnused();
+  if (!MayGoOn()) return;
+  RenewIfDue();
+  context_.pages.Read(table_, /*asks_owner=*/reader_.reserves(),
+                      Await(RoundPhase::kFetchingPages, &Round::OnPagesRead));
+}
+
+// Pages are changed in place, so a reader too may have to make the writers wait.
+void Round::OnPagesRead(const PageReader::Outcome& outcome) {
+  constexpr uint32_t kTriesOfReaders = 3;
+  if (outcome.refusal) return OnRefused(*outcome.refusal);
+  if (!outcome.changed_key) return ReadNotedKeys();
+  const bool races = (plan_.flags() & kWrites) == 0 && ++conflicts_ < kTriesOfReaders;
+  if (!races || !TryAgainAfter(Duration::zero())) OnConflict(*outcome.changed_key);
+}
+
+void Round::RenewIfDue() {
+  if (backend_.Now() < std::max(attempt_->began, renewed_at_) + kRenewEvery / 2) return;
+  renewed_at_ = backend_.Now();
+  AskAndForget(reader_.Renewal());
+}
+
+// A task yields only once, because it may find other keys each time.
+bool Round::MayYield() const {
+  const auto has_found = [](const Pass::Outcome& outcome) { return !outcome.found.empty(); };
+  return attempt_->pass && std::ranges::any_of(attempt_->pass->outcomes, has_found) &&
+         std::ranges::none_of(plan_.tasks, [](const Task* task) { return task->has_yielded; });
+}
+
+// Ends without replies. The tasks then wait for the keys that they have found, and share a round.
+void Round::Yield() {
+  AskAndForget(reader_.Release());  // Its keys may be views of `recurring`.
+  for (Pass::Outcome& outcome : attempt_->pass->outcomes) {
+    std::vector<std::string_view>& found = outcome.found;
+    if (found.empty()) continue;
+    found.resize(std::min(found.size(), RecurringKeys::kMostKeys));
+    outcome.task->recurring = std::make_shared<RecurringKeys::Keys>(found.begin(), found.end());
+    outcome.task->has_yielded = true;
+  }
+  report_.is_contended = report_.is_contended || plan_.is_hot;
+  End();
+}
+
+// Returns whether the pass has served a blocking command whose client is gone.
+bool Round::DropAbandoned() {
+  const auto is_abandoned = [](const Task* task) { return task->is_abandoned(); };
+  if (std::ranges::none_of(attempt_->pass->outcomes, is_abandoned, &Pass::Outcome::task))
+    return false;
+  std::erase_if(plan_.tasks, is_abandoned);
+  for (Waiters::Line& line : plan_.lines) std::erase_if(line.tasks, is_abandoned);
+  return true;
+}
+
+void Round::Conclude() {
+  KVD_CHECK(attempt_->pass && reader_.is_done() && !table_.lacks_pages(),
+            "a pass counts only if all that it used was read");
+  if (DropAbandoned()) return RunPass();
+  for (const auto& [key, slot] : table_.slots()) {
+    if (ValueCache::IsWorthKeeping(slot.stored)) context_.cache.Put(key, slot.version, slot.stored);
+  }
+  if (table_.HasWrites() || !attempt_->pass->effects.messages.empty()) return Commit();
+  report_.is_contended = false;  // Or clients that poll a lock would keep its key hot.
+  reader_.is_of_one_moment() ? Deliver() : Validate();
+}
+
+// This read also brings the values that have changed, so a further pass needs no other.
+void Round::Validate() {
+  reads_ = table_.UsedKeys(Extent::kHead);
+  if (reads_.size() <= 1 || IsBroken(PortRule::kSkipValidation)) return Deliver();
+  table_.ForgetUnused();
+  reader_.Begin(reads_, Extent::kValue);
+  ReadOn();
+}
+
+}  // namespace kvd::resp

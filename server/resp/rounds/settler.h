@@ -1,0 +1,96 @@
+// Learns the outcome of commits that pop or put back elements. Such a commit has a request id, and
+// is repeated under that id for as long as its round waits.
+//
+// When the round stops waiting, its clients get UNKNOWN, and applying the commit would only do
+// harm. The settler then *fences* the commit: it sends a write that always fails under the same id.
+// If the partition records that write, the commit can never be applied. If it refuses the id as
+// reused, the commit was decided before, and one more repetition fetches the recorded outcome.
+// Neither step writes a key, so both also work after the access rules have changed.
+//
+// Pure. Threading: confined to the port's thread.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <string_view>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "server/resp/rounds/put_backs.h"
+#include "server/resp/tasks/backend.h"
+
+namespace kvd::resp {
+
+class Settler {
+ public:
+  // How long a round, and with it the clients of its keys, wait for the outcome.
+  static constexpr Duration kWaitTimeout = std::chrono::seconds(10);
+
+  // The elements that have to be put back, depending on the outcome.
+  struct Stakes {
+    std::vector<Pop> if_applied;  // Newest first.
+    std::vector<Pop> if_not_applied;
+  };
+
+  // `answered` is called once, and last. If it is to get OUTCOME_UNKNOWN, `take_stakes` precedes
+  // it.
+  struct Callbacks {
+    Backend::Answered answered;
+    absl::AnyInvocable<void()> on_delay;  // The first try has ended without an outcome.
+    absl::AnyInvocable<Stakes()> take_stakes;
+  };
+
+  Settler(Backend& backend, PutBacks& put_backs) : backend_(backend), put_backs_(put_backs) {}
+
+  void Commit(node::Command command, Callbacks round);
+
+  // Sets the base of new request ids, see node::ClusterView::base. Call it a few times a second.
+  void SetBase(uint64_t base) { base_ = base; }
+
+  // The rounds that are waiting now end after their next try.
+  void StopWaiting();
+
+  // Gives up on all commits. REQUIRES: the backend runs no more callbacks.
+  void Stop();
+
+  [[nodiscard]] bool empty() const { return open_.empty(); }
+
+ private:
+  enum class State : uint8_t {
+    kFirstTry,   // No earlier try can have been applied, so a refusal is the outcome.
+    kRepeating,  // A refusal says nothing about the earlier tries.
+    kFencing,
+    kFetching,  // The partition has recorded the outcome.
+  };
+
+  struct Open {
+    node::Command command;
+    Callbacks round;  // Empty once the round has its answer.
+    Instant wait_until;
+    State state = State::kFirstTry;
+    Refusal unknown = {};  // The result of the first try.
+    Stakes stakes = {};
+    uint64_t held_bytes = 0;
+  };
+  using Place = std::map<uint64_t, Open>::iterator;
+
+  void Send(Place place);
+  void OnFirstAnswer(Place place, node::Result result);
+  void OnLaterAnswer(Place place, node::Result result);
+  void Retry(Place place);
+  static void ReleaseRound(Open& open);
+  void Settle(Place place, node::Result outcome);
+  void GiveUp(Place place, std::string_view why);
+  void Count(const Stakes& lost, std::string_view why);
+
+  Backend& backend_;
+  PutBacks& put_backs_;
+  std::map<uint64_t, Open> open_;  // By the sequence of their ids.
+  uint64_t base_ = 0;
+  uint64_t client_ = 0;          // Of new ids; 0: it is yet to be drawn.
+  uint64_t first_sequence_ = 0;  // Of `client_`.
+  uint64_t last_sequence_ = 0;
+};
+
+}  // namespace kvd::resp

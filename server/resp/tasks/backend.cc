@@ -1,0 +1,15 @@
+#include "server/resp/tasks/backend.h"
+
+namespace kvd::resp {
+
+ClusterFacts FactsOf(const topology::Topology& topology, std::optional<bool> large_collections) {
+  return {.partitions = topology.partitions(),
+          .replicas = static_cast<uint32_t>(topology.ring[0].size()),
+          .has_key_tags = topology.key_tags,
+          .has_reservations = topology.Permits(Feature::kReservations),
+          .has_collections = topology.Permits(Feature::kCollections),
+          .was_founded_with_databases = topology.WasFoundedWith(Feature::kDatabases),
+          .allows_parts = node::AllowsParts(topology, large_collections)};
+}
+
+}  // namespace kvd::resp
