@@ -19,6 +19,7 @@ add_library(kvd_simulation STATIC
   actors/bit_rot.cc actors/time_travel.cc actors/trials.cc actors/value_cache.cc actors/watchers.cc
   actors/silent_corruption.cc
   machine/applier.cc machine/log_writer.cc machine/machine.cc machine/process.cc
+  redis/backend.cc redis/checker.cc redis/clients.cc redis/port.cc redis/workload.cc
   rules/consensus.cc rules/electorate.cc rules/history.cc rules/key_rules.cc rules/ledger.cc
   rules/intents.cc rules/truth.cc
   world/disk.cc world/links.cc world/network.cc world/recovery.cc world/release.cc world/swarm.cc
@@ -27,7 +28,7 @@ add_library(kvd::simulation ALIAS kvd_simulation)
 target_compile_definitions(kvd_simulation PRIVATE KVD_RAFT_BREAKABLE KVD_TOPOLOGY_BREAKABLE)
 target_compile_options(kvd_simulation PRIVATE -fno-exceptions ${KVD_COOL})
 target_link_libraries(kvd_simulation
-  PUBLIC kvd::common kvd::driver kvd::node kvd::partition kvd::storage kvd::topology
+  PUBLIC kvd::common kvd::driver kvd::node kvd::partition kvd::resp kvd::storage kvd::topology
          kvd_append_history kvd_memory_storage kvd_watch_history fmt::fmt
   PRIVATE kvd_options)
 

@@ -6,6 +6,7 @@
 //   ... --nemesis members           with nodes that come and go
 //   ... --fault pair-cuts           with this fault in every seed
 //   ... --long                      with 5 to 9 nodes, and ten times the life
+//   ... --redis                     with the Redis port and its clients
 //
 // Exits with 0, or with the code of the first failing seed: 127 crash, 128 no progress, 129 wrong.
 
@@ -38,13 +39,14 @@ int Report(const SweepReport& report, const SweepOptions& options) {
     std::printf("%s\n", Line(failure, options).c_str());
   }
   if (options.from != options.to) {
-    std::printf("%s\n", fmt::format("{} seeds, {} failed; {} operations done, {} refused, {} of "
-                                    "unknown outcome; {} transactions; {} parts; {} events; "
-                                    "{} steps; {} processes; {} histories too hard to judge",
-                                    report.runs, report.failures.size(), report.done,
-                                    report.refused, report.open, report.transactions, report.parts,
-                                    report.events, report.steps, report.processes, report.too_hard)
-                            .c_str());
+    std::printf("%s\n",
+                fmt::format("{} seeds, {} failed; {} operations done, {} refused, {} of "
+                            "unknown outcome; {} transactions; {} parts; {} events; "
+                            "{} jobs; {} steps; {} processes; {} histories too hard to judge",
+                            report.runs, report.failures.size(), report.done, report.refused,
+                            report.open, report.transactions, report.parts, report.events,
+                            report.jobs, report.steps, report.processes, report.too_hard)
+                    .c_str());
   }
   return report.failures.empty() ? 0 : static_cast<int>(report.failures.front().failure.kind);
 }
@@ -68,6 +70,7 @@ int main(int argc, char** argv) {
   app.add_option("--fault", options.fault, "A fault that every seed has, instead of one in four")
       ->check(CLI::IsMember(FaultNames()));
   app.add_flag("--long", options.is_long, "5 to 9 nodes, and ten times the life");
+  app.add_flag("--redis", options.has_redis, "Run the Redis port and its clients");
   app.add_option("--sabotage", sabotage, "Break this rule, to see that it is noticed");
   CLI11_PARSE(app, argc, argv);
   options.to = options.from;

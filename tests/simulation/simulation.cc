@@ -26,6 +26,7 @@
 #include "tests/simulation/leftovers.h"
 #include "tests/simulation/machine/machine.h"
 #include "tests/simulation/oracle.h"
+#include "tests/simulation/redis/clients.h"
 #include "tests/simulation/wholeness.h"
 
 namespace kvd::simulation {
@@ -70,6 +71,10 @@ std::string_view FaultFor(const RunOptions& options) {
   }
 }
 
+bool HasRedis(const RunOptions& options) {
+  return options.has_redis || SabotageName(options.sabotage).starts_with("redis-");
+}
+
 // These are not drawn with the rest, which is as it was before there were any: so that seeds stay.
 // The first release answers a request id without a look at what it comes with.
 Swarm SwarmFor(const RunOptions& options, Random& random) {
@@ -103,6 +108,16 @@ Swarm SwarmFor(const RunOptions& options, Random& random) {
   swarm.begins_old = (options.seed % 5 == 1 && !breaks_transactions) || forgets;
   if (!swarm.begins_old || forgets) swarm.reused_ppm = 100'000;
   if (swarm.is_aged()) swarm.reused_ppm = 0;  // A forgotten id may be used again.
+  if (HasRedis(options)) {
+    // These actors expect only their own keys, and the first release has no Redis port.
+    swarm.watches = swarm.transacts = swarm.has_parts = swarm.begins_old = false;
+    // Some outages have to last longer than a round waits for its commit.
+    if (options.seed % 3 == 0) {
+      swarm.safety_phase *= 2;
+      swarm.cuts.at_most *= 4;
+      swarm.stalls.at_most *= 4;
+    }
+  }
   return swarm;
 }
 
@@ -124,6 +139,11 @@ class Simulation {
   RunReport Run() {
     UnderFaults();
     Recover();
+    // The steps below need a quiet cluster, and a port goes on writing its list of subscribers.
+    if (HasRedis(options_)) {
+      redis_.Finish();
+      return Judge();
+    }
     ReadEverything();
     if (transactors_.Finish()) Recover();
     editors_.Finish();
@@ -204,12 +224,13 @@ class Simulation {
     oracle_.Start();
     operator_.Start();
     clients_.Start();
-    scanner_.Start();
+    HasRedis(options_) ? redis_.Start() : scanner_.Start();
     watchers_.Start();
     transactors_.Start();
     editors_.Start();
     world_.RunFor(swarm_.safety_phase);
     clients_.Stop();
+    redis_.Stop();
     scanner_.Stop();
     transactors_.Stop();
     editors_.Stop();
@@ -317,6 +338,7 @@ class Simulation {
     report.transactions = transactors_.done();
     report.parts = editors_.parts_read();
     report.events = watchers_.events();
+    report.jobs = redis_.popped();
     report.steps = oracle_.steps();
     report.failure = world_.failure();
     report.digest = world_.digest();
@@ -369,6 +391,7 @@ class Simulation {
   Watchers watchers_{around_, machines_, options_.seed};
   Transactors transactors_{around_, machines_, options_.seed};
   Editors editors_{around_, machines_, options_.seed};
+  RedisClients redis_{around_, machines_, options_.seed};
   Overload overload_{around_, machines_};
   BitRot rot_{around_, machines_};
   Nemesis nemesis_{around_, machines_, overload_, rot_};

@@ -18,6 +18,7 @@ struct RunOptions {
   NemesisKind nemesis = NemesisKind::kFaults;
   std::string_view fault = {};  // See SwarmOptions,
   bool is_long = false;         // for both.
+  bool has_redis = false;       // Clients of the Redis port. Its sabotages imply them.
   Sabotage sabotage = Sabotage::kNone;
   bool prints_trace = false;
 
@@ -37,6 +38,7 @@ struct RunReport {
   uint32_t transactions = 0;  // Committed, with atomic reads and complete backups.
   uint32_t parts = 0;         // That were read and judged.
   uint32_t events = 0;        // That watchers have received.
+  uint32_t jobs = 0;          // That Redis clients have popped.
   uint32_t steps = 0;         // Changes of a group's members.
   uint32_t processes = 0;
   uint32_t too_hard = 0;  // Histories of keys that were not judged to the end.

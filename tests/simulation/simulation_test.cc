@@ -53,6 +53,14 @@ TEST_P(SeedsTest, AreCleanWhileNodesComeAndGo) {
   EXPECT_GT(report.steps, report.runs * 3);
 }
 
+TEST_P(SeedsTest, AreCleanWithTheRedisPort) {
+  const SweepOptions options{
+      .from = GetParam().from / 3 + 1, .to = GetParam().to / 3, .has_redis = true};
+  const SweepReport report = Sweep(options);
+  for (const SeedFailure& failure : report.failures) ADD_FAILURE() << Line(failure, options);
+  EXPECT_GT(report.jobs, report.runs * 10);
+}
+
 INSTANTIATE_TEST_SUITE_P(First, SeedsTest, ::testing::Values(Seeds{1, 30}));
 INSTANTIATE_TEST_SUITE_P(Further, SeedsTest, ::testing::Values(Seeds{31, 120}));
 

@@ -27,6 +27,7 @@ struct SeedMessage {
   uint32_t transactions = 0;
   uint32_t parts = 0;
   uint32_t events = 0;
+  uint32_t jobs = 0;
   uint32_t processes = 0;
   uint32_t too_hard = 0;
   int kind = 0;  // 0: no failure.
@@ -52,6 +53,7 @@ RunReport RunSeed(uint64_t seed, const SweepOptions& options, Progress& progress
                        .nemesis = options.nemesis,
                        .fault = options.fault,
                        .is_long = options.is_long,
+                       .has_redis = options.has_redis,
                        .sabotage = options.sabotage,
                        .prints_trace = options.prints_trace,
                        .now_ns = &progress.now_ns};
@@ -73,6 +75,7 @@ SeedMessage MessageOf(uint64_t seed, const RunReport& report) {
                       .transactions = report.transactions,
                       .parts = report.parts,
                       .events = report.events,
+                      .jobs = report.jobs,
                       .processes = report.processes,
                       .too_hard = report.too_hard};
   if (!report.failure) return message;
@@ -103,6 +106,7 @@ void Add(const SeedMessage& message, SweepReport& report) {
   report.transactions += message.transactions;
   report.parts += message.parts;
   report.events += message.events;
+  report.jobs += message.jobs;
   report.processes += message.processes;
   report.too_hard += message.too_hard;
   if (message.kind == 0) return;
@@ -172,6 +176,7 @@ std::string Line(const SeedFailure& failure, const SweepOptions& options) {
   }
   if (!options.fault.empty()) how += " --fault=" + options.fault;
   if (options.is_long) how += " --long";
+  if (options.has_redis) how += " --redis";
   if (options.sabotage != Sabotage::kNone) {
     how += fmt::format(" --sabotage={}", SabotageName(options.sabotage));
   }

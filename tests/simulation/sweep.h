@@ -18,6 +18,7 @@ struct SweepOptions {
   NemesisKind nemesis = NemesisKind::kFaults;
   std::string fault = {};
   bool is_long = false;
+  bool has_redis = false;
   Sabotage sabotage = Sabotage::kNone;
   bool prints_trace = false;
   bool stops_at_first = false;
@@ -37,6 +38,7 @@ struct SweepReport {
   uint64_t transactions = 0;
   uint64_t parts = 0;
   uint64_t events = 0;
+  uint64_t jobs = 0;
   uint64_t processes = 0;
   uint64_t too_hard = 0;
   std::vector<SeedFailure> failures;  // In order of seed.

@@ -9,6 +9,7 @@
 #include "common/hash.h"
 #include "server/partition/rules.h"
 #include "server/raft/rules.h"
+#include "server/resp/rounds/rules.h"
 #include "server/topology/rules.h"
 
 namespace kvd::simulation {
@@ -259,7 +260,7 @@ struct Named {
   std::string_view name;
   NemesisKind nemesis = NemesisKind::kFaults;  // Under which it is to be noticed.
   std::variant<std::monostate, raft::RaftRule, topology::TopologyRule, partition::TransactionRule,
-               partition::ReadRule, partition::DamageRule, partition::PartsRule>
+               partition::ReadRule, partition::DamageRule, partition::PartsRule, resp::PortRule>
       rule = {};
 };
 
@@ -401,6 +402,16 @@ constexpr std::array kNames = {
           partition::PartsRule::kDifferenceOmitsRemovals},
     Named{Sabotage::kTopologyRemoveWhoCounts, "topology-remove-who-counts", kMembers,
           topology::TopologyRule::kRemoveWhoCounts},
+    Named{Sabotage::kRedisCommitBlindly, "redis-commit-blindly"},
+    Named{Sabotage::kRedisSameStamp, "redis-same-stamp", kFaultsAlone, resp::PortRule::kSameStamp},
+    Named{Sabotage::kRedisSkipValidation, "redis-skip-validation", kFaultsAlone,
+          resp::PortRule::kSkipValidation},
+    Named{Sabotage::kRedisSkipPutBack, "redis-skip-put-back", kFaultsAlone,
+          resp::PortRule::kSkipPutBack},
+    Named{Sabotage::kRedisForgetCommit, "redis-forget-commit", kFaultsAlone,
+          resp::PortRule::kForgetCommit},
+    Named{Sabotage::kRedisRepeatUnderNewId, "redis-repeat-under-new-id", kFaultsAlone,
+          resp::PortRule::kRepeatUnderNewId},
 };
 
 using Rule = decltype(Named::rule);
@@ -459,6 +470,11 @@ std::optional<Sabotage> ParseSabotage(std::string_view name) {
 }
 
 }  // namespace kvd::simulation
+
+// This takes the place of server/resp/rounds/rules.cc.
+bool kvd::resp::IsBroken(PortRule rule) {
+  return simulation::broken_rule == simulation::Rule(rule);
+}
 
 // These take the place of those in server/partition/rules.cc.
 bool kvd::partition::IsBroken(TransactionRule rule) {

@@ -255,6 +255,14 @@ enum class Sabotage : uint8_t {
 
   // Rules of server/topology/rules.h.
   kTopologyRemoveWhoCounts,
+
+  // Rules of the Redis port. All but the first are in server/resp/rounds/rules.h.
+  kRedisCommitBlindly,  // A commit overwrites a value, whatever its version is.
+  kRedisSameStamp,
+  kRedisSkipValidation,
+  kRedisSkipPutBack,
+  kRedisForgetCommit,
+  kRedisRepeatUnderNewId,
 };
 
 // All but kNone.
