@@ -56,7 +56,13 @@ bool Consensus::CanDoWithout(HostId host) const {
   };
   for (const auto& [other, machine] : machines_) {
     for (const auto& [partition, seen] : machine.seen) {
-      if (!HasMajorities(seen.configuration, remains(GroupOf(partition)))) return false;
+      const raft::Configuration& members = seen.configuration;
+      const auto is_left = remains(GroupOf(partition));
+      if (!HasMajorities(members, is_left)) return false;
+      // A learner can be promoted before its loss is noticed, and two voters need each other.
+      if (members.voters.size() == 1 && !std::ranges::all_of(members.learners, is_left)) {
+        return false;
+      }
     }
   }
   return true;
