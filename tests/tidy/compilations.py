@@ -44,13 +44,14 @@ def flags_of(words: list[str], source: str) -> tuple[str, ...]:
     """A compile command without its launcher, source, outputs and precompiled header."""
     if PurePath(words[0]).name == "ccache":
         words = words[1:]
+    only_for_gcc = ("-ffold-simple-inlines", "--param=")
     kept, takes_value = [], False
     for word in words:
         if takes_value:
             takes_value = False
         elif word in ("-o", "-MF", "-MT", "-MQ", "-include"):
             takes_value = True
-        elif word not in ("-c", "-MD", "-MMD", "-ffold-simple-inlines", source):
+        elif word not in ("-c", "-MD", "-MMD", source) and not word.startswith(only_for_gcc):
             kept.append(word)
     return tuple(kept)
 
