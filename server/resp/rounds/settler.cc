@@ -99,6 +99,13 @@ void Settler::OnLaterAnswer(Place place, node::Result result) {
     open.command.access_revision = 0;
     return Send(place);
   }
+  // An owner also refuses a base while its clock is behind, as after a pause. If that lasts, the
+  // base 0 is safe, needs no clock, and still finds a recorded outcome.
+  if (reason == Reason::kBaseTooOld && open.command.id->base != 0) {
+    constexpr uint32_t kMaxBaseRefusals = 20;
+    if (++open.base_refusals == kMaxBaseRefusals) open.command.id->base = 0;
+    return Retry(place);
+  }
   if (!IsPermanent(reason)) return Retry(place);
   GiveUp(place, "the outcome of its commit cannot be learned: " + std::string(ReasonName(reason)));
 }

@@ -72,6 +72,7 @@ class Settler {
     Refusal unknown = {};  // The result of the first try.
     Stakes stakes = {};
     uint64_t held_bytes = 0;
+    uint32_t base_refusals = 0;  // Of the tries after the first.
   };
   using Place = std::map<uint64_t, Open>::iterator;
 

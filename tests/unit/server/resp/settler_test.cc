@@ -192,7 +192,22 @@ TEST_F(SettlerTest, APopOfAScriptOrTransactionIsCountedAndNotUndone) {
   ExpectUnsettled(2, "script or EXEC");
 }
 
+TEST_F(SettlerTest, AnOwnerWhoseClockIsBehindStillTellsTheOutcome) {
+  commons_.scheduler.settler().SetBase(1);
+  Session& worker = PopInDoubt("LPOP q");
+  backend_.answers_to_lose = 0;
+  backend_.before = [](const node::Operation& operation) -> std::optional<Refusal> {
+    const auto* command = std::get_if<node::Command>(&operation);
+    if (command == nullptr || !command->id || command->id->base == 0) return std::nullopt;
+    return Refusal{Reason::kBaseTooOld, "the base is ahead of the clocks"};
+  };
+  Settle();
+  EXPECT_THAT(Heard(worker), EndsWith("a"));
+  ExpectUnsettled(0, "");
+}
+
 TEST_F(SettlerTest, AForgottenIdIsCounted) {
+  commons_.scheduler.settler().SetBase(1);
   Session& worker = PopInDoubt("LPOP q");
   RefuseWrites(Reason::kBaseTooOld);
   Settle();
