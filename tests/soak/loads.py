@@ -9,7 +9,7 @@ import time
 from typing import Any, Callable, Iterator
 
 from cluster import PATIENCE
-from nodes import Nodes
+from harness import Harness
 from wire import Client, Error, Word
 
 ACCOUNTS = [f"account/{number}" for number in range(100)]
@@ -36,23 +36,26 @@ def transact(client: Client, *commands: tuple[Word, ...]) -> Any:
 class Repeated:
     """Repeats a step through outages. Fails if none succeeds for a long time."""
 
-    def __init__(self, nodes: Nodes, step: Callable[[Client], None], pause: float) -> None:
+    def __init__(self, nodes: Harness, step: Callable[[Client], None], pause: float) -> None:
         self._nodes, self._step, self._pause = nodes, step, pause
         self.done = self.failed = 0
+        self.longest_pause = 0.0  # Seconds from when a step was due until it succeeded.
 
     def __call__(self, stop: threading.Event) -> None:
         done_at = time.monotonic()
-        while not stop.wait(0.1):
+        while not stop.is_set():
             try:
                 with self._nodes.connect() as client:
                     while not stop.wait(self._pause):
                         self._step(client)
                         self.done += 1
-                        done_at = time.monotonic()
+                        due_at, done_at = done_at + self._pause, time.monotonic()
+                        self.longest_pause = max(self.longest_pause, done_at - due_at)
             except (Outage, OSError):
                 self.failed += 1
                 if time.monotonic() - done_at > PATIENCE:
                     raise
+                stop.wait(0.1)
 
     def __str__(self) -> str:
         return f"{self._step.__name__}: {self.done} done, {self.failed} failed or unknown"
@@ -91,8 +94,19 @@ def audit(client: Client) -> None:
     assert missing == 0, f"the jobs differ by {missing} from those that were produced"
 
 
+def counted_transfers(client: Client) -> int:
+    return int(ask(client, ("GET", "transfers")) or 0)
+
+
+def check_transfers(client: Client, transfers: Repeated, earlier: int = 0) -> None:
+    """The sums hold, and each acknowledged transfer has counted once."""
+    audit(client)
+    counted = counted_transfers(client) - earlier
+    assert 0 <= counted - transfers.done <= transfers.failed, f"{counted} counted; {transfers}"
+
+
 @contextlib.contextmanager
-def watched_balances(nodes: Nodes) -> Iterator[dict[str, int]]:
+def watched_balances(nodes: Harness) -> Iterator[dict[str, int]]:
     """What one watch has said of the accounts so far."""
     seen: dict[str, int] = {}
     with nodes.start_kvctl("watch account/", stderr=subprocess.DEVNULL) as watch:
@@ -123,12 +137,12 @@ def _figures(output: str) -> dict[str, Any]:
     return kinds
 
 
-def p99_ms(nodes: Nodes, kind: str, records: int, seconds: float) -> float:
+def p99_ms(nodes: Harness, kind: str, records: int, seconds: float) -> float:
     words = f"--records {records} --mix {kind}=100 --rate 100"
     return _figures(nodes.kvctl(_bench(words, seconds)))[kind]["p99_ms"]
 
 
-def keep_up(nodes: Nodes, words: str, seconds: float, stop: threading.Event) -> None:
+def keep_up(nodes: Harness, words: str, seconds: float, stop: threading.Event) -> None:
     """One client for the whole run: a partition keeps the request ids of thousands of them."""
     with nodes.start_kvctl(_bench(words, seconds)) as load:
         while load.poll() is None and not stop.wait(1):
@@ -143,7 +157,7 @@ def keep_up(nodes: Nodes, words: str, seconds: float, stop: threading.Event) -> 
           sep="\n", flush=True)
 
 
-def back_up(nodes: Nodes, every: float, stop: threading.Event) -> None:
+def back_up(nodes: Harness, every: float, stop: threading.Event) -> None:
     while not stop.wait(every):
         nodes.kvctl("backup create backups -t 10m")
         nodes.kvctl("backup prune backups --keep 2 --yes")  # This verifies them too.

@@ -5,20 +5,20 @@ import random
 import re
 import signal
 import ssl
-import subprocess
 import threading
 from pathlib import Path
 
-from cluster import PATIENCE, await_that
+from cluster import PATIENCE
 from fixtures import TLS_FILES, issue
-from wire import KVCTL, KVD, Client, RespCluster
+from harness import Harness
+from wire import KVD, Client
 
 STEADY = "n1"  # It has no faults, so its leaks add up. All clients talk to it.
 FOUNDERS = (STEADY, "n2", "n3", "n4", "n5")
 JOINER = "n6"
 
 
-class Nodes(RespCluster):
+class Nodes(Harness):
     def __init__(self, folder: Path) -> None:
         everyone = (*FOUNDERS, JOINER)
         issue(folder, "admin", "soak")
@@ -41,20 +41,8 @@ class Nodes(RespCluster):
     def connect(self) -> Client:
         return Client(self.resp(STEADY), self._tls)
 
-    def start_kvctl(self, words: str, stderr: int = subprocess.PIPE) -> subprocess.Popen[str]:
-        tls = "--cacert ca.pem --cert soak.pem --key soak.key"
-        return subprocess.Popen([KVCTL, *f"-e {self.endpoints(STEADY)} {tls} {words}".split()],
-                                cwd=self._folder, text=True, stdout=subprocess.PIPE, stderr=stderr)
-
-    def kvctl(self, words: str) -> str:
-        process = self.start_kvctl(words)
-        output, errors = process.communicate()
-        assert process.returncode == 0, f"kvctl {words}: rc {process.returncode}\n{errors}"
-        return output
-
-    def await_health(self, what: str) -> None:
-        """Raises if a node has ended by itself."""
-        await_that(what, self._is_ready_or_raises)
+    def _kvctl_options(self) -> str:
+        return f"-e {self.endpoints(STEADY)} --cacert ca.pem --cert soak.pem --key soak.key"
 
     def replace_a_founder(self) -> None:
         self._list((*FOUNDERS, JOINER))

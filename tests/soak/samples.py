@@ -6,7 +6,8 @@ import statistics
 from pathlib import Path
 from typing import NamedTuple
 
-MIB = 1 << 20
+from units import MIB
+
 TOLERANCE = 0.1
 
 
@@ -19,15 +20,25 @@ class Sample(NamedTuple):
     put_p99_ms: float
 
 
+def disk_bytes(folder: Path, without: str = "") -> int:
+    """What the files below the folder take, except those of one name."""
+    blocks = 0
+    for parent, _, names in os.walk(folder):
+        for name in names:
+            with contextlib.suppress(FileNotFoundError):
+                blocks += 0 if name == without else os.stat(f"{parent}/{name}").st_blocks
+    return blocks * 512
+
+
+def open_files(pid: int) -> int:
+    return len(os.listdir(f"/proc/{pid}/fd"))
+
+
 def usage(pid: int, data: Path) -> tuple[float, int, float]:
     """Memory, open files and disk of a node."""
     pages = int(Path(f"/proc/{pid}/statm").read_text().split()[1])
-    blocks = 0
-    for file in data.rglob("*"):
-        with contextlib.suppress(FileNotFoundError):
-            blocks += 0 if file.name == "RESERVE" else file.stat().st_blocks
-    files = len(os.listdir(f"/proc/{pid}/fd"))
-    return pages * os.sysconf("SC_PAGESIZE") / MIB, files, blocks * 512 / MIB
+    return (pages * os.sysconf("SC_PAGESIZE") / MIB, open_files(pid),
+            disk_bytes(data, without="RESERVE") / MIB)
 
 
 def plot(samples: list[Sample]) -> str:

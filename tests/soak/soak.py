@@ -2,7 +2,6 @@
 
 import argparse
 import csv
-import re
 import shutil
 import sys
 import tempfile
@@ -16,6 +15,7 @@ from cluster import await_that
 from fixtures import meanwhile
 from nodes import STEADY, Nodes
 from samples import Sample, plot, unsteady, usage
+from units import duration
 from wire import ROOT
 
 # In the second quarter of a shorter run, caches and logs are still filling.
@@ -23,13 +23,6 @@ JUDGED_FROM_SECONDS = 1800
 
 WITH_EXPIRY = ("--prefix bench/ttl/ --records 10000000 --mix update=100 --value-size 100 "
                "--ttl 20s --rate 50 --pipeline")
-
-
-def duration(text: str) -> int:
-    found = re.fullmatch(r"([1-9]\d*)([smh])", text)
-    if not found:
-        raise argparse.ArgumentTypeError(f"{text} is no duration, such as 90s, 10m or 1h")
-    return int(found[1]) * {"s": 1, "m": 60, "h": 3600}[found[2]]
 
 
 def measure(nodes: Nodes, options: argparse.Namespace, stop: threading.Event) -> list[Sample]:
@@ -50,9 +43,7 @@ def measure(nodes: Nodes, options: argparse.Namespace, stop: threading.Event) ->
 
 def check_sums(nodes: Nodes, transfers: loads.Repeated, watched: dict[str, int]) -> None:
     with nodes.connect() as client:
-        loads.audit(client)
-        counted = int(loads.ask(client, ("GET", "transfers")))
-        assert 0 <= counted - transfers.done <= transfers.failed, f"{counted} counted; {transfers}"
+        loads.check_transfers(client, transfers)
         await_that("the watch has all balances", lambda: watched == loads.balances(client))
 
 

@@ -21,11 +21,12 @@ PATIENCE = 120  # Seconds. Machines that run checks are busy.
 class Port:
     """Nobody else gets it while this lives, and whoever sets SO_REUSEADDR can listen on it."""
 
-    def __init__(self) -> None:
+    def __init__(self, number: int = 0) -> None:
         self._socket = socket.socket()
         self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        self._socket.bind(("127.0.0.1", 0))
-        self.address = "127.0.0.1:%d" % self._socket.getsockname()[1]
+        self._socket.bind(("127.0.0.1", number))
+        self.number: int = self._socket.getsockname()[1]
+        self.address = f"127.0.0.1:{self.number}"
 
 
 def fetch(address: str, path: str) -> str | None:
@@ -37,12 +38,12 @@ def fetch(address: str, path: str) -> str | None:
         return None
 
 
-def await_that(what: str, holds: Callable[[], Any]) -> None:
+def await_that(what: str, holds: Callable[[], Any], timeout: float = PATIENCE) -> None:
     """Asks until it is so."""
     started = time.monotonic()
     while not holds():
-        if time.monotonic() - started > PATIENCE:
-            sys.exit(f"not so after {PATIENCE} s: {what}")
+        if time.monotonic() - started > timeout:
+            sys.exit(f"not so after {timeout} s: {what}")
         time.sleep(0.1)
     print(f"{time.monotonic() - started:5.1f} s  {what}", flush=True)
 
@@ -55,12 +56,15 @@ class Cluster:
         self.nodes = nodes
         self._folder = folder
         self._file = folder / "cluster.yaml"
-        self._ports = {node: (Port(), Port(), Port()) for node in nodes}
+        self._ports = {node: [self._reserve_port() for _ in range(3)] for node in nodes}
         self._running: dict[str, subprocess.Popen] = {}
         more = f", first_index: {first_index}" if first_index else ""
         self._head = ["version: 1", f"cluster: {{ name: {name}, partitions: {partitions}{more} }}",
                       settings, "nodes:"]
         self.write_file(dict.fromkeys(nodes, ""))
+
+    def _reserve_port(self) -> Port:
+        return Port()
 
     def write_file(self, listed: dict[str, str]) -> None:
         """Lists these nodes, each with the address that it tells clients; "": where it listens."""
