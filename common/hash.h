@@ -13,8 +13,14 @@ namespace kvd {
 
 [[nodiscard]] uint64_t Hash64(std::string_view bytes);
 
+// Equals Hash64(), and is faster for inputs that may be long.
+[[nodiscard]] uint64_t Checksum64(std::string_view bytes);
+
 // The low 32 bits of Hash64(), enough to detect damage in one record.
 [[nodiscard]] uint32_t Checksum32(std::string_view bytes);
+
+// The checksum of `first` followed by `second`. Long inputs are not copied.
+[[nodiscard]] uint32_t Checksum32(std::string_view first, std::string_view second);
 
 // Returns the top log2(partitions) bits of the key's hash, so each partition is a contiguous range
 // of hashes. REQUIRES: `partitions` is a power of two, at least 1.

@@ -229,12 +229,12 @@ class MutationDigest {
     Add(Hash64(write.key));
     Add(write.if_version.value_or(~Version{0}));  // ~0 is never a real version.
     if (write.is_plain) {
-      if (write.action == Action::kPut) Add(Hash64(write.value));
+      if (write.action == Action::kPut) Add(Checksum64(write.value));
       if (write.action == Action::kIncrement) Add(static_cast<uint64_t>(write.by));
       return;
     }
     Add(static_cast<uint64_t>(write.action));
-    Add(Hash64(write.value));
+    Add(Checksum64(write.value));
     Add(static_cast<uint64_t>(write.by));
     Add(static_cast<uint64_t>(write.lifetime.kind));
     Add(write.lifetime.ms);

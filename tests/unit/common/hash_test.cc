@@ -3,6 +3,9 @@
 
 #include <gtest/gtest.h>
 
+#include <string>
+#include <string_view>
+
 namespace kvd {
 namespace {
 
@@ -11,6 +14,24 @@ TEST(HashTest, VectorsNeverChange) {
   EXPECT_EQ(Hash64("a"), 0xe6c632b61e964e1fU);
   EXPECT_EQ(Hash64("abc"), 0x78af5f94892f3950U);
   EXPECT_EQ(Checksum32("abc"), 0x892f3950U);
+}
+
+TEST(HashTest, ChecksumsEqualTheHashAtAnyLengthAndSplit) {
+  std::string text;
+  for (int i = 0; text.size() < 300'000; ++i) text += std::to_string(i);
+  const auto check = [&](size_t size) {
+    const auto bytes = std::string_view(text).substr(0, size);
+    const uint64_t hash = Hash64(bytes);
+    EXPECT_EQ(Checksum64(bytes), hash) << size;
+    for (const size_t split : {size_t{0}, size_t{10}, size_t{19}, size_t{27}, size / 2, size}) {
+      if (split > size) continue;
+      EXPECT_EQ(Checksum32(bytes.substr(0, split), bytes.substr(split)),
+                static_cast<uint32_t>(hash))
+          << size << " split at " << split;
+    }
+  };
+  for (size_t size = 0; size < 4200 && !HasFailure(); ++size) check(size);
+  check(text.size());
 }
 
 TEST(HashTest, PartitionIsTheTopBitsOfTheHash) {
