@@ -21,7 +21,7 @@
 namespace kvd {
 
 // The highest feature level that this build supports. Each release raises it by at most one.
-inline constexpr uint32_t kFeatureLevel = 7;
+inline constexpr uint32_t kFeatureLevel = 8;
 
 // The feature level of the first release. Its nodes report their level, but do not check others'.
 inline constexpr uint32_t kFirstFeatureLevel = 1;
@@ -56,6 +56,7 @@ enum class Feature : uint32_t {
   kDatabases = 7,          // The Redis port has further databases; see reserved_keys.h.
   kParts = 7,              // A key may own parts; see parts.h.
   kAccess = 7,             // The topology holds rules, users and revocations.
+  kMaintenance = 8,        // The topology records which members are in maintenance.
 };
 
 constexpr bool Includes(uint32_t level, Feature feature) {

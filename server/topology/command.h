@@ -137,9 +137,17 @@ struct ChangeAccess {
   friend bool operator==(const ChangeAccess&, const ChangeAccess&) = default;
 };
 
+// Sets Member::maintenance_until. Moves no replicas.
+struct ChangeMaintenance {
+  NodeId node;
+  UnixMillis until = 0;
+
+  friend bool operator==(const ChangeMaintenance&, const ChangeMaintenance&) = default;
+};
+
 using Command =
     std::variant<AddMembers, StartLeave, StartRemove, StartReplace, ReplaceWiped, StartRebalance,
                  NoteCard, SetVoters, FinishJoin, FinishRemoval, FinishJob, StartAbort, RaiseLevel,
-                 StartRenewal, CancelRenewal, ChangeAccess>;
+                 StartRenewal, CancelRenewal, ChangeAccess, ChangeMaintenance>;
 
 }  // namespace kvd::topology

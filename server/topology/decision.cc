@@ -400,6 +400,19 @@ Decision Apply(const Topology& now, Index /*at*/, const ChangeAccess& command) {
   return next;
 }
 
+Decision Apply(const Topology& now, Index /*at*/, const ChangeMaintenance& command) {
+  if (!now.Permits(Feature::kMaintenance)) return Rejection{.why = Rejection::Why::kTooOld};
+  const Member* member = now.Find(command.node);
+  if (member == nullptr) return Rejection{.why = Rejection::Why::kNoSuchNode, .node = command.node};
+  const Job* job = now.FindJobOf(command.node);
+  if (command.until != 0 && !member->TakesReplicas() && job != nullptr) {
+    return Rejection{.why = Rejection::Why::kBusy, .node = command.node, .job = job->id};
+  }
+  Topology next = NextOf(now);
+  std::ranges::find(next.members, command.node, &Member::id)->maintenance_until = command.until;
+  return next;
+}
+
 }  // namespace
 
 Decision Decide(const Topology& now, Index at, const Command& command) {

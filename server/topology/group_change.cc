@@ -27,8 +27,9 @@ struct Comparison {
 
 bool IsReady(const GroupReport& report, ReplicaId id, uint64_t caught_up) {
   const MemberProgress* progress = report.Find(id);
-  return progress != nullptr && progress->active && !progress->snapshot &&
-         progress->behind <= caught_up;
+  if (progress == nullptr || !progress->active || progress->snapshot) return false;
+  return progress->behind <= caught_up ||
+         (progress->behind_bytes && *progress->behind_bytes <= kCaughtUpBytes);
 }
 
 Comparison Compare(const std::vector<raft::ReplicaDescriptor>& desired, const GroupReport& report,

@@ -58,6 +58,10 @@ struct GroupChange {
   std::optional<Obstacle> obstacle = std::nullopt;  // Why `step` and `newcomers` are empty.
 };
 
+// Under heavy writes thousands of entries are always in flight. A learner that lacks at most this
+// much of the committed log has therefore caught up, however many entries that is.
+inline constexpr uint64_t kCaughtUpBytes = 1U << 20U;
+
 // The next change of a group, given its leader's report and its `desired` replicas. `silent` lists
 // the nodes that are not heard. A learner may vote if it is at most `caught_up` entries behind.
 [[nodiscard]] GroupChange NextChange(const std::vector<raft::ReplicaDescriptor>& desired,

@@ -126,7 +126,7 @@ JobProgress ProgressOf(const Job& job, const Topology& topology, const Reports& 
     for (const raft::ReplicaDescriptor& replica : desired) {
       if (Votes(report, replica.node)) continue;
       ++progress.copies_left;
-      progress.bytes_left += report != nullptr ? report->bytes : 0;
+      progress.bytes_left += report != nullptr ? report->BytesToCopyTo(replica.node) : 0;
     }
     const auto obstacle = pass.obstacles.find(partition);
     if (obstacle == pass.obstacles.end()) continue;

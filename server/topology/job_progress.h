@@ -35,7 +35,7 @@ struct JobProgress {
   uint64_t copies = 0;       // Replicas to add, as computed when the job started.
   uint64_t copies_left = 0;  // Replicas still missing in the job's partitions. May exceed
                              // `copies` if other jobs move these partitions too.
-  uint64_t bytes_left = 0;   // The reported size of the missing replicas.
+  uint64_t bytes_left = 0;   // What the missing replicas have yet to receive.
 
   // A partition that the job waits for, and why. One that is blocked by a failure is chosen first.
   // `waiting` is nullopt if only the commands of CommandsDue() remain to be applied.

@@ -17,6 +17,16 @@ bool GroupReport::IsActive(ReplicaId id) const {
   return progress != nullptr && progress->active;
 }
 
+uint64_t GroupReport::BytesToCopyTo(NodeId node) const {
+  for (const raft::ReplicaDescriptor& member : configuration.All()) {
+    if (member.node != node) continue;
+    if (configuration.IsVoter(member.id)) return 0;
+    const MemberProgress* progress = Find(member.id);
+    if (progress != nullptr) return std::min(bytes, progress->behind_bytes.value_or(bytes));
+  }
+  return bytes;
+}
+
 bool Reports::Take(Term asked_in, GroupReport report) {
   if (asked_in != term_ || !raft::IsWellFormed(report.configuration)) return false;
   const PartitionId partition = report.partition;

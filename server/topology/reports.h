@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "common/types.h"
@@ -25,6 +26,9 @@ struct MemberProgress {
   uint64_t behind = 0;    // How many log entries the member lags behind the leader.
   bool active = false;    // The leader heard the member within the last election timeout.
   bool snapshot = false;  // The member is waiting for a snapshot, or receiving one.
+
+  // The estimated bytes that it lacks of a snapshot, or of the committed log. nullopt: not known.
+  std::optional<uint64_t> behind_bytes = {};
 
   friend bool operator==(const MemberProgress&, const MemberProgress&) = default;
 };
@@ -44,6 +48,9 @@ struct GroupReport {
 
   // Whether the leader hears this member. True for the leader itself.
   [[nodiscard]] bool IsActive(ReplicaId id) const;
+
+  // How many of `bytes` have yet to reach `node` before its replica can vote. 0 for a voter.
+  [[nodiscard]] uint64_t BytesToCopyTo(NodeId node) const;
 
   friend bool operator==(const GroupReport&, const GroupReport&) = default;
 };

@@ -11,7 +11,7 @@
 namespace kvd::topology {
 namespace {
 
-// The member to remove: down for the longest time, and in no job. nullptr if there is none.
+// The member to remove: down for the longest time, and in no job or maintenance. May be nullptr.
 const Member* FindLost(const Topology& topology, const Silences& silences, Duration remove_after) {
   const Member* lost = nullptr;
   for (const auto& [node, silence] : silences) {
@@ -20,6 +20,7 @@ const Member* FindLost(const Topology& topology, const Silences& silences, Durat
     if (member == nullptr || !member->TakesReplicas() || topology.FindJobOf(node) != nullptr) {
       continue;
     }
+    if (member->maintenance_until != 0) continue;
     if (lost == nullptr || silence > silences.at(lost->id)) lost = member;
   }
   return lost;

@@ -65,8 +65,8 @@ struct NoRemoval {
 
 using RemovalDecision = std::variant<NoRemoval, StartRemove, RemovalHalted>;
 
-// Decides whether to remove the node that has been silent longest. Nodes in a job are skipped.
-// `sizes` has the bytes of each partition.
+// Decides whether to remove the node that has been silent longest. Nodes in a job or in
+// maintenance are skipped. `sizes` has the bytes of each partition.
 [[nodiscard]] RemovalDecision DecideRemoval(const Topology& topology, const Silences& silences,
                                             const std::map<NodeId, Disk>& disks,
                                             const std::map<PartitionId, uint64_t>& sizes,

@@ -15,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/clock.h"
 #include "common/features.h"
 #include "common/key_placement.h"
 #include "common/status.h"
@@ -55,6 +56,9 @@ struct Member {
   NodeId id;
   NodeCard card;
   MemberState state = MemberState::kActive;
+
+  // The member is not removed automatically before this time of the cluster. 0: no maintenance.
+  UnixMillis maintenance_until = 0;
 
   [[nodiscard]] bool TakesReplicas() const { return state != MemberState::kLeaving; }
 
@@ -223,7 +227,7 @@ struct Topology {
 // the cards' feature levels, and is written once all members can read it. Format 4 has the same
 // fields, and means that the cluster has key tags. Format 5 adds a nonzero first index. Format 6
 // has any first index, and the founding level. Format 7 adds whether there are key tags, and the
-// access, once that has changed.
+// access, once that has changed. Format 8 adds each member's maintenance, while there is any.
 [[nodiscard]] std::string EncodeTopology(const Topology& topology);
 [[nodiscard]] StatusOr<Topology> DecodeTopology(std::string_view bytes);
 

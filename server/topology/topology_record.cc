@@ -15,7 +15,8 @@
 namespace kvd::topology {
 namespace {
 
-constexpr uint8_t kTopologyFormat = 7;
+constexpr uint8_t kTopologyFormat = 8;
+constexpr uint8_t kFormatWithoutMaintenance = 7;
 constexpr uint8_t kFormatWithoutAccess = 6;
 constexpr uint8_t kFormatWithoutFoundingLevel = 5;
 constexpr uint8_t kFormatWithoutFirstIndex = 4;
@@ -159,6 +160,9 @@ std::optional<Topology> ReadFields(ByteReader& in, uint8_t format) {
   if (!in.ok() || *key_tags > 1) return std::nullopt;
   topology.key_tags = *key_tags == 1;
   topology.access = {*revision, std::string(*policy)};
+  if (format <= kFormatWithoutMaintenance) return topology;
+  for (Member& member : topology.members) member.maintenance_until = in.U64().value_or(0);
+  if (!in.ok()) return std::nullopt;
   return topology;
 }
 
@@ -207,7 +211,12 @@ bool IsConsistent(const Topology& topology) {
 }
 
 uint8_t FormatOf(const Topology& topology) {
-  if (topology.access.revision > 1 && topology.Permits(Feature::kAccess)) return kTopologyFormat;
+  const bool has_maintenance = std::ranges::any_of(
+      topology.members, [](const Member& member) { return member.maintenance_until != 0; });
+  if (has_maintenance && topology.Permits(Feature::kMaintenance)) return kTopologyFormat;
+  if (topology.access.revision > 1 && topology.Permits(Feature::kAccess)) {
+    return kFormatWithoutMaintenance;
+  }
   if (topology.founding_level != 0 && topology.Permits(Feature::kFoundingLevel)) {
     return kFormatWithoutAccess;
   }
@@ -241,6 +250,9 @@ std::string EncodeTopology(const Topology& topology) {
   if (format > kFormatWithoutFoundingLevel) out.U32(topology.founding_level);
   if (format > kFormatWithoutAccess) {
     out.U8(topology.key_tags ? 1 : 0).U32(topology.access.revision).String(topology.access.policy);
+  }
+  if (format > kFormatWithoutMaintenance) {
+    for (const Member& member : topology.members) out.U64(member.maintenance_until);
   }
   out.U32(Checksum32(out.bytes()));
   return out.Take();

@@ -177,10 +177,10 @@ TEST(TopologyCodecTest, FieldsThatAreMissingOrTooManyAreRefused) {
 
 TEST(TopologyCodecTest, NewerFormatIsRefusedNamingBoth) {
   std::string body = BodyOf(Small());
-  body[0] = 8;
+  body[0] = 9;
   const Status status = DecodeTopology(Sealed(body)).status();
   EXPECT_EQ(status.code(), StatusCode::kFailedPrecondition);
-  EXPECT_EQ(Message(status), "topology record has format 8, this kvd reads 7; run a newer kvd");
+  EXPECT_EQ(Message(status), "topology record has format 9, this kvd reads 8; run a newer kvd");
 }
 
 // Its directory may hold anything that this build cannot read.
@@ -293,6 +293,18 @@ TEST(HeldAccessTest, ItsFormatKeepsWhatAClusterOfAnyAgeWasFoundedWith) {
     ASSERT_TRUE(decoded.ok());
     EXPECT_EQ(*decoded, topology);
   }
+}
+
+TEST(TopologyCodecTest, MaintenanceEndsARecordOfFormatEight) {
+  Topology topology = SmallAtLevelTwo();
+  topology.feature_level = 8;
+  for (Member& member : topology.members) member.card.feature_level = 8;
+  topology.members.back().maintenance_until = 0x1234;
+  const std::string body = BodyOf(topology);
+  EXPECT_EQ(body[0], 8);
+  EXPECT_THAT(Hex(body), ::testing::EndsWith("00000000000000003412000000000000"));
+  EXPECT_EQ(DecodeTopology(Sealed(body)).value(), topology);
+  EXPECT_EQ(CodeOf(Sealed(body.substr(0, body.size() - 8))), StatusCode::kDataLoss);
 }
 
 }  // namespace

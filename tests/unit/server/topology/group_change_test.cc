@@ -202,5 +202,21 @@ TEST_F(GroupChangeTest, FewerCopiesAreOneChange) {
   EXPECT_THAT(Next({Here(2)}).step->voters, ElementsAre(Here(2)));
 }
 
+TEST_F(GroupChangeTest, EntriesInFlightDoNotKeepALearnerFromVoting) {
+  AddLearner(New(4), 5000);
+  report_.members.back().behind_bytes = kCaughtUpBytes + 1;
+  EXPECT_FALSE(Next({Here(1), Here(2), New(4)}).step);
+  report_.members.back().behind_bytes = kCaughtUpBytes;
+  EXPECT_TRUE(Next({Here(1), Here(2), New(4)}).step);
+}
+
+TEST_F(GroupChangeTest, LeaderThatIsDesiredUnderANewIdHoldsUpNoLearner) {
+  AddLearner(New(4), 17);
+  AddLearner(New(5), 54);
+  Silence(NodeId{2});
+  EXPECT_THAT(Next({New(4), New(5), New(1)}).step.value().voters,
+              ElementsAre(Here(1), New(4), New(5)));
+}
+
 }  // namespace
 }  // namespace kvd::topology

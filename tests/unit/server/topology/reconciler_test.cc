@@ -223,5 +223,18 @@ TEST_F(ReconcilerTest, ProgressTellsWhatTheJobWaitsFor) {
   EXPECT_FALSE(Progress().waiting);
 }
 
+TEST_F(ReconcilerTest, AJobAdvancesWithinAPartition) {
+  const uint64_t all = Progress().bytes_left;
+  const Step step = Pass(kGenerous).steps.front();
+  Take(step);
+  EXPECT_EQ(Progress().bytes_left, all) << "an owner of an earlier release reports no bytes";
+  GroupReport report = *reports_.Of(step.partition);
+  report.members.back().behind_bytes = report.bytes - 300;
+  report.settled = false;
+  ++report.configuration_index;
+  ASSERT_TRUE(reports_.Take(1, report));
+  EXPECT_EQ(Progress().bytes_left, all - 300);
+}
+
 }  // namespace
 }  // namespace kvd::topology

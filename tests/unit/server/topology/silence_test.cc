@@ -166,5 +166,14 @@ TEST(JudgeReturnTest, UuidOfAnotherNameIsRefused) {
                                  "copied?");
 }
 
+TEST_F(JudgeSilenceTest, NodeInMaintenanceIsNotRemoved) {
+  Decided cluster(topology_);
+  topology_ = cluster.Accept(ChangeMaintenance{NodeId{5}, 1234});
+  EXPECT_THAT(Judge(), VariantWith<NoRemoval>(NoRemoval{}));
+  topology_ = cluster.Accept(ChangeMaintenance{NodeId{5}, 0});
+  cluster.Accept(std::get<StartRemove>(Judge()));
+  EXPECT_EQ(cluster.Reject(ChangeMaintenance{NodeId{5}, 1234}).why, Rejection::Why::kBusy);
+}
+
 }  // namespace
 }  // namespace kvd::topology
