@@ -107,7 +107,9 @@ groups:
             kvctl nodes, and kvctl ring for what moves. Its disk or its network is slower than what is
             written; compare KvdFsyncSlow, and the dashboard's disk.
       - alert: KvdSnapshotsAwaited
-        expr: kvd_raft_awaited_snapshots > 0 unless delta(kvd_raft_awaited_snapshots[15m]) < 0
+        expr: >-
+          kvd_raft_awaited_snapshots > 0 unless delta(kvd_raft_awaited_snapshots[15m]) < 0
+          unless delta(kvd_raft_behind_bytes[5m]) < 0
         for: 15m
         labels: { severity: warning }
         annotations:
@@ -181,6 +183,7 @@ groups:
         expr: >-
           max by (cluster, kind) (kvd_topology_jobs) > 0
           unless on (cluster) sum by (cluster) (changes(kvd_partition_replicas[30m])) > 0
+          unless on (cluster) (delta(kvd_raft_behind_bytes[5m]) < 0 and kvd_raft_awaited_snapshots > 0)
         for: 30m
         labels: { severity: warning }
         annotations:

@@ -34,6 +34,11 @@ struct ActionOf {
     return abort.job.value == 0 ? "withdraw " + abort.node
                                 : "abort job " + std::to_string(abort.job.value);
   }
+  Action operator()(const node::SetMaintenance& set) const {
+    if (set.duration == Duration::zero()) return "end maintenance of " + set.node;
+    return "maintenance of " + set.node + " for " +
+           std::to_string(set.duration / std::chrono::seconds(1)) + " s";
+  }
   Action operator()(const node::SetAccess& set) const {
     return set.summary.empty() ? "change access" : "change access: " + set.summary;
   }

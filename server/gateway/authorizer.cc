@@ -38,6 +38,9 @@ struct AccessRequestOf {
   }
   AccessRequest operator()(const node::PlanChange&) const { return {"plan a change", kAdmin}; }
   AccessRequest operator()(const node::SetAccess&) const { return {"change access", kAdmin}; }
+  AccessRequest operator()(const node::SetMaintenance&) const {
+    return {"plan maintenance", kAdmin};
+  }
   AccessRequest operator()(const node::AbortJob&) const { return {"abort a job", kAdmin}; }
   AccessRequest operator()(const node::StartChange& start) const {
     return std::visit(*this, start.change);

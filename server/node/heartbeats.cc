@@ -74,6 +74,7 @@ void Heartbeats::Refresh(Instant now) {
              .watched = recent_.is_polled(),
              .disk_delay = replicas_->disk_delay().Here(now)};
   clocks_.AddTo(common_);
+  catch_up_.Record(common_.load.lag.bytes, now);
   if (!peers_->pacer().is_enabled()) return;
   // A reachable member that seems silent has only paused its heartbeats. It reports its own clock.
   std::erase_if(common_.silent_clocks,
@@ -85,6 +86,9 @@ Heartbeat Heartbeats::Make(NodeId peer, Instant now) const {
   Heartbeat heartbeat = common_;
   heartbeat.heard_ago = peers_->HeardAgo(peer, now);
   heartbeat.lag = replicas_->led().LagOf(peer);
+  // Releases before 0.11.0 ignore the bytes, but are not ready while they are probed.
+  if (heartbeat.lag.bytes > kInFlightBytes)
+    heartbeat.lag.probed = std::max(heartbeat.lag.probed, 1U);
   return heartbeat;
 }
 
@@ -104,17 +108,15 @@ Load Heartbeats::LoadAt(Instant now) const {
           .wall_clock_ahead = clocks_.WallClockLead(),
           .locks = locks_.Load(),
           .configured = AsStored(configured_, context_.topology),
-          .damage = damage_.Report()};
+          .damage = damage_.Report(),
+          .catch_up_bytes_per_second = catch_up_.BytesPerSecond()};
 }
 
 // Uses the count that this shard last sent to its peers, not a fresh one, so that all nodes show
 // the same total. Only shard 0 adds the peers' counts, because the shards' results are summed.
 Weakened Heartbeats::FindWeakened() const {
   Weakened weakened = peers_->ids().empty() ? replicas_->led().FindWeakened() : common_.weakened;
-  if (!context_.shard.is_first()) return weakened;
-  const Weakened elsewhere = peers_->SumOfWeakened();
-  weakened.partitions += elsewhere.partitions;
-  weakened.system_group = weakened.system_group || elsewhere.system_group;
+  if (context_.shard.is_first()) weakened += peers_->SumOfWeakened();
   return weakened;
 }
 

@@ -11,6 +11,7 @@
 #include "common/types.h"
 #include "server/node/core/context.h"
 #include "server/node/core/messages.h"
+#include "server/node/core/progress_meter.h"
 #include "server/node/locks/lock_table.h"
 #include "server/node/peers/clocks.h"
 #include "server/node/peers/peer_outbox.h"
@@ -77,7 +78,8 @@ class Heartbeats {
   const RecentEvents& recent_;
   const LockTable& locks_;
   Configured configured_;
-  Heartbeat common_;  // The fields that are the same for all peers, as last sent.
+  ProgressMeter catch_up_;  // Of this node's own lag.
+  Heartbeat common_;        // The fields that are the same for all peers, as last sent.
 };
 
 }  // namespace kvd::node

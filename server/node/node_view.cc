@@ -65,6 +65,12 @@ void CountReplicasHere(const Context& context, const Replicas& replicas, Cluster
   }
 }
 
+std::chrono::milliseconds MaintenanceLeft(const topology::Member& member, const Clocks& clocks) {
+  const UnixMillis until = member.maintenance_until;
+  if (until == 0) return {};
+  return std::chrono::milliseconds(until - std::min(until, clocks.Median().value_or(until)));
+}
+
 }  // namespace
 
 ClusterView NodeParts::ViewCluster(Instant now) const {
@@ -102,6 +108,7 @@ ClusterView NodeParts::ViewCluster(Instant now) const {
       peers->Describe(member.id, now, node);
     }
     node.clock_ahead = clocks.LeadOf(member.id);
+    node.maintenance_left = MaintenanceLeft(member, clocks);
     view.nodes.push_back(std::move(node));
   }
   NumberVariants(view.nodes);
@@ -128,6 +135,9 @@ Counts Node::CountsAt(Instant now) const {
   counts.groups = parts.replicas->counts();
   counts.led = parts.replicas->CountLed();
   counts.late = parts.peers->Late(now);
+  parts.retention.AddTo(counts);
+  parts.log_sender.AddTo(counts);
+  parts.snapshots.AddTo(counts);
   parts.expiry.AddTo(counts);
   parts.scans.AddTo(counts);
   parts.watches.AddTo(counts);

@@ -15,6 +15,7 @@ std::string WrongIf(bool wrong, std::string why) {
 std::string DescribeLag(const raft::Lag& lag) {
   if (lag.snapshots == 1) return "1 replica waits for a snapshot";
   if (lag.snapshots > 0) return fmt::format("{} replicas wait for a snapshot", lag.snapshots);
+  if (lag.bytes > kInFlightBytes) return fmt::format("{} MiB have yet to arrive", lag.bytes >> 20U);
   return fmt::format("{} entries have yet to arrive", lag.entries);
 }
 

@@ -171,6 +171,15 @@ tests:
           - labels: 'ALERTS{alertname="KvdSnapshotsAwaited", alertstate="firing", severity="warning", cluster="c", instance="n1"}'
             value: 1
 
+  - name: one large snapshot that advances is not stuck
+    interval: 1m
+    input_series:
+      - { series: 'kvd_topology_jobs{cluster="c", instance="n1", kind="join"}', values: "1x60" }
+      - { series: 'kvd_raft_awaited_snapshots{cluster="c", instance="n2"}', values: "1x60" }
+      - { series: 'kvd_raft_behind_bytes{cluster="c", instance="n2"}', values: "2000000000-30000000x60" }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 50m, exp_samples: [] }
+
   - name: a cut link, of which only some nodes know
     interval: 1m
     input_series:

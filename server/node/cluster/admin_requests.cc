@@ -148,6 +148,25 @@ std::variant<Result, Topology> DecideAccess(const SetAccess& set, uint32_t acces
   return topology::Explain(std::get<topology::Rejection>(decision), topology);
 }
 
+std::variant<Result, Topology> DecideMaintenance(const SetMaintenance& set,
+                                                 const AdminRequests::Known& known) {
+  const Topology& topology = known.topology;
+  const topology::Member* member = topology.FindName(set.node);
+  if (member == nullptr) return NoSuchNode(set.node, topology);
+  if (known.time == 0) {
+    return Refusal{.reason = Reason::kOverloaded,
+                   .message = "the cluster's time is not known yet; try again",
+                   .retry_after = kForReports};
+  }
+  const auto ms = static_cast<UnixMillis>(set.duration / std::chrono::milliseconds(1));
+  const topology::ChangeMaintenance change{member->id, ms == 0 ? 0 : known.time + ms};
+  if (change.until == member->maintenance_until)
+    return Result(Written{.version = topology.epoch.value});
+  auto decision = topology::Decide(topology, topology.epoch.value + 1, change);
+  if (auto* next = std::get_if<Topology>(&decision)) return std::move(*next);
+  return topology::Explain(std::get<topology::Rejection>(decision), topology);
+}
+
 }  // namespace
 
 // A plan needs current partition sizes, and a listing of groups needs their current members. Both
@@ -184,6 +203,10 @@ void AdminRequests::OnWritten(const Known& known, Instant now) {
   const Deciding decided = *std::exchange(deciding_, std::nullopt);
   if (std::holds_alternative<SetAccess>(decided.ask.asked.request)) {
     answers_.emplace_back(decided.ask.ticket, Written{.version = known.topology.access.revision});
+    return;
+  }
+  if (std::holds_alternative<SetMaintenance>(decided.ask.asked.request)) {
+    answers_.emplace_back(decided.ask.ticket, Written{.version = known.topology.epoch.value});
     return;
   }
   const topology::Job& job = *known.topology.FindJob(decided.job);
@@ -225,7 +248,7 @@ AdminRequests::Outcome AdminRequests::Decide(const Administer& asked, const Know
                                              Instant now) {
   if (const auto* list = std::get_if<ListJobs>(&asked.request)) return List(*list, known, now);
   if (const auto* list = std::get_if<ListGroups>(&asked.request)) return FindGroups(*list, known);
-  if (undecidable && undecidable->empty() && std::holds_alternative<SetAccess>(asked.request)) {
+  if (undecidable && undecidable->empty() && asked.is_setting()) {
     return Refusal{.reason = Reason::kOverloaded,
                    .message = "the cluster is being founded; try again",
                    .retry_after = kForReports};
@@ -242,6 +265,9 @@ AdminRequests::Outcome AdminRequests::Decide(const Administer& asked, const Know
     return DecideAccess(*set, asked.access_revision, known.topology);
   }
   if (IsFenced(asked.access_revision, known.topology)) return AccessChanged();
+  if (const auto* set = std::get_if<SetMaintenance>(&asked.request)) {
+    return DecideMaintenance(*set, known);
+  }
   if (const auto* abort = std::get_if<AbortJob>(&asked.request)) return Abort(*abort, known, now);
   return Start(std::get<StartChange>(asked.request), known, silent, now);
 }

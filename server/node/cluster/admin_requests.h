@@ -33,6 +33,7 @@ class AdminRequests {
     const topology::Topology& topology;
     const topology::Reports& reports;
     const topology::Reconciliation& pass;  // The result of the reconciler's latest run.
+    UnixMillis time = 0;                   // The cluster's time; 0: not known.
   };
 
   // The result of each request. nullopt: this node no longer leads, so the request must be retried.

@@ -4,11 +4,11 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <optional>
 
 #include "common/clock.h"
+#include "server/node/core/progress_meter.h"
 #include "server/topology/topology.h"
 
 namespace kvd::node {
@@ -32,14 +32,11 @@ class JobWatch {
   void Retain(const topology::Topology& topology);
 
  private:
-  struct Sample {
-    Instant at;
-    uint64_t bytes_left = 0;
-  };
   struct Watched {
     Instant since;
     uint64_t most_left = 0;
-    std::deque<Sample> samples;
+    uint64_t left = 0;
+    ProgressMeter meter = {};
   };
 
   std::map<topology::JobId, Watched> watched_;

@@ -28,6 +28,7 @@ void SystemGroup::OnDeposed() {
   liveness_reports_ = {};
   pass_ = {};
   asked_.clear();
+  budget_ = TransferBudget(options_.bytes_per_second);
   joiners_.clear();
   commands_.clear();
   admin_.OnDeposed();
@@ -148,7 +149,8 @@ Instant SystemGroup::NextWakeAt() const {
   return std::min({ask_at, pass_at_, join_at});
 }
 
-void SystemGroup::Advance(const std::set<NodeId>& silent, Instant now) {
+void SystemGroup::Advance(const std::set<NodeId>& silent, UnixMillis time, Instant now) {
+  time_ = time;
   if (!topology_ || writing_) return;
   if (version_ == 0 && IsFoundingHeld(now)) return Propose(*topology_);
   while (version_ != 0 && !commands_.empty()) {
@@ -259,6 +261,11 @@ bool SystemGroup::DecideWhatIsDue(Instant now) {
   for (const topology::Command& due : topology::CommandsDue(*topology_, *reports_)) {
     if (Decide(due)) return true;
   }
+  for (const topology::Member& member : topology_->members) {
+    if (member.maintenance_until == 0 || member.maintenance_until > time_) continue;
+    Say(LogLevel::kInfo, fmt::format("the maintenance of {} has expired", member.card.name));
+    return Decide(topology::ChangeMaintenance{.node = member.id});
+  }
   if (const auto rise = topology::RiseDue(*topology_, liveness_reports_.feature_levels())) {
     Say(LogLevel::kInfo, fmt::format("every node knows feature level {}: the cluster begins to use "
                                      "it, and nodes of older releases are not let in any more",
@@ -302,11 +309,11 @@ void SystemGroup::Pass(const std::set<NodeId>& silent, Instant now) {
   pass_at_ = now + options_.busy_every;
   if (version_ == 0) return NoteHalted(WhyNothingIsDecided(silent));
   if (DecideWhatIsDue(now)) return;
+  budget_.Account(*reports_, silent);
   const uint32_t receivers = std::max(CountReceivers(), 1U);
   const topology::ReconcilerLimits limits{.transfers = options_.transfers * receivers,
                                           .bytes = budget_.At(now, receivers)};
   pass_ = topology::Reconcile(*topology_, *reports_, silent, limits);
-  budget_.Spend(pass_.bytes);
   admin_.WatchJobs(Known(), now);
   if (options_.reconciles) {
     for (const Step& step : pass_.steps) AskFor(step, now);
@@ -319,6 +326,7 @@ void SystemGroup::Pass(const std::set<NodeId>& silent, Instant now) {
 // Asks a group's leader to make the membership change `step`. The group's reports show the change
 // only with a delay, so the same step is not sent again before `repeat_after` has passed.
 void SystemGroup::AskFor(const Step& step, Instant now) {
+  budget_.Expect(step, *reports_->Of(step.partition));
   Asked& asked = asked_[step.partition];
   const bool is_same = asked.term == step.term && asked.if_index == step.if_index;
   if (is_same && now < asked.at + options_.repeat_after) return;

@@ -92,7 +92,8 @@ class SystemGroup {
   void OnAsked(Ticket ticket, Administer asked, Instant now);
 
   // Decides pending changes and runs the reconciler. `silent`: the members this node cannot reach.
-  void Advance(const std::set<NodeId>& silent, Instant now);
+  // `time`: the cluster's time, by which maintenance ends; 0: not known.
+  void Advance(const std::set<NodeId>& silent, UnixMillis time, Instant now);
   [[nodiscard]] Instant NextWakeAt() const;
 
   [[nodiscard]] Effects TakeEffects();
@@ -123,7 +124,7 @@ class SystemGroup {
   void AskFor(const Step& step, Instant now);
   [[nodiscard]] topology::Silences AgreedSilences(Instant now) const;
   [[nodiscard]] uint32_t CountReceivers() const;
-  [[nodiscard]] AdminRequests::Known Known() const { return {*topology_, *reports_, pass_}; }
+  [[nodiscard]] AdminRequests::Known Known() const { return {*topology_, *reports_, pass_, time_}; }
   void NoteHalted(std::string why);
   void Say(LogLevel level, std::string message);
 
@@ -148,6 +149,7 @@ class SystemGroup {
   AdminRequests admin_;
   std::string halted_;
   TransferBudget budget_;
+  UnixMillis time_ = 0;  // As of the latest Advance().
   Instant pass_at_ = Instant::max();
   Effects effects_;
 };

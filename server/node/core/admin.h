@@ -143,12 +143,28 @@ struct SetAccess {
   friend bool operator==(const SetAccess&, const SetAccess&) = default;
 };
 
+// See kvd.v1.Admin.SetMaintenance. The response is Written, with the epoch as its version.
+struct SetMaintenance {
+  static constexpr Duration kLongest = std::chrono::days(30);
+
+  std::string node;
+  Duration duration{};
+
+  friend bool operator==(const SetMaintenance&, const SetMaintenance&) = default;
+};
+
 // An operator's request. Idempotent: a change that is finished or in progress is not started again.
 struct Administer {
   std::variant<ListJobs, PlanChange, StartChange, AbortJob, ListGroups, ClaimCopy, ListCopyClaims,
-               VerifyPartition, SetAccess>
+               VerifyPartition, SetAccess, SetMaintenance>
       request;
   uint32_t access_revision = 0;  // As in partition::Command.
+
+  // Whether it changes the topology without a job.
+  [[nodiscard]] bool is_setting() const {
+    return std::holds_alternative<SetAccess>(request) ||
+           std::holds_alternative<SetMaintenance>(request);
+  }
 
   [[nodiscard]] bool is_of_copies() const {
     return std::holds_alternative<ClaimCopy>(request) ||

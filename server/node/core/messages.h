@@ -71,6 +71,8 @@ struct Headroom {
   // Set if the disk is so full that the node limits even the puts that other leaders replicate to
   // it. It takes them only for partitions of at most this many bytes. nullopt: no limit.
   std::optional<uint64_t> takes_up_to = {};
+
+  uint64_t log_budget = 0;  // The bytes of entries that the node may retain for other members.
 };
 
 struct PartitionKeys {
@@ -115,6 +117,7 @@ struct Load {
   LockLoad locks = {};
   Configured configured = {};
   DamageReport damage = {};
+  uint64_t catch_up_bytes_per_second = 0;  // How fast `lag.bytes` shrinks.
 };
 
 // One of the `count` shards of a node, see shard.h. REQUIRES: index < count.
@@ -132,12 +135,13 @@ struct Shard {
   friend bool operator==(const Shard&, const Shard&) = default;
 };
 
-// The number of entries that a replica may lack and still count as caught up. Under load, some
+// How much a replica, or a whole node, may lack and still count as caught up. Under load, some
 // entries are always in flight.
 inline constexpr uint64_t kInFlightEntries = 1000;
+inline constexpr uint64_t kInFlightBytes = 16U << 20U;
 
 [[nodiscard]] inline bool IsCaughtUp(const raft::Lag& lag) {
-  return lag.entries <= kInFlightEntries && lag.snapshots == 0;
+  return lag.entries <= kInFlightEntries && lag.bytes <= kInFlightBytes && lag.snapshots == 0;
 }
 
 // Groups that have too few voters, or a voter that is still catching up. One more failure may make
@@ -145,6 +149,14 @@ inline constexpr uint64_t kInFlightEntries = 1000;
 struct Weakened {
   uint32_t partitions = 0;
   bool system_group = false;
+  uint32_t stalled = 0;  // Partitions that commit nothing until a voter has caught up.
+
+  Weakened& operator+=(const Weakened& other) {
+    partitions += other.partitions;
+    system_group = system_group || other.system_group;
+    stalled += other.stalled;
+    return *this;
+  }
 
   friend bool operator==(const Weakened&, const Weakened&) = default;
 };
@@ -229,6 +241,7 @@ struct SnapshotAck {
   uint64_t stream = 0;
   uint32_t sequence = 0;
   bool ok = false;
+  bool resumable = false;  // As in peer.proto.
 
   friend bool operator==(const SnapshotAck&, const SnapshotAck&) = default;
 };

@@ -12,7 +12,8 @@ namespace {
 raft::Lag Worst(const raft::Lag& a, const raft::Lag& b) {
   return {.entries = std::max(a.entries, b.entries),
           .snapshots = std::max(a.snapshots, b.snapshots),
-          .probed = std::max(a.probed, b.probed)};
+          .probed = std::max(a.probed, b.probed),
+          .bytes = std::max(a.bytes, b.bytes)};
 }
 
 void NumberDigests(std::vector<NodeView>& nodes, uint64_t Configured::*digest,
@@ -58,7 +59,7 @@ void Merge(ClusterView& first, const ClusterView& other) {
   first.leaderless += other.leaderless;
   first.replicas += other.replicas;
   first.missing += other.missing;
-  first.weakened.partitions += other.weakened.partitions;
+  first.weakened += other.weakened;
   first.settling = first.settling || other.settling;
   if (other.epoch != first.epoch) return;
   for (size_t i = 0; i < first.nodes.size(); ++i) {

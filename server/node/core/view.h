@@ -39,6 +39,7 @@ struct NodeView {
   // Nodes of one view have the same number if their digests in Configured are equal. 0: unknown.
   uint32_t rules_variant = 0;
   uint32_t users_variant = 0;
+  std::chrono::milliseconds maintenance_left{};  // 0: the node is not in maintenance.
 };
 
 // The sorted names of two nodes that are up but cannot reach each other. See CutLinks.

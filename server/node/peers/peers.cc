@@ -265,10 +265,7 @@ Weakened Peers::SumOfWeakened() const {
   Weakened sum;
   for (const auto& [id, peer] : peers_) {
     if (!IsReachable(id)) continue;
-    for (const auto& [shard, told] : peer.told) {
-      sum.partitions += told.weakened.partitions;
-      sum.system_group = sum.system_group || told.weakened.system_group;
-    }
+    for (const auto& [shard, told] : peer.told) sum += told.weakened;
   }
   return sum;
 }

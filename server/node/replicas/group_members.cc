@@ -100,6 +100,8 @@ GroupReport ReportOf(const LocalReplica& leader) {
                               .behind = raft.last() - std::min(progress->match, raft.last()),
                               .active = progress->active,
                               .snapshot = progress->snapshot});
+    const bool is_known = progress->snapshot || progress->match > leader.first_index();
+    if (is_known) report.members.back().behind_bytes = leader.BytesBehind(member.id);
   }
   return report;
 }

@@ -62,12 +62,12 @@ Instant LedGroups::LedSince(const std::function<Instant(NodeId)>& seen_by, Insta
 Weakened LedGroups::FindWeakened() const {
   Weakened weakened;
   for (const LocalReplica* leader : leaders_) {
-    if (leader->HasAllVoters()) continue;
     if (leader->partition() == topology::kSystemPartition) {
-      weakened.system_group = true;
-    } else {
-      ++weakened.partitions;
+      weakened.system_group = !leader->HasAllVoters();
+      continue;
     }
+    if (!leader->HasAllVoters()) ++weakened.partitions;
+    if (leader->IsStalled()) ++weakened.stalled;
   }
   return weakened;
 }

@@ -223,6 +223,10 @@ std::optional<Refusal> RefuseTooNew(const Operation& operation,
       !topology.Permits(Feature::kAccess)) {
     return UntilUpgraded("changes of access", Feature::kAccess);
   }
+  if (asked != nullptr && std::holds_alternative<SetMaintenance>(asked->request) &&
+      !topology.Permits(Feature::kMaintenance)) {
+    return UntilUpgraded("maintenance windows", Feature::kMaintenance);
+  }
   const std::string_view name = NameIfOfTransactions(operation);
   if (!name.empty() && !topology.Permits(Feature::kTransactions)) {
     return UntilUpgraded(name, Feature::kTransactions);
@@ -290,6 +294,12 @@ std::optional<Refusal> RefuseNames(const Administer& asked) {
   }
   if (const auto* abort = std::get_if<AbortJob>(&asked.request)) {
     return RefuseName("node", abort->node, RefuseNamesOf::kLongest);
+  }
+  if (const auto* set = std::get_if<SetMaintenance>(&asked.request)) {
+    if (set->duration > SetMaintenance::kLongest) {
+      return BadRequest("duration_ms", "maintenance lasts at most 30 days; renew it if needed");
+    }
+    return RefuseName("node", set->node, RefuseNamesOf::kLongest);
   }
   if (const auto* copy = std::get_if<ClaimCopy>(&asked.request))
     return RefuseCopyClaim(copy->claim);

@@ -97,6 +97,7 @@ using Asked = std::variant<node::Operation, Refusal>;
 [[nodiscard]] Asked FromProto(pb::ClaimCopyRequest& in);
 [[nodiscard]] Asked FromProto(pb::ListCopyClaimsRequest& in);
 [[nodiscard]] Asked FromProto(pb::SetAccessRequest& in);
+[[nodiscard]] Asked FromProto(pb::SetMaintenanceRequest& in);
 [[nodiscard]] Asked PlanFromProto(pb::ChangeRequest& in);
 [[nodiscard]] Asked StartFromProto(pb::ChangeRequest& in);
 
@@ -121,6 +122,7 @@ void ToProto(node::Answer answer, pb::VerifyPartitionResponse& out);
 void ToProto(node::Answer answer, pb::ClaimCopyResponse& out);
 void ToProto(node::Answer answer, pb::ListCopyClaimsResponse& out);
 void ToProto(node::Answer answer, pb::SetAccessResponse& out);
+void ToProto(node::Answer answer, pb::SetMaintenanceResponse& out);
 void ToProto(const security::Rules& rules, pb::GetAccessResponse& out);
 
 // Converts the result or refusal of a pipeline operation of the kind `asked`.

@@ -116,6 +116,10 @@ struct WriteRequest {
     out.mutable_access()->set_if_revision(set.if_revision);
     out.mutable_access()->set_policy(set.policy);
   }
+  void operator()(const node::SetMaintenance& set) const {
+    out.mutable_maintenance()->set_node(set.node);
+    out.mutable_maintenance()->set_duration_ms(ToMilliseconds(set.duration));
+  }
   void operator()(const node::ClaimCopy& copy) const {
     WriteClaim(copy.claim, *out.mutable_claim()->mutable_claim());
     out.mutable_claim()->set_release(copy.release);
@@ -137,6 +141,10 @@ node::AbortJob ReadAbort(const pb::AbortJobRequest& in) {
 node::ListGroups ReadList(const pb::ListGroupsRequest& in) {
   if (!in.has_partition()) return {};
   return {.partition = PartitionId{in.partition()}};
+}
+
+node::SetMaintenance ReadMaintenance(const pb::SetMaintenanceRequest& in) {
+  return {.node = in.node(), .duration = FromMilliseconds(in.duration_ms())};
 }
 
 Asked NoChange() {
@@ -313,6 +321,13 @@ Asked FromProto(pb::ListCopyClaimsRequest& in) {
   return node::Administer{.request = node::ListCopyClaims{in.prefix()}};
 }
 
+Asked FromProto(pb::SetMaintenanceRequest& in) {
+  return node::Administer{.request = ReadMaintenance(in)};
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): all overloads have this signature.
+void ToProto(node::Answer /*answer*/, pb::SetMaintenanceResponse& /*out*/) {}
+
 // NOLINTNEXTLINE(performance-unnecessary-value-param): all overloads have this signature.
 void ToProto(node::Answer /*answer*/, pb::ClaimCopyResponse& /*out*/) {}
 
@@ -362,6 +377,8 @@ std::optional<node::Administer> ReadAdmin(const peer_pb::Forward::Administer& in
           node::VerifyPartition{PartitionId{in.verify().partition()}, in.verify().run()}};
     case Case::kAccess:
       return node::Administer{node::SetAccess{in.access().if_revision(), in.access().policy()}};
+    case Case::kMaintenance:
+      return node::Administer{ReadMaintenance(in.maintenance())};
     case Case::kClaim:
       return ReadClaim(in.claim());
     case Case::kClaims:

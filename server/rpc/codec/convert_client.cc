@@ -323,6 +323,7 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
   out.set_allows_parts(view.allows_parts);
   out.set_weakened_partitions(view.weakened.partitions);
   out.set_weakened_system_group(view.weakened.system_group);
+  out.set_stalled_partitions(view.weakened.stalled);
   for (const auto& [first, second] : view.cut_links) {
     pb::CutLink& cut = *out.add_cut_links();
     cut.set_first(first);
@@ -341,6 +342,7 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
     status.set_owned(node.owned);
     status.set_replicas(node.replicas);
     if (node.clock_ahead) status.set_clock_ahead_ms(node.clock_ahead->count());
+    status.set_maintenance_left_ms(static_cast<uint64_t>(node.maintenance_left.count()));
     if (!node.load) continue;
     status.set_behind(node.load->lag.entries);
     status.mutable_load()->set_keys(node.load->keys);
@@ -354,6 +356,10 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
     status.mutable_load()->set_largest_partition(node.load->largest.partition.value);
     status.mutable_load()->set_largest_partition_keys(node.load->largest.keys);
     status.mutable_load()->set_awaited_snapshots(node.load->lag.snapshots);
+    if (node.load->lag.snapshots > 0 || node.load->lag.bytes > node::kInFlightBytes) {
+      status.mutable_load()->set_catch_up_bytes(node.load->lag.bytes);
+      status.mutable_load()->set_catch_up_bytes_per_second(node.load->catch_up_bytes_per_second);
+    }
     status.mutable_load()->set_damaged(node.load->damaged);
     status.mutable_load()->set_wall_clock_ahead_ms(node.load->wall_clock_ahead.count());
     status.mutable_load()->set_rules_variant(node.rules_variant);

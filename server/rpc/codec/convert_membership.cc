@@ -43,6 +43,7 @@ std::optional<node::GroupReport> Read(const peer_pb::GroupReport& in) {
                            .behind = member.behind(),
                            .active = member.active(),
                            .snapshot = member.snapshot()});
+    if (member.has_behind_bytes()) out.members.back().behind_bytes = member.behind_bytes();
   }
   return out;
 }
@@ -60,6 +61,7 @@ void Write(const node::GroupReport& in, peer_pb::GroupReport& out) {
     written.set_behind(member.behind);
     written.set_active(member.active);
     written.set_snapshot(member.snapshot);
+    if (member.behind_bytes) written.set_behind_bytes(*member.behind_bytes);
   }
   out.set_bytes(in.bytes);
   out.set_keys(in.keys);

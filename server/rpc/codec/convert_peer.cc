@@ -127,7 +127,9 @@ std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
       .heard_ago = std::nullopt,
       .load = {.keys = in.keys(),
                .disk_bytes = in.disk_bytes(),
-               .lag = {.entries = in.behind(), .snapshots = in.snapshots()},
+               .lag = {.entries = in.behind(),
+                       .snapshots = in.snapshots(),
+                       .bytes = in.behind_bytes()},
                .disk_stalled = in.disk_stalled(),
                .uptime = FromMilliseconds(in.uptime_ms()),
                .version = in.version(),
@@ -140,14 +142,17 @@ std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
                .wall_clock_ahead = std::chrono::milliseconds(in.wall_clock_ahead_ms())},
       .lag = {.entries = in.you_are_behind(),
               .snapshots = in.you_need_snapshots(),
-              .probed = in.you_are_probed()},
+              .probed = in.you_are_probed(),
+              .bytes = in.you_are_behind_bytes()},
       .sent = in.sent(),
       .seen = in.seen(),
       .settled = in.settled(),
       .draining = in.draining(),
       .unfit = in.unfit(),
       .weakened = {.partitions = in.weakened_partitions(),
-                   .system_group = in.weakened_system_group()}};
+                   .system_group = in.weakened_system_group(),
+                   .stalled = in.stalled_partitions()}};
+  out.load.catch_up_bytes_per_second = in.catch_up_bytes_per_second();
   if (in.has_heard_ms_ago()) out.heard_ago = FromMilliseconds(in.heard_ms_ago());
   if (in.has_seen_ms_ago()) out.seen_ago = FromMilliseconds(in.seen_ms_ago());
   if (in.has_takes_up_to()) out.takes_up_to = in.takes_up_to();
@@ -183,6 +188,9 @@ void Write(const node::Heartbeat& in, peer_pb::Heartbeat& out) {
   out.set_you_are_behind(in.lag.entries);
   out.set_you_need_snapshots(in.lag.snapshots);
   out.set_you_are_probed(in.lag.probed);
+  out.set_behind_bytes(in.load.lag.bytes);
+  out.set_you_are_behind_bytes(in.lag.bytes);
+  out.set_catch_up_bytes_per_second(in.load.catch_up_bytes_per_second);
   out.set_damaged(in.load.damaged);
   out.set_wall_clock_ahead_ms(in.load.wall_clock_ahead.count());
   out.set_sent(in.sent);
@@ -199,6 +207,7 @@ void Write(const node::Heartbeat& in, peer_pb::Heartbeat& out) {
   out.set_unfit(in.unfit);
   out.set_weakened_partitions(in.weakened.partitions);
   out.set_weakened_system_group(in.weakened.system_group);
+  out.set_stalled_partitions(in.weakened.stalled);
   if (in.takes_up_to) out.set_takes_up_to(*in.takes_up_to);
   out.set_shard(in.shard.index);
   if (in.shard.count > 1) out.set_shards(in.shard.count);
@@ -225,13 +234,15 @@ void Write(const node::Heartbeat& in, peer_pb::Heartbeat& out) {
 }
 
 node::SnapshotAck Read(const peer_pb::SnapshotAck& in) {
-  return {.stream = in.stream(), .sequence = in.sequence(), .ok = in.ok()};
+  return {
+      .stream = in.stream(), .sequence = in.sequence(), .ok = in.ok(), .resumable = in.resumable()};
 }
 
 void Write(const node::SnapshotAck& in, peer_pb::SnapshotAck& out) {
   out.set_stream(in.stream);
   out.set_sequence(in.sequence);
   out.set_ok(in.ok);
+  out.set_resumable(in.resumable);
 }
 
 node::SnapshotChunk Read(peer_pb::SnapshotChunk& in) {

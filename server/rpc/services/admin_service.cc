@@ -132,10 +132,12 @@ void AdminService::Start() {
   AdminCall<pb::ListCopyClaimsRequest, pb::ListCopyClaimsResponse>::New(
       {service_, service_.IndexOf("ListCopyClaims"), loop_}, &FromProto, port_);
   LogLevelCall::New({service_, service_.IndexOf("SetLogLevel"), loop_}, port_, tuning_);
-  ActivityCall::New({service_, service_.IndexOf("GetActivity"), loop_}, port_, tuning_.node);
+  ActivityCall::New({service_, service_.IndexOf("GetActivity"), loop_}, port_, tuning_);
   GetAccessCall::New({service_, service_.IndexOf("GetAccess"), loop_}, port_, tuning_.node);
   AdminCall<pb::SetAccessRequest, pb::SetAccessResponse>::New(
       {service_, service_.IndexOf("SetAccess"), loop_}, &FromProto, port_);
+  AdminCall<pb::SetMaintenanceRequest, pb::SetMaintenanceResponse>::New(
+      {service_, service_.IndexOf("SetMaintenance"), loop_}, &FromProto, port_);
   AdminCall<pb::VerifyPartitionRequest, pb::VerifyPartitionResponse>::New(
       {service_, service_.IndexOf("VerifyPartition"), loop_}, &FromProto, port_);
 }

@@ -299,9 +299,12 @@ type GetStatusResponse struct {
 	// losing that node may make their keys unavailable.
 	CutLinks []*CutLink `protobuf:"bytes,20,rep,name=cut_links,json=cutLinks,proto3" json:"cut_links,omitempty"`
 	// The answering node accepts keys with parts, see limits.large_collections.
-	AllowsParts   bool `protobuf:"varint,21,opt,name=allows_parts,json=allowsParts,proto3" json:"allows_parts,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	AllowsParts bool `protobuf:"varint,21,opt,name=allows_parts,json=allowsParts,proto3" json:"allows_parts,omitempty"`
+	// Partitions that have an owner, but commit no write until a replica has caught up. Owners of
+	// releases before 0.11.0 report none.
+	StalledPartitions uint32 `protobuf:"varint,22,opt,name=stalled_partitions,json=stalledPartitions,proto3" json:"stalled_partitions,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *GetStatusResponse) Reset() {
@@ -481,6 +484,13 @@ func (x *GetStatusResponse) GetAllowsParts() bool {
 	return false
 }
 
+func (x *GetStatusResponse) GetStalledPartitions() uint32 {
+	if x != nil {
+		return x.StalledPartitions
+	}
+	return 0
+}
+
 // The names of two nodes, sorted.
 type CutLink struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -610,9 +620,11 @@ type NodeStatus struct {
 	Behind *uint64 `protobuf:"varint,12,opt,name=behind,proto3,oneof" json:"behind,omitempty"`
 	// How far this node's clock for key expiry is ahead of the answering node's; negative if behind.
 	// Unset: not known.
-	ClockAheadMs  *int64 `protobuf:"zigzag64,13,opt,name=clock_ahead_ms,json=clockAheadMs,proto3,oneof" json:"clock_ahead_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ClockAheadMs *int64 `protobuf:"zigzag64,13,opt,name=clock_ahead_ms,json=clockAheadMs,proto3,oneof" json:"clock_ahead_ms,omitempty"`
+	// The time until the node's maintenance ends, see Admin.SetMaintenance. 0: it is in none.
+	MaintenanceLeftMs uint64 `protobuf:"varint,14,opt,name=maintenance_left_ms,json=maintenanceLeftMs,proto3" json:"maintenance_left_ms,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *NodeStatus) Reset() {
@@ -736,6 +748,13 @@ func (x *NodeStatus) GetClockAheadMs() int64 {
 	return 0
 }
 
+func (x *NodeStatus) GetMaintenanceLeftMs() uint64 {
+	if x != nil {
+		return x.MaintenanceLeftMs
+	}
+	return 0
+}
+
 type NodeLoad struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Keys      uint64                 `protobuf:"varint,1,opt,name=keys,proto3" json:"keys,omitempty"`
@@ -783,8 +802,12 @@ type NodeLoad struct {
 	AccessRevision uint32 `protobuf:"varint,25,opt,name=access_revision,json=accessRevision,proto3" json:"access_revision,omitempty"`
 	// The node's cluster file has other rules or users than the cluster holds, which have no effect.
 	IgnoresFileAccess bool `protobuf:"varint,26,opt,name=ignores_file_access,json=ignoresFileAccess,proto3" json:"ignores_file_access,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// The estimated bytes of snapshots and log that the node has yet to receive, and how fast they
+	// shrank in the last 10 s. Both are 0 if the node has caught up. Releases before 0.11.0 count none.
+	CatchUpBytes          uint64 `protobuf:"varint,30,opt,name=catch_up_bytes,json=catchUpBytes,proto3" json:"catch_up_bytes,omitempty"`
+	CatchUpBytesPerSecond uint64 `protobuf:"varint,31,opt,name=catch_up_bytes_per_second,json=catchUpBytesPerSecond,proto3" json:"catch_up_bytes_per_second,omitempty"`
+	unknownFields         protoimpl.UnknownFields
+	sizeCache             protoimpl.SizeCache
 }
 
 func (x *NodeLoad) Reset() {
@@ -983,6 +1006,20 @@ func (x *NodeLoad) GetIgnoresFileAccess() bool {
 		return x.IgnoresFileAccess
 	}
 	return false
+}
+
+func (x *NodeLoad) GetCatchUpBytes() uint64 {
+	if x != nil {
+		return x.CatchUpBytes
+	}
+	return 0
+}
+
+func (x *NodeLoad) GetCatchUpBytesPerSecond() uint64 {
+	if x != nil {
+		return x.CatchUpBytesPerSecond
+	}
+	return 0
 }
 
 // What waits for transactions in the partitions that a node owns.
@@ -1396,7 +1433,7 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\aversion\x18\x05 \x01(\tR\aversion\x12#\n" +
 	"\rfeature_level\x18\x06 \x01(\rR\ffeatureLevel\x12\x12\n" +
 	"\x04base\x18\a \x01(\x04R\x04base\"\x12\n" +
-	"\x10GetStatusRequest\"\x8e\x06\n" +
+	"\x10GetStatusRequest\"\xbd\x06\n" +
 	"\x11GetStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x1d\n" +
 	"\n" +
@@ -1427,13 +1464,14 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\rmax_key_bytes\x18\x12 \x01(\x04R\vmaxKeyBytes\x12&\n" +
 	"\x0fmax_value_bytes\x18\x13 \x01(\x04R\rmaxValueBytes\x122\n" +
 	"\tcut_links\x18\x14 \x03(\v2\x15.kvd.goclient.CutLinkR\bcutLinks\x12!\n" +
-	"\fallows_parts\x18\x15 \x01(\bR\vallowsParts\"7\n" +
+	"\fallows_parts\x18\x15 \x01(\bR\vallowsParts\x12-\n" +
+	"\x12stalled_partitions\x18\x16 \x01(\rR\x11stalledPartitions\"7\n" +
 	"\aCutLink\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\tR\x05first\x12\x16\n" +
 	"\x06second\x18\x02 \x01(\tR\x06second\"7\n" +
 	"\aTraffic\x12\x14\n" +
 	"\x05reads\x18\x01 \x03(\x04R\x05reads\x12\x16\n" +
-	"\x06writes\x18\x02 \x03(\x04R\x06writes\"\xba\x03\n" +
+	"\x06writes\x18\x02 \x03(\x04R\x06writes\"\xea\x03\n" +
 	"\n" +
 	"NodeStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
@@ -1449,9 +1487,10 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	" \x01(\rR\breplicas\x12*\n" +
 	"\x04load\x18\v \x01(\v2\x16.kvd.goclient.NodeLoadR\x04load\x12\x1b\n" +
 	"\x06behind\x18\f \x01(\x04H\x00R\x06behind\x88\x01\x01\x12)\n" +
-	"\x0eclock_ahead_ms\x18\r \x01(\x12H\x01R\fclockAheadMs\x88\x01\x01B\t\n" +
+	"\x0eclock_ahead_ms\x18\r \x01(\x12H\x01R\fclockAheadMs\x88\x01\x01\x12.\n" +
+	"\x13maintenance_left_ms\x18\x0e \x01(\x04R\x11maintenanceLeftMsB\t\n" +
 	"\a_behindB\x11\n" +
-	"\x0f_clock_ahead_ms\"\xbd\a\n" +
+	"\x0f_clock_ahead_ms\"\x9d\b\n" +
 	"\bNodeLoad\x12\x12\n" +
 	"\x04keys\x18\x01 \x01(\x04R\x04keys\x12\x1d\n" +
 	"\n" +
@@ -1478,7 +1517,9 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\x13memory_needed_bytes\x18\x17 \x01(\x04R\x11memoryNeededBytes\x12,\n" +
 	"\x12memory_limit_bytes\x18\x18 \x01(\x04R\x10memoryLimitBytes\x12'\n" +
 	"\x0faccess_revision\x18\x19 \x01(\rR\x0eaccessRevision\x12.\n" +
-	"\x13ignores_file_access\x18\x1a \x01(\bR\x11ignoresFileAccess\"\xb5\x01\n" +
+	"\x13ignores_file_access\x18\x1a \x01(\bR\x11ignoresFileAccess\x12$\n" +
+	"\x0ecatch_up_bytes\x18\x1e \x01(\x04R\fcatchUpBytes\x128\n" +
+	"\x19catch_up_bytes_per_second\x18\x1f \x01(\x04R\x15catchUpBytesPerSecond\"\xb5\x01\n" +
 	"\x05Locks\x12\x18\n" +
 	"\aintents\x18\x01 \x01(\rR\aintents\x12\x18\n" +
 	"\awaiters\x18\x02 \x01(\rR\awaiters\x12\x1b\n" +

@@ -74,5 +74,13 @@ TEST(JobWatchTest, JobsThatEndedAreForgotten) {
   EXPECT_EQ(watch.PaceOf(JobId{5}, kStart + 1s).age, Duration::zero());
 }
 
+TEST(JobWatchTest, WritesDuringATransferDoNotEraseItsRate) {
+  JobWatch watch;
+  watch.Look(kJob, 90'000'000, kStart);
+  watch.Look(kJob, 70'000'000, kStart + 1s);
+  watch.Look(kJob, 70'000'100, kStart + 1100ms);
+  EXPECT_EQ(watch.PaceOf(kJob, kStart + 2s).bytes_per_second, 20'000'000U);
+}
+
 }  // namespace
 }  // namespace kvd::node

@@ -33,7 +33,7 @@ class SystemGroupTest : public ::testing::Test {
   // What the leader wants after `duration`.
   SystemGroup::Effects After(Duration duration) {
     now_ += duration;
-    if (group_.NextWakeAt() <= now_) group_.Advance(silent_, now_);
+    if (group_.NextWakeAt() <= now_) group_.Advance(silent_, /*time=*/0, now_);
     return Wanted();
   }
 

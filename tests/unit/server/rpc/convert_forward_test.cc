@@ -131,6 +131,7 @@ std::vector<node::Operation> Operations() {
       AdministerOf(node::ClaimCopy{{"a", Uuid{{1}}, "\xff", {{Uuid{{2}}, "a\xff"}}}, true}),
       AdministerOf(node::ListCopyClaims{}),
       node::Administer{node::SetAccess{3, "\xff"}, /*access_revision=*/4},
+      node::Administer{node::SetMaintenance{"n2", std::chrono::hours(2)}},
       AdministerOf(node::VerifyPartition{PartitionId{0}, 7}),
       AdministerOf(node::VerifyPartition{topology::kSystemPartition, 7}),
       AdministerOf(node::ListGroups{.partition = PartitionId{0}}),

@@ -43,31 +43,32 @@ node::Frame SomeFrame() {
   node::Frame frame;
   frame.envelope = SomeEnvelope();
   frame.log = storage::LogReach{.synced = 12, .at_opening = 11};
-  frame.heartbeat = node::Heartbeat{.shard = {.index = 1, .count = 3},
-                                    .heard_ago = 120ms,
-                                    .load = {.keys = 1,
-                                             .disk_bytes = 2,
-                                             .lag = {.entries = 3, .snapshots = 4},
-                                             .disk_stalled = true,
-                                             .uptime = 4s,
-                                             .version = "0.1",
-                                             .disk_free_bytes = 6,
-                                             .disk_capacity_bytes = 7,
-                                             .disk_full = true,
-                                             .damaged = true,
-                                             .wall_clock_ahead = -8s,
-                                             .configured = {9, 10, true}},
-                                    .lag = {.entries = 5, .snapshots = 6, .probed = 7},
-                                    .seen_ago = 30ms,
-                                    .draining = true,
-                                    .unfit = true,
-                                    .takes_up_to = 0,
-                                    .weakened = {.partitions = 8, .system_group = true},
-                                    .hears = {NodeId{3}, NodeId{300}},
-                                    .clock = 9,
-                                    .silent_clocks = {{NodeId{4}, 10}},
-                                    .grant = std::chrono::milliseconds(350),
-                                    .missed = {NodeId{5}}};
+  frame.heartbeat =
+      node::Heartbeat{.shard = {.index = 1, .count = 3},
+                      .heard_ago = 120ms,
+                      .load = {.keys = 1,
+                               .disk_bytes = 2,
+                               .lag = {.entries = 3, .snapshots = 4, .bytes = 40},
+                               .disk_stalled = true,
+                               .uptime = 4s,
+                               .version = "0.1",
+                               .disk_free_bytes = 6,
+                               .disk_capacity_bytes = 7,
+                               .disk_full = true,
+                               .damaged = true,
+                               .wall_clock_ahead = -8s,
+                               .configured = {9, 10, true}},
+                      .lag = {.entries = 5, .snapshots = 6, .probed = 7, .bytes = 70},
+                      .seen_ago = 30ms,
+                      .draining = true,
+                      .unfit = true,
+                      .takes_up_to = 0,
+                      .weakened = {.partitions = 8, .system_group = true, .stalled = 2},
+                      .hears = {NodeId{3}, NodeId{300}},
+                      .clock = 9,
+                      .silent_clocks = {{NodeId{4}, 10}},
+                      .grant = std::chrono::milliseconds(350),
+                      .missed = {NodeId{5}}};
   frame.forwards.push_back(
       {.id = 1,
        .remaining = 1500ms,
@@ -157,14 +158,16 @@ TEST(ConvertPeerTest, FrameComesBackAsItWas) {
   EXPECT_EQ(back->heartbeat->heard_ago, Duration(120ms));
   EXPECT_EQ(back->heartbeat->load.keys, 1U);
   EXPECT_EQ(back->heartbeat->load.disk_bytes, 2U);
-  EXPECT_EQ(back->heartbeat->load.lag, (raft::Lag{.entries = 3, .snapshots = 4}));
+  EXPECT_EQ(back->heartbeat->load.lag, (raft::Lag{.entries = 3, .snapshots = 4, .bytes = 40}));
   EXPECT_EQ(back->heartbeat->load.uptime, Duration(4s));
   EXPECT_EQ(back->heartbeat->load.version, "0.1");
   EXPECT_EQ(back->heartbeat->load.disk_free_bytes, 6U);
   EXPECT_EQ(back->heartbeat->load.disk_capacity_bytes, 7U);
   EXPECT_TRUE(back->heartbeat->load.disk_full);
   EXPECT_TRUE(back->heartbeat->load.disk_stalled);
-  EXPECT_EQ(back->heartbeat->lag, (raft::Lag{.entries = 5, .snapshots = 6, .probed = 7}));
+  EXPECT_EQ(back->heartbeat->lag,
+            (raft::Lag{.entries = 5, .snapshots = 6, .probed = 7, .bytes = 70}));
+  EXPECT_EQ(back->heartbeat->weakened.stalled, 2U);
   EXPECT_TRUE(back->heartbeat->load.damaged);
   EXPECT_EQ(back->heartbeat->load.configured, (node::Configured{9, 10, true}));
   EXPECT_EQ(back->heartbeat->load.wall_clock_ahead, -8s);

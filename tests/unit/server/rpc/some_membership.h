@@ -21,7 +21,11 @@ inline node::GroupReport SomeReport() {
           .settled = true,
           .configuration = kConfiguration,
           .members = {{.id = ReplicaId{1}, .behind = 0, .active = true, .snapshot = false},
-                      {.id = ReplicaId{9}, .behind = 71, .active = false, .snapshot = true}},
+                      {.id = ReplicaId{9},
+                       .behind = 71,
+                       .active = false,
+                       .snapshot = true,
+                       .behind_bytes = 72}},
           .bytes = 1000,
           .keys = 10};
 }

@@ -49,7 +49,7 @@ class GetStatusRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class GetStatusResponse(_message.Message):
-    __slots__ = ["allows_parts", "answered_by", "clock_ms", "cluster", "cluster_id", "cut_links", "epoch", "first_index", "halted", "leaderless", "max_key_bytes", "max_value_bytes", "nodes", "partitions", "replication", "replication_wished", "settling", "traffic", "waiting_for", "weakened_partitions", "weakened_system_group"]
+    __slots__ = ["allows_parts", "answered_by", "clock_ms", "cluster", "cluster_id", "cut_links", "epoch", "first_index", "halted", "leaderless", "max_key_bytes", "max_value_bytes", "nodes", "partitions", "replication", "replication_wished", "settling", "stalled_partitions", "traffic", "waiting_for", "weakened_partitions", "weakened_system_group"]
     ALLOWS_PARTS_FIELD_NUMBER: _ClassVar[int]
     ANSWERED_BY_FIELD_NUMBER: _ClassVar[int]
     CLOCK_MS_FIELD_NUMBER: _ClassVar[int]
@@ -67,6 +67,7 @@ class GetStatusResponse(_message.Message):
     REPLICATION_FIELD_NUMBER: _ClassVar[int]
     REPLICATION_WISHED_FIELD_NUMBER: _ClassVar[int]
     SETTLING_FIELD_NUMBER: _ClassVar[int]
+    STALLED_PARTITIONS_FIELD_NUMBER: _ClassVar[int]
     TRAFFIC_FIELD_NUMBER: _ClassVar[int]
     WAITING_FOR_FIELD_NUMBER: _ClassVar[int]
     WEAKENED_PARTITIONS_FIELD_NUMBER: _ClassVar[int]
@@ -88,11 +89,12 @@ class GetStatusResponse(_message.Message):
     replication: int
     replication_wished: int
     settling: bool
+    stalled_partitions: int
     traffic: Traffic
     waiting_for: str
     weakened_partitions: int
     weakened_system_group: bool
-    def __init__(self, cluster: _Optional[str] = ..., cluster_id: _Optional[bytes] = ..., epoch: _Optional[int] = ..., partitions: _Optional[int] = ..., replication: _Optional[int] = ..., replication_wished: _Optional[int] = ..., answered_by: _Optional[str] = ..., nodes: _Optional[_Iterable[_Union[NodeStatus, _Mapping]]] = ..., waiting_for: _Optional[str] = ..., leaderless: _Optional[int] = ..., halted: _Optional[str] = ..., weakened_partitions: _Optional[int] = ..., weakened_system_group: bool = ..., traffic: _Optional[_Union[Traffic, _Mapping]] = ..., settling: bool = ..., first_index: _Optional[int] = ..., clock_ms: _Optional[int] = ..., max_key_bytes: _Optional[int] = ..., max_value_bytes: _Optional[int] = ..., cut_links: _Optional[_Iterable[_Union[CutLink, _Mapping]]] = ..., allows_parts: bool = ...) -> None: ...
+    def __init__(self, cluster: _Optional[str] = ..., cluster_id: _Optional[bytes] = ..., epoch: _Optional[int] = ..., partitions: _Optional[int] = ..., replication: _Optional[int] = ..., replication_wished: _Optional[int] = ..., answered_by: _Optional[str] = ..., nodes: _Optional[_Iterable[_Union[NodeStatus, _Mapping]]] = ..., waiting_for: _Optional[str] = ..., leaderless: _Optional[int] = ..., halted: _Optional[str] = ..., weakened_partitions: _Optional[int] = ..., weakened_system_group: bool = ..., traffic: _Optional[_Union[Traffic, _Mapping]] = ..., settling: bool = ..., first_index: _Optional[int] = ..., clock_ms: _Optional[int] = ..., max_key_bytes: _Optional[int] = ..., max_value_bytes: _Optional[int] = ..., cut_links: _Optional[_Iterable[_Union[CutLink, _Mapping]]] = ..., allows_parts: bool = ..., stalled_partitions: _Optional[int] = ...) -> None: ...
 
 class Locks(_message.Message):
     __slots__ = ["has_transactions", "home", "intents", "oldest_ms", "partition", "waiters"]
@@ -111,9 +113,11 @@ class Locks(_message.Message):
     def __init__(self, intents: _Optional[int] = ..., waiters: _Optional[int] = ..., oldest_ms: _Optional[int] = ..., partition: _Optional[int] = ..., home: _Optional[int] = ..., has_transactions: bool = ...) -> None: ...
 
 class NodeLoad(_message.Message):
-    __slots__ = ["access_revision", "awaited_snapshots", "damaged", "damaged_partitions", "disk_bytes", "disk_capacity_bytes", "disk_free_bytes", "disk_full", "disk_stalled", "halted_partitions", "ignores_file_access", "keys", "largest_partition", "largest_partition_keys", "locks", "memory_limit_bytes", "memory_needed_bytes", "reload_failed", "renewal_obstacle", "rules_variant", "uptime_ms", "users_variant", "version", "wall_clock_ahead_ms"]
+    __slots__ = ["access_revision", "awaited_snapshots", "catch_up_bytes", "catch_up_bytes_per_second", "damaged", "damaged_partitions", "disk_bytes", "disk_capacity_bytes", "disk_free_bytes", "disk_full", "disk_stalled", "halted_partitions", "ignores_file_access", "keys", "largest_partition", "largest_partition_keys", "locks", "memory_limit_bytes", "memory_needed_bytes", "reload_failed", "renewal_obstacle", "rules_variant", "uptime_ms", "users_variant", "version", "wall_clock_ahead_ms"]
     ACCESS_REVISION_FIELD_NUMBER: _ClassVar[int]
     AWAITED_SNAPSHOTS_FIELD_NUMBER: _ClassVar[int]
+    CATCH_UP_BYTES_FIELD_NUMBER: _ClassVar[int]
+    CATCH_UP_BYTES_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     DAMAGED_FIELD_NUMBER: _ClassVar[int]
     DAMAGED_PARTITIONS_FIELD_NUMBER: _ClassVar[int]
     DISK_BYTES_FIELD_NUMBER: _ClassVar[int]
@@ -138,6 +142,8 @@ class NodeLoad(_message.Message):
     WALL_CLOCK_AHEAD_MS_FIELD_NUMBER: _ClassVar[int]
     access_revision: int
     awaited_snapshots: int
+    catch_up_bytes: int
+    catch_up_bytes_per_second: int
     damaged: bool
     damaged_partitions: _containers.RepeatedScalarFieldContainer[int]
     disk_bytes: int
@@ -160,14 +166,15 @@ class NodeLoad(_message.Message):
     users_variant: int
     version: str
     wall_clock_ahead_ms: int
-    def __init__(self, keys: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., uptime_ms: _Optional[int] = ..., version: _Optional[str] = ..., disk_free_bytes: _Optional[int] = ..., disk_capacity_bytes: _Optional[int] = ..., disk_full: bool = ..., disk_stalled: bool = ..., largest_partition: _Optional[int] = ..., largest_partition_keys: _Optional[int] = ..., awaited_snapshots: _Optional[int] = ..., damaged: bool = ..., wall_clock_ahead_ms: _Optional[int] = ..., locks: _Optional[_Union[Locks, _Mapping]] = ..., rules_variant: _Optional[int] = ..., users_variant: _Optional[int] = ..., reload_failed: bool = ..., damaged_partitions: _Optional[_Iterable[int]] = ..., halted_partitions: _Optional[_Iterable[int]] = ..., renewal_obstacle: _Optional[str] = ..., memory_needed_bytes: _Optional[int] = ..., memory_limit_bytes: _Optional[int] = ..., access_revision: _Optional[int] = ..., ignores_file_access: bool = ...) -> None: ...
+    def __init__(self, keys: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., uptime_ms: _Optional[int] = ..., version: _Optional[str] = ..., disk_free_bytes: _Optional[int] = ..., disk_capacity_bytes: _Optional[int] = ..., disk_full: bool = ..., disk_stalled: bool = ..., largest_partition: _Optional[int] = ..., largest_partition_keys: _Optional[int] = ..., awaited_snapshots: _Optional[int] = ..., damaged: bool = ..., wall_clock_ahead_ms: _Optional[int] = ..., locks: _Optional[_Union[Locks, _Mapping]] = ..., rules_variant: _Optional[int] = ..., users_variant: _Optional[int] = ..., reload_failed: bool = ..., damaged_partitions: _Optional[_Iterable[int]] = ..., halted_partitions: _Optional[_Iterable[int]] = ..., renewal_obstacle: _Optional[str] = ..., memory_needed_bytes: _Optional[int] = ..., memory_limit_bytes: _Optional[int] = ..., access_revision: _Optional[int] = ..., ignores_file_access: bool = ..., catch_up_bytes: _Optional[int] = ..., catch_up_bytes_per_second: _Optional[int] = ...) -> None: ...
 
 class NodeStatus(_message.Message):
-    __slots__ = ["address", "behind", "clock_ahead_ms", "load", "name", "owned", "peer_address", "replicas", "silent_ms", "silent_reason", "state", "uuid", "zone"]
+    __slots__ = ["address", "behind", "clock_ahead_ms", "load", "maintenance_left_ms", "name", "owned", "peer_address", "replicas", "silent_ms", "silent_reason", "state", "uuid", "zone"]
     ADDRESS_FIELD_NUMBER: _ClassVar[int]
     BEHIND_FIELD_NUMBER: _ClassVar[int]
     CLOCK_AHEAD_MS_FIELD_NUMBER: _ClassVar[int]
     LOAD_FIELD_NUMBER: _ClassVar[int]
+    MAINTENANCE_LEFT_MS_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     OWNED_FIELD_NUMBER: _ClassVar[int]
     PEER_ADDRESS_FIELD_NUMBER: _ClassVar[int]
@@ -181,6 +188,7 @@ class NodeStatus(_message.Message):
     behind: int
     clock_ahead_ms: int
     load: NodeLoad
+    maintenance_left_ms: int
     name: str
     owned: int
     peer_address: str
@@ -190,7 +198,7 @@ class NodeStatus(_message.Message):
     state: NodeState
     uuid: bytes
     zone: str
-    def __init__(self, name: _Optional[str] = ..., uuid: _Optional[bytes] = ..., address: _Optional[str] = ..., peer_address: _Optional[str] = ..., zone: _Optional[str] = ..., state: _Optional[_Union[NodeState, str]] = ..., silent_ms: _Optional[int] = ..., silent_reason: _Optional[str] = ..., owned: _Optional[int] = ..., replicas: _Optional[int] = ..., load: _Optional[_Union[NodeLoad, _Mapping]] = ..., behind: _Optional[int] = ..., clock_ahead_ms: _Optional[int] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., uuid: _Optional[bytes] = ..., address: _Optional[str] = ..., peer_address: _Optional[str] = ..., zone: _Optional[str] = ..., state: _Optional[_Union[NodeState, str]] = ..., silent_ms: _Optional[int] = ..., silent_reason: _Optional[str] = ..., owned: _Optional[int] = ..., replicas: _Optional[int] = ..., load: _Optional[_Union[NodeLoad, _Mapping]] = ..., behind: _Optional[int] = ..., clock_ahead_ms: _Optional[int] = ..., maintenance_left_ms: _Optional[int] = ...) -> None: ...
 
 class PingRequest(_message.Message):
     __slots__ = []

@@ -51,6 +51,7 @@ export interface GetStatusResponse {
   maxValueBytes: bigint;
   cutLinks: CutLink[];
   allowsParts: boolean;
+  stalledPartitions: number;
 }
 
 export interface CutLink {
@@ -77,6 +78,7 @@ export interface NodeStatus {
   load?: NodeLoad | undefined;
   behind?: bigint | undefined;
   clockAheadMs?: bigint | undefined;
+  maintenanceLeftMs: bigint;
 }
 
 export interface NodeLoad {
@@ -104,6 +106,8 @@ export interface NodeLoad {
   memoryLimitBytes: bigint;
   accessRevision: number;
   ignoresFileAccess: boolean;
+  catchUpBytes: bigint;
+  catchUpBytesPerSecond: bigint;
 }
 
 export interface Locks {
@@ -362,6 +366,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     maxValueBytes: 0n,
     cutLinks: [],
     allowsParts: false,
+    stalledPartitions: 0,
   };
 }
 
@@ -444,6 +449,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.allowsParts !== false) {
       writer.uint32(168).bool(message.allowsParts);
+    }
+    if (message.stalledPartitions !== 0) {
+      writer.uint32(176).uint32(message.stalledPartitions);
     }
     return writer;
   },
@@ -629,6 +637,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             message.allowsParts = reader.bool();
             continue;
           }
+          case 22: {
+            if (tag !== 176) {
+              break;
+            }
+
+            message.stalledPartitions = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -805,6 +821,7 @@ function createBaseNodeStatus(): NodeStatus {
     load: undefined,
     behind: undefined,
     clockAheadMs: undefined,
+    maintenanceLeftMs: 0n,
   };
 }
 
@@ -857,6 +874,12 @@ export const NodeStatus: MessageFns<NodeStatus> = {
         throw new globalThis.Error("value provided for field message.clockAheadMs of type sint64 too large");
       }
       writer.uint32(104).sint64(message.clockAheadMs);
+    }
+    if (message.maintenanceLeftMs !== 0n) {
+      if (BigInt.asUintN(64, message.maintenanceLeftMs) !== message.maintenanceLeftMs) {
+        throw new globalThis.Error("value provided for field message.maintenanceLeftMs of type uint64 too large");
+      }
+      writer.uint32(112).uint64(message.maintenanceLeftMs);
     }
     return writer;
   },
@@ -978,6 +1001,14 @@ export const NodeStatus: MessageFns<NodeStatus> = {
             message.clockAheadMs = reader.sint64() as bigint;
             continue;
           }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.maintenanceLeftMs = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1017,6 +1048,8 @@ function createBaseNodeLoad(): NodeLoad {
     memoryLimitBytes: 0n,
     accessRevision: 0,
     ignoresFileAccess: false,
+    catchUpBytes: 0n,
+    catchUpBytesPerSecond: 0n,
   };
 }
 
@@ -1128,6 +1161,18 @@ export const NodeLoad: MessageFns<NodeLoad> = {
     }
     if (message.ignoresFileAccess !== false) {
       writer.uint32(208).bool(message.ignoresFileAccess);
+    }
+    if (message.catchUpBytes !== 0n) {
+      if (BigInt.asUintN(64, message.catchUpBytes) !== message.catchUpBytes) {
+        throw new globalThis.Error("value provided for field message.catchUpBytes of type uint64 too large");
+      }
+      writer.uint32(240).uint64(message.catchUpBytes);
+    }
+    if (message.catchUpBytesPerSecond !== 0n) {
+      if (BigInt.asUintN(64, message.catchUpBytesPerSecond) !== message.catchUpBytesPerSecond) {
+        throw new globalThis.Error("value provided for field message.catchUpBytesPerSecond of type uint64 too large");
+      }
+      writer.uint32(248).uint64(message.catchUpBytesPerSecond);
     }
     return writer;
   },
@@ -1355,6 +1400,22 @@ export const NodeLoad: MessageFns<NodeLoad> = {
             }
 
             message.ignoresFileAccess = reader.bool();
+            continue;
+          }
+          case 30: {
+            if (tag !== 240) {
+              break;
+            }
+
+            message.catchUpBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 31: {
+            if (tag !== 248) {
+              break;
+            }
+
+            message.catchUpBytesPerSecond = reader.uint64() as bigint;
             continue;
           }
         }
