@@ -1,8 +1,10 @@
 #include "server/runtime/log_writer.h"
 
+#include <chrono>
 #include <utility>
 #include <variant>
 
+#include "server/runtime/steady_clock.h"
 #include "server/runtime/thread_name.h"
 
 namespace kvd::runtime {
@@ -20,8 +22,12 @@ LogWriter::~LogWriter() {
 
 void LogWriter::Run() {
   NameThread("kvd-log");
+  constexpr Duration kIdleAfter = std::chrono::milliseconds(2);
   while (!jobs_.IsFinished()) {
-    if (const Status done = WriteBatch(jobs_.TakeAll(Instant::max())); !done.ok()) {
+    auto jobs =
+        jobs_.TakeAll(log_.CanCompact() ? SteadyClock().Now() + kIdleAfter : Instant::max());
+    const Status done = jobs.empty() ? log_.Compact() : WriteBatch(std::move(jobs));
+    if (!done.ok()) {
       callbacks_.on_fatal(done);
       jobs_.Close();
       return;

@@ -5,8 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
-
-#include "server/storage/files.h"
+#include <utility>
 
 namespace kvd::storage {
 namespace {
@@ -22,23 +21,47 @@ Status CannotRead(const std::string& path) {
 
 }  // namespace
 
-StatusOr<std::string> ReadFromDisk(const std::string& path, uint64_t offset, uint64_t max_bytes) {
-  const FileHandle file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+ReadOnlyFile::ReadOnlyFile(std::string path)
+    : path_(std::move(path)), file_(open(path_.c_str(), O_RDONLY | O_CLOEXEC)) {
   struct stat info {};
-  if (!file.ok() || fstat(file.get(), &info) != 0) return CannotRead(path);
-  const auto size = static_cast<uint64_t>(info.st_size);
-  std::string bytes(std::min(max_bytes, size - std::min(size, offset)), '\0');
-  (void)posix_fadvise(file.get(), static_cast<off_t>(offset), static_cast<off_t>(bytes.size()),
-                      POSIX_FADV_DONTNEED);
+  if (!file_.ok() || fstat(file_.get(), &info) != 0) status_ = CannotRead(path_);
+  size_ = static_cast<uint64_t>(info.st_size);
+}
+
+uint64_t ReadOnlyFile::BytesAt(uint64_t offset, uint64_t max_bytes) const {
+  return std::min(max_bytes, size_ - std::min(size_, offset));
+}
+
+void ReadOnlyFile::Evict(uint64_t offset, uint64_t max_bytes) const {
+  (void)posix_fadvise(file_.get(), static_cast<off_t>(offset),
+                      static_cast<off_t>(BytesAt(offset, max_bytes)), POSIX_FADV_DONTNEED);
+}
+
+void ReadOnlyFile::Prefetch() const {
+  constexpr off_t kStepBytes = 128 << 10;  // Linux may ignore the rest of a larger request.
+  for (off_t offset = 0; offset < static_cast<off_t>(size_); offset += kStepBytes) {
+    (void)posix_fadvise(file_.get(), offset, kStepBytes, POSIX_FADV_WILLNEED);
+  }
+}
+
+StatusOr<std::string> ReadOnlyFile::Read(uint64_t offset, uint64_t max_bytes) const {
+  if (!status_.ok()) return status_;
+  std::string bytes(BytesAt(offset, max_bytes), '\0');
   for (size_t done = 0; done < bytes.size();) {
-    const ssize_t got = pread(file.get(), bytes.data() + done, bytes.size() - done,
+    const ssize_t got = pread(file_.get(), bytes.data() + done, bytes.size() - done,
                               static_cast<off_t>(offset + done));
     if (got < 0 && errno == EINTR) continue;
-    if (got < 0) return CannotRead(path);
+    if (got < 0) return CannotRead(path_);
     if (got == 0) bytes.resize(done);
     done += static_cast<size_t>(got);
   }
   return bytes;
+}
+
+StatusOr<std::string> ReadFromDisk(const std::string& path, uint64_t offset, uint64_t max_bytes) {
+  const ReadOnlyFile file(path);
+  file.Evict(offset, max_bytes);
+  return file.Read(offset, max_bytes);
 }
 
 }  // namespace kvd::storage

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "common/status.h"
+#include "server/storage/files.h"
 
 namespace kvd::storage {
 
@@ -23,8 +24,33 @@ inline constexpr std::array kResourceErrors = {EMFILE, ENFILE, ENOMEM};
          error == EILSEQ;
 }
 
-// Reads up to `max_bytes` at `offset`, after evicting them from the kernel's cache. Fails with
-// NOT_FOUND for a missing file, UNAVAILABLE for kResourceErrors, and otherwise DATA_LOSS.
+// A file that may be damaged. Errors are NOT_FOUND for a missing file, UNAVAILABLE for
+// kResourceErrors, and otherwise DATA_LOSS.
+class ReadOnlyFile {
+ public:
+  explicit ReadOnlyFile(std::string path);
+
+  // Reads up to `max_bytes` at `offset`. Fails also if the file could not be opened.
+  [[nodiscard]] StatusOr<std::string> Read(uint64_t offset, uint64_t max_bytes) const;
+
+  // Evict() drops bytes from the kernel's cache. Prefetch() begins to read the whole file into it.
+  void Evict(uint64_t offset, uint64_t max_bytes) const;
+  void Prefetch() const;
+
+  // The result of opening the file, and its size at that time.
+  [[nodiscard]] const Status& status() const { return status_; }
+  [[nodiscard]] uint64_t size() const { return size_; }
+
+ private:
+  [[nodiscard]] uint64_t BytesAt(uint64_t offset, uint64_t max_bytes) const;
+
+  const std::string path_;
+  const FileHandle file_;
+  Status status_;
+  uint64_t size_ = 0;
+};
+
+// Reads up to `max_bytes` at `offset`, after evicting them. Errors are those of ReadOnlyFile.
 [[nodiscard]] StatusOr<std::string> ReadFromDisk(
     const std::string& path, uint64_t offset = 0,
     uint64_t max_bytes = std::numeric_limits<uint64_t>::max());

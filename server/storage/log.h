@@ -104,6 +104,14 @@ struct LogReach {
   friend bool operator==(const LogReach&, const LogReach&) = default;
 };
 
+// The entries from index `from` on have `term`, up to the next change.
+struct TermChange {
+  Index from = 0;
+  Term term = 0;
+
+  friend bool operator==(const TermChange&, const TermChange&) = default;
+};
+
 class Log {
  public:
   virtual ~Log() = default;
@@ -121,9 +129,17 @@ class Log {
 
   // Returns the entries of `group` in [from, to]: at least one, then as many as fit `max_bytes` of
   // payload. OUT_OF_RANGE unless all of [from, to] is in the log; a concurrent write may have
-  // overwritten or truncated it. DATA_LOSS for a missing or damaged entry. REQUIRES: from <= to.
+  // overwritten or truncated it. DATA_LOSS for a missing or damaged entry, and UNAVAILABLE if the
+  // process lacks file descriptors; the log stays usable after both. REQUIRES: from <= to.
   [[nodiscard]] virtual StatusOr<std::vector<LogEntry>> Read(GroupId group, Index from, Index to,
                                                              uint64_t max_bytes) const = 0;
+
+  // The terms of the entries of `group`, beginning with its first entry. Does not read the disk.
+  [[nodiscard]] virtual std::vector<TermChange> TermsOf(GroupId group) const = 0;
+
+  // About how many bytes the entries of `group` take on disk; 0 for an unknown group. Thread-safe,
+  // and takes constant time.
+  [[nodiscard]] virtual uint64_t BytesOf(GroupId group) const = 0;
 
   // Drops the entries of `group` up to and including `through`; no-op if they are gone already. The
   // term of entry `through` stays known. REQUIRES: through <= the group's last index.
@@ -142,6 +158,11 @@ class Log {
     return OkStatus();
   }
 
+  // Every write does a share of the work that frees the space of dropped entries. A writer that is
+  // idle calls Compact(), which does one short step, while CanCompact(). Errors as for Append().
+  [[nodiscard]] virtual bool CanCompact() const { return false; }
+  [[nodiscard]] virtual Status Compact() { return OkStatus(); }
+
   // Returns how many batches this log has made durable. Thread-safe, even during a write.
   [[nodiscard]] virtual LogReach reach() const = 0;
 
@@ -154,5 +175,11 @@ class Log {
   // Approximate size on disk.
   [[nodiscard]] virtual uint64_t disk_bytes() const = 0;
 };
+
+// Whether Read() failed because the entries are gone or damaged. A reader of applied entries then
+// turns to the store.
+[[nodiscard]] inline bool AreEntriesLost(const Status& status) {
+  return status.code() == StatusCode::kOutOfRange || status.code() == StatusCode::kDataLoss;
+}
 
 }  // namespace kvd::storage

@@ -128,7 +128,7 @@ StatusOr<LogEntry> DecodeEntry(GroupId group, Index index, std::string_view byte
   }
   return LogEntry{.index = index,
                   .term = term,
-                  .payload = std::string(fields->rest()),
+                  .payload = SharedBytes::CopyOf(fields->rest()),
                   .kind = static_cast<EntryKind>(kind)};
 }
 
@@ -201,15 +201,19 @@ StatusOr<ReplicaId> DecodeTombstone(GroupId group, std::string_view bytes) {
   return removed;
 }
 
-std::string EncodeStoredValue(const StoredValue& value) {
+ValueFraming FramingOf(const StoredValue& value) {
   const bool has_kind = value.expires_at != 0 || value.has_parts();
   ByteWriter record = BeginRecord(RecordKind::kStoredValue, has_kind ? kFormatWithTime : 1);
   record.U64(value.version);
   if (has_kind) record.U64(value.expires_at).U8(value.has_parts() ? kBytesWithParts : kPlainBytes);
   if (value.has_parts()) record.U64(value.parts);
-  record.Reserve(record.bytes().size() + value.value.size() + kChecksumBytes);
-  record.Raw(value.value);
-  return Seal(std::move(record));
+  const uint32_t checksum = Checksum32(record.bytes(), value.value);
+  return {.header = record.Take(), .trailer = ByteWriter().U32(checksum).Take()};
+}
+
+std::string EncodeStoredValue(const StoredValue& value) {
+  const ValueFraming framing = FramingOf(value);
+  return framing.header + value.value + framing.trailer;
 }
 
 StatusOr<StoredValue> DecodeStoredValue(PartitionId partition, std::string_view key,

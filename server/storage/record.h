@@ -40,6 +40,8 @@ enum class RecordKind : uint8_t {
   kTransaction = 'n',
   kNote = 'y',
   kOutvoted = 'o',
+  kIndexSummary = 'u',
+  kIndexBucket = 'b',
 };
 
 // The first index of a group's truncated log, and the term of the entry before that index.
@@ -85,6 +87,13 @@ void WriteEntry(const LogEntry& entry, ByteWriter& out);
 [[nodiscard]] std::string EncodeStoredValue(const StoredValue& value);
 [[nodiscard]] StatusOr<StoredValue> DecodeStoredValue(PartitionId partition, std::string_view key,
                                                       std::string_view bytes);
+
+// What EncodeStoredValue() writes before and after the value's bytes.
+struct ValueFraming {
+  std::string header;
+  std::string trailer;
+};
+[[nodiscard]] ValueFraming FramingOf(const StoredValue& value);
 
 // An applied record with a nonzero `time` has format 2, in which the time is the first field.
 // Format 3 adds the counts of transactions. Format 4 has a flag before these, and after them the

@@ -75,15 +75,27 @@ StatusOr<SegmentHeader> DecodeSegmentHeader(std::string_view bytes) {
 }
 
 std::string EncodeBatch(uint64_t salt, uint64_t number, std::string_view body) {
+  std::string batch(kBatchHeaderBytes, '\0');
+  batch += body;
+  SealBatch(salt, number, batch);
+  return batch;
+}
+
+void SealBatch(uint64_t salt, uint64_t number, std::string& batch) {
+  const auto body = std::string_view(batch).substr(kBatchHeaderBytes);
   KVD_CHECK_OP(<, body.size(), kMaxSegmentBytes);
   ByteWriter header;
-  header.Raw(kMagic).U32(static_cast<uint32_t>(body.size())).U64(number).U64(Hash64(body));
+  header.Raw(kMagic).U32(static_cast<uint32_t>(body.size())).U64(number).U64(Checksum64(body));
   header.U64(HeaderChecksum(salt, header.bytes()));
-  std::string bytes = header.Take();
-  bytes.reserve(2 * kBatchHeaderBytes + body.size());
-  bytes += body;
-  bytes.append(kBatchHeaderBytes, '\0');
-  return bytes;
+  header.bytes().copy(batch.data(), kBatchHeaderBytes);
+  batch.append(kBatchHeaderBytes, '\0');
+}
+
+std::optional<uint64_t> FirstBatchNumber(std::string_view segment) {
+  const auto header = DecodeSegmentHeader(segment);
+  if (!header.ok()) return std::nullopt;
+  const auto batch = ReadHeader(segment, kSegmentHeaderBytes, header->salt);
+  return batch ? std::optional(batch->number) : std::nullopt;
 }
 
 std::optional<LogBatch> ReadBatch(std::string_view segment, uint64_t at, uint64_t salt) {
@@ -91,7 +103,7 @@ std::optional<LogBatch> ReadBatch(std::string_view segment, uint64_t at, uint64_
   if (!header) return std::nullopt;
   const std::string_view rest = segment.substr(at + kBatchHeaderBytes);
   const std::string_view body = rest.substr(0, header->body_bytes);
-  if (body.size() < header->body_bytes || Hash64(body) != header->body_checksum) {
+  if (body.size() < header->body_bytes || Checksum64(body) != header->body_checksum) {
     return std::nullopt;
   }
   return LogBatch{.number = header->number,

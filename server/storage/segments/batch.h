@@ -49,6 +49,12 @@ inline constexpr uint64_t kMaxSegmentBytes = uint64_t{3} << 30U;
 // Encodes a batch (header and `body`), followed by kBatchHeaderBytes zeros.
 [[nodiscard]] std::string EncodeBatch(uint64_t salt, uint64_t number, std::string_view body);
 
+// Like EncodeBatch(), in place. `batch` holds kBatchHeaderBytes arbitrary bytes, then the body.
+void SealBatch(uint64_t salt, uint64_t number, std::string& batch);
+
+// The number of the first batch of `segment`. Reads only two headers; nullopt if one is damaged.
+[[nodiscard]] std::optional<uint64_t> FirstBatchNumber(std::string_view segment);
+
 struct LogBatch {
   uint64_t number = 0;
   uint32_t body_at = 0;   // The offset of the body in the segment.

@@ -52,6 +52,24 @@ void WriteHeader(ByteWriter& out, ChangeKind kind, GroupId group, size_t bytes) 
   out.Integers(static_cast<uint8_t>(kind), group.value, static_cast<uint32_t>(bytes));
 }
 
+bool ChangesState(const GroupWrite& write) {
+  return write.remove || write.create || write.hard_state || write.reset;
+}
+
+// Adds all of `write` but its entries.
+void AddState(std::string& body, const GroupWrite& write) {
+  const GroupId group = write.group;
+  if (write.remove) AddChange(body, ChangeKind::kRemove, group, EncodeTombstone(*write.remove));
+  if (write.create) AddChange(body, ChangeKind::kCreate, group, EncodeReplica(*write.create));
+  if (write.hard_state) {
+    AddChange(body, ChangeKind::kHardState, group, EncodeHardState(*write.hard_state));
+  }
+  if (write.reset) {
+    const LogStart start{.first = write.reset->index + 1, .previous_term = write.reset->term};
+    AddChange(body, ChangeKind::kReset, group, EncodeLogStart(start));
+  }
+}
+
 }  // namespace
 
 void AddChange(std::string& body, ChangeKind kind, GroupId group, std::string_view bytes) {
@@ -100,22 +118,41 @@ StatusOr<std::vector<GroupExtent>> DecodePlainExtents(std::string_view bytes) {
 }
 
 void AddWrite(std::string& body, const GroupWrite& write) {
-  const GroupId group = write.group;
-  if (write.remove) AddChange(body, ChangeKind::kRemove, group, EncodeTombstone(*write.remove));
-  if (write.create) AddChange(body, ChangeKind::kCreate, group, EncodeReplica(*write.create));
-  if (write.hard_state) {
-    AddChange(body, ChangeKind::kHardState, group, EncodeHardState(*write.hard_state));
-  }
-  if (write.reset) {
-    const LogStart start{.first = write.reset->index + 1, .previous_term = write.reset->term};
-    AddChange(body, ChangeKind::kReset, group, EncodeLogStart(start));
-  }
+  if (ChangesState(write)) AddState(body, write);
   ByteWriter out(std::move(body));
   for (const LogEntry& entry : write.entries) {
-    WriteHeader(out, ChangeKind::kEntry, group, EntryRecordBytes(entry));
+    WriteHeader(out, ChangeKind::kEntry, write.group, EntryRecordBytes(entry));
     WriteEntry(entry, out);
   }
   body = out.Take();
+}
+
+uint64_t BytesOfWrite(const GroupWrite& write) {
+  uint64_t bytes = 0;
+  for (const LogEntry& entry : write.entries) bytes += kChangeHeaderBytes + EntryRecordBytes(entry);
+  if (!ChangesState(write)) return bytes;
+  std::string state;
+  AddState(state, write);
+  return bytes + state.size();
+}
+
+StatusOr<EntryRange> EntryOf(const LogChange& change) {
+  ByteReader reader(change.bytes);
+  reader.Raw(2);  // Format and kind.
+  const Index index = reader.U64().value_or(0);
+  const Term term = reader.U64().value_or(0);
+  if (!reader.ok()) return MalformedRecord("entry of wrong length");
+  return EntryRange{.group = change.group,
+                    .first = index,
+                    .last = index,
+                    .term = term,
+                    .bytes = kChangeHeaderBytes + static_cast<uint32_t>(change.bytes.size())};
+}
+
+std::string LostEntryRecord(Index index, Term term) {
+  std::string record = EncodeEntry({.index = index, .term = term, .payload = {}});
+  record.back() = static_cast<char>(~record.back());
+  return record;
 }
 
 uint64_t EntryOverheadBytes() {

@@ -12,6 +12,7 @@
 #include "common/status.h"
 #include "common/types.h"
 #include "server/storage/log.h"
+#include "server/storage/segments/entry_table.h"
 
 namespace kvd::storage {
 
@@ -62,6 +63,16 @@ class ChangeReader {
 [[nodiscard]] StatusOr<std::vector<GroupExtent>> DecodePlainExtents(std::string_view bytes);
 
 void AddWrite(std::string& body, const GroupWrite& write);
+
+// The bytes that AddWrite() adds.
+[[nodiscard]] uint64_t BytesOfWrite(const GroupWrite& write);
+
+// Describes the entry of a kEntry or kMoved change, without verifying its checksum.
+[[nodiscard]] StatusOr<EntryRange> EntryOf(const LogChange& change);
+
+// Stands in for a damaged entry that is copied forward. It keeps the index and the term, and has a
+// wrong checksum, so that reading it is DATA_LOSS in every release.
+[[nodiscard]] std::string LostEntryRecord(Index index, Term term);
 
 // The bytes that a log entry takes in a batch body in addition to its payload.
 [[nodiscard]] uint64_t EntryOverheadBytes();

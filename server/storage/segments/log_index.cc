@@ -2,32 +2,25 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
-#include "common/bytes.h"
 #include "server/storage/extent.h"
 #include "server/storage/record.h"
 
 namespace kvd::storage {
 namespace {
 
-// More entries would not fit in memory, so a checkpoint that claims more is invalid.
+// No log holds more entries of a group, so a checkpoint that claims more is invalid.
 constexpr uint64_t kMaxEntries = uint64_t{1} << 32U;
 
-struct EntryHead {
-  Index index = 0;
-  Term term = 0;
-};
-
-// Reads the index and term of an entry's record. The checksum is verified when the entry is read.
-StatusOr<EntryHead> ReadHead(std::string_view record) {
-  ByteReader reader(record);
-  reader.Raw(2);  // Format and kind.
-  EntryHead head;
-  head.index = reader.U64().value_or(0);
-  head.term = reader.U64().value_or(0);
-  if (!reader.ok()) return MalformedRecord("entry of wrong length");
-  return head;
+// The entries of `range` in [from, to], with their share of its bytes. REQUIRES: there are some.
+EntryRange Clipped(const EntryRange& range, Index from, Index to) {
+  EntryRange part = range;
+  part.first = std::max(range.first, from);
+  part.last = std::min(range.last, to);
+  part.bytes = static_cast<uint32_t>(range.bytes * part.count() / range.count());
+  return part;
 }
 
 Status DoesNotFit(std::string_view what, const GroupExtent& extent) {
@@ -40,21 +33,19 @@ Status DoesNotFit(std::string_view what, const GroupExtent& extent) {
 Status LogIndex::Apply(const LogBatch& batch, SegmentNumber segment) {
   ChangeReader changes(batch.body);
   stopped_ = false;
+  tables_.try_emplace(segment);
   while (const auto change = changes.Next()) {
     const bool says_extents =
         change->kind == ChangeKind::kCheckpoint || change->kind == ChangeKind::kPlainExtents;
     if (!started_ && !says_extents) {
       return MalformedRecord("the first batch begins with no checkpoint");
     }
-    const Slot slot{.segment = segment,
-                    .offset = batch.body_at + change->offset,
-                    .bytes = kChangeHeaderBytes + static_cast<uint32_t>(change->bytes.size())};
-    KVD_RETURN_IF_ERROR(ApplyChange(*change, slot));
+    KVD_RETURN_IF_ERROR(ApplyChange(*change, segment, batch.body_at + change->offset));
   }
   return changes.exhausted() ? OkStatus() : MalformedRecord("changes of wrong length");
 }
 
-Status LogIndex::ApplyChange(const LogChange& change, Slot slot) {
+Status LogIndex::ApplyChange(const LogChange& change, SegmentNumber segment, uint32_t offset) {
   switch (change.kind) {
     case ChangeKind::kCheckpoint: {
       KVD_ASSIGN_OR_RETURN(const auto extents, DecodeCheckpoint(change.bytes));
@@ -75,9 +66,13 @@ Status LogIndex::ApplyChange(const LogChange& change, Slot slot) {
     case ChangeKind::kTruncate:
       return ApplyTruncate(GroupOf(change.group), change.bytes);
     case ChangeKind::kEntry:
-      return ApplyEntry(GroupOf(change.group), change.bytes, slot);
-    case ChangeKind::kMoved:
-      return ApplyMoved(GroupOf(change.group), change.bytes, slot);
+    case ChangeKind::kMoved: {
+      KVD_ASSIGN_OR_RETURN(const EntryRange entry, EntryOf(change));
+      Group& group = GroupOf(change.group);
+      AddToRuns(RunsOf(group, segment), entry, offset);
+      return change.kind == ChangeKind::kEntry ? ApplyEntry(group, entry, segment)
+                                               : ApplyMoved(group, entry, segment);
+    }
     case ChangeKind::kCleanStop:
       stopped_ = true;
       return OkStatus();
@@ -94,8 +89,9 @@ Status LogIndex::ApplyCheckpoint(const std::vector<GroupExtent>& extents) {
   for (const GroupExtent& extent : extents) {
     const uint64_t entries = extent.last + 1 - extent.first;
     if (entries > kMaxEntries) return MalformedRecord("checkpoint of too many entries");
-    groups_.try_emplace(extent.group, Group{.extent = extent, .slots = std::deque<Slot>(entries)});
-    if (entries > 0) live_[0] += entries;
+    Group& group = GroupOf(extent.group);
+    group.extent = extent;
+    if (entries > 0) Insert(group, 0, {.first = extent.first});
   }
   return OkStatus();
 }
@@ -106,7 +102,7 @@ Status LogIndex::ApplyRemove(Group& group, std::string_view bytes) {
   if (removed < extent.replica) {
     return DoesNotFit(fmt::format("the tombstone of replica {}", removed.value), extent);
   }
-  PopBack(group, group.slots.size());
+  EraseFrom(group, extent.first);
   extent = Without(extent, removed);
   return OkStatus();
 }
@@ -134,7 +130,7 @@ Status LogIndex::ApplyReset(Group& group, std::string_view bytes) {
   GroupExtent& extent = group.extent;
   KVD_ASSIGN_OR_RETURN(const LogStart start, DecodeLogStart(extent.group, bytes));
   if (start.first < extent.first) return DoesNotFit("a reset", extent);
-  PopBack(group, group.slots.size());
+  EraseFrom(group, extent.first);
   extent.first = start.first;
   extent.last = start.first - 1;
   extent.last_term = extent.previous_term = start.previous_term;
@@ -147,42 +143,53 @@ Status LogIndex::ApplyTruncate(Group& group, std::string_view bytes) {
   if (start.first < extent.first || start.first > extent.last + 1) {
     return DoesNotFit(fmt::format("a truncation below {}", start.first), extent);
   }
-  PopFront(group, start.first - extent.first);
+  Erase(group, 0, SplitAt(group, start.first));
   extent.first = start.first;
   extent.previous_term = start.previous_term;
   return OkStatus();
 }
 
-Status LogIndex::ApplyEntry(Group& group, std::string_view bytes, Slot slot) {
+Status LogIndex::ApplyEntry(Group& group, const EntryRange& entry, SegmentNumber segment) {
   GroupExtent& extent = group.extent;
-  KVD_ASSIGN_OR_RETURN(const EntryHead head, ReadHead(bytes));
-  if (head.index < extent.first || head.index > extent.last + 1) {
-    return DoesNotFit(fmt::format("entry {}", head.index), extent);
+  if (entry.first < extent.first || entry.first > extent.last + 1) {
+    return DoesNotFit(fmt::format("entry {}", entry.first), extent);
   }
-  PopBack(group, extent.last + 1 - head.index);
-  slot.term = head.term;
-  group.slots.push_back(slot);
-  Enter(slot);
-  extent.last = head.index;
-  extent.last_term = head.term;
+  if (entry.first <= extent.last) EraseFrom(group, entry.first);
+  if (group.spans.empty() || !group.spans.back().CanTake(entry, segment)) {
+    Insert(group, group.spans.size(),
+           {.first = entry.first, .term = entry.term, .segment = segment});
+  }
+  Span& span = group.spans.back();
+  Resize(group, span, span.bytes + entry.bytes);
+  extent.last = entry.first;
+  extent.last_term = entry.term;
   return OkStatus();
 }
 
-Status LogIndex::ApplyMoved(Group& group, std::string_view bytes, Slot slot) {
+Status LogIndex::ApplyMoved(Group& group, const EntryRange& entry, SegmentNumber segment) {
   const GroupExtent& extent = group.extent;
-  KVD_ASSIGN_OR_RETURN(const EntryHead head, ReadHead(bytes));
-  if (head.index < extent.first || head.index > extent.last) {
-    return DoesNotFit(fmt::format("moved entry {}", head.index), extent);
+  if (entry.first < extent.first || entry.first > extent.last) {
+    return DoesNotFit(fmt::format("moved entry {}", entry.first), extent);
   }
-  Slot& place = group.slots[head.index - extent.first];
-  if (place.segment != 0 && place.term != head.term) {
-    return DoesNotFit(fmt::format("moved entry {} of term {}", head.index, head.term), extent);
+  const Span& span = group.spans[group.PositionOf(entry.first)];
+  if (span.segment != kNoSegment && span.term != entry.term) {
+    return DoesNotFit(fmt::format("moved entry {} of term {}", entry.first, entry.term), extent);
   }
-  slot.term = head.term;
-  Leave(place);
-  Enter(slot);
-  place = slot;
+  Relocate(group, entry, segment);
   return OkStatus();
+}
+
+void LogIndex::Fill(const EntryRange& range, SegmentNumber segment) {
+  const auto found = groups_.find(range.group);
+  if (found == groups_.end()) return;
+  Group& group = found->second;
+  const Index last = std::min(range.last, group.extent.last);
+  for (Index done = std::max(range.first, group.extent.first) - 1; done < last;) {
+    const size_t position = group.PositionOf(done + 1);
+    const EntryRange part = Clipped(range, done + 1, group.RangeAt(position).last);
+    if (group.spans[position].segment == kNoSegment) Relocate(group, part, segment);
+    done = part.last;
+  }
 }
 
 LogIndex::Group& LogIndex::GroupOf(GroupId id) {
@@ -193,29 +200,90 @@ LogIndex::Group& LogIndex::GroupOf(GroupId id) {
   return group;
 }
 
-void LogIndex::PopFront(Group& group, uint64_t count) {
-  for (; count > 0; --count) {
-    Leave(group.slots.front());
-    group.slots.pop_front();
+std::vector<EntryRun>& LogIndex::RunsOf(Group& group, SegmentNumber segment) {
+  if (group.runs_segment != segment) {
+    group.runs = &tables_.at(segment)[group.extent.group];
+    group.runs_segment = segment;
   }
+  return *group.runs;
 }
 
-void LogIndex::PopBack(Group& group, uint64_t count) {
-  for (; count > 0; --count) {
-    Leave(group.slots.back());
-    group.slots.pop_back();
+bool LogIndex::Span::CanTake(const EntryRange& next, SegmentNumber its_segment) const {
+  return segment == its_segment && term == next.term &&
+         uint64_t{bytes} + next.bytes <= kMaxRangeBytes;
+}
+
+size_t LogIndex::Group::PositionOf(Index index) const {
+  if (spans.size() == 1 || index < spans[1].first) return 0;  // The usual case of Fill().
+  const auto above = std::ranges::upper_bound(spans, index, {}, &Span::first);
+  return static_cast<size_t>(above - spans.begin()) - 1;
+}
+
+EntryRange LogIndex::Group::RangeAt(size_t position) const {
+  const Span& span = spans[position];
+  return {.group = extent.group,
+          .first = span.first,
+          .last = position + 1 < spans.size() ? spans[position + 1].first - 1 : extent.last,
+          .term = span.term,
+          .bytes = span.bytes};
+}
+
+size_t LogIndex::SplitAt(Group& group, Index index) {
+  if (index > group.extent.last) return group.spans.size();
+  const size_t position = group.PositionOf(index);
+  Span& span = group.spans[position];
+  if (span.first == index) return position;
+  Span rest = span;
+  rest.first = index;
+  rest.bytes = Clipped(group.RangeAt(position), index, group.extent.last).bytes;
+  Resize(group, span, span.bytes - rest.bytes);
+  Insert(group, position + 1, rest);
+  return position + 1;
+}
+
+// Entries are moved one by one, in ascending order. Most of them only shift the boundary between
+// two spans, which is much cheaper than inserting one.
+void LogIndex::Relocate(Group& group, const EntryRange& range, SegmentNumber segment) {
+  size_t position = SplitAt(group, range.first);
+  const EntryRange source = group.RangeAt(position);
+  if (position == 0 || !group.spans[position - 1].CanTake(range, segment)) {
+    Insert(group, position++, {.first = range.first, .term = range.term, .segment = segment});
   }
+  Span& target = group.spans[position - 1];
+  Resize(group, target, target.bytes + range.bytes);
+  if (range.last == source.last) return Erase(group, position, position + 1);
+  Span& rest = group.spans[position];
+  rest.first = range.last + 1;
+  Resize(group, rest, Clipped(source, rest.first, source.last).bytes);
 }
 
-void LogIndex::Enter(const Slot& slot) {
-  ++live_[slot.segment];
-  live_bytes_ += slot.bytes;
+void LogIndex::EraseFrom(Group& group, Index index) {
+  const size_t position = SplitAt(group, index);
+  Erase(group, position, group.spans.size());
+  ++group.rewrites;
 }
 
-void LogIndex::Leave(const Slot& slot) {
-  const auto live = live_.find(slot.segment);
-  if (--live->second == 0) live_.erase(live);
-  live_bytes_ -= slot.bytes;
+void LogIndex::Erase(Group& group, size_t begin, size_t end) {
+  const auto from = group.spans.begin() + static_cast<ptrdiff_t>(begin);
+  const auto to = group.spans.begin() + static_cast<ptrdiff_t>(end);
+  for (auto span = from; span != to; ++span) {
+    Resize(group, *span, 0);
+    if (--live_.at(span->segment) == 0) live_.erase(span->segment);
+  }
+  group.spans.erase(from, to);
+}
+
+void LogIndex::Insert(Group& group, size_t position, const Span& span) {
+  group.spans.insert(group.spans.begin() + static_cast<ptrdiff_t>(position), span);
+  ++live_[span.segment];
+  group.bytes += span.bytes;
+  live_bytes_ += span.bytes;
+}
+
+void LogIndex::Resize(Group& group, Span& span, uint32_t bytes) {
+  group.bytes = group.bytes - span.bytes + bytes;
+  live_bytes_ = live_bytes_ - span.bytes + bytes;
+  span.bytes = bytes;
 }
 
 const GroupExtent* LogIndex::Find(GroupId group) const {
@@ -230,28 +298,36 @@ std::vector<GroupExtent> LogIndex::Extents() const {
   return extents;
 }
 
-const Slot* LogIndex::At(GroupId group, Index index) const {
+LogIndex::Location LogIndex::Locate(GroupId group, Index from, Index to) const {
+  const Group& found = groups_.at(group);
+  const size_t position = found.PositionOf(from);
+  return {.range = Clipped(found.RangeAt(position), from, to),
+          .segment = found.spans[position].segment};
+}
+
+std::vector<TermChange> LogIndex::TermsOf(GroupId group) const {
+  std::vector<TermChange> terms;
+  if (!groups_.contains(group)) return terms;
+  for (const Span& span : groups_.at(group).spans) {
+    if (terms.empty() || terms.back().term != span.term) terms.push_back({span.first, span.term});
+  }
+  return terms;
+}
+
+uint64_t LogIndex::BytesOf(GroupId group) const {
   const auto found = groups_.find(group);
-  if (found == groups_.end()) return nullptr;
-  const auto& [extent, slots] = found->second;
-  if (index < extent.first || index > extent.last) return nullptr;
-  return &slots[index - extent.first];
+  return found == groups_.end() ? 0 : found->second.bytes;
 }
 
-std::optional<LogIndex::EntryName> LogIndex::Missing() const {
-  if (IsDead(0)) return std::nullopt;
-  return In(0).front();
-}
-
-std::vector<LogIndex::EntryName> LogIndex::In(SegmentNumber segment) const {
-  std::vector<EntryName> names;
+std::vector<EntryRange> LogIndex::In(SegmentNumber segment) const {
+  std::vector<EntryRange> ranges;
   for (const GroupId id : groups_.SortedKeys()) {
     const Group& group = groups_.at(id);
-    for (size_t i = 0; i < group.slots.size(); ++i) {
-      if (group.slots[i].segment == segment) names.push_back({id, group.extent.first + i});
+    for (size_t i = 0; i < group.spans.size(); ++i) {
+      if (group.spans[i].segment == segment) ranges.push_back(group.RangeAt(i));
     }
   }
-  return names;
+  return ranges;
 }
 
 }  // namespace kvd::storage

@@ -1,8 +1,10 @@
 #include "server/storage/segments/recover_log.h"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "server/storage/files.h"
@@ -43,6 +45,8 @@ class Recovery {
 
   [[nodiscard]] StatusOr<std::vector<SegmentNumber>> Numbers(const std::vector<std::string>& names);
   [[nodiscard]] Status ReadSegment(SegmentNumber number, bool is_last);
+  [[nodiscard]] Status ReadOldSegment(SegmentNumber number);
+  void RemoveStaleIndexes(const std::vector<std::string>& names) const;
   [[nodiscard]] Status ApplyAll(const std::shared_ptr<SegmentFile>& file, const SegmentScan& scan);
   [[nodiscard]] Status CheckEmpty(const std::shared_ptr<SegmentFile>& file, bool is_last) const;
   [[nodiscard]] Status CheckWhole() const;
@@ -65,10 +69,16 @@ StatusOr<Recovered> Recovery::Run() {
     KVD_ASSIGN_OR_RETURN(numbers, Numbers(*names));
     std::ranges::copy_if(*names, std::back_inserter(log_.spares), IsSpare);
   }
-  for (const SegmentNumber number : numbers) {
+  // One more file is read whole, because the last may only be prepared.
+  const size_t recent = std::min(numbers.size(), size_t{options_.recent_segments} + 1);
+  for (const SegmentNumber number : std::span(numbers).last(recent)) {
     KVD_RETURN_IF_ERROR(ReadSegment(number, number == numbers.back()));
   }
+  for (size_t old = numbers.size() - recent; old > 0; --old) {
+    KVD_RETURN_IF_ERROR(ReadOldSegment(numbers[old - 1]));
+  }
   KVD_RETURN_IF_ERROR(CheckWhole());
+  if (names.ok()) RemoveStaleIndexes(*names);
   if (names.ok() && !options_.last_stop_was_clean) {
     KVD_RETURN_IF_ERROR(SecureLastBatch());
     KVD_RETURN_IF_ERROR(Cut());
@@ -127,6 +137,27 @@ Status Recovery::ReadSegment(SegmentNumber number, bool is_last) {
   return OkStatus();
 }
 
+Status Recovery::ReadOldSegment(SegmentNumber number) {
+  const std::string path = path_ + "/" + SegmentName(number);
+  if (log_.index.IsDead(LogIndex::kNoSegment)) {  // All entries are found, so it will be dropped.
+    log_.segments.PutOld(number, {.path = path});
+    return OkStatus();
+  }
+  KVD_ASSIGN_OR_RETURN(LoadedSegment loaded, LoadOldSegment(path, number));
+  std::ranges::reverse(loaded.ranges);
+  for (const EntryRange& range : loaded.ranges) log_.index.Fill(range, number);
+  log_.segments.PutOld(number, std::move(loaded.segment));
+  return OkStatus();
+}
+
+// A crash or an earlier release may have removed a segment without its index file.
+void Recovery::RemoveStaleIndexes(const std::vector<std::string>& names) const {
+  for (const std::string& name : names) {
+    const auto number = NumberOfIndex(name);
+    if (number && !log_.segments.old().contains(*number)) unlink((path_ + "/" + name).c_str());
+  }
+}
+
 Status Recovery::ApplyAll(const std::shared_ptr<SegmentFile>& file, const SegmentScan& scan) {
   for (const LogBatch& batch : scan.batches) {
     const Status applied = log_.index.Apply(batch, file->number());
@@ -136,7 +167,7 @@ Status Recovery::ApplyAll(const std::shared_ptr<SegmentFile>& file, const Segmen
   }
   log_.last_batch = scan.batches.back().number;
   last_bytes_ = EncodeBatch(file->header().salt, log_.last_batch, scan.batches.back().body);
-  log_.segments.emplace(file->number(), Segment{.file = file, .end = scan.end});
+  log_.segments.PutRecent({.file = file, .end = scan.end});
   return OkStatus();
 }
 
@@ -156,9 +187,10 @@ Status Recovery::CheckWhole() const {
     return MakeStatus(StatusCode::kDataLoss,
                       fmt::format("{}: a log that should be there is not", path_));
   }
-  if (const auto missing = log_.index.Missing()) {
-    return Damaged(path_, fmt::format("log entry {} of group {} is in no segment", missing->index,
-                                      missing->group.value));
+  if (!log_.index.IsDead(LogIndex::kNoSegment)) {
+    const EntryRange missing = log_.index.In(LogIndex::kNoSegment).front();
+    return Damaged(path_, fmt::format("log entry {} of group {} is in no segment", missing.first,
+                                      missing.group.value));
   }
   if (!options_.last_stop_was_clean) return OkStatus();
   if (remains_) {
@@ -169,7 +201,7 @@ Status Recovery::CheckWhole() const {
   }
   if (is_new && !log_.ready) return OkStatus();
   if (!is_new && log_.index.stopped()) return OkStatus();
-  return Damaged(is_new ? path_ : log_.segments.rbegin()->second.file->path(),
+  return Damaged(is_new ? path_ : log_.segments.last().file->path(),
                  fmt::format("ends with batch {}, which is no clean stop, although the last stop "
                              "was clean",
                              log_.last_batch));
@@ -181,7 +213,7 @@ Status Recovery::CheckWhole() const {
 Status Recovery::SecureLastBatch() const {
   KVD_RETURN_IF_ERROR(SyncFolder(path_));
   if (log_.segments.empty()) return OkStatus();
-  const auto& [file, end] = log_.segments.rbegin()->second;
+  const auto& [file, end] = log_.segments.last();
   return file->WriteSynced(end + kBatchHeaderBytes - last_bytes_.size(), last_bytes_);
 }
 

@@ -1,5 +1,6 @@
 // Reads the segments of a log and decides whether they are intact, end in a write that a crash
-// tore, or are damaged. Damage is refused, and nothing is changed then.
+// tore, or are damaged. Damage is refused, and no segment is changed then. Of old segments
+// (old_segment.h) only the index files are read, so their damage shows when an entry is read.
 //
 // A batch is written only after the previous batch is durable. So after a crash only the last batch
 // may be incomplete, and it is truncated. An incomplete batch that is followed by another batch is
@@ -14,7 +15,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -23,18 +23,14 @@
 #include "common/status.h"
 #include "server/storage/segments/log_index.h"
 #include "server/storage/segments/segment_file.h"
+#include "server/storage/segments/segment_set.h"
 
 namespace kvd::storage {
 
-struct Segment {
-  std::shared_ptr<SegmentFile> file;
-  uint64_t end = 0;  // The offset after the segment's last batch.
-};
-
 struct Recovered {
   LogIndex index;
-  std::map<SegmentNumber, Segment> segments;  // Segments with batches; none if the log is new.
-  std::shared_ptr<SegmentFile> ready;         // The next, empty segment, if already prepared.
+  SegmentSet segments;                 // Segments with batches; none if the log is new.
+  std::shared_ptr<SegmentFile> ready;  // The next, empty segment, if already prepared.
   std::vector<std::string> spares;
   uint64_t last_batch = 0;
   std::optional<std::string> cut;  // A message for the operator, if a torn write was truncated.
@@ -43,6 +39,7 @@ struct Recovered {
 struct RecoveryOptions {
   bool last_stop_was_clean = false;
   bool must_exist = false;
+  uint32_t recent_segments = UINT32_MAX;
 };
 
 // Recovers the log in the folder `path`, as empty if it is missing. Errors as for OpenSegmentLog().

@@ -104,6 +104,16 @@ std::optional<SegmentNumber> NumberOfSegment(std::string_view name) {
   return number;
 }
 
+std::string IndexPathOf(std::string_view segment) {
+  return fmt::format("{}.index", segment.substr(0, segment.size() - kSuffix.size()));
+}
+
+std::optional<SegmentNumber> NumberOfIndex(std::string_view name) {
+  SegmentNumber number = 0;
+  std::from_chars(name.data(), name.data() + name.size(), number);
+  return name == IndexPathOf(SegmentName(number)) ? std::optional(number) : std::nullopt;
+}
+
 std::string SpareName(SegmentNumber number) {
   return fmt::format("{}{:010}", kSparePrefix, number);
 }

@@ -24,6 +24,10 @@ namespace kvd::storage {
 [[nodiscard]] std::string SpareName(SegmentNumber number);
 [[nodiscard]] bool IsSpare(std::string_view name);
 
+// The path or name of a segment's index file (index_file.h), from that of the segment.
+[[nodiscard]] std::string IndexPathOf(std::string_view segment);
+[[nodiscard]] std::optional<SegmentNumber> NumberOfIndex(std::string_view name);
+
 class SegmentFile {
  public:
   // Opens an existing file and reads its header. Errors name the path. Their codes are as in

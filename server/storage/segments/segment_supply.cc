@@ -1,5 +1,7 @@
 #include "server/storage/segments/segment_supply.h"
 
+#include <unistd.h>
+
 #include <cstdio>
 #include <random>
 #include <utility>
@@ -11,6 +13,8 @@ namespace kvd::storage {
 namespace {
 
 constexpr size_t kMaxSpares = 2;
+// A truncation may retire thousands of segments. An append waits for at most this many.
+constexpr int kMaxRetiredInARow = 4;
 constexpr const char* kNewName = "new-segment";
 
 }  // namespace
@@ -57,9 +61,10 @@ StatusOr<std::shared_ptr<SegmentFile>> SegmentSupply::Take(SegmentNumber number)
   return std::exchange(ready_, nullptr);
 }
 
-void SegmentSupply::Retire(std::shared_ptr<SegmentFile> file) {
+void SegmentSupply::Retire(RetiredSegment segment) {
   const std::lock_guard lock(mu_);
-  retired_.push_back(std::move(file));
+  retired_bytes_ += segment.bytes;
+  retired_.push_back(std::move(segment));
   changed_.notify_all();
 }
 
@@ -74,14 +79,17 @@ void SegmentSupply::Run() {
   while (true) {
     changed_.wait(lock, [this] { return stopping_ || !retired_.empty() || made_ < wanted_; });
     if (stopping_) return;
-    if (!retired_.empty()) {  // Retire first: the next segment may recycle this file.
-      const std::shared_ptr<SegmentFile> file = std::move(retired_.front());
+    // Retire first: the next segment may recycle one of these files.
+    for (int count = 0; count < kMaxRetiredInARow && !retired_.empty(); ++count) {
+      RetiredSegment segment = std::move(retired_.front());
       retired_.pop_front();
       lock.unlock();
-      if (const Status put = Put(file); !put.ok()) first_error_.Fail(put);
+      if (const Status put = Put(segment); !put.ok()) first_error_.Fail(put);
+      segment.file.reset();  // Closing a removed file frees its blocks, which may take long.
+      retired_bytes_ -= segment.bytes;
       lock.lock();
-      continue;
     }
+    if (stopping_ || made_ == wanted_) continue;
     const SegmentNumber number = wanted_;
     lock.unlock();
     auto made = Make(number);
@@ -92,7 +100,13 @@ void SegmentSupply::Run() {
   }
 }
 
-Status SegmentSupply::Put(const std::shared_ptr<SegmentFile>& file) {
+Status SegmentSupply::Put(const RetiredSegment& segment) {
+  const std::shared_ptr<SegmentFile>& file = segment.file;
+  if (file == nullptr) {
+    KVD_RETURN_IF_ERROR(RemoveFile(segment.path));
+    unlink(IndexPathOf(segment.path).c_str());  // If it stays, the next start removes it.
+    return OkStatus();
+  }
   // A file that a reader still has open must not be overwritten, so it is unlinked, not recycled.
   const bool recycle = spares_.size() < kMaxSpares && file.use_count() == 1 &&
                        file->header().filled_bytes >= segment_bytes_;

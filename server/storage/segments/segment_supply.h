@@ -7,6 +7,7 @@
 // Threading: thread-safe.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <cstdint>
 #include <deque>
@@ -21,6 +22,12 @@
 #include "server/storage/segments/segment_file.h"
 
 namespace kvd::storage {
+
+struct RetiredSegment {
+  std::string path;
+  uint64_t bytes = 0;
+  std::shared_ptr<SegmentFile> file = nullptr;  // Null for an old segment (old_segment.h).
+};
 
 class SegmentSupply {
  public:
@@ -48,11 +55,14 @@ class SegmentSupply {
 
   // Keeps a segment that the log no longer needs as a spare, or removes it. Segments are retired in
   // order, each durably before the next, so that a crash never leaves a gap.
-  void Retire(std::shared_ptr<SegmentFile> file);
+  void Retire(RetiredSegment segment);
+
+  // The size of the retired segments that are still on disk.
+  [[nodiscard]] uint64_t retired_bytes() const { return retired_bytes_; }
 
  private:
   void Run();
-  [[nodiscard]] Status Put(const std::shared_ptr<SegmentFile>& file);
+  [[nodiscard]] Status Put(const RetiredSegment& segment);
   [[nodiscard]] StatusOr<std::shared_ptr<SegmentFile>> Make(SegmentNumber number);
   [[nodiscard]] SegmentFile::Filling HowToFill();
 
@@ -60,11 +70,12 @@ class SegmentSupply {
   const uint64_t segment_bytes_;
   FirstError& first_error_;
   std::vector<std::string> spares_;  // Names of recyclable files. Used only by `thread_`.
+  std::atomic<uint64_t> retired_bytes_ = 0;
 
   // A std::mutex, because Abseil's thread analysis does not follow a condition variable.
   std::mutex mu_;
   std::condition_variable changed_;
-  std::deque<std::shared_ptr<SegmentFile>> retired_;
+  std::deque<RetiredSegment> retired_;
   SegmentNumber wanted_ = 0;  // The last segment requested.
   SegmentNumber made_ = 0;    // The last segment prepared, successfully or not.
   StatusOr<std::shared_ptr<SegmentFile>> ready_;

@@ -155,11 +155,13 @@ Files FilesIn(const std::string& path) {
 void RequireEntries(const Recovered& log) {
   for (const GroupExtent& extent : log.index.Extents()) {
     for (Index index = extent.first; index != extent.last + 1; ++index) {
-      const Slot* slot = log.index.At(extent.group, index);
-      KVD_CHECK(slot != nullptr && log.segments.contains(slot->segment), "it has a place");
-      const auto bytes = log.segments.at(slot->segment).file->Read(slot->offset, slot->bytes);
+      const auto [range, segment] = log.index.Locate(extent.group, index, index);
+      const auto slots = FindSlots(log.index.TableOf(segment).at(extent.group), range);
+      KVD_CHECK(slots.ok(), Message(slots.status()));
+      const Slot& slot = slots->front();
+      const auto bytes = log.segments.recent().at(segment).file->Read(slot.offset, slot.bytes);
       KVD_CHECK(bytes.ok(), Message(bytes.status()));
-      const auto entry = DecodeEntryChange(extent.group, index, slot->term, *bytes);
+      const auto entry = DecodeEntryChange(extent.group, index, range.term, *bytes);
       KVD_CHECK(entry.ok() ? entry->index == index : IsUtf8(Message(entry.status())), "an entry");
     }
   }

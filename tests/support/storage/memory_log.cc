@@ -17,6 +17,13 @@ Status Damaged(GroupId group, Index index) {
 
 }  // namespace
 
+void MemoryLog::Group::Erase(Index from, Index end) {
+  for (auto it = entries.lower_bound(from); it != entries.end() && it->first < end;) {
+    bytes -= kBytesPerEntry + it->second.payload.size();
+    it = entries.erase(it);
+  }
+}
+
 Status MemoryLog::Append(std::span<const GroupWrite> writes) {
   Write(writes);
   return Sync();
@@ -67,10 +74,13 @@ void MemoryLog::ApplyLocked(const GroupWrite& write) {
   if (write.entries.empty() && !anew) return;
 
   const Index from = anew ? 0 : write.entries.front().index;
-  group.entries.erase(group.entries.lower_bound(from), group.entries.end());
+  group.Erase(from, UINT64_MAX);
   damaged_.erase(damaged_.lower_bound({write.group, from}),
                  damaged_.lower_bound({GroupId{write.group.value + 1}, 0}));
-  for (const LogEntry& entry : write.entries) group.entries.emplace(entry.index, entry);
+  for (const LogEntry& entry : write.entries) {
+    group.entries.emplace(entry.index, entry);
+    group.bytes += kBytesPerEntry + entry.payload.size();
+  }
 }
 
 StatusOr<std::vector<GroupExtent>> MemoryLog::Groups() const {
@@ -109,6 +119,22 @@ StatusOr<std::vector<LogEntry>> MemoryLog::Read(GroupId group, Index from, Index
   return entries;
 }
 
+std::vector<TermChange> MemoryLog::TermsOf(GroupId group) const {
+  const absl::ReaderMutexLock lock(&mu_);
+  std::vector<TermChange> terms;
+  if (!groups_.contains(group)) return terms;
+  for (const auto& [index, entry] : groups_.at(group).entries) {
+    if (terms.empty() || terms.back().term != entry.term) terms.push_back({index, entry.term});
+  }
+  return terms;
+}
+
+uint64_t MemoryLog::BytesOf(GroupId group) const {
+  const absl::ReaderMutexLock lock(&mu_);
+  const auto found = groups_.find(group);
+  return found == groups_.end() ? 0 : found->second.bytes;
+}
+
 Status MemoryLog::TruncatePrefix(GroupId group, Index through) {
   const absl::MutexLock lock(&mu_);
   KVD_CHECK(!written_.has_value() || !failed_.ok(), "one batch is in flight at a time");
@@ -117,10 +143,9 @@ Status MemoryLog::TruncatePrefix(GroupId group, Index through) {
   KVD_CHECK(found != groups_.end(), fmt::format("group {} has no log", group.value));
   Group& log = found->second;
   const auto last = log.entries.find(through);
-  if (damaged_.contains({group, through})) return Damaged(group, through);
   ++reach_.synced;
   log.extent = Truncated(log.extent, through, last == log.entries.end() ? 0 : last->second.term);
-  log.entries.erase(log.entries.begin(), log.entries.lower_bound(log.extent.first));
+  log.Erase(0, log.extent.first);
   damaged_.erase(damaged_.lower_bound({group, 0}), damaged_.lower_bound({group, log.extent.first}));
   return OkStatus();
 }
@@ -133,10 +158,7 @@ LogReach MemoryLog::reach() const {
 uint64_t MemoryLog::disk_bytes() const {
   const absl::ReaderMutexLock lock(&mu_);
   uint64_t bytes = 0;
-  for (const auto& [id, group] : groups_) {
-    bytes += kBytesPerEntry;
-    for (const auto& [index, entry] : group.entries) bytes += kBytesPerEntry + entry.payload.size();
-  }
+  for (const auto& [id, group] : groups_) bytes += kBytesPerEntry + group.bytes;
   return bytes;
 }
 

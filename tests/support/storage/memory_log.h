@@ -28,6 +28,8 @@ class MemoryLog : public Log {
   [[nodiscard]] StatusOr<std::vector<GroupExtent>> Groups() const override;
   [[nodiscard]] StatusOr<std::vector<LogEntry>> Read(GroupId group, Index from, Index to,
                                                      uint64_t max_bytes) const override;
+  [[nodiscard]] std::vector<TermChange> TermsOf(GroupId group) const override;
+  [[nodiscard]] uint64_t BytesOf(GroupId group) const override;
   [[nodiscard]] Status TruncatePrefix(GroupId group, Index through) override;
   [[nodiscard]] LogReach reach() const override;
   [[nodiscard]] uint64_t disk_bytes() const override;
@@ -58,6 +60,10 @@ class MemoryLog : public Log {
   struct Group {
     GroupExtent extent;
     std::map<Index, LogEntry> entries;
+    uint64_t bytes = 0;
+
+    // Erases the entries in [from, end).
+    void Erase(Index from, Index end);
   };
 
   void ApplyLocked(const GroupWrite& write) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

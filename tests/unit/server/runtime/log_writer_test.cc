@@ -96,6 +96,21 @@ class LogWriterTest : public ::testing::Test {
   Reported reported_;
 };
 
+TEST_F(LogWriterTest, AnIdleWriterCompactsTheLog) {
+  struct SparseLog : storage::MemoryLog {
+    [[nodiscard]] bool CanCompact() const override { return steps > 0; }
+    Status Compact() override {
+      if (--steps == 0) compacted.set_value();
+      return OkStatus();
+    }
+    int steps = 3;
+    std::promise<void> compacted;
+  } log;
+  const auto compacted = log.compacted.get_future();
+  const auto writer = Start(log);
+  EXPECT_EQ(compacted.wait_for(std::chrono::seconds(30)), std::future_status::ready);
+}
+
 TEST_F(LogWriterTest, WhatIsReportedIsInTheLog) {
   Start(log_)->Write(EntryOf(kP5, 1, /*number=*/7));
   EXPECT_THAT(reported_.durable, ElementsAre(ElementsAre(Pair(GroupOf(kP5), 7))));

@@ -51,8 +51,10 @@ class SegmentLogWorld {
 
  private:
   void Open(bool last_stop_was_clean) {
-    auto opened = OpenSegmentLog(
-        path_, {.last_stop_was_clean = last_stop_was_clean, .segment_bytes = 1024, .on_fatal = {}});
+    auto opened = OpenSegmentLog(path_, {.last_stop_was_clean = last_stop_was_clean,
+                                         .segment_bytes = 1024,
+                                         .recent_segments = 2,
+                                         .on_fatal = {}});
     KVD_CHECK(opened.ok(), opened.status().ToString());
     KVD_CHECK(!opened->cut.has_value(), *opened->cut);
     log_ = std::move(opened->log);

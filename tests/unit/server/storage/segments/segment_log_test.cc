@@ -40,8 +40,9 @@ class SegmentLogTest : public ::testing::Test {
 
   void Open(bool clean) {
     log_.reset();
-    auto opened =
-        OpenSegmentLog(path_, {.last_stop_was_clean = clean, .segment_bytes = kSegmentBytes});
+    auto opened = OpenSegmentLog(path_, {.last_stop_was_clean = clean,
+                                         .segment_bytes = kSegmentBytes,
+                                         .recent_segments = recent_segments_});
     KVD_CHECK(opened.ok(), opened.status().ToString());
     KVD_CHECK(!opened->cut, "nothing was torn");
     log_ = std::move(opened->log);
@@ -70,6 +71,7 @@ class SegmentLogTest : public ::testing::Test {
 
   TempDir dir_;
   int crashes_ = 0;
+  uint32_t recent_segments_ = 64;
   std::string path_ = dir_ / "log";
   std::unique_ptr<Log> log_;
 };
@@ -257,7 +259,7 @@ class Rivals {
       write.hard_state = HardState{.term = extent.hard_state.term + 1, .voted_for = {}};
     for (uint64_t count = random_.Below(4); count > 0; --count, ++next) {
       write.entries.push_back({.index = next,
-                               .term = random_.Below(9),
+                               .term = random_.Below(4) == 0 ? random_.Below(9) : extent.last_term,
                                .payload = std::string(random_.Below(700), 'a')});
     }
     const std::vector<GroupWrite> writes = {write};
@@ -306,6 +308,43 @@ TEST_F(SegmentLogTest, WhateverHappensItHoldsWhatTheTwinHolds) {
     }
   }
   EXPECT_LT(Files(), 60U);
+}
+
+void ExpectSameReads(const Log& log, const Log& twin, Random& random) {
+  const auto groups = twin.Groups().value();
+  ASSERT_EQ(log.Groups().value(), groups);
+  for (const GroupExtent& extent : groups) {
+    ASSERT_EQ(log.TermsOf(extent.group), twin.TermsOf(extent.group));
+    ASSERT_EQ(log.BytesOf(extent.group) == 0, extent.last < extent.first);
+    for (Index from = extent.first; from <= extent.last;) {
+      const uint64_t max_bytes = random.Below(3000);
+      const auto entries = log.Read(extent.group, from, extent.last, max_bytes);
+      ASSERT_EQ(entries.status(), OkStatus());
+      ASSERT_EQ(*entries, twin.Read(extent.group, from, extent.last, max_bytes).value());
+      from += entries->size();
+    }
+  }
+}
+
+// Each start has another number of recent segments, and has lost some index files.
+TEST_F(SegmentLogTest, WithOldSegmentsItHoldsWhatTheTwinHolds) {
+  const auto seed = static_cast<uint64_t>(GTEST_FLAG_GET(random_seed));
+  MemoryLog twin;
+  Rivals rivals(seed);
+  Random random(seed + 1);
+  for (int round = 0; round < 40; ++round) {
+    SCOPED_TRACE(round);
+    for (const std::string& name : NamesIn(path_)) {
+      if (NumberOfIndex(name) && random.Below(4) == 0) std::filesystem::remove(path_ + "/" + name);
+    }
+    recent_segments_ = static_cast<uint32_t>(random.Between(1, 3));
+    random.Below(2) == 0 ? Crash() : Open(true);
+    for (int step = 0; step < 30; ++step) {
+      ASSERT_NO_FATAL_FAILURE(ExpectSameReads(*log_, twin, random));
+      rivals.Step(*log_, twin);
+    }
+    ASSERT_EQ(log_->Compact(), OkStatus());
+  }
 }
 
 // A clock that is a second further whenever it is asked.
