@@ -10,6 +10,10 @@
 namespace kvd::partition {
 namespace {
 
+// A log that is retained for an absent member is too long to be searched whole for one key.
+constexpr uint64_t kMaxSearchedEntries = uint64_t{1} << 20U;
+constexpr uint64_t kSearchedBytesAtATime = uint64_t{256} << 10U;
+
 // The Prepare entry that has the items which `command` writes; 0 if it has them itself.
 Index PreparedAt(const Command& command, PartitionId partition) {
   if (const auto* finish = command.phase_as<Finish>()) return finish->vote;
@@ -49,9 +53,14 @@ class ChangeSearch {
 
   // A touch without a condition breaks the chain. Any edit before it may have taken effect.
   Status AddAllBefore(Index end) {
-    for (Index index = span_.since + 1; index < end; ++index) {
-      KVD_ASSIGN_OR_RETURN(const Command command, CommandAt(index));
-      if (const KeyWrite* write = WriteIn(command)) KVD_RETURN_IF_ERROR(Add(*write));
+    if (end - span_.since > kMaxSearchedEntries) return GiveUp();
+    for (Index next = span_.since + 1; next < end;) {
+      KVD_ASSIGN_OR_RETURN(const auto entries, ReadSome(next, end - 1));
+      for (const storage::LogEntry& entry : entries) {
+        KVD_ASSIGN_OR_RETURN(const Command command, CommandIn(entry));
+        if (const KeyWrite* write = WriteIn(command)) KVD_RETURN_IF_ERROR(Add(*write));
+      }
+      next += entries.size();
     }
     return OkStatus();
   }
@@ -66,11 +75,20 @@ class ChangeSearch {
     return numbers_.size() <= kMaxChangedParts ? OkStatus() : GiveUp();
   }
 
+  [[nodiscard]] StatusOr<std::vector<storage::LogEntry>> ReadSome(Index from, Index to) const {
+    if (from <= snapshot_index_) return GiveUp();
+    auto entries = log_.Read(GroupOf(span_.partition), from, to, kSearchedBytesAtATime);
+    if (storage::AreEntriesLost(entries.status())) return GiveUp();
+    return entries;
+  }
+
   [[nodiscard]] StatusOr<Command> CommandAt(Index index) const {
+    KVD_ASSIGN_OR_RETURN(const auto entries, ReadSome(index, index));
+    return CommandIn(entries.front());
+  }
+
+  [[nodiscard]] StatusOr<Command> CommandIn(const storage::LogEntry& entry) const {
     between_steps_();
-    if (index <= snapshot_index_) return GiveUp();
-    KVD_ASSIGN_OR_RETURN(const auto entries, log_.Read(GroupOf(span_.partition), index, index, 1));
-    const storage::LogEntry& entry = entries.front();
     if (entry.kind != storage::EntryKind::kCommand || entry.payload.empty()) return Command();
     return DecodeCommand(entry.payload);
   }

@@ -32,8 +32,9 @@ struct VersionSpan {
 };
 
 // Returns the numbers in ascending order, possibly with some of unchanged parts. nullopt if the
-// parts were replaced, if too many have changed, or if the log is too short. Its entries up to
-// `snapshot_index` do not count. REQUIRES: the key has parts at `until`, which is applied.
+// parts were replaced, if too many have changed, or if the log is too short, too long or damaged.
+// Its entries up to `snapshot_index` do not count.
+// REQUIRES: the key has parts at `until`, which is applied.
 [[nodiscard]] StatusOr<std::optional<std::vector<PartNumber>>> FindChangedParts(
     const storage::Log& log, Index snapshot_index, const VersionSpan& span,
     const std::function<void()>& between_steps);

@@ -111,7 +111,7 @@ class CursorReader {
       if (cursor_.index < applied_.snapshot_index) return Restart();
       const auto entries = log_.Read(GroupOf(cursor_.partition), cursor_.index + 1, applied_.index,
                                      kLogBytesAtATime);
-      if (entries.status().code() == StatusCode::kOutOfRange) return Restart();
+      if (storage::AreEntriesLost(entries.status())) return Restart();
       KVD_RETURN_IF_ERROR(entries.status());
       for (const storage::LogEntry& entry : *entries) {
         KVD_RETURN_IF_ERROR(ReadEntry(entry));

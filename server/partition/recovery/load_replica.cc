@@ -25,52 +25,41 @@ bool CameBySnapshot(const storage::AppliedRecord& applied) {
   return applied.index > 0 && applied.index == applied.snapshot_index;
 }
 
-// Reads a group's whole log in chunks, and collects its terms and unapplied entries.
-class Reading {
- public:
-  Reading(const storage::GroupExtent& extent, Index applied) : applied_(applied) {
-    loaded_.restored.terms.push_back({.from = extent.first - 1, .term = extent.previous_term});
-  }
-
-  Status Read(const storage::Log& log, const storage::GroupExtent& extent) {
-    Index next = extent.first;
-    while (next <= extent.last) {
-      KVD_ASSIGN_OR_RETURN(auto entries, log.Read(extent.group, next, extent.last, kReadBytes));
-      for (storage::LogEntry& entry : entries) KVD_RETURN_IF_ERROR(Add(std::move(entry)));
-      next = loaded_.restored.terms.front().from + loaded_.entries + 1;
-    }
-    return OkStatus();
-  }
-
-  // nullopt unless `index` is in the log or immediately before its first entry.
-  [[nodiscard]] std::optional<Term> TermAt(Index index) const {
-    const auto& terms = loaded_.restored.terms;
-    const Index before = terms.front().from;
-    if (index < before || index > before + loaded_.entries) return std::nullopt;
-    const auto above = std::ranges::upper_bound(terms, index, {}, &TermStart::from);
-    return std::prev(above)->term;
-  }
-
-  LoadedReplica Take() { return std::move(loaded_); }
-
- private:
-  Status Add(storage::LogEntry entry) {
-    auto& terms = loaded_.restored.terms;
-    if (entry.term < terms.back().term) {
+// Begins with the term of the entry before the log.
+StatusOr<std::vector<TermStart>> LoadTerms(const storage::Log& log,
+                                           const storage::GroupExtent& extent) {
+  std::vector<TermStart> terms = {{.from = extent.first - 1, .term = extent.previous_term}};
+  for (const auto& [from, term] : log.TermsOf(extent.group)) {
+    if (term < terms.back().term) {
       return MakeStatus(StatusCode::kDataLoss,
-                        fmt::format("log entry {} is of term {}, the one before it of {}",
-                                    entry.index, entry.term, terms.back().term));
+                        fmt::format("log entry {} is of term {}, the one before it of {}", from,
+                                    term, terms.back().term));
     }
-    if (entry.term > terms.back().term) terms.push_back({.from = entry.index, .term = entry.term});
-    ++loaded_.entries;
-    loaded_.bytes += entry.payload.size();
-    if (entry.index > applied_) loaded_.restored.tail.push_back(std::move(entry));
-    return OkStatus();
+    if (term > terms.back().term) terms.push_back({.from = from, .term = term});
   }
+  return terms;
+}
 
-  const Index applied_;
-  LoadedReplica loaded_;
-};
+// REQUIRES: the applied entry is not before the first of `restored.terms`.
+bool LogMatches(const raft::Restored& restored, const storage::AppliedRecord& applied) {
+  const auto above = std::ranges::upper_bound(restored.terms, applied.index, {}, &TermStart::from);
+  return applied.index <= restored.last && std::prev(above)->term == applied.term;
+}
+
+// Reads the entries that are not applied. The applied ones may be many GiB.
+Status LoadTail(const storage::Log& log, GroupId group, LoadedReplica& loaded) {
+  raft::Restored& restored = loaded.restored;
+  while (restored.applied + loaded.entries < restored.last) {
+    const Index next = restored.applied + loaded.entries + 1;
+    KVD_ASSIGN_OR_RETURN(auto entries, log.Read(group, next, restored.last, kReadBytes));
+    loaded.entries += entries.size();
+    for (storage::LogEntry& entry : entries) {
+      loaded.bytes += entry.payload.size();
+      restored.tail.push_back(std::move(entry));
+    }
+  }
+  return OkStatus();
+}
 
 // Handles data from a snapshot that the log does not reflect yet. Sets `loaded.reset` to the write
 // that restarts the log after the snapshot, and `loaded.restored` to the state after that write.
@@ -98,10 +87,8 @@ StatusOr<LoadedReplica> LoadReplica(const storage::Log& log, const storage::Grou
                                     const raft::Configuration& initial) {
   if (applied.index + 1 < extent.first) return Contradiction(extent, applied);
 
-  Reading reading(extent, applied.index);
-  KVD_RETURN_IF_ERROR(reading.Read(log, extent));
-  const std::optional<Term> term_in_log = reading.TermAt(applied.index);
-  LoadedReplica loaded = reading.Take();
+  LoadedReplica loaded;
+  KVD_ASSIGN_OR_RETURN(loaded.restored.terms, LoadTerms(log, extent));
   loaded.restored.hard_state = extent.hard_state;
   loaded.restored.applied = applied.index;
   loaded.restored.first = extent.first;
@@ -111,7 +98,8 @@ StatusOr<LoadedReplica> LoadReplica(const storage::Log& log, const storage::Grou
     KVD_ASSIGN_OR_RETURN(loaded.restored.configuration,
                          raft::DecodeConfiguration(applied.configuration));
   }
-  if (term_in_log == applied.term) return loaded;
+  KVD_RETURN_IF_ERROR(LoadTail(log, extent.group, loaded));
+  if (LogMatches(loaded.restored, applied)) return loaded;
   if (!CameBySnapshot(applied)) return Contradiction(extent, applied);
   ResetTo(applied, extent, loaded);
   return loaded;

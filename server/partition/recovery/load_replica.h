@@ -36,7 +36,8 @@ struct LoadedReplica {
 };
 
 // `applied` is the partition's record in the store, or a default record. `initial` is used if the
-// record has no configuration. DATA_LOSS in the cases above, and for damaged entries.
+// record has no configuration. DATA_LOSS in the cases above, and for a damaged entry that is not
+// applied. Applied entries are not read.
 [[nodiscard]] StatusOr<LoadedReplica> LoadReplica(const storage::Log& log,
                                                   const storage::GroupExtent& extent,
                                                   const storage::AppliedRecord& applied,

@@ -81,8 +81,8 @@ TEST_F(RecoveryTest, TheTailIsWhatIsNotApplied) {
   EXPECT_THAT(IndexesOf(loaded.restored.tail), ElementsAre(4, 5));
   EXPECT_THAT(loaded.restored.terms,
               ElementsAre(TermStart{0, 0}, TermStart{1, 1}, TermStart{4, 3}));
-  EXPECT_EQ(loaded.entries, 5U);
-  EXPECT_EQ(loaded.bytes, 5U);
+  EXPECT_EQ(loaded.entries, 2U);
+  EXPECT_EQ(loaded.bytes, 2U);
 }
 
 TEST_F(RecoveryTest, ATruncatedLogBeginsWithTheTermBefore) {
@@ -119,8 +119,8 @@ TEST_F(RecoveryTest, ALongLogIsReadInChunks) {
     Append({.group = kGroup, .entries = {{.index = index, .term = 1, .payload = payload}}});
   }
   const auto loaded = Load({.index = 2, .term = 1}).value();
-  EXPECT_EQ(loaded.entries, 11U);
-  EXPECT_EQ(loaded.bytes, 11U << 20U);
+  EXPECT_EQ(loaded.entries, 9U);
+  EXPECT_EQ(loaded.bytes, 9U << 20U);
   EXPECT_EQ(loaded.restored.tail.size(), 9U);
 }
 
@@ -195,13 +195,11 @@ TEST_F(RecoveryTest, TermsThatGoBackAreDamage) {
   EXPECT_THAT(Message(status), HasSubstr("log entry 4 is of term 1, the one before it of 2"));
 }
 
-TEST_F(RecoveryTest, DamagedEntriesAreRefusedBelowAndAboveTheApplied) {
-  for (const Index damaged : {Index{2}, Index{5}}) {
-    SCOPED_TRACE(damaged);
-    Append(1, 6, 2);
-    log_.DamageEntry(kGroup, damaged);
-    EXPECT_EQ(Load({.index = 3, .term = 2}).status().code(), StatusCode::kDataLoss);
-  }
+TEST_F(RecoveryTest, ADamagedEntryIsRefusedUnlessItIsApplied) {
+  Append(1, 6, 2);
+  log_.DamageEntry(kGroup, 3);
+  EXPECT_EQ(Load({.index = 2, .term = 2}).status().code(), StatusCode::kDataLoss);
+  EXPECT_EQ(Load({.index = 3, .term = 2}).status(), OkStatus());
 }
 
 }  // namespace

@@ -196,6 +196,12 @@ TEST_F(PartsTest, ADifferenceNeedsTheLogOnlyFromTheFirstChange) {
   EXPECT_FALSE(Read("k", copy).was_difference);
 }
 
+TEST_F(PartsTest, AKeyIsReadWholeIfTheEntryOfItsChangeIsDamaged) {
+  const KeyCopy copy = Read("k");
+  log.DamageEntry(GroupOf(kP5), Do(Mutation(std::vector{Change(1, {{2, Kind::kRemove}})})).index);
+  EXPECT_FALSE(Read("k", copy).was_difference);
+}
+
 TEST_F(PartsTest, ASnapshotThatListedAKeyKeepsItsPartsUntilTheEmptyLastPage) {
   const ScanPage listed = Page({}, {}).page;
   ASSERT_NE(listed.next, "");

@@ -78,6 +78,11 @@ TEST_F(RemovalsTest, WritesThatFailAfterAnExpiryDoNotHideIt) {
                                                                  kP5, sweep, "lock"}));
 }
 
+TEST_F(RemovalsTest, AWatcherRestartsIfTheEntryOfARemovalIsDamaged) {
+  log_.DamageEntry(GroupOf(kP5), DeleteTwice("a"));
+  EXPECT_EQ(CatchUp("a").at(0).kind, WatchEvent::Kind::kRestart);
+}
+
 TEST_F(RemovalsTest, TheyOutliveARestart) {
   BeginReigns();
   const Index before = DeleteTwice("a");
