@@ -31,6 +31,13 @@ struct RangeRecord {
           stored.value};
 }
 
+// Copies a record. REQUIRES: it has a head.
+[[nodiscard]] inline StoredKey StoredKeyOf(const RangeRecord& record) {
+  const StoredHead& head = *record.head;
+  return {std::string(record.key),
+          {head.version, std::string(record.value), head.expires_at, head.parts}};
+}
+
 class RangeReader {
  public:
   virtual ~RangeReader() = default;

@@ -171,7 +171,6 @@ rocksdb::Options SafeOptions(bool must_exist) {
   options.create_if_missing = !must_exist;
   options.max_open_files = -1;
   options.max_write_buffer_number = 2;
-  options.max_background_jobs = 4;
   options.max_bgerror_resume_count = 0;
   options.keep_log_file_num = 10;
   options.max_log_file_size = size_t{1} << 20U;
@@ -392,6 +391,18 @@ StatusOr<std::optional<Database::Record>> Database::Glance(const std::string& fr
   return first;
 }
 
+bool Database::MayHold(const std::string& from, const std::string& to) const {
+  bool is_found = false;
+  const auto find = [&](std::string_view /*key*/, std::string_view /*value*/) {
+    is_found = true;
+    return false;
+  };
+  const Moment now(*this);
+  Cursor cursor(*this, now, /*max_skips=*/1);
+  const auto stopped = cursor.Visit(from, to, find, Direction::kForward);
+  return is_found || !stopped.ok() || stopped->has_value();
+}
+
 rocksdb::ReadOptions Database::Moment::options() const {
   rocksdb::ReadOptions options;
   options.snapshot = snapshot_;
@@ -491,6 +502,15 @@ double Database::BytesOnDisk(uint64_t index_bytes) const {
   return raw == 0 ? 1 : static_cast<double>(stored) / static_cast<double>(raw);
 }
 
+uint64_t Database::LookupBytes() const {
+  rocksdb::TablePropertiesCollection tables;
+  db_->GetPropertiesOfAllTables(&tables).PermitUncheckedError();
+  uint64_t bytes = 0;
+  // Half of the records are entries of the key index, whose filters are never read.
+  for (const auto& [name, table] : tables) bytes += table->index_size + table->filter_size / 2;
+  return bytes;
+}
+
 Status Database::Merge(const std::string& from, const std::string& to) {
   KVD_RETURN_IF_ERROR(Check());
   const rocksdb::Slice begin(from);
@@ -513,13 +533,6 @@ void Database::SetCompactionSpace(uint64_t bytes) {
   files_->SetMaxAllowedSpaceUsage(files_->GetTotalSize() + bytes + kBeyondAnyDisk);
 }
 
-void Database::SetMergeTrigger(int files) {
-  if (!Check().ok()) return;
-  const rocksdb::Status set =
-      db_->SetOptions({{"level0_file_num_compaction_trigger", std::to_string(files)}});
-  if (!set.ok()) Fatal(set, "change an option of").IgnoreError();
-}
-
 uint64_t Database::sequence() const {
   return db_->GetLatestSequenceNumber();
 }
@@ -540,10 +553,10 @@ uint64_t Database::passing_bytes() const {
   return all - std::min(all, live);
 }
 
-uint64_t Database::level_bytes(size_t level) const {
+uint64_t Database::unmerged_bytes() const {
   rocksdb::ColumnFamilyMetaData files;
   db_->GetColumnFamilyMetaData(&files);
-  return files.levels.at(level).size;
+  return files.levels.at(0).size + files.levels.at(1).size;
 }
 
 uint64_t Database::flushed_bytes() const {
@@ -551,7 +564,7 @@ uint64_t Database::flushed_bytes() const {
 }
 
 uint64_t Database::disk_bytes() const {
-  return FolderBytes(path_);
+  return files_->GetTotalSize();
 }
 
 RocksFigures Database::figures() const {

@@ -119,6 +119,9 @@ class Database {
                                                        const std::string& to,
                                                        bool ignores_range_deletions = false) const;
 
+  // If false, [from, to) has no record. May be true for deleted records, and is true on an error.
+  [[nodiscard]] bool MayHold(const std::string& from, const std::string& to) const;
+
   // Visits the records in [from, to), in order and from one snapshot, until `visit` returns false
   // or fails. After an error, the records already visited may be wrong.
   using Visitor = std::function<StatusOr<bool>(std::string_view key, std::string_view value)>;
@@ -151,8 +154,8 @@ class Database {
       const Visitor& visit, Direction direction = Direction::kForward) const;
 
   // Visits several ranges of one moment with one iterator, which costs as much to create as to
-  // seek. Must be destroyed before the moment. Confined to one thread. Only for the key index,
-  // which no range deletion reaches.
+  // seek. Must be destroyed before the moment. Confined to one thread. It ignores range
+  // deletions, which never reach the key index.
   class Cursor {
    public:
     Cursor(const Database& db, const Moment& moment, uint64_t max_skips)
@@ -184,6 +187,9 @@ class Database {
   // which takes `index_bytes`, is left out.
   [[nodiscard]] double BytesOnDisk(uint64_t index_bytes) const;
 
+  // About the size of the filters and indexes that lookups of keys read.
+  [[nodiscard]] uint64_t LookupBytes() const;
+
   // Compacts the files that hold [from, to), level by level, dropping all deleted and overwritten
   // records. Takes as long as writing the range. May stop half-way with RESOURCE_EXHAUSTED (no disk
   // space) or CANCELLED (StopMerging()). Any other error except corruption is fatal.
@@ -192,9 +198,6 @@ class Database {
   // Lets compactions use at most `bytes` of the currently free disk space. A compaction that needs
   // more is postponed, because running out of space would make the database fail.
   void SetCompactionSpace(uint64_t bytes);
-
-  // Sets the number of files in level 0 at which they are compacted. An error is fatal.
-  void SetMergeTrigger(int files);
 
   [[nodiscard]] uint64_t sequence() const;
 
@@ -205,12 +208,12 @@ class Database {
   // Cancels running and future calls of Merge().
   void StopMerging();
 
+  // The size of all SST files. Does not ask the file system.
   [[nodiscard]] uint64_t disk_bytes() const;
   // The size of the SST files that are obsolete or still being written.
   [[nodiscard]] uint64_t passing_bytes() const;
   // The size of levels 0 and 1, which are the input of the largest compaction.
-  [[nodiscard]] uint64_t unmerged_bytes() const { return level_bytes(0) + level_bytes(1); }
-  [[nodiscard]] uint64_t level_bytes(size_t level) const;
+  [[nodiscard]] uint64_t unmerged_bytes() const;
   [[nodiscard]] uint64_t flushed_bytes() const;
   [[nodiscard]] RocksFigures figures() const;
 

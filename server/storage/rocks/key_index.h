@@ -38,7 +38,6 @@ class KeyIndex {
   struct Options {
     Duration purge_after{};  // The time without further drops after which a purge begins.
     std::function<void(uint64_t entries)> on_deleted;  // Called on any thread.
-    std::function<void()> on_seek;                     // Called by readers.
   };
 
   // `db` must outlive this object, and be written only through it.

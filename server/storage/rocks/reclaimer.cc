@@ -22,6 +22,10 @@ constexpr uint64_t kOverhead = 35;
 
 constexpr absl::Duration kTryAgainAfter = absl::Seconds(20);
 
+// A search for garbage seeks in every partition, and a node that receives small snapshots flushes
+// several times a second. So searches are this far apart for each partition, up to kTryAgainAfter.
+constexpr absl::Duration kPausePerPartition = absl::Milliseconds(40);
+
 constexpr PartitionId kLastPartition{std::numeric_limits<uint32_t>::max()};
 
 // Parts in the trash count too, because a compaction cannot drop them yet.
@@ -69,7 +73,12 @@ void Reclaimer::Run() {
       asked_ = false;
       changed_ = false;
     }
-    if (Reclaim().ok()) continue;
+    if (Reclaim().ok()) {
+      const absl::Duration pause = kPausePerPartition * static_cast<int64_t>(stays_.size());
+      const absl::MutexLock lock(&mu_);
+      mu_.AwaitWithTimeout(absl::Condition(&stopping_), std::min(pause, kTryAgainAfter));
+      continue;
+    }
     // Reclaim() failed. `db_` has already recorded corruption and fatal errors. A lack of space, or
     // a snapshot that still needs the garbage, may be temporary, so retry later.
     const absl::MutexLock lock(&mu_);

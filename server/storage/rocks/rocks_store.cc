@@ -6,6 +6,7 @@
 #include <rocksdb/table.h>
 
 #include <algorithm>
+#include <array>
 #include <functional>
 #include <limits>
 #include <memory>
@@ -18,11 +19,11 @@
 #include "server/storage/files.h"
 #include "server/storage/keys.h"
 #include "server/storage/record.h"
+#include "server/storage/rocks/block_policy.h"
 #include "server/storage/rocks/database.h"
 #include "server/storage/rocks/insert_hint.h"
 #include "server/storage/rocks/key_filters.h"
 #include "server/storage/rocks/key_index.h"
-#include "server/storage/rocks/merge_trigger.h"
 #include "server/storage/rocks/readable_keys.h"
 #include "server/storage/rocks/reclaimer.h"
 #include "server/storage/rocks/rocks_range.h"
@@ -44,9 +45,16 @@ constexpr int kCacheShardBits = 2;
 // The share of the block cache in which data blocks cannot evict index blocks.
 constexpr double kCacheShareOfIndexes = 0.75;
 
+// Flushes and compactions that may run at a time. A machine with few CPUs needs several too,
+// because they wait for the disk. Each takes some MiB of memory.
+constexpr uint32_t kMinBackgroundJobs = 4;
+constexpr uint32_t kMaxBackgroundJobs = 16;
+
 // The key filters take their memory from the block cache.
+constexpr uint64_t kCacheBytesPerKeyFilterByte = 16;
+
 uint64_t KeyFilterBytes(const RocksStoreOptions& options) {
-  return options.block_cache_bytes / 16;
+  return options.block_cache_bytes / kCacheBytesPerKeyFilterByte;
 }
 
 // About the size of a batch for RocksDB, with its entries of the key index.
@@ -65,8 +73,11 @@ class BatchBuilder {
   explicit BatchBuilder(size_t reserved_bytes) : batch_(reserved_bytes) {}
 
   void operator()(const StoreBatch::Put& put) {
-    Expect(
-        batch_.Put(DataKey(put.partition, put.generation, put.key), EncodeStoredValue(put.value)));
+    const std::string key = DataKey(put.partition, put.generation, put.key);
+    const rocksdb::Slice key_slice(key);
+    const ValueFraming framing = FramingOf(put.value);
+    const std::array<rocksdb::Slice, 3> record{framing.header, put.value.value, framing.trailer};
+    Expect(batch_.Put(rocksdb::SliceParts(&key_slice, 1), rocksdb::SliceParts(record.data(), 3)));
     put_bytes_ += put.key.size() + put.value.value.size();
   }
 
@@ -136,7 +147,7 @@ std::vector<const StoreBatch::Change*> InKeyOrder(const StoreBatch& batch) {
   std::vector<const StoreBatch::Change*> ordered;
   std::vector<std::pair<std::string_view, const StoreBatch::Change*>> run;
   const auto end_run = [&] {
-    std::ranges::sort(run);
+    if (!std::ranges::is_sorted(run)) std::ranges::sort(run);
     for (const auto& [key, change] : run) ordered.push_back(change);
     run.clear();
   };
@@ -154,6 +165,22 @@ std::vector<const StoreBatch::Change*> InKeyOrder(const StoreBatch& batch) {
   return ordered;
 }
 
+// A snapshot begins and ends with the drop of a generation, and on a new replica both are empty.
+// Each drop would cost a purge of the whole key index, and its range deletion would slow down
+// reads.
+void RemoveEmptyDrops(const Database& db, StoreBatch& batch) {
+  const auto fills_no_generation = [](const StoreBatch::Change& change) {
+    return std::holds_alternative<StoreBatch::DropGeneration>(change) ||
+           std::holds_alternative<StoreBatch::SetApplied>(change);
+  };
+  if (!std::ranges::all_of(batch.changes(), fills_no_generation)) return;
+  std::erase_if(batch.changes(), [&](const StoreBatch::Change& change) {
+    const auto* drop = std::get_if<StoreBatch::DropGeneration>(&change);
+    return drop != nullptr && !db.MayHold(BeginOfGeneration(drop->partition, drop->generation),
+                                          EndOfGeneration(drop->partition, drop->generation));
+  });
+}
+
 struct Place {
   PartitionId partition;
   Generation generation = 0;
@@ -163,21 +190,6 @@ struct Place {
 Status VisitAt(const Database& db, const Database::Moment* moment, const std::string& from,
                const std::string& to, const Database::Visitor& visit) {
   return moment == nullptr ? db.Visit(from, to, visit) : db.Visit(*moment, from, to, visit);
-}
-
-StatusOr<std::vector<StoredKey>> ScanValues(const Database& db, const Database::Moment* moment,
-                                            Place place, std::string_view from, size_t max_keys) {
-  std::vector<StoredKey> keys;
-  if (max_keys == 0) return keys;
-  const auto collect = [&](std::string_view data_key, std::string_view record) -> StatusOr<bool> {
-    const std::string_view key = UserKey(data_key);
-    KVD_ASSIGN_OR_RETURN(StoredValue value, DecodeStoredValue(place.partition, key, record));
-    keys.push_back({.key = std::string(key), .value = std::move(value)});
-    return keys.size() < max_keys;
-  };
-  KVD_RETURN_IF_ERROR(VisitAt(db, moment, DataKey(place.partition, place.generation, from),
-                              EndOfValues(place.partition, place.generation), collect));
-  return keys;
 }
 
 StatusOr<std::vector<StoredSession>> ScanSessionsOf(const Database& db,
@@ -210,10 +222,6 @@ class RocksSnapshot : public PartitionSnapshot {
     uncached.fill_cache = false;
     return db_.GetValue(uncached, partition_, table, key);
   }
-  [[nodiscard]] StatusOr<std::vector<StoredKey>> Scan(std::string_view from,
-                                                      size_t max_keys) const override {
-    return ScanValues(db_, moment_.get(), {partition_, applied_.generation}, from, max_keys);
-  }
   [[nodiscard]] StatusOr<std::vector<StoredSession>> ScanSessions(
       uint64_t from, size_t max_sessions) const override {
     return ScanSessionsOf(db_, moment_.get(), {partition_, applied_.generation}, from,
@@ -236,11 +244,9 @@ class RocksStore : public StoreOnDisk {
       : sizing_(options.sizing),
         db_(std::move(db)),
         filters_(*db_, KeyFilterBytes(options)),
-        trigger_(*db_, sizing_),
         reclaimer_(*db_, sizing_.write_buffer_bytes / 4),
         index_(*db_, {.purge_after = options.purge_after,
-                      .on_deleted = std::bind_front(&Reclaimer::OnEntriesDeleted, &reclaimer_),
-                      .on_seek = [this] { trigger_.OnSeek(); }}),
+                      .on_deleted = std::bind_front(&Reclaimer::OnEntriesDeleted, &reclaimer_)}),
         scrubber_(*db_, options.scrub_every, options.verify_other_files) {}
 
   [[nodiscard]] Status StartIndex() {
@@ -250,6 +256,7 @@ class RocksStore : public StoreOnDisk {
   }
 
   [[nodiscard]] Status Write(StoreBatch batch) override {
+    RemoveEmptyDrops(*db_, batch);
     BatchBuilder builder(EncodedBytes(batch));
     const std::vector<const StoreBatch::Change*> changes = InKeyOrder(batch);
     for (const StoreBatch::Change* change : changes) std::visit(builder, *change);
@@ -273,7 +280,6 @@ class RocksStore : public StoreOnDisk {
   [[nodiscard]] StatusOr<std::optional<StoredValue>> Get(PartitionId partition,
                                                          Generation generation,
                                                          std::string_view key) const override {
-    trigger_.OnGet();
     return db_->GetValue({}, partition, generation, key);
   }
   [[nodiscard]] std::optional<KnownValue> Peek(PartitionId partition, Generation generation,
@@ -304,7 +310,6 @@ class RocksStore : public StoreOnDisk {
   [[nodiscard]] Status Flush() override {
     KVD_RETURN_IF_ERROR(db_->Flush());
     reclaimer_.OnFlushed();
-    trigger_.OnFlushed();
     return OkStatus();
   }
   [[nodiscard]] uint64_t disk_bytes() const override { return db_->disk_bytes(); }
@@ -323,18 +328,19 @@ class RocksStore : public StoreOnDisk {
   }
   void SetFreeSpace(uint64_t free_bytes) override {
     db_->SetCompactionSpace(free_bytes - std::min(free_bytes, sizing_.flush_bytes()));
-    const bool has_space = free_bytes > sizing_.needed_bytes();
-    index_.SetHasSpace(has_space);
-    trigger_.SetHasSpace(has_space);
+    index_.SetHasSpace(free_bytes > sizing_.needed_bytes());
   }
   [[nodiscard]] uint64_t passing_bytes() const override { return db_->passing_bytes(); }
   [[nodiscard]] uint64_t unmerged_bytes() const override { return db_->unmerged_bytes(); }
+  [[nodiscard]] uint64_t BlockCacheNeeded() const override {
+    constexpr double kShare = kCacheShareOfIndexes * (1 - 1.0 / kCacheBytesPerKeyFilterByte);
+    return static_cast<uint64_t>(static_cast<double>(db_->LookupBytes()) / kShare);
+  }
 
  private:
   const Sizing sizing_;
   const std::unique_ptr<Database> db_;
   mutable KeyFilters filters_;
-  mutable MergeTrigger trigger_;
   Reclaimer reclaimer_;
   KeyIndex index_;
   mutable Scrubber scrubber_;
@@ -352,7 +358,17 @@ std::optional<KnownValue> RocksStore::Peek(PartitionId partition, Generation gen
 
 StatusOr<std::vector<StoredKey>> RocksStore::Scan(PartitionId partition, Generation generation,
                                                   std::string_view from, size_t max_keys) const {
-  return ScanValues(*db_, nullptr, {partition, generation}, from, max_keys);
+  std::vector<StoredKey> keys;
+  if (max_keys == 0) return keys;
+  const auto collect = [&](std::string_view data_key, std::string_view record) -> StatusOr<bool> {
+    const std::string_view key = UserKey(data_key);
+    KVD_ASSIGN_OR_RETURN(StoredValue value, DecodeStoredValue(partition, key, record));
+    keys.push_back({.key = std::string(key), .value = std::move(value)});
+    return keys.size() < max_keys;
+  };
+  KVD_RETURN_IF_ERROR(db_->Visit(DataKey(partition, generation, from),
+                                 EndOfValues(partition, generation), collect));
+  return keys;
 }
 
 StatusOr<std::vector<StoredSession>> RocksStore::ScanSessions(PartitionId partition,
@@ -452,6 +468,8 @@ rocksdb::Options StoreOptions(const RocksStoreOptions& options) {
   rocksdb::Options rocks = SafeOptions(options.must_exist);
   rocks.paranoid_checks = !options.for_salvage;
   rocks.disable_auto_compactions = options.for_salvage;
+  rocks.max_background_jobs =
+      static_cast<int>(std::clamp(options.cpus, kMinBackgroundJobs, kMaxBackgroundJobs));
   rocks.write_buffer_size = options.sizing.memtable_bytes();
   rocks.compression = CompressionType(options.compression);
   // Small level-0 files are common, because adding or removing a replica causes a flush. Each such
@@ -470,10 +488,12 @@ rocksdb::Options StoreOptions(const RocksStoreOptions& options) {
   rocks.memtable_whole_key_filtering = true;
   rocks.memtable_prefix_bloom_size_ratio = kMemtableFilterShare;
   rocks.memtable_insert_with_hint_prefix_extractor = std::make_shared<InsertHint>();
-  rocks.level_compaction_dynamic_level_bytes = false;  // The default differs between versions.
+  // The default differs between versions. Dynamic sizes write no fewer bytes while the data grows.
+  rocks.level_compaction_dynamic_level_bytes = false;
   rocksdb::BlockBasedTableOptions table;
   table.format_version = kTableFormat;
   table.checksum = rocksdb::kXXH3;
+  table.flush_block_policy_factory = std::make_shared<BlockPolicyFactory>();
   table.block_cache =
       rocksdb::NewLRUCache(options.block_cache_bytes - KeyFilterBytes(options), kCacheShardBits,
                            /*strict_capacity_limit=*/false, kCacheShareOfIndexes);

@@ -34,6 +34,8 @@ struct RocksStoreOptions {
 
   uint64_t block_cache_bytes = uint64_t{64} << 20U;
 
+  uint32_t cpus = 1;  // Those that the process may use. More of them run more compactions.
+
   // How long the entries of a dropped partition stay in the key index, at least.
   Duration purge_after = std::chrono::seconds(30);
 
@@ -75,6 +77,10 @@ class StoreOnDisk : public Store {
 
   // The size of the files that the largest compaction would read now.
   [[nodiscard]] virtual uint64_t unmerged_bytes() const = 0;
+
+  // The `block_cache_bytes` with which the filters and indexes of all files stay in memory. It
+  // looks at each file's entry in memory, so call it rarely.
+  [[nodiscard]] virtual uint64_t BlockCacheNeeded() const = 0;
 };
 
 // Opens the store in the folder `path`, creating it (its parent must exist). Destroying it flushes.

@@ -85,6 +85,7 @@ class UnreadableStore final : public StoreOnDisk {
   [[nodiscard]] Status damage() const override { return damage_; }
   [[nodiscard]] uint64_t passing_bytes() const override { return 0; }
   [[nodiscard]] uint64_t unmerged_bytes() const override { return 0; }
+  [[nodiscard]] uint64_t BlockCacheNeeded() const override { return 0; }
   void SetFreeSpace(uint64_t /*free_bytes*/) override {}
 
  private:

@@ -8,7 +8,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <filesystem>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -25,7 +24,6 @@
 #include "server/storage/record.h"
 #include "server/storage/rocks/database.h"
 #include "server/storage/rocks/insert_hint.h"
-#include "server/storage/rocks/merge_trigger.h"
 #include "server/storage/rocks/rocks_store.h"
 #include "server/storage/write_back.h"
 #include "tests/unit/server/storage/temp_dir.h"
@@ -77,12 +75,6 @@ class KeyIndexTest : public ::testing::Test {
     ASSERT_TRUE(batch.Delete(DataKey(kFirst, 1, deleted)).ok());
     ASSERT_TRUE(batch.Put(AppliedKey(kFirst), EncodeApplied({.index = ++index_})).ok());
     ASSERT_TRUE(db->Write({}, batch).ok());
-  }
-
-  [[nodiscard]] int64_t files() const {
-    return std::ranges::count_if(std::filesystem::directory_iterator(path_), [](const auto& file) {
-      return file.path().extension() == ".sst";
-    });
   }
 
   Generation GenerationOf(PartitionId partition) {
@@ -277,7 +269,7 @@ TEST_F(KeyIndexTest, APurgeThatIsDueOutlivesARestart) {
 TEST_F(KeyIndexTest, APurgeDoesNotOvertakeTheSlowWriteOfItsDrop) {
   const auto db = Database::Open(SafeOptions(/*must_exist=*/false), path_, {}, {}).value();
   const auto stall = [](uint64_t) { std::this_thread::sleep_for(std::chrono::milliseconds(50)); };
-  KeyIndex index(*db, {.on_deleted = stall, .on_seek = {}});
+  KeyIndex index(*db, {.on_deleted = stall});
   index.Start({});
   const auto has = [&](const std::string& key) { return db->Get({}, key).value().has_value(); };
   const auto write = [&](const StoreBatch::Change& change, rocksdb::WriteBatch& batch) {
@@ -377,47 +369,32 @@ TEST_F(KeyIndexTest, NoRangeDeletionGetsAnInsertHint) {
   EXPECT_FALSE(hint.InDomain(BeginOfGeneration(kLast, UINT64_MAX - 1)));
 }
 
-TEST_F(KeyIndexTest, SmallFilesAreMergedEarlyOnlyWhileManyPagesAreRead) {
-  Open();
-  const auto add_files = [&] {
-    for (int i = 0; i < 2 * MergeTrigger::kFewFiles; ++i) {
-      Put("a");
-      ASSERT_TRUE(store_->Flush().ok());
-    }
+TEST_F(KeyIndexTest, OnlyTheDropOfAGenerationWithRecordsCostsAPurge) {
+  const auto orders_purge = [&](Generation dropped) {
+    Open(/*free_bytes=*/0);
+    Write(StoreBatch::Put{kFirst, 2, "a", {1, "v"}}, kFirst, 2);
+    Write(StoreBatch::DropGeneration{kFirst, dropped}, kFirst, 2);
+    Close();
+    const auto db = Database::Open(SafeOptions(/*must_exist=*/true), path_, {}, {}).value();
+    return db->Get({}, PurgeKey(kFirst)).value().has_value();
   };
-  add_files();
-  EXPECT_EQ(files(), 2 * MergeTrigger::kFewFiles);
-  for (uint64_t i = 0; i < MergeTrigger::kManySeeks; ++i) Indexed();
-  ASSERT_TRUE(Becomes([&] { return files() == 1; }));
-  add_files();
-  EXPECT_EQ(files(), 1 + 2 * MergeTrigger::kFewFiles);
+  EXPECT_FALSE(orders_purge(1));
+  EXPECT_FALSE(orders_purge(3));
+  EXPECT_TRUE(orders_purge(2));
 }
 
-TEST_F(KeyIndexTest, SmallFilesAreMergedEarlyWhileManyGetsMissTheCache) {
+TEST_F(KeyIndexTest, ADropTakesAKeyOfItsOwnBatchAndAKeyBehindManyDeletedOnes) {
   Open();
-  for (int i = 0; i < MergeTrigger::kFewFiles; ++i) {
-    Put("a");
-    ASSERT_TRUE(store_->Flush().ok());
-  }
-  for (uint64_t i = 0; i < MergeTrigger::kGetsPerSeek * MergeTrigger::kManySeeks; ++i) {
-    ASSERT_TRUE(disk_->Get(PartitionId{0}, 1, "a").ok());
-  }
-  EXPECT_TRUE(Becomes([&] { return files() == 1; }));
-}
+  StoreBatch batch;
+  batch.Add(StoreBatch::Put{kFirst, 1, "z", {1, "v"}});
+  batch.Add(StoreBatch::DropGeneration{kFirst, 1});
+  ASSERT_TRUE(store_->Write(std::move(batch)).ok());
+  EXPECT_THAT(Stored(), IsEmpty());
 
-TEST_F(KeyIndexTest, TheFilesOfABurstAreMergedWhenItIsOver) {
-  RocksStoreOptions options{.on_fatal = {}};
-  options.sizing.write_buffer_bytes = 1U << 20U;
-  options.compression = Compression::kNone;
-  disk_ = OpenRocksStore(path_, options).value();
-  store_.emplace(*disk_, MemoryLimits{});
-  for (int i = 0; i < 2 * MergeTrigger::kFewFiles; ++i) {
-    Put(std::to_string(i), std::string(options.sizing.write_buffer_bytes / 2, 'v'));
-    ASSERT_TRUE(store_->Flush().ok());
-  }
-  EXPECT_EQ(files(), 2 * MergeTrigger::kFewFiles);
-  ASSERT_TRUE(store_->Flush().ok());
-  EXPECT_TRUE(Becomes([&] { return files() == 1; }));
+  for (int i = 0; i < 100; ++i) Write(StoreBatch::Delete{kFirst, 1, std::to_string(i)});
+  Put("z");
+  Write(StoreBatch::DropGeneration{kFirst, 1});
+  EXPECT_THAT(Stored(), IsEmpty());
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 
 #include "common/random.h"
 #include "server/storage/rocks/rocks_store.h"
+#include "tests/support/storage/values_in.h"
 #include "tests/unit/server/storage/ids.h"
 #include "tests/unit/server/storage/temp_dir.h"
 
@@ -136,7 +137,7 @@ TEST_F(ReclaimTest, WhatASnapshotHeldLeavesTheDiskAfterIt) {
   Put(kPartition, 200);
   auto snapshot = store_->OpenSnapshot(kPartition).value();
   Delete(kPartition, 0, 150);
-  for (int i = 0; i < 20; ++i) EXPECT_EQ(snapshot->Scan("", 1000).value().size(), 200U);
+  for (int i = 0; i < 20; ++i) EXPECT_EQ(ValuesIn(*snapshot).size(), 200U);
   ASSERT_EQ(store_->figures().compaction_written_bytes, 0U) << "it was written in vain";
   snapshot.reset();
   Delete(kPartition, 150, 151);

@@ -49,6 +49,33 @@ TEST(RocksStoreTest, AFullBufferFlushesByItselfAsAConsistentCut) {
   EXPECT_EQ(crashed->Scan(kPartition, 1, "", 100'000).value().size(), applied);
 }
 
+TEST(RocksStoreTest, BackgroundJobsFollowTheCpusWithinBounds) {
+  const auto options_with = [](uint32_t cpus) {
+    const TempDir dir;
+    EXPECT_TRUE(OpenRocksStore(dir / "data", {.cpus = cpus, .on_fatal = {}}).ok());
+    return ReadFile(dir / "data/LOG").value();
+  };
+  EXPECT_THAT(options_with(1), ::testing::HasSubstr("max_background_jobs: 4\n"));
+  EXPECT_THAT(options_with(8), ::testing::HasSubstr("max_background_jobs: 8\n"));
+  EXPECT_THAT(options_with(96), ::testing::HasSubstr("max_background_jobs: 16\n"));
+}
+
+TEST(RocksStoreTest, ItKnowsTheSizeOfItsTablesAndOfTheirFiltersAfterARestart) {
+  constexpr uint64_t kKeyCount = 4000;
+  const TempDir dir;
+  auto store = OpenRocksStore(dir / "data", {.on_fatal = {}}).value();
+  for (Index i = 1; i <= kKeyCount; ++i) ASSERT_TRUE(store->Write(BatchAt(i, 10)).ok());
+  store.reset();
+  store = OpenRocksStore(dir / "data", {.on_fatal = {}}).value();
+  uint64_t table_bytes = 0;
+  for (const std::string& name : NamesIn(dir / "data")) {
+    if (name.ends_with(".sst")) table_bytes += std::filesystem::file_size(dir / ("data/" + name));
+  }
+  EXPECT_EQ(store->disk_bytes(), table_bytes);
+  EXPECT_GT(store->BlockCacheNeeded(), kKeyCount * 10 / 8) << "ten bits for each key";
+  EXPECT_LT(store->BlockCacheNeeded(), kKeyCount * 4);
+}
+
 // tests/systems/moves.py opens the files with other versions of RocksDB.
 TEST(RocksStoreTest, TablesHaveTheFormatThatDebian12Reads) {
   const TempDir dir;
@@ -144,6 +171,16 @@ TEST(RocksStoreTest, FlushesAreCounted) {
   EXPECT_EQ(flushed.compaction_written_bytes, 0U);
   EXPECT_EQ(flushed.stalls, 0U);
   EXPECT_EQ(flushed.stalled, Duration::zero());
+}
+
+TEST(RocksStoreTest, ASmallRecordIsReadWithoutTheLargeValueAfterIt) {
+  const TempDir dir;
+  const auto store = OpenRocksStore(dir / "data", {.on_fatal = {}}).value();
+  ASSERT_TRUE(store->Write(BatchAt(1, 500'000)).ok());
+  ASSERT_TRUE(store->Flush().ok());
+  EXPECT_EQ(store->Applied(kPartition, Store::Tier::kFlushed).value()->index, 1U);
+  EXPECT_LT(store->figures().block_cache_bytes, 100'000U);
+  EXPECT_TRUE(store->Get(kPartition, 1, "key1").value()->value == std::string(500'000, 'v'));
 }
 
 TEST(RocksStoreTest, BlocksThatWereReadAreCached) {
