@@ -11,11 +11,12 @@
 #include "common/hash.h"
 #include "server/partition/history.h"
 #include "server/partition/rules.h"
+#include "server/storage/range_reader.h"
 
 namespace kvd::partition {
 namespace {
 
-constexpr size_t kReadAtOnce = 64;  // Records per read. Kept low, as a value may have a few MiB.
+constexpr size_t kReadAtOnce = 64;  // Records per read.
 constexpr uint64_t kPartBytesAtOnce = uint64_t{256} << 10U;
 
 uint64_t SizeOf(const storage::StoredSession& session) {
@@ -32,6 +33,29 @@ uint64_t SizeOf(const storage::StoredKey& value) {
 
 uint64_t BytesOf(const storage::StoredKey& value) {
   return value.key.size() + value.value.value.size();
+}
+
+// Each read first loads a block of every unmerged file, and a block has at least one value. So a
+// read takes many records and many bytes, unless its values would need too much memory.
+bool IsEnoughForOneRead(size_t records, uint64_t bytes) {
+  constexpr uint64_t kMinBytes = uint64_t{256} << 10U;
+  constexpr uint64_t kMaxBytes = uint64_t{8} << 20U;
+  return bytes >= (records < kReadAtOnce ? kMaxBytes : kMinBytes);
+}
+
+// Adds the values, and then their entries of the expiry index. The store is fastest in that order.
+void AddReceivedValues(PartitionId partition, storage::Generation generation,
+                       std::vector<storage::StoredKey> values, storage::StoreBatch& batch) {
+  std::vector<storage::DueKey> expiring;
+  batch.changes().reserve(batch.changes().size() + values.size());
+  for (auto& [key, value] : values) {
+    if (value.expires_at != 0) expiring.push_back({value.expires_at, key});
+    batch.Add(storage::StoreBatch::Put{partition, generation, std::move(key), std::move(value)});
+  }
+  std::ranges::sort(expiring);
+  for (storage::DueKey& entry : expiring) {
+    batch.Add(storage::StoreBatch::SetDue{partition, generation, std::move(entry)});
+  }
 }
 
 // The smallest key above `key`.
@@ -152,9 +176,16 @@ StatusOr<bool> SnapshotReader::HasSession() {
 
 StatusOr<bool> SnapshotReader::HasValue() {
   if (!values_.empty() || !next_key_) return !values_.empty();
-  KVD_ASSIGN_OR_RETURN(auto values, stored_->Scan(*next_key_, kReadAtOnce));
-  next_key_ = values.size() < kReadAtOnce ? std::nullopt : std::optional(After(values.back().key));
-  std::ranges::move(values, std::back_inserter(values_));
+  uint64_t bytes = 0;
+  const auto take = [&](const storage::RangeRecord& record) {
+    if (!record.head) return true;
+    values_.push_back(storage::StoredKeyOf(record));
+    bytes += SizeOf(values_.back());
+    if (IsEnoughForOneRead(values_.size(), bytes)) next_key_ = After(values_.back().key);
+    return !next_key_;
+  };
+  const auto rest = stored_->OpenRange({*std::exchange(next_key_, std::nullopt)});
+  KVD_RETURN_IF_ERROR(rest->Visit(point().generation, Direction::kForward, take));
   return !values_.empty();
 }
 
@@ -355,12 +386,8 @@ Status SnapshotWriter::Add(std::string_view bytes) {
   for (storage::StoredSession& session : chunk.sessions) {
     batch.Add(storage::StoreBatch::PutSession{partition_, generation_, std::move(session)});
   }
-  for (auto& [key, value] : chunk.values) {
-    if (value.expires_at != 0) {
-      batch.Add(storage::StoreBatch::SetDue{partition_, generation_, {value.expires_at, key}});
-    }
-    batch.Add(storage::StoreBatch::Put{partition_, generation_, std::move(key), std::move(value)});
-  }
+  AddReceivedValues(partition_, generation_, std::move(chunk.values), batch);
+  batch.MarkBulk();
   if (!batch.empty()) KVD_RETURN_IF_ERROR(store_->Write(std::move(batch)));
   end_ = std::move(chunk.end);
   return OkStatus();

@@ -49,10 +49,6 @@ class MemoryStore::Snapshot : public PartitionSnapshot {
                                                          std::string_view key) const override {
     return store_.Get(partition_, table, key);
   }
-  [[nodiscard]] StatusOr<std::vector<StoredKey>> Scan(std::string_view from,
-                                                      size_t max_keys) const override {
-    return store_.Scan(partition_, applied_.generation, from, max_keys);
-  }
   [[nodiscard]] StatusOr<std::vector<StoredSession>> ScanSessions(
       uint64_t from, size_t max_sessions) const override {
     return store_.ScanSessions(partition_, applied_.generation, from, max_sessions);

@@ -11,6 +11,7 @@
 #include "server/partition/state_machines.h"
 #include "tests/support/mutations.h"
 #include "tests/support/storage/memory_store.h"
+#include "tests/support/storage/values_in.h"
 #include "tests/unit/server/partition/ids.h"
 
 namespace kvd::partition {
@@ -43,7 +44,7 @@ class RescueTest : public ::testing::Test {
 
   [[nodiscard]] std::string Copied() const {
     const auto snapshot = to_.OpenSnapshot(kP5).value();
-    const auto keys = snapshot->Scan("", 10).value();
+    const auto keys = ValuesIn(*snapshot);
     EXPECT_EQ(snapshot->applied().size_estimate.total().keys, keys.size());
     EXPECT_EQ(snapshot->applied().index, log_.last);
     std::string all;

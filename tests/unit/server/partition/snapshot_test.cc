@@ -14,6 +14,7 @@
 
 #include "server/partition/command.h"
 #include "server/partition/state_machines.h"
+#include "server/storage/write_back.h"
 #include "tests/support/mutations.h"
 #include "tests/support/storage/memory_store.h"
 #include "tests/unit/server/partition/ids.h"
@@ -143,6 +144,27 @@ TEST_F(SnapshotTest, ChunksAreBoundedAndHoldAtLeastOneRecord) {
   EXPECT_EQ(chunks.size(),
             sender_.machines->applied(kP5).size_estimate.total().keys + 5);  // And five clients.
   for (const std::string& chunk : Chunks(kSmallChunk)) EXPECT_LT(chunk.size(), 600U);
+}
+
+TEST_F(SnapshotTest, LargeValuesAreNotReadFarAhead) {
+  for (int i = 10; i < 20; ++i) {
+    (void)sender_.Apply({.mutation = Put{std::to_string(i), std::string(1U << 20U, 'v')}});
+  }
+  Install(Chunks());
+  EXPECT_EQ(receiver_.Digest(), sender_.Digest());
+  sender_.store->DamageValue(kP5, 1, "19");
+  EXPECT_TRUE(sender_.machines->ReadSnapshot(kP5).value().Next(2U << 20U).ok());
+}
+
+TEST_F(SnapshotTest, ReceivedKeysTakeNeitherWriteBufferNorCache) {
+  storage::WriteBackStore store(*receiver_.store,
+                                {.dirty_bytes = 1U << 20U, .cache_bytes = 1U << 20U});
+  EXPECT_FALSE(store.Get(kP5, 2, "counter").value());
+  SnapshotWriter writer(store, kP5, 1);
+  for (const std::string& chunk : Chunks()) ASSERT_TRUE(writer.Add(chunk).ok());
+  EXPECT_EQ(store.cache_figures().dirty_bytes, 0U);
+  EXPECT_EQ(store.cache_figures().bytes, 0U);
+  EXPECT_TRUE(store.Get(kP5, 2, "counter").value());
 }
 
 TEST_F(SnapshotTest, AnEmptyPartitionHasASnapshotToo) {

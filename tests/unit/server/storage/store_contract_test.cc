@@ -10,6 +10,7 @@
 #include "server/storage/index_reader.h"
 #include "server/storage/range_reader.h"
 #include "server/storage/store.h"
+#include "tests/support/storage/values_in.h"
 #include "tests/unit/server/storage/ids.h"
 #include "tests/unit/server/storage/worlds.h"
 
@@ -348,7 +349,7 @@ TYPED_TEST(StoreContractTest, TheHighestPartitionIsOneLikeOthers) {
   this->SetApplied(2, kHighest).Write();
   this->Flush();
   EXPECT_THAT(this->store().Partitions().value(), ElementsAre(kPartition, kHighest));
-  EXPECT_THAT(this->store().OpenSnapshot(kHighest).value()->Scan("", 9).value(),
+  EXPECT_THAT(ValuesIn(*this->store().OpenSnapshot(kHighest).value()),
               ElementsAre(StoredKey{"a", {2, "y"}}));
   this->batch_.Add(StoreBatch::DropPartition{kHighest});
   this->Write();
@@ -366,9 +367,8 @@ TYPED_TEST(StoreContractTest, AViewStaysAtItsMoment) {
   this->Drop(1).Write();
   this->Flush();
   EXPECT_EQ(view->applied(), this->Record(2));
-  EXPECT_THAT(view->Scan("", 9).value(),
-              ElementsAre(StoredKey{"a", {1, "old"}}, StoredKey{"b", {2, "old"}}));
-  EXPECT_THAT(view->Scan("a\0"s, 9).value(), ElementsAre(StoredKey{"b", {2, "old"}}));
+  EXPECT_THAT(ValuesIn(*view), ElementsAre(StoredKey{"a", {1, "old"}}, StoredKey{"b", {2, "old"}}));
+  EXPECT_THAT(ValuesIn(*view, "a\0"s), ElementsAre(StoredKey{"b", {2, "old"}}));
   EXPECT_THAT(view->ScanSessions(0, 9).value(), ElementsAre(StoredSession{1, "old"}));
   std::string shown;
   const auto show = [&](const RangeRecord& record) {
@@ -382,11 +382,11 @@ TYPED_TEST(StoreContractTest, AViewStaysAtItsMoment) {
 TYPED_TEST(StoreContractTest, AViewIsOfTheGenerationOfItsRecord) {
   this->Put("a", 1, "old").Put("a", 2, "filling", 2).PutSession(5, "", 2).SetApplied(2).Write();
   const auto view = this->store().OpenSnapshot(kPartition).value();
-  EXPECT_THAT(view->Scan("", 9).value(), ElementsAre(StoredKey{"a", {1, "old"}}));
+  EXPECT_THAT(ValuesIn(*view), ElementsAre(StoredKey{"a", {1, "old"}}));
   EXPECT_THAT(view->ScanSessions(0, 9).value(), IsEmpty());
   const auto never = this->store().OpenSnapshot(kNext).value();
   EXPECT_EQ(never->applied(), AppliedRecord{});
-  EXPECT_THAT(never->Scan("", 9).value(), IsEmpty());
+  EXPECT_THAT(ValuesIn(*never), IsEmpty());
 }
 
 TYPED_TEST(StoreContractTest, ADroppedPartitionWasNeverApplied) {
