@@ -3,6 +3,7 @@
 // Threading: values.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -27,11 +28,19 @@ struct Activity {
     double source_accesses = 0;
   };
 
+  // Values of the node's setting storage.block_cache. All are 0 before release 0.11.0.
+  struct Cache {
+    uint64_t size_bytes = 0;         // The one in effect.
+    uint64_t for_filters_bytes = 0;  // Would hold the filters and indexes of its files.
+    uint64_t for_reads_bytes = 0;    // Suits its data. 0 unless many reads have missed lately.
+  };
+
   std::string node{};
   Rates total{};
   std::vector<Row> keys{};
   std::vector<Row> clients{};
   double hidden_accesses = 0;  // Of keys that are left out, because the caller may not read them.
+  Cache cache{};
 };
 
 }  // namespace kvd::client

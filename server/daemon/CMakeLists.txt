@@ -1,7 +1,7 @@
 kvd_module(server/daemon EXCEPTIONS
   SOURCES background.cc instance.cc run.cc stop.cc
           data/data_claim.cc data/disk_monitor.cc data/fitness.cc data/node_data.cc
-          data/renewal.cc data/verify_records.cc
+          data/cache_advisor.cc data/renewal.cc data/verify_records.cc
           observation/checks.cc observation/node_metrics.cc observation/node_probe.cc
           observation/observation.cc
           process/help.cc process/lock_holder.cc
@@ -13,7 +13,7 @@ kvd_module(server/daemon EXCEPTIONS
           setup/memory_fit.cc
           setup/module_options.cc setup/ports.cc setup/reach.cc setup/rights.cc setup/setup.cc
   DEPS kvd::common kvd::config kvd::machine kvd::node kvd::observability kvd::partition kvd::resp kvd::rpc
-       kvd::runtime kvd::rocks kvd::security kvd::storage kvd::topology
+       kvd::runtime kvd::rocks kvd::security kvd::storage kvd::topology absl::function_ref
   PRIVATE kvd::raft kvd::segments kvd::version absl::failure_signal_handler absl::stacktrace
           absl::symbolize CLI11::CLI11 fmt::fmt)
 target_compile_options(kvd_server_daemon PRIVATE ${KVD_COLD})

@@ -45,7 +45,10 @@ client::Result<ClusterActivity> ActivityPoller::Poll(const client::ClusterStatus
   take(status.answered_by, first);
   for (auto& [node, answer] : asked) take(node, answer.get());
   if (answers.empty()) return first.error();
-  for (const client::Activity& answer : answers) activity.missing.erase(answer.node);
+  for (const client::Activity& answer : answers) {
+    activity.missing.erase(answer.node);
+    activity.caches[answer.node] = answer.cache;
+  }
   activity.sum = SumOfActivities(answers);
   return activity;
 }

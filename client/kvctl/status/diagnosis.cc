@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <bit>
 #include <chrono>
 #include <cmath>
 #include <map>
@@ -17,6 +18,7 @@
 #include "client/kvctl/status/outlook.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
+#include "config/units.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -31,6 +33,12 @@ constexpr uint64_t kFarBehind = 10'000;
 // A rebalance is advised if the fullest node holds more than this percentage of the mean.
 constexpr uint64_t kUneven = 130;
 
+// Rounds up to whole MiB, or by at most a quarter, so that the size is easy to type.
+uint64_t RoundCacheSize(uint64_t bytes) {
+  const uint64_t step = std::max(uint64_t{1} << 20U, std::bit_floor(bytes) / 4);
+  return (bytes + step - 1) / step * step;
+}
+
 class Examiner {
  public:
   explicit Examiner(const Examination& found) : found_(found) {}
@@ -42,6 +50,7 @@ class Examiner {
     ExamineReach();
     ExamineDisks();
     ExamineMemory();
+    ExamineCaches();
     ExamineVersions();
     ExamineSettings();
     ExamineIgnoredAccess();
@@ -207,6 +216,28 @@ class Examiner {
                  "storage.write_buffer or limits.max_inflight_bytes"});
   }
 
+  void ExamineCaches() {
+    std::vector<std::string> small;
+    uint64_t advised = 0;
+    for (const auto& [node, cache] : found_.caches) {
+      const uint64_t needed = std::max(cache.for_filters_bytes, cache.for_reads_bytes);
+      if (needed <= cache.size_bytes) continue;
+      advised = std::max(advised, RoundCacheSize(needed));
+      small.push_back(fmt::format("{} has {}, {}", node, FormatBytes(cache.size_bytes),
+                                  needed == cache.for_filters_bytes
+                                      ? "too little for the filters and indexes of its files"
+                                      : "and most of its reads miss it"));
+    }
+    if (small.empty()) return;
+    Add({.grade = Grade::kAdvice,
+         .subject = "cache",
+         .what = fmt::format("{}", fmt::join(small, "; ")),
+         .meaning = "lookups of keys read more from the files, and take longer",
+         .next = fmt::format("if memory allows, set storage.block_cache: {} and restart one node "
+                             "after the other; or add nodes",
+                             config::FormatSize(advised))});
+  }
+
   void ExamineVersions() {
     std::map<std::string, std::vector<std::string>> nodes;
     for (const auto& node : found_.status.nodes) {
@@ -297,7 +328,8 @@ class Examiner {
   // where replicas belong, so it cannot tell.
   [[nodiscard]] bool IsWeakened() const {
     const auto lacks_data = [](const client::NodeStatus& node) {
-      return node.load && (node.load->awaited_snapshots > 0 || node.load->damaged);
+      return node.load && (node.load->awaited_snapshots > 0 || node.load->catch_up_bytes > 0 ||
+                           node.load->damaged);
     };
     return !found_.status.cut_links.empty() || found_.status.weakened_partitions > 0 ||
            std::ranges::any_of(found_.status.nodes, lacks_data);
@@ -423,7 +455,9 @@ class Examiner {
                           ? "those of 1 partition are"
                           : fmt::format("those of {} partitions are", found_.moving->size()),
                       reason.empty() ? "" : ": ", reason),
-          "every key is served meanwhile, but another failure may cost more than usual",
+          status.stalled_partitions > 0
+              ? "some writes fail until a replica has caught up"
+              : "every key is served meanwhile, but another failure may cost more than usual",
           "kvctl jobs shows how far it is, kvctl ring where they are going");
     }
     for (const auto& node : status.nodes) {

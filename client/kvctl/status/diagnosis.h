@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -35,6 +36,7 @@ struct Examination {
   std::optional<std::vector<client::Group>> moving{};
   std::optional<Crowding> crowding{};
   client::Activity activity{};  // Of all nodes. Empty unless the caller is an admin.
+  std::map<std::string, client::Activity::Cache> caches{};  // By node. Only for an admin, too.
 };
 
 struct Finding {

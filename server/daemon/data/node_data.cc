@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "common/machine/cpus.h"
 #include "server/daemon/data/data_claim.h"
 #include "server/daemon/data/fitness.h"
 #include "server/daemon/data/verify_records.h"
@@ -22,6 +23,12 @@
 #include "server/topology/salvage.h"
 
 namespace kvd::daemon {
+namespace {
+
+// A quarter of storage.block_cache holds blocks, and the rest values.
+constexpr uint64_t kCacheBytesPerBlockByte = 4;
+
+}  // namespace
 
 OrFailure<NodeData::Recovered> NodeData::Open() {
   auto node = OpenAll();
@@ -93,16 +100,23 @@ StatusOr<node::Recovery> NodeData::OpenAll() {
 Status NodeData::OpenDatabases(bool was_clean) {
   const auto fatal = [this](const Status& status) { Fail(status); };
   const auto synced = [this](uint64_t bytes, Duration took) { metrics_.NoteSynced(bytes, took); };
+  const auto log_damaged = [this](const Status& status) {
+    logger_.Write({LogLevel::kError,
+                   "storage",
+                   "a retained log entry is damaged; check the disk and run kvctl verify",
+                   {{"error", Message(status)}}});
+  };
   const bool bound = !identity_.cluster_id.is_nil();
   KVD_ASSIGN_OR_RETURN(auto opened,
                        storage::OpenSegmentLog(dir_->log_path(), {.last_stop_was_clean = was_clean,
                                                                   .must_exist = bound,
                                                                   .on_fatal = fatal,
                                                                   .on_synced = synced,
-                                                                  .clock = &clock_}));
+                                                                  .clock = &clock_,
+                                                                  .on_damage = log_damaged}));
   if (opened.cut) logger_.Write({LogLevel::kWarn, "storage", *opened.cut, {}});
   log_ = std::move(opened.log);
-  const uint64_t block_bytes = setup_.file.storage.block_cache / 4;  // 3/4 go to the value cache.
+  const uint64_t block_bytes = setup_.file.storage.block_cache / kCacheBytesPerBlockByte;
   const auto verify_others = [this](const storage::IsCancelled& is_cancelled) -> Status {
     KVD_RETURN_IF_ERROR(VerifyRecords(*dir_, *log_));
     return log_->VerifyFiles(is_cancelled);
@@ -113,6 +127,7 @@ Status NodeData::OpenDatabases(bool was_clean) {
                                                   .free_bytes = disk_->volume().free_bytes,
                                                   .compression = setup_.file.storage.compression,
                                                   .block_cache_bytes = block_bytes,
+                                                  .cpus = machine::UsableCpus(),
                                                   .scrub_every = setup_.file.storage.scrub_every,
                                                   .verify_other_files = verify_others,
                                                   .on_fatal = fatal});
@@ -224,7 +239,7 @@ runtime::DiskUsage NodeData::Measure() {
   metrics_.NoteSessions(machines_->session_bytes());
   metrics_.NoteParts(machines_->part_counts());
   CheckDiskSpeedOnce();
-  disk_->Measure(on_disk_->passing_bytes());
+  disk_->Measure(on_disk_->passing_bytes(), log_->disk_bytes());
   const storage::Volume& disk = disk_->volume();
   const node::Headroom headroom = disk_->HeadroomFor(machines_->average_bytes(), *on_disk_);
   on_disk_->SetFreeSpace(disk.free_bytes);
@@ -235,6 +250,9 @@ runtime::DiskUsage NodeData::Measure() {
                                    .full = headroom.full,
                                    .renewed = renewal_->before().has_value()};
   metrics_.NoteDisk(found);
+  const storage::CacheFigures reads = store_->cache_figures();
+  cache_advisor_.Note({clock_.Now(), found.data_bytes, reads.hits, reads.misses},
+                      [this] { return kCacheBytesPerBlockByte * on_disk_->BlockCacheNeeded(); });
   has_space_for_copy_ = disk_->HasSpaceFor(found.data_bytes + found.log_bytes);
   const auto topology = renewal_->is_in_progress() ? ReadTopology() : std::nullopt;
   if (topology) renewal_->Tend(*topology, identity_.node_uuid);

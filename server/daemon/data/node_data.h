@@ -17,6 +17,7 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "common/status.h"
+#include "server/daemon/data/cache_advisor.h"
 #include "server/daemon/data/disk_monitor.h"
 #include "server/daemon/data/renewal.h"
 #include "server/daemon/observation/node_metrics.h"
@@ -58,6 +59,7 @@ class NodeData {
   [[nodiscard]] const storage::StoreOnDisk& on_disk() const { return *on_disk_; }
   [[nodiscard]] partition::StateMachines& machines() const { return *machines_; }
   [[nodiscard]] StorageMetrics& metrics() { return metrics_; }
+  [[nodiscard]] rpc::CacheNeeds cache_needs() const { return cache_advisor_.needs(); }
 
   // Returns the topology stored on disk, or nullopt if it is missing or unreadable.
   [[nodiscard]] std::optional<topology::Topology> ReadTopology() const;
@@ -97,6 +99,7 @@ class NodeData {
   Logger& logger_;
   const ServiceManager& manager_;
   StorageMetrics metrics_;
+  CacheAdvisor cache_advisor_{setup_.file.storage.block_cache};
 
   // Members refer only to earlier members, so they are destroyed in a safe order.
   std::unique_ptr<storage::DataDir> dir_;

@@ -1,7 +1,6 @@
 #include "server/rpc/services/activity_call.h"
 
 #include <array>
-#include <string>
 
 #include "server/runtime/steady_clock.h"
 
@@ -22,6 +21,12 @@ void FillRow(const gateway::ActivityReport::Row& row, pb::GetActivityResponse::R
   out.set_source_accesses(row.source_accesses);
 }
 
+void FillCache(const CacheNeeds& needs, pb::GetActivityResponse::Cache& out) {
+  out.set_size_bytes(needs.size_bytes);
+  out.set_for_filters_bytes(needs.for_filters_bytes);
+  out.set_for_reads_bytes(needs.for_reads_bytes);
+}
+
 }  // namespace
 
 void ActivityCall::Handle() {
@@ -33,7 +38,8 @@ void ActivityCall::Handle() {
   }
   const auto report = port_.gateway.activity().Report(runtime::SteadyClock().Now());
   const auto rules = port_.gateway.rules();
-  response().set_node(std::string(node_));
+  response().set_node(tuning_.node);
+  FillCache(tuning_.cache_needs(), *response().mutable_cache());
   FillRates(report.total, *response().mutable_total());
   for (const auto& row : report.clients) FillRow(row, *response().add_clients());
   for (const auto& row : report.keys) {

@@ -3,9 +3,8 @@
 // Threading: as UnaryCall.
 #pragma once
 
-#include <string_view>
-
 #include "kvd/v1/admin.grpc.pb.h"
+#include "server/rpc/services/admin_service.h"
 #include "server/rpc/services/client_port.h"
 #include "server/rpc/transport/unary_call.h"
 
@@ -14,20 +13,20 @@ namespace kvd::rpc {
 class ActivityCall final
     : public UnaryCall<pb::Admin, pb::GetActivityRequest, pb::GetActivityResponse> {
  public:
-  // `node` is this node's name, and must outlive the call.
-  static void New(const Method& method, ClientPort& port, std::string_view node) {
-    (new ActivityCall(method, port, node))->Announce();
+  // `tuning` must outlive the call.
+  static void New(const Method& method, ClientPort& port, const AdminService::Tuning& tuning) {
+    (new ActivityCall(method, port, tuning))->Announce();
   }
 
  private:
-  ActivityCall(const Method& method, ClientPort& port, std::string_view node)
-      : UnaryCall(method), port_(port), node_(node) {}
+  ActivityCall(const Method& method, ClientPort& port, const AdminService::Tuning& tuning)
+      : UnaryCall(method), port_(port), tuning_(tuning) {}
 
-  void AnnounceNext() override { New(method(), port_, node_); }
+  void AnnounceNext() override { New(method(), port_, tuning_); }
   void Handle() override;
 
   ClientPort& port_;
-  const std::string_view node_;
+  const AdminService::Tuning& tuning_;
 };
 
 }  // namespace kvd::rpc

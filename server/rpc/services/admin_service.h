@@ -9,6 +9,7 @@
 
 #include "common/log.h"
 #include "kvd/v1/admin.grpc.pb.h"
+#include "server/rpc/services/cache_needs.h"
 #include "server/rpc/services/client_port.h"
 #include "server/rpc/transport/bytes_service.h"
 #include "server/rpc/transport/event_loop.h"
@@ -17,13 +18,15 @@ namespace kvd::rpc {
 
 class AdminService {
  public:
-  // The settings of this node that operators may change at run time.
+  // The settings of this node that operators may examine or change at run time.
   struct Tuning {
     std::string node;
 
     // Sets the log level and returns the previous one. Called on the event loop. `asked_by` names
     // the operator in the log.
     std::function<LogLevel(LogLevel level, const std::string& asked_by)> set_log_level;
+
+    std::function<CacheNeeds()> cache_needs;  // Called on the event loop.
   };
 
   AdminService(EventLoop& loop, ClientPort& port, Tuning tuning)

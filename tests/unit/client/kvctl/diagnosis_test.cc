@@ -99,6 +99,17 @@ TEST_F(DiagnosisTest, SettingsBeyondAMemoryLimitGetAdvice) {
   EXPECT_THAT(On("memory").what, StartsWith("the settings of n3 may need 900"));
 }
 
+TEST_F(DiagnosisTest, SmallCachesAreNamedWithOneSizeThatSuitsAll) {
+  found_.caches["n1"] = {.size_bytes = 256U << 20U, .for_filters_bytes = 256U << 20U};
+  found_.caches["of an earlier release"] = {};
+  EXPECT_THAT(Diagnose(found_), Each(::testing::Field(&Finding::grade, Grade::kFine)));
+  found_.caches["n2"] = {.size_bytes = 256U << 20U, .for_filters_bytes = 1900U << 20U};
+  found_.caches["n3"] = {.size_bytes = 256U << 20U, .for_reads_bytes = 300U << 20U};
+  EXPECT_EQ(On("cache").grade, Grade::kAdvice);
+  EXPECT_THAT(On("cache").what, ::testing::MatchesRegex("n2 has 256.*filters.*; n3 .*reads.*"));
+  EXPECT_THAT(On("cache").next, HasSubstr("storage.block_cache: 2GiB"));
+}
+
 TEST_F(DiagnosisTest, HealthyClusterIsFineInEveryRespect) {
   const auto findings = Diagnose(found_);
   EXPECT_THAT(findings, Each(::testing::Field(&Finding::grade, Grade::kFine)));
