@@ -236,13 +236,12 @@ Instant Expiry::NextWakeAt() const {
 void Expiry::OnSwept(PartitionId partition, StatusOr<partition::Swept> swept, Duration took) {
   // A sweep that finds keys is charged once per replica. Deleting the keys costs about as much as
   // finding them, and each node also applies the deletions of the partitions that it only follows.
-  // The pause is multiplied by the shard count, because all shards share one applier thread.
   const uint32_t sweeps =
       swept.ok() && !swept->expired.empty() ? context_.topology->replication : 1;
   const Duration period =
-      pace_.OnSwept(took, swept.ok() ? swept->visited : 0, sweeps, context_.now);
+      pace_.OnSwept(took * sweeps, swept.ok() ? swept->visited : 0, context_.now);
   const Instant began = std::exchange(sweeping_since_, std::nullopt).value_or(context_.now);
-  rest_until_ = began + std::min<Duration>(period * context_.shard.count, kSweepEvery);
+  rest_until_ = began + std::min(period, kSweepEvery);
 
   const auto found = partitions_.find(partition);
   if (found == partitions_.end()) return;

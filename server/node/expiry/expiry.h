@@ -65,8 +65,8 @@ class Expiry {
   void OnInstalled(PartitionId partition);
   void OnSwept(PartitionId partition, StatusOr<partition::Swept> swept, Duration took);
 
-  // Notes client activity, which slows sweeps down.
-  void OnRequest() { pace_.OnRequest(context_.now); }
+  // Notes that a local replica has served a request. Sweeps yield if requests are delayed.
+  void OnServed(Instant arrived) { pace_.OnServed(context_.now - arrived, context_.now); }
   void SetLacksSpace(bool lacks_space) { pace_.SetLacksSpace(lacks_space); }
 
   // Starts the next sweep, if one is due.
@@ -110,7 +110,7 @@ class Expiry {
   std::vector<PartitionId> due_;              // Partitions to sweep, the most overdue last.
   Instant find_at_ = Instant::max();          // When to refill `due_` once it is empty.
   std::optional<Instant> sweeping_since_;     // Set while a sweep runs; only one runs at a time.
-  SweepPace pace_;
+  SweepPace pace_{context_.shard.count};
   Instant rest_until_ = {};
   uint64_t expired_ = 0;
 };

@@ -132,7 +132,6 @@ void RequestRouter::Route(Ticket ticket, Instant now) {
   const LocalReplica* replica = replicas_->Get(request.partition);
   if (replica != nullptr && replica->Owns()) {
     request.owner = context_.self;
-    if (!request.is_poll()) expiry_.OnRequest();
     return executor.Execute(ticket, request);
   }
   if (request.is_system()) return Finish(ticket, routes_.NotOwner(request.partition));
@@ -434,7 +433,12 @@ void RequestRouter::Expire(Instant now) {
 }
 
 void RequestRouter::Finish(Ticket ticket, Result result) {
-  if (const auto request = requests_.Take(ticket)) answers_.Give(*request, std::move(result));
+  const auto request = requests_.Take(ticket);
+  if (!request) return;
+  if (request->owner == context_.self && !request->is_poll() && !request->is_gathered()) {
+    expiry_.OnServed(request->accepted - request->waited);
+  }
+  answers_.Give(*request, std::move(result));
 }
 
 void RequestRouter::Advance(Instant now) {

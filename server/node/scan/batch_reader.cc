@@ -43,7 +43,6 @@ bool BatchReader::IsWellFormed(const ScanBatch& batch) const {
 void BatchReader::Add(NodeId asker, ScanBatch batch) {
   if (batch.pages.empty()) return;
   if (asker != context_.self && !IsWellFormed(batch)) return Refuse(asker, batch);
-  expiry_.OnRequest();
   Waiting waiting{asker, std::move(batch), context_.now};
   for (Commit& commit : waiting.batch.commits) {
     if (!CanRead(commit)) return Refuse(asker, waiting.batch);
@@ -100,7 +99,7 @@ void BatchReader::Read(Waiting& waiting) {
     sources.push_back({commit.partition, commit.index, /*heeds_locks=*/true});
   }
   const uint64_t first = next_number_;
-  Reading reading{waiting.asker, commits.size(), pages.size()};
+  Reading reading{waiting.asker, waiting.arrived, commits.size(), pages.size()};
   reading.ids.reserve(pages.size());
   for (ScanBatch::Page& page : pages) {
     reading.ids.push_back(page.id);
@@ -127,6 +126,7 @@ void BatchReader::OnScanned(Ticket job, StatusOr<partition::ScanRead> read) {
                             ResultOf(std::move(read), reading.partitions)});
   reading.unsent_bytes += DataBytesOf(reading.unsent.back().result);
   --reading.unread;
+  expiry_.OnServed(reading.arrived);
   const bool may_wait = reading.asker != context_.self && reading.unsent_bytes < kMaxUnsentBytes;
   if (may_wait && reading.unread > 0) return;
   std::ranges::move(reading.unsent, std::back_inserter(RepliesTo(reading.asker)));

@@ -73,6 +73,7 @@ class BatchReader {
   };
   struct Reading {
     NodeId asker;
+    Instant arrived;
     size_t partitions = 0;
     size_t unread = 0;
     std::vector<uint64_t> ids = {};  // Of the pages, in the order of the jobs.
