@@ -3,8 +3,11 @@
 // A limit costs throughput, because batches shrink. So there is one only while the node is
 // overloaded and a light client would suffer from it. A slow disk or a far peer is no overload:
 // latency is compared with a baseline, which is measured whenever no client has more than kFloor
-// in flight. The limit begins at kFloor, and grows until latency is 1.5 times the baseline. If
-// latency does not depend on the limit, it grows until nobody waits, and ends.
+// in flight. The delay is the latency above that baseline.
+//
+// The rarer the requests of light clients are, the more delay is tolerated for each. The limit
+// moves until the delay is the tolerated one, or half of the baseline if that is more. If latency
+// does not depend on the limit, it grows until nobody waits, and ends.
 //
 // Pure. Threading: confined to its owner's lock.
 #pragma once
@@ -12,6 +15,7 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <optional>
 
 #include "common/clock.h"
@@ -34,7 +38,10 @@ class FairLimit {
 
   void OnAboveFloor() { is_above_floor_ = true; }
   void OnWaiting(Instant now) { waiting_at_ = now; }
-  void OnLightClient(Instant now);
+
+  // Records requests of light clients, while the heaviest client wants `highest_cost` in flight.
+  // REQUIRES: count > 0.
+  void OnLightRequests(uint64_t count, uint64_t highest_cost, Instant now);
 
   // Call it every kInterval while there are operations.
   void EndInterval(Instant now);
@@ -53,13 +60,15 @@ class FairLimit {
     double baseline_ms = 0;  // 0: not measured yet.
   };
 
+  [[nodiscard]] double ToleratedDelayMs() const;
   void Adjust(double factor, Instant now);
 
   std::array<Latency, 2> latencies_;
   bool is_above_floor_ = false;  // In this interval.
   int slow_intervals_ = 0;       // Each quick one takes one away.
   Instant waiting_at_{};
-  Instant light_client_at_{};
+  double delay_ms_ = 0;  // In the last interval with answers; the worse of reads and writes.
+  std::deque<Instant> light_requests_;  // When the last few came. Not empty while there is a limit.
   std::optional<uint64_t> limit_;
 };
 

@@ -29,7 +29,9 @@ std::optional<FairQueue::Turn> FairQueue::TryEnter(uint64_t client, uint64_t cos
   account.used_at = now;
   account.peak = std::max(account.peak, account.running + account.waiting + cost);
   // A single call now and then is not worth slowing the others.
-  if (!is_new && kLightFactor * account.peak < highest_peak_) limit_.OnLightClient(now);
+  if (!is_new && kLightFactor * account.peak < highest_peak_) {
+    limit_.OnLightRequests(1, highest_peak_, now);
+  }
   if (account.waiting > 0 || !FitsLocked(account, cost)) return std::nullopt;
   account.running += cost;
   return Turn{&account, cost, now};
@@ -131,7 +133,8 @@ void FairQueue::JudgeForwardedLocked(Instant now) {
   const uint64_t forwarded = forwarded_.exchange(0);
   const uint64_t answered = std::exchange(answered_, 0);
   if (forwarded == 0 || kTrickleOneIn * forwarded > answered) return;
-  if (now - std::exchange(trickle_at_, now) <= FairLimit::kLinger) limit_.OnLightClient(now);
+  if (now - std::exchange(trickle_at_, now) > FairLimit::kLinger) return;
+  limit_.OnLightRequests(forwarded, highest_peak_, now);
 }
 
 void FairQueue::StartAll(Waiters& released) {

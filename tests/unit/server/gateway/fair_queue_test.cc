@@ -23,6 +23,7 @@ class FairQueueTest : public ::testing::Test {
     int answered = 0;
     int waited = 0;
     Duration slowest{};
+    Duration quickest = Duration::max();
   };
 
   // Each caller sends its next request `pause` after an answer.
@@ -55,6 +56,7 @@ class FairQueueTest : public ::testing::Test {
       events_.emplace(free_at_ + delay_, [=, this] {
         ++seen_[who].answered;
         seen_[who].slowest = std::max(seen_[who].slowest, now_ - sent);
+        seen_[who].quickest = std::min(seen_[who].quickest, now_ - sent);
         queue_.Leave({&turn, 1}, now_);
         events_.emplace(now_ + pause, [=, this] { Send(who, pause); });
       });
@@ -88,7 +90,7 @@ TEST_F(FairQueueTest, ALoneClientIsLimitedOnlyWhileALightOneIsThere) {
   RunFor(1s);
   EXPECT_EQ(seen_[kHeavy].waited, 0);
   AddCallers(kLight, 1, 10ms);
-  RunFor(300ms);
+  RunFor(700ms);
   RunFor(1s);
   EXPECT_LT(seen_[kLight].slowest, 20ms);
   has_left_[kLight] = true;
@@ -103,6 +105,40 @@ TEST_F(FairQueueTest, NeitherAnEqualNorARareCallerCausesALimit) {
   AddCallers(kLight, 1, 1s);
   RunFor(3s);
   EXPECT_EQ(seen_[kHeavy].waited, 0);
+}
+
+TEST_F(FairQueueTest, AQuietClientWithATolerableDelayCausesNoLimit) {
+  AddCallers(kHeavy, 250);  // 50 ms of work.
+  AddCallers(kLight, 1, 150ms);
+  RunFor(5s);
+  EXPECT_EQ(seen_[kHeavy].waited, 0);
+}
+
+TEST_F(FairQueueTest, AQuietClientHasABoundedDelayAndLeavesAFloodALongQueue) {
+  AddCallers(kHeavy, 3000);  // 600 ms of work.
+  AddCallers(kLight, 1, 150ms);
+  RunFor(8s);
+  RunFor(3s);
+  EXPECT_LT(seen_[kLight].slowest, 150ms);
+  EXPECT_GT(seen_[kLight].quickest, 50ms);
+}
+
+TEST_F(FairQueueTest, ALimitForAQuietClientDoesNotBeginAtTheFloor) {
+  AddCallers(kHeavy, 1000);
+  AddCallers(kLight, 1, 150ms);
+  RunFor(3s);
+  EXPECT_GT(seen_[kHeavy].waited, 0);
+  EXPECT_GT(seen_[kLight].quickest, 50ms);
+}
+
+TEST_F(FairQueueTest, AQuietClientThatGetsBusyIsProtectedFully) {
+  AddCallers(kHeavy, 1000);
+  AddCallers(kLight, 1, 150ms);
+  RunFor(3s);
+  AddCallers(kLight, 1);
+  RunFor(2s);
+  RunFor(1s);
+  EXPECT_LT(seen_[kLight].slowest, 20ms);
 }
 
 TEST_F(FairQueueTest, OnlyATrickleFromOtherNodesIsALightClient) {
