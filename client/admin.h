@@ -126,6 +126,11 @@ class Admin {
   Result<uint32_t> SetAccess(const config::AccessPolicy& policy, uint32_t if_revision,
                              CallOptions options = {}) const;
 
+  // Keeps `node` from being removed automatically for `duration` from now on, at most 30 days. Zero
+  // ends its maintenance. JOB_CONFLICT: it is already being removed. Needs feature level 8.
+  Result<std::monostate> SetMaintenance(const std::string& node, Duration duration,
+                                        CallOptions options = {}) const;
+
  private:
   std::shared_ptr<Core> core_;
 };

@@ -208,6 +208,11 @@ struct NodeLoad {
   uint32_t access_revision = 0;
   bool ignores_file_access = false;  // Its file has other rules or users than the cluster holds.
 
+  // The estimated bytes that the node has yet to receive, and how fast they shrink. 0: it has
+  // caught up, or its release does not count them.
+  uint64_t catch_up_bytes = 0;
+  uint64_t catch_up_bytes_per_second = 0;
+
   // Returns the free share of the disk in percent, rounded down; nullopt: the capacity is unknown.
   [[nodiscard]] std::optional<uint64_t> disk_free_percent() const {
     if (disk_capacity_bytes == 0) return std::nullopt;
@@ -234,6 +239,8 @@ struct NodeStatus {
 
   // This node's clock minus the responding node's clock; nullopt: unknown.
   std::optional<std::chrono::milliseconds> clock_ahead = {};
+
+  Duration maintenance_left{};  // See Admin::SetMaintenance(). 0: the node is not in maintenance.
 };
 
 // Latency histograms of the client operations that a node has served since it started. Bucket i
@@ -282,6 +289,9 @@ struct ClusterStatus {
   std::vector<std::pair<std::string, std::string>> cut_links = {};
 
   bool allows_parts = false;  // Keys may get parts: see parts.h.
+
+  // Partitions that have an owner, but commit no write until a replica has caught up.
+  uint32_t stalled_partitions = 0;
 };
 
 struct RingNode {

@@ -90,6 +90,7 @@ struct NeededFeature {
 constexpr NeededFeature kNeedsClaims{Feature::kCopyClaims, "keeps no claims of copies"};
 constexpr NeededFeature kNeedsAccess{Feature::kAccess, "has its access rules only in files"};
 constexpr NeededFeature kNeedsChecks{Feature::kReplicaChecks, "cannot verify its replicas"};
+constexpr NeededFeature kNeedsMaintenance{Feature::kMaintenance, "cannot plan maintenance"};
 
 // Asks for the feature level first, because a call that a node lacks costs the connection to it.
 template <typename Request, typename Message>
@@ -232,6 +233,8 @@ Result<Activity> Admin::GetActivity(CallOptions options) const {
   Activity activity{.node = in.node(),
                     .total = ActivityRatesOf(in.total()),
                     .hidden_accesses = in.hidden_accesses()};
+  const auto& cache = in.cache();
+  activity.cache = {cache.size_bytes(), cache.for_filters_bytes(), cache.for_reads_bytes()};
   for (const auto& row : in.keys()) activity.keys.push_back(ActivityRowOf(row));
   for (const auto& row : in.clients()) activity.clients.push_back(ActivityRowOf(row));
   return activity;
@@ -296,6 +299,20 @@ Result<uint32_t> Admin::SetAccess(const config::AccessPolicy& policy, uint32_t i
                                      {.timeout = options.timeout});
   if (!reply.ok()) return reply.error();
   return reply->response.revision();
+}
+
+Result<std::monostate> Admin::SetMaintenance(const std::string& node, Duration duration,
+                                             CallOptions options) const {
+  if (auto bad = BadNode(node)) return *std::move(bad);
+  if (duration < Duration::zero()) return BadRequest("the duration of maintenance is negative");
+  v1::SetMaintenanceRequest request;
+  request.set_node(node);
+  request.set_duration_ms(
+      static_cast<uint64_t>(std::chrono::ceil<std::chrono::milliseconds>(duration).count()));
+  const auto reply = CallWithFeature(*core_, kNeedsMaintenance, &v1::Admin::Stub::SetMaintenance,
+                                     request, {.timeout = options.timeout});
+  if (!reply.ok()) return reply.error();
+  return std::monostate();
 }
 
 }  // namespace kvd::client

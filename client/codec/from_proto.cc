@@ -66,6 +66,7 @@ NodeStatus NodeFromProto(const v1::NodeStatus& node) {
   };
   if (node.has_behind()) status.behind = node.behind();
   if (node.has_clock_ahead_ms()) status.clock_ahead = milliseconds(node.clock_ahead_ms());
+  status.maintenance_left = FromMilliseconds(node.maintenance_left_ms());
   if (node.has_load()) {
     status.load = NodeLoad{.keys = node.load().keys(),
                            .disk_bytes = node.load().disk_bytes(),
@@ -80,6 +81,8 @@ NodeStatus NodeFromProto(const v1::NodeStatus& node) {
                            .awaited_snapshots = node.load().awaited_snapshots(),
                            .damaged = node.load().damaged(),
                            .wall_clock_ahead = milliseconds(node.load().wall_clock_ahead_ms())};
+    status.load->catch_up_bytes = node.load().catch_up_bytes();
+    status.load->catch_up_bytes_per_second = node.load().catch_up_bytes_per_second();
     const v1::Locks& locks = node.load().locks();
     status.load->locks = {.intents = locks.intents(),
                           .waiters = locks.waiters(),
@@ -289,6 +292,7 @@ ClusterStatus FromProto(const v1::GetStatusResponse& response) {
       .max_key_bytes = response.max_key_bytes(),
       .max_value_bytes = response.max_value_bytes(),
       .allows_parts = response.allows_parts(),
+      .stalled_partitions = response.stalled_partitions(),
   };
   for (const auto& node : response.nodes()) status.nodes.push_back(NodeFromProto(node));
   for (const auto& cut : response.cut_links()) {

@@ -9,7 +9,8 @@ kvd_module(client/kvctl
           cli/grammar.cc cli/help.cc cli/live_line.cc cli/render_entry.cc cli/replace_file.cc
           cli/session.cc cli/settings.cc cli/ttl.cc
           jobs/commands_change.cc jobs/commands_jobs.cc jobs/follow.cc jobs/progress.cc
-          jobs/refresh.cc jobs/render_jobs.cc jobs/render_plan.cc
+          jobs/commands_maintenance.cc jobs/refresh.cc jobs/render_jobs.cc jobs/render_plan.cc
+          status/catch_up.cc
           keys/bulk.cc keys/commands_batch.cc keys/commands_data.cc keys/commands_read.cc
           keys/commands_scan.cc keys/delete_prefix.cc keys/lock_guard.cc keys/whole_key.cc
           lock/commands_lock.cc lock/descendants.cc lock/signal_relay.cc
@@ -32,13 +33,14 @@ kvd_module(client/kvctl
           transfer/commands_export.cc transfer/commands_import.cc transfer/commands_restore.cc
           transfer/export_file.cc transfer/export_format.cc transfer/import_writer.cc
           transfer/render_backup.cc transfer/restore_writer.cc transfer/collection_writer.cc
-          transfer/export_collections.cc
+          transfer/export_collections.cc transfer/backup_cut.cc transfer/backup_plan.cc
+          transfer/backup_run.cc
           watch/commands_watch.cc watch/event_command.cc watch/outage_notes.cc
           watch/patient_watch.cc watch/render_event.cc watch/resume_file.cc watch/state_file.cc
           watch/told_keys.cc watch/wait_for_key.cc
   DEPS kvd::backup kvd::client kvd::common kvd::config kvd::files kvd::formats kvd::load
-       nlohmann_json::nlohmann_json
-  PRIVATE kvd::machine kvd::version absl::strings fmt::fmt OpenSSL::Crypto PkgConfig::EDIT)
+       absl::synchronization nlohmann_json::nlohmann_json
+  PRIVATE kvd::machine kvd::version absl::strings absl::time fmt::fmt OpenSSL::Crypto PkgConfig::EDIT)
 target_compile_options(kvd_client_kvctl PRIVATE ${KVD_COOL})
 
 add_executable(kvctl main.cc)

@@ -41,7 +41,7 @@ std::vector<CommandSpec> MakeCommands() {
   add(kBackupsGroup, {BackupCommand(), RestoreCommand(), ReplicateCommand(), CompareCommand()});
   add("State of the cluster", StatusCommands());
   add("Changes of the cluster", ChangeCommands());
-  add("Changes of the cluster", {JobsCommand(), AccessCommand()});
+  add("Changes of the cluster", {JobsCommand(), MaintenanceCommand(), AccessCommand()});
   add("Tools", {BenchCommand(), ShellCommand(), ContextCommand(), CertCommand()});
   add("Tools", InfoCommands());
   return all;

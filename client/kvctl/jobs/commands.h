@@ -14,6 +14,7 @@ namespace kvd::kvctl {
 
 [[nodiscard]] std::vector<CommandSpec> ChangeCommands();
 [[nodiscard]] CommandSpec JobsCommand();
+[[nodiscard]] CommandSpec MaintenanceCommand();
 
 // Follows the job with this number until it has ended.
 Result<> WaitForJob(Session& session, const std::string& number);

@@ -91,6 +91,10 @@ Tint JobTint(JobState state) {
 std::vector<Table::Cell> RowOf(const Job& job) {
   // The counters of an aborted job describe its rollback, so they are not shown.
   const bool counts = job.id != 0 && job.state != JobState::kAborted && !AwaitsRenewedNode(job);
+  std::string remark = ShownJobReason(job);
+  if (remark.empty() && !job.has_ended() && job.bytes_total() > 0) {
+    remark = FormatBytesOf(job.bytes_done, job.bytes_total()) + " copied";
+  }
   return {{job.id == 0 ? "" : std::to_string(job.id)},
           {std::string(client::JobKindName(job.kind))},
           {fmt::format("{}", fmt::join(job.nodes, ","))},
@@ -99,7 +103,7 @@ std::vector<Table::Cell> RowOf(const Job& job) {
           {RateOf(job)},
           {LeftOf(job)},
           {job.age > Duration::zero() ? FormatAge(job.age) : ""},
-          {ShownJobReason(job)}};
+          {std::move(remark)}};
 }
 
 }  // namespace
@@ -114,8 +118,12 @@ std::string JobTitle(const Job& job) {
 uint64_t PercentDone(const Job& job) {
   if (AwaitsRenewedNode(job)) return 0;
   if (job.copies == 0) return 100;
-  return static_cast<uint64_t>(100.0 * static_cast<double>(job.copies_done()) /
-                               static_cast<double>(job.copies));
+  const auto percent = [](uint64_t part, uint64_t total) {
+    return static_cast<uint64_t>(100.0 * static_cast<double>(part) / static_cast<double>(total));
+  };
+  // Only the bytes advance within a large partition. They are complete before its replica votes.
+  const uint64_t of_bytes = job.bytes_total() > 0 ? percent(job.bytes_done, job.bytes_total()) : 0;
+  return std::max(percent(job.copies_done(), job.copies), std::min<uint64_t>(of_bytes, 99));
 }
 
 std::string JobLine(const Job& job) {

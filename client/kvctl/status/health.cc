@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "client/kvctl/jobs/render_jobs.h"
+#include "client/kvctl/status/catch_up.h"
 #include "client/kvctl/status/outlook.h"
 #include "client/kvctl/status/partition_list.h"
 #include "client/kvctl/term/layout.h"
@@ -76,6 +77,7 @@ class HealthCheck {
     CheckHalted();
     CheckUnserved();
     CheckWeakened();
+    CheckCatchingUp();
     CheckLinks();
     for (const NodeStatus& node : status_.nodes) CheckDamage(node);
     for (const NodeStatus& node : status_.nodes) CheckDisk(node);
@@ -85,6 +87,7 @@ class HealthCheck {
       health_.state = Health::State::kDegraded;
     }
     SayWhatItMeans();
+    SayMaintenance();
     SayWhatNext();
     return std::move(health_);
   }
@@ -187,19 +190,17 @@ class HealthCheck {
                       Plural(status_.replication, "replica"),
                       are_held_back ? "held back until a full disk has room" : "being created"));
     }
-    if (partitions == 0) CheckSnapshots();
     if (status_.weakened_system_group) {
       Add({}, "the group that decides who is a member has yet to get all its voters");
     }
   }
 
-  // Reports nodes that wait for snapshots. The leaders may not yet know that these nodes lag.
-  void CheckSnapshots() {
+  void CheckCatchingUp() {
     for (const NodeStatus& node : status_.nodes) {
-      if (!node.load || node.load->awaited_snapshots == 0) continue;
+      if (!IsCatchingUp(node, status_)) continue;
       makes_copies_ = true;
-      Add(node.name, fmt::format("{} has yet to get {}", node.name,
-                                 Plural(node.load->awaited_snapshots, "snapshot")));
+      lagging_.push_back(node.name);
+      Add(node.name, DescribeCatchUp(node));
     }
   }
 
@@ -294,7 +295,36 @@ class HealthCheck {
     }
   }
 
+  // Says which writes wait for a replica that catches up; empty if none do.
+  [[nodiscard]] std::string StalledWrites() const {
+    // In a healthy cluster, only a change of voters stalls a partition, and only for a moment.
+    if (health_.problems.empty()) return "";
+    const std::string until =
+        fmt::format("until {} {} caught up", lagging_.empty() ? "a replica" : Listed(lagging_),
+                    lagging_.size() > 1 ? "have" : "has");
+    if (status_.stalled_partitions > 0) {
+      return fmt::format("writes to {} of {} partitions fail {}; reads there may fail too",
+                         status_.stalled_partitions, status_.partitions, until);
+    }
+    // Owners of earlier releases do not report stalled partitions.
+    if (lagging_.empty() || health_.nodes_up == status_.nodes.size()) return "";
+    const bool is_needed =
+        ring_ == nullptr ||
+        LookAhead(WithoutLaggingNodes(*ring_, status_)).served < LookAhead(*ring_).served;
+    return is_needed ? "writes to some partitions may fail " + until : "";
+  }
+
+  void SayMaintenance() {
+    for (const NodeStatus& node : status_.nodes) {
+      if (node.maintenance_left == Duration::zero()) continue;
+      health_.meaning.push_back(
+          fmt::format("{} is in maintenance for another {}, and is not removed until then",
+                      node.name, FormatAge(node.maintenance_left)));
+    }
+  }
+
   void SayWhatItMeans() {
+    const std::string stalled = StalledWrites();
     const uint64_t unavailable = health_.partitions_unavailable;
     if (unavailable > 0) {
       const char* code = all_halted_ > 0 ? "6 or 11" : "6";
@@ -304,9 +334,11 @@ class HealthCheck {
               : fmt::format(
                     "{} of {} partitions are served; keys in the others are refused (rc {})",
                     status_.partitions - unavailable, status_.partitions, code));
-    } else if (status_.replication > 1 && health_.nodes_up < status_.nodes.size()) {
+    } else if (stalled.empty() && status_.replication > 1 &&
+               health_.nodes_up < status_.nodes.size()) {
       health_.meaning.push_back("every key is served" + WhatOneMoreFailureDoes());
     }
+    if (!stalled.empty()) health_.meaning.push_back(stalled);
     if (unavailable == 0 && status_.halted.empty() && ring_ != nullptr &&
         !CanDoWithoutTheDown(*ring_)) {
       const std::vector<std::string> down = NamesOf(NodeState::kDown);
@@ -319,7 +351,7 @@ class HealthCheck {
       health_.meaning.push_back(fmt::format(
           "job {} still creates replicas: until it is done, one more failure may stop keys",
           job->id));
-    } else if (makes_copies_) {
+    } else if (makes_copies_ && health_.nodes_up == status_.nodes.size()) {
       health_.meaning.emplace_back(
           "until that is done, one more failure may stop keys, or changes");
     }
@@ -335,14 +367,14 @@ class HealthCheck {
     } else if (status_.replication > 1 && full_disks_.size() * 2 >= status_.replication) {
       health_.meaning.emplace_back(
           "puts are refused (rc 9) where no majority has room; reads and deletes go on");
-    } else if (!full_disks_.empty()) {
+    } else if (!full_disks_.empty() && stalled.empty()) {
       health_.meaning.emplace_back("every key can be written: nodes with room own the partitions");
     }
   }
 
   [[nodiscard]] std::string WhatOneMoreFailureDoes() const {
     if (ring_ == nullptr) return "";
-    const Outlook outlook = LookAhead(*ring_);
+    const Outlook outlook = LookAhead(WithoutLaggingNodes(*ring_, status_));
     if (outlook.weakest.empty()) return ", and would be if one more node failed";
     if (outlook.any_stops_as_much && outlook.stopped_with_it == outlook.partitions) {
       return "; if one more node fails, no key is";
@@ -380,9 +412,7 @@ class HealthCheck {
                                        by, node, by));
         continue;
       }
-      health_.next.push_back(
-          fmt::format("start {} (journalctl -u kvd@{} says why it stopped){}", node, node,
-                      health_.partitions_unavailable == 0 ? IfItIsLost(node) : ""));
+      health_.next.push_back(AdviceToStart(node));
     }
     if (!lost.empty() && health_.partitions_unavailable > all_halted_ && status_.replication > 1) {
       health_.next.emplace_back("if a majority is lost for good: kvd recover --help");
@@ -424,6 +454,17 @@ class HealthCheck {
     return it != jobs_.end() ? &*it : nullptr;
   }
 
+  [[nodiscard]] std::string AdviceToStart(const std::string& node) const {
+    const Duration left =
+        std::ranges::find(status_.nodes, node, &NodeStatus::name)->maintenance_left;
+    if (left > Duration::zero() && health_.partitions_unavailable == 0) {
+      return fmt::format("start {0} within {1}, or extend that: kvctl maintenance {0} --for TIME",
+                         node, FormatAge(left));
+    }
+    return fmt::format("start {0} (journalctl -u kvd@{0} says why it stopped){1}", node,
+                       health_.partitions_unavailable == 0 ? IfItIsLost(node) : "");
+  }
+
   [[nodiscard]] std::string IfItIsLost(const std::string& node) const {
     if (status_.replication <= 1) return "";
     const bool can_shrink = ring_ != nullptr && CanDoWithoutTheDown(*ring_);
@@ -436,9 +477,10 @@ class HealthCheck {
   const Ring* const ring_;
   const std::span<const Job> jobs_;
   std::vector<std::string> full_disks_;
+  std::vector<std::string> lagging_;  // The nodes that catch up.
   uint64_t unwritable_ = 0;           // Partitions whose owner's disk is full.
   uint64_t all_halted_ = 0;           // Partitions whose running replicas are all halted.
-  bool makes_copies_ = false;         // All nodes are up, but replicas are missing.
+  bool makes_copies_ = false;         // Nodes that are up lack replicas, or data.
   bool has_halted_majority_ = false;  // In some group most replicas are halted, but not all.
   Health health_;
 };

@@ -6,6 +6,7 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "client/kvctl/status/catch_up.h"
 #include "client/kvctl/status/partition_list.h"
 #include "common/bytes.h"
 
@@ -53,6 +54,14 @@ std::string Line(std::string_view lead, const std::string& text) {
   return fmt::format("{}{}\n", lead, Visible(text));
 }
 
+ordered_json CatchUpJson(const NodeStatus& node) {
+  const auto left = TimeToCatchUp(*node.load);
+  return {{"node", Visible(node.name)},
+          {"bytes_left", node.load->catch_up_bytes},
+          {"bytes_per_second", node.load->catch_up_bytes_per_second},
+          {"left_ms", left ? ordered_json(Milliseconds(*left)) : ordered_json(nullptr)}};
+}
+
 }  // namespace
 
 Tint TintOf(NodeState state) {
@@ -87,6 +96,13 @@ std::string StatusJson(const ClusterStatus& status, const Health& health, JobCou
   object["nodes"] = status.nodes.size();
   object["jobs"] = jobs ? ordered_json(*jobs) : ordered_json(nullptr);
   object["partitions_unavailable"] = health.partitions_unavailable;
+  if (status.stalled_partitions > 0) object["partitions_stalled"] = status.stalled_partitions;
+  for (const NodeStatus& node : status.nodes) {
+    if (IsCatchingUp(node, status)) object["catching_up"].push_back(CatchUpJson(node));
+    if (node.maintenance_left == Duration::zero()) continue;
+    object["maintenance"].push_back(
+        {{"node", Visible(node.name)}, {"left_ms", Milliseconds(node.maintenance_left)}});
+  }
   object["answered_by"] = Visible(status.answered_by);
   object["problems"] = ordered_json::array();
   for (const Problem& problem : health.problems) {

@@ -147,6 +147,8 @@ const std::vector<Step>& Looks() {
       {"kvctl ping"},
       {"kvctl ping n2"},
       {"kvctl log-level n2 debug"},
+      {"kvctl maintenance n2 --for 2h"},
+      {"kvctl maintenance n2 --end"},
       {"kvctl version --server"},
       {"kvctl help put"},
       {"source <(kvctl completion bash)"},

@@ -62,6 +62,8 @@ COMMANDS = {
     "top": ("k top --count 1 >/dev/null", ""),
     "jobs": ("k jobs --watch >/dev/null", ""),
     "rebalance": ("k rebalance --wait --yes >/dev/null", ""),
+    "maintenance": ("k -q maintenance n1; until far status | grep 'n1 is in'; do :; done; "
+                    "k -q maintenance n1 --end", " *n1 is in maintenance for another .*"),
     "ping": ("k ping n1 -o json", ".*FAR_NODE.*"),
     "log-level": ("far -q log-level n1 info; k log-level n1 warn; far log-level n1 warn",
                   "n1 logs at warn now, before at info\nn1 logs at warn already"),

@@ -284,5 +284,35 @@ TEST_F(HealthTest, WithoutTheRingNothingIsForetold) {
   EXPECT_THAT(health.meaning, ElementsAre("every key is served"));
 }
 
+TEST_F(HealthTest, NotEveryKeyIsServedWhileAMajorityNeedsANodeThatCatchesUp) {
+  Build(3, {1});
+  status_.nodes[2].load.emplace().awaited_snapshots = 1;
+  EXPECT_EQ(Judged().meaning.front(), "writes to some partitions may fail until n3 has caught up");
+  status_.stalled_partitions = 1;
+  EXPECT_EQ(Judged().meaning.front(),
+            "writes to 1 of 3 partitions fail until n3 has caught up; reads there may fail too");
+}
+
+TEST_F(HealthTest, ANodeThatLacksFewButLargeEntriesShowsItsProgress) {
+  Build(3, {});
+  status_.nodes[2].behind = 900;
+  status_.nodes[2].load.emplace().catch_up_bytes = 1U << 30U;
+  status_.nodes[2].load->catch_up_bytes_per_second = 16U << 20U;
+  EXPECT_EQ(Judged().state, Health::State::kDegraded);
+  EXPECT_THAT(Judged().problems,
+              ElementsAre(Says(
+                  "n3 has yet to get 900 log entries, 1.0 GiB in all, at 16.0 MiB/s: 1m04s left")));
+}
+
+TEST_F(HealthTest, MaintenanceIsShownButIsNoProblem) {
+  Build(3, {});
+  status_.nodes[1].maintenance_left = std::chrono::seconds(62);
+  EXPECT_EQ(Judged().state, Health::State::kHealthy);
+  EXPECT_THAT(Judged().meaning,
+              ElementsAre("n2 is in maintenance for another 1m02s, and is not removed until then"));
+  status_.nodes[1].state = NodeState::kDown;
+  EXPECT_THAT(Judged().next, ElementsAre(::testing::StartsWith("start n2 within 1m02s, or")));
+}
+
 }  // namespace
 }  // namespace kvd::kvctl

@@ -43,7 +43,7 @@ Job WaitingJob() {
 TEST(RenderJobsTest, TableIsALineEach) {
   EXPECT_EQ(JobsTable({RunningJob(), WaitingJob()}, /*colour=*/false),
             "ID  KIND       NODE  STATE    DONE     RATE        LEFT  AGE    REASON\n"
-            "7   join       n4    running  112/192  15.8 MiB/s  0:45  1m02s  -\n"
+            "7   join       n4    running  112/192  15.8 MiB/s  0:45  1m02s  0.9/1.6 GiB copied\n"
             "8   rebalance  -     waiting  0/6      -           -     12s    "
             "partitions 12, 40 are moving in job 7\n");
 }
@@ -130,7 +130,7 @@ TEST(RenderJobsTest, LongTimesHaveHours) {
 
 TEST(RenderJobsTest, NothingToDoIsAllDone) {
   Job job = RunningJob();
-  job.copies = job.copies_left = 0;
+  job.copies = job.copies_left = job.bytes_done = 0;
   EXPECT_EQ(PercentDone(job), 100U);
   job.copies = 3;
   job.copies_left = 5;  // It has become more.
@@ -160,6 +160,14 @@ TEST(RenderJobsTest, NamesAndReasonsCannotMoveTheCursor) {
     EXPECT_THAT(text, Not(HasSubstr("\x1b")));
     EXPECT_THAT(text, HasSubstr("because\\"));
   }
+}
+
+TEST(RenderJobsTest, OneLargePartitionAdvancesByItsBytes) {
+  Job job = RunningJob();
+  job.copies = job.copies_left = 1;
+  EXPECT_EQ(PercentDone(job), 56U);
+  job.bytes_left = 0;
+  EXPECT_EQ(PercentDone(job), 99U);
 }
 
 }  // namespace

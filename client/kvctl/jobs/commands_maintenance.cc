@@ -1,0 +1,61 @@
+// maintenance: keeps a node that is down on purpose from being removed.
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <nlohmann/json.hpp>
+
+#include "client/admin.h"
+#include "client/kvctl/cli/arguments.h"
+#include "client/kvctl/jobs/commands.h"
+#include "client/kvctl/term/escape.h"
+#include "config/units.h"
+
+namespace kvd::kvctl {
+namespace {
+
+Result<> PlanMaintenance(Session& session, const CommandLine& line) {
+  Duration duration = std::chrono::hours(line.Has("end") ? 0 : 1);
+  if (const std::string* text = line.Value("for")) {
+    if (line.Has("end")) return UsageFailure("maintenance: give either --for or --end");
+    KVD_ASSIGN_OR_RETURN(duration, FromOption("for", config::ParseDuration(*text)));
+    if (duration == Duration::zero()) {
+      return UsageFailure("maintenance: --for must be longer than 0; --end ends the maintenance");
+    }
+  }
+  KVD_RETURN_IF_ERROR(session.Connect());
+  const auto set =
+      client::Admin(session.cluster())
+          .SetMaintenance(line.arguments[0], duration, {.timeout = session.TimeLeft()});
+  if (!set.ok()) return set.error();
+  const std::string node = Visible(line.arguments[0]);
+  if (session.json()) {
+    const nlohmann::ordered_json object{{"node", node}, {"left_ms", Milliseconds(duration)}};
+    return session.Print(object.dump() + "\n");
+  }
+  if (line.Has("end")) return session.PrintUnlessQuiet(node + " is not in maintenance\n");
+  return session.PrintUnlessQuiet(
+      fmt::format("{} is in maintenance for {}; before you stop it: kvctl wait --ready\n", node,
+                  config::FormatDuration(duration)));
+}
+
+}  // namespace
+
+CommandSpec MaintenanceCommand() {
+  return {.name = "maintenance",
+          .run = PlanMaintenance,
+          .usage = "NODE [--for TIME | --end]",
+          .text = "let a node be down without being removed",
+          .more =
+              "Suspends topology.remove_after for this node, which may be down already. The\n"
+              "maintenance ends by itself. Repeat the command to set another time. rc 10 if\n"
+              "the node is already being removed.",
+          .examples = {"kvctl maintenance n2 --for 2h", "kvctl maintenance n2 --end"},
+          .min_arguments = 1,
+          .max_arguments = 1,
+          .choices = "NODE",
+          .options = {{"for", 0, "TIME", "", "how long from now: 1h, at most 30d"},
+                      {"end", 0, "", "", "end it now"}}};
+}
+
+}  // namespace kvd::kvctl
