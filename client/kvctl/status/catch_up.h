@@ -17,7 +17,7 @@ namespace kvd::kvctl {
 // At the present rate, and at most a year. nullopt if the node makes no progress.
 [[nodiscard]] std::optional<Duration> TimeToCatchUp(const client::NodeLoad& load);
 
-// "n3 has yet to get 2 snapshots, 1.0 GiB in all, at 16.0 MiB/s: 1m04s left".
+// "n3 has yet to get 2 snapshots, 1 GiB in all, at 16 MiB/s: 1m04s left".
 // REQUIRES: IsCatchingUp().
 [[nodiscard]] std::string DescribeCatchUp(const client::NodeStatus& node);
 

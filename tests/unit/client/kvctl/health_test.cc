@@ -301,7 +301,7 @@ TEST_F(HealthTest, ANodeThatLacksFewButLargeEntriesShowsItsProgress) {
   EXPECT_EQ(Judged().state, Health::State::kDegraded);
   EXPECT_THAT(Judged().problems,
               ElementsAre(Says(
-                  "n3 has yet to get 900 log entries, 1.0 GiB in all, at 16.0 MiB/s: 1m04s left")));
+                  "n3 has yet to get 900 log entries, 1 GiB in all, at 16 MiB/s: 1m04s left")));
 }
 
 TEST_F(HealthTest, MaintenanceIsShownButIsNoProblem) {
