@@ -2,5 +2,5 @@ kvd_module(client/backup
   SOURCES copy.cc create.cc folder.cc format.cc order.cc piece.cc piece_writer.cc
           prune.cc read.cc restore_plan.cc spool.cc stream.cc verify.cc
   DEPS kvd::client kvd::common kvd::files absl::int128
-  PRIVATE kvd::machine absl::strings fmt::fmt OpenSSL::Crypto PkgConfig::ZSTD)
+  PRIVATE kvd::machine absl::strings absl::synchronization fmt::fmt OpenSSL::Crypto PkgConfig::ZSTD)
 target_compile_options(kvd_client_backup PRIVATE ${KVD_COOL})

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <stop_token>
 #include <string>
 
 #include "client/backup/format.h"
@@ -25,14 +26,24 @@ using PartSink = std::function<Status(PartNumber number, std::string value)>;
 // Reads partitions from the cluster for a backup. Implementations wait, retry and limit the rate.
 class Source {
  public:
+  struct Start {
+    uint32_t partition = 0;
+    Index known = 0;
+
+    friend bool operator==(const Start&, const Start&) = default;
+  };
+
   virtual ~Source() = default;
+
+  // Once `stop` is requested, from any thread, reads fail instead of waiting.
+  virtual void StopOn(const std::stop_token& /*stop*/) {}
 
   // Starts to read a new snapshot of the partition. Keys with a version <= `known` are listed
   // without their values, because an earlier backup has those.
   virtual void Begin(uint32_t partition, Index known) = 0;
 
-  // Tells with which `known` the partition after the next one to begin will probably begin.
-  virtual void Expect(Index /*known*/) {}
+  // Tells what will probably begin after the next partition to begin; nullopt: nothing.
+  virtual void Expect(std::optional<Start> /*next*/) {}
 
   // Returns the next page, or nullopt at the end. Fails with kAborted if the node no longer has the
   // snapshot; then start over with Begin(). After kStartOver, begin with the first partition.

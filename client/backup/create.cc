@@ -1,12 +1,17 @@
 #include "client/backup/create.h"
 
 #include <algorithm>
+#include <future>
 #include <limits>
+#include <optional>
 #include <set>
+#include <stop_token>
 #include <utility>
 #include <vector>
 
+#include "absl/synchronization/mutex.h"
 #include "client/backup/piece_writer.h"
+#include "common/check.h"
 
 namespace kvd::backup {
 namespace {
@@ -23,31 +28,36 @@ size_t MaxPiecesPerKeyList(uint32_t partition) {
   return 48 + partition % 48;
 }
 
+// A checkpoint has an empty record for an unfinished partition that comes before a finished one.
+bool HasCopy(const std::vector<PartitionRecord>& records, size_t partition) {
+  return partition < records.size() && records[partition].index != 0;
+}
+
 class Creation {
  public:
-  Creation(Folder& folder, Source& source, const Manifest& head, const PieceSizes& sizes)
+  Creation(Folder& folder, std::span<const ReadStream> streams, const Manifest& head,
+           const PieceSizes& sizes)
       : folder_(folder),
-        source_(source),
+        streams_(streams),
         sizes_(sizes),
         checkpoint_id_(ManifestId::OfCheckpoint(head.series)),
         manifest_(head) {}
 
   StatusOr<Created> Run() {
     KVD_RETURN_IF_ERROR(FindBases());
-    resumed_ = interrupted_.size();
     Status copied = CopyAll();
-    while (copied.code() == kStartOver) {
-      interrupted_ = CopiedSoFar();
-      manifest_.partitions.clear();
-      created_.resumed_partitions = 0;
-      copied = CopyAll();
-    }
+    while (copied.code() == kStartOver) copied = CopyAll();
+    const absl::MutexLock lock(&mu_);
     if (!copied.ok()) {
-      if (!manifest_.partitions.empty()) Checkpoint().IgnoreError();
+      if (copied_ != resumed_) CheckpointLocked().IgnoreError();
       return copied;
     }
-    manifest_.is_one_moment = source_.is_one_moment();
-    manifest_.finished_at = source_.Now();
+    KVD_CHECK_OP(==, pass_.finished, manifest_.partition_count);
+    KVD_RETURN_IF_ERROR(pieces_.Flush());
+    const Source& source = streams_.front().source;
+    manifest_.partitions = copied_;
+    manifest_.is_one_moment = source.is_one_moment();
+    manifest_.finished_at = source.Now();
     manifest_.written_bytes = folder_.written_bytes();
     created_.backup = {folder_.NextId(manifest_.started_at), manifest_};
     KVD_RETURN_IF_ERROR(folder_.WriteManifest(created_.backup.id, manifest_));
@@ -57,20 +67,31 @@ class Creation {
   }
 
  private:
+  // One attempt to read all partitions.
+  struct Pass {
+    Status status;
+    uint32_t finished = 0;
+    uint32_t sampled = 0;  // Finished partitions that no earlier run or pass had copied.
+    uint64_t least_added = std::numeric_limits<uint64_t>::max();  // By one of those, in bytes.
+  };
+
   Status FindBases() {
+    const absl::MutexLock lock(&mu_);
     // Reuse values from the backup with the highest number, which was written last. Sorting by log
     // index would pick another one if the cluster has since been started from old copies of its
     // data.
     std::vector<ManifestId> backups = folder_.backups();
     std::ranges::stable_sort(backups, {}, &ManifestId::number);
-    for (const ManifestId& id : backups) KVD_RETURN_IF_ERROR(Consider(id, latest_));
+    for (const ManifestId& id : backups) KVD_RETURN_IF_ERROR(ConsiderLocked(id, latest_));
     for (const ManifestId& id : folder_.checkpoints()) {
-      KVD_RETURN_IF_ERROR(Consider(id, interrupted_));
+      KVD_RETURN_IF_ERROR(ConsiderLocked(id, resumed_));
     }
+    copied_ = resumed_;
     return OkStatus();
   }
 
-  Status Consider(const ManifestId& id, std::vector<PartitionRecord>& partitions) {
+  Status ConsiderLocked(const ManifestId& id, std::vector<PartitionRecord>& partitions)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     auto found = folder_.ReadManifest(id);
     if (found.status().code() == StatusCode::kUnimplemented) return found.status();
     created_.damage.Update(found.status());
@@ -82,57 +103,120 @@ class Creation {
   }
 
   Status CopyAll() {
-    uint64_t least_added = std::numeric_limits<uint64_t>::max();
-    KVD_RETURN_IF_ERROR(pieces_.Flush());
-    uint64_t written = folder_.written_bytes();
-    const size_t sampled_until = interrupted_.size() + kSampledPartitions;
-    for (uint32_t partition = 0; partition < manifest_.partition_count; ++partition) {
-      if (partition == sampled_until) {
-        KVD_RETURN_IF_ERROR(
-            folder_.RequireSpace(least_added * (manifest_.partition_count - partition)));
-      }
-      const PartitionRecord* next = EarlierCopyOf(partition + 1);
-      source_.Expect(next != nullptr ? next->index : 0);
-      KVD_ASSIGN_OR_RETURN(PartitionRecord record, Copy(partition));
-      manifest_.partitions.push_back(std::move(record));
-      if (partition < sampled_until) {
-        KVD_RETURN_IF_ERROR(pieces_.Flush());
-        const uint64_t before = std::exchange(written, folder_.written_bytes());
-        if (partition >= interrupted_.size()) least_added = std::min(least_added, written - before);
-      }
-      if (source_.Now() >= next_checkpoint_) KVD_RETURN_IF_ERROR(Checkpoint());
+    KVD_RETURN_IF_ERROR(BeginPass());
+    std::vector<std::future<void>> others;
+    for (const ReadStream& stream : streams_.subspan(1)) {
+      // If no thread can be started, get() runs the stream.
+      others.push_back(std::async(std::launch::async | std::launch::deferred,
+                                  [this, &stream] { OnStreamEnded(CopyStream(stream)); }));
     }
+    OnStreamEnded(CopyStream(streams_.front()));
+    for (std::future<void>& other : others) other.get();
+    const absl::MutexLock lock(&mu_);
+    return pass_.status;
+  }
+
+  Status BeginPass() {
+    const absl::MutexLock lock(&mu_);
+    interrupted_ = copied_;
+    pass_ = Pass();
+    created_.resumed_partitions = 0;
+    stop_ = std::stop_source();
     return pieces_.Flush();
   }
 
-  StatusOr<PartitionRecord> Copy(uint32_t partition) {
+  // The first failure stops the other streams, whose errors then mean nothing.
+  void OnStreamEnded(const Status& status) {
+    if (status.ok() || !stop_.request_stop()) return;
+    const absl::MutexLock lock(&mu_);
+    pass_.status = status;
+  }
+
+  [[nodiscard]] Status CheckNotStopped() const {
+    if (!stop_.stop_requested()) return OkStatus();
+    return MakeStatus(StatusCode::kCancelled, "another stream of the backup has failed");
+  }
+
+  Status CopyStream(const ReadStream& stream) {
+    stream.source.StopOn(stop_.get_token());
+    for (size_t at = 0; at < stream.partitions.size(); ++at) {
+      const bool is_last = at + 1 == stream.partitions.size();
+      stream.source.Expect(is_last ? std::nullopt
+                                   : std::optional(StartOf(stream.partitions[at + 1])));
+      KVD_RETURN_IF_ERROR(Copy(stream.source, stream.partitions[at]));
+    }
+    return OkStatus();
+  }
+
+  Status Copy(Source& source, uint32_t partition) {
     Base base{BaseOf(partition), [this](const Digest& list) { return folder_.ReadKeyList(list); }};
-    const PieceSink sink = [this](const Piece& piece) { return pieces_.Add(piece); };
+    uint64_t added = 0;
+    const PieceSink sink = [&](const Piece& piece) {
+      if (!folder_.CheckPieceExists(piece.digest).ok()) added += piece.bytes.size();
+      const absl::MutexLock lock(&mu_);
+      return pieces_.Add(piece);
+    };
     while (true) {
-      auto record = CopyPartition(source_, partition, base, sizes_, sink);
+      KVD_RETURN_IF_ERROR(CheckNotStopped());
+      auto record = CopyPartition(source, partition, base, sizes_, sink);
+      if (record.ok()) return OnCopied(source, partition, *std::move(record), added);
       if (record.status().code() == StatusCode::kAborted) continue;
-      if (!IsDamage(record.status()) || base.partition.index == 0) return record;
-      ++created_.reread_partitions;
+      if (!IsDamage(record.status()) || base.partition.index == 0) return record.status();
       base.partition = {};
+      const absl::MutexLock lock(&mu_);
+      ++created_.reread_partitions;
     }
   }
 
+  Status OnCopied(const Source& source, uint32_t partition, PartitionRecord record,
+                  uint64_t added) {
+    const absl::MutexLock lock(&mu_);
+    if (partition >= copied_.size()) copied_.resize(size_t{partition} + 1);
+    copied_[partition] = std::move(record);
+    ++pass_.finished;
+    if (!HasCopy(interrupted_, partition)) KVD_RETURN_IF_ERROR(SampleSpaceLocked(added));
+    if (source.Now() < next_checkpoint_) return OkStatus();
+    KVD_RETURN_IF_ERROR(CheckpointLocked());
+    next_checkpoint_ = source.Now() + kCheckpointEveryMillis;
+    return OkStatus();
+  }
+
+  // Fails if the remaining partitions would not fit even at the size of the smallest sample.
+  Status SampleSpaceLocked(uint64_t added) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    pass_.least_added = std::min(pass_.least_added, added);
+    if (++pass_.sampled != kSampledPartitions) return OkStatus();
+    size_t left = 0;
+    for (uint32_t i = 0; i < manifest_.partition_count; ++i) left += HasCopy(copied_, i) ? 0 : 1;
+    // Each other stream may have stored most of a partition already.
+    left -= std::min(left, streams_.size() - 1);
+    KVD_RETURN_IF_ERROR(pieces_.Flush());
+    return folder_.RequireSpace(pass_.least_added * left);
+  }
+
   [[nodiscard]] const PartitionRecord* EarlierCopyOf(uint32_t partition) const {
-    if (partition < interrupted_.size()) return &interrupted_[partition];
+    if (HasCopy(interrupted_, partition)) return &interrupted_[partition];
     return partition < latest_.size() ? &latest_[partition] : nullptr;
   }
 
+  [[nodiscard]] Source::Start StartOf(uint32_t partition) const {
+    const PartitionRecord* earlier = EarlierCopyOf(partition);
+    return {partition, earlier != nullptr ? earlier->index : 0};
+  }
+
   PartitionRecord BaseOf(uint32_t partition) {
-    if (EarlierCopyOf(partition) == nullptr) return {};
-    const PartitionRecord& record = *EarlierCopyOf(partition);
+    const PartitionRecord* earlier = EarlierCopyOf(partition);
+    if (earlier == nullptr) return {};
+    const PartitionRecord& record = *earlier;
     const auto pieces = CountIntactPieces(record);
+    if (stop_.stop_requested()) return {};
+    const absl::MutexLock lock(&mu_);
     if (!pieces.ok()) {
       ++created_.reread_partitions;
       created_.damage.Update(pieces.status());
       return {};
     }
     if (*pieces > record.key_lists.size() * MaxPiecesPerKeyList(partition)) return {};
-    if (partition < resumed_) ++created_.resumed_partitions;
+    if (HasCopy(resumed_, partition)) ++created_.resumed_partitions;
     return record;
   }
 
@@ -140,6 +224,7 @@ class Creation {
   [[nodiscard]] StatusOr<size_t> CountIntactPieces(const PartitionRecord& record) const {
     std::set<Digest> seen;
     for (const Digest& digest : record.key_lists) {
+      KVD_RETURN_IF_ERROR(CheckNotStopped());
       KVD_ASSIGN_OR_RETURN(const KeyList list, folder_.ReadKeyList(digest));
       for (const ValuePiece& piece : list.pieces) {
         if (seen.insert(piece.digest).second) KVD_RETURN_IF_ERROR(folder_.CheckPiece(piece.digest));
@@ -172,39 +257,39 @@ class Creation {
     return OkStatus();
   }
 
-  // The finished partitions, followed by those of an earlier, interrupted run.
-  [[nodiscard]] std::vector<PartitionRecord> CopiedSoFar() const {
-    std::vector<PartitionRecord> copied = manifest_.partitions;
-    for (size_t i = copied.size(); i < interrupted_.size(); ++i) copied.push_back(interrupted_[i]);
-    return copied;
-  }
-
-  Status Checkpoint() {
+  Status CheckpointLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     KVD_RETURN_IF_ERROR(pieces_.Flush());
     Manifest checkpoint = manifest_;
-    checkpoint.partitions = CopiedSoFar();
-    next_checkpoint_ = source_.Now() + kCheckpointEveryMillis;
+    checkpoint.partitions = copied_;
     return folder_.WriteManifest(checkpoint_id_, checkpoint);
   }
 
   Folder& folder_;
-  PieceWriter pieces_{folder_};
-  Source& source_;
+  const std::span<const ReadStream> streams_;
   const PieceSizes& sizes_;
   const ManifestId checkpoint_id_;
+
+  // These are assigned only while no stream runs.
   Manifest manifest_;
   std::vector<PartitionRecord> latest_;
-  std::vector<PartitionRecord> interrupted_;
-  size_t resumed_ = 0;  // How many partitions the checkpoint of an earlier run has.
-  UnixMillis next_checkpoint_ = 0;
-  Created created_;
+  std::vector<PartitionRecord> resumed_;      // The checkpoint of an earlier run.
+  std::vector<PartitionRecord> interrupted_;  // `copied_` at the start of this pass.
+  std::stop_source stop_;
+
+  absl::Mutex mu_;  // Also held for each write to the folder.
+  PieceWriter pieces_ ABSL_GUARDED_BY(mu_){folder_};
+  std::vector<PartitionRecord> copied_ ABSL_GUARDED_BY(mu_);  // By this or an earlier pass or run.
+  Pass pass_ ABSL_GUARDED_BY(mu_);
+  UnixMillis next_checkpoint_ ABSL_GUARDED_BY(mu_) = 0;
+  Created created_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace
 
-StatusOr<Created> Create(Folder& folder, Source& source, const Manifest& head,
+StatusOr<Created> Create(Folder& folder, std::span<const ReadStream> streams, const Manifest& head,
                          const PieceSizes& sizes) {
-  return Creation(folder, source, head, sizes).Run();
+  KVD_CHECK(!streams.empty(), "a backup has a stream");
+  return Creation(folder, streams, head, sizes).Run();
 }
 
 }  // namespace kvd::backup

@@ -2,10 +2,12 @@
 // acknowledged before this run. An unchanged value is not stored again if the folder has an intact
 // copy, from the latest backup of the same cluster and prefix or from an interrupted run.
 //
-// Threading: confined to one thread.
+// Threading: Create() uses each stream's source on a thread of its own.
 #pragma once
 
 #include <cstdint>
+#include <span>
+#include <vector>
 
 #include "client/backup/copy.h"
 #include "client/backup/folder.h"
@@ -21,9 +23,16 @@ struct Created {
   Status damage{};                  // The error of the first unusable file; OK: none.
 };
 
+// Partitions that are read one after the other, beside those of other streams.
+struct ReadStream {
+  Source& source;
+  std::vector<uint32_t> partitions;
+};
+
 // Makes a backup; `head` is its manifest, still without partitions. Succeeds only if every file of
-// the backup is durable and still exists at the end. REQUIRES: the folder is open for kCreate.
-[[nodiscard]] StatusOr<Created> Create(Folder& folder, Source& source, const Manifest& head,
-                                       const PieceSizes& sizes = {});
+// the backup is durable and still exists at the end. REQUIRES: the folder is open for kCreate;
+// each partition is in exactly one stream.
+[[nodiscard]] StatusOr<Created> Create(Folder& folder, std::span<const ReadStream> streams,
+                                       const Manifest& head, const PieceSizes& sizes = {});
 
 }  // namespace kvd::backup

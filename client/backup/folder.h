@@ -12,8 +12,7 @@
 //   kUnavailable         another process uses the folder
 //   kResourceExhausted   the disk is full
 //
-// Threading: confined to one thread, but for WritePiece(), which may run beside calls that read
-// files (piece_writer.h).
+// Threading: one call that writes at a time. Any threads may read files beside it.
 #pragma once
 
 #include <cstdint>

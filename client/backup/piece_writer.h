@@ -1,7 +1,7 @@
 // Writes pieces into a folder on another thread, so that the next ones are read and packed while
 // the disk syncs. Each piece is still synced before it gets its name.
 //
-// Threading: confined to its owner, who may only read files of the folder until Flush() returns.
+// Threading: one call at a time. Until Flush() returns, others may only read files of the folder.
 #pragma once
 
 #include <cstdint>

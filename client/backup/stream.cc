@@ -27,6 +27,8 @@ Status WritePartition(Source& source, Manifest& manifest, const ByteSink& sink,
     return spool.Append(Framed(piece.bytes));
   };
   const auto partition = static_cast<uint32_t>(manifest.partitions.size());
+  const bool is_last = partition + 1 == manifest.partition_count;
+  source.Expect(is_last ? std::nullopt : std::optional(Source::Start{partition + 1}));
   KVD_ASSIGN_OR_RETURN(auto record, CopyPartition(source, partition, {}, sizes, hold_back));
   KVD_RETURN_IF_ERROR(sink(Framed(EncodePartition(record))));
   manifest.partitions.push_back(std::move(record));

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <deque>
 #include <filesystem>
 #include <string_view>
 #include <system_error>
@@ -21,6 +22,7 @@
 #include "client/kvctl/cli/ttl.h"
 #include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/term/interrupt.h"
+#include "client/kvctl/transfer/backup_plan.h"
 #include "client/kvctl/transfer/backup_source.h"
 #include "client/kvctl/transfer/commands.h"
 #include "client/kvctl/transfer/render_backup.h"
@@ -56,26 +58,50 @@ Result<> CheckBackupOutputs(Session& session, const CommandLine& line) {
   return CheckReplaceable("metrics-file", *metrics, will_be_made);
 }
 
-StatusOr<backup::Created> WriteBackup(Session& session, const std::string& place,
-                                      backup::Source& source, const backup::Manifest& head) {
-  if (place == "-") {
-    const auto write = [&](std::string_view bytes) { return session.console().WriteOut(bytes); };
-    KVD_ASSIGN_OR_RETURN(auto manifest, backup::WriteStream(source, head, write));
-    KVD_RETURN_IF_ERROR(session.console().FinishOut());
-    return backup::Created{.backup = {{place}, std::move(manifest)}};
-  }
-  backup::Folder folder(place);
-  KVD_RETURN_IF_ERROR(folder.Open(FolderAccess::kCreate));
-  return backup::Create(folder, source, head);
+StatusOr<backup::Created> BackUpToOutput(Session& session, BackupRun& run) {
+  BackupSource source(run, 1);
+  const auto write = [&](std::string_view bytes) { return session.console().WriteOut(bytes); };
+  KVD_ASSIGN_OR_RETURN(auto manifest, backup::WriteStream(source, run.head(), write));
+  KVD_RETURN_IF_ERROR(session.console().FinishOut());
+  return backup::Created{.backup = {{"-"}, std::move(manifest)}};
 }
 
-BackupSource::Cut CutOf(const CommandLine& line, const client::ClusterStatus& cluster) {
-  if (line.Has("cut")) return BackupSource::Cut::kAlways;
-  if (line.Has("no-cut")) return BackupSource::Cut::kNever;
+// The owners decide only the speed. If they are not known, all partitions are in one stream.
+std::vector<uint32_t> OwnersForBackup(const Session& session, uint32_t partitions) {
+  std::vector<uint32_t> owners(partitions);
+  const auto ring = session.cluster().GetRing(
+      {.timeout = std::min(session.TimeLeft().value_or(kReachTimeout), kReachTimeout)});
+  if (ring.ok() && ring->partitions.size() == partitions) {
+    std::ranges::transform(ring->partitions, owners.begin(), &client::RingPartition::owner);
+  }
+  return owners;
+}
+
+StatusOr<backup::Created> BackUpToFolder(backup::Folder& folder, BackupRun& run) {
+  const auto plan =
+      PlanBackupStreams(OwnersForBackup(run.session(), run.head().partition_count), run.rate());
+  std::deque<BackupSource> sources;
+  std::vector<backup::ReadStream> streams;
+  for (const std::vector<uint32_t>& partitions : plan) {
+    streams.push_back({sources.emplace_back(run, static_cast<uint32_t>(plan.size())), partitions});
+  }
+  return backup::Create(folder, streams, run.head());
+}
+
+bool HasBackupOf(const backup::Folder& folder, const backup::Series& series) {
+  return std::ranges::any_of(folder.backups(), [&](const backup::ManifestId& id) {
+    const auto manifest = folder.ReadManifest(id);
+    return manifest.ok() && manifest->series == series;
+  });
+}
+
+BackupRun::Cut CutOf(const CommandLine& line, const client::ClusterStatus& cluster) {
+  if (line.Has("cut")) return BackupRun::Cut::kAlways;
+  if (line.Has("no-cut")) return BackupRun::Cut::kNever;
   const bool has_transactions = std::ranges::any_of(cluster.nodes, [](const auto& node) {
     return node.load && node.load->locks.has_transactions;
   });
-  return has_transactions ? BackupSource::Cut::kIfAllowed : BackupSource::Cut::kIfNeeded;
+  return has_transactions ? BackupRun::Cut::kIfAllowed : BackupRun::Cut::kIfNeeded;
 }
 
 Result<backup::Created> BackUpCluster(Session& session, const CommandLine& line,
@@ -95,10 +121,18 @@ Result<backup::Created> BackUpCluster(Session& session, const CommandLine& line,
                               .cluster = cluster.cluster,
                               .started_at = WallClockNow(),
                               .partition_count = cluster.partitions};
-  BackupSource source(session, head, rate, CutOf(line, cluster));
-  auto created = WriteBackup(session, place, source, head);
+  backup::Folder folder(place);
+  const Status opened = place == "-" ? OkStatus() : folder.Open(FolderAccess::kCreate);
+  if (!opened.ok()) return BackupFailure(opened);
+  const BackupRun::Cut cut = CutOf(line, cluster);
+  if (cut >= BackupRun::Cut::kIfAllowed && prefix.empty()) {
+    const auto why = WhyRateIsTooLow(cluster, rate, HasBackupOf(folder, head.series));
+    if (why) session.Warn("RATE_TOO_LOW", *why);
+  }
+  BackupRun run(session, head, rate, cut);
+  auto created = place == "-" ? BackUpToOutput(session, run) : BackUpToFolder(folder, run);
   if (created.ok()) return *std::move(created);
-  Failure failure = source.failure().value_or(BackupFailure(created.status()));
+  Failure failure = run.FailureOf(created.status()).value_or(BackupFailure(created.status()));
   if (place == "-" || session.IsOutOfTime()) failure.message += "; " + advice;
   return failure;
 }

@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <functional>
 #include <map>
+#include <numeric>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -130,7 +131,9 @@ class BackupWorld : public ::testing::Test {
     source_.values_sent = 0;
     Folder folder(path_);
     KVD_RETURN_IF_ERROR(folder.Open(Folder::Access::kCreate));
-    return Create(folder, source_, source_.head, sizes_);
+    ReadStream all{source_, std::vector<uint32_t>(source_.head.partition_count)};
+    std::iota(all.partitions.begin(), all.partitions.end(), 0U);
+    return Create(folder, {&all, 1}, source_.head, sizes_);
   }
 
   Created BackUp() { return TryBackUp().value(); }

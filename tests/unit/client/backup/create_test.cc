@@ -9,11 +9,13 @@
 #include <unistd.h>
 
 #include <array>
+#include <atomic>
 #include <cerrno>
 #include <filesystem>
 #include <string>
 
 #include "client/backup/piece_writer.h"
+#include "tests/support/eventually.h"
 #include "tests/unit/client/backup/backup_world.h"
 
 namespace kvd::backup {
@@ -192,6 +194,55 @@ TEST_F(BackupCreateTest, AScatteredPartitionIsStoredAnew) {
   EXPECT_EQ(source_.values_sent, 49U);
   BackUp();
   EXPECT_EQ(source_.values_sent, 0U);
+}
+
+// One stream reads partition 0. It waits until the other has read partition 1 and has begun 2.
+class BackupStreamsTest : public BackupWorld {
+ protected:
+  BackupStreamsTest() {
+    source_.head.partition_count = 4;
+    Fill(100);
+  }
+
+  // The first read of partition 0 returns `first`.
+  StatusOr<Created> BackUpInTwoStreams(Status first) {
+    std::atomic<bool> is_ahead = false;
+    MemorySource held = source_;
+    MemorySource second = source_;
+    second.before_page = [&](uint32_t partition) {
+      if (partition == 2) is_ahead = true;
+      return OkStatus();
+    };
+    held.before_page = [&](uint32_t /*partition*/) {
+      EXPECT_TRUE(testing::Eventually([&] { return is_ahead.load(); }));
+      return std::exchange(first, OkStatus());
+    };
+    Folder folder(path_);
+    KVD_RETURN_IF_ERROR(folder.Open(Folder::Access::kCreate));
+    const std::vector<ReadStream> streams = {{held, {0}}, {second, {1, 2, 3}}};
+    return Create(folder, streams, source_.head);
+  }
+};
+
+TEST_F(BackupStreamsTest, AStreamGoesOnWhileAnotherWaits) {
+  ASSERT_EQ(BackUpInTwoStreams(OkStatus()).status(), OkStatus());
+  EXPECT_EQ(Read().value(), source_.contents());
+}
+
+TEST_F(BackupStreamsTest, ALostCutRestartsAllStreamsAndIsNoDamage) {
+  EXPECT_EQ(BackUpInTwoStreams(MakeStatus(kStartOver, "lost")).value().damage, OkStatus());
+  EXPECT_EQ(Read().value(), source_.contents());
+}
+
+TEST_F(BackupStreamsTest, AGapInACheckpointIsFilledFromTheLatestBackup) {
+  BackUp();
+  const Status failed = MakeStatus(StatusCode::kUnknown, "no");
+  EXPECT_EQ(BackUpInTwoStreams(failed).status(), failed);
+  EXPECT_TRUE(BadFiles().empty());
+  EXPECT_EQ(PruneTo(1).status(), OkStatus());
+  EXPECT_THAT(BackUp().resumed_partitions, ::testing::AnyOf(1U, 2U, 3U));
+  EXPECT_EQ(source_.values_sent, 0U);
+  EXPECT_EQ(Read().value(), source_.contents());
 }
 
 }  // namespace

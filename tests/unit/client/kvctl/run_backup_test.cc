@@ -6,6 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "client/kvctl/transfer/backup_cut.h"
+#include "client/kvctl/transfer/backup_plan.h"
+#include "tests/support/eventually.h"
 #include "tests/support/files.h"
 #include "tests/support/reserved_port.h"
 #include "tests/unit/client/kvctl/run_world.h"
@@ -201,7 +204,7 @@ TEST_F(RunBackupTest, RestoreNamesTheLatestOlderBackupThatHasThePrefix) {
 }
 
 TEST_F(RunBackupTest, ALostSnapshotCostsOnlyTime) {
-  node_.RefuseNext(2, {.reason = Reason::kNotFound, .message = "the snapshot is lost"});
+  node_.RefuseNext(3, {.reason = Reason::kNotFound, .message = "the snapshot is lost"});
   EXPECT_THAT(Out({"backup", "create", dir_}), HasSubstr("backed up 3 keys"));
 }
 
@@ -280,6 +283,47 @@ TEST_F(RunBackupTest, ARateThatHoldsABackupBackIsNamed) {
   Out({"put", "large", std::string(4000, 'x')});
   Do({"backup", "create", "-", "--rate", "1KiB", "--timeout", "3s"});
   EXPECT_THAT(console_.err, HasSubstr("--rate holds the backup back"));
+}
+
+TEST_F(RunBackupTest, AllStreamsShareTheRate) {
+  const client::FakeKvd three({.nodes = {"n1", "n2", "n3"}});
+  endpoints_ = three.address();
+  for (int i = 0; i < 48; ++i) Out({"put", std::to_string(i), std::string(32U << 10U, 'x')});
+  const auto began = std::chrono::steady_clock::now();
+  EXPECT_THAT(Out({"backup", "create", dir_, "--rate", "3MiB"}), HasSubstr("backed up 48 keys"));
+  EXPECT_GE(std::chrono::steady_clock::now() - began, std::chrono::milliseconds(500));
+}
+
+TEST_F(RunBackupTest, ACutIsRenewedWhileNothingReadsItAndAfterAFailure) {
+  const auto cluster = client::Client::Open({.endpoints = {target_.address()}});
+  target_.RefuseNext(1, {.reason = Reason::kPermissionDenied, .message = "no"});
+  const BackupCut cut(*cluster, {"token"}, std::chrono::milliseconds(1));
+  EXPECT_TRUE(testing::Eventually([&] { return target_.calls() >= 3; }));
+}
+
+TEST(BackupPlanTest, EachOwnerHasAStreamAsFarAsMemoryAndRateAllow) {
+  using StreamPlan = std::vector<std::vector<uint32_t>>;
+  EXPECT_EQ(PlanBackupStreams({4, 4, 0, 2, 0}, 0), (StreamPlan{{0, 1}, {2, 4}, {3}}));
+  EXPECT_EQ(PlanBackupStreams({4, 4, 0, 2, 0}, 2U << 20U), (StreamPlan{{0, 2, 4}, {1, 3}}));
+  EXPECT_EQ(PlanBackupStreams({0, 1, 2}, 1024).size(), 1U);
+  EXPECT_EQ(PlanBackupStreams({0, 1, 2, 3, 4, 5, 6, 7, 8, 9}, 0).size(), kMaxBackupStreams);
+}
+
+TEST(BackupPlanTest, ARateIsTooLowIfTheBackupWouldOutlastItsCut) {
+  client::ClusterStatus cluster;
+  cluster.partitions = 16;
+  EXPECT_FALSE(WhyRateIsTooLow(cluster, 1024, /*has_base=*/false));
+  cluster.nodes.resize(3);
+  for (client::NodeStatus& node : cluster.nodes) {
+    node.replicas = 16;
+    node.load.emplace().disk_bytes = uint64_t{500} << 30U;
+  }
+  cluster.nodes.back().load.reset();
+  EXPECT_THAT(WhyRateIsTooLow(cluster, 4U << 20U, /*has_base=*/false).value_or(""),
+              AllOf(HasSubstr("about 35 hours"), HasSubstr("--rate 12MiB")));
+  EXPECT_FALSE(WhyRateIsTooLow(cluster, 4U << 20U, /*has_base=*/true));
+  EXPECT_FALSE(WhyRateIsTooLow(cluster, 6U << 20U, /*has_base=*/false));
+  EXPECT_FALSE(WhyRateIsTooLow(cluster, 0, /*has_base=*/false));
 }
 
 }  // namespace
