@@ -25,6 +25,7 @@ kvd_module(server/resp
           session/client.cc session/client_list.cc session/dialogue.cc session/flush.cc
           session/info.cc session/sentinel.cc session/server_state.cc session/session.cc
           session/accounting.cc session/subscriber.cc session/walks.cc
+          session/cursors.cc session/key_counter.cc
           tasks/backend.cc tasks/memory_pool.cc tasks/task.cc
           types/any_members.cc types/elements.cc types/hashes.cc types/lists.cc types/pops.cc
           types/set_algebra.cc types/sets.cc types/sort.cc types/sorted_ranges.cc

@@ -108,4 +108,8 @@ bool FitsArity(const Words& words, int arity) {
   return arity < 0 ? std::ssize(words) >= -arity : std::ssize(words) == arity;
 }
 
+Reply WalkCancelled() {
+  return Reply::Error("ERR the scan was cancelled, because its connection is closed");
+}
+
 }  // namespace kvd::resp

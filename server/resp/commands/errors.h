@@ -46,4 +46,7 @@ namespace kvd::resp {
 // `arity` is as in Command.
 [[nodiscard]] bool FitsArity(const Words& words, int arity);
 
+// Nobody reads this reply, but it ends the task.
+[[nodiscard]] Reply WalkCancelled();
+
 }  // namespace kvd::resp

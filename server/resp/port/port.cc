@@ -199,7 +199,10 @@ void Port::OnEvent(uint64_t id, uint32_t events) {
   if (found == connections_.end()) return;
   Connection& connection = *found->second;
   MarkDue(id);
-  connection.has_hung_up |= (events & EPOLLRDHUP) != 0;
+  if ((events & EPOLLRDHUP) != 0) {
+    connection.has_hung_up = true;
+    connection.socket.ProbeOften();
+  }
   if (connection.has_hung_up && connection.session != nullptr) connection.session->OnClientHungUp();
   const bool is_readable = (events & EPOLLIN) != 0 || connection.socket.read_awaits_output();
   if (is_readable && connection.wants_input()) {

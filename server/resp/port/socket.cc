@@ -56,6 +56,13 @@ bool Socket::Linger() const {
   return ioctl(fd_, TIOCOUTQ, &unacknowledged) != 0 || unacknowledged == 0;
 }
 
+void Socket::ProbeOften() const {
+  const int seconds = 2;
+  for (const int option : {TCP_KEEPINTVL, TCP_KEEPIDLE}) {
+    setsockopt(fd_, IPPROTO_TCP, option, &seconds, sizeof seconds);
+  }
+}
+
 config::HostPort Socket::local_address() const {
   sockaddr_storage address{};
   socklen_t size = sizeof address;

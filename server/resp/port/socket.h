@@ -41,6 +41,10 @@ class Socket {
   // may reset the connection, which destroys the rest.
   [[nodiscard]] bool Linger() const;
 
+  // Call when the other side has ended its sending. Only a keepalive probe tells whether it has
+  // closed the connection or still reads, so probes are sent often from now on.
+  void ProbeOften() const;
+
   [[nodiscard]] int fd() const { return fd_; }
   [[nodiscard]] config::HostPort local_address() const;
   [[nodiscard]] bool is_established() const;

@@ -1,53 +1,47 @@
 // The cursors of SCAN. A cursor is a number below 2^53, because some clients round larger ones. It
-// names a partition, and a place within it that only this node knows, and only for a while.
+// names a partition and a place within it. A place is a key, which does not fit into the number. It
+// is kept for a while, either in the memory of this node, or in the cluster for all nodes.
 //
 // Pure. Threading: confined to the port's thread.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
-#include <utility>
 
+#include "absl/functional/any_invocable.h"
 #include "common/lookup_map.h"
-#include "config/cluster_file.h"
+#include "server/resp/tasks/backend.h"
 
 namespace kvd::resp {
 
 class Cursors {
  public:
   static constexpr size_t kMaxPlaces = 4096;
+  static constexpr Duration kStoredFor = std::chrono::hours(1);
 
   struct Position {
     uint32_t partition = 0;
-    std::string start = {};  // The next key; empty: the partition's first.
-    bool is_lost = false;    // The cursor is of another node or too old, so `start` is not known.
+    std::string start =
+        {};  // The next key. Empty: the partition's first, also if the place is lost.
+    bool is_foreign = false;  // The place was not in this node's memory.
   };
 
-  // `drawn` is a random number.
-  [[nodiscard]] uint64_t Make(Position position, uint64_t drawn) {
-    if (position.start.empty()) return position.partition;
-    const uint64_t cursor = (drawn % (kTags - 1) + 1) * config::kMaxPartitions + position.partition;
-    starts_[cursor] = std::move(position.start);
-    oldest_first_.push_back(cursor);
-    if (oldest_first_.size() > kMaxPlaces) {
-      starts_.erase(oldest_first_.front());
-      oldest_first_.pop_front();
-    }
-    return cursor;
-  }
+  // Returns a cursor whose place only this node knows. `drawn` is a random number.
+  [[nodiscard]] uint64_t Make(Position position, uint64_t drawn);
 
-  [[nodiscard]] Position Find(uint64_t cursor) const {
-    const auto partition = static_cast<uint32_t>(cursor % config::kMaxPartitions);
-    const auto found = starts_.find(cursor);
-    if (found != starts_.end()) return {partition, found->second};
-    return {.partition = partition, .is_lost = cursor != partition};
-  }
+  // Calls `stored` with a cursor whose place all nodes know, or with nullopt if the cluster refuses
+  // the write.
+  static void Store(const Position& position, Backend& backend,
+                    absl::AnyInvocable<void(std::optional<uint64_t>)> stored);
+
+  // Calls `found`, perhaps within this call.
+  void Find(uint64_t cursor, Backend& backend, absl::AnyInvocable<void(Position)> found) const;
 
  private:
-  static constexpr uint64_t kTags = (uint64_t{1} << 53U) / config::kMaxPartitions;
-
   LookupMap<uint64_t, std::string> starts_;
   std::deque<uint64_t> oldest_first_;
 };

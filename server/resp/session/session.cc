@@ -214,7 +214,7 @@ void Session::Begin(std::vector<Entry*> entries) {
   if (first.has(kInTurn)) return dialogue_.RunInTurn(first, std::move(ended));
   Scheduler::Group group{std::move(tasks), std::move(ended)};
   if (!first.has(kWalks)) return RunWithinShare(head, std::move(group));
-  RunWalks(first, commons_.backend, commons_.cursors, commons_.walk_memory,
+  RunWalks(first, commons_.backend, commons_.cursors, commons_.key_counter, commons_.walk_memory,
            [this, &first, group = std::move(group)]() mutable {
              first.reply ? group.ended() : commons_.scheduler.Run(std::move(group));
            });
@@ -309,6 +309,7 @@ void Session::Close() {
   while (!queue_.empty() && !queue_.back().is_running) queue_.pop_back();
   for (Entry& entry : queue_) {
     if (!entry.is_running) Free(entry.task);
+    entry.task.is_disconnected = true;
   }
   queued_bytes_ = running_bytes_;
   dialogue_.Close();

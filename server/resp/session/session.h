@@ -28,6 +28,7 @@
 #include "server/resp/session/accounting.h"
 #include "server/resp/session/cursors.h"
 #include "server/resp/session/dialogue.h"
+#include "server/resp/session/key_counter.h"
 #include "server/resp/waiting/unsent_pops.h"
 
 namespace kvd::resp {
@@ -41,6 +42,7 @@ struct Commons {
   uint64_t running_bytes = 0;        // The requests of running tasks, also of closed connections.
   Scheduler scheduler{backend, reply_memory, server.broker};
   Cursors cursors = {};
+  KeyCounter key_counter{backend};
   std::optional<Accounting> accounting = {};  // nullopt: clients are not charged.
 };
 
@@ -86,7 +88,8 @@ class Session : public std::enable_shared_from_this<Session> {
   // Asks the port to close the connection at once. `why` is for the log.
   void Drop(std::string why);
 
-  // The connection is gone. Frees all but the running tasks, which go on.
+  // The connection is gone. Frees all but the running tasks, which go on. Only a walk whose
+  // task writes nothing is cancelled.
   void Close();
 
   // The next bytes to send. More may follow them.

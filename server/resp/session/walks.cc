@@ -24,11 +24,12 @@ using node::ScanWant;
 // The walks of one task on their way. It keeps itself alive until it has ended.
 class Walk : public std::enable_shared_from_this<Walk> {
  public:
-  Walk(Task& task, Backend& backend, Cursors& cursors, MemoryPool& memory,
+  Walk(Task& task, Backend& backend, Cursors& cursors, KeyCounter& counter, MemoryPool& memory,
        absl::AnyInvocable<void()> ended)
       : task_(task),
         backend_(backend),
         cursors_(cursors),
+        counter_(counter),
         memory_(memory),
         ended_(std::move(ended)) {}
 
@@ -46,6 +47,9 @@ class Walk : public std::enable_shared_from_this<Walk> {
 
   static constexpr uint32_t kPageKeys = 1000;
   static constexpr uint64_t kPageBytes = uint64_t{1} << 20U;
+
+  // A SCAN with a foreign cursor reads so many keys of its partition before it stores its place.
+  static constexpr uint64_t kKeysPerStoredPlace = 5000;
 
   using OnPage = void (Walk::*)(ScanPage&);
 
@@ -78,6 +82,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
   }
 
   void Ask(absl::AnyInvocable<void(ScanPage&)> then) {
+    if (task_.is_cancelled()) return End(WalkCancelled());
     if (request_.partition && backend_.cluster().partitions == 0) {
       return Fail(ClusterIsUnknown());
     }
@@ -168,7 +173,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
   void OnFirstPageOfCount(ScanPage& page) {
     if (page.next.empty()) return End(Reply::Integer(page.entries.size()));
     uncounted_ = {KeyRange::OfPrefix(request_.prefix)};
-    if (database_ != 0) return CountFrom(0);
+    if (database_ != 0) return CountNextRange();
     request_ = {.start = FurtherDatabases().start,
                 .end = FurtherDatabases().end,
                 .limit = 1,
@@ -177,25 +182,21 @@ class Walk : public std::enable_shared_from_this<Walk> {
       if (!further.entries.empty() || !further.next.empty()) {
         uncounted_ = {{.end = FurtherDatabases().start}, {.start = FurtherDatabases().end}};
       }
-      CountFrom(0);
+      CountNextRange();
     });
   }
 
-  void CountFrom(uint32_t partition) {
-    const KeyRange& range = uncounted_.back();
-    request_ = {.start = range.start,
-                .end = range.end,
-                .want = ScanWant::kCount,
-                .partition = PartitionId{partition}};
-    Fetch(&Walk::OnPageOfCount);
-  }
-
-  void OnPageOfCount(ScanPage& page) {
-    count_ += page.count;
-    if (!page.next.empty()) return Fetch(&Walk::OnPageOfCount);
-    if (GoesOn(page)) return CountFrom(request_.partition->value);
-    uncounted_.pop_back();
-    uncounted_.empty() ? End(Reply::Integer(count_)) : CountFrom(0);
+  void CountNextRange() {
+    if (uncounted_.empty()) return End(Reply::Integer(count_));
+    if (backend_.cluster().partitions == 0) return Fail(ClusterIsUnknown());
+    // A count holds no keys. With its share, it would keep further callers from joining the scan.
+    if (found_bytes_ == 0) memory_.Release(task_.walk_memory);
+    counter_.Count(task_, database_, uncounted_.back(), [self = shared_from_this()](Reply counted) {
+      if (counted.is_error()) return self->End(std::move(counted));
+      self->count_ += static_cast<uint64_t>(counted.number);
+      self->uncounted_.pop_back();
+      self->CountNextRange();
+    });
   }
 
   void StartScan(const Words& words) {
@@ -204,33 +205,54 @@ class Walk : public std::enable_shared_from_this<Walk> {
     options_ = std::get<ScanOptions>(std::move(read));
     request_.prefix += options_.match.prefix();
     if (options_.type) request_.want = ScanWant::kValues;
-    options_.cursor == 0 ? Fetch(&Walk::OnFirstPageOfScan) : ScanFrom(options_.cursor);
+    if (options_.cursor == 0) return Fetch(&Walk::OnFirstPageOfScan);
+    cursors_.Find(options_.cursor, backend_,
+                  [self = shared_from_this()](Cursors::Position position) {
+                    self->ScanFrom(std::move(position));
+                  });
   }
 
   void OnFirstPageOfScan(ScanPage& page) {
-    if (!page.next.empty()) return ScanFrom(0);
+    if (!page.next.empty()) return ScanFrom({});
     Collect(page);
     End(ScanReply(0, std::move(found_)));
   }
 
-  void ScanFrom(uint64_t cursor) {
-    Cursors::Position position = cursors_.Find(cursor);
+  void ScanFrom(Cursors::Position position) {
     request_.partition = PartitionId{position.partition};
     request_.start = std::move(position.start);
     request_.limit = static_cast<uint32_t>(std::clamp<int64_t>(options_.count, 100, kPageKeys));
-    ends_partition_ = position.is_lost;
+    ends_partition_ = position.is_foreign;
+    if (position.is_foreign) request_.limit = kPageKeys;
     Fetch(&Walk::OnPageOfScan);
   }
 
-  // A lost place is made up for by the whole partition. So a scan ends even if each call reaches
-  // another node.
+  // A call with a foreign cursor ends its partition or stores its place. So a scan advances even if
+  // each call reaches another node.
   void OnPageOfScan(ScanPage& page) {
     Collect(page);
     count_ += page.entries.size();
     if (!GoesOn(page)) return End(ScanReply(0, std::move(found_)));
     ends_partition_ = ends_partition_ && !page.next.empty();
-    const bool wants_more = ends_partition_ || std::cmp_less(count_, options_.count);
-    if (wants_more && found_bytes_ < Workspace::kMaxWork / 2) return Fetch(&Walk::OnPageOfScan);
+    const bool has_enough = count_ >= kKeysPerStoredPlace && !is_below_count();
+    if (ends_partition_ && may_store_place_ && (has_enough || is_full())) return StorePlace();
+    ContinueScan();
+  }
+
+  [[nodiscard]] bool is_below_count() const { return std::cmp_less(count_, options_.count); }
+  [[nodiscard]] bool is_full() const { return found_bytes_ >= Workspace::kMaxWork / 2; }
+
+  void StorePlace() {
+    may_store_place_ = false;
+    Cursors::Store({request_.partition->value, request_.start}, backend_,
+                   [self = shared_from_this()](std::optional<uint64_t> cursor) {
+                     if (!cursor) return self->ContinueScan();
+                     self->End(ScanReply(*cursor, std::move(self->found_)));
+                   });
+  }
+
+  void ContinueScan() {
+    if ((ends_partition_ || is_below_count()) && !is_full()) return Fetch(&Walk::OnPageOfScan);
     const uint64_t cursor =
         cursors_.Make({request_.partition->value, request_.start}, backend_.Draw());
     End(ScanReply(cursor, std::move(found_)));
@@ -239,6 +261,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
   Task& task_;
   Backend& backend_;
   Cursors& cursors_;
+  KeyCounter& counter_;
   MemoryPool& memory_;
   absl::AnyInvocable<void()> ended_;
   std::vector<Call>::iterator next_ = task_.calls.begin();
@@ -251,6 +274,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
   uint64_t found_bytes_ = 0;  // By all its walks.
   uint64_t count_ = 0;        // Keys that were counted or looked at.
   bool ends_partition_ = false;
+  bool may_store_place_ = true;
 };
 
 std::span<const Command> WalkCommands() {
@@ -268,9 +292,9 @@ std::span<const Command> WalkCommands() {
   return kCommands;
 }
 
-void RunWalks(Task& task, Backend& backend, Cursors& cursors, MemoryPool& memory,
-              absl::AnyInvocable<void()> ended) {
-  auto walk = std::make_shared<Walk>(task, backend, cursors, memory, std::move(ended));
+void RunWalks(Task& task, Backend& backend, Cursors& cursors, KeyCounter& counter,
+              MemoryPool& memory, absl::AnyInvocable<void()> ended) {
+  auto walk = std::make_shared<Walk>(task, backend, cursors, counter, memory, std::move(ended));
   backend.After(Duration::zero(), [walk = std::move(walk)] { walk->StartNext(); });
 }
 

@@ -7,6 +7,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "server/resp/session/cursors.h"
+#include "server/resp/session/key_counter.h"
 #include "server/resp/tasks/backend.h"
 #include "server/resp/tasks/task.h"
 
@@ -14,8 +15,8 @@ namespace kvd::resp {
 
 // Runs the task's walks in turn, and then calls `ended`, never within this call. An EXEC or a
 // script gets a reply only if one of them has failed. Release the task's `walk_memory` from
-// `memory` when the task has ended.
-void RunWalks(Task& task, Backend& backend, Cursors& cursors, MemoryPool& memory,
-              absl::AnyInvocable<void()> ended);
+// `memory` when the task has ended. The walk of a cancelled task fails before its next page.
+void RunWalks(Task& task, Backend& backend, Cursors& cursors, KeyCounter& counter,
+              MemoryPool& memory, absl::AnyInvocable<void()> ended);
 
 }  // namespace kvd::resp

@@ -59,6 +59,9 @@ struct Task {
   [[nodiscard]] bool has(Flags any) const { return (flags & any) != 0; }
   [[nodiscard]] bool is_abandoned() const { return blocking != nullptr && !blocking->is_wanted(); }
 
+  // Nobody can get its reply, and it has no other effect.
+  [[nodiscard]] bool is_cancelled() const { return is_disconnected && !has(kWrites); }
+
   Kind kind = Kind::kAnswered;
   const Command* command = nullptr;  // As the client has named it; nullptr if it is unknown.
   std::vector<Call> calls = {};
@@ -68,7 +71,8 @@ struct Task {
   MemoryPool::Share walk_memory = {};
   gateway::Caller caller = {};
   Instant arrived_at = {};
-  bool client_has_left = false;
+  bool client_has_left = false;  // It sends no more, but may still read.
+  bool is_disconnected = false;
   bool is_delayed = false;  // It has waited for a commit that had to be repeated.
   std::unique_ptr<Blocking> blocking = nullptr;  // Of a single call with kBlocks.
 

@@ -6,6 +6,8 @@
 #include <string>
 #include <variant>
 
+#include "common/hash.h"
+#include "common/reserved_keys.h"
 #include "tests/unit/server/resp/talking.h"
 
 namespace kvd::resp {
@@ -138,8 +140,25 @@ class WalksTest : public Talking {
       EXPECT_LT(std::stoull(cursor), uint64_t{1} << 53U);
       for (std::string key; reply >> head >> key;) keys.insert(key);
       between();
-    } while (cursor != "0");
+    } while (cursor != "0" && keys.size() < 4 * backend_.keys.size());
+    EXPECT_EQ(cursor, "0") << "the scan does not end";
     return keys;
+  }
+
+  // Adds `count` keys to the partition that is read first.
+  void FillFirstPartition(const std::string& prefix, size_t count) {
+    const size_t until = backend_.keys.size() + count;
+    for (int i = 0; backend_.keys.size() < until; ++i) {
+      const std::string key = prefix + std::to_string(i);
+      if (Hash64(key) % FakeBackend::kPartitions == 0) backend_.Put(key, "v");
+    }
+  }
+
+  // Sends `lines`, and returns after the cluster has served `pages` operations.
+  void BeginWalk(Session& session, std::string_view lines, size_t pages) {
+    backend_.served.clear();
+    Send(session, lines);
+    while (backend_.served.size() < pages) ASSERT_TRUE(backend_.Step());
   }
 
   static constexpr int kKeys = 2500;
@@ -153,6 +172,104 @@ TEST_F(WalksTest, AScanReturnsEachKeyOnce) {
 TEST_F(WalksTest, AScanEndsAndMissesNothingIfEachCallReachesAnotherNode) {
   const auto keys = ScanAll("", [this] { commons_.cursors = {}; });
   EXPECT_EQ(std::set(keys.begin(), keys.end()).size(), size_t{kKeys});
+}
+
+TEST_F(WalksTest, AScanThroughSeveralNodesKeepsItsPlaceInALargePartition) {
+  FillFirstPartition("large", 12'000);
+  const size_t all = backend_.keys.size();
+  EXPECT_EQ(ScanAll(" COUNT 1000", [] {}).size(), all);
+  EXPECT_EQ(backend_.keys.size(), all) << "a scan at one node writes nothing";
+  backend_.before = [asked =
+                         0](const node::Operation& operation) mutable -> std::optional<Refusal> {
+    if (std::holds_alternative<node::Scan>(operation) || ++asked % 2 == 0) return std::nullopt;
+    return Refusal{Reason::kOverloaded, "each first attempt at a place is refused"};
+  };
+  int calls = 0;
+  const auto keys = ScanAll("", [&] {
+    if (++calls < 20) commons_.cursors = {};
+  });
+  EXPECT_LT(calls, 20);
+  EXPECT_EQ(std::set(keys.begin(), keys.end()).size(), all);
+  EXPECT_LT(keys.size(), all + 1000);
+  EXPECT_EQ(backend_.keys.size(), all + 2);
+  for (const auto& [key, stored] : backend_.keys) {
+    EXPECT_EQ(IsMessageKey(key), Roster::IsKey(key) && stored.expires_at != 0);
+  }
+}
+
+TEST_F(WalksTest, AScanWhosePlaceCannotBeStoredEndsItsPartition) {
+  FillFirstPartition("large", 7000);
+  backend_.before = [](const node::Operation& operation) -> std::optional<Refusal> {
+    if (std::holds_alternative<node::Scan>(operation)) return std::nullopt;
+    return Refusal{Reason::kNoMajority, "no"};
+  };
+  const auto keys = ScanAll("", [this] { commons_.cursors = {}; });
+  EXPECT_EQ(std::set(keys.begin(), keys.end()).size(), backend_.keys.size());
+  EXPECT_FALSE(backend_.logged.empty());
+}
+
+TEST_F(WalksTest, AWalkEndsWithItsConnection) {
+  FillFirstPartition("large", 5000);
+  for (const char* lines : {"DBSIZE", "KEYS *x", "SCAN 0 COUNT 9999", "MULTI\nDBSIZE\nEXEC"}) {
+    Session& leaver = Connect();
+    BeginWalk(leaver, lines, 2);
+    leaver.Close();
+    Settle();
+    EXPECT_EQ(backend_.served.size(), 3U) << lines;
+    EXPECT_EQ(commons_.walk_memory.bytes() + commons_.running_bytes, 0U) << lines;
+  }
+}
+
+TEST_F(WalksTest, ATransactionThatWritesOutlivesItsConnection) {
+  BeginWalk(session_, "MULTI\nDBSIZE\nSET new v\nEXEC", 2);
+  session_.Close();
+  Settle();
+  EXPECT_TRUE(backend_.keys.contains("new"));
+}
+
+TEST_F(WalksTest, AClientThatHasOnlyEndedItsSendingGetsItsCount) {
+  BeginWalk(session_, "DBSIZE", 2);
+  backend_.Pass(std::chrono::seconds(10));
+  session_.OnClientLeft();
+  Settle();
+  EXPECT_EQ(Heard(session_), ":2500");
+}
+
+TEST_F(WalksTest, CountsShareOneScanThatOutlivesItsFirstCaller) {
+  uint32_t pages = 0;
+  backend_.before = [&](const node::Operation& operation) -> std::optional<Refusal> {
+    if (std::get<node::Scan>(operation).partition) ++pages;
+    return std::nullopt;
+  };
+  Say("DBSIZE");
+  const uint32_t alone = std::exchange(pages, 0);
+  BeginWalk(session_, "DBSIZE", 1);
+  for (int i = 0; i < 20; ++i) Send(Connect(), "DBSIZE");
+  while (pages < 2) ASSERT_TRUE(backend_.Step());
+  session_.Close();
+  Settle();
+  EXPECT_LE(pages, 2 * alone);
+  for (size_t i = 1; i < sessions_.size(); ++i) EXPECT_EQ(Heard(*sessions_[i]), ":2500");
+}
+
+TEST_F(WalksTest, ACountThatJoinsAnotherSeesAllEarlierWrites) {
+  FillFirstPartition("large", 12'000);
+  for (size_t pages = 1; pages <= 6; ++pages) {
+    BeginWalk(session_, "DBSIZE", pages);
+    FillFirstPartition("early", 1);
+    EXPECT_EQ(Say(Connect(), "DBSIZE"), ":" + std::to_string(backend_.keys.size()));
+  }
+}
+
+TEST_F(WalksTest, EachCallerOfASharedCountNeedsTheRightUntilItsEnd) {
+  const security::Identity bob{config::IdentityRole::kClient, "bob", "kvd://test/client/bob"};
+  Session& limited = Connect({.certified = bob, .needs_identity = true});
+  Send(limited, "DBSIZE");
+  BeginWalk(session_, "DBSIZE", 5);
+  backend_.rules = {{bob.uri, {config::Permission::kRead}, "k1"}};
+  Settle();
+  EXPECT_THAT(Heard(limited), StartsWith("-NOPERM"));
+  EXPECT_EQ(Heard(session_), ":2500");
 }
 
 TEST_F(WalksTest, AllKeysAreCountedListedAndFlushedInTheirPlaceOfAPipeline) {
