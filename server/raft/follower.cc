@@ -32,7 +32,20 @@ void Replica::State::OnAppendRequest(const AppendRequest& request, const Message
   const Index matched = request.previous_index + request.entries.size();
   log.CommitTo(std::min(request.commit, matched));
   if (awaited_commit) OnCommitted(*awaited_commit);
-  AcceptUpTo(matched, message.from, node);
+  // Entries stay in memory until they are applied. A follower that catches up acknowledges them
+  // only then, so that the leader's window bounds that memory. They are committed already.
+  const bool catches_up =
+      request.commit >= matched && (!request.entries.empty() || unacknowledged != 0);
+  unacknowledged = catches_up && matched > log.entries().applied() ? matched : 0;
+  unacknowledged == 0 ? AcceptUpTo(matched, message.from, node) : log.ApplySoon();
+}
+
+bool Replica::State::AcknowledgeApplied() {
+  const Index index = std::min(unacknowledged, log.entries().applied());
+  if (index == unacknowledged) unacknowledged = 0;
+  if (role != Role::kFollower || !leader.has_value()) return false;
+  AcceptUpTo(index, leader->id, leader->node);
+  return true;
 }
 
 // A log that has a committed entry also has all those before it.
@@ -58,6 +71,7 @@ void Replica::State::OnBeat(const Beat& beat, const Message& message, NodeId nod
   if (!HeardLeader(message, node)) return;
   if (!log.IsInstalling() && beat.commit <= log.last()) log.CommitTo(beat.commit);
   log.ApplySoon();
+  log.SetNeededAfter(beat.needed_after);
   Send(message.from, node, BeatReply{.round = beat.round, .last = log.last()});
 }
 

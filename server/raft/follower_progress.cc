@@ -28,6 +28,7 @@ void Progress::Sent(Index last, uint64_t bytes, uint64_t round) {
   sent_round_ = round;
   if (mode_ == Mode::kProbe) {
     probing_ = true;
+    lacks_next_ = false;
     return;
   }
   if (last < next_) return;
@@ -57,6 +58,8 @@ bool Progress::Accepted(Index index, Index first) {
   }
   mode_ = Mode::kReplicate;
   next_ = match_ + 1;
+  presumed_ = 0;
+  lacks_next_ = false;
   snapshot_.reset();
   ClearInFlight();
   return moved;
@@ -75,7 +78,9 @@ bool Progress::Rejected(Index previous, Index agreed) {
     case Mode::kProbe:
       if (previous + 1 != next_) return false;
       next_ = std::max(std::min(previous, agreed + 1), match_ + 1);
+      presumed_ = std::min(presumed_, next_ - 1);
       probing_ = false;
+      lacks_next_ = true;
       return true;
   }
   return false;
@@ -83,21 +88,29 @@ bool Progress::Rejected(Index previous, Index agreed) {
 
 void Progress::LinkDown(uint64_t round) {
   link_down_ = true;
-  if (mode_ == Mode::kSnapshot) return;
-  BecomeProbe();
-  Pause(round);
+  if (mode_ != Mode::kSnapshot) Pause(round);
 }
 
 void Progress::Pause(uint64_t round) {
   if (mode_ == Mode::kReplicate) BecomeProbe();
   probing_ = true;
+  lacks_next_ = false;
   sent_round_ = round;
 }
 
 void Progress::BeginSnapshot() {
   mode_ = Mode::kSnapshot;
   snapshot_.reset();
+  snapshot_bytes_ = 0;
+  presumed_ = 0;
+  Unpin();
   ClearInFlight();
+}
+
+void Progress::SnapshotAdvanced(Index index, uint64_t bytes, Instant now) {
+  if (presumed_ == 0) presumed_ = index;
+  snapshot_bytes_ = bytes;
+  RenewPin(now);
 }
 
 void Progress::SnapshotSent(SnapshotPoint snapshot, uint64_t round) {
@@ -106,6 +119,8 @@ void Progress::SnapshotSent(SnapshotPoint snapshot, uint64_t round) {
 }
 
 void Progress::SnapshotFailed(uint64_t round) {
+  presumed_ = 0;
+  Unpin();
   BecomeProbe();
   Pause(round);
 }
@@ -128,9 +143,10 @@ Progress::Repair Progress::BeatAnswered(uint64_t round, Index last) {
   return Repair::kNone;
 }
 
-void Progress::BecomeProbe() {
+void Progress::ProbeAt(Index next) {
   mode_ = Mode::kProbe;
-  next_ = match_ + 1;
+  next_ = next;
+  lacks_next_ = false;
   probing_ = false;
   snapshot_.reset();
   ClearInFlight();

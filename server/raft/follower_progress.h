@@ -10,6 +10,7 @@
 // Pure. Threading: confined to the group's shard.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <optional>
@@ -19,6 +20,8 @@
 #include "server/raft/messages.h"
 
 namespace kvd::raft {
+
+inline constexpr Duration kPinTimeout = std::chrono::minutes(1);
 
 class Progress {
  public:
@@ -32,7 +35,9 @@ class Progress {
     kInstallAgain  // Resend the InstallRequest.
   };
 
-  Progress(Index next, Instant now, Index match = 0) : match_(match), next_(next), heard_at_(now) {}
+  // `presumed`: how much of the log the follower probably has; see needs_after().
+  Progress(Index next, Instant now, Index match = 0, Index presumed = 0)
+      : match_(match), next_(next), presumed_(presumed), heard_at_(now) {}
 
   [[nodiscard]] Mode mode() const { return mode_; }
   [[nodiscard]] Index match() const { return match_; }
@@ -42,7 +47,17 @@ class Progress {
   [[nodiscard]] bool was_heard() const { return was_heard_; }
   [[nodiscard]] bool link_down() const { return link_down_; }
 
+  // The follower will need the entries after this index. That is its match index once that is
+  // known, and the index of its snapshot during a transfer. Only log retention depends on it.
+  [[nodiscard]] Index needs_after() const { return std::max(match_, presumed_); }
+
+  // Whether the follower has just said that it lacks entry next(). Otherwise next() is a guess.
+  [[nodiscard]] bool lacks_next() const { return lacks_next_; }
+
   void Heard(Instant now);
+
+  // Asks anew where the logs match, beginning with the entry before `next`.
+  void ProbeAt(Index next);
 
   // True while nothing may be sent until the follower replies, because its link may be down.
   [[nodiscard]] bool is_paused() const { return mode_ == Mode::kProbe && probing_; }
@@ -76,6 +91,14 @@ class Progress {
   void SnapshotSent(SnapshotPoint snapshot, uint64_t round);
   void SnapshotFailed(uint64_t round);
 
+  // A transfer pins the log after `index`, which only the first call sets. `bytes` have arrived.
+  // The pin lasts until Unpin(), or until the follower has made no progress for kPinTimeout.
+  void SnapshotAdvanced(Index index, uint64_t bytes, Instant now);
+  void RenewPin(Instant now) { pinned_until_ = now + kPinTimeout; }
+  void Unpin() { pinned_until_ = Instant::min(); }
+  [[nodiscard]] bool IsPinned(Instant now) const { return now < pinned_until_; }
+  [[nodiscard]] uint64_t snapshot_bytes() const { return snapshot_bytes_; }
+
   // The snapshot that was sent and is to be installed.
   [[nodiscard]] const std::optional<SnapshotPoint>& snapshot() const { return snapshot_; }
   void InstallSent(uint64_t round) { sent_round_ = round; }
@@ -103,13 +126,16 @@ class Progress {
     uint64_t bytes = 0;
   };
 
-  void BecomeProbe();
+  void BecomeProbe() { ProbeAt(match_ + 1); }
   void ClearInFlight();
 
   Mode mode_ = Mode::kProbe;
   Index match_ = 0;
   Index next_;
+  Index presumed_;
   Instant heard_at_;
+  Instant pinned_until_ = Instant::min();
+  bool lacks_next_ = false;
   bool was_heard_ = false;
   bool link_down_ = false;
   bool probing_ = false;  // A probe is in flight.
@@ -117,6 +143,7 @@ class Progress {
   std::deque<InFlight> in_flight_;
   uint64_t in_flight_bytes_ = 0;
   std::optional<SnapshotPoint> snapshot_;
+  uint64_t snapshot_bytes_ = 0;
   uint64_t sent_round_ = 0;  // The number of the last heartbeat before the latest request.
   uint64_t beat_round_ = 0;
   Index beat_commit_ = 0;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/check.h"
+#include "server/raft/rules.h"
 
 namespace kvd::raft {
 
@@ -12,10 +13,11 @@ void Followers::Follow(Instant now) {
   const Configuration& configuration = log_.configuration();
   std::erase_if(followers_,
                 [&](const auto& entry) { return !configuration.Contains(entry.first); });
+  const Index presumed = std::max(log_.NeededAfter().value_or(0), log_.entries().first() - 1);
   for (const ReplicaDescriptor& member : configuration.All()) {
     if (member.id == options_.self.id) continue;
-    followers_.try_emplace(member.id,
-                           Follower{member, Progress(log_.last() + 1, now, options_.first_index)});
+    followers_.try_emplace(member.id, Follower{member, Progress(log_.last() + 1, now,
+                                                                options_.first_index, presumed)});
   }
 }
 
@@ -28,6 +30,29 @@ const Progress* Followers::FindOn(NodeId node) const {
   const auto on_node = [node](const auto& entry) { return entry.second.member.node == node; };
   const auto it = std::ranges::find_if(followers_, on_node);
   return it == followers_.end() ? nullptr : &it->second.progress;
+}
+
+// Whether the log still has the entries that the follower needs.
+bool Followers::IsInLog(const Progress& progress) const {
+  return progress.needs_after() + 1 >= log_.entries().first();
+}
+
+Index Followers::NeededAfter() const {
+  Index after = log_.commit();
+  for (const auto& [member, one] : followers_) {
+    if (IsInLog(one.progress)) after = std::min(after, one.progress.needs_after());
+  }
+  return after;
+}
+
+std::optional<Index> Followers::PinnedAfter(Instant now) const {
+  std::optional<Index> after;
+  if (IsBroken(RaftRule::kTransferPinsNothing)) return after;
+  for (const auto& [member, one] : followers_) {
+    if (!one.progress.IsPinned(now) || !IsInLog(one.progress)) continue;
+    after = std::min(after.value_or(log_.last()), one.progress.needs_after());
+  }
+  return after;
 }
 
 void Followers::SendAll() {
@@ -45,22 +70,27 @@ void Followers::SendTo(Follower& one) {
 }
 
 // Sends the follower its next append, and returns whether more may follow. A follower that is held
-// back for lack of disk space gets only empty appends.
+// back for lack of disk space gets only empty appends. A probe reads nothing from the disk, because
+// it may be rejected.
 bool Followers::SendNext(Follower& one) {
   const EntryLog& log = log_.entries();
   Progress& progress = one.progress;
   if (progress.mode() == Progress::Mode::kSnapshot) return false;
   if (progress.next() < log.first()) {
     if (one.held || progress.is_paused()) return false;
-    progress.BeginSnapshot();
-    snapshots_.push_back({one.member});
-    return false;
+    if (progress.lacks_next()) {
+      progress.BeginSnapshot();
+      snapshots_.push_back({one.member});
+      return false;
+    }
+    progress.ProbeAt(log.last() + 1);
   }
   if (std::exchange(one.confirm, false)) SendEntries(one, {});
   const bool nothing_new = one.held || progress.next() > log.last();
   if (nothing_new && progress.mode() == Progress::Mode::kReplicate) return false;
   if (!progress.CanSend(options_.max_inflight_bytes)) return false;
-  if (!nothing_new && !log.IsCached(progress.next())) {
+  const bool is_on_disk = !nothing_new && !log.IsCached(progress.next());
+  if (is_on_disk && progress.mode() == Progress::Mode::kReplicate) {
     progress.BeginFetch();
     fetches_.push_back({.follower = one.member.id,
                         .from = progress.next(),
@@ -68,8 +98,9 @@ bool Followers::SendNext(Follower& one) {
                         .max_bytes = options_.max_append_bytes});
     return false;
   }
-  SendEntries(one, nothing_new ? std::vector<storage::LogEntry>{}
-                               : log.Slice(progress.next(), options_.max_append_bytes));
+  SendEntries(one, nothing_new || is_on_disk
+                       ? std::vector<storage::LogEntry>{}
+                       : log.Slice(progress.next(), options_.max_append_bytes));
   return true;
 }
 
@@ -99,8 +130,10 @@ std::optional<Message> Followers::BeatFor(NodeId node, bool is_current) {
   Progress& progress = it->second.progress;
   const Index known = std::min(log_.commit(), progress.match());
   progress.BeatSent(++round_, known);
-  const Beat beat{
-      .commit = known, .round = round_, .current = is_current && progress.match() >= log_.commit()};
+  const Beat beat{.commit = known,
+                  .round = round_,
+                  .current = is_current && progress.match() >= log_.commit(),
+                  .needed_after = NeededAfter()};
   return Message{.from = options_.self.id, .to = it->first, .term = term_, .body = beat};
 }
 
@@ -114,10 +147,12 @@ bool Followers::OnAppendReply(const AppendReply& reply, ReplicaId from, Instant 
   WantToSend();
   if (!reply.accepted) {
     const Position agreed = log.LastWithin({reply.hint_index, reply.hint_term});
-    progress.Rejected(reply.index, agreed.index);
+    progress.Rejected(reply.index, IsBroken(RaftRule::kSnapshotWithoutProbe) ? 0 : agreed.index);
     return false;
   }
-  progress.Accepted(reply.index, log.first());
+  if (progress.Accepted(reply.index, log.first()) && progress.IsPinned(now)) {
+    progress.next() > log_.commit() ? progress.Unpin() : progress.RenewPin(now);
+  }
   return true;
 }
 
@@ -155,6 +190,7 @@ bool Followers::HoldBack(NodeId node, bool held) {
   const auto it = std::ranges::find_if(followers_, on_node);
   if (it == followers_.end() || it->second.held == held) return false;
   it->second.held = held;
+  if (held) OnSnapshotSent(it->first, std::nullopt);
   WantToSend();
   return true;
 }
@@ -164,8 +200,9 @@ void Followers::OnFetched(ReplicaId follower, std::vector<storage::LogEntry> ent
   if (it == followers_.end() || !it->second.progress.fetching()) return;
   Progress& progress = it->second.progress;
   progress.EndFetch();
-  if (entries.empty()) return progress.Pause(round_);
   WantToSend();
+  if (progress.mode() != Progress::Mode::kReplicate) return;
+  if (entries.empty()) return progress.Pause(round_);
   if (it->second.held) return;
   // Discard the fetched entries if the follower's next index or the log changed during the read.
   const EntryLog& log = log_.entries();
@@ -176,6 +213,12 @@ void Followers::OnFetched(ReplicaId follower, std::vector<storage::LogEntry> ent
     ++index;
   }
   SendEntries(it->second, std::move(entries));
+}
+
+void Followers::OnSnapshotAdvanced(ReplicaId follower, uint64_t bytes, Instant now) {
+  const auto it = followers_.find(follower);
+  if (it == followers_.end() || it->second.progress.mode() != Progress::Mode::kSnapshot) return;
+  it->second.progress.SnapshotAdvanced(log_.entries().applied(), bytes, now);
 }
 
 void Followers::OnSnapshotSent(ReplicaId follower, std::optional<SnapshotPoint> sent) {

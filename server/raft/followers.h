@@ -50,6 +50,10 @@ class Followers {
         [&](ReplicaId member, const Progress& progress) { return !holds(member, progress); });
   }
 
+  // See the methods of the same names in Replica.
+  [[nodiscard]] Index NeededAfter() const;
+  [[nodiscard]] std::optional<Index> PinnedAfter(Instant now) const;
+
   // Notes that followers may need messages. The next SendAll() sends them in one batch.
   void WantToSend() { wants_to_send_ = true; }
   void SendAll();
@@ -70,6 +74,7 @@ class Followers {
   void OnLinkDown(NodeId node);
   [[nodiscard]] bool HoldBack(NodeId node, bool held);
   void OnFetched(ReplicaId follower, std::vector<storage::LogEntry> entries);
+  void OnSnapshotAdvanced(ReplicaId follower, uint64_t bytes, Instant now);
   void OnSnapshotSent(ReplicaId follower, std::optional<SnapshotPoint> sent);
 
   [[nodiscard]] bool HasEffects() const {
@@ -91,6 +96,7 @@ class Followers {
 
   void SendTo(Follower& follower);
   [[nodiscard]] bool SendNext(Follower& follower);
+  [[nodiscard]] bool IsInLog(const Progress& progress) const;
   void SendEntries(Follower& follower, std::vector<storage::LogEntry> entries);
 
   const Replica::Options& options_;

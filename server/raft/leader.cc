@@ -26,6 +26,7 @@ Leader::Leader(const Replica::Options& options, const ElectionTimer& timer, Term
 }
 
 void Leader::Leave() {
+  log_.SetNeededAfter(followers_.NeededAfter());
   std::ranges::copy(reads_.TakeAll(), std::back_inserter(outcomes_.lost));
 }
 
@@ -191,12 +192,6 @@ Lag Leader::LagOn(NodeId node) const {
           .probed = is_probed && progress->match() < log_.commit() ? 1U : 0U};
 }
 
-bool Leader::IsCatchingUpFrom(Index index) const {
-  return followers_.Any([&](ReplicaId member, const Progress& progress) {
-    return progress.match() < index && IsActive(member) && !followers_.IsHeld(member);
-  });
-}
-
 bool Leader::Transfer(ReplicaId to) {
   if (to == options_.self.id || transfer_.has_value()) return false;
   const std::vector<ReplicaDescriptor>& voters = log_.configuration().voters;
@@ -235,7 +230,14 @@ std::optional<Replica::Progress> Leader::ProgressOf(ReplicaId member) const {
   if (!log_.configuration().Contains(member)) return std::nullopt;
   Replica::Progress seen{.match = MatchOf(member), .active = IsActive(member)};
   const Progress* progress = followers_.Find(member);
-  seen.snapshot = progress != nullptr && progress->mode() == Progress::Mode::kSnapshot;
+  if (progress == nullptr) {
+    seen.sent = seen.needs_after = log_.last();
+    return seen;
+  }
+  seen.snapshot = progress->mode() == Progress::Mode::kSnapshot;
+  seen.sent = progress->mode() == Progress::Mode::kReplicate ? progress->next() - 1 : seen.match;
+  seen.needs_after = progress->needs_after();
+  seen.snapshot_bytes = seen.snapshot ? progress->snapshot_bytes() : 0;
   return seen;
 }
 

@@ -53,7 +53,6 @@ class Leader {
   [[nodiscard]] bool IsQuietWith(NodeId node) const;
   [[nodiscard]] bool IsQuiet() const;
   [[nodiscard]] Lag LagOn(NodeId node) const;
-  [[nodiscard]] bool IsCatchingUpFrom(Index index) const;
   [[nodiscard]] bool Transfer(ReplicaId to);
   [[nodiscard]] bool IsTransferring() const { return transfer_.has_value(); }
   [[nodiscard]] bool IsServing() const { return HasCommittedInTerm() && !IsTransferring(); }

@@ -28,12 +28,24 @@ LocalLog::LocalLog(const Replica::Options& options, const Restored& restored)
       known_from_(restored.is_configuration_lost ? restored.applied + 1 : 0),
       durability_(restored.last),
       commit_(restored.applied),
-      handed_out_(restored.applied) {
+      handed_out_(restored.applied),
+      needed_after_(restored.first - 1) {
   for (const storage::LogEntry& entry : restored.tail) {
     if (entry.kind == storage::EntryKind::kConfiguration) {
       configurations_.Append(entry.index, DecodeOwn(entry));
     }
   }
+}
+
+std::optional<Index> LocalLog::NeededAfter() const {
+  return needed_after_ >= entries_.first() - 1 ? needed_after_ : std::nullopt;
+}
+
+// A leader that has restarted asks for its whole log, which may begin before this one. If nobody
+// needed those entries so far, this log is still of use.
+void LocalLog::SetNeededAfter(std::optional<Index> index) {
+  if (index && NeededAfter()) index = std::max(*index, entries_.first() - 1);
+  needed_after_ = index;
 }
 
 void LocalLog::RestoreConfiguration(Configuration configuration) {

@@ -31,6 +31,11 @@ class LocalLog {
   [[nodiscard]] bool MayBeVoter(ReplicaId id) const { return configurations_.MayBeVoter(id); }
   [[nodiscard]] bool KnowsConfiguration() const { return configuration_index() >= known_from_; }
 
+  // Other members need the entries after this index, as the latest leader said. After a start that
+  // is the whole log. nullopt: they need none, or this log has dropped some that they need.
+  [[nodiscard]] std::optional<Index> NeededAfter() const;
+  void SetNeededAfter(std::optional<Index> index);
+
   // Replaces the guess by the real configuration. REQUIRES: !KnowsConfiguration().
   void RestoreConfiguration(Configuration configuration);
 
@@ -82,6 +87,7 @@ class LocalLog {
   Durability durability_;
   Index commit_;
   Index handed_out_;
+  std::optional<Index> needed_after_;
   Index apply_now_ = 0;  // A follower applies entries up to here without batching.
   std::optional<SnapshotPoint> installing_;
   bool install_reported_ = false;

@@ -93,6 +93,9 @@ struct Beat {
   // True if `commit` covers every write that was acknowledged before this heartbeat.
   bool current = false;
 
+  // The leader's Replica::NeededAfter(); nullopt: its release does not report that.
+  std::optional<Index> needed_after = {};
+
   friend bool operator==(const Beat&, const Beat&) = default;
 };
 

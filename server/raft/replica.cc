@@ -124,6 +124,7 @@ void Replica::State::BecomeFollower(Term new_term, std::optional<ReplicaDescript
   }
   role = Role::kFollower;
   leader = new_leader;
+  unacknowledged = 0;
   own_vote.reset();
   ballot.Clear();
 }
@@ -273,8 +274,13 @@ Lag Replica::LagOn(NodeId node) const {
   return state_->leadership ? state_->leadership->LagOn(node) : Lag{};
 }
 
-bool Replica::IsCatchingUpFrom(Index index) const {
-  return state_->leadership && state_->leadership->IsCatchingUpFrom(index);
+std::optional<Index> Replica::NeededAfter() const {
+  if (state_->leadership) return state_->leadership->followers().NeededAfter();
+  return IsBroken(RaftRule::kOnlyLeaderRetains) ? std::nullopt : state_->log.NeededAfter();
+}
+
+std::optional<Index> Replica::PinnedAfter(Instant now) const {
+  return state_->leadership ? state_->leadership->followers().PinnedAfter(now) : std::nullopt;
 }
 
 bool Replica::Transfer(ReplicaId to, Instant now) {
@@ -294,8 +300,9 @@ void Replica::OnDurable(uint64_t number, Instant now) {
   state_->OnDurable(number);
 }
 
-void Replica::OnApplied(Index index) {
+bool Replica::OnApplied(Index index) {
   state_->log.OnApplied(index);
+  return state_->unacknowledged != 0 && state_->AcknowledgeApplied();
 }
 
 void Replica::OnTruncated(Index through) {
@@ -304,6 +311,10 @@ void Replica::OnTruncated(Index through) {
 
 void Replica::OnFetched(ReplicaId follower, std::vector<storage::LogEntry> entries) {
   if (state_->leadership) state_->leadership->followers().OnFetched(follower, std::move(entries));
+}
+
+void Replica::OnSnapshotAdvanced(ReplicaId follower, uint64_t bytes, Instant now) {
+  if (state_->leadership) state_->leadership->followers().OnSnapshotAdvanced(follower, bytes, now);
 }
 
 void Replica::OnSnapshotSent(ReplicaId follower, std::optional<SnapshotPoint> sent) {

@@ -109,11 +109,13 @@ struct Lag {
   uint64_t entries = 0;    // Missing entries that are still in the leader's log.
   uint32_t snapshots = 0;  // Followers that need a snapshot.
   uint32_t probed = 0;     // Followers that lack committed entries and are still being probed.
+  uint64_t bytes = 0;      // An estimate, which the node fills in.
 
   Lag& operator+=(const Lag& other) {
     entries += other.entries;
     snapshots += other.snapshots;
     probed += other.probed;
+    bytes += other.bytes;
     return *this;
   }
 
@@ -246,9 +248,12 @@ class Replica {
   // The replication lag of the member on `node`. Zero if not the leader, or if no member is there.
   [[nodiscard]] Lag LagOn(NodeId node) const;
 
-  // Whether a follower still lacks entry `index`. Ignores followers that have not replied within
-  // the election timeout, and those paused by HoldBack().
-  [[nodiscard]] bool IsCatchingUpFrom(Index index) const;
+  // Other members, also absent ones, can catch up from this log if it keeps the entries after
+  // NeededAfter(). A follower knows that from its leader, whom it may have to succeed. Members that
+  // get a snapshot from this leader, or have not caught up since, need those after PinnedAfter().
+  // nullopt: there is no such member.
+  [[nodiscard]] std::optional<Index> NeededAfter() const;
+  [[nodiscard]] std::optional<Index> PinnedAfter(Instant now) const;
 
   // Transfers leadership to `to` once it has caught up. Returns false if this replica is not the
   // leader, `to` is this replica or not a voter, or a transfer is in progress.
@@ -276,14 +281,18 @@ class Replica {
   [[nodiscard]] std::variant<Proposed, ChangeRefused> ProposeChange(const Change& change,
                                                                     Instant now);
 
-  // Completion reports. OnApplied(): the entries up to `index` are applied. OnTruncated(): the log
-  // on disk now begins after `through`. OnFetched(): `entries` is empty if the read failed.
+  // Completion reports. OnApplied(): the entries up to `index` are applied; returns whether that
+  // has effects. OnTruncated(): the log on disk now begins after `through`. OnFetched(): `entries`
+  // is empty if the read failed.
   void OnDurable(uint64_t number, Instant now);
-  void OnApplied(Index index);
+  bool OnApplied(Index index);
   void OnTruncated(Index through);
   void OnFetched(ReplicaId follower, std::vector<storage::LogEntry> entries);
   void OnSnapshotSent(ReplicaId follower, std::optional<SnapshotPoint> sent);
   void OnInstalled(const SnapshotPoint& snapshot);
+
+  // Reports that `bytes` of a snapshot have arrived. Call it with 0 before the snapshot is opened.
+  void OnSnapshotAdvanced(ReplicaId follower, uint64_t bytes, Instant now);
 
   // Call instead of OnInstalled() if the snapshot's data is missing. The leader will resend it.
   void OnInstallFailed();
@@ -324,6 +333,9 @@ class Replica {
     Index match = 0;
     bool active = false;    // Heard by this leader, within the last election timeout.
     bool snapshot = false;  // Waits for a snapshot.
+    Index sent = 0;         // The entries after `match` up to here are in flight.
+    Index needs_after = 0;  // `match`, or a guess while that is unknown, or its snapshot's index.
+    uint64_t snapshot_bytes = 0;  // How much of the awaited snapshot has arrived.
   };
   [[nodiscard]] std::optional<Progress> ProgressOf(ReplicaId member) const;
 

@@ -23,6 +23,9 @@ enum class RaftRule : uint8_t {
   kVoteWithoutLogCheck,      // A vote is given to a candidate whose log is behind.
   kTwoChangesAtOnce,         // A change begins while the previous one is uncommitted or joint.
   kPromoteUnfilled,          // A learner that is behind is promoted.
+  kSnapshotWithoutProbe,     // A follower that rejects an append is not asked what it has.
+  kOnlyLeaderRetains,        // Followers keep no log for other members.
+  kTransferPinsNothing,      // The log is truncated regardless of running transfers.
 };
 
 #ifdef KVD_RAFT_BREAKABLE

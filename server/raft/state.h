@@ -61,6 +61,7 @@ struct Replica::State {
   [[nodiscard]] bool HeardLeader(const Message& message, NodeId node);
   void OnAppendRequest(const AppendRequest& request, const Message& message, NodeId node);
   void AcceptUpTo(Index index, ReplicaId to, NodeId node);
+  [[nodiscard]] bool AcknowledgeApplied();
   void OnCommitted(Position entry);
   void OnBeat(const Beat& beat, const Message& message, NodeId node);
   void OnInstallRequest(const InstallRequest& request, const Message& message, NodeId node);
@@ -79,6 +80,7 @@ struct Replica::State {
   LocalLog log;
   Outbox outbox;
   std::optional<Position> awaited_commit;  // A committed entry that the log does not have yet.
+  Index unacknowledged = 0;  // Entries up to here are acknowledged once they are applied; 0: none.
 
   Ballot ballot;
   // Set while a candidate's vote for itself is not durable: the number of the write that saves it.

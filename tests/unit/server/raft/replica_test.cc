@@ -214,6 +214,12 @@ TEST_F(ReplicaTest, NothingIsAppliedWhileASnapshotIsInstalled) {
   EXPECT_THAT(replica_.TakeEffects().committed, SizeIs(1)) << "it is needed after all";
 }
 
+TEST_F(ReplicaTest, ASnapshotWhoseEntryIsInTheLogOnlyCommitsIt) {
+  Step(InstallRequest{{.index = 3, .term = 5, .configuration = Start().configuration}});
+  EXPECT_FALSE(replica_.TakeEffects().install);
+  EXPECT_EQ(replica_.commit(), 3U);
+}
+
 TEST_F(ReplicaTest, VoteWithImpossibleLogIsIgnored) {
   Step(VoteRequest{.transfer = true, .last_index = 9, .last_term = 9}, 9, kNode3);
   Step(VoteRequest{.transfer = true, .last_index = 0, .last_term = 2}, 9, kNode3);
