@@ -162,8 +162,8 @@ struct RebalanceSettings {
   friend bool operator==(const RebalanceSettings&, const RebalanceSettings&) = default;
 };
 
-// Disk space to keep free, as a percentage or a size. One of the two is zero.
-struct MinFree {
+// Disk space, as a percentage or a size. One of the two is zero.
+struct DiskShare {
   uint32_t percent = 5;
   uint64_t bytes = 0;
 
@@ -171,14 +171,15 @@ struct MinFree {
     return bytes != 0 ? bytes : capacity / 100 * percent;
   }
 
-  friend bool operator==(const MinFree&, const MinFree&) = default;
+  friend bool operator==(const DiskShare&, const DiskShare&) = default;
 };
 
 struct StorageSettings {
   uint64_t block_cache = 256 * kMiB;
   uint64_t write_buffer = 32 * kMiB;
   Compression compression = Compression::kLz4;
-  MinFree min_free;
+  DiskShare min_free;
+  DiskShare log_retention;
   Duration scrub_every = std::chrono::hours(7 * 24);  // 0: never.
 
   friend bool operator==(const StorageSettings&, const StorageSettings&) = default;

@@ -38,7 +38,7 @@ std::string Text(bool value) {
   return value ? "true" : "false";
 }
 
-std::string Text(const MinFree& free) {
+std::string Text(const DiskShare& free) {
   return free.bytes != 0 ? FormatSize(free.bytes) : fmt::format("{}%", free.percent);
 }
 
@@ -148,6 +148,7 @@ void AddMachinery(std::vector<Fact>& out, const ClusterFile& file) {
   out.push_back({"storage.write_buffer", FormatSize(file.storage.write_buffer)});
   out.push_back({"storage.compression", Text(kCompressions, file.storage.compression)});
   out.push_back({"storage.min_free", Text(file.storage.min_free)});
+  out.push_back({"storage.log_retention", Text(file.storage.log_retention)});
   out.push_back({"storage.scrub_every", FormatDuration(file.storage.scrub_every)});
   out.push_back({"log.level", Text(kLogLevels, file.log.level)});
   out.push_back({"log.format", Text(kLogFormats, file.log.format)});

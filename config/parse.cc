@@ -109,19 +109,19 @@ StatusOr<Uuid> ParseUuid(std::string_view text) {
                     InQuotes(text) + " is not a cluster id; copy it from: kvctl ping -o json");
 }
 
-StatusOr<MinFree> ParseMinFree(std::string_view text) {
+StatusOr<DiskShare> ParseDiskShare(std::string_view text) {
   const auto refused = [text](std::string_view why) {
     return MakeStatus(StatusCode::kInvalidArgument, fmt::format("{} {}", InQuotes(text), why));
   };
   if (!text.ends_with('%')) {
     const auto size = ParseSize(text);
     if (!size.ok()) return refused("is neither a share nor a size (examples: 5%, 10GiB)");
-    return MinFree{.percent = 0, .bytes = *size};
+    return DiskShare{.percent = 0, .bytes = *size};
   }
   const auto percent = ParseNumber(text.substr(0, text.size() - 1));
   if (!percent.ok()) return refused("is neither a share nor a size (examples: 5%, 10GiB)");
-  if (*percent > 50) return refused("keeps more than half of the disk free; at most 50%");
-  return MinFree{.percent = static_cast<uint32_t>(*percent), .bytes = 0};
+  if (*percent > 50) return refused("is more than half of the disk; at most 50%");
+  return DiskShare{.percent = static_cast<uint32_t>(*percent), .bytes = 0};
 }
 
 // The Read functions below define the schema. Each reads one section, in the order of the file.
@@ -269,7 +269,8 @@ void ReadStorage(Section in, StorageSettings& out) {
   Set(out.block_cache, in.Size("block_cache", {kMiB, 16 * kTiB}));
   Set(out.write_buffer, in.Size("write_buffer", {kMiB, kGiB}));
   Set(out.compression, in.OneOf("compression", kCompressions));
-  Set(out.min_free, in.Parsed<MinFree>("min_free", KeyKind::kShare, ParseMinFree));
+  Set(out.min_free, in.Parsed<DiskShare>("min_free", KeyKind::kShare, ParseDiskShare));
+  Set(out.log_retention, in.Parsed<DiskShare>("log_retention", KeyKind::kShare, ParseDiskShare));
   Set(out.scrub_every,
       in.Interval("scrub_every", {.low = seconds(1), .high = hours(365 * 24), .or_zero = true}));
   in.End();

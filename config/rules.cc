@@ -307,14 +307,17 @@ void CheckIdleRules(const ClusterFile& file, Reading& reading) {
   }
 }
 
+void CheckShare(const std::string& key, const DiskShare& share, Reading& reading) {
+  if (share.percent != 0 || share.bytes == 0 || share.bytes > 100) return;
+  reading.Warn(
+      reading.PlaceOf(key),
+      fmt::format("{0} is {1} bytes; write {1}% for a share of the disk", key, share.bytes));
+}
+
 // Warns about tiny sizes, which usually mean that the unit was forgotten.
 void CheckUnits(const ClusterFile& file, Reading& reading) {
-  const MinFree& free = file.storage.min_free;
-  if (free.percent == 0 && free.bytes > 0 && free.bytes <= 100) {
-    reading.Warn(reading.PlaceOf("storage.min_free"),
-                 fmt::format("storage.min_free is {0} bytes; write {0}% for a share of the disk",
-                             free.bytes));
-  }
+  CheckShare("storage.min_free", file.storage.min_free, reading);
+  CheckShare("storage.log_retention", file.storage.log_retention, reading);
   constexpr uint64_t kTiny = 16;
   if (file.limits.max_value_bytes <= kTiny) {
     reading.Warn(reading.PlaceOf("limits.max_value_bytes"),

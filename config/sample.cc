@@ -170,6 +170,8 @@ storage:
   compression: lz4               # The data on disk is compressed with none, lz4, zstd or snappy.
   min_free: 5%                   # With less free disk space than this share or size, puts are
                                  # refused. Deletes go on.
+  log_retention: 5%              # The log that is kept for absent nodes takes this share of the
+                                 # disk, up to 16GiB, or this size.
   scrub_every: 7d                # Every data file is read and its checksums are verified once in
                                  # this time. 0 turns this off.
 

@@ -40,8 +40,8 @@ class DiskMonitor {
                                            const storage::StoreOnDisk& store) const;
 
   // Measures the disk again; a failure changes nothing. `passing_bytes` is used space that is about
-  // to be freed.
-  void Measure(uint64_t passing_bytes);
+  // to be freed, and `log_bytes` is the size of the log's files.
+  void Measure(uint64_t passing_bytes, uint64_t log_bytes);
 
   // Adds advice to a disk-full error. Returns any other status unchanged.
   [[nodiscard]] Status Explain(const Status& status) const;
@@ -50,12 +50,16 @@ class DiskMonitor {
   DiskMonitor(std::string folder, const storage::Volume& volume, const config::ClusterFile& file,
               Logger& logger);
 
+  [[nodiscard]] uint64_t RetainedBytes() const;
+  [[nodiscard]] uint64_t LogBudget() const;
   void KeepReserve();
 
   std::string folder_;
   storage::Volume volume_;
   storage::Sizing sizing_;
-  uint64_t kept_bytes_;      // Space kept free: storage.min_free, or more if the node needs it.
+  uint64_t kept_bytes_;     // Space kept free: storage.min_free, or more if the node needs it.
+  uint64_t max_log_bytes_;  // storage.log_retention.
+  uint64_t log_bytes_ = 0;
   bool is_full_ = false;     // Less than `kept_bytes_` is free.
   bool is_cramped_ = false;  // There is no room for a flush plus the largest compaction.
   uint64_t free_bytes_ = 0;  // Free disk space, including space that is about to be freed.

@@ -301,6 +301,7 @@ TEST(ParseTest, EachBoundIsEnforcedAndNamed) {
       {"topology: { remove_after: 1ms }", "must be 0 or 1s..30d"},
       {"topology: { handback_after: 11m }", "must be 0s..10m"},
       {"storage: { min_free: 51% }", "at most 50%"},
+      {"storage: { log_retention: 51% }", "at most 50%"},
       {"storage: { min_free: 5.5% }", "neither a share nor a size"},
       {"storage: { min_free: '%' }", "neither a share nor a size"},
       {"storage: { scrub_every: 999ms }", "must be 0 or 1s..365d"},
