@@ -115,7 +115,6 @@ node::Node::Options Instance::NodeOptions(NodeData::Recovered recovered,
                                           const std::string& unreached) const {
   Random random = SystemRandom();
   const storage::NodeIdentity& identity = data_.identity();
-  const storage::Sizing& sizing = data_.sizing();
   node::Node::Options options{
       .founding = {.self = {.name = setup_.node.name,
                             .uuid = identity.node_uuid,
@@ -133,7 +132,7 @@ node::Node::Options Instance::NodeOptions(NodeData::Recovered recovered,
                    .unreached = unreached},
       .peers = {.heartbeat_interval = setup_.file.topology.heartbeat_interval,
                 .detector = {.connecting = setup_.file.timeouts.peer_connect}},
-      .replicas = {.flushes_kept_at_most = sizing.kept_log_bytes / sizing.write_buffer_bytes},
+      .replicas = {},
       .snapshots = {},
       .handback = {.first = setup_.file.topology.handback_after},
       .system = SystemOf(setup_.file),
@@ -193,7 +192,8 @@ std::optional<ExitError> Instance::Serve(NodeData::Recovered recovered,
                      .set_log_level =
                          [&logger = logger_](LogLevel level, const std::string& asked_by) {
                            return ChangeLogLevel(logger, level, asked_by);
-                         }}},
+                         },
+                     .cache_needs = [this] { return data_.cache_needs(); }}},
       *credentials_, *runtime_, logger_);
   if (auto failure = OpenRespPort(certificates, access.resp_settings())) return failure;
   if (resp_ != nullptr && stored) resp_->OnTopology(*stored);

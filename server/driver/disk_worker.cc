@@ -51,7 +51,9 @@ StatusOr<DiskWorker::Done> DiskWorker::Work(const node::DiskJobs& jobs) {
   for (const node::InstallJob& job : jobs.installs) KVD_RETURN_IF_ERROR(Install(job, done));
   for (const node::ReadJob& job : jobs.reads) done.now.emplace_back(Read(job));
   for (const node::PartsJob& job : jobs.part_reads) done.now.emplace_back(Read(job));
-  for (const node::FetchJob& job : jobs.fetches) KVD_RETURN_IF_ERROR(Fetch(job, done.now));
+  for (const node::FetchJob& job : jobs.fetches) {
+    done.bulk_reads.emplace_back([this, job] { return Fetch(job); });
+  }
   KVD_RETURN_IF_ERROR(Transfer(jobs, done));
   for (const PartitionId partition : jobs.drops) {
     KVD_RETURN_IF_ERROR(Annotate(transfers_.Drop(partition), "drop a removed replica's data"));
@@ -90,20 +92,24 @@ Status DiskWorker::Install(const node::InstallJob& job, Done& done) {
   return OkStatus();
 }
 
-Status DiskWorker::Fetch(const node::FetchJob& job, Reports& reports) const {
+FetchResult DiskWorker::Fetch(const node::FetchJob& job) const {
   const raft::Fetch& fetch = job.fetch;
-  auto entries = log_.Read(GroupOf(job.partition), fetch.from, fetch.to, fetch.max_bytes);
-  if (!entries.ok() && entries.status().code() != StatusCode::kOutOfRange) {
-    return Annotate(entries.status(), "read the log");
+  return {job.partition, fetch.follower,
+          log_.Read(GroupOf(job.partition), fetch.from, fetch.to, fetch.max_bytes)};
+}
+
+StatusOr<std::vector<Flushed>> DiskWorker::FindFlushed() const {
+  KVD_ASSIGN_OR_RETURN(const auto truncations, machines_.Flushed());
+  std::vector<Flushed> flushed;
+  for (const auto& [partition, through] : truncations) {
+    flushed.push_back({partition, through, log_.BytesOf(GroupOf(partition))});
   }
-  reports.emplace_back(FetchResult{job.partition, fetch.follower,
-                                   std::move(entries).value_or(std::vector<storage::LogEntry>())});
-  return OkStatus();
+  return flushed;
 }
 
 Status DiskWorker::Transfer(const node::DiskJobs& jobs, Done& done) {
   for (const node::ChunkRead& job : jobs.chunk_reads) {
-    done.chunk_reads.emplace_back([job, reader = transfers_.ReaderOf(job.stream, job.partition)] {
+    done.bulk_reads.emplace_back([job, reader = transfers_.ReaderOf(job.stream, job.partition)] {
       return ChunkResult{job.stream, reader.ok()
                                          ? partition::Transfers::Read(**reader, job.max_bytes)
                                          : reader.status()};
@@ -111,9 +117,12 @@ Status DiskWorker::Transfer(const node::DiskJobs& jobs, Done& done) {
   }
   for (const partition::StreamId stream : jobs.chunk_closes) transfers_.Close(stream);
   for (const node::ChunkWrite& job : jobs.chunk_writes) {
-    const Status written = transfers_.Write(job.peer, job.stream, job.partition, job.bytes);
+    const Status written =
+        transfers_.Write(job.peer, job.stream, job.partition, job.sequence, job.bytes);
     if (written.code() == StatusCode::kInternal) return Annotate(written, "receive a snapshot");
-    done.now.emplace_back(WriteResult{job.stream, job.partition, job.peer, written.ok()});
+    if (written.code() == StatusCode::kOutOfRange) continue;
+    done.now.emplace_back(WriteResult{job.stream, job.partition, job.peer, written.ok(),
+                                      job.sequence, job.bytes.size()});
   }
   return OkStatus();
 }

@@ -29,8 +29,8 @@ class DiskWorker {
     Reports now;
     // Results of installing snapshots and deleting replicas. Deliver them after the next flush.
     Reports after_flush;
-    // Reads of snapshots, which any thread may do.
-    std::vector<std::function<ChunkResult()>> chunk_reads;
+    // Reads of snapshots and of the log for other replicas, which any thread may do.
+    std::vector<std::function<Report()>> bulk_reads;
   };
 
   // `machines` and `log` must outlive the worker.
@@ -46,6 +46,9 @@ class DiskWorker {
     return {job.partition, machines_.Sweep(job, after_key)};
   }
 
+  // The reports for the node after a flush of the store.
+  [[nodiscard]] StatusOr<std::vector<Flushed>> FindFlushed() const;
+
  protected:
   // A subclass may override this to measure, pace or observe the work.
   [[nodiscard]] virtual StatusOr<std::vector<partition::Applied>> Apply(
@@ -59,7 +62,7 @@ class DiskWorker {
   [[nodiscard]] ReadResult Read(const node::ReadJob& job) const;
   [[nodiscard]] PartsResult Read(const node::PartsJob& job) const;
   [[nodiscard]] Status Install(const node::InstallJob& job, Done& done);
-  [[nodiscard]] Status Fetch(const node::FetchJob& job, Reports& reports) const;
+  [[nodiscard]] FetchResult Fetch(const node::FetchJob& job) const;
   [[nodiscard]] Status Transfer(const node::DiskJobs& jobs, Done& done);
 
   partition::StateMachines& machines_;

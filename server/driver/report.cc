@@ -56,9 +56,7 @@ struct Delivery {
   void operator()(ChunkResult& read) const {
     node.OnChunkRead(read.stream, std::move(read.chunk), now);
   }
-  void operator()(WriteResult& written) const {
-    node.OnChunkWritten(written.stream, written.peer, written.ok, now);
-  }
+  void operator()(WriteResult& written) const { node.OnChunkWritten(written, now); }
   void operator()(InstallResult& installed) const {
     node.OnInstalled(installed.partition, installed.snapshot, std::move(installed.keys), now,
                      installed.transactions, installed.history);
@@ -68,7 +66,7 @@ struct Delivery {
   }
   void operator()(DropResult& dropped) const { node.OnDropped(dropped.partition, now); }
   void operator()(node::CheckResult& checked) const { node.OnChecked(checked, now); }
-  void operator()(Flushed& flushed) const { node.OnFlushed({flushed}, now); }
+  void operator()(Flushed& flushed) const { node.OnFlushed(flushed, now); }
 };
 
 }  // namespace

@@ -51,7 +51,7 @@ struct EventsResult {
 struct FetchResult {
   PartitionId partition;
   ReplicaId follower;
-  std::vector<storage::LogEntry> entries;  // Empty if the log has been truncated.
+  StatusOr<std::vector<storage::LogEntry>> entries;
 };
 
 struct ChunkResult {
@@ -59,12 +59,7 @@ struct ChunkResult {
   StatusOr<partition::Transfers::Chunk> chunk;
 };
 
-struct WriteResult {
-  partition::StreamId stream;
-  PartitionId partition;
-  NodeId peer;
-  bool ok = false;
-};
+using WriteResult = node::ChunkWritten;
 
 struct InstallResult {
   PartitionId partition;
@@ -84,7 +79,7 @@ struct DropResult {
   PartitionId partition;
 };
 
-using Flushed = partition::StateMachines::Truncation;
+using Flushed = node::Flushed;
 
 using Report = std::variant<Durable, Stored, partition::Applied, ReadResult, ScanResult,
                             EventsResult, FetchResult, ChunkResult, WriteResult, InstallResult,

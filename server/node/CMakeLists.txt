@@ -1,13 +1,15 @@
 kvd_module(server/node
   SOURCES heartbeats.cc node.cc node_parts.cc node_view.cc options.cc quarantine.cc readiness.cc
           replica_lifecycle.cc
+          catch_up/log_retention.cc catch_up/log_sender.cc catch_up/snapshot_receiver.cc
+          catch_up/snapshot_sender.cc
           cluster/admin_requests.cc cluster/admin_view.cc cluster/awaited_changes.cc
           cluster/cluster_membership.cc cluster/copy_claim_table.cc cluster/job_watch.cc
           cluster/system_group.cc cluster/system_group_client.cc cluster/transfer_budget.cc
           core/context.cc core/errand_reply.cc core/liveness_reports.cc core/operation.cc
-          core/outvoted.cc core/request_table.cc core/unaccepted_parts.cc
+          core/outvoted.cc core/progress_meter.cc core/request_table.cc core/unaccepted_parts.cc
           core/scan.cc core/shard.cc core/validation.cc core/view.cc core/watch.cc
-          expiry/expiry.cc
+          expiry/expiry.cc expiry/sweep_pace.cc
           locks/claim.cc locks/lock_table.cc
           peers/clocks.cc peers/cut_links.cc peers/heard_logs.cc peers/peer_incarnations.cc
           peers/peer_outbox.cc peers/peers.cc
@@ -16,7 +18,7 @@ kvd_module(server/node
           replicas/group_members.cc
           replicas/kept_cuts.cc replicas/leader_selection.cc replicas/leadership.cc replicas/led_groups.cc
           replicas/local_replica.cc replicas/recovery.cc replicas/replica_registry.cc
-          replicas/replicas.cc replicas/snapshots.cc replicas/timeline.cc
+          replicas/replicas.cc replicas/timeline.cc
           requests/admission.cc requests/copy_claim_executor.cc
           requests/read_confirmations.cc requests/refusals.cc
           requests/request_answers.cc requests/request_base.cc requests/get_executor.cc requests/write_executor.cc

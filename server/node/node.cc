@@ -30,7 +30,7 @@ void Node::Advance(Instant now) {
   for (LogLine& line : changes.log) parts.outbox.LogOnce(std::move(line));
   for (const heartbeat::HealthChange& change : changes.health) parts.OnHealth(change, now);
   parts.replicas->Advance(now);
-  parts.snapshots.Advance(now);
+  parts.snapshot_receiver.Advance();
   parts.expiry.Advance();
   parts.watches.Advance();
   parts.transactions.Advance();
@@ -55,7 +55,7 @@ Instant Node::NextWakeAt() const {
   if (parts.context.shard.is_first()) wake = std::min(wake, parts.founding.NextWakeAt());
   if (!parts.peers) return wake;
   return std::min({wake, parts.peers->NextWakeAt(), parts.replicas->NextWakeAt(),
-                   parts.snapshots.NextWakeAt(), parts.system.NextWakeAt(),
+                   parts.snapshot_receiver.NextWakeAt(), parts.system.NextWakeAt(),
                    parts.expiry.NextWakeAt(), parts.watches.NextWakeAt(),
                    parts.transactions.NextWakeAt(), parts.cuts.NextWakeAt(),
                    parts.scans.rounds.NextWakeAt(), parts.verifier.NextWakeAt()});
@@ -114,6 +114,7 @@ void Node::OnShardMessage(ShardMessage message, Instant now) {
     parts.OnTopology(now);
   }
   parts.damage.OnShardMessage(message);
+  parts.retention.OnShardMessage(message);
   parts.scans.OnShardMessage(message);
   for (PollOrder& order : message.poll_orders) parts.requests.AskForWatch(std::move(order));
   for (PollResult& result : message.poll_results) parts.watches.clients.OnResult(std::move(result));
@@ -121,9 +122,11 @@ void Node::OnShardMessage(ShardMessage message, Instant now) {
   for (ErrandResult& result : message.errand_results)
     parts.transactions.OnResult(std::move(result));
   parts.cuts.Renew(message.cuts);
+  for (const ChunkWritten& chunk : message.paced_chunks) parts.snapshot_receiver.Pace(chunk);
   // These come from any shard, and may overtake the topology that the first one sends.
   const bool may_be_early = !message.errand_orders.empty() || message.damaged ||
-                            !message.outvoted.empty() || message.stored_outvoted;
+                            !message.outvoted.empty() || message.stored_outvoted ||
+                            message.retained;
   if (parts.membership.has_left() || (!parts.peers && may_be_early)) return;
   KVD_CHECK(parts.peers.has_value(), "the topology comes before what depends on it");
   if (message.incarnations) {
@@ -150,6 +153,7 @@ void Node::OnLinkUp(NodeId peer, Instant now) {
   parts.peers->OnLinkUp(peer);
   parts.heartbeats.SendTo(peer, now);
   parts.leadership.OnLinkUp(now);
+  parts.snapshots.OnLinkUp(peer);
 }
 
 void Node::OnLinkDown(NodeId peer, Instant now) {
@@ -253,22 +257,15 @@ void Node::OnEventsRead(Ticket ticket, StatusOr<WatchPage> read, Instant now) {
 }
 
 void Node::OnFetched(PartitionId partition, ReplicaId follower,
-                     std::vector<storage::LogEntry> entries, Instant now) {
-  if (LocalReplica* replica = At(now).replicas->Change(partition)) {
-    replica->raft().OnFetched(follower, std::move(entries));
-  }
+                     StatusOr<std::vector<storage::LogEntry>> entries, Instant now) {
+  NodeParts& parts = At(now);
+  parts.damage.Note(entries.status());
+  if (entries.status().code() == StatusCode::kDataLoss) parts.retention.OnDamagedLog(partition);
+  parts.log_sender.OnFetched(partition, follower, std::move(entries));
 }
 
-void Node::OnFlushed(const std::vector<partition::StateMachines::Truncation>& flushed,
-                     Instant now) {
-  NodeParts& parts = At(now);
-  if (!parts.replicas) return;
-  for (const auto& [partition, through] : flushed) {
-    if (parts.replicas->Find(partition) == nullptr) continue;
-    const Index truncate =
-        parts.replicas->OnFlushed(partition, through, parts.disk.headroom().full);
-    if (truncate > 0) parts.effects.truncations.push_back({GroupOf(partition), truncate});
-  }
+void Node::OnFlushed(const Flushed& flushed, Instant now) {
+  if (At(now).replicas) parts_->retention.OnFlushed(flushed);
 }
 
 void Node::OnChunkRead(partition::StreamId stream, StatusOr<partition::Transfers::Chunk> chunk,
@@ -281,11 +278,11 @@ void Node::OnChunkRead(partition::StreamId stream, StatusOr<partition::Transfers
   if (const auto partition = parts.snapshots.PartitionOf(stream)) {
     parts.damage.Note(*partition, chunk.status());
   }
-  parts.snapshots.OnChunkRead(stream, std::move(chunk), now);
+  parts.snapshots.OnChunkRead(stream, std::move(chunk));
 }
 
-void Node::OnChunkWritten(partition::StreamId stream, NodeId peer, bool ok, Instant now) {
-  At(now).snapshots.OnChunkWritten(stream, peer, ok);
+void Node::OnChunkWritten(const ChunkWritten& written, Instant now) {
+  At(now).snapshot_receiver.OnWritten(written);
 }
 
 void Node::OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapshot,
@@ -326,6 +323,7 @@ void Node::OnDropped(PartitionId partition, Instant now) {
 void Node::OnDisk(uint64_t used_bytes, const topology::Disk& disk, const Headroom& headroom,
                   Instant now) {
   NodeParts& parts = At(now);
+  parts.retention.SetBudget(headroom.log_budget);
   parts.expiry.SetLacksSpace(headroom.full || parts.disk.has_full_peer());
   if (parts.disk.OnMeasured(used_bytes, disk, headroom) && parts.peers)
     parts.leadership.HandOver(now);

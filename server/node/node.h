@@ -86,12 +86,12 @@ class Node {
   void OnPartsRead(Ticket ticket, StatusOr<FoundParts> parts, Instant now);
   void OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read, Instant now);
   void OnEventsRead(Ticket ticket, StatusOr<WatchPage> read, Instant now);
-  void OnFetched(PartitionId partition, ReplicaId follower, std::vector<storage::LogEntry> entries,
-                 Instant now);
-  void OnFlushed(const std::vector<partition::StateMachines::Truncation>& flushed, Instant now);
+  void OnFetched(PartitionId partition, ReplicaId follower,
+                 StatusOr<std::vector<storage::LogEntry>> entries, Instant now);
+  void OnFlushed(const Flushed& flushed, Instant now);
   void OnChunkRead(partition::StreamId stream, StatusOr<partition::Transfers::Chunk> chunk,
                    Instant now);
-  void OnChunkWritten(partition::StreamId stream, NodeId peer, bool ok, Instant now);
+  void OnChunkWritten(const ChunkWritten& written, Instant now);
 
   // A snapshot install ended. `keys` is the partition's new key count, or an error if the snapshot
   // that Raft asked to install has not been received in full. `open` and `history`: its

@@ -31,11 +31,11 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
                .now = now}),
       outbox(context, effects),
       founding(options.founding),
-      snapshots(options.snapshots, context.shard, LastNumber(context)),
+      snapshots(options.snapshots, context, effects, outbox, replicas, LastNumber(context)),
       system(options.system),
       incarnations(context, effects, outbox),
       routes(options.majority_timeout, context, peers, replicas),
-      disk(context, outbox, peers, replicas, snapshots),
+      disk(context, outbox, peers, replicas),
       damage(context.shard, effects, outbox, replicas),
       leadership({.handback = options.handback,
                   .hand_back_every = options.replicas.rebalance_every,
@@ -50,8 +50,7 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
       requests({.retry_every = options.retry_every, .client_id = ClientId(context)}, context, table,
                answers, outbox, replicas, routes, admission, clocks, expiry, cuts, damage),
       lifecycle({.inquire_every = options.inquire_every, .reconciles = options.system.reconciles},
-                now, context, effects, outbox, peers, replicas, snapshots, routes, expiry,
-                requests),
+                now, context, effects, outbox, peers, replicas, routes, expiry, requests),
       system_client(context, outbox, peers, replicas, disk, founding, system),
       membership(options.founding.peers, now, context, effects, outbox, peers, founding,
                  system_client),
@@ -182,12 +181,12 @@ void NodeParts::OnFrame(NodeId peer, Frame&& frame, Instant now) {
                       : roll_calls.OnMessage(peer, message);
   }
   cuts.Renew(frame.cuts);
-  for (const SnapshotAck& ack : frame.chunk_acks) snapshots.OnAck(peer, ack, now);
+  for (const SnapshotAck& ack : frame.chunk_acks) snapshots.OnAck(peer, ack);
   for (SnapshotChunk& chunk : frame.chunks) {
     if (replicas->Holds(chunk.group, chunk.to) && !disk.LacksSpaceFor(chunk)) {
-      snapshots.OnChunk(peer, std::move(chunk));
+      snapshot_receiver.OnChunk(peer, std::move(chunk));
     } else {
-      snapshots.Refuse(peer, chunk);
+      snapshot_receiver.Refuse(peer, chunk);
     }
   }
   if (frame.heartbeat && peers->IsTimeToBeat(now, /*awake=*/true)) Beat(now);
@@ -195,7 +194,7 @@ void NodeParts::OnFrame(NodeId peer, Frame&& frame, Instant now) {
 
 void NodeParts::OnMembership(NodeId peer, const topology::Envelope& envelope,
                              const Membership& message, Instant now) {
-  lifecycle.OnMembership(peer, message, now);
+  lifecycle.OnMembership(peer, message);
   system_client.OnMembership(peer, envelope, message);
   lifecycle.OnSteps(peer, envelope.epoch, message, now);
   for (const CheckOrder& order : message.check_orders) OnCheckOrder(peer, envelope.epoch, order);
@@ -218,7 +217,7 @@ void NodeParts::Beat(Instant now) {
   leadership.SetRoundTrips(peers->RoundTrips());
   replicas->disk_delay().SetOfPeers(peers->LongestDiskDelay());
   leadership.HandOver(now);
-  disk.SpareFullDisks(now);
+  disk.SpareFullDisks();
   heartbeats.Send(now);
   lifecycle.Inquire(now);
   membership.SeekSilent(now);
@@ -227,17 +226,15 @@ void NodeParts::Beat(Instant now) {
 }
 
 void NodeParts::Settle() {
-  const auto frame_to = [this](NodeId peer) -> Frame& { return outbox.FrameTo(peer); };
   if (!replicas) return;
+  if (retention.HasWork()) retention.Settle();
   do {
     gets.ConfirmReads();
     SettleReplicas();
     if (roll_calls.HasWork() && !replicas->HasEffects()) SettleRollCalls();
     if (scans.rounds.HasWork() && !replicas->HasEffects()) scans.rounds.Settle();
-    for (auto& [partition, follower, sent] : snapshots.Collect(effects, frame_to)) {
-      LocalReplica* replica = replicas->Change(partition);
-      if (replica != nullptr) replica->OnSnapshotSent(follower, std::move(sent));
-    }
+    if (!log_sender.is_idle()) log_sender.Settle();
+    if (!snapshots.is_idle()) snapshots.Settle();
     SettleSystemGroup();
     if (claims.HasWork()) claims.Settle();
     if (transactions.HasWork()) transactions.Settle();
@@ -274,9 +271,10 @@ void NodeParts::SettleReplicas() {
     requests.RouteWaiting(partition, context.now);
   }
   for (const auto& [partition, follower] : happened.snapshots_wanted) {
-    snapshots.Want(partition, replicas->Find(partition)->self().id, follower, context.now);
+    snapshots.Want(partition, follower);
   }
-  if (!happened.leader_changed.empty()) disk.SpareFullDisks(context.now);
+  for (const FetchJob& job : happened.fetches) log_sender.Want(job);
+  if (!happened.leader_changed.empty()) disk.SpareFullDisks();
 }
 
 void NodeParts::SettleRollCalls() {
@@ -294,7 +292,9 @@ void NodeParts::OnOwnershipLost(PartitionId partition) {
 }
 
 void NodeParts::SettleSystemGroup() {
-  if (system.NextWakeAt() <= context.now) system.Advance(peers->Unreachable(), context.now);
+  if (system.NextWakeAt() <= context.now) {
+    system.Advance(peers->Unreachable(), clocks.Median().value_or(0), context.now);
+  }
   if (!system.HasEffects()) return;
   SystemGroup::Effects wanted = system.TakeEffects();
   std::ranges::move(wanted.log, std::back_inserter(effects.log));

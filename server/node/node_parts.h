@@ -6,7 +6,8 @@
 //   watches                WatchService
 //   transactions           LockTable, TransactionService, KeptCuts
 //   who is in the cluster  ClusterMembership, SystemGroupClient; SystemGroup, if it is led here
-//   the replicas here      Replicas, ReplicaLifecycle, Snapshots
+//   the replicas here      Replicas, ReplicaLifecycle
+//   replicas that lag      LogRetention, LogSender, SnapshotSender, SnapshotReceiver
 //   peers                  Peers (who is reachable), CutLinks, PeerIncarnations, PeerOutbox,
 //                          Heartbeats
 //   keys that expire       Clocks, Expiry
@@ -21,6 +22,10 @@
 
 #include <optional>
 
+#include "server/node/catch_up/log_retention.h"
+#include "server/node/catch_up/log_sender.h"
+#include "server/node/catch_up/snapshot_receiver.h"
+#include "server/node/catch_up/snapshot_sender.h"
 #include "server/node/cluster/cluster_membership.h"
 #include "server/node/cluster/system_group.h"
 #include "server/node/cluster/system_group_client.h"
@@ -46,7 +51,6 @@
 #include "server/node/replicas/kept_cuts.h"
 #include "server/node/replicas/leadership.h"
 #include "server/node/replicas/replicas.h"
-#include "server/node/replicas/snapshots.h"
 #include "server/node/requests/admin_executor.h"
 #include "server/node/requests/admission.h"
 #include "server/node/requests/get_executor.h"
@@ -95,7 +99,11 @@ struct NodeParts {
   topology::Founding founding;
   std::optional<Peers> peers;        // nullopt until the node has a topology.
   std::optional<Replicas> replicas;  // nullopt until the node has a topology.
-  Snapshots snapshots;
+  LogRetention retention{options.replicas.small_log_bytes, context, effects, outbox, replicas};
+  LogSender log_sender{options.replicas.catch_up_window_bytes, context, effects, replicas};
+  SnapshotSender snapshots;
+  SnapshotReceiver snapshot_receiver{options.system.bytes_per_second, context, effects, outbox,
+                                     replicas};
   SystemGroup system;
   PeerIncarnations incarnations;
   RoutingTable routes;

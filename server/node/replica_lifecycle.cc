@@ -95,7 +95,7 @@ void ReplicaLifecycle::OnAbsent(NodeId peer, const GroupMessage& message) {
   if (std::ranges::find(told, *answer) == told.end()) told.push_back(*answer);
 }
 
-void ReplicaLifecycle::OnMembership(NodeId peer, const Membership& membership, Instant now) {
+void ReplicaLifecycle::OnMembership(NodeId peer, const Membership& membership) {
   for (const NotHere& not_here : membership.not_here) {
     if (auto create = AnswerTo(*replicas_, peer, not_here)) {
       outbox_.FrameTo(peer).membership.creates.push_back(*std::move(create));
@@ -113,7 +113,7 @@ void ReplicaLifecycle::OnMembership(NodeId peer, const Membership& membership, I
       outbox_.FrameTo(peer).membership.removals.push_back(*removal);
     }
   }
-  for (const Removal& removal : membership.removals) OnRemoval(removal, now);
+  for (const Removal& removal : membership.removals) OnRemoval(removal);
 }
 
 // A system group leader with an older topology may have been deposed without knowing it. The
@@ -166,7 +166,7 @@ bool ReplicaLifecycle::IsDesired(const Removal& removal) const {
          desired.end();
 }
 
-void ReplicaLifecycle::OnRemoval(const Removal& removal, Instant now) {
+void ReplicaLifecycle::OnRemoval(const Removal& removal) {
   if (!IsProof(*replicas_, removal) || IsDesired(removal)) return;
   const PartitionId partition = PartitionOf(removal.group);
   effects_.log.push_back({LogLevel::kInfo,
@@ -175,7 +175,6 @@ void ReplicaLifecycle::OnRemoval(const Removal& removal, Instant now) {
                           {{"partition", partition.value}, {"replica", removal.replica.value}}});
   const auto last_known = routes_.OwnerOf(partition);
   replicas_->Remove(partition);
-  snapshots_.OnReplicaRemoved(partition, now);
   // Drop the replica's unsent messages, and its truncations: the entire log is about to be deleted.
   outbox_.DropGroup(removal.group);
   std::erase_if(effects_.truncations,

@@ -19,7 +19,6 @@
 #include "server/node/replicas/recovery.h"
 #include "server/node/replicas/replica_registry.h"
 #include "server/node/replicas/replicas.h"
-#include "server/node/replicas/snapshots.h"
 #include "server/node/requests/request_router.h"
 #include "server/node/requests/routing_table.h"
 
@@ -37,15 +36,14 @@ class ReplicaLifecycle {
 
   ReplicaLifecycle(Options options, Instant now, const Context& context, Effects& effects,
                    PeerOutbox& outbox, const std::optional<Peers>& peers,
-                   std::optional<Replicas>& replicas, Snapshots& snapshots, RoutingTable& routes,
-                   Expiry& expiry, RequestRouter& requests)
+                   std::optional<Replicas>& replicas, RoutingTable& routes, Expiry& expiry,
+                   RequestRouter& requests)
       : options_(options),
         context_(context),
         effects_(effects),
         outbox_(outbox),
         peers_(peers),
         replicas_(replicas),
-        snapshots_(snapshots),
         routes_(routes),
         expiry_(expiry),
         requests_(requests),
@@ -59,7 +57,7 @@ class ReplicaLifecycle {
   void OnAbsent(NodeId peer, const GroupMessage& message);
 
   // Handles the NotHere, Create, Inquiry and Removal messages from `peer`.
-  void OnMembership(NodeId peer, const Membership& membership, Instant now);
+  void OnMembership(NodeId peer, const Membership& membership);
 
   // Handles the membership changes (steps) that `peer` requests from leaders on this node, and the
   // peer's answers to this node's steps. `epoch`: the epoch of the peer's topology.
@@ -79,7 +77,7 @@ class ReplicaLifecycle {
  private:
   void StartFounding(PartitionId partition, RecoveredReplica found, Instant now);
   void StartReplica(RecoveredReplica found, Instant now);
-  void OnRemoval(const Removal& removal, Instant now);
+  void OnRemoval(const Removal& removal);
   [[nodiscard]] bool DropsLastSoundReplica(const Step& step) const;
   [[nodiscard]] bool IsDesired(const Removal& removal) const;
 
@@ -89,7 +87,6 @@ class ReplicaLifecycle {
   PeerOutbox& outbox_;
   const std::optional<Peers>& peers_;  // nullopt until the cluster is founded.
   std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
-  Snapshots& snapshots_;
   RoutingTable& routes_;
   Expiry& expiry_;
   RequestRouter& requests_;

@@ -38,10 +38,11 @@ void Transfers::Close(StreamId stream) {
   outgoing_.erase(stream);
 }
 
-Status Transfers::Write(NodeId peer, StreamId stream, PartitionId partition,
+Status Transfers::Write(NodeId peer, StreamId stream, PartitionId partition, uint32_t sequence,
                         std::string_view chunk) {
   auto at = incoming_.find(partition);
   if (at == incoming_.end() || at->second.stream != stream || at->second.peer != peer) {
+    if (sequence != 0) return MakeStatus(StatusCode::kNotFound, "the snapshot has not begun here");
     KVD_ASSIGN_OR_RETURN(SnapshotWriter writer, machines_.WriteSnapshot(partition));
     KVD_RETURN_IF_ERROR(writer.Begin());
     incoming_.erase(partition);
@@ -50,7 +51,15 @@ Status Transfers::Write(NodeId peer, StreamId stream, PartitionId partition,
                       Incoming{.peer = peer, .stream = stream, .writer = std::move(writer)})
              .first;
   }
-  return at->second.writer.Add(chunk);
+  Incoming& incoming = at->second;
+  if (sequence < incoming.next_sequence) return OkStatus();
+  if (sequence > incoming.next_sequence) {
+    return MakeStatus(StatusCode::kOutOfRange, "an earlier chunk is missing");
+  }
+  ++incoming.next_sequence;
+  Status added = incoming.writer.Add(chunk);
+  if (!added.ok()) incoming_.erase(at);
+  return added;
 }
 
 StatusOr<uint64_t> Transfers::Install(PartitionId partition, const raft::SnapshotPoint& point) {

@@ -45,9 +45,10 @@ class Transfers {
 
   void Close(StreamId stream);
 
-  // Writes a chunk received from `peer`. An unknown stream starts a new attempt, and must begin
-  // with its first chunk.
-  [[nodiscard]] Status Write(NodeId peer, StreamId stream, PartitionId partition,
+  // Writes the chunk `sequence` from `peer`. The first chunk of an unknown stream starts a new
+  // attempt, and its other chunks are NOT_FOUND. OUT_OF_RANGE if an earlier chunk is missing, which
+  // may still come. Any other error ends the attempt.
+  [[nodiscard]] Status Write(NodeId peer, StreamId stream, PartitionId partition, uint32_t sequence,
                              std::string_view chunk);
 
   // Installs the received snapshot and returns its number of keys. NOT_FOUND if that snapshot is
@@ -67,6 +68,7 @@ class Transfers {
     NodeId peer;
     StreamId stream;
     SnapshotWriter writer;
+    uint32_t next_sequence = 0;
   };
 
   StateMachines& machines_;

@@ -79,7 +79,7 @@ Status ApplierThread::WorkOff(std::vector<Queued> queued) {
   }
   for (const node::ChunkWrite& job : jobs.chunk_writes) unmeasured_bytes_ += job.bytes.size();
   KVD_ASSIGN_OR_RETURN(Done done, Work(jobs));
-  for (auto& each : done.chunk_reads) {
+  for (auto& each : done.bulk_reads) {
     readers_.Do(
         [read = std::move(each)](driver::Reports& reports) { reports.emplace_back(read()); });
   }
@@ -162,14 +162,15 @@ Status ApplierThread::EndFlush() {
   KVD_RETURN_IF_ERROR(flushing_.get());
   if (!being_flushed_.empty()) callbacks_.on_done(std::exchange(being_flushed_, {}));
   if (!truncating_) return OkStatus();
-  KVD_ASSIGN_OR_RETURN(auto truncations, machines().Flushed());
+  KVD_ASSIGN_OR_RETURN(auto truncations, FindFlushed());
   callbacks_.on_flushed(std::move(truncations));
   return OkStatus();
 }
 
 Status ApplierThread::LastFlush() {
   if (flushing_.valid()) KVD_RETURN_IF_ERROR(EndFlush());
-  KVD_ASSIGN_OR_RETURN(auto truncations, machines().Flush());
+  KVD_RETURN_IF_ERROR(machines().FlushData());
+  KVD_ASSIGN_OR_RETURN(auto truncations, FindFlushed());
   if (!unflushed_.empty()) callbacks_.on_done(std::exchange(unflushed_, {}));
   callbacks_.on_flushed(std::move(truncations));
   return OkStatus();

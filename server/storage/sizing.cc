@@ -45,7 +45,6 @@ Sizing SizeFor(uint64_t disk_bytes, uint64_t write_buffer_bytes, uint64_t max_va
   const uint64_t largest_buffer = std::max(2 * max_value_bytes, disk_bytes / 512);
   sizing.write_buffer_bytes = std::min(write_buffer_bytes, largest_buffer);
   if (disk_bytes >= kSmallDisk) return sizing;
-  sizing.kept_log_bytes = std::min(sizing.kept_log_bytes, disk_bytes / 16);
   sizing.has_room_for_index = false;
   sizing.merge_after = 8;
   sizing.slow_after = 16;

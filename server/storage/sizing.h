@@ -27,8 +27,6 @@ struct Sizing {
   uint64_t level_bytes = uint64_t{256} << 20U;  // The size of level 1.
   uint64_t file_bytes = uint64_t{64} << 20U;    // The size of a file written by a compaction.
 
-  uint64_t kept_log_bytes = uint64_t{2} << 30U;  // Limit on the log kept for lagging replicas.
-
   [[nodiscard]] uint64_t memtable_bytes() const;
 
   // The disk space that flushes and the Raft log still need after a node has begun to refuse puts

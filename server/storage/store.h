@@ -259,8 +259,13 @@ class StoreBatch {
   [[nodiscard]] std::vector<Change>& changes() { return changes_; }
   [[nodiscard]] bool empty() const { return changes_.empty(); }
 
+  // Marks a part of a bulk load. Nobody reads or overwrites its keys soon, so it bypasses caches.
+  void MarkBulk() { is_bulk_ = true; }
+  [[nodiscard]] bool is_bulk() const { return is_bulk_; }
+
  private:
   std::vector<Change> changes_;
+  bool is_bulk_ = false;
 };
 
 // Asked now and then by a long read, which ends with CANCELLED if it returns true.
@@ -285,8 +290,6 @@ class PartitionSnapshot {
   [[nodiscard]] virtual StatusOr<std::optional<StoredValue>> Get(Generation table,
                                                                  std::string_view key) const = 0;
 
-  [[nodiscard]] virtual StatusOr<std::vector<StoredKey>> Scan(std::string_view from,
-                                                              size_t max_keys) const = 0;
   [[nodiscard]] virtual StatusOr<std::vector<StoredSession>> ScanSessions(
       uint64_t from, size_t max_sessions) const = 0;
 

@@ -91,7 +91,7 @@ void WriteBackStore::CountPuts(const StoreBatch& batch) {
 
 Status WriteBackStore::Write(StoreBatch batch) {
   CountPuts(batch);
-  if (DropsSomething(batch)) return WriteThrough(std::move(batch));
+  if (batch.is_bulk() || DropsSomething(batch)) return WriteThrough(std::move(batch));
   std::optional<PartitionId> next;
   {
     const absl::MutexLock lock(&mu_);
@@ -112,7 +112,9 @@ Status WriteBackStore::WriteThrough(StoreBatch batch) {
     partitions.insert(std::visit([](const auto& one) { return one.partition; }, change));
   }
   for (const PartitionId partition : partitions) KVD_RETURN_IF_ERROR(HandOn(partition));
+  turnstile_.Lock();
   const absl::MutexLock in_order(&behind_mu_);
+  turnstile_.Unlock();
   {
     const absl::MutexLock lock(&mu_);
     for (const PartitionId partition : partitions) memory_.Bypass(partition);

@@ -249,7 +249,10 @@ Examination Examine(Session& session, client::ClusterStatus status) {
   if (auto answer = ring.get(); answer.ok()) found.ring = *std::move(answer);
   if (auto answer = jobs.get(); answer.ok()) found.jobs = *std::move(answer);
   if (auto answer = moving.get(); answer.ok()) found.moving = *std::move(answer);
-  if (const auto answer = activity.get(); answer.ok()) found.activity = answer->sum;
+  if (const auto answer = activity.get(); answer.ok()) {
+    found.activity = answer->sum;
+    found.caches = answer->caches;
+  }
   found.crowding = FindCrowding(found.status);
   if (found.crowding)
     found.crowding->tag = SampleTag(cluster, *found.crowding, PollTimeout(session));
@@ -287,9 +290,9 @@ std::vector<CommandSpec> StatusCommands() {
        .run = Doctor,
        .text = "examine the cluster, and say what to do",
        .more = "Asks every endpoint and every node, and checks versions, majorities, replicas,\n"
-               "zones, balance, memory, jobs and access rules. For each finding it says what it\n"
-               "means and what to do next. rc 0, or 12 if something is wrong that needs doing;\n"
-               "advice alone is 0.",
+               "zones, balance, memory, caches, jobs and access rules. For each finding it says\n"
+               "what it means and what to do next. rc 0, or 12 if something is wrong that needs\n"
+               "doing; advice alone is 0.",
        .examples = {"kvctl doctor"}},
       VerifyCommand(),
       {.name = "ring",

@@ -72,6 +72,17 @@ void AddGroups(MetricsPage& page, const node::Counts& counts) {
   }
   AddGauge(page, "kvd_raft_led_groups", "Groups led here, that of the topology included.",
            counts.led);
+  AddCounter(page, "kvd_raft_snapshots_sent_total", "Snapshots that were sent completely.",
+             counts.snapshots_sent);
+  AddCounter(page, "kvd_raft_snapshot_sent_bytes_total",
+             "Bytes of snapshots that were sent, repeated ones included.",
+             counts.snapshot_sent_bytes);
+  AddCounter(page, "kvd_raft_catch_up_sent_bytes_total",
+             "Bytes of the log that were read from disk for replicas that catch up.",
+             counts.catch_up_sent_bytes);
+  AddGauge(page, "kvd_raft_retained_log_bytes",
+           "Size of the logs that are retained for replicas that are absent or catch up.",
+           counts.retained_log_bytes);
   page.AddHistogram("kvd_raft_commit_seconds",
                     "Time from a write's proposal by its leader here until it is durable on a "
                     "majority, and here.",
@@ -159,6 +170,9 @@ void AddPartitions(MetricsPage& page, const NodeFacts& facts) {
   AddGauge(page, "kvd_topology_partitions_under_replicated",
            "Partitions that lack a replica, up and with a vote, as far as this node was told.",
            std::max(facts.under_replicated, facts.view.weakened.partitions));
+  AddGauge(page, "kvd_topology_partitions_stalled",
+           "Partitions that commit no write until a replica has caught up.",
+           facts.view.weakened.stalled);
   for (const node::NodeView& each : facts.view.nodes) {
     if (each.card.uuid != facts.view.self.uuid) continue;
     AddGauge(page, "kvd_partition_owned", "Partitions this node owns.", each.owned);
@@ -167,6 +181,9 @@ void AddPartitions(MetricsPage& page, const NodeFacts& facts) {
     AddGauge(page, "kvd_raft_behind_entries",
              "Log entries that the replicas here have yet to receive, as their owners see it.",
              each.load->lag.entries);
+    AddGauge(page, "kvd_raft_behind_bytes",
+             "Estimated bytes of snapshots and log that the replicas here have yet to receive.",
+             each.load->lag.bytes);
     AddGauge(page, "kvd_raft_awaited_snapshots",
              "Replicas here that need a snapshot, as their owners see it.",
              each.load->lag.snapshots);

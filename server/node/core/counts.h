@@ -34,6 +34,11 @@ struct Counts {
   uint32_t led = 0;  // Groups that this node leads now, including the system group.
   Duration late{};   // The worst recent delay of this node's heartbeats; see Peers::Late().
 
+  uint64_t snapshots_sent = 0;  // Those that have arrived completely.
+  uint64_t snapshot_sent_bytes = 0;
+  uint64_t catch_up_sent_bytes = 0;  // Entries that were read from disk for followers.
+  uint64_t retained_log_bytes = 0;   // The logs that are kept for other members now.
+
   uint64_t expired = 0;  // Expired keys that local replicas deleted.
   // How long ago the oldest undeleted key expired, over the partitions that this node leads.
   uint64_t expiry_backlog_ms = 0;
@@ -60,6 +65,10 @@ inline void Merge(Counts& first, const Counts& other) {
   }
   first.groups.commits.Add(other.groups.commits);
   first.led += other.led;
+  first.snapshots_sent += other.snapshots_sent;
+  first.snapshot_sent_bytes += other.snapshot_sent_bytes;
+  first.catch_up_sent_bytes += other.catch_up_sent_bytes;
+  first.retained_log_bytes += other.retained_log_bytes;
   first.scan_records += other.scan_records;
   first.scans_waiting += other.scans_waiting;
   first.watches += other.watches;

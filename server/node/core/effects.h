@@ -56,7 +56,8 @@ struct FetchJob {
 };
 
 // Snapshot transfer jobs for partition::Transfers. ChunkRead reads the next chunk to send and ends
-// with OnChunkRead(). ChunkWrite stores a received chunk and ends with OnChunkWritten().
+// with OnChunkRead(). ChunkWrite stores a received chunk and ends with OnChunkWritten(), unless an
+// earlier chunk is missing.
 struct ChunkRead {
   partition::StreamId stream;
   PartitionId partition;
@@ -67,6 +68,22 @@ struct ChunkWrite {
   PartitionId partition;
   NodeId peer;
   std::string bytes;
+  uint32_t sequence = 0;
+};
+struct ChunkWritten {
+  partition::StreamId stream;
+  PartitionId partition;
+  NodeId peer;
+  bool ok = false;
+  uint32_t sequence = 0;
+  uint64_t bytes = 0;
+};
+
+// The data of a replica is durable up to the entry `through`, and its log takes `log_bytes`.
+struct Flushed {
+  PartitionId partition;
+  Index through = 0;
+  uint64_t log_bytes = 0;
 };
 
 // Replace the partition's data by the received snapshot, then call OnInstalled().
@@ -106,7 +123,9 @@ struct ShardMessage {
   std::vector<PollResult> poll_results = {};
   std::vector<ErrandOrder> errand_orders = {};
   std::vector<ErrandResult> errand_results = {};
-  std::vector<uint64_t> cuts = {};  // As in Frame.
+  std::vector<uint64_t> cuts = {};                             // As in Frame.
+  std::optional<std::pair<uint32_t, uint64_t>> retained = {};  // A shard, and its retained bytes.
+  std::vector<ChunkWritten> paced_chunks = {};                 // For SnapshotReceiver::Pace().
 };
 
 using CallAnswer = std::pair<CallId, Answer>;

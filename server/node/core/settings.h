@@ -47,12 +47,15 @@ struct ReplicaOptions {
   // A replica that has not heard from a leader for this long asks whether it is still a member.
   Duration in_touch_for = std::chrono::seconds(1);
 
-  // Log entries are kept for this many store flushes after the store no longer needs them, so
-  // that a follower that was briefly offline needs no snapshot.
+  // Log entries are kept for this many store flushes after the store no longer needs them, for
+  // watchers that catch up. LogRetention keeps them longer for members that lack them.
   size_t flushes_kept = 4;
 
-  // The limit used instead while a follower catches up and needs the entries after its snapshot.
-  size_t flushes_kept_at_most = 64;
+  // A log of up to this size is worth retaining, however small its partition is.
+  uint64_t small_log_bytes = 16U << 10U;
+
+  // The entries read from disk that may be in flight to one peer.
+  uint64_t catch_up_window_bytes = 3U << 20U;
 
   uint64_t seed = 0;
 
@@ -65,6 +68,8 @@ struct ReplicaOptions {
 };
 
 struct SnapshotOptions {
+  // Chunks that are not acknowledged in this time are sent again. If their receiver is not known to
+  // be resumable, the transfer ends instead.
   Duration timeout = std::chrono::seconds(10);
 };
 

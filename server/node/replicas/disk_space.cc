@@ -148,19 +148,19 @@ DiskSpace::Takes DiskSpace::TakesOf(PartitionId partition, NodeId peer) const {
 // Pauses replication to peers whose disks are full, because more data would make them stop. Such a
 // peer catches up when it has space again. Until then, it still gets the entries of any partition
 // that has shrunk enough to fit, so that deletes reach it.
-void DiskSpace::SpareFullDisks(Instant now) {
+void DiskSpace::SpareFullDisks() {
   const std::vector<NodeId> peers = peers_->ids();
   const bool before = std::exchange(spares_, std::ranges::any_of(peers, [this](NodeId peer) {
                                       return peers_->TakesUpTo(peer).has_value();
                                     }));
   if (!spares_ && !before) return;
   for (const auto& [partition, replica] : replicas_->all()) {
-    if (replica.Leads()) HoldBack(replica, now);
+    if (replica.Leads()) HoldBack(replica);
   }
 }
 
 // Pauses replication to members with full disks, except as far as the group's majority needs them.
-void DiskSpace::HoldBack(const LocalReplica& leader, Instant now) {
+void DiskSpace::HoldBack(const LocalReplica& leader) {
   const PartitionId partition = leader.partition();
   const bool has_majority = leader.HasMajority([&](NodeId node) {
     return peers_->IsReachable(node) && TakesOf(partition, node) == Takes::kAll;
@@ -169,8 +169,7 @@ void DiskSpace::HoldBack(const LocalReplica& leader, Instant now) {
     const Takes most = TakesOf(partition, member.node);
     const bool held = most != Takes::kAll &&
                       (has_majority || !IsNear(leader.raft(), member.id, most == Takes::kNewest));
-    const bool is_new = replicas_->HoldBack(partition, member.node, held);
-    if (is_new && held) snapshots_.GiveUp(partition, member.node, now);
+    replicas_->HoldBack(partition, member.node, held);
   }
 }
 

@@ -16,7 +16,6 @@
 #include "server/node/peers/peer_outbox.h"
 #include "server/node/peers/peers.h"
 #include "server/node/replicas/replicas.h"
-#include "server/node/replicas/snapshots.h"
 #include "server/topology/reports.h"
 
 namespace kvd::node {
@@ -24,12 +23,8 @@ namespace kvd::node {
 class DiskSpace {
  public:
   DiskSpace(const Context& context, PeerOutbox& outbox, const std::optional<Peers>& peers,
-            std::optional<Replicas>& replicas, Snapshots& snapshots)
-      : context_(context),
-        outbox_(outbox),
-        peers_(peers),
-        replicas_(replicas),
-        snapshots_(snapshots) {}
+            std::optional<Replicas>& replicas)
+      : context_(context), outbox_(outbox), peers_(peers), replicas_(replicas) {}
 
   // Records a measurement. `used_bytes` counts kvd's files, `disk` the entire disk. Returns true if
   // the disk has just become full.
@@ -48,7 +43,7 @@ class DiskSpace {
 
   // Pauses replication to peers whose disks are full, and resumes it to the others. Call it when
   // heartbeats report disk space, and when leaders change.
-  void SpareFullDisks(Instant now);
+  void SpareFullDisks();
   [[nodiscard]] bool has_full_peer() const { return spares_; }
 
  private:
@@ -58,13 +53,12 @@ class DiskSpace {
   enum class Takes : uint8_t { kAll, kNeeded, kNewest };
 
   [[nodiscard]] Takes TakesOf(PartitionId partition, NodeId peer) const;
-  void HoldBack(const LocalReplica& leader, Instant now);
+  void HoldBack(const LocalReplica& leader);
 
   const Context& context_;
   PeerOutbox& outbox_;
   const std::optional<Peers>& peers_;  // nullopt until the cluster is founded.
   std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
-  Snapshots& snapshots_;
   uint64_t used_bytes_ = 0;
   topology::Disk disk_;
   Headroom headroom_;

@@ -58,7 +58,8 @@ void LeaderSelection::GiveAway(const IsFitter& is_fitter, Instant now) {
 void LeaderSelection::HandBack(const IsAlive& may_lead, Instant now) {
   for (const auto& [partition, replica] : replicas_->all()) {
     const raft::Replica& raft = replica.raft();
-    if (!raft.IsServing()) continue;
+    // A new leader would begin a running transfer again.
+    if (!raft.IsServing() || raft.PinnedAfter(now)) continue;
     const std::vector<raft::ReplicaDescriptor> ranked = replica.Ranked();
     const auto first = std::ranges::find_if(ranked, [&](const raft::ReplicaDescriptor& voter) {
       return voter.node == raft.self().node || may_lead(voter.node);
@@ -66,7 +67,7 @@ void LeaderSelection::HandBack(const IsAlive& may_lead, Instant now) {
     if (first == ranked.end() || first->node == raft.self().node) continue;
     // Writes wait while the new leader catches up, so it must have little left to do.
     const auto progress = raft.ProgressOf(first->id);
-    if (!progress || !progress->active || progress->match + 1 < raft.first()) continue;
+    if (!progress || !progress->active || progress->sent < raft.commit()) continue;
     if (progress->match + kInFlightEntries < raft.last()) continue;
     (void)replicas_->Transfer(partition, first->id, now);
   }

@@ -2,10 +2,23 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 
 #include "server/node/replicas/group_members.h"
 
 namespace kvd::node {
+namespace {
+
+// About what the log adds to each entry, and what a snapshot adds to each key.
+constexpr uint64_t kLogEntryOverhead = 32;
+constexpr uint64_t kSnapshotKeyOverhead = 16;
+
+uint64_t ShareOfBytes(uint64_t bytes, uint64_t part, uint64_t whole) {
+  if (part >= whole) return bytes;
+  return static_cast<uint64_t>(static_cast<__uint128_t>(bytes) * part / whole);
+}
+
+}  // namespace
 
 LocalReplica::LocalReplica(const raft::Replica::Options& options, const RecoveredReplica& found,
                            std::vector<NodeId> order, Instant now)
@@ -17,7 +30,8 @@ LocalReplica::LocalReplica(const raft::Replica::Options& options, const Recovere
       settled_(found.restored.configuration),
       applied_(found.restored.applied),
       history_(found.history),
-      size_{.keys = found.keys},
+      size_{.keys = found.keys, .bytes = found.bytes},
+      log_bytes_(found.log_bytes),
       heard_at_(now) {
   timeline_.Add({applied_, found.time});
 }
@@ -71,14 +85,15 @@ void LocalReplica::OnDurable(uint64_t number, Instant now) {
   writes_.erase(writes_.begin(), write);
 }
 
-void LocalReplica::OnApplied(LogTime applied) {
+bool LocalReplica::OnApplied(LogTime applied) {
   applied_ = applied.index;
   timeline_.Add(applied);
   proposals_.Apply(applied_);
-  raft_.OnApplied(applied_);
-  if (!as_of_at_ || as_of_at_->first > applied_) return;
-  as_of_ = as_of_at_->second;
-  as_of_at_.reset();
+  if (as_of_at_ && as_of_at_->first <= applied_) {
+    as_of_ = as_of_at_->second;
+    as_of_at_.reset();
+  }
+  return raft_.OnApplied(applied_);
 }
 
 void LocalReplica::OnSnapshotSent(ReplicaId follower, std::optional<raft::SnapshotPoint> sent) {
@@ -89,22 +104,53 @@ void LocalReplica::OnSnapshotSent(ReplicaId follower, std::optional<raft::Snapsh
 void LocalReplica::OnInstalled(const raft::SnapshotPoint& snapshot) {
   soundness_ = Soundness::kSound;
   flushed_.clear();
+  disposable_ = 0;
+  log_bytes_ = 0;
   applied_ = snapshot.index;
   timeline_ = {};
   raft_.OnInstalled(snapshot);
 }
 
-Index LocalReplica::OnFlushed(Index through, size_t kept, size_t kept_at_most) {
+void LocalReplica::OnFlushed(Index through, uint64_t log_bytes, size_t kept) {
+  log_bytes_ = log_bytes;
   flushed_.push_back(through);
-  Index truncate = 0;
-  while (flushed_.size() > kept) {
-    if (flushed_.size() <= kept_at_most && raft_.IsCatchingUpFrom(flushed_.front())) break;
-    truncate = flushed_.front();
-    flushed_.pop_front();
+  if (flushed_.size() <= kept) return;
+  disposable_ = flushed_.front();
+  flushed_.pop_front();
+}
+
+void LocalReplica::Truncate(Index through) {
+  log_bytes_ = LogBytesAfter(through);
+  raft_.OnTruncated(through);
+}
+
+uint64_t LocalReplica::LogBytesAfter(Index index) const {
+  if (index >= raft_.last()) return 0;
+  return ShareOfBytes(log_bytes_, raft_.last() - index, raft_.last() + 1 - raft_.first());
+}
+
+uint64_t LocalReplica::SnapshotBytes() const {
+  return size_.bytes + kSnapshotKeyOverhead * size_.keys;
+}
+
+uint64_t LocalReplica::BytesBehind(ReplicaId member) const {
+  const auto progress = raft_.ProgressOf(member);
+  if (!progress) return 0;
+  if (progress->needs_after + 1 < raft_.first()) return size_.bytes;
+  const uint64_t of_log = LogBytesAfter(std::min(progress->needs_after, raft_.commit())) -
+                          LogBytesAfter(raft_.commit());
+  if (!progress->snapshot) return of_log;
+  return of_log + size_.bytes -
+         ShareOfBytes(size_.bytes, progress->snapshot_bytes, SnapshotBytes());
+}
+
+raft::Lag LocalReplica::LagOn(NodeId peer) const {
+  raft::Lag lag = busy_ ? raft_.LagOn(peer) : raft::Lag{};
+  if (lag == raft::Lag{}) return lag;
+  for (const raft::ReplicaDescriptor& member : raft_.configuration().All()) {
+    if (member.node == peer) lag.bytes += BytesBehind(member.id);
   }
-  if (truncate < raft_.first()) return 0;
-  raft_.OnTruncated(truncate);
-  return truncate;
+  return lag;
 }
 
 raft::ReplicaEffects LocalReplica::TakeEffects(Instant now, GroupCounts& counts) {
@@ -117,6 +163,9 @@ raft::ReplicaEffects LocalReplica::TakeEffects(Instant now, GroupCounts& counts)
   if (wanted.election) ++counts.elections.at(static_cast<size_t>(*wanted.election));
   if (wanted.write) {
     const auto& entries = wanted.write->write.entries;
+    for (const storage::LogEntry& entry : entries) {
+      log_bytes_ += kLogEntryOverhead + entry.payload.size();
+    }
     writes_.push_back({.number = wanted.write->number,
                        .since = now,
                        .through = entries.empty() ? 0 : entries.back().index});
@@ -125,7 +174,9 @@ raft::ReplicaEffects LocalReplica::TakeEffects(Instant now, GroupCounts& counts)
     committed_at_ = now;
     proposals_.Commit(wanted.committed.back().index, now, counts.commits);
     // Raft may then forget the entries. They stay in the log, because nothing is flushed.
-    if (is_halted()) raft_.OnApplied(std::exchange(wanted.committed, {}).back().index);
+    if (is_halted() && raft_.OnApplied(std::exchange(wanted.committed, {}).back().index)) {
+      std::ranges::move(raft_.TakeEffects().messages, std::back_inserter(wanted.messages));
+    }
   }
   return wanted;
 }
@@ -211,8 +262,24 @@ bool LocalReplica::HasAllVoters() const {
     if (!progress) return false;
     // A new leader does not know the follower's match index yet.
     if (progress->match == first_index_) return progress->snapshot;
+    if (progress->snapshot || BytesBehind(voter.id) > kInFlightBytes) return true;
     return progress->match + 1 < raft_.first() || progress->match + kInFlightEntries < raft_.last();
   });
+}
+
+bool LocalReplica::IsStalled() const {
+  if (!busy_ || raft_.role() != raft::Role::kLeader) return false;
+  const auto answers = [this](ReplicaId voter) { return raft_.ProgressOf(voter)->active; };
+  const auto keeps_up = [this](ReplicaId voter) {
+    if (voter == raft_.self().id) return true;
+    const raft::Replica::Progress progress = *raft_.ProgressOf(voter);
+    // A new leader does not know the follower's match index yet.
+    const bool lags = progress.match > first_index_ ? progress.match < raft_.commit()
+                                                    : BytesBehind(voter) > kInFlightBytes;
+    return progress.active && !progress.snapshot && !lags;
+  };
+  const raft::Configuration& configuration = raft_.configuration();
+  return !configuration.HasMajority(keeps_up) && configuration.HasMajority(answers);
 }
 
 std::vector<raft::ReplicaDescriptor> LocalReplica::Ranked() const {

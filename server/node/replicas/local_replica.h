@@ -46,7 +46,7 @@ class LocalReplica {
 
   void SetOrder(std::vector<NodeId> order) { order_ = std::move(order); }
 
-  // The size that the store last reported. Initially the key count found at startup.
+  // The size that the store last reported. Initially that found at startup.
   void SetSize(Size size) { size_ = size; }
   [[nodiscard]] const Size& size() const { return size_; }
 
@@ -100,14 +100,32 @@ class LocalReplica {
   // These call the raft::Replica methods of the same names. OnSnapshotSent() fills in the initial
   // configuration if the snapshot has none, which means that it predates all membership changes.
   void OnDurable(uint64_t number, Instant now);
-  void OnApplied(LogTime applied);
+  [[nodiscard]] bool OnApplied(LogTime applied);
   void OnSnapshotSent(ReplicaId follower, std::optional<raft::SnapshotPoint> sent);
   void OnInstalled(const raft::SnapshotPoint& snapshot);
 
-  // Records a flush of the store, and returns the index up to which to truncate the log (0: none).
-  // The log is kept for `kept` more flushes, so that slightly lagging followers need no snapshot,
-  // and for up to `kept_at_most` flushes while a follower catches up.
-  [[nodiscard]] Index OnFlushed(Index through, size_t kept, size_t kept_at_most);
+  // Records a flush of the store. The replica needs no entries up to flushed(), and watchers need
+  // none up to disposable(), which is `kept` flushes behind. Both are 0 while unknown.
+  void OnFlushed(Index through, uint64_t log_bytes, size_t kept);
+  [[nodiscard]] Index flushed() const { return flushed_.empty() ? disposable_ : flushed_.back(); }
+  [[nodiscard]] Index disposable() const { return disposable_; }
+
+  // What may go for lack of room: that, and what was applied before the start.
+  [[nodiscard]] Index releasable() const {
+    return std::max(disposable_, std::min(applied_at_start_, flushed()));
+  }
+
+  // Forgets the entries up to `through`. REQUIRES: raft().first() <= through <= flushed().
+  void Truncate(Index through);
+
+  // Estimates of the size of the log, and of a snapshot.
+  [[nodiscard]] uint64_t log_bytes() const { return log_bytes_; }
+  [[nodiscard]] uint64_t LogBytesAfter(Index index) const;
+  [[nodiscard]] uint64_t SnapshotBytes() const;
+
+  // For a leader: an estimate of what `member` has yet to receive. That is committed entries, and
+  // the share of size().bytes that its snapshot has not brought yet.
+  [[nodiscard]] uint64_t BytesBehind(ReplicaId member) const;
 
   [[nodiscard]] raft::ReplicaEffects TakeEffects(Instant now, GroupCounts& counts);
 
@@ -127,9 +145,7 @@ class LocalReplica {
   // When committed entries last went to the applier.
   [[nodiscard]] Instant committed_at() const { return committed_at_; }
 
-  [[nodiscard]] raft::Lag LagOn(NodeId peer) const {
-    return busy_ ? raft_.LagOn(peer) : raft::Lag{};
-  }
+  [[nodiscard]] raft::Lag LagOn(NodeId peer) const;
 
   // Whether this replica was the leader at the last NoteLeader().
   [[nodiscard]] bool Leads() const { return leader_ == raft_.self(); }
@@ -165,6 +181,9 @@ class LocalReplica {
   // For a leader: whether the group has as many voters as it should, and none lags far behind.
   [[nodiscard]] bool HasAllVoters() const;
 
+  // For a leader: whether a majority answers, but commits nothing until a voter has caught up.
+  [[nodiscard]] bool IsStalled() const;
+
   // The voters, best candidate for leader first: those in `order_`, in that order, then the rest.
   [[nodiscard]] std::vector<raft::ReplicaDescriptor> Ranked() const;
 
@@ -195,6 +214,9 @@ class LocalReplica {
   partition::SharedHistory history_;
   std::string owed_reign_;  // The entry that this leader has yet to propose; empty: none.
   Size size_;
+  uint64_t log_bytes_;
+  Index disposable_ = 0;
+  const Index applied_at_start_ = applied_;
   std::optional<Instant> as_of_;
   // A commit index not applied yet, and the time that `as_of_` becomes once it is applied.
   std::optional<std::pair<Index, Instant>> as_of_at_;

@@ -82,6 +82,8 @@ StatusOr<Recovery> Recover(storage::Log& log, partition::StateMachines& machines
                                  .initial = initial,
                                  .restored = std::move(loaded->restored),
                                  .keys = applied.size_estimate.total().keys,
+                                 .bytes = applied.size().bytes,
+                                 .log_bytes = log.BytesOf(extent.group),
                                  .time = applied.time,
                                  .transactions = machines.transactions(partition),
                                  .history = machines.history(partition),

@@ -27,6 +27,8 @@ struct RecoveredReplica {
   raft::Configuration initial;
   raft::Restored restored;
   uint64_t keys = 0;
+  uint64_t bytes = 0;  // Keys plus values.
+  uint64_t log_bytes = 0;
   UnixMillis time = 0;
   Index first_index = 0;  // The group's log starts after this index. Not set by Recover().
   partition::SharedTransactions transactions = {};

@@ -178,7 +178,7 @@ void Replicas::OnApplied(PartitionId partition, LogTime applied, Instant now) {
   if (Get(partition) == nullptr) return;
   LocalReplica& replica = *SlotOf(partition).replica;
   if (const auto proposed = replica.OldestProposal()) disk_delay_.Note(now - *proposed, now);
-  replica.OnApplied(applied);
+  if (replica.OnApplied(applied)) Touch(SlotOf(partition));
 }
 
 void Replicas::SetSize(PartitionId partition, LocalReplica::Size size) {
@@ -190,10 +190,14 @@ void Replicas::SetHistory(PartitionId partition, partition::SharedHistory histor
   if (Get(partition) != nullptr) SlotOf(partition).replica->SetHistory(std::move(history));
 }
 
-Index Replicas::OnFlushed(PartitionId partition, Index through, bool is_disk_full) {
-  if (Get(partition) == nullptr) return 0;
-  return SlotOf(partition).replica->OnFlushed(through, options_.flushes_kept,
-                                              is_disk_full ? 0 : options_.flushes_kept_at_most);
+void Replicas::OnFlushed(const Flushed& flushed) {
+  if (Get(flushed.partition) == nullptr) return;
+  SlotOf(flushed.partition)
+      .replica->OnFlushed(flushed.through, flushed.log_bytes, options_.flushes_kept);
+}
+
+void Replicas::Truncate(PartitionId partition, Index through) {
+  if (Get(partition) != nullptr) SlotOf(partition).replica->Truncate(through);
 }
 
 void Replicas::Campaign(PartitionId partition, Duration delay, Instant now) {
@@ -253,7 +257,7 @@ void Replicas::CollectOne(Slot& slot, Effects& effects,
   if (!wanted.committed.empty()) {
     effects.applies.push_back({partition, std::move(wanted.committed), replica.first_index()});
   }
-  for (const raft::Fetch& fetch : wanted.fetches) effects.fetches.push_back({partition, fetch});
+  for (const raft::Fetch& fetch : wanted.fetches) happened.fetches.push_back({partition, fetch});
   for (const raft::SnapshotWanted& wanted_snapshot : wanted.snapshots) {
     happened.snapshots_wanted.emplace_back(partition, wanted_snapshot.follower);
   }

@@ -39,6 +39,7 @@ class Replicas {
     // Groups whose leader changed, or whose local leader became able or unable to serve.
     std::vector<PartitionId> leader_changed;
     std::vector<std::pair<PartitionId, raft::ReplicaDescriptor>> snapshots_wanted;
+    std::vector<FetchJob> fetches;
   };
 
   Replicas(Options options, NodeId self) : options_(options), self_(self) {}
@@ -103,11 +104,12 @@ class Replicas {
   void OnLinkDown(NodeId peer);
 
   // These pass the store's reports to the LocalReplica methods of the same names, if the replica
-  // still exists. They produce no effects for Collect().
+  // still exists.
   void OnApplied(PartitionId partition, LogTime applied, Instant now);
   void SetSize(PartitionId partition, LocalReplica::Size size);
   void SetHistory(PartitionId partition, partition::SharedHistory history);
-  [[nodiscard]] Index OnFlushed(PartitionId partition, Index through, bool is_disk_full);
+  void OnFlushed(const Flushed& flushed);
+  void Truncate(PartitionId partition, Index through);
 
   // These call OnLeaderSuspected(), Transfer() and HoldBack() of the partition's raft::Replica.
   // REQUIRES: the partition has a local replica.

@@ -99,7 +99,7 @@ bool ReadLines(const peer_pb::Beats& in, std::vector<node::GroupMessage>& out, M
                    .message = {.from = ReplicaId{in.from(i)},
                                .to = ReplicaId{in.to(i)},
                                .term = in.term(i),
-                               .body = body(in.round(i), in.index(i), in.current(i))}});
+                               .body = body(in, i)}});
   }
   return true;
 }
@@ -159,6 +159,7 @@ bool ReadBody(peer_pb::RaftMessage& in, raft::Message& out) {
 
 void WriteMessage(const node::GroupMessage& in, peer_pb::Frame& out) {
   if (const auto* beat = std::get_if<raft::Beat>(&in.message.body)) {
+    if (beat->needed_after) out.mutable_beats()->add_needed_after(*beat->needed_after);
     return WriteLine(in, beat->round, beat->commit, beat->current, *out.mutable_beats());
   }
   if (const auto* reply = std::get_if<raft::BeatReply>(&in.message.body)) {
@@ -177,11 +178,13 @@ void WriteMessage(const node::GroupMessage& in, peer_pb::Frame& out) {
 }  // namespace
 
 bool ReadRaft(peer_pb::Frame& in, std::vector<node::GroupMessage>& out) {
-  const auto beat = [](uint64_t round, Index commit, bool current) {
-    return raft::Beat{.commit = commit, .round = round, .current = current};
+  const auto beat = [](const peer_pb::Beats& all, int i) {
+    raft::Beat one{.commit = all.index(i), .round = all.round(i), .current = all.current(i)};
+    if (all.needed_after_size() == all.group_size()) one.needed_after = all.needed_after(i);
+    return one;
   };
-  const auto reply = [](uint64_t round, Index last, bool) {
-    return raft::BeatReply{.round = round, .last = last};
+  const auto reply = [](const peer_pb::Beats& all, int i) {
+    return raft::BeatReply{.round = all.round(i), .last = all.index(i)};
   };
   if (!UnpackAppends(in.packed_appends(), out)) return false;
   out.reserve(out.size() + static_cast<size_t>(in.raft_size()));

@@ -27,6 +27,19 @@ uint64_t SizeOf(const node::GroupMessage& message) {
   return bytes;
 }
 
+bool IsForCatchUp(const node::GroupMessage& message) {
+  const auto* append = std::get_if<raft::AppendRequest>(&message.message.body);
+  return append != nullptr && append->previous_index < append->commit;
+}
+
+uint64_t CatchUpBytesOf(const node::Frame& frame) {
+  uint64_t bytes = 0;
+  for (const node::GroupMessage& message : frame.raft) {
+    if (IsForCatchUp(message)) bytes += SizeOf(message);
+  }
+  return bytes;
+}
+
 uint64_t SizeOf(const node::ForwardReply& reply) {
   return kOverhead + node::DataBytesOf(reply.result);
 }
@@ -81,6 +94,13 @@ bool FrameQueue::ReserveSpace(uint64_t bytes) {
   return true;
 }
 
+bool FrameQueue::ReserveSpace(const node::GroupMessage& message) {
+  if (!IsForCatchUp(message)) return ReserveSpace(SizeOf(message));
+  if (catch_up_bytes_ >= options_.max_catch_up_bytes) return false;
+  catch_up_bytes_ += SizeOf(message);
+  return true;
+}
+
 // Lists are appended. Other messages replace a queued one of the same kind.
 void FrameQueue::AddMembership(node::Membership& from) {
   Append(membership_.not_here, from.not_here);
@@ -123,7 +143,7 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame&& frame) {
   if (frame.heartbeat) TakeNewer(*std::move(frame.heartbeat));
   reply_now_ = reply_now_ || frame.reply_now;
   for (node::GroupMessage& message : frame.raft) {
-    if (ReserveSpace(SizeOf(message))) raft_.push_back(std::move(message));
+    if (ReserveSpace(message)) raft_.push_back(std::move(message));
   }
   for (node::ScanBatch& batch : frame.scan_batches) {
     if (ReserveSpace(SizeOf(batch))) scan_batches_.push_back(std::move(batch));
@@ -141,15 +161,12 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame&& frame) {
   if (!frame.membership.empty()) AddMembership(frame.membership);
   Append(cuts_, frame.cuts);
   if (roll_calls_.size() < kMaxRollCalls) Append(roll_calls_, frame.roll_calls);
-  // Snapshot chunks and their acks need no limit: only one chunk per peer is in flight.
+  // The senders' windows limit snapshot chunks and their acks. Chunks take no room from the rest.
   for (const node::SnapshotAck& ack : frame.chunk_acks) {
     queued_bytes_ += SizeOf(ack);
     chunk_acks_.push_back(ack);
   }
-  for (node::SnapshotChunk& chunk : frame.chunks) {
-    queued_bytes_ += SizeOf(chunk);
-    chunks_.push_back(std::move(chunk));
-  }
+  std::ranges::move(frame.chunks, std::back_inserter(chunks_));
   std::vector<uint64_t> refused;
   for (node::Forward& forward : frame.forwards) {
     if (!MustYield(std::holds_alternative<node::WatchPoll>(forward.operation)) &&
@@ -165,7 +182,7 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame&& frame) {
 std::optional<node::Frame> FrameQueue::Take() {
   std::optional<node::Frame> taken;  // Built in place, because a frame is costly to move.
   if (queued_bytes_ == 0 && heartbeats_.empty() && membership_.empty() && cuts_.empty() &&
-      roll_calls_.empty()) {
+      roll_calls_.empty() && raft_.empty() && chunks_.empty()) {
     reply_now_ = false;
     return taken;
   }
@@ -185,8 +202,11 @@ std::optional<node::Frame> FrameQueue::Take() {
   Fill(forwards_, frame.forwards, options_.max_frame_bytes, bytes);
   Fill(scan_batches_, frame.scan_batches, options_.max_frame_bytes, bytes);
   Fill(chunk_acks_, frame.chunk_acks, options_.max_frame_bytes, bytes);
-  Fill(chunks_, frame.chunks, options_.max_frame_bytes, bytes);
-  queued_bytes_ -= bytes;
+  const uint64_t of_catch_up = catch_up_bytes_ == 0 ? 0 : CatchUpBytesOf(frame);
+  catch_up_bytes_ -= of_catch_up;
+  queued_bytes_ -= bytes - of_catch_up;
+  // Chunks are about as large as a frame. They close it at half of its room, so none carries two.
+  Fill(chunks_, frame.chunks, (options_.max_frame_bytes + bytes) / 2, bytes);
   return taken;
 }
 

@@ -18,8 +18,11 @@ class FrameQueue {
  public:
   struct Options {
     uint64_t max_frame_bytes = 256U << 10U;  // A frame is closed once it holds this much.
-    // The queue's size limit, not counting heartbeats. An empty queue takes a message of any size.
+    // The queue's size limit, not counting heartbeats and snapshot chunks. An empty queue takes a
+    // message of any size.
     uint64_t max_queued_bytes = 4U << 20U;
+    // Further room for committed entries, so that replicas that catch up displace nothing else.
+    uint64_t max_catch_up_bytes = 16U << 20U;
   };
 
   explicit FrameQueue(Options options) : options_(options) {}
@@ -36,6 +39,7 @@ class FrameQueue {
 
  private:
   [[nodiscard]] bool ReserveSpace(uint64_t bytes);
+  [[nodiscard]] bool ReserveSpace(const node::GroupMessage& message);
 
   // Watches can send thousands of messages at once, and leave half of the queue to the others.
   [[nodiscard]] bool MustYield(bool is_of_watch) const {
@@ -58,6 +62,7 @@ class FrameQueue {
   std::vector<uint64_t> cuts_;
   std::vector<node::RollCall> roll_calls_;
   uint64_t queued_bytes_ = 0;
+  uint64_t catch_up_bytes_ = 0;  // Not part of `queued_bytes_`.
 };
 
 }  // namespace kvd::rpc

@@ -170,11 +170,11 @@ class World {
     }
     for (const auto& job : effects.scans) node_.OnScanned(job.ticket, gone, now_);
     for (const auto& job : effects.fetches) {
-      node_.OnFetched(job.partition, job.fetch.follower, {}, now_);
+      node_.OnFetched(job.partition, job.fetch.follower, gone, now_);
     }
     for (const auto& read : effects.chunk_reads) node_.OnChunkRead(read.stream, gone, now_);
     for (const auto& write : effects.chunk_writes) {
-      node_.OnChunkWritten(write.stream, write.peer, false, now_);
+      node_.OnChunkWritten({write.stream, write.partition, write.peer}, now_);
     }
     for (const auto& job : effects.installs) {
       node_.OnInstalled(job.partition, job.snapshot, gone, now_);

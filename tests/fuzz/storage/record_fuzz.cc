@@ -122,8 +122,8 @@ void TryChunk(std::string_view bytes) {
   MemoryStore store;
   partition::StateMachines machines(store);
   partition::Transfers transfers(machines);
-  if (!transfers.Write(NodeId{2}, kStream, chunk->partition, bytes).ok()) return;
-  Require(transfers.Write(NodeId{2}, kStream, chunk->partition, bytes).ok());  // A repetition.
+  if (!transfers.Write(NodeId{2}, kStream, chunk->partition, 0, bytes).ok()) return;
+  Require(transfers.Write(NodeId{2}, kStream, chunk->partition, 0, bytes).ok());  // A repetition.
   if (!chunk->end) return;
   const auto configuration = raft::DecodeConfiguration(chunk->end->configuration);
   if (!configuration.ok()) return;  // Its leader could not have offered it.

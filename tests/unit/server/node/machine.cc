@@ -66,8 +66,8 @@ bool Machine::WorkStore() {
     return false;
   DiskJobs jobs = std::exchange(disk_jobs_, {});
   for (ChunkRead& job : jobs.chunk_reads) job.max_bytes = 1000;  // So that there are several.
-  auto [done, after_flush, chunk_reads] = worker->Work(jobs).value();
-  for (const auto& read : chunk_reads) done.emplace_back(read());
+  auto [done, after_flush, bulk_reads] = worker->Work(jobs).value();
+  for (const auto& read : bulk_reads) done.emplace_back(read());
   for (const CheckJob& job : std::exchange(checks_, {}))
     done.emplace_back(driver::CheckReplica(*store, job));
   if (!scans_.empty()) {  // The node gets a turn between two pages.

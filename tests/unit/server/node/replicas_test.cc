@@ -400,12 +400,14 @@ TEST_F(ReplicasTest, LogIsKeptForSoManyFlushes) {
   Settle(0);
   for (int i = 0; i < 9; ++i) (void)replicas_->Change(kP4)->Propose("x", At(0));
   Settle(10);
-  EXPECT_EQ(replicas_->OnFlushed(kP4, 4, /*is_disk_full=*/false), 0U);
-  EXPECT_EQ(replicas_->OnFlushed(kP4, 8, /*is_disk_full=*/false), 0U);
-  EXPECT_EQ(replicas_->OnFlushed(kP4, 8, /*is_disk_full=*/false), 4U);
-  EXPECT_EQ(replicas_->OnFlushed(kP4, 8, /*is_disk_full=*/false), 8U);
-  EXPECT_EQ(replicas_->OnFlushed(kP4, 8, /*is_disk_full=*/false), 0U) << "it is given up";
-  EXPECT_EQ(replicas_->Find(kP4)->first(), 9U);
+  const auto flush = [this](Index through) {
+    replicas_->OnFlushed({kP4, through});
+    return replicas_->Get(kP4)->disposable();
+  };
+  EXPECT_EQ(flush(4), 0U);
+  EXPECT_EQ(flush(8), 0U);
+  EXPECT_EQ(flush(8), 4U);
+  EXPECT_EQ(flush(8), 8U);
 }
 
 // How stale a follower may be: it has applied all that was committed at an instant that its leader

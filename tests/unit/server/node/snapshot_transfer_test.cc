@@ -4,7 +4,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <string>
+#include <vector>
 
 #include "tests/unit/server/node/world.h"
 
@@ -57,6 +59,35 @@ class SnapshotTransferTest : public ::testing::Test {
     return world_.at(kN2).replicas()->Find(partition())->first();
   }
 
+  // n3 returns at a round trip of 20 ms, and needs 64 chunks. Notes them in `sequences_`.
+  void BeginLongTransfer(bool is_resumable = true) {
+    Write(0, 256);
+    MissMuch();
+    world_.SetHeadroom(kN2, {.log_budget = 1U << 20U});
+    world_.SetDistance(10ms);
+    world_.SetFilter([this, is_resumable](World::Sent& sent) {
+      for (SnapshotAck& ack : sent.frame.chunk_acks) ack.resumable &= is_resumable;
+      for (const SnapshotChunk& chunk : sent.frame.chunks) {
+        if (chunk.group == GroupOf(partition())) sequences_.push_back(chunk.sequence);
+      }
+      return true;
+    });
+    world_.Restart(kN3);
+    (void)world_.PassUntil([this] { return sequences_.size() >= 8; });
+  }
+
+  Duration AwaitCaughtUp() {
+    return world_.PassUntil([this] { return IsCaughtUp(); });
+  }
+  [[nodiscard]] auto CountBeginnings() const { return std::ranges::count(sequences_, 0U); }
+
+  [[nodiscard]] bool HasLogged(const std::string& words) {
+    return std::ranges::any_of(world_.TakeLogOf(kN2), [&](const LogLine& line) {
+      return line.message.find(words) != std::string::npos;
+    });
+  }
+
+  std::vector<uint32_t> sequences_;
   World world_{3};
   const std::string key_ = world_.KeyOf(kN2);
 };
@@ -195,20 +226,101 @@ TEST_F(SnapshotTransferTest, ANodeWithoutRoomToMergeRefusesItBeforeTheOwnerKnows
   EXPECT_LE(world_.PassUntil([this] { return IsCaughtUp(); }), Duration(2s));
 }
 
-TEST_F(SnapshotTransferTest, TheLogIsKeptForItUpToABound) {
-  MissMuch();
-  StallTransfers();
-  world_.Restart(kN3);
-  world_.Pass(500ms);
-  const Index first = WriteAndFlush(0);
-  EXPECT_EQ(WriteAndFlush(5), first);
-  EXPECT_GT(WriteAndFlush(Replicas::Options{}.flushes_kept_at_most), first);
+TEST_F(SnapshotTransferTest, ChunksDoNotWaitForEachOther) {
+  BeginLongTransfer();
+  EXPECT_LT(AwaitCaughtUp(), 20 * 20ms);
 }
 
-TEST_F(SnapshotTransferTest, TheLogIsNotKeptForANodeThatIsAway) {
+TEST_F(SnapshotTransferTest, AReceiverOfAnEarlierReleaseGetsOneChunkAtATime) {
+  BeginLongTransfer(/*is_resumable=*/false);
+  EXPECT_GT(AwaitCaughtUp(), 50 * 20ms);
+  EXPECT_EQ(CountBeginnings(), 1);
+}
+
+TEST_F(SnapshotTransferTest, ItResumesAfterABrokenLinkThoughMoreThanThePartitionIsWritten) {
+  BeginLongTransfer();
+  world_.Break(kN2, kN3);
+  WriteAndFlush(300);
+  world_.Link(kN2, kN3);
+  EXPECT_LT(AwaitCaughtUp(), 2s);
+  EXPECT_EQ(CountBeginnings(), 1);
+}
+
+TEST_F(SnapshotTransferTest, ItResumesAfterChunksWereLost) {
+  BeginLongTransfer();
+  world_.Cut(kN2, kN3);
+  world_.Pass(50ms);
+  world_.Heal();
+  AwaitCaughtUp();
+  EXPECT_EQ(CountBeginnings(), 1);
+}
+
+TEST_F(SnapshotTransferTest, ItBeginsAgainAtOnceAfterARestartOfTheReceiver) {
+  BeginLongTransfer();
+  world_.Restart(kN3);
+  EXPECT_LT(AwaitCaughtUp(), 2s);
+  EXPECT_EQ(CountBeginnings(), 2);
+}
+
+TEST_F(SnapshotTransferTest, ItsPinLapsesAfterAMinuteWithoutProgress) {
+  BeginLongTransfer();
+  world_.Kill(kN3);
+  const Index first = WriteAndFlush(3);
+  world_.Pass(55s);
+  EXPECT_EQ(WriteAndFlush(3), first);
+  world_.Pass(5s);
+  EXPECT_GT(WriteAndFlush(1), first);
+  EXPECT_TRUE(HasLogged("it makes no progress"));
+}
+
+TEST_F(SnapshotTransferTest, ItIsAbortedAsSoonAsItsLogMustGo) {
+  BeginLongTransfer();
+  world_.Break(kN2, kN3);
+  const Index first = WriteAndFlush(3);
+  world_.SetHeadroom(kN2, {.log_budget = 0});
+  EXPECT_GT(WriteAndFlush(0), first);
+  EXPECT_TRUE(HasLogged("the log after it is gone"));
+}
+
+TEST_F(SnapshotTransferTest, NoLogIsKeptForAnAbsentNodeThatNeedsASnapshotAnyway) {
   MissMuch();
+  world_.SetHeadroom(kN2, {.log_budget = 1U << 20U});
   const Index first = WriteAndFlush(0);
   EXPECT_GT(WriteAndFlush(2), first);
+}
+
+TEST(SnapshotPaceTest, ALearnerIsPacedAndAVoterIsNot) {
+  World world({.nodes = 4, .partitions = 1, .transfer_bytes_per_second = 10'000});
+  const PartitionId partition{0};
+  const std::vector<raft::ReplicaDescriptor> voters = world.topology().ring[0];
+  const NodeId owner = voters[0].node;
+  const auto await = [&](NodeId node) {
+    const Index last = world.at(owner).replicas()->Find(partition)->last();
+    return world.PassUntil([&] {
+      const LocalReplica* replica = world.at(node).replicas()->Get(partition);
+      return replica != nullptr && replica->applied() >= last;
+    });
+  };
+  world.Kill(voters[2].node);
+  for (int i = 0; i < 50; ++i) {
+    world.Await(world.Put(owner, std::to_string(i), std::string(980, 'v')));
+    world.Flush(owner);
+  }
+  world.Restart(voters[2].node);
+  EXPECT_LT(await(voters[2].node), 1s);
+
+  const raft::Replica& leader = *world.at(owner).replicas()->Find(partition);
+  std::vector<NodeId> others = world.nodes();
+  for (const raft::ReplicaDescriptor& voter : voters) std::erase(others, voter.node);
+  const Step step{partition,
+                  leader.term(),
+                  leader.configuration_index(),
+                  voters,
+                  {{ReplicaId{900}, others[0]}}};
+  (void)world.at(owner).OnStep(step, world.now());
+  const Duration took = await(others[0]);
+  EXPECT_GT(took, 4500ms);
+  EXPECT_LT(took, 6500ms);
 }
 
 }  // namespace

@@ -117,6 +117,7 @@ std::vector<NodeId> World::nodes() const {
 Node::Options World::OptionsOf(NodeId node) const {
   Node::Options options;
   options.replicas.flushes_kept = 1;
+  options.system.bytes_per_second = options_.transfer_bytes_per_second;
   options.system.reconciles = options_.reconciles;
   options.system.removal.remove_after = options_.remove_after;
   const topology::Member& self = *topology_.Find(node);
@@ -162,6 +163,7 @@ void World::Start(NodeId node) {
   }
   machine.node = std::make_unique<Node>(std::move(options), now_);
   machine.node->SetRestartObstacle("");
+  machine.node->OnDisk(0, {}, {.log_budget = options_.log_budget}, now_);
   TellWallClock(machine);
   Settle();
 }
@@ -403,7 +405,9 @@ void World::SetHeadroom(NodeId node, const Headroom& headroom) {
 
 void World::Flush(NodeId node) {
   Machine& machine = machines_.at(node);
-  machine.node->OnFlushed(machine.state->Flush().value(), now_);
+  KVD_CHECK(machine.state->FlushData().ok(), "the store is flushed");
+  const std::vector<Flushed> flushed = machine.worker->FindFlushed().value();
+  for (const Flushed& one : flushed) machine.node->OnFlushed(one, now_);
   Settle();
 }
 

@@ -66,6 +66,8 @@ class World {
     Index first_index = 0;
     uint64_t recent_event_bytes = 32U << 20U;
     bool linked = true;  // False: it begins before any node has heard another.
+    uint64_t log_budget = 0;
+    uint64_t transfer_bytes_per_second = 16U << 20U;
   };
 
   explicit World(const Options& options);

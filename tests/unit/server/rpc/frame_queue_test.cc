@@ -242,7 +242,30 @@ TEST_F(FrameQueueTest, MessagesOfConsensusGoFirstAndInOrder) {
   EXPECT_THAT(second->forwards, SizeIs(1));
 }
 
-// One is underway per peer: dropping it would cost the follower its whole snapshot.
+TEST_F(FrameQueueTest, ChunksTakeNoRoomFromOtherMessagesAndGoOneByOne) {
+  node::Frame frame;
+  for (int i = 0; i < 32; ++i) frame.chunks.emplace_back().bytes.assign(250 * kKiB, 'c');
+  (void)Add(std::move(frame));
+  EXPECT_THAT(Add(FrameOf({PutOf(1, 10), PutOf(2, 10)})), IsEmpty());
+  for (int i = 0; i < 32; ++i) EXPECT_EQ(queue_.Take().value().chunks.size(), 1U);
+  EXPECT_FALSE(queue_.Take());
+}
+
+TEST_F(FrameQueueTest, CommittedEntriesHaveABoundedRoomOfTheirOwn) {
+  const raft::AppendRequest old{
+      .commit = 9, .entries = {{.index = 1, .term = 1, .payload = std::string(1024 * kKiB, 'e')}}};
+  for (int round = 0; round < 2; ++round) {
+    node::Frame frame;
+    for (int i = 0; i < 20; ++i) frame.raft.emplace_back().message.body = old;
+    (void)Add(std::move(frame));
+    EXPECT_THAT(Add(FrameOf({PutOf(1, 10), PutOf(2, 10)})), IsEmpty());
+    size_t appends = 0;
+    while (const auto next = queue_.Take()) appends += next->raft.size();
+    EXPECT_EQ(appends, 16U);
+  }
+}
+
+// A dropped chunk would stop its transfer until a timeout.
 TEST_F(FrameQueueTest, ChunksOfSnapshotsAndTheirAnswersAlwaysHaveRoomAndGoLast) {
   for (uint64_t id = 1; id <= 5; ++id) (void)Add(FrameOf({PutOf(id, 1000 * kKiB)}));
   node::Frame frame;

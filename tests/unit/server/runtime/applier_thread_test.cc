@@ -74,6 +74,7 @@ class ApplierThreadTest : public ::testing::Test {
                   int reads = 0;
                   for (auto& one : done) {
                     if (std::holds_alternative<driver::ReadResult>(one) ||
+                        std::holds_alternative<driver::FetchResult>(one) ||
                         std::holds_alternative<driver::ChunkResult>(one))
                       ++reads;
                     done_.push_back(std::move(one));
@@ -323,7 +324,7 @@ TEST(ApplierThreadFlushTest, SoManyBytesAreFlushedAtOnce) {
   partition::StateMachines machines(store);
   storage::MemoryLog log;
   StoppedClock clock;
-  std::promise<std::vector<partition::StateMachines::Truncation>> flushed;
+  std::promise<std::vector<driver::Flushed>> flushed;
   bool is_first = true;
   ApplierThread thread(machines, log, clock,
                        ApplierThread::FlushEvery{.interval = 1h, .bytes = 100},
@@ -353,46 +354,35 @@ class FetchTest : public ApplierThreadTest {
     EXPECT_TRUE(log_.Append(std::span(&write, 1)).ok());
   }
 
-  static node::FetchJob Fetch(Index from, Index to) {
-    return {kP5, {.follower = ReplicaId{3}, .from = from, .to = to, .max_bytes = 1000}};
-  }
-
-  // The indexes of what was fetched.
-  [[nodiscard]] std::vector<Index> Fetched() const {
-    std::vector<Index> indexes;
-    for (const auto* result : DoneOf<driver::FetchResult>()) {
-      EXPECT_EQ(result->partition, kP5);
-      EXPECT_EQ(result->follower, ReplicaId{3});
-      for (const auto& entry : result->entries) indexes.push_back(entry.index);
-    }
-    return indexes;
+  StatusOr<std::vector<storage::LogEntry>> Fetch(Index from, Index to) {
+    Start();
+    thread_->Do(Of(&Jobs::fetches,
+                   {{kP5, {.follower = ReplicaId{3}, .from = from, .to = to, .max_bytes = 1000}}}));
+    while (reads_ == 0) std::this_thread::yield();
+    End();
+    EXPECT_THAT(fatal_, IsEmpty());
+    const driver::FetchResult& result = *DoneOf<driver::FetchResult>().at(0);
+    EXPECT_EQ(result.partition, kP5);
+    EXPECT_EQ(result.follower, ReplicaId{3});
+    return result.entries;
   }
 };
 
 TEST_F(FetchTest, EntriesAreReadFromTheLog) {
-  Start();
-  thread_->Do(Of(&Jobs::fetches, {Fetch(3, 5)}));
-  End();
-  EXPECT_THAT(Fetched(), ElementsAre(3, 4, 5));
+  const auto entries = Fetch(3, 5).value();
+  ASSERT_EQ(entries.size(), 3U);
+  EXPECT_EQ(entries.front().index, 3U);
+  EXPECT_EQ(entries.back().index, 5U);
 }
 
 TEST_F(FetchTest, EntriesThatAreGoneAreNoneNotTheEnd) {
   ASSERT_TRUE(log_.TruncatePrefix(GroupOf(kP5), 4).ok());
-  Start();
-  thread_->Do(Of(&Jobs::fetches, {Fetch(3, 5)}));
-  End();
-  EXPECT_THAT(DoneOf<driver::FetchResult>(), SizeIs(1));
-  EXPECT_THAT(Fetched(), IsEmpty());
-  EXPECT_THAT(fatal_, IsEmpty());
+  EXPECT_EQ(Fetch(3, 5).status().code(), StatusCode::kOutOfRange);
 }
 
-TEST_F(FetchTest, DamagedEntryIsFatal) {
+TEST_F(FetchTest, ADamagedEntryIsReportedToTheNode) {
   log_.DamageEntry(GroupOf(kP5), 4);
-  Start();
-  thread_->Do(Of(&Jobs::fetches, {Fetch(3, 5)}));
-  End();
-  ASSERT_THAT(fatal_, SizeIs(1));
-  EXPECT_THAT(fatal_[0], StartsWith("read the log: "));
+  EXPECT_EQ(Fetch(3, 5).status().code(), StatusCode::kDataLoss);
 }
 
 // Snapshots, from one store to another.

@@ -16,6 +16,7 @@
 
 #include "common/random.h"
 #include "tests/support/storage/memory_store.h"
+#include "tests/support/storage/values_in.h"
 
 namespace kvd::storage {
 namespace {
@@ -312,7 +313,7 @@ TEST_F(WriteBackTest, ViewHoldsWhatWasWrittenBefore) {
   Put(1, "b", 2);
   ASSERT_TRUE(view.ok());
   EXPECT_EQ((*view)->applied().index, 1U);
-  EXPECT_THAT(*(*view)->Scan("", 10), SizeIs(1));
+  EXPECT_THAT(ValuesIn(**view), SizeIs(1));
 }
 
 TEST_F(WriteBackTest, PutsAreCountedWhereverTheyGo) {
