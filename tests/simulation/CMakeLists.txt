@@ -21,7 +21,7 @@ add_library(kvd_simulation STATIC
   machine/applier.cc machine/log_writer.cc machine/machine.cc machine/process.cc
   redis/backend.cc redis/checker.cc redis/clients.cc redis/port.cc redis/workload.cc
   rules/consensus.cc rules/electorate.cc rules/history.cc rules/key_rules.cc rules/ledger.cc
-  rules/intents.cc rules/truth.cc
+  rules/catch_up.cc rules/intents.cc rules/truth.cc
   world/disk.cc world/links.cc world/network.cc world/recovery.cc world/release.cc world/swarm.cc
   world/wall_clocks.cc world/world.cc)
 add_library(kvd::simulation ALIAS kvd_simulation)

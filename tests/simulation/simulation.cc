@@ -382,9 +382,10 @@ class Simulation {
   WallClocks clocks_{world_, swarm_};
   Truth truth_{world_, clocks_, swarm_.draft_ms};
   Consensus consensus_{world_, truth_};
+  CatchUpRules catch_up_{world_, swarm_, consensus_};
   Ledger ledger_{world_, consensus_};
   Surroundings around_{world_,  swarm_, options_.sabotage, network_, links_,
-                       ledger_, truth_, consensus_,        clocks_};
+                       ledger_, truth_, consensus_,        clocks_,  catch_up_};
   std::vector<std::unique_ptr<Machine>> machines_;
   Clients clients_{around_, machines_};
   Scanner scanner_{around_, machines_, options_.seed};

@@ -128,7 +128,7 @@ StatusOr<Applier::Done> Applier::WorkOff(node::DiskJobs jobs) {
   }
   Prefetch(jobs);
   KVD_ASSIGN_OR_RETURN(Done done, Work(jobs));
-  for (const auto& read : done.chunk_reads) {
+  for (const auto& read : done.bulk_reads) {
     around_.swarm.read_max == Duration::zero() ? done.now.push_back(read()) : ReadAside(read);
   }
   auto read_job = jobs.reads.begin();
@@ -186,7 +186,8 @@ Status Applier::Flush() {
       KVD_RETURN_IF_ERROR(DropExpired(PartitionId{p}, machines().applied(PartitionId{p}).time));
     }
   }
-  KVD_ASSIGN_OR_RETURN(auto truncations, machines().Flush());
+  KVD_RETURN_IF_ERROR(machines().FlushData());
+  KVD_ASSIGN_OR_RETURN(auto truncations, FindFlushed());
   callbacks_.on_flushed(std::move(truncations));
   return OkStatus();
 }

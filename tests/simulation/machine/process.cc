@@ -174,7 +174,7 @@ void Process::NoteInstalled(PartitionId partition) {
 }
 
 void Process::NoteFlushed(std::vector<driver::Flushed> flushed) {
-  for (auto& [partition, through] : flushed) {
+  for (auto& [partition, through, log_bytes] : flushed) {
     around_.consensus.Flushed(options_.host, partition, through);
     if (around_.sabotage == Sabotage::kTruncateUnflushed) through += 10;
   }
@@ -184,6 +184,7 @@ void Process::NoteFlushed(std::vector<driver::Flushed> flushed) {
 void Process::MeasureDisk() {
   const uint64_t used = disk_.log().disk_bytes() + disk_.store().disk_bytes();
   const topology::Disk disk{.used_bytes = used, .capacity_bytes = kDiskBytes};
+  headroom_.log_budget = around_.swarm.log_budget;
   PostToAll([this, used, disk, headroom = headroom_](node::Node& node, Instant now) {
     node.OnDisk(used, disk, headroom, now);
     if (!node.shard().is_first()) return;
@@ -456,6 +457,7 @@ void Process::Run(uint32_t shard) {
 bool Process::TakeEffects(node::Node& node, Instant now) {
   node::Effects effects = node.TakeEffects();
   around_.consensus.Stepped(options_.host, node, effects);
+  around_.catch_up.Stepped(node, effects);
   const auto answer = [&](const node::ReadJob& job) {
     const auto value = applier_->Peek(job);
     if (value) node.OnRead(job.ticket, *value, now);
@@ -512,6 +514,7 @@ void Process::SendToShard(uint32_t shard, node::ShardMessage message) {
 
 void Process::Send(std::vector<std::pair<NodeId, node::Frame>> frames) {
   for (auto& [peer, frame] : frames) {
+    for (node::SnapshotAck& ack : frame.chunk_acks) ack.resumable &= !options_.is_old;
     frame.log = disk_.LogNow();
     Abstain(frame);
     around_.links.Send(options_.host, peer, std::move(frame));

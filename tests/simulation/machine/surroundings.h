@@ -1,6 +1,7 @@
 // What every part of a simulated cluster shares.
 #pragma once
 
+#include "tests/simulation/rules/catch_up.h"
 #include "tests/simulation/rules/consensus.h"
 #include "tests/simulation/rules/ledger.h"
 #include "tests/simulation/rules/truth.h"
@@ -22,6 +23,7 @@ struct Surroundings {
   Truth& truth;
   Consensus& consensus;
   WallClocks& clocks;
+  CatchUpRules& catch_up;
 
   // One write of a disk.
   [[nodiscard]] Duration DrawWriteTime() const {

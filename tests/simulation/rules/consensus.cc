@@ -302,11 +302,23 @@ void Consensus::CheckDurableMajority(const raft::Replica& replica, const Machine
 bool Consensus::IsDurable(const raft::Configuration& configuration, GroupId group, Index index,
                           Term term) const {
   const auto holds = [&](const raft::ReplicaDescriptor& member) {
-    const Machine* machine = MachineOf(member.node);
-    return machine != nullptr && !electorate_.IsRemoved(member.node) &&
-           machine->disk->Holds(group, index, term) && IsHome(*machine, group, member.id);
+    return !electorate_.IsRemoved(member.node) && Holds(member, group, index, term);
   };
   return HasMajorities(configuration, holds);
+}
+
+bool Consensus::Holds(const raft::ReplicaDescriptor& member, GroupId group, Index index,
+                      Term term) const {
+  const Machine* machine = MachineOf(member.node);
+  return machine != nullptr && machine->disk->Holds(group, index, term) &&
+         IsHome(*machine, group, member.id);
+}
+
+bool Consensus::IsAsFounded(GroupId group) const {
+  return std::ranges::all_of(homes_, [&](const auto& home) {
+    const auto& replica = home.first;
+    return replica.first != group || (founding_.contains(replica) && !ended_.contains(replica));
+  });
 }
 
 bool Consensus::IsHome(const Machine& machine, GroupId group, ReplicaId replica) const {

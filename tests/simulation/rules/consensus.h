@@ -73,6 +73,20 @@ class Consensus {
   // The node whose disk `host` has; 0 until it has run as a member.
   [[nodiscard]] NodeId NodeOf(HostId host) const { return machines_.at(host).node; }
 
+  // Whether the disk of `member` has that entry, or a snapshot that includes it.
+  [[nodiscard]] bool Holds(const raft::ReplicaDescriptor& member, GroupId group, Index index,
+                           Term term) const;
+
+  // Whether the group has only ever had the replicas of the founding, and all still have their
+  // disks.
+  [[nodiscard]] bool IsAsFounded(GroupId group) const;
+
+  // Whether the group has had a leader in a later term.
+  [[nodiscard]] bool IsSuperseded(const raft::Replica& leader) const {
+    const auto next = leaders_.upper_bound({leader.group(), leader.term()});
+    return next != leaders_.end() && next->first.first == leader.group();
+  }
+
   // How much there was to see.
   [[nodiscard]] uint64_t terms() const { return leaders_.size(); }
 

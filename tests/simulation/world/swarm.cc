@@ -205,6 +205,16 @@ void DrawFaults(const SwarmOptions& options, Swarm& swarm) {
   }
 }
 
+void DrawCatchUp(const SwarmOptions& options, Swarm& swarm) {
+  Random random(options.seed ^ Hash64("catch-up"));
+  Draw draw(random);
+  if (options.seed % 3 == 0) swarm.log_budget = draw.Coin() ? 0 : draw.Between(1, 5000);
+  swarm.replicas.small_log_bytes = draw.Between(1, 4) == 1 ? Swarm::kAmpleBytes : 0;
+  if (draw.Coin()) {
+    swarm.replicas.catch_up_window_bytes = draw.Between(4, 40) * swarm.replicas.max_append_bytes;
+  }
+}
+
 void Prolong(const SwarmOptions& options, Swarm& swarm) {
   Random random(options.seed ^ Hash64("long"));
   Draw draw(random);
@@ -242,7 +252,7 @@ Swarm DrawSwarm(Random& random, const SwarmOptions& options) {
   if (draw.Ppm(3) == 1) swarm.replicas.max_uncommitted_bytes = draw.Between(1, 1000);
   if (draw.Coin()) swarm.replicas.cache_bytes = draw.Between(0, 1000);
   swarm.replicas.flushes_kept = 1;
-  swarm.replicas.flushes_kept_at_most = options.seed % 3 == 0 ? 1 : 8;
+  DrawCatchUp(options, swarm);
   if (draw.Coin()) swarm.max_chunk_bytes = draw.Between(1, 500);
   DrawClients(draw, swarm);
   if (options.nemesis == NemesisKind::kReconfigure) DrawSteps(draw, swarm);
@@ -337,6 +347,12 @@ constexpr std::array kNames = {
           raft::RaftRule::kTwoChangesAtOnce},
     Named{Sabotage::kRaftPromoteUnfilled, "raft-promote-unfilled", kReconfigure,
           raft::RaftRule::kPromoteUnfilled},
+    Named{Sabotage::kRaftSnapshotWithoutProbe, "raft-snapshot-without-probe", kFaultsAlone,
+          raft::RaftRule::kSnapshotWithoutProbe},
+    Named{Sabotage::kRaftOnlyLeaderRetains, "raft-only-leader-retains", kFaultsAlone,
+          raft::RaftRule::kOnlyLeaderRetains},
+    Named{Sabotage::kRaftTransferPinsNothing, "raft-transfer-pins-nothing", kFaultsAlone,
+          raft::RaftRule::kTransferPinsNothing},
     Named{Sabotage::kFinishIgnoresVote, "finish-ignores-vote", kFaultsAlone,
           partition::TransactionRule::kFinishIgnoresVote},
     Named{Sabotage::kDeposedOwnerAborts, "deposed-owner-aborts", kReconfigure,

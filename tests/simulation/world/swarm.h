@@ -90,6 +90,11 @@ struct Swarm {
   node::ReplicaOptions replicas = {};
   uint64_t max_chunk_bytes = 256U << 10U;
 
+  // With kAmpleBytes here, no log is dropped for lack of room. With kAmpleBytes also in
+  // `replicas.small_log_bytes`, no log that a member needs is dropped at all.
+  static constexpr uint64_t kAmpleBytes = uint64_t{1} << 40U;
+  uint64_t log_budget = kAmpleBytes;
+
   // Partitions forget a client after so many entries, as those of an old cluster do all the time.
   Index forget_after = partition::Sessions::kForgetAfter;
   [[nodiscard]] bool is_aged() const { return forget_after < partition::Sessions::kForgetAfter; }
@@ -218,6 +223,9 @@ enum class Sabotage : uint8_t {
   kRaftLearnerCounted,
   kRaftTwoChangesAtOnce,
   kRaftPromoteUnfilled,
+  kRaftSnapshotWithoutProbe,
+  kRaftOnlyLeaderRetains,
+  kRaftTransferPinsNothing,
 
   // Rules of server/partition/rules.h.
   kFinishIgnoresVote,
