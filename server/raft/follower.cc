@@ -35,14 +35,20 @@ void Replica::State::OnAppendRequest(const AppendRequest& request, const Message
   // Entries stay in memory until they are applied. A follower that catches up acknowledges them
   // only then, so that the leader's window bounds that memory. They are committed already.
   const bool catches_up =
-      request.commit >= matched && (!request.entries.empty() || unacknowledged != 0);
-  unacknowledged = catches_up && matched > log.entries().applied() ? matched : 0;
-  unacknowledged == 0 ? AcceptUpTo(matched, message.from, node) : log.ApplySoon();
+      request.commit >= matched && (!request.entries.empty() || !unacknowledged.empty());
+  if (!catches_up || matched <= log.entries().applied()) {
+    unacknowledged.clear();
+    return AcceptUpTo(matched, message.from, node);
+  }
+  if (unacknowledged.empty() || unacknowledged.back() < matched) unacknowledged.push_back(matched);
+  log.ApplySoon();
 }
 
 bool Replica::State::AcknowledgeApplied() {
-  const Index index = std::min(unacknowledged, log.entries().applied());
-  if (index == unacknowledged) unacknowledged = 0;
+  const auto unapplied = std::ranges::upper_bound(unacknowledged, log.entries().applied());
+  if (unapplied == unacknowledged.begin()) return false;
+  const Index index = *(unapplied - 1);
+  unacknowledged.erase(unacknowledged.begin(), unapplied);
   if (role != Role::kFollower || !leader.has_value()) return false;
   AcceptUpTo(index, leader->id, leader->node);
   return true;

@@ -124,7 +124,7 @@ void Replica::State::BecomeFollower(Term new_term, std::optional<ReplicaDescript
   }
   role = Role::kFollower;
   leader = new_leader;
-  unacknowledged = 0;
+  unacknowledged.clear();
   own_vote.reset();
   ballot.Clear();
 }
@@ -302,7 +302,7 @@ void Replica::OnDurable(uint64_t number, Instant now) {
 
 bool Replica::OnApplied(Index index) {
   state_->log.OnApplied(index);
-  return state_->unacknowledged != 0 && state_->AcknowledgeApplied();
+  return !state_->unacknowledged.empty() && state_->AcknowledgeApplied();
 }
 
 void Replica::OnTruncated(Index through) {

@@ -80,7 +80,8 @@ struct Replica::State {
   LocalLog log;
   Outbox outbox;
   std::optional<Position> awaited_commit;  // A committed entry that the log does not have yet.
-  Index unacknowledged = 0;  // Entries up to here are acknowledged once they are applied; 0: none.
+  // The last indexes of the appends that are acknowledged once they are applied, ascending.
+  std::vector<Index> unacknowledged;
 
   Ballot ballot;
   // Set while a candidate's vote for itself is not durable: the number of the write that saves it.
