@@ -45,7 +45,7 @@ bool IsEnoughForOneRead(size_t records, uint64_t bytes) {
 
 // Adds the values, and then their entries of the expiry index. The store is fastest in that order.
 void AddReceivedValues(PartitionId partition, storage::Generation generation,
-                       std::vector<storage::StoredKey> values, storage::StoreBatch& batch) {
+                       std::vector<storage::StoredKey>&& values, storage::StoreBatch& batch) {
   std::vector<storage::DueKey> expiring;
   batch.changes().reserve(batch.changes().size() + values.size());
   for (auto& [key, value] : values) {

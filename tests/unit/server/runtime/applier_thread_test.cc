@@ -34,7 +34,6 @@ using ::testing::Contains;
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 using ::testing::SizeIs;
-using ::testing::StartsWith;
 
 // Time stands still.
 class StoppedClock : public Clock {
