@@ -49,7 +49,8 @@ class Stage:
         return keys / (time.monotonic() - started)
 
     def begin_expiry(self, keys: int) -> None:
-        due = time.time() + 2 * keys / self.import_rate(keys // 8)
+        # The sample has no expiry times and causes no compaction, so it is much faster.
+        due = time.time() + 5 * keys / self.import_rate(keys // 8)
         self.import_rate(keys, expires_at_ms=int(due * 1000))
         if time.time() > due:
             sys.exit("the keys expired during their import; try again on a quieter machine")
@@ -145,12 +146,12 @@ def measure_expiry(stage: Stage, keys: int, rounds: int) -> None:
 
 
 def main() -> None:
-    works = {"import": (measure_import, 150_000), "expiry": (measure_expiry, 500_000)}
+    works = {"import": (measure_import, 150_000), "expiry": (measure_expiry, 1_200_000)}
     parser = argparse.ArgumentParser(prog="tests/bench/quiet", description=__doc__)
     parser.add_argument("work", choices=works)
     parser.add_argument("folders", type=Path, nargs="*", metavar="FOLDER", help="has kvd and kvctl",
                         default=[Path(os.environ.get("KVD_BUILD", ROOT / "build/release/bin"))])
-    parser.add_argument("--keys", type=int, help="default 150000 to import, 500000 to expire")
+    parser.add_argument("--keys", type=int, help="default 150000 to import, 1200000 to expire")
     parser.add_argument("--rounds", type=int, default=3, help="default 3")
     arguments = parser.parse_args()
     measure, default_keys = works[arguments.work]
