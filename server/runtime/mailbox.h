@@ -3,7 +3,7 @@
 // round are handled in the next one, by the shard's own thread. A single event therefore causes no
 // thread switch, which would cost more than most rounds, and under load events are handled in
 // batches. A thread that adds several events at once can gather them for one round, and others can
-// leave their events for that round.
+// leave their events for that round. Enqueue() leaves an event to the shard's own thread.
 //
 // Timers are run by the event loop's thread (round_runner.h), which learns from Watch() when to
 // wake up. The shard's thread runs them if there is no event loop, or if the event loop would wake
@@ -34,17 +34,26 @@ class Mailbox {
   explicit Mailbox(size_t capacity) : capacity_(capacity) {}
 
   // Returns kRefused if the mailbox is closed, or is full and `always` is false. After kRunRound
-  // the caller must run a round: call Take(), handle the events, and call Finish(). `work`
-  // estimates the cost of handling the item; see LeaveToShardThread().
-  [[nodiscard]] Put Add(T item, bool always, size_t work = 1) {
+  // the caller must run a round: call Take(), handle the events, and call Finish().
+  [[nodiscard]] Put Add(T&& item, bool always) {
     const std::lock_guard lock(mu_);
-    if (closed_ || (!always && items_.size() >= capacity_)) return Put::kRefused;
+    if (Refuses(always)) return Put::kRefused;
     items_.push_back(std::move(item));
-    work_ += work;
     if (state_ != State::kFree) return Put::kQueued;
     BeginRound();
     return Put::kRunRound;
   }
+
+  // Like Add(), but the caller never runs the round. Returns false if the item is refused. Call
+  // Wake() afterwards; once is enough for several items.
+  [[nodiscard]] bool Enqueue(T&& item, bool always) {
+    const std::lock_guard lock(mu_);
+    if (Refuses(always)) return false;
+    items_.push_back(std::move(item));
+    if (state_ == State::kFree) state_ = State::kHanded;
+    return true;
+  }
+  void Wake() { changed_.notify_all(); }
 
   // Adds an item for the event loop's next round, or for any earlier one. If it returns true, the
   // caller must have the event loop call Gather().
@@ -69,7 +78,7 @@ class Mailbox {
   std::vector<T> Take() {
     const std::lock_guard lock(mu_);
     CheckMine();
-    work_ = for_loop_ = 0;
+    for_loop_ = 0;
     return std::exchange(items_, {});
   }
 
@@ -117,16 +126,6 @@ class Mailbox {
     return false;
   }
 
-  // Call after Gather(). If the `work` values of the queued items add up to `at_least` or more,
-  // ends the round so that the shard's own thread handles them, and returns true.
-  [[nodiscard]] bool LeaveToShardThread(size_t at_least) {
-    const std::lock_guard lock(mu_);
-    CheckMine();
-    if (items_.empty() || work_ < at_least) return false;
-    EndRound();
-    return true;
-  }
-
   // The event loop has stopped running timers; the shard's thread takes them over.
   void Unwatch() {
     const std::lock_guard lock(mu_);
@@ -169,6 +168,10 @@ class Mailbox {
   // In state kHanded no round is running, and only the shard's own thread may begin the next one.
   enum class State { kFree, kRunning, kHanded };
 
+  [[nodiscard]] bool Refuses(bool always) const {
+    return closed_ || (!always && items_.size() >= capacity_);
+  }
+
   void BeginRound() {
     state_ = State::kRunning;
     runner_ = std::this_thread::get_id();
@@ -204,7 +207,6 @@ class Mailbox {
   std::mutex mu_;
   std::condition_variable changed_;
   std::vector<T> items_;
-  size_t work_ = 0;      // The sum of the `work` arguments of Add() for all of `items_`.
   size_t for_loop_ = 0;  // How many of `items_` wait for the event loop, which is being woken.
   State state_ = State::kHanded;
   std::thread::id runner_;

@@ -19,10 +19,12 @@ class Queue {
  public:
   // Returns false, and drops `item`, if the queue is closed. Producers must bound the queue's size.
   bool Push(T item) {
-    const std::lock_guard lock(mu_);
+    std::unique_lock lock(mu_);
     if (closed_) return false;
     items_.push_back(std::move(item));
-    if (items_.size() == 1) changed_.notify_one();  // Later items need no notification.
+    const bool is_first = items_.size() == 1;  // Later items need no notification.
+    lock.unlock();
+    if (is_first) changed_.notify_one();
     return true;
   }
 

@@ -1,6 +1,8 @@
 // Lets the event loop run the node's rounds (passes over its queued events) while it is awake
 // anyway. The loop then handles the node's timers, so that no other thread has to wake up, and
 // gathers all ready events into one round.
+//
+// Several shards run their rounds and timers themselves. Gathering then wakes each of them once.
 #pragma once
 
 #include <functional>
@@ -9,7 +11,7 @@
 
 namespace kvd::runtime {
 
-// Threading: called by one thread.
+// Threading: with one shard, called by one thread. With several, by any number.
 class RoundRunner {
  public:
   virtual ~RoundRunner() = default;

@@ -1,11 +1,13 @@
 #include "server/runtime/runtime.h"
 
 #include <algorithm>
+#include <bitset>
 #include <future>
 #include <iterator>
 #include <utility>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/time/clock.h"
 #include "common/check.h"
 #include "common/key_placement.h"
@@ -21,10 +23,9 @@ UnixMillis WallClock() {
   return std::max<int64_t>(Milliseconds(std::chrono::system_clock::now().time_since_epoch()), 0);
 }
 
-// With several shards, the event loop leaves a round of at least this many operations to the
-// shard's own thread. For a smaller round, switching threads and sending each shard's messages
-// separately would cost more than it saves.
-constexpr size_t kWorthAThread = 256;
+// With several shards: the runtime for which this thread gathers, and the shards that it will wake.
+constinit thread_local const Runtime* gathering_for = nullptr;
+constinit thread_local std::bitset<node::kMaxShards> shards_to_wake;
 
 // The event loop counts as busy for a while after it has gathered so many events for one round.
 constexpr size_t kManyEvents = 4;
@@ -33,6 +34,12 @@ constexpr Duration kBusyFor = std::chrono::milliseconds(5);
 // Fewer results of the disk than this join the next round of a busy event loop. A round of their
 // own would send frames of their own.
 constexpr size_t kWorthARound = 64;
+
+Runtime::Event DeliveryOf(driver::Reports reports) {
+  return [reports = std::move(reports)](node::Node& node, Instant now) mutable {
+    driver::DeliverAll(std::move(reports), node, now);
+  };
+}
 
 }  // namespace
 
@@ -95,29 +102,25 @@ uint32_t Runtime::ShardFor(const node::Operation& operation) const {
   return node::ShardOf(placement.PartitionOf(KeyOf(operation)), shards());
 }
 
-bool Runtime::Post(uint32_t shard, Event event, bool always, size_t work) {
+bool Runtime::Post(uint32_t shard, Event&& event, bool always) {
   EffectLock::CheckNoneHeld();
   Shard& one = *shards_[shard];
-  const auto put = one.mailbox.Add(std::move(event), always, work);
-  if (put == Mailbox<Event>::Put::kRunRound) RoundOf(one);
-  return put != Mailbox<Event>::Put::kRefused;
-}
-
-void Runtime::PostEach(std::vector<Addressed> events) {
-  EffectLock::CheckNoneHeld();
-  std::vector<Shard*> mine;
-  for (Addressed& each : events) {
-    Shard& one = *shards_[each.shard];
-    const auto put = one.mailbox.Add(std::move(each.event), /*always=*/true, each.work);
-    if (put == Mailbox<Event>::Put::kRunRound) mine.push_back(&one);
+  if (shards() == 1) {
+    const auto put = one.mailbox.Add(std::move(event), always);
+    if (put == Mailbox<Event>::Put::kRunRound) Round(one);
+    return put != Mailbox<Event>::Put::kRefused;
   }
-  Round(mine);
+  if (!one.mailbox.Enqueue(std::move(event), always)) return false;
+  if (gathering_for == this) {
+    shards_to_wake[shard] = true;
+  } else {
+    one.mailbox.Wake();
+  }
+  return true;
 }
 
 void Runtime::PostToAll(const std::function<void(node::Node&, Instant)>& event) {
-  std::vector<Addressed> events;
-  for (uint32_t i = 0; i < shards(); ++i) events.push_back({i, event});
-  PostEach(std::move(events));
+  for (uint32_t i = 0; i < shards(); ++i) Post(i, event);
 }
 
 // Waits until every shard has handled the events posted so far, or has stopped. In both cases the
@@ -131,114 +134,91 @@ void Runtime::AwaitPosted() {
 
 // Passes the results of disk jobs to their shards, in one event per shard.
 void Runtime::Deliver(driver::Reports reports) {
-  std::vector<driver::Reports> dealt(shards());
-  if (shards() == 1) {
-    dealt.front() = std::move(reports);
-  } else {
+  if (reports.empty()) return;
+  if (shards() > 1) {
+    std::vector<driver::Reports> dealt(shards());
     for (driver::Report& report : reports) {
       dealt[driver::ShardOf(report, shards())].push_back(std::move(report));
     }
-  }
-  std::vector<Addressed> events;
-  for (uint32_t i = 0; i < shards(); ++i) {
-    const size_t work = dealt[i].size();
-    if (work == 0) continue;
-    auto event = [mine = std::move(dealt[i])](node::Node& node, Instant now) mutable {
-      driver::DeliverAll(std::move(mine), node, now);
-    };
-    if (shards() > 1 || work >= kWorthARound || !IsBusy()) {
-      events.push_back({i, std::move(event), work});
-    } else if (shards_[i]->mailbox.AddForLoop(std::move(event))) {
-      wake_loop_();
+    for (uint32_t i = 0; i < shards(); ++i) {
+      if (!dealt[i].empty()) Post(i, DeliveryOf(std::move(dealt[i])));
     }
+  } else if (reports.size() >= kWorthARound || !IsBusy()) {
+    PostToFirst(DeliveryOf(std::move(reports)));
+  } else if (shards_.front()->mailbox.AddForLoop(DeliveryOf(std::move(reports)))) {
+    wake_loop_();
   }
-  PostEach(std::move(events));
 }
 
-// Add() may ask this thread to run a round. Finishing that round at once, without taking the event,
-// makes the shard's own thread handle the event.
 void Runtime::Enqueue(uint32_t shard, Event event) {
   Mailbox<Event>& mailbox = shards_[shard]->mailbox;
-  const auto put = mailbox.Add(std::move(event), /*always=*/true);
-  if (put == Mailbox<Event>::Put::kRunRound) mailbox.Finish(Instant::max());
+  if (mailbox.Enqueue(std::move(event), /*always=*/true)) mailbox.Wake();
 }
 
 void Runtime::RunShard(Shard& shard) {
   NameThread("kvd-shard");
-  while (shard.mailbox.AwaitRound()) RoundOf(shard);
+  while (shard.mailbox.AwaitRound()) Round(shard);
+}
+
+void Runtime::StartWatching(std::function<void()> wake) {
+  if (shards() == 1) wake_loop_ = std::move(wake);
 }
 
 Instant Runtime::SleepUntil() {
-  Instant until = Instant::max();
-  for (const auto& shard : shards_) until = std::min(until, shard->mailbox.Watch());
-  return until;
+  return shards() == 1 ? shards_.front()->mailbox.Watch() : Instant::max();
 }
 
 void Runtime::RoundIfDue() {
-  std::vector<Shard*> mine;
-  for (const auto& shard : shards_) {
-    if (shard->mailbox.TakeIfDue()) mine.push_back(shard.get());
-  }
-  Round(mine);
+  if (shards() == 1 && shards_.front()->mailbox.TakeIfDue()) Round(*shards_.front());
 }
 
 bool Runtime::Gather() {
-  bool any = false;
-  for (const auto& shard : shards_) {
-    shard->gathered = shard->mailbox.Gather();
-    any = any || shard->gathered;
-  }
-  return any;
+  if (shards() == 1) return shards_.front()->mailbox.Gather();
+  gathering_for = this;
+  return true;
 }
 
 void Runtime::RoundOfGathered() {
-  std::vector<Shard*> mine;
-  for (const auto& shard : shards_) {
-    if (!std::exchange(shard->gathered, false)) continue;
-    if (shard->mailbox.pending() >= kManyEvents) busy_until_ = clock_.Now() + kBusyFor;
-    if (shards() > 1 && shard->mailbox.LeaveToShardThread(kWorthAThread)) continue;
-    if (shard->mailbox.HasGathered()) mine.push_back(shard.get());
+  if (shards() == 1) {
+    Shard& shard = *shards_.front();
+    if (shard.mailbox.pending() >= kManyEvents) busy_until_ = clock_.Now() + kBusyFor;
+    if (shard.mailbox.HasGathered()) Round(shard);
+    return;
   }
-  Round(mine);
+  gathering_for = nullptr;
+  for (uint32_t i = 0; i < shards(); ++i) {
+    if (shards_to_wake[i]) shards_[i]->mailbox.Wake();
+  }
+  shards_to_wake.reset();
 }
 
 void Runtime::StopWatching() {
   busy_until_ = Instant::min();
-  for (const auto& shard : shards_) shard->mailbox.Unwatch();
+  shards_.front()->mailbox.Unwatch();
 }
 
-void Runtime::RoundOf(Shard& shard) {
-  Shard* const one = &shard;
-  Round({&one, 1});
+// The events live until the round's frames are sent, because destroying the event of a received
+// frame may start its link's next read (rpc/peer/read_ahead.h).
+void Runtime::Round(Shard& shard) {
+  std::vector<Event> events = shard.mailbox.Take();
+  const Instant began = clock_.Now();
+  if (!fatal_) Run(shard, events, began);
+  events.clear();
+  shard.busy.fetch_add((clock_.Now() - began).count(), std::memory_order_relaxed);
+  shard.mailbox.Finish(fatal_ ? Instant::max() : shard.node->NextWakeAt());
 }
 
-// Runs one round on each of `shards`, and carries out their effects together.
-void Runtime::Round(std::span<Shard* const> shards) {
-  if (shards.empty()) return;
-  Wanted wanted;
-  for (Shard* shard : shards) {
-    if (!fatal_) Run(*shard, wanted);
-  }
-  if (!wanted.empty()) driver::CarryOut(wanted, *this, *transport_);
-  const Instant ended = clock_.Now();
-  for (Shard* shard : shards) {
-    shard->events.clear();
-    shard->busy.fetch_add((ended - shard->began).count(), std::memory_order_relaxed);
-    shard->mailbox.Finish(fatal_ ? Instant::max() : shard->node->NextWakeAt());
-  }
-}
-
-void Runtime::Run(Shard& shard, Wanted& wanted) {
-  shard.events = shard.mailbox.Take();
+void Runtime::Run(Shard& shard, std::span<Event> events, Instant now) {
   node::Node& node = *shard.node;
-  const Instant now = shard.began = clock_.Now();
   node.OnWallClock(WallClock(), now);
-  for (Event& event : shard.events) event(node, now);
+  for (Event& event : events) event(node, now);
   node.Advance(now);
+  absl::InlinedVector<node::Effects, 2> wanted;
   node::Effects& effects = wanted.emplace_back(node.TakeEffects());
   const bool has_parts =
       !effects.part_reads.empty() && AnswerFromMemory(node, effects.part_reads, now);
   if (AnswerFromMemory(node, effects.reads, now) || has_parts) wanted.push_back(node.TakeEffects());
+  driver::CarryOut(wanted, *this, *transport_);
 }
 
 // Answers those `reads` whose values are in memory, and removes them from the list. Returns whether

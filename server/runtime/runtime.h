@@ -6,11 +6,10 @@
 //                                          |  |--reads--> readers --done--> Post
 //                                          |--frames, answers--> Transport
 //
-// A thread that posts an event to a shard on which no thread is working runs the node itself, for
-// one round. Events that arrive during a round are handled in the next one, by the shard's own
-// thread (mailbox.h). So one thread at a time works on a shard, and nobody may post while holding a
-// lock that the effects of a round need (effect_lock.h). If there are several shards, the event
-// loop leaves large rounds to their threads.
+// With one shard, a thread that posts an event while no other works on the shard runs the node
+// itself, for one round. Events that arrive during a round are handled in the next one, by the
+// shard's own thread (mailbox.h). So nobody may post while holding a lock that the effects of a
+// round need (effect_lock.h). With several shards, each runs only on its own thread.
 //
 // Owns: a thread per shard, the log writer, the applier, readers, and a thread each for scans
 // and checks. Threading: thread-safe, except Start() and Stop(), which one thread calls.
@@ -27,7 +26,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/container/inlined_vector.h"
 #include "absl/functional/any_invocable.h"
 #include "common/clock.h"
 #include "common/log.h"
@@ -96,26 +94,14 @@ class Runtime final : public RoundRunner, private driver::Host {
   [[nodiscard]] uint32_t ShardFor(const node::Operation& operation) const;
 
   // Runs `event` on the shard, possibly on the calling thread. Returns false, and drops the event,
-  // if the mailbox is full or closed. Aborts under an EffectLock. `work` is the number of
-  // operations or messages in the event.
+  // if the mailbox is full or closed. Aborts under an EffectLock.
   using Event = absl::AnyInvocable<void(node::Node&, Instant)>;
-  bool TryPost(uint32_t shard, Event event, size_t work = 1) {
-    return Post(shard, std::move(event), /*always=*/false, work);
+  bool TryPost(uint32_t shard, Event event) {
+    return Post(shard, std::move(event), /*always=*/false);
   }
 
   // As TryPost(), but ignores the mailbox's capacity. For events from peers and the disk.
-  void Post(uint32_t shard, Event event) {
-    (void)Post(shard, std::move(event), /*always=*/true, /*work=*/1);
-  }
-
-  // An event and the shard to post it to. PostEach() posts several such events. If it runs several
-  // shards on the calling thread, it merges their outputs, so that fewer messages are sent.
-  struct Addressed {
-    uint32_t shard = 0;
-    Event event;
-    size_t work = 1;
-  };
-  void PostEach(std::vector<Addressed> events);
+  void Post(uint32_t shard, Event event) { (void)Post(shard, std::move(event), /*always=*/true); }
 
   // Post an event to the first shard, which holds the node-wide state, or to every shard.
   void PostToFirst(Event event) { Post(node::kFirstShard, std::move(event)); }
@@ -138,7 +124,7 @@ class Runtime final : public RoundRunner, private driver::Host {
     return Duration(shards_[shard]->busy.load(std::memory_order_relaxed));
   }
 
-  void StartWatching(std::function<void()> wake) override { wake_loop_ = std::move(wake); }
+  void StartWatching(std::function<void()> wake) override;
   [[nodiscard]] bool IsBusy() const override { return clock_.Now() < busy_until_.load(); }
   [[nodiscard]] Instant SleepUntil() override;
   void RoundIfDue() override;
@@ -160,25 +146,15 @@ class Runtime final : public RoundRunner, private driver::Host {
     Mailbox<Event> mailbox{kMailboxCapacity};
     std::optional<node::Node> node;  // The shard's state. Used only by the thread running a round.
     std::thread thread;
-    Instant began;  // When the latest round began.
     std::atomic<Duration::rep> busy = 0;
-    bool gathered = false;  // Gather() began a round. Used only by the event loop.
-
-    // The events of the current round, kept until the round's outgoing frames are sent. Destroying
-    // the event of a received frame may start its link's next read (rpc/peer/read_ahead.h).
-    std::vector<Event> events;
   };
 
-  // The outputs (effects) of all shards that one thread runs together, in the order produced.
-  using Wanted = absl::InlinedVector<node::Effects, 2>;
-
-  bool Post(uint32_t shard, Event event, bool always, size_t work);
+  bool Post(uint32_t shard, Event&& event, bool always);
   void Deliver(driver::Reports reports);
   void RunShard(Shard& shard);
   void AwaitPosted();
-  void RoundOf(Shard& shard);
-  void Round(std::span<Shard* const> shards);
-  void Run(Shard& shard, Wanted& wanted);
+  void Round(Shard& shard);
+  void Run(Shard& shard, std::span<Event> events, Instant now);
   [[nodiscard]] bool AnswerFromMemory(node::Node& node, std::vector<node::ReadJob>& reads,
                                       Instant now);
   [[nodiscard]] bool AnswerFromMemory(node::Node& node, std::vector<node::PartsJob>& reads,

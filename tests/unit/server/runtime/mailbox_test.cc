@@ -89,14 +89,6 @@ TEST_F(MailboxTest, WhatComesDuringARoundIsTheShardThreadsNext) {
   EXPECT_THAT(mailbox_.Take(), ElementsAre(2, 3, 4));
 }
 
-TEST_F(MailboxTest, ARoundThatIsGivenBackAtOnceIsTheShardThreads) {
-  ASSERT_EQ(mailbox_.Add(1, /*always=*/true), Put::kRunRound);
-  mailbox_.Finish(kNever);
-  EXPECT_EQ(mailbox_.Add(2, /*always=*/true), Put::kQueued);
-  EXPECT_TRUE(mailbox_.AwaitRound());
-  EXPECT_THAT(mailbox_.Take(), ElementsAre(1, 2));
-}
-
 TEST_F(MailboxTest, WhatNobodyHasTakenIsPending) {
   EXPECT_EQ(mailbox_.pending(), 0U);
   ASSERT_EQ(mailbox_.Add(1, /*always=*/true), Put::kRunRound);
@@ -178,26 +170,19 @@ TEST_F(MailboxTest, AWatchThatFallsAsleepDuringARoundLeavesTimeToTheShardThread)
   EXPECT_TRUE(mailbox_.AwaitRound());
 }
 
-TEST_F(MailboxTest, GatheredWorkMayBeLeftToTheShardThread) {
-  ASSERT_TRUE(mailbox_.Gather());
-  EXPECT_EQ(mailbox_.Add(1, /*always=*/true), Put::kQueued);
-  EXPECT_FALSE(mailbox_.LeaveToShardThread(2)) << "it is not worth it";
-  EXPECT_EQ(mailbox_.Add(2, /*always=*/true), Put::kQueued);
-  ASSERT_TRUE(mailbox_.LeaveToShardThread(2));
+TEST_F(MailboxTest, EnqueuedEventsAreOneRoundOfTheShardThread) {
+  EXPECT_TRUE(mailbox_.Enqueue(1, /*always=*/false));
+  EXPECT_EQ(mailbox_.Add(2, /*always=*/false), Put::kQueued);
+  EXPECT_FALSE(mailbox_.Enqueue(3, /*always=*/false)) << "it is full";
   EXPECT_TRUE(mailbox_.AwaitRound());
   EXPECT_THAT(mailbox_.Take(), ElementsAre(1, 2));
 }
 
-TEST_F(MailboxTest, OneThingThatIsMuchWorkMayBeLeftToTheShardThreadToo) {
-  ASSERT_TRUE(mailbox_.Gather());
-  EXPECT_EQ(mailbox_.Add(1, /*always=*/true, /*work=*/100), Put::kQueued);
-  EXPECT_TRUE(mailbox_.LeaveToShardThread(100));
-  EXPECT_TRUE(mailbox_.AwaitRound());
-  EXPECT_THAT(mailbox_.Take(), ElementsAre(1));
-  mailbox_.Finish(kNever);
-  ASSERT_TRUE(mailbox_.Gather());
-  EXPECT_EQ(mailbox_.Add(2, /*always=*/true), Put::kQueued);
-  EXPECT_FALSE(mailbox_.LeaveToShardThread(100)) << "what was taken counts no more";
+TEST_F(MailboxTest, TheShardThreadIsWokenForAnEnqueuedEvent) {
+  std::thread shard_thread([&] { EXPECT_TRUE(mailbox_.AwaitRound()); });
+  EXPECT_TRUE(mailbox_.Enqueue(1, /*always=*/false));
+  mailbox_.Wake();
+  shard_thread.join();
 }
 
 TEST_F(MailboxTest, WithoutTheWatchTimeIsTheShardThreadsAgain) {
@@ -316,7 +301,7 @@ TEST(MailboxRaceTest, NothingIsLostAndNobodyWorksBesideAnother) {
     threads.emplace_back([&, who] {
       for (int i = 0; i < kEach; ++i) {
         const bool gathers = who == 0 && mailbox.Gather();
-        if (mailbox.Add(who, /*always=*/true) == Mailbox<int>::Put::kRunRound) round();
+        if (mailbox.Add(int{who}, /*always=*/true) == Mailbox<int>::Put::kRunRound) round();
         if (gathers && mailbox.HasGathered()) round();
       }
     });
