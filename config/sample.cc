@@ -68,7 +68,7 @@ defaults:                        # These keys apply to all nodes. Any key of a n
   # resp_listen: 127.0.0.1:6379  # The node listens here for Redis clients. By default, or with "",
                                  # it does not.
   shards: 0                      # The node divides its partitions among this many threads. 0 means
-                                 # one for every 4 CPUs that its CPU quota and affinity allow.
+                                 # 1 up to 4 usable CPUs, and then 3 for every 8 CPUs, at most 8.
 
 # Without this section kvd speaks plaintext, and on loopback only. For addresses that other machines
 # can reach, make the certificates, remove the # in front of each line, and check the file again.

@@ -12,6 +12,7 @@ kvd_module(server/daemon EXCEPTIONS
           setup/access.cc setup/certificates.cc setup/dev.cc setup/effective_access.cc
           setup/memory_fit.cc
           setup/module_options.cc setup/ports.cc setup/reach.cc setup/rights.cc setup/setup.cc
+          setup/thread_counts.cc
   DEPS kvd::common kvd::config kvd::machine kvd::node kvd::observability kvd::partition kvd::resp kvd::rpc
        kvd::runtime kvd::rocks kvd::security kvd::storage kvd::topology absl::function_ref
   PRIVATE kvd::raft kvd::segments kvd::version absl::failure_signal_handler absl::stacktrace

@@ -2,9 +2,7 @@
 
 #include <algorithm>
 
-#include "common/machine/cpus.h"
 #include "config/node_settings.h"
-#include "server/node/core/shard.h"
 
 namespace kvd::daemon {
 
@@ -50,13 +48,6 @@ node::RequestLimits LimitsOf(const config::ClusterFile& file) {
           .request_max = file.timeouts.request_max,
           .slow = file.log.slow,
           .large_collections = file.limits.large_collections};
-}
-
-// Default: one shard per four cores, as the event loop, log writer and applier need cores too.
-uint32_t CountShards(uint32_t requested) {
-  constexpr uint32_t kCoresEach = 4;
-  if (requested == 0) requested = (machine::UsableCpus() + kCoresEach - 1) / kCoresEach;
-  return std::min(requested, node::kMaxShards);
 }
 
 bool ServesReflection(const Setup& setup) {

@@ -25,9 +25,6 @@ namespace kvd::daemon {
 [[nodiscard]] node::SystemGroupOptions SystemOf(const config::ClusterFile& file);
 [[nodiscard]] node::RequestLimits LimitsOf(const config::ClusterFile& file);
 
-// Returns the number of shards to run. If `requested` is 0, derives it from the usable CPUs.
-[[nodiscard]] uint32_t CountShards(uint32_t requested);
-
 [[nodiscard]] bool ServesReflection(const Setup& setup);
 
 }  // namespace kvd::daemon

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/machine/cpus.h"
 #include "common/text.h"
 #include "config/diagnostic.h"
 #include "config/load.h"
@@ -137,6 +138,7 @@ OrFailure<Setup> MakeSetup(const NodeCommandLine& line, std::optional<uint64_t> 
   if (line.log_file) setup.file.log.file = *line.log_file;
   setup.memory = ShrinkDefaults(setup.file, text, memory_limit.value_or(0));
   setup.node = config::Resolve(setup.file, *index, line.overrides);
+  setup.threads = CountThreads(machine::UsableCpus(), setup.node.shards);
   if (const Status fits = config::CheckOverridden(setup.file, setup.node); !fits.ok()) {
     return Misconfigured(Message(fits));
   }

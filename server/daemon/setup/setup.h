@@ -12,6 +12,7 @@
 #include "server/daemon/process/failure.h"
 #include "server/daemon/process/options.h"
 #include "server/daemon/setup/memory_fit.h"
+#include "server/daemon/setup/thread_counts.h"
 
 namespace kvd::daemon {
 
@@ -23,6 +24,7 @@ struct Setup {
   bool stays = false;    // --stay: keep running after leaving the cluster.
   std::string warnings;  // Formatted cluster file warnings; may be empty.
   MemoryFit memory = {};
+  ThreadCounts threads = {};
 };
 
 // Loads the cluster file and selects this node. Fails with kConfiguration, listing all its errors.

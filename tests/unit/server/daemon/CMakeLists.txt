@@ -1,6 +1,6 @@
 kvd_test(daemon_test EXCEPTIONS
   SOURCES access_test.cc certificates_test.cc checks_test.cc failure_test.cc fitness_test.cc
-          cache_advisor_test.cc
+          cache_advisor_test.cc thread_counts_test.cc
           node_metrics_test.cc node_probe_test.cc options_test.cc ports_test.cc reach_test.cc
           recover_test.cc rights_test.cc service_manager_test.cc setup_test.cc stack_test.cc
           timeout_extender_test.cc watchdog_test.cc ../node/machine.cc ../node/world.cc
