@@ -34,8 +34,7 @@ Duration SweepPace::OnSwept(Duration cost, uint64_t entries, Instant now) {
   AdvanceWindow(now);
   mean_cost_ += (cost - mean_cost_) / 8;
   owed_ -= std::min(owed_, entries);
-  // All shards share one applier thread.
-  const Duration period = cost * kSweepShare * shards_;
+  const Duration period = cost * kSweepShare;
   if (owed_ > 0) return period;
   const bool can_wait = entries >= kMassExpiryEntries && !lacks_space_;
   const int64_t share = can_wait ? kYieldingMassExpiryShare : kYieldingSweepShare;

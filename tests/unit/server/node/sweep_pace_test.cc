@@ -64,10 +64,10 @@ TEST_F(SweepPaceTest, BusyClientsAreProtectedSoonAndUntilTheyLeave) {
   EXPECT_EQ(Share(), 4);
 }
 
-TEST_F(SweepPaceTest, ShardsTogetherKeepThePaceOfOne) {
+TEST_F(SweepPaceTest, EachShardHasItsOwnApplierButYieldsToTheRequestsOfAll) {
   pace_ = SweepPace(8);
-  EXPECT_EQ(Share(), 8 * 4);
-  EXPECT_EQ(ShareBeside(200 / 8, 1ms), 8 * 64);
+  EXPECT_EQ(Share(), 4);
+  EXPECT_EQ(ShareBeside(200 / 8, 1ms), 64);
 }
 
 TEST_F(SweepPaceTest, SmallSweepsYieldLess) {
