@@ -386,16 +386,24 @@ class HealthCheck {
   [[nodiscard]] std::vector<std::string> NamesOf(NodeState state) const {
     std::vector<std::string> names;
     for (const NodeStatus& node : status_.nodes) {
-      if (node.state == state) names.push_back(node.name);
+      if (node.state != state || std::ranges::count(names, node.name) > 0) continue;
+      names.push_back(node.name);
     }
     return names;
+  }
+
+  // A node that is being replaced may have the same name as its replacement.
+  [[nodiscard]] bool IsReplacementDownToo(const std::string& name) const {
+    return std::ranges::count_if(status_.nodes, [&](const NodeStatus& node) {
+             return node.name == name && node.state == NodeState::kDown;
+           }) > 1;
   }
 
   void SayWhatNext() {
     std::vector<std::string> lost = NamesOf(NodeState::kDown);
     std::ranges::copy(NamesOf(NodeState::kJoining), std::back_inserter(lost));
     for (const std::string& node : lost) {
-      const Job* job = FindRemovalOf(node);
+      const Job* job = IsReplacementDownToo(node) ? nullptr : FindRemovalOf(node);
       if (job != nullptr && AwaitsRenewedNode(*job)) {
         health_.next.push_back(fmt::format(
             "{} restarts with empty data (job {}); if it stays down, see journalctl -u kvd@{}",

@@ -144,6 +144,17 @@ TEST_F(HealthTest, StalledDiskIsAProblemOfTheCluster) {
   EXPECT_THAT(health.next, ElementsAre(::testing::StartsWith("look at the disk of n2")));
 }
 
+TEST_F(HealthTest, AReplacementOfTheSameNameThatIsDownHasToBeStarted) {
+  Build(5, {3, 4});
+  status_.nodes[4].name = "n4";
+  const std::vector<client::Job> jobs = {{.id = 7,
+                                          .kind = client::JobKind::kReplace,
+                                          .state = client::JobState::kRunning,
+                                          .nodes = {"n4", "n4"}}};
+  EXPECT_THAT(CheckHealth(status_, nullptr, jobs).next,
+              ElementsAre(::testing::StartsWith("start n4 ")));
+}
+
 TEST_F(HealthTest, NobodyIsToldToStartANodeThatAJobTakesOut) {
   Build(4, {3});
   std::vector<client::Job> jobs = {{.id = 7,
