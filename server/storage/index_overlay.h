@@ -26,7 +26,7 @@ class IndexOverlay final : public IndexReader {
   IndexOverlay(std::unique_ptr<IndexReader> below, IndexWindow window)
       : below_(std::move(below)), window_(std::move(window)), rows_(Order{window_.direction}) {}
 
-  // REQUIRES: nothing was handed on since `below` was opened.
+  // REQUIRES: the partition was not handed on since `below` was opened.
   void Add(const StoreMemory& memory, PartitionId partition);
   [[nodiscard]] uint64_t copied_bytes() const { return copied_bytes_; }
 

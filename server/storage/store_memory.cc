@@ -20,6 +20,10 @@ constexpr uint64_t kMaxRemovedDue = 64;
 // Limit on one partition's dirty bytes. It bounds how long readers wait while these are copied out.
 constexpr uint64_t kMaxDirtyOfPartition = uint64_t{2} << 20U;
 
+// With several shards, eviction usually takes another shard's lock. It frees up to this many bytes
+// more than needed, so that the next values fit without that lock.
+constexpr uint64_t kMaxEvictedAhead = 16U << 10U;
+
 void AddDirtyValues(PartitionId partition, Generation generation, ValueTable& table,
                     StoreBatch& batch) {
   const auto rows = table.TakeDirty();
@@ -58,6 +62,7 @@ void StoreMemory::Write(StoreBatch& batch) {
     if (!is_listed && IsOverfull(kept)) overfull_.push_back(change.partition);
   };
   for (StoreBatch::Change& change : batch.changes()) std::visit(keep, change);
+  UpdateBudget();
 }
 
 void StoreMemory::Keep(Partition& kept, const StoreBatch::Put& put) {
@@ -156,6 +161,12 @@ bool StoreMemory::HasChanged(PartitionId partition, uint64_t since) const {
   return kept != partitions_.end() && kept->second.changed_at > since;
 }
 
+const AppliedRecord* StoreMemory::UnchangedApplied(PartitionId partition, uint64_t since) const {
+  const auto kept = partitions_.find(partition);
+  if (kept == partitions_.end() || kept->second.changed_at > since) return nullptr;
+  return kept->second.applied ? &*kept->second.applied : nullptr;
+}
+
 void StoreMemory::Bypass(PartitionId partition) {
   Of(partition).changed_at = std::numeric_limits<uint64_t>::max();
 }
@@ -164,9 +175,10 @@ void StoreMemory::Bypass(PartitionId partition) {
 // the table keeps its row. If it has gone to the backing store, `epoch_` has changed.
 void StoreMemory::Remember(PartitionId partition, Generation generation, std::string_view key,
                            const std::optional<StoredValue>& value, uint64_t as_of) {
-  if (as_of != epoch_ || handing_on_) return;
-  TableOf(Of(partition), generation).Remember(key, value ? &*value : nullptr);
-  Evict(partition);
+  if (as_of != epoch_ || handing_on_ || budget_.is_over_cache_limit()) return;
+  Partition& kept = Of(partition);
+  TableOf(kept, generation).Remember(key, value ? &*value : nullptr);
+  OnCacheGrown(kept);
 }
 
 void StoreMemory::Forget(PartitionId partition) {
@@ -180,6 +192,7 @@ void StoreMemory::Forget(PartitionId partition) {
     table.ForgetHeads();
   }
   std::erase_if(tables, [](const auto& each) { return each.second.empty(); });
+  UpdateBudget();
 }
 
 bool StoreMemory::IsHandedOn(PartitionId partition) const {
@@ -197,9 +210,9 @@ std::vector<PartitionId> StoreMemory::DirtyAmong(std::span<const PartitionId> pa
   return dirty;
 }
 
-size_t StoreMemory::QuickToHandOn(std::span<const PartitionId> dirty) const {
+size_t StoreMemory::QuickToHandOn(std::span<const PartitionId> dirty, uint64_t& bytes) const {
   size_t count = 0;
-  for (uint64_t bytes = 0; count < dirty.size() && bytes <= limits_.dirty_bytes / 128; ++count) {
+  for (; count < dirty.size() && bytes <= limits_.dirty_bytes / 128; ++count) {
     bytes += DirtyBytesOf(partitions_.at(dirty[count]));
   }
   return count;
@@ -207,6 +220,7 @@ size_t StoreMemory::QuickToHandOn(std::span<const PartitionId> dirty) const {
 
 StoreBatch StoreMemory::TakeChanges(PartitionId partition) {
   Partition& kept = Of(partition);
+  handing_on_bytes_ = DirtyBytesOf(kept) - kept.other_bytes;
   StoreBatch batch;
   if (std::exchange(kept.is_applied_dirty, false)) {
     batch.Add(StoreBatch::SetApplied{partition, *kept.applied});
@@ -231,6 +245,7 @@ StoreBatch StoreMemory::TakeChanges(PartitionId partition) {
   }
   bytes_.dirty -= std::exchange(kept.other_bytes, 0);
   kept.removed_due = 0;
+  UpdateBudget();
   if (batch.empty()) return batch;
   handing_on_ = partition;
   ++epoch_;
@@ -239,16 +254,19 @@ StoreBatch StoreMemory::TakeChanges(PartitionId partition) {
 
 void StoreMemory::OnHandedOn() {
   ++epoch_;
-  Evict(*std::exchange(handing_on_, std::nullopt));
+  handing_on_bytes_ = 0;
+  OnCacheGrown(Of(*std::exchange(handing_on_, std::nullopt)));
 }
 
-std::optional<PartitionId> StoreMemory::NextToHandOn() {
-  if (!overfull_.empty()) {
-    const PartitionId partition = overfull_.back();
-    overfull_.pop_back();
-    return partition;
-  }
-  if (bytes_.dirty <= limits_.dirty_bytes) return std::nullopt;
+std::optional<PartitionId> StoreMemory::NextOverfull() {
+  if (overfull_.empty()) return std::nullopt;
+  const PartitionId partition = overfull_.back();
+  overfull_.pop_back();
+  return partition;
+}
+
+std::optional<PartitionId> StoreMemory::NextInTurn() {
+  if (turns_.empty()) return std::nullopt;
   return turns_[hand_on_turn_++ % turns_.size()];
 }
 
@@ -273,23 +291,55 @@ bool StoreMemory::IsOverfull(const Partition& kept) const {
          kept.removed_due >= kMaxRemovedDue;
 }
 
-// Evicts clean rows until the cache is within its limits. REQUIRES: the backing store has them all.
-void StoreMemory::Evict(PartitionId grown) {
-  for (auto& [generation, table] : Of(grown).values) table.EvictDownTo(ValueTable::kMaxCleanRows);
-  while (bytes_.cached() > limits_.cache_bytes) {
-    if (!EvictNext(partitions_.at(turns_[evict_turn_]))) {
-      evict_turn_ = (evict_turn_ + 1) % turns_.size();
-    }
+// REQUIRES: the backing store has all clean rows of `kept`.
+void StoreMemory::OnCacheGrown(Partition& kept) {
+  for (auto& [generation, table] : kept.values) table.EvictDownTo(ValueTable::kMaxCleanRows);
+  Evict();
+  UpdateBudget();
+}
+
+bool StoreMemory::Evict() {
+  if (budget_.evicting_shard() != shard_) return true;
+  const uint64_t of_others = budget_.cached_bytes() - in_budget_.cached();
+  const auto cached = [&] { return of_others + CountedBytes().cached(); };
+  if (cached() <= limits_.cache_bytes) return true;
+  const uint64_t ahead =
+      budget_.shards_ == 1 ? 0 : std::min(limits_.cache_bytes / 256, kMaxEvictedAhead);
+  // The backing store does not have the rows yet that are being handed on.
+  while (cached() > limits_.cache_bytes - ahead && evict_turn_ < turns_.size() &&
+         handing_on_ != turns_[evict_turn_]) {
+    if (!EvictNext(partitions_.at(turns_[evict_turn_]))) ++evict_turn_;
   }
+  UpdateBudget();
+  if (evict_turn_ < turns_.size()) return handing_on_ != turns_[evict_turn_];
+  evict_turn_ = 0;
+  budget_.evicting_shard_ = (shard_ + 1) % budget_.shards_;
+  return true;
 }
 
 bool StoreMemory::EvictNext(Partition& kept) const {
+  const uint64_t heads = budget_.heads_ - in_budget_.heads + bytes_.heads;
   const bool keeps_heads = limits_.hash_seed != 0 && IsCountedExactly(kept.applied) &&
-                           bytes_.heads + HeadTable::kEntryBytes <= limits_.cache_bytes / 3 * 2;
+                           heads + HeadTable::kEntryBytes <= limits_.cache_bytes / 3 * 2;
   for (auto& [generation, table] : kept.values) {
     if (table.EvictNext(keeps_heads && !IsPartTable(generation))) return true;
   }
   return false;
+}
+
+TableBytes StoreMemory::CountedBytes() const {
+  TableBytes counted = bytes_;
+  counted.clean -= std::min(counted.clean, handing_on_bytes_);
+  return counted;
+}
+
+// A negative difference wraps around, and so subtracts.
+void StoreMemory::UpdateBudget() {
+  const TableBytes now = CountedBytes();
+  const TableBytes before = std::exchange(in_budget_, now);
+  if (now.dirty != before.dirty) budget_.dirty_ += now.dirty - before.dirty;
+  if (now.cached() != before.cached()) budget_.cached_ += now.cached() - before.cached();
+  if (now.heads != before.heads) budget_.heads_ += now.heads - before.heads;
 }
 
 }  // namespace kvd::storage

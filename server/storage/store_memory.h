@@ -1,9 +1,11 @@
-// The in-memory state of WriteBackStore: dirty changes that the backing store does not have yet,
-// and a cache of clean values. To "hand on" changes is to write them to the backing store.
+// The in-memory state of one shard of WriteBackStore: dirty changes that the backing store does not
+// have yet, and a cache of clean values. To "hand on" changes is to write them to the backing
+// store.
 //
 // Threading: const calls may run concurrently. All other calls need exclusive access.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -25,9 +27,37 @@ struct MemoryLimits {
   uint64_t hash_seed = 0;    // For head_table.h, secret from clients. 0: no metadata is kept.
 };
 
+// What the memories of all shards use together. No shard has a share of its own, so one busy shard
+// can use all of the limits. Thread-safe.
+class MemoryBudget {
+ public:
+  MemoryBudget(MemoryLimits limits, uint32_t shards) : limits_(limits), shards_(shards) {}
+
+  // Changes that are being handed on count as neither.
+  [[nodiscard]] uint64_t dirty_bytes() const { return dirty_; }
+  [[nodiscard]] uint64_t cached_bytes() const { return cached_; }
+
+  [[nodiscard]] bool is_over_dirty_limit() const { return dirty_ > limits_.dirty_bytes; }
+  [[nodiscard]] bool is_over_cache_limit() const { return cached_ > limits_.cache_bytes; }
+
+  // One CLOCK hand passes through all shards. Only the memory of this one evicts, and moves it on.
+  [[nodiscard]] uint32_t evicting_shard() const { return evicting_shard_; }
+
+ private:
+  friend class StoreMemory;
+
+  const MemoryLimits limits_;
+  const uint32_t shards_;
+  std::atomic<uint32_t> evicting_shard_ = 0;
+  std::atomic<uint64_t> dirty_ = 0;
+  std::atomic<uint64_t> cached_ = 0;
+  std::atomic<uint64_t> heads_ = 0;  // A part of `cached_`.
+};
+
 class StoreMemory {
  public:
-  explicit StoreMemory(MemoryLimits limits) : limits_(limits) {}
+  StoreMemory(MemoryBudget& budget, uint32_t shard)
+      : budget_(budget), limits_(budget.limits_), shard_(shard) {}
   StoreMemory(const StoreMemory&) = delete;
   StoreMemory& operator=(const StoreMemory&) = delete;
 
@@ -51,12 +81,15 @@ class StoreMemory {
   // Whether the next value that was read is worth caching. A full cache takes only every eighth,
   // because most are not read again before they are evicted.
   [[nodiscard]] bool Admits() {
-    return bytes_.cached() <= limits_.cache_bytes - limits_.cache_bytes / 64 || ++offers_ % 8 == 0;
+    return budget_.cached_bytes() <= limits_.cache_bytes - limits_.cache_bytes / 64 ||
+           ++offers_ % 8 == 0;
   }
 
   // Whether the partition was written after changes() returned `since`, or is being bypassed.
   [[nodiscard]] bool HasChanged(PartitionId partition, uint64_t since) const;
   [[nodiscard]] uint64_t changes() const { return changes_; }
+  // The applied record; nullptr if it is not in memory, or if HasChanged().
+  [[nodiscard]] const AppliedRecord* UnchangedApplied(PartitionId partition, uint64_t since) const;
 
   // Call these before and after a partition is changed directly in the backing store. Forget()
   // empties its cache.
@@ -69,18 +102,24 @@ class StoreMemory {
   void OnHandedOn();
   [[nodiscard]] bool IsHandedOn(PartitionId partition) const;
 
-  // The next partition to write to the backing store; nullopt if dirty data is within its limits.
-  [[nodiscard]] std::optional<PartitionId> NextToHandOn();
+  // What to hand on next: a partition that is over its own limit, or each partition in turn.
+  [[nodiscard]] std::optional<PartitionId> NextOverfull();
+  [[nodiscard]] std::optional<PartitionId> NextInTurn();
+
+  // Evicts clean rows while the budget is over its cache limit and this is its evicting shard.
+  // Returns false if eviction cannot go on before OnHandedOn(). That call and Remember() evict too,
+  // but leave it to their caller to go on in the next evicting shard.
+  bool Evict();
 
   // Those of `partitions` that are not handed on, and how many of them can be in a short time.
+  // `bytes` adds up their size over the calls for all shards.
   [[nodiscard]] std::vector<PartitionId> DirtyAmong(std::span<const PartitionId> partitions) const;
-  [[nodiscard]] size_t QuickToHandOn(std::span<const PartitionId> dirty) const;
+  [[nodiscard]] size_t QuickToHandOn(std::span<const PartitionId> dirty, uint64_t& bytes) const;
 
   [[nodiscard]] const std::map<Generation, ValueTable>& TablesOf(PartitionId dirty) const {
     return partitions_.at(dirty).values;
   }
   [[nodiscard]] std::vector<PartitionId> partitions() const { return partitions_.SortedKeys(); }
-  [[nodiscard]] const TableBytes& bytes() const { return bytes_; }
 
  private:
   struct Partition {
@@ -112,20 +151,26 @@ class StoreMemory {
   [[nodiscard]] ValueTable& TableOf(Partition& kept, Generation generation);
   [[nodiscard]] static uint64_t DirtyBytesOf(const Partition& kept);
   [[nodiscard]] bool IsOverfull(const Partition& kept) const;
-  void Evict(PartitionId grown);
+  void OnCacheGrown(Partition& kept);
   bool EvictNext(Partition& kept) const;
+  [[nodiscard]] TableBytes CountedBytes() const;
+  void UpdateBudget();
 
+  MemoryBudget& budget_;
   const MemoryLimits limits_;
+  const uint32_t shard_;
   TableBytes bytes_;
+  TableBytes in_budget_;  // CountedBytes() at the last UpdateBudget().
   LookupMap<PartitionId, Partition> partitions_;
   std::vector<PartitionId> turns_;  // All partitions, for round-robin write-back and eviction.
   size_t hand_on_turn_ = 0;
   size_t evict_turn_ = 0;
   std::vector<PartitionId> overfull_;
   std::optional<PartitionId> handing_on_;
+  uint64_t handing_on_bytes_ = 0;  // Of its rows, which `bytes_` has as clean already.
   uint64_t offers_ = 0;
   uint64_t changes_ = 0;
-  uint64_t epoch_ = 0;  // Counts changes to the backing store.
+  uint64_t epoch_ = 0;  // Counts changes to this shard's partitions in the backing store.
 };
 
 }  // namespace kvd::storage

@@ -42,8 +42,11 @@ class TableRow {
   // Enough for a small row.
   void Prefetch() const { LoadIntoCpuCache<192>(this); }
 
-  // Makes eviction skip this row once.
-  void MarkRead() const { was_read_.store(true, std::memory_order_relaxed); }
+  // Makes eviction skip this row once. A needless store would take it from other CPUs' caches.
+  void MarkRead() const {
+    if (!was_read_.load(std::memory_order_relaxed))
+      was_read_.store(true, std::memory_order_relaxed);
+  }
 
  private:
   friend class ValueTable;

@@ -6,8 +6,14 @@
 // partition are written back as one batch, so that its applied record and its data stay consistent.
 // Reads and writes wait only while that batch is built, not while it is written. A caller's batch
 // that spans several partitions is written back in parts.
+//
+// The partitions of each shard of the node have their own memory and locks. The limits hold for all
+// shards together: a shard makes room by writing back or evicting from each shard in turn.
+//
+// Threading: thread-safe. The backing store gets one write at a time.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -33,7 +39,8 @@ struct CacheFigures {
 class WriteBackStore final : public Store {
  public:
   // `behind` is the backing store. It must outlive this object and must not be used directly.
-  WriteBackStore(Store& behind, MemoryLimits limits) : behind_(behind), memory_(limits) {}
+  WriteBackStore(Store& behind, MemoryLimits limits, uint32_t shards = 1);
+  ~WriteBackStore() override;
 
   [[nodiscard]] Status Write(StoreBatch batch) override;
   [[nodiscard]] StatusOr<std::optional<StoredValue>> Get(PartitionId partition,
@@ -80,34 +87,51 @@ class WriteBackStore final : public Store {
   [[nodiscard]] CacheFigures cache_figures() const;
 
  private:
+  struct Shard;
+  struct ShardView;
   class CachedIndex;
 
-  [[nodiscard]] std::optional<KnownValue> FromMemory(PartitionId partition, Generation generation,
-                                                     std::string_view key) const
-      ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  [[nodiscard]] uint32_t ShardNumberOf(PartitionId partition) const;
+  [[nodiscard]] Shard& ShardOf(PartitionId partition) const;
+
   void OnMiss(PartitionId partition, Generation generation, std::string_view key,
               const std::optional<StoredValue>& value, uint64_t epoch) const;
   void Remember(PartitionId partition, Generation generation, std::string_view key,
                 const std::optional<StoredValue>& value, uint64_t epoch) const;
+  void TrimCache() const;
+  void TryToTrimCache() const;
+
+  // One view for each shard, with its part of `partitions`.
+  [[nodiscard]] std::vector<ShardView> ViewsOf(std::span<const PartitionId> partitions) const;
   [[nodiscard]] StatusOr<std::unique_ptr<IndexReader>> OpenCachedIndex(
-      std::span<const PartitionId> partitions, uint64_t changes) const;
-  // Null if the buffered values of the window are too large to copy.
+      std::span<const PartitionId> partitions, std::vector<ShardView> views) const;
+  // Null if the buffered values of the window are too large to copy. REQUIRES: `dirty` is in the
+  // order of shards.
   [[nodiscard]] StatusOr<std::unique_ptr<IndexReader>> OpenOverlay(
-      std::span<const PartitionId> partitions, uint64_t changes, std::span<const PartitionId> dirty,
-      const IndexWindow& window) const;
-  [[nodiscard]] Status WriteThrough(StoreBatch batch);
-  [[nodiscard]] Status HandOn(PartitionId partition) const ABSL_LOCKS_EXCLUDED(behind_mu_);
+      std::span<const PartitionId> partitions, std::vector<ShardView> views,
+      std::span<const PartitionId> dirty, const IndexWindow& window) const;
+
+  [[nodiscard]] Status WriteToShards(StoreBatch& batch);
+  [[nodiscard]] Status WriteTo(Shard& shard, StoreBatch& batch);
+  [[nodiscard]] Status WriteThrough(Shard& shard, StoreBatch batch);
+  [[nodiscard]] Status WriteBehind(StoreBatch batch) const ABSL_LOCKS_EXCLUDED(behind_mu_);
+  [[nodiscard]] Status HandOn(PartitionId partition) const;
+  [[nodiscard]] Status HandOnInTurn();
   [[nodiscard]] Status HandOnAll() const;
   void CountPuts(const StoreBatch& batch);
 
   Store& behind_;
+  const uint32_t shard_count_;
+  std::vector<std::unique_ptr<Shard>> shards_;
+  // Every read needs the fields above, so what writes change stays out of their cache line.
+  [[gnu::unused]] std::array<char, 64> padding_ = {};
+  MemoryBudget budget_;
   std::atomic<uint64_t> put_bytes_ = 0;
-  mutable std::atomic<uint64_t> hits_ = 0;
-  mutable std::atomic<uint64_t> misses_ = 0;
+  std::atomic<uint64_t> hand_on_turn_ = 0;
+  // A flush locks `behind_mu_` once per partition, and could starve other threads. A waiting thread
+  // therefore holds `turnstile_`, which makes the flush queue up behind it.
   mutable absl::Mutex turnstile_;
-  mutable absl::Mutex behind_mu_;  // Serializes the slow writes to the backing store.
-  mutable absl::Mutex mu_ ABSL_ACQUIRED_AFTER(behind_mu_);  // Guards `memory_`; no disk I/O inside.
-  mutable StoreMemory memory_ ABSL_GUARDED_BY(mu_);
+  mutable absl::Mutex behind_mu_;  // Held only during a write to the backing store.
   // The first error from writing to the backing store. All later writes to it fail with this error.
   mutable Status handed_on_ ABSL_GUARDED_BY(behind_mu_);
 };

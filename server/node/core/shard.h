@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <map>
 
+#include "common/partition_shard.h"
 #include "common/types.h"
 #include "server/node/core/messages.h"
 #include "server/topology/reports.h"
@@ -22,7 +23,7 @@ inline constexpr uint32_t kFirstShard = 0;
 inline constexpr uint32_t kMaxShards = 64;
 
 [[nodiscard]] inline uint32_t ShardOf(PartitionId partition, uint32_t count) {
-  return partition == topology::kSystemPartition ? kFirstShard : partition.value % count;
+  return ShardOfPartition(partition, count);
 }
 [[nodiscard]] inline uint32_t ShardOf(GroupId group, uint32_t count) {
   return ShardOf(PartitionOf(group), count);

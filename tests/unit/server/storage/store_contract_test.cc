@@ -123,7 +123,7 @@ class StoreContractTest : public ::testing::Test {
   StoreBatch batch_;
 };
 
-using StoreWorlds = ::testing::Types<MemoryStoreWorld, RocksStoreWorld, WriteBackWorld<300>,
+using StoreWorlds = ::testing::Types<MemoryStoreWorld, RocksStoreWorld, WriteBackWorld<300, 3>,
                                      WriteBackWorld<(1U << 20U)>>;
 TYPED_TEST_SUITE(StoreContractTest, StoreWorlds);
 

@@ -108,7 +108,7 @@ class RocksStoreWorld {
 };
 
 // In front of RocksDB, with room for `kMaxBytes`.
-template <uint64_t kMaxBytes>
+template <uint64_t kMaxBytes, uint32_t kShards = 1>
 class WriteBackWorld {
  public:
   Store& store() { return *store_; }
@@ -127,11 +127,11 @@ class WriteBackWorld {
  private:
   static constexpr MemoryLimits kLimits{.dirty_bytes = kMaxBytes, .cache_bytes = kMaxBytes};
 
-  void Open() { store_.emplace(behind_.store(), kLimits); }
+  void Open() { store_.emplace(behind_.store(), kLimits, kShards); }
 
   RocksStoreWorld behind_;
   std::optional<WriteBackStore> store_ =
-      std::make_optional<WriteBackStore>(behind_.store(), kLimits);
+      std::make_optional<WriteBackStore>(behind_.store(), kLimits, kShards);
 };
 
 }  // namespace kvd::storage

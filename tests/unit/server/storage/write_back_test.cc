@@ -13,8 +13,10 @@
 #include <string>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "common/random.h"
+#include "server/storage/index_reader.h"
 #include "tests/support/storage/memory_store.h"
 #include "tests/support/storage/values_in.h"
 
@@ -40,7 +42,10 @@ class WatchedStore : public MemoryStore {
  public:
   [[nodiscard]] Status Write(StoreBatch batch) override {
     if (before_write) std::exchange(before_write, nullptr)();
-    return MemoryStore::Write(std::move(batch));
+    EXPECT_EQ(++writers, 1);
+    Status status = MemoryStore::Write(std::move(batch));
+    --writers;
+    return status;
   }
 
   [[nodiscard]] StatusOr<std::optional<StoredValue>> Get(PartitionId partition,
@@ -55,9 +60,11 @@ class WatchedStore : public MemoryStore {
   std::function<void()> before_write;
   mutable std::function<void()> after_get;
   mutable std::atomic<int> gets = 0;
+  std::atomic<int> writers = 0;
 };
 
-class WriteBackTest : public ::testing::Test {
+// The parameter is the number of shards.
+class WriteBackTest : public ::testing::TestWithParam<uint32_t> {
  protected:
   // How far the store behind has a partition; 0: not at all.
   Index Behind(uint32_t partition) {
@@ -80,17 +87,19 @@ class WriteBackTest : public ::testing::Test {
   }
 
   WatchedStore behind_;
-  WriteBackStore store_{behind_, {.dirty_bytes = 4000, .cache_bytes = 4000, .hash_seed = 1}};
+  WriteBackStore store_{
+      behind_, {.dirty_bytes = 4000, .cache_bytes = 4000, .hash_seed = 1}, GetParam()};
 };
+INSTANTIATE_TEST_SUITE_P(Shards, WriteBackTest, ::testing::Values(1U, 8U));
 
-TEST_F(WriteBackTest, WhatIsWrittenWaitsInMemory) {
+TEST_P(WriteBackTest, WhatIsWrittenWaitsInMemory) {
   Put(1, "a", 1);
   EXPECT_EQ(Behind(1), 0U);
   EXPECT_THAT(*behind_.Partitions(), IsEmpty());
   EXPECT_EQ((*store_.Get(PartitionId{1}, 1, "a"))->version, 1U);
 }
 
-TEST_F(WriteBackTest, WhatWaitsHidesWhatIsBehind) {
+TEST_P(WriteBackTest, WhatWaitsHidesWhatIsBehind) {
   ASSERT_TRUE(behind_.Write(PutOf(PartitionId{1}, "a", 1)).ok());
   EXPECT_EQ(store_.Peek(PartitionId{1}, 1, "a")->value->version, 1U);
   Put(1, "a", 2);
@@ -103,7 +112,7 @@ TEST_F(WriteBackTest, WhatWaitsHidesWhatIsBehind) {
   EXPECT_EQ(*store_.Head(PartitionId{1}, 1, "a"), std::nullopt);
 }
 
-TEST_F(WriteBackTest, FlushHandsEverythingOnAndMakesItDurable) {
+TEST_P(WriteBackTest, FlushHandsEverythingOnAndMakesItDurable) {
   Put(1, "a", 1);
   Put(2, "b", 5);
   ASSERT_TRUE(store_.Flush().ok());
@@ -115,7 +124,7 @@ TEST_F(WriteBackTest, FlushHandsEverythingOnAndMakesItDurable) {
   EXPECT_THAT(*behind_.ScanSessions(PartitionId{1}, 1, 0, 10), SizeIs(1));
 }
 
-TEST_F(WriteBackTest, RecordNeverGoesWithoutTheDataOfItsPartition) {
+TEST_P(WriteBackTest, RecordNeverGoesWithoutTheDataOfItsPartition) {
   for (Index index = 1; index <= 200; ++index) {
     for (const uint32_t partition : {1U, 2U, 3U}) {
       Put(partition, "key" + std::to_string(index), index);
@@ -125,7 +134,7 @@ TEST_F(WriteBackTest, RecordNeverGoesWithoutTheDataOfItsPartition) {
   EXPECT_GT(Behind(1), 100U) << "room was made";
 }
 
-TEST_F(WriteBackTest, RoomIsMadeByOnePartitionAfterTheOther) {
+TEST_P(WriteBackTest, RoomIsMadeByOnePartitionAfterTheOther) {
   for (const uint32_t partition : {1U, 2U, 3U, 4U}) Put(partition, "a", 1, 750);
   EXPECT_EQ(Behind(1), 0U);
   Put(5, "a", 1, 750);
@@ -136,12 +145,12 @@ TEST_F(WriteBackTest, RoomIsMadeByOnePartitionAfterTheOther) {
   EXPECT_EQ(Behind(1), 1U) << "its turn comes last";
 }
 
-TEST_F(WriteBackTest, OnePartitionHoldsAQuarterAtMost) {
+TEST_P(WriteBackTest, OnePartitionHoldsAQuarterAtMost) {
   Put(1, "a", 1, 1000);
   EXPECT_EQ(Behind(1), 1U);
 }
 
-TEST_F(WriteBackTest, APartitionIsReadAndWrittenWhileItIsHandedOn) {
+TEST_P(WriteBackTest, APartitionIsReadAndWrittenWhileItIsHandedOn) {
   ASSERT_TRUE(behind_.Write(PutOf(PartitionId{2}, "large", 1, 5000)).ok());
   Put(1, "a", 1);
   behind_.before_write = [this] {
@@ -156,16 +165,16 @@ TEST_F(WriteBackTest, APartitionIsReadAndWrittenWhileItIsHandedOn) {
   EXPECT_EQ(behind_.Get(PartitionId{1}, 1, "a").value()->version, 2U);
 }
 
-TEST_F(WriteBackTest, AValueIsReadFromBehindOnce) {
+TEST_P(WriteBackTest, AValueIsReadFromBehindOnce) {
   ASSERT_TRUE(behind_.Write(PutOf(PartitionId{1}, "a", 7)).ok());
   for (int i = 0; i < 3; ++i) EXPECT_EQ(VersionOf(1, "a"), 7U);
   EXPECT_EQ(store_.cache_figures().misses, 1U);
   EXPECT_EQ(store_.cache_figures().hits, 2U);
 }
 
-TEST_F(WriteBackTest, AFullCacheTakesAValueOnlyIfItIsReadAgainAndAgain) {
+TEST_P(WriteBackTest, AFullCacheTakesAValueOnlyIfItIsReadAgainAndAgain) {
   ASSERT_TRUE(behind_.Write(PutOf(PartitionId{1}, "k", 1)).ok());
-  WriteBackStore store(behind_, {.dirty_bytes = 4000, .cache_bytes = 16'000});
+  WriteBackStore store(behind_, {.dirty_bytes = 4000, .cache_bytes = 16'000}, GetParam());
   for (Index index = 1; index <= 300; ++index) {
     ASSERT_TRUE(store.Write(PutOf(PartitionId{9}, std::to_string(index), index)).ok());
   }
@@ -173,7 +182,7 @@ TEST_F(WriteBackTest, AFullCacheTakesAValueOnlyIfItIsReadAgainAndAgain) {
   EXPECT_EQ(store.cache_figures().misses, 8U);
 }
 
-TEST_F(WriteBackTest, ASlowReadDoesNotCacheWhatWasOverwrittenMeanwhile) {
+TEST_P(WriteBackTest, ASlowReadDoesNotCacheWhatWasOverwrittenMeanwhile) {
   behind_.SetSlow(true);  // So that a full cache admits the value.
   behind_.after_get = [this] {
     Put(1, "a", 1);
@@ -184,7 +193,7 @@ TEST_F(WriteBackTest, ASlowReadDoesNotCacheWhatWasOverwrittenMeanwhile) {
   EXPECT_EQ(VersionOf(1, "a"), 1U);
 }
 
-TEST_F(WriteBackTest, AValueThatIsReadOutlastsThoseThatAreOnlyWritten) {
+TEST_P(WriteBackTest, AValueThatIsReadOutlastsThoseThatAreOnlyWritten) {
   Put(1, "hot", 1);
   for (Index index = 2; index <= 500; ++index) {
     Put(1, std::to_string(index), index);
@@ -193,7 +202,7 @@ TEST_F(WriteBackTest, AValueThatIsReadOutlastsThoseThatAreOnlyWritten) {
   EXPECT_EQ(store_.cache_figures().misses, 0U);
 }
 
-TEST_F(WriteBackTest, AnswersAsAMapWouldAndKeepsItsLimit) {
+TEST_P(WriteBackTest, AnswersAsAMapWouldAndKeepsItsLimit) {
   Random random(1);
   std::map<uint32_t, std::map<std::string, std::optional<StoredValue>>> model;
   for (Index index = 1; index <= 20'000; ++index) {
@@ -218,11 +227,12 @@ TEST_F(WriteBackTest, AnswersAsAMapWouldAndKeepsItsLimit) {
     }
     ASSERT_TRUE(store_.Write(std::move(batch)).ok());
     ASSERT_LE(store_.cache_figures().bytes, 4000U);
+    ASSERT_LE(store_.cache_figures().dirty_bytes, 4000U);
   }
   EXPECT_GT(store_.cache_figures().misses, 1000U) << "values were evicted";
 }
 
-TEST_F(WriteBackTest, TheHeadOfALargeValueOutlastsItInTheCache) {
+TEST_P(WriteBackTest, TheHeadOfALargeValueOutlastsItInTheCache) {
   Put(1, "small", 1);
   Put(1, "large", 2, 1000);
   FloodCache();
@@ -233,7 +243,7 @@ TEST_F(WriteBackTest, TheHeadOfALargeValueOutlastsItInTheCache) {
   EXPECT_EQ(behind_.gets, 1);
 }
 
-TEST_F(WriteBackTest, AHeadThatDoesNotFitAnEntryIsReadFromBehind) {
+TEST_P(WriteBackTest, AHeadThatDoesNotFitAnEntryIsReadFromBehind) {
   Put(1, "a", 1, 1000);
   FloodCache();
   const Index huge = Index{1} << 50U;
@@ -243,15 +253,16 @@ TEST_F(WriteBackTest, AHeadThatDoesNotFitAnEntryIsReadFromBehind) {
   EXPECT_EQ(behind_.gets, 1);
 }
 
-TEST_F(WriteBackTest, HeadsLeaveRoomForValues) {
-  for (Index index = 1; index <= 500; ++index) Put(1, std::to_string(index), index, 1000);
+TEST_P(WriteBackTest, HeadsLeaveRoomForValues) {
+  for (uint32_t index = 1; index <= 500; ++index)
+    Put(index % 4, std::to_string(index), index, 1000);
   ASSERT_TRUE(store_.Flush().ok());
   EXPECT_LE(store_.cache_figures().bytes, 4000U);
   for (int read = 0; read < 20; ++read) EXPECT_EQ(VersionOf(1, "1"), 1U);
   EXPECT_GT(store_.cache_figures().hits, 0U);
 }
 
-TEST_F(WriteBackTest, APartitionThatIsNotCountedExactlyKeepsNoHeads) {
+TEST_P(WriteBackTest, APartitionThatIsNotCountedExactlyKeepsNoHeads) {
   Put(1, "a", 1, 1000);
   FloodCache();
   StoreBatch grown = PutOf(PartitionId{1}, "b", 2, 1000);
@@ -262,7 +273,7 @@ TEST_F(WriteBackTest, APartitionThatIsNotCountedExactlyKeepsNoHeads) {
   EXPECT_EQ(store_.PeekHead(PartitionId{1}, 1, "b"), std::nullopt);
 }
 
-TEST_F(WriteBackTest, ASlowReadDoesNotCacheWhatWasDroppedMeanwhile) {
+TEST_P(WriteBackTest, ASlowReadDoesNotCacheWhatWasDroppedMeanwhile) {
   ASSERT_TRUE(behind_.Write(PutOf(PartitionId{1}, "a", 1)).ok());
   behind_.after_get = [this] {
     StoreBatch drop;
@@ -273,7 +284,7 @@ TEST_F(WriteBackTest, ASlowReadDoesNotCacheWhatWasDroppedMeanwhile) {
   EXPECT_EQ(VersionOf(1, "a"), 0U);
 }
 
-TEST_F(WriteBackTest, ThreadsThatWriteAndFlushSeeTheirOwnLatestValues) {
+TEST_P(WriteBackTest, ThreadsThatWriteAndFlushSeeTheirOwnLatestValues) {
   static constexpr Index kKeys = 20;
   const auto work = [this](uint32_t partition) {
     for (Index index = 1; index <= 1000; ++index) {
@@ -289,11 +300,104 @@ TEST_F(WriteBackTest, ThreadsThatWriteAndFlushSeeTheirOwnLatestValues) {
     }
   };
   const std::jthread other(work, 1);
+  const std::jthread of_the_same_shard(work, 9);
   work(2);
 }
 
-TEST_F(WriteBackTest, DeletionsOfExpiredKeysDoNotPileUp) {
-  WriteBackStore roomy(behind_, {.dirty_bytes = 1U << 20U});
+TEST_P(WriteBackTest, PagesShowEachPartitionAtOneMomentWhileThreadsWrite) {
+  static constexpr Index kWrites = 300;
+  static constexpr Index kKeys = 3;
+  std::vector<PartitionId> all;
+  for (uint32_t number = 0; number < 8; ++number) all.push_back(PartitionId{number});
+  std::vector<std::atomic<Index>> written(all.size());
+  const auto write = [&](uint32_t partition) {
+    for (Index index = 1; index <= kWrites; ++index) {
+      const std::string key = std::to_string(index % kKeys);
+      Put(partition, key, index, 200);
+      written[partition] = index;
+      ASSERT_EQ(VersionOf(partition, key), index);
+    }
+  };
+  const auto read = [&] {
+    for (int page = 0; page < 200; ++page) {
+      const std::vector<Index> before(written.begin(), written.end());
+      const auto reader = store_.OpenIndexFor(all, {.count = 100}).value();
+      for (const PartitionId partition : all) {
+        const Index index = reader->Applied(partition)->index;
+        ASSERT_GE(index, before[partition.value]);
+        const std::string key = std::to_string(index % kKeys);
+        const auto value = reader->Get({key, partition, 1}, IndexReader::Cache::kFill).value();
+        ASSERT_EQ(value ? value->version : 0, index);
+      }
+    }
+  };
+  std::vector<std::jthread> threads;
+  for (int reader = 0; reader < 3; ++reader) threads.emplace_back(read);
+  for (const PartitionId partition : all) threads.emplace_back(write, partition.value);
+  threads.clear();
+  EXPECT_LE(store_.cache_figures().dirty_bytes, 4000U);
+  Put(0, "last", kWrites + 1);
+  ASSERT_TRUE(store_.Flush().ok());
+  EXPECT_EQ(store_.cache_figures().dirty_bytes, 0U);
+  EXPECT_LE(store_.cache_figures().bytes, 4000U);
+}
+
+TEST_P(WriteBackTest, APageDoesNotShowALaterWriteToAQuietShard) {
+  for (Index index = 1; index <= 50; ++index) Put(0, "a", index);
+  Put(1, "a", 1);
+  const auto reader = store_.OpenIndex(std::vector{PartitionId{1}, PartitionId{0}}).value();
+  Put(1, "a", 2);
+  EXPECT_EQ(reader->Applied(PartitionId{1})->index, 1U);
+  EXPECT_EQ(reader->Applied(PartitionId{0})->index, 50U);
+  const IndexEntry entry{"a", PartitionId{1}, 1};
+  EXPECT_EQ(reader->Get(entry, IndexReader::Cache::kFill).value()->version, 1U);
+  FloodCache();
+  ASSERT_TRUE(store_.Flush().ok());
+  FloodCache();
+  behind_.SetSlow(true);  // So that a full cache admits the value.
+  EXPECT_EQ(reader->Get(entry, IndexReader::Cache::kFill).value()->version, 1U);
+  EXPECT_EQ(VersionOf(1, "a"), 2U);
+}
+
+TEST_P(WriteBackTest, OneShardMayFillTheWholeWriteBuffer) {
+  for (const uint32_t partition : {1U, 9U, 17U, 25U}) Put(partition, "a", 1, 750);
+  EXPECT_THAT(*behind_.Partitions(), IsEmpty());
+  Put(2, "a", 1, 750);
+  EXPECT_EQ(Behind(1), 1U) << "another shard gets room from it";
+  EXPECT_EQ(Behind(2), 0U);
+}
+
+TEST_P(WriteBackTest, ABusyShardTakesTheCacheOfIdleOnes) {
+  for (uint32_t index = 1; index <= 160; ++index) Put(index % 8, std::to_string(index), index, 100);
+  ASSERT_TRUE(store_.Flush().ok());
+  const auto read_twenty_keys = [this] {  // They need four fifths of the cache.
+    for (Index index = 1; index <= 160; index += 8)
+      ASSERT_EQ(VersionOf(1, std::to_string(index)), index);
+  };
+  for (int round = 0; round < 200; ++round) read_twenty_keys();
+  const uint64_t misses = store_.cache_figures().misses;
+  read_twenty_keys();
+  EXPECT_EQ(store_.cache_figures().misses, misses);
+  EXPECT_LE(store_.cache_figures().bytes, 4000U);
+}
+
+TEST_P(WriteBackTest, ABatchMaySpanShards) {
+  for (const bool is_bulk : {false, true}) {
+    const std::string key = is_bulk ? "bulk" : "buffered";
+    StoreBatch batch;
+    if (is_bulk) batch.MarkBulk();
+    for (uint32_t version = 1; version <= 4; ++version) {
+      batch.Add(StoreBatch::Put{PartitionId{version % 2}, 1, key, {version, "v"}});
+    }
+    ASSERT_TRUE(store_.Write(std::move(batch)).ok());
+    EXPECT_EQ(VersionOf(0, key), 4U);
+    EXPECT_EQ(VersionOf(1, key), 3U);
+    EXPECT_EQ(KeysBehind(0) + KeysBehind(1), is_bulk ? 4U : 0U);
+  }
+}
+
+TEST_P(WriteBackTest, DeletionsOfExpiredKeysDoNotPileUp) {
+  WriteBackStore roomy(behind_, {.dirty_bytes = 1U << 20U}, GetParam());
   for (Index index = 1; index <= 100; ++index) {
     StoreBatch batch = PutOf(PartitionId{1}, "a", index);
     batch.Add(StoreBatch::SetDue{PartitionId{1}, 1, {.due = index, .key = "b"}, false});
@@ -302,12 +406,12 @@ TEST_F(WriteBackTest, DeletionsOfExpiredKeysDoNotPileUp) {
   EXPECT_EQ(Behind(1), 64U);
 }
 
-TEST_F(WriteBackTest, WhatIsWrittenAgainTakesNoMoreRoom) {
+TEST_P(WriteBackTest, WhatIsWrittenAgainTakesNoMoreRoom) {
   for (Index index = 1; index <= 1000; ++index) Put(1, "a", index);
   EXPECT_EQ(Behind(1), 0U);
 }
 
-TEST_F(WriteBackTest, ViewHoldsWhatWasWrittenBefore) {
+TEST_P(WriteBackTest, ViewHoldsWhatWasWrittenBefore) {
   Put(1, "a", 1);
   const auto view = store_.OpenSnapshot(PartitionId{1});
   Put(1, "b", 2);
@@ -316,7 +420,7 @@ TEST_F(WriteBackTest, ViewHoldsWhatWasWrittenBefore) {
   EXPECT_THAT(ValuesIn(**view), SizeIs(1));
 }
 
-TEST_F(WriteBackTest, PutsAreCountedWhereverTheyGo) {
+TEST_P(WriteBackTest, PutsAreCountedWhereverTheyGo) {
   Put(1, "abc", 1, 10);
   EXPECT_EQ(store_.put_bytes(), 13U);
   Put(1, "abc", 2, 20);

@@ -43,7 +43,7 @@ class KeyIndexTest : public ::testing::Test {
     Close();
     disk_ = OpenRocksStore(path_, {.free_bytes = free_bytes, .purge_after = {}, .on_fatal = {}})
                 .value();
-    store_.emplace(*disk_, MemoryLimits{.dirty_bytes = 2000, .cache_bytes = 2000});
+    store_.emplace(*disk_, MemoryLimits{.dirty_bytes = 2000, .cache_bytes = 2000}, /*shards=*/2);
   }
   void Close() {
     store_.reset();
