@@ -51,6 +51,13 @@ struct ActionOf {
   Action operator()(const node::VerifyPartition&) const { return {}; }
 };
 
+size_t NumberOfThisThread() {
+  static std::atomic<size_t> threads = 0;
+  thread_local size_t number = 0;
+  if (number == 0) number = ++threads;
+  return number;
+}
+
 }  // namespace
 
 std::optional<std::string> AuditedActionOf(const node::Operation& operation) {
@@ -80,21 +87,47 @@ void AuditLog::WriteSparingly(LogLine line, std::string_view outcome) {
   if (sparing_lines_++ < kSparingLinesPerTick) Write(std::move(line), outcome);
 }
 
+void AuditLog::Deletions::NarrowPrefix(std::string_view key) {
+  prefix.erase(std::ranges::mismatch(prefix, key).in1, prefix.end());
+}
+
+void AuditLog::Deletions::Add(const Deletions& others) {
+  NarrowPrefix(others.prefix);
+  keys += others.keys;
+  first_at = std::min(first_at, others.first_at);
+  last_at = std::max(last_at, others.last_at);
+}
+
 void AuditLog::CountDeletion(const Origin& origin, std::string_view key, Instant now) {
   constexpr size_t kLongestPrefix = 256;
-  const absl::MutexLock lock(&mu_);
-  Deletions& sum = deletions_[Hash64(origin.identity) ^ Hash64(origin.host)];
+  Stripe& stripe = stripes_[NumberOfThisThread() % stripes_.size()];
+  const absl::MutexLock lock(&stripe.mu);
+  Deletions& sum = stripe.deletions[Hash64(origin.identity) ^ Hash64(origin.host)];
   if (sum.keys++ == 0) {
     sum.line = AuditLine(origin, "delete many keys");
     sum.prefix = key.substr(0, kLongestPrefix);
     sum.first_at = now;
   }
-  sum.prefix.erase(std::ranges::mismatch(sum.prefix, key).in1, sum.prefix.end());
-  sum.last_at = now;
+  sum.NarrowPrefix(key);
+  sum.last_at = std::max(sum.last_at, now);
+}
+
+void AuditLog::Collect(Stripe& stripe) {
+  DeletionsByClient counted;
+  {
+    const absl::MutexLock lock(&stripe.mu);
+    counted.swap(stripe.deletions);
+  }
+  const absl::MutexLock lock(&mu_);
+  for (const auto& [client, deletions] : counted) {
+    const auto [sum, is_new] = deletions_.try_emplace(client, deletions);
+    if (!is_new) sum->second.Add(deletions);
+  }
 }
 
 void AuditLog::Tick(Instant now) {
   sparing_lines_ = 0;
+  for (Stripe& stripe : stripes_) Collect(stripe);
   std::vector<Deletions> due;
   {
     const absl::MutexLock lock(&mu_);

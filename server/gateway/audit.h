@@ -1,9 +1,10 @@
 // Writes the audit lines of the log: who has changed the cluster or its access, or has deleted many
 // keys, and from where.
 //
-// Threading: thread-safe.
+// Threading: thread-safe. Threads count deletions under separate locks, and Tick() adds them up.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <optional>
@@ -40,8 +41,7 @@ class AuditLog {
   // they cannot push others out of the log.
   void WriteSparingly(LogLine line, std::string_view outcome);
 
-  void CountDeletion(const Origin& origin, std::string_view key, Instant now)
-      ABSL_LOCKS_EXCLUDED(mu_);
+  void CountDeletion(const Origin& origin, std::string_view key, Instant now);
 
   // Writes the lines of deletions that have ended or have lasted a minute. Call it once a second.
   void Tick(Instant now) ABSL_LOCKS_EXCLUDED(mu_);
@@ -49,18 +49,29 @@ class AuditLog {
 
  private:
   struct Deletions {
+    void Add(const Deletions& others);
+    void NarrowPrefix(std::string_view key);
+
     LogLine line;
     std::string prefix;  // That all keys have.
     uint64_t keys = 0;
     Instant first_at{};
     Instant last_at{};
   };
+  using DeletionsByClient = absl::flat_hash_map<uint64_t, Deletions>;  // By identity and host.
+
+  struct Stripe {
+    absl::Mutex mu;
+    DeletionsByClient deletions ABSL_GUARDED_BY(mu);  // Since the last tick.
+  };
+
+  void Collect(Stripe& stripe) ABSL_LOCKS_EXCLUDED(mu_);
 
   Logger& logger_;
+  std::array<Stripe, 16> stripes_;
   std::atomic<uint64_t> sparing_lines_ = 0;
   absl::Mutex mu_;
-  absl::flat_hash_map<uint64_t, Deletions> deletions_
-      ABSL_GUARDED_BY(mu_);  // By identity and host.
+  DeletionsByClient deletions_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace kvd::gateway

@@ -107,16 +107,23 @@ std::optional<Refusal> CheckChange(const security::Rules& before, const security
 }  // namespace
 
 Authorizer::Authorizer(std::shared_ptr<const security::Rules> rules, LogRefusal log)
-    : log_(std::move(log)), rules_(std::move(rules)) {}
+    : log_(std::move(log)), current_(rules.get()), rules_(std::move(rules)) {}
 
 void Authorizer::SetRules(std::shared_ptr<const security::Rules> rules) {
   absl::MutexLock lock(&mu_);
   rules_.swap(rules);
+  current_ = rules_.get();
 }
 
-std::shared_ptr<const security::Rules> Authorizer::rules() const {
-  absl::MutexLock lock(&mu_);
-  return rules_;
+// The cache keeps its rules alive, so no other rules can have the same address.
+const std::shared_ptr<const security::Rules>& Authorizer::CachedRules() const {
+  thread_local std::shared_ptr<const security::Rules> cached;
+  if (cached.get() != current_.load()) {
+    const auto outdated = std::move(cached);  // Freed outside the lock.
+    absl::MutexLock lock(&mu_);
+    cached = rules_;
+  }
+  return cached;
 }
 
 std::optional<Refusal> Authorizer::WhyNot(const security::Rules& rules,
@@ -137,7 +144,7 @@ std::optional<Refusal> Authorizer::WhyNot(const security::Rules& rules,
 
 std::optional<Refusal> Authorizer::Authorize(const security::Identity& caller,
                                              node::Operation& operation) const {
-  const auto current = rules();
+  const auto& current = CachedRules();
   const auto why_not = [&](const AccessRequest& access) {
     return WhyNot(*current, caller, access);
   };

@@ -3,9 +3,10 @@
 // Operations that another node forwards are not checked again: the node that the client called has
 // checked them, and has noted under which revision (node/cluster/access_fence.h).
 //
-// Threading: thread-safe.
+// Threading: thread-safe. A thread takes the lock only for its first check under new rules.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -44,17 +45,22 @@ class Authorizer {
   // Checks a request that is not a node::Operation, such as reading the ring.
   [[nodiscard]] std::optional<Refusal> Authorize(const security::Identity& caller,
                                                  const security::AccessRequest& access) const {
-    return WhyNot(*rules(), caller, access);
+    return WhyNot(*CachedRules(), caller, access);
   }
 
-  [[nodiscard]] std::shared_ptr<const security::Rules> rules() const ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] std::shared_ptr<const security::Rules> rules() const { return CachedRules(); }
 
  private:
+  // The present rules. The reference is valid until this thread calls any Authorizer again.
+  [[nodiscard]] const std::shared_ptr<const security::Rules>& CachedRules() const
+      ABSL_LOCKS_EXCLUDED(mu_);
+
   [[nodiscard]] std::optional<Refusal> WhyNot(const security::Rules& rules,
                                               const security::Identity& who,
                                               const security::AccessRequest& access) const;
 
   const LogRefusal log_;
+  std::atomic<const security::Rules*> current_;  // What `rules_` points to.
   mutable absl::Mutex mu_;
   std::shared_ptr<const security::Rules> rules_ ABSL_GUARDED_BY(mu_);
 };

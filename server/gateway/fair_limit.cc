@@ -20,8 +20,7 @@ constexpr double kNoiseMs = 0.1;
 constexpr double kToleratedShareOfGap = 0.5;
 constexpr Duration kBusyGap = std::chrono::milliseconds(50);
 
-// The mean is of so many gaps within this time, which spans two bursts that are a second apart.
-constexpr uint64_t kMeasuredGaps = 8;
+// The mean is of the gaps within this time, which spans two bursts that are a second apart.
 constexpr Duration kGapWindow = std::chrono::milliseconds(1200);
 
 // How far the limit moves in one interval.
@@ -32,11 +31,11 @@ double FractionalMs(Duration time) {
   return std::chrono::duration<double, std::milli>(time).count();
 }
 
-uint64_t ScaledLimit(uint64_t cost, double factor) {
-  return std::max(FairLimit::kFloor, static_cast<uint64_t>(static_cast<double>(cost) * factor));
-}
-
 }  // namespace
+
+uint64_t FairLimit::ScaledLimit(uint64_t cost, double factor) const {
+  return std::max(floor_, static_cast<uint64_t>(static_cast<double>(cost) * factor));
+}
 
 double FairLimit::Latency::TakeMeanMs() {
   return std::exp(std::exchange(sum_of_logs, 0) / static_cast<double>(std::exchange(count, 0)));

@@ -2,7 +2,7 @@
 //
 // A limit costs throughput, because batches shrink. So there is one only while the node is
 // overloaded and a light client would suffer from it. A slow disk or a far peer is no overload:
-// latency is compared with a baseline, which is measured whenever no client has more than kFloor
+// latency is compared with a baseline, which is measured whenever no client has more than floor()
 // in flight. The delay is the latency above that baseline.
 //
 // The rarer the requests of light clients are, the more delay is tolerated for each. The limit
@@ -27,11 +27,16 @@ inline constexpr uint64_t kCostPerOperation = 4096;
 
 class FairLimit {
  public:
-  static constexpr uint64_t kFloor = 16 * kCostPerOperation;
+  static constexpr uint64_t kFloorPerShard = 16 * kCostPerOperation;
   static constexpr Duration kInterval = std::chrono::milliseconds(50);
 
   // The limit ends this long after the last light client, or after the last wait.
   static constexpr Duration kLinger = std::chrono::milliseconds(500);
+
+  // The mean gap between light requests is that of the last so many gaps.
+  static constexpr uint64_t kMeasuredGaps = 8;
+
+  explicit FairLimit(uint32_t shards) : floor_(kFloorPerShard * shards) {}
 
   // Records the latency of `count` operations, without their wait for the limit.
   void OnAnswered(bool writes, Duration took, uint64_t count);
@@ -49,6 +54,9 @@ class FairLimit {
   // The cost that each client may have in flight; nullopt: any.
   [[nodiscard]] std::optional<uint64_t> limit() const { return limit_; }
 
+  // The lowest limit. It lets one client keep all shards busy.
+  [[nodiscard]] uint64_t floor() const { return floor_; }
+
  private:
   // Of reads or of writes. The mean is geometric, so that a few stuck operations do not decide.
   struct Latency {
@@ -61,8 +69,10 @@ class FairLimit {
   };
 
   [[nodiscard]] double ToleratedDelayMs() const;
+  [[nodiscard]] uint64_t ScaledLimit(uint64_t cost, double factor) const;
   void Adjust(double factor, Instant now);
 
+  const uint64_t floor_;
   std::array<Latency, 2> latencies_;
   bool is_above_floor_ = false;  // In this interval.
   int slow_intervals_ = 0;       // Each quick one takes one away.

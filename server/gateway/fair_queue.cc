@@ -23,25 +23,71 @@ void FairQueue::SetMaxInflightBytes(uint64_t bytes) {
 }
 
 std::optional<FairQueue::Turn> FairQueue::TryEnter(uint64_t client, uint64_t cost, Instant now) {
-  const absl::MutexLock lock(&mu_);
-  const auto [at, is_new] = accounts_.try_emplace(client);
-  Account& account = at->second;
-  account.used_at = now;
-  account.peak = std::max(account.peak, account.running + account.waiting + cost);
-  // A single call now and then is not worth slowing the others.
-  if (!is_new && kLightFactor * account.peak < highest_peak_) {
-    limit_.OnLightRequests(1, highest_peak_, now);
+  Account* account = slots_[client % slots_.size()];
+  if (account != nullptr && account->has_fast_path && account->client == client) {
+    account->RaisePeak(account->running += cost);
+    return Turn{account, cost, now};
   }
+  const absl::MutexLock lock(&mu_);
+  return TryEnterLocked(client, cost, now);
+}
+
+std::optional<FairQueue::Turn> FairQueue::TryEnterLocked(uint64_t client, uint64_t cost,
+                                                         Instant now) {
+  const auto found = accounts_.find(client);
+  const bool is_new = found == accounts_.end();
+  Account& account = is_new ? OpenAccountLocked(client) : *found->second;
+  account.used_at = now;
+  account.RaisePeak(account.running + account.waiting + cost);
+  const bool is_light = kLightFactor * account.peak < highest_peak_;
+  // A single call now and then is not worth slowing the others.
+  if (is_light && !is_new) OnLightRequestLocked(now);
   if (account.waiting > 0 || !FitsLocked(account, cost)) return std::nullopt;
   account.running += cost;
+  // FairLimit must see enough light requests to know how frequent they are.
+  if (!limit_.limit() && (!is_light || light_requests_ > FairLimit::kMeasuredGaps)) {
+    account.has_fast_path = true;
+    slots_[client % slots_.size()] = &account;
+  }
   return Turn{&account, cost, now};
+}
+
+void FairQueue::OnLightRequestLocked(Instant now) {
+  const bool was_limited = limit_.limit().has_value();
+  ++light_requests_;
+  limit_.OnLightRequests(1, highest_peak_, now);
+  if (was_limited || !limit_.limit()) return;
+  for (auto& [client, account] : accounts_) account->has_fast_path = false;
+}
+
+// Returns the client's account if it has one.
+FairQueue::Account& FairQueue::OpenAccountLocked(uint64_t client) {
+  std::unique_ptr<Account>& account = accounts_[client];
+  if (account != nullptr) return *account;
+  if (closed_.empty()) closed_.push_back(std::make_unique<Account>());
+  account = std::move(closed_.back());
+  closed_.pop_back();
+  account->client = client;
+  account->peak = 0;
+  account->last_turn = 0;
+  return *account;
+}
+
+void FairQueue::CloseIdleAccountsLocked(Instant now) {
+  for (auto& [client, account] : accounts_) {
+    if (account->running > 0 || now - account->used_at <= FairLimit::kLinger) continue;
+    account->has_fast_path = false;
+    closed_.push_back(std::move(account));
+  }
+  absl::erase_if(accounts_, [](const auto& each) { return each.second == nullptr; });
 }
 
 void FairQueue::Wait(uint64_t client, uint64_t cost, Instant now, Start start) {
   Waiters released;
   {
     const absl::MutexLock lock(&mu_);
-    Account& account = accounts_[client];
+    Account& account = OpenAccountLocked(client);
+    account.has_fast_path = false;
     if (account.waiting == 0) ++waiting_clients_;
     account.waiting += cost;
     account.waiters.push_back({{&account, cost, now}, std::move(start)});
@@ -54,8 +100,8 @@ void FairQueue::Wait(uint64_t client, uint64_t cost, Instant now, Start start) {
 bool FairQueue::IsFull(uint64_t client, Instant now) {
   const absl::MutexLock lock(&mu_);
   const auto found = accounts_.find(client);
-  if (found == accounts_.end() || found->second.waiting == 0) return false;
-  const Account& account = found->second;
+  if (found == accounts_.end() || found->second->waiting == 0) return false;
+  const Account& account = *found->second;
   return now - account.waiters.front().turn.since > kLongestWait ||
          account.waiting * waiting_clients_ >= max_waiting_;
 }
@@ -68,13 +114,16 @@ void FairQueue::Leave(std::span<const Turn> turns, Instant now) {
       const Turn& turn = turns[i];
       limit_.OnAnswered(turn.writes, now - turn.since, std::min(kTimedOneIn, turns.size() - i));
       turn.account->last_turn = turn.cost;
-      if (turn.account->is_above_floor()) limit_.OnAboveFloor();
+      if (turn.account->IsAbove(limit_.floor())) limit_.OnAboveFloor();
     }
     answered_ += turns.size();
-    for (const Turn& turn : turns) {
-      turn.account->running -= turn.cost;
-      turn.account->used_at = now;
-      if (turn.account->waiting > 0) ReleaseLocked(*turn.account, now, released);
+    for (size_t i = 0; i < turns.size();) {
+      Account& account = *turns[i].account;
+      uint64_t cost = 0;
+      for (; i < turns.size() && turns[i].account == &account; ++i) cost += turns[i].cost;
+      account.running -= cost;
+      account.used_at = now;
+      if (account.waiting > 0) ReleaseLocked(account, now, released);
     }
     AdvanceLocked(now, released);
   }
@@ -86,7 +135,7 @@ void FairQueue::Drain(Instant now) {
   {
     const absl::MutexLock lock(&mu_);
     is_draining_ = true;
-    for (auto& [client, account] : accounts_) ReleaseLocked(account, now, released);
+    for (auto& [client, account] : accounts_) ReleaseLocked(*account, now, released);
   }
   StartAll(released);
 }
@@ -116,15 +165,16 @@ void FairQueue::AdvanceLocked(Instant now, Waiters& released) {
   interval_ends_at_ = now + FairLimit::kInterval;
   limit_.EndInterval(now);
   JudgeForwardedLocked(now);
-  absl::erase_if(accounts_, [now](const auto& each) {
-    return each.second.running == 0 && now - each.second.used_at > FairLimit::kLinger;
-  });
+  CloseIdleAccountsLocked(now);
+  light_requests_ = 0;
   highest_peak_ = 0;
   for (auto& [client, account] : accounts_) {
-    account.peak = std::max(account.running + account.waiting, account.peak / 4 * 3);
-    highest_peak_ = std::max(highest_peak_, account.peak);
-    ReleaseLocked(account, now, released);
-    if (account.is_above_floor()) limit_.OnAboveFloor();
+    account->has_fast_path = false;
+    const uint64_t peak = std::max(account->running + account->waiting, account->peak / 4 * 3);
+    account->peak = peak;
+    highest_peak_ = std::max(highest_peak_, peak);
+    ReleaseLocked(*account, now, released);
+    if (account->IsAbove(limit_.floor())) limit_.OnAboveFloor();
   }
 }
 

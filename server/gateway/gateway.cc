@@ -4,18 +4,21 @@
 
 #include <algorithm>
 #include <chrono>
+#include <thread>
 #include <variant>
 
 #include "absl/container/inlined_vector.h"
 #include "common/bytes.h"
 #include "common/check.h"
 #include "server/node/core/validation.h"
-#include "server/runtime/effect_lock.h"
 
 namespace kvd::gateway {
 namespace {
 
 constexpr Duration kRetryAfter = std::chrono::milliseconds(50);
+
+// For all shards together, so that more shards take no more memory.
+constexpr uint64_t kMaxQueuedEvents = 1U << 16U;
 
 // An operator must get through, and a commit frees the keys that its transaction has reserved.
 bool NeverWaits(const node::Operation& operation) {
@@ -87,7 +90,7 @@ bool Gateway::Begin(const Asking& asking, Instant now) {
   call.begun_ = metrics_.Begin(asking.operation, now);
   const bool may_be_large = std::holds_alternative<node::Command>(asking.operation) ||
                             std::holds_alternative<node::AtomicRead>(asking.operation);
-  call.request_bytes_ = may_be_large ? node::SizeOf(asking.operation) : 0;
+  call.request_bytes_ = may_be_large ? call.begun_.bytes : 0;
   if (request_budget_.Take(call.request_bytes_)) return true;
   call.request_bytes_ = 0;
   EndUnposted(call, now);
@@ -169,10 +172,7 @@ bool Gateway::PostLater(uint64_t client, Asking asking, Instant now) {
     EndUnposted(*asking.call, now);
     return false;
   }
-  {
-    const runtime::EffectLock lock(&mu_);
-    ++in_flight_;
-  }
+  ++in_flight_;
   const uint64_t cost = CostOf(asking);
   // A turn usually comes among the effects of a shard, where no node may be run.
   auto start = [this, asking = std::move(asking)](FairQueue::Turn turn) mutable {
@@ -206,9 +206,10 @@ void Gateway::PostNow(std::vector<Asking> asking, Instant begun, std::vector<Cal
     for (Asking& one : asking) dealt[runtime_.ShardFor(one.operation)].push_back(std::move(one));
   }
   for (uint32_t shard = 0; shard < dealt.size(); ++shard) {
+    if (dealt[shard].empty()) continue;
     std::vector<Call*> calls;
+    calls.reserve(dealt[shard].size());
     for (const Asking& one : dealt[shard]) calls.push_back(one.call);
-    if (calls.empty()) continue;
     auto event = [mine = std::move(dealt[shard])](node::Node& node, Instant now) mutable {
       for (Asking& one : mine) HandOver(one, node, now);
     };
@@ -226,14 +227,17 @@ void Gateway::HandOver(Asking& asking, node::Node& node, Instant now) {
               asking.budget, now, waited);
 }
 
-bool Gateway::PostEvent(uint32_t shard, uint64_t operations, runtime::Runtime::Event event) {
-  {
-    const runtime::EffectLock lock(&mu_);
-    in_flight_ += operations;
-  }
-  const bool posted = runtime_.TryPost(shard, std::move(event), operations);
+bool Gateway::PostEvent(uint32_t shard, uint64_t operations, runtime::Runtime::Event&& event) {
+  const bool is_full = in_flight_.fetch_add(operations) >= kMaxQueuedEvents && AreMailboxesFull();
+  const bool posted = !is_full && runtime_.TryPost(shard, std::move(event));
   if (!posted) Answered(operations);
   return posted;
+}
+
+bool Gateway::AreMailboxesFull() const {
+  uint64_t events = 0;
+  for (uint32_t i = 0; i < runtime_.shards(); ++i) events += runtime_.mailbox_depth(i);
+  return events >= kMaxQueuedEvents;
 }
 
 Refusal Gateway::Overloaded() {
@@ -285,20 +289,14 @@ void Gateway::Answer(std::vector<node::CallAnswer> answers) {
   Answered(answers.size());
 }
 
-bool Gateway::IsIdle() {
-  const runtime::EffectLock lock(&mu_);
-  return in_flight_ == 0;
-}
-
-void Gateway::AwaitAnswered() {
-  const auto all_answered = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return in_flight_ == 0; };
-  const runtime::EffectLock lock(&mu_, absl::Condition(&all_answered));
+// Only a node that stops waits here. It polls, so that answers need no lock.
+void Gateway::AwaitAnswered() const {
+  while (!IsIdle()) std::this_thread::sleep_for(std::chrono::milliseconds(1));
 }
 
 void Gateway::Answered(uint64_t operations) {
-  const runtime::EffectLock lock(&mu_);
-  KVD_CHECK_OP(>=, in_flight_, operations);
-  in_flight_ -= operations;
+  const uint64_t before = in_flight_.fetch_sub(operations);
+  KVD_CHECK_OP(>=, before, operations);
 }
 
 }  // namespace kvd::gateway

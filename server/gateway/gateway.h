@@ -6,13 +6,12 @@
 // Threading: thread-safe. No method waits for a shard, except AwaitAnswered().
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <vector>
 
-#include "absl/base/thread_annotations.h"
-#include "absl/synchronization/mutex.h"
 #include "common/refusal.h"
 #include "server/gateway/authorizer.h"
 #include "server/gateway/fair_queue.h"
@@ -37,7 +36,7 @@ class Gateway {
         authorizer_(authorizer),
         request_budget_(max_inflight_bytes),
         response_budget_(max_inflight_bytes),
-        fair_queue_(max_inflight_bytes),
+        fair_queue_(max_inflight_bytes, runtime.shards()),
         audit_(logger),
         port_watches_(runtime) {}
 
@@ -91,19 +90,18 @@ class Gateway {
 
   // Queues an operation that passed Admit() for its shard. Returns false if a queue is
   // full; the caller must then answer with Overloaded().
-  [[nodiscard]] bool Post(const Origin& origin, Asking asking) ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] bool Post(const Origin& origin, Asking asking);
 
   // Posts several operations at once. Returns the calls of those that were not posted.
-  [[nodiscard]] std::vector<Call*> Post(const Origin& origin, std::vector<Asking> asking)
-      ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] std::vector<Call*> Post(const Origin& origin, std::vector<Asking> asking);
 
   // The same for the Redis port, which charges its clients by itself.
-  [[nodiscard]] std::vector<Call*> Post(std::vector<Asking> asking) ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] std::vector<Call*> Post(std::vector<Asking> asking);
 
   [[nodiscard]] static Refusal Overloaded();
 
   // Passes the node's answers to their calls. REQUIRES: once per posted operation.
-  void Answer(std::vector<node::CallAnswer> answers) ABSL_LOCKS_EXCLUDED(mu_);
+  void Answer(std::vector<node::CallAnswer> answers);
 
   void SetMaxInflightBytes(uint64_t bytes);
 
@@ -124,8 +122,8 @@ class Gateway {
   [[nodiscard]] Recorder& recorder() { return recorder_; }
   [[nodiscard]] PortWatches& port_watches() { return port_watches_; }
 
-  [[nodiscard]] bool IsIdle() ABSL_LOCKS_EXCLUDED(mu_);
-  void AwaitAnswered() ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] bool IsIdle() const { return in_flight_ == 0; }
+  void AwaitAnswered() const;
 
  private:
   // Counts an operation as in flight until End(). Returns false if there is no memory for it.
@@ -137,20 +135,19 @@ class Gateway {
   [[nodiscard]] std::vector<Call*> BeginAll(std::vector<Asking>& asking, Instant now);
 
   // Posts a begun operation when its client has room for it. Returns false if it has ended instead.
-  [[nodiscard]] bool PostLater(uint64_t client, Asking asking, Instant now)
-      ABSL_LOCKS_EXCLUDED(mu_);
-  [[nodiscard]] bool PostNow(Asking&& asking, Instant begun) ABSL_LOCKS_EXCLUDED(mu_);
-  void PostNow(std::vector<Asking> asking, Instant begun, std::vector<Call*>& refused)
-      ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] bool PostLater(uint64_t client, Asking asking, Instant now);
+  [[nodiscard]] bool PostNow(Asking&& asking, Instant begun);
+  void PostNow(std::vector<Asking> asking, Instant begun, std::vector<Call*>& refused);
 
   [[nodiscard]] static uint64_t CostOf(const Asking& asking);
   static void GiveTurn(const Asking& asking, const FairQueue::Turn& turn);
 
-  [[nodiscard]] bool PostEvent(uint32_t shard, uint64_t operations, runtime::Runtime::Event event)
-      ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] bool PostEvent(uint32_t shard, uint64_t operations,
+                               runtime::Runtime::Event&& event);
+  [[nodiscard]] bool AreMailboxesFull() const;
   [[nodiscard]] static runtime::Runtime::Event EventOf(Asking&& asking);
   static void HandOver(Asking& asking, node::Node& node, Instant now);
-  void Answered(uint64_t operations) ABSL_LOCKS_EXCLUDED(mu_);
+  void Answered(uint64_t operations);
 
   // Reserves budget for the values in `answer`. If they do not fit, turns `answer` into a refusal.
   [[nodiscard]] ResponseBudget::Share TakeShare(Call& call, node::Answer& answer);
@@ -166,8 +163,7 @@ class Gateway {
   AuditLog audit_;
   Recorder recorder_{activity_, audit_};
   PortWatches port_watches_;
-  absl::Mutex mu_;
-  uint64_t in_flight_ ABSL_GUARDED_BY(mu_) = 0;  // Operations that the node has yet to answer.
+  std::atomic<uint64_t> in_flight_ = 0;  // Operations that the node has yet to answer.
 };
 
 }  // namespace kvd::gateway

@@ -20,9 +20,10 @@ class RequestBudget {
   // Returns false if the budget is used up. A small operation always passes.
   [[nodiscard]] bool Take(uint64_t bytes) {
     if (bytes < kLargeBytes) return true;
-    if (bytes_ >= capacity_) return false;
-    bytes_ += bytes;
-    return true;
+    for (uint64_t taken = bytes_; taken < capacity_;) {
+      if (bytes_.compare_exchange_weak(taken, taken + bytes)) return true;
+    }
+    return false;
   }
 
   // REQUIRES: Take(bytes) has returned true.

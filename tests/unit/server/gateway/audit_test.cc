@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "server/observability/line_logger.h"
@@ -42,6 +43,16 @@ TEST_F(AuditLogTest, ManyDeletionsOfOneClientGetOneLineSoonAfterTheirEnd) {
               ElementsAre(HasSubstr(R"(from=many action="delete many keys" keys=100 prefix=a/ )")));
   audit_.Flush();
   EXPECT_EQ(lines_.size(), 1U);
+}
+
+TEST_F(AuditLogTest, TheDeletionsOfAllThreadsAddUp) {
+  std::thread first([this] { Delete("many", 99); });
+  std::thread second([this] { audit_.CountDeletion({.host = "many"}, "ab", now_ + 1s); });
+  audit_.Tick(now_);
+  first.join();
+  second.join();
+  audit_.Flush();
+  EXPECT_THAT(lines_, ElementsAre(HasSubstr("keys=100 prefix=a took_ms=1000")));
 }
 
 TEST_F(AuditLogTest, SteadyDeletionsGetALineEachMinute) {

@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include <memory>
+#include <thread>
 #include <vector>
 
 #include "tests/support/mutations.h"
@@ -54,6 +55,25 @@ TEST_F(AuthorizerTest, ReadingAndWritingTakeARightEach) {
   EXPECT_THAT(Refused(partition::Delete{"r/k"}), HasSubstr("may not delete"));
   EXPECT_THAT(Refused(partition::Increment{"w/k"}), HasSubstr("needs read and write"));
   EXPECT_EQ(Refused(partition::Increment{"rw/k"}), "");
+}
+
+TEST_F(AuthorizerTest, RulesThatAnotherThreadSetsHoldAtOnce) {
+  for (const std::string prefix : {"a/", "b/", "c/"}) {
+    EXPECT_NE(Refused(node::Get{prefix}), "");
+    std::thread([&] {
+      authorizer_.SetRules(RulesOf({{"*", {Permission::kRead}, prefix}}));
+    }).join();
+    EXPECT_NE(Refused(node::Get{"r/k"}), "");
+    EXPECT_EQ(Refused(node::Get{prefix}), "");
+  }
+}
+
+TEST_F(AuthorizerTest, TwoAuthorizersOnOneThreadKeepTheirOwnRules) {
+  const auto rules = RulesOf({{"*", {Permission::kRead}, "other/"}});
+  const Authorizer other(rules, nullptr);
+  EXPECT_EQ(other.rules(), rules);
+  EXPECT_EQ(Refused(node::Get{"r/k"}), "");
+  EXPECT_EQ(other.rules(), rules);
 }
 
 TEST_F(AuthorizerTest, WritesThatTellOfAValueTakeTheRightToRead) {

@@ -1,5 +1,5 @@
-// A node in virtual time. It works on one request at a time, and answers each after a further delay
-// that load does not change, like that of a disk.
+// A node in virtual time. Each shard works on one request at a time, and answers it after a further
+// delay that load does not change, like that of a disk.
 
 #include "server/gateway/fair_queue.h"
 
@@ -10,6 +10,10 @@
 #include <chrono>
 #include <functional>
 #include <map>
+#include <thread>
+#include <vector>
+
+#include "common/random.h"
 
 namespace kvd::gateway {
 namespace {
@@ -25,6 +29,9 @@ class FairQueueTest : public ::testing::Test {
     Duration slowest{};
     Duration quickest = Duration::max();
   };
+
+  explicit FairQueueTest(uint32_t shards = 1)
+      : queue_(uint64_t{256} << 20U, shards), free_at_(shards) {}
 
   // Each caller sends its next request `pause` after an answer.
   void AddCallers(Who who, int callers, Duration pause = {}) {
@@ -52,8 +59,9 @@ class FairQueueTest : public ::testing::Test {
     if (has_left_[who]) return;
     const auto start = [=, this, sent = now_](FairQueue::Turn turn) {
       if (now_ > sent) ++seen_[who].waited;
-      free_at_ = std::max(free_at_, now_) + work_;
-      events_.emplace(free_at_ + delay_, [=, this] {
+      Instant& free_at = free_at_[random_.Below(free_at_.size())];
+      free_at = std::max(free_at, now_) + work_;
+      events_.emplace(free_at + delay_, [=, this] {
         ++seen_[who].answered;
         seen_[who].slowest = std::max(seen_[who].slowest, now_ - sent);
         seen_[who].quickest = std::min(seen_[who].quickest, now_ - sent);
@@ -66,9 +74,10 @@ class FairQueueTest : public ::testing::Test {
     turn ? start(*turn) : queue_.Wait(who, cost, now_, start);
   }
 
-  FairQueue queue_{uint64_t{256} << 20U};
+  FairQueue queue_;
+  Random random_{1};
   Instant now_ = Instant() + 1h;
-  Instant free_at_{};
+  std::vector<Instant> free_at_;  // By shard.
   Duration work_ = 200us;
   Duration delay_ = 1ms;
   uint64_t heavy_cost_ = kCostPerOperation;
@@ -174,7 +183,7 @@ TEST_F(FairQueueTest, ALimitThatDoesNotLowerLatencyEnds) {
 }
 
 TEST_F(FairQueueTest, RequestsAboveTheLimitPassInTurn) {
-  heavy_cost_ = 16 * FairLimit::kFloor;
+  heavy_cost_ = 16 * FairLimit::kFloorPerShard;
   Flood(100);
   RunFor(1s);
   EXPECT_GT(seen_[kHeavy].waited, 500);
@@ -194,6 +203,43 @@ TEST_F(FairQueueTest, NothingWaitsAtANodeThatStops) {
   queue_.Drain(now_);
   RunFor(1s);
   EXPECT_EQ(seen_[kHeavy].waited, 0);
+}
+
+TEST_F(FairQueueTest, ThreadsThatEnterAndLeaveAtOnceLeaveNoCostBehind) {
+  std::vector<std::thread> threads;
+  for (int t = 0; t < 5; ++t) {
+    threads.emplace_back([this] {
+      for (int i = 0; i < 5000; ++i) {
+        const Instant now = now_ + i / 50 * 1s;  // The pauses close idle accounts.
+        const auto turn = queue_.TryEnter(static_cast<uint64_t>(i % 3), kCostPerOperation, now);
+        ASSERT_TRUE(turn);
+        queue_.Leave({&*turn, 1}, now);
+      }
+    });
+  }
+  for (std::thread& thread : threads) thread.join();
+  for (const Who who : {kHeavy, kLight, kOther}) {
+    EXPECT_EQ(queue_.TryEnter(who, 1, now_)->account->running.load(), 1U);
+  }
+}
+
+TEST_F(FairQueueTest, ClientsWithSimilarIdsHaveSeparateAccounts) {
+  const auto first = queue_.TryEnter(1, 1, now_);
+  EXPECT_NE(queue_.TryEnter(1 + (uint64_t{1} << 32U), 1, now_)->account, first->account);
+  EXPECT_EQ(queue_.TryEnter(1, 1, now_)->account, first->account);
+}
+
+class FairQueueOfEightShardsTest : public FairQueueTest {
+ protected:
+  FairQueueOfEightShardsTest() : FairQueueTest(8) {}
+};
+
+TEST_F(FairQueueOfEightShardsTest, ALimitedClientKeepsAllShardsBusy) {
+  delay_ = {};
+  Flood(4000);  // 100 ms of work.
+  RunFor(1s);
+  EXPECT_LT(seen_[kLight].slowest, 50ms);
+  EXPECT_GT(seen_[kHeavy].answered, 37'000);  // Of 40,000.
 }
 
 }  // namespace
