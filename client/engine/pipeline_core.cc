@@ -25,6 +25,10 @@ constexpr Duration kTick = std::chrono::milliseconds(20);
 // all of them, and would pay a second round trip.
 constexpr size_t kHeavyLoad = 512;
 
+// With more unfinished operations, only the background thread writes. A caller that wrote by itself
+// would send each operation in a message of its own, as long as the node keeps up.
+constexpr size_t kManyUnfinished = 64;
+
 // The background thread's timer keeps running this long after the last operation, so that a caller
 // that submits operations one by one does not have to wake it each time.
 constexpr Duration kStayAwake = std::chrono::seconds(1);
@@ -107,9 +111,14 @@ void PipelineCore::Submit(Op op, std::unique_ptr<AttemptTrace> trace, Finish fin
     ++unfinished_;
     stream = Send(tag, added);
     if (asleep_) Wake();
+    // The core's own thread flushes all streams at the end of its loop iteration.
+    if (is_mine || stream == nullptr) return;
+    if (unfinished_ > kManyUnfinished) {
+      if (!will_flush_ && stream->IsFlushDue()) Wake();
+      return;
+    }
   }
-  // The core's own thread flushes all streams at the end of its loop iteration.
-  if (!is_mine && stream != nullptr) stream->Flush();
+  stream->Flush();
 }
 
 void PipelineCore::AwaitAll() {
@@ -125,12 +134,18 @@ void PipelineCore::Run() {
     if (next == grpc::CompletionQueue::GOT_EVENT) static_cast<CompletionTag*>(tag)->Done(ok);
     TickIfDue();
     TellFinished();
-    absl::MutexLock lock(&mu_);
-    SendAdmitted();
-    streams_.FlushAll();
-    if (!closing_ || ring_call_ || !streams_.AreClosed()) continue;
-    if (!std::exchange(shut_down_, true)) queue_.Shutdown();
+    // Without the lock, so that callers can fill the next message meanwhile.
+    for (PipelineStream* stream : EndIteration()) stream->Flush();
   }
+}
+
+std::vector<PipelineStream*> PipelineCore::EndIteration() {
+  absl::MutexLock lock(&mu_);
+  SendAdmitted();
+  const bool is_done = closing_ && !ring_call_ && streams_.AreClosed();
+  if (is_done && !std::exchange(shut_down_, true)) queue_.Shutdown();
+  will_flush_ = false;
+  return streams_.DueForFlush();
 }
 
 Deadline PipelineCore::NextTick() {
@@ -142,10 +157,12 @@ Deadline PipelineCore::NextTick() {
 
 void PipelineCore::Wake() {
   asleep_ = false;
+  will_flush_ = true;
   // In current versions of gRPC, Set() writes to the alarm after it may have fired.
   const auto wake = std::make_shared<WakeUp>();
   wake->self = wake;
-  wake->alarm.Set(&queue_, gpr_now(GPR_CLOCK_MONOTONIC), &wake->step);
+  // An alarm for the present time would wait for the next millisecond.
+  wake->alarm.Set(&queue_, gpr_inf_past(GPR_CLOCK_MONOTONIC), &wake->step);
 }
 
 void PipelineCore::TickIfDue() {

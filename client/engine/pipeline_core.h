@@ -102,6 +102,8 @@ class PipelineCore final : public PipelineStreamListener {
   [[nodiscard]] Deadline NextTick() ABSL_LOCKS_EXCLUDED(mu_);
   void TickIfDue() ABSL_LOCKS_EXCLUDED(mu_);
   void TellFinished() ABSL_LOCKS_EXCLUDED(mu_);
+  // Returns the streams to flush.
+  [[nodiscard]] std::vector<PipelineStream*> EndIteration() ABSL_LOCKS_EXCLUDED(mu_);
   void Wake() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   // Returns the stream on which the operation was queued, for flushing; nullptr if none.
@@ -154,7 +156,8 @@ class PipelineCore final : public PipelineStreamListener {
   Deadline ring_asked_at_ ABSL_GUARDED_BY(mu_);
   Deadline tick_at_ ABSL_GUARDED_BY(mu_);
   Deadline idle_since_ ABSL_GUARDED_BY(mu_);
-  bool asleep_ ABSL_GUARDED_BY(mu_) = false;  // thread_ is idle, and waits without a timeout.
+  bool asleep_ ABSL_GUARDED_BY(mu_) = false;      // thread_ is idle, and waits without a timeout.
+  bool will_flush_ ABSL_GUARDED_BY(mu_) = false;  // thread_ flushes before it waits again.
   bool closing_ ABSL_GUARDED_BY(mu_) = false;
   bool shut_down_ ABSL_GUARDED_BY(mu_) = false;
   std::thread thread_;

@@ -51,12 +51,21 @@ void PipelineStream::Hurry() {
   is_urgent_ = true;
 }
 
+bool PipelineStream::IsFlushDue() const {
+  absl::MutexLock lock(&mu_);
+  return IsFlushDueLocked();
+}
+
+bool PipelineStream::IsFlushDueLocked() const {
+  if (state_ != State::kOpen || writing_ || queued_.empty()) return false;
+  return is_urgent_ || !coalescing_.MayWait(queued_.size());
+}
+
 void PipelineStream::Flush() {
   std::vector<std::shared_ptr<Operation>> operations;
   {
     absl::MutexLock lock(&mu_);
-    if (state_ != State::kOpen || writing_ || queued_.empty()) return;
-    if (!is_urgent_ && coalescing_.MayWait(queued_.size())) return;
+    if (!IsFlushDueLocked()) return;
     writing_ = true;
     using_ += 2;  // One for this thread, one for the pending write.
     operations = TakeMessage();

@@ -88,6 +88,9 @@ class PipelineStream {
   void Flush() ABSL_LOCKS_EXCLUDED(mu_);
   void Hurry() ABSL_LOCKS_EXCLUDED(mu_);
 
+  // Whether Flush() would send something now.
+  [[nodiscard]] bool IsFlushDue() const ABSL_LOCKS_EXCLUDED(mu_);
+
   // Cancels the call. The listener still gets OnClosed().
   void Cancel() ABSL_LOCKS_EXCLUDED(mu_);
 
@@ -109,6 +112,7 @@ class PipelineStream {
     grpc::Status ping_status;
   };
 
+  [[nodiscard]] bool IsFlushDueLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Started(bool ok);
   void Pinged();
   void ReadNext();

@@ -239,8 +239,12 @@ Error PipelineStreams::WhyNobody() const {
   return NobodyAnswered(whys, not_authenticated);
 }
 
-void PipelineStreams::FlushAll() {
-  for (auto& [address, place] : places_) place.stream->Flush();
+std::vector<PipelineStream*> PipelineStreams::DueForFlush() {
+  std::vector<PipelineStream*> due;
+  for (auto& [address, place] : places_) {
+    if (place.stream->IsFlushDue()) due.push_back(place.stream.get());
+  }
+  return due;
 }
 
 void PipelineStreams::HurryAll() {

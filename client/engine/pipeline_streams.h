@@ -13,6 +13,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "client/engine/cluster_guard.h"
 #include "client/engine/pipeline_stream.h"
@@ -76,7 +77,8 @@ class PipelineStreams {
   // given endpoint was not admitted and no stream is open, returns that refusal instead.
   [[nodiscard]] Error WhyNobody() const;
 
-  void FlushAll();
+  // The streams that have something to send now. They live as long as this object.
+  [[nodiscard]] std::vector<PipelineStream*> DueForFlush();
   void HurryAll();
 
   void CancelAll();

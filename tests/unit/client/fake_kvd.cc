@@ -201,6 +201,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
     v1::PipelineRequest request;
     v1::PipelineResponse response;
     while (stream->Read(&request)) {
+      ++pipeline_messages_;
       for (const auto& asked : request.operations()) {
         if (const Duration pause = PauseNow(); pause > Duration::zero()) {
           std::this_thread::sleep_for(pause);
@@ -300,6 +301,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
 
   std::atomic<int> pings_ = 0;
   std::atomic<int> watches_ = 0;
+  std::atomic<int> pipeline_messages_ = 0;
   std::atomic<Reserving> reserving_ = Reserving::kContended;
   std::atomic<bool> is_old_ = false;
   std::atomic<size_t> page_keys_ = std::numeric_limits<size_t>::max();
@@ -470,6 +472,10 @@ const std::string& FakeKvd::address() const {
 
 int FakeKvd::pings() const {
   return services_->pings_;
+}
+
+int FakeKvd::pipeline_messages() const {
+  return services_->pipeline_messages_;
 }
 
 int FakeKvd::watches() const {

@@ -126,6 +126,8 @@ class FakeKvd {
   [[nodiscard]] int pings() const;
   [[nodiscard]] int watches() const;
 
+  [[nodiscard]] int pipeline_messages() const;
+
   [[nodiscard]] Uuid cluster_id() const;
 
  private:

@@ -363,6 +363,30 @@ TEST(PipelineTest, AnOperationThatWaitsForAFullerMessageIsSentThoughNothingFollo
   EXPECT_TRUE(last.ok()) << last.error().message;
 }
 
+TEST(PipelineTest, WithManyUnfinishedOperationsABurstIsOneMessage) {
+  constexpr int kBurst = 100;
+  FakeKvd node;
+  std::atomic<bool> is_in_callback = false;
+  std::atomic<bool> is_submitted = false;
+  auto pipeline =
+      Pipeline::Open({.endpoints = {node.address()}, .timeout = kTimeout, .try_timeout = {}});
+  ASSERT_TRUE(pipeline.ok());
+  Warm(*pipeline, node);
+  node.AnswerTogether(kBurst);
+  const auto hold_thread = [&](const Result<GetAnswer>& get) {
+    EXPECT_TRUE(get.ok());
+    if (is_in_callback.exchange(true)) return;
+    EXPECT_TRUE(Eventually([&] { return is_submitted.load(); }));
+  };
+  for (int i = 0; i < kBurst; ++i) pipeline->Get("k", hold_thread);
+  ASSERT_TRUE(Eventually([&] { return is_in_callback.load(); }));
+  const int before = node.pipeline_messages();
+  for (int i = 0; i < kBurst; ++i) pipeline->Get("k", hold_thread);
+  is_submitted = true;
+  pipeline->AwaitAll();
+  EXPECT_EQ(node.pipeline_messages(), before + 1);
+}
+
 TEST(PipelineTest, ANodeThatShedsItsStreamsIsAskedAgain) {
   FakeKvd node;
   Pipeline pipeline = PipelineAt({node.address()});
