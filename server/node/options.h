@@ -42,7 +42,7 @@ struct NodeOptions {
   // How often a replica that has lost contact with its group asks whether it is still a member.
   Duration inquire_every = std::chrono::seconds(1);
 
-  // The memory for recent changes, while the cluster is watched. Split among the shards.
+  // The memory for recent changes, while the cluster is watched. For all shards together.
   uint64_t recent_event_bytes = 32U << 20U;
 
   // What start-up found on the disk; replicas and tombstones of this shard only.

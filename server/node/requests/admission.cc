@@ -355,9 +355,8 @@ std::optional<Refusal> Admission::Refuse(const Operation& operation, uint64_t in
   // Other errands free keys and memory, so they always pass.
   const bool is_errand = std::holds_alternative<Errand>(operation);
   if (is_errand && WritesOf(operation).empty()) return std::nullopt;
-  // An idle shard accepts an operation of any size, since one may exceed its share of the limit.
-  const uint64_t most =
-      (limits_.max_inflight_bytes / context_.shard.count) + RoomBeyondLimit(operation);
+  // An idle node accepts an operation of any size, since one may exceed the limit.
+  const uint64_t most = limits_.max_inflight_bytes + RoomBeyondLimit(operation);
   const bool is_alone = in_flight == 0;
   if (is_alone || in_flight + SizeOf(operation) <= most) return std::nullopt;
   const std::string& self = context_.card.name;

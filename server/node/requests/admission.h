@@ -29,7 +29,7 @@ class Admission {
   void Close() { is_open_ = false; }
 
   // Returns a refusal, or nullopt to accept the operation. `in_flight`: the bytes of all accepted
-  // operations.
+  // operations, in all shards.
   [[nodiscard]] std::optional<Refusal> Refuse(const Operation& operation, uint64_t in_flight,
                                               bool is_forward = false) const;
 

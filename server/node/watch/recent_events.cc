@@ -52,18 +52,29 @@ void RecentEvents::OnApplied(const partition::Applied& applied) {
   if (is_new) at->second.after = applied.outcomes.front().index - 1;
   KVD_CHECK_OP(<, at->second.after, applied.outcomes.front().index);
   if (applied.events->empty()) return;
-  at->second.runs.push_back({*applied.events, applied.outcomes.back().index});
+  at->second.runs.push_back({*applied.events, applied.outcomes.back().index, recorded_by_others_});
   bytes_ += at->second.runs.back().bytes();
+  recorded_bytes_ += at->second.runs.back().bytes();
   order_.push_back(applied.partition);
-  while (bytes_ > max_bytes_) DropOldest();
+  if (bytes_ + recorded_by_others_ > max_bytes_) DropBeyondLimit();
 }
 
-void RecentEvents::DropOldest() {
-  History& history = partitions_.at(order_.front());
-  order_.pop_front();
-  history.after = history.runs.front().through;
-  bytes_ -= history.runs.front().bytes();
-  history.runs.pop_front();
+void RecentEvents::SetRecordedByOtherShards(uint64_t bytes) {
+  if (bytes <= recorded_by_others_) return;
+  recorded_by_others_ = bytes;
+  DropBeyondLimit();
+}
+
+// A run stays while it fits the limit together with all newer runs, of whichever shard.
+void RecentEvents::DropBeyondLimit() {
+  for (; !order_.empty(); order_.pop_front()) {
+    History& history = partitions_.at(order_.front());
+    const Run& oldest = history.runs.front();
+    if (bytes_ + recorded_by_others_ - oldest.recorded_by_others <= max_bytes_) return;
+    history.after = oldest.through;
+    bytes_ -= oldest.bytes();
+    history.runs.pop_front();
+  }
 }
 
 void RecentEvents::Forget(PartitionId partition) {

@@ -3,7 +3,7 @@
 // Changes are recorded only while the cluster is watched: for a minute after this shard has served
 // a poll, or while a peer says that it has. Followers record too, so that a watcher misses no
 // change when the owner changes. For each partition the events are complete from some index on. The
-// oldest are dropped when all together exceed a limit.
+// oldest are dropped when those of all shards together exceed a limit.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -38,6 +38,10 @@ class RecentEvents {
   void OnApplied(const partition::Applied& applied);
   void Forget(PartitionId partition);
 
+  // The bytes of all events ever recorded, here and by the node's other shards.
+  [[nodiscard]] uint64_t recorded_bytes() const { return recorded_bytes_; }
+  void SetRecordedByOtherShards(uint64_t bytes);
+
   // Frees the memory once recording has ended.
   void Advance();
 
@@ -58,6 +62,7 @@ class RecentEvents {
   struct Run {
     partition::EventBatch events;
     Index through = 0;
+    uint64_t recorded_by_others = 0;  // Before this run.
 
     [[nodiscard]] uint64_t bytes() const { return kBytesPerRun + events.bytes(); }
   };
@@ -66,7 +71,7 @@ class RecentEvents {
     std::deque<Run> runs = {};
   };
 
-  void DropOldest();
+  void DropBeyondLimit();
 
   const Context& context_;
   const uint64_t max_bytes_;
@@ -75,6 +80,8 @@ class RecentEvents {
   LookupMap<PartitionId, History> partitions_;
   std::deque<PartitionId> order_;  // The partition of each run, oldest first.
   uint64_t bytes_ = 0;
+  uint64_t recorded_bytes_ = 0;
+  uint64_t recorded_by_others_ = 0;
 };
 
 }  // namespace kvd::node

@@ -201,6 +201,21 @@ TEST(OverloadTest, TooMuchUnderwayIsRefusedWithADelayAndFreedWhenDone) {
   EXPECT_THAT(world.OutcomeOf(world.Put(kN1, "b", std::string(1000, 'v'))), StartsWith("written"));
 }
 
+TEST(OverloadTest, OneOfEightShardsGetsAllMemoryThatTheOthersLeave) {
+  constexpr uint64_t kLimit = 100'000;
+  const World world(3, {.max_inflight_bytes = kLimit});
+  const Operation get = Get{.key = world.KeyIn(PartitionId{0})};
+  for (const uint64_t of_others : {uint64_t{0}, kLimit / 2, kLimit}) {
+    // It has no links, so all gets that it accepts wait.
+    Node shard(std::move(Divide(world.OptionsOf(kN1), 8).front()), world.now());
+    shard.SetMemoryOfOtherShards({.request_bytes = of_others});
+    for (uint64_t call = 1; call < 2 * kLimit / SizeOf(get); ++call) {
+      shard.OnCall(CallId{call}, get, std::nullopt, world.now());
+    }
+    EXPECT_EQ(shard.memory_use().request_bytes / SizeOf(get), (kLimit - of_others) / SizeOf(get));
+  }
+}
+
 // It waited in a queue for longer than its caller does.
 TEST(OverloadTest, WhatNobodyWaitsForIsNotDone) {
   World world(1);
