@@ -1,7 +1,7 @@
 # Real processes, seen from the outside. Every test has a cluster of its own, in a folder and on
 # ports of its own, so that they may run side by side.
 kvd_test(integration_test EXCEPTIONS SEPARATE
-  SOURCES backup_faults_test.cc backup_test.cc crash_test.cc damage_test.cc data_test.cc
+  SOURCES backup_faults_test.cc backup_test.cc cpus_test.cc crash_test.cc damage_test.cc data_test.cc
           dev_test.cc disk_full_test.cc expiry_test.cc failover_test.cc foreign_clients_test.cc
           founding_test.cc garbage_test.cc hosts_test.cc joining_test.cc key_tags_test.cc
           names_test.cc observation_test.cc partition_reader_test.cc pipeline_test.cc
@@ -30,7 +30,14 @@ elseif(NOT KVD_FAKETIME)
   set(why_no_faketime "libfaketime is not installed")
 endif()
 
+# Not add_library(): a preloaded library must not get the build's sanitizers and libraries.
+set(cpu_count_source ${PROJECT_SOURCE_DIR}/tests/support/cpu_count.c)
+add_custom_command(OUTPUT cpu_count.so DEPENDS ${cpu_count_source} VERBATIM
+  COMMAND ${CMAKE_C_COMPILER} -shared -fPIC -o cpu_count.so ${cpu_count_source} -ldl)
+add_custom_target(kvd_cpu_count DEPENDS cpu_count.so)
+
 target_compile_definitions(integration_test PRIVATE
+  KVD_CPU_COUNT="${CMAKE_CURRENT_BINARY_DIR}/cpu_count.so"
   KVD_FAKETIME="${KVD_FAKETIME}"
   KVD_WHY_NO_FAKETIME="${why_no_faketime}"
   KVD_PYTHON="${KVD_PYTHON}"
@@ -38,7 +45,7 @@ target_compile_definitions(integration_test PRIVATE
   KVD_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
 # The tests are of no use without what they run.
-add_dependencies(integration_test kvd kvctl kvd_example)
+add_dependencies(integration_test kvd kvctl kvd_example kvd_cpu_count)
 
 add_test(NAME kvctl.tunnel
   COMMAND ${KVD_PYTHON} -B -W ignore::ResourceWarning ${CMAKE_CURRENT_SOURCE_DIR}/kvctl/tunnel_test.py)

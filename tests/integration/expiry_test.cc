@@ -205,7 +205,7 @@ TEST_F(ExpiryOnNodesTest, LocksExcludeEachOtherAndTokensGrowAcrossAFailover) {
 TEST_F(ExpiryOnNodesTest, NodeWhoseClockIsDaysAheadExpiresNothingEarly) {
   const std::string why = KVD_WHY_NO_FAKETIME;
   if (!why.empty()) GTEST_SKIP() << why;
-  Begin({"LD_PRELOAD=" KVD_FAKETIME, "FAKETIME=+3d", "FAKETIME_DONT_FAKE_MONOTONIC=1",
+  Begin({Preloading(KVD_FAKETIME), "FAKETIME=+3d", "FAKETIME_DONT_FAKE_MONOTONIC=1",
          "FAKETIME_FORCE_MONOTONIC_FIX=0"});
   ASSERT_TRUE(
       Eventually([&] { return cluster_.ClientOf(2).GetStatus()->nodes.at(0).clock_ahead > 71h; }));

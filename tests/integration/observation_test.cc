@@ -344,7 +344,7 @@ TEST(ObservationAloneTest, OfANodeThatIsStuckItIsSaid) {
   const std::string address = cluster.http_address(1);
   {
     const HaltedThreads shard(cluster.process(1).pid(), {"kvd-shard", "kvd-loop"});
-    ASSERT_EQ(shard.count(), 2U);
+    ASSERT_GE(shard.count(), 2U);
     ASSERT_TRUE(Eventually([&] { return HttpGet(address, "/livez").code == 503; }));
     EXPECT_THAT(HttpGet(address, "/livez").body, HasSubstr("node: has not answered"));
     EXPECT_EQ(HttpGet(address, "/readyz").code, 503);

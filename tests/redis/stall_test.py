@@ -21,7 +21,8 @@ class StallTest(ClusterCase):
         shim, source = cls.folder / "stalled_sync.so", Path(__file__).with_name("stalled_sync.c")
         run("cc", "-shared", "-fPIC", "-o", shim, source).check_returncode()
         os.environ.update(
-            LD_PRELOAD=str(shim), STALL_FILE=str(cls.folder / "stall"),
+            LD_PRELOAD=f"{shim} {os.environ.get('LD_PRELOAD', '')}",
+            STALL_FILE=str(cls.folder / "stall"),
             ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
         return ""
 

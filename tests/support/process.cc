@@ -10,6 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <csignal>
 #include <cstdlib>
@@ -60,7 +61,10 @@ std::vector<std::string> Environment(const std::vector<std::string>& more) {
         variable.starts_with("NO_COLOR=") || variable.starts_with("CLICOLOR") ||
         variable.starts_with("TERM=") || variable.starts_with("JOURNAL_STREAM=") ||
         variable.starts_with("NOTIFY_SOCKET=") || variable.starts_with("WATCHDOG_");
-    if (!listened_to) variables.emplace_back(variable);
+    const std::string_view name = variable.substr(0, variable.find('=') + 1);
+    const bool replaced =
+        std::ranges::any_of(more, [&](const std::string& each) { return each.starts_with(name); });
+    if (!listened_to && !replaced) variables.emplace_back(variable);
   }
   variables.insert(variables.end(), more.begin(), more.end());
   return variables;
@@ -84,6 +88,11 @@ int OpenFor(const std::string& file, int flags) {
 std::ostream& operator<<(std::ostream& out, const Finished& finished) {
   return out << "rc " << finished.code << "\nstdout: " << Quoted(finished.out, 2000)
              << "\nstderr: " << Quoted(finished.err, 2000);
+}
+
+std::string Preloading(const std::string& library) {
+  const char* inherited = std::getenv("LD_PRELOAD");
+  return "LD_PRELOAD=" + library + " " + (inherited != nullptr ? inherited : "");
 }
 
 bool Process::HasTerminals() {

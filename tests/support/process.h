@@ -75,6 +75,9 @@ class Process {
   std::optional<int> code_;
 };
 
+// The entry for Options::environment that preloads `library`, beside what the test has preloaded.
+[[nodiscard]] std::string Preloading(const std::string& library);
+
 // Runs to the end. A process that takes longer than `timeout` is killed, and its code is 137.
 [[nodiscard]] Finished RunToEnd(const Process::Options& options,
                                 Duration timeout = std::chrono::seconds(60));

@@ -304,7 +304,7 @@ TEST_F(ReplicateTest, KeysThatExpireByTheTargetsWrongClockAreReported) {
   const std::string why = KVD_WHY_NO_FAKETIME;
   if (!why.empty()) GTEST_SKIP() << why;
   target_.Kill(1);
-  target_.Start(1, {"LD_PRELOAD=" KVD_FAKETIME, "FAKETIME=+3h", "FAKETIME_DONT_FAKE_MONOTONIC=1",
+  target_.Start(1, {Preloading(KVD_FAKETIME), "FAKETIME=+3h", "FAKETIME_DONT_FAKE_MONOTONIC=1",
                     "FAKETIME_FORCE_MONOTONIC_FIX=0"});
   target_.AwaitReady();
   Put(source_, "a/lasting");
