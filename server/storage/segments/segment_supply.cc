@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <chrono>
 #include <cstdio>
 #include <random>
 #include <utility>
@@ -12,7 +13,11 @@
 namespace kvd::storage {
 namespace {
 
-constexpr size_t kMaxSpares = 2;
+// A flush retires many segments at once, and a busy log soon needs as many again. Writing a new
+// file takes much more CPU time than overwriting one.
+constexpr size_t kMaxSpares = 16;
+constexpr size_t kMaxIdleSpares = 2;
+constexpr std::chrono::seconds kIdleAfter{1};
 // A truncation may retire thousands of segments. An append waits for at most this many.
 constexpr int kMaxRetiredInARow = 4;
 constexpr const char* kNewName = "new-segment";
@@ -42,6 +47,7 @@ SegmentSupply::~SegmentSupply() {
     changed_.notify_all();
   }
   thread_.join();
+  while (spares_.size() > kMaxIdleSpares) RemoveSpare();
 }
 
 void SegmentSupply::Prepare(SegmentNumber number) {
@@ -74,10 +80,26 @@ SegmentFile::Filling SegmentSupply::HowToFill() {
   return awaited_ ? SegmentFile::Filling::kLeave : SegmentFile::Filling::kGoOn;
 }
 
+void SegmentSupply::RemoveSpare() {
+  unlink((folder_ + "/" + spares_.back()).c_str());  // If it stays, the next start finds it.
+  spares_.pop_back();
+}
+
+void SegmentSupply::AwaitWork(std::unique_lock<std::mutex>& lock) {
+  const auto has_work = [this] { return stopping_ || !retired_.empty() || made_ < wanted_; };
+  const auto idle_at = std::chrono::steady_clock::now() + kIdleAfter;
+  while (spares_.size() > kMaxIdleSpares && !changed_.wait_until(lock, idle_at, has_work)) {
+    lock.unlock();
+    RemoveSpare();
+    lock.lock();
+  }
+  changed_.wait(lock, has_work);
+}
+
 void SegmentSupply::Run() {
   std::unique_lock lock(mu_);
   while (true) {
-    changed_.wait(lock, [this] { return stopping_ || !retired_.empty() || made_ < wanted_; });
+    AwaitWork(lock);
     if (stopping_) return;
     // Retire first: the next segment may recycle one of these files.
     for (int count = 0; count < kMaxRetiredInARow && !retired_.empty(); ++count) {
@@ -108,8 +130,8 @@ Status SegmentSupply::Put(const RetiredSegment& segment) {
     return OkStatus();
   }
   // A file that a reader still has open must not be overwritten, so it is unlinked, not recycled.
-  const bool recycle = spares_.size() < kMaxSpares && file.use_count() == 1 &&
-                       file->header().filled_bytes >= segment_bytes_;
+  const bool recycle =
+      spares_.size() < kMaxSpares && file.use_count() == 1 && 2 * segment.bytes >= segment_bytes_;
   if (!recycle) return RemoveFile(file->path());
   const std::string name = SpareName(file->number());
   if (rename(file->path().c_str(), (folder_ + "/" + name).c_str()) != 0) {

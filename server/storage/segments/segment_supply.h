@@ -62,6 +62,9 @@ class SegmentSupply {
 
  private:
   void Run();
+  void RemoveSpare();
+  // Removes most spares if no work comes soon.
+  void AwaitWork(std::unique_lock<std::mutex>& lock);
   [[nodiscard]] Status Put(const RetiredSegment& segment);
   [[nodiscard]] StatusOr<std::shared_ptr<SegmentFile>> Make(SegmentNumber number);
   [[nodiscard]] SegmentFile::Filling HowToFill();
