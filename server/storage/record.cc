@@ -213,7 +213,10 @@ ValueFraming FramingOf(const StoredValue& value) {
 
 std::string EncodeStoredValue(const StoredValue& value) {
   const ValueFraming framing = FramingOf(value);
-  return framing.header + value.value + framing.trailer;
+  std::string record;
+  record.reserve(framing.header.size() + value.value.size() + framing.trailer.size());
+  record.append(framing.header).append(value.value).append(framing.trailer);
+  return record;
 }
 
 StatusOr<StoredValue> DecodeStoredValue(PartitionId partition, std::string_view key,

@@ -25,6 +25,7 @@
 #include "server/storage/keys.h"
 #include "server/storage/record.h"
 #include "server/storage/rocks/directed.h"
+#include "server/storage/rocks/ingested_files.h"
 #include "server/storage/rocks/manifest.h"
 #include "server/storage/rocks/owned_files.h"
 #include "server/storage/rocks/range_deletions.h"
@@ -193,7 +194,9 @@ StatusOr<std::unique_ptr<Database>> Database::Open(rocksdb::Options options,
                                                    std::optional<uint64_t> compaction_space) {
   auto errors = std::make_shared<Errors>(path, std::move(on_fatal));
   auto event_counters = std::make_shared<EventCounters>();
+  auto ingested = std::make_shared<IngestedFiles>();
   options.listeners.push_back(errors);
+  options.listeners.push_back(ingested);
   options.listeners.push_back(event_counters);
   options.statistics = event_counters->statistics();
   auto env =
@@ -208,7 +211,7 @@ StatusOr<std::unique_ptr<Database>> Database::Open(rocksdb::Options options,
   const rocksdb::Status opened = compat::OpenRocksDb(options, path, db);
   if (opened.ok()) {
     return std::unique_ptr<Database>(new Database(path, std::move(env), std::move(errors),
-                                                  std::move(event_counters),
+                                                  std::move(event_counters), std::move(ingested),
                                                   options.sst_file_manager, std::move(db)));
   }
   if (opened.IsInvalidArgument() && !options.create_if_missing) {
@@ -223,11 +226,13 @@ StatusOr<std::unique_ptr<Database>> Database::Open(rocksdb::Options options,
 Database::Database(std::string path, std::unique_ptr<rocksdb::Env> env,
                    std::shared_ptr<Errors> errors,
                    std::shared_ptr<const EventCounters> event_counters,
+                   std::shared_ptr<const IngestedFiles> ingested,
                    std::shared_ptr<rocksdb::SstFileManager> files, std::unique_ptr<rocksdb::DB> db)
     : path_(std::move(path)),
       env_(std::move(env)),
       errors_(std::move(errors)),
       event_counters_(std::move(event_counters)),
+      ingested_(std::move(ingested)),
       files_(std::move(files)),
       db_(std::move(db)) {}
 
@@ -323,7 +328,9 @@ Status Database::ReadError(const rocksdb::Status& status) const {
 
 Status Database::Write(const rocksdb::WriteOptions& options, rocksdb::WriteBatch& batch) {
   KVD_RETURN_IF_ERROR(Check());
+  ingest_mu_.ReaderLock();
   const rocksdb::Status written = db_->Write(options, &batch);
+  ingest_mu_.ReaderUnlock();
   return written.ok() ? OkStatus() : Fatal(written, "write");
 }
 
@@ -333,6 +340,37 @@ Status Database::Flush() {
   at_once.allow_write_stall = true;  // Do not wait for compactions, which may be postponed.
   const rocksdb::Status flushed = db_->Flush(at_once);
   return flushed.ok() ? OkStatus() : Fatal(flushed, "flush");
+}
+
+// RocksDB 7.8 orders level 0 by sequence numbers, and can get that wrong if an ingested file has a
+// number from the midst of a memtable (rocksdb#10922). So a file either needs no number and goes
+// to the last level, or it gets one while the memtables are empty, just like a flushed file.
+StatusOr<bool> Database::Ingest(const std::string& file) {
+  KVD_RETURN_IF_ERROR(Check());
+  rocksdb::IngestExternalFileOptions numbered;
+  numbered.move_files = true;
+  numbered.write_global_seqno = false;    // Verify() would take the changed file for damaged.
+  numbered.allow_blocking_flush = false;  // Only a flush of all memtables is safe.
+  rocksdb::IngestExternalFileOptions unnumbered = numbered;
+  unnumbered.allow_global_seqno = false;
+  unnumbered.snapshot_consistency = false;
+  unnumbered.fail_if_not_bottommost_level = true;
+  rocksdb::Status ingested = db_->IngestExternalFile({file}, unnumbered);
+  if (ingested.IsTryAgain() || ingested.IsInvalidArgument()) {  // It overlaps something.
+    const absl::MutexLock no_writes(&ingest_mu_);
+    KVD_RETURN_IF_ERROR(Flush());
+    ingested = db_->IngestExternalFile({file}, numbered);
+  }
+  if (ingested.IsCorruption()) ReadError(ingested).IgnoreError();
+  KVD_RETURN_IF_ERROR(Check());
+  return ingested.ok();
+}
+
+bool Database::UsesLastLevel() const {
+  const std::string level = std::to_string(db_->NumberLevels() - 1);
+  std::string files;
+  return db_->GetProperty(rocksdb::DB::Properties::kNumFilesAtLevelPrefix + level, &files) &&
+         files != "0";
 }
 
 StatusOr<std::optional<std::string>> Database::Get(const rocksdb::ReadOptions& options,
@@ -549,7 +587,7 @@ void Database::StopMerging() {
 
 uint64_t Database::passing_bytes() const {
   const uint64_t live = IntProperty(*db_, rocksdb::DB::Properties::kLiveSstFilesSize);
-  const uint64_t all = files_->GetTotalSize();
+  const uint64_t all = disk_bytes();
   return all - std::min(all, live);
 }
 
@@ -564,7 +602,7 @@ uint64_t Database::flushed_bytes() const {
 }
 
 uint64_t Database::disk_bytes() const {
-  return files_->GetTotalSize();
+  return files_->GetTotalSize() + ingested_->bytes();
 }
 
 RocksFigures Database::figures() const {

@@ -19,6 +19,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/synchronization/mutex.h"
 #include "common/key_range.h"
 #include "common/status.h"
 #include "server/storage/rocks/figures.h"
@@ -34,6 +35,7 @@ namespace kvd::storage {
 class Errors;
 
 class EventCounters;
+class IngestedFiles;
 class RangeDeletionGuard;
 
 class Database {
@@ -56,6 +58,12 @@ class Database {
 
   // The error that made the database unusable, or OK. Reads and writes check it first.
   [[nodiscard]] Status Check() const;
+
+  // Makes the database unusable, and returns the error. Its path follows `doing` in the message.
+  [[nodiscard]] Status Fatal(const rocksdb::Status& status, std::string_view doing) const;
+
+  [[nodiscard]] const std::string& path() const { return path_; }
+  [[nodiscard]] rocksdb::Options options() const { return db_->GetOptions(); }
 
   // The first corruption that a read or a compaction found, or OK. Undamaged data can still be read
   // and written.
@@ -91,6 +99,14 @@ class Database {
   // Write() applies `batch`; Flush() flushes the memtables. Any error makes the database unusable.
   [[nodiscard]] Status Write(const rocksdb::WriteOptions& options, rocksdb::WriteBatch& batch);
   [[nodiscard]] Status Flush();
+
+  // Moves an SST file into the database, durably, and perhaps ahead of earlier writes to other
+  // keys. Existing snapshots may see it. Returns false and leaves the file if RocksDB refuses it,
+  // for example because a neighbouring block is damaged.
+  [[nodiscard]] StatusOr<bool> Ingest(const std::string& file);
+
+  // Whether the last level has files. Below some TiB of data, only ingestion starts that level.
+  [[nodiscard]] bool UsesLastLevel() const;
 
   struct Record {
     std::string key;
@@ -220,6 +236,7 @@ class Database {
  private:
   Database(std::string path, std::unique_ptr<rocksdb::Env> env, std::shared_ptr<Errors> errors,
            std::shared_ptr<const EventCounters> event_counters,
+           std::shared_ptr<const IngestedFiles> ingested,
            std::shared_ptr<rocksdb::SstFileManager> files, std::unique_ptr<rocksdb::DB> db);
 
   [[nodiscard]] StatusOr<std::optional<std::string>> VisitWith(
@@ -228,16 +245,17 @@ class Database {
   [[nodiscard]] StatusOr<std::optional<std::string>> Walk(
       rocksdb::Iterator& it, const std::string& from, const std::string& to, const Visitor& visit,
       Direction direction, const RangeDeletionGuard* guard = nullptr) const;
-  [[nodiscard]] Status Fatal(const rocksdb::Status& status, std::string_view doing) const;
   [[nodiscard]] Status ReadError(const rocksdb::Status& status) const;
 
   const std::string path_;
   const std::unique_ptr<rocksdb::Env> env_;  // Its file system is a WatchedReads.
   const std::shared_ptr<Errors> errors_;
   const std::shared_ptr<const EventCounters> event_counters_;
+  const std::shared_ptr<const IngestedFiles> ingested_;
   const std::shared_ptr<rocksdb::SstFileManager> files_;
   const std::unique_ptr<rocksdb::DB> db_;
   mutable FirstBlocks first_blocks_;
+  absl::Mutex ingest_mu_;  // Writes share it. An ingestion that needs an empty memtable owns it.
 };
 
 }  // namespace kvd::storage

@@ -247,11 +247,22 @@ Status KeyIndex::DeleteDead(std::vector<std::string> entries) {
   KVD_RETURN_IF_ERROR(KeepDead(entries));
   if (entries.empty()) return OkStatus();
   const absl::MutexLock no_writes(&write_mu_);
+  if (options_.publish) KVD_RETURN_IF_ERROR(PublishValuesOf(entries));
   KVD_RETURN_IF_ERROR(KeepDead(entries));
   rocksdb::WriteBatch batch;
   for (const std::string& entry : entries) MustAdd(batch.Delete(entry));
   options_.on_deleted(entries.size());
   return WriteTo(db_, batch);
+}
+
+Status KeyIndex::PublishValuesOf(const std::vector<std::string>& entries) const {
+  std::string key;
+  for (const std::string& bytes : entries) {
+    const auto entry = ParseKeyIndexKey(bytes, key);
+    if (!entry) return MalformedEntry();
+    KVD_RETURN_IF_ERROR(options_.publish(entry->partition, entry->generation));
+  }
+  return OkStatus();
 }
 
 Status KeyIndex::KeepDead(std::vector<std::string>& entries) const {

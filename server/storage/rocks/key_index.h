@@ -1,9 +1,10 @@
 // Keeps the key index (index_reader.h) of a database complete, and free of dead entries. Private to
 // rocks/.
 //
-// Entries are written in the batch of their data, so a crash cannot separate them. Each applied
-// record gets a seal, which says that the partition's keys were all indexed when it was written. An
-// earlier release writes neither entries nor seals, so whatever it has changed is indexed anew.
+// Entries are written in the batch of their data, or before the switch to a received generation, so
+// a crash cannot separate them. Each applied record gets a seal, which says that the partition's
+// keys were all indexed when it was written. An earlier release writes neither entries nor seals,
+// so whatever it has changed is indexed anew.
 //
 // Dropping a partition or a generation leaves its entries behind, and a note to purge them. An
 // entry is deleted only while no batch is being written, and only if its key does not exist.
@@ -38,9 +39,11 @@ class KeyIndex {
   struct Options {
     Duration purge_after{};  // The time without further drops after which a purge begins.
     std::function<void(uint64_t entries)> on_deleted;  // Called on any thread.
+    // Makes the values of a bulk load visible, whose entries are written first (bulk_loader.h).
+    std::function<Status(PartitionId, Generation)> publish = {};
   };
 
-  // `db` must outlive this object, and be written only through it.
+  // `db` must outlive this object, and get no key without its entry from Write().
   KeyIndex(Database& db, Options options) : db_(db), options_(std::move(options)) {}
   ~KeyIndex();
   KeyIndex(const KeyIndex&) = delete;
@@ -78,6 +81,7 @@ class KeyIndex {
   [[nodiscard]] Status Seal(PartitionId partition) ABSL_LOCKS_EXCLUDED(write_mu_, mu_);
   [[nodiscard]] Status Purge(const Drops& drops) ABSL_LOCKS_EXCLUDED(write_mu_, mu_);
   [[nodiscard]] Status DeleteDead(std::vector<std::string> entries) ABSL_LOCKS_EXCLUDED(write_mu_);
+  [[nodiscard]] Status PublishValuesOf(const std::vector<std::string>& entries) const;
   [[nodiscard]] Status KeepDead(std::vector<std::string>& entries) const;
 
   // Passes the keys of the records in [from, to) to `work`, a few at a time.

@@ -62,18 +62,24 @@ void Reclaimer::OnFlushed() {
   if (removed_due_.exchange(0) >= kMassExpiry && ++postponed_ <= kMaxPostponed) return;
   postponed_ = 0;
   asked_ = asked_ || (changed_ && !is_busy);
+  if (is_busy) busy_flushes_ = (busy_flushes_ + 1) % kBusyFlushesPerMerge;
+  if (is_busy && busy_flushes_ == 0 && db_.UsesLastLevel()) asked_while_busy_ = true;
 }
 
 void Reclaimer::Run() {
-  const auto wanted = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return asked_ || stopping_; };
+  const auto wanted = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    return asked_ || asked_while_busy_ || stopping_;
+  };
   while (true) {
+    bool is_busy = false;
     {
       const absl::MutexLock lock(&mu_, absl::Condition(&wanted));
       if (stopping_) return;
-      asked_ = false;
-      changed_ = false;
+      is_busy = !std::exchange(asked_, false);
+      asked_while_busy_ = false;
+      changed_ = is_busy;  // The other partitions wait for a quiet flush.
     }
-    if (Reclaim().ok()) {
+    if (Reclaim(is_busy).ok()) {
       const absl::Duration pause = kPausePerPartition * static_cast<int64_t>(stays_.size());
       const absl::MutexLock lock(&mu_);
       mu_.AwaitWithTimeout(absl::Condition(&stopping_), std::min(pause, kTryAgainAfter));
@@ -84,16 +90,17 @@ void Reclaimer::Run() {
     const absl::MutexLock lock(&mu_);
     changed_ = true;
     mu_.AwaitWithTimeout(absl::Condition(&wanted), kTryAgainAfter);
-    asked_ = true;
+    (is_busy ? asked_while_busy_ : asked_) = true;
   }
 }
 
-Status Reclaimer::Reclaim() {
+Status Reclaimer::Reclaim(bool is_busy) {
   while (true) {
     KVD_ASSIGN_OR_RETURN(const auto worst, WorstStretch());
-    if (!worst) return ReclaimIndex();
+    if (!worst) return is_busy ? OkStatus() : ReclaimIndex();
     KVD_RETURN_IF_ERROR(Merge(worst->from, worst->to));
     KVD_ASSIGN_OR_RETURN(stays_[worst->partition], GarbageIn(*worst, BytesOnDisk()));
+    if (is_busy) return OkStatus();
   }
 }
 

@@ -45,6 +45,10 @@ class Reclaimer {
   static constexpr uint64_t kMassExpiry = 50'000;  // Entries removed from expiry indexes.
   static constexpr int kMaxPostponed = 10;
 
+  // Ingested files lie in the last level, which RocksDB's own compactions do not reach. A busy
+  // store with such files therefore compacts its worst partition once in so many flushes.
+  static constexpr int kBusyFlushesPerMerge = 16;
+
   // Call for each written batch. `put_bytes` is the size of its keys and values. `removed_due` is
   // the number of entries that it removes from expiry indexes.
   void OnWritten(uint64_t put_bytes, uint64_t removed_due) {
@@ -70,7 +74,7 @@ class Reclaimer {
   };
 
   void Run() ABSL_LOCKS_EXCLUDED(mu_);
-  [[nodiscard]] Status Reclaim();
+  [[nodiscard]] Status Reclaim(bool is_busy);
   [[nodiscard]] Status ReclaimIndex();
   [[nodiscard]] Status Merge(const std::string& from, const std::string& to);
   [[nodiscard]] double BytesOnDisk() const;
@@ -94,6 +98,8 @@ class Reclaimer {
   uint64_t flushed_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // db_.flushed_bytes() at the last OnFlushed().
   bool changed_ ABSL_GUARDED_BY(mu_) = true;         // Data was flushed since the last search.
   int postponed_ ABSL_GUARDED_BY(mu_) = 0;
+  int busy_flushes_ ABSL_GUARDED_BY(mu_) = 0;
+  bool asked_while_busy_ ABSL_GUARDED_BY(mu_) = false;
   bool asked_ ABSL_GUARDED_BY(mu_) = false;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
 

@@ -20,6 +20,7 @@
 #include "server/storage/keys.h"
 #include "server/storage/record.h"
 #include "server/storage/rocks/block_policy.h"
+#include "server/storage/rocks/bulk_loader.h"
 #include "server/storage/rocks/database.h"
 #include "server/storage/rocks/insert_hint.h"
 #include "server/storage/rocks/key_filters.h"
@@ -245,8 +246,10 @@ class RocksStore : public StoreOnDisk {
         db_(std::move(db)),
         filters_(*db_, KeyFilterBytes(options)),
         reclaimer_(*db_, sizing_.write_buffer_bytes / 4),
+        loader_(*db_, sizing_.file_bytes),
         index_(*db_, {.purge_after = options.purge_after,
-                      .on_deleted = std::bind_front(&Reclaimer::OnEntriesDeleted, &reclaimer_)}),
+                      .on_deleted = std::bind_front(&Reclaimer::OnEntriesDeleted, &reclaimer_),
+                      .publish = std::bind_front(&BulkLoader::Publish, &loader_)}),
         scrubber_(*db_, options.scrub_every, options.verify_other_files) {}
 
   [[nodiscard]] Status StartIndex() {
@@ -256,10 +259,16 @@ class RocksStore : public StoreOnDisk {
   }
 
   [[nodiscard]] Status Write(StoreBatch batch) override {
+    const bool is_load = BulkLoader::Accepts(batch);
+    if (!is_load) KVD_RETURN_IF_ERROR(loader_.FinishBefore(batch));
     RemoveEmptyDrops(*db_, batch);
-    BatchBuilder builder(EncodedBytes(batch));
     const std::vector<const StoreBatch::Change*> changes = InKeyOrder(batch);
-    for (const StoreBatch::Change* change : changes) std::visit(builder, *change);
+    std::vector<const StoreBatch::Change*> rest;
+    if (is_load) {
+      KVD_ASSIGN_OR_RETURN(rest, loader_.Load(changes));
+    }
+    BatchBuilder builder(EncodedBytes(batch));
+    for (const StoreBatch::Change* change : is_load ? rest : changes) std::visit(builder, *change);
     reclaimer_.OnWritten(builder.put_bytes(), builder.removed_due());
     KVD_RETURN_IF_ERROR(index_.Write(changes, builder.batch()));
     filters_.OnWritten(batch);
@@ -329,6 +338,7 @@ class RocksStore : public StoreOnDisk {
   void SetFreeSpace(uint64_t free_bytes) override {
     db_->SetCompactionSpace(free_bytes - std::min(free_bytes, sizing_.flush_bytes()));
     index_.SetHasSpace(free_bytes > sizing_.needed_bytes());
+    loader_.SetHasSpace(free_bytes > sizing_.needed_bytes());
   }
   [[nodiscard]] uint64_t passing_bytes() const override { return db_->passing_bytes(); }
   [[nodiscard]] uint64_t unmerged_bytes() const override { return db_->unmerged_bytes(); }
@@ -342,6 +352,7 @@ class RocksStore : public StoreOnDisk {
   const std::unique_ptr<Database> db_;
   mutable KeyFilters filters_;
   Reclaimer reclaimer_;
+  BulkLoader loader_;
   KeyIndex index_;
   mutable Scrubber scrubber_;
 };

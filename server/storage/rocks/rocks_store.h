@@ -1,6 +1,9 @@
 // The Store on disk: a RocksDB database without a write-ahead log, because the Raft log restores
 // what a crash loses. Values, applied records and the key index share one column family, so that
 // every flush leaves a consistent state.
+//
+// The puts of a bulk batch count as written only with the next ordinary batch of their partition.
+// Until then reads and flushes may miss them (bulk_loader.h).
 #pragma once
 
 #include <chrono>
