@@ -57,6 +57,7 @@ enum class Feature : uint32_t {
   kParts = 7,              // A key may own parts; see parts.h.
   kAccess = 7,             // The topology holds rules, users and revocations.
   kMaintenance = 8,        // The topology records which members are in maintenance.
+  kMixedShards = 8,        // An echoed heartbeat counts although the nodes differ in their shards.
 };
 
 constexpr bool Includes(uint32_t level, Feature feature) {

@@ -62,14 +62,14 @@ void Pacer::OnSharedGroup(NodeId peer, Instant now) {
   if (found->granted > kGroupPause) Hurry(*found, now);
 }
 
-void Pacer::OnGrant(NodeId peer, Duration pause, Instant now) {
+void Pacer::OnGrant(NodeId peer, Duration pause, Instant now, uint32_t shard) {
   Peer* found = Find(peer);
   if (found == nullptr) return;
   if (pause < std::exchange(found->allowed, pause)) Hurry(*found, now);
-  found->has_spoken = true;
+  found->has_spoken[shard] = true;
   // Replies to the peer's Raft heartbeats travel in this node's heartbeats. If this node has sent
   // two since it last heard one, the peer would go two pauses without a reply. So send one soon.
-  if (found->spoke_twice) found->is_wanted = true;
+  if (found->spoke_twice[shard]) found->is_wanted = true;
 }
 
 void Pacer::OnMissed(NodeId peer, Instant now) {
@@ -147,7 +147,7 @@ Pacer::Due Pacer::Send(Peer& peer, Instant now) {
   if (std::exchange(peer.granted, grant) != grant) detector_.SetPause(peer.id, grant, now);
   const Duration before = std::exchange(peer.pause, std::min(grant, peer.allowed));
   peer.sent_at = now;
-  peer.spoke_twice = !std::exchange(peer.has_spoken, false);
+  peer.spoke_twice = ~std::exchange(peer.has_spoken, {});
   peer.is_urgent = false;
   peer.is_wanted = false;
   return {.peer = peer.id, .grant = grant, .is_sparse = before + peer.pause > Duration::zero()};

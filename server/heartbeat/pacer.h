@@ -21,7 +21,9 @@
 // Threading: confined to the shard that runs the node's heartbeats.
 #pragma once
 
+#include <bitset>
 #include <chrono>
+#include <cstdint>
 #include <vector>
 
 #include "common/clock.h"
@@ -56,8 +58,9 @@ class Pacer {
   // Records that a Raft group's heartbeat was sent to `peer` or received from it.
   void OnSharedGroup(NodeId peer, Instant now);
 
-  // Records that `peer` allows this node to wait for `pause` between heartbeats.
-  void OnGrant(NodeId peer, Duration pause, Instant now);
+  // Records that `peer` allows this node to wait for `pause` between heartbeats. If several of
+  // its shards send heartbeats here, `shard` tells them apart. REQUIRES: `shard` < 64.
+  void OnGrant(NodeId peer, Duration pause, Instant now, uint32_t shard = 0);
 
   // Records that another node has not heard `peer` for half its failure timeout.
   void OnMissed(NodeId peer, Instant now);
@@ -84,9 +87,11 @@ class Pacer {
   struct Peer {
     NodeId id;
     bool is_urgent = false;
-    bool is_wanted = false;    // Send a heartbeat at the next interval, even during a pause.
-    bool has_spoken = false;   // The peer sent a heartbeat since this node's last one.
-    bool spoke_twice = false;  // This node sent two heartbeats with none from the peer in between.
+    bool is_wanted = false;  // Send a heartbeat at the next interval, even during a pause.
+    // The peer's shards that sent a heartbeat since this node's last one, and those that sent none
+    // between its last two.
+    std::bitset<64> has_spoken = {};
+    std::bitset<64> spoke_twice = {};
     Instant sent_at = {};
     Duration pause{};    // How long after `sent_at` this node may send the peer no heartbeat.
     Duration granted{};  // The pause that this node granted the peer.

@@ -126,7 +126,8 @@ void Node::OnShardMessage(ShardMessage message, Instant now) {
   // These come from any shard, and may overtake the topology that the first one sends.
   const bool may_be_early = !message.errand_orders.empty() || message.damaged ||
                             !message.outvoted.empty() || message.stored_outvoted ||
-                            message.retained;
+                            message.retained || !message.scan_orders.empty() ||
+                            !message.confirm_orders.empty();
   if (parts.membership.has_left() || (!parts.peers && may_be_early)) return;
   KVD_CHECK(parts.peers.has_value(), "the topology comes before what depends on it");
   if (message.incarnations) {
@@ -135,6 +136,16 @@ void Node::OnShardMessage(ShardMessage message, Instant now) {
   }
   parts.OnMembership(parts.context.self, parts.outbox.EnvelopeTo(parts.context.self),
                      message.membership, now);
+}
+
+void Node::SetMemoryOfOtherShards(const MemoryUse& others) {
+  parts_->requests.SetBytesOfOtherShards(others.request_bytes);
+  parts_->watches.recent.SetRecordedByOtherShards(others.recorded_event_bytes);
+}
+
+MemoryUse Node::memory_use() const {
+  return {.request_bytes = parts_->table.bytes(),
+          .recorded_event_bytes = parts_->watches.recent.recorded_bytes()};
 }
 
 void Node::OnIncarnationsStored(Instant now) {

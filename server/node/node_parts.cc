@@ -57,15 +57,18 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
       roll_calls(context, outbox, peers, replicas, digests, table, LastNumber(context)),
       scans{.inbox = scan_inbox,
             .indexes = {context, outbox, replicas, digests},
-            .reader = {context, effects, outbox, replicas, expiry},
-            .rounds = {context, outbox, peers, replicas, scans.indexes, scans.reader, scan_inbox,
+            .shard_confirmer = {context, effects, peers, replicas, expiry, scans.indexes,
+                                LastNumber(context)},
+            .confirmer = {context, effects, scans.shard_confirmer},
+            .reader = {context, effects, outbox, replicas, expiry, scans.confirmer},
+            .rounds = {context, outbox, peers, replicas, scans.confirmer, scans.reader, scan_inbox,
                        LastNumber(context)},
             .gatherer = {context, effects, routes, admission, cuts, scans.rounds, requests,
                          scan_inbox},
             .executor = {context, effects, peers, replicas, expiry, locks, cuts, roll_calls,
                          requests}},
       watches{.answers = answers,
-              .recent = {context, options.recent_event_bytes / context.shard.count},
+              .recent = {context, options.recent_event_bytes},
               .polls = {context, effects, replicas, expiry, locks, watches.recent, requests},
               .clients = {context, effects, admission, requests}},
       heartbeats(now, context, outbox, peers, replicas, disk, damage, leadership, clocks,
@@ -161,11 +164,12 @@ void NodeParts::OnFrame(NodeId peer, Frame&& frame, Instant now) {
   // The peer echoes a timestamp of this node, so a value in the future is invalid.
   const bool is_stamp =
       settled != 0 && settled <= static_cast<uint64_t>(now.time_since_epoch().count());
-  const Instant as_of = is_stamp ? Instant(Duration(settled)) : Instant::min();
   for (size_t i = 0; i < frame.raft.size(); ++i) {
     const size_t later = i + Replicas::kAnnounceAhead;
     if (later < frame.raft.size()) replicas->Announce(PartitionOf(frame.raft[later].group));
     const GroupMessage& message = frame.raft[i];
+    const bool is_covered = is_stamp && frame.heartbeat->shard.Holds(PartitionOf(message.group));
+    const Instant as_of = is_covered ? Instant(Duration(settled)) : Instant::min();
     if (!replicas->Step(peer, message, as_of, now)) lifecycle.OnAbsent(peer, message);
   }
   membership.OnMembership(peer, envelope, frame.membership);  // Needs the epoch of every frame.

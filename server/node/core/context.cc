@@ -24,7 +24,9 @@ std::vector<NodeId> Context::DesiredNodes(PartitionId partition) const {
 
 PartitionId Context::PartitionFor(const Operation& operation) const {
   if (std::holds_alternative<Administer>(operation)) return topology::kSystemPartition;
-  if (std::holds_alternative<Scan>(operation)) return PartitionId{0};  // Runs on shard 0.
+  if (std::holds_alternative<Scan>(operation)) {
+    return PartitionId{shard.index % topology->partitions()};  // Any shard may gather it.
+  }
   if (const auto* part = std::get_if<ScanPart>(&operation)) return part->partitions.front();
   if (const auto* poll = std::get_if<WatchPoll>(&operation)) return poll->cursors.front().partition;
   if (const auto* errand = std::get_if<Errand>(&operation)) return errand->partition;

@@ -119,6 +119,8 @@ struct ShardMessage {
   std::optional<OutvotedMarks> stored_outvoted = {};  // All marks, once they are durable.
   std::vector<ScanOrder> scan_orders = {};
   std::vector<ScanResult> scan_results = {};
+  std::vector<ConfirmOrder> confirm_orders = {};
+  std::vector<Confirmation> confirmations = {};
   std::vector<PollOrder> poll_orders = {};
   std::vector<PollResult> poll_results = {};
   std::vector<ErrandOrder> errand_orders = {};

@@ -288,7 +288,7 @@ struct ScanBatch {
     friend bool operator==(const Page&, const Page&) = default;
   };
 
-  std::vector<Commit> commits;  // Ascending, and of one shard. In a frame, at least one.
+  std::vector<Commit> commits;  // Ascending. In a frame, at least one.
   std::vector<Page> pages = {};
 
   friend bool operator==(const ScanBatch&, const ScanBatch&) = default;

@@ -139,6 +139,11 @@ bool Ascend(const std::vector<PartitionId>& partitions) {
 
 }  // namespace
 
+uint64_t EntriesOf(const Scan& scan) {
+  constexpr uint32_t kLeast = 64;
+  return std::max(scan.query.limit, kLeast);
+}
+
 std::variant<Scan, Refusal> MakeScan(const ScanRequest& request) {
   if (auto refusal = RefuseScanRequest(request)) return *std::move(refusal);
   Scan scan{

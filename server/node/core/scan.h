@@ -69,6 +69,10 @@ struct Scan {
   friend bool operator==(const Scan&, const Scan&) = default;
 };
 
+// The limit on the sum of EntriesOf() of the scans that a node gathers at a time.
+inline constexpr uint64_t kMaxGatheredEntries = 4000;
+[[nodiscard]] uint64_t EntriesOf(const Scan& scan);
+
 // A node's request for one page from `partitions`. It goes to a node that can serve the first
 // partition. That node also reads any of the others that it can serve, and lists those it read.
 struct ScanPart {

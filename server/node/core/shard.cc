@@ -1,5 +1,6 @@
 #include "server/node/core/shard.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -22,18 +23,15 @@ void Deal(std::vector<T>& from, const ShardFor& shard_for, std::vector<T> Member
 }
 
 void SplitHeartbeat(const Heartbeat& heartbeat, uint32_t count, Parts& parts) {
-  const bool is_divided_as_here = heartbeat.shard.count == count;
-  Heartbeat unstamped = heartbeat;
-  unstamped.settled = 0;
-  // With equal shard counts, only the shard with the sender's index gets the timestamps.
-  if (is_divided_as_here) unstamped.sent = unstamped.seen = 0;
-  for (uint32_t shard = 0; shard < count; ++shard) {
-    if (is_divided_as_here && shard == heartbeat.shard.index) {
-      parts[shard].heartbeat = heartbeat;
-    } else if (!is_divided_as_here || shard == kFirstShard) {
-      parts[shard].heartbeat = unstamped;
-    }
+  if (heartbeat.shard.count != count) {
+    for (uint32_t shard = 0; shard < count; ++shard) parts[shard].heartbeat = heartbeat;
+    return;
   }
+  parts[heartbeat.shard.index].heartbeat = heartbeat;
+  if (heartbeat.shard.is_first()) return;
+  // With equal shard counts, only the shard with the sender's index gets the timestamps.
+  Heartbeat& unstamped = parts[kFirstShard].heartbeat.emplace(heartbeat);
+  unstamped.sent = unstamped.seen = unstamped.settled = 0;
 }
 
 void SplitRollCall(const RollCall& message, uint32_t count, Parts& parts) {
@@ -80,6 +78,13 @@ uint64_t Shard::NumberAbove(uint64_t number) const {
   return number + 1 + (index + count - ShardOfNumber(number + 1, count)) % count;
 }
 
+uint32_t ShardOfScan(const Scan& scan, uint64_t sequence, uint32_t count, uint32_t partitions) {
+  // Scans that arrive together should meet in one shard, where they share a round.
+  constexpr uint64_t kScansPerTurn = 8;
+  if (scan.query.snapshot || EntriesOf(scan) > kMaxGatheredEntries / count) return kFirstShard;
+  return ShardOfNumber(sequence / kScansPerTurn, std::clamp(partitions, 1U, count));
+}
+
 std::map<uint32_t, Frame> Split(Frame frame, uint32_t count) {
   Parts parts;
   const auto of_group = [count](const auto& one) { return ShardOf(one.group, count); };
@@ -87,7 +92,7 @@ std::map<uint32_t, Frame> Split(Frame frame, uint32_t count) {
   const auto of_reply = [count](const ForwardReply& one) { return ShardOfNumber(one.id, count); };
   const auto of_ack = [count](const SnapshotAck& one) { return ShardOfNumber(one.stream, count); };
   const auto of_batch = [count](const ScanBatch& one) {
-    return ShardOf(one.commits.front().partition, count);
+    return one.pages.empty() ? kFirstShard : ShardOfNumber(one.pages.front().id, count);
   };
   if (frame.heartbeat) SplitHeartbeat(*frame.heartbeat, count, parts);
   Deal(frame.raft, of_group, &Frame::raft, parts);

@@ -32,9 +32,14 @@ inline constexpr uint32_t kMaxShards = 64;
   return static_cast<uint32_t>(number % count);
 }
 
+// The shard that gathers the node's scan with the number `sequence`. Shards take turns with pages
+// that fit their share of kMaxGatheredEntries. The first shard gathers the others, and backups.
+[[nodiscard]] uint32_t ShardOfScan(const Scan& scan, uint64_t sequence, uint32_t count,
+                                   uint32_t partitions);
+
 // Splits a received frame among this node's `count` shards. A heartbeat goes to the shard with the
 // same index as the sending shard, and to shard 0, which reports the state of peers. If the sender
-// has another shard count, all shards get it, and use its timestamps only to measure round trips.
+// has another shard count, all shards get it.
 [[nodiscard]] std::map<uint32_t, Frame> Split(Frame frame, uint32_t count);
 
 }  // namespace kvd::node

@@ -23,6 +23,15 @@ Duration SilenceOfPeer(const heartbeat::PeerState& state, Instant now) {
   return std::max(now - state.heard_at.value_or(state.since) - state.excused, Duration::zero());
 }
 
+// The least value of `field` in the latest heartbeats of a peer's shards; 0 until all were heard.
+template <typename T>
+T LeastOfShards(const std::map<uint32_t, Heartbeat>& told, T Heartbeat::*field) {
+  if (told.empty() || told.size() != told.begin()->second.shard.count) return T{};
+  T least = told.begin()->second.*field;
+  for (const auto& [shard, heartbeat] : told) least = std::min(least, heartbeat.*field);
+  return least;
+}
+
 bool CarriesWork(const Frame& frame) {
   const auto is_beat = [](const GroupMessage& each) {
     return std::holds_alternative<raft::Beat>(each.message.body) ||
@@ -53,6 +62,7 @@ void Peers::SetMembers(const topology::Topology& topology, NodeId self, Instant 
     peers_[member.id].name = member.card.name;
     detector_.Add(member.id, now);
   }
+  trusts_mixed_echoes_ = topology.Permits(Feature::kMixedShards);
   pacer_.SetPeers(self, ids(),
                   topology.members.size() > options_.few_members &&
                       options_.heartbeat_interval <= heartbeat::kMaxPacedInterval &&
@@ -70,7 +80,10 @@ void Peers::OnLinkDown(NodeId peer, Instant now) {
   it->second.linked = false;
   pacer_.OnLinkChanged(peer, now);
   it->second.stamps.clear();
-  for (auto& [shard, heartbeat] : it->second.told) heartbeat.seen = 0;
+  for (auto& [shard, heartbeat] : it->second.told) {
+    heartbeat.seen = 0;
+    heartbeat.grant = {};
+  }
 }
 
 void Peers::OnRefused(NodeId peer, Instant now) {
@@ -95,18 +108,23 @@ bool Peers::OnFrame(NodeId peer, const Incarnation& incarnation,
     std::ranges::sort(it->second.hears);
     Confirm(peer, it->second.hears, now);
     NotePace(peer, *heartbeat, now);
-    constexpr size_t kRemembered = 32;
+    const size_t remembered =
+        size_t{32} * (IsDividedAsHere(it->second) ? 1 : heartbeat->shard.count);
     if (heartbeat->sent != 0) it->second.stamps.emplace_back(heartbeat->sent, now);
-    if (it->second.stamps.size() > kRemembered) it->second.stamps.pop_front();
+    if (it->second.stamps.size() > remembered) it->second.stamps.pop_front();
   }
   return is_restarted;
 }
 
-// Passes a heartbeat to the pacer. Heartbeat pauses are agreed between two shards that have the
-// same index and shard count, so a peer with another shard count is granted no pause.
+// Passes a heartbeat to the pacer. With equal shard counts, two shards of the same index agree on
+// their pause. Otherwise all shards of the peer hear this one, so the shortest of their grants
+// holds.
 void Peers::NotePace(NodeId peer, const Heartbeat& heartbeat, Instant now) {
   if (heartbeat.shard == shard_) pacer_.OnGrant(peer, heartbeat.grant, now);
-  if (heartbeat.shard.count != shard_.count) pacer_.Watch(peer, now);
+  if (heartbeat.shard.count != shard_.count) {
+    const Duration grant = LeastOfShards(peers_.at(peer).told, &Heartbeat::grant);
+    pacer_.OnGrant(peer, grant, now, heartbeat.shard.index);
+  }
   for (const NodeId missed : heartbeat.missed) pacer_.OnMissed(missed, now);
 }
 
@@ -352,10 +370,14 @@ void Peers::Stamp(NodeId peer, Instant led_since, Instant now, Heartbeat& heartb
   // Echo nothing to a peer with another shard count that runs kvd's first release (it sends no
   // `hears`). It would wrongly take this shard's echo as valid for all of its own shards.
   if (!divided_as_here && to.hears.empty()) return;
+  // Every shard of such a peer gets the echo, so each must have been heard up to its time.
+  const uint64_t heard_of_all = divided_as_here ? 0 : LeastOfShards(to.told, &Heartbeat::sent);
   for (const auto& [stamp, arrived] : to.stamps) {
+    if (arrived <= led_since && (divided_as_here || trusts_mixed_echoes_))
+      heartbeat.settled = stamp;
+    if (!divided_as_here && stamp > heard_of_all) continue;
     heartbeat.seen = stamp;
     heartbeat.seen_ago = now - arrived;
-    if (divided_as_here && arrived <= led_since) heartbeat.settled = stamp;
   }
 }
 
@@ -368,9 +390,12 @@ bool Peers::IsDividedAsHere(const Peer& peer) const {
 Instant Peers::SeenBy(NodeId peer) const {
   const auto it = peers_.find(peer);
   if (it == peers_.end()) return Instant::min();
+  if (!IsDividedAsHere(it->second)) {
+    const uint64_t seen = LeastOfShards(it->second.told, &Heartbeat::seen);
+    return seen != 0 && trusts_mixed_echoes_ ? Instant(Duration(seen)) : Instant::min();
+  }
   const auto told = it->second.told.find(shard_.index);
   if (told == it->second.told.end() || told->second.seen == 0) return Instant::min();
-  if (!IsDividedAsHere(it->second)) return Instant::min();
   return Instant(Duration(told->second.seen));
 }
 

@@ -159,6 +159,7 @@ class Peers {
   heartbeat::Pacer pacer_{detector_};
   heartbeat::Lateness lateness_;
   Instant beat_at_;
+  bool trusts_mixed_echoes_ = false;  // Feature::kMixedShards is permitted.
 };
 
 }  // namespace kvd::node

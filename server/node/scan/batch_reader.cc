@@ -3,9 +3,10 @@
 #include <algorithm>
 #include <functional>
 #include <iterator>
+#include <limits>
 
+#include "common/check.h"
 #include "server/node/scan/scan_executor.h"
-#include "server/partition/rules.h"
 
 namespace kvd::node {
 namespace {
@@ -16,17 +17,6 @@ Refusal ReplicaUnfit() {
 }
 
 }  // namespace
-
-bool BatchReader::CanRead(const Commit& commit) const {
-  const LocalReplica* replica = replicas_->Get(commit.partition);
-  return replica != nullptr && replica->is_sound() &&
-         (replica->applied() >= commit.index || replica->Votes());
-}
-
-bool BatchReader::IsApplied(const Commit& commit) const {
-  const LocalReplica* replica = replicas_->Get(commit.partition);
-  return replica != nullptr && replica->applied() >= commit.index;
-}
 
 bool BatchReader::IsWellFormed(const ScanBatch& batch) const {
   const std::vector<Commit>& commits = batch.commits;
@@ -40,66 +30,32 @@ bool BatchReader::IsWellFormed(const ScanBatch& batch) const {
              commits.end();
 }
 
-void BatchReader::Add(NodeId asker, ScanBatch batch) {
+void BatchReader::Add(NodeId peer, ScanBatch batch) {
   if (batch.pages.empty()) return;
-  if (asker != context_.self && !IsWellFormed(batch)) return Refuse(asker, batch);
-  Waiting waiting{asker, std::move(batch), context_.now};
-  for (Commit& commit : waiting.batch.commits) {
-    if (!CanRead(commit)) return Refuse(asker, waiting.batch);
-    if (partition::IsBroken(partition::ReadRule::kScanSkipsApplying)) commit.index = 0;
-    if (IsApplied(commit)) continue;
-    // A follower would learn of the commit, and apply it, only with the next heartbeat.
-    replicas_->Change(commit.partition)->raft().OnCommitted(commit.index, commit.term);
-    waiting.unapplied.push_back(commit);
+  if (!IsWellFormed(batch)) return Refuse(peer, batch);
+  const uint64_t number = confirmer_.Confirm(batch.commits);
+  waiting_.emplace(number, Waiting{peer, std::move(batch), context_.now});
+}
+
+void BatchReader::OnConfirmed(Confirmation confirmed) {
+  Waiting waiting = std::move(waiting_.at(confirmed.number));
+  waiting_.erase(confirmed.number);
+  if (confirmed.has_failed || !confirmed.elsewhere.empty()) {
+    return Refuse(waiting.asker, waiting.batch);
   }
-  if (!TryRead(waiting)) waiting_.push_back(std::move(waiting));
+  waiting.batch.commits = std::move(confirmed.here);
+  Read(std::move(waiting), std::move(confirmed.times));
 }
 
-Instant BatchReader::GiveUpAt(const Waiting& waiting) const {
-  return waiting.arrived + kMaxLag + replicas_->longest_round_trip();
-}
-
-Instant BatchReader::NextWakeAt() const {
-  return waiting_.empty() ? Instant::max() : GiveUpAt(waiting_.front());
-}
-
-bool BatchReader::HasWork() const {
-  return !own_.empty() || std::ranges::any_of(waiting_, [this](const Waiting& waiting) {
-    return IsApplied(waiting.unapplied.back()) || GiveUpAt(waiting) <= context_.now;
-  });
-}
-
-bool BatchReader::IsOwnBatchWaiting() const {
-  return std::ranges::count(waiting_, context_.self, &Waiting::asker) > 0;
-}
-
-void BatchReader::Settle() {
-  for (auto at = waiting_.begin(); at != waiting_.end();) {
-    at = TryRead(*at) ? waiting_.erase(at) : std::next(at);
-  }
-}
-
-// Reads or refuses the batch. Returns false if it still has to wait.
-bool BatchReader::TryRead(Waiting& waiting) {
-  std::erase_if(waiting.unapplied, [this](const Commit& commit) { return IsApplied(commit); });
-  if (waiting.unapplied.empty()) {
-    Read(waiting);
-    return true;
-  }
-  if (context_.now < GiveUpAt(waiting)) return false;
-  Refuse(waiting.asker, waiting.batch);
-  return true;
-}
-
-void BatchReader::Read(Waiting& waiting) {
-  auto& [commits, pages] = waiting.batch;
+void BatchReader::Read(Waiting waiting, Times times) {
+  auto [commits, pages] = std::move(waiting.batch);
   std::vector<partition::ScanSource> sources;
   sources.reserve(commits.size());
   for (const Commit& commit : commits) {
     sources.push_back({commit.partition, commit.index, /*heeds_locks=*/true});
   }
   const uint64_t first = next_number_;
-  Reading reading{waiting.asker, waiting.arrived, commits.size(), pages.size()};
+  Reading reading{waiting.asker, waiting.arrived, commits.size(), pages.size(), std::move(times)};
   reading.ids.reserve(pages.size());
   for (ScanBatch::Page& page : pages) {
     reading.ids.push_back(page.id);
@@ -123,7 +79,7 @@ void BatchReader::OnScanned(Ticket job, StatusOr<partition::ScanRead> read) {
   const auto found = std::prev(reading_.upper_bound(job.value));
   auto& [first, reading] = *found;
   reading.unsent.push_back({reading.ids.at((job.value - first) / context_.shard.count),
-                            ResultOf(std::move(read), reading.partitions)});
+                            ResultOf(std::move(read), reading)});
   reading.unsent_bytes += DataBytesOf(reading.unsent.back().result);
   --reading.unread;
   expiry_.OnServed(reading.arrived);
@@ -135,17 +91,27 @@ void BatchReader::OnScanned(Ticket job, StatusOr<partition::ScanRead> read) {
   if (reading.unread == 0) reading_.erase(found);
 }
 
-Result BatchReader::ResultOf(StatusOr<partition::ScanRead> read, size_t partitions) {
+Result BatchReader::ResultOf(StatusOr<partition::ScanRead> read, const Reading& reading) {
   if (!read.ok()) return ReplicaUnfit();
-  if (std::exchange(read->page.partitions, {}).size() != partitions) return Absent{};
+  if (std::exchange(read->page.partitions, {}).size() != reading.partitions) return Absent{};
   records_ += read->records;
+  const auto now_of = [&](PartitionId partition) { return NowOf(partition, reading.times); };
   for (const auto& [partition, expires_at] : read->earliest_expiries) {
-    // A replica that has left since the read has no time.
-    const bool is_gone = replicas_->Get(partition) == nullptr;
-    if (is_gone || expires_at <= expiry_.NowForReads(partition)) return Absent{};
+    if (expires_at <= now_of(partition)) return Absent{};
   }
-  SetTimesLeft(context_, expiry_, read->page);
+  SetTimesLeft(context_, now_of, read->page);
   return std::move(read->page);
+}
+
+UnixMillis BatchReader::NowOf(PartitionId partition, const Times& times) const {
+  if (context_.shard.Holds(partition)) {
+    // A replica that has left since the read has no time, so any of its keys may have expired.
+    const bool is_gone = replicas_->Get(partition) == nullptr;
+    return is_gone ? std::numeric_limits<UnixMillis>::max() : expiry_.NowForReads(partition);
+  }
+  const auto told = std::ranges::lower_bound(times, partition, {}, &Confirmation::Time::partition);
+  KVD_CHECK(told != times.end(), "a partition is confirmed before it is read");
+  return told->time + Milliseconds(std::max(context_.now - told->at, Duration::zero()));
 }
 
 }  // namespace kvd::node

@@ -1,5 +1,5 @@
 // Reads the pages of ScanBatches from this node's replicas, be they owners or followers, as soon as
-// they have applied the batch's read indexes.
+// they have applied the batch's read indexes. One read covers the partitions of all shards.
 //
 // Each page gets one reply: a ScanPage without `partitions`; Absent if it needs the owners, because
 // a key is locked or due to expire; or a Refusal if a replica is missing, damaged or behind. A peer
@@ -8,7 +8,6 @@
 // Pure. Threading: confined to the node.
 #pragma once
 
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -24,41 +23,40 @@
 #include "server/node/expiry/expiry.h"
 #include "server/node/peers/peer_outbox.h"
 #include "server/node/replicas/replicas.h"
+#include "server/node/scan/node_confirmer.h"
 #include "server/partition/reads/scan_read.h"
 
 namespace kvd::node {
 
-// The numbers of rounds, their pages and their jobs are above all tickets of requests.
-inline constexpr uint64_t kFirstRoundNumber = uint64_t{1} << 63U;
-
 class BatchReader {
  public:
-  // How long a batch waits for its replicas, plus a round trip.
-  static constexpr Duration kMaxLag = std::chrono::milliseconds(100);
   // Replies leave once they have so many bytes. A whole batch could overflow the peer's queue.
   static constexpr uint64_t kMaxUnsentBytes = 256U << 10U;
 
   BatchReader(const Context& context, Effects& effects, PeerOutbox& outbox,
-              std::optional<Replicas>& replicas, Expiry& expiry)
+              const std::optional<Replicas>& replicas, Expiry& expiry, NodeConfirmer& confirmer)
       : context_(context),
         effects_(effects),
         outbox_(outbox),
         replicas_(replicas),
         expiry_(expiry),
+        confirmer_(confirmer),
         next_number_(context.shard.NumberAbove(kFirstRoundNumber)) {}
 
-  // Whether a sound replica here has applied `commit`, or should do so soon.
-  [[nodiscard]] bool CanRead(const Commit& commit) const;
+  using Times = std::vector<Confirmation::Time>;
 
-  // `asker` may be this node.
-  void Add(NodeId asker, ScanBatch batch);
+  // A peer's batch is read when OnConfirmed() gets the confirmation that Add() has ordered.
+  void Add(NodeId peer, ScanBatch batch);
+  void OnConfirmed(Confirmation confirmed);
+
+  // REQUIRES: the batch has pages, and its commits were confirmed with `times`.
+  void ReadOwn(ScanBatch batch, Times times) {
+    Read({context_.self, std::move(batch), context_.now}, std::move(times));
+  }
+
   void OnScanned(Ticket job, StatusOr<partition::ScanRead> read);
 
-  void Settle();
-  [[nodiscard]] bool HasWork() const;
-  [[nodiscard]] Instant NextWakeAt() const;
-
-  [[nodiscard]] bool IsOwnBatchWaiting() const;
+  [[nodiscard]] bool has_own_replies() const { return !own_.empty(); }
   [[nodiscard]] std::vector<ForwardReply> TakeOwnReplies() { return std::exchange(own_, {}); }
 
   // As ScanExecutor::records().
@@ -69,34 +67,33 @@ class BatchReader {
     NodeId asker;
     ScanBatch batch;
     Instant arrived;
-    std::vector<Commit> unapplied = {};
   };
   struct Reading {
     NodeId asker;
     Instant arrived;
     size_t partitions = 0;
     size_t unread = 0;
+    Times times = {};
     std::vector<uint64_t> ids = {};  // Of the pages, in the order of the jobs.
     std::vector<ForwardReply> unsent = {};
     uint64_t unsent_bytes = 0;
   };
 
   [[nodiscard]] bool IsWellFormed(const ScanBatch& batch) const;
-  [[nodiscard]] bool IsApplied(const Commit& commit) const;
-  [[nodiscard]] Instant GiveUpAt(const Waiting& waiting) const;
-  [[nodiscard]] bool TryRead(Waiting& waiting);
-  void Read(Waiting& waiting);
+  void Read(Waiting waiting, Times times);
   [[nodiscard]] std::vector<ForwardReply>& RepliesTo(NodeId asker);
   void Refuse(NodeId asker, const ScanBatch& batch);
-  [[nodiscard]] Result ResultOf(StatusOr<partition::ScanRead> read, size_t partitions);
+  [[nodiscard]] Result ResultOf(StatusOr<partition::ScanRead> read, const Reading& reading);
+  [[nodiscard]] UnixMillis NowOf(PartitionId partition, const Times& times) const;
 
   const Context& context_;
   Effects& effects_;
   PeerOutbox& outbox_;
-  std::optional<Replicas>& replicas_;
+  const std::optional<Replicas>& replicas_;
   Expiry& expiry_;
+  NodeConfirmer& confirmer_;
 
-  std::vector<Waiting> waiting_;         // Oldest first. Each has an unapplied commit.
+  std::map<uint64_t, Waiting> waiting_;  // By the number of the confirmation.
   std::map<uint64_t, Reading> reading_;  // By the ticket of the first job; the others follow it.
   std::vector<ForwardReply> own_;
   uint64_t next_number_;

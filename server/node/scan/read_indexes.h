@@ -6,9 +6,14 @@
 // other nodes. An owner thus asks nobody. It names the witnesses that it counts on, and this node
 // compares that with their answers.
 //
+// If a peer has another shard count, all its shards answer. Digests are sums, so their answers add
+// up to one. No such shard can check the question's digest, so each names this node as a witness.
+// Before 0.11.0 they answer without commit indexes.
+//
 // Pure. Threading: confined to the node.
 #pragma once
 
+#include <bitset>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -18,6 +23,7 @@
 #include "common/types.h"
 #include "server/node/core/context.h"
 #include "server/node/core/messages.h"
+#include "server/node/core/shard.h"
 #include "server/node/peers/peer_outbox.h"
 #include "server/node/replicas/follower_digests.h"
 #include "server/node/replicas/replicas.h"
@@ -34,23 +40,22 @@ class ReadIndexes {
   void OnMessage(NodeId peer, RollCall message);
 
   [[nodiscard]] bool has_questions() const { return !questions_.empty(); }
-  [[nodiscard]] bool is_answered() const { return answers_.size() == asked_.size(); }
-  [[nodiscard]] const std::vector<NodeId>& asked() const { return asked_; }
+  [[nodiscard]] bool is_answered() const { return awaited_.empty(); }
 
   // The rest REQUIRES: the replicas have not changed since Replicas::Collect().
 
   void AnswerQuestions();
 
   // Replaces the previous question. `number` is unique, even across restarts.
-  void Ask(uint64_t number, std::vector<NodeId> peers);
+  void Ask(uint64_t number, const std::vector<NodeId>& peers);
 
   // The read index of every partition, in their order; nullopt if one has no confirmed owner.
   [[nodiscard]] std::optional<std::vector<Commit>> Collect();
 
  private:
   [[nodiscard]] RollCall AnswerTo(NodeId peer, RollCall question);
-  void AddCommits(NodeId asker, RollCall& answer);
-  [[nodiscard]] bool IsWitnessed(NodeId owner, const RollCall& answer) const;
+  void AddCommits(NodeId asker, Shard shard, RollCall& answer);
+  [[nodiscard]] bool IsWitnessed(NodeId owner, const RollCall& answer);
 
   const Context& context_;
   PeerOutbox& outbox_;
@@ -59,7 +64,7 @@ class ReadIndexes {
 
   std::vector<std::pair<NodeId, RollCall>> questions_;
   uint64_t number_ = 0;
-  std::vector<NodeId> asked_;
+  std::map<NodeId, std::bitset<kMaxShards>> awaited_;  // With those shards that have answered.
   std::map<NodeId, RollCall> answers_;
 };
 

@@ -217,7 +217,8 @@ void ScanExecutor::OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read) 
   }
   records_ += read->records;
   if (AwaitOverdue(part, *read)) return Wait(std::move(part));
-  SetTimesLeft(context_, expiry_, read->page);
+  const auto now_of = [this](PartitionId partition) { return expiry_.NowForReads(partition); };
+  SetTimesLeft(context_, now_of, read->page);
   router_.Finish(ticket, std::move(read->page));
 }
 
@@ -252,11 +253,11 @@ void ScanExecutor::CatchUp(Part& part) {
   }
 }
 
-void SetTimesLeft(const Context& context, const Expiry& expiry, ScanPage& page) {
+void SetTimesLeft(const Context& context, const std::function<UnixMillis(PartitionId)>& now_of,
+                  ScanPage& page) {
   for (ScanEntry& entry : page.entries) {
     if (entry.expires_at == 0) continue;
-    const UnixMillis now =
-        expiry.NowForReads(context.topology->key_placement().PartitionOf(entry.key));
+    const UnixMillis now = now_of(context.topology->key_placement().PartitionOf(entry.key));
     const uint64_t left = now < entry.expires_at ? entry.expires_at - now : 1;
     entry.expires_in_ms = std::min(entry.expires_in_ms, left);
   }

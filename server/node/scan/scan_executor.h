@@ -16,6 +16,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <vector>
@@ -35,7 +36,8 @@
 namespace kvd::node {
 
 // Lowers ScanEntry::expires_in_ms from what the log says to what the clocks say.
-void SetTimesLeft(const Context& context, const Expiry& expiry, ScanPage& page);
+void SetTimesLeft(const Context& context, const std::function<UnixMillis(PartitionId)>& now_of,
+                  ScanPage& page);
 
 class ScanExecutor final : public Executor {
  public:

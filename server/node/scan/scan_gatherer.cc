@@ -5,8 +5,10 @@
 #include <utility>
 #include <variant>
 
+#include "common/check.h"
 #include "common/key_placement.h"
 #include "server/node/core/shard.h"
+#include "server/node/requests/refusals.h"
 #include "server/node/scan/scan_shares.h"
 
 namespace kvd::node {
@@ -66,12 +68,16 @@ void ScanGatherer::StartWaiting() {
     const Scan& scan = std::get<Scan>(request.operation);
     const uint64_t bytes = std::min(MemoryOfScan(scan), headroom);
     uint64_t reserved = 0;
-    uint64_t entries = std::max(scan.query.limit, kEntriesPerScan);
+    uint64_t entries = EntriesOf(scan);
+    size_t running = 0;
     for (const auto& [other, gathering] : running_) {
+      if (!IsAcceptedHere(other)) continue;
+      ++running;
       reserved += MemoryOfScan(gathering.order.scan);
-      entries += std::max(gathering.order.scan.query.limit, kEntriesPerScan);
+      entries += EntriesOf(gathering.order.scan);
     }
-    if (running_.size() >= kMaxRunning && entries > kMaxRunningEntries) return;
+    const size_t always = context_.shard.is_first() ? kMaxRunning : 1;
+    if (running >= always && entries > kMaxGatheredEntries / context_.shard.count) return;
     if (reserved + bytes > headroom) return;
     requests.Reserve(ticket, bytes);
     // The requests to the owners time out instead, and their error names the late partition.
@@ -90,34 +96,41 @@ void ScanGatherer::Start(ScanOrder order) {
   if (!order.scan.partition) {
     order.scan.partition = OnlyPartitionOf(order.scan.query, context_.topology->key_placement());
   }
-  const std::optional<PartitionId> only = order.scan.partition;
   Gathering& gathering = Begin(std::move(order));
-  for (uint32_t shard = kFirstShard + 1; shard < context_.shard.count; ++shard) {
-    if (only && ShardOf(*only, context_.shard.count) != shard) continue;
-    effects_.shard_messages[shard].scan_orders.push_back(gathering.order);
-    ++gathering.in_flight;
-  }
-  GoOn(gathering);
+  const auto& [ticket, scan, deadline] = gathering.order;
+  if (!rounds_.MayServe(scan)) return AskOwners(gathering);
+  rounds_.Add(ticket, scan.query, deadline);
+  ++gathering.in_flight;
 }
 
 void ScanGatherer::OnOrder(ScanOrder order) {
-  GoOn(Begin(std::move(order)));
+  if (context_.topology == nullptr) return End(order.ticket, TooEarly(context_));
+  Gathering& gathering = Begin(std::move(order));
+  gathering.unasked = GroupByServer(gathering.order.scan);
+  GoOn(gathering);
 }
 
 ScanGatherer::Gathering& ScanGatherer::Begin(ScanOrder order) {
   const Ticket ticket = order.ticket;
   partition::PageBuilder page(order.scan.query);
-  Gathering& gathering =
-      running_.emplace(ticket, Gathering{std::move(order), std::move(page)}).first->second;
-  const Scan& scan = gathering.order.scan;
-  if (rounds_.MayServe(scan)) {
-    rounds_.Add(ticket, ShareOfQuery(scan.query, 1, context_.shard.count),
-                gathering.order.deadline);
+  return running_.emplace(ticket, Gathering{std::move(order), std::move(page)}).first->second;
+}
+
+void ScanGatherer::AskOwners(Gathering& gathering) {
+  KVD_CHECK(context_.shard.count > 0, "a node has a shard");
+  const std::optional<PartitionId> only = gathering.order.scan.partition;
+  for (uint32_t shard = 0; shard < context_.shard.count; ++shard) {
+    if (shard == context_.shard.index) continue;
+    if (only && ShardOf(*only, context_.shard.count) != shard) continue;
+    effects_.shard_messages[shard].scan_orders.push_back(gathering.order);
     ++gathering.in_flight;
-  } else {
-    gathering.unasked = GroupByServer(scan);
   }
-  return gathering;
+  gathering.unasked = GroupByServer(gathering.order.scan);
+  GoOn(gathering);
+}
+
+bool ScanGatherer::IsAcceptedHere(Ticket scan) const {
+  return ShardOfNumber(scan.value, context_.shard.count) == context_.shard.index;
 }
 
 std::vector<std::vector<PartitionId>> ScanGatherer::GroupByServer(const Scan& scan) const {
@@ -150,9 +163,8 @@ void ScanGatherer::OnResult(ScanResult result) {
     --gathering.in_flight;
     GoOn(gathering);
   } else if (std::holds_alternative<Absent>(result.result)) {
-    gathering.unasked = GroupByServer(gathering.order.scan);
     --gathering.in_flight;
-    GoOn(gathering);
+    AskOwners(gathering);
   } else {
     End(result.ticket, std::move(result.result));
   }
@@ -173,14 +185,15 @@ void ScanGatherer::GoOn(Gathering& gathering) {
   }
   if (gathering.in_flight > 0) return;
   ScanPage page = std::move(gathering.page).Build();
-  if (context_.shard.is_first()) PrepareForClient(scan, page);
+  if (IsAcceptedHere(ticket)) PrepareForClient(scan, page);
   End(ticket, std::move(page));
 }
 
 void ScanGatherer::End(Ticket ticket, Result result) {
   running_.erase(ticket);
-  if (context_.shard.is_first()) return router_.Finish(ticket, std::move(result));
-  effects_.shard_messages[kFirstShard].scan_results.push_back({ticket, std::move(result)});
+  if (IsAcceptedHere(ticket)) return router_.Finish(ticket, std::move(result));
+  const uint32_t shard = ShardOfNumber(ticket.value, context_.shard.count);
+  effects_.shard_messages[shard].scan_results.push_back({ticket, std::move(result)});
 }
 
 }  // namespace kvd::node

@@ -1,10 +1,10 @@
 // Gathers the pages of clients' scans from the owners of the partitions. A page is returned when
 // every partition has been read exactly once. The first refusal fails the whole page.
 //
-// The first shard accepts all scans, and lets a few run at a time. Each shard asks for its own
-// partitions, because only it knows their owners: one ScanPart for each owner. RequestRouter
-// delivers and retries the parts, and answers each by the deadline of the scan. A shard first
-// offers the page to ScanRounds.
+// The shard that has accepted a scan (ShardOfScan()) first offers the page to ScanRounds. Otherwise
+// each shard asks for its own partitions, because only it knows their owners: one ScanPart for each
+// owner. RequestRouter delivers and retries the parts, and answers each by the deadline of the
+// scan.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -29,11 +29,9 @@ namespace kvd::node {
 
 class ScanGatherer final : public Executor {
  public:
-  // So many scans run at a time. More do, as long as their pages are short: all together at most
-  // kMaxRunningEntries, of which each counts at least kEntriesPerScan.
+  // A shard runs scans up to its share of kMaxGatheredEntries. The first shard may always run so
+  // many, however long their pages are.
   static constexpr size_t kMaxRunning = 4;
-  static constexpr uint64_t kMaxRunningEntries = 4000;
-  static constexpr uint32_t kEntriesPerScan = 64;
 
   ScanGatherer(const Context& context, Effects& effects, const RoutingTable& routes,
                const Admission& admission, KeptCuts& cuts, ScanRounds& rounds,
@@ -70,6 +68,8 @@ class ScanGatherer final : public Executor {
   void StartWaiting();
   void Start(ScanOrder order);
   Gathering& Begin(ScanOrder order);
+  void AskOwners(Gathering& gathering);
+  [[nodiscard]] bool IsAcceptedHere(Ticket scan) const;
   [[nodiscard]] std::vector<std::vector<PartitionId>> GroupByServer(const Scan& scan) const;
 
   // Requests further parts of the page, or finishes the page if all parts have arrived.

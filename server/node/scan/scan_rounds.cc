@@ -9,23 +9,15 @@ namespace kvd::node {
 // Longer pages are read partition by partition, and that work is better spread over the owners.
 bool ScanRounds::MayServe(const Scan& scan) const {
   const topology::Topology& topology = *context_.topology;
-  const auto is_divided_alike = [this](NodeId peer) {
-    return peers_->ShardsOf(peer) == context_.shard.count;
-  };
   const bool needs_no_peer = topology.members.size() <= std::min<size_t>(topology.replication, 3);
   return !scan.partition && !scan.stale &&
          scan.query.limit <= partition::kLookupsPerSeek * topology.partitions() &&
-         context_.shard.index < topology.partitions() &&
          topology.Permits(needs_no_peer ? Feature::kRollCalls : Feature::kScanRounds) &&
-         context_.now >= paused_until_ && std::ranges::all_of(peers_->ids(), is_divided_alike);
+         context_.now >= paused_until_;
 }
 
 uint64_t ScanRounds::NewNumber() {
   return std::exchange(next_number_, next_number_ + context_.shard.count);
-}
-
-Instant ScanRounds::After(Duration timeout) const {
-  return context_.now + timeout + 2 * replicas_->longest_round_trip();
 }
 
 void ScanRounds::Add(Ticket scan, ScanQuery query, Instant deadline) {
@@ -38,51 +30,32 @@ void ScanRounds::Add(Ticket scan, ScanQuery query, Instant deadline) {
 
 // Pages gather until they outnumber those that are being read, which makes rounds cheap.
 bool ScanRounds::MayBegin() const {
-  return 2 * waiting_.size() > pages_.size() && asking_.empty() && !reader_.IsOwnBatchWaiting();
-}
-
-bool ScanRounds::HasWork() const {
-  if (!asking_.empty() && (indexes_.is_answered() || asking_until_ <= context_.now)) return true;
-  return indexes_.has_questions() || first_due_ <= context_.now || MayBegin() || reader_.HasWork();
-}
-
-Instant ScanRounds::NextWakeAt() const {
-  const Instant wake = std::min(first_due_, reader_.NextWakeAt());
-  return asking_.empty() ? wake : std::min(wake, asking_until_);
+  return 2 * waiting_.size() > pages_.size() && asking_.empty();
 }
 
 void ScanRounds::Settle() {
-  indexes_.AnswerQuestions();
-  reader_.Settle();
   for (ForwardReply& reply : reader_.TakeOwnReplies()) OnOwnReply(std::move(reply));
   if (first_due_ <= context_.now) GiveBackDue(context_.now);
-  if (MayBegin()) Begin();
-  if (asking_.empty()) return;
-  if (indexes_.is_answered()) return ReadHere(std::exchange(asking_, {}));  // Changes replicas.
-  if (asking_until_ <= context_.now) Fail(std::exchange(asking_, {}));
-}
-
-void ScanRounds::Begin() {
-  asking_ = std::exchange(waiting_, {});
-  asking_until_ = After(kIndexTimeout);
-  std::vector<NodeId> reachable;
-  for (const NodeId peer : peers_->ids()) {
-    if (peers_->IsReachable(peer)) reachable.push_back(peer);
+  if (MayBegin()) {
+    asking_.swap(waiting_);
+    confirmation_ = confirmer_.ConfirmAll();
   }
-  indexes_.Ask(NewNumber(), std::move(reachable));
+  for (Confirmation& confirmed : confirmer_.Settle()) {
+    if (confirmed.number == confirmation_) {
+      ReadHere(std::exchange(asking_, {}), std::move(confirmed));
+    } else {
+      reader_.OnConfirmed(std::move(confirmed));
+    }
+  }
 }
 
-void ScanRounds::ReadHere(std::vector<uint64_t> pages) {
+void ScanRounds::ReadHere(std::vector<uint64_t> pages, Confirmation confirmed) {
+  if (confirmed.has_failed) return Fail(pages);
   std::erase_if(pages, [this](uint64_t page) { return !pages_.contains(page); });
   if (pages.empty()) return;
-  const auto commits = indexes_.Collect();
-  if (!commits) return Fail(pages);
-  std::vector<Commit> here;
-  std::vector<Commit> elsewhere;
-  here.reserve(commits->size());
-  for (const Commit& one : *commits) (reader_.CanRead(one) ? here : elsewhere).push_back(one);
+  std::vector<Commit>& elsewhere = confirmed.elsewhere;
   if (!elsewhere.empty() && !context_.topology->Permits(Feature::kScanRounds)) return Fail(pages);
-  std::vector<NodeId> fit(indexes_.asked().begin(), indexes_.asked().end());
+  std::vector<NodeId> fit = peers_->ids();
   std::erase_if(fit, [this](NodeId peer) { return !peers_->MayLead(peer); });
   auto peers = ChooseReaders(context_, fit, std::move(elsewhere));
   if (!peers) return Fail(pages);
@@ -90,8 +63,8 @@ void ScanRounds::ReadHere(std::vector<uint64_t> pages) {
   std::vector<NodeId> readers = {context_.self};
   for (const auto& [peer, its_commits] : *peers) readers.push_back(peer);
   for (const uint64_t page : pages) pages_.at(page).awaited = readers;
-  Round round{pages, pages.size(), commits->size(), *std::move(peers)};
-  reader_.Add(context_.self, BatchOf(round, std::move(here)));
+  Round round{pages, pages.size(), context_.topology->partitions(), *std::move(peers)};
+  reader_.ReadOwn(BatchOf(round, std::move(confirmed.here)), std::move(confirmed.times));
   reading_.emplace(pages.back(), std::move(round));
 }
 
@@ -104,7 +77,7 @@ void ScanRounds::OnOwnReply(ForwardReply reply) {
 void ScanRounds::AskPeers(Round round) {
   std::erase_if(round.pages, [this](uint64_t page) { return !pages_.contains(page); });
   if (round.pages.empty()) return;
-  const Instant timeout_at = After(kReadTimeout);
+  const Instant timeout_at = context_.now + kReadTimeout + 2 * replicas_->longest_round_trip();
   for (const uint64_t number : round.pages) {
     Page& page = pages_.at(number);
     page.query.range = page.query.range.Before(page.found.next(), page.query.direction);

@@ -1,6 +1,6 @@
 // Serves the short pages of scans in rounds. The pages that wait together share all messages:
 //
-//  1. The round gets the read indexes of all partitions (read_indexes.h).
+//  1. Each shard gets the read indexes of its partitions, and applies them (node_confirmer.h).
 //  2. This node reads the partitions of which it has replicas (batch_reader.h). Their keys are a
 //     random sample of all, and so tell where each page ends at the latest.
 //  3. If there are other partitions, few peers read them up to there (scan_shares.h).
@@ -11,6 +11,7 @@
 // Pure. Threading: confined to the node.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -25,15 +26,14 @@
 #include "server/node/peers/peers.h"
 #include "server/node/replicas/replicas.h"
 #include "server/node/scan/batch_reader.h"
-#include "server/node/scan/read_indexes.h"
+#include "server/node/scan/node_confirmer.h"
 #include "server/node/scan/scan_shares.h"
 
 namespace kvd::node {
 
 class ScanRounds {
  public:
-  // How long peers may take for steps 1 and 3, each plus two round trips.
-  static constexpr Duration kIndexTimeout = std::chrono::milliseconds(100);
+  // How long peers may take for step 3, plus two round trips.
   static constexpr Duration kReadTimeout = std::chrono::milliseconds(300);
   // After a round has failed, the owners serve all pages for so long.
   static constexpr Duration kPause = std::chrono::milliseconds(500);
@@ -42,31 +42,34 @@ class ScanRounds {
 
   // Numbers begin above `last_number`, so that no answer to an earlier process counts.
   ScanRounds(const Context& context, PeerOutbox& outbox, const std::optional<Peers>& peers,
-             const std::optional<Replicas>& replicas, ReadIndexes& indexes, BatchReader& reader,
+             const std::optional<Replicas>& replicas, NodeConfirmer& confirmer, BatchReader& reader,
              ScanInbox& inbox, uint64_t last_number)
       : context_(context),
         outbox_(outbox),
         peers_(peers),
         replicas_(replicas),
-        indexes_(indexes),
+        confirmer_(confirmer),
         reader_(reader),
         inbox_(inbox),
         next_number_(context.shard.NumberAbove(last_number + kFirstRoundNumber)) {}
 
   [[nodiscard]] bool MayServe(const Scan& scan) const;
 
-  // Reads `query` in all partitions of this shard. The inbox gets one result for `scan`, by
+  // Reads `query` in all partitions. The inbox gets one result for `scan`, by
   // `deadline`: the page, or Absent if the owners have to be asked.
   void Add(Ticket scan, ScanQuery query, Instant deadline);
 
   [[nodiscard]] static bool IsOfRound(uint64_t number) { return number > kFirstRoundNumber; }
   void OnReply(NodeId peer, ForwardReply reply);
 
-  // These include the work of `indexes` and `reader`.
+  // These include the work of `confirmer` and `reader`.
   // REQUIRES of Settle(): the replicas have not changed since Replicas::Collect().
   void Settle();
-  [[nodiscard]] bool HasWork() const;
-  [[nodiscard]] Instant NextWakeAt() const;
+  [[nodiscard]] bool HasWork() const {
+    return confirmer_.HasWork() || reader_.has_own_replies() || first_due_ <= context_.now ||
+           MayBegin();
+  }
+  [[nodiscard]] Instant NextWakeAt() const { return std::min(first_due_, confirmer_.NextWakeAt()); }
 
   // Gives all pages back.
   void GiveUp() { GiveBackDue(Instant::max()); }
@@ -90,8 +93,7 @@ class ScanRounds {
   };
 
   [[nodiscard]] bool MayBegin() const;
-  void Begin();
-  void ReadHere(std::vector<uint64_t> pages);
+  void ReadHere(std::vector<uint64_t> pages, Confirmation confirmed);
   void OnOwnReply(ForwardReply reply);
   void AskPeers(Round round);
   [[nodiscard]] ScanBatch BatchOf(const Round& round, std::vector<Commit> commits) const;
@@ -101,21 +103,20 @@ class ScanRounds {
   void Fail(const std::vector<uint64_t>& pages, Duration pause = kPause);
   [[nodiscard]] Duration BackOff();
   void GiveBackDue(Instant now);
-  [[nodiscard]] Instant After(Duration timeout) const;
   [[nodiscard]] uint64_t NewNumber();
 
   const Context& context_;
   PeerOutbox& outbox_;
   const std::optional<Peers>& peers_;
   const std::optional<Replicas>& replicas_;
-  ReadIndexes& indexes_;
+  NodeConfirmer& confirmer_;
   BatchReader& reader_;
   ScanInbox& inbox_;
 
-  std::map<uint64_t, Page> pages_;  // By number. Rounds may name pages that have ended.
-  std::vector<uint64_t> waiting_;   // The pages of the next round.
-  std::vector<uint64_t> asking_;    // The pages of the round in step 1.
-  Instant asking_until_;
+  std::map<uint64_t, Page> pages_;      // By number. Rounds may name pages that have ended.
+  std::vector<uint64_t> waiting_;       // The pages of the next round.
+  std::vector<uint64_t> asking_;        // The pages of the round in step 1.
+  uint64_t confirmation_ = 0;           // The number of the one that they wait for.
   std::map<uint64_t, Round> reading_;   // By the number of the last page.
   Instant first_due_ = Instant::max();  // No page is given up earlier.
   Instant paused_until_ = Instant::min();

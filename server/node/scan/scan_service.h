@@ -7,15 +7,19 @@
 
 #include "server/node/core/counts.h"
 #include "server/node/scan/batch_reader.h"
+#include "server/node/scan/node_confirmer.h"
 #include "server/node/scan/read_indexes.h"
 #include "server/node/scan/scan_executor.h"
 #include "server/node/scan/scan_gatherer.h"
 #include "server/node/scan/scan_rounds.h"
+#include "server/node/scan/shard_confirmer.h"
 
 namespace kvd::node {
 
 struct ScanService {
   void OnShardMessage(ShardMessage& message) {
+    for (const ConfirmOrder& order : message.confirm_orders) shard_confirmer.OnOrder(order);
+    for (Confirmation& answer : message.confirmations) confirmer.OnAnswer(std::move(answer));
     for (ScanOrder& order : message.scan_orders) gatherer.OnOrder(std::move(order));
     for (ScanResult& result : message.scan_results) gatherer.OnResult(std::move(result));
   }
@@ -48,6 +52,8 @@ struct ScanService {
 
   ScanInbox& inbox;
   ReadIndexes indexes;
+  ShardConfirmer shard_confirmer;
+  NodeConfirmer confirmer;
   BatchReader reader;
   ScanRounds rounds;
   ScanGatherer gatherer;  // Serves clients.

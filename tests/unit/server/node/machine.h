@@ -44,6 +44,7 @@ class Machine final : driver::Host, driver::Transport {
   bool applier_held = false;
   uint64_t batches = 0;
   std::vector<std::pair<NodeId, Frame>> frames;
+  std::vector<std::pair<uint32_t, ShardMessage>> to_shards;
   std::vector<CallAnswer> answers;
   std::map<WatchId, std::vector<WatchUpdate>> updates;
   std::vector<StepAnswer> step_answers;
@@ -59,7 +60,11 @@ class Machine final : driver::Host, driver::Transport {
   void Scan(ScanJob job) override { scans_.push_back(std::move(job)); }
   void Scan(EventsJob job) override { event_reads_.push_back(std::move(job)); }
   void Check(CheckJob job) override { checks_.push_back(std::move(job)); }
-  void SendToShard(uint32_t /*shard*/, ShardMessage message) override {
+  void SendToShard(uint32_t shard, ShardMessage message) override {
+    if (shard != node->shard().index) {
+      to_shards.emplace_back(shard, std::move(message));
+      return;
+    }
     to_self_.push_back(std::move(message));
   }
   void OnCondemned(const std::string& why) override { condemned = why; }

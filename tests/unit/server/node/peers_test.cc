@@ -146,21 +146,20 @@ TEST_F(PeersTest, AnswersTellHowFarAPeerIs) {
   EXPECT_THAT(peers_.RoundTrips(), IsEmpty()) << "it is near";
 }
 
-TEST_F(PeersTest, TimestampsOfOtherShardsOnlyMeasureTheWay) {
-  Heartbeat beat{.shard = {.index = 0, .count = 2}, .heard_ago = 10ms, .load = {}, .sent = 77};
-  Hear(kN2, beat, At(100));
-  Heartbeat ours;
-  peers_.Stamp(kN2, /*led_since=*/At(200), At(300), ours);
-  EXPECT_EQ(ours.seen, 0U) << "the first release, which names nobody, would take it for more";
-
-  beat.hears = {kSelf};
-  beat.seen = static_cast<uint64_t>(At(50).time_since_epoch().count());
-  Hear(kN2, beat, At(100));
-  peers_.Stamp(kN2, /*led_since=*/At(200), At(300), ours);
-  EXPECT_EQ(ours.seen, 77U);
-  EXPECT_EQ(ours.seen_ago, 200ms);
-  EXPECT_EQ(ours.settled, 0U);
+TEST_F(PeersTest, EchoesBetweenNodesOfDifferentSizesWaitForTheSlowestShard) {
+  const auto echo_after = [this](uint32_t shard, uint64_t sent, std::vector<NodeId> hears) {
+    Heartbeat beat{.shard = {shard, 2}, .heard_ago = 10ms, .load = {}, .sent = sent, .seen = sent};
+    beat.hears = std::move(hears);
+    Hear(kN2, beat, At(100));
+    Heartbeat ours;
+    peers_.Stamp(kN2, At(100), At(110), ours);
+    return ours.seen;
+  };
+  EXPECT_EQ(echo_after(0, 77, {kSelf}), 0U);
   EXPECT_EQ(peers_.SeenBy(kN2), Instant::min());
+  EXPECT_EQ(echo_after(1, 88, {kSelf}), 77U);
+  EXPECT_EQ(peers_.SeenBy(kN2), Instant(Duration(77)));
+  EXPECT_EQ(echo_after(0, 99, {}), 0U) << "the first release, which tells nobody whom it hears";
 }
 
 TEST_F(PeersTest, NoStampOfOursTellsNothing) {

@@ -74,7 +74,7 @@ TEST_F(ScanRoundsTest, ANodeThatLagsAsksTheOwnersAndForAWhileDoesSoAtOnce) {
   });
   ExpectWritten(world_.Put(kN1, a_, "1"));
   const CallId first = AskPage();
-  EXPECT_LE(world_.Await(first), BatchReader::kMaxLag + 10ms);
+  EXPECT_LE(world_.Await(first), ShardConfirmer::kMaxLag + 10ms);
   EXPECT_EQ(ValuesOf(first), "1");
   EXPECT_EQ(world_.Await(AskPage()), 0ms);
 }

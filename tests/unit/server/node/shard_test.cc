@@ -125,7 +125,7 @@ TEST(ShardTest, AHeartbeatOfANodeThatIsDividedOtherwiseIsForAllAndMeasuresTheWay
     EXPECT_EQ(part.heartbeat->lag.entries, 5U);
     EXPECT_EQ(part.heartbeat->sent, 6U);
     EXPECT_EQ(part.heartbeat->seen, 7U);
-    EXPECT_EQ(part.heartbeat->settled, 0U) << "nothing is said of the groups of one shard";
+    EXPECT_EQ(part.heartbeat->settled, 8U);
   }
 }
 
