@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "server/node/core/shard.h"
 #include "server/partition/reads/watch_read.h"
 #include "server/runtime/thread_name.h"
 #include "server/runtime/yielder.h"
@@ -96,6 +97,21 @@ driver::Report ScanThread::Read(node::EventsJob& job) {
   return driver::EventsResult{job.ticket,
                               partition::ReadEvents(store_, log_, job.query, std::move(job.cursors),
                                                     job.max_bytes, PaceFor(job.deadline))};
+}
+
+ScanThreads::ScanThreads(const storage::Store& store, const storage::Log& log, const Clock& clock,
+                         const std::atomic<bool>& disk_full, const ScanThread::OnDone& on_done,
+                         uint32_t shards)
+    : threads_(shards) {
+  for (auto& thread : threads_) {
+    thread = std::make_unique<ScanThread>(store, log, clock, disk_full, on_done, /*helpers=*/1);
+  }
+}
+
+void ScanThreads::Do(ScanThread::Job job) {
+  const uint64_t round = IsShortPage(job) ? std::get<node::ScanJob>(job).round : 0;
+  const uint32_t shard = node::ShardOfNumber(round, static_cast<uint32_t>(threads_.size()));
+  threads_[shard]->Do(std::move(job));
 }
 
 }  // namespace kvd::runtime

@@ -74,4 +74,17 @@ class ScanThread {
   std::thread thread_;
 };
 
+// A ScanThread for the short pages of each shard. The first one also does all other jobs.
+class ScanThreads {
+ public:
+  ScanThreads(const storage::Store& store, const storage::Log& log, const Clock& clock,
+              const std::atomic<bool>& disk_full, const ScanThread::OnDone& on_done,
+              uint32_t shards);
+
+  void Do(ScanThread::Job job);
+
+ private:
+  std::vector<std::unique_ptr<ScanThread>> threads_;
+};
+
 }  // namespace kvd::runtime

@@ -83,6 +83,27 @@ TEST(ScanThreadTest, AHelperTakesOnlyTheShortPagesOfABacklog) {
   EXPECT_NE(readers.back(), readers.front());
 }
 
+TEST(ScanThreadTest, TheShortPagesOfEachShardHaveAThreadAndLongPagesShareTheFirst) {
+  const std::vector<uint64_t> rounds = {2, 0, 3};
+  const storage::MemoryStore store;
+  const storage::MemoryLog log;
+  const SteppingClock clock(Duration::zero());
+  const std::atomic<bool> disk_full = false;
+  std::vector<std::thread::id> readers(rounds.size());
+  std::latch read(std::ssize(rounds));
+  const auto note = [&](const driver::Reports& done) {
+    readers.at(std::get<driver::ScanResult>(done.at(0)).ticket.value) = std::this_thread::get_id();
+    read.count_down(std::ssize(done));
+  };
+  ScanThreads threads(store, log, clock, disk_full, note, /*shards=*/2);
+  for (uint64_t page = 0; page < rounds.size(); ++page) {
+    threads.Do(node::ScanJob{node::Ticket{page}, {.limit = 1}, {}, Instant::max(), rounds[page]});
+  }
+  read.wait();
+  EXPECT_EQ(readers[0], readers[1]);
+  EXPECT_NE(readers[0], readers[2]);
+}
+
 TEST(ScanThreadTest, NothingIsReadAfterTheDeadline) {
   EXPECT_EQ(ScanHundredKeys(Duration::zero(), Instant()), partition::ScanPage());
 }
