@@ -22,7 +22,12 @@ class FloodMeter {
   explicit FloodMeter(uint64_t max_inflight_bytes) { SetMaxInflightBytes(max_inflight_bytes); }
 
   void SetMaxInflightBytes(uint64_t bytes);
-  void OnDelivered(uint64_t bytes) { delivered_.fetch_add(bytes, std::memory_order_relaxed); }
+
+  // Reports one message. It allows for a call's headers, which on a large node outgrow the leak.
+  void OnDelivered(uint64_t bytes) {
+    constexpr uint64_t kHeaderBytes = 256;
+    delivered_.fetch_add(bytes + kHeaderBytes, std::memory_order_relaxed);
+  }
 
   // Adds what gRPC has read since the last call.
   void OnRead(uint64_t bytes, Instant now);

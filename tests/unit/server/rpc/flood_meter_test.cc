@@ -38,5 +38,11 @@ TEST_F(FloodMeterTest, DeliveredRequestsAndTheirHeadersAreNoBacklog) {
   EXPECT_FALSE(meter_.has_backlog());
 }
 
+TEST_F(FloodMeterTest, TheHeadersOfVeryManySmallCallsAreNoBacklog) {
+  for (int i = 0; i < 250'000; ++i) meter_.OnDelivered(20);
+  ReadInOneSecond(60);
+  EXPECT_FALSE(meter_.has_backlog());
+}
+
 }  // namespace
 }  // namespace kvd::rpc
