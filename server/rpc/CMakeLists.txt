@@ -9,16 +9,16 @@ kvd_module(server/rpc
           peer/link.cc peer/links.cc peer/peer_link.cc peer/peer_service.cc peer/probe.cc
           services/admin_service.cc services/cluster_service.cc services/health_service.cc
           services/kv_service.cc services/pipeline_call.cc services/pipeline_flow.cc
-          services/activity_call.cc services/watch_call.cc
+          services/activity_call.cc services/answer_encoder.cc services/watch_call.cc
           transport/channel.cc transport/connection_limiter.cc transport/credentials.cc
           transport/event_loop.cc transport/file_budget.cc transport/flood_meter.cc
-          transport/decompression.cc transport/goaway.cc
+          transport/decompression.cc transport/event_loops.cc transport/goaway.cc
           transport/handover.cc transport/library_log.cc transport/lingering_close.cc
           transport/receive_quota.cc transport/refusals.cc transport/relay_queue.cc
           transport/response_timeout.cc
   DEPS kvd_proto kvd_health_proto kvd::common kvd::config kvd::driver kvd::gateway kvd::machine
        kvd::node kvd::observability kvd::raft kvd::runtime kvd::partition kvd::security kvd::topology
-       absl::flat_hash_map absl::function_ref absl::synchronization
+       absl::flat_hash_map absl::function_ref absl::inlined_vector absl::synchronization
   PRIVATE fmt::fmt gRPC::grpc++_reflection PkgConfig::ZLIB)
 
 # kvd_limit_decompression(<program>): makes gRPC call transport/decompression.cc in place of its

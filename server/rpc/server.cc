@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/time/clock.h"
+#include "common/check.h"
 #include "server/rpc/peer/handshake_timeout.h"
 #include "server/rpc/transport/channel.h"
 #include "server/rpc/transport/goaway.h"
@@ -71,37 +72,53 @@ Server::Server(const Options& options, Credentials& credentials, runtime::Runtim
     : options_(options),
       credentials_(credentials),
       refusals_(std::make_shared<Refusals>(logger, kClock)),
-      loop_(runtime),
+      loops_({.clients = options.client_loops, .links = options.link_loops}, runtime),
       authorizer_(options.rules, [this](const std::string& key,
                                         LogLine line) { refusals_->Tell(key, std::move(line)); }),
-      response_timeout_(loop_, logger),
       flood_meter_(options.max_inflight_bytes),
       receive_quota_(options.max_inflight_bytes),
       gateway_(runtime, authorizer_, options.max_inflight_bytes, logger),
       watches_(runtime, authorizer_, gateway_.metrics()),
-      port_{gateway_, credentials, response_timeout_, flood_meter_, receive_quota_},
-      health_(loop_),
-      kv_(loop_, port_, watches_),
-      admin_(loop_, port_, options.tuning),
-      cluster_(loop_, runtime, port_),
+      ports_(NewPorts(logger)),
+      health_(loops_.first()),
+      kv_(ports_, watches_),
+      admin_(loops_.first(), *ports_.front(), options.tuning),
+      cluster_(loops_.first(), runtime, *ports_.front()),
       links_({.credentials = credentials,
               .self = options.self,
               .connect_timeout = options.peer_connect},
-             loop_, runtime, logger,
+             loops_.for_links(), runtime, logger,
              [this](const auto& forwards) { gateway_.OnForwards(forwards); }),
-      peer_(loop_, runtime, links_, credentials, *refusals_),
-      hello_client_(options.peer_connect, credentials, loop_, runtime),
+      peer_(loops_.first(), runtime, links_, credentials, *refusals_),
+      hello_client_(options.peer_connect, credentials, loops_.first(), runtime),
       limiter_({.max_connections = options.max_connections,
                 .port = Refusals::Port::kClients,
                 .refusals = refusals_,
                 .flood_meter = &flood_meter_,
                 .on_accepted =
                     [this](size_t open) {
-                      loop_.PostAtOnce([this, open] { receive_quota_.SetConnections(open); });
+                      loops_.first().PostAtOnce(
+                          [this, open] { receive_quota_.SetConnections(open); });
                     }}),
       peer_limiter_({.max_connections = kMaxPeerConnections,
                      .port = Refusals::Port::kPeers,
-                     .refusals = refusals_}) {}
+                     .refusals = refusals_}) {
+  KVD_CHECK(runtime.shards() > 1 || options.client_loops + options.link_loops == 1,
+            "a node with one shard has one loop");
+}
+
+ClientPorts Server::NewPorts(Logger& logger) {
+  ClientPorts ports;
+  for (EventLoop* loop : loops_.for_clients()) {
+    ports.emplace_back(new ClientPort{.loop = *loop,
+                                      .gateway = gateway_,
+                                      .credentials = credentials_,
+                                      .response_timeout = {*loop, logger},
+                                      .flood_meter = flood_meter_,
+                                      .receive_quota = receive_quota_});
+  }
+  return ports;
+}
 
 Server::~Server() {
   Stop(Duration::zero());
@@ -119,19 +136,20 @@ Status Server::Start() {
   cluster_.Start();
   health_.Start();
   peer_.Start();
-  loop_.Start();
-  response_timeout_.Start([this] { gateway_.Tick(); });
+  loops_.Start();
+  ports_.front()->response_timeout.Start([this] { gateway_.Tick(); });
+  for (size_t i = 1; i < ports_.size(); ++i) ports_[i]->response_timeout.Start();
   limiter_.Start();
   peer_limiter_.Start();
   return OkStatus();
 }
 
-// Cleans up after a failed Start(), when no call has been requested and the loop is not running.
+// Cleans up after a failed Start(), when no call has been requested and no loop is running.
 void Server::Abandon() {
   limiter_.Close();
   peer_limiter_.Close();
   if (client_server_ != nullptr) client_server_->Shutdown();
-  loop_.Stop();
+  loops_.Stop();
   client_server_ = nullptr;
 }
 
@@ -153,7 +171,7 @@ Status Server::StartClientServer() {
   builder.RegisterService(&admin_.service());
   builder.RegisterService(&cluster_.service());
   builder.RegisterService(&health_.service());
-  client_server_ = loop_.Serve(builder);
+  client_server_ = loops_.ServeClients(builder);
   if (client_server_ == nullptr) return CannotListen(options_.listen, "listen");
   return OkStatus();
 }
@@ -168,20 +186,29 @@ Status Server::StartPeerServer() {
     return CannotListen(options_.peer_listen, "peer_listen");
   }
   peer_.Register(builder);
-  peer_server_ = loop_.Serve(builder);
+  peer_server_ = loops_.ServePeers(builder);
   if (peer_server_ == nullptr) return CannotListen(options_.peer_listen, "peer_listen");
   return OkStatus();
 }
 
 void Server::SetRules(std::shared_ptr<const security::Rules> rules) {
   authorizer_.SetRules(std::move(rules));
-  loop_.Post([this] { watches_.CheckRights(); });
+  loops_.first().Post([this] { watches_.CheckRights(); });
+}
+
+void Server::AddMetrics(observability::MetricsPage& page) {
+  gateway_.AddTo(page);
+  refusals_->AddTo(page);
+  uint64_t broken_off = 0;
+  for (const auto& port : ports_) broken_off += port->response_timeout.broken_off();
+  ResponseTimeout::AddTo(page, broken_off);
+  credentials_.AddTo(page);
 }
 
 void Server::SetMaxInflightBytes(uint64_t bytes) {
   flood_meter_.SetMaxInflightBytes(bytes);
   gateway_.SetMaxInflightBytes(bytes);
-  loop_.PostAtOnce([this, bytes] { receive_quota_.SetMaxInflightBytes(bytes); });
+  loops_.first().PostAtOnce([this, bytes] { receive_quota_.SetMaxInflightBytes(bytes); });
 }
 
 void Server::SetServing(bool serving) {
@@ -210,7 +237,7 @@ void Server::Stop(Duration grace) {
   SendClientsAway(grace);
   limiter_.CloseConnections();
   client_server_->Shutdown(std::chrono::system_clock::now());
-  loop_.AwaitReported();  // Lets calls that arrived before the shutdown reach the node.
+  loops_.AwaitReported();  // Lets calls that arrived before the shutdown reach the node.
   gateway_.AwaitAnswered();
   gateway_.audit().Flush();
   links_.Drain(std::min(grace, kLastFrames));
@@ -220,9 +247,9 @@ void Server::Stop(Duration grace) {
   peer_limiter_.CloseConnections();
   links_.Stop();
   peer_server_->Shutdown(std::chrono::system_clock::now());
-  response_timeout_.Stop();
-  loop_.AwaitReported();
-  loop_.Stop();
+  for (const auto& port : ports_) port->response_timeout.Stop();
+  loops_.AwaitReported();
+  loops_.Stop();
   peer_server_ = nullptr;
   client_server_ = nullptr;
 }
@@ -252,8 +279,8 @@ void Server::AnswerCalls(std::vector<node::CallAnswer> answers) {
 void Server::SendUpdates(std::vector<node::WatchUpdate> updates) {
   gateway_.port_watches().Divert(updates);
   if (updates.empty()) return;
-  if (loop_.IsCurrent()) return watches_.Deliver(std::move(updates));
-  loop_.PostAtOnce(
+  if (loops_.first().IsCurrent()) return watches_.Deliver(std::move(updates));
+  loops_.first().PostAtOnce(
       [this, updates = std::move(updates)]() mutable { watches_.Deliver(std::move(updates)); });
 }
 

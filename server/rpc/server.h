@@ -2,8 +2,8 @@
 // the calls that found and join clusters. It is the runtime's way to the network
 // (driver/transport.h). README.md explains how the parts belong together.
 //
-// Threading: Start() and Stop() are called by one thread, the methods of Transport by whichever
-// thread runs a shard.
+// Threading: Start() and Stop() are called by one thread, the methods of Transport by the threads
+// of all shards at once.
 #pragma once
 
 #include <grpcpp/server.h>
@@ -29,11 +29,10 @@
 #include "server/rpc/services/kv_service.h"
 #include "server/rpc/transport/connection_limiter.h"
 #include "server/rpc/transport/credentials.h"
-#include "server/rpc/transport/event_loop.h"
+#include "server/rpc/transport/event_loops.h"
 #include "server/rpc/transport/flood_meter.h"
 #include "server/rpc/transport/receive_quota.h"
 #include "server/rpc/transport/refusals.h"
-#include "server/rpc/transport/response_timeout.h"
 #include "server/runtime/runtime.h"
 
 namespace kvd::rpc {
@@ -50,6 +49,10 @@ class Server final : public driver::Transport {
     bool reflection;
     std::shared_ptr<const security::Rules> rules;
     AdminService::Tuning tuning;
+
+    // See EventLoops::Counts. REQUIRES: the defaults, if the runtime has one shard.
+    uint32_t client_loops = 1;
+    uint32_t link_loops = 0;
   };
 
   Server(const Options& options, Credentials& credentials, runtime::Runtime& runtime,
@@ -68,12 +71,7 @@ class Server final : public driver::Transport {
   void SetRules(std::shared_ptr<const security::Rules> rules);
 
   // Adds the metrics of requests, refusals and the certificate. Thread-safe.
-  void AddMetrics(observability::MetricsPage& page) {
-    gateway_.AddTo(page);
-    refusals_->AddTo(page);
-    response_timeout_.AddTo(page);
-    credentials_.AddTo(page);
-  }
+  void AddMetrics(observability::MetricsPage& page);
 
   // Other ports for clients share these.
   [[nodiscard]] Gateway& gateway() { return gateway_; }
@@ -99,6 +97,7 @@ class Server final : public driver::Transport {
   void SendUpdates(std::vector<node::WatchUpdate> updates) override;
 
  private:
+  [[nodiscard]] ClientPorts NewPorts(Logger& logger);
   [[nodiscard]] Status StartClientServer();
   [[nodiscard]] Status StartPeerServer();
   void Abandon();
@@ -106,14 +105,13 @@ class Server final : public driver::Transport {
   const Options options_;
   Credentials& credentials_;
   const std::shared_ptr<Refusals> refusals_;
-  EventLoop loop_;
+  EventLoops loops_;
   gateway::Authorizer authorizer_;
-  ResponseTimeout response_timeout_;
   FloodMeter flood_meter_;
   ReceiveQuota receive_quota_;
   Gateway gateway_;
-  gateway::WatchGateway watches_;  // Used only on the event loop.
-  ClientPort port_;
+  gateway::WatchGateway watches_;  // Used only on the first loop.
+  const ClientPorts ports_;
   HealthService health_;
   KvService kv_;
   AdminService admin_;

@@ -32,7 +32,7 @@ Connector::~Connector() {
 // Reconnects whenever the link is down. A dying process closes its links before its listening port,
 // so the first probe may still connect. Quick first retries then detect its death early.
 void Connector::Run() {
-  runtime::NameThread("kvd-link");
+  runtime::NameThread("kvd-connect");
   uint64_t opened = 0;
   Duration pause = options_.retry_soon;
   bool listened = false;

@@ -20,11 +20,14 @@ std::vector<uint64_t> ForwardsOf(const node::Frame& frame) {
 }
 
 ReadToken::~ReadToken() {
-  if (link_ != nullptr) link_->Handled();
+  if (link_ != nullptr) link_->Handled(bytes_);
 }
 
-Link::Link(std::shared_ptr<LinkListener> listener)
-    : listener_(std::move(listener)), queue_(FrameQueue::Options{}) {}
+Link::Link(std::shared_ptr<LinkListener> listener, EventLoop& loop)
+    : listener_(std::move(listener)),
+      loop_(loop),
+      always_reads_on_(listener_->HasSeveralShards()),
+      queue_(FrameQueue::Options{}) {}
 
 std::vector<uint64_t> Link::Queue(node::Frame&& frame) {
   runtime::EffectLock lock(&mu_);
@@ -39,7 +42,8 @@ void Link::Flush() {
     sending_ = true;
     ++busy_;
   }
-  WriteNext();
+  if (loop_.role() != EventLoop::Role::kLinks) return WriteNext();
+  loop_.PostAtOnce([this] { WriteNext(); });  // `busy_` keeps the link alive.
 }
 
 std::optional<node::Frame> Link::TakeQueued() {
@@ -104,19 +108,20 @@ void Link::Deliver() {
   peer_reads_packed_ = reading_.frame().reads_packed_appends();
   const size_t bytes = sizeof(node::Frame) + reading_.frame().ByteSizeLong();
   std::optional<node::Frame> frame = Take(reading_.frame());
+  const bool is_busy = frame && (always_reads_on_ || ReadAhead::IsOfBusyPeer(*frame));
   bool reads_on = false;
   {
     runtime::EffectLock lock(&mu_);
-    reads_on = read_ahead_.OnRead(bytes, frame && ReadAhead::IsOfBusyPeer(*frame));
+    reads_on = read_ahead_.OnRead(bytes, is_busy);
   }
-  listener_->OnFrame(self_, std::move(frame), ReadToken(self_));
+  listener_->OnFrame(self_, std::move(frame), ReadToken(self_, bytes));
   if (reads_on) ReadNext();
 }
 
-void Link::Handled() {
+void Link::Handled(size_t bytes) {
   {
     runtime::EffectLock lock(&mu_);
-    if (!read_ahead_.OnHandled()) return;
+    if (!read_ahead_.OnHandled(bytes)) return;
   }
   ReadNext();
 }
@@ -160,8 +165,10 @@ void Link::AwaitDone() {
   runtime::EffectLock lock(&mu_, absl::Condition(&done_));
 }
 
-void AcceptedLink::New(std::shared_ptr<LinkListener> listener, std::unique_ptr<Call> call) {
-  const std::shared_ptr<AcceptedLink> link(new AcceptedLink(std::move(listener), std::move(call)));
+void AcceptedLink::New(std::shared_ptr<LinkListener> listener, std::unique_ptr<Call> call,
+                       EventLoop& loop) {
+  const std::shared_ptr<AcceptedLink> link(
+      new AcceptedLink(std::move(listener), std::move(call), loop));
   link->self_ = link;
   link->call_->context.AddInitialMetadata(kAccepted, "1");
   link->call_->stream.SendInitialMetadata(&link->metadata_sent_);
@@ -178,7 +185,7 @@ void AcceptedLink::StartWrite(const peer_pb::Frame& frame, Completion* tag) {
 std::shared_ptr<DialledLink> DialledLink::New(std::shared_ptr<LinkListener> listener,
                                               peer_pb::Peer::Stub& stub,
                                               const Introduction& introduction, EventLoop& loop) {
-  std::shared_ptr<DialledLink> link(new DialledLink(std::move(listener)));
+  std::shared_ptr<DialledLink> link(new DialledLink(std::move(listener), loop));
   link->self_ = link;
   link->context_.AddMetadata("kvd-cluster", introduction.cluster_id);
   link->context_.AddMetadata("kvd-from", introduction.from);

@@ -35,16 +35,17 @@ class Link;
 // Accompanies a received frame. Destroying the token tells the link that it was handled.
 class ReadToken {
  public:
-  explicit ReadToken(std::shared_ptr<Link> link) : link_(std::move(link)) {}
+  ReadToken(std::shared_ptr<Link> link, size_t bytes) : link_(std::move(link)), bytes_(bytes) {}
   ReadToken(ReadToken&&) = default;
   ReadToken& operator=(ReadToken&&) = delete;
   ~ReadToken();
 
  private:
   std::shared_ptr<Link> link_;
+  size_t bytes_;
 };
 
-// Receives the events of a link, on the event loop's thread.
+// Receives the events of a link, on the thread of that link's event loop.
 class LinkListener {
  public:
   virtual ~LinkListener() = default;
@@ -57,6 +58,8 @@ class LinkListener {
 
   // Returns how many batches this node's log has synced. Called on any thread that writes a frame.
   [[nodiscard]] virtual storage::LogReach LogNow() const = 0;
+
+  [[nodiscard]] virtual bool HasSeveralShards() const = 0;
 };
 
 // The metadata with which the dialing node identifies itself before the first frame.
@@ -77,7 +80,8 @@ class Link {
   // Queues `frame`. Returns the ids of its forwarded requests that will not be sent.
   [[nodiscard]] std::vector<uint64_t> Queue(node::Frame&& frame) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Starts sending the queued messages, unless a write is already in flight.
+  // Starts sending the queued messages, unless a write is already in flight. A loop for links
+  // encodes and writes them itself, together with what other shards queue until it wakes up.
   void Flush() ABSL_LOCKS_EXCLUDED(mu_);
 
   [[nodiscard]] bool IsSending() ABSL_LOCKS_EXCLUDED(mu_);
@@ -88,11 +92,11 @@ class Link {
   // Whether gRPC has released this link.
   [[nodiscard]] bool IsDone() ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Waits until IsDone(). REQUIRES: not on the event loop's thread.
+  // Waits until IsDone(). REQUIRES: not on an event loop's thread.
   void AwaitDone() ABSL_LOCKS_EXCLUDED(mu_);
 
  protected:
-  explicit Link(std::shared_ptr<LinkListener> listener);
+  Link(std::shared_ptr<LinkListener> listener, EventLoop& loop);
 
   // Called when opening the stream has succeeded (`ok`) or failed. After a failure the link ends.
   void Opened(bool ok);
@@ -112,7 +116,7 @@ class Link {
   void Read(bool ok);
   void Deliver() ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] bool WillReadAgain() ABSL_LOCKS_EXCLUDED(mu_);
-  void Handled() ABSL_LOCKS_EXCLUDED(mu_);
+  void Handled(size_t bytes) ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] std::optional<node::Frame> TakeQueued() ABSL_LOCKS_EXCLUDED(mu_);
   void WriteNext();
   void Written(bool ok);
@@ -120,6 +124,8 @@ class Link {
   void Done() ABSL_LOCKS_EXCLUDED(mu_);
 
   const std::shared_ptr<LinkListener> listener_;
+  EventLoop& loop_;
+  const bool always_reads_on_;
   Tag read_{[this](bool ok) { Read(ok); }};
   Tag written_{[this](bool ok) { Written(ok); }};
   Tag finished_{[this](bool) { Done(); }};
@@ -144,11 +150,12 @@ class AcceptedLink final : public Link {
     grpc::ServerAsyncReaderWriter<::kvd::peer::v1::Frame, ::kvd::peer::v1::Frame> stream{&context};
   };
 
-  static void New(std::shared_ptr<LinkListener> listener, std::unique_ptr<Call> call);
+  static void New(std::shared_ptr<LinkListener> listener, std::unique_ptr<Call> call,
+                  EventLoop& loop);
 
  private:
-  AcceptedLink(std::shared_ptr<LinkListener> listener, std::unique_ptr<Call> call)
-      : Link(std::move(listener)), call_(std::move(call)) {}
+  AcceptedLink(std::shared_ptr<LinkListener> listener, std::unique_ptr<Call> call, EventLoop& loop)
+      : Link(std::move(listener), loop), call_(std::move(call)) {}
 
   void StartRead(::kvd::peer::v1::Frame& frame, Completion* tag) override;
   void StartWrite(const ::kvd::peer::v1::Frame& frame, Completion* tag) override;

@@ -32,10 +32,10 @@ Refusal WasRemoved(const topology::Removed& removed) {
 
 }  // namespace
 
-Links::Links(const Options& options, EventLoop& loop, runtime::Runtime& runtime, Logger& logger,
-             PeerLink::OnForwards on_forwards)
+Links::Links(const Options& options, std::span<EventLoop* const> loops, runtime::Runtime& runtime,
+             Logger& logger, PeerLink::OnForwards on_forwards)
     : options_(options),
-      loop_(loop),
+      loops_(loops),
       runtime_(runtime),
       logger_(logger),
       on_forwards_(std::move(on_forwards)) {}
@@ -94,7 +94,25 @@ void Links::AddLocked(node::LinkTarget target) {
   if (!fresh) return;
   Peer& peer = at->second;
   peer.link = std::make_shared<PeerLink>(std::move(target), runtime_, logger_, on_forwards_);
-  peer.connector = std::make_unique<Connector>(options_, cluster_id_, peer.link, loop_, logger_);
+  EventLoop& loop = LeastUsedLoopLocked();
+  if (peer.link->target().dial) peer.loop = &loop;
+  peer.connector = std::make_unique<Connector>(options_, cluster_id_, peer.link, loop, logger_);
+}
+
+EventLoop& Links::LeastUsedLoopLocked() const {
+  std::map<const EventLoop*, int> links = {{reserved_, 1}};
+  for (const auto& [id, peer] : peers_) ++links[peer.loop];
+  return **std::ranges::min_element(loops_, {}, [&](const EventLoop* loop) { return links[loop]; });
+}
+
+EventLoop& Links::ReserveLoop(const PeerLink* accepted) {
+  runtime::EffectLock lock(&mu_);
+  const EventLoop* used = std::exchange(reserved_, nullptr);
+  for (auto& [id, peer] : peers_) {
+    if (peer.link.get() == accepted) peer.loop = used;
+  }
+  reserved_ = &LeastUsedLoopLocked();
+  return *reserved_;
 }
 
 void Links::Drain(Duration timeout) {
@@ -108,7 +126,7 @@ void Links::Drain(Duration timeout) {
 }
 
 void Links::Stop() {
-  KVD_CHECK(!loop_.IsCurrent(), "the loop has to end the links");
+  KVD_CHECK(!EventLoop::IsAnyCurrent(), "the loops have to end the links");
   std::vector<Peer> all;
   {
     runtime::EffectLock lock(&mu_);
@@ -157,7 +175,7 @@ std::variant<std::shared_ptr<PeerLink>, Refusal> Links::Recognise(
 }
 
 void Links::Send(std::vector<std::pair<NodeId, node::Frame>> frames) {
-  const std::vector<std::shared_ptr<Link>> links = LinksOf(frames);
+  const LinkList links = LinksOf(frames);
   std::map<uint32_t, std::vector<uint64_t>> not_sent;  // Ids of unsent requests, by shard.
   for (size_t i = 0; i < frames.size(); ++i) {
     node::Frame& frame = frames[i].second;
@@ -190,10 +208,8 @@ std::vector<std::shared_ptr<Link>> Links::OpenLinks() const {
 }
 
 // Returns the open link for each frame, or nullptr where there is none.
-std::vector<std::shared_ptr<Link>> Links::LinksOf(
-    const std::vector<std::pair<NodeId, node::Frame>>& frames) const {
-  std::vector<std::shared_ptr<PeerLink>> peers;
-  peers.reserve(frames.size());
+Links::LinkList Links::LinksOf(const std::vector<std::pair<NodeId, node::Frame>>& frames) const {
+  absl::InlinedVector<std::shared_ptr<PeerLink>, 8> peers;
   {
     runtime::EffectLock lock(&mu_);
     for (const auto& [id, frame] : frames) {
@@ -201,8 +217,7 @@ std::vector<std::shared_ptr<Link>> Links::LinksOf(
       peers.push_back(it != peers_.end() ? it->second.link : nullptr);
     }
   }
-  std::vector<std::shared_ptr<Link>> links;
-  links.reserve(frames.size());
+  LinkList links;
   for (const auto& peer : peers) links.push_back(peer != nullptr ? peer->link() : nullptr);
   return links;
 }

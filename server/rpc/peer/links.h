@@ -2,17 +2,19 @@
 // may join, leave and move at any time. A removed node is disconnected and never accepted again. A
 // non-member that connects is told why it is refused.
 //
-// Threading: thread-safe. Shards call SetTargets() and Send(), the event loop calls Recognise().
+// Threading: thread-safe. Shards call SetTargets() and Send(), event loops call Recognise().
 #pragma once
 
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <utility>
 #include <variant>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/container/inlined_vector.h"
 #include "absl/synchronization/mutex.h"
 #include "common/clock.h"
 #include "common/log.h"
@@ -30,9 +32,9 @@ class Links {
  public:
   using Options = Connector::Options;
 
-  // Everything referred to must outlive this object.
-  Links(const Options& options, EventLoop& loop, runtime::Runtime& runtime, Logger& logger,
-        PeerLink::OnForwards on_forwards = {});
+  // Spreads the links over `loops`. Everything referred to must outlive this object.
+  Links(const Options& options, std::span<EventLoop* const> loops, runtime::Runtime& runtime,
+        Logger& logger, PeerLink::OnForwards on_forwards = {});
   ~Links();
 
   // Updates the members without blocking. A peer with an unchanged target keeps its link. A peer
@@ -49,29 +51,36 @@ class Links {
   [[nodiscard]] std::variant<std::shared_ptr<PeerLink>, Refusal> Recognise(
       const Introduction& introduction) const ABSL_LOCKS_EXCLUDED(mu_);
 
+  // Returns the loop for the next incoming link. The one returned before has gone to a link of
+  // `accepted`; nullptr if it has gone to none.
+  [[nodiscard]] EventLoop& ReserveLoop(const PeerLink* accepted) ABSL_LOCKS_EXCLUDED(mu_);
+
   // Waits until what is queued for peers was sent, or `timeout` passed.
   void Drain(Duration timeout) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Closes all links, and stops connecting and accepting. REQUIRES: not called on the event loop's
-  // thread, because Stop() waits for that thread to finish the links.
+  // Closes all links, and stops connecting and accepting. REQUIRES: not called on an event loop's
+  // thread, because Stop() waits for the loops to finish the links.
   void Stop() ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
   struct Peer {
     std::shared_ptr<PeerLink> link;
     std::unique_ptr<Connector> connector;
+    const EventLoop* loop = nullptr;  // That of its latest link.
   };
+  using LinkList = absl::InlinedVector<std::shared_ptr<Link>, 8>;
 
   [[nodiscard]] std::vector<std::shared_ptr<PeerLink>> RetireLocked(
       const std::vector<node::LinkTarget>& targets) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   [[nodiscard]] std::vector<Peer> TakeEndedLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  [[nodiscard]] EventLoop& LeastUsedLoopLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void AddLocked(node::LinkTarget target) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   [[nodiscard]] std::vector<std::shared_ptr<Link>> OpenLinks() const ABSL_LOCKS_EXCLUDED(mu_);
-  [[nodiscard]] std::vector<std::shared_ptr<Link>> LinksOf(
-      const std::vector<std::pair<NodeId, node::Frame>>& frames) const ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] LinkList LinksOf(const std::vector<std::pair<NodeId, node::Frame>>& frames) const
+      ABSL_LOCKS_EXCLUDED(mu_);
 
   const Options options_;
-  EventLoop& loop_;
+  const std::span<EventLoop* const> loops_;
   runtime::Runtime& runtime_;
   Logger& logger_;
   const PeerLink::OnForwards on_forwards_;
@@ -80,6 +89,7 @@ class Links {
   std::vector<topology::Removed> removed_ ABSL_GUARDED_BY(mu_);
   std::map<NodeId, Peer> peers_ ABSL_GUARDED_BY(mu_);
   std::vector<Peer> retired_ ABSL_GUARDED_BY(mu_);  // Former peers whose links may not have ended.
+  EventLoop* reserved_ ABSL_GUARDED_BY(mu_) = nullptr;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
 };
 

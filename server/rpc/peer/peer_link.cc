@@ -1,5 +1,6 @@
 #include "server/rpc/peer/peer_link.h"
 
+#include <map>
 #include <utility>
 
 #include "server/runtime/effect_lock.h"
@@ -12,7 +13,8 @@ PeerLink::PeerLink(node::LinkTarget target, runtime::Runtime& runtime, Logger& l
       runtime_(runtime),
       logger_(logger),
       on_forwards_(std::move(on_forwards)),
-      told_(runtime.shards()) {}
+      told_(runtime.shards()),
+      oldest_accepted_(runtime.shards()) {}
 
 std::shared_ptr<Link> PeerLink::link() const {
   runtime::EffectLock lock(&mu_);
@@ -48,17 +50,13 @@ bool PeerLink::IsSettled() const {
 
 bool PeerLink::AwaitDown() const {
   runtime::EffectLock lock(&mu_);
-  const auto is_down = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return link_ == nullptr; };
-  mu_.Await(absl::Condition(&is_down));
+  while (link_ != nullptr) changed_.Wait(&mu_);
   return !retired_;
 }
 
 void PeerLink::AwaitEndOf(const Link& link) const {
   runtime::EffectLock lock(&mu_);
-  const auto is_over = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
-    return retired_ || link_.get() != &link;
-  };
-  mu_.Await(absl::Condition(&is_over));
+  while (!retired_ && link_.get() == &link) changed_.Wait(&mu_);
 }
 
 void PeerLink::OnOpen(const std::shared_ptr<Link>& link) {
@@ -85,6 +83,7 @@ void PeerLink::OnClosed(const std::shared_ptr<Link>& link) {
 }
 
 void PeerLink::ReportLink() {
+  changed_.SignalAll();
   runtime_.PostToAll(
       [self = shared_from_this()](node::Node& node, Instant now) { self->TellOfLink(node, now); });
 }
@@ -96,6 +95,7 @@ void PeerLink::TellOfLink(node::Node& node, Instant now) {
     runtime::EffectLock lock(&mu_);
     is = link_ != nullptr && !retired_ ? opened_ : 0;
     was = std::exchange(told_[node.shard().index], is);
+    oldest_accepted_[node.shard().index] = retired_ ? opened_ + 1 : opened_;
   }
   if (was == is) return;
   if (was != 0) node.OnLinkDown(target_.id, now);
@@ -110,11 +110,13 @@ void PeerLink::ReportRefused() {
 
 void PeerLink::OnFrame(const std::shared_ptr<Link>& link, std::optional<node::Frame>&& frame,
                        ReadToken token) {
+  uint64_t link_number = 0;
   {
     runtime::EffectLock lock(&mu_);
     if (retired_ || link_ != link) return;
+    link_number = opened_;
   }
-  if (frame) return PostFrame(*std::move(frame), std::move(token));
+  if (frame) return PostFrame(link_number, *std::move(frame), std::move(token));
   // The frame is malformed. Cancel the link, so that the requests in it fail at once on both nodes.
   logger_.Write({LogLevel::kWarn,
                  "rpc",
@@ -124,7 +126,7 @@ void PeerLink::OnFrame(const std::shared_ptr<Link>& link, std::optional<node::Fr
 }
 
 // The frame counts as handled once every shard has handled its part.
-void PeerLink::PostFrame(node::Frame&& frame, ReadToken token) {
+void PeerLink::PostFrame(uint64_t link_number, node::Frame&& frame, ReadToken token) {
   if (!frame.forwards.empty() && on_forwards_) on_forwards_(frame.forwards);
   const NodeId peer = target_.id;
   if (runtime_.shards() == 1) {
@@ -132,17 +134,19 @@ void PeerLink::PostFrame(node::Frame&& frame, ReadToken token) {
         [peer, frame = std::move(frame), token = std::move(token)](
             node::Node& node, Instant now) mutable { node.OnFrame(peer, std::move(frame), now); });
   }
-  const auto shared = std::make_shared<ReadToken>(std::move(token));
-  std::vector<runtime::Runtime::Addressed> parts;
-  for (auto& [shard, part] : node::Split(std::move(frame), runtime_.shards())) {
-    const size_t work = part.raft.size() + part.forwards.size() + part.replies.size();
-    parts.push_back({shard,
-                     [peer, part = std::move(part), shared](node::Node& node, Instant now) mutable {
-                       node.OnFrame(peer, std::move(part), now);
-                     },
-                     work});
+  struct Received {
+    ReadToken token;  // Keeps the link alive, and so its listener.
+    std::map<uint32_t, node::Frame> parts;
+  };
+  const auto received = std::make_shared<Received>(
+      Received{std::move(token), node::Split(std::move(frame), runtime_.shards())});
+  for (auto& entry : received->parts) {
+    runtime_.Post(entry.first,
+                  [this, link_number, received, &entry](node::Node& node, Instant now) {
+                    if (link_number < oldest_accepted_[entry.first]) return;
+                    node.OnFrame(target_.id, std::move(entry.second), now);
+                  });
   }
-  runtime_.PostEach(std::move(parts));
 }
 
 }  // namespace kvd::rpc

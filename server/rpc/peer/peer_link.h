@@ -3,7 +3,8 @@
 //
 // Links open and end on different threads, and a peer may open a new link before the old one has
 // ended here. The latest link counts. When a shard handles an event, it compares the current link
-// with the last one reported to it, so the order of events does not matter.
+// with the last one reported to it, so the order of events does not matter. The old link may be on
+// another loop, and post a frame late. A shard that knows of a newer link drops that frame.
 //
 // Threading: thread-safe. Never calls anything with its lock held. Methods that post to the node
 // may run it on the calling thread.
@@ -60,24 +61,29 @@ class PeerLink final : public LinkListener, public std::enable_shared_from_this<
                ReadToken token) override ABSL_LOCKS_EXCLUDED(mu_);
   void OnClosed(const std::shared_ptr<Link>& link) override ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] storage::LogReach LogNow() const override { return runtime_.LogNow(); }
+  [[nodiscard]] bool HasSeveralShards() const override { return runtime_.shards() > 1; }
 
  private:
   [[nodiscard]] bool is_retired() const ABSL_LOCKS_EXCLUDED(mu_);
   void ReportLink();
   void TellOfLink(node::Node& node, Instant now) ABSL_LOCKS_EXCLUDED(mu_);
-  void PostFrame(node::Frame&& frame, ReadToken token);
+  void PostFrame(uint64_t link_number, node::Frame&& frame, ReadToken token);
 
   const node::LinkTarget target_;
   runtime::Runtime& runtime_;
   Logger& logger_;
   const OnForwards on_forwards_;
   mutable absl::Mutex mu_;
+  // The connector waits for as long as a link is up. With a Condition, that would slow each unlock.
+  mutable absl::CondVar changed_;
   bool retired_ ABSL_GUARDED_BY(mu_) = false;
   std::shared_ptr<Link> link_ ABSL_GUARDED_BY(mu_);
   uint64_t opened_ ABSL_GUARDED_BY(mu_) = 0;
   // For each shard, the value of `opened_` when the shard was last told that a link is up; 0 if the
   // shard believes that the link is down.
   std::vector<uint64_t> told_ ABSL_GUARDED_BY(mu_);
+  // For each shard, and used only by it: it drops the frames of links that were opened before this.
+  std::vector<uint64_t> oldest_accepted_;
 };
 
 }  // namespace kvd::rpc

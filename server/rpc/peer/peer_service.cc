@@ -54,27 +54,25 @@ class PeerService::HelloCall final
 // An incoming Peer.Link call, until it becomes an AcceptedLink or is refused.
 class PeerService::LinkCall final : public Completion {
  public:
-  static void New(PeerService& owner) {
-    auto* call = new LinkCall(owner);
-    auto* queue = &owner.loop_.queue();
+  // `previous` is the peer that the last call was of; nullptr if none.
+  static void New(PeerService& owner, const PeerLink* previous) {
+    auto* call = new LinkCall(owner, owner.links_.ReserveLoop(previous));
+    auto* queue = &call->loop_.queue();
     const int link = BytesService<::kvd::peer::v1::Peer>::IndexOf("Link");
     owner.service_.RequestStream(link, &call->call_->context, &call->call_->stream, queue,
                                  static_cast<Completion*>(call));
   }
 
   void Proceed(bool ok) override {
-    if (ok && !refusing_) {
-      New(owner_);
-      if (!Accept()) return;
-    }
+    if (ok && !refusing_ && !Accept()) return;
     delete this;
   }
 
  private:
-  explicit LinkCall(PeerService& owner)
-      : owner_(owner), call_(std::make_unique<AcceptedLink::Call>()) {}
+  LinkCall(PeerService& owner, EventLoop& loop)
+      : owner_(owner), loop_(loop), call_(std::make_unique<AcceptedLink::Call>()) {}
 
-  // Returns false if the call is being refused.
+  // Also requests the next call. Returns false if this one is being refused.
   bool Accept() {
     const grpc::ServerContext& context = call_->context;
     const Introduction introduction{.cluster_id = MetadataOf(context, "kvd-cluster"),
@@ -82,8 +80,10 @@ class PeerService::LinkCall final : public Completion {
                                     .to = MetadataOf(context, "kvd-to"),
                                     .proof = owner_.credentials_.ProofOf(*context.auth_context())};
     auto recognised = owner_.links_.Recognise(introduction);
-    if (auto* peer = std::get_if<std::shared_ptr<PeerLink>>(&recognised)) {
-      AcceptedLink::New(std::move(*peer), std::move(call_));
+    auto* peer = std::get_if<std::shared_ptr<PeerLink>>(&recognised);
+    New(owner_, peer != nullptr ? peer->get() : nullptr);
+    if (peer != nullptr) {
+      AcceptedLink::New(std::move(*peer), std::move(call_), loop_);
       return true;
     }
     refusing_ = true;
@@ -93,6 +93,7 @@ class PeerService::LinkCall final : public Completion {
   }
 
   PeerService& owner_;
+  EventLoop& loop_;
   std::unique_ptr<AcceptedLink::Call> call_;
   bool refusing_ = false;
 };
@@ -135,7 +136,7 @@ void PeerService::Register(grpc::ServerBuilder& builder) {
 
 void PeerService::Start() {
   HelloCall::New(*this);
-  LinkCall::New(*this);
+  LinkCall::New(*this, nullptr);
   UnknownCall::New(*this);
 }
 

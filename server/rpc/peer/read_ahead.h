@@ -3,7 +3,8 @@
 // A busy link reads on at once, so that all frames that have arrived share one round of the node.
 // With one frame per round, each small frame would cause further small frames, and batches would
 // not grow with the load. A quiet link waits for the node, because gRPC sends an extra packet for
-// flow control if a read begins before the reply is written.
+// flow control if a read begins before the reply is written. With several shards a link always
+// counts as busy, or else all shards would wait for the one that got the last frame.
 //
 // Pure. Threading: confined to its owner.
 #pragma once
@@ -17,7 +18,7 @@ namespace kvd::rpc {
 
 class ReadAhead {
  public:
-  // After so many bytes, the link waits until the node has handled them all.
+  // The link waits while the node has so many bytes to handle.
   static constexpr size_t kMaxBytes = 256U << 10U;
 
   [[nodiscard]] static bool IsOfBusyPeer(const node::Frame& frame) {
@@ -31,14 +32,15 @@ class ReadAhead {
     ++unhandled_;
     return !is_waiting_;
   }
-  [[nodiscard]] bool OnHandled() {
-    if (--unhandled_ > 0) return false;
-    bytes_ = 0;
+  [[nodiscard]] bool OnHandled(size_t bytes) {
+    bytes_ -= bytes;
+    if (--unhandled_ > 0 && (has_failed_ || bytes_ >= kMaxBytes)) return false;
     return std::exchange(is_waiting_, false);
   }
 
   // A read has failed. Returns whether frames are unhandled, after which it is to be repeated.
   [[nodiscard]] bool OnFailed() {
+    has_failed_ = true;
     is_waiting_ = unhandled_ > 0;
     return is_waiting_;
   }
@@ -47,6 +49,7 @@ class ReadAhead {
   size_t unhandled_ = 0;
   size_t bytes_ = 0;
   bool is_waiting_ = false;
+  bool has_failed_ = false;
 };
 
 }  // namespace kvd::rpc

@@ -1,17 +1,21 @@
-// The objects that all gRPC services on the client port share.
+// The client port as one event loop sees it: what the calls of that loop share.
 //
-// Threading: thread-safe.
+// Threading: CallerOf() is confined to the loop. The members say which threads may use them.
 #pragma once
 
 #include <grpcpp/server_context.h>
 
+#include <memory>
 #include <optional>
 #include <variant>
+#include <vector>
 
+#include "common/check.h"
 #include "server/gateway/gateway.h"
 #include "server/rpc/codec/convert.h"
 #include "server/rpc/services/call_origin.h"
 #include "server/rpc/transport/credentials.h"
+#include "server/rpc/transport/event_loop.h"
 #include "server/rpc/transport/flood_meter.h"
 #include "server/rpc/transport/receive_quota.h"
 #include "server/rpc/transport/response_timeout.h"
@@ -24,9 +28,9 @@ using gateway::Gateway;
 using gateway::ResponseBudget;
 
 struct ClientPort {
-  // Only for the event loop.
   [[nodiscard]] Caller CallerOf(const grpc::ServerContext& call) {
     if (!credentials.asks_clients()) return std::nullopt;
+    KVD_CHECK(loop.IsCurrent(), "a call uses the identities of its own loop");
     return identities.Of(CertificateOf(*call.auth_context()));
   }
 
@@ -44,12 +48,15 @@ struct ClientPort {
     return std::get<Refusal>(asked);
   }
 
+  EventLoop& loop;
   Gateway& gateway;
   const Credentials& credentials;
-  ResponseTimeout& response_timeout;
+  ResponseTimeout response_timeout;
   FloodMeter& flood_meter;
-  ReceiveQuota& receive_quota;  // Only for the event loop.
+  ReceiveQuota& receive_quota;  // Only for the first loop.
   security::IdentityCache identities{credentials.uri_prefix()};
 };
+
+using ClientPorts = std::vector<std::unique_ptr<ClientPort>>;  // One for each client loop.
 
 }  // namespace kvd::rpc

@@ -8,45 +8,49 @@ namespace kvd::rpc {
 namespace {
 
 template <typename Request, typename Response>
-using KvCall = OperationCall<pb::KV, Request, Response>;
+void StartKvCall(BytesService<pb::KV>& service, const char* method, ClientPort& port) {
+  OperationCall<pb::KV, Request, Response>::New({service, service.IndexOf(method), port.loop},
+                                                &FromProto, port);
+}
 
 }  // namespace
 
+KvService::KvService(const ClientPorts& ports, gateway::WatchGateway& watches)
+    : first_port_(*ports.front()), watches_(watches) {
+  for (const auto& port : ports) pipelines_.push_back({.port = *port});
+}
+
 void KvService::Start() {
-  KvCall<pb::GetRequest, pb::GetResponse>::New({service_, service_.IndexOf("Get"), loop_},
-                                               &FromProto, port_);
-  KvCall<pb::ScanRequest, pb::ScanResponse>::New({service_, service_.IndexOf("Scan"), loop_},
-                                                 &FromProto, port_);
-  KvCall<pb::ReadPartitionRequest, pb::ReadPartitionResponse>::New(
-      {service_, service_.IndexOf("ReadPartition"), loop_}, &FromProto, port_);
-  KvCall<pb::PutRequest, pb::PutResponse>::New({service_, service_.IndexOf("Put"), loop_},
-                                               &FromProto, port_);
-  KvCall<pb::DeleteRequest, pb::DeleteResponse>::New({service_, service_.IndexOf("Delete"), loop_},
-                                                     &FromProto, port_);
-  KvCall<pb::IncrementRequest, pb::IncrementResponse>::New(
-      {service_, service_.IndexOf("Increment"), loop_}, &FromProto, port_);
-  KvCall<pb::WriteRequest, pb::WriteResponse>::New({service_, service_.IndexOf("Write"), loop_},
-                                                   &FromProto, port_);
-  KvCall<pb::BatchRequest, pb::BatchResponse>::New({service_, service_.IndexOf("Batch"), loop_},
-                                                   &FromProto, port_);
-  KvCall<pb::TransactRequest, pb::TransactResponse>::New(
-      {service_, service_.IndexOf("Transact"), loop_}, &FromProto, port_);
-  KvCall<pb::ReadRequest, pb::ReadResponse>::New({service_, service_.IndexOf("Read"), loop_},
-                                                 &FromProto, port_);
-  KvCall<pb::ReadPartsRequest, pb::ReadPartsResponse>::New(
-      {service_, service_.IndexOf("ReadParts"), loop_}, &FromProto, port_);
-  KvCall<pb::CutRequest, pb::CutResponse>::New({service_, service_.IndexOf("Cut"), loop_},
-                                               &FromProto, port_);
-  PipelineCall::New(service_, pipelines_);
-  WatchCall::New({service_, loop_, port_, watches_});
+  for (Pipelines& pipelines : pipelines_) {
+    StartUnaryCalls(pipelines.port);
+    PipelineCall::New(service_, pipelines);
+  }
+  WatchCall::New({service_, first_port_.loop, first_port_, watches_});
+}
+
+void KvService::StartUnaryCalls(ClientPort& port) {
+  StartKvCall<pb::GetRequest, pb::GetResponse>(service_, "Get", port);
+  StartKvCall<pb::ScanRequest, pb::ScanResponse>(service_, "Scan", port);
+  StartKvCall<pb::ReadPartitionRequest, pb::ReadPartitionResponse>(service_, "ReadPartition", port);
+  StartKvCall<pb::PutRequest, pb::PutResponse>(service_, "Put", port);
+  StartKvCall<pb::DeleteRequest, pb::DeleteResponse>(service_, "Delete", port);
+  StartKvCall<pb::IncrementRequest, pb::IncrementResponse>(service_, "Increment", port);
+  StartKvCall<pb::WriteRequest, pb::WriteResponse>(service_, "Write", port);
+  StartKvCall<pb::BatchRequest, pb::BatchResponse>(service_, "Batch", port);
+  StartKvCall<pb::TransactRequest, pb::TransactResponse>(service_, "Transact", port);
+  StartKvCall<pb::ReadRequest, pb::ReadResponse>(service_, "Read", port);
+  StartKvCall<pb::ReadPartsRequest, pb::ReadPartsResponse>(service_, "ReadParts", port);
+  StartKvCall<pb::CutRequest, pb::CutResponse>(service_, "Cut", port);
 }
 
 void KvService::Stop() {
-  loop_.Post([this] {
-    pipelines_.stopping = true;
-    for (PipelineCall* call : pipelines_.open) call->Stop();
-    watches_.Stop();
-  });
+  for (Pipelines& pipelines : pipelines_) {
+    pipelines.port.loop.Post([&pipelines] {
+      pipelines.stopping = true;
+      for (PipelineCall* call : pipelines.open) call->Stop();
+    });
+  }
+  first_port_.loop.Post([this] { watches_.Stop(); });
 }
 
 }  // namespace kvd::rpc

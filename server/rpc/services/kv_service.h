@@ -3,19 +3,20 @@
 // Threading: Start() and Stop() are called by one thread.
 #pragma once
 
+#include <vector>
+
 #include "kvd/v1/kv.grpc.pb.h"
 #include "server/gateway/watch_gateway.h"
 #include "server/rpc/services/client_port.h"
 #include "server/rpc/services/pipeline_call.h"
 #include "server/rpc/transport/bytes_service.h"
-#include "server/rpc/transport/event_loop.h"
 
 namespace kvd::rpc {
 
 class KvService {
  public:
-  KvService(EventLoop& loop, ClientPort& port, gateway::WatchGateway& watches)
-      : loop_(loop), port_(port), watches_(watches) {}
+  // Serves operations on the loops of all `ports`, and watches on that of the first.
+  KvService(const ClientPorts& ports, gateway::WatchGateway& watches);
 
   [[nodiscard]] BytesService<::kvd::v1::KV>& service() { return service_; }
 
@@ -26,10 +27,11 @@ class KvService {
   void Stop();
 
  private:
-  EventLoop& loop_;
-  ClientPort& port_;
+  void StartUnaryCalls(ClientPort& port);
+
+  ClientPort& first_port_;
   gateway::WatchGateway& watches_;
-  Pipelines pipelines_{.loop = loop_, .port = port_};
+  std::vector<Pipelines> pipelines_;  // One for each port.
   BytesService<::kvd::v1::KV> service_;
 };
 

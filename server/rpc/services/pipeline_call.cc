@@ -8,6 +8,7 @@
 #include <utility>
 #include <variant>
 
+#include "absl/container/flat_hash_map.h"
 #include "common/compat.h"
 #include "server/rpc/codec/convert.h"
 #include "server/runtime/effect_lock.h"
@@ -20,11 +21,12 @@ std::optional<Duration> BudgetOf(const pb::PipelineRequest::Operation& operation
   return std::chrono::milliseconds(operation.timeout_ms());
 }
 
-void AddRefusal(PipelineFlow& flow, uint64_t tag, const Refusal& refusal) {
-  flow.Add([&](pb::PipelineResponse::Answer& answer) {
-    answer.set_tag(tag);
-    *answer.mutable_refusal() = ToProto(refusal);
-  });
+// The answers that this thread has for each stream, until it calls Send().
+thread_local absl::flat_hash_map<const PipelineCall*, AnswerEncoder> unsent_answers;
+
+EncodedAnswers TakeUnsentAnswers(const PipelineCall* stream) {
+  auto unsent = unsent_answers.extract(stream);
+  return unsent ? unsent.mapped().Take() : EncodedAnswers();
 }
 
 }  // namespace
@@ -40,7 +42,9 @@ class PipelineCall::Operation final : public Gateway::Call {
       out.set_tag(tag_);
       ToProto(std::move(answer), request_, out);
     };
-    stream.Answered(fill, std::move(share));
+    AnswerEncoder& encoder = unsent_answers[&stream];
+    encoder.Add(fill, std::move(share));
+    if (encoder.is_full()) stream.Queue(encoder);
     delete this;
     return &stream;
   }
@@ -58,7 +62,7 @@ class PipelineCall::Operation final : public Gateway::Call {
 void PipelineCall::New(BytesService<pb::KV>& service, Pipelines& pipelines) {
   static const int index = service.IndexOf("Pipeline");
   auto* call = new PipelineCall(service, pipelines);
-  service.RequestStream(index, &call->context_, &call->stream_, &pipelines.loop.queue(),
+  service.RequestStream(index, &call->context_, &call->stream_, &pipelines.port.loop.queue(),
                         &call->began_);
 }
 
@@ -128,37 +132,37 @@ void PipelineCall::OnRead(bool ok) {
 
 void PipelineCall::PostAll(Request& request) {
   std::vector<Gateway::Asking> asking;
-  std::vector<std::pair<uint64_t, Refusal>> refused;
+  AnswerEncoder refusals;
   asking.reserve(static_cast<size_t>(request.operations_size()));
   for (Request::Operation& in : *request.mutable_operations()) {
     Asked asked = FromProto(in);
     if (auto refusal = pipelines_.port.Admit(caller_, origin_, asked)) {
-      refused.emplace_back(in.tag(), *std::move(refusal));
+      AddRefusal(refusals, in.tag(), *refusal);
       continue;
     }
     asking.push_back({.call = new Operation(*this, in),
                       .operation = std::get<node::Operation>(std::move(asked)),
                       .budget = BudgetOf(in)});
   }
+  if (!asking.empty()) Post(std::move(asking), refusals);
+  Queue(refusals);
+}
+
+void PipelineCall::Post(std::vector<Gateway::Asking> asking, AnswerEncoder& refusals) {
   {
     runtime::EffectLock lock(&mu_);
     flow_.Begin(asking.size());
-    for (const auto& [tag, refusal] : refused) AddRefusal(flow_, tag, refusal);
   }
-  if (!asking.empty()) Post(std::move(asking));
-}
-
-void PipelineCall::Post(std::vector<Gateway::Asking> asking) {
   const std::vector<Gateway::Call*> refused =
       pipelines_.port.gateway.Post(origin_, std::move(asking));
   if (refused.empty()) return;
-  runtime::EffectLock lock(&mu_);
-  flow_.End(refused.size());
   for (Gateway::Call* call : refused) {
     const auto* operation = static_cast<Operation*>(call);
-    AddRefusal(flow_, operation->tag(), Gateway::Overloaded());
+    AddRefusal(refusals, operation->tag(), Gateway::Overloaded());
     delete operation;
   }
+  runtime::EffectLock lock(&mu_);
+  flow_.End(refused.size());
 }
 
 void PipelineCall::Written(bool ok) {
@@ -180,15 +184,26 @@ void PipelineCall::Finished() {
   delete this;
 }
 
-void PipelineCall::Answered(absl::FunctionRef<void(Response::Answer&)> fill,
-                            ResponseBudget::Share share) {
+void PipelineCall::AddRefusal(AnswerEncoder& encoder, uint64_t tag, const Refusal& refusal) {
+  encoder.Add([&](Response::Answer& answer) {
+    answer.set_tag(tag);
+    *answer.mutable_refusal() = ToProto(refusal);
+  });
+  if (encoder.is_full()) Queue(encoder);
+}
+
+void PipelineCall::Queue(AnswerEncoder& encoder) {
+  EncodedAnswers answers = encoder.Take();
+  if (answers.slices.empty()) return;
   runtime::EffectLock lock(&mu_);
-  flow_.Add(fill, std::move(share));
+  flow_.Add(std::move(answers));
 }
 
 void PipelineCall::Send(uint64_t answered) {
   {
+    EncodedAnswers answers = TakeUnsentAnswers(this);
     runtime::EffectLock lock(&mu_);
+    flow_.Add(std::move(answers));
     flow_.End(answered);
     flow_.Enter();
   }
@@ -204,26 +219,26 @@ void PipelineCall::GoOn() {
       step = flow_.Next();
       if (step == Step::kWrite) writing_ = flow_.Take();
     }
-    Start(step);
-    if (step == Step::kNone || step == Step::kFinish) return;
+    switch (step) {
+      case Step::kNone:
+        return;
+      case Step::kRead:
+        stream_.Read(&bytes_, &read_);
+        break;
+      case Step::kWrite:
+        StartWrite();
+        break;
+      case Step::kFinish:
+        return stream_.Finish(status_, &end_);
+    }
   }
 }
 
-void PipelineCall::Start(PipelineFlow::Step step) {
-  using Step = PipelineFlow::Step;
-  switch (step) {
-    case Step::kNone:
-      return;
-    case Step::kRead:
-      return stream_.Read(&bytes_, &read_);
-    case Step::kWrite: {
-      const auto arena = std::move(writing_.arena);  // Only gRPC's copy waits for the client.
-      pipelines_.port.response_timeout.Begin(context_, writing_.share.bytes());
-      return stream_.Write(*writing_.response, &written_);
-    }
-    case Step::kFinish:
-      return stream_.Finish(status_, &end_);
-  }
+void PipelineCall::StartWrite() {
+  const grpc::ByteBuffer message(writing_.slices.data(), writing_.slices.size());
+  writing_.slices.clear();
+  pipelines_.port.response_timeout.Begin(context_, writing_.share.bytes());
+  stream_.Write(message, &written_);
 }
 
 }  // namespace kvd::rpc

@@ -2,8 +2,8 @@
 // Whenever a write completes, it sends the answers that have accumulated. PipelineFlow decides when
 // to read and write. ResponseTimeout cancels the call if the client stops reading.
 //
-// Threading: Send() and the node's answers may come on any thread; all else runs on the event loop.
-// Never calls gRPC with its lock held.
+// Threading: the node's answers may come on any thread, which then calls Send(). All else runs on
+// the stream's event loop. Never encodes or calls gRPC with its lock held.
 #pragma once
 
 #include <grpcpp/server_context.h>
@@ -27,9 +27,8 @@ namespace kvd::rpc {
 
 class PipelineCall;
 
-// The state that all streams of a service share. Confined to the event loop's thread.
+// The state that all streams of one event loop share. Confined to that loop's thread.
 struct Pipelines {
-  EventLoop& loop;
   ClientPort& port;
   std::set<PipelineCall*> open = {};
   bool stopping = false;
@@ -62,22 +61,25 @@ class PipelineCall final : public Gateway::Batch {
   void OnRead(bool ok) ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] std::optional<Refusal> WhyNotTake(Request& request);
   void PostAll(Request& request) ABSL_LOCKS_EXCLUDED(mu_);
-  void Post(std::vector<Gateway::Asking> asking) ABSL_LOCKS_EXCLUDED(mu_);
+  void Post(std::vector<Gateway::Asking> asking, AnswerEncoder& refusals) ABSL_LOCKS_EXCLUDED(mu_);
   void Written(bool ok) ABSL_LOCKS_EXCLUDED(mu_);
   void Finished() ABSL_LOCKS_EXCLUDED(mu_);
 
-  void Answered(absl::FunctionRef<void(Response::Answer&)> fill, ResponseBudget::Share share)
+  void AddRefusal(AnswerEncoder& encoder, uint64_t tag, const Refusal& refusal)
       ABSL_LOCKS_EXCLUDED(mu_);
+
+  // Moves the answers in `encoder` to `flow_`.
+  void Queue(AnswerEncoder& encoder) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Starts the steps that flow_ asks for. REQUIRES: the caller has called flow_.Enter(), which
   // keeps the call alive until here. The call may be deleted by the time this returns.
   void GoOn() ABSL_LOCKS_EXCLUDED(mu_);
-  void Start(PipelineFlow::Step step);
+  void StartWrite();
 
   BytesService<::kvd::v1::KV>& service_;
   Pipelines& pipelines_;
   grpc::ServerContext context_;
-  grpc::ServerAsyncReaderWriter<Response, grpc::ByteBuffer> stream_{&context_};
+  grpc::ServerAsyncReaderWriter<grpc::ByteBuffer, grpc::ByteBuffer> stream_{&context_};
   Tag began_{[this](bool ok) { Began(ok); }};
   Tag read_{[this](bool ok) { OnRead(ok); }};
   Tag written_{[this](bool ok) { Written(ok); }};
@@ -87,7 +89,7 @@ class PipelineCall final : public Gateway::Batch {
   gateway::Origin origin_;                        // Points into the two above.
   std::optional<ResponseBudget::Reader> reader_;  // Counts the memory of unread responses.
   grpc::ByteBuffer bytes_;                        // The buffer of the pending read.
-  PipelineFlow::Message writing_;                 // The message of the pending write.
+  EncodedAnswers writing_;                        // The message of the pending write.
   grpc::Status status_;
   absl::Mutex mu_;
   PipelineFlow flow_ ABSL_GUARDED_BY(mu_);

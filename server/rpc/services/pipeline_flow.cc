@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "common/compat.h"
-
 namespace kvd::rpc {
 
 PipelineFlow::Step PipelineFlow::Next() {
@@ -25,8 +23,8 @@ PipelineFlow::Step PipelineFlow::Next() {
   return Step::kFinish;
 }
 
-PipelineFlow::Message PipelineFlow::Take() {
-  Message message = std::move(waiting_.front());
+EncodedAnswers PipelineFlow::Take() {
+  EncodedAnswers message = std::move(waiting_.front());
   waiting_.pop_front();
   waiting_bytes_ -= message.bytes;
   return message;
@@ -56,24 +54,16 @@ bool PipelineFlow::StopReading() {
   return !std::exchange(over_, true);
 }
 
-void PipelineFlow::Add(absl::FunctionRef<void(::kvd::v1::PipelineResponse::Answer&)> fill,
-                       gateway::ResponseBudget::Share share) {
-  if (broken_) return;
-  if (waiting_.empty() || waiting_.back().bytes >= kMessageBytes) {
-    Message& next = waiting_.emplace_back();
-    next.arena = std::make_unique<google::protobuf::Arena>();
-    next.response = compat::NewMessage<::kvd::v1::PipelineResponse>(*next.arena);
+void PipelineFlow::Add(EncodedAnswers answers) {
+  if (broken_ || answers.slices.empty()) return;
+  waiting_bytes_ += answers.bytes;
+  if (waiting_.empty() || waiting_.back().bytes + answers.bytes > EncodedAnswers::kFullBytes) {
+    return waiting_.push_back(std::move(answers));
   }
-  auto& answer = *waiting_.back().response->add_answers();
-  fill(answer);
-  constexpr uint64_t kAnswerOverhead = 32;
-  const bool may_be_large = answer.has_scan() || answer.has_read() || answer.has_refusal();
-  const uint64_t bytes =
-      kAnswerOverhead + (may_be_large ? answer.ByteSizeLong() : answer.get().value().size());
-  Message& last = waiting_.back();
-  last.bytes += bytes;
-  last.share.Add(std::move(share));
-  waiting_bytes_ += bytes;
+  EncodedAnswers& last = waiting_.back();
+  for (grpc::Slice& slice : answers.slices) last.slices.push_back(std::move(slice));
+  last.share.Add(std::move(answers.share));
+  last.bytes += answers.bytes;
 }
 
 }  // namespace kvd::rpc

@@ -10,15 +10,10 @@
 // Threading: confined to its owner's lock.
 #pragma once
 
-#include <google/protobuf/arena.h>
-
 #include <cstdint>
 #include <deque>
-#include <memory>
 
-#include "absl/functional/function_ref.h"
-#include "kvd/v1/kv.pb.h"
-#include "server/gateway/response_budget.h"
+#include "server/rpc/services/answer_encoder.h"
 
 namespace kvd::rpc {
 
@@ -29,16 +24,7 @@ class PipelineFlow {
   static constexpr uint64_t kEnoughInFlight = 512;
   static constexpr uint64_t kEnoughBytes = uint64_t{1} << 20U;
 
-  // The approximate size of a response message, large enough to amortize its overhead.
-  static constexpr uint64_t kMessageBytes = uint64_t{256} << 10U;
-
   enum class Step { kNone, kRead, kWrite, kFinish };
-  struct Message {
-    std::unique_ptr<google::protobuf::Arena> arena;
-    ::kvd::v1::PipelineResponse* response = nullptr;
-    gateway::ResponseBudget::Share share;
-    uint64_t bytes = 0;
-  };
 
   // Registers a thread that is about to call Next().
   void Enter() { ++starting_; }
@@ -47,7 +33,7 @@ class PipelineFlow {
   [[nodiscard]] Step Next();
 
   // Returns the message to write. REQUIRES: Next() has just returned kWrite.
-  [[nodiscard]] Message Take();
+  [[nodiscard]] EncodedAnswers Take();
 
   // Reports a completed read; `has_more` is true if it delivered a valid message. Returns whether
   // to serve that message, which is not the case after StopReading().
@@ -66,15 +52,13 @@ class PipelineFlow {
   void Begin(uint64_t operations) { in_flight_ += operations; }
   void End(uint64_t operations) { in_flight_ -= operations; }
 
-  // Adds an answer, which `fill` writes in place. `share` reserves memory for the answer's values,
-  // out of the node's limit for responses that clients have not read yet.
-  void Add(absl::FunctionRef<void(::kvd::v1::PipelineResponse::Answer&)> fill,
-           gateway::ResponseBudget::Share share = {});
+  // Queues `answers`, as a part of the last unsent message if they fit.
+  void Add(EncodedAnswers answers);
 
   [[nodiscard]] bool is_finished() const { return finished_; }
 
  private:
-  std::deque<Message> waiting_;  // Unsent messages. All but the last are full.
+  std::deque<EncodedAnswers> waiting_;  // Unsent messages.
   uint64_t waiting_bytes_ = 0;
   uint64_t in_flight_ = 0;
   int starting_ = 0;

@@ -1,6 +1,6 @@
 // One stream of KV.Watch. It writes one update at a time, so gRPC's flow control paces the watch.
 //
-// Threading: confined to the event loop.
+// Threading: confined to the first event loop.
 #pragma once
 
 #include <grpcpp/server_context.h>

@@ -77,7 +77,7 @@ void Drain(grpc::CompletionQueue& queue) {
 
 }  // namespace
 
-EventLoop::EventLoop(runtime::RoundRunner& rounds) : rounds_(rounds) {
+EventLoop::EventLoop(runtime::RoundRunner& rounds, Role role) : rounds_(rounds), role_(role) {
   InstallHook();
 }
 
@@ -100,13 +100,18 @@ std::unique_ptr<grpc::Server> EventLoop::Serve(grpc::ServerBuilder& builder) {
   return server;
 }
 
+void EventLoop::Join(grpc::ServerBuilder& builder) {
+  KVD_CHECK(queue_ == nullptr, "a loop joins one server");
+  queue_ = builder.AddCompletionQueue();
+}
+
 void EventLoop::Start() {
   KVD_CHECK(queue_ != nullptr, "a loop is started after its first server");
   thread_ = std::thread([this] { Run(); });
 }
 
 void EventLoop::Run() {
-  runtime::NameThread("kvd-loop");
+  runtime::NameThread(role_ == Role::kLinks ? "kvd-link" : "kvd-loop");
   current = this;
   rounds_.StartWatching([this] { PostAtOnce([] {}); });
   while (true) {
@@ -128,9 +133,10 @@ EventLoop::Next EventLoop::Await(gpr_timespec deadline) {
 }
 
 // Handles the gRPC events that are ready, and then runs the node once for all of them. That is
-// cheaper than running the node, and sending frames, after each event.
+// cheaper than running the node, and sending frames, after each event. A loop for links does not
+// gather: a frame is a batch already, and its shards would wait while the loop writes.
 void EventLoop::HandleReadyEvents(Next next) {
-  const bool gathers = rounds_.Gather();
+  const bool gathers = role_ != Role::kLinks && rounds_.Gather();
   next.completion->Proceed(next.ok);
   if (!gathers) return;
   int empty_polls = rounds_.IsBusy() ? kEmptyPollsWhenBusy : 0;
@@ -171,8 +177,12 @@ bool EventLoop::IsCurrent() const {
   return current == this;
 }
 
+bool EventLoop::IsAnyCurrent() {
+  return current != nullptr;
+}
+
 void EventLoop::AwaitReported() {
-  KVD_CHECK(!IsCurrent(), "the loop would wait for itself");
+  KVD_CHECK(!IsAnyCurrent(), "a loop does not wait");
   absl::Notification reported;
   Post([&reported] { reported.Notify(); });
   reported.WaitForNotification();

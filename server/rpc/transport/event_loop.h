@@ -1,9 +1,9 @@
-// The process's only polling completion queue, and the one thread that polls it. Every call,
-// response and frame passes through this thread.
+// A completion queue, and the one thread that polls it. A call or stream belongs to one loop, from
+// its first completion to its deletion. A connection belongs to none: any loop may read it.
 //
-// gRPC keeps all sockets in one poll set. If a second thread waited in gRPC, for whatever reason,
-// each event would wake it too, which costs more than the event itself. That is why kvd has no
-// callback services and no second queue that polls.
+// gRPC keeps all sockets in one poll set. If a second thread waits in gRPC, for whatever reason,
+// each event wakes it too, which costs more than the event itself. That is why kvd has no callback
+// services, and further loops (event_loops.h) only if it has cores to spare.
 //
 // Owns: the queue and the thread. Threading: thread-safe. Completions run on the loop's thread, and
 // must not block.
@@ -13,6 +13,7 @@
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <thread>
@@ -47,8 +48,10 @@ class Tag final : public Completion {
 
 class EventLoop {
  public:
+  enum class Role : uint8_t { kGeneral, kLinks };
+
   // The loop's thread also runs the node's events and timers, through `rounds`.
-  explicit EventLoop(runtime::RoundRunner& rounds);
+  explicit EventLoop(runtime::RoundRunner& rounds, Role role = Role::kGeneral);
   ~EventLoop();
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
@@ -57,7 +60,11 @@ class EventLoop {
   // creates the queue, and must have a service. Returns nullptr if the server cannot listen.
   [[nodiscard]] std::unique_ptr<grpc::Server> Serve(grpc::ServerBuilder& builder);
 
-  // REQUIRES: Serve() was called.
+  // Instead of Serve(): lets this loop handle calls of a server that another loop will build. Such
+  // a loop has no watch_queue().
+  void Join(grpc::ServerBuilder& builder);
+
+  // REQUIRES: Serve() or Join() was called.
   void Start();
 
   // Runs `function` on the loop's thread, soon; drops it once Stop() was called.
@@ -66,16 +73,20 @@ class EventLoop {
   // Like Post(), but does not wait for the next millisecond of gRPC's timer.
   void PostAtOnce(std::function<void()> function) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Whether the caller runs on the loop's thread, which must not block.
+  // Whether the caller runs on this loop's thread.
   [[nodiscard]] bool IsCurrent() const;
 
-  // Waits until all completions that are queued now have run. REQUIRES: not on the loop's thread.
+  // Whether the caller runs on the thread of any loop, and so must not block.
+  [[nodiscard]] static bool IsAnyCurrent();
+
+  // Waits until all completions that are queued now have run. REQUIRES: not IsAnyCurrent().
   void AwaitReported();
 
   // Stops the thread, if it was started. No operation may start on the queue afterwards.
   // Idempotent. REQUIRES: the servers were shut down, but not destroyed; all other calls are done.
   void Stop() ABSL_LOCKS_EXCLUDED(mu_);
 
+  [[nodiscard]] Role role() const { return role_; }
   [[nodiscard]] grpc::ServerCompletionQueue& queue() { return *queue_; }
 
   // The queue for streams that are many and mostly idle. Debian's gRPC searches all open calls of a
@@ -98,6 +109,7 @@ class EventLoop {
   void HandleRelayed();
 
   runtime::RoundRunner& rounds_;
+  const Role role_;
   std::unique_ptr<grpc::ServerCompletionQueue> queue_;
   std::vector<std::unique_ptr<grpc::ServerCompletionQueue>> unused_;  // Extra queues, never polled.
   std::unique_ptr<RelayQueue> watch_queue_;

@@ -5,7 +5,7 @@
 // calls with RESOURCE_EXHAUSTED, also watches and writes that are committed. gRPC counts open
 // connections and calls too, so the quota grows with connections and watches.
 //
-// Threading: confined to the event loop, once that runs.
+// Threading: confined to the first event loop, once that runs.
 #pragma once
 
 #include <grpcpp/resource_quota.h>

@@ -39,6 +39,7 @@ namespace kvd::rpc {
 
 class ResponseTimeout final : private Completion {
  public:
+  // Only for the calls of `loop`.
   // `minimum`: the timeout of a small response. Larger responses get more time.
   ResponseTimeout(EventLoop& loop, Logger& logger, Duration minimum = std::chrono::seconds(10))
       : loop_(loop), logger_(logger), minimum_(minimum) {}
@@ -55,7 +56,10 @@ class ResponseTimeout final : private Completion {
   // thread, before the call is destroyed.
   void End(grpc::ServerContext& call, bool ok) ABSL_LOCKS_EXCLUDED(mu_);
 
-  void AddTo(observability::MetricsPage& page) const;
+  [[nodiscard]] uint64_t broken_off() const { return broken_off_.value(); }
+
+  // `broken_off` is the sum over all loops.
+  static void AddTo(observability::MetricsPage& page, uint64_t broken_off);
 
  private:
   struct Write {

@@ -1,7 +1,7 @@
 // Serves one call of a unary method. The object asks gRPC for an incoming call. When one arrives,
 // it creates another object to wait for the next call, and lives until its response is sent.
 //
-// Threading: confined to the event loop, except that any thread may call Finish().
+// Threading: confined to its event loop, except that any thread may call Finish().
 #pragma once
 
 #include <google/protobuf/arena.h>

@@ -244,5 +244,56 @@ TEST_F(LinksTest, MembersMayChangeWhileLinksStop) {
   EXPECT_THAT(Refused(world_.IntroductionOf(1)), HasSubstr("NODE_DRAINING"));
 }
 
+// n1 and n3 both dial. The loop that receives the operation kHeld stops just before it posts it.
+class LinkLoopsTest : public ::testing::Test {
+ protected:
+  static constexpr uint64_t kHeld = 99;
+
+  LinkLoopsTest() {
+    node::LinkTarget third = LinksWorld::Target(3, listening_.address());
+    third.dial = false;
+    world_.SetTargets({LinksWorld::Target(1, listening_.address()), third});
+  }
+  ~LinkLoopsTest() override { is_held_ = false; }
+
+  void OnForwards(const std::vector<node::Forward>& forwards) {
+    if (forwards.front().id != kHeld) return;
+    is_held_ = true;
+    EXPECT_TRUE(Eventually([&] { return !is_held_; }));
+  }
+
+  void HoldLoopOf(DiallingPeer& first) {
+    first.Forward(1, kHeld);
+    EXPECT_TRUE(Eventually([&] { return is_held_.load(); }));
+  }
+
+  std::atomic<bool> is_held_ = false;
+  LinksWorld world_{std::chrono::milliseconds(5), std::chrono::seconds(60), /*link_loops=*/2,
+                    [this](const std::vector<node::Forward>& forwards) { OnForwards(forwards); }};
+  DialledPeer listening_;
+};
+
+TEST_F(LinkLoopsTest, TwoPeersKeepTwoLoopsHoweverOftenOneReconnects) {
+  DiallingPeer first(world_.address(), world_.IntroductionOf(1));
+  HoldLoopOf(first);
+  for (uint64_t id = 1; id <= 4; ++id) {
+    DiallingPeer third(world_.address(), world_.IntroductionOf(3));
+    third.Forward(3, id);
+    ASSERT_EQ(third.AwaitReply(), id);
+  }
+}
+
+TEST_F(LinkLoopsTest, NoFrameOfAnOldLinkFollowsOneOfTheNew) {
+  DiallingPeer old_link(world_.address(), world_.IntroductionOf(1));
+  HoldLoopOf(old_link);
+  DiallingPeer new_link(world_.address(), world_.IntroductionOf(1));
+  new_link.Forward(1, 1);
+  ASSERT_EQ(new_link.AwaitReply(), 1U);
+  is_held_ = false;
+  world_.AwaitLoops();
+  new_link.Forward(1, 2);
+  EXPECT_EQ(new_link.AwaitReply(), 2U);
+}
+
 }  // namespace
 }  // namespace kvd::rpc

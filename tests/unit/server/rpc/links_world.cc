@@ -35,6 +35,12 @@ std::string Metadata(const grpc::ServerContext& context, const char* key) {
   return {found->second.data(), found->second.size()};
 }
 
+std::vector<partition::StateMachines> ShardsOn(storage::Store& store, size_t count) {
+  std::vector<partition::StateMachines> shards;
+  while (shards.size() < count) shards.emplace_back(store);
+  return shards;
+}
+
 }  // namespace
 
 DialledPeer::DialledPeer() {
@@ -112,6 +118,7 @@ DiallingPeer::DiallingPeer(const std::string& address, const Introduction& intro
   context_.AddMetadata("kvd-cluster", introduction.cluster_id);
   context_.AddMetadata("kvd-from", introduction.from);
   context_.AddMetadata("kvd-to", introduction.to);
+  context_.set_deadline(std::chrono::system_clock::now() + kTimeout);
   stream_ = stub_->Link(&context_);
 }
 
@@ -136,6 +143,25 @@ void DiallingPeer::SendLastOfManyMessages() {
   stream_->WriteLast(sent, {});
 }
 
+void DiallingPeer::Forward(uint8_t from, uint64_t id) {
+  node::Frame frame;
+  frame.envelope.from = topology::UuidOf(from);
+  frame.envelope.from_incarnation = {.counter = 1, .nonce = 1};
+  node::Forward& forward = frame.forwards.emplace_back();
+  forward.id = id;
+  forward.operation = node::Get{.key = "k"};
+  peer_pb::Frame sent;
+  Write(std::move(frame), sent, Appends::kSeparate);
+  EXPECT_TRUE(stream_->Write(sent));
+}
+
+std::optional<uint64_t> DiallingPeer::AwaitReply() {
+  for (peer_pb::Frame frame; stream_->Read(&frame);) {
+    if (!frame.replies().empty()) return frame.replies(0).id();
+  }
+  return std::nullopt;
+}
+
 grpc::Status DiallingPeer::AwaitEnd() {
   ended_ = true;
   peer_pb::Frame frame;
@@ -155,32 +181,34 @@ int LinksWorld::Lines::Count(const std::string& text) const {
       lines_, [&](const std::string& line) { return line.find(text) != std::string::npos; }));
 }
 
-LinksWorld::LinksWorld(Duration redial_every, Duration connect_timeout)
+LinksWorld::LinksWorld(Duration redial_every, Duration connect_timeout, uint32_t link_loops,
+                       PeerLink::OnForwards on_forwards)
     : topology_(topology::FoundTopology(topology::UuidOf(0xcc), topology::TermsOf(kNodes),
                                         topology::CardsOf(kNodes))),
       data_dir_(storage::DataDir::Open(temp_ / "n2").value()),
+      machines_(ShardsOn(store_, link_loops == 0 ? 1U : 2U)),
       runtime_({.node = NodeOptions(topology_),
-                .shards = 1,
                 .flush_every = {},
-                .measure_disk = [] { return runtime::DiskUsage(); },
+                .measure_disk = [](const auto& /*totals*/) { return runtime::DiskUsage(); },
                 .on_fatal = [](const Status& status) { ADD_FAILURE() << Message(status); },
                 .on_condemned = [](const std::string& why) { ADD_FAILURE() << why; },
                 .on_removed = [] { ADD_FAILURE() << "nobody is removed here"; }},
                log_, *data_dir_, machines_, clock_, logger_),
+      loops_({.links = link_loops}, runtime_),
       links_({.credentials = plaintext_,
               .self = topology::UuidOf(kSelf),
               .connect_timeout = connect_timeout,
               .redial_every = redial_every},
-             loop_, runtime_, logger_),
-      hello_client_(connect_timeout, plaintext_, loop_, runtime_) {
+             loops_.for_links(), runtime_, logger_, std::move(on_forwards)),
+      hello_client_(connect_timeout, plaintext_, loops_.first(), runtime_) {
   int port = 0;
   grpc::ServerBuilder builder;
   builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
   service_.Register(builder);
-  server_ = loop_.Serve(builder);
+  server_ = loops_.ServePeers(builder);
   address_ = "127.0.0.1:" + std::to_string(port);
   service_.Start();
-  loop_.Start();
+  loops_.Start();
   runtime_.Start(wire_);
 }
 
@@ -189,8 +217,8 @@ LinksWorld::~LinksWorld() {
   service_.Stop();
   links_.Stop();
   server_->Shutdown(std::chrono::system_clock::now());
-  loop_.AwaitReported();
-  loop_.Stop();
+  loops_.AwaitReported();
+  loops_.Stop();
   runtime_.Stop();
 }
 
@@ -217,7 +245,7 @@ Introduction LinksWorld::IntroductionOf(uint8_t number) const {
 
 void LinksWorld::HoldNode(absl::Notification& is_stuck, absl::Notification& may_go_on) {
   runtime_.Enqueue(node::kFirstShard, [&](node::Node& /*node*/, Instant /*now*/) {
-    if (loop_.IsCurrent()) return HoldNode(is_stuck, may_go_on);
+    if (EventLoop::IsAnyCurrent()) return HoldNode(is_stuck, may_go_on);
     is_stuck.Notify();
     may_go_on.WaitForNotification();
   });

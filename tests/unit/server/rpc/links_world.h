@@ -6,10 +6,12 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -21,7 +23,7 @@
 #include "server/rpc/peer/hello_client.h"
 #include "server/rpc/peer/links.h"
 #include "server/rpc/peer/peer_service.h"
-#include "server/rpc/transport/event_loop.h"
+#include "server/rpc/transport/event_loops.h"
 #include "server/runtime/runtime.h"
 #include "server/runtime/steady_clock.h"
 #include "tests/support/storage/memory_log.h"
@@ -82,6 +84,12 @@ class DiallingPeer {
   // Sends a frame after which the node reads on at once, and then says that no more will come.
   void SendLastOfManyMessages();
 
+  // Forwards an operation as node `from`. It has no time left, so the node refuses it at once.
+  void Forward(uint8_t from, uint64_t id);
+
+  // The id in the next reply; nullopt if the stream ends.
+  [[nodiscard]] std::optional<uint64_t> AwaitReply();
+
   // Waits for the end of the stream. REQUIRES: called once.
   [[nodiscard]] grpc::Status AwaitEnd();
 
@@ -95,8 +103,10 @@ class DiallingPeer {
 // Node n2 of a cluster of n1 to n4. It has its topology, and links only with those the test says.
 class LinksWorld {
  public:
+  // With `link_loops`, the node has two shards.
   explicit LinksWorld(Duration redial_every = std::chrono::milliseconds(5),
-                      Duration connect_timeout = std::chrono::seconds(60));
+                      Duration connect_timeout = std::chrono::seconds(60), uint32_t link_loops = 0,
+                      PeerLink::OnForwards on_forwards = {});
   ~LinksWorld();
 
   void SetTargets(std::vector<node::LinkTarget> targets,
@@ -108,6 +118,8 @@ class LinksWorld {
   void HoldNode(absl::Notification& is_stuck, absl::Notification& may_go_on);
 
   [[nodiscard]] HelloClient& hello_client() { return hello_client_; }
+
+  void AwaitLoops() { loops_.AwaitReported(); }
 
   // Nothing is linked any more, and never will be.
   void StopLinks() { links_.Stop(); }
@@ -154,16 +166,16 @@ class LinksWorld {
   std::unique_ptr<storage::DataDir> data_dir_;
   storage::MemoryLog log_;
   storage::MemoryStore store_;
-  partition::StateMachines machines_{store_};
+  std::vector<partition::StateMachines> machines_;
   runtime::SteadyClock clock_;
   Lines logger_;
   runtime::Runtime runtime_;
-  EventLoop loop_{runtime_};
+  EventLoops loops_;
   Credentials plaintext_;
   Links links_;
   HelloClient hello_client_;
   Refusals refusals_{logger_, clock_};
-  PeerService service_{loop_, runtime_, links_, plaintext_, refusals_};
+  PeerService service_{loops_.first(), runtime_, links_, plaintext_, refusals_};
   Wire wire_{links_};
   std::unique_ptr<grpc::Server> server_;
   std::string address_;

@@ -24,11 +24,14 @@ class PipelineFlowTest : public ::testing::Test {
   }
 
   void Answer(size_t bytes = 1) {
-    flow_.Add([bytes](auto& answer) { answer.mutable_get()->set_value(std::string(bytes, 'x')); });
+    AnswerEncoder encoder;
+    encoder.Add(
+        [bytes](auto& answer) { answer.mutable_get()->set_value(std::string(bytes, 'x')); });
+    flow_.Add(encoder.Take());
   }
 
   PipelineFlow flow_;
-  std::vector<PipelineFlow::Message> written_;
+  std::vector<EncodedAnswers> written_;
 };
 
 TEST_F(PipelineFlowTest, OneReadAndOneWriteAreOutstanding) {
@@ -49,7 +52,17 @@ TEST_F(PipelineFlowTest, WhatIsAnsweredDuringAWriteIsOneMessage) {
   flow_.OnWritten(true);
   (void)Steps();
   ASSERT_EQ(written_.size(), 2);
-  EXPECT_EQ(written_.back().response->answers_size(), 3);
+  std::string bytes;
+  for (const grpc::Slice& slice : written_.back().slices) bytes.append(slice.begin(), slice.end());
+  ::kvd::v1::PipelineResponse response;
+  ASSERT_TRUE(response.ParseFromString(bytes));
+  EXPECT_EQ(response.answers_size(), 3);
+}
+
+TEST_F(PipelineFlowTest, AnswersThatDoNotFitBeginAnotherMessage) {
+  for (int i = 0; i < 3; ++i) Answer(EncodedAnswers::kFullBytes / 3);
+  (void)Steps();
+  EXPECT_EQ(written_.back().slices.size(), 2);
 }
 
 TEST_F(PipelineFlowTest, NothingIsReadWhileEnoughOperationsAreUnderway) {

@@ -8,24 +8,34 @@ namespace {
 TEST(ReadAheadTest, AQuietLinkReadsWhenItsFrameIsHandled) {
   ReadAhead link;
   EXPECT_FALSE(link.OnRead(100, /*is_busy=*/false));
-  EXPECT_TRUE(link.OnHandled());
+  EXPECT_TRUE(link.OnHandled(100));
 }
 
 TEST(ReadAheadTest, ABusyLinkReadsAllThatHasArrivedAndNeverTwiceAtATime) {
   ReadAhead link;
   EXPECT_TRUE(link.OnRead(100, /*is_busy=*/true));
   EXPECT_TRUE(link.OnRead(100, /*is_busy=*/false));
-  EXPECT_FALSE(link.OnHandled());
-  EXPECT_FALSE(link.OnHandled());
+  EXPECT_FALSE(link.OnHandled(100));
+  EXPECT_FALSE(link.OnHandled(100));
 }
 
-TEST(ReadAheadTest, ANodeThatFallsBehindStopsTheLinkUntilItHasCaughtUp) {
+TEST(ReadAheadTest, ANodeThatFallsBehindStopsTheLinkUntilThereIsRoomAgain) {
   ReadAhead link;
+  EXPECT_TRUE(link.OnRead(100, /*is_busy=*/true));
   EXPECT_TRUE(link.OnRead(ReadAhead::kMaxBytes / 2, /*is_busy=*/true));
   EXPECT_FALSE(link.OnRead(ReadAhead::kMaxBytes / 2, /*is_busy=*/true));
-  EXPECT_FALSE(link.OnHandled());
-  EXPECT_TRUE(link.OnHandled());
-  EXPECT_TRUE(link.OnRead(ReadAhead::kMaxBytes / 2, /*is_busy=*/true));
+  EXPECT_FALSE(link.OnHandled(100));
+  EXPECT_TRUE(link.OnHandled(ReadAhead::kMaxBytes / 2));
+  EXPECT_FALSE(link.OnHandled(ReadAhead::kMaxBytes / 2));
+}
+
+TEST(ReadAheadTest, AFailedReadIsRepeatedOnlyWhenAllFramesAreHandled) {
+  ReadAhead link;
+  EXPECT_TRUE(link.OnRead(100, /*is_busy=*/true));
+  EXPECT_TRUE(link.OnRead(100, /*is_busy=*/true));
+  EXPECT_TRUE(link.OnFailed());
+  EXPECT_FALSE(link.OnHandled(100));
+  EXPECT_TRUE(link.OnHandled(100));
 }
 
 TEST(ReadAheadTest, NeitherOneMessageNorAHeartbeatMakesAPeerBusy) {
