@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/node/core/shard.h"
 #include "server/raft/follower_progress.h"
 #include "server/topology/reports.h"
 
@@ -107,10 +108,49 @@ void SnapshotSender::Rewind(Channel& channel) const {
 void SnapshotSender::Settle() {
   for (auto& [key, channel] : channels_) {
     if (channel.stream) Review(channel);
-    while (!channel.stream && !channel.waiting.empty()) StartNext(channel);
+    if (!channel.stream) StartInTurn(key, channel);
     if (channel.stream) Pump(channel);
   }
-  std::erase_if(channels_, [](const auto& each) { return !each.second.stream; });
+  std::erase_if(channels_, [](const auto& each) {
+    return !each.second.stream && each.second.turn == Turn::kNone;
+  });
+}
+
+void SnapshotSender::StartInTurn(const ChannelKey& key, Channel& channel) {
+  const bool is_alone = context_.shard.count == 1;
+  if (is_alone || channel.turn == Turn::kGranted) {
+    while (!channel.stream && !channel.waiting.empty()) StartNext(channel);
+    if (is_alone) return;
+    channel.turn = Turn::kUsed;
+  }
+  if (channel.turn == Turn::kUsed && !channel.stream) {
+    Tell(kFirstShard, SnapshotTurn::Kind::kRelease, key);
+    channel.turn = Turn::kNone;
+  }
+  if (channel.turn == Turn::kNone && !channel.waiting.empty()) {
+    Tell(kFirstShard, SnapshotTurn::Kind::kRequest, key);
+    channel.turn = Turn::kRequested;
+  }
+}
+
+void SnapshotSender::OnTurn(const SnapshotTurn& turn) {
+  if (turn.kind == SnapshotTurn::Kind::kGrant) {
+    channels_.at(turn.channel).turn = Turn::kGranted;
+    return;
+  }
+  std::deque<uint32_t>& shards = turns_[turn.channel];
+  if (turn.kind == SnapshotTurn::Kind::kRequest) {
+    shards.push_back(turn.from_shard);
+    if (shards.size() > 1) return;
+  } else {
+    shards.pop_front();
+  }
+  if (!shards.empty()) return Tell(shards.front(), SnapshotTurn::Kind::kGrant, turn.channel);
+  turns_.erase(turn.channel);
+}
+
+void SnapshotSender::Tell(uint32_t shard, SnapshotTurn::Kind kind, const ChannelKey& key) {
+  effects_.shard_messages[shard].snapshot_turns.push_back({kind, key, context_.shard.index});
 }
 
 // Whether the leader that asked for the snapshot still waits for it.

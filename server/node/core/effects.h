@@ -110,6 +110,15 @@ struct LinkSet {
   std::vector<topology::Removed> removed = {};  // Former members; refused if they dial.
 };
 
+// Shards take turns at sending snapshots to a peer (catch_up/snapshot_sender.h).
+struct SnapshotTurn {
+  enum class Kind : uint8_t { kRequest, kGrant, kRelease };
+
+  Kind kind = Kind::kRequest;
+  std::pair<NodeId, bool> channel;  // The peer, and whether the snapshots are for its learners.
+  uint32_t from_shard = 0;
+};
+
 struct ShardMessage {
   std::optional<topology::Topology> topology;              // A new, already durable topology.
   std::optional<topology::IncarnationTable> incarnations;  // The peers' stored incarnations.
@@ -128,6 +137,7 @@ struct ShardMessage {
   std::vector<uint64_t> cuts = {};                             // As in Frame.
   std::optional<std::pair<uint32_t, uint64_t>> retained = {};  // A shard, and its retained bytes.
   std::vector<ChunkWritten> paced_chunks = {};                 // For SnapshotReceiver::Pace().
+  std::vector<SnapshotTurn> snapshot_turns = {};
 };
 
 using CallAnswer = std::pair<CallId, Answer>;
