@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <functional>
 #include <future>
 #include <thread>
 #include <utility>
@@ -79,9 +80,9 @@ LogLevel ChangeLogLevel(observability::LineLogger& logger, LogLevel level,
 // Replicas apply the same entries, and would all be slowed down by a flush at the same moment. Each
 // process therefore flushes somewhat early, at a random pace. That also keeps RocksDB's
 // memtable from overflowing into a second, small file.
-runtime::ApplierThread::FlushEvery DrawFlushEvery(const storage::Sizing& sizing) {
+runtime::FlushEvery DrawFlushEvery(const storage::Sizing& sizing) {
   const auto per_mille = static_cast<uint32_t>(700 + SystemRandom().Below(200));
-  return {.interval = runtime::ApplierThread::FlushEvery{}.interval * per_mille / 1000,
+  return {.interval = runtime::FlushEvery{}.interval * per_mille / 1000,
           .bytes = sizing.write_buffer_bytes * per_mille / 1000};
 }
 
@@ -163,9 +164,8 @@ std::optional<ExitError> Instance::Serve(NodeData::Recovered recovered,
   runtime_ = std::make_unique<runtime::Runtime>(
       runtime::Runtime::Options{
           .node = NodeOptions(std::move(recovered), unreached),
-          .shards = CountShards(setup_.node.shards),
           .flush_every = DrawFlushEvery(data_.sizing()),
-          .measure_disk = [this] { return data_.Measure(); },
+          .measure_disk = std::bind_front(&NodeData::Measure, &data_),
           .on_applied = [this](Duration took) { data_.metrics().NoteApplied(took); },
           .on_fatal = [this](const Status& status) { data_.Fail(status); },
           .on_condemned = [this](const std::string& why) { data_.Condemn(why); },
@@ -193,7 +193,9 @@ std::optional<ExitError> Instance::Serve(NodeData::Recovered recovered,
                          [&logger = logger_](LogLevel level, const std::string& asked_by) {
                            return ChangeLogLevel(logger, level, asked_by);
                          },
-                     .cache_needs = [this] { return data_.cache_needs(); }}},
+                     .cache_needs = [this] { return data_.cache_needs(); }},
+          .client_loops = setup_.threads.client_loops,
+          .link_loops = setup_.threads.link_loops},
       *credentials_, *runtime_, logger_);
   if (auto failure = OpenRespPort(certificates, access.resp_settings())) return failure;
   if (resp_ != nullptr && stored) resp_->OnTopology(*stored);

@@ -5,7 +5,6 @@
 #pragma once
 
 #include <cstdint>
-#include <span>
 #include <string>
 
 #include "common/log.h"
@@ -22,9 +21,10 @@ class Host {
 
   virtual void Log(const LogLine& line) = 0;
 
-  // Queue work for the log writer (log_batch.h), for the DiskWorker, and for the reader of scans.
+  // Queue work for the log writer (log_batch.h), for a shard's DiskWorker, and for the reader of
+  // scans.
   virtual void Write(LogJob job) = 0;
-  virtual void Work(node::DiskJobs jobs) = 0;
+  virtual void Work(uint32_t shard, node::DiskJobs&& jobs) = 0;
   virtual void Scan(node::ScanJob job) = 0;
   virtual void Scan(node::EventsJob job) = 0;
 
@@ -41,9 +41,9 @@ class Host {
   virtual void OnStepAnswer(const node::StepAnswer& /*answer*/) {}
 };
 
-// Merges the effects of one or more shards, and passes them to `host` and `transport`. If a shard
-// has found that the disk lost writes (Effects::condemned), only the log lines are written, and
-// OnCondemned() is called. REQUIRES: `all` is not empty.
-void CarryOut(std::span<node::Effects> all, Host& host, Transport& transport);
+// Moves the effects of a round of `shard` to `host` and `transport`. If the shard has found that
+// the disk lost writes (Effects::condemned), only the log lines are written, and OnCondemned() is
+// called.
+void CarryOut(uint32_t shard, node::Effects& effects, Host& host, Transport& transport);
 
 }  // namespace kvd::driver

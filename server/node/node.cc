@@ -1,6 +1,7 @@
 #include "server/node/node.h"
 
 #include <algorithm>
+#include <iterator>
 #include <memory>
 #include <utility>
 
@@ -9,6 +10,28 @@
 #include "server/node/quarantine.h"
 
 namespace kvd::node {
+namespace {
+
+template <typename Job>
+void PutBack(std::vector<Job>& unanswered, std::vector<Job>& later) {
+  if (unanswered.empty()) return;
+  std::ranges::move(later, std::back_inserter(unanswered));
+  later.swap(unanswered);
+}
+
+// Returns whether any read was answered. They leave `jobs` meanwhile, because answers may add more.
+bool OfferReads(DiskJobs& jobs, const std::function<void(Node::Reads&)>& answer) {
+  if (jobs.reads.empty() && jobs.part_reads.empty()) return false;
+  Node::Reads reads{std::exchange(jobs.reads, {}), std::exchange(jobs.part_reads, {})};
+  const size_t offered = reads.values.size() + reads.parts.size();
+  answer(reads);
+  const bool has_answered = reads.values.size() + reads.parts.size() < offered;
+  PutBack(reads.values, jobs.reads);
+  PutBack(reads.parts, jobs.part_reads);
+  return has_answered;
+}
+
+}  // namespace
 
 Node::Node(Options options, Instant now)
     : parts_(std::make_unique<NodeParts>(std::move(options), now)) {}
@@ -61,12 +84,16 @@ Instant Node::NextWakeAt() const {
                    parts.scans.rounds.NextWakeAt(), parts.verifier.NextWakeAt()});
 }
 
-Effects Node::TakeEffects() {
+Effects Node::TakeEffects(const std::function<void(Reads&)>& answer_at_once) {
   NodeParts& parts = *parts_;
-  do {
-    parts.Settle();
-  } while (parts.damage.is_outvoted() &&
-           FailQuarantinedReads(*this, parts.effects, parts.context.now));
+  const auto settle = [&] {
+    do {
+      parts.Settle();
+    } while (parts.damage.is_outvoted() &&
+             FailQuarantinedReads(*this, parts.effects, parts.context.now));
+  };
+  settle();
+  if (answer_at_once && OfferReads(parts.effects, answer_at_once)) settle();
   if (parts.watches.recent.is_recording()) {
     for (partition::ApplyJob& job : parts.effects.applies) job.is_watched = true;
   }
@@ -123,6 +150,7 @@ void Node::OnShardMessage(ShardMessage message, Instant now) {
     parts.transactions.OnResult(std::move(result));
   parts.cuts.Renew(message.cuts);
   for (const ChunkWritten& chunk : message.paced_chunks) parts.snapshot_receiver.Pace(chunk);
+  for (const SnapshotTurn& turn : message.snapshot_turns) parts.snapshots.OnTurn(turn);
   // These come from any shard, and may overtake the topology that the first one sends.
   const bool may_be_early = !message.errand_orders.empty() || message.damaged ||
                             !message.outvoted.empty() || message.stored_outvoted ||

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -149,7 +150,13 @@ class Node {
   // True if this node leads no partition that another node could lead.
   [[nodiscard]] bool HasHandedOver() const;
 
-  [[nodiscard]] Effects TakeEffects();
+  // `answer_at_once` may answer reads by OnRead() and OnPartsRead(), and removes those from its
+  // argument. What follows from its answers is then part of the same effects.
+  struct Reads {
+    std::vector<ReadJob> values;
+    std::vector<PartsJob> parts;
+  };
+  [[nodiscard]] Effects TakeEffects(const std::function<void(Reads&)>& answer_at_once = {});
   [[nodiscard]] Instant NextWakeAt() const;
 
   [[nodiscard]] const Shard& shard() const;

@@ -114,10 +114,23 @@ StatusOr<std::vector<PartitionId>> PartitionsWithData(
 
 }  // namespace
 
+void StateTotals::operator+=(const StateTotals& other) {
+  partitions += other.partitions;
+  bytes += other.bytes;
+  session_bytes += other.session_bytes;
+  parts.keys += other.parts.keys;
+  parts.parts += other.parts.parts;
+  parts.bytes += other.parts.bytes;
+  parts.drafts += other.parts.drafts;
+  parts.trash_parts += other.parts.trash_parts;
+}
+
 StatusOr<std::vector<StateMachines::Opened>> StateMachines::Open(
-    std::span<const storage::GroupExtent> extents) {
+    std::span<const storage::GroupExtent> extents,
+    const std::function<bool(PartitionId)>& is_foreign) {
   KVD_CHECK(appliers_.empty(), "Open() comes first and once");
-  KVD_ASSIGN_OR_RETURN(const auto partitions, PartitionsWithData(store_, extents));
+  KVD_ASSIGN_OR_RETURN(auto partitions, PartitionsWithData(store_, extents));
+  if (is_foreign) std::erase_if(partitions, is_foreign);
   KVD_RETURN_IF_ERROR(CheckLogsExist(partitions, extents));
   std::vector<Opened> opened;
   bool dropped = false;
@@ -202,12 +215,14 @@ SharedHistory StateMachines::history(PartitionId partition) const {
   return it == appliers_.end() ? nullptr : it->second.history();
 }
 
-uint64_t StateMachines::average_bytes() const {
-  uint64_t bytes = 0;
+StateTotals StateMachines::totals() const {
+  StateTotals sum{.partitions = appliers_.size(), .parts = part_counts()};
   for (const PartitionId partition : appliers_.SortedKeys()) {
-    bytes += applied(partition).size().bytes;
+    const Applier& applier = appliers_.at(partition);
+    sum.bytes += applier.applied().size().bytes;
+    sum.session_bytes += applier.sessions().bytes();
   }
-  return appliers_.empty() ? 0 : bytes / appliers_.size();
+  return sum;
 }
 
 PartCounts StateMachines::part_counts() const {
@@ -223,14 +238,6 @@ PartCounts StateMachines::part_counts() const {
     counts.trash_parts += totals->trash.count;
   }
   return counts;
-}
-
-uint64_t StateMachines::session_bytes() const {
-  uint64_t bytes = 0;
-  for (const PartitionId partition : appliers_.SortedKeys()) {
-    bytes += appliers_.at(partition).sessions().bytes();
-  }
-  return bytes;
 }
 
 Applier& StateMachines::ApplierOf(const ApplyJob& job) {

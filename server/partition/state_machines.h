@@ -1,5 +1,5 @@
-// The state machines of all partitions of a node, on one store. It applies committed entries,
-// reads, and creates and installs snapshots.
+// The state machines of all partitions of one shard. All shards of a node share one store. It
+// applies committed entries, reads, and creates and installs snapshots.
 //
 // It has no thread, clock or disk of its own. The daemon runs it on RocksDB, and the simulator on
 // stores in memory.
@@ -10,6 +10,7 @@
 // Threading: confined to the applier thread, except FlushData(), gate() and store().
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <span>
@@ -73,6 +74,17 @@ struct Applied {
   Status damage = {};
 };
 
+// Sums over partitions that have not halted.
+struct StateTotals {
+  uint64_t partitions = 0;
+  uint64_t bytes = 0;          // Of keys, values and parts.
+  uint64_t session_bytes = 0;  // Approximate memory used by the recorded outcomes of requests.
+  PartCounts parts = {};
+
+  void operator+=(const StateTotals& other);
+  [[nodiscard]] uint64_t average_bytes() const { return partitions == 0 ? 0 : bytes / partitions; }
+};
+
 class StateMachines {
  public:
   // `forget_after`: see Sessions::set_forget_after(). `draft_ms`: see PartLedger.
@@ -83,12 +95,14 @@ class StateMachines {
   // Open() loads every partition of the store, and must be called once, first. Entries above the
   // applied index stay in the log until Raft commits them (see recovery/load_replica.h). `extents`
   // come from the log. Leftover data of removed replicas is dropped. DATA_LOSS if a partition has
-  // data but no log.
+  // data but no log. Partitions for which `is_foreign` holds are left to other shards.
   struct Opened {
     PartitionId partition;
     uint64_t clients = 0;  // The number of sessions loaded, which determines the recovery time.
   };
-  [[nodiscard]] StatusOr<std::vector<Opened>> Open(std::span<const storage::GroupExtent> extents);
+  [[nodiscard]] StatusOr<std::vector<Opened>> Open(
+      std::span<const storage::GroupExtent> extents,
+      const std::function<bool(PartitionId)>& is_foreign = {});
 
   // Applies the entries with one store batch per partition, or several if they touch large values.
   // Skips partitions that have halted before. After an error the node must stop.
@@ -129,11 +143,8 @@ class StateMachines {
   // The partition's reigns; null if it has none.
   [[nodiscard]] SharedHistory history(PartitionId partition) const;
 
-  [[nodiscard]] uint64_t average_bytes() const;
+  [[nodiscard]] StateTotals totals() const;
   [[nodiscard]] PartCounts part_counts() const;
-
-  // Approximate memory used by the recorded outcomes of requests, in all partitions.
-  [[nodiscard]] uint64_t session_bytes() const;
 
   // Start sending or receiving a snapshot. The partition can still be applied and read meanwhile. A
   // partition may receive only one snapshot at a time.

@@ -1,15 +1,15 @@
-// The thread that runs the driver::DiskWorker, so that no shard waits for the disk. It leaves
-// the reads of snapshots, and those of a driver::Prefetcher, to readers of its own.
+// The thread that runs the driver::DiskWorker of one shard, so that the shard never waits for the
+// disk. It leaves the reads of snapshots, and those of a driver::Prefetcher, to readers. Between
+// batches it measures the disk or starts a flush, if that is due for the node (appliers.h).
 //
-// It also has the store flushed by another thread: after a number of bytes and at intervals, so
-// that the log can be truncated and a start after a crash has little to apply again, and after an
-// installed snapshot or a dropped replica. And it measures the free space of the disk.
-//
-// Owns: its thread, its readers, and one more during a flush. Threading: thread-safe.
+// Owns: its thread, and one more during a flush that it has started. Threading: Do() and
+// OnFlushed() on any thread, all else on its owner's.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <future>
+#include <map>
 #include <span>
 #include <thread>
 #include <utility>
@@ -20,82 +20,69 @@
 #include "common/status.h"
 #include "server/driver/disk_worker.h"
 #include "server/driver/prefetcher.h"
+#include "server/runtime/disk_meter.h"
+#include "server/runtime/flush_schedule.h"
 #include "server/runtime/queue.h"
 #include "server/runtime/reader_pool.h"
 #include "server/runtime/yielder.h"
 
 namespace kvd::runtime {
 
-struct DiskUsage {
-  uint64_t used_bytes = 0;   // The size of this node's files.
-  topology::Disk disk = {};  // The capacity and usage of the whole file system.
-  node::Headroom headroom = {};
-  Status damage = {};  // Not OK if the store has found corrupt data.
-};
-
 class ApplierThread final : private driver::DiskWorker {
  public:
-  // Called on the applier thread; on_done also by its readers. After on_fatal nothing more is
-  // applied.
-  struct Callbacks {
+  using Flush = FlushSchedule::Flush;
+
+  // What the appliers of a node have in common. Appliers::Callbacks explains the callbacks.
+  struct Shared {
+    FlushSchedule& flushes;
+    DiskMeter& meter;
+    ReaderPool& readers;
+    std::function<void(Flush)> run_flush;
     std::function<void(driver::Reports)> on_done;
-    std::function<void(std::vector<driver::Flushed>)> on_flushed;
-    std::function<void(DiskUsage)> on_disk;
-    std::function<DiskUsage()> measure_disk;
     std::function<void(Status)> on_fatal;
-
-    // Gets the time that it took to apply a batch of entries.
-    std::function<void(Duration)> on_applied = {};
+    std::function<void(Duration)> on_applied;
   };
 
-  // The store is flushed and the log truncated after `interval` or `bytes`, whichever comes first.
-  struct FlushEvery {
-    Duration interval = std::chrono::seconds(60);
-    uint64_t bytes = uint64_t{32} << 20U;  // Counts the bytes of applied entries.
-  };
+  // All references must outlive this object.
+  ApplierThread(uint32_t shard, partition::StateMachines& machines, const storage::Log& log,
+                const Clock& clock, Shared shared);
 
-  // All reference arguments must outlive this object.
-  ApplierThread(partition::StateMachines& machines, const storage::Log& log, const Clock& clock,
-                FlushEvery flush_every, Callbacks callbacks);
+  void Start();
 
-  // Finishes the queued jobs that are not parked, flushes, then ends the thread.
-  ~ApplierThread() override;
+  // Finishes the queued jobs that are not parked, and ends its threads. Required after Start().
+  void Stop();
 
-  void Do(node::DiskJobs jobs) { jobs_.Push(std::move(jobs)); }
+  void Do(node::DiskJobs&& jobs) { jobs_.Push(std::move(jobs)); }
+  void OnFlushed(Flush flush) { jobs_.Push(flush); }
+
+  // Reports what `flush` has made durable. Its owner may call this only after Stop().
+  [[nodiscard]] Status ReportFlushed(Flush flush);
 
  private:
-  struct FlushEnded {};
-  using Queued = std::variant<node::DiskJobs, driver::Prefetcher::Place, FlushEnded>;
+  using Queued = std::variant<node::DiskJobs, driver::Prefetcher::Place, Flush>;
 
   StatusOr<std::vector<partition::Applied>> Apply(
       std::span<const partition::ApplyJob> jobs) override;
 
   void Run();
   [[nodiscard]] Status WorkOff(std::vector<Queued> queued);
+  void HoldUntilFlushed(driver::Report report);
   [[nodiscard]] partition::AfterExpiredKey YieldWhileIdle(Yielder& yielder);
   void SweepAndReport(const partition::SweepJob& job);
-  [[nodiscard]] Instant NextFlush() const;
-  void MeasureIfDue();
-  void FlushIfDue();
-  [[nodiscard]] Status EndFlush();
-  [[nodiscard]] Status LastFlush();
+  void MeasureIfDue(Instant now);
+  void FlushIfDue(Instant now);
 
+  const uint32_t shard_;
   const Clock& clock_;
-  const FlushEvery flush_every_;
-  const Callbacks callbacks_;
+  const Shared shared_;
   Queue<Queued> jobs_;
   driver::Prefetcher prefetcher_;
-  ReaderPool readers_;
-  Instant measure_at_;                  // When the disk is measured next.
-  uint64_t measure_after_ = 0;          // Measure early once this many bytes were written.
-  uint64_t unmeasured_bytes_ = 0;       // Bytes written since the disk was last measured.
-  uint64_t unflushed_bytes_ = 0;        // Bytes applied since the last flush began.
-  driver::Reports unflushed_;           // Job results that are reported after the next flush.
-  Instant report_at_ = Instant::max();  // When to flush so that `unflushed_` can be reported.
-  Instant truncate_at_;                 // When to flush next in order to truncate the log.
-  std::future<Status> flushing_;        // The result of the flush in progress; invalid if none.
-  driver::Reports being_flushed_;       // Job results that wait for the flush in progress.
-  bool truncating_ = false;             // The flush in progress lets the log be truncated.
+  Instant measure_at_;
+  Instant flush_at_ = Instant::max();
+  uint64_t applied_bytes_ = 0;                     // Of the entries of the current batch.
+  uint64_t written_bytes_ = 0;                     // The same, and its chunks of snapshots.
+  std::map<uint64_t, driver::Reports> unflushed_;  // By the number of the flush that they wait for.
+  std::future<void> flushing_;
   std::thread thread_;
 };
 

@@ -14,6 +14,9 @@ constexpr Duration kReportWithin = std::chrono::microseconds(500);
 // If no task is taken for this long, the next one gets a further thread although the disk is quick.
 constexpr Duration kStuckAfter = std::chrono::milliseconds(5);
 
+// On a quick disk, a further thread is worth waking if so many tasks wait for each that is awake.
+constexpr size_t kBacklogPerReader = 4;
+
 uint64_t ValueBytesOf(const driver::Reports& reports) {
   uint64_t bytes = 0;
   for (const driver::Report& report : reports) {
@@ -28,25 +31,33 @@ uint64_t ValueBytesOf(const driver::Reports& reports) {
 
 }  // namespace
 
-void ReaderPool::Do(Task task) {
-  const std::lock_guard lock(mu_);
+void ReaderPool::DoAll(std::span<Task> tasks) {
+  std::unique_lock lock(mu_);
   if (is_stopped_) return;
-  tasks_.push_back(std::move(task));
-  WakeIfNeeded();
+  for (Task& task : tasks) tasks_.push_back(std::move(task));
+  WakeAndUnlock(lock);
 }
 
 // REQUIRES: `mu_` is held.
-void ReaderPool::WakeIfNeeded() {
-  if (tasks_.size() <= wakeups_ || awake_ == options_.max_threads) return;
-  const Instant now = clock_.Now();
-  if (awake_ > 0 && now < progress_at_ + kStuckAfter && !options_.is_slow()) return;
-  progress_at_ = now;
-  if (++awake_ > threads_.size()) {
-    threads_.emplace_back([this] { Run(); });
-  } else {
+bool ReaderPool::NeedsThread() const {
+  if (tasks_.size() <= wakeups_ || awake_ == options_.max_threads) return false;
+  if (awake_ < options_.quick_threads && tasks_.size() >= awake_ * kBacklogPerReader) return true;
+  return clock_.Now() >= progress_at_ + kStuckAfter || options_.is_slow();
+}
+
+void ReaderPool::WakeAndUnlock(std::unique_lock<std::mutex>& lock) {
+  size_t sleepers = 0;
+  while (NeedsThread()) {
+    progress_at_ = clock_.Now();
+    if (++awake_ > threads_.size()) {
+      threads_.emplace_back([this] { Run(); });
+      break;  // The new thread starts the next one, if that is still needed.
+    }
     ++wakeups_;
-    woken_.notify_one();
+    ++sleepers;
   }
+  lock.unlock();
+  for (; sleepers > 0; --sleepers) woken_.notify_one();
 }
 
 // Returns null if the pool is stopped, or if it has no task and the caller does not wait.
@@ -62,7 +73,7 @@ ReaderPool::Task ReaderPool::Take(bool waits) {
   Task task = std::move(tasks_.front());
   tasks_.pop_front();
   progress_at_ = clock_.Now();
-  WakeIfNeeded();
+  WakeAndUnlock(lock);
   return task;
 }
 

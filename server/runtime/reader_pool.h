@@ -1,7 +1,8 @@
 // Threads that read the store side by side, so that a slow disk has many reads in flight.
 //
 // While the disk is quick, one thread does all tasks and reports them together, because a thread
-// switch costs more than a read from the kernel's cache. Threads start when they are first needed.
+// switch costs more than a read from the kernel's cache. Up to `quick_threads` share a backlog.
+// Threads start when they are first needed.
 //
 // Owns: its threads. Threading: thread-safe.
 #pragma once
@@ -12,6 +13,7 @@
 #include <deque>
 #include <functional>
 #include <mutex>
+#include <span>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -36,6 +38,7 @@ class ReaderPool {
   struct Options {
     const char* name;  // Of the threads.
     size_t max_threads = kMaxThreads;
+    size_t quick_threads = 1;
     std::function<bool()> is_slow;
     std::function<void(driver::Reports)> on_done;
 
@@ -49,14 +52,16 @@ class ReaderPool {
   ReaderPool(const ReaderPool&) = delete;
   ReaderPool& operator=(const ReaderPool&) = delete;
 
-  void Do(Task task);
+  void Do(Task task) { DoAll({&task, 1}); }
+  void DoAll(std::span<Task> tasks);  // Moves from `tasks`.
 
   // Waits for the running tasks. Queued and later ones are dropped.
   void Stop();
 
  private:
   void Run();
-  void WakeIfNeeded();
+  [[nodiscard]] bool NeedsThread() const;
+  void WakeAndUnlock(std::unique_lock<std::mutex>& lock);
   [[nodiscard]] Task Take(bool waits);
 
   const Options options_;

@@ -44,16 +44,17 @@ Runtime::Event DeliveryOf(driver::Reports reports) {
 }  // namespace
 
 Runtime::Runtime(Options options, storage::Log& log, storage::DataDir& data_dir,
-                 partition::StateMachines& machines, const Clock& clock, Logger& logger)
+                 std::span<partition::StateMachines> machines, const Clock& clock, Logger& logger)
     : options_(std::move(options)),
       partitions_(options_.node.founding.terms.partitions),
       key_tags_(options_.node.founding.topology && options_.node.founding.topology->key_tags),
       log_(log),
       data_dir_(data_dir),
       machines_(machines),
+      store_(machines.front().store()),
       clock_(clock),
       logger_(logger) {
-  for (uint32_t i = 0; i < options_.shards; ++i) shards_.push_back(std::make_unique<Shard>());
+  for (size_t i = 0; i < machines.size(); ++i) shards_.push_back(std::make_unique<Shard>());
 }
 
 Runtime::~Runtime() {
@@ -66,11 +67,10 @@ void Runtime::Start(driver::Transport& transport) {
       log_, data_dir_,
       LogWriter::Callbacks{.on_done = std::bind_front(&Runtime::Deliver, this),
                            .on_fatal = std::bind_front(&Runtime::Fatal, this)});
-  applier_ = std::make_unique<ApplierThread>(machines_, log_, clock_, options_.flush_every,
-                                             ApplierCallbacks());
-  scanner_ =
-      std::make_unique<ScanThread>(machines_.store(), log_, clock_, disk_full_,
-                                   std::bind_front(&Runtime::Deliver, this), /*helpers=*/shards());
+  appliers_ =
+      std::make_unique<Appliers>(machines_, log_, clock_, options_.flush_every, ApplierCallbacks());
+  scanner_ = std::make_unique<ScanThreads>(store_, log_, clock_, disk_full_,
+                                           std::bind_front(&Runtime::Deliver, this), shards());
   auto divided = node::Divide(std::move(options_.node), shards());
   // Create all nodes before starting any thread, because shards post to each other.
   for (uint32_t i = 0; i < shards(); ++i) {
@@ -89,14 +89,16 @@ void Runtime::Stop() {
   checker_.Stop();
   readers_.Stop();
   scanner_.reset();
-  applier_.reset();
+  appliers_.reset();
   writer_.reset();
 }
 
 uint32_t Runtime::ShardFor(const node::Operation& operation) const {
-  if (shards() == 1 || std::holds_alternative<node::Administer>(operation) ||
-      std::holds_alternative<node::Scan>(operation)) {
+  if (shards() == 1 || std::holds_alternative<node::Administer>(operation)) {
     return node::kFirstShard;
+  }
+  if (const auto* scan = std::get_if<node::Scan>(&operation)) {
+    return node::ShardOfScan(*scan, scans_++, shards(), partitions_);
   }
   const KeyPlacement placement{.partitions = partitions_, .tags = key_tags_};
   return node::ShardOf(placement.PartitionOf(KeyOf(operation)), shards());
@@ -208,79 +210,92 @@ void Runtime::Round(Shard& shard) {
   shard.mailbox.Finish(fatal_ ? Instant::max() : shard.node->NextWakeAt());
 }
 
+void Runtime::ExchangeMemoryUse(node::Node& node) {
+  node.SetMemoryOfOtherShards(memory_.Exchange(node.shard().index, node.memory_use()));
+}
+
 void Runtime::Run(Shard& shard, std::span<Event> events, Instant now) {
   node::Node& node = *shard.node;
   node.OnWallClock(WallClock(), now);
-  for (Event& event : events) event(node, now);
+  const bool shares_memory = shards() > 1;
+  for (Event& event : events) {
+    if (shares_memory) ExchangeMemoryUse(node);
+    event(node, now);
+  }
   node.Advance(now);
-  absl::InlinedVector<node::Effects, 2> wanted;
-  node::Effects& effects = wanted.emplace_back(node.TakeEffects());
-  const bool has_parts =
-      !effects.part_reads.empty() && AnswerFromMemory(node, effects.part_reads, now);
-  if (AnswerFromMemory(node, effects.reads, now) || has_parts) wanted.push_back(node.TakeEffects());
-  driver::CarryOut(wanted, *this, *transport_);
+  const auto answer = [&](node::Node::Reads& reads) {
+    if (!reads.parts.empty()) AnswerFromMemory(node, reads.parts, now);
+    AnswerFromMemory(node, reads.values, now);
+  };
+  node::Effects effects = node.TakeEffects(std::cref(answer));
+  if (shares_memory) ExchangeMemoryUse(node);
+  driver::CarryOut(node.shard().index, effects, *this, *transport_);
 }
 
-// Answers those `reads` whose values are in memory, and removes them from the list. Returns whether
-// it answered any. A lookup that misses wastes a third of the cost of a full read, so the lookups
-// stop after several misses in a row.
-bool Runtime::AnswerFromMemory(node::Node& node, std::vector<node::ReadJob>& reads, Instant now) {
+// Answers those `reads` whose values are in memory, and removes them from the list. A lookup that
+// misses wastes a third of the cost of a full read, so the lookups stop after several misses in a
+// row.
+void Runtime::AnswerFromMemory(node::Node& node, std::vector<node::ReadJob>& reads, Instant now) {
   constexpr int kEnoughMisses = 4;
   uint64_t value_bytes = 0;
   int misses = 0;
-  return std::erase_if(reads, [&](const node::ReadJob& job) {
-           if (value_bytes >= kEnoughValueBytes || misses >= kEnoughMisses) return false;
-           auto known = driver::Peek(machines_, job);
-           misses = known ? 0 : misses + 1;
-           if (!known) return false;
-           if (known->value) value_bytes += known->value->value.size();
-           node.OnRead(job.ticket, std::move(known->value), now);
-           return true;
-         }) > 0;
+  const partition::StateMachines& machines = machines_[node.shard().index];
+  std::erase_if(reads, [&](const node::ReadJob& job) {
+    if (value_bytes * shards() >= kEnoughValueBytes || misses >= kEnoughMisses) return false;
+    auto known = driver::Peek(machines, job);
+    misses = known ? 0 : misses + 1;
+    if (!known) return false;
+    if (known->value) value_bytes += known->value->value.size();
+    node.OnRead(job.ticket, std::move(known->value), now);
+    return true;
+  });
 }
 
 // The same for parts. A round looks up only a few, because all its clients wait meanwhile.
-bool Runtime::AnswerFromMemory(node::Node& node, std::vector<node::PartsJob>& reads, Instant now) {
+void Runtime::AnswerFromMemory(node::Node& node, std::vector<node::PartsJob>& reads, Instant now) {
   constexpr size_t kEnoughParts = 64;
   size_t parts = 0;
   uint64_t bytes = 0;
-  return std::erase_if(reads, [&](const node::PartsJob& job) {
-           parts += job.numbers.size();
-           if (parts > kEnoughParts || bytes >= node::kMaxReadBytes) return false;
-           auto found = driver::Peek(machines_, job);
-           if (!found) return false;
-           for (const Part& part : found->parts) bytes += part.bytes();
-           node.OnPartsRead(job.ticket, *std::move(found), now);
-           return true;
-         }) > 0;
+  const partition::StateMachines& machines = machines_[node.shard().index];
+  std::erase_if(reads, [&](const node::PartsJob& job) {
+    parts += job.numbers.size();
+    if (parts > kEnoughParts || bytes >= node::kMaxReadBytes) return false;
+    auto found = driver::Peek(machines, job);
+    if (!found) return false;
+    for (const Part& part : found->parts) bytes += part.bytes();
+    node.OnPartsRead(job.ticket, *std::move(found), now);
+    return true;
+  });
 }
 
 // The jobs that get no pass stay in `reads`.
 template <typename Job>
-void Runtime::LeaveToReaders(std::vector<Job>& reads) {
+void Runtime::LeaveToReaders(const partition::StateMachines& machines, std::vector<Job>& reads) {
   if (reads.empty()) return;
   std::ranges::sort(reads, {}, &Job::partition);  // Neighbours share blocks of RocksDB's indexes.
+  absl::InlinedVector<ReaderPool::Task, 8> tasks;
   for (Job& each : std::exchange(reads, {})) {
-    if (const auto pass = machines_.gate().Enter(each.partition)) {
-      readers_.Do([this, job = std::move(each), pass](driver::Reports& reports) {
-        reports.emplace_back(driver::LookUp(machines_, job, *pass, clock_.Now()));
+    if (const auto pass = machines.gate().Enter(each.partition)) {
+      tasks.emplace_back([this, &machines, job = std::move(each), pass](driver::Reports& reports) {
+        reports.emplace_back(driver::LookUp(machines, job, *pass, clock_.Now()));
       });
     } else {
       reads.push_back(std::move(each));
     }
   }
+  readers_.DoAll(tasks);
 }
 
-void Runtime::Work(node::DiskJobs jobs) {
-  LeaveToReaders(jobs.reads);
-  LeaveToReaders(jobs.part_reads);
-  if (!driver::IsEmpty(jobs)) applier_->Do(std::move(jobs));
+void Runtime::Work(uint32_t shard, node::DiskJobs&& jobs) {
+  LeaveToReaders(machines_[shard], jobs.reads);
+  LeaveToReaders(machines_[shard], jobs.part_reads);
+  if (!driver::IsEmpty(jobs)) appliers_->Do(shard, std::move(jobs));
 }
 
 void Runtime::Check(node::CheckJob job) {
   checker_.Do([this, check = std::move(job)](driver::Reports& reports) {
     Yielder yielder(clock_, clock_.Now());
-    reports.emplace_back(driver::CheckReplica(machines_.store(), check, [&] {
+    reports.emplace_back(driver::CheckReplica(store_, check, [&] {
       yielder.YieldIfDue();
       return is_stopping_.load();
     }));
@@ -313,12 +328,8 @@ void Runtime::OnRenew() {
   if (options_.on_renew) options_.on_renew();
 }
 
-ApplierThread::Callbacks Runtime::ApplierCallbacks() {
+Appliers::Callbacks Runtime::ApplierCallbacks() {
   return {.on_done = std::bind_front(&Runtime::Deliver, this),
-          .on_flushed =
-              [this](const std::vector<driver::Flushed>& flushed) {
-                Deliver({flushed.begin(), flushed.end()});
-              },
           .on_disk = std::bind_front(&Runtime::OnDisk, this),
           .measure_disk = options_.measure_disk,
           .on_fatal = std::bind_front(&Runtime::Fatal, this),
@@ -328,7 +339,8 @@ ApplierThread::Callbacks Runtime::ApplierCallbacks() {
 ReaderPool::Options Runtime::PoolOptions(const char* name, size_t max_threads) {
   return {.name = name,
           .max_threads = max_threads,
-          .is_slow = [this] { return machines_.store().is_slow(); },
+          .quick_threads = machines_.size(),
+          .is_slow = [this] { return store_.is_slow(); },
           .on_done = std::bind_front(&Runtime::Deliver, this),
           .await_handled = [this] { AwaitPosted(); }};
 }

@@ -11,7 +11,7 @@
 // shard's own thread (mailbox.h). So nobody may post while holding a lock that the effects of a
 // round need (effect_lock.h). With several shards, each runs only on its own thread.
 //
-// Owns: a thread per shard, the log writer, the applier, readers, and a thread each for scans
+// Owns: a thread and an applier per shard, the log writer, readers, and a thread each for scans
 // and checks. Threading: thread-safe, except Start() and Stop(), which one thread calls.
 #pragma once
 
@@ -34,9 +34,10 @@
 #include "server/driver/transport.h"
 #include "server/node/core/shard.h"
 #include "server/node/node.h"
-#include "server/runtime/applier_thread.h"
+#include "server/runtime/appliers.h"
 #include "server/runtime/log_writer.h"
 #include "server/runtime/mailbox.h"
+#include "server/runtime/memory_ledger.h"
 #include "server/runtime/reader_pool.h"
 #include "server/runtime/round_runner.h"
 #include "server/runtime/scan_thread.h"
@@ -49,9 +50,8 @@ class Runtime final : public RoundRunner, private driver::Host {
  public:
   struct Options {
     node::Node::Options node;
-    uint32_t shards;
-    ApplierThread::FlushEvery flush_every;
-    std::function<DiskUsage()> measure_disk;
+    FlushEvery flush_every;
+    DiskMeter::Measure measure_disk;
     std::function<void(Duration)> on_applied = {};  // Optional; gets each apply batch's duration.
 
     // The node cannot continue (a failed write or fsync, an unreadable entry): the process must
@@ -77,9 +77,10 @@ class Runtime final : public RoundRunner, private driver::Host {
     std::function<void(const topology::Topology&)> on_topology = [](const topology::Topology&) {};
   };
 
-  // All reference arguments must outlive the runtime. REQUIRES: `machines` has recovered.
+  // All reference arguments must outlive the runtime. The node has a shard for each element of
+  // `machines`. REQUIRES: they have recovered.
   Runtime(Options options, storage::Log& log, storage::DataDir& data_dir,
-          partition::StateMachines& machines, const Clock& clock, Logger& logger);
+          std::span<partition::StateMachines> machines, const Clock& clock, Logger& logger);
   ~Runtime() override;
 
   // Starts the threads. `transport` must outlive Stop().
@@ -154,23 +155,22 @@ class Runtime final : public RoundRunner, private driver::Host {
   void RunShard(Shard& shard);
   void AwaitPosted();
   void Round(Shard& shard);
+  void ExchangeMemoryUse(node::Node& node);
   void Run(Shard& shard, std::span<Event> events, Instant now);
-  [[nodiscard]] bool AnswerFromMemory(node::Node& node, std::vector<node::ReadJob>& reads,
-                                      Instant now);
-  [[nodiscard]] bool AnswerFromMemory(node::Node& node, std::vector<node::PartsJob>& reads,
-                                      Instant now);
+  void AnswerFromMemory(node::Node& node, std::vector<node::ReadJob>& reads, Instant now);
+  void AnswerFromMemory(node::Node& node, std::vector<node::PartsJob>& reads, Instant now);
   template <typename Job>
-  void LeaveToReaders(std::vector<Job>& reads);
+  void LeaveToReaders(const partition::StateMachines& machines, std::vector<Job>& reads);
   [[nodiscard]] bool HoldsFor(uint32_t shard,
                               const std::function<bool(const node::Node&)>& predicate);
   void OnDisk(const DiskUsage& disk);
   [[nodiscard]] ReaderPool::Options PoolOptions(const char* name, size_t max_threads);
   void Fatal(const Status& status);
-  [[nodiscard]] ApplierThread::Callbacks ApplierCallbacks();
+  [[nodiscard]] Appliers::Callbacks ApplierCallbacks();
 
   void Log(const LogLine& line) override { logger_.Write(line); }
   void Write(driver::LogJob job) override;
-  void Work(node::DiskJobs jobs) override;
+  void Work(uint32_t shard, node::DiskJobs&& jobs) override;
   void Check(node::CheckJob job) override;
   void Scan(node::ScanJob job) override { scanner_->Do(std::move(job)); }
   void Scan(node::EventsJob job) override { scanner_->Do(std::move(job)); }
@@ -184,21 +184,24 @@ class Runtime final : public RoundRunner, private driver::Host {
   // A copy of Topology::key_tags, which says whether a key's tag determines its partition. It is
   // set before it is first needed.
   std::atomic<bool> key_tags_;
+  mutable std::atomic<uint64_t> scans_ = 0;  // Those that ShardFor() has dealt to the shards.
   storage::Log& log_;
   storage::DataDir& data_dir_;
-  partition::StateMachines& machines_;
+  const std::span<partition::StateMachines> machines_;  // By shard.
+  const storage::Store& store_;
   const Clock& clock_;
   Logger& logger_;
   driver::Transport* transport_ = nullptr;
 
   std::vector<std::unique_ptr<Shard>> shards_;
+  MemoryLedger memory_;
   std::atomic<bool> fatal_ = false;
   std::function<void()> wake_loop_;
   std::atomic<Instant> busy_until_ = Instant::min();  // Set by the event loop, after `wake_loop_`.
   std::unique_ptr<LogWriter> writer_;
-  std::atomic<bool> disk_full_ = false;  // Set by the applier on a full disk, for the scan thread.
-  std::unique_ptr<ApplierThread> applier_;
-  std::unique_ptr<ScanThread> scanner_;
+  std::atomic<bool> disk_full_ = false;  // Set by an applier on a full disk, for the scan thread.
+  std::unique_ptr<Appliers> appliers_;
+  std::unique_ptr<ScanThreads> scanner_;
   std::atomic<bool> is_stopping_ = false;
   std::atomic<bool> is_asking_why_not_renew_ = false;
   ReaderPool readers_{PoolOptions("kvd-read", ReaderPool::kMaxThreads), clock_};

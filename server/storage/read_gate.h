@@ -1,14 +1,17 @@
 // Tracks which partitions threads other than the applier may read, and which copy (generation) of
 // their data. The applier shuts a partition before it deletes its data or installs a snapshot.
 //
-// Threading: thread-safe.
+// Threading: Open() and Shut() on the applier thread. All else on any thread, without a lock.
 #pragma once
 
+#include <array>
+#include <atomic>
+#include <cstddef>
 #include <cstdint>
-#include <mutex>
+#include <forward_list>
+#include <memory>
 #include <optional>
 
-#include "common/lookup_map.h"
 #include "common/types.h"
 #include "server/storage/store.h"
 
@@ -20,37 +23,67 @@ class ReadGate {
   struct Pass {
     Generation generation = 0;
     uint64_t opening = 0;  // Tells Open() calls apart, which may have the same generation.
-
-    friend bool operator==(const Pass&, const Pass&) = default;
   };
 
   // Allows reads of `partition`, from the data of `generation`.
   void Open(PartitionId partition, Generation generation) {
-    const std::lock_guard lock(mu_);
-    open_[partition] = {generation, ++openings_};
+    Slot* slot = Find(partition);
+    if (slot == nullptr) slot = &Add(partition);
+    slot->opening = kShut;
+    slot->generation = generation;
+    slot->opening = ++openings_;
   }
 
   // Call before the partition's data is replaced or deleted. Invalidates its passes.
   void Shut(PartitionId partition) {
-    const std::lock_guard lock(mu_);
-    open_.erase(partition);
+    if (Slot* slot = Find(partition)) slot->opening = kShut;
   }
 
   // nullopt if the partition is shut.
   [[nodiscard]] std::optional<Pass> Enter(PartitionId partition) const {
-    const std::lock_guard lock(mu_);
-    const auto at = open_.find(partition);
-    if (at == open_.end()) return std::nullopt;
-    return at->second;
+    const Slot* slot = Find(partition);
+    if (slot == nullptr) return std::nullopt;
+    // The opening is read first, so a pass that gets the generation of a later one is invalid.
+    const uint64_t opening = slot->opening;
+    if (opening == kShut) return std::nullopt;
+    return Pass{slot->generation, opening};
   }
 
   [[nodiscard]] bool IsValid(PartitionId partition, const Pass& pass) const {
-    return Enter(partition) == pass;
+    const Slot* slot = Find(partition);
+    return slot != nullptr && slot->opening == pass.opening;
   }
 
  private:
-  mutable std::mutex mu_;
-  LookupMap<PartitionId, Pass> open_;
+  static constexpr uint64_t kShut = 0;
+  static constexpr size_t kBuckets = 2048;
+
+  // An entry of a chained hash table. It is never removed or moved, so readers need no lock.
+  struct Slot {
+    PartitionId partition;
+    Slot* next = nullptr;
+    std::atomic<uint64_t> opening = kShut;
+    std::atomic<Generation> generation = 0;
+  };
+  using Buckets = std::array<std::atomic<Slot*>, kBuckets>;
+
+  [[nodiscard]] Slot* Find(PartitionId partition) const {
+    Slot* slot = (*buckets_)[partition.value % kBuckets];
+    while (slot != nullptr && slot->partition != partition) slot = slot->next;
+    return slot;
+  }
+
+  Slot& Add(PartitionId partition) {
+    std::atomic<Slot*>& bucket = (*buckets_)[partition.value % kBuckets];
+    Slot& slot = slots_.emplace_front();
+    slot.partition = partition;
+    slot.next = bucket;
+    bucket = &slot;
+    return slot;
+  }
+
+  std::unique_ptr<Buckets> buckets_ = std::make_unique<Buckets>();
+  std::forward_list<Slot> slots_;
   uint64_t openings_ = 0;
 };
 

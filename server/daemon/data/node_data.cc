@@ -139,11 +139,14 @@ Status NodeData::OpenDatabases(bool was_clean) {
   KVD_ASSIGN_OR_RETURN(on_disk_, std::move(rocks));
   std::random_device entropy;
   store_ = std::make_unique<storage::WriteBackStore>(
-      *on_disk_, storage::MemoryLimits{.dirty_bytes = disk_->sizing().write_buffer_bytes,
-                                       .cache_bytes = setup_.file.storage.block_cache - block_bytes,
-                                       .hash_seed = uint64_t{entropy()} << 32U | entropy()});
-  machines_ = std::make_unique<partition::StateMachines>(
-      is_unreadable ? static_cast<storage::Store&>(*on_disk_) : *store_);
+      *on_disk_,
+      storage::MemoryLimits{.dirty_bytes = disk_->sizing().write_buffer_bytes,
+                            .cache_bytes = setup_.file.storage.block_cache - block_bytes,
+                            .hash_seed = uint64_t{entropy()} << 32U | entropy()},
+      setup_.threads.shards);
+  for (uint32_t shard = 0; shard < setup_.threads.shards; ++shard) {
+    machines_.emplace_back(is_unreadable ? static_cast<storage::Store&>(*on_disk_) : *store_);
+  }
   return OkStatus();
 }
 
@@ -183,7 +186,7 @@ StatusOr<node::Recovery> NodeData::Recover() {
   const Instant started = clock_.Now();
   KVD_ASSIGN_OR_RETURN(const auto kept, dir_->Read(storage::KeptRecord::kTopology));
   KVD_ASSIGN_OR_RETURN(const auto outvoted, dir_->Read(storage::KeptRecord::kOutvoted));
-  auto recovery = node::Recover(*log_, *machines_, kept, outvoted);
+  auto recovery = node::Recover(*log_, machines_, kept, outvoted);
   if (!recovery.ok()) return Annotate(recovery.status(), dir_->path());
   // An obsolete mark would apply again if its replica lost its applied record. A full disk must not
   // prevent the start.
@@ -234,14 +237,13 @@ StatusOr<std::optional<topology::IncarnationTable>> NodeData::ReadIncarnations(
   return *std::move(decoded);
 }
 
-runtime::DiskUsage NodeData::Measure() {
-  measuring_.Check();
-  metrics_.NoteSessions(machines_->session_bytes());
-  metrics_.NoteParts(machines_->part_counts());
+runtime::DiskUsage NodeData::Measure(const partition::StateTotals& totals) {
+  metrics_.NoteSessions(totals.session_bytes);
+  metrics_.NoteParts(totals.parts);
   CheckDiskSpeedOnce();
   disk_->Measure(on_disk_->passing_bytes(), log_->disk_bytes());
   const storage::Volume& disk = disk_->volume();
-  const node::Headroom headroom = disk_->HeadroomFor(machines_->average_bytes(), *on_disk_);
+  const node::Headroom headroom = disk_->HeadroomFor(totals.average_bytes(), *on_disk_);
   on_disk_->SetFreeSpace(disk.free_bytes);
   const StorageMetrics::Disk found{.log_bytes = log_->disk_bytes(),
                                    .data_bytes = store_->disk_bytes(),
@@ -292,7 +294,7 @@ void NodeData::Condemn(const std::string& why) const {
 }
 
 Status NodeData::Close() {
-  machines_.reset();
+  machines_.clear();
   store_.reset();
   on_disk_.reset();
   log_.reset();

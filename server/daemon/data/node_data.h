@@ -4,15 +4,17 @@
 // After a disk failure the node must not send or acknowledge anything, so the process exits at
 // once.
 //
-// Threading: Open() and Close() while no other thread uses this object, Measure() on the applier's
-// thread only, all else on any thread.
+// Threading: Open() and Close() while no other thread uses this object, Measure() on one thread at
+// a time, all else on any thread.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
+#include <vector>
 
 #include "common/clock.h"
 #include "common/log.h"
@@ -26,8 +28,7 @@
 #include "server/daemon/setup/setup.h"
 #include "server/node/replicas/recovery.h"
 #include "server/partition/state_machines.h"
-#include "server/runtime/applier_thread.h"
-#include "server/runtime/own_thread.h"
+#include "server/runtime/disk_meter.h"
 #include "server/storage/data_dir.h"
 #include "server/storage/log.h"
 #include "server/storage/rocks/rocks_store.h"
@@ -57,7 +58,7 @@ class NodeData {
   [[nodiscard]] storage::Log& log() const { return *log_; }
   [[nodiscard]] const storage::WriteBackStore& store() const { return *store_; }
   [[nodiscard]] const storage::StoreOnDisk& on_disk() const { return *on_disk_; }
-  [[nodiscard]] partition::StateMachines& machines() const { return *machines_; }
+  [[nodiscard]] std::span<partition::StateMachines> machines() { return machines_; }
   [[nodiscard]] StorageMetrics& metrics() { return metrics_; }
   [[nodiscard]] rpc::CacheNeeds cache_needs() const { return cache_advisor_.needs(); }
 
@@ -65,7 +66,7 @@ class NodeData {
   [[nodiscard]] std::optional<topology::Topology> ReadTopology() const;
 
   // Measures disk usage. Call it at least once a second.
-  [[nodiscard]] runtime::DiskUsage Measure();
+  [[nodiscard]] runtime::DiskUsage Measure(const partition::StateTotals& totals);
 
   [[nodiscard]] const Renewal& renewal() const { return *renewal_; }
   void TryRenewal() const { renewal_->Try(); }
@@ -109,10 +110,9 @@ class NodeData {
   std::unique_ptr<storage::Log> log_;
   std::unique_ptr<storage::StoreOnDisk> on_disk_;
   std::unique_ptr<storage::WriteBackStore> store_;  // Caches `on_disk_`.
-  std::unique_ptr<partition::StateMachines> machines_;
+  std::vector<partition::StateMachines> machines_;  // By shard.
 
   std::atomic<bool> has_space_for_copy_ = false;
-  runtime::OwnThread measuring_;
   bool disk_checked_ = false;  // CheckDiskSpeed() has run. Only Measure() uses this flag.
 };
 

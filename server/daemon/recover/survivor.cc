@@ -185,7 +185,8 @@ Status Survivor::OpenStore(bool for_salvage) {
   auto outvoted = dir_->Read(storage::KeptRecord::kOutvoted);
   has_damaged_marks_ = !outvoted.ok() || (*outvoted && !node::DecodeOutvoted(**outvoted).ok());
   if (has_damaged_marks_) outvoted = std::optional<std::string>();
-  KVD_ASSIGN_OR_RETURN(recovery_, node::Recover(*log_, *machines_, kept, *outvoted));
+  KVD_ASSIGN_OR_RETURN(recovery_,
+                       node::Recover(*log_, std::span(machines_.get(), 1), kept, *outvoted));
   return OkStatus();
 }
 

@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "server/node/core/shard.h"
 #include "server/partition/recovery/load_replica.h"
 
 namespace kvd::node {
@@ -22,16 +23,31 @@ Status TopologyIsMissing() {
                     "the log holds replicas, but the record of the topology is missing");
 }
 
+const partition::StateMachines& MachinesOf(PartitionId partition,
+                                           std::span<const partition::StateMachines> shards) {
+  return shards[ShardOf(partition, static_cast<uint32_t>(shards.size()))];
+}
+
+Status OpenShards(std::span<partition::StateMachines> shards,
+                  std::span<const storage::GroupExtent> extents) {
+  for (partition::StateMachines& machines : shards) {
+    const auto is_foreign = [&](PartitionId id) { return &MachinesOf(id, shards) != &machines; };
+    KVD_RETURN_IF_ERROR(machines.Open(extents, is_foreign).status());
+  }
+  return OkStatus();
+}
+
 StatusOr<OutvotedMarks> MarksThatApply(const std::string& record,
                                        std::span<const storage::GroupExtent> extents,
-                                       const partition::StateMachines& machines) {
+                                       std::span<const partition::StateMachines> shards) {
   const auto stored = DecodeOutvoted(record);
   if (!stored.ok()) return Annotate(stored.status(), "the file OUTVOTED");
   OutvotedMarks marks;
   for (const storage::GroupExtent& extent : extents) {
     const auto mark = stored->find(PartitionOf(extent.group));
     if (mark == stored->end()) continue;
-    const Index snapshot_index = machines.applied(mark->first).snapshot_index;
+    const Index snapshot_index =
+        MachinesOf(mark->first, shards).applied(mark->first).snapshot_index;
     if (mark->second.AppliesTo(extent.replica, snapshot_index)) marks.insert(*mark);
   }
   return marks;
@@ -39,11 +55,11 @@ StatusOr<OutvotedMarks> MarksThatApply(const std::string& record,
 
 }  // namespace
 
-StatusOr<Recovery> Recover(storage::Log& log, partition::StateMachines& machines,
+StatusOr<Recovery> Recover(storage::Log& log, std::span<partition::StateMachines> shards,
                            const std::optional<std::string>& topology,
                            const std::optional<std::string>& outvoted) {
   KVD_ASSIGN_OR_RETURN(const auto extents, log.Groups());
-  KVD_RETURN_IF_ERROR(machines.Open(extents).status());
+  KVD_RETURN_IF_ERROR(OpenShards(shards, extents));
   Recovery recovery;
   if (topology) {
     auto decoded = topology::DecodeTopology(*topology);
@@ -57,6 +73,7 @@ StatusOr<Recovery> Recover(storage::Log& log, partition::StateMachines& machines
       recovery.tombstones.emplace(partition, extent.removed);
       if (extent.replica == ReplicaId{}) continue;
     }
+    const partition::StateMachines& machines = MachinesOf(partition, shards);
     storage::AppliedRecord applied = machines.applied(partition);
     // A replica that has applied nothing has no record in the store. It starts at the first index.
     if (applied.index == 0 && extent.first > 1) {
@@ -90,7 +107,7 @@ StatusOr<Recovery> Recover(storage::Log& log, partition::StateMachines& machines
                                  .damage = halt != nullptr ? halt->damage : OkStatus()});
   }
   if (outvoted) {
-    KVD_ASSIGN_OR_RETURN(recovery.outvoted, MarksThatApply(*outvoted, extents, machines));
+    KVD_ASSIGN_OR_RETURN(recovery.outvoted, MarksThatApply(*outvoted, extents, shards));
   }
   return recovery;
 }

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -50,12 +51,16 @@ struct Recovery {
   uint64_t bytes = 0;
 };
 
-// Opens the partitions in `machines` and loads their logs. Call it once, first. `topology` and
-// `outvoted`: the stored records, if any. Resets logs on disk that a snapshot had replaced when the
-// process died, and drops the data of removed replicas. Returns DATA_LOSS, naming the partition, if
-// its log and data do not match. Also returns DATA_LOSS if there are replicas but no topology,
-// because the topology is durable before the first replica is created.
-[[nodiscard]] StatusOr<Recovery> Recover(storage::Log& log, partition::StateMachines& machines,
+// Opens each partition in the state machines of its shard, and loads its log. Nothing on disk
+// depends on the number of shards.
+//
+// Call it once, first. `topology` and `outvoted`: the stored records, if any. Resets logs on disk
+// that a snapshot had replaced when the process died, and drops the data of removed replicas.
+// Returns DATA_LOSS, naming the partition, if its log and data do not match. Also returns DATA_LOSS
+// if there are replicas but no topology, because the topology is durable before the first replica
+// is created.
+[[nodiscard]] StatusOr<Recovery> Recover(storage::Log& log,
+                                         std::span<partition::StateMachines> shards,
                                          const std::optional<std::string>& topology,
                                          const std::optional<std::string>& outvoted = std::nullopt);
 

@@ -70,6 +70,16 @@ TEST_F(ReadsTest, ALookupDoesNotOutliveItsReplicaEvenIfTheNextHasItsGeneration) 
   EXPECT_EQ(LookUp(machines_, job_, pass, {}).value.status().code(), StatusCode::kAborted);
 }
 
+TEST(ReadGateTest, EachOfManyPartitionsOpensAndShutsAlone) {
+  storage::ReadGate gate;
+  for (uint32_t p = 0; p < 5000; ++p) gate.Open(PartitionId{p}, p + 1);
+  for (uint32_t p = 0; p < 5000; p += 3) gate.Shut(PartitionId{p});
+  for (uint32_t p = 0; p < 5000; ++p) {
+    ASSERT_EQ(gate.Enter(PartitionId{p}).value_or(Pass()).generation, p % 3 == 0 ? 0 : p + 1);
+  }
+  EXPECT_FALSE(gate.Enter(PartitionId{5000}).has_value());
+}
+
 TEST_F(ReadsTest, ALookupThatIsTooLateIsAnsweredWithoutTheDisk) {
   store_.DamageValue(kHome, 1, "k");
   const Pass pass = machines_.gate().Enter(kHome).value();

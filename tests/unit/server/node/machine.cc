@@ -9,7 +9,7 @@ namespace kvd::node {
 bool Machine::Work(Instant now) {
   now_ = now;
   Effects effects = node->TakeEffects();
-  driver::CarryOut({&effects, 1}, *this, *this);
+  driver::CarryOut(node->shard().index, effects, *this, *this);
   const bool sent = !to_self_.empty();
   for (ShardMessage& message : std::exchange(to_self_, {}))
     node->OnShardMessage(std::move(message), now);

@@ -56,7 +56,7 @@ class Machine final : driver::Host, driver::Transport {
  private:
   void Log(const LogLine& line) override { lines.push_back(line); }
   void Write(driver::LogJob job) override;
-  void Work(DiskJobs jobs) override { driver::MoveJobs(jobs, disk_jobs_); }
+  void Work(uint32_t /*shard*/, DiskJobs&& jobs) override { driver::MoveJobs(jobs, disk_jobs_); }
   void Scan(ScanJob job) override { scans_.push_back(std::move(job)); }
   void Scan(EventsJob job) override { event_reads_.push_back(std::move(job)); }
   void Check(CheckJob job) override { checks_.push_back(std::move(job)); }

@@ -6,6 +6,8 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "tests/support/storage/memory_log.h"
 #include "tests/support/storage/memory_store.h"
@@ -22,9 +24,16 @@ class RecoveryTest : public ::testing::Test {
  protected:
   void Write(storage::GroupWrite write) { ASSERT_TRUE(log_.Append({&write, 1}).ok()); }
 
-  StatusOr<Recovery> RecoverWith(const std::optional<std::string>& topology) {
-    partition::StateMachines machines(store_);
-    return Recover(log_, machines, topology);
+  StatusOr<Recovery> RecoverWith(const std::optional<std::string>& topology, size_t shards = 1) {
+    shards_.clear();
+    while (shards_.size() < shards) shards_.emplace_back(store_);
+    return Recover(log_, shards_, topology);
+  }
+
+  void MarkApplied(PartitionId partition) {
+    storage::StoreBatch batch;
+    batch.Add(storage::StoreBatch::SetApplied{partition, {.index = 1, .term = 1}});
+    ASSERT_TRUE(store_.Write(std::move(batch)).ok());
   }
 
   const topology::Topology topology_ =
@@ -32,6 +41,7 @@ class RecoveryTest : public ::testing::Test {
   const std::string record_ = topology::EncodeTopology(topology_);
   storage::MemoryLog log_;
   storage::MemoryStore store_;
+  std::vector<partition::StateMachines> shards_;
 };
 
 TEST_F(RecoveryTest, ABlankNodeStartsFromNothing) {
@@ -59,6 +69,26 @@ TEST_F(RecoveryTest, ReplicasWithoutATopologyAreRefused) {
   EXPECT_EQ(refused.code(), StatusCode::kDataLoss);
   EXPECT_THAT(Message(refused), HasSubstr("the record of the topology is missing"));
   EXPECT_THAT(RecoverWith(record_).value().replicas, SizeIs(1));
+}
+
+TEST_F(RecoveryTest, EachPartitionOpensInItsShardAloneWhateverTheirNumber) {
+  constexpr PartitionId kSeventh{7};
+  storage::GroupWrite write{.group = GroupOf(kSeventh)};
+  write.hard_state = storage::HardState{.term = 1, .voted_for = {}};
+  write.entries.push_back({.index = 1, .term = 1, .payload = ""});
+  Write(write);
+  MarkApplied(kSeventh);
+  for (const size_t count : {6U, 1U, 4U}) {
+    EXPECT_EQ(RecoverWith(record_, count).value().replicas.at(0).restored.applied, 1U);
+    for (size_t shard = 0; shard < count; ++shard) {
+      EXPECT_EQ(shards_[shard].gate().Enter(kSeventh).has_value(), shard == 7 % count);
+    }
+  }
+}
+
+TEST_F(RecoveryTest, DataWithoutALogIsRefusedInAnyShard) {
+  MarkApplied(PartitionId{5});
+  EXPECT_THAT(Message(RecoverWith(record_, 6).status()), HasSubstr("5 has data and no log"));
 }
 
 }  // namespace

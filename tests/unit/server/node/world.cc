@@ -150,8 +150,8 @@ void World::Start(NodeId node) {
   machine.scan_snapshots = std::make_unique<partition::ScanSnapshots>(*machine.store, *machine.log);
   Node::Options options = OptionsOf(node);
   options.founding.incarnation = IncarnationOf(node);
-  Recovery recovery = Recover(*machine.log, *machine.state, topology::EncodeTopology(topology_),
-                              machine.kept_outvoted)
+  Recovery recovery = Recover(*machine.log, {machine.state.get(), 1},
+                              topology::EncodeTopology(topology_), machine.kept_outvoted)
                           .value();
   options.recovered = std::move(recovery.replicas);
   options.tombstones = std::move(recovery.tombstones);

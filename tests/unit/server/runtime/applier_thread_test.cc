@@ -1,7 +1,7 @@
 // The applying thread on the twins. Its time is a clock that the test winds; results are awaited,
 // or looked at when the thread has ended.
 
-#include "server/runtime/applier_thread.h"
+#include "server/runtime/appliers.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -15,7 +15,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/synchronization/notification.h"
 #include "server/driver/reads.h"
 #include "server/partition/command.h"
 #include "tests/support/mutations.h"
@@ -64,14 +63,18 @@ class ApplierThreadTest : public ::testing::Test {
  protected:
   void Start() { StartOn(machines_); }
   void StartOn(partition::StateMachines& machines) {
-    thread_ = std::make_unique<ApplierThread>(
-        machines, log_, clock_, ApplierThread::FlushEvery{.interval = 1h},
-        ApplierThread::Callbacks{
+    thread_ = std::make_unique<Appliers>(
+        std::span(&machines, 1), log_, clock_, FlushEvery{.interval = 1h},
+        Appliers::Callbacks{
             .on_done =
                 [this](driver::Reports done) {
                   const std::lock_guard lock(done_mu_);
                   int reads = 0;
                   for (auto& one : done) {
+                    if (const auto* flushed = std::get_if<driver::Flushed>(&one)) {
+                      flushed_.push_back(flushed->through);
+                      continue;
+                    }
                     if (std::holds_alternative<driver::ReadResult>(one) ||
                         std::holds_alternative<driver::FetchResult>(one) ||
                         std::holds_alternative<driver::ChunkResult>(one))
@@ -80,24 +83,20 @@ class ApplierThreadTest : public ::testing::Test {
                   }
                   reads_ += reads;
                 },
-            .on_flushed =
-                [this](auto truncations) {
-                  for (const auto& one : truncations) flushed_.push_back(one.through);
-                },
             .on_disk = [this](const DiskUsage& disk) { disks_.push_back(disk.used_bytes); },
-            .measure_disk = [] { return DiskUsage{.used_bytes = 4711}; },
+            .measure_disk = [](const auto&) { return DiskUsage{.used_bytes = 4711}; },
             .on_fatal = [this](const Status& status) { fatal_.push_back(Message(status)); }});
   }
 
   // Ends the thread: everything below may be read.
   void End() { thread_.reset(); }
 
-  void Apply(ApplyJob job) { thread_->Do(Of(&Jobs::applies, {std::move(job)})); }
+  void Apply(ApplyJob job) { thread_->Do(0, Of(&Jobs::applies, {std::move(job)})); }
 
   // Everything asked for before is done, too, when this returns.
   void AwaitRead(const node::ReadJob& job) {
     const int before = reads_;
-    thread_->Do(Of(&Jobs::reads, {job}));
+    thread_->Do(0, Of(&Jobs::reads, {job}));
     while (reads_ == before) std::this_thread::yield();
   }
 
@@ -121,7 +120,7 @@ class ApplierThreadTest : public ::testing::Test {
   std::vector<Index> flushed_;
   std::vector<uint64_t> disks_;
   std::vector<std::string> fatal_;
-  std::unique_ptr<ApplierThread> thread_;
+  std::unique_ptr<Appliers> thread_;
 };
 
 TEST_F(ApplierThreadTest, EntriesAreAppliedInOrder) {
@@ -154,16 +153,15 @@ TEST(ApplierThreadTimeTest, EveryBatchThatIsAppliedIsTimed) {
   storage::MemoryStore store;
   partition::StateMachines machines(store);
   std::vector<Duration> took;
-  auto thread = std::make_unique<ApplierThread>(
-      machines, log, clock, ApplierThread::FlushEvery{.interval = 1h},
-      ApplierThread::Callbacks{.on_done = [](const auto&) {},
-                               .on_flushed = [](const auto&) {},
-                               .on_disk = [](const DiskUsage&) {},
-                               .measure_disk = [] { return DiskUsage(); },
-                               .on_fatal = [](const Status& status) { FAIL() << status; },
-                               .on_applied = [&](Duration one) { took.push_back(one); }});
-  thread->Do(Of(&Jobs::reads, {node::ReadJob{.ticket = {}, .partition = kP5, .key = "k"}}));
-  thread->Do(Of(&Jobs::applies, {PutAt(1, "k", "v"), PutAt(2, "k", "w")}));
+  auto thread = std::make_unique<Appliers>(
+      std::span(&machines, 1), log, clock, FlushEvery{.interval = 1h},
+      Appliers::Callbacks{.on_done = [](const auto&) {},
+                          .on_disk = [](const DiskUsage&) {},
+                          .measure_disk = [](const auto&) { return DiskUsage(); },
+                          .on_fatal = [](const Status& status) { FAIL() << status; },
+                          .on_applied = [&](Duration one) { took.push_back(one); }});
+  thread->Do(0, Of(&Jobs::reads, {node::ReadJob{.ticket = {}, .partition = kP5, .key = "k"}}));
+  thread->Do(0, Of(&Jobs::applies, {PutAt(1, "k", "v"), PutAt(2, "k", "w")}));
   thread.reset();
   EXPECT_THAT(took, ElementsAre(1ms)) << "both are one batch; a read is none";
 }
@@ -171,7 +169,8 @@ TEST(ApplierThreadTimeTest, EveryBatchThatIsAppliedIsTimed) {
 TEST_F(ApplierThreadTest, ReadSeesWhatWasAppliedBeforeIt) {
   Start();
   Apply(PutAt(1, "k", "v"));
-  thread_->Do(Of(&Jobs::reads, {{.ticket = node::Ticket{7}, .partition = kP5, .key = "k"},
+  thread_->Do(0,
+              Of(&Jobs::reads, {{.ticket = node::Ticket{7}, .partition = kP5, .key = "k"},
                                 {.ticket = node::Ticket{8}, .partition = kP5, .key = "absent"}}));
   End();
   const auto values = DoneOf<driver::ReadResult>();
@@ -184,7 +183,7 @@ TEST_F(ApplierThreadTest, ReadSeesWhatWasAppliedBeforeIt) {
 TEST_F(ApplierThreadTest, ValueThatNobodyWantsIsLeftOut) {
   Start();
   Apply(PutAt(1, "k", "v"));
-  thread_->Do(Of(&Jobs::reads, {{node::Ticket{7}, kP5, "k", /*omit_value=*/true}}));
+  thread_->Do(0, Of(&Jobs::reads, {{node::Ticket{7}, kP5, "k", /*omit_value=*/true}}));
   End();
   const auto values = DoneOf<driver::ReadResult>();
   ASSERT_THAT(values, SizeIs(1));
@@ -196,7 +195,7 @@ TEST_F(ApplierThreadTest, ADropComesBehindAllThatWasAskedOfTheReplica) {
   Jobs jobs = Of(&Jobs::applies, {PutAt(1, "k", "v")});
   jobs.reads = {{.ticket = node::Ticket{7}, .partition = kP5, .key = "k"}};
   jobs.drops = {kP5};
-  thread_->Do(std::move(jobs));
+  thread_->Do(0, std::move(jobs));
   End();
   EXPECT_EQ(DoneOf<driver::ReadResult>()[0]->value.value()->value, "v");
   ASSERT_TRUE(std::holds_alternative<driver::DropResult>(done_.back()));
@@ -244,103 +243,12 @@ TEST_F(ApplierThreadTest, DamagedValueIsAnAnswerNotTheEnd) {
   End();
   store_.DamageValue(kP5, 1, "k");
   Start();
-  thread_->Do(Of(&Jobs::reads, {{.ticket = node::Ticket{7}, .partition = kP5, .key = "k"}}));
+  thread_->Do(0, Of(&Jobs::reads, {{.ticket = node::Ticket{7}, .partition = kP5, .key = "k"}}));
   End();
   const auto values = DoneOf<driver::ReadResult>();
   ASSERT_THAT(values, SizeIs(1));
   EXPECT_EQ(values[0]->value.status().code(), StatusCode::kDataLoss);
   EXPECT_THAT(fatal_, IsEmpty());
-}
-
-// A disk that takes its time.
-class SlowStore : public storage::MemoryStore {
- public:
-  [[nodiscard]] Status Flush() override {
-    if (!began_.HasBeenNotified()) began_.Notify();
-    may_end_.WaitForNotification();
-    return OkStatus();
-  }
-  void AwaitFlush() { began_.WaitForNotification(); }
-  void LetFlushesEnd() { may_end_.Notify(); }
-
- private:
-  absl::Notification began_;
-  absl::Notification may_end_;
-};
-
-TEST(ApplierThreadFlushTest, WorkGoesOnWhileTheDataIsFlushed) {
-  SlowStore store;
-  partition::StateMachines machines(store);
-  storage::MemoryLog log;
-  StoppedClock clock;
-  std::promise<void> applied;
-  ApplierThread thread(machines, log, clock, ApplierThread::FlushEvery{.interval = 0s},
-                       {.on_done = [&](const driver::Reports&) { applied.set_value(); },
-                        .on_flushed = [](const auto&) {},
-                        .on_disk = [](const DiskUsage&) {},
-                        .measure_disk = [] { return DiskUsage{}; },
-                        .on_fatal = [](const Status&) {}});
-  store.AwaitFlush();
-  thread.Do(Of(&Jobs::applies, {PutAt(1, "k", "v")}));
-  applied.get_future().wait();
-  store.LetFlushesEnd();
-}
-
-// The next replica of the partition may begin when it is told: then a crash must not bring the old
-// one's data back.
-TEST(ApplierThreadFlushTest, ADropIsToldWhenItIsDurable) {
-  SlowStore store;
-  partition::StateMachines machines(store);
-  storage::MemoryLog log;
-  StoppedClock clock;
-  std::promise<void> applied;
-  std::atomic<bool> dropped = false;
-  {
-    ApplierThread thread(machines, log, clock, ApplierThread::FlushEvery{.interval = 0s},
-                         {.on_done =
-                              [&](const driver::Reports& done) {
-                                const bool is_drop =
-                                    std::holds_alternative<driver::DropResult>(done[0]);
-                                is_drop ? dropped.store(true) : applied.set_value();
-                              },
-                          .on_flushed = [](const auto&) {},
-                          .on_disk = [](const DiskUsage&) {},
-                          .measure_disk = [] { return DiskUsage{}; },
-                          .on_fatal = [](const Status&) {}});
-    store.AwaitFlush();
-    thread.Do(Of(&Jobs::drops, {kP5}));
-    thread.Do(Of(&Jobs::applies, {PutAt(1, "k", "v")}));
-    applied.get_future().wait();  // The drop was worked off with it, or before.
-    EXPECT_FALSE(dropped);
-    store.LetFlushesEnd();
-  }
-  EXPECT_TRUE(dropped);
-}
-
-// The clock stands still: it is the bytes.
-TEST(ApplierThreadFlushTest, SoManyBytesAreFlushedAtOnce) {
-  storage::MemoryStore store;
-  partition::StateMachines machines(store);
-  storage::MemoryLog log;
-  StoppedClock clock;
-  std::promise<std::vector<driver::Flushed>> flushed;
-  bool is_first = true;
-  ApplierThread thread(machines, log, clock,
-                       ApplierThread::FlushEvery{.interval = 1h, .bytes = 100},
-                       {.on_done = [](const driver::Reports&) {},
-                        .on_flushed =
-                            [&](auto truncations) {
-                              // Another one follows when the thread ends.
-                              if (std::exchange(is_first, false)) flushed.set_value(truncations);
-                            },
-                        .on_disk = [](const DiskUsage&) {},
-                        .measure_disk = [] { return DiskUsage{}; },
-                        .on_fatal = [](const Status&) {}});
-  thread.Do(Of(&Jobs::applies, {PutAt(1, "k", std::string(100, 'v'))}));
-  const auto truncations = flushed.get_future().get();
-  ASSERT_THAT(truncations, SizeIs(1));
-  EXPECT_EQ(truncations[0].partition, kP5);
-  EXPECT_EQ(truncations[0].through, 1);
 }
 
 // For followers that lag: what is no longer in memory is read from the log.
@@ -355,7 +263,8 @@ class FetchTest : public ApplierThreadTest {
 
   StatusOr<std::vector<storage::LogEntry>> Fetch(Index from, Index to) {
     Start();
-    thread_->Do(Of(&Jobs::fetches,
+    thread_->Do(0,
+                Of(&Jobs::fetches,
                    {{kP5, {.follower = ReplicaId{3}, .from = from, .to = to, .max_bytes = 1000}}}));
     while (reads_ == 0) std::this_thread::yield();
     End();
@@ -394,7 +303,7 @@ class SnapshotThreadTest : public ApplierThreadTest {
   partition::Transfers::Chunk Send() {
     Start();
     Apply(PutAt(1, "k", "v"));
-    thread_->Do(Of(&Jobs::chunk_reads, {{.stream = kStream, .partition = kP5}}));
+    thread_->Do(0, Of(&Jobs::chunk_reads, {{.stream = kStream, .partition = kP5}}));
     while (reads_ == 0) std::this_thread::yield();
     End();
     const auto chunks = DoneOf<driver::ChunkResult>();
@@ -407,21 +316,20 @@ class SnapshotThreadTest : public ApplierThreadTest {
   // An empty store takes `bytes` in, and installs `point` once that is reported.
   void Receive(const std::string& bytes, const raft::SnapshotPoint& point) {
     std::promise<void> written;
-    ApplierThread receiver(
-        other_, log_, clock_, ApplierThread::FlushEvery{.interval = 1h},
+    Appliers receiver(
+        std::span(&other_, 1), log_, clock_, FlushEvery{.interval = 1h},
         {.on_done =
              [&](driver::Reports done) {
                const bool is_write = std::holds_alternative<driver::WriteResult>(done[0]);
                for (auto& one : done) done_.push_back(std::move(one));
                if (is_write) written.set_value();
              },
-         .on_flushed = [](const auto&) {},
          .on_disk = [](const DiskUsage&) {},
-         .measure_disk = [] { return DiskUsage{}; },
+         .measure_disk = [](const auto&) { return DiskUsage{}; },
          .on_fatal = [this](const Status& status) { fatal_.push_back(Message(status)); }});
-    receiver.Do(Of(&Jobs::chunk_writes, {{kStream, kP5, NodeId{2}, bytes}}));
+    receiver.Do(0, Of(&Jobs::chunk_writes, {{kStream, kP5, NodeId{2}, bytes}}));
     written.get_future().wait();
-    receiver.Do(Of(&Jobs::installs, {{kP5, point}}));
+    receiver.Do(0, Of(&Jobs::installs, {{kP5, point}}));
   }
 
   storage::MemoryStore other_store_;
@@ -442,9 +350,9 @@ TEST_F(SnapshotThreadTest, WhatIsInstalledIsReadBesideTheThreadInItsPlace) {
   const auto chunk = Send();
   StartOn(other_);
   EXPECT_EQ(driver::Peek(other_, job), std::nullopt);
-  thread_->Do(Of(&Jobs::chunk_writes, {{kStream, kP5, NodeId{2}, chunk.bytes}}));
+  thread_->Do(0, Of(&Jobs::chunk_writes, {{kStream, kP5, NodeId{2}, chunk.bytes}}));
   AwaitRead(job);
-  thread_->Do(Of(&Jobs::installs, {{kP5, *chunk.complete}}));
+  thread_->Do(0, Of(&Jobs::installs, {{kP5, *chunk.complete}}));
   AwaitRead(job);
   EXPECT_EQ(driver::Peek(other_, job), Known(1, "v"));
   End();

@@ -25,12 +25,6 @@ class Silence final : public Logger {
 // A runtime that was not started: only its shard's thread may run a round, so events wait.
 class PostingTest : public ::testing::Test {
  protected:
-  static Runtime::Options OneShard() {
-    Runtime::Options options{};
-    options.shards = 1;
-    return options;
-  }
-
   storage::TempDir temp_;
   std::unique_ptr<storage::DataDir> data_dir_ = storage::DataDir::Open(temp_ / "n1").value();
   storage::MemoryLog log_;
@@ -38,7 +32,7 @@ class PostingTest : public ::testing::Test {
   partition::StateMachines machines_{store_};
   SteadyClock clock_;
   Silence logger_;
-  Runtime runtime_{OneShard(), log_, *data_dir_, machines_, clock_, logger_};
+  Runtime runtime_{Runtime::Options{}, log_, *data_dir_, {&machines_, 1}, clock_, logger_};
   absl::Mutex mu_;
 };
 

@@ -8,6 +8,9 @@
 #include <string>
 #include <thread>
 
+#include "absl/synchronization/mutex.h"
+#include "absl/time/clock.h"
+
 namespace kvd::runtime {
 namespace {
 
@@ -46,6 +49,27 @@ TEST_F(ReaderPoolTest, AQuickDiskHasOneReader) {
   }
   done.wait();
   EXPECT_EQ(readers.size(), 1U);
+}
+
+TEST_F(ReaderPoolTest, TheBacklogOfAQuickDiskHasAReaderForEachShard) {
+  absl::Mutex mu;
+  std::set<std::thread::id> readers;
+  const auto has_three = [&] { return readers.size() >= 3; };
+  const absl::Time deadline = absl::Now() + absl::Seconds(20);
+  std::latch done(100);
+  ReaderPool::Options options = OnDisk(/*is_slow=*/false);
+  options.quick_threads = 3;
+  ReaderPool pool(options, *this);
+  for (int i = 0; i < 100; ++i) {
+    pool.Do([&](driver::Reports&) {
+      const absl::MutexLock lock(&mu);
+      readers.insert(std::this_thread::get_id());
+      mu.AwaitWithDeadline(absl::Condition(&has_three), deadline);
+      done.count_down();
+    });
+  }
+  done.wait();
+  EXPECT_EQ(readers.size(), 3U);
 }
 
 TEST_F(ReaderPoolTest, ItReadsNoFurtherAheadThanEnoughValues) {
