@@ -26,7 +26,7 @@ StoredParts PartsIn(const storage::Store& store, PartitionId partition,
 }
 
 std::string FindLeftoverIn(const Surroundings& around, Machine& machine, PartitionId partition) {
-  const auto& open = machine.process()->machines().applied(partition).transactions;
+  const auto& open = machine.process()->MachinesOf(partition).applied(partition).transactions;
   if (open && *open != storage::TransactionCounts{}) {
     return fmt::format("{} intents and {} records are left", open->intents, open->records);
   }
@@ -37,7 +37,7 @@ std::string FindLeftoverIn(const Surroundings& around, Machine& machine, Partiti
           ? around.clocks.TrueTime() + static_cast<uint64_t>(Milliseconds(around.swarm.ttl_max))
           : around.truth.time(partition);
   const storage::Store& store = machine.disk().store();
-  const auto generation = machine.process()->machines().applied(partition).generation;
+  const auto generation = machine.process()->MachinesOf(partition).applied(partition).generation;
   const auto values = store.Scan(partition, generation, "", 1000).value();
   StoredParts parts = PartsIn(store, partition, generation);
   KeyStates stored;

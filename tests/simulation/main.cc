@@ -71,6 +71,8 @@ int main(int argc, char** argv) {
       ->check(CLI::IsMember(FaultNames()));
   app.add_flag("--long", options.is_long, "5 to 9 nodes, and ten times the life");
   app.add_flag("--redis", options.has_redis, "Run the Redis port and its clients");
+  app.add_option("--shards", options.max_shards, "Each start of a node draws up to so many shards")
+      ->check(CLI::Range(1, 64));
   app.add_option("--sabotage", sabotage, "Break this rule, to see that it is noticed");
   CLI11_PARSE(app, argc, argv);
   options.to = options.from;

@@ -84,7 +84,8 @@ Swarm SwarmFor(const RunOptions& options, Random& random) {
                                    .is_long = options.is_long,
                                    .spares_data = options.sabotage != Sabotage::kNone});
   const bool forgets = options.sabotage == Sabotage::kForgetPurposes;
-  if (options.seed % 4 == 0) swarm.max_shards = 3;
+  if (options.seed % 4 == 0) swarm.max_shards = options.seed % 8 == 0 ? 8 : 3;
+  if (options.max_shards != 0) swarm.max_shards = options.max_shards;
   // A sabotage gets only the features that it needs, which keeps the search for its seed short.
   const bool draws_all = options.sabotage == Sabotage::kNone;
   swarm.scans_snapshots =

@@ -19,6 +19,7 @@ struct RunOptions {
   std::string_view fault = {};  // See SwarmOptions,
   bool is_long = false;         // for both.
   bool has_redis = false;       // Clients of the Redis port. Its sabotages imply them.
+  uint32_t max_shards = 0;      // 0: the seed decides.
   Sabotage sabotage = Sabotage::kNone;
   bool prints_trace = false;
 

@@ -54,6 +54,7 @@ RunReport RunSeed(uint64_t seed, const SweepOptions& options, Progress& progress
                        .fault = options.fault,
                        .is_long = options.is_long,
                        .has_redis = options.has_redis,
+                       .max_shards = options.max_shards,
                        .sabotage = options.sabotage,
                        .prints_trace = options.prints_trace,
                        .now_ns = &progress.now_ns};
@@ -177,6 +178,7 @@ std::string Line(const SeedFailure& failure, const SweepOptions& options) {
   if (!options.fault.empty()) how += " --fault=" + options.fault;
   if (options.is_long) how += " --long";
   if (options.has_redis) how += " --redis";
+  if (options.max_shards != 0) how += fmt::format(" --shards={}", options.max_shards);
   if (options.sabotage != Sabotage::kNone) {
     how += fmt::format(" --sabotage={}", SabotageName(options.sabotage));
   }

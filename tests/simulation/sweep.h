@@ -19,6 +19,7 @@ struct SweepOptions {
   std::string fault = {};
   bool is_long = false;
   bool has_redis = false;
+  uint32_t max_shards = 0;
   Sabotage sabotage = Sabotage::kNone;
   bool prints_trace = false;
   bool stops_at_first = false;

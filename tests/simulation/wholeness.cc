@@ -159,11 +159,11 @@ std::string Wholeness::WhatMembersMiss(PartitionId partition, const raft::Replic
     if (replica->leader() != owner.self()) {
       return fmt::format("replica {} does not know its leader", member.id.value);
     }
-    const Index applied = machine->process()->machines().applied(partition).index;
+    const Index applied = machine->process()->MachinesOf(partition).applied(partition).index;
     if (applied != owner.last()) {
       return fmt::format("replica {} has applied {} of {}", member.id.value, applied, owner.last());
     }
-    const auto own = machine->process()->machines().Digest(partition);
+    const auto own = machine->process()->MachinesOf(partition).Digest(partition);
     if (!own.ok()) return Message(own.status());
     if (digest.value_or(*own) != *own) {
       around_.world.Fail(FailureKind::kWrong,

@@ -53,7 +53,7 @@ Machine& SilentCorruption::CorruptOwner() {
   KVD_CHECK(owner != machines_.end(), "each partition of a healthy cluster has an owner");
   Machine& victim = **owner;
   around_.world.Trace(victim.name(), "a value changes silently");
-  const partition::StateMachines& state = victim.process()->machines();
+  const partition::StateMachines& state = victim.process()->MachinesOf(partition_);
   storage::StoredValue stored = state.Read(partition_, kCorruptedKey).value().value();
   stored.value = "wrong";
   storage::StoreBatch batch;

@@ -45,9 +45,7 @@ Applier::Applier(const Surroundings& around, std::string name, Life& life, Disk&
       life_(life),
       disk_(disk),
       callbacks_(std::move(callbacks)),
-      prefetcher_(machines) {
-  FlushLater();
-}
+      prefetcher_(machines) {}
 
 void Applier::FlushLater() {
   life_.After(around_.swarm.flush_every, [this] {
@@ -187,8 +185,7 @@ Status Applier::Flush() {
     }
   }
   KVD_RETURN_IF_ERROR(machines().FlushData());
-  KVD_ASSIGN_OR_RETURN(auto truncations, FindFlushed());
-  callbacks_.on_flushed(std::move(truncations));
+  callbacks_.on_flushed();
   return OkStatus();
 }
 

@@ -1,4 +1,4 @@
-// The applier and the readers of a simulated process: the product's DiskWorker and Prefetcher, with
+// The applier and the readers of a simulated shard: the product's DiskWorker and Prefetcher, with
 // simulated time for their work, and with the sabotages of reads, sweeps and snapshots.
 //
 // Threading: one world, one thread.
@@ -27,7 +27,7 @@ class Applier final : private driver::DiskWorker {
 
   struct Callbacks {
     std::function<void(const driver::Reports&)> on_done;
-    std::function<void(std::vector<driver::Flushed>)> on_flushed;
+    std::function<void()> on_flushed;
     std::function<void(const Status&)> on_fatal;
 
     std::function<Instant()> now;
@@ -40,6 +40,10 @@ class Applier final : private driver::DiskWorker {
           partition::StateMachines& machines, Callbacks callbacks);
 
   void Do(node::DiskJobs jobs);
+
+  // Flushes the store at intervals from now on. One applier does that for all shards.
+  void FlushLater();
+  using DiskWorker::FindFlushed;
 
   // The result of a read job, if the value happens to be in memory.
   [[nodiscard]] std::optional<Value> Peek(const node::ReadJob& job);
@@ -60,7 +64,6 @@ class Applier final : private driver::DiskWorker {
   void SabotageChunk(driver::ChunkResult& read);
   [[nodiscard]] Status DropExpired(PartitionId partition, UnixMillis time);
   [[nodiscard]] Status Flush();
-  void FlushLater();
 
   const Surroundings& around_;
   const std::string name_;  // Of the machine.

@@ -31,6 +31,19 @@ bool WasRemoved(const node::Recovery& recovery, const Disk& disk) {
   return recovery.topology && recovery.topology->FindRemoved(disk.node_uuid()) != nullptr;
 }
 
+// Each start draws its number of shards anew.
+std::vector<partition::StateMachines> DrawShards(const Surroundings& around, Disk& disk) {
+  const Swarm& swarm = around.swarm;
+  uint32_t count = 1;
+  if (swarm.max_shards > 1)
+    count += static_cast<uint32_t>(around.world.random().Below(swarm.max_shards));
+  disk.SetShards(count);
+  std::vector<partition::StateMachines> machines;
+  while (machines.size() < count)
+    machines.emplace_back(disk.store(), swarm.forget_after, swarm.draft_ms);
+  return machines;
+}
+
 }  // namespace
 
 Duration LocalClock::Until(Instant instant, Duration world) const {
@@ -45,7 +58,7 @@ Process::Process(const Surroundings& around, Options options, Disk& disk)
       options_(std::move(options)),
       name_(options_.founding.self.name),
       disk_(disk),
-      machines_(disk.store(), around.swarm.forget_after, around.swarm.draft_ms),
+      machines_(DrawShards(around, disk)),
       life_(around.world) {}
 
 std::unique_ptr<Process> Process::Start(const Surroundings& around, Options options, Disk& disk) {
@@ -121,16 +134,15 @@ void Process::StartThreads() {
   const auto fatal = std::bind_front(&Process::Fatal, this);
   writer_ =
       std::make_unique<LogWriter>(around_, life_, disk_, LogWriter::Callbacks{deliver, fatal});
-  applier_ = std::make_unique<Applier>(
-      around_, name_, life_, disk_, machines_,
-      Applier::Callbacks{deliver, std::bind_front(&Process::NoteFlushed, this), fatal,
-                         std::bind_front(&Process::Now, this),
-                         std::bind_front(&Process::NoteApplied, this)});
-  uint32_t count = 1;
-  if (around_.swarm.max_shards > 1) {
-    count += static_cast<uint32_t>(around_.world.random().Below(around_.swarm.max_shards));
+  const Applier::Callbacks callbacks{deliver, std::bind_front(&Process::NoteFlushed, this), fatal,
+                                     std::bind_front(&Process::Now, this),
+                                     std::bind_front(&Process::NoteApplied, this)};
+  for (partition::StateMachines& machines : machines_) {
+    appliers_.push_back(
+        std::make_unique<Applier>(around_, name_, life_, disk_, machines, callbacks));
   }
-  for (node::Node::Options& options : node::Divide(NodeOptions(), count)) {
+  appliers_.front()->FlushLater();
+  for (node::Node::Options& options : node::Divide(NodeOptions(), shards())) {
     shards_.push_back({std::make_unique<node::Node>(std::move(options), Now()), {}});
   }
   around_.links.Attach(options_.host, options_.founding.self.peer_address, disk_.node_uuid(),
@@ -157,23 +169,29 @@ void Process::NoteApplied(const partition::ApplyJob& job, const partition::Appli
   const PartitionId partition = job.partition;
   around_.truth.Applied(name_, job, applied);
   around_.ledger.Applied(job, applied);
-  const Index index = machines_.applied(partition).index;
+  const Index index = MachinesOf(partition).applied(partition).index;
   around_.consensus.Applied(options_.host, partition, index);
   if (index % kDigestEvery != 0 || disk_.has_wrong_value()) return;
-  const auto digest = machines_.Digest(partition);
+  const auto digest = MachinesOf(partition).Digest(partition);
   if (digest.ok()) around_.truth.Digest(name_, partition, index, *digest);
 }
 
 void Process::NoteInstalled(PartitionId partition) {
-  const Index index = machines_.applied(partition).index;
+  const Index index = MachinesOf(partition).applied(partition).index;
   if (index == 0) return;  // It has been dropped meanwhile.
   around_.consensus.Applied(options_.host, partition, index);
   around_.consensus.Flushed(options_.host, partition, index);
-  const auto digest = machines_.Digest(partition);
+  const auto digest = MachinesOf(partition).Digest(partition);
   if (digest.ok()) around_.truth.Digest(name_, partition, index, *digest);
 }
 
-void Process::NoteFlushed(std::vector<driver::Flushed> flushed) {
+void Process::NoteFlushed() {
+  std::vector<driver::Flushed> flushed;
+  for (const auto& applier : appliers_) {
+    const auto found = applier->FindFlushed();
+    if (!found.ok()) return Fatal(found.status());
+    flushed.insert(flushed.end(), found->begin(), found->end());
+  }
   for (auto& [partition, through, log_bytes] : flushed) {
     around_.consensus.Flushed(options_.host, partition, through);
     if (around_.sabotage == Sabotage::kTruncateUnflushed) through += 10;
@@ -387,7 +405,10 @@ void Process::OnNotSent(const std::vector<uint64_t>& forward_ids) {
 
 uint32_t Process::ShardFor(const node::Operation& operation) const {
   if (std::holds_alternative<node::Administer>(operation)) return node::kFirstShard;
-  if (std::holds_alternative<node::Scan>(operation)) return node::kFirstShard;
+  if (const auto* scan = std::get_if<node::Scan>(&operation)) {
+    const auto any_turn = static_cast<uint64_t>(Milliseconds(Now().time_since_epoch()));
+    return node::ShardOfScan(*scan, any_turn, shards(), around_.swarm.partitions);
+  }
   const KeyPlacement placement{.partitions = around_.swarm.partitions, .tags = key_tags_};
   return node::ShardOf(placement.PartitionOf(KeyOf(operation)), shards());
 }
@@ -432,17 +453,24 @@ void Process::Run(uint32_t shard) {
   node::Node& node = *shards_[shard].node;
   const Instant now = Now();
   if (!options_.is_old) node.OnWallClock(around_.clocks.Of(name_), now);
+  node::MemoryUse others;
+  for (const Shard& other : shards_) {
+    if (other.node.get() == &node) continue;
+    others.request_bytes += other.node->memory_use().request_bytes;
+    others.recorded_event_bytes += other.node->memory_use().recorded_event_bytes;
+  }
+  node.SetMemoryOfOtherShards(others);
   for (const Event& event : std::exchange(shards_[shard].mailbox, {})) event(node, now);
   node.Advance(now);
   around_.clocks.NoteVoters(node);
-  if (TakeEffects(node, now)) TakeEffects(node, now);
+  TakeEffects(node, now);
   uint64_t held = 0;
   uint64_t largest = 0;
   for (const auto& [id, call] : calls_) {
     held += call.bytes;
     largest = std::max(largest, call.bytes);
   }
-  // Each shard lets one operation in that alone exceeds its part.
+  // An idle node lets one operation in that alone exceeds the limit.
   if (held > around_.swarm.max_inflight_bytes + shards_.size() * largest) {
     around_.world.Fail(FailureKind::kWrong,
                        fmt::format("{} holds {} bytes of requests", name_, held));
@@ -453,19 +481,19 @@ void Process::Run(uint32_t shard) {
   }
 }
 
-// Whether a read was answered on the spot, which has effects of its own.
-bool Process::TakeEffects(node::Node& node, Instant now) {
-  node::Effects effects = node.TakeEffects();
-  around_.consensus.Stepped(options_.host, node, effects);
-  around_.catch_up.Stepped(node, effects);
+void Process::TakeEffects(node::Node& node, Instant now) {
+  const uint32_t shard = node.shard().index;
   const auto answer = [&](const node::ReadJob& job) {
-    const auto value = applier_->Peek(job);
+    const auto value = appliers_[shard]->Peek(job);
     if (value) node.OnRead(job.ticket, *value, now);
     return value.has_value();
   };
-  const bool more = !effects.condemned && std::erase_if(effects.reads, answer) > 0;
-  driver::CarryOut({&effects, 1}, *this, *this);
-  return more;
+  node::Effects effects =
+      node.TakeEffects([&](node::Node::Reads& reads) { std::erase_if(reads.values, answer); });
+  around_.consensus.Stepped(options_.host, node, effects);
+  around_.catch_up.Stepped(node, effects);
+  snapshot_limit_.Stepped(around_.world, effects);
+  driver::CarryOut(shard, effects, *this, *this);
 }
 
 void Process::Log(const LogLine& line) {

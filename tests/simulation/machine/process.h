@@ -1,6 +1,6 @@
 // One run of a node on a machine: the product's Node, or several as its shards, with the driver
-// around them, which does what runtime and daemon do, in the same order: per shard a mailbox and a
-// loop that handles what is in it and carries out the effects, a log writer, an applier, and
+// around them, which does what runtime and daemon do, in the same order: per shard a mailbox, a
+// loop that handles what is in it and carries out the effects, and an applier; one log writer; and
 // recovery before all that.
 //
 // Threading: one world, one thread.
@@ -20,6 +20,7 @@
 #include "tests/simulation/machine/applier.h"
 #include "tests/simulation/machine/log_writer.h"
 #include "tests/simulation/machine/surroundings.h"
+#include "tests/simulation/rules/catch_up.h"
 #include "tests/simulation/world/disk.h"
 #include "tests/simulation/world/life.h"
 
@@ -109,8 +110,10 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
 
   // What the node shows: of all its shards together.
   [[nodiscard]] node::ClusterView View() const;
-  [[nodiscard]] uint32_t shards() const { return static_cast<uint32_t>(shards_.size()); }
-  [[nodiscard]] const partition::StateMachines& machines() const { return machines_; }
+  [[nodiscard]] uint32_t shards() const { return static_cast<uint32_t>(machines_.size()); }
+  [[nodiscard]] const partition::StateMachines& MachinesOf(PartitionId partition) const {
+    return machines_[node::ShardOf(partition, shards())];
+  }
   [[nodiscard]] Instant Now() const { return options_.clock.At(around_.world.now()); }
   [[nodiscard]] bool has_calls() const { return !calls_.empty(); }
 
@@ -142,7 +145,7 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
   [[nodiscard]] node::Node::Options NodeOptions();
   void NoteApplied(const partition::ApplyJob& job, const partition::Applied& applied);
   void NoteInstalled(PartitionId partition);
-  void NoteFlushed(std::vector<driver::Flushed> flushed);
+  void NoteFlushed();
   void MeasureDisk();
 
   void OnFrameForAnyone(NodeId peer, node::Frame frame);
@@ -156,7 +159,7 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
   [[nodiscard]] uint32_t ShardFor(const node::Operation& operation) const;
   void RunAfter(uint32_t shard, Duration delay);
   void Run(uint32_t shard);
-  bool TakeEffects(node::Node& node, Instant now);
+  void TakeEffects(node::Node& node, Instant now);
   void Deliver(const driver::Reports& reports);
   void Answer(node::CallId id, node::Answer answer);
   void CheckShown();
@@ -164,7 +167,9 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
 
   void Log(const LogLine& line) override;
   void Write(driver::LogJob job) override;
-  void Work(node::DiskJobs jobs) override { applier_->Do(std::move(jobs)); }
+  void Work(uint32_t shard, node::DiskJobs&& jobs) override {
+    appliers_[shard]->Do(std::move(jobs));
+  }
   void Scan(node::ScanJob job) override;
   void Scan(node::EventsJob job) override;
   void Check(node::CheckJob job) override;
@@ -187,11 +192,12 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
   Options options_;
   const std::string name_;
   Disk& disk_;
-  partition::StateMachines machines_;
-  partition::ScanSnapshots scan_snapshots_{machines_.store(), disk_.log()};
+  std::vector<partition::StateMachines> machines_;  // By shard, like `appliers_`.
+  partition::ScanSnapshots scan_snapshots_{disk_.store(), disk_.log()};
   node::Recovery recovery_;
   std::optional<topology::IncarnationTable> incarnations_;
   std::vector<Shard> shards_;
+  SnapshotLimit snapshot_limit_;
   bool key_tags_ = false;  // Known as early as the runtime knows it.
   Duration lag_{};
   Duration stalled_until_{};  // As its node may see it.
@@ -206,7 +212,7 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
 
   Life life_;
   std::unique_ptr<LogWriter> writer_;
-  std::unique_ptr<Applier> applier_;
+  std::vector<std::unique_ptr<Applier>> appliers_;
 };
 
 }  // namespace kvd::simulation

@@ -39,4 +39,16 @@ void CatchUpRules::CheckSnapshot(const raft::Replica& leader, const raft::Replic
   }
 }
 
+void SnapshotLimit::Stepped(World& world, const node::Effects& effects) {
+  for (const auto& [peer, frame] : effects.frames) {
+    for (const node::SnapshotChunk& chunk : frame.chunks) open_streams_[peer].insert(chunk.stream);
+  }
+  for (auto& [peer, streams] : open_streams_) {
+    for (const partition::StreamId closed : effects.chunk_closes) streams.erase(closed.value);
+    if (streams.size() <= 2) continue;
+    world.Fail(FailureKind::kWrong, fmt::format("one node sends node {} {} snapshots at once",
+                                                peer.value, streams.size()));
+  }
+}
+
 }  // namespace kvd::simulation

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -33,6 +34,15 @@ class CatchUpRules {
   const Swarm& swarm_;
   const Consensus& consensus_;
   std::set<std::pair<NodeId, uint64_t>> streams_;  // Those that have begun, by sender and id.
+};
+
+// All shards of a process together send a peer at most two snapshots: to a voter and to a learner.
+class SnapshotLimit {
+ public:
+  void Stepped(World& world, const node::Effects& effects);
+
+ private:
+  std::map<NodeId, std::set<uint64_t>> open_streams_;  // By peer.
 };
 
 }  // namespace kvd::simulation

@@ -15,7 +15,12 @@ constexpr uint64_t kKeptBytes = 2000;  // Of a few partitions: some of it is han
 
 std::unique_ptr<storage::Store> Disk::NewFront() {
   return std::make_unique<storage::WriteBackStore>(
-      *store_, storage::MemoryLimits{.dirty_bytes = kKeptBytes, .cache_bytes = kKeptBytes / 2});
+      *store_, storage::MemoryLimits{.dirty_bytes = kKeptBytes, .cache_bytes = kKeptBytes / 2},
+      shards_);
+}
+
+void Disk::SetShards(uint32_t shards) {
+  if (std::exchange(shards_, shards) != shards) front_ = NewFront();
 }
 
 std::unique_ptr<Disk> Disk::Impostor(const Disk& lost) {

@@ -42,6 +42,9 @@ class Disk {
   [[nodiscard]] storage::MemoryStore& files() const { return *store_; }  // Behind store().
   [[nodiscard]] const Uuid& node_uuid() const { return node_uuid_; }
 
+  // Divides the memory of store() for a process that starts.
+  void SetShards(uint32_t shards);
+
   // The two halves of a write of the log. In between a crash leaves all of it or nothing.
   void BeginWrite(std::vector<storage::GroupWrite> batch);
   [[nodiscard]] Status EndWrite();
@@ -124,6 +127,7 @@ class Disk {
   const Uuid node_uuid_;
   std::unique_ptr<storage::MemoryLog> log_ = std::make_unique<storage::MemoryLog>();
   std::unique_ptr<storage::MemoryStore> store_ = std::make_unique<storage::MemoryStore>();
+  uint32_t shards_ = 1;
   std::unique_ptr<storage::Store> front_ = NewFront();  // Of the daemon, with little room.
   std::vector<storage::GroupWrite> underway_;
   std::map<GroupId, Image> image_;

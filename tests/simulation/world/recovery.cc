@@ -46,8 +46,8 @@ void ForgetTombstones(node::Recovery& recovery) {
 
 }  // namespace
 
-StatusOr<node::Recovery> RecoverFrom(Disk& disk, partition::StateMachines& machines, Random& random,
-                                     Sabotage sabotage) {
+StatusOr<node::Recovery> RecoverFrom(Disk& disk, std::span<partition::StateMachines> machines,
+                                     Random& random, Sabotage sabotage) {
   CountIncarnation(disk, random, sabotage);
   if (sabotage == Sabotage::kForgetSessions) KVD_RETURN_IF_ERROR(ForgetSessions(disk.store()));
   auto outvoted = disk.Kept(storage::KeptRecord::kOutvoted);

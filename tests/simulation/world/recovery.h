@@ -3,6 +3,8 @@
 // Threading: one world, one thread.
 #pragma once
 
+#include <span>
+
 #include "common/random.h"
 #include "common/status.h"
 #include "server/node/replicas/recovery.h"
@@ -13,7 +15,8 @@
 namespace kvd::simulation {
 
 // Counts the incarnation, and puts together what log and data hold.
-[[nodiscard]] StatusOr<node::Recovery> RecoverFrom(Disk& disk, partition::StateMachines& machines,
+[[nodiscard]] StatusOr<node::Recovery> RecoverFrom(Disk& disk,
+                                                   std::span<partition::StateMachines> machines,
                                                    Random& random, Sabotage sabotage);
 
 }  // namespace kvd::simulation
