@@ -30,10 +30,14 @@ class NodeBackend::Asked final : public gateway::Gateway::Call {
   Batch* Answer(node::Answer answer, gateway::ResponseBudget::Share share) override {
     result_ = std::move(answer.result);
     share_ = std::move(share);
-    NodeBackend& backend = backend_;
-    const runtime::EffectLock lock(&backend.mu_);
-    backend.answered_.emplace_back(this);
-    return &backend;
+    Unsent().push_back(this);
+    return &backend_;
+  }
+
+  // Those that this thread has answered. It calls Send() next, which takes the lock once for all.
+  static std::vector<Asked*>& Unsent() {
+    thread_local std::vector<Asked*> unsent;
+    return unsent;
   }
 
   gateway::ResponseBudget::Reader& Reader() override { return backend_.reader_; }
@@ -79,13 +83,27 @@ void NodeBackend::SetSettings(Settings settings) {
 void NodeBackend::Post(absl::AnyInvocable<void()> work) {
   {
     const runtime::EffectLock lock(&mu_);
+    const bool is_woken = HasWorkLocked();
     posted_.push_back(std::move(work));
+    if (is_woken) return;
   }
   (void)eventfd_write(wake_fd_, 1);
 }
 
 void NodeBackend::Send(uint64_t /*answered*/) {
+  std::vector<Asked*>& unsent = Asked::Unsent();
+  {
+    const runtime::EffectLock lock(&mu_);
+    const bool is_woken = HasWorkLocked();
+    for (Asked* asked : unsent) answered_.emplace_back(asked);
+    unsent.clear();
+    if (is_woken) return;
+  }
   (void)eventfd_write(wake_fd_, 1);
+}
+
+bool NodeBackend::HasWorkLocked() const {
+  return !answered_.empty() || !posted_.empty();
 }
 
 void NodeBackend::Collect() {

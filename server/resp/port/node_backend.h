@@ -91,6 +91,7 @@ class NodeBackend final : public Backend, private gateway::Gateway::Batch {
   class Asked;
 
   void Send(uint64_t answered) override;
+  [[nodiscard]] bool HasWorkLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Deliver(const node::WatchUpdate& update);
 
   gateway::Gateway& gateway_;
