@@ -10,7 +10,8 @@ kvd_module(server/resp
           commands/key_table.cc commands/keys.cc commands/numbers.cc commands/page_table.cc
           commands/scan_options.cc commands/strings.cc commands/workspace.cc
           info/census.cc info/statistics.cc
-          port/availability.cc port/node_backend.cc port/port.cc port/socket.cc port/worker.cc
+          port/availability.cc port/node_backend.cc port/polled_socket.cc port/port.cc
+          port/shared_socket.cc port/socket.cc port/socket_thread.cc port/worker.cc
           pubsub/audience.cc pubsub/broker.cc pubsub/roster.cc
           rounds/commit.cc rounds/delivery.cc rounds/drafts.cc rounds/group_commit.cc rounds/key_reader.cc
           rounds/page_reader.cc rounds/pass.cc rounds/put_backs.cc rounds/recurring_keys.cc

@@ -26,7 +26,6 @@ namespace {
 constexpr uint64_t kWakeId = 0;
 constexpr uint64_t kListenersId = 1;
 
-constexpr size_t kReadBytes = size_t{64} << 10U;
 constexpr Duration kTickEvery = std::chrono::milliseconds(250);
 constexpr uint32_t kTicksUntilReadOn = 3;
 constexpr Duration kLingerFor = std::chrono::milliseconds(20);
@@ -40,7 +39,7 @@ bool IsSentinel(const Settings& settings) {
   return !settings.resp.sentinel_name.empty();
 }
 
-uint32_t EventsToRead(const Socket& socket) {
+uint32_t EventsToRead(const PolledSocket& socket) {
   return socket.read_awaits_output() ? EPOLLOUT : EPOLLIN;
 }
 
@@ -79,6 +78,12 @@ void Port::Connection::FeedFromBacklog() {
   backlog.pop_front();
 }
 
+// A pop goes back unless the kernel has taken a byte of its reply, so that write is never deferred.
+Socket::Moved Port::Connection::WriteUnsent() {
+  const std::string_view unsent = session->unsent();
+  return session->has_unsent_pops() ? socket.Write(unsent) : socket.WriteSoon(unsent);
+}
+
 StatusOr<std::unique_ptr<Port>> Port::Open(const config::HostPort& at, Options options,
                                            gateway::Gateway& gateway, runtime::Runtime& runtime) {
   std::vector<int> listeners = ListenAt(at);
@@ -100,14 +105,14 @@ Port::Port(Options options, std::vector<int> listeners, gateway::Gateway& gatewa
       epoll_(epoll_create1(EPOLL_CLOEXEC)),
       backend_(gateway, runtime, options_.settings, options_.seed, options_.log),
       last_id_(kListenersId),
-      buffer_(kReadBytes) {
+      buffer_(Socket::kReadBytes) {
   KVD_CHECK(epoll_ >= 0, "an epoll instance can be made");
   commons_.accounting.emplace(backend_, gateway.fair_queue(), gateway.activity(), gateway.audit(),
                               [this](auto work) { backend_.Post(std::move(work)); });
   commons_.server.measure = [this] { return Measure(); };
   if (options_.certificates) tls_.emplace(*options_.certificates, options_.asks_clients);
-  Watch(EPOLL_CTL_ADD, backend_.wake_fd(), EPOLLIN | EPOLLET, kWakeId);
-  for (const int fd : listeners_) Watch(EPOLL_CTL_ADD, fd, EPOLLIN, kListenersId);
+  Watch(backend_.wake_fd(), EPOLLIN | EPOLLET, kWakeId);
+  for (const int fd : listeners_) Watch(fd, EPOLLIN, kListenersId);
 }
 
 Port::~Port() {
@@ -117,6 +122,14 @@ Port::~Port() {
 }
 
 void Port::Start() {
+  const auto on_due = [this](std::vector<uint64_t> ids) {
+    backend_.Post([this, ids = std::move(ids)] {
+      for (const uint64_t id : ids) MarkDue(id);
+    });
+  };
+  for (uint32_t i = 1; i < options_.threads; ++i) {
+    socket_threads_.push_back(std::make_unique<SocketThread>(on_due));
+  }
   thread_ = std::thread([this] { Run(); });
 }
 
@@ -171,6 +184,7 @@ void Port::Run() {
     backend_.Collect();
     backend_.RunDue();
     for (const uint64_t id : std::exchange(due_, {})) Serve(id);
+    for (const auto& thread : socket_threads_) thread->Flush();
     backend_.RunDue();
     commons_.server.roster.Update();
     backend_.Flush();
@@ -181,14 +195,15 @@ void Port::Run() {
     if (connection->session != nullptr) connection->session->Close();
   }
   connections_.clear();
+  socket_threads_.clear();
   commons_.scheduler.Stop();
   UpdateMetrics();
   backend_.Flush();
 }
 
-void Port::Watch(int operation, int fd, uint32_t events, uint64_t id) const {
+void Port::Watch(int fd, uint32_t events, uint64_t id) const {
   epoll_event event{.events = events, .data = {.u64 = id}};
-  epoll_ctl(epoll_, operation, fd, &event);
+  epoll_ctl(epoll_, EPOLL_CTL_ADD, fd, &event);
 }
 
 void Port::OnEvent(uint64_t id, uint32_t events) {
@@ -199,6 +214,7 @@ void Port::OnEvent(uint64_t id, uint32_t events) {
   if (found == connections_.end()) return;
   Connection& connection = *found->second;
   MarkDue(id);
+  events = connection.socket.Translate(events);
   if ((events & EPOLLRDHUP) != 0) {
     connection.has_hung_up = true;
     connection.socket.ProbeOften();
@@ -221,11 +237,10 @@ void Port::Accept(int listener) {
   if (fd < 0 && (errno == EMFILE || errno == ENFILE)) usleep(10'000);
   if (fd < 0) return;
   const uint64_t id = ++last_id_;
-  auto& connection = connections_[id] = std::make_unique<Connection>(fd, tls_ ? &*tls_ : nullptr);
+  auto& connection = connections_[id] =
+      std::make_unique<Connection>(fd, tls_ ? &*tls_ : nullptr, epoll_, id);
   connection->from = AddressOf(from, size);
   connection->welcome_at = backend_.Now();
-  connection->events = EPOLLIN;
-  Watch(EPOLL_CTL_ADD, fd, EPOLLIN, id);
   open_connections_.Add(1);
   const auto why_not = WhyNotOneMore();
   if (!why_not) return;
@@ -260,14 +275,17 @@ std::optional<std::string> Port::WhyNotOneMore() {
 }
 
 void Port::Read(uint64_t id, Connection& connection) {
-  Socket& socket = connection.socket;
-  const Socket::Moved read = socket.Read(buffer_);
-  if (read.is_broken && connection.session == nullptr && !socket.tls_error().empty()) {
-    return Close(id, "handshake failed: " + socket.tls_error());
+  const Socket::Moved read = connection.socket.Read(buffer_);
+  if (connection.session == nullptr) {
+    const Socket& socket = connection.socket.unshared();
+    if (read.is_broken && !socket.tls_error().empty()) {
+      return Close(id, "handshake failed: " + socket.tls_error());
+    }
+    if (read.is_broken || read.has_ended) return Close(id);
+    if (!socket.is_established()) return;
+    OpenSession(id, connection);
   }
-  if (read.is_broken || (read.has_ended && connection.session == nullptr)) return Close(id);
-  if (connection.session == nullptr && !socket.is_established()) return;
-  if (connection.session == nullptr) OpenSession(id, connection);
+  if (read.is_broken) return Close(id);
   figures_.received_bytes += read.bytes;
   Session& session = *connection.session;
   if (session.wants_input() && connection.backlog.empty()) {
@@ -282,14 +300,17 @@ void Port::Read(uint64_t id, Connection& connection) {
 }
 
 void Port::OpenSession(uint64_t id, Connection& connection) {
+  const Socket& socket = connection.socket.unshared();
   Client client{.address = connection.from,
-                .node_address = options_.advertised.value_or(connection.socket.local_address()),
+                .node_address = options_.advertised.value_or(socket.local_address()),
                 .needs_identity = options_.asks_clients};
-  if (const auto* tls = connection.socket.tls()) {
+  if (const auto* tls = socket.tls()) {
     client.certified = security::IdentityOf(*tls, backend_.settings().uri_prefix);
   }
   connection.session =
       std::make_shared<Session>(std::move(client), commons_, [this, id] { MarkDue(id); });
+  const auto least_used = std::ranges::min_element(socket_threads_, {}, &SocketThread::sockets);
+  if (least_used != socket_threads_.end()) connection.socket.ShareWith(**least_used);
 }
 
 void Port::MarkDue(uint64_t id) {
@@ -302,13 +323,16 @@ void Port::Serve(uint64_t id) {
   const auto found = connections_.find(id);
   if (found == connections_.end()) return;
   Connection& connection = *found->second;
+  if (connection.socket.has_input() && connection.wants_input()) {
+    Read(id, connection);
+    if (!connections_.contains(id)) return;
+  }
   connection.is_due = false;
   std::optional<uint32_t> events = EventsToRead(connection.socket);
   if (connection.session != nullptr) events = ServeSession(id, connection);
   if (!events || (connection.session == nullptr && listeners_.empty())) return Close(id);
-  if (std::exchange(connection.events, *events) != *events) {
-    Watch(EPOLL_CTL_MOD, connection.socket.fd(), *events, id);
-  }
+  if (!connection.socket.Await(*events)) return Close(id);
+  if (connection.socket.has_input() && connection.wants_input()) MarkDue(id);
   if (connection.session != nullptr) KeepBudget(connection);
 }
 
@@ -322,7 +346,7 @@ std::optional<uint32_t> Port::ServeSession(uint64_t id, Connection& connection) 
   session.Advance();
   ReportWrongDatabase(connection);
   const size_t unsent = session.unsent_bytes();
-  const auto written = unsent > 0 ? connection.socket.Write(session.unsent()) : Socket::Moved();
+  const auto written = unsent > 0 ? connection.WriteUnsent() : Socket::Moved();
   session.OnSent(written.bytes);
   figures_.sent_bytes += written.bytes;
   if (written.is_broken || (session.is_over() && connection.socket.Linger())) return std::nullopt;
@@ -459,7 +483,7 @@ void Port::OnView(const node::ClusterView& view) {
 
 void Port::ListenAgain() {
   listeners_ = ListenAt(address_);
-  for (const int fd : listeners_) Watch(EPOLL_CTL_ADD, fd, EPOLLIN, kListenersId);
+  for (const int fd : listeners_) Watch(fd, EPOLLIN, kListenersId);
   LogLine line{LogLevel::kInfo,
                "resp",
                "listening for Redis clients, an owner is within reach",

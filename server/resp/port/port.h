@@ -8,7 +8,8 @@
 // Many libraries send a whole pipeline before they read. A client that has stopped reading its
 // replies is therefore read on, into a backlog that counts toward the same limit.
 //
-// Owns: one thread, which does all of this. Threading: its methods are for one other thread.
+// Owns: one thread, which does all of this, and the socket threads that read and write for it.
+// Threading: its methods are for one other thread.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +29,8 @@
 #include "server/observability/metrics.h"
 #include "server/resp/port/availability.h"
 #include "server/resp/port/node_backend.h"
-#include "server/resp/port/socket.h"
+#include "server/resp/port/polled_socket.h"
+#include "server/resp/port/socket_thread.h"
 #include "server/resp/session/session.h"
 
 namespace kvd::observability {
@@ -45,6 +47,7 @@ class Port {
     std::optional<security::Certificates> certificates;  // nullopt: plaintext.
     bool asks_clients = false;                           // For their certificates.
     uint64_t seed = 0;
+    uint32_t threads = 1;  // One runs the sessions, and the others are socket threads.
 
     // The limit of connections, as far as the open files of the process decide it.
     std::function<uint32_t()> connections_allowed;
@@ -85,12 +88,14 @@ class Port {
 
  private:
   struct Connection {
-    Connection(int fd, const security::TlsServer* tls) : socket(fd, tls) {}
+    Connection(int fd, const security::TlsServer* tls, int epoll, uint64_t id)
+        : socket(fd, tls, epoll, id) {}
 
     [[nodiscard]] bool wants_input() const;
     void FeedFromBacklog();
+    [[nodiscard]] Socket::Moved WriteUnsent();
 
-    Socket socket;
+    PolledSocket socket;
     config::HostPort from;
     std::deque<std::string> backlog;  // Input that the session has had no room for.
     size_t backlog_bytes = 0;
@@ -98,7 +103,6 @@ class Port {
         0;  // For so long the session has had too much to send, and sent nothing.
     std::shared_ptr<Session> session = nullptr;  // nullptr during the handshake of TLS.
     Instant welcome_at;        // When it was accepted, or last seen authenticated.
-    uint32_t events = 0;       // What epoll watches for.
     size_t bytes = 0;          // Its part of `bytes_`.
     bool is_due = false;       // It is in `due_`.
     bool has_hung_up = false;  // The client sends no more, but input may be unread.
@@ -109,7 +113,7 @@ class Port {
        runtime::Runtime& runtime);
 
   void Run();
-  void Watch(int operation, int fd, uint32_t events, uint64_t id) const;
+  void Watch(int fd, uint32_t events, uint64_t id) const;
   void OnEvent(uint64_t id, uint32_t events);
   void Accept(int listener);
   void Read(uint64_t id, Connection& connection);
@@ -140,6 +144,7 @@ class Port {
   NodeBackend backend_;
   Commons commons_{backend_};
   std::optional<security::TlsServer> tls_;
+  std::vector<std::unique_ptr<SocketThread>> socket_threads_;
   absl::flat_hash_map<uint64_t, std::unique_ptr<Connection>> connections_;
   uint64_t last_id_;
   std::vector<uint64_t> due_;  // The connections that have something to do.

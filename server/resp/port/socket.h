@@ -1,7 +1,7 @@
 // A client's non-blocking connection, with or without TLS. The handshake happens within the first
 // reads.
 //
-// Threading: confined to the port's thread.
+// Threading: for one thread at a time. fd() and ProbeOften() are thread-safe.
 #pragma once
 
 #include <sys/socket.h>
@@ -21,6 +21,8 @@ namespace kvd::resp {
 
 class Socket {
  public:
+  static constexpr size_t kReadBytes = size_t{64} << 10U;  // How much the port reads at once.
+
   struct Moved {
     size_t bytes = 0;
     bool has_ended = false;  // The other side sends no more.

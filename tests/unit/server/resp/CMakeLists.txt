@@ -6,3 +6,7 @@ kvd_test(resp_test
           database_test.cc info_test.cc pubsub_test.cc
   DEPS kvd::resp absl::strings)
 kvd_link_first(resp_test resp)
+
+kvd_test(resp_socket_test
+  SOURCES polled_socket_test.cc
+  DEPS kvd::resp kvd::machine kvd_test_support OpenSSL::SSL)
