@@ -254,6 +254,7 @@ std::optional<ExitError> Instance::OpenRespPort(const MaybeCertificates& certifi
        .certificates = certificates,
        .asks_clients = credentials_->asks_clients(),
        .seed = SystemRandom().Next(),
+       .threads = setup_.threads.resp_threads,
        .connections_allowed =
            [] {
              return rpc::ConnectionsWithin(rpc::FilesAllowed(), rpc::Refusals::Port::kClients) / 4;

@@ -260,6 +260,7 @@ class StoreBatch {
   [[nodiscard]] bool empty() const { return changes_.empty(); }
 
   // Marks a part of a bulk load. Nobody reads or overwrites its keys soon, so it bypasses caches.
+  // Its puts may stay invisible and unflushed until the partition's next ordinary batch.
   void MarkBulk() { is_bulk_ = true; }
   [[nodiscard]] bool is_bulk() const { return is_bulk_; }
 

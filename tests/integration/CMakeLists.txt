@@ -4,7 +4,7 @@ kvd_test(integration_test EXCEPTIONS SEPARATE
   SOURCES backup_faults_test.cc backup_test.cc cpus_test.cc crash_test.cc damage_test.cc data_test.cc
           dev_test.cc disk_full_test.cc expiry_test.cc failover_test.cc foreign_clients_test.cc
           founding_test.cc garbage_test.cc hosts_test.cc joining_test.cc key_tags_test.cc
-          names_test.cc observation_test.cc partition_reader_test.cc pipeline_test.cc
+          loops_test.cc names_test.cc observation_test.cc partition_reader_test.cc pipeline_test.cc
           reasons_test.cc recover_test.cc refusal_test.cc reshaping_test.cc rolled_back_test.cc
           sample_test.cc scan_test.cc security_page_test.cc service_test.cc signals_test.cc
           snapshot_test.cc tls_test.cc transaction_test.cc watch_test.cc

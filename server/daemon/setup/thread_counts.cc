@@ -22,7 +22,10 @@ ThreadCounts CountThreads(uint32_t cpus, uint32_t requested_shards) {
   const uint32_t shards =
       requested_shards == 0 ? per_16_cpus(6) : std::min(requested_shards, node::kMaxShards);
   if (shards == 1 || cpus <= kFewCpus) return {.shards = shards};
-  return {.shards = shards, .client_loops = per_16_cpus(5), .link_loops = per_16_cpus(2)};
+  return {.shards = shards,
+          .client_loops = per_16_cpus(5),
+          .link_loops = per_16_cpus(2),
+          .resp_threads = per_16_cpus(4)};
 }
 
 }  // namespace kvd::daemon
