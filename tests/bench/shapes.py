@@ -27,10 +27,6 @@ MAIN = {"gets of one caller": "--mix read=100 --keys uniform --threads 1",
         **{f"YCSB {letter.upper()}": f"--workload {letter} --threads 64" for letter in "abcfde"},
         "pipelined puts": LOADS["pipelined puts"]}
 
-# A node has one of each, however many cores it has.
-SINGLE_THREADS = ("kvd-loop", "kvd-apply", "kvd-log", "kvd-resp")
-CORES = (4, 16, 64)
-
 # Nanoseconds of CPU time, by node and name of the thread.
 CpuTimes = Counter[tuple[str, str]]
 
@@ -107,13 +103,6 @@ class Nodes(RespCluster):
         answered = sum(kind["answered"] for kind in result["operations"].values())
         return Turn(answered, result["per_second"], self.cpu() - before)
 
-    def redis_turn(self, command: str, count: int) -> Turn:
-        host, port = self.resp("n1").split(":")
-        words = f"redis-benchmark -h {host} -p {port} -t {command} -n {count}"
-        before, began = self.cpu(), time.monotonic()
-        subprocess.run(f"{words} -c 64 -d 100 -r 10000".split(), capture_output=True, check=True)
-        return Turn(count, count / (time.monotonic() - began), self.cpu() - before)
-
 
 @contextlib.contextmanager
 def filled(shape: Shape) -> Iterator[Nodes]:
@@ -170,25 +159,8 @@ def first_page(options: argparse.Namespace) -> None:
           f"the slowest page in between took {slowest:.1f} ms)", flush=True)
 
 
-def estimate_cores(options: argparse.Namespace) -> None:
-    """With clients spread evenly, a node is bound by its cores or by its busiest single thread."""
-    with filled(Shape()) as nodes:
-        nodes.await_idle()
-        turns = {load: nodes.turn(words, options.seconds)
-                 for load, words in (CALLS | LOADS).items()}
-        for command in ("SET", "GET"):
-            turns[f"Redis {command}s"] = nodes.redis_turn(command, int(10_000 * options.seconds))
-    for load, turn in turns.items():
-        times = by_thread([turn])
-        longest, thread = max((times.get(name, 0), name) for name in SINGLE_THREADS)
-        rates = ", ".join(f"{1e6 / max(times['all'] / cores, longest):.0f}/s on {cores}"
-                          for cores in CORES)
-        print(f"cores, {load}: a node adds about {rates}; {thread} is busiest\n{describe([turn])}")
-
-
 def main() -> None:
-    others = {"first-page": first_page, "cores": estimate_cores}
-    names = [*PAIRS, *others]
+    names = [*PAIRS, "first-page"]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("shapes", nargs="*", help=f"by default all: {' '.join(names)}")
     parser.add_argument("--seconds", type=float, default=3, help="of each turn; default 3")
@@ -220,7 +192,7 @@ def main() -> None:
         if name in PAIRS:
             compare(name, PAIRS[name], loads, options)
         else:
-            others[name](options)
+            first_page(options)
 
 
 if __name__ == "__main__":
