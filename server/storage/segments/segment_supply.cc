@@ -87,8 +87,8 @@ void SegmentSupply::RemoveSpare() {
 
 void SegmentSupply::AwaitWork(std::unique_lock<std::mutex>& lock) {
   const auto has_work = [this] { return stopping_ || !retired_.empty() || made_ < wanted_; };
-  const auto idle_at = std::chrono::steady_clock::now() + kIdleAfter;
-  while (spares_.size() > kMaxIdleSpares && !changed_.wait_until(lock, idle_at, has_work)) {
+  if (spares_.size() > kMaxIdleSpares) changed_.wait_for(lock, kIdleAfter, has_work);
+  while (spares_.size() > kMaxIdleSpares && !has_work()) {
     lock.unlock();
     RemoveSpare();
     lock.lock();
