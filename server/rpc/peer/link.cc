@@ -11,6 +11,8 @@ namespace {
 // The accepting node sends this metadata key, because gRPC reports even a refused call as started.
 constexpr char kAccepted[] = "kvd-accepted";
 
+std::atomic<uint64_t> links_created = 0;
+
 }  // namespace
 
 std::vector<uint64_t> ForwardsOf(const node::Frame& frame) {
@@ -26,6 +28,7 @@ ReadToken::~ReadToken() {
 Link::Link(std::shared_ptr<LinkListener> listener, EventLoop& loop)
     : listener_(std::move(listener)),
       loop_(loop),
+      serial_(++links_created),
       always_reads_on_(listener_->HasSeveralShards()),
       queue_(FrameQueue::Options{}) {}
 

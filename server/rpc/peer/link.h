@@ -95,6 +95,9 @@ class Link {
   // Waits until IsDone(). REQUIRES: not on an event loop's thread.
   void AwaitDone() ABSL_LOCKS_EXCLUDED(mu_);
 
+  // Higher for a link that was created later. Links on different loops may open in another order.
+  [[nodiscard]] uint64_t serial() const { return serial_; }
+
  protected:
   Link(std::shared_ptr<LinkListener> listener, EventLoop& loop);
 
@@ -125,6 +128,7 @@ class Link {
 
   const std::shared_ptr<LinkListener> listener_;
   EventLoop& loop_;
+  const uint64_t serial_;
   const bool always_reads_on_;
   Tag read_{[this](bool ok) { Read(ok); }};
   Tag written_{[this](bool ok) { Written(ok); }};

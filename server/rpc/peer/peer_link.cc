@@ -63,9 +63,10 @@ void PeerLink::OnOpen(const std::shared_ptr<Link>& link) {
   std::shared_ptr<Link> useless = link;
   {
     runtime::EffectLock lock(&mu_);
-    if (!retired_) {
+    if (!retired_ && link->serial() > latest_serial_) {
       // A peer that reconnects has lost the old link, even if this node has not noticed.
       useless = std::exchange(link_, link);
+      latest_serial_ = link->serial();
       ++opened_;
     }
   }

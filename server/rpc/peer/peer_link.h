@@ -79,6 +79,7 @@ class PeerLink final : public LinkListener, public std::enable_shared_from_this<
   bool retired_ ABSL_GUARDED_BY(mu_) = false;
   std::shared_ptr<Link> link_ ABSL_GUARDED_BY(mu_);
   uint64_t opened_ ABSL_GUARDED_BY(mu_) = 0;
+  uint64_t latest_serial_ ABSL_GUARDED_BY(mu_) = 0;  // Of the links that have opened.
   // For each shard, the value of `opened_` when the shard was last told that a link is up; 0 if the
   // shard believes that the link is down.
   std::vector<uint64_t> told_ ABSL_GUARDED_BY(mu_);

@@ -295,5 +295,32 @@ TEST_F(LinkLoopsTest, NoFrameOfAnOldLinkFollowsOneOfTheNew) {
   EXPECT_EQ(new_link.AwaitReply(), 2U);
 }
 
+// A link without a stream, whose opening the test reports.
+class StreamlessLink final : public Link {
+ public:
+  StreamlessLink(std::shared_ptr<LinkListener> listener, EventLoop& loop)
+      : Link(std::move(listener), loop) {}
+
+  std::atomic<bool> is_cancelled = false;
+
+ private:
+  void StartRead(::kvd::peer::v1::Frame& /*frame*/, Completion* /*tag*/) override {}
+  void StartWrite(const ::kvd::peer::v1::Frame& /*frame*/, Completion* /*tag*/) override {}
+  void StartEnd(Completion* /*tag*/) override {}
+  void TryCancel() override { is_cancelled = true; }
+};
+
+TEST_F(LinkLoopsTest, AnOldLinkThatOpensLateDoesNotReplaceTheNew) {
+  const std::shared_ptr<PeerLink> first = world_.PeerOf(1);
+  const auto old_link = std::make_shared<StreamlessLink>(first, world_.first_loop());
+  const auto new_link = std::make_shared<StreamlessLink>(first, world_.first_loop());
+  first->OnOpen(new_link);
+  first->OnOpen(old_link);
+  EXPECT_TRUE(old_link->is_cancelled.load());
+  EXPECT_FALSE(new_link->is_cancelled.load());
+  first->OnClosed(old_link);
+  first->OnClosed(new_link);
+}
+
 }  // namespace
 }  // namespace kvd::rpc

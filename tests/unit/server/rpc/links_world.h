@@ -119,6 +119,11 @@ class LinksWorld {
 
   [[nodiscard]] HelloClient& hello_client() { return hello_client_; }
 
+  [[nodiscard]] EventLoop& first_loop() { return loops_.first(); }
+  [[nodiscard]] std::shared_ptr<PeerLink> PeerOf(uint8_t number) const {
+    return std::get<std::shared_ptr<PeerLink>>(links_.Recognise(IntroductionOf(number)));
+  }
+
   void AwaitLoops() { loops_.AwaitReported(); }
 
   // Nothing is linked any more, and never will be.
