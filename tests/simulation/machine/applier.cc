@@ -103,12 +103,13 @@ void Applier::Run() {
   if (std::exchange(flush_due_, false)) {
     if (Status status = Flush(); !status.ok()) return callbacks_.on_fatal(status);
   }
-  ReportWhenDurable(std::move(done->after_flush));
-  life_.After(around_.DrawWriteTime() / 2, [this, reports = std::move(done->now)] {
-    callbacks_.on_done(reports);
-    busy_ = false;
-    Start();
-  });
+  life_.After(around_.DrawWriteTime() / 2,
+              [this, now = std::move(done->now), after_flush = std::move(done->after_flush)] {
+                callbacks_.on_done(now);
+                ReportWhenDurable(after_flush);
+                busy_ = false;
+                Start();
+              });
 }
 
 // Further jobs are done meanwhile.
