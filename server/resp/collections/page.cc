@@ -94,6 +94,13 @@ size_t FillOf(const std::vector<Subtree>& children) {
   return fill;
 }
 
+bool FitsRoot(const Page& top, size_t page_bytes) {
+  constexpr size_t kMaxLeaves = 8;  // Two such tops are half of Paging::kLeavesPerValue.
+  size_t bytes = 0;
+  for (size_t at = 1; at < top.children.size(); ++at) bytes += top.children[at].separator.size();
+  return bytes <= kMaxLeaves * page_bytes;
+}
+
 size_t FillOf(const Subtree& tree) {
   return tree.link.level == 0 ? tree.link.bytes : FillOf(tree.page->children);
 }
@@ -151,6 +158,7 @@ Subtree BuildTree(Content content, std::vector<std::string_view> records, size_t
   Recount(top);
   if (NeedsSplit(top, page_bytes)) top = SplitIntoFullPages<&Page::records>(top, page_bytes);
   while (NeedsSplit(top, page_bytes)) top = SplitIntoFullPages<&Page::children>(top, page_bytes);
+  if (!FitsRoot(*top.page, page_bytes)) top = ParentOf(std::move(top));
   return top;
 }
 

@@ -65,6 +65,10 @@ enum class Growth : uint8_t { kFront, kWithin, kBack };
 // How much of a leaf's size `children` take. An inner page may be twice as large as a leaf.
 [[nodiscard]] size_t FillOf(const std::vector<Subtree>& children);
 
+// Whether the separators of `top` are short enough for a root, which must fit one value. If not, it
+// gets a parent with no other child, and so becomes a page of its own.
+[[nodiscard]] bool FitsRoot(const Page& top, size_t page_bytes);
+
 // REQUIRES for the rest: the subtrees have their `page`, and do not share it.
 [[nodiscard]] size_t FillOf(const Subtree& tree);
 [[nodiscard]] bool NeedsSplit(const Subtree& tree, size_t page_bytes);

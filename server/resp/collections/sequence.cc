@@ -183,6 +183,7 @@ void Sequence::Insert(size_t rank, const Element& element) {
     top_ = ParentOf(std::move(top_));
     SplitChild(*top_.page, 0, page_bytes_, growth);
   }
+  if (!FitsRoot(*top_.page, page_bytes_)) top_ = ParentOf(std::move(top_));
 }
 
 // Returns whether the page of `tree` itself has grown.
@@ -293,7 +294,10 @@ bool Sequence::MergeWithNext(Page& parent, size_t index) {
 // A single leaf stays below the top, because a root holds no records.
 void Sequence::LowerTop() {
   if (size() == 0) top_.link.level = 0;
-  while (top_.link.level > 1 && top_.page->children.size() == 1 && Own(*top_.page, 0) != nullptr) {
+  while (top_.link.level > 1 && top_.page->children.size() == 1) {
+    const Page* only = Open(*top_.page, 0);
+    if (only == nullptr || !FitsRoot(*only, page_bytes_)) return;
+    Own(*top_.page, 0);
     Subtree child = std::move(top_.page->children.front());
     NoteDropped({.number = std::exchange(child.link.number, 0)});
     child.page->stored = {};
