@@ -57,6 +57,7 @@ enum class Feature : uint32_t {
   kParts = 7,              // A key may own parts; see parts.h.
   kAccess = 7,             // The topology holds rules, users and revocations.
   kMaintenance = 8,        // The topology records which members are in maintenance.
+  kStaging = 8,            // An edit may take parts from a draft, and a reservation may be firm.
   kMixedShards = 8,        // An echoed heartbeat counts although the nodes differ in their shards.
 };
 

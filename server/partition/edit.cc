@@ -1,6 +1,7 @@
 #include "server/partition/edit.h"
 
 #include "common/bytes.h"
+#include "common/check.h"
 #include "server/partition/patch.h"
 
 namespace kvd::partition {
@@ -23,6 +24,8 @@ bool MayFollow(const Edit& edit, const PartChange& change) {
       return edit.base == Edit::Base::kKey && SizesOfPatch(change.bytes).has_value();
     case PartChange::Kind::kRemove:
       return change.bytes.empty();
+    case PartChange::Kind::kStaged:
+      return edit.is_staged() && change.bytes.empty();
   }
   return false;
 }
@@ -30,6 +33,7 @@ bool MayFollow(const Edit& edit, const PartChange& change) {
 }  // namespace
 
 std::optional<std::string> PartChange::AppliedTo(const std::optional<std::string>& before) const {
+  KVD_CHECK(kind != Kind::kStaged, "a staged part is read from its draft");
   if (kind == Kind::kPut) return std::string(bytes);
   if (kind == Kind::kRemove || !before) return std::nullopt;
   return ApplyPatch(bytes, *before).value_or(*before);
@@ -78,7 +82,7 @@ std::optional<Edit> DecodeEdit(std::string_view encoded) {
             .is_patch = (flags & kEditIsPatch) != 0,
             .shrinks = (flags & kEditShrinks) != 0};
   if (base > Edit::Base::kDraft || flags > (kEditIsPatch | kEditShrinks)) return std::nullopt;
-  if ((base == Edit::Base::kDraft) != (edit.draft != 0)) return std::nullopt;
+  if (!edit.is_staged() && (base == Edit::Base::kDraft) != (edit.draft != 0)) return std::nullopt;
   if (edit.is_patch && !SizesOfPatch(edit.value)) return std::nullopt;
   while (in.ok() && !in.exhausted()) {
     const PartChange change{.number = in.U64().value_or(0),

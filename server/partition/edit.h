@@ -27,6 +27,7 @@ struct PartChange {
     kPut = 0,
     kPatch = 1,   // `bytes` is a patch (patch.h). Only with Base::kKey.
     kRemove = 2,  // The part need not exist.
+    kStaged = 3,  // A put of the part of that number in Edit::draft. Only with Base::kKey.
   };
 
   PartNumber number = 0;
@@ -34,6 +35,7 @@ struct PartChange {
   std::string_view bytes = {};
 
   // The part afterwards; nullopt: it is absent. A patch that does not fit changes nothing.
+  // REQUIRES: it is not staged.
   [[nodiscard]] std::optional<std::string> AppliedTo(
       const std::optional<std::string>& before) const;
 
@@ -50,11 +52,14 @@ struct Edit {
   };
 
   Base base = Base::kNone;
-  Index draft = 0;              // The log entry that began it.
+  Index draft = 0;              // The log entry that began it. It ends with an Action::kEdit.
   std::string_view value = {};  // Of the key. Empty for Action::kDraft.
   bool is_patch = false;        // `value` is a patch of the version `if_version`.
   bool shrinks = false;         // Its maker knows that it adds no data, so a full disk takes it.
   std::vector<PartChange> parts = {};  // In ascending order, each number once.
+
+  // Whether the key keeps its parts, and takes some from `draft`. That needs Feature::kStaging.
+  [[nodiscard]] bool is_staged() const { return base == Base::kKey && draft != 0; }
 
   // The key's value afterwards; nullopt if it is a patch that does not fit.
   [[nodiscard]] std::optional<std::string> ValueAfter(std::string_view before) const;
@@ -62,7 +67,7 @@ struct Edit {
   // Its size.
   [[nodiscard]] uint64_t value_bytes() const;
 
-  // The size of that value and of the parts that are put or patched.
+  // The size of that value and of the parts that are put or patched, without the staged ones.
   [[nodiscard]] uint64_t stored_bytes() const;
 
   friend bool operator==(const Edit&, const Edit&) = default;

@@ -107,8 +107,7 @@ bool EditFits(const Edit& edit, const KeyWrite& write, const Before& before) {
 }
 
 bool LacksDraft(const Edit& edit, const KeyWrite& write, const KeySpace& keys) {
-  return edit.base == Edit::Base::kDraft &&
-         keys.parts().ledger().FindDraft(edit.draft, write.key) == nullptr;
+  return edit.draft != 0 && keys.parts().ledger().FindDraft(edit.draft, write.key) == nullptr;
 }
 
 StatusOr<std::optional<Decision>> WhyNotEdit(const KeyWrite& write, uint32_t item,
@@ -122,10 +121,12 @@ StatusOr<std::optional<Decision>> WhyNotEdit(const KeyWrite& write, uint32_t ite
   if (!ConditionsHold(write, before, keys.time()) && !IsBroken(PartsRule::kEditIgnoresVersion)) {
     return mismatch;
   }
-  KVD_ASSIGN_OR_RETURN(const bool fits, keys.parts().PatchesFit(before.parts(), edit->parts));
-  if (!fits) return Decision{.kind = Decision::Kind::kPartsDoNotFit, .bytes = write.key};
-  if (!LacksDraft(*edit, write, keys)) return std::nullopt;
-  return Decision{.kind = Decision::Kind::kDraftIsGone, .bytes = write.key};
+  if (LacksDraft(*edit, write, keys)) {
+    return Decision{.kind = Decision::Kind::kDraftIsGone, .bytes = write.key};
+  }
+  KVD_ASSIGN_OR_RETURN(const bool fits, keys.parts().ChangesFit(*edit, before.parts()));
+  if (fits) return std::nullopt;
+  return Decision{.kind = Decision::Kind::kPartsDoNotFit, .bytes = write.key};
 }
 
 // The edit fits, unless a rescue has lost the key or the draft of its intent. It then does nothing.
@@ -134,9 +135,10 @@ Status PerformEdit(const KeyWrite& write, const Before& before, Index index, Key
   if (!edit || LacksDraft(*edit, write, keys)) return OkStatus();
   auto value = edit->ValueAfter(before.value);
   if (!value || (edit->base == Edit::Base::kKey && before.parts() == 0)) return OkStatus();
+  KVD_ASSIGN_OR_RETURN(const uint64_t staged, keys.parts().StagedBytes(*edit));
   KVD_ASSIGN_OR_RETURN(const PartsId parts, keys.parts().Apply(*edit, before.parts()));
   const uint64_t logged = write.value.size();
-  keys.CountTouched(std::max(edit->stored_bytes(), logged) - logged);
+  keys.CountTouched(std::max(edit->stored_bytes() + staged, logged) - logged);
   keys.Write(std::string(write.key), before,
              {index, *std::move(value), ExpiryAfter(write, before, keys.time()), parts});
   return OkStatus();

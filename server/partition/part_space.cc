@@ -27,13 +27,23 @@ void PartSpace::Write(const PartAddress& address, std::optional<std::string> byt
   changed_.insert_or_assign(address.Key(), std::move(bytes));
 }
 
-StatusOr<bool> PartSpace::PatchesFit(PartsId id, std::span<const PartChange> changes) const {
-  for (const PartChange& change : changes) {
-    if (change.kind != PartChange::Kind::kPatch) continue;
-    KVD_ASSIGN_OR_RETURN(const auto part, Read({id, change.number}));
-    if (!part || !PatchFits(change.bytes, part->size())) return false;
+StatusOr<bool> PartSpace::ChangesFit(const Edit& edit, PartsId own) const {
+  for (const PartChange& change : edit.parts) {
+    if (change.kind == PartChange::Kind::kPatch) {
+      KVD_ASSIGN_OR_RETURN(const auto part, Read({own, change.number}));
+      if (!part || !PatchFits(change.bytes, part->size())) return false;
+    } else if (change.kind == PartChange::Kind::kStaged) {
+      KVD_ASSIGN_OR_RETURN(const auto part, Read({SetOfDraft(edit), change.number}));
+      if (!part) return false;
+    }
   }
   return true;
+}
+
+StatusOr<uint64_t> PartSpace::StagedBytes(const Edit& edit) const {
+  if (!edit.is_staged()) return uint64_t{0};
+  KVD_ASSIGN_OR_RETURN(const SetHead head, HeadOf(SetOfDraft(edit)));
+  return head.size.bytes;
 }
 
 PartsId PartSpace::NewSet() {
@@ -50,16 +60,21 @@ PartsId PartSpace::TakeBase(const Edit& edit, PartsId own) {
   return ledger_.drafts.extract(edit.draft).mapped().id;
 }
 
-StatusOr<SetHead> PartSpace::Change(PartsId id, std::span<const PartChange> changes) {
+StatusOr<SetHead> PartSpace::Change(PartsId id, const Edit& edit) {
   KVD_ASSIGN_OR_RETURN(SetHead head, HeadOf(id));
-  if (changes.empty()) return head;
+  if (edit.parts.empty()) return head;
   applied_.parts->live -= head.size;
-  for (const PartChange& change : changes) {
+  for (const PartChange& change : edit.parts) {
     std::optional<std::string> before;
     if (head.MayHave(change.number)) {
       KVD_ASSIGN_OR_RETURN(before, Read({id, change.number}));
     }
-    std::optional<std::string> after = change.AppliedTo(before);
+    std::optional<std::string> after;
+    if (change.kind == PartChange::Kind::kStaged) {
+      KVD_ASSIGN_OR_RETURN(after, Read({SetOfDraft(edit), change.number}));
+    } else {
+      after = change.AppliedTo(before);
+    }
     if (before) head.size -= {1, before->size()};
     if (after) head.size += {1, after->size()};
     if (after) head.highest = std::max(head.highest, change.number);
@@ -73,7 +88,8 @@ StatusOr<SetHead> PartSpace::Change(PartsId id, std::span<const PartChange> chan
 StatusOr<PartsId> PartSpace::Apply(const Edit& edit, PartsId own) {
   if (edit.base == Edit::Base::kNone && edit.parts.empty()) return 0;
   const PartsId id = TakeBase(edit, own);
-  KVD_ASSIGN_OR_RETURN(const SetHead head, Change(id, edit.parts));
+  KVD_ASSIGN_OR_RETURN(const SetHead head, Change(id, edit));
+  if (edit.is_staged()) Discard(ledger_.drafts.extract(edit.draft).mapped().id);
   if (head.size.count > 0) return id;
   if (id != own) Discard(id);
   return 0;
@@ -98,7 +114,7 @@ StatusOr<Decision> PartSpace::WriteDraft(const std::string& key, const Edit& edi
   Draft& draft = ledger_.drafts.at(begun);
   draft.expires_at = applied_.time + ledger_.draft_ms;
   has_changed_ledger_ = true;
-  KVD_RETURN_IF_ERROR(Change(draft.id, edit.parts).status());
+  KVD_RETURN_IF_ERROR(Change(draft.id, edit).status());
   return Decision{.kind = Decision::Kind::kWritten};
 }
 

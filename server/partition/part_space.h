@@ -4,9 +4,9 @@
 // Pure except for reading the store. Threading: confined to the applier thread.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,10 +31,13 @@ class PartSpace {
 
   [[nodiscard]] const PartLedger& ledger() const { return ledger_; }
 
-  [[nodiscard]] StatusOr<bool> PatchesFit(PartsId id, std::span<const PartChange> changes) const;
+  // Whether the patches fit the set `own`, and the staged parts exist. REQUIRES, for both: the
+  // draft of the edit exists, if it names one.
+  [[nodiscard]] StatusOr<bool> ChangesFit(const Edit& edit, PartsId own) const;
+  [[nodiscard]] StatusOr<uint64_t> StagedBytes(const Edit& edit) const;
 
   // Changes the parts of a key that has the set `own`. Returns the set that the key is to have, or
-  // 0 for none. REQUIRES: the base of the edit exists.
+  // 0 for none. REQUIRES: the base and the draft of the edit exist.
   [[nodiscard]] StatusOr<PartsId> Apply(const Edit& edit, PartsId own);
 
   [[nodiscard]] StatusOr<Decision> WriteDraft(const std::string& key, const Edit& edit);
@@ -53,11 +56,14 @@ class PartSpace {
  private:
   [[nodiscard]] StatusOr<std::optional<std::string>> Read(const PartAddress& address) const;
   [[nodiscard]] StatusOr<SetHead> HeadOf(PartsId id) const;
+  [[nodiscard]] PartsId SetOfDraft(const Edit& edit) const {
+    return ledger_.drafts.at(edit.draft).id;
+  }
   void Write(const PartAddress& address, std::optional<std::string> bytes);
 
   [[nodiscard]] PartsId NewSet();
   [[nodiscard]] PartsId TakeBase(const Edit& edit, PartsId own);
-  [[nodiscard]] StatusOr<SetHead> Change(PartsId id, std::span<const PartChange> changes);
+  [[nodiscard]] StatusOr<SetHead> Change(PartsId id, const Edit& edit);
   [[nodiscard]] Status MoveToTrash(PartsId id);
 
   const PartitionId partition_;

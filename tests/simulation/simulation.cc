@@ -101,6 +101,7 @@ Swarm SwarmFor(const RunOptions& options, Random& random) {
   const bool breaks_parts = options.sabotage >= Sabotage::kPutLeavesParts &&
                             options.sabotage <= Sabotage::kDifferenceOmitsRemovals;
   swarm.has_parts = (draws_all && options.seed % 13 >= 6) || breaks_parts;
+  swarm.stages_parts = draws_all && options.seed % 3 == 1;
   swarm.draft_ms = 100U << (options.seed % 17 % 7);
   if ((draws_all && options.seed % 2 == 1) || breaks_transactions || breaks_parts) {
     swarm.late_errand_ppm = options.seed % 4 == 3 ? 200'000 : 500'000;

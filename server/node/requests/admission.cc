@@ -200,6 +200,12 @@ std::optional<Refusal> RefuseTooNewOfPort(const Operation& operation,
                                              std::ranges::any_of(writes, &KeyWrite::has_edit))) {
     return UntilUpgraded("large collections", Feature::kParts);
   }
+  const auto is_staged = [](const KeyWrite& write) {
+    return write.has_edit() && ValidEditOf(write).is_staged();
+  };
+  if (!topology.Permits(Feature::kStaging) && std::ranges::any_of(writes, is_staged)) {
+    return UntilUpgraded("staged changes of collections", Feature::kStaging);
+  }
   if (!topology.Permits(Feature::kMessages) &&
       std::ranges::any_of(writes, IsMessageKey, &KeyWrite::key)) {
     return UntilUpgraded("messages", Feature::kMessages);

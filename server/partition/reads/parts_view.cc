@@ -20,12 +20,13 @@ StatusOr<PartsView> PartsView::Open(const storage::PartitionSnapshot& snapshot,
   if (edit.base == Edit::Base::kKey) {
     KVD_ASSIGN_OR_RETURN(const auto stored, snapshot.Get(snapshot.applied().generation, key));
     if (stored) view.id_ = stored->parts;
-  } else if (edit.base == Edit::Base::kDraft) {
+  }
+  if (edit.draft != 0) {
     KVD_ASSIGN_OR_RETURN(const PartLedger ledger,
                          PartLedger::Load(*snapshot.OpenRange({}), snapshot.applied()));
     const Draft* draft = ledger.FindDraft(edit.draft, key);
     if (draft == nullptr) return MakeStatus(StatusCode::kDataLoss, "an intent has lost its draft");
-    view.id_ = draft->id;
+    (edit.is_staged() ? view.staged_ : view.id_) = draft->id;
   }
   return view;
 }
@@ -38,6 +39,14 @@ StatusOr<std::optional<std::string>> PartsView::Read(const PartAddress& address)
   return std::move(stored->value);
 }
 
+StatusOr<std::optional<std::string>> PartsView::After(
+    const PartChange& change, const std::optional<std::string>& before) const {
+  if (change.kind != PartChange::Kind::kStaged) return change.AppliedTo(before);
+  KVD_ASSIGN_OR_RETURN(auto staged, Read({staged_, change.number}));
+  if (!staged) return MakeStatus(StatusCode::kDataLoss, "an intent has lost a part of its draft");
+  return staged;
+}
+
 StatusOr<storage::PartsSize> PartsView::Size() const {
   SetHead head;
   if (id_ != 0) {
@@ -47,7 +56,8 @@ StatusOr<storage::PartsSize> PartsView::Size() const {
   for (const PartChange& change : changes_) {
     KVD_ASSIGN_OR_RETURN(const auto before, Stored(change.number));
     if (before) head.size -= {1, before->size()};
-    if (const auto after = change.AppliedTo(before)) head.size += {1, after->size()};
+    KVD_ASSIGN_OR_RETURN(const auto after, After(change, before));
+    if (after) head.size += {1, after->size()};
   }
   return head.size;
 }
@@ -55,10 +65,14 @@ StatusOr<storage::PartsSize> PartsView::Size() const {
 Status PartsView::Visit(PartNumber from, const std::function<bool(Part)>& visit) const {
   auto change = std::ranges::lower_bound(changes_, from, {}, &PartChange::number);
   bool goes_on = true;
+  Status status;
   const auto has_change = [&] { return goes_on && change != changes_.end(); };
   const auto show = [&](Part part) {
     if (has_change() && change->number == part.number) {
-      part.value = (change++)->AppliedTo(part.value);
+      auto after = After(*change++, part.value);
+      status = after.status();
+      goes_on = after.ok();
+      if (goes_on) part.value = *std::move(after);
     }
     if (goes_on && part.value) goes_on = visit(std::move(part));
   };
@@ -75,7 +89,7 @@ Status PartsView::Visit(PartNumber from, const std::function<bool(Part)>& visit)
     KVD_RETURN_IF_ERROR(reader->Visit(table, Direction::kForward, merge));
   }
   while (has_change()) show({change->number});
-  return OkStatus();
+  return status;
 }
 
 }  // namespace kvd::partition

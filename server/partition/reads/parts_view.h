@@ -38,9 +38,12 @@ class PartsView {
   explicit PartsView(const storage::PartitionSnapshot& snapshot) : snapshot_(&snapshot) {}
 
   [[nodiscard]] StatusOr<std::optional<std::string>> Read(const PartAddress& address) const;
+  [[nodiscard]] StatusOr<std::optional<std::string>> After(
+      const PartChange& change, const std::optional<std::string>& before) const;
 
   const storage::PartitionSnapshot* snapshot_;
   PartsId id_ = 0;
+  PartsId staged_ = 0;  // The set of the draft that has the staged parts.
   std::vector<PartChange> changes_;
 };
 

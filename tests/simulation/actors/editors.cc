@@ -112,7 +112,8 @@ node::KeyWrite Editors::DrawWrite(const std::string& key) {
                   state);
 }
 
-node::KeyWrite Editors::DrawEdit(node::KeyWrite write, partition::Edit edit, KeyState& state) {
+node::KeyWrite Editors::DrawEdit(node::KeyWrite write, partition::Edit edit, KeyState& state,
+                                 const PartStates& drafted) {
   using Kind = partition::PartChange::Kind;
   PartStates sent;  // Owns the bytes of the changes.
   edit.shrinks = edit.base == EditBase::kKey && random_.Below(4) == 0;
@@ -121,6 +122,11 @@ node::KeyWrite Editors::DrawEdit(node::KeyWrite write, partition::Edit edit, Key
     if (edit.shrinks || random_.Below(5) == 0) {
       state.parts.erase(number);
       edit.parts.push_back({number, Kind::kRemove});
+      continue;
+    }
+    if (drafted.contains(number)) {
+      state.parts[number] = drafted.at(number);
+      edit.parts.push_back({number, Kind::kStaged});
       continue;
     }
     const std::string value = random_.Below(10) == 0 ? "" : fmt::format("part {}", ++last_number_);
@@ -171,6 +177,12 @@ void Editors::FillDraft(const std::string& key, Index draft, KeyState state, con
     const bool errs = random_.Below(8) == 0 && PartitionOfKey(keys_.front()) == PartitionOfKey(key);
     const std::string& target = errs ? keys_.front() : key;
     node::KeyWrite attach{.key = target, .action = WriteAction::kEdit, .lifetime = DrawLifetime()};
+    if (around_.swarm.stages_parts && random_.Below(3) != 0) {
+      KeyState kept = TrueState(target);
+      attach.if_version = kept.version;
+      return Write(DrawEdit(attach, {.base = EditBase::kKey, .draft = draft}, kept, state.parts),
+                   then);
+    }
     if (random_.Below(3) == 0) attach.if_version = TrueState(target).version;
     return Write(DrawEdit(attach, edit, state), then);
   }

@@ -45,9 +45,10 @@ class Editors {
 
   [[nodiscard]] node::KeyWrite DrawWrite(const std::string& key);
 
-  // Adds changes to `edit`, and makes them in `state`, whose parts are its base.
-  [[nodiscard]] node::KeyWrite DrawEdit(node::KeyWrite write, partition::Edit edit,
-                                        KeyState& state);
+  // Adds changes to `edit`, and makes them in `state`, whose parts are its base. It may stage
+  // the parts in `drafted`.
+  [[nodiscard]] node::KeyWrite DrawEdit(node::KeyWrite write, partition::Edit edit, KeyState& state,
+                                        const PartStates& drafted = {});
   [[nodiscard]] partition::Lifetime DrawLifetime();
   void Write(const node::KeyWrite& write, const Then& then);
   void FillDraft(const std::string& key, Index draft, KeyState state, const Then& then);

@@ -35,11 +35,12 @@ std::string Patched(std::string value, std::string_view patch) {
   return value;
 }
 
-PartStates Edited(PartStates parts, const Edit& edit) {
+PartStates Edited(PartStates parts, const Edit& edit, const DraftStates& drafts) {
   using Kind = partition::PartChange::Kind;
   for (const auto& [number, kind, bytes] : edit.parts) {
     if (kind == Kind::kPut) parts[number] = bytes;
     if (kind == Kind::kPatch) parts[number] = Patched(parts[number], bytes);
+    if (kind == Kind::kStaged) parts[number] = drafts.at(edit.draft).parts.at(number);
     if (kind == Kind::kRemove) parts.erase(number);
   }
   return parts;
@@ -58,13 +59,14 @@ bool ExpectEdit(const KeyWrite& write, const KeyState& state, const DraftStates&
       return false;
     }
     base = state.parts;
-  } else if (edit.base == Edit::Base::kDraft) {
+  }
+  if (edit.draft != 0) {
     if (!drafts.contains(edit.draft) || drafts.at(edit.draft).key != write.key) {
       expected = {
           .what = *partition::Decision::Blaming("draft", is_draft ? "" : write.key)->impossible()};
       return false;
     }
-    base = drafts.at(edit.draft).parts;
+    if (edit.base == Edit::Base::kDraft) base = drafts.at(edit.draft).parts;
   }
   KeyState& next = expected.changed.at(write.key);
   if (is_draft && edit.draft != 0 && edit.parts.empty()) {
@@ -73,15 +75,15 @@ bool ExpectEdit(const KeyWrite& write, const KeyState& state, const DraftStates&
     return true;
   }
   if (is_draft) {
-    expected.drafted[edit.draft != 0 ? edit.draft : next.version] = {write.key, Edited(base, edit),
-                                                                     time};
+    expected.drafted[edit.draft != 0 ? edit.draft : next.version] = {
+        write.key, Edited(base, edit, drafts), time};
     expected.changed.clear();
     return true;
   }
   if (edit.draft != 0) expected.attached.push_back(edit.draft);
   if (next.version == 0) return true;
   next.value = edit.is_patch ? Patched(state.value, edit.value) : std::string(edit.value);
-  next.parts = Edited(base, edit);
+  next.parts = Edited(base, edit, drafts);
   return true;
 }
 

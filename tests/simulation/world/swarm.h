@@ -80,6 +80,7 @@ struct Swarm {
   bool watches = false;
   bool transacts = false;
   bool has_parts = false;
+  bool stages_parts = false;     // Editors stage changes, and the Redis port also small commits.
   uint64_t draft_ms = 0;         // How long a draft lasts.
   uint32_t late_errand_ppm = 0;  // Steps of transactions that arrive late or twice, and late scans.
   bool stalls_transactions = false;  // Some of them by seconds, and owners pause when they decide.

@@ -37,6 +37,13 @@ class PartsTest : public ::testing::Test, public PartsReplica {
   static KeyWrite Attach(const std::string& key, Index draft) {
     return EditOf(key, {.base = Edit::Base::kDraft, .draft = draft});
   }
+  static KeyWrite Stage(Version version, Index draft, PartNumber number = 7) {
+    return EditOf("k",
+                  {.base = Edit::Base::kKey,
+                   .draft = draft,
+                   .parts = {{2, Kind::kRemove}, {number, Kind::kStaged}}},
+                  version);
+  }
   static std::string_view Blamed(const Outcome& outcome) {
     const auto* impossible = std::get_if<Impossible>(&outcome.what);
     return impossible == nullptr ? "nothing" : impossible->field;
@@ -175,6 +182,32 @@ TEST_F(PartsTest, AWriteWithoutPartsDiscardsItsDraft) {
   Do(DraftOf("k", draft, {}));
   EXPECT_EQ(machines->part_counts(), (PartCounts{1, 3, 3, 0, 1}));
   EXPECT_EQ(Blamed(Do(Attach("k", draft))), "draft");
+}
+
+TEST_F(PartsTest, StagedPartsJoinThoseOfTheKeyAsADifferenceAndTheirDraftBecomesTrash) {
+  const KeyCopy before = Read("k");
+  const Index draft = BeginDraft();
+  EXPECT_EQ(Do(Stage(99, draft)).version, 0U);
+  EXPECT_EQ(Blamed(Do(Stage(1, draft, 8))), "parts");
+  EXPECT_EQ(Read("k").parts, abc_);
+  const Version version = Do(Stage(1, draft)).version;
+  const KeyCopy after = Read("k", before);
+  EXPECT_TRUE(after.was_difference);
+  EXPECT_EQ(after.parts, (PartMap{{1, "a"}, {3, "c"}, {7, "d"}}));
+  EXPECT_EQ(machines->part_counts(), (PartCounts{1, 3, 3, 0, 1}));
+  EXPECT_EQ(Blamed(Do(Stage(version, draft))), "draft");
+}
+
+TEST_F(PartsTest, AStagedIntentOutlastsARestartASnapshotAndTheLifetimeOfItsDraft) {
+  const Index draft = BeginDraft();
+  const Index vote = Do(Mutation(std::vector{Stage(1, draft)}), Prepare{kTry, {}}).index;
+  StopAndStart();
+  ASSERT_EQ(other_.InstallFrom(*this), OkStatus());
+  now += Draft::kLifetimeMs;
+  Do({}, Finish{kTry, vote});
+  other_.CatchUpWith(*this);
+  EXPECT_EQ(other_.Read("k").parts, (PartMap{{1, "a"}, {3, "c"}, {7, "d"}}));
+  EXPECT_EQ(other_.machines->Digest(kP5).value(), machines->Digest(kP5).value());
 }
 
 TEST_F(PartsTest, DraftsAreLimited) {
