@@ -47,6 +47,7 @@ struct AtomicRead {
   Age reservation = {};  // Of an earlier read. This one keeps it if it reserves, or else ends it.
   std::vector<Version> cached = {};  // Empty, or for each key as in Get.
   bool accepts_parts = false;        // As in Get.
+  bool is_firm = false;              // As in Hold. Only the Redis port sets it.
 
   friend bool operator==(const AtomicRead&, const AtomicRead&) = default;
 };
@@ -95,6 +96,7 @@ struct Hold {
   uint32_t max_bytes = 0;  // If the values are larger, only their size is returned.
   bool is_alone = false;   // The read has no other partition, so no Release follows.
   bool reserves = false;
+  bool is_firm = false;  // No younger writer passes the reservation, however often it is renewed.
 
   friend bool operator==(const Hold&, const Hold&) = default;
 };

@@ -20,6 +20,7 @@ Claim Claim::Of(Kind kind, std::span<const KeyWrite> items) {
   for (const KeyWrite& item : items) {
     claim.keys.push_back({item.key, item.writes() || claim.reserves()});
     claim.bytes += item.bytes();
+    if (item.action == KeyWrite::Action::kDraft) claim.is_draft = true;
   }
   std::ranges::sort(claim.keys, {}, &Key::key);
   return claim;
@@ -27,6 +28,7 @@ Claim Claim::Of(Kind kind, std::span<const KeyWrite> items) {
 
 bool Claim::ConflictsWith(const Claim& other) const {
   if ((only_reads() && !other.proposes()) || (other.only_reads() && !proposes())) return false;
+  if ((is_draft && other.reserves()) || (other.is_draft && reserves())) return false;
   if (kind == Kind::kScan) return PreparesIn(other, range);
   if (other.kind == Kind::kScan) return PreparesIn(*this, other.range);
   const bool is_smaller = keys.size() <= other.keys.size();

@@ -47,12 +47,16 @@ struct Claim {
   Attempt attempt = {};        // Of a Prepare.
   uint64_t bytes = 0;          // Of its items.
   Index blocked_by = 0;        // The vote of an intent that it waits for, conflicting or not.
+  bool is_firm = false;        // Of a reservation, see Hold.
+  bool is_draft = false;  // Of a write. It leaves its key as it is, so it ignores reservations.
 
   State state = State::kWaiting;
   Instant since = {};  // When it was queued. Of a granted reservation, when its age first had one.
-  bool has_waited = false;  // For another claim.
-  bool is_broken = false;   // Another has passed this reservation, which still keeps its place.
-  Instant overdue_at = Instant::max();  // From then on a writer passes reservations.
+  bool has_waited = false;      // For another claim.
+  bool is_broken = false;       // Another has passed this reservation, which still keeps its place.
+  bool is_behind_firm = false;  // It waits for a firm reservation.
+  // From then on a writer passes reservations. Behind a firm one, any claim is refused instead.
+  Instant overdue_at = Instant::max();
   Index barrier = 0;
   Instant until = Instant::max();  // When a grant lapses.
   // Until then a lapsed hold stays. It keeps nobody waiting, and any writer of its keys breaks it.

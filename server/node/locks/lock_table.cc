@@ -24,7 +24,10 @@ class Claims {
   }
 
   // Readers pass a reservation, and also a writer that waits for one.
-  void AddForWriters(const Entry& entry) { reservations_.push_back(&entry); }
+  void AddForWriters(const Entry& entry) {
+    reservations_.push_back(&entry);
+    if (entry.second.is_firm) firm_.push_back(&entry);
+  }
 
   [[nodiscard]] bool ConflictWith(const Claim& claim) const {
     const auto conflicts = [&](const Entry* other) { return claim.ConflictsWith(other->second); };
@@ -32,19 +35,27 @@ class Claims {
            (claim.proposes() && std::ranges::any_of(readers_, conflicts));
   }
 
-  // Nobody waits for a reservation of the same age.
   [[nodiscard]] bool Reserve(const Entry& entry) const {
-    return !entry.second.only_reads() &&
-           std::ranges::any_of(reservations_, [&](const Entry* other) {
-             return other->first.first != entry.first.first &&
-                    entry.second.ConflictsWith(other->second);
-           });
+    return std::ranges::any_of(reservations_,
+                               [&](const Entry* other) { return KeepsWaiting(*other, entry); });
+  }
+  [[nodiscard]] bool ReserveFirmly(const Entry& entry) const {
+    return std::ranges::any_of(firm_,
+                               [&](const Entry* other) { return KeepsWaiting(*other, entry); });
   }
 
  private:
+  // Nobody waits for a reservation of the same age.
+  static bool KeepsWaiting(const Entry& reservation, const Entry& entry) {
+    const auto& [place, claim] = entry;
+    return !claim.only_reads() && !claim.is_draft && reservation.first.first != place.first &&
+           claim.ConflictsWith(reservation.second);
+  }
+
   std::vector<const Entry*> readers_;
   std::vector<const Entry*> writers_;
   std::vector<const Entry*> reservations_;
+  std::vector<const Entry*> firm_;  // Some of `reservations_`.
 };
 
 // Breaks the holds, scans and reservations that writers have just passed.
@@ -155,7 +166,7 @@ void LockTable::Enqueue(PartitionId partition, Ticket ticket, Claim claim) {
   GiveAge(*request);
   Witness(request->age);
   claim.since = context_.now;
-  if (claim.proposes()) {
+  if (!claim.only_reads()) {
     claim.overdue_at = context_.now + std::min(kLongestReservation * lapse(),
                                                (request->deadline - context_.now) * 3 / 4);
   }
@@ -179,7 +190,10 @@ void LockTable::Remove(PartitionId partition, const Place& place) {
 void LockTable::Renew(Claim& claim) const {
   claim.until = context_.now + lapse();
   if (!claim.reserves()) return;
-  claim.until = std::min(claim.until, claim.since + kLongestReservation * lapse());
+  // A node that prepares a large write may be too busy to renew within one lapse.
+  const Duration longest = kLongestReservation * lapse();
+  claim.until =
+      claim.is_firm ? context_.now + longest : std::min(claim.until, claim.since + longest);
   claim.kept_until = claim.until + lapse();  // Or its age could begin anew before the next is done.
   if (partition::IsBroken(partition::TransactionRule::kReservationNeverLapses))
     claim.until = Instant::max();
@@ -250,7 +264,8 @@ std::vector<std::pair<PartitionId, LockTable::Place>> LockTable::Latecomers() co
       const Instant limit =
           claim.reserves() ? claim.since + kLongestWaitToReserve * lapse() : Instant::max();
       const Duration needed = ahead == 0 ? Duration::zero() : (ahead + 1) * turn;
-      if (context_.now + needed > std::min(request->deadline, limit)) {
+      const bool is_shut_out = claim.is_behind_firm && claim.overdue_at <= context_.now;
+      if (is_shut_out || context_.now + needed > std::min(request->deadline, limit)) {
         late.emplace_back(id, place);
       } else if (claim.kind != Claim::Kind::kWrite) {
         all.Append(claim);
@@ -318,7 +333,9 @@ void LockTable::Review(PartitionId id, Partition& partition, std::vector<Turn>& 
       if (context_.now < claim.until && (claim.reserves() || !is_overtaken)) ahead.Add(entry);
       continue;
     }
-    const bool is_reserved = context_.now < claim.overdue_at && ahead.Reserve(entry);
+    const bool is_overdue = claim.proposes() && claim.overdue_at <= context_.now;
+    claim.is_behind_firm = ahead.ReserveFirmly(entry);
+    const bool is_reserved = claim.is_behind_firm || (!is_overdue && ahead.Reserve(entry));
     const bool is_behind = is_overtaken || is_reserved || ahead.ConflictWith(claim);
     claim.has_waited = claim.has_waited || is_behind;
     if (MeetsIntent(id, partition, place, claim) || is_behind) {

@@ -39,7 +39,7 @@ class LockTable {
 
   // In multiples of lapse(): for how long a reservation can be renewed, which is also the longest
   // that a writer waits for any reservations, and for how long a reservation waits for its
-  // turn.
+  // turn. A firm reservation lasts for the former after each renewal.
   static constexpr int kLongestReservation = 5;
   static constexpr int kLongestWaitToReserve = 8;
 

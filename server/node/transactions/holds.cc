@@ -37,10 +37,11 @@ void Holds::OnHold(Ticket ticket, Request& request) {
 void Holds::Enqueue(Ticket ticket, Index blocked_by) {
   if (!shard_.router.Queue(ticket)) return;
   const Errand& errand = ErrandOf(shard_.RequestOf(ticket));
-  const bool reserves = std::get<Hold>(errand.step).reserves;
-  Claim claim =
-      Claim::Of(reserves ? Claim::Kind::kReservation : Claim::Kind::kHold, errand.items.writes);
+  const Hold& hold = std::get<Hold>(errand.step);
+  Claim claim = Claim::Of(hold.reserves ? Claim::Kind::kReservation : Claim::Kind::kHold,
+                          errand.items.writes);
   claim.blocked_by = blocked_by;
+  claim.is_firm = hold.reserves && hold.is_firm;
   shard_.locks.Enqueue(errand.partition, ticket, std::move(claim));
 }
 

@@ -93,8 +93,9 @@ void MomentReader::HoldAll(Ticket ticket, Gathering& gathering) {
     part.held.reset();
     Errand errand{partition, partition::Mark{gathering.cut}};
     if (read != nullptr) {
-      errand.step = Hold{gathering.age, read->omit_values, part.max_bytes,
-                         gathering.parts.size() == 1, gathering.reserves};
+      errand.step =
+          Hold{gathering.age,      read->omit_values, part.max_bytes, gathering.parts.size() == 1,
+               gathering.reserves, read->is_firm};
       for (const size_t i : part.keys) errand.items.writes.push_back(ItemToHold(*read, i));
     }
     Send(ticket, gathering, std::move(errand));

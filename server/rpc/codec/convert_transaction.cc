@@ -63,7 +63,7 @@ std::optional<node::Errand> ReadPrepare(PartitionId partition, ErrandProto::Prep
 
 node::Errand ReadHold(PartitionId partition, ErrandProto::Hold& in) {
   node::Errand errand{partition, node::Hold{ReadField(in.age()), in.omit_values(), in.max_bytes(),
-                                            in.is_alone(), in.reserves()}};
+                                            in.is_alone(), in.reserves(), in.is_firm()}};
   for (std::string& key : *in.mutable_keys()) {
     errand.items.writes.push_back(
         {.key = std::move(key), .action = node::KeyWrite::Action::kCheck});
@@ -109,6 +109,7 @@ struct StepWriter {
     hold.set_max_bytes(in.max_bytes);
     hold.set_is_alone(in.is_alone);
     hold.set_reserves(in.reserves);
+    hold.set_is_firm(in.is_firm);
   }
   void operator()(const node::Release& in) const {
     WriteField(in.age, out.mutable_release()->mutable_age());

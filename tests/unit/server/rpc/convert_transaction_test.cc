@@ -18,6 +18,8 @@ TEST(ConvertTransactionTest, EveryErrandArrivesAsItWasSent) {
            {kTo, partition::Prepare{attempt, age}, partition::Mutation(std::vector{put})},
            {kTo, partition::Finish{attempt, 8}},
            {kTo, node::Ask{attempt, PartitionId{1}, true}},
+           {kTo, node::Hold{.age = age, .reserves = true, .is_firm = true},
+            partition::Mutation(std::vector{check})},
            {kTo, node::Hold{age, true, 100, true}, partition::Mutation(std::vector{check})},
            {kTo, node::Release{age, {10, 11}}},
            {kTo, partition::Mark{12}},

@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "server/partition/edit.h"
 #include "tests/unit/server/node/transactions/transacting.h"
 
 namespace kvd::node {
@@ -23,6 +24,11 @@ class ReservationTest : public Transacting {
   CallId Reserve(const std::vector<std::string>& keys, Age earlier = {}) {
     return world_.Call(kN3, AtomicRead{.keys = keys, .reserves = true, .reservation = earlier},
                        10s);
+  }
+  CallId ReserveFirmly(Age earlier = {}) {
+    return world_.Call(
+        kN3, AtomicRead{.keys = both_, .reserves = true, .reservation = earlier, .is_firm = true},
+        10s);
   }
   Values Reserved(CallId call) {
     (void)world_.Await(call);
@@ -103,6 +109,39 @@ TEST_F(ReservationTest, RenewalsKeepOthersWaitingOnlyForAWhile) {
   while (Waits(next)) (void)Reserve(only_b_, age);
   EXPECT_EQ(world_.OutcomeOf(next), "values -");
   EXPECT_GT(world_.now() - began, 1s);
+}
+
+TEST_F(ReservationTest, AFirmOneHasOthersRefusedForAsLongAsItIsRenewed) {
+  const Values read = Reserved(ReserveFirmly());
+  const std::vector<CallId> others = {world_.Put(kN1, b_, "put", 2s), Reserve(only_b_),
+                                      SetBoth("both")};
+  for (int i = 0; i < 8; ++i) {
+    world_.Pass(500ms);
+    (void)Reserved(ReserveFirmly(read.reservation));
+  }
+  for (const CallId other : others) {
+    EXPECT_THAT(world_.OutcomeOf(other), HasSubstr("more transactions want key"));
+  }
+  EXPECT_FALSE(Waits(ReadBoth()));
+  ExpectWritten(Commit(both_, read));
+}
+
+TEST_F(ReservationTest, AFirmOneOfADeadNodeLapses) {
+  (void)Reserved(ReserveFirmly());
+  world_.Pass(1s);
+  const CallId put = world_.Put(kN1, b_, "put", 10s);
+  EXPECT_TRUE(Waits(put));
+  ExpectWritten(put);
+}
+
+TEST_F(ReservationTest, ADraftPassesItAndItsWaiters) {
+  const Values read = Reserved(ReserveFirmly());
+  const CallId put = world_.Put(kN1, b_, "put");
+  EXPECT_TRUE(Waits(put));
+  const KeyWrite draft{b_, KeyWrite::Action::kDraft, partition::EncodeEdit({})};
+  ExpectWritten(world_.Call(kN3, Command{.mutation = draft}));
+  EXPECT_TRUE(Waits(put));
+  ExpectWritten(Commit(both_, read));
 }
 
 TEST_F(ReservationTest, WritersOutliveAQueueOfDeadClients) {
