@@ -127,6 +127,7 @@ struct RespSettings {
   bool allow_unfixed_lua = false;
   ScriptErrors script_errors = ScriptErrors::kUndo;
   Duration script_time = std::chrono::seconds(1);
+  uint64_t max_command_bytes = 64 * kMiB;
   uint64_t page_bytes = 2 * kKiB;
   std::optional<uint64_t> hash_pages_above = {};  // Unset: limits.max_value_bytes.
 

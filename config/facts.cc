@@ -115,6 +115,9 @@ void AddResp(std::vector<Fact>& out, const RespSettings& resp) {
   if (resp.script_time != RespSettings().script_time) {
     out.push_back({"resp.script_time", FormatDuration(resp.script_time)});
   }
+  if (resp.max_command_bytes != RespSettings().max_command_bytes) {
+    out.push_back({"resp.max_command_bytes", FormatSize(resp.max_command_bytes)});
+  }
   if (resp.page_bytes != RespSettings().page_bytes) {
     out.push_back({"resp.page_bytes", FormatSize(resp.page_bytes)});
   }

@@ -234,6 +234,7 @@ void ReadResp(Section in, RespSettings& out) {
   Set(out.allow_unfixed_lua, in.Boolean("allow_unfixed_lua"));
   Set(out.script_errors, in.OneOf("script_errors", kScriptErrors));
   Set(out.script_time, in.Interval("script_time", {milliseconds(20), seconds(5)}));
+  Set(out.max_command_bytes, in.Size("max_command_bytes", {64 * kMiB, 256 * kMiB}));
   Set(out.page_bytes, in.Size("page_bytes", {64, 64 * kKiB}));
   Set(out.hash_pages_above, in.Size("hash_pages_above", {0, 4 * kMiB}));
   for (Section& user : in.Each("users")) ReadUser(std::move(user), out.users.emplace_back());

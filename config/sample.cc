@@ -122,6 +122,8 @@ defaults:                        # These keys apply to all nodes. Any key of a n
 #   script_errors: undo            # With undo, a script that ends in an error writes nothing. With
 #                                  # keep, its earlier writes stay, as in Redis.
 #   script_time: 1s                # A script may run for this long, from 20ms to 5s.
+#   max_command_bytes: 64MiB       # A command, script or transaction may read and handle this much,
+#                                  # from 64MiB to 256MiB.
 #   page_bytes: 2KiB               # Large collections get pages of this size, from 64 to 64KiB. A
 #                                  # list, set, sorted set or stream is large above four times this.
 #   hash_pages_above: 1MiB         # A hash above this size is stored in pages. The default is

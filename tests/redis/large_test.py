@@ -1,13 +1,15 @@
 #!/usr/bin/env python3
 """When something goes wrong, a large collection is whole or gives an error. It is never partial."""
 
+import contextlib
 import json
 import os
 import subprocess
 
+import due_jobs
 from cluster import await_that
 from exports import TINY_PAGES, export, has_no_stray_part
-from fixtures import MIB, ClusterCase, main, run
+from fixtures import MIB, ClusterCase, code, main, meanwhile, run
 from wire import KVCTL, Error
 
 # For each type, which is also the key: how to add the element #, to read all, and to remove some.
@@ -118,7 +120,15 @@ class ManyBytesTest(LargeCase):
         for line in ("lrange jobs 0 -1", "lpop jobs 1000", "rename jobs other"):
             self.assert_error(self.say(line), "64 MiB")
         self.assertEqual([self.say("llen jobs"), self.say("exists other")], [len(jobs), 0])
-        self.assertTrue(self.say("lpop jobs 8") == jobs[:8])
+        self.addCleanup(self.reload, "")
+        self.reload("resp: { max_command_bytes: 128MiB }")
+        await_that("the list is renamed", lambda: self.say("rename jobs other") == "OK")
+        self.assertTrue(self.say("lpop other 8") == jobs[:8])
+
+    def test_a_sorted_set_takes_long_members_that_differ_only_at_their_end(self):
+        members = [b"x" * (MIB - 65) + bytes([last]) for last in range(8)]
+        self.assertEqual([self.client("zadd", "z", 1, each) for each in members], [1] * 8)
+        self.assertTrue([self.say("zpopmin z")[0] for _ in members] == members)
 
     def test_an_interrupted_restore_leaves_no_key_and_the_next_one_brings_it_whole(self):
         jobs = self.fill(24)
@@ -135,6 +145,38 @@ class ManyBytesTest(LargeCase):
         self.assertEqual(self.say("exists jobs"), 0)
         self.kvctl("restore", "-", input=backup)
         self.assertTrue(self.say("lrange jobs 0 -1") == jobs)
+
+
+class BusyQueueTest(LargeCase):
+    NODES = ("n1", "n2", "n3")
+    SETTINGS = "resp: { script_time: 5s }\ntimeouts: { request: 20s }"
+
+    @contextlib.contextmanager
+    def producer(self):
+        """Pushes at another node, and gives the list of its successes."""
+        other, pushed = self.connect("n2"), []
+
+        def produce(stop):
+            while not stop.wait(0.005):
+                if code(reply := due_jobs.push(other)) != "TRYAGAIN":
+                    self.assertIsInstance(reply, int)
+                    pushed.append(reply)
+
+        with meanwhile(produce):
+            await_that("the queue has pages", lambda: len(pushed) > 12)
+            yield pushed
+
+    def test_due_jobs_move_and_their_queue_is_renamed_beside_a_producer(self):
+        jobs = due_jobs.new_jobs(1000, size=6000)
+        due_jobs.delay(self.client, jobs)
+        with self.producer() as pushed:
+            self.assertNotIsInstance(due_jobs.move_due(self.client), Error)
+            self.assertEqual(self.say("rename queue taken"), "OK")
+        taken = self.connect("n3")("lrange", "taken", 0, -1)
+        self.assertTrue([job for job in taken if len(job) == 6000] == jobs)
+        self.assertEqual(len(taken) + self.say("llen queue"), len(jobs) + len(pushed))
+        self.assertEqual(self.say("exists delayed"), 0)
+        self.await_no_stray_part()
 
 
 if __name__ == "__main__":

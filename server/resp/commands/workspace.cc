@@ -33,7 +33,7 @@ void Workspace::BeginTask(TaskState task) {
   ++task_number_;
   failure_.reset();
   has_task_failed_ = false;
-  work_limit_ = work_ + kMaxWork;
+  work_limit_ = work_ + around_.max_work;
   message_limit_ = effects_.message_bytes + around_.max_value_bytes;
 }
 
@@ -216,12 +216,12 @@ Value Workspace::CopyOf(std::string_view key) {
   if (!value->is_paged()) return Fits(value->size()) && BytesIn(value) ? value->Encoded() : Value();
   const auto source = CollectionIn(*slot);
   if (!source) return {};
-  if (source->bytes() > kMaxWork) {
-    Fail(
-        fmt::format("ERR the {} {} has {}, and one command may copy {}; not written, move its "
-                    "elements in parts",
-                    NameOf(source->type()), Cited(key),
-                    FormatBytesBeside(source->bytes(), kMaxWork), FormatBytes(kMaxWork)));
+  if (source->bytes() > around_.max_work) {
+    Fail(fmt::format(
+        "ERR the {} {} has {}, and one command may copy {} "
+        "(resp.max_command_bytes); not written, move its elements in parts",
+        NameOf(source->type()), Cited(key), FormatBytesBeside(source->bytes(), around_.max_work),
+        FormatBytes(around_.max_work)));
     return {};
   }
   Spend(source->bytes());
@@ -355,9 +355,10 @@ bool Workspace::Fits(uint64_t value_bytes) {
 void Workspace::Spend(uint64_t bytes) {
   work_ += bytes;
   if (work_ <= work_limit_ || has_task_failed_) return;
-  FailTask(fmt::format(
-      "ERR this would read and write more than {}; nothing was written: send it in parts",
-      FormatBytes(kMaxWork)));
+  FailTask(
+      fmt::format("ERR this would read and write more than {} (resp.max_command_bytes); "
+                  "nothing was written: send it in parts",
+                  FormatBytes(around_.max_work)));
 }
 
 }  // namespace kvd::resp

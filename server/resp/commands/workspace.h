@@ -41,7 +41,8 @@ class Sandbox;
 
 class Workspace {
  public:
-  // The limits of one command, script or EXEC. Work is in bytes that it reads and writes.
+  // The limits of one command, script or EXEC. Work is in bytes that it reads and writes, and
+  // Surroundings::max_work may allow more.
   static constexpr uint64_t kMaxWork = uint64_t{64} << 20U;
   static constexpr size_t kMaxKeys = 16'000;
 
@@ -54,6 +55,7 @@ class Workspace {
     uint64_t seed = 0;
     uint64_t max_key_bytes = 0;
     uint64_t max_value_bytes = 0;
+    uint64_t max_work = kMaxWork;
     uint32_t databases = 1;
     bool knows_cluster = true;
     bool has_collections = false;
@@ -190,7 +192,7 @@ class Workspace {
   // Whether a value of this size may be stored. If not, the command fails.
   [[nodiscard]] bool Fits(uint64_t value_bytes);
 
-  // Counts work. Beyond kMaxWork the task fails.
+  // Counts work. Beyond Surroundings::max_work the task fails.
   void Spend(uint64_t bytes);
   [[nodiscard]] uint64_t work() const { return work_; }
 

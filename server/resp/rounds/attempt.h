@@ -31,6 +31,7 @@ struct Attempt {
   std::vector<std::pair<std::string_view, Value>> written = {};  // For the cache.
   std::vector<KeyTable::Tree> trees = {};
   std::unique_ptr<Drafts> drafts = nullptr;
+  std::vector<std::string_view> checked = {};  // The keys that are reserved for the drafts.
 };
 
 }  // namespace kvd::resp

@@ -50,6 +50,7 @@ node::Operation KeyReader::Next() {
   }
   node::AtomicRead read{{keys.begin(), keys.end()}, omits_values_, reserves_, reservation_};
   read.accepts_parts = true;
+  read.is_firm = reserves_ && is_firm_;
   for (const ValueCache::Entry& copy : copies_) read.cached.push_back(copy.version);
   return read;
 }
@@ -92,7 +93,9 @@ bool KeyReader::Split() {
 
 std::optional<node::AtomicRead> KeyReader::Renewal() const {
   auto read = Release();
-  if (read) read->reserves = true;
+  if (!read) return std::nullopt;
+  read->reserves = true;
+  read->is_firm = is_firm_;
   return read;
 }
 
@@ -103,8 +106,9 @@ std::optional<node::AtomicRead> KeyReader::Release() const {
                           .reservation = reservation_};
 }
 
+// A renewal may have come behind the commit, and a firm one would take long to lapse.
 void KeyReader::OnCommitted(size_t keys) {
-  if (keys == reserved_.size()) reservation_ = {};
+  if (keys == reserved_.size() && !is_firm_) reservation_ = {};
 }
 
 }  // namespace kvd::resp

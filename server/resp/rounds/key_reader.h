@@ -36,6 +36,9 @@ class KeyReader {
   // All further reads reserve their keys.
   void Reserve() { reserves_ = true; }
 
+  // Further reservations and renewals are firm, see node::Hold.
+  void MakeFirm() { is_firm_ = true; }
+
   // The reads that renew and that end the reservation; nullopt if there is none.
   [[nodiscard]] std::optional<node::AtomicRead> Renewal() const;
   [[nodiscard]] std::optional<node::AtomicRead> Release() const;
@@ -46,6 +49,7 @@ class KeyReader {
   [[nodiscard]] bool is_done() const { return wanted_.empty(); }
   [[nodiscard]] bool is_of_one_moment() const { return reads_ <= 1; }
   [[nodiscard]] bool reserves() const { return reserves_; }
+  [[nodiscard]] bool is_firm() const { return is_firm_; }
   [[nodiscard]] node::Age reservation() const { return reservation_; }
   [[nodiscard]] bool has_met_writers() const { return has_met_writers_; }
 
@@ -62,6 +66,7 @@ class KeyReader {
   std::vector<ValueCache::Entry> copies_;  // Empty, or for each key of the part.
   uint32_t reads_ = 0;
   bool reserves_ = false;
+  bool is_firm_ = false;
   bool has_met_writers_ = false;
   node::Age reservation_;
   std::vector<std::string_view> reserved_;

@@ -68,13 +68,14 @@ void Round::Leave(RoundPhase phase) {
 }
 
 void Round::AskAndForget(std::optional<node::AtomicRead> read) {
+  if (read && read->is_firm) return RenewFirmly(*std::move(read));
   if (read) backend_.Ask(std::nullopt, *std::move(read), [](const node::Result&) {});
 }
 
-Refusal Round::TimedOut(std::string_view why) {
-  return {
-      .reason = Reason::kOverloaded,
-      .message = fmt::format("{} for {} s; not written", why, Milliseconds(kRetryTimeout) / 1000)};
+Refusal Round::TimedOut(std::string_view why) const {
+  return {.reason = Reason::kOverloaded,
+          .message = fmt::format("{} for {} s; not written", why,
+                                 Milliseconds(kRetryTimeout + extra_time_) / 1000)};
 }
 
 void Round::OnConflict(std::string_view key) {
@@ -90,13 +91,15 @@ void Round::OnConflict(std::string_view key) {
 
 bool Round::MayGoOn() {
   const uint64_t bytes = table_.Footprint();
-  if (bytes > Workspace::kMaxWork) {
+  if (const uint64_t limit = backend_.settings().resp.max_command_bytes; bytes > limit) {
     OnRefused({.reason = Reason::kValueTooLarge,
-               .message = fmt::format("this would read more than {}; nothing was written: send it "
-                                      "in parts",
-                                      FormatBytes(Workspace::kMaxWork))});
+               .message = fmt::format("this would read more than {} (resp.max_command_bytes); "
+                                      "nothing was written: send it in parts",
+                                      FormatBytes(limit))});
     return false;
   }
+  const uint64_t page_bytes = table_.pages() != nullptr ? table_.pages()->footprint() : 0;
+  if (page_bytes >= node::kMaxReadBytes && (plan_.flags() & kWrites) != 0) NoteLargeWrite(bytes);
   if (backend_.Now() >= give_up_at_) {
     OnRefused(TimedOut("the command kept finding new or changed keys"));
     return false;

@@ -35,7 +35,7 @@ class Broker;
 
 class Round : public std::enable_shared_from_this<Round> {
  public:
-  // How long a batch is retried before its commands get TRYAGAIN.
+  // How long a batch is retried before its commands get TRYAGAIN. A large write gets more.
   static constexpr Duration kRetryTimeout = std::chrono::seconds(10);
 
   // A script that needs longer is run again on the worker thread.
@@ -99,7 +99,7 @@ class Round : public std::enable_shared_from_this<Round> {
   void Enter(RoundPhase phase);
   void Leave(RoundPhase phase);
   void AskAndForget(std::optional<node::AtomicRead> read);
-  [[nodiscard]] static Refusal TimedOut(std::string_view why);
+  [[nodiscard]] Refusal TimedOut(std::string_view why) const;
   void OnConflict(std::string_view key);
   [[nodiscard]] bool MayGoOn();
   [[nodiscard]] bool Hold(uint64_t bytes);
@@ -135,18 +135,27 @@ class Round : public std::enable_shared_from_this<Round> {
   void OnAdded(node::Result result);
   void Commit();
   [[nodiscard]] uint64_t KeepWritten(std::string_view first_key);
-  void BeginDrafts(std::vector<node::KeyWrite> items);
-  void WriteDraft();
-  void OnDraftWritten(node::Result result);
-  void DiscardDrafts();
   void Send(std::vector<node::KeyWrite> items);
   [[nodiscard]] Settler::Stakes TakeStakes();
   void OnCommitted(node::Result result);
 
+  // round_staging.cc
+  void NoteLargeWrite(uint64_t bytes);
+  void KeepFirmReservation();
+  void RenewFirmly(node::AtomicRead renewal);
+  void SendOrStage(std::vector<node::KeyWrite> items);
+  void ReserveForDrafts();
+  void OnReservedForDrafts(node::Result result);
+  void BeginDrafts();
+  void WriteDraft();
+  void OnDraftWritten(node::Result result);
+  void DiscardDrafts();
+
   Context& context_;
   Backend& backend_;
   Plan plan_;
-  const Instant give_up_at_;
+  Instant give_up_at_;
+  Duration extra_time_ = {};  // What `give_up_at_` includes for a large write.
   KeyTable table_;
   KeyReader reader_;
   MemoryPool::Share share_;

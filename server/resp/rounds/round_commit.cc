@@ -1,4 +1,4 @@
-// How a Round writes: an increment, or drafts and the commit.
+// How a Round writes: an increment, or the commit.
 
 #include <algorithm>
 #include <variant>
@@ -59,8 +59,7 @@ void Round::Commit() {
   // A next attempt reads the keys that were found at once.
   if ((plan_.flags() & kOpenEnded) != 0) reads_ = table_.UsedKeys(Extent::kValue);
   table_.ForgetAll();
-  const bool needs_drafts = !attempt_->trees.empty() && Drafts::AreNeededFor(items);
-  needs_drafts ? BeginDrafts(std::move(items)) : Send(std::move(items));
+  attempt_->trees.empty() ? Send(std::move(items)) : SendOrStage(std::move(items));
 }
 
 // A commit tells its version only for the partition of its first key.
@@ -78,48 +77,6 @@ uint64_t Round::KeepWritten(std::string_view first_key) {
     bytes += attempt_->written.emplace_back(key, slot.value().Encoded()).second.size();
   }
   return bytes;
-}
-
-// Each attempt writes all pages again, and may outlast its reservation.
-void Round::BeginDrafts(std::vector<node::KeyWrite> items) {
-  constexpr uint32_t kMaxAttempts = 3;
-  if (++drafted_attempts_ > kMaxAttempts) {
-    return OnRefused({.reason = Reason::kOverloaded,
-                      .message = "other clients kept changing the keys while a large collection "
-                                 "was stored; not written: stop its writers, or do it in parts"});
-  }
-  for (KeyTable::Tree& tree : attempt_->trees) tree.writes.clear();  // They would flush the cache.
-  attempt_->drafts = std::make_unique<Drafts>(std::move(items));
-  WriteDraft();
-}
-
-void Round::WriteDraft() {
-  RenewIfDue();
-  if (auto write = attempt_->drafts->Next()) {
-    return Write({.mutation = *std::move(write)},
-                 Await(RoundPhase::kStaging, &Round::OnDraftWritten));
-  }
-  if (!DropAbandoned()) return Send(attempt_->drafts->TakeItems());
-  DropAttempt();
-  BeginAttempt();
-}
-
-void Round::OnDraftWritten(node::Result result) {
-  if (auto* refusal = std::get_if<Refusal>(&result)) {
-    if (refusal->reason != Reason::kOutcomeUnknown) return OnRefused(*refusal);
-    return OnRefused(
-        {.reason = Reason::kOverloaded,
-         .message = "a large collection could not be sent ahead in time; not written"});
-  }
-  attempt_->drafts->OnWritten(std::get<node::Written>(result).version);
-  WriteDraft();
-}
-
-void Round::DiscardDrafts() {
-  if (!attempt_ || attempt_->drafts == nullptr) return;
-  for (const node::KeyWrite& discard : attempt_->drafts->discards()) {
-    backend_.Ask(std::nullopt, node::Command{.mutation = discard}, [](const node::Result&) {});
-  }
 }
 
 void Round::Send(std::vector<node::KeyWrite> items) {
@@ -149,7 +106,9 @@ Settler::Stakes Round::TakeStakes() {
 }
 
 void Round::OnCommitted(node::Result result) {
-  if (const auto* refusal = std::get_if<Refusal>(&result)) return OnRefused(*refusal);
+  if (const auto* refusal = std::get_if<Refusal>(&result)) {
+    return OnRefused(Drafts::HaveEnded(*refusal) ? Drafts::Interrupted() : *refusal);
+  }
   if (const auto* conflict = std::get_if<node::Mismatch>(&result)) return OnConflict(conflict->key);
   if (const auto* written = std::get_if<node::Written>(&result)) {
     for (const auto& [key, value] : attempt_->written)

@@ -51,6 +51,7 @@ Workspace::Surroundings SurroundingsIn(Round::Context& context, const security::
           .seed = backend.Draw(),
           .max_key_bytes = settings.limits.max_key_bytes,
           .max_value_bytes = settings.limits.max_value_bytes,
+          .max_work = settings.resp.max_command_bytes,
           .databases = backend.databases(),
           .knows_cluster = cluster.partitions > 0,
           .has_collections = cluster.has_collections,

@@ -9,7 +9,8 @@ ClusterFacts FactsOf(const topology::Topology& topology, std::optional<bool> lar
           .has_reservations = topology.Permits(Feature::kReservations),
           .has_collections = topology.Permits(Feature::kCollections),
           .was_founded_with_databases = topology.WasFoundedWith(Feature::kDatabases),
-          .allows_parts = node::AllowsParts(topology, large_collections)};
+          .allows_parts = node::AllowsParts(topology, large_collections),
+          .has_staging = topology.Permits(Feature::kStaging)};
 }
 
 }  // namespace kvd::resp

@@ -27,6 +27,9 @@ struct Settings {
   config::RespSettings resp;
   config::LimitSettings limits;
   std::string uri_prefix;
+
+  // Lets tests and the simulator send the pages of small commits ahead.
+  uint64_t max_commit_bytes = partition::Mutation::kMaxBytes;
 };
 
 // What the node knows of its cluster. All is 0 until it has one.
@@ -38,6 +41,7 @@ struct ClusterFacts {
   bool has_collections = false;  // And with them patches, databases and messages.
   bool was_founded_with_databases = false;
   bool allows_parts = false;
+  bool has_staging = false;
 };
 
 [[nodiscard]] ClusterFacts FactsOf(const topology::Topology& topology,

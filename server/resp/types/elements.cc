@@ -35,12 +35,12 @@ bool IsOverfull(const Collection& grown, Workspace& keys) {
   if (!grown.is_paged() && !keys.around().paging.gives_pages()) {
     return grown.elements.bytes() + grown.by_score.bytes() > keys.around().max_value_bytes;
   }
-  return grown.work() > Workspace::kMaxWork && !MayHandle(grown.work(), keys);
+  return grown.work() > keys.around().max_work && !MayHandle(grown.work(), keys);
 }
 
 bool MayRead(const Sequence& sequence, Ranks ranks, Workspace& keys) {
-  const size_t bytes = sequence.bytes() > Workspace::kMaxWork ? sequence.BytesWithin(ranks) : 0;
-  return MayHandle(bytes > Workspace::kMaxWork ? bytes : ranks.size() * sizeof(Element), keys);
+  const size_t bytes = sequence.bytes() > keys.around().max_work ? sequence.BytesWithin(ranks) : 0;
+  return MayHandle(bytes > keys.around().max_work ? bytes : ranks.size() * sizeof(Element), keys);
 }
 
 // It stops at a missing page, or a search would ask for all pages behind that one.

@@ -136,7 +136,7 @@ Reply RunRangeQuery(const Words& words, const RangeQuery& named, Workspace& keys
   if (!query.stores) return MembersReply(set.type(), members, query.with_scores, keys);
   Collection result(set.type(), keys.around().seed);
   for (const Member& member : members) {
-    if (PutMember(result, member) && result.work() > Workspace::kMaxWork) break;
+    if (PutMember(result, member) && result.work() > keys.around().max_work) break;
   }
   keys.Spend(result.work());
   return StoreResult(words[1], result, keys);
@@ -158,8 +158,8 @@ Reply ZCount(const Words& words, Workspace& keys) {
   return Reply::Integer(range.ranks.size());
 }
 
-// Each removed member changes a page of its own, and too many would not fit a commit. A new tree of
-// the others can go ahead in drafts.
+// Each removed member changes a page of its own, so a new tree of the others may be less to read
+// and to write.
 bool IsBetterRebuilt(const Collection& set, Ranks removed, const Workspace& keys) {
   constexpr size_t kWorkOfMember = 192;
   const size_t kept = set.size() - removed.size();

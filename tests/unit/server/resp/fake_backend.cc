@@ -190,12 +190,13 @@ void FakeBackend::Edit(const node::KeyWrite& write, UnixMillis end) {
   Parts own;
   if (edit.base == Base::kKey) own = std::move(parts.at(write.key));
   if (edit.base == Base::kDraft) own = std::move(drafts.at(edit.draft));
-  drafts.erase(edit.draft);
   for (const auto& [number, kind, bytes] : edit.parts) {
     if (kind == Change::kPut) own[number] = bytes;
     if (kind == Change::kPatch) own[number] = partition::ApplyPatch(bytes, own.at(number)).value();
     if (kind == Change::kRemove) own.erase(number);
+    if (kind == Change::kStaged) own[number] = drafts.at(edit.draft).at(number);
   }
+  drafts.erase(edit.draft);
   if (write.action == node::KeyWrite::Action::kDraft) {
     if (!edit.parts.empty()) drafts[edit.draft != 0 ? edit.draft : version_] = std::move(own);
     return;

@@ -81,13 +81,15 @@ class FakeBackend final : public Backend {
             has_reservations,
             has_collections,
             true,
-            has_collections && allows_parts};
+            has_collections && allows_parts,
+            has_collections && has_staging};
   }
 
   Settings in_effect{.resp = {}, .limits = {}, .uri_prefix = "kvd://test/"};
   bool has_reservations = true;
   bool has_collections = true;
   bool allows_parts = true;
+  bool has_staging = true;
   bool holds_updates = false;  // Watches report nothing meanwhile.
   int answers_to_lose = 0;     // So many writes are carried out, and get OUTCOME_UNKNOWN.
   uint32_t access_revision = 0;

@@ -107,12 +107,14 @@ TEST_F(PagesTest, RandomCommandsAnswerAsWithoutPages) {
     for (uint64_t left = random.Between(1, 8); left > 0; --left) lines += DrawCommand(random);
     if (step % 3 == 0) lines = "MULTI\n" + lines + "EXEC";
     backend_.page_cache().SetCapacity(step % 50 * 1000);
+    backend_.in_effect.max_commit_bytes = step % 4 == 0 ? 1000 : partition::Mutation::kMaxBytes;
     backend_.allows_parts = false;
     const std::string expected = Say(plain, lines);
     backend_.allows_parts = true;
     ASSERT_EQ(Say(lines), expected) << "step " << step << ": " << lines;
   }
   EXPECT_GT(Served("parts"), 100);
+  EXPECT_THAT(backend_.drafts, IsEmpty());
 }
 
 TEST_F(PagesTest, AHashStaysOneValueWhileItFitsAndGetsPagesOnlyIfThatIsAllowed) {
@@ -267,6 +269,88 @@ TEST_F(PagesTest, ACopyThatExceedsOneWriteAppearsWholeOrNotAtAll) {
   EXPECT_THAT(backend_.drafts, IsEmpty());
   EXPECT_EQ(Say("RENAME l m"), "+OK");
   EXPECT_EQ(Say("EXISTS l\nLLEN m\nLPOS m y"), ":0 :5 $-1");
+}
+
+// Pushing 100 elements to the stored list exceeds a commit.
+class StagingTest : public PagesTest {
+ protected:
+  static constexpr uint64_t kCommitBytes = 4000;
+
+  StagingTest() {
+    Say("RPUSH l" + Numbered("e", 100));
+    backend_.in_effect.max_commit_bytes = kCommitBytes;
+  }
+  ~StagingTest() override { EXPECT_THAT(backend_.drafts, IsEmpty()); }
+
+  std::string PushMany() { return Say("RPUSH l" + Numbered(std::string(100, 'j'), 100)); }
+
+  static bool ReservesFirmly(const node::Operation& operation) {
+    const auto* read = std::get_if<node::AtomicRead>(&operation);
+    return read != nullptr && read->reserves && read->is_firm;
+  }
+};
+
+TEST_F(StagingTest, PagesGoAheadUnderAReservationThatIsRenewedAndThenReleased) {
+  int reservations = 0;
+  backend_.before = [&](const node::Operation& operation) {
+    if (ReservesFirmly(operation)) ++reservations;
+    for (const node::KeyWrite& write : WritesOf(operation)) {
+      EXPECT_LE(write.bytes(), kCommitBytes);
+      EXPECT_GT(reservations, 0);
+      backend_.Pass(std::chrono::seconds(3));
+    }
+    return std::nullopt;
+  };
+  EXPECT_EQ(PushMany(), ":200");
+  EXPECT_GT(reservations, 2);
+  EXPECT_EQ(backend_.served.back(), "release");
+  EXPECT_EQ(Say("LPOS l " + std::string(100, 'j') + "99"), ":199");
+}
+
+TEST_F(StagingTest, AConflictBeforeTheReservationCostsNoDraft) {
+  constexpr Version kOfAnotherNode = 1'000'000;
+  backend_.before = [&](const node::Operation& operation) {
+    if (ReservesFirmly(operation)) backend_.keys["l"].version = kOfAnotherNode;
+    return std::nullopt;
+  };
+  EXPECT_EQ(PushMany(), ":200");
+  EXPECT_EQ(commons_.scheduler.counts().conflicts, 1U);
+  EXPECT_EQ(Served("transact"), 1);
+}
+
+TEST_F(StagingTest, AConflictAtTheCommitDiscardsTheDraftAndBeginsAgain) {
+  backend_.before = [&](const node::Operation& /*operation*/) {
+    if (!backend_.drafts.empty()) backend_.keys["l"].version = 1'000'000;
+    return std::nullopt;
+  };
+  EXPECT_EQ(PushMany(), ":200");
+  EXPECT_EQ(Served("transact"), 2);
+}
+
+TEST_F(StagingTest, AHalfUpgradedClusterSaysWhatItLacksAndStillCopies) {
+  EXPECT_EQ(PushMany(), ":200");
+  backend_.has_staging = false;
+  EXPECT_THAT(PushMany(), HasSubstr("needs feature level 8"));
+  EXPECT_EQ(Say("RENAME l m\nLLEN m"), "+OK :200");
+}
+
+TEST_F(PagesTest, MembersThatDifferOnlyAtTheirEndDoNotOverfillTheRoot) {
+  constexpr uint64_t kValueBytes = 4096;
+  backend_.in_effect.limits.max_value_bytes = kValueBytes;
+  const auto member = [](int i) {
+    return std::string(4000, 'x') + std::to_string(100 + i * 7 % 30);
+  };
+  for (int i = 0; i < 30; ++i) {
+    ASSERT_EQ(Say("ZADD z 1 " + member(i)), ":1");
+    ASSERT_EQ(Say("COPY z copy REPLACE"), ":1");
+    for (const auto& [key, found] : backend_.keys)
+      ASSERT_LE(found.value.size(), kValueBytes) << key;
+  }
+  EXPECT_EQ(Say("ZRANK copy " + member(3)), ":21");
+  for (int i = 0; i < 30; ++i) {
+    ASSERT_LE(backend_.keys.at("z").value.size(), kValueBytes);
+    ASSERT_EQ(Say("ZREM z " + member(i)), ":1");
+  }
 }
 
 TEST_F(PagesTest, ACommandOnManyCachedPagesMovesToTheWorkerThread) {
