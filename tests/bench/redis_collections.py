@@ -14,12 +14,14 @@ import sys
 import tempfile
 import time
 from base64 import b64decode
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, Callable, NamedTuple
 
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent / "support"), str(HERE.parent / "redis")]
 
+import due_jobs  # noqa: E402
 import libraries  # noqa: E402
 from redis_port import (Cycle, KvdNodes, Store, await_idle, build_cycles,  # noqa: E402
                         cpu_seconds, output_of, run_cycles, start_valkey)
@@ -158,6 +160,32 @@ class Bench(contextlib.ExitStack):
         report("popped", size // 4, began)
         delete(nodes, ["jobs"])
 
+    def due(self) -> None:
+        count, waiting = self._options.due, self._options.elements
+        raised = "resp: { max_command_bytes: 256MiB, script_time: 5s }" if count > 10_000 else ""
+        (nodes, store), jobs = self._start_kvd(settings=raised), due_jobs.new_jobs(count)
+        for first in range(0, waiting, 1000):
+            some = due_jobs.new_jobs(min(1000, waiting - first))
+            say(store.address, "rpush", "queue", *some)
+            say(store.address, "rpush", "notify", *[1] * len(some))
+        with Client(store.address) as client:
+            due_jobs.delay(client, jobs)
+        await_idle(store)
+        producer, worker = (self.enter_context(Client(nodes.resp(node))) for node in ("n2", "n3"))
+        began, refused = time.monotonic(), 0
+        moving = self.enter_context(ThreadPoolExecutor(1)).submit(due_jobs.move_due, worker)
+        waits: list[float] = []
+        while not moving.done():
+            sent = time.monotonic()
+            refused += isinstance(due_jobs.push(producer), Error)
+            waits.append(time.monotonic() - sent)
+        if moving.result() != jobs:
+            sys.exit(f"the jobs did not move: {str(moving.result())[:300]}")
+        print(f"{count} due jobs joined {waiting} in {time.monotonic() - began:.1f} s; of "
+              f"{len(waits)} pushes {refused} were refused, the slowest took {max(waits):.1f} s")
+        if say(store.address, "llen", "queue") != waiting + count + len(waits) - refused:
+            sys.exit("the queue has lost or gained jobs")
+
     def valkey(self) -> None:
         libraries.node()
         (nodes, one), size = self._start_kvd(), self._options.elements
@@ -188,8 +216,8 @@ class Bench(contextlib.ExitStack):
     def _folder(self) -> Path:
         return Path(self.enter_context(tempfile.TemporaryDirectory()))
 
-    def _start_kvd(self, program: Path = KVD) -> tuple[KvdNodes, Store]:
-        nodes = KvdNodes(self._folder(), partitions=256)
+    def _start_kvd(self, program: Path = KVD, settings: str = "") -> tuple[KvdNodes, Store]:
+        nodes = KvdNodes(self._folder(), partitions=256, settings=settings)
         self.callback(nodes.end)
         nodes.start_all(program)
         return nodes, Store("kvd", nodes.resp("n1"), nodes.pids())
@@ -206,13 +234,15 @@ class Bench(contextlib.ExitStack):
 
 
 def main() -> None:
-    parts = {part.__name__: part for part in (Bench.sizes, Bench.backlog, Bench.valkey, Bench.puts)}
+    parts = {part.__name__: part
+             for part in (Bench.sizes, Bench.backlog, Bench.due, Bench.valkey, Bench.puts)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("parts", nargs="*", default=parts, metavar="PART", help=", ".join(parts))
     parser.add_argument("--seconds", type=float, default=1.5, help="of each turn (%(default)s)")
     parser.add_argument("--rounds", type=int, default=3, help="(%(default)s)")
     parser.add_argument("--elements", type=int, default=1_000_000, help="(%(default)s)")
     parser.add_argument("--backlog", type=int, default=2048, metavar="MIB", help="(%(default)s)")
+    parser.add_argument("--due", type=int, default=10_000, metavar="JOBS", help="(%(default)s)")
     parser.add_argument("--baseline", type=Path, default=KVD, metavar="KVD",
                         help="the program that serves the puts without collections")
     options = parser.parse_args()
@@ -220,7 +250,8 @@ def main() -> None:
         parser.error(f"the parts are: {', '.join(parts)}")
     if min(options.seconds, options.rounds, options.elements // 10, options.backlog) <= 0:
         parser.error("seconds, rounds and the backlog must be above 0, and the elements above 9")
-    build_cycles()
+    if set(options.parts) - {"backlog", "due"}:
+        build_cycles()
     for name in options.parts:
         print(f"== {name}", flush=True)
         with Bench(options) as bench:
