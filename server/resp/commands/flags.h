@@ -31,6 +31,7 @@ enum Flag : Flags {
   kInTurn = 1U << 19U,      // Its function is an InTurn. Later requests are not read until it ends.
   kWhileSubscribed = 1U << 20U,  // A subscriber may send it in RESP2.
   kPings = 1U << 21U,            // The same, but its reply then has the form of a message.
+  kTellsTime = 1U << 22U,        // Outside of a script, each call gets a microsecond of its own.
 };
 inline constexpr Flags kOverwrites = kWrites;
 inline constexpr Flags kWritesByHeads = kReadsHeads | kWrites;

@@ -137,7 +137,7 @@ constexpr std::array kKeyCommands = {
     Command{"select", 2, kNoKey, kSelects, Select},
     Command{"echo", 2, kNoKey, {}, Echo},
     Command{"ping", -1, kNoKey, kPings, Ping},
-    Command{"time", 1, kNoKey, {}, Time},
+    Command{"time", 1, kNoKey, kTellsTime, Time},
 };
 
 }  // namespace

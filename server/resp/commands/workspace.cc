@@ -47,6 +47,8 @@ Reply Workspace::Attempt(Access access, std::span<const std::string_view> keys,
   // Noting all keys at once saves passes.
   if ((outer.flags & kRunsScript) != 0) {
     for (const std::string_view key : keys) UseStored(key, ExtentToFetch(access.flags));
+  } else if ((access.flags & kTellsTime) != 0) {
+    ++times_told_;
   }
   const bool was_sure = !table_.is_guessing();
   Reply reply = failure_ ? Reply() : command();

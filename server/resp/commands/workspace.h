@@ -51,7 +51,7 @@ class Workspace {
 
   struct Surroundings {
     UnixMillis now = 0;       // The cluster's time.
-    uint64_t now_micros = 0;  // About the same, and later than that of the node's earlier scripts.
+    uint64_t now_micros = 0;  // About the same, and later than any that the node has told.
     uint64_t seed = 0;
     uint64_t max_key_bytes = 0;
     uint64_t max_value_bytes = 0;
@@ -186,8 +186,11 @@ class Workspace {
   // The same for each command that draws members.
   [[nodiscard]] uint64_t NextDrawSeed() { return around_.seed - ++draws_; }
 
-  // What TIME tells. Each script has its own microsecond, because limiters name their calls by it.
-  [[nodiscard]] uint64_t time_in_micros() const { return around_.now_micros + scripts_; }
+  // What TIME tells. Each script, and each TIME outside of one, has its own microsecond, because
+  // limiters and queues name and order their entries by it.
+  [[nodiscard]] uint64_t time_in_micros() const {
+    return around_.now_micros + scripts_ + times_told_;
+  }
 
   // Whether a value of this size may be stored. If not, the command fails.
   [[nodiscard]] bool Fits(uint64_t value_bytes);
@@ -225,6 +228,7 @@ class Workspace {
   Access access_;  // Of the innermost command.
   uint32_t database_ = 0;
   uint32_t scripts_ = 0;
+  uint32_t times_told_ = 0;
   uint32_t draws_ = 0;
   std::optional<std::string> failure_;
   bool has_task_failed_ = false;

@@ -29,8 +29,8 @@ void AddFirstReads(const Round::Plan& plan, std::vector<std::string_view>& reads
   SortUnique(reads);
 }
 
-// Returns the time of an attempt, and sets aside a microsecond after it for each script. The
-// cluster's time has only milliseconds. Random further digits keep the nodes apart.
+// Returns the time of an attempt, and sets aside a microsecond after it for each script and TIME.
+// The cluster's time has only milliseconds. Random further digits keep the nodes apart.
 uint64_t TakeMicros(const Workspace::Surroundings& around, const Round::Plan& plan,
                     uint64_t& last) {
   constexpr uint64_t kMostAhead = 100'000;  // Beyond that, the time was set back.
@@ -38,7 +38,7 @@ uint64_t TakeMicros(const Workspace::Surroundings& around, const Round::Plan& pl
   if (last >= micros && last - micros < kMostAhead) micros = last + 1;
   last = micros;
   for (const Task* task : plan.tasks) {
-    if (task->has(kRunsScript)) last += task->calls.size();
+    if (task->has(kRunsScript | kTellsTime)) last += task->calls.size();
   }
   return micros;
 }

@@ -95,7 +95,10 @@ class JsonEncoder {
     }
     luaL_checkstack(lua_, LUA_MINSTACK, "JSON");
     const TableShape shape = ShapeOfTable(lua_);
-    if (shape.entries == 0 || !shape.has_only_indexes) return WriteObject(depth);
+    // As in Redis, a key beyond an int is no index. Times in milliseconds are such keys.
+    const bool is_array =
+        shape.entries > 0 && shape.has_only_indexes && shape.last_index <= INT_MAX;
+    if (!is_array) return WriteObject(depth);
     if (!IsSparse(shape)) return WriteArray(static_cast<int>(shape.last_index), depth);
     if (settings_.sparse_convert == 0) Refuse(-1, "excessively sparse array");
     WriteObject(depth);

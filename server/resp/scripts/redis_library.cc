@@ -167,10 +167,11 @@ int MakeStatusReply(lua_State* lua) {
   return 1;
 }
 
+// As in Redis, a value that is neither a string nor a number counts as the empty string.
 int Sha1Hex(lua_State* lua) {
   if (lua_gettop(lua) == 0) Raise(lua, "wrong number of arguments");
   std::string& sha1 = ScriptRun::Of(lua).answered.text;
-  sha1 = Sha1Of(TextAt(lua, 1));
+  sha1 = Sha1Of(lua_isstring(lua, 1) != 0 ? TextAt(lua, 1) : "");
   PushText(lua, sha1);
   return 1;
 }

@@ -2,7 +2,9 @@
 
 #include <chrono>
 #include <string>
+#include <vector>
 
+#include "absl/strings/str_split.h"
 #include "tests/unit/server/resp/talking.h"
 
 namespace kvd::resp {
@@ -194,6 +196,33 @@ TEST_F(ScriptTest, APipelineOfSlowScriptsLetsOthersGoFirst) {
   Send(session_, loop + loop + loop);
   while (session_.unsent().empty() && backend_.Step()) session_.Advance();
   EXPECT_EQ(std::ranges::count(Heard(session_), '-'), 1);
+}
+
+TEST_F(ScriptTest, TimeAdvancesFromTransactionToTransactionButNotWithinAScript) {
+  std::vector<int64_t> micros;
+  for (int pipeline = 0; pipeline < 20; ++pipeline) {
+    const std::vector<std::string> words =
+        absl::StrSplit(Say("MULTI\nTIME\nEXEC\nMULTI\nTIME\nEXEC\nTIME"), ' ');
+    for (size_t at = 0; at < words.size(); ++at) {
+      if (words[at] != "*2") continue;
+      micros.push_back(std::stoll(words.at(at + 2)) * 1'000'000 + std::stoll(words.at(at + 4)));
+    }
+  }
+  ASSERT_EQ(micros.size(), 60U);
+  for (size_t at = 1; at < micros.size(); ++at) EXPECT_LT(micros[at - 1], micros[at]);
+  EXPECT_EQ(Eval("return redis.call('time')[2] - redis.call('time')[2]"), ":0");
+}
+
+TEST_F(ScriptTest, ATableWithAKeyBeyondAnIntIsAJsonObject) {
+  EXPECT_EQ(Eval("return cjson.encode({[2^31] = 1})"), "$16 {\"2147483648\":1}");
+  EXPECT_THAT(Eval("return cjson.encode({[2^31 - 1] = 1})"), HasSubstr("excessively sparse"));
+}
+
+TEST_F(ScriptTest, WhatIsNoTextHasTheDigestOfTheEmptyString) {
+  for (const std::string value : {"redis.call('get', 'k')", "nil", "true", "{}"}) {
+    EXPECT_EQ(Eval("return redis.sha1hex(" + value + ")"), "$40 " + Sha1Of("")) << value;
+  }
+  EXPECT_EQ(Eval("return redis.sha1hex(12)"), "$40 " + Sha1Of("12"));
 }
 
 }  // namespace
