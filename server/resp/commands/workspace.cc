@@ -165,6 +165,13 @@ std::string_view Workspace::TypeNameOf(std::string_view key) {
   return value != nullptr ? value->type_name() : "none";
 }
 
+bool Workspace::HasDeleted(std::string_view key) {
+  const auto found = table_.slots().find(StoredName(database_, key));
+  if (found == table_.slots().end()) return false;
+  const Slot& slot = found->second;
+  return slot.used_by == task_number_ && slot.is_changed() && !slot.exists();
+}
+
 std::optional<Version> Workspace::VersionOf(std::string_view stored_key) {
   const Slot* slot = UseStored(stored_key, Extent::kHead);
   if (slot == nullptr || slot->is_changed()) return std::nullopt;
@@ -310,17 +317,6 @@ void Workspace::Await(std::span<const std::string> keys, Duration timeout, Words
 
 void Workspace::IfUndelivered(Words put_back) {
   task_.pop = std::make_unique<Pop>(Pop{std::move(put_back), database_});
-}
-
-const Reply* Workspace::FindListed(std::string_view pattern) {
-  constexpr size_t kMaxListings = 8;  // Each further one repeats the walks of the others.
-  Listing wanted{database_, std::string(pattern)};
-  const auto found = std::ranges::find(task_.listings, wanted);
-  if (found != task_.listings.end()) return &task_.listed[found - task_.listings.begin()];
-  if (task_.listings.size() < kMaxListings) task_.unlisted = std::move(wanted);
-  FailTask(fmt::format("ERR a script may give KEYS and SCAN {} patterns; nothing was written",
-                       kMaxListings));
-  return nullptr;
 }
 
 void Workspace::Publish(Message message) {

@@ -79,12 +79,18 @@ class Workspace {
     Words again;
   };
 
-  // The KEYS of a script.
+  // The walk for a script's KEYS, or for consecutive pages of its SCAN.
   struct Listing {
-    uint32_t database;
-    std::string pattern;
+    // A page with this number has all remaining keys, which bounds the runs of a script that loops.
+    static constexpr uint32_t kMaxPages = 65;
 
-    friend bool operator==(const Listing&, const Listing&) = default;
+    uint32_t database = 0;
+    std::string pattern = {};
+    uint64_t cursor = 0;  // Of the first page.
+    int64_t count = 0;
+    uint32_t pages = 0;         // 0: it is for KEYS.
+    uint32_t place = 0;         // Among the listings of its task.
+    uint32_t predecessors = 0;  // In that place.
   };
 
   // What is known of the running task. The first three fields are given.
@@ -99,7 +105,8 @@ class Workspace {
     bool has_moved = false;                  // An element went from one list to another.
     std::span<const Listing> listings = {};  // Given too, with what their walks have found.
     std::span<const Reply> listed = {};
-    std::optional<Listing> unlisted = {};
+    uint32_t used_listings = 0;            // A bit for each place.
+    std::optional<Listing> unlisted = {};  // If set, the task runs again after this walk.
   };
 
   // What is to happen beside the writes, if the pass counts.
@@ -130,6 +137,9 @@ class Workspace {
   // Makes the running command fail with `error`, whatever it returns. The first failure counts.
   void Fail(std::string error);
 
+  // The same for the whole script or EXEC, which cannot catch it.
+  void FailTask(std::string error);
+
   // After Attempt() this is true only if the whole task has exceeded a limit.
   [[nodiscard]] bool has_failed() const { return failure_.has_value(); }
 
@@ -140,6 +150,9 @@ class Workspace {
   [[nodiscard]] bool Exists(std::string_view key);
   [[nodiscard]] Expiry ExpiryOf(std::string_view key);
   [[nodiscard]] std::string_view TypeNameOf(std::string_view key);
+
+  // Whether the running task has used the key, and the pass has deleted it. This is no use of it.
+  [[nodiscard]] bool HasDeleted(std::string_view key);
 
   // The version that was read; nullopt if a command has changed the key since.
   [[nodiscard]] std::optional<Version> VersionOf(std::string_view stored_key);
@@ -172,10 +185,6 @@ class Workspace {
 
   // Names the command that undoes a pop whose reply cannot be delivered.
   void IfUndelivered(Words put_back);
-
-  // The keys that matched `pattern` just before the round. If there was no such walk, this returns
-  // nullptr and undoes the task, which then runs again after one.
-  [[nodiscard]] const Reply* FindListed(std::string_view pattern);
 
   void Publish(Message message);
   void Log(LogLevel level, std::string text);
@@ -218,7 +227,6 @@ class Workspace {
   void Store(Slot* slot, Value value, std::optional<Expiry> expiry);
   [[nodiscard]] bool Permits(Access access, std::string_view key);
   [[nodiscard]] bool IsUpgraded();
-  void FailTask(std::string error);
 
   KeyTable& table_;
   const Surroundings around_;

@@ -83,7 +83,9 @@ void DeliverOutcome(Pass::Outcome outcome, Instant tried_at) {
     return;
   }
   if (outcome.unlisted) {
-    task.listings.push_back(*std::move(outcome.unlisted));
+    const size_t place = outcome.unlisted->place;
+    if (place == task.listings.size()) task.listings.emplace_back();
+    task.listings[place] = *std::move(outcome.unlisted);
     task.flags |= kWalks | kBarrier;
     return;
   }

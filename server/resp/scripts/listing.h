@@ -1,5 +1,6 @@
 // KEYS and SCAN within a script. As in MULTI, a walk lists the keys just before the round, and the
-// list is amended by what the script has written. SCAN gives all keys in one page.
+// list is amended by what the script has written. A script that asks for more than was listed is
+// undone, and runs again after a further walk.
 //
 // Pure. Threading: no shared state.
 #pragma once

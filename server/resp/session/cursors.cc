@@ -16,7 +16,7 @@ namespace {
 constexpr char kStoredPlaceFormat = 1;
 
 uint64_t DrawnCursor(uint32_t partition, uint64_t drawn) {
-  constexpr uint64_t kTags = (uint64_t{1} << 53U) / config::kMaxPartitions;
+  constexpr uint64_t kTags = (uint64_t{1} << 46U) / config::kMaxPartitions;
   return (drawn % (kTags - 1) + 1) * config::kMaxPartitions + partition;
 }
 

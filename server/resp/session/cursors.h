@@ -1,4 +1,4 @@
-// The cursors of SCAN. A cursor is a number below 2^53, because some clients round larger ones. It
+// The cursors of SCAN. A cursor is a number of at most 14 digits, because Lua prints no more. It
 // names a partition and a place within it. A place is a key, which does not fit into the number. It
 // is kept for a while, either in the memory of this node, or in the cluster for all nodes.
 //

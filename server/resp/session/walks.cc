@@ -55,10 +55,15 @@ class Walk : public std::enable_shared_from_this<Walk> {
 
   void StartNextListing() {
     if (listed_ == task_.listings.size()) return ended_();
-    const auto& [database, pattern] = task_.listings[listed_++];
-    BeginIn(database);
-    StartKeys({"keys", pattern});
+    const Workspace::Listing& listing = task_.listings[listed_++];
+    BeginIn(listing.database);
+    if (listing.pages == 0) return StartKeys({"keys", listing.pattern});
+    options_ = {
+        .cursor = listing.cursor, .match = *Glob::Compile(listing.pattern), .count = listing.count};
+    FindCursor();
   }
+
+  [[nodiscard]] bool is_for_script() const { return listed_ > 0; }
 
   void BeginIn(uint32_t database) {
     database_ = database;
@@ -110,7 +115,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
 
   void End(Reply reply) {
     const bool is_queued = task_.kind == Task::Kind::kExec;
-    if ((is_queued || listed_ > 0) && !reply.is_error()) {
+    if ((is_queued || is_for_script()) && !reply.is_error()) {
       task_.walked.push_back(std::move(reply));
       return StartNext();
     }
@@ -203,6 +208,10 @@ class Walk : public std::enable_shared_from_this<Walk> {
     auto read = ScanOptions::Read(std::span(words).subspan(1), /*of_hash=*/false);
     if (auto* error = std::get_if<Reply>(&read)) return End(std::move(*error));
     options_ = std::get<ScanOptions>(std::move(read));
+    FindCursor();
+  }
+
+  void FindCursor() {
     request_.prefix += options_.match.prefix();
     if (options_.type) request_.want = ScanWant::kValues;
     if (options_.cursor == 0) return Fetch(&Walk::OnFirstPageOfScan);
@@ -215,15 +224,30 @@ class Walk : public std::enable_shared_from_this<Walk> {
   void OnFirstPageOfScan(ScanPage& page) {
     if (!page.next.empty()) return ScanFrom({});
     Collect(page);
-    End(ScanReply(0, std::move(found_)));
+    EndPage(0);
   }
 
   void ScanFrom(Cursors::Position position) {
     request_.partition = PartitionId{position.partition};
     request_.start = std::move(position.start);
-    request_.limit = static_cast<uint32_t>(std::clamp<int64_t>(options_.count, 100, kPageKeys));
+    request_.limit = position.is_foreign ? kPageKeys : LimitFor(options_.count);
     ends_partition_ = position.is_foreign;
-    if (position.is_foreign) request_.limit = kPageKeys;
+    FetchForScan();
+  }
+
+  static uint32_t LimitFor(int64_t keys) {
+    return static_cast<uint32_t>(std::clamp<int64_t>(keys, 100, kPageKeys));
+  }
+
+  // A script can use only so many keys, so its pages stay close to their COUNT.
+  void FetchForScan() {
+    if (found_bytes_ > Workspace::kMaxWork) {
+      return End(
+          Reply::Error(fmt::format("ERR the keys that the script scans take more than {}; let it "
+                                   "return its cursor, and call it again",
+                                   FormatBytes(Workspace::kMaxWork))));
+    }
+    if (is_for_script()) request_.limit = LimitFor(options_.count - static_cast<int64_t>(count_));
     Fetch(&Walk::OnPageOfScan);
   }
 
@@ -232,30 +256,45 @@ class Walk : public std::enable_shared_from_this<Walk> {
   void OnPageOfScan(ScanPage& page) {
     Collect(page);
     count_ += page.entries.size();
-    if (!GoesOn(page)) return End(ScanReply(0, std::move(found_)));
+    if (!GoesOn(page)) return EndPage(0);
     ends_partition_ = ends_partition_ && !page.next.empty();
-    const bool has_enough = count_ >= kKeysPerStoredPlace && !is_below_count();
+    const bool has_enough = (is_for_script() || count_ >= kKeysPerStoredPlace) && !is_below_count();
     if (ends_partition_ && may_store_place_ && (has_enough || is_full())) return StorePlace();
     ContinueScan();
   }
 
   [[nodiscard]] bool is_below_count() const { return std::cmp_less(count_, options_.count); }
-  [[nodiscard]] bool is_full() const { return found_bytes_ >= Workspace::kMaxWork / 2; }
+  [[nodiscard]] bool is_full() const {
+    return !is_for_script() && found_bytes_ >= Workspace::kMaxWork / 2;
+  }
 
   void StorePlace() {
     may_store_place_ = false;
     Cursors::Store({request_.partition->value, request_.start}, backend_,
                    [self = shared_from_this()](std::optional<uint64_t> cursor) {
-                     if (!cursor) return self->ContinueScan();
-                     self->End(ScanReply(*cursor, std::move(self->found_)));
+                     if (cursor) return self->EndPage(*cursor);
+                     if (self->is_for_script()) self->ends_partition_ = false;
+                     self->ContinueScan();
                    });
   }
 
   void ContinueScan() {
-    if ((ends_partition_ || is_below_count()) && !is_full()) return Fetch(&Walk::OnPageOfScan);
-    const uint64_t cursor =
-        cursors_.Make({request_.partition->value, request_.start}, backend_.Draw());
-    End(ScanReply(cursor, std::move(found_)));
+    if ((ends_partition_ || is_below_count()) && !is_full()) return FetchForScan();
+    EndPage(cursors_.Make({request_.partition->value, request_.start}, backend_.Draw()));
+  }
+
+  // A script gets an array of as many replies of SCAN as its listing asks for.
+  void EndPage(uint64_t cursor) {
+    Reply page = ScanReply(cursor, std::exchange(found_, Reply::Array()));
+    if (!is_for_script()) return End(std::move(page));
+    pages_.push_back(std::move(page));
+    count_ = 0;
+    may_store_place_ = true;
+    if (cursor == 0 || pages_.size() == task_.listings[listed_ - 1].pages) {
+      return End(Reply::Array(std::exchange(pages_, {})));
+    }
+    if (pages_.size() + 1 == Workspace::Listing::kMaxPages) options_.count = INT64_MAX;
+    FetchForScan();
   }
 
   Task& task_;
@@ -271,6 +310,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
   node::ScanRequest request_;
   ScanOptions options_{.match = {}};
   Reply found_;
+  std::vector<Reply> pages_;  // Of the present listing.
   uint64_t found_bytes_ = 0;  // By all its walks.
   uint64_t count_ = 0;        // Keys that were counted or looked at.
   bool ends_partition_ = false;

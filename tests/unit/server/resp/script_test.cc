@@ -225,5 +225,55 @@ TEST_F(ScriptTest, WhatIsNoTextHasTheDigestOfTheEmptyString) {
   EXPECT_EQ(Eval("return redis.sha1hex(12)"), "$40 " + Sha1Of("12"));
 }
 
+class ScriptScanTest : public Talking {
+ protected:
+  static constexpr int kKeys = 8000;  // More than the pages of one listing have by default.
+
+  ScriptScanTest() {
+    backend_.in_effect.resp.script_time = std::chrono::seconds(60);
+    for (int i = 0; i < kKeys; ++i) backend_.Put("t:" + std::to_string(i), "0");
+  }
+
+  // Increments the keys of two pages, keeps its cursor in a key, and returns their number.
+  static std::string StepOfScan() {
+    return "EVAL \"local at, n = redis.call('get', 'at') or 0, 0 for i = 1, 2 do "
+           "local page = redis.call('scan', at, 'match', 't:*', 'count', 150) "
+           "for _, key in ipairs(page[2]) do redis.call('incr', key) n = n + 1 end "
+           "at = tostring(tonumber(page[1])) if at == '0' then break end end "
+           "redis.call('set', 'at', at) return n\" 0";
+  }
+
+  int64_t KeysWith(const std::string& value) {
+    return std::ranges::count_if(backend_.keys, [&](const auto& one) {
+      return one.first.starts_with("t:") && one.second.value == value;
+    });
+  }
+};
+
+TEST_F(ScriptScanTest, StepsStayNearTheirCountAndReachAllKeysAlsoIfTheNodeForgetsItsCursors) {
+  int steps = 0;
+  do {
+    ASSERT_LT(++steps, 100);
+    ASSERT_LT(std::stoi(Say(StepOfScan()).substr(1)), 500);
+    commons_.cursors = {};
+  } while (backend_.keys.at("at").value != "0");
+  EXPECT_EQ(KeysWith("0"), 0);
+}
+
+TEST_F(ScriptScanTest, ClientsThatShareACursorEachGetOtherKeys) {
+  for (int i = 0; i < 12; ++i) Send(Connect(), StepOfScan());
+  Settle();
+  EXPECT_GE(KeysWith("1"), 12 * 300);
+  EXPECT_EQ(KeysWith("0") + KeysWith("1"), kKeys);
+}
+
+TEST_F(ScriptScanTest, ALoopSeesEachKeyOnceWithTheWritesBeforeIt) {
+  EXPECT_EQ(Say("EVAL \"redis.call('mset', 't:new', 1, 't:999', 1) redis.call('del', 't:1', 't:2') "
+                "local at, n = '0', 0 repeat local page = redis.call('scan', at) "
+                "at, n = page[1], n + #page[2] until at == '0' return n\" 0"),
+            ":" + std::to_string(kKeys - 1));
+  EXPECT_EQ(commons_.walk_memory.bytes(), 0U);
+}
+
 }  // namespace
 }  // namespace kvd::resp
