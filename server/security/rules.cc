@@ -135,6 +135,16 @@ Rights Rules::RightsFor(const Identity& who, const AccessRequest& request) const
   return {};
 }
 
+// An earlier rule that hides a rule's prefix also hides all keys that begin with it.
+bool Rules::MayWriteAnyKey(const Identity& who) const {
+  static constexpr std::array kNeeds = {config::Permission::kWrite};
+  if (goes_by_role()) return Suffices(WithoutRules(who.role), kNeeds);
+  return std::ranges::any_of(policy_.rules, [&](const config::AuthRule& rule) {
+    return config::IdentityPattern(rule.identity).Fits(who.uri, who.role != IdentityRole::kNone) &&
+           Suffices(RightsFor(who, {"put", kNeeds, rule.prefix}).allowed, kNeeds);
+  });
+}
+
 std::optional<Refusal> Rules::WhyNot(const Identity& who, const AccessRequest& request) const {
   const Rights rights = RightsFor(who, request);
   if (Suffices(rights.allowed, request.needs)) return std::nullopt;

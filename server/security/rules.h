@@ -69,6 +69,9 @@ class Rules {
   [[nodiscard]] std::optional<Refusal> WhyNot(const Identity& who,
                                               const AccessRequest& request) const;
 
+  // Whether there is a key that `who` may write.
+  [[nodiscard]] bool MayWriteAnyKey(const Identity& who) const;
+
   // Names the rule that decided `rights`, such as "auth.rules[2]", or says that no rule did.
   [[nodiscard]] std::string Name(const Rights& rights) const;
 

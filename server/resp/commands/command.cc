@@ -57,6 +57,7 @@ Call::Call(const Command& of, Words with, uint32_t in)
 
 Reply Call::Run(Workspace& workspace) const {
   workspace.Select(database);
+  workspace.Expect(words.size());
   return workspace.Attempt({command->name, flags}, keys, [&] {
     return std::get<Command::OnKeys>(command->run)(words, workspace);
   });

@@ -33,7 +33,10 @@ void Workspace::BeginTask(TaskState task) {
   ++task_number_;
   failure_.reset();
   has_task_failed_ = false;
-  work_limit_ = work_ + around_.max_work;
+  work_before_task_ = work_;
+  const uint64_t on_port =
+      std::min<uint64_t>(kWorkOnPort + around_.max_value_bytes, around_.max_work);
+  work_limit_ = work_ + (around_.is_on_port ? on_port : around_.max_work);
   message_limit_ = effects_.message_bytes + around_.max_value_bytes;
 }
 
@@ -350,9 +353,16 @@ bool Workspace::Fits(uint64_t value_bytes) {
   return false;
 }
 
+void Workspace::LeavePort() {
+  if (!around_.is_on_port || has_task_failed_) return;
+  needs_worker_ = true;
+  FailTask("ERR this takes too long for the port's thread");
+}
+
 void Workspace::Spend(uint64_t bytes) {
   work_ += bytes;
   if (work_ <= work_limit_ || has_task_failed_) return;
+  if (work_ - work_before_task_ <= around_.max_work) return LeavePort();
   FailTask(
       fmt::format("ERR this would read and write more than {} (resp.max_command_bytes); "
                   "nothing was written: send it in parts",

@@ -46,6 +46,9 @@ class Workspace {
   static constexpr uint64_t kMaxWork = uint64_t{64} << 20U;
   static constexpr size_t kMaxKeys = 16'000;
 
+  // A task with more work than this and one value has to leave the port's thread.
+  static constexpr uint64_t kWorkOnPort = uint64_t{4} << 20U;
+
   // How long scripts go on after the first unread key. A wrong guess can make them loop.
   static constexpr Duration kTimeToGuess = std::chrono::milliseconds(50);
 
@@ -60,6 +63,7 @@ class Workspace {
     bool knows_cluster = true;
     bool has_collections = false;
     bool keeps_script_errors = false;
+    bool is_on_port = false;
     Sandbox* sandbox = nullptr;
     const Audience* audience = nullptr;
     const security::Rules* rules = nullptr;
@@ -208,6 +212,16 @@ class Workspace {
   void Spend(uint64_t bytes);
   [[nodiscard]] uint64_t work() const { return work_; }
 
+  // Announces that the command will handle so many elements. If that takes too long for the port's
+  // thread, the task fails at once. It counts toward no limit.
+  void Expect(size_t elements) {
+    constexpr uint64_t kWorkPerElement = 256;
+    if (work_ + kWorkPerElement * elements > work_limit_) LeavePort();
+  }
+
+  // A task was too long for the port's thread, so the pass is void.
+  [[nodiscard]] bool needs_worker() const { return needs_worker_; }
+
   [[nodiscard]] const Surroundings& around() const { return around_; }
   [[nodiscard]] TaskState& task() { return task_; }
   [[nodiscard]] Effects& effects() { return effects_; }
@@ -227,6 +241,7 @@ class Workspace {
   void Store(Slot* slot, Value value, std::optional<Expiry> expiry);
   [[nodiscard]] bool Permits(Access access, std::string_view key);
   [[nodiscard]] bool IsUpgraded();
+  void LeavePort();
 
   KeyTable& table_;
   const Surroundings around_;
@@ -240,7 +255,9 @@ class Workspace {
   uint32_t draws_ = 0;
   std::optional<std::string> failure_;
   bool has_task_failed_ = false;
+  bool needs_worker_ = false;
   uint64_t work_ = 0;
+  uint64_t work_before_task_ = 0;
   uint64_t work_limit_ = 0;
   uint64_t message_limit_ = 0;
   Effects effects_;

@@ -19,6 +19,11 @@ Duration ReadClock() {
   return std::chrono::seconds(time.tv_sec) + Duration(time.tv_nsec);
 }
 
+Sandbox& SandboxOfWorker() {
+  thread_local Sandbox sandbox(ReadClock<CLOCK_THREAD_CPUTIME_ID>, ReadClock<CLOCK_MONOTONIC>);
+  return sandbox;
+}
+
 }  // namespace
 
 // One operation. The gateway owns it from Flush() until it is answered.
@@ -59,8 +64,7 @@ NodeBackend::NodeBackend(gateway::Gateway& gateway, runtime::Runtime& runtime, S
       reader_(gateway.response_budget(), "resp:"),
       random_(seed),
       log_(std::move(log)),
-      sandbox_(ReadClock<CLOCK_THREAD_CPUTIME_ID>, ReadClock<CLOCK_MONOTONIC>),
-      worker_sandbox_(ReadClock<CLOCK_THREAD_CPUTIME_ID>, ReadClock<CLOCK_MONOTONIC>) {
+      sandbox_(ReadClock<CLOCK_THREAD_CPUTIME_ID>, ReadClock<CLOCK_MONOTONIC>) {
   KVD_CHECK(wake_fd_ >= 0, "an event can be made");
   SetSettings(std::move(settings));
   gateway_.port_watches().SetReceiver([this](std::vector<node::WatchUpdate> updates) {
@@ -179,10 +183,11 @@ void NodeBackend::Deliver(const node::WatchUpdate& update) {
   updated(update);
 }
 
-void NodeBackend::Offload(Instant deadline, absl::AnyInvocable<void(Sandbox&)> work,
+void NodeBackend::Offload(Job job, absl::AnyInvocable<void(Sandbox&)> work,
                           absl::AnyInvocable<void()> then) {
-  worker_.Post([this, deadline, work = std::move(work), then = std::move(then)]() mutable {
-    if (clock_.Now() < deadline) work(worker_sandbox_);
+  Worker& worker = workers_.at((job.writes ? 2 : 0) + (job.runs_scripts ? 1 : 0));
+  worker.Post(job.user, [this, job, work = std::move(work), then = std::move(then)]() mutable {
+    if (clock_.Now() < job.deadline) work(SandboxOfWorker());
     // What `work` has captured is freed on the port's thread, too.
     Post([work = std::move(work), then = std::move(then)]() mutable { then(); });
   });

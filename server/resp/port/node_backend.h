@@ -4,6 +4,7 @@
 // Threading: confined to the port's thread. Answers arrive on any thread, and wake that one.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -62,7 +63,9 @@ class NodeBackend final : public Backend, private gateway::Gateway::Batch {
   void OnTopology(const topology::Topology& topology);
 
   // Waits for offloaded work that is running, and drops the rest.
-  void StopWorker() { worker_.Stop(); }
+  void StopWorker() {
+    for (Worker& worker : workers_) worker.Stop();
+  }
 
   void SetSettings(Settings settings);
 
@@ -75,7 +78,7 @@ class NodeBackend final : public Backend, private gateway::Gateway::Batch {
   node::WatchId Watch(node::WatchRequest request, Updated updated) override;
   void Acknowledge(node::WatchId id) override;
   void Unwatch(node::WatchId id) override;
-  void Offload(Instant deadline, absl::AnyInvocable<void(Sandbox&)> work,
+  void Offload(Job job, absl::AnyInvocable<void(Sandbox&)> work,
                absl::AnyInvocable<void()> then) override;
   void Log(const std::string& same, LogLine line) override { log_(same, std::move(line)); }
   Instant Now() override { return clock_.Now(); }
@@ -116,8 +119,7 @@ class NodeBackend final : public Backend, private gateway::Gateway::Batch {
   std::vector<std::unique_ptr<Asked>> answered_ ABSL_GUARDED_BY(mu_);
   std::vector<absl::AnyInvocable<void()>> posted_ ABSL_GUARDED_BY(mu_);
 
-  Sandbox worker_sandbox_;  // Confined to the worker's thread.
-  Worker worker_;
+  std::array<Worker, 4> workers_;  // By the flags of a Job.
 };
 
 }  // namespace kvd::resp

@@ -6,7 +6,7 @@
 
 namespace kvd::resp {
 
-void Worker::Post(absl::AnyInvocable<void()> job) {
+void Worker::Post(uint64_t user, absl::AnyInvocable<void()> job) {
   if (!thread_.joinable()) {
     thread_ = std::thread([this] {
       runtime::NameThread("kvd-resp-work");
@@ -14,7 +14,7 @@ void Worker::Post(absl::AnyInvocable<void()> job) {
     });
   }
   const absl::MutexLock lock(&mu_);
-  jobs_.push_back(std::move(job));
+  jobs_[user].push_back(std::move(job));
 }
 
 void Worker::Stop() {
@@ -28,8 +28,13 @@ void Worker::Stop() {
 absl::AnyInvocable<void()> Worker::AwaitJob() {
   const absl::MutexLock lock(&mu_, absl::Condition(this, &Worker::HasNewsLocked));
   if (is_stopped_) return nullptr;
-  absl::AnyInvocable<void()> job = std::move(jobs_.front());
-  jobs_.pop_front();
+  auto next = jobs_.upper_bound(last_user_);
+  if (next == jobs_.end()) next = jobs_.begin();
+  auto& [user, queue] = *next;
+  last_user_ = user;
+  absl::AnyInvocable<void()> job = std::move(queue.front());
+  queue.pop_front();
+  if (queue.empty()) jobs_.erase(next);
   return job;
 }
 

@@ -1,9 +1,12 @@
-// Runs long work in the order of its arrival, so that the port's thread stays free.
+// Runs long work, so that the port's thread stays free. Users take turns, one job at a time, and
+// the jobs of each keep their order.
 //
 // Owns: one thread, from the first job on. Threading: its methods are for one other thread.
 #pragma once
 
+#include <cstdint>
 #include <deque>
+#include <map>
 #include <thread>
 
 #include "absl/base/thread_annotations.h"
@@ -16,7 +19,7 @@ class Worker {
  public:
   ~Worker() { Stop(); }
 
-  void Post(absl::AnyInvocable<void()> job) ABSL_LOCKS_EXCLUDED(mu_);
+  void Post(uint64_t user, absl::AnyInvocable<void()> job) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Waits for the running job. No other is run afterwards. Stopping twice is a no-op.
   void Stop() ABSL_LOCKS_EXCLUDED(mu_);
@@ -30,7 +33,9 @@ class Worker {
 
   std::thread thread_;
   absl::Mutex mu_;
-  std::deque<absl::AnyInvocable<void()>> jobs_ ABSL_GUARDED_BY(mu_);
+  // By user. No queue is empty.
+  std::map<uint64_t, std::deque<absl::AnyInvocable<void()>>> jobs_ ABSL_GUARDED_BY(mu_);
+  uint64_t last_user_ ABSL_GUARDED_BY(mu_) = 0;
   bool is_stopped_ ABSL_GUARDED_BY(mu_) = false;
 };
 

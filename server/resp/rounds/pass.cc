@@ -29,13 +29,14 @@ class PassRunner {
       if (!table_.is_guessing()) ++pass_.sure_tasks;
       if (pass_.is_out_of_time || needs_walk_ || HasDoneEnough()) break;
     }
+    pass_.needs_worker = workspace_.needs_worker();
     pass_.effects = std::move(workspace_.effects());
   }
 
  private:
   [[nodiscard]] bool HasDoneEnough() {
     return workspace_.work() >= Pass::kEnoughWork || keys_ >= Pass::kEnoughKeys ||
-           time_ >= Pass::kEnoughTime ||
+           time_ >= Pass::kEnoughTime || workspace_.needs_worker() ||
            (table_.pages() != nullptr && table_.pages()->used_bytes() >= Pass::kEnoughPageBytes) ||
            workspace_.effects().message_bytes > input_.around.max_value_bytes / 2;
   }

@@ -51,6 +51,7 @@ struct Pass {
   size_t tasks_run = 0;
   size_t sure_tasks = 0;  // Those that had ended before the first unread key or page.
   bool is_out_of_time = false;
+  bool needs_worker = false;    // It was too long for the port's thread, and does not count.
   bool moves_elements = false;  // A task pops, moves or puts back an element of a queue.
 };
 

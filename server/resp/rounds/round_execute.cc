@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "common/check.h"
+#include "common/hash.h"
 #include "server/resp/pubsub/broker.h"
 #include "server/resp/rounds/round.h"
 #include "server/resp/rounds/rules.h"
@@ -56,6 +57,7 @@ Workspace::Surroundings SurroundingsIn(Round::Context& context, const security::
           .knows_cluster = cluster.partitions > 0,
           .has_collections = cluster.has_collections,
           .keeps_script_errors = settings.resp.script_errors == config::ScriptErrors::kKeep,
+          .is_on_port = true,
           .sandbox = &backend.sandbox(),
           .audience = &context.broker.audience(),
           .rules = rules,
@@ -63,6 +65,16 @@ Workspace::Surroundings SurroundingsIn(Round::Context& context, const security::
                      settings.resp.hash_pages_above.value_or(settings.limits.max_value_bytes),
                      settings.limits.max_value_bytes},
           .page_cache = &backend.page_cache()};
+}
+
+// A round of several users takes the turn of its first one.
+Backend::Job JobOf(const Round::Plan& plan, Instant deadline) {
+  const auto named =
+      std::ranges::find_if(plan.tasks, [](const Task* task) { return task->caller.has_value(); });
+  return {.deadline = deadline,
+          .user = named != plan.tasks.end() ? Hash64((*named)->caller->uri) : 0,
+          .writes = (plan.flags() & kWrites) != 0,
+          .runs_scripts = (plan.flags() & kRunsScript) != 0};
 }
 
 }  // namespace
@@ -113,18 +125,20 @@ void Round::Offload(Pass::Input input) {
   if (!MayGoOn()) return;
   ++context_.counts.slow_passes;
   input.script_time = backend_.settings().resp.script_time;
-  KeepReservation(passes_);
+  input.around.is_on_port = false;
+  const Backend::Job job = JobOf(plan_, give_up_at_);
+  // A script that only reads keeps writers waiting while it fetches pages, but not while it loops.
+  if (job.writes || !job.runs_scripts) KeepReservation(passes_);
   auto work = [this, input, audience = context_.broker.FrozenAudience()](Sandbox& sandbox) mutable {
     input.around.sandbox = &sandbox;
     input.around.audience = audience.get();
     attempt_->pass = Pass::Run(table_, input);
   };
-  backend_.Offload(give_up_at_, std::move(work),
-                   Await(RoundPhase::kOnWorker, &Round::OnWorkerDone));
+  backend_.Offload(job, std::move(work), Await(RoundPhase::kOnWorker, &Round::OnWorkerDone));
 }
 
 void Round::OnWorkerDone() {
-  if (!attempt_->pass) return OnRefused(TimedOut("long scripts kept this node busy"));
+  if (!attempt_->pass) return OnRefused(TimedOut("long scripts or commands kept this node busy"));
   OnPassed(/*had_all_time=*/!table_.is_guessing());
 }
 
@@ -141,7 +155,7 @@ void Round::KeepReservation(uint32_t during_pass) {
 }
 
 void Round::OnPassed(bool had_all_time) {
-  if (table_.lacks_pages() && table_.pages()->is_cut_short()) {
+  if (attempt_->pass->needs_worker || (table_.lacks_pages() && table_.pages()->is_cut_short())) {
     is_slow_ = true;
     return RunPass();
   }

@@ -174,6 +174,7 @@ Task Dialogue::InterpretCall(const Command& command, Words words) {
   if (auto* malformed = std::get_if<Reply>(&made)) return Refuse(std::move(*malformed));
   Call& call = std::get<Call>(made);
   if (auto error = RefuseCall(call)) return Refuse(*std::move(error));
+  if (command.has(kOpenEnded) && CannotWrite(call)) call.flags &= ~kWrites;
   if (command.has(kRunsScript)) server_.scripts.Add(ScriptOwnerOf(*caller_), call.words[1]);
   if (const auto* run = std::get_if<Command::OnServer>(&command.run)) {
     return {.flags = command.flags, .reply = (*run)(call.words, context())};
@@ -199,6 +200,12 @@ absl::InlinedVector<Task, 1> Dialogue::InParts(const Command& command, Words wor
     if (is_refused) break;
   }
   return parts;
+}
+
+// Writers wait for the keys of a task with kWrites, so a client that may only read gets no such
+// task. A call with keys has proven its right already.
+bool Dialogue::CannotWrite(const Call& call) const {
+  return call.keys.empty() && *caller_ && !backend_.access_rules()->MayWriteAnyKey(**caller_);
 }
 
 std::optional<Reply> Dialogue::RefuseCall(const Call& call) {

@@ -76,6 +76,7 @@ class Dialogue {
   [[nodiscard]] std::string TooManyKeys(size_t keys) const;
   [[nodiscard]] Task Select(const Command& command, Words words);
   [[nodiscard]] std::optional<Reply> RefuseCall(const Call& call);
+  [[nodiscard]] bool CannotWrite(const Call& call) const;
   void DropTransaction();
   [[nodiscard]] Task InterpretRow(const Command& command, Words words);
   [[nodiscard]] Task InterpretCall(const Command& command, Words words);

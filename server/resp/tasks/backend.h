@@ -52,6 +52,15 @@ class Backend {
   using Answered = absl::AnyInvocable<void(node::Result)>;
   using Updated = std::function<void(const node::WatchUpdate&)>;
 
+  // What decides when offloaded work runs. It waits only for work that has the same two flags, and
+  // there users take turns.
+  struct Job {
+    Instant deadline;
+    uint64_t user = 0;
+    bool writes = false;
+    bool runs_scripts = false;
+  };
+
   virtual ~Backend() = default;
 
   [[nodiscard]] virtual std::optional<Refusal> Authorize(const gateway::Caller& caller,
@@ -69,9 +78,9 @@ class Backend {
   virtual void Acknowledge(node::WatchId id) = 0;
   virtual void Unwatch(node::WatchId id) = 0;
 
-  // Runs `work` on the worker thread, with that thread's sandbox, and afterwards `then` on this
-  // one. `work` is skipped if its turn comes after `deadline`.
-  virtual void Offload(Instant deadline, absl::AnyInvocable<void(Sandbox&)> work,
+  // Runs `work` on a worker thread, with that thread's sandbox, and afterwards `then` on this
+  // one. `work` is skipped if its turn comes after the deadline.
+  virtual void Offload(Job job, absl::AnyInvocable<void(Sandbox&)> work,
                        absl::AnyInvocable<void()> then) = 0;
 
   // Of lines with the `same` text, only a few are written.

@@ -40,7 +40,10 @@ bool IsOverfull(const Collection& grown, Workspace& keys) {
 
 bool MayRead(const Sequence& sequence, Ranks ranks, Workspace& keys) {
   const size_t bytes = sequence.bytes() > keys.around().max_work ? sequence.BytesWithin(ranks) : 0;
-  return MayHandle(bytes > keys.around().max_work ? bytes : ranks.size() * sizeof(Element), keys);
+  if (!MayHandle(bytes > keys.around().max_work ? bytes : ranks.size() * sizeof(Element), keys))
+    return false;
+  keys.Expect(ranks.size());
+  return !keys.has_failed();
 }
 
 // It stops at a missing page, or a search would ask for all pages behind that one.
@@ -85,7 +88,11 @@ std::vector<Member> DrawMembers(const Collection& members, int64_t count, Worksp
     return ReadMembers(members, AllRanks(members), keys);
   }
   const size_t draws = std::min<size_t>(std::abs(count), Workspace::kMaxWork);
-  if (!MayHandle(draws * sizeof(Member), keys)) return {};
+  // A reply that cannot fit is refused before any member is drawn.
+  const size_t with_reply = draws * (sizeof(Member) + sizeof(Reply));
+  keys.Spend(with_reply > Workspace::kMaxWork ? with_reply : draws * sizeof(Member));
+  keys.Expect(draws);
+  if (keys.has_failed()) return {};
   Random random(Random(keys.NextDrawSeed()).Next());
 
   // The shuffle of Fisher and Yates, which notes only the places that it has changed.

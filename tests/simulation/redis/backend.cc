@@ -101,11 +101,11 @@ void PortBackend::Unwatch(node::WatchId id) {
   if (watches_.erase(id) > 0) process().CloseWatch(id);
 }
 
-void PortBackend::Offload(Instant deadline, absl::AnyInvocable<void(resp::Sandbox&)> work,
+void PortBackend::Offload(Job job, absl::AnyInvocable<void(resp::Sandbox&)> work,
                           absl::AnyInvocable<void()> then) {
   After(around_.world.Between({}, std::chrono::milliseconds(200)),
-        [this, deadline, work = std::move(work), then = std::move(then)]() mutable {
-          if (Now() < deadline) work(worker_sandbox_);
+        [this, job, work = std::move(work), then = std::move(then)]() mutable {
+          if (Now() < job.deadline) work(worker_sandbox_);
           After(std::chrono::milliseconds(1), std::move(then));
         });
 }

@@ -39,7 +39,7 @@ class PortBackend final : public resp::Backend {
   node::WatchId Watch(node::WatchRequest request, Updated updated) override;
   void Acknowledge(node::WatchId id) override;
   void Unwatch(node::WatchId id) override;
-  void Offload(Instant deadline, absl::AnyInvocable<void(resp::Sandbox&)> work,
+  void Offload(Job job, absl::AnyInvocable<void(resp::Sandbox&)> work,
                absl::AnyInvocable<void()> then) override;
   void Log(const std::string& /*same*/, LogLine line) override { on_log_(line); }
   Instant Now() override;

@@ -61,12 +61,13 @@ void FakeBackend::Ask(const gateway::Caller& /*caller*/, node::Operation operati
   });
 }
 
-void FakeBackend::Offload(Instant deadline, absl::AnyInvocable<void(Sandbox&)> work,
+void FakeBackend::Offload(Job job, absl::AnyInvocable<void(Sandbox&)> work,
                           absl::AnyInvocable<void()> then) {
-  After(Delay(), [this, deadline, work = std::move(work), then = std::move(then)]() mutable {
-    if (now_ < deadline) work(sandbox_);
-    then();
-  });
+  After(worker_delay + Delay(),
+        [this, job, work = std::move(work), then = std::move(then)]() mutable {
+          if (now_ < job.deadline) work(sandbox_);
+          then();
+        });
 }
 
 // A token is a version. Resuming gives the keys that were written since.

@@ -58,7 +58,7 @@ class FakeBackend final : public Backend {
   node::WatchId Watch(node::WatchRequest request, Updated updated) override;
   void Acknowledge(node::WatchId id) override;
   void Unwatch(node::WatchId id) override { watches_.erase(id); }
-  void Offload(Instant deadline, absl::AnyInvocable<void(Sandbox&)> work,
+  void Offload(Job job, absl::AnyInvocable<void(Sandbox&)> work,
                absl::AnyInvocable<void()> then) override;
   void Log(const std::string& /*same*/, LogLine line) override {
     logged.push_back(std::move(line));
@@ -93,6 +93,7 @@ class FakeBackend final : public Backend {
   bool holds_updates = false;  // Watches report nothing meanwhile.
   int answers_to_lose = 0;     // So many writes are carried out, and get OUTCOME_UNKNOWN.
   uint32_t access_revision = 0;
+  Duration worker_delay = {};  // How long offloaded work waits for its turn.
   std::vector<LogLine> logged;
   uint64_t sent_bytes = 0;  // Of the values that reads have returned.
   std::vector<config::AuthRule> rules;
