@@ -59,7 +59,9 @@ Reply Call::Run(Workspace& workspace) const {
   workspace.Select(database);
   workspace.Expect(words.size());
   return workspace.Attempt({command->name, flags}, keys, [&] {
-    return std::get<Command::OnKeys>(command->run)(words, workspace);
+    if (const auto* run = std::get_if<Command::OnKeys>(&command->run))
+      return (*run)(words, workspace);
+    return std::get<Command::OnScript>(command->run)(*this, workspace);
   });
 }
 

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -36,14 +37,16 @@ inline constexpr KeyPlaces kDeclaredKeys = {.first = 3, .are_counted = true};
 
 class Dialogue;
 class Walk;
+struct Call;
 struct ServerContext;
 struct Task;
 
 using Respond = absl::AnyInvocable<void(Reply)>;
 
 struct Command {
-  using OnKeys = Reply (*)(const Words&, Workspace&);  // Alone, in MULTI or in a script.
-  using OnAllKeys = void (Walk::*)(const Words&);      // Needs kWalks, kBarrier and kNoScript.
+  using OnKeys = Reply (*)(const Words&, Workspace&);   // Alone, in MULTI or in a script.
+  using OnScript = Reply (*)(const Call&, Workspace&);  // Needs kRunsScript and kNoScript.
+  using OnAllKeys = void (Walk::*)(const Words&);       // Needs kWalks, kBarrier and kNoScript.
   using OnServer = Reply (*)(const Words&, const ServerContext&);  // Needs kNoMulti and kNoScript.
   using InTurn = void (*)(const Words&, const ServerContext&, Respond);  // Needs kRunsInTurn.
   using OnDialogue = Task (Dialogue::*)(Words&);  // At once, also in MULTI. Needs kNoScript.
@@ -54,7 +57,7 @@ struct Command {
   int arity = 0;          // The number of words, with the name. Negative: at least so many.
   KeyPlaces keys;
   Flags flags = 0;
-  std::variant<OnKeys, OnAllKeys, OnServer, InTurn, OnDialogue> run;
+  std::variant<OnKeys, OnScript, OnAllKeys, OnServer, InTurn, OnDialogue> run;
   Flags (*flags_of)(const Words&) = nullptr;  // If set, it gives the flags of a call.
 
   // If set, it gives the keys of a call, as views of its words. These fit the arity, but may be
@@ -62,14 +65,23 @@ struct Command {
   std::vector<std::string_view> (*keys_of)(const Words&) = nullptr;
 };
 
+struct ScriptText {
+  std::string sha1;  // In lower-case hexadecimal digits.
+  std::string source;
+};
+using SharedScript = std::shared_ptr<const ScriptText>;
+
 // A command with words that fit its arity.
 struct Call {
   // An error if the number of words or keys is wrong, or a key has a reserved name.
   [[nodiscard]] static std::variant<Call, Reply> Make(const Command& command, Words words,
                                                       uint32_t database);
 
-  // REQUIRES: the command runs OnKeys.
+  // REQUIRES: the command runs OnKeys or OnScript.
   [[nodiscard]] Reply Run(Workspace& workspace) const;
+
+  // REQUIRES: the command has kRunsScript.
+  [[nodiscard]] const std::string& source() const { return script ? script->source : words[1]; }
 
   Call(Call&&) = default;
   Call& operator=(Call&&) = default;
@@ -80,6 +92,7 @@ struct Call {
   std::vector<std::string_view> keys;  // Their stored names, which stay valid if the call is moved.
   Flags flags;
   uint32_t database;
+  SharedScript script;  // Set if the words have only its SHA-1.
 
  private:
   Call(const Command& of, Words with, uint32_t in);

@@ -20,7 +20,7 @@ enum Flag : Flags {
   kAdds = 1U << 8U,         // The key's owner can run it as an increment.
   kSubtracts = 1U << 9U,    // The same, with a negative step.
   kScripting = 1U << 10U,   // It needs the right to use scripts.
-  kRunsScript = 1U << 11U,  // Its first argument is a script.
+  kRunsScript = 1U << 11U,  // Its first argument is a script, or names one.
   kSelects = 1U << 12U,     // Its first argument is the database that the client wants.
   kFlushes = 1U << 13U,     // It is refused after a refused SELECT.
   kUnwatches = 1U << 14U,   // Outside of MULTI, it ends all watching.

@@ -79,6 +79,10 @@ bool ReservesStackForParameters() {
   return has_grown;
 }
 
+std::string RanLongerThan(Duration time) {
+  return fmt::format("the script ran for more than {} ms (resp.script_time)", Milliseconds(time));
+}
+
 }  // namespace
 
 bool IsLuaFixed() {
@@ -149,6 +153,7 @@ bool Sandbox::PushScript() {
 
 std::optional<std::string> Sandbox::Run(lua_CFunction body, void* context,
                                         const std::string& source) {
+  if (is_out_of_time_) return RanLongerThan(allowed_);  // A MULTI may have thousands more.
   check_at_ = steady_time_() + allowed_ - used_;
   began_ = cpu_time_();
   context_ = context;
@@ -182,8 +187,7 @@ bool Sandbox::MayGoOn() {
   if (now > check_at_) check_at_ = now + allowed_ - TimeUsedNow();
   if (now <= check_at_) return true;
   is_out_of_time_ = true;
-  Stop(
-      fmt::format("the script ran for more than {} ms (resp.script_time)", Milliseconds(allowed_)));
+  Stop(RanLongerThan(allowed_));
   return false;
 }
 

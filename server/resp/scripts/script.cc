@@ -77,10 +77,11 @@ ScriptWrites DeclaredWrites(std::string_view source) {
   return writes != nullptr ? *writes : ScriptWrites::kUnknown;
 }
 
-Reply Evaluate(const Words& words, Workspace& workspace, bool may_write) {
+Reply Evaluate(const Call& call, Workspace& workspace, bool may_write) {
+  const Words& words = call.words;
   const auto rest = std::span(words).subspan(3);
   const auto keys = static_cast<size_t>(*ToInteger(words[2]));
-  ScriptRun run{words[1], rest.first(keys), rest.subspan(keys), may_write, workspace};
+  ScriptRun run{call.source(), rest.first(keys), rest.subspan(keys), may_write, workspace};
   run.random_state = Random(workspace.NextScriptSeed()).Next();
   if (const auto why = workspace.around().sandbox->Run(RunScript, &run, run.source)) {
     workspace.Fail(fmt::format("ERR {}; the script has written nothing", *why));
@@ -88,15 +89,15 @@ Reply Evaluate(const Words& words, Workspace& workspace, bool may_write) {
   return std::move(run.result);
 }
 
-Reply Eval(const Words& words, Workspace& workspace) {
-  return Evaluate(words, workspace, DeclaredWrites(words[1]) != ScriptWrites::kNever);
+Reply Eval(const Call& call, Workspace& workspace) {
+  return Evaluate(call, workspace, DeclaredWrites(call.source()) != ScriptWrites::kNever);
 }
 
-Reply EvalReadOnly(const Words& words, Workspace& workspace) {
-  if (DeclaredWrites(words[1]) == ScriptWrites::kPossibly) {
+Reply EvalReadOnly(const Call& call, Workspace& workspace) {
+  if (DeclaredWrites(call.source()) == ScriptWrites::kPossibly) {
     return Reply::Error("ERR Can not execute a script with write flag using *_ro command.");
   }
-  return Evaluate(words, workspace, /*may_write=*/false);
+  return Evaluate(call, workspace, /*may_write=*/false);
 }
 
 constexpr Flags kEvaluates = kReads | kScripting | kRunsScript | kNoScript;
@@ -131,6 +132,11 @@ std::optional<Reply> RefuseScript(std::string_view source) {
   auto shebang = ReadShebang(source);
   if (auto* error = std::get_if<Reply>(&shebang)) return std::move(*error);
   return std::nullopt;
+}
+
+void AttachScript(SharedScript script, Call& call) {
+  if (DeclaredWrites(script->source) == ScriptWrites::kNever) call.flags &= ~kWrites;
+  call.script = std::move(script);
 }
 
 std::span<const Command> ScriptCommands() {

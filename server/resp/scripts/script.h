@@ -12,6 +12,7 @@
 
 #include "config/cluster_file.h"
 #include "server/resp/codec/reply.h"
+#include "server/resp/commands/command.h"
 #include "server/resp/scripts/sandbox.h"
 
 namespace kvd::resp {
@@ -25,5 +26,8 @@ inline constexpr size_t kMaxScriptBytes = size_t{256} << 10U;
 // An error if the script is too long, or its shebang is malformed. Its syntax is checked when it
 // runs.
 [[nodiscard]] std::optional<Reply> RefuseScript(std::string_view source);
+
+// Completes a call of EVAL or EVAL_RO whose words have the SHA-1 in place of the source.
+void AttachScript(SharedScript script, Call& call);
 
 }  // namespace kvd::resp

@@ -24,17 +24,23 @@ std::string Sha1Of(std::string_view bytes) {
 
 std::string ScriptCache::Add(const std::string& owner, std::string_view source) {
   std::string sha1 = Sha1Of(source);
-  Entry& entry = scripts_[sha1];
-  if (entry.owners.empty()) entry.source = source;
-  if (!entry.owners.insert(owner).second) return sha1;
+  const SharedScript known = Find(sha1);
+  Add(owner,
+      known ? known : std::make_shared<const ScriptText>(ScriptText{sha1, std::string(source)}));
+  return sha1;
+}
+
+void ScriptCache::Add(const std::string& owner, const SharedScript& script) {
+  Entry& entry = scripts_[script->sha1];
+  if (entry.owners.empty()) entry.script = script;
+  if (!entry.owners.insert(owner).second) return;
   Share& share = shares_[owner];
-  share.oldest_first.push_back(sha1);
-  share.bytes += kBytesPerScript + entry.source.size();
-  bytes_ += kBytesPerScript + entry.source.size();
+  share.oldest_first.push_back(script->sha1);
+  share.bytes += kBytesPerScript + script->source.size();
+  bytes_ += kBytesPerScript + script->source.size();
   while (share.bytes > kMaxBytesPerOwner) DropOldest(shares_.find(owner));
   const auto bytes_of = [](const auto& one) { return one.second.bytes; };
   while (bytes_ > kMaxBytes) DropOldest(std::ranges::max_element(shares_, {}, bytes_of));
-  return sha1;
 }
 
 void ScriptCache::Flush(const std::string& owner) {
@@ -44,17 +50,17 @@ void ScriptCache::Flush(const std::string& owner) {
 void ScriptCache::DropOldest(Shares::iterator of) {
   auto& [owner, share] = *of;
   Entry& entry = scripts_.at(share.oldest_first.front());
-  share.bytes -= kBytesPerScript + entry.source.size();
-  bytes_ -= kBytesPerScript + entry.source.size();
+  share.bytes -= kBytesPerScript + entry.script->source.size();
+  bytes_ -= kBytesPerScript + entry.script->source.size();
   entry.owners.erase(owner);
   if (entry.owners.empty()) scripts_.erase(share.oldest_first.front());
   share.oldest_first.pop_front();
   if (share.oldest_first.empty()) shares_.erase(of);
 }
 
-const std::string* ScriptCache::Find(std::string_view sha1) const {
+SharedScript ScriptCache::Find(std::string_view sha1) const {
   const auto found = scripts_.find(absl::AsciiStrToLower({sha1.data(), sha1.size()}));
-  return found == scripts_.end() ? nullptr : &found->second.source;
+  return found == scripts_.end() ? nullptr : found->second.script;
 }
 
 }  // namespace kvd::resp

@@ -16,6 +16,7 @@
 #include <string_view>
 
 #include "common/lookup_map.h"
+#include "server/resp/commands/command.h"
 
 namespace kvd::resp {
 
@@ -29,18 +30,19 @@ class ScriptCache {
 
   // Returns the script's SHA-1. REQUIRES: it is far smaller than a share.
   std::string Add(const std::string& owner, std::string_view source);
+  void Add(const std::string& owner, const SharedScript& script);
 
   // Drops the scripts that have no other owner.
   void Flush(const std::string& owner);
 
-  // nullptr if there is no such script. Valid until the next change.
-  [[nodiscard]] const std::string* Find(std::string_view sha1) const;
+  // nullptr if there is no such script.
+  [[nodiscard]] SharedScript Find(std::string_view sha1) const;
 
   [[nodiscard]] size_t size() const { return scripts_.size(); }
 
  private:
   struct Entry {
-    std::string source;
+    SharedScript script;
     std::set<std::string> owners;
   };
   struct Share {

@@ -169,13 +169,14 @@ Task Dialogue::InterpretRow(const Command& command, Words words) {
   return InterpretCall(command, std::move(words));
 }
 
-Task Dialogue::InterpretCall(const Command& command, Words words) {
+Task Dialogue::InterpretCall(const Command& command, Words words, const SharedScript& script) {
   auto made = Call::Make(command, std::move(words), multi_ ? multi_->database : client_.database);
   if (auto* malformed = std::get_if<Reply>(&made)) return Refuse(std::move(*malformed));
   Call& call = std::get<Call>(made);
+  if (script) AttachScript(script, call);
   if (auto error = RefuseCall(call)) return Refuse(*std::move(error));
   if (command.has(kOpenEnded) && CannotWrite(call)) call.flags &= ~kWrites;
-  if (command.has(kRunsScript)) server_.scripts.Add(ScriptOwnerOf(*caller_), call.words[1]);
+  if (command.has(kRunsScript)) KeepScript(call);
   if (const auto* run = std::get_if<Command::OnServer>(&command.run)) {
     return {.flags = command.flags, .reply = (*run)(call.words, context())};
   }
@@ -183,6 +184,12 @@ Task Dialogue::InterpretCall(const Command& command, Words words) {
   Task task = Task::Of(std::move(call));
   if (task.keys.size() <= max_keys()) return task;
   return Refuse(Reply::Error("ERR " + TooManyKeys(task.keys.size())));
+}
+
+void Dialogue::KeepScript(const Call& call) {
+  const std::string owner = ScriptOwnerOf(*caller_);
+  if (call.script) return server_.scripts.Add(owner, call.script);
+  server_.scripts.Add(owner, call.source());
 }
 
 absl::InlinedVector<Task, 1> Dialogue::InParts(const Command& command, Words words) {
@@ -219,7 +226,7 @@ std::optional<Reply> Dialogue::RefuseCall(const Call& call) {
   if (const auto refusal = backend_.Authorize(*caller_, {"use scripts", {}}))
     return ErrorOf(*refusal);
   if (auto error = RefuseScripting(backend_.settings().resp)) return error;
-  return command.has(kRunsScript) ? RefuseScript(call.words[1]) : std::nullopt;
+  return command.has(kRunsScript) ? RefuseScript(call.source()) : std::nullopt;
 }
 
 std::optional<Reply> Dialogue::RefuseKeys(std::span<const std::string_view> keys, Flags flags,
@@ -235,11 +242,15 @@ std::optional<Reply> Dialogue::RefuseKeys(std::span<const std::string_view> keys
 }
 
 Task Dialogue::Queue(Call call) {
+  constexpr size_t kBytesPerCall = 88;  // Fixed, so that a transaction that fits keeps fitting.
   if (multi_->has_failed) return Task::Answered(Reply::Status("QUEUED"));
-  multi_->bytes += sizeof call + BytesOf(call.words);
+  multi_->bytes += kBytesPerCall + BytesOf(call.words);
   if (multi_->bytes > kMaxRequestBytes) {
     return Refuse(Reply::Error(fmt::format("ERR a transaction may have {}; send it in parts",
                                            FormatBytes(kMaxRequestBytes))));
+  }
+  if (call.script && multi_->scripts.insert(call.script.get()).second) {
+    multi_->script_bytes += call.source().size();
   }
   multi_->calls.push_back(std::move(call));
   return Task::Answered(Reply::Status("QUEUED"));
@@ -324,11 +335,10 @@ Task Dialogue::Unwatch() {
 template <bool kMayWrite>
 Task Dialogue::EvalSha(Words& words) {
   if (auto error = RefuseScripting(backend_.settings().resp)) return Refuse(*std::move(error));
-  const std::string* source = server_.scripts.Find(words[1]);
-  if (source == nullptr)
+  const SharedScript script = server_.scripts.Find(words[1]);
+  if (script == nullptr)
     return Refuse(Reply::Error("NOSCRIPT No matching script. Please use EVAL."));
-  words[1] = *source;
-  return InterpretCall(*FindCommand(kMayWrite ? "eval" : "eval_ro"), std::move(words));
+  return InterpretCall(*FindCommand(kMayWrite ? "eval" : "eval_ro"), std::move(words), script);
 }
 
 void Dialogue::DropTransaction() {

@@ -14,6 +14,7 @@
 #include <variant>
 #include <vector>
 
+#include "absl/container/flat_hash_set.h"
 #include "absl/container/inlined_vector.h"
 #include "server/resp/session/client.h"
 #include "server/resp/session/server_state.h"
@@ -56,7 +57,8 @@ class Dialogue {
 
   // The memory of an open MULTI, of WATCH and of subscriptions.
   [[nodiscard]] size_t bytes() const {
-    return (multi_ ? multi_->bytes : 0) + watched_bytes_ + client_.subscriptions.bytes;
+    return (multi_ ? multi_->bytes + multi_->script_bytes : 0) + watched_bytes_ +
+           client_.subscriptions.bytes;
   }
 
  private:
@@ -67,6 +69,10 @@ class Dialogue {
     size_t bytes = 0;
     bool has_failed = false;
     uint32_t database = 0;  // Of the next call.
+
+    // What its EVALSHAs keep alive. That takes memory, but does not count toward the limit.
+    absl::flat_hash_set<const ScriptText*> scripts = {};
+    size_t script_bytes = 0;
   };
 
   [[nodiscard]] ServerContext context() { return {client_, backend_, server_}; }
@@ -79,7 +85,9 @@ class Dialogue {
   [[nodiscard]] bool CannotWrite(const Call& call) const;
   void DropTransaction();
   [[nodiscard]] Task InterpretRow(const Command& command, Words words);
-  [[nodiscard]] Task InterpretCall(const Command& command, Words words);
+  [[nodiscard]] Task InterpretCall(const Command& command, Words words,
+                                   const SharedScript& script = nullptr);
+  void KeepScript(const Call& call);
   [[nodiscard]] absl::InlinedVector<Task, 1> InParts(const Command& command, Words words);
   [[nodiscard]] std::optional<Reply> RefuseKeys(std::span<const std::string_view> keys, Flags flags,
                                                 std::string_view verb);

@@ -20,10 +20,21 @@ constexpr size_t kMaxQueuedBytes = size_t{2} << 20U;
 // How many of the first tasks may run at once in the order `per_key`.
 constexpr size_t kWindow = 64;
 
+// A task keeps the scripts of its EVALSHAs alive after the cache has dropped them.
+size_t ScriptBytesOf(const Task& task) {
+  absl::flat_hash_set<const ScriptText*> seen;
+  size_t bytes = 0;
+  for (const Call& call : task.calls) {
+    if (call.script && seen.insert(call.script.get()).second) bytes += call.source().size();
+  }
+  return bytes;
+}
+
 size_t FootprintOf(const Task& task) {
   size_t bytes = sizeof task + (task.reply ? FootprintOf(*task.reply) : 0);
   for (const Call& call : task.calls) bytes += sizeof call + BytesOf(call.words);
   bytes += sizeof(std::string_view) * (task.keys.capacity() + task.reads.capacity());
+  if (task.has(kRunsScript)) bytes += ScriptBytesOf(task);
   if (task.blocking) bytes += sizeof(Blocking) + sizeof(Client) + BytesOf(task.calls.front().words);
   if (task.watched == nullptr) return bytes;
   // The task keeps watched keys alive after the dialogue has dropped them.

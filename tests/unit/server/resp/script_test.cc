@@ -275,5 +275,15 @@ TEST_F(ScriptScanTest, ALoopSeesEachKeyOnceWithTheWritesBeforeIt) {
   EXPECT_EQ(commons_.walk_memory.bytes(), 0U);
 }
 
+TEST_F(ScriptTest, ATransactionHoldsAScriptOnceAndKeepsItThroughAFlush) {
+  backend_.in_effect.resp.script_time = std::chrono::seconds(60);
+  const std::string source = "return redis.call('incr', 'k')" + std::string(30'000, ' ');
+  Say("SCRIPT LOAD \"" + source + "\"\nMULTI");
+  for (int i = 0; i < 400; ++i) ASSERT_EQ(Say("EVALSHA " + Sha1Of(source) + " 1 k"), "+QUEUED");
+  EXPECT_LT(session_.bytes(), 10 * source.size());
+  EXPECT_EQ(Say(Connect(), "SCRIPT FLUSH"), "+OK");
+  EXPECT_THAT(Say("EXEC"), ::testing::EndsWith(":399 :400"));
+}
+
 }  // namespace
 }  // namespace kvd::resp
