@@ -58,6 +58,7 @@ enum class Feature : uint32_t {
   kAccess = 7,             // The topology holds rules, users and revocations.
   kMaintenance = 8,        // The topology records which members are in maintenance.
   kStaging = 8,            // An edit may take parts from a draft, and a reservation may be firm.
+  kSharedScripts = 8,      // The cluster stores the scripts that Redis clients have loaded.
   kMixedShards = 8,        // An echoed heartbeat counts although the nodes differ in their shards.
 };
 

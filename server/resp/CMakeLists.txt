@@ -22,11 +22,12 @@ kvd_module(server/resp
           scripts/msgpack_library.cc scripts/pattern.cc scripts/pattern_library.cc
           scripts/redis_library.cc scripts/reply_conversion.cc scripts/sandbox.cc scripts/script.cc
           scripts/script_cache.cc scripts/shebang.cc scripts/standard_library.cc
-          scripts/struct_library.cc
+          scripts/script_catalog.cc scripts/struct_library.cc
           session/client.cc session/client_list.cc session/dialogue.cc session/flush.cc
           session/info.cc session/sentinel.cc session/server_state.cc session/session.cc
           session/accounting.cc session/subscriber.cc session/walks.cc
-          session/cursors.cc session/key_counter.cc
+          session/cursors.cc session/key_counter.cc session/script_command.cc
+          session/script_store.cc
           tasks/backend.cc tasks/memory_pool.cc tasks/task.cc
           types/any_members.cc types/elements.cc types/hashes.cc types/lists.cc types/pops.cc
           types/set_algebra.cc types/sets.cc types/sort.cc types/sorted_ranges.cc

@@ -404,6 +404,7 @@ void Port::Tick() {
                          if (seen)
                            backend_.Post([this, view = std::move(seen->cluster)] { OnView(view); });
                        });
+  commons_.server.script_store.Tick();
   commons_.server.broker.Tick();
   CheckConnections();
 }

@@ -6,6 +6,8 @@
 
 #include <algorithm>
 #include <array>
+#include <memory>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 
@@ -45,6 +47,16 @@ void ScriptCache::Add(const std::string& owner, const SharedScript& script) {
 
 void ScriptCache::Flush(const std::string& owner) {
   while (shares_.contains(owner)) DropOldest(shares_.find(owner));
+}
+
+void ScriptCache::Drop(const std::set<std::string>& sha1s) {
+  ScriptCache rest;
+  for (const auto& [owner, share] : shares_) {
+    for (const std::string& sha1 : share.oldest_first) {
+      if (!sha1s.contains(sha1)) rest.Add(owner, scripts_.at(sha1).script);
+    }
+  }
+  *this = std::move(rest);
 }
 
 void ScriptCache::DropOldest(Shares::iterator of) {

@@ -1,5 +1,4 @@
-// The scripts that clients have sent to this node, by their SHA-1. Clients send a script again when
-// they get NOSCRIPT.
+// The scripts that this node has in memory, by their SHA-1.
 //
 // Everybody can run every script. It stays while one of the identities that have added it, its
 // owners, keeps it. An owner that exceeds its share loses its own oldest scripts. If many owners
@@ -23,6 +22,8 @@ namespace kvd::resp {
 // In lower-case hexadecimal digits.
 [[nodiscard]] std::string Sha1Of(std::string_view bytes);
 
+inline constexpr size_t kSha1Digits = 40;
+
 class ScriptCache {
  public:
   static constexpr size_t kMaxBytesPerOwner = size_t{16} << 20U;
@@ -34,6 +35,9 @@ class ScriptCache {
 
   // Drops the scripts that have no other owner.
   void Flush(const std::string& owner);
+
+  // Drops these scripts, whoever owns them.
+  void Drop(const std::set<std::string>& sha1s);
 
   // nullptr if there is no such script.
   [[nodiscard]] SharedScript Find(std::string_view sha1) const;

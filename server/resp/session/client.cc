@@ -9,12 +9,10 @@
 #include <array>
 #include <utility>
 
-#include "server/gateway/audit.h"
 #include "server/resp/commands/command.h"
 #include "server/resp/commands/errors.h"
-#include "server/resp/commands/key_names.h"
-#include "server/resp/scripts/script.h"
 #include "server/resp/session/client_list.h"
+#include "server/resp/session/script_command.h"
 #include "server/resp/session/sentinel.h"
 #include "server/resp/session/server_state.h"
 
@@ -108,37 +106,6 @@ Reply ClientCommand(const Words& words, const ServerContext& context) {
   return Is(words[1], "unblock") ? ClientUnblock(words, context) : UnknownSubcommand(words);
 }
 
-// Only a client that may write all keys flushes the scripts of others.
-Reply FlushScripts(const ServerContext& context) {
-  const KeyRange all_keys;
-  if (context.client.May({.what = "flush", .needs = RightsFor(kWrites), .range = &all_keys},
-                         context.backend)) {
-    context.server.scripts = {};
-    const std::string identity = ScriptOwnerOf(context.caller());
-    const std::string& host = context.client.address.host;
-    context.backend.Log("script flush " + identity + host,
-                        gateway::AuditLine({identity, host}, "script flush"));
-  } else {
-    context.server.scripts.Flush(ScriptOwnerOf(context.caller()));
-  }
-  return Reply::Ok();
-}
-
-Reply Script(const Words& words, const ServerContext& context) {
-  if (Is(words[1], "load") && words.size() == 3) {
-    if (auto error = RefuseScript(words[2])) return *std::move(error);
-    return Reply::Bulk(context.server.scripts.Add(ScriptOwnerOf(context.caller()), words[2]));
-  }
-  if (Is(words[1], "flush") && words.size() <= 3) return FlushScripts(context);
-  if (Is(words[1], "kill")) return Reply::Error("NOTBUSY No scripts in execution right now.");
-  if (!Is(words[1], "exists") || words.size() < 3) return UnknownSubcommand(words);
-  Reply known = Reply::Array();
-  for (const std::string& sha1 : std::span(words).subspan(2)) {
-    known.items.push_back(Reply::Integer(context.server.scripts.Find(sha1) != nullptr));
-  }
-  return known;
-}
-
 // There are no functions, so there is nothing to flush.
 Reply Function(const Words& words, const ServerContext& /*context*/) {
   return Is(words[1], "flush") ? Reply::Ok() : Reply::Error("ERR kvd has no functions; use EVAL");
@@ -198,7 +165,7 @@ constexpr std::array kServerCommands = {
     Command{"hello", -1, kNoKey, kAtOnce | kNoAuth, Hello},
     Command{"client", -2, kNoKey, kAtOnce, ClientCommand},
     Command{"command", -1, kNoKey, kAtOnce, CommandCommand},
-    Command{"script", -2, kNoKey, kAtOnce | kScripting, Script},
+    Command{"script", -2, kNoKey, kRunsInTurn | kScripting, ScriptCommand},
     Command{"function", -2, kNoKey, kAtOnce, Function},
     Command{"role", 1, kNoKey, kAtOnce, Role},
     Command{"sentinel", -2, kNoKey, kAtOnce, Sentinel},

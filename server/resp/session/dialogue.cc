@@ -7,6 +7,7 @@
 #include <iterator>
 #include <string>
 
+#include "absl/strings/ascii.h"
 #include "common/bytes.h"
 #include "server/resp/codec/request_parser.h"
 #include "server/resp/commands/errors.h"
@@ -106,6 +107,11 @@ absl::InlinedVector<Task, 1> Dialogue::Interpret(Words words) {
 }
 
 void Dialogue::RunInTurn(Task& task, absl::AnyInvocable<void()> ended) {
+  if (task.calls.front().command->has(kRunsScript)) {
+    return backend_.After(Duration::zero(), [this, &task, ended = std::move(ended)]() mutable {
+      FetchScript(task, std::move(ended));
+    });
+  }
   Respond respond = [&task, ended = std::move(ended)](Reply reply) mutable {
     task.reply = std::move(reply);
     ended();
@@ -277,7 +283,7 @@ Task Dialogue::Exec(Words& /*words*/) {
   if (!multi_) return Refuse(Reply::Error("ERR EXEC without MULTI"));
   Multi multi = *std::exchange(multi_, std::nullopt);
   Task task = Task::Exec(std::move(multi.calls), TakeWatched());
-  if (multi.has_failed) return Refuse(ExecAborted(" previous errors."));
+  if (multi.has_failed || multi.unresolved > 0) return Refuse(ExecAborted(" previous errors."));
   if (task.keys.size() > max_keys())
     return Refuse(ExecAborted(": " + TooManyKeys(task.keys.size())));
   // The rules may have changed since the commands were queued.
@@ -336,9 +342,44 @@ template <bool kMayWrite>
 Task Dialogue::EvalSha(Words& words) {
   if (auto error = RefuseScripting(backend_.settings().resp)) return Refuse(*std::move(error));
   const SharedScript script = server_.scripts.Find(words[1]);
-  if (script == nullptr)
-    return Refuse(Reply::Error("NOSCRIPT No matching script. Please use EVAL."));
-  return InterpretCall(*FindCommand(kMayWrite ? "eval" : "eval_ro"), std::move(words), script);
+  const Command& eval = *FindCommand(kMayWrite ? "eval" : "eval_ro");
+  if (script || !MayFetchScript(words[1])) return InterpretCached(eval, std::move(words), script);
+  auto made = Call::Make(eval, std::move(words), multi_ ? multi_->database : client_.database);
+  if (auto* malformed = std::get_if<Reply>(&made)) return Refuse(std::move(*malformed));
+  if (multi_) ++multi_->unresolved;
+  Task task{.kind = Task::Kind::kCall, .flags = kRunsInTurn};
+  task.calls.push_back(std::get<Call>(std::move(made)));
+  return task;
+}
+
+bool Dialogue::MayFetchScript(const std::string& sha1) const {
+  return sha1.size() == kSha1Digits && server_.script_store.is_worth_asking() &&
+         client_.May({"use scripts", {}}, backend_);
+}
+
+Task Dialogue::InterpretCached(const Command& eval, Words words, const SharedScript& script) {
+  if (script) return InterpretCall(eval, std::move(words), script);
+  return Refuse(Reply::Error("NOSCRIPT No matching script. Please use EVAL."));
+}
+
+// No later request is interpreted meanwhile, so the caller, the database and MULTI stay as they
+// are.
+void Dialogue::FetchScript(Task& task, absl::AnyInvocable<void()> ended) {
+  auto fetched = [this, &task, ended = std::move(ended)]() mutable {
+    if (multi_) --multi_->unresolved;
+    Call& call = task.calls.front();
+    const SharedScript script = server_.scripts.Find(call.words[1]);
+    Task next = InterpretCached(*call.command, std::move(call.words), script);
+    next.command = task.command;
+    next.caller = task.caller;
+    next.arrived_at = task.arrived_at;
+    next.client_has_left = task.client_has_left;
+    task = std::move(next);
+    ended();
+  };
+  server_.script_store.Fetch(ScriptOwnerOf(task.caller),
+                             absl::AsciiStrToLower(task.calls.front().words[1]),
+                             std::move(fetched));
 }
 
 void Dialogue::DropTransaction() {

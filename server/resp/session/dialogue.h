@@ -33,7 +33,8 @@ class Dialogue {
   // One task, but for a DEL or EXISTS of more keys than one round takes.
   [[nodiscard]] absl::InlinedVector<Task, 1> Interpret(Words words);
 
-  // Gives a task with kInTurn its reply, and then calls `ended`, never within this call.
+  // Gives a task with kInTurn its reply, and then calls `ended`, never within this call. An EVALSHA
+  // that has waited for its script may instead become a task that is still to run.
   void RunInTurn(Task& task, absl::AnyInvocable<void()> ended);
 
   // Drops an open MULTI, what is watched and the subscriptions, and unlists the session.
@@ -73,6 +74,9 @@ class Dialogue {
     // What its EVALSHAs keep alive. That takes memory, but does not count toward the limit.
     absl::flat_hash_set<const ScriptText*> scripts = {};
     size_t script_bytes = 0;
+
+    // EVALSHAs that wait for their script, or were answered with an outage before their turn.
+    size_t unresolved = 0;
   };
 
   [[nodiscard]] ServerContext context() { return {client_, backend_, server_}; }
@@ -88,6 +92,9 @@ class Dialogue {
   [[nodiscard]] Task InterpretCall(const Command& command, Words words,
                                    const SharedScript& script = nullptr);
   void KeepScript(const Call& call);
+  [[nodiscard]] bool MayFetchScript(const std::string& sha1) const;
+  [[nodiscard]] Task InterpretCached(const Command& eval, Words words, const SharedScript& script);
+  void FetchScript(Task& task, absl::AnyInvocable<void()> ended);
   [[nodiscard]] absl::InlinedVector<Task, 1> InParts(const Command& command, Words words);
   [[nodiscard]] std::optional<Reply> RefuseKeys(std::span<const std::string_view> keys, Flags flags,
                                                 std::string_view verb);

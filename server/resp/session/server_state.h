@@ -13,6 +13,7 @@
 #include "server/resp/pubsub/broker.h"
 #include "server/resp/pubsub/roster.h"
 #include "server/resp/scripts/script_cache.h"
+#include "server/resp/session/script_store.h"
 
 namespace kvd::resp {
 
@@ -39,6 +40,7 @@ struct ServerState {
   uint64_t last_client = 0;
   std::map<uint64_t, Session*> sessions;  // The open ones, by the id of their client.
   ScriptCache scripts;
+  ScriptStore script_store{backend, scripts};
   Broker broker;
   Roster roster{backend, broker.audience()};
   Statistics statistics{backend};

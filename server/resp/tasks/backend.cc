@@ -10,7 +10,8 @@ ClusterFacts FactsOf(const topology::Topology& topology, std::optional<bool> lar
           .has_collections = topology.Permits(Feature::kCollections),
           .was_founded_with_databases = topology.WasFoundedWith(Feature::kDatabases),
           .allows_parts = node::AllowsParts(topology, large_collections),
-          .has_staging = topology.Permits(Feature::kStaging)};
+          .has_staging = topology.Permits(Feature::kStaging),
+          .shares_scripts = topology.Permits(Feature::kSharedScripts)};
 }
 
 }  // namespace kvd::resp

@@ -42,6 +42,7 @@ struct ClusterFacts {
   bool was_founded_with_databases = false;
   bool allows_parts = false;
   bool has_staging = false;
+  bool shares_scripts = false;
 };
 
 [[nodiscard]] ClusterFacts FactsOf(const topology::Topology& topology,

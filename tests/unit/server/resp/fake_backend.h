@@ -82,7 +82,8 @@ class FakeBackend final : public Backend {
             has_collections,
             true,
             has_collections && allows_parts,
-            has_collections && has_staging};
+            has_collections && has_staging,
+            shares_scripts};
   }
 
   Settings in_effect{.resp = {}, .limits = {}, .uri_prefix = "kvd://test/"};
@@ -90,6 +91,7 @@ class FakeBackend final : public Backend {
   bool has_collections = true;
   bool allows_parts = true;
   bool has_staging = true;
+  bool shares_scripts = true;
   bool holds_updates = false;  // Watches report nothing meanwhile.
   int answers_to_lose = 0;     // So many writes are carried out, and get OUTCOME_UNKNOWN.
   uint32_t access_revision = 0;

@@ -1,0 +1,63 @@
+#!/usr/bin/env python3
+"""What deploy/redis-scripts.md promises about several nodes and several users."""
+
+import itertools
+import select
+
+from cluster import await_that
+from fixtures import ClusterCase, code, main, users
+from wire import encode
+
+
+class ScriptsTest(ClusterCase):
+    NODES = ("n1", "n2", "n3")
+    SETTINGS = users(("shop", "secret", "client"), ("reports", "secret", "client")) + \
+        "  script_time: 200ms\n"
+
+    def setUp(self):
+        await_that("all nodes are ready", self.cluster.is_ready)
+
+    def user(self, name, node="n1"):
+        client = self.connect(node)
+        self.assertEqual(client("auth", name, "secret"), "OK")
+        return client
+
+    def test_a_loaded_script_outlives_its_node_and_ends_with_a_flush(self):
+        digest = self.user("shop")("script", "load", "return 7")
+        second = self.user("shop", "n2")
+        self.assertEqual(second.pipeline(("multi",), ("evalsha", digest, 0), ("exec",))[-1], [7])
+        with self.cluster.killed("n1"):
+            pass
+        first = self.user("shop")
+        await_that("n1 runs it again", lambda: first("evalsha", digest, 0) == 7)
+        self.assertEqual(first("script", "flush"), "OK")
+        await_that("n2 drops it", lambda: code(second("evalsha", digest, 0)) == "NOSCRIPT")
+
+    def test_a_script_scans_in_steps_at_changing_nodes(self):
+        clients = [self.user("shop", node) for node in self.NODES]
+        keys = {b"{token}:%d" % number for number in range(1500)}
+        self.assertEqual(clients[0]("mset", *(word for key in keys for word in (key, 1))), "OK")
+        step = "return redis.call('scan', ARGV[1], 'match', '{token}:*', 'count', 200)"
+        cursor, seen = b"0", set()
+        for client in itertools.islice(itertools.cycle(clients), 50):
+            cursor, page = client("eval", step, 0, cursor)
+            self.assertLessEqual(len(page), 300)
+            seen.update(page)
+            if cursor == b"0":
+                break
+        self.assertEqual((cursor, seen), (b"0", keys))
+
+    def test_a_slow_script_overtakes_the_looping_scripts_of_another_user(self):
+        loop = ("eval_ro", "while true do end", 0)
+        shop, loops = self.user("shop"), [self.user("reports").socket for _ in range(20)]
+        before = self.metric("slow_passes_total")
+        for connection in loops:
+            connection.sendall(encode(*loop))
+        await_that("all wait for the worker",
+                   lambda: self.metric("slow_passes_total") >= before + len(loops))
+        self.assert_error(shop(*loop), "resp.script_time")
+        self.assertLess(len(select.select(loops, [], [], 0)[0]), len(loops))
+
+
+if __name__ == "__main__":
+    main()
