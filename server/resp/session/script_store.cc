@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "common/reserved_keys.h"
+#include "server/resp/commands/errors.h"
 #include "server/resp/rounds/commit.h"
 
 namespace kvd::resp {
@@ -82,9 +83,11 @@ void ScriptStore::Submit(Request request) {
   if (is_worth_asking()) {
     waiting_.push_back(std::move(request));
     if (batch_.empty()) BeginBatch();
+  } else if (backend_.cluster().partitions == 0) {
+    Finish(request, ClusterIsUnknown());
   } else if (!outage_ && request.action == Action::kLoad) {
     Finish(request, Refusal{Reason::kNodeTooOld,
-                            "the cluster is not upgraded yet, or this node has not joined it"});
+                            "this needs feature level 8; finish the upgrade of all nodes"});
   } else {
     Finish(request, outage_);
   }
