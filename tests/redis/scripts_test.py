@@ -9,32 +9,25 @@ from fixtures import ClusterCase, code, main, users
 from wire import encode
 
 
-class ScriptsTest(ClusterCase):
+class NodesTest(ClusterCase):
     NODES = ("n1", "n2", "n3")
-    SETTINGS = users(("shop", "secret", "client"), ("reports", "secret", "client")) + \
-        "  script_time: 200ms\n"
 
     def setUp(self):
         await_that("all nodes are ready", self.cluster.is_ready)
 
-    def user(self, name, node="n1"):
-        client = self.connect(node)
-        self.assertEqual(client("auth", name, "secret"), "OK")
-        return client
-
     def test_a_loaded_script_outlives_its_node_and_ends_with_a_flush(self):
-        digest = self.user("shop")("script", "load", "return 7")
-        second = self.user("shop", "n2")
+        digest = self.connect()("script", "load", "return 7")
+        second = self.connect("n2")
         self.assertEqual(second.pipeline(("multi",), ("evalsha", digest, 0), ("exec",))[-1], [7])
         with self.cluster.killed("n1"):
             pass
-        first = self.user("shop")
+        first = self.connect()
         await_that("n1 runs it again", lambda: first("evalsha", digest, 0) == 7)
         self.assertEqual(first("script", "flush"), "OK")
         await_that("n2 drops it", lambda: code(second("evalsha", digest, 0)) == "NOSCRIPT")
 
     def test_a_script_scans_in_steps_at_changing_nodes(self):
-        clients = [self.user("shop", node) for node in self.NODES]
+        clients = [self.connect(node) for node in self.NODES]
         keys = {b"{token}:%d" % number for number in range(1500)}
         self.assertEqual(clients[0]("mset", *(word for key in keys for word in (key, 1))), "OK")
         step = "return redis.call('scan', ARGV[1], 'match', '{token}:*', 'count', 200)"
@@ -46,6 +39,16 @@ class ScriptsTest(ClusterCase):
             if cursor == b"0":
                 break
         self.assertEqual((cursor, seen), (b"0", keys))
+
+
+class UsersTest(ClusterCase):
+    SETTINGS = (users(("shop", "secret", "client"), ("reports", "secret", "client"))
+                + "  script_time: 200ms\n")
+
+    def user(self, name):
+        client = self.connect()
+        self.assertEqual(client("auth", name, "secret"), "OK")
+        return client
 
     def test_a_slow_script_overtakes_the_looping_scripts_of_another_user(self):
         loop = ("eval_ro", "while true do end", 0)
