@@ -23,6 +23,7 @@ constexpr std::string_view kMark("\xff\x00kvd:resp:hash\x01", 16);
 constexpr uint32_t kNoHash = 0xffffffff;  // No field is so long.
 constexpr uint8_t kFormat = 1;
 constexpr uint8_t kPagedFormat = 2;
+constexpr uint8_t kFormatWithGroups = 3;
 constexpr uint64_t kSignBit = uint64_t{1} << 63U;
 
 Status Invalid(std::string_view why) {
@@ -84,8 +85,12 @@ bool AreEntries(const Root& root) {
   return std::ranges::all_of(root.records, is_entry) && Ascend(root.records);
 }
 
+bool AreGroups(const Records& records) {
+  return std::ranges::all_of(records, IsGroupRecord, ElementOf) && Ascend(records);
+}
+
 bool FitsType(const Root& root) {
-  if (root.type == Type::kStream) return AreEntries(root);
+  if (root.type == Type::kStream) return AreEntries(root) && AreGroups(root.records_of_groups);
   if (root.records.empty()) return false;
   if (root.type == Type::kSet) return AreMembers(root, 0);
   if (root.type == Type::kSortedSet) return AreMembers(root, kNumberBytes) && ScoresAgree(root);
@@ -171,6 +176,25 @@ bool IsStreamEntry(const Element& element) {
   return in.ok() && words > 0 && words % 2 == 0 && element.key.size() == 2 * kNumberBytes;
 }
 
+bool IsGroupRecord(const Element& element) {
+  constexpr size_t kIdBytes = 2 * kNumberBytes;
+  const auto [key, value] = element;
+  if (key.starts_with(kGroupTag)) return value.size() == kIdBytes + kNumberBytes;
+  if (!key.starts_with(kInGroupTag)) return false;
+  ByteReader in(key.substr(1));
+  if (!in.String()) return false;
+  switch (in.U8().value_or(0)) {
+    case kConsumerTag:
+      return value.size() == kNumberBytes;
+    case kOwnerTag:
+      return in.String() && in.rest().size() == kIdBytes && value.empty();
+    case kPendingTag:
+      return in.rest().size() == kIdBytes && value.size() >= 2 * kNumberBytes;
+    default:
+      return false;
+  }
+}
+
 std::string PagedHead::Encode() const {
   ByteWriter out;
   out.Raw(kMark).Integers(kNoHash, static_cast<uint8_t>(type), kPagedFormat);
@@ -191,25 +215,30 @@ StatusOr<Root> DecodeRoot(std::string_view value) {
   if (PagedHeadOf(value)) return Invalid("its elements are in the parts of its key");
   if (type == Type::kHash) return DecodeHash(value);
   ByteReader in(value.substr(kMark.size() + sizeof kNoHash + sizeof(Type)));
-  if (in.U8() != kFormat) return Invalid("this release does not know its format");
+  const auto format = in.U8();
+  const bool has_groups = type == Type::kStream && format == kFormatWithGroups;
+  if (format != kFormat && !has_groups) return Invalid("this release does not know its format");
   const auto attributes = in.String();
   const size_t count = in.U32().value_or(0);
   auto records = SplitRecords(in.rest());
-  if (!in.ok() || !records || records->size() != (type == Type::kSortedSet ? 2 * count : count)) {
+  const size_t counted = type == Type::kSortedSet ? 2 * count : count;
+  if (!in.ok() || !records ||
+      (has_groups ? records->size() <= counted : records->size() != counted)) {
     return Invalid("its length does not fit its number of elements");
   }
-  Records by_score(records->begin() + static_cast<ptrdiff_t>(count), records->end());
+  Records second(records->begin() + static_cast<ptrdiff_t>(count), records->end());
   records->resize(count);
-  Root root{*type, *attributes, *std::move(records), std::move(by_score)};
+  Root root{*type, *attributes, *std::move(records)};
+  (has_groups ? root.records_of_groups : root.records_by_score) = std::move(second);
   if (!FitsType(root)) return Invalid("its elements are malformed or out of order");
   return root;
 }
 
-std::string EncodeHead(Type type, std::string_view attributes, size_t elements) {
+std::string EncodeHead(Type type, std::string_view attributes, size_t elements, bool has_groups) {
   ByteWriter out;
   out.Raw(kMark);
   if (type == Type::kHash) return out.Take();
-  out.Integers(kNoHash, static_cast<uint8_t>(type), kFormat);
+  out.Integers(kNoHash, static_cast<uint8_t>(type), has_groups ? kFormatWithGroups : kFormat);
   return out.String(attributes).U32(static_cast<uint32_t>(elements)).Take();
 }
 

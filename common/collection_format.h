@@ -13,6 +13,15 @@
 //                                 ScoreKey() and the member
 //   stream      StreamAttributes  StreamId::Key()   the records of its fields
 //
+// A stream with consumer groups has the format 3, and a second sequence behind its entries. A name
+// in brackets has a u32 length.
+//
+//   record of           key                             value
+//   a group             `g` group                       last delivered id, entries read
+//   a consumer          `r` [group] `c` consumer        when it was last seen
+//   an entry's owner    `r` [group] `o` [consumer] id
+//   a pending entry     `r` [group] `p` id              time of delivery, deliveries, consumer
+//
 // Each sequence of records is sorted by the bytes of its keys. Numbers in keys and attributes are
 // therefore big-endian.
 //
@@ -65,6 +74,16 @@ struct Element {
 // Whether it has the form of a stream's entry.
 [[nodiscard]] bool IsStreamEntry(const Element& element);
 
+// The letters in the keys of a stream's second sequence.
+inline constexpr char kGroupTag = 'g';
+inline constexpr char kInGroupTag = 'r';
+inline constexpr char kConsumerTag = 'c';
+inline constexpr char kOwnerTag = 'o';
+inline constexpr char kPendingTag = 'p';
+
+// Whether it has one of the forms of that sequence.
+[[nodiscard]] bool IsGroupRecord(const Element& element);
+
 // Stored as the mark, `ff ff ff ff`, the type, the format 2, and these numbers.
 struct PagedHead {
   static constexpr size_t kBytes = 42;
@@ -86,13 +105,15 @@ struct Root {
   std::string_view attributes = {};
   std::vector<std::string_view> records = {};
   std::vector<std::string_view> records_by_score = {};
+  std::vector<std::string_view> records_of_groups = {};
 };
 
 // Checks the whole value. An error completes the sentence "the value is no valid collection: ".
 [[nodiscard]] StatusOr<Root> DecodeRoot(std::string_view value);
 
 // What stands before the records.
-[[nodiscard]] std::string EncodeHead(Type type, std::string_view attributes, size_t elements);
+[[nodiscard]] std::string EncodeHead(Type type, std::string_view attributes, size_t elements,
+                                     bool has_groups = false);
 
 // For people, one row for each element: {element} of a list, {member} of a set, {field, value},
 // {member, score} in the order of scores, {id, field, value, ...} of a stream.

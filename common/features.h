@@ -59,6 +59,7 @@ enum class Feature : uint32_t {
   kMaintenance = 8,        // The topology records which members are in maintenance.
   kStaging = 8,            // An edit may take parts from a draft, and a reservation may be firm.
   kSharedScripts = 8,      // The cluster stores the scripts that Redis clients have loaded.
+  kConsumerGroups = 8,     // Streams of the Redis port may have consumer groups.
   kMixedShards = 8,        // An echoed heartbeat counts although the nodes differ in their shards.
 };
 

@@ -31,7 +31,8 @@ kvd_module(server/resp
           tasks/backend.cc tasks/memory_pool.cc tasks/task.cc
           types/any_members.cc types/elements.cc types/hashes.cc types/lists.cc types/pops.cc
           types/set_algebra.cc types/sets.cc types/sort.cc types/sorted_ranges.cc
-          types/sorted_sets.cc types/stream_ids.cc types/stream_reads.cc types/stream_writes.cc
+          types/sorted_sets.cc types/stream_admin.cc types/stream_group.cc types/stream_ids.cc
+          types/stream_pending.cc types/stream_replies.cc types/stream_reads.cc types/stream_writes.cc
           waiting/key_watches.cc waiting/waiters.cc
   DEPS kvd::common kvd::config kvd::gateway kvd::node kvd::observability kvd::partition kvd::runtime
        kvd::security absl::any_invocable absl::btree absl::flat_hash_map absl::synchronization

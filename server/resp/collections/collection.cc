@@ -37,9 +37,19 @@ std::string RekeyedFields(const Sequence& fields, std::optional<uint64_t> seed) 
 }
 
 std::string EncodeTop(const Subtree& top, PageWriter& pages) {
+  if (top.link.count == 0) return {};
   ByteWriter out;
   pages.WriteBody(top.link.level == 0 ? ParentOf(top) : top, out);
   return out.Take();
+}
+
+// Replaces the empty `sequence`. Returns false if `body` is no top for it.
+bool DecodeTop(std::string_view body, size_t page_bytes, Sequence& sequence) {
+  auto top = DecodePageBody(body);
+  if (!top || top->link.level == 0 || top->link.content != sequence.top().link.content)
+    return false;
+  sequence = Sequence(*std::move(top), page_bytes);
+  return true;
 }
 
 }  // namespace
@@ -58,6 +68,7 @@ Collection::Collection(collection::Root root, std::shared_ptr<const std::string>
     : attributes(root.attributes),
       elements(SequenceOf(static_cast<Content>(root.type), std::move(root.records), page_bytes)),
       by_score(SequenceOf(Content::kRanking, std::move(root.records_by_score), page_bytes)),
+      groups(SequenceOf(Content::kGroups, std::move(root.records_of_groups), page_bytes)),
       type_(root.type),
       origin_(std::move(origin)),
       page_bytes_(page_bytes) {}
@@ -79,10 +90,9 @@ std::optional<Collection> Collection::DecodePaged(const collection::PagedHead& h
   paged.next_page_ = in.U64().value_or(0);
   paged.attributes = in.String().value_or("");
   for (Sequence* sequence : {&paged.elements, &paged.by_score}) {
-    auto top = DecodePageBody(in.String().value_or(""));
-    if (!top || top->link.level == 0 || top->link.count != head.elements) return std::nullopt;
-    if (top->link.content != sequence->top().link.content) return std::nullopt;
-    *sequence = Sequence(*std::move(top), paged.page_bytes_);
+    const std::string_view top = in.String().value_or("");
+    if (!top.empty() && !DecodeTop(top, paged.page_bytes_, *sequence)) return std::nullopt;
+    if (sequence->size() != head.elements) return std::nullopt;
     if (head.type != CollectionType::kSortedSet) break;
   }
   while (paged.unswept_.size() < head.unswept) {
@@ -90,15 +100,19 @@ std::optional<Collection> Collection::DecodePaged(const collection::PagedHead& h
     if (!link) return std::nullopt;
     paged.unswept_.push_back(*link);
   }
-  if (!in.exhausted() || paged.page_bytes_ < kMinPageBytes || !paged.has_stored_pages() ||
-      paged.attributes.size() != AttributeBytesInPages(head.type)) {
+  if (head.type == CollectionType::kStream && !in.exhausted() &&
+      !DecodeTop(in.String().value_or(""), paged.page_bytes_, paged.groups)) {
+    return std::nullopt;
+  }
+  if (!in.exhausted() || paged.items() == 0 || paged.page_bytes_ < kMinPageBytes ||
+      !paged.has_stored_pages() || paged.attributes.size() != AttributeBytesInPages(head.type)) {
     return std::nullopt;
   }
   return paged;
 }
 
 std::string Collection::Head() const {
-  return collection::EncodeHead(type_, attributes, size());
+  return collection::EncodeHead(type_, attributes, size(), /*has_groups=*/groups.size() > 0);
 }
 
 std::string Collection::Encode() const {
@@ -107,6 +121,7 @@ std::string Collection::Encode() const {
   value.reserve(bytes());
   elements.AppendTo(value);
   by_score.AppendTo(value);
+  groups.AppendTo(value);
   return value;
 }
 
@@ -115,9 +130,11 @@ Collection::Sealed Collection::Seal(uint64_t stamp) const {
   ByteWriter rest;
   rest.String(attributes).String(EncodeTop(elements.top(), pages));
   if (type_ == CollectionType::kSortedSet) rest.String(EncodeTop(by_score.top(), pages));
+  const std::string top_of_groups = EncodeTop(groups.top(), pages);
 
   collection::PagedHead head{type_, size(), stored_pages_ + pages.next_number - next_page_};
-  for (const auto links : {std::span(unswept_), elements.dropped(), by_score.dropped()}) {
+  for (const auto links :
+       {std::span(unswept_), elements.dropped(), by_score.dropped(), groups.dropped()}) {
     for (const PageLink& link : links) {
       if (link.level == 0) {
         pages.writes.push_back({link.number});
@@ -128,6 +145,7 @@ Collection::Sealed Collection::Seal(uint64_t stamp) const {
       }
     }
   }
+  if (!top_of_groups.empty()) rest.String(top_of_groups);
   std::ranges::sort(pages.writes, {}, &PageWrite::number);
   ByteWriter root(head.Encode());
   root.Integers(static_cast<uint32_t>(page_bytes_), pages.next_number).Raw(rest.bytes());
@@ -137,6 +155,7 @@ Collection::Sealed Collection::Seal(uint64_t stamp) const {
 void Collection::UsePages(PageSource& source) {
   elements.UsePages(source);
   by_score.UsePages(source);
+  groups.UsePages(source);
 }
 
 std::optional<Collection> Collection::Rebuilt(size_t page_bytes, uint64_t seed) const {
@@ -149,10 +168,12 @@ std::optional<Collection> Collection::Rebuilt(size_t page_bytes, uint64_t seed) 
     all->reserve(bytes());
     elements.AppendTo(*all);
     by_score.AppendTo(*all);
+    groups.AppendTo(*all);
   }
   collection::Root root{type_, new_attributes, *collection::SplitRecords(*all)};
-  if (root.records.size() != size() + by_score.size()) return std::nullopt;
-  root.records_by_score.assign(IteratorAt(root.records, size()), root.records.end());
+  if (root.records.size() != items() + by_score.size()) return std::nullopt;
+  auto& second = type_ == CollectionType::kStream ? root.records_of_groups : root.records_by_score;
+  second.assign(IteratorAt(root.records, size()), root.records.end());
   root.records.resize(size());
   return Collection(std::move(root), all, page_bytes);
 }
@@ -177,13 +198,13 @@ bool Collection::Sweep(size_t most, PageSource& source) {
 }
 
 size_t Collection::bytes() const {
-  return Head().size() + elements.bytes() + by_score.bytes();
+  return Head().size() + elements.bytes() + by_score.bytes() + groups.bytes();
 }
 
 size_t Collection::footprint() const {
-  const size_t records = is_paged() ? 0 : elements.size() + by_score.size();
-  const size_t links =
-      elements.top().page->children.size() + by_score.top().page->children.size() + unswept_.size();
+  const size_t records = is_paged() ? 0 : items() + by_score.size();
+  const size_t links = elements.top().page->children.size() + by_score.top().page->children.size() +
+                       groups.top().page->children.size() + unswept_.size();
   return sizeof *this + records * sizeof(std::string_view) + links * sizeof(Subtree);
 }
 

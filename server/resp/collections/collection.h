@@ -5,6 +5,8 @@
 //
 // The attributes and the top of each sequence have a u32 length. A top is the body of an inner
 // page, and an unswept subtree is a lone link (page_format.h). A hash has a seed, as a set does.
+// The top of a stream's consumer groups comes last, if it has any. Such a stream may have no
+// entries, and their top is then empty.
 //
 // Pure. Threading: as for a Sequence. A copy shares the elements.
 #pragma once
@@ -44,7 +46,7 @@ class Collection {
   // REQUIRES: !is_paged().
   [[nodiscard]] std::string Encode() const;
 
-  // `stamp` must differ from all that the key has had. REQUIRES: is_paged(), it has elements, and
+  // `stamp` must differ from all that the key has had. REQUIRES: is_paged(), it has items, and
   // no page was missing.
   [[nodiscard]] Sealed Seal(uint64_t stamp) const;
 
@@ -65,6 +67,9 @@ class Collection {
   [[nodiscard]] bool is_paged() const { return page_bytes_ != 0; }
   [[nodiscard]] bool has_stored_pages() const { return next_page_ > 1; }
 
+  // Its elements, and the records of its consumer groups.
+  [[nodiscard]] size_t items() const { return size() + groups.size(); }
+
   // Whether its key is to be deleted. Only a stream exists without elements.
   [[nodiscard]] bool is_void() const { return size() == 0 && type_ != CollectionType::kStream; }
 
@@ -75,11 +80,12 @@ class Collection {
   [[nodiscard]] size_t footprint() const;
 
   // See Sequence::work().
-  [[nodiscard]] size_t work() const { return elements.work() + by_score.work(); }
+  [[nodiscard]] size_t work() const { return elements.work() + by_score.work() + groups.work(); }
 
   std::string attributes;
   Sequence elements;
   Sequence by_score;  // Of a sorted set.
+  Sequence groups;    // Of a stream.
 
  private:
   Collection(collection::Root root, std::shared_ptr<const std::string> origin, size_t page_bytes);

@@ -22,6 +22,7 @@ enum class Content : uint8_t {
   kScores = 3,
   kEntries = 4,
   kRanking = 5,
+  kGroups = 6,
 };
 
 // What a parent says of a page. A stored page that agrees is the right one, wherever it comes from.

@@ -46,7 +46,7 @@ PageLink ReadLink(Content content, uint8_t level, ByteReader& in) {
 
 bool IsPlausible(const PageLink& link) {
   constexpr uint64_t kLeastRecordBytes = 8;
-  return link.content <= Content::kRanking && link.level <= kMaxPageLevel && link.count > 0 &&
+  return link.content <= Content::kGroups && link.level <= kMaxPageLevel && link.count > 0 &&
          link.count <= link.bytes / kLeastRecordBytes && link.bytes <= kMaxTreeBytes;
 }
 
@@ -66,6 +66,8 @@ bool FitsContent(const collection::Element& element, Content content) {
       return has_hash && value.empty();
     case Content::kScores:
       return has_hash && value.size() == collection::kNumberBytes && BeginsWithScore(value);
+    case Content::kGroups:
+      return collection::IsGroupRecord(element);
     case Content::kEntries:
       return collection::IsStreamEntry(element);
     case Content::kRanking:

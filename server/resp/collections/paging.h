@@ -24,9 +24,9 @@ struct Paging {
     const uint64_t leaf = std::min(page_bytes, max_value_bytes / kLeavesPerValue);
     const uint64_t threshold =
         of.type() == CollectionType::kHash ? std::min(hashes_above, max_value_bytes) : 4 * leaf;
-    if (of.is_paged()) return of.size() == 0 || of.bytes() < threshold / 2 ? 0 : of.page_bytes();
+    if (of.is_paged()) return of.items() == 0 || of.bytes() < threshold / 2 ? 0 : of.page_bytes();
     // A single element gains nothing, and a short queue of large jobs often has just one.
-    return gives_pages() && of.bytes() > (of.size() > 1 ? threshold : max_value_bytes) ? leaf : 0;
+    return gives_pages() && of.bytes() > (of.items() > 1 ? threshold : max_value_bytes) ? leaf : 0;
   }
 
   bool is_allowed = false;  // Whether keys may get parts.

@@ -68,13 +68,15 @@ Reply Call::Run(Workspace& workspace) const {
 std::span<const Command> AllCommands() {
   static const auto& kAll = *[] {
     auto* all = new std::vector<Command>;
-    for (const auto part :
-         {StringCommands(),      NumberCommands(),     BitCommands(),         KeyCommands(),
-          ExpiryCommands(),      HashCommands(),       BitFieldCommands(),    MemberCommands(),
-          ListCommands(),        PopCommands(),        SetCommands(),         SortedSetCommands(),
-          SortedRangeCommands(), SetAlgebraCommands(), StreamWriteCommands(), StreamReadCommands(),
-          SortCommands(),        ScriptCommands(),     WalkCommands(),        ServerCommands(),
-          InfoCommands(),        PubSubCommands(),     DialogueCommands()}) {
+    for (const auto part : {StringCommands(),      NumberCommands(),        BitCommands(),
+                            KeyCommands(),         ExpiryCommands(),        HashCommands(),
+                            BitFieldCommands(),    MemberCommands(),        ListCommands(),
+                            PopCommands(),         SetCommands(),           SortedSetCommands(),
+                            SortedRangeCommands(), SetAlgebraCommands(),    StreamWriteCommands(),
+                            StreamReadCommands(),  StreamPendingCommands(), StreamAdminCommands(),
+                            SortCommands(),        ScriptCommands(),        WalkCommands(),
+                            ServerCommands(),      InfoCommands(),          PubSubCommands(),
+                            DialogueCommands()}) {
       all->insert(all->end(), part.begin(), part.end());
     }
     return all;

@@ -125,6 +125,8 @@ struct Call {
 [[nodiscard]] std::span<const Command> SetAlgebraCommands();
 [[nodiscard]] std::span<const Command> StreamWriteCommands();
 [[nodiscard]] std::span<const Command> StreamReadCommands();
+[[nodiscard]] std::span<const Command> StreamPendingCommands();
+[[nodiscard]] std::span<const Command> StreamAdminCommands();
 [[nodiscard]] std::span<const Command> SortCommands();
 [[nodiscard]] std::span<const Command> ScriptCommands();
 [[nodiscard]] std::span<const Command> WalkCommands();

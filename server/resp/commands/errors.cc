@@ -13,8 +13,7 @@ namespace kvd::resp {
 namespace {
 
 // What kvd lacks, and its commands between spaces.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 5> kLacking = {{
-    {"consumer groups", " xack xautoclaim xclaim xgroup xpending xreadgroup "},
+constexpr std::array<std::pair<std::string_view, std::string_view>, 4> kLacking = {{
     {"geospatial indexes", " geoadd geodist geohash geopos georadius geosearch geosearchstore "},
     {"HyperLogLog", " pfadd pfcount pfmerge "},
     {"expiry of single fields", " hexpire hexpireat hgetex hpersist hpexpire hpttl hsetex httl "},

@@ -32,6 +32,7 @@ enum Flag : Flags {
   kWhileSubscribed = 1U << 20U,  // A subscriber may send it in RESP2.
   kPings = 1U << 21U,            // The same, but its reply then has the form of a message.
   kTellsTime = 1U << 22U,        // Outside of a script, each call gets a microsecond of its own.
+  kNeedsItsKeys = 1U << 23U,     // It stops waiting when one of its keys is deleted.
 };
 inline constexpr Flags kOverwrites = kWrites;
 inline constexpr Flags kWritesByHeads = kReadsHeads | kWrites;

@@ -134,11 +134,15 @@ bool Workspace::Permits(Access access, std::string_view key) {
 }
 
 bool Workspace::IsUpgraded() {
-  if (around_.has_collections) return true;
+  return Require(Feature::kCollections, around_.has_collections);
+}
+
+bool Workspace::Require(Feature feature, bool is_permitted) {
+  if (is_permitted) return true;
   const Refusal refusal{
       .reason = Reason::kNodeTooOld,
       .message = fmt::format("'{}' needs feature level {}; finish the upgrade of all nodes",
-                             access_.verb, static_cast<uint32_t>(Feature::kCollections))};
+                             access_.verb, static_cast<uint32_t>(feature))};
   Fail(ErrorOf(around_.knows_cluster ? refusal : ClusterIsUnknown()).text);
   return false;
 }

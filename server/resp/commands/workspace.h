@@ -24,6 +24,7 @@
 #include "absl/container/inlined_vector.h"
 #include "absl/functional/function_ref.h"
 #include "common/clock.h"
+#include "common/features.h"
 #include "common/log.h"
 #include "server/resp/codec/message.h"
 #include "server/resp/codec/reply.h"
@@ -62,6 +63,7 @@ class Workspace {
     uint32_t databases = 1;
     bool knows_cluster = true;
     bool has_collections = false;
+    bool has_consumer_groups = false;
     bool keeps_script_errors = false;
     bool is_on_port = false;
     Sandbox* sandbox = nullptr;
@@ -106,7 +108,7 @@ class Workspace {
     uint64_t key_bytes = 0;  // Of `used`.
     std::optional<Wait> wait = {};
     std::unique_ptr<Pop> pop = nullptr;      // The latest one.
-    bool has_moved = false;                  // An element went from one list to another.
+    bool has_moved = false;                  // An element went to another list or a consumer.
     std::span<const Listing> listings = {};  // Given too, with what their walks have found.
     std::span<const Reply> listed = {};
     uint32_t used_listings = 0;            // A bit for each place.
@@ -207,6 +209,9 @@ class Workspace {
 
   // Whether a value of this size may be stored. If not, the command fails.
   [[nodiscard]] bool Fits(uint64_t value_bytes);
+
+  // Returns `is_permitted`. If that is false, the command fails, and names the feature's level.
+  bool Require(Feature feature, bool is_permitted);
 
   // Counts work. Beyond Surroundings::max_work the task fails.
   void Spend(uint64_t bytes);

@@ -112,7 +112,8 @@ class PassRunner {
   void Serve(size_t line) {
     const KeyTable::Slot& slot = table_.At(input_.lines[line].key);
     for (Task* waiter : input_.lines[line].tasks) {
-      if (!slot.exists() || (!served_.empty() && HasDoneEnough())) break;
+      if (!slot.exists() && !input_.lines[line].needs_key) break;
+      if (!served_.empty() && HasDoneEnough()) break;
       if (served_.contains(waiter)) continue;
       Pass::Outcome outcome = RunTask(*waiter);
       if (outcome.wait) {

@@ -56,6 +56,7 @@ Workspace::Surroundings SurroundingsIn(Round::Context& context, const security::
           .databases = backend.databases(),
           .knows_cluster = cluster.partitions > 0,
           .has_collections = cluster.has_collections,
+          .has_consumer_groups = cluster.has_consumer_groups,
           .keeps_script_errors = settings.resp.script_errors == config::ScriptErrors::kKeep,
           .is_on_port = true,
           .sandbox = &backend.sandbox(),

@@ -11,7 +11,8 @@ ClusterFacts FactsOf(const topology::Topology& topology, std::optional<bool> lar
           .was_founded_with_databases = topology.WasFoundedWith(Feature::kDatabases),
           .allows_parts = node::AllowsParts(topology, large_collections),
           .has_staging = topology.Permits(Feature::kStaging),
-          .shares_scripts = topology.Permits(Feature::kSharedScripts)};
+          .shares_scripts = topology.Permits(Feature::kSharedScripts),
+          .has_consumer_groups = topology.Permits(Feature::kConsumerGroups)};
 }
 
 }  // namespace kvd::resp

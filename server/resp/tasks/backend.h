@@ -43,6 +43,7 @@ struct ClusterFacts {
   bool allows_parts = false;
   bool has_staging = false;
   bool shares_scripts = false;
+  bool has_consumer_groups = false;
 };
 
 [[nodiscard]] ClusterFacts FactsOf(const topology::Topology& topology,

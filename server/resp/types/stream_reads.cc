@@ -1,4 +1,4 @@
-// Commands that read streams.
+// Commands that read the entries of streams, alone or as a consumer of a group.
 
 #include <fmt/format.h>
 
@@ -9,49 +9,16 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/ascii.h"
-#include "common/bytes.h"
 #include "server/resp/commands/arguments.h"
 #include "server/resp/commands/command.h"
 #include "server/resp/commands/errors.h"
 #include "server/resp/types/elements.h"
+#include "server/resp/types/stream_group.h"
 #include "server/resp/types/stream_ids.h"
+#include "server/resp/types/stream_replies.h"
 
 namespace kvd::resp {
 namespace {
-
-// Up to `count` entries of `ranks`.
-Reply EntriesReply(const Collection& stream, Ranks ranks, Side from, size_t count,
-                   Workspace& keys) {
-  Reply entries = Reply::Array();
-  for (const auto& [id, value] :
-       ReadElements(stream.elements, PartOf(ranks, from, count), keys, from)) {
-    if (!MayHandle(2 * sizeof(Reply), keys)) break;
-    Reply fields = Reply::Array();
-    for (ByteReader in(value); const auto word = in.String();) {
-      fields.items.push_back(Copied(*word, keys));
-    }
-    entries.items.push_back(Reply::Tuple(Copied(StreamId::In(id).Text(), keys), std::move(fields)));
-  }
-  return entries;
-}
-
-std::string KeyBehind(StreamId id) {
-  return id.Key() + '\0';
-}
-
-// The key to seek for an end of XRANGE's interval.
-std::string ReadStreamBound(std::string_view word, bool is_upper, Workspace& keys) {
-  const bool is_exclusive = word.starts_with('(');
-  StreamId id = word == "+" ? kLastStreamId : StreamId();
-  if (word != "-" && word != "+") {
-    id = ReadStreamId(word.substr(is_exclusive ? 1 : 0), keys, is_upper ? UINT64_MAX : 0);
-  }
-  if (is_exclusive && id == (is_upper ? StreamId() : kLastStreamId)) {
-    keys.Fail(fmt::format("ERR invalid {} ID for the interval", is_upper ? "end" : "start"));
-  }
-  return is_exclusive == is_upper ? id.Key() : KeyBehind(id);
-}
 
 template <Side kFrom>
 Reply XRange(const Words& words, Workspace& keys) {
@@ -68,17 +35,19 @@ Reply XRange(const Words& words, Workspace& keys) {
   return EntriesReply(stream, ranks, kFrom, count, keys);
 }
 
-// The place of `keyword` among the options of XREAD, each of which has one argument; else 0.
+// The place of `keyword` among the options of XREAD or XREADGROUP; else 0.
 size_t FindXReadOption(const Words& words, std::string_view keyword) {
-  for (size_t at = 1; at < words.size(); at += 2) {
+  for (size_t at = 1; at < words.size();) {
     if (Is(words[at], keyword)) return at;
     if (Is(words[at], "streams")) break;
+    at += Is(words[at], "group") ? 3 : Is(words[at], "noack") ? 1 : 2;
   }
   return 0;
 }
 
+template <Flags kAlways>
 Flags FlagsOfXRead(const Words& words) {
-  return FindXReadOption(words, "block") != 0 ? kReads | kBlocks : Flags{kReads};
+  return FindXReadOption(words, "block") != 0 ? kAlways | kBlocks : kAlways;
 }
 
 std::vector<std::string_view> KeysOfXRead(const Words& words) {
@@ -92,9 +61,12 @@ struct XReadOptions {
   size_t count = kAllElements;
   std::optional<Duration> timeout;
   std::span<const std::string> streams;  // As many ids follow them.
+  std::optional<std::string_view> group;
+  std::string_view consumer;
+  bool awaits_ack = true;
 };
 
-XReadOptions ReadXReadOptions(const Words& words, Workspace& keys) {
+XReadOptions ReadXReadOptions(const Words& words, bool is_of_group, Workspace& keys) {
   XReadOptions read;
   OptionReader options(words, 1);
   while (!keys.has_failed() && !options.Take("streams", 1)) {
@@ -103,21 +75,27 @@ XReadOptions ReadXReadOptions(const Words& words, Workspace& keys) {
       read.count = count > 0 ? count : kAllElements;
     } else if (options.Take("block", 1)) {
       read.timeout = ReadMilliseconds(options.Next(), keys);
+    } else if (is_of_group && options.Take("group", 2)) {
+      read.group = options.Next();
+      read.consumer = options.Next();
+    } else if (is_of_group && options.Take("noack")) {
+      read.awaits_ack = false;
     } else {
       keys.Fail(SyntaxError().text);
     }
   }
   if (options.rest().size() % 2 != 0) {
-    keys.Fail(
-        "ERR Unbalanced 'xread' list of streams: for each stream key an ID or '$' must be "
-        "specified.");
+    keys.Fail(fmt::format(
+        "ERR Unbalanced '{}' list of streams: for each stream key an ID or '{}' must be specified.",
+        is_of_group ? "xreadgroup" : "xread", is_of_group ? '>' : '$'));
   }
+  if (is_of_group && !read.group) keys.Fail("ERR Missing GROUP option for XREADGROUP");
   read.streams = options.rest().first(options.rest().size() / 2);
   return read;
 }
 
 Reply XRead(const Words& words, Workspace& keys) {
-  const XReadOptions options = ReadXReadOptions(words, keys);
+  const XReadOptions options = ReadXReadOptions(words, /*is_of_group=*/false, keys);
   Words resolved = words;
   auto id = resolved.end() - std::ssize(options.streams);
   Reply found{.kind = Reply::Kind::kNestedMap};
@@ -134,71 +112,100 @@ Reply XRead(const Words& words, Workspace& keys) {
   return Reply::NullArray();
 }
 
-Reply DescribeStream(const Collection& stream, OptionReader options, Workspace& keys) {
-  constexpr int64_t kDefaultCount = 10;
-  const bool is_full = options.Take("full");
-  int64_t count = is_full && options.Take("count", 1) ? ReadInteger(options.Next(), keys) : -1;
-  if (count < 0) count = kDefaultCount;
-  options.Finish(keys);
+Reply DeliverNewEntries(ConsumerGroup& group, const XReadOptions& options, Workspace& keys) {
+  const Sequence& all = group.stream().elements;
+  const size_t count = std::clamp<size_t>(group.RoomForPending(options.consumer), 1, options.count);
+  const DeliveryLimit limit = group.LimitFor(options.consumer, count, options.streams.size());
+  GroupPosition position = group.position();
+  Ranks ranks =
+      PartOf({all.Seek(KeyBehind(position.last_id)), all.size()}, Side::kFront, limit.entries);
+  while (ranks.size() > 1 && all.BytesWithin(ranks) > limit.bytes) ranks.end -= ranks.size() / 2;
 
-  Reply facts = Reply::Map();
-  const auto add = [&](std::string_view name, Reply value) {
-    facts.items.push_back(Copied(name, keys));
-    facts.items.push_back(std::move(value));
-  };
-  const auto entries = [&](Side from, size_t most) {
-    return EntriesReply(stream, AllRanks(stream), from, most, keys);
-  };
-  const auto attributes = StreamAttributes::In(stream.attributes);
-  const StreamId first = stream.size() > 0 ? StreamId::In(stream.elements.At(0).key) : StreamId();
-  add("length", Reply::Integer(stream.size()));
-  add("radix-tree-keys",
-      Reply::Integer(0));  // There is no such tree, but clients expect these two.
-  add("radix-tree-nodes", Reply::Integer(0));
-  add("last-generated-id", Reply::Bulk(attributes.last_id.Text()));
-  add("max-deleted-entry-id", Reply::Bulk(attributes.max_deleted_id.Text()));
-  add("entries-added", Reply::Integer(attributes.entries_added));
-  add("recorded-first-entry-id", Reply::Bulk(first.Text()));
-  if (is_full) {
-    add("entries", entries(Side::kFront, count > 0 ? count : kAllElements));
-    add("groups", Reply::Array());
-  } else {
-    add("groups", Reply::Integer(0));
-    add("first-entry", FirstItemOf(entries(Side::kFront, 1)));
-    add("last-entry", FirstItemOf(entries(Side::kBack, 1)));
+  Reply entries = Reply::Array();
+  for (const auto& [key, fields] : ReadElements(all, ranks, keys)) {
+    const StreamId id = StreamId::In(key);
+    entries.items.push_back(EntryReply(id, fields, keys));
+    position.Advance(id, group.stream());
+    if (options.awaits_ack) group.PutPending({id, options.consumer, keys.around().now});
+    if (limit.IsReached(entries.items.size(), keys)) break;
   }
-  return facts;
+  if (entries.items.empty()) return entries;
+  group.SetPosition(position);
+  group.Touch(options.consumer);
+  keys.task().has_moved = true;
+  return entries;
 }
 
-std::vector<std::string_view> KeysOfXInfo(const Words& words) {
-  if (words.size() < 3) return {};
-  return {words[2]};
+Reply DeliverHistory(ConsumerGroup& group, StreamId after, const XReadOptions& options,
+                     Workspace& keys) {
+  const DeliveryLimit limit =
+      group.LimitFor(options.consumer, options.count, options.streams.size());
+  Reply entries = Reply::Array();
+  group.Touch(options.consumer);
+  group.VisitPending({options.consumer, KeyBehind(after)}, [&](const PendingEntry& pending) {
+    const auto fields = group.stream().elements.Find(pending.id.Key());
+    entries.items.push_back(EntryReply(pending.id, fields, keys));
+    if (fields)
+      group.PutPending({pending.id, options.consumer, keys.around().now, pending.deliveries + 1});
+    return !limit.IsReached(entries.items.size(), keys);
+  });
+  return entries;
 }
 
-Reply XInfo(const Words& words, Workspace& keys) {
-  const std::string what = absl::AsciiStrToLower(words[1]);
-  const int arity = what == "stream"      ? -3
-                    : what == "groups"    ? 3
-                    : what == "consumers" ? 4
-                    : what == "help"      ? 2
-                                          : 0;
-  if (arity == 0) {
-    return Reply::Error(fmt::format("ERR unknown subcommand {}. Try XINFO HELP.", Cited(words[1])));
+Reply NoGroupToRead(std::string_view key, std::string_view group, Workspace& keys) {
+  if (keys.task().awaited.empty()) {
+    return Reply::Error(NoSuchKeyOrGroup(key, group).text + " in XREADGROUP with GROUP option");
   }
-  if (!FitsArity(words, arity)) return WrongArity("xinfo|" + what);
-  if (what == "help") return Reply::Tuple(Reply::Status("XINFO STREAM key [FULL [COUNT count]]"));
-  if (!keys.Exists(words[2])) return NoSuchKey();
-  const Collection stream = keys.FindCollection(words[2], CollectionType::kStream);
-  if (what == "stream") return DescribeStream(stream, {words, 3}, keys);
-  return what == "groups" ? Reply::Array() : Reply::Error("NOGROUP kvd has no consumer groups");
+  return Reply::Error(keys.TypeNameOf(key) == "stream"
+                          ? "NOGROUP the consumer group this client was blocked on no longer exists"
+                          : "UNBLOCKED the stream key no longer exists");
 }
+
+// A group whose key or page was not read counts as missing, which ends the command. Without this,
+// each stream would need passes of its own.
+void AskForAllGroups(std::span<const std::string> streams, std::string_view group,
+                     Workspace& keys) {
+  for (const std::string& key : streams) {
+    if (keys.TypeNameOf(key) == "stream") (void)ConsumerGroup(key, group, keys).exists();
+  }
+}
+
+Reply XReadGroup(const Words& words, Workspace& keys) {
+  const XReadOptions options = ReadXReadOptions(words, /*is_of_group=*/true, keys);
+  const std::string_view name = options.group.value_or("");
+  if (options.streams.size() > 1) AskForAllGroups(options.streams, name, keys);
+  auto next_id = words.end() - std::ssize(options.streams);
+  Reply found{.kind = Reply::Kind::kNestedMap};
+  for (const std::string& key : options.streams) {
+    ConsumerGroup group(key, name, keys);
+    if (!group.exists()) return NoGroupToRead(key, name, keys);
+    const std::string& id = *next_id++;
+    if (id == "$") {
+      return Reply::Error(
+          "ERR The $ ID is meaningless in the context of XREADGROUP: give > for new entries, or an "
+          "ID for this consumer's pending ones");
+    }
+    Reply entries = id == ">" ? DeliverNewEntries(group, options, keys)
+                              : DeliverHistory(group, ReadStreamId(id, keys), options, keys);
+    if (id == ">" && entries.items.empty()) continue;
+    group.Save();
+    found.items.push_back(Copied(key, keys));
+    found.items.push_back(std::move(entries));
+  }
+  if (!found.items.empty() || keys.has_failed()) return found;
+  if (options.timeout) keys.Await(options.streams, *options.timeout);
+  return Reply::NullArray();
+}
+
+constexpr Flags kReadsAsConsumer = kRewrites | kNeedsItsKeys;
 
 constexpr std::array kStreamReadCommands = {
     Command{"xlen", 2, kOneKey, kReads, CountElements<CollectionType::kStream>},
     Command{"xrange", -4, kOneKey, kReads, XRange<Side::kFront>},
     Command{"xrevrange", -4, kOneKey, kReads, XRange<Side::kBack>},
-    Command{"xread", -4, kNoKey, kReads | kBlocks, XRead, FlagsOfXRead, KeysOfXRead},
-    Command{"xinfo", -2, kNoKey, kReads, XInfo, nullptr, KeysOfXInfo},
+    Command{"xread", -4, kNoKey, kReads | kBlocks, XRead, FlagsOfXRead<kReads>, KeysOfXRead},
+    Command{"xreadgroup", -7, kNoKey, kReadsAsConsumer | kBlocks, XReadGroup,
+            FlagsOfXRead<kReadsAsConsumer>, KeysOfXRead},
 };
 
 }  // namespace

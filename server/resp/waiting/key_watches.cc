@@ -5,11 +5,12 @@
 namespace kvd::resp {
 namespace {
 
-bool ReportsPut(const node::WatchUpdate& update) {
-  return std::ranges::any_of(update.pages, [](const auto& page) {
-    return std::ranges::count(page->events, node::WatchEvent::Kind::kPut, &node::WatchEvent::kind) >
-           0;
-  });
+bool HasEvent(const node::WatchUpdate& update, bool is_put) {
+  const auto fits = [is_put](const node::WatchEvent& event) {
+    return (event.kind == node::WatchEvent::Kind::kPut) == is_put;
+  };
+  return std::ranges::any_of(
+      update.pages, [&](const auto& page) { return std::ranges::any_of(page->events, fits); });
 }
 
 }  // namespace
@@ -45,9 +46,18 @@ void KeyWatches::OnUpdate(const std::string& key, const node::WatchUpdate& updat
     });
   }
   backend_.Acknowledge(update.id);
-  if (!update.end && !ReportsPut(update)) return;
-  watches_.at(key).written_at = backend_.Now();
-  on_write_(key);
+  Watch& watch = watches_.at(key);
+  // A new watch has no event for a key that was deleted before it began.
+  const bool may_be_deleted =
+      !watch.has_caught_up || update.end || HasEvent(update, /*is_put=*/false);
+  watch.has_caught_up = !update.end && (watch.has_caught_up || update.caught_up);
+  if (may_be_deleted) watch.deleted_at = backend_.Now();
+  if (update.end || HasEvent(update, /*is_put=*/true)) {
+    watch.written_at = backend_.Now();
+    on_write_(key);
+  } else if (may_be_deleted) {
+    on_deletion_(key);
+  }
 }
 
 void KeyWatches::CloseIfIdle(const std::string& key) {

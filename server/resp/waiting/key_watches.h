@@ -21,9 +21,11 @@ class KeyWatches {
  public:
   static constexpr Duration kLinger = std::chrono::seconds(3);
 
-  // `on_write` is called when a key may have got a new value.
-  KeyWatches(Backend& backend, std::function<void(const std::string& key)> on_write)
-      : backend_(backend), on_write_(std::move(on_write)) {}
+  using OnKey = std::function<void(const std::string& key)>;
+
+  // They are called when a key may have got a new value, and when it may have been deleted.
+  KeyWatches(Backend& backend, OnKey on_write, OnKey on_deletion)
+      : backend_(backend), on_write_(std::move(on_write)), on_deletion_(std::move(on_deletion)) {}
 
   // Adding a key twice is a no-op. All below requires that the key was added and not removed.
   void Add(const std::string& key);
@@ -34,6 +36,11 @@ class KeyWatches {
     return watches_.at(key).written_at >= time;
   }
 
+  // The same for its deletion or expiry.
+  [[nodiscard]] bool IsDeletedSince(const std::string& key, Instant time) const {
+    return watches_.at(key).deleted_at >= time;
+  }
+
   // The key was absent at some moment after `time`, so the writes before then do not matter.
   void OnAbsent(const std::string& key, Instant time);
 
@@ -41,8 +48,10 @@ class KeyWatches {
   struct Watch {
     node::WatchId id = {};
     Instant written_at = Instant::min();  // When the last write was reported.
+    Instant deleted_at = Instant::min();
     std::optional<Instant> removed_at = {};
     bool has_timer = false;
+    bool has_caught_up = false;
   };
 
   void Open(const std::string& key);
@@ -50,7 +59,8 @@ class KeyWatches {
   void CloseIfIdle(const std::string& key);
 
   Backend& backend_;
-  const std::function<void(const std::string&)> on_write_;
+  const OnKey on_write_;
+  const OnKey on_deletion_;
   LookupMap<std::string, Watch> watches_;
 };
 

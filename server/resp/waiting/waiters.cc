@@ -22,7 +22,9 @@ Reply TooManyAwaited(size_t most) {
 Waiters::Waiters(Backend& backend, std::function<void(const std::string&)> wake)
     : backend_(backend),
       wake_(std::move(wake)),
-      watches_(backend, [this](const std::string& key) { Wake(key); }) {}
+      watches_(
+          backend, [this](const std::string& key) { Wake(key); },
+          [this](const std::string& key) { WakeIfAnyIsDue(key); }) {}
 
 void Waiters::Park(Task& task, absl::AnyInvocable<void()> ended) {
   Blocking& blocking = *task.blocking;
@@ -56,7 +58,9 @@ void Waiters::Interrupt(const Task& task, std::optional<Reply> reply) {
 }
 
 bool Waiters::IsDue(const Waiter& waiter, const std::string& key) const {
-  return watches_.IsWrittenSince(key, waiter.blocking().tried_at);
+  const Instant tried_at = waiter.blocking().tried_at;
+  return watches_.IsWrittenSince(key, tried_at) ||
+         (waiter.task->has(kNeedsItsKeys) && watches_.IsDeletedSince(key, tried_at));
 }
 
 // Endless rounds on one key must not keep a waiter from another key that has something for it.
@@ -95,6 +99,7 @@ void Waiters::ClaimLine(const std::string& key, Claim& claim) {
     }
     if (waiter->claim != last_claim_) continue;
     line.tasks.push_back(waiter->task);
+    line.needs_key = line.needs_key || waiter->task->has(kNeedsItsKeys);
     line.is_due = line.is_due || IsDue(*waiter, key);
   }
   if (!line.tasks.empty()) claim.lines.push_back(std::move(line));
@@ -118,6 +123,10 @@ void Waiters::Release(const Claim& claim, bool was_refused) {
 
 void Waiters::OnWoken(const std::string& key) {
   waking_.erase(key);
+  WakeIfAnyIsDue(key);
+}
+
+void Waiters::WakeIfAnyIsDue(const std::string& key) {
   const auto line = lines_.find(key);
   const auto is_left_over = [&](const auto& one) {
     return one.second->claim == 0 && IsDue(*one.second, key);

@@ -1,6 +1,7 @@
 // The blocking commands of this node that have found nothing, in a line for each key. A round that
 // may write a key claims its line, and serves those that it can. A waiter is due for a key that was
-// written since its last attempt, and then a round is asked for.
+// written since its last attempt, and then a round is asked for. For a waiter with kNeedsItsKeys,
+// a deletion counts as a write.
 //
 // A claimed waiter may be in a commit, so neither its timeout nor anything else ends it meanwhile.
 //
@@ -34,6 +35,7 @@ class Waiters {
     std::string_view key;
     std::vector<Task*> tasks = {};  // Oldest first.
     bool is_due = false;
+    bool needs_key = false;   // One of the tasks has kNeedsItsKeys.
     bool is_drained = false;  // The round sets this if the key was absent.
   };
 
@@ -79,6 +81,7 @@ class Waiters {
   [[nodiscard]] bool MayClaim(const Waiter& waiter, const std::string& key) const;
   void ClaimLine(const std::string& key, Claim& claim);
   void Wake(const std::string& key);
+  void WakeIfAnyIsDue(const std::string& key);
   void WakeIfDue(const Waiter& waiter);
   [[nodiscard]] Waiter Take(uint64_t ticket);
   void EndSoon(Waiter waiter);

@@ -72,7 +72,7 @@ TEST_F(CommandsTest, ACommandThatFailsHalfWayChangesNothing) {
 }
 
 TEST_F(CommandsTest, WhatIsLackingIsNamedAndAbortsATransaction) {
-  EXPECT_EQ(Say("XACK s g 1"), "-ERR unknown command 'XACK': kvd has no consumer groups");
+  EXPECT_EQ(Say("PFCOUNT p"), "-ERR unknown command 'PFCOUNT': kvd has no HyperLogLog");
   EXPECT_THAT(Say("MULTI\nSET k v\npfadd p a\nEXEC"), HasSubstr("no HyperLogLog -EXECABORT"));
   EXPECT_TRUE(backend_.keys.empty());
 }

@@ -83,7 +83,8 @@ class FakeBackend final : public Backend {
             true,
             has_collections && allows_parts,
             has_collections && has_staging,
-            shares_scripts};
+            shares_scripts,
+            has_collections && has_consumer_groups};
   }
 
   Settings in_effect{.resp = {}, .limits = {}, .uri_prefix = "kvd://test/"};
@@ -92,6 +93,7 @@ class FakeBackend final : public Backend {
   bool allows_parts = true;
   bool has_staging = true;
   bool shares_scripts = true;
+  bool has_consumer_groups = true;
   bool holds_updates = false;  // Watches report nothing meanwhile.
   int answers_to_lose = 0;     // So many writes are carried out, and get OUTCOME_UNKNOWN.
   uint32_t access_revision = 0;

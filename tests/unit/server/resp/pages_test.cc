@@ -84,6 +84,15 @@ std::string DrawCommand(Random& random) {
                                         "XADD x 1-* a b",
                                         "XDEL x 1-#",
                                         "XTRIM x MAXLEN #",
+                                        "XGROUP CREATE x g? 0 MKSTREAM",
+                                        "XREADGROUP GROUP g? c? COUNT # STREAMS x >",
+                                        "XREADGROUP GROUP g? c? STREAMS x 1-#",
+                                        "XACK x g? 1-# 1-# 1-#",
+                                        "XAUTOCLAIM x g? c? 0 1-# COUNT 3",
+                                        "XGROUP DELCONSUMER x g0 c?",
+                                        "XGROUP DESTROY x g0",
+                                        "XPENDING x g?",
+                                        "XINFO GROUPS x",
                                         "XREVRANGE x + 1-#"};
   std::string command;
   for (const char letter : std::string_view(kForms[random.Below(kForms.size())])) {

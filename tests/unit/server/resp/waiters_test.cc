@@ -109,6 +109,43 @@ TEST_F(WaitersTest, AllReadersOfAStreamGetWhatFollowsTheirFirstAttempt) {
   EXPECT_TRUE(patient.is_blocked());
 }
 
+TEST_F(WaitersTest, EachGroupGivesANewEntryToItsOldestWaiter) {
+  Tell(remote_, "XGROUP CREATE s g $ MKSTREAM\nXGROUP CREATE s h $");
+  Session& first = Block("XREADGROUP GROUP g a BLOCK 0 STREAMS s >");
+  Session& second = Block("XREADGROUP GROUP g b BLOCK 0 STREAMS s >");
+  Session& other = Block("XREADGROUP GROUP h a NOACK BLOCK 0 STREAMS s >");
+  Tell(remote_, "XADD s 1-0 f v");
+  EXPECT_THAT(Heard(first), HasSubstr("1-0"));
+  EXPECT_THAT(Heard(other), HasSubstr("1-0"));
+  EXPECT_TRUE(second.is_blocked());
+  Tell(remote_, "XGROUP SETID s g 0");
+  EXPECT_THAT(Heard(second), HasSubstr("1-0"));
+}
+
+TEST_F(WaitersTest, AConsumerStopsWaitingWhenItsGroupOrStreamIsGone) {
+  for (Session* destroyer : {&session_, &remote_}) {
+    for (const auto& [line, error] :
+         {std::pair("XGROUP DESTROY s g", "-NOGROUP"), std::pair("DEL s", "-UNBLOCKED"),
+          std::pair("SET s v", "-UNBLOCKED"), std::pair("RENAME s t", "-UNBLOCKED")}) {
+      Tell(remote_, "DEL s\nXGROUP CREATE s g $ MKSTREAM");
+      Session& reader = Block("XREAD BLOCK 0 STREAMS s $");
+      Session& consumer = Block("XREADGROUP GROUP g a BLOCK 0 STREAMS s >");
+      Tell(*destroyer, line);
+      EXPECT_THAT(Heard(consumer), StartsWith(error)) << line;
+      EXPECT_TRUE(reader.is_blocked()) << line;
+    }
+  }
+}
+
+TEST_F(WaitersTest, AConsumerNoticesADeletionThatNoWatchHasSeen) {
+  Tell(remote_, "XGROUP CREATE s g $ MKSTREAM");
+  Session& consumer = Block("XREADGROUP GROUP g a BLOCK 0 STREAMS s >");
+  backend_.EndWatches(Reason::kOverloaded);
+  Settle(Duration::zero());
+  Say(remote_, "DEL s");
+  EXPECT_THAT(Heard(consumer), StartsWith("-UNBLOCKED"));
+}
+
 TEST_F(WaitersTest, AWatchThatEndsOrRestartsMissesNoWrite) {
   Session& waiter = Block("BLPOP q 0\nBLPOP q 0");
   backend_.EndWatches(Reason::kOverloaded);
