@@ -19,7 +19,8 @@ add_library(kvd_simulation STATIC
   actors/bit_rot.cc actors/time_travel.cc actors/trials.cc actors/value_cache.cc actors/watchers.cc
   actors/silent_corruption.cc
   machine/applier.cc machine/log_writer.cc machine/machine.cc machine/process.cc
-  redis/backend.cc redis/checker.cc redis/clients.cc redis/port.cc redis/workload.cc
+  redis/backend.cc redis/checker.cc redis/clients.cc redis/consumers.cc
+  redis/port.cc redis/workload.cc
   rules/consensus.cc rules/electorate.cc rules/history.cc rules/key_rules.cc rules/ledger.cc
   rules/catch_up.cc rules/intents.cc rules/truth.cc
   world/disk.cc world/links.cc world/network.cc world/recovery.cc world/release.cc world/swarm.cc

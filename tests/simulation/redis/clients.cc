@@ -33,7 +33,9 @@ RedisClients::RedisClients(const Surroundings& around,
       workload_(random_.Next()),
       checker_(around, workload_.mixes_lists()),
       disturbed_ppm_(static_cast<uint32_t>(random_.Below(4)) * 100'000),
-      think_max_(around.swarm.safety_phase / static_cast<int64_t>(random_.Between(30, 120))) {}
+      think_max_(around.swarm.safety_phase / static_cast<int64_t>(random_.Between(30, 120))) {
+  if (seed % 4 == 0) consumers_.emplace(world_, random_.Next());
+}
 
 void RedisClients::Start() {
   FollowProcesses();
@@ -101,7 +103,11 @@ void RedisClients::Act(Client& client) {
     return;
   }
   for (int count = random_.Below(4) == 0 ? 3 : 1; count > 0; --count) {
-    for (const RedisRequest& request : workload_.Draw()) Send(client, request);
+    if (consumers_ && random_.Below(3) != 0) {
+      Send(client, consumers_->Draw());
+    } else {
+      for (const RedisRequest& request : workload_.Draw()) Send(client, request);
+    }
   }
   if (!random_.Chance(disturbed_ppm_)) return;
   const Duration commit_time = 6 * (around_.swarm.delay_max + around_.swarm.distance);
@@ -154,6 +160,7 @@ void RedisClients::OnReply(Client& client, const RedisReply& reply) {
   const RedisRequest request = std::move(client.unanswered.front());
   client.unanswered.pop_front();
   checker_.OnReply(request, reply);
+  if (consumers_) consumers_->OnReply(request, reply);
   if (reply.is_unknown()) client.server.in_doubt.push_back(request);
   if (!reply.error.empty()) {
     ++client.errors;
@@ -192,9 +199,22 @@ void RedisClients::AskUntilAnswered(const RedisRequest& request) {
   }
 }
 
+void RedisClients::FinishConsumers(const StreamConsumers& consumers) {
+  const size_t delivered = consumers.delivered();
+  const bool has_waiter = std::ranges::any_of(clients_, [](const Client& client) {
+    return !client.unanswered.empty() &&
+           client.unanswered.front().kind == RedisRequest::Kind::kReadNew;
+  });
+  for (const RedisRequest& request : StreamConsumers::Inventory()) AskUntilAnswered(request);
+  if (has_waiter && consumers.delivered() > delivered) {
+    world_.Fail(FailureKind::kNoProgress, "after healing, a consumer waits beside new entries");
+  }
+}
+
 void RedisClients::Finish() {
   AwaitIdle();
   for (const RedisRequest& request : RedisWorkload::Inventory()) AskUntilAnswered(request);
+  if (consumers_) FinishConsumers(*consumers_);
   if (world_.failure()) return;
   checker_.CheckJobs();
   for (const Client& client : clients_) {

@@ -8,11 +8,13 @@
 #include <deque>
 #include <list>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "tests/simulation/redis/checker.h"
+#include "tests/simulation/redis/consumers.h"
 #include "tests/simulation/redis/port.h"
 #include "tests/simulation/redis/workload.h"
 
@@ -59,6 +61,7 @@ class RedisClients {
   void OnOutput(Client& client, std::string_view bytes);
   void OnReply(Client& client, const RedisReply& reply);
   void AwaitIdle();
+  void FinishConsumers(const StreamConsumers& consumers);
   void AskUntilAnswered(const RedisRequest& request);
 
   const Surroundings& around_;
@@ -67,7 +70,8 @@ class RedisClients {
   Random random_;
   RedisWorkload workload_;
   RedisChecker checker_;
-  std::list<Server> servers_;  // Of all processes so far.
+  std::optional<StreamConsumers> consumers_;  // In every fourth run.
+  std::list<Server> servers_;                 // Of all processes so far.
   std::vector<Server*> running_;
   std::list<Client> clients_;
   const uint32_t disturbed_ppm_;

@@ -23,7 +23,13 @@ struct RedisRequest {
     kSum,   // Of all accounts, which is always 0.
     kPublish,
     kSubscribe,
-    kInventory  // All jobs of a queue, at the end.
+    kCreateGroup,
+    kAddEntry,
+    kReadNew,
+    kReadAgain,  // Pending entries, of its own consumer or of others.
+    kAcknowledge,
+    kListPending,  // All of them, at the end.
+    kInventory     // All jobs of a queue, at the end.
   };
   static constexpr uint32_t kMostPops = 2;
 
@@ -34,6 +40,7 @@ struct RedisRequest {
   uint32_t pops = 0;                    // At most.
   bool blocks = false;
   bool is_reversible = true;
+  std::string entry = {};  // The id that it acknowledges.
 };
 
 // A reply without its nesting.
