@@ -1,4 +1,4 @@
-"""The producers and workers of five job queues, as processes.
+"""The producers and workers of six job queues, as processes.
 
 A library's program finds the nodes through Sentinel, at the ports in the variable PORTS.
 
@@ -13,6 +13,7 @@ import hashlib
 import json
 import os
 import select
+import shlex
 import signal
 import subprocess
 import sys
@@ -35,6 +36,7 @@ class Library(NamedTuple):
     program: Command
     counts: str  # The commands that count its unfinished jobs.
     at_risk: int = 0  # The jobs that a worker can have popped without a copy in another key.
+    has_workers_killed: bool = False
 
 
 LIBRARIES = {
@@ -56,6 +58,12 @@ LIBRARIES = {
         libraries.go, [MADE / "go/asynq"],
         "llen asynq:{default}:pending, llen asynq:{default}:active, "
         "zcard asynq:{default}:scheduled, zcard asynq:{default}:retry"),
+    "faststream": Library(
+        libraries.python,
+        [MADE / "python/bin/python", "-B", CLIENTS / "python/queues/with_faststream.py"],
+        # The pending entries and the lag.
+        "eval 'local g = redis.call(unpack(ARGV))[1] return g[6] + g[12]' 0 xinfo groups jobs",
+        has_workers_killed=True),
 }
 
 
@@ -77,7 +85,7 @@ class Site(NamedTuple):
                 stdin=pipe, stdout=pipe or log)
 
     def unfinished(self) -> int:
-        counts = [tuple(words.split()) for words in self.library.counts.split(",")]
+        counts = [tuple(shlex.split(words)) for words in self.library.counts.split(", ")]
         with Client(self.cluster.resp("n1")) as client:
             return sum(client.pipeline(("multi",), *counts, ("exec",))[-1])
 
@@ -146,6 +154,9 @@ class Workers:
             if outcome == "done":
                 self.done[int(number)] += 1
         return len(self.done)
+
+    def kill(self, node: str) -> None:
+        end(self._processes[node])
 
     def drain(self, accepted: list[Accepted]) -> list[int]:
         """Waits until the queue is empty. Returns the numbers of the jobs that were never done."""

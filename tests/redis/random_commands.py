@@ -33,6 +33,10 @@ WORDS = {kind: keys * 40 + ALL_KEYS for kind, keys in KEYS.items()} | {
     "NEW": IDS + [f"{time}-*" for time in range(12)] * 4,
     "FROM": IDS + ["-"] * 40 + [f"({each}" for each in IDS[::3]],
     "TO": IDS + ["+"] * 40 + [f"({each}" for each in IDS[::3]],
+    "GROUP": ["g", "g", "g", "gg", ""],
+    "READER": ["ann", "ann", "an", "bob", ""],
+    "UNREAD": [">"],
+    "AGE": ["0", "0", "0", "-1", "3600000"],
     "SIDE": ["left", "RIGHT"],
     "GLOB": ["*", "?", "[a-c]", "l*g", "[^a]*", "1*"],
     "BITS": ["u1", "u4", "u8", "u63", "i1", "i5", "i16", "i64", "u64"],
@@ -53,6 +57,7 @@ sadd SET {ITEM} {ITEM}
 zadd ZSET {SCORE ITEM} {SCORE ITEM}
 hset HASH {ITEM ITEM}
 xadd STREAM NEW {ITEM ITEM}
+xreadgroup group GROUP READER [count COUNT] streams STREAM UNREAD
 """.strip().splitlines()
 
 BULK = """
@@ -120,6 +125,12 @@ xlen STREAM
 xdel STREAM {ID}
 xtrim STREAM (maxlen [=] COUNT|minid [=] ID)
 xread [count COUNT] streams (STREAM ID|STREAM STREAM (ID|$) ID)
+xreadgroup group GROUP READER [count COUNT] [noack] streams STREAM (ID|0|UNREAD)
+xack STREAM GROUP {ID} {ID}
+xpending STREAM GROUP [[idle AGE] FROM TO COUNT [READER]]
+xclaim STREAM GROUP READER AGE {ID} {ID} [force] [justid] [retrycount COUNT] [lastid ID]
+xclaim STREAM GROUP READER 0 {ID} {ID} (idle 7200000|time 1000|time -5) force
+xautoclaim STREAM GROUP READER AGE FROM [count COUNT] [justid]
 (set|append|getset|setnx) STRING ITEM
 (get|strlen|getdel) STRING
 mget {KEY}
@@ -141,6 +152,12 @@ bzmpop 0.002 2 ZSET ZSET (min|max) [count COUNT]
 xread block 2 streams STREAM (ID|$)
 xadd new NEW a b; xsetid new ID [entriesadded COUNT] [maxdeletedid ID]; rename new STREAM
 xinfo stream STREAM [full [count COUNT]]
+xinfo (groups STREAM|consumers STREAM GROUP)
+{xgroup create STREAM GROUP 0;} xgroup create STREAM GROUP (ID|$) [mkstream] [entriesread COUNT]
+xgroup create stream1 g 0; xreadgroup group g READER count COUNT streams stream1 UNREAD
+xgroup (setid STREAM GROUP (ID|0|$) [entriesread COUNT]|destroy STREAM GROUP)
+xgroup (createconsumer|delconsumer) STREAM GROUP READER
+xreadgroup group GROUP READER block 2 streams stream1 stream2 UNREAD (UNREAD|0)
 bitfield STRING {(get BITS OFFSET|[overflow (wrap|sat|fail)] (set|incrby) BITS OFFSET NUMBER)}
 bitfield_ro STRING {get BITS OFFSET}
 copy SET popped; spop popped [COUNT]; scard popped; del popped

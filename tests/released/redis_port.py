@@ -44,6 +44,7 @@ COLLECTIONS: dict[Command, Command] = {
     ("zadd", "zset", 2, "a", 1, "b"): ("zrange", "zset", 0, -1, "withscores"),
     ("xadd", "stream", "*", "a", "b"): ("xrange", "stream", "-", "+")}
 GROW: Command = ("rpush", "list", *[b"v" * 1000] * 700)
+CREATE_GROUP: Command = ("xgroup", "create", "grouped", "g", 0, "mkstream")
 REFUSAL = ("list", "is a large collection", "newer than 0.9.0")
 GAINED: list[Command] = [
     *COLLECTIONS, ("publish", "news", "a"),
@@ -85,6 +86,20 @@ def check_refused(cluster: RespCluster, node: str) -> None:
     expect("the keys after these refusals", say(cluster, node, ("keys", "*")), [[b"large"]])
 
 
+def check_group_refused(cluster: RespCluster, node: str) -> None:
+    reply, exists = say(cluster, node, CREATE_GROUP, ("exists", "grouped"))
+    expect(f"a consumer group in a half-upgraded cluster: {reply}",
+           ("NODE_TOO_OLD" in str(reply), exists), (True, 0))
+
+
+def deliver_to_group(cluster: RespCluster) -> None:
+    """So many entries that the stream has pages, if those are allowed."""
+    *_, pending = say(cluster, "n1", *[("xadd", "grouped", "*", "a", "b")] * 100,
+                      ("xreadgroup", "group", "g", "c", "streams", "grouped", ">"),
+                      ("xpending", "grouped", "g"))
+    expect(f"pending entries: {pending}", pending[0], 100)
+
+
 def check_watch(kvctl: Path, cluster: RespCluster) -> None:
     """A change of one field arrives as the whole value."""
     command = [str(kvctl), "-e", cluster.endpoints(), "-o", "json", "watch", "large"]
@@ -111,8 +126,11 @@ def ways_to_copy(target: RespCluster, folder: Path) -> list[tuple[list[str], lis
 
 
 def check_tools(kvctl: Path, cluster: RespCluster, target: RespCluster, folder: Path) -> None:
-    """Messages are no keys, and every copy has the collections."""
-    reads: list[Command] = [("keys", "*"), ("hgetall", "large"), *COLLECTIONS.values()]
+    """Messages are no keys, and every copy has the collections and their consumer groups."""
+    reads: list[Command] = [("keys", "*"), ("hgetall", "large"), *COLLECTIONS.values(),
+                            ("xinfo", "stream", "grouped", "full", "count", 0)]
+    await_that("a group is created", lambda: say(cluster, "n1", CREATE_GROUP) == ["OK"])
+    deliver_to_group(cluster)
     stored = say(cluster, "n1", *reads)
     expect("kvctl count", ask(kvctl, cluster.endpoints(), "count"), {"count": len(stored[0])})
     for way in ways_to_copy(target, folder):
@@ -120,6 +138,7 @@ def check_tools(kvctl: Path, cluster: RespCluster, target: RespCluster, folder: 
             ran = run(kvctl, where.endpoints(), *words)
             expect(f"{words}: {ran.stderr}", ran.returncode, 0)
         expect(f"after {words[0]}", say(target, "n1", *reads, ("flushall",)), [*stored, "OK"])
+    say(cluster, "n1", ("del", "grouped"))
 
 
 def check_not_allowed(cluster: RespCluster) -> None:
@@ -165,6 +184,7 @@ def check_names_work(kvctl: Path, cluster: RespCluster) -> None:
 
 def upgrade(cluster: RespCluster, new: Path, gains_collections: bool) -> None:
     fields, replies = dict(FIELDS), released_replies(cluster, "n1")
+    gains_groups = isinstance(say(cluster, "n1", ("xgroup", "help"))[0], Error)
     say(cluster, "n1", ("hset", "large", *(word for pair in fields.items() for word in pair)))
     for node in cluster.nodes:
         cluster.stop(node)
@@ -175,6 +195,8 @@ def upgrade(cluster: RespCluster, new: Path, gains_collections: bool) -> None:
                 say(cluster, each, ("publish", "news", "a")) == [0] for each in cluster.nodes))
         elif gains_collections:
             check_refused(cluster, node)
+        if gains_groups and node != cluster.nodes[-1]:
+            check_group_refused(cluster, node)
         check_as_released(cluster, replies, fields)
     expect("errors after the upgrade",
            [reply for reply in say(cluster, "n1", *GAINED) if isinstance(reply, Error)], [])

@@ -1,4 +1,4 @@
-"""What the programs for Celery and RQ share. tests/redis/job_queues.py has their protocol."""
+"""What the programs in this folder share. tests/redis/job_queues.py has their protocol."""
 
 import json
 import os
