@@ -303,7 +303,8 @@ void Port::OpenSession(uint64_t id, Connection& connection) {
   const Socket& socket = connection.socket.unshared();
   Client client{.address = connection.from,
                 .node_address = options_.advertised.value_or(socket.local_address()),
-                .needs_identity = options_.asks_clients};
+                .needs_identity = options_.asks_clients,
+                .fd = socket.fd()};
   if (const auto* tls = socket.tls()) {
     client.certified = security::IdentityOf(*tls, backend_.settings().uri_prefix);
   }

@@ -37,6 +37,7 @@ struct Client {
   Subscriptions subscriptions = {};
 
   // For CLIENT LIST.
+  int fd = -1;
   std::string name = {};
   std::string library = {};
   std::string library_version = {};

@@ -73,6 +73,7 @@ struct ClientFilter {
   bool skips_self = false;
 };
 
+// Libraries expect every field of Redis 7.0, so those of buffers that kvd lacks are 0.
 std::string DescribeSession(const Session& session, Instant now) {
   const Client& client = session.dialogue().client();
   const auto& topics = client.subscriptions.names;
@@ -82,15 +83,18 @@ std::string DescribeSession(const Session& session, Instant now) {
   if (queued) flags += 'x';
   if (session.is_blocked()) flags += 'b';
   return fmt::format(
-      "id={} addr={} laddr={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
-      "multi={} omem={} tot-mem={} cmd={} user={} resp={} lib-name={} lib-ver={}\n",
-      client.id, client.address.ToString(), client.node_address.ToString(), client.name,
+      "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
+      "multi={} qbuf={} qbuf-free=0 argv-mem={} multi-mem={} rbs=0 rbp=0 obl=0 oll=0 omem={} "
+      "tot-mem={} events={} cmd={} user={} redir=-1 resp={} lib-name={} lib-ver={}\n",
+      client.id, client.address.ToString(), client.node_address.ToString(), client.fd, client.name,
       (now - client.connected_at) / std::chrono::seconds(1),
       (now - client.heard_at) / std::chrono::seconds(1), flags.empty() ? "N" : flags,
       client.database, topics[TopicKind::kChannel].size(), topics[TopicKind::kPattern].size(),
       topics[TopicKind::kShardChannel].size(), queued ? std::to_string(*queued) : "-1",
-      session.unsent_bytes(), session.bytes(), client.last_command, UserNameOf(client),
-      static_cast<int>(client.protocol), client.library, client.library_version);
+      session.input_bytes(), session.queued_bytes(), session.dialogue().multi_bytes(),
+      session.unsent_bytes(), session.bytes(), session.unsent_bytes() > 0 ? "rw" : "r",
+      client.last_command, UserNameOf(client), static_cast<int>(client.protocol), client.library,
+      client.library_version);
 }
 
 }  // namespace

@@ -58,8 +58,10 @@ class Dialogue {
 
   // The memory of an open MULTI, of WATCH and of subscriptions.
   [[nodiscard]] size_t bytes() const {
-    return (multi_ ? multi_->bytes + multi_->script_bytes : 0) + watched_bytes_ +
-           client_.subscriptions.bytes;
+    return multi_bytes() + watched_bytes_ + client_.subscriptions.bytes;
+  }
+  [[nodiscard]] size_t multi_bytes() const {
+    return multi_ ? multi_->bytes + multi_->script_bytes : 0;
   }
 
  private:

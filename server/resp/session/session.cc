@@ -337,8 +337,8 @@ bool Session::has_room() const {
 }
 
 size_t Session::bytes() const {
-  return unparsed_.size() + parser_.bytes() + dialogue_.bytes() + queued_bytes_ - running_bytes_ +
-         output_.held_bytes() + unsent_pops_.bytes();
+  return input_bytes() + dialogue_.bytes() + queued_bytes_ - running_bytes_ + output_.held_bytes() +
+         unsent_pops_.bytes();
 }
 
 }  // namespace kvd::resp

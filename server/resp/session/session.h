@@ -104,6 +104,8 @@ class Session : public std::enable_shared_from_this<Session> {
   [[nodiscard]] bool wants_input() const { return has_room() && unparsed_.empty(); }
   [[nodiscard]] bool is_over() const { return !takes_input_ && queue_.empty() && unsent().empty(); }
   [[nodiscard]] size_t bytes() const;  // The memory that Close() would free.
+  [[nodiscard]] size_t input_bytes() const { return unparsed_.size() + parser_.bytes(); }
+  [[nodiscard]] size_t queued_bytes() const { return queued_bytes_; }
   [[nodiscard]] const Dialogue& dialogue() const { return dialogue_; }
   [[nodiscard]] bool spoke_http() const { return spoke_http_; }
   [[nodiscard]] const std::string& why_dropped() const { return why_dropped_; }

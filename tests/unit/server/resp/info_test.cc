@@ -59,6 +59,16 @@ TEST_F(InfoTest, CensusRestsAfterSlowScansAndInfoOutlivesAnOutage) {
   EXPECT_EQ(backend_.served.size(), 3U);
 }
 
+TEST_F(InfoTest, ClientListHasEveryFieldOfRedis) {
+  Say(Connect({.fd = 9}), "MULTI\nSET k v");
+  EXPECT_THAT(
+      Say("CLIENT LIST ID 2"),
+      ::testing::ContainsRegex(
+          "id=2 addr=.* laddr=.* fd=9 name= age=0 idle=0 flags=x db=0 sub=0 psub=0 ssub=0 "
+          "multi=1 qbuf=[0-9]+ qbuf-free=0 argv-mem=0 multi-mem=[1-9][0-9]* rbs=0 rbp=0 obl=0 "
+          "oll=0 omem=0 tot-mem=[0-9]+ events=r cmd=set user=default redir=-1 resp=2 "));
+}
+
 TEST_F(InfoTest, ClientSeesAndKillsOnlyConnectionsOfItsIdentity) {
   Session& own = Connect();
   Session& other = Connect(
