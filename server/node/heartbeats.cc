@@ -16,7 +16,7 @@ auto NewsIn(const Heartbeat& heartbeat) {
                     heartbeat.load.disk_full, heartbeat.load.damaged,
                     IsCaughtUp(heartbeat.load.lag), heartbeat.watched, heartbeat.load.locks.is_used,
                     heartbeat.load.locks.oldest >= std::chrono::seconds(1),
-                    heartbeat.load.configured, heartbeat.load.damage);
+                    heartbeat.load.configured, heartbeat.load.damage, heartbeat.load.sentinel);
 }
 
 // The gateway enforces a policy before it is on disk, but a restart would forget it.
@@ -109,7 +109,8 @@ Load Heartbeats::LoadAt(Instant now) const {
           .locks = locks_.Load(),
           .configured = AsStored(configured_, context_.topology),
           .damage = damage_.Report(),
-          .catch_up_bytes_per_second = catch_up_.BytesPerSecond()};
+          .catch_up_bytes_per_second = catch_up_.BytesPerSecond(),
+          .sentinel = sentinel_};
 }
 
 // Uses the count that this shard last sent to its peers, not a fresh one, so that all nodes show

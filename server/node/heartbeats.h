@@ -52,6 +52,7 @@ class Heartbeats {
   void SendTo(NodeId peer, Instant now);
 
   void SetConfigured(const Configured& configured) { configured_ = configured; }
+  void SetSentinel(const SentinelReport& sentinel) { sentinel_ = sentinel; }
 
   // The state that this shard reports in heartbeats. Only shard 0 fills in Load::lag.
   [[nodiscard]] Load LoadAt(Instant now) const;
@@ -78,6 +79,7 @@ class Heartbeats {
   const RecentEvents& recent_;
   const LockTable& locks_;
   Configured configured_;
+  SentinelReport sentinel_;
   ProgressMeter catch_up_;  // Of this node's own lag.
   Heartbeat common_;        // The fields that are the same for all peers, as last sent.
 };

@@ -412,6 +412,10 @@ void Node::SetConfigured(const Configured& configured) {
   parts_->heartbeats.SetConfigured(configured);
 }
 
+void Node::SetSentinel(const SentinelReport& sentinel) {
+  parts_->heartbeats.SetSentinel(sentinel);
+}
+
 void Node::SetLimits(const RequestLimits& limits) {
   parts_->admission.SetLimits(limits);
 }

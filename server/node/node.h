@@ -135,8 +135,9 @@ class Node {
   // Sends a membership change to `leader`, possibly this node. Replies: Effects::step_answers.
   void SendStep(NodeId leader, const Step& step, Instant now);
 
-  // Sets what heartbeats report of this node's cluster file.
+  // Sets what heartbeats report of this node's cluster file, and of its Redis port.
   void SetConfigured(const Configured& configured);
+  void SetSentinel(const SentinelReport& sentinel);
 
   // StartDraining() hands over all leaderships and notifies the peers at once. StopAccepting()
   // refuses new requests. GiveUp() answers all requests in flight as if they had timed out.

@@ -96,6 +96,14 @@ struct Configured {
   friend bool operator==(const Configured&, const Configured&) = default;
 };
 
+// What a node's Redis port tells those of the other nodes; see resp::MasterElection.
+struct SentinelReport {
+  std::string address = {};  // Empty: the port takes no clients, or does not know its address.
+  uint64_t epoch = 0;        // In which it last became the master; 0: never.
+
+  friend bool operator==(const SentinelReport&, const SentinelReport&) = default;
+};
+
 // The state that a node reports about itself.
 struct Load {
   uint64_t keys = 0;
@@ -118,6 +126,7 @@ struct Load {
   Configured configured = {};
   DamageReport damage = {};
   uint64_t catch_up_bytes_per_second = 0;  // How fast `lag.bytes` shrinks.
+  SentinelReport sentinel = {};
 };
 
 // One of the `count` shards of a node, see shard.h. REQUIRES: index < count.

@@ -169,6 +169,7 @@ std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
                          .memory_needed_bytes = in.memory_needed_bytes(),
                          .memory_limit_bytes = in.memory_limit_bytes()};
   out.load.damage = ReadDamage(in);
+  out.load.sentinel = {.address = in.sentinel_address(), .epoch = in.sentinel_epoch()};
   out.disk_delay = FromMilliseconds(in.disk_delay_ms());
   out.clock = in.clock_ms();
   for (const auto& clock : in.silent_clocks()) {
@@ -224,6 +225,8 @@ void Write(const node::Heartbeat& in, peer_pb::Heartbeat& out) {
   out.set_access_revision(in.load.configured.access_revision);
   out.set_memory_limit_bytes(in.load.configured.memory_limit_bytes);
   WriteDamage(in.load.damage, out);
+  if (!in.load.sentinel.address.empty()) out.set_sentinel_address(in.load.sentinel.address);
+  out.set_sentinel_epoch(in.load.sentinel.epoch);
   out.set_disk_delay_ms(ToMilliseconds(in.disk_delay));
   out.set_clock_ms(in.clock);
   for (const auto& [member, time] : in.silent_clocks) {

@@ -60,6 +60,14 @@ TEST(HeartbeatPausesTest, AllNodesLearnOfAReloadWithinOneInterval) {
   }
 }
 
+TEST(HeartbeatPausesTest, AllNodesLearnOfANewRedisMasterWithinOneInterval) {
+  IdleWorld world({.nodes = 24, .partitions = 32});
+  world.at(kOpposite).SetSentinel({"host:6379", 2});
+  world.Pass(110ms);
+  for (const NodeId by : world.nodes())
+    EXPECT_EQ(world.Seen(by, kOpposite).load->sentinel.epoch, 2U);
+}
+
 TEST(HeartbeatPausesTest, MoreNodesDoNotSendMoreFrames) {
   IdleWorld world({.nodes = 24, .partitions = 32});
   EXPECT_LE(world.CountFramesPerNodeAndSecond(), 55U);
