@@ -60,6 +60,7 @@ enum class Feature : uint32_t {
   kStaging = 8,            // An edit may take parts from a draft, and a reservation may be firm.
   kSharedScripts = 8,      // The cluster stores the scripts that Redis clients have loaded.
   kConsumerGroups = 8,     // Streams of the Redis port may have consumer groups.
+  kSharedMaster = 8,       // In a cluster founded with it, Sentinels name one master by default.
   kMixedShards = 8,        // An echoed heartbeat counts although the nodes differ in their shards.
 };
 

@@ -121,8 +121,9 @@ inline constexpr uint32_t kMaxRespDatabases = 16;
 struct RespSettings {
   RespOrder order = RespOrder::kStrict;
   std::vector<RespUser> users;
-  std::optional<uint32_t> databases;  // The default depends on when the cluster was founded.
-  std::string sentinel_name;          // Empty: nodes do not answer as Sentinels.
+  std::optional<uint32_t> databases;       // The default depends on when the cluster was founded.
+  std::string sentinel_name;               // Empty: nodes do not answer as Sentinels.
+  std::optional<bool> shared_master = {};  // The default depends on when the cluster was founded.
   bool scripts = true;
   bool allow_unfixed_lua = false;
   ScriptErrors script_errors = ScriptErrors::kUndo;

@@ -230,6 +230,7 @@ void ReadResp(Section in, RespSettings& out) {
   Set(out.order, in.OneOf("order", kRespOrders));
   Set(out.databases, in.Number("databases", {1, kMaxRespDatabases}));
   Set(out.sentinel_name, in.Text("sentinel_name", kLabel));
+  Set(out.shared_master, in.Boolean("shared_master"));
   Set(out.scripts, in.Boolean("scripts"));
   Set(out.allow_unfixed_lua, in.Boolean("allow_unfixed_lua"));
   Set(out.script_errors, in.OneOf("script_errors", kScriptErrors));

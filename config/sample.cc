@@ -50,8 +50,8 @@ nodes:                           # These nodes are examples.
     peer_listen: 127.0.0.1:7401  # The node listens here for other nodes. The default is
                                  # peer_address.
     # resp_advertise: n1.example.net:6379
-                                 # As a Sentinel, the node sends Redis clients to this address. The
-                                 # default is the address at which their connection has arrived.
+                                 # Sentinels name the node by this address. The default is
+                                 # resp_listen, unless that means all interfaces.
     zone: rack-a                 # Nodes that can fail together, such as those of a rack, share a
                                  # zone. Replicas are spread over zones. By default each node is a
                                  # zone of its own.
@@ -114,8 +114,11 @@ defaults:                        # These keys apply to all nodes. Any key of a n
 #                                  # order. With per_key, only those that share a key do.
 #   databases: 16                  # SELECT knows this many databases, from 1 to 16. The default is
 #                                  # 16, but 1 in a cluster that was founded below feature level 7.
-#   sentinel_name: mymaster        # Every node also answers as a Sentinel, and names itself as the
-#                                  # master of this name. By default none does.
+#   sentinel_name: mymaster        # Every node also answers as a Sentinel, for a master of this
+#                                  # name. By default none does.
+#   shared_master: true            # With true, all Sentinels name the same node as the master. With
+#                                  # false, each names itself. The default is true, but false in a
+#                                  # cluster that was founded below feature level 8.
 #   scripts: true                  # false refuses all Lua scripts.
 #   allow_unfixed_lua: false       # true runs scripts even if the Lua library lacks the fix for
 #                                  # CVE-2014-5461.

@@ -74,9 +74,10 @@ class QueuesPageTest(unittest.TestCase):
         self.assertIn("NOAUTH", self.redis("10.0.0.1", "lpush jobs spam"))
 
         self.environment["REDISCLI_AUTH"] = password
-        for host in ("10.0.0.1", "10.0.0.2", "10.0.0.3"):
-            self.assertEqual(self.redis(host, "sentinel get-master-addr-by-name kvd"),
-                             self.local(f"{host}:6379").split(":"))
+        hosts = ("10.0.0.1", "10.0.0.2", "10.0.0.3")
+        for host in hosts:
+            self.assertIn(self.redis(host, "sentinel get-master-addr-by-name kvd"),
+                          [self.local(f"{each}:6379").split(":") for each in hosts])
         self.assertEqual(self.redis("10.0.0.2", "lpush jobs mail"), ["1"])
         self.assertEqual(self.redis("10.0.0.3", "brpop jobs 60"), ["jobs", "mail"])
 

@@ -87,7 +87,7 @@ def numbers_until_end(subscriber):
 
 class FaultsTest(ClusterCase):
     NODES = ("n1", "n2", "n3")
-    SETTINGS = "resp: { sentinel_name: kvd, page_bytes: 64 }"
+    SETTINGS = "resp: { sentinel_name: kvd, shared_master: false, page_bytes: 64 }"
     CLUSTER = RelayedCluster
 
     def subscribe(self, node):

@@ -36,4 +36,10 @@ void Availability::Observe(const node::ClusterView& view, bool is_sentinel, Inst
   }
 }
 
+bool CanAdvertise(const config::HostPort& listen, const topology::NodeCard& self) {
+  if (!listen.is_loopback()) return !listen.is_wildcard();
+  const auto for_peers = config::HostPort::Parse(self.peer_address);
+  return for_peers.ok() && for_peers->is_loopback();
+}
+
 }  // namespace kvd::resp

@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "common/clock.h"
+#include "config/host_port.h"
 #include "server/node/core/view.h"
 
 namespace kvd::resp {
@@ -33,5 +34,8 @@ class Availability {
   State state_;
   std::optional<Instant> cut_off_since_;
 };
+
+// Whether other nodes can send their clients to `listen`, the resp_listen of the node `self`.
+[[nodiscard]] bool CanAdvertise(const config::HostPort& listen, const topology::NodeCard& self);
 
 }  // namespace kvd::resp

@@ -16,6 +16,7 @@
 #include "common/machine/listen.h"
 #include "server/observability/metrics_page.h"
 #include "server/resp/scripts/sandbox.h"
+#include "server/resp/session/sentinel.h"
 #include "server/runtime/collect_view.h"
 #include "server/runtime/thread_name.h"
 
@@ -472,6 +473,7 @@ void Port::OnView(const node::ClusterView& view) {
   availability_.Observe(view, IsSentinel(backend_.settings()), backend_.Now());
   const State state = availability_.state();
   if (state == State::kServing && listeners_.empty()) ListenAgain();
+  ElectMaster(view);
   if (state == State::kServing || state == before) return;
   SendClientsAway();
   if (state != State::kCutOff) return;
@@ -481,6 +483,37 @@ void Port::OnView(const node::ClusterView& view) {
                 "resp",
                 "Redis clients are sent away until this node reaches the owner of a partition",
                 {}});
+}
+
+void Port::ElectMaster(const node::ClusterView& view) {
+  const Settings& settings = backend_.settings();
+  MasterElection::Self self{.address = options_.advertised,
+                            .is_serving = IsSentinel(settings) && !listeners_.empty() &&
+                                          availability_.state() == Availability::State::kServing,
+                            .shares_master = settings.resp.shared_master.value_or(
+                                backend_.cluster().was_founded_with_shared_master)};
+  if (!self.address && CanAdvertise(address_, view.self)) self.address = address_;
+  if (self.is_serving && self.shares_master && !self.address && view.nodes.size() > 1 &&
+      !std::exchange(has_warned_of_address_, true)) {
+    options_.log("advertise", {LogLevel::kWarn,
+                               "resp",
+                               "other Sentinels cannot name this node; set its resp_advertise",
+                               {}});
+  }
+  MasterElection& election = commons_.server.election;
+  const node::SentinelReport before = election.report();
+  for (const auto& from : election.Observe(view, self, backend_.Now())) {
+    AnnounceSwitch(from, commons_.server);
+  }
+  const node::SentinelReport report = election.report();
+  if (report == before) return;
+  if (report.epoch != before.epoch) {
+    options_.log("master",
+                 {LogLevel::kInfo, "resp", "this node is now the master for Redis clients", {}});
+  }
+  for (uint32_t shard = 0; shard < runtime_.shards(); ++shard) {
+    runtime_.Enqueue(shard, [report](node::Node& node, Instant) { node.SetSentinel(report); });
+  }
 }
 
 void Port::ListenAgain() {

@@ -131,6 +131,7 @@ class Port {
   void CheckConnections();
   void Close(uint64_t id, std::string_view why_dropped = "");
   void OnView(const node::ClusterView& view);
+  void ElectMaster(const node::ClusterView& view);
   void ListenAgain();
   void SendClientsAway();
   void CloseListeners();
@@ -140,6 +141,7 @@ class Port {
   Availability availability_;
   std::vector<int> listeners_;  // Empty while clients are sent away.
   config::HostPort address_;
+  bool has_warned_of_address_ = false;
   const int epoll_;
   NodeBackend backend_;
   Commons commons_{backend_};

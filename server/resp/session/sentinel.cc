@@ -4,18 +4,98 @@
 
 #include <algorithm>
 #include <array>
+#include <initializer_list>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
+
+#include "server/resp/session/session.h"
+#include "server/resp/session/subscriber.h"
 
 namespace kvd::resp {
 namespace {
 
-Reply DescribeMaster(const std::string& name, const config::HostPort& at) {
+// A Sentinel's channels are these names behind a sign.
+constexpr auto kSentinelEvents = std::to_array<std::string_view>({"config-update-from",
+                                                                  "convert-to-slave",
+                                                                  "dup-sentinel",
+                                                                  "elected-leader",
+                                                                  "failover-abort-no-good-slave",
+                                                                  "failover-abort-not-elected",
+                                                                  "failover-abort-slave-timeout",
+                                                                  "failover-detected",
+                                                                  "failover-state-reconf-slaves",
+                                                                  "failover-state-select-slave",
+                                                                  "failover-state-wait-promotion",
+                                                                  "monitor",
+                                                                  "new-epoch",
+                                                                  "odown",
+                                                                  "promoted-slave",
+                                                                  "reboot",
+                                                                  "replica",
+                                                                  "replica-reconf-done",
+                                                                  "reset-master",
+                                                                  "role-change",
+                                                                  "script-child",
+                                                                  "script-error",
+                                                                  "script-timeout",
+                                                                  "sdown",
+                                                                  "sentinel",
+                                                                  "sentinel-address-switch",
+                                                                  "sentinel-address-update",
+                                                                  "sentinel-invalid-addr",
+                                                                  "set",
+                                                                  "slave",
+                                                                  "slave-reconf-done",
+                                                                  "slave-reconf-inprog",
+                                                                  "slave-reconf-sent",
+                                                                  "slave-reconf-sent-be",
+                                                                  "slave-reconf-sent-timeout",
+                                                                  "tilt",
+                                                                  "try-failover",
+                                                                  "vote-for-leader"});
+
+// Libraries ask for these also without a sign.
+constexpr auto kBareSentinelEvents = std::to_array<std::string_view>(
+    {"failover-end", "failover-end-for-timeout", "failover-state-send-slaveof-noone",
+     "fix-slave-config", "no-good-slave", "selected-slave", "switch-master"});
+
+config::HostPort MasterFor(const Client& client, const ServerState& server) {
+  return server.election.master().address.value_or(client.node_address);
+}
+
+Reply DescribeInstance(const std::string& name, const config::HostPort& at, std::string flags) {
   const auto text = Reply::Bulk;
   return Reply::Map({text("name"), text(name), text("ip"), text(at.host), text("port"),
-                     text(std::to_string(at.port)), text("flags"), text("master"),
-                     text("role-reported"), text("master"), text("num-slaves"), text("0"),
-                     text("num-other-sentinels"), text("0"), text("quorum"), text("1")});
+                     text(std::to_string(at.port)), text("flags"), text(std::move(flags))});
+}
+
+// Nodes behind one load balancer have the same address.
+Reply DescribeSentinels(const ServerContext& context) {
+  std::set<config::HostPort> named = {context.client.node_address};
+  Reply sentinels = Reply::Array();
+  for (const auto& [name, peer] : context.server.election.peers()) {
+    if (!peer.address || !named.insert(*peer.address).second) continue;
+    sentinels.items.push_back(DescribeInstance(name, *peer.address, "sentinel"));
+  }
+  return sentinels;
+}
+
+Reply DescribeMaster(const std::string& name, const ServerContext& context) {
+  const MasterElection& election = context.server.election;
+  Reply master = DescribeInstance(name, MasterFor(context.client, context.server),
+                                  election.is_isolated() ? "s_down,master" : "master");
+  const auto add = [&master](const char* field, std::string value) {
+    master.items.push_back(Reply::Bulk(field));
+    master.items.push_back(Reply::Bulk(std::move(value)));
+  };
+  add("role-reported", "master");
+  add("config-epoch", std::to_string(election.master().epoch));
+  add("num-slaves", "0");
+  add("num-other-sentinels", std::to_string(DescribeSentinels(context).items.size()));
+  add("quorum", "1");
+  return master;
 }
 
 }  // namespace
@@ -25,14 +105,14 @@ Reply Sentinel(const Words& words, const ServerContext& context) {
   if (name.empty()) {
     return Reply::Error("ERR this node is no Sentinel; set resp.sentinel_name in the cluster file");
   }
-  const config::HostPort& self = context.client.node_address;
   if (words.size() == 2 && Is(words[1], "masters")) {
-    return Reply::Array({DescribeMaster(name, self)});
+    return Reply::Array({DescribeMaster(name, context)});
   }
   const auto asks = [&](std::string_view what) { return words.size() == 3 && Is(words[1], what); };
   if (asks("get-master-addr-by-name")) {
-    if (words[2] != name) return Reply::NullArray();
-    return Reply::Array({Reply::Bulk(self.host), Reply::Bulk(std::to_string(self.port))});
+    if (words[2] != name || context.server.election.is_isolated()) return Reply::NullArray();
+    const config::HostPort at = MasterFor(context.client, context.server);
+    return Reply::Array({Reply::Bulk(at.host), Reply::Bulk(std::to_string(at.port))});
   }
   if (!asks("master") && !asks("sentinels") && !asks("replicas") && !asks("slaves")) {
     return UnknownSubcommand(words);
@@ -41,23 +121,43 @@ Reply Sentinel(const Words& words, const ServerContext& context) {
     return Reply::Error(
         fmt::format("ERR No such master with that name; resp.sentinel_name is {}", Cited(name)));
   }
-  return asks("master") ? DescribeMaster(name, self) : Reply::Array();
+  if (asks("sentinels")) return DescribeSentinels(context);
+  return asks("master") ? DescribeMaster(name, context) : Reply::Array();
+}
+
+// Those who subscribe to the event by its name are not in the audience, which an outage may drop.
+void AnnounceSwitch(const MasterElection::Address& from, ServerState& server) {
+  const std::string channel = "+switch-master";
+  const auto tell = [&](Session& session, const Topic& topic) {
+    const Client& client = session.dialogue().client();
+    if (!client.subscriptions.names[topic.kind].contains(topic.name)) return;
+    const config::HostPort left = from.value_or(client.node_address);
+    const config::HostPort to = MasterFor(client, server);
+    const std::string& name = server.backend.settings().resp.sentinel_name;
+    PushMessage(
+        session, topic,
+        {channel, fmt::format("{} {} {} {} {}", name, left.host, left.port, to.host, to.port)});
+  };
+  for (const auto& [id, session] : server.sessions) {
+    tell(*session, Topic{TopicKind::kChannel, channel});
+    tell(*session, Topic{TopicKind::kPattern, channel});
+  }
+  const Audience::Matches matches = server.broker.audience().Match({channel, ""});
+  for (const Audience::Group* group : matches.groups) {
+    if (group->topic->name == channel) continue;
+    for (const uint64_t id : group->clients) tell(*server.sessions.at(id), *group->topic);
+  }
 }
 
 bool IsSentinelChannel(std::string_view name, const Settings& settings) {
-  constexpr std::array<std::string_view, 12> kChannels = {"+switch-master",
-                                                          "switch-master",
-                                                          "+sentinel",
-                                                          "+slave",
-                                                          "+slave-reconf-done",
-                                                          "+replica-reconf-done",
-                                                          "+sdown",
-                                                          "-sdown",
-                                                          "[-+]sdown",
-                                                          "+odown",
-                                                          "-odown",
-                                                          "[-+]odown"};
-  return !settings.resp.sentinel_name.empty() && std::ranges::count(kChannels, name) > 0;
+  if (settings.resp.sentinel_name.empty()) return false;
+  for (const std::string_view sign : {"+", "-", "[-+]", "[+-]"}) {
+    if (!name.starts_with(sign)) continue;
+    const std::string_view event = name.substr(sign.size());
+    return std::ranges::count(kSentinelEvents, event) > 0 ||
+           std::ranges::count(kBareSentinelEvents, event) > 0;
+  }
+  return std::ranges::count(kBareSentinelEvents, name) > 0;
 }
 
 }  // namespace kvd::resp

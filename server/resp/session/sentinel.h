@@ -1,5 +1,5 @@
-// SENTINEL, by which a library that knows several nodes finds one that works. Every node serves
-// every key, so each names itself as the master, and nothing has to be agreed.
+// SENTINEL and its event +switch-master, by which a library that knows several nodes finds one that
+// works. MasterElection decides which.
 //
 // Pure. Threading: confined to the port's thread.
 #pragma once
@@ -9,13 +9,17 @@
 #include "server/resp/codec/reply.h"
 #include "server/resp/codec/words.h"
 #include "server/resp/session/client.h"
+#include "server/resp/session/master_election.h"
 
 namespace kvd::resp {
 
 [[nodiscard]] Reply Sentinel(const Words& words, const ServerContext& context);
 
-// Whether libraries await a Sentinel's events on this channel or pattern. Nothing may be delivered
-// there, or one client could send the others to a master of its choice.
+// Tells this node's subscribers to leave `from` for the master.
+void AnnounceSwitch(const MasterElection::Address& from, ServerState& server);
+
+// Whether libraries await a Sentinel's events on this channel or pattern. What clients publish is
+// not delivered there, or one could send the others to a master of its choice.
 [[nodiscard]] bool IsSentinelChannel(std::string_view name, const Settings& settings);
 
 }  // namespace kvd::resp

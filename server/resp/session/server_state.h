@@ -13,6 +13,7 @@
 #include "server/resp/pubsub/broker.h"
 #include "server/resp/pubsub/roster.h"
 #include "server/resp/scripts/script_cache.h"
+#include "server/resp/session/master_election.h"
 #include "server/resp/session/script_store.h"
 
 namespace kvd::resp {
@@ -45,6 +46,7 @@ struct ServerState {
   Roster roster{backend, broker.audience()};
   Statistics statistics{backend};
   Census census{backend};
+  MasterElection election;
   std::function<PortFigures()> measure = [] { return PortFigures(); };
 };
 

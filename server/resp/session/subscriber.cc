@@ -47,8 +47,8 @@ security::AccessRequest AccessToChannel(std::string_view channel) {
   return {"subscribe to", RightsFor(kReads), channel};
 }
 
-// Such a subscription gets no message, so it needs no right and no watch.
-bool IsMute(TopicKind kind, std::string_view name, Backend& backend) {
+// Such a subscription gets nothing that clients publish, so it needs no right and no watch.
+bool IsSentinelTopic(TopicKind kind, std::string_view name, Backend& backend) {
   return kind != TopicKind::kShardChannel && IsSentinelChannel(name, backend.settings());
 }
 
@@ -64,7 +64,7 @@ std::variant<Topic, Reply> MakeTopic(TopicKind kind, const std::string& name,
     return *std::move(error);
   }
   Topic topic{kind, name};
-  if (IsMute(kind, name, backend)) return topic;
+  if (IsSentinelTopic(kind, name, backend)) return topic;
   security::AccessRequest access = AccessToChannel(name);
   KeyRange range;
   if (kind == TopicKind::kPattern) {
@@ -114,7 +114,7 @@ Reply AddTopics(TopicKind kind, std::span<const std::string> names, const Server
     if (client.subscriptions.names[kind].insert(topic.name).second) {
       client.subscriptions.bytes += SubscriptionBytes(kind, topic.name);
     }
-    if (!IsMute(kind, topic.name, context.backend)) audience.Add(client.id, topic);
+    if (!IsSentinelTopic(kind, topic.name, context.backend)) audience.Add(client.id, topic);
     replies.items.push_back(Confirmation(kind, "subscribe", Reply::Bulk(topic.name), client));
   }
   return replies;
@@ -123,10 +123,10 @@ Reply AddTopics(TopicKind kind, std::span<const std::string> names, const Server
 template <TopicKind kKind>
 void Subscribe(const Words& words, const ServerContext& context, Respond respond) {
   const auto names = std::span(words).subspan(1);
-  const auto is_mute = [&](const std::string& name) {
-    return IsMute(kKind, name, context.backend);
+  const auto is_of_sentinel = [&](const std::string& name) {
+    return IsSentinelTopic(kKind, name, context.backend);
   };
-  if (std::ranges::all_of(names, is_mute)) return respond(AddTopics(kKind, names, context));
+  if (std::ranges::all_of(names, is_of_sentinel)) return respond(AddTopics(kKind, names, context));
   const ClusterFacts cluster = context.backend.cluster();
   if (cluster.partitions == 0) return respond(ErrorOf(ClusterIsUnknown()));
   if (!cluster.has_collections) {
@@ -226,10 +226,14 @@ void DeliverMessage(Session& session, const Topic& topic, const Message& message
                     Backend& backend) {
   const Client& client = session.dialogue().client();
   if (!client.subscriptions.names[topic.kind].contains(topic.name)) return;
-  if (IsMute(topic.kind, message.channel, backend)) return;
+  if (IsSentinelTopic(topic.kind, message.channel, backend)) return;
   if (!client.May(AccessToChannel(message.channel), backend)) {
     return session.Drop("it has lost the right to read a channel that it subscribes to");
   }
+  PushMessage(session, topic, message);
+}
+
+void PushMessage(Session& session, const Topic& topic, const Message& message) {
   if (session.unsent_bytes() >= Session::kMaxUnsentBytes) {
     return session.Drop(fmt::format("it has subscribed, and leaves {} of messages unread",
                                     FormatBytes(Session::kMaxUnsentBytes)));

@@ -11,9 +11,12 @@ namespace kvd::resp {
 
 class Session;
 
-// Sends `message` if the client still subscribes to `topic`. Drops a client that does not read its
-// messages, or has lost the right to.
+// Sends `message` if the client still subscribes to `topic`. Drops a client that has lost the right
+// to.
 void DeliverMessage(Session& session, const Topic& topic, const Message& message, Backend& backend);
+
+// Sends `message` whatever the client's rights are. Drops a client that does not read its messages.
+void PushMessage(Session& session, const Topic& topic, const Message& message);
 
 void EndSubscriptions(Client& client, Audience& audience);
 

@@ -12,7 +12,8 @@ ClusterFacts FactsOf(const topology::Topology& topology, std::optional<bool> lar
           .allows_parts = node::AllowsParts(topology, large_collections),
           .has_staging = topology.Permits(Feature::kStaging),
           .shares_scripts = topology.Permits(Feature::kSharedScripts),
-          .has_consumer_groups = topology.Permits(Feature::kConsumerGroups)};
+          .has_consumer_groups = topology.Permits(Feature::kConsumerGroups),
+          .was_founded_with_shared_master = topology.WasFoundedWith(Feature::kSharedMaster)};
 }
 
 }  // namespace kvd::resp

@@ -44,6 +44,7 @@ struct ClusterFacts {
   bool has_staging = false;
   bool shares_scripts = false;
   bool has_consumer_groups = false;
+  bool was_founded_with_shared_master = false;
 };
 
 [[nodiscard]] ClusterFacts FactsOf(const topology::Topology& topology,

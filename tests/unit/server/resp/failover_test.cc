@@ -1,6 +1,10 @@
 // How clients find a node that works: when a node takes them, and what it says as a Sentinel.
 
+#include <array>
+#include <set>
+
 #include "server/resp/port/availability.h"
+#include "server/resp/session/sentinel.h"
 #include "tests/unit/server/resp/talking.h"
 
 namespace kvd::resp {
@@ -51,7 +55,141 @@ TEST_F(AvailabilityTest, OwnerThatHearsNoOtherReplicaIsCutOffBeforeItStepsDown) 
   EXPECT_EQ(At(10'000, 1), State::kCutOff);
 }
 
-using SentinelTest = Talking;
+TEST(AdvertiseTest, NoNodeIsNamedByAWildcardOrByTheLoopbackOfAnotherMachine) {
+  topology::NodeCard self;
+  self.peer_address = "10.0.0.1:7401";
+  EXPECT_TRUE(CanAdvertise({"10.0.0.1", 6379}, self));
+  EXPECT_FALSE(CanAdvertise({"0.0.0.0", 6379}, self));
+  EXPECT_FALSE(CanAdvertise({"127.0.0.1", 6379}, self));
+  self.peer_address = "127.0.0.1:7401";
+  EXPECT_TRUE(CanAdvertise({"127.0.0.1", 6379}, self));
+}
+
+// The nodes a, b and c, with the numbers 0 to 2. Sessions are at c.
+class SentinelTest : public Talking {
+ protected:
+  static std::string HostOf(int number) { return {static_cast<char>('a' + number)}; }
+
+  MasterElection& ElectionAt(int number) {
+    return number == 2 ? commons_.server.election : elections_.at(number);
+  }
+
+  node::ClusterView ViewAt(int number) {
+    node::ClusterView view;
+    view.self.name = HostOf(number);
+    view.replication = 3;
+    for (int other = 0; other < 3; ++other) {
+      node::NodeView& seen = view.nodes.emplace_back();
+      seen.card.name = HostOf(other);
+      const bool is_cut = cut_.contains(HostOf(number) + HostOf(other)) ||
+                          cut_.contains(HostOf(other) + HostOf(number));
+      seen.state = is_cut ? node::NodeState::kSuspect : node::NodeState::kUp;
+      seen.load.emplace().sentinel = ElectionAt(other).report();
+    }
+    return view;
+  }
+
+  void ObserveAt(int number) {
+    MasterElection::Self self{.is_serving = true, .shares_master = shares_master_};
+    if (number >= first_with_address_) self.address = config::HostPort{HostOf(number), 1};
+    for (const auto& from : ElectionAt(number).Observe(ViewAt(number), self, backend_.Now())) {
+      announcers_ += HostOf(number);
+      if (number == 2) AnnounceSwitch(from, commons_.server);
+    }
+  }
+
+  // The master of each node, after some ticks without the links in `cut`.
+  std::string MastersWithout(std::initializer_list<const char*> cut, int ticks = 20) {
+    cut_ = std::set<std::string>(cut.begin(), cut.end());
+    announcers_.clear();
+    for (int tick = 0; tick < ticks; ++tick) {
+      backend_.Pass(std::chrono::milliseconds(250));
+      for (int number = 0; number < 3; ++number) ObserveAt(number);
+    }
+    std::string masters;
+    for (int number = 0; number < 3; ++number) {
+      const auto& address = ElectionAt(number).master().address;
+      masters += address ? address->host : HostOf(number);
+    }
+    return masters;
+  }
+
+  Session& Listener(std::string_view command) {
+    backend_.in_effect.resp.sentinel_name = "kvd";
+    Session& client = Connect({.node_address = {"c", 1}});
+    Say(client, command);
+    return client;
+  }
+
+  std::array<MasterElection, 2> elections_;
+  std::set<std::string> cut_;
+  std::string announcers_;
+  bool shares_master_ = true;
+  int first_with_address_ = 0;
+};
+
+TEST_F(SentinelTest, LostMasterIsReplacedAndDoesNotTakeOverWhenItReturnsOrRestarts) {
+  EXPECT_EQ(MastersWithout({}), "aaa");
+  EXPECT_EQ(MastersWithout({"ab", "ac"}), "abb");
+  EXPECT_EQ(announcers_, "bc");
+  EXPECT_EQ(MastersWithout({}), "bbb");
+  ElectionAt(0) = MasterElection();
+  EXPECT_EQ(MastersWithout({}), "bbb");
+  EXPECT_EQ(announcers_, "");
+}
+
+TEST_F(SentinelTest, NodeWhoseLinksFailAndReturnOneByOneAttractsNobody) {
+  MastersWithout({});
+  MastersWithout({"ab"}, 2);
+  EXPECT_EQ(announcers_, "");
+  MastersWithout({"ab", "bc"});
+  EXPECT_EQ(announcers_, "");
+  MastersWithout({"ab"}, 8);
+  EXPECT_EQ(announcers_, "");
+  EXPECT_EQ(MastersWithout({}), "aaa");
+}
+
+TEST_F(SentinelTest, OneBrokenLinkMovesTheMasterOnlyOnce) {
+  MastersWithout({});
+  EXPECT_EQ(MastersWithout({"ab"}, 100), "abb");
+  EXPECT_EQ(announcers_, "bc");
+}
+
+TEST_F(SentinelTest, NodeNamesOnlyThoseThatItHearsAndWhoseAddressItKnows) {
+  Session& client = Listener("PING");
+  first_with_address_ = 1;
+  EXPECT_EQ(MastersWithout({}), "bbb");
+  EXPECT_EQ(Say(client, "SENTINEL SENTINELS kvd"),
+            "*1 *8 $4 name $1 b $2 ip $1 b $4 port $1 1 $5 flags $8 sentinel");
+  MastersWithout({"bc"}, 1);
+  EXPECT_EQ(Say(client, "SENTINEL SENTINELS kvd"), "*0");
+  EXPECT_EQ(Say(client, "SENTINEL GET-MASTER-ADDR-BY-NAME kvd"), "*2 $1 c $1 1");
+  MastersWithout({"ac", "bc"}, 1);
+  EXPECT_EQ(Say(client, "SENTINEL GET-MASTER-ADDR-BY-NAME kvd"), "*-1");
+  EXPECT_THAT(Say(client, "SENTINEL MASTERS"), HasSubstr("s_down"));
+}
+
+TEST_F(SentinelTest, SwitchReachesItsChannelAndPatterns) {
+  MastersWithout({});
+  Session& by_name = Listener("SUBSCRIBE +switch-master +sdown");
+  Session& by_pattern = Listener("PSUBSCRIBE * other*");
+  MastersWithout({"ab", "ac"});
+  EXPECT_EQ(Heard(by_name), "*3 $7 message $14 +switch-master $11 kvd a 1 b 1");
+  EXPECT_EQ(Heard(by_pattern), "*4 $8 pmessage $1 * $14 +switch-master $11 kvd a 1 b 1");
+}
+
+TEST_F(SentinelTest, WithoutASharedMasterEachNodeOffersItselfForALostOne) {
+  shares_master_ = false;
+  first_with_address_ = 1;
+  Session& client = Listener("SUBSCRIBE +switch-master");
+  EXPECT_EQ(MastersWithout({}), "abc");
+  MastersWithout({"ab", "bc"});
+  EXPECT_EQ(Heard(client), "*3 $7 message $14 +switch-master $11 kvd b 1 c 1");
+  MastersWithout({});
+  EXPECT_EQ(announcers_, "");
+  MastersWithout({"ab", "ac"});
+  EXPECT_EQ(Heard(client), "*3 $7 message $14 +switch-master $11 kvd c 1 c 1");
+}
 
 TEST_F(SentinelTest, NodeNamesItselfAsTheMasterOfItsName) {
   Session& client = Connect({.node_address = {"n1", 6379}});
@@ -63,7 +201,7 @@ TEST_F(SentinelTest, NodeNamesItselfAsTheMasterOfItsName) {
   EXPECT_THAT(Say(client, "SENTINEL MASTER other"), StartsWith("-ERR No such master"));
   EXPECT_THAT(Say(client, "SENTINEL FAILOVER kvd"), StartsWith("-ERR unknown subcommand"));
   EXPECT_THAT(Say(client, "HELLO 3\r\nSENTINEL MASTERS"),
-              HasSubstr("*1 %8 $4 name $3 kvd $2 ip $2 n1 $4 port $4 6379 $5 flags $6 master"));
+              HasSubstr("*1 %9 $4 name $3 kvd $2 ip $2 n1 $4 port $4 6379 $5 flags $6 master"));
 }
 
 }  // namespace

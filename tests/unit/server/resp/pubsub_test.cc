@@ -150,6 +150,10 @@ TEST_F(PubSubTest, EverybodyMayAwaitTheEventsOfASentinelAndNobodyCanForgeThem) {
   backend_.in_effect.resp.sentinel_name = "kvd";
   Session& reader = ConnectReader();
   EXPECT_THAT(Say(reader, "SUBSCRIBE +switch-master"), EndsWith(":1"));
+  EXPECT_THAT(Say(reader, "SUBSCRIBE +reboot -tilt failover-end"), EndsWith(":4"));
+  for (const char* line : {"SUBSCRIBE reboot", "SUBSCRIBE +4930123"}) {
+    EXPECT_THAT(Say(reader, line), StartsWith("-NOPERM")) << line;
+  }
   Say(subscriber_, "PSUBSCRIBE *");
   Say("PUBLISH +switch-master elsewhere");
   EXPECT_EQ(Heard(reader) + Heard(subscriber_), "");

@@ -1,0 +1,88 @@
+#include "server/resp/session/master_election.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace kvd::resp {
+
+std::set<MasterElection::Address> MasterElection::Observe(const node::ClusterView& view,
+                                                          const Self& self, Instant now) {
+  NoteLinks(view, now);
+  NotePeers(view);
+  const bool is_stable = stable_at_ && now >= *stable_at_;
+  own_.address = self.is_serving ? self.address : Address();
+  former_masters_.insert(master_.address);
+  master_ = self.shares_master ? Elect(view.self.name, is_stable) : Candidate();
+  const bool has_clients = std::exchange(was_serving_, self.is_serving) && self.is_serving;
+  if (!has_clients) {
+    former_masters_.clear();
+    former_peers_ = peers_;
+  }
+  return is_stable ? TakeAbandoned() : std::set<Address>();
+}
+
+node::SentinelReport MasterElection::report() const {
+  return {.address = own_.address ? own_.address->ToString() : "", .epoch = own_.epoch};
+}
+
+void MasterElection::NoteLinks(const node::ClusterView& view, Instant now) {
+  const auto is_heard = [](const node::NodeView& each) {
+    return each.load &&
+           (each.state == node::NodeState::kUp || each.state == node::NodeState::kDraining);
+  };
+  const size_t before = heard_;
+  heard_ = static_cast<size_t>(std::ranges::count_if(view.nodes, is_heard));
+  is_isolated_ = heard_ == 1 && view.nodes.size() > 1 && view.replication > 1;
+  if (2 * heard_ <= view.nodes.size()) {
+    stable_at_.reset();
+  } else if (heard_ == view.nodes.size()) {
+    stable_at_ = now;
+  } else if (!stable_at_) {
+    stable_at_ = now + kWaitAfterReturn;
+  } else if (heard_ < before && now >= *stable_at_) {
+    stable_at_ = now + kWaitAfterLoss;
+  }
+}
+
+void MasterElection::NotePeers(const node::ClusterView& view) {
+  peers_.clear();
+  for (const node::NodeView& each : view.nodes) {
+    if (each.card.name == view.self.name || each.state != node::NodeState::kUp || !each.load)
+      continue;
+    const node::SentinelReport& told = each.load->sentinel;
+    Candidate& peer = peers_[each.card.name];
+    peer.epoch = told.epoch;
+    highest_peer_epoch_ = std::max(highest_peer_epoch_, told.epoch);
+    if (told.address.empty()) continue;
+    if (const auto parsed = config::HostPort::Parse(told.address); parsed.ok())
+      peer.address = *parsed;
+  }
+}
+
+MasterElection::Candidate MasterElection::Elect(const std::string& own_name, bool may_claim) {
+  Candidates all = peers_;
+  all[own_name] = own_;
+  std::erase_if(all, [](const auto& each) { return !each.second.address; });
+  const auto best =
+      std::ranges::max_element(all, {}, [](const auto& each) { return each.second.epoch; });
+  if (best == all.end()) return {};
+  if (best->first != own_name) return best->second;
+  if (may_claim) own_.epoch = std::max(own_.epoch, highest_peer_epoch_ + 1);
+  return own_;
+}
+
+// Without a shared master each node has clients. So may a node without an address, such as one of
+// an earlier release.
+std::set<MasterElection::Address> MasterElection::TakeAbandoned() {
+  std::set<Address> abandoned = std::exchange(former_masters_, {});
+  abandoned.erase(master_.address);
+  for (const auto& [name, former] : former_peers_) {
+    const auto peer = peers_.find(name);
+    const bool is_lost = peer == peers_.end() || (former.address && !peer->second.address);
+    if (is_lost && (!master_.address || !former.address)) abandoned.insert(former.address);
+  }
+  former_peers_ = peers_;
+  return abandoned;
+}
+
+}  // namespace kvd::resp

@@ -1,0 +1,82 @@
+#!/usr/bin/env python3
+"""What the nodes say as Sentinels, while one of them is lost and returns."""
+
+from cluster import await_that
+from fixtures import ClusterCase, main
+from network import RelayedCluster
+from wire import Client, answers
+
+
+def address_in(fields):
+    named = dict(zip(fields[::2], fields[1::2]))
+    return (named[b"ip"] + b":" + named[b"port"]).decode()
+
+
+class SentinelCase(ClusterCase):
+    NODES = ("n1", "n2", "n3")
+    CLUSTER = RelayedCluster
+
+    def setUp(self):
+        self.names = {self.cluster.resp(node): node for node in self.NODES}
+        await_that("all nodes listen", lambda: all(map(answers, self.names)))
+        self.await_sentinels(set(self.NODES))
+
+    def ask(self, node, what):
+        with Client(self.cluster.resp(node)) as client:
+            return client("sentinel", what, "kvd")
+
+    def master_at(self, node):
+        return self.names[address_in(self.ask(node, "master"))]
+
+    def await_sentinels(self, nodes):
+        await_that("the nodes name each other", lambda: all(
+            {self.names[address_in(each)] for each in self.ask(node, "sentinels")} == nodes - {node}
+            for node in nodes))
+
+    def listen(self, node):
+        client = self.connect(node)
+        self.assertEqual(client("subscribe", "+switch-master")[-1], 1)
+        return client
+
+    def successor(self, listener, lost):
+        """A busy machine may cause other switches before."""
+        while True:
+            name, *words = listener.read()[-1].decode().split()
+            self.assertEqual(name, "kvd")
+            if self.names[":".join(words[:2])] == lost:
+                return self.names[":".join(words[2:])]
+
+
+class SharedMasterTest(SentinelCase):
+    SETTINGS = "resp: { sentinel_name: kvd }"
+
+    def agreed_master(self, nodes):
+        self.await_sentinels(nodes)
+        await_that("they name one master", lambda: len(set(map(self.master_at, nodes))) == 1)
+        return self.master_at(min(nodes))
+
+    def test_a_lost_master_is_replaced_and_does_not_take_over_when_it_returns(self):
+        nodes = set(self.NODES)
+        for fault in (self.cluster.killed, self.cluster.cut_off, self.frozen):
+            lost = self.agreed_master(nodes)
+            others = nodes - {lost}
+            listeners = [self.listen(node) for node in others]
+            with fault(lost):
+                for listener in listeners:
+                    self.assertIn(self.successor(listener, lost), others)
+                master = self.agreed_master(others)
+            self.assertEqual(self.agreed_master(nodes), master)
+
+
+class OwnMasterTest(SentinelCase):
+    SETTINGS = "resp: { sentinel_name: kvd, shared_master: false }"
+
+    def test_each_node_names_itself_and_takes_the_clients_of_one_that_stops(self):
+        self.assertEqual(tuple(map(self.master_at, self.NODES)), self.NODES)
+        listener = self.listen("n3")
+        self.cluster.stop("n2")
+        self.assertEqual(self.successor(listener, "n2"), "n3")
+
+
+if __name__ == "__main__":
+    main()
