@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/clock.h"
@@ -117,6 +118,11 @@ struct AuthSettings {
 
 inline constexpr uint32_t kMaxRespDatabases = 16;
 
+// Whether `text` is a value of Redis' notify-keyspace-events.
+[[nodiscard]] constexpr bool AreKeyspaceFlags(std::string_view text) {
+  return text.size() <= 64 && text.find_first_not_of("AKEg$lshzxetmdn") == std::string_view::npos;
+}
+
 // The `resp:` section, for the port at resp_listen.
 struct RespSettings {
   RespOrder order = RespOrder::kStrict;
@@ -124,6 +130,7 @@ struct RespSettings {
   std::optional<uint32_t> databases;       // The default depends on when the cluster was founded.
   std::string sentinel_name;               // Empty: nodes do not answer as Sentinels.
   std::optional<bool> shared_master = {};  // The default depends on when the cluster was founded.
+  std::string keyspace_events = "AKE";
   bool scripts = true;
   bool allow_unfixed_lua = false;
   ScriptErrors script_errors = ScriptErrors::kUndo;

@@ -108,6 +108,9 @@ void AddResp(std::vector<Fact>& out, const RespSettings& resp) {
   AddGiven(out, "resp.databases", resp.databases);
   AddGiven(out, "resp.sentinel_name", resp.sentinel_name);
   AddGiven(out, "resp.shared_master", resp.shared_master);
+  if (resp.keyspace_events != RespSettings().keyspace_events) {
+    out.push_back({"resp.keyspace_events", Text(resp.keyspace_events)});
+  }
   if (!resp.scripts) out.push_back({"resp.scripts", Text(false)});
   if (resp.allow_unfixed_lua) out.push_back({"resp.allow_unfixed_lua", Text(true)});
   if (resp.script_errors != RespSettings().script_errors) {

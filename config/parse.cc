@@ -90,6 +90,8 @@ constexpr TextForm kSha256 = {IsSha256,
 constexpr TextForm kClusterName = {IsClusterName, "1 to 32 of a-z, 0-9 and '-'"};
 constexpr TextForm kNodeName = {IsNodeName, "1 to 63 of a-z, 0-9 and '-', not beginning with '-'"};
 constexpr TextForm kLabel = {IsLabel, "1 to 63 of letters, digits, '.', '_' and '-'"};
+constexpr TextForm kKeyspaceFlags = {AreKeyspaceFlags,
+                                     "letters of notify-keyspace-events, like AKE or Ex, or \"\""};
 constexpr TextForm kPath = {
     IsPath, "a path of at most 1024 bytes; write it out, only ${node} is replaced, not ~ or $HOME"};
 constexpr TextForm kPathOrNothing = {
@@ -231,6 +233,7 @@ void ReadResp(Section in, RespSettings& out) {
   Set(out.databases, in.Number("databases", {1, kMaxRespDatabases}));
   Set(out.sentinel_name, in.Text("sentinel_name", kLabel));
   Set(out.shared_master, in.Boolean("shared_master"));
+  Set(out.keyspace_events, in.Text("keyspace_events", kKeyspaceFlags));
   Set(out.scripts, in.Boolean("scripts"));
   Set(out.allow_unfixed_lua, in.Boolean("allow_unfixed_lua"));
   Set(out.script_errors, in.OneOf("script_errors", kScriptErrors));

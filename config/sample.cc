@@ -119,6 +119,8 @@ defaults:                        # These keys apply to all nodes. Any key of a n
 #   shared_master: true            # With true, all Sentinels name the same node as the master. With
 #                                  # false, each names itself. The default is true, but false in a
 #                                  # cluster that was founded below feature level 8.
+#   keyspace_events: AKE           # Subscribers get these events, in the letters of Redis'
+#                                  # notify-keyspace-events. "" turns them off.
 #   scripts: true                  # false refuses all Lua scripts.
 #   allow_unfixed_lua: false       # true runs scripts even if the Lua library lacks the fix for
 #                                  # CVE-2014-5461.

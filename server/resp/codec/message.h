@@ -21,6 +21,7 @@ struct Message {
   std::string channel;
   std::string payload;
   bool is_sharded = false;  // It is of SPUBLISH, which has channels of its own.
+  std::string key = {};  // Only of a keyspace event, which is never stored: its key's stored name.
 
   friend bool operator==(const Message&, const Message&) = default;
 };

@@ -62,12 +62,20 @@ std::optional<Glob> Glob::Compile(std::string_view pattern) {
 }
 
 bool Glob::Matches(std::string_view text) const {
-  if (!text.starts_with(prefix_)) return false;
+  return StatesAfter(text)[places_];
+}
+
+bool Glob::MayBeginWith(std::string_view start) const {
+  return prefix_.starts_with(start) || StatesAfter(start).any();
+}
+
+Glob::States Glob::StatesAfter(std::string_view text) const {
+  if (!text.starts_with(prefix_)) return {};
   States states(1);
   for (const char byte : text.substr(prefix_.size())) {
     states = ((states << 1) & reached_by_[static_cast<uint8_t>(byte)]) | (states & before_star_);
   }
-  return states[places_];
+  return states;
 }
 
 }  // namespace kvd::resp

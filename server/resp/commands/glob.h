@@ -27,9 +27,14 @@ class Glob {
 
   [[nodiscard]] bool Matches(std::string_view text) const;
 
+  // Whether a text that begins with `start` may match.
+  [[nodiscard]] bool MayBeginWith(std::string_view start) const;
+
  private:
   // Bit i: the first i places of the pattern are matched.
   using States = std::bitset<kMaxPlaces + 1>;
+
+  [[nodiscard]] States StatesAfter(std::string_view text) const;
 
   std::string prefix_;
   size_t places_ = 0;

@@ -4,7 +4,10 @@ namespace kvd::resp {
 
 void Audience::Add(uint64_t client, const Topic& topic) {
   Group& group = groups_[topic.kind][topic.name];
-  if (group.topic == nullptr) group.topic = std::make_shared<const Topic>(topic);
+  if (group.topic == nullptr || (topic.scope && !group.topic->scope)) {
+    group.topic = std::make_shared<const Topic>(topic);
+    if (topic.scope) ++topics_in_[*topic.scope];
+  }
   if (group.clients.insert(client).second) ++changes_;
 }
 
@@ -12,7 +15,13 @@ void Audience::Remove(uint64_t client, TopicKind kind, const std::string& name) 
   const auto found = groups_[kind].find(name);
   if (found == groups_[kind].end()) return;
   changes_ += found->second.clients.erase(client);
-  if (found->second.clients.empty()) groups_[kind].erase(found);
+  if (found->second.clients.empty()) Erase(found);
+}
+
+void Audience::Erase(Groups::iterator group) {
+  const Topic& topic = *group->second.topic;
+  if (topic.scope && --topics_in_.at(*topic.scope) == 0) topics_in_.erase(*topic.scope);
+  groups_[topic.kind].erase(group);
 }
 
 Audience::Matches Audience::Match(const Message& message) const {
@@ -34,13 +43,17 @@ Audience::Matches Audience::Match(const Message& message) const {
   return matches;
 }
 
-std::set<uint64_t> Audience::Clear() {
+std::set<uint64_t> Audience::Clear(const std::optional<WatchScope>& scope) {
   std::set<uint64_t> clients;
-  for (const Groups& groups : groups_.all) {
-    for (const auto& [name, group] : groups)
-      clients.insert(group.clients.begin(), group.clients.end());
+  if (scope && !Needs(*scope)) return clients;
+  for (Groups& groups : groups_.all) {
+    for (auto next = groups.begin(); next != groups.end();) {
+      const auto group = next++;
+      if (scope && group->second.topic->scope != scope) continue;
+      clients.merge(group->second.clients);
+      Erase(group);
+    }
   }
-  groups_ = {};
   changes_ += clients.size();
   return clients;
 }

@@ -1,24 +1,27 @@
-// Brings published messages to the subscribers of this node. Publishers commit their messages as
-// keys of one partition, which gives them an order. The broker watches these keys while it has
-// subscribers.
+// Brings published messages and keyspace events to the subscribers of this node. Publishers commit
+// their messages as keys of one partition, which gives them an order. The broker watches these keys
+// while it has subscribers. It also watches the scope of each topic that asks for keyspace events.
 //
-// No gap is silent: if a message may have been missed, all subscribers are dropped.
+// No gap is silent: if a watch may have missed something, its subscribers are dropped.
 //
 // Pure. Threading: confined to the port's thread.
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "common/reserved_keys.h"
 #include "server/resp/pubsub/audience.h"
 #include "server/resp/tasks/backend.h"
 
@@ -29,6 +32,7 @@ class Broker {
   static constexpr Duration kMaxLag = kMessagesLastFor / 2;
   static constexpr Duration kTimeToCatchUp = std::chrono::seconds(2);
   static constexpr Duration kIdleWatchLastsFor = std::chrono::seconds(10);
+  static constexpr size_t kMaxScopes = 64;  // Beyond them, topics share a watch of all keys.
 
   // A client may have left or unsubscribed by the time of a call.
   struct Subscribers {
@@ -42,9 +46,12 @@ class Broker {
   Broker(const Broker&) = delete;
   Broker& operator=(const Broker&) = delete;
 
+  // Begins to watch `wanted`, or a scope that includes it. Returns which.
+  [[nodiscard]] WatchScope Watch(const WatchScope& wanted);
+
   // Calls `ready`, possibly at once. Unless that gets a refusal, clients that it adds to the
-  // audience get every message that is published afterwards.
-  void AwaitWatch(Ready ready);
+  // audience get every message that is published afterwards, and the events of `scopes`.
+  void AwaitWatches(std::set<WatchScope> scopes, Ready ready);
 
   // Wraps the callback of a commit that is about to write messages to `key`. A success is held back
   // until this node's subscribers have the messages, or are dropped.
@@ -64,14 +71,20 @@ class Broker {
     std::shared_ptr<const Topic> topic;
   };
 
-  // All that ends with the watch.
+  struct Waiting {
+    std::set<WatchScope> scopes;
+    Ready ready;
+  };
+
+  // All that ends with a watch.
   struct Feed {
+    WatchScope scope;
+    bool has_messages = false;                // Otherwise keyspace events.
     std::optional<node::WatchId> watch = {};  // nullopt: it is to be resumed at `token`.
     std::string token = {};
     bool is_caught_up = false;
     Instant needed_at;     // When it was opened, or last had subscribers.
     UnixMillis as_of = 0;  // All messages from before this time have arrived.
-    std::vector<Ready> waiting = {};
 
     // The keys that this node is publishing, with the answers that are held back, or nullptr.
     std::map<std::string, absl::AnyInvocable<void()>> published = {};
@@ -82,20 +95,29 @@ class Broker {
     std::deque<Receiver> receivers = {};  // Those that have yet to get the first message.
   };
 
-  void OpenWatch();
-  void OnUpdate(const node::WatchUpdate& update);
-  [[nodiscard]] bool Take(const node::WatchEvent& event);
-  void DeliverSome();
-  [[nodiscard]] uint64_t DeliverNext();
-  void OnDelivered();
-  [[nodiscard]] bool StopIfLagging();
-  void Stop(const Refusal& why);
+  [[nodiscard]] std::shared_ptr<Feed> FindFeed(const WatchScope& scope) const;
+  void Need(const WatchScope& scope);
+  void Maintain(Feed& feed);
+  void OpenWatch(Feed& feed);
+  void OnUpdate(Feed& feed, const node::WatchUpdate& update);
+  [[nodiscard]] bool Take(Feed& feed, const node::WatchPage& page);
+  [[nodiscard]] static bool TakeMessages(Feed& feed, const node::WatchEvent& event);
+  void AnswerOrKeep(Waiting waiting);
+  void DeliverSome(Feed& feed);
+  [[nodiscard]] uint64_t DeliverNext(Feed& feed);
+  void OnDelivered(Feed& feed);
+  [[nodiscard]] bool StopIfLagging(Feed& feed);
+
+  // REQUIRES: the caller keeps `feed` alive.
+  void Stop(Feed& feed, const Refusal& why);
 
   Backend& backend_;
   const Subscribers subscribers_;
   Audience audience_;
   std::shared_ptr<const Audience> frozen_;
-  std::shared_ptr<Feed> feed_;  // nullptr while nobody subscribes.
+  const WatchScope message_scope_{std::string(kMessagePrefix)};
+  std::map<WatchScope, std::shared_ptr<Feed>> feeds_;
+  std::vector<Waiting> waiting_;  // Each of their scopes has a feed.
 };
 
 }  // namespace kvd::resp

@@ -12,6 +12,7 @@
 #include "common/release.h"
 #include "server/resp/commands/command.h"
 #include "server/resp/commands/glob.h"
+#include "server/resp/pubsub/keyspace_events.h"
 #include "server/resp/session/server_state.h"
 
 namespace kvd::resp {
@@ -153,6 +154,7 @@ Reply GetConfig(std::span<const std::string> words, const ServerContext& context
       {"maxclients", std::to_string(context.server.measure().max_connections)},
       {"maxmemory", "0"},
       {"maxmemory-policy", "noeviction"},
+      {"notify-keyspace-events", context.backend.settings().resp.keyspace_events},
       {"save", ""},
       {"slowlog-log-slower-than", "-1"},
       {"timeout", "0"}};
@@ -170,6 +172,35 @@ Reply GetConfig(std::span<const std::string> words, const ServerContext& context
   return found;
 }
 
+// Programs turn keyspace events on as they start. That changes nothing, or one client could take
+// the events of others, and the next node would not know of it.
+Reply SetConfig(const Words& words, const ServerContext& context) {
+  if (words.size() != 4 || !Is(words[2], "notify-keyspace-events")) {
+    return Reply::Error("ERR kvd has its settings in the cluster file");
+  }
+  if (!config::AreKeyspaceFlags(words[3])) {
+    return Reply::Error(fmt::format(
+        "ERR {} is no value of notify-keyspace-events; use letters such as KEA", Cited(words[3])));
+  }
+  Backend& backend = context.backend;
+  const std::string& flags = backend.settings().resp.keyspace_events;
+  const KeyspaceEvents sent(flags, backend.databases());
+  const KeyspaceEvents wanted(words[3], backend.databases());
+  if (!sent.Covers(wanted)) {
+    return Reply::Error(fmt::format(
+        "ERR resp.keyspace_events is {}; add the wanted events in the cluster file", Cited(flags)));
+  }
+  if (wanted.Covers(sent)) return Reply::Ok();
+  const std::string& host = context.client.address.host;
+  backend.Log("keyspace flags " + host,
+              {LogLevel::kWarn,
+               "resp",
+               "a client has asked for fewer keyspace events than are sent; if its patterns rely "
+               "on that, set resp.keyspace_events",
+               {{"from", host}, {"wanted", words[3]}}});
+  return Reply::Ok();
+}
+
 Reply ResetStatistics(const ServerContext& context) {
   constexpr std::array kNeeds = {config::Permission::kAdmin};
   const auto refusal = context.backend.Authorize(context.caller(), {"reset statistics", kNeeds});
@@ -180,7 +211,7 @@ Reply ResetStatistics(const ServerContext& context) {
 
 Reply Config(const Words& words, const ServerContext& context) {
   constexpr size_t kMaxPatterns = 64;
-  if (Is(words[1], "set")) return Reply::Error("ERR kvd has its settings in the cluster file");
+  if (Is(words[1], "set")) return SetConfig(words, context);
   if (Is(words[1], "resetstat") && words.size() == 2) return ResetStatistics(context);
   if (!Is(words[1], "get") || words.size() < 3 || words.size() > 2 + kMaxPatterns) {
     return UnknownSubcommand(words);

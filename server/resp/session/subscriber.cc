@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
+#include <set>
 #include <span>
 #include <utility>
 #include <variant>
@@ -11,6 +13,7 @@
 #include "common/bytes.h"
 #include "server/resp/commands/errors.h"
 #include "server/resp/commands/key_names.h"
+#include "server/resp/pubsub/keyspace_events.h"
 #include "server/resp/session/sentinel.h"
 #include "server/resp/session/session.h"
 
@@ -58,8 +61,23 @@ std::optional<Reply> RefuseChannelSize(std::string_view name, uint64_t longest) 
                                   Cited(name), FormatBytes(longest)));
 }
 
+// Rights change only where the prefix of a rule begins.
+bool MayReadAnyOf(const WatchScope& scope, const ServerContext& context) {
+  const auto may_read = [&](std::string_view key) {
+    return key.starts_with(scope.key) && context.client.May(AccessToChannel(key), context.backend);
+  };
+  if (may_read(scope.key)) return true;
+  const auto rules = context.backend.access_rules();
+  return scope.is_prefix &&
+         std::ranges::any_of(rules->policy().rules, may_read, &config::AuthRule::prefix);
+}
+
+// Its scope is that of the keyspace events that the client can get.
 std::variant<Topic, Reply> MakeTopic(TopicKind kind, const std::string& name,
-                                     const gateway::Caller& caller, Backend& backend) {
+                                     const ServerContext& context) {
+  Backend& backend = context.backend;
+  const auto caller = context.client.CallerUnder(backend.settings());
+  if (!caller) return NotAuthenticated();
   if (auto error = RefuseChannelSize(name, backend.settings().limits.max_key_bytes)) {
     return *std::move(error);
   }
@@ -75,8 +93,46 @@ std::variant<Topic, Reply> MakeTopic(TopicKind kind, const std::string& name,
     access.key.reset();
     access.range = &range;
   }
-  if (const auto refusal = backend.Authorize(caller, access)) return ErrorOf(*refusal);
+  if (IsKeyspaceTopic(topic)) {
+    const KeyspaceEvents events(backend.settings().resp.keyspace_events, backend.databases());
+    topic.scope = events.ScopeOf(topic);
+    if (MayReadAnyOf(topic.scope.value_or(WatchScope()), context)) return topic;
+    topic.scope.reset();
+  }
+  if (const auto refusal = backend.Authorize(*caller, access)) return ErrorOf(*refusal);
   return topic;
+}
+
+void WarnIfWithoutEvents(const Topic& topic, const ServerContext& context) {
+  const auto has = [&](std::string_view part) {
+    return topic.name.find(part) != std::string::npos;
+  };
+  if (topic.scope || !(IsKeyspaceTopic(topic) || has("keyspace@") || has("keyevent@"))) return;
+  const std::string& host = context.client.address.host;
+  context.backend.Log("keyspace " + host,
+                      {LogLevel::kWarn,
+                       "resp",
+                       "a subscription can never get a keyspace event: there are only set, del and "
+                       "expired, for names that begin with __key; also check resp.keyspace_events, "
+                       "the database and the client's rights",
+                       {{"from", host}, LogField::StoredKey("channel", topic.name)}});
+}
+
+// The scopes of the broker's watches, by the names of the topics that they serve.
+using ScopesByTopic = std::map<std::string_view, WatchScope>;
+
+// The topics are made again when the watches are ready, so that no waiting client holds patterns.
+std::variant<ScopesByTopic, Reply> WatchKeysOf(TopicKind kind, std::span<const std::string> names,
+                                               const ServerContext& context) {
+  ScopesByTopic scopes;
+  for (const std::string& name : names) {
+    if (!name.starts_with(kKeyspaceStem)) continue;
+    auto made = MakeTopic(kind, name, context);
+    if (auto* error = std::get_if<Reply>(&made)) return std::move(*error);
+    const Topic& topic = std::get<Topic>(made);
+    if (topic.scope) scopes[name] = context.server.broker.Watch(*topic.scope);
+  }
+  return scopes;
 }
 
 std::optional<Reply> RefuseTopicCount(TopicKind kind, std::span<const std::string> names,
@@ -97,20 +153,23 @@ std::optional<Reply> RefuseTopicCount(TopicKind kind, std::span<const std::strin
 }
 
 // Subscribes to all or none.
-Reply AddTopics(TopicKind kind, std::span<const std::string> names, const ServerContext& context) {
+Reply AddTopics(TopicKind kind, std::span<const std::string> names, const ScopesByTopic& scopes,
+                const ServerContext& context) {
   Client& client = context.client;
   Audience& audience = context.server.broker.audience();
-  const auto caller = client.CallerUnder(context.backend.settings());
-  if (!caller || !context.server.sessions.contains(client.id)) return NotAuthenticated();
+  if (!context.server.sessions.contains(client.id)) return NotAuthenticated();
   if (auto error = RefuseTopicCount(kind, names, audience)) return *std::move(error);
   std::vector<Topic> topics;
   for (const std::string& name : names) {
-    auto made = MakeTopic(kind, name, *caller, context.backend);
+    auto made = MakeTopic(kind, name, context);
     if (auto* error = std::get_if<Reply>(&made)) return std::move(*error);
     topics.push_back(std::get<Topic>(std::move(made)));
   }
   Reply replies{.kind = Reply::Kind::kSeveral};
-  for (const Topic& topic : topics) {
+  for (Topic& topic : topics) {
+    topic.scope.reset();
+    if (scopes.contains(topic.name)) topic.scope = scopes.at(topic.name);
+    WarnIfWithoutEvents(topic, context);
     if (client.subscriptions.names[kind].insert(topic.name).second) {
       client.subscriptions.bytes += SubscriptionBytes(kind, topic.name);
     }
@@ -120,13 +179,30 @@ Reply AddTopics(TopicKind kind, std::span<const std::string> names, const Server
   return replies;
 }
 
+void AddTopicsWhenWatched(TopicKind kind, std::span<const std::string> names,
+                          const ServerContext& context, Respond respond) {
+  Broker& broker = context.server.broker;
+  if (auto error = RefuseTopicCount(kind, names, broker.audience()))
+    return respond(*std::move(error));
+  auto watched = WatchKeysOf(kind, names, context);
+  if (auto* error = std::get_if<Reply>(&watched)) return respond(std::move(*error));
+  std::set<WatchScope> awaited;
+  for (const auto& [name, scope] : std::get<ScopesByTopic>(watched)) awaited.insert(scope);
+  auto ready = [kind, names, context, scopes = std::get<ScopesByTopic>(std::move(watched)),
+                respond = std::move(respond)](const std::optional<Refusal>& refusal) mutable {
+    respond(refusal ? ErrorOf(*refusal) : AddTopics(kind, names, scopes, context));
+  };
+  broker.AwaitWatches(std::move(awaited), std::move(ready));
+}
+
 template <TopicKind kKind>
 void Subscribe(const Words& words, const ServerContext& context, Respond respond) {
   const auto names = std::span(words).subspan(1);
   const auto is_of_sentinel = [&](const std::string& name) {
     return IsSentinelTopic(kKind, name, context.backend);
   };
-  if (std::ranges::all_of(names, is_of_sentinel)) return respond(AddTopics(kKind, names, context));
+  if (std::ranges::all_of(names, is_of_sentinel))
+    return respond(AddTopics(kKind, names, {}, context));
   const ClusterFacts cluster = context.backend.cluster();
   if (cluster.partitions == 0) return respond(ErrorOf(ClusterIsUnknown()));
   if (!cluster.has_collections) {
@@ -134,10 +210,7 @@ void Subscribe(const Words& words, const ServerContext& context, Respond respond
                             "subscriptions are refused until every node runs a release that has "
                             "them; finish the upgrade"}));
   }
-  context.server.broker.AwaitWatch([names, context, respond = std::move(respond)](
-                                       const std::optional<Refusal>& refusal) mutable {
-    respond(refusal ? ErrorOf(*refusal) : AddTopics(kKind, names, context));
-  });
+  AddTopicsWhenWatched(kKind, names, context, std::move(respond));
 }
 
 template <TopicKind kKind>
@@ -227,10 +300,12 @@ void DeliverMessage(Session& session, const Topic& topic, const Message& message
   const Client& client = session.dialogue().client();
   if (!client.subscriptions.names[topic.kind].contains(topic.name)) return;
   if (IsSentinelTopic(topic.kind, message.channel, backend)) return;
-  if (!client.May(AccessToChannel(message.channel), backend)) {
-    return session.Drop("it has lost the right to read a channel that it subscribes to");
+  if (client.May(AccessToChannel(message.key.empty() ? message.channel : message.key), backend)) {
+    return PushMessage(session, topic, message);
   }
-  PushMessage(session, topic, message);
+  // Such a topic may cover more than its subscriber has ever had the right to.
+  if (IsKeyspaceTopic(topic) && client.May({"subscribe", {}}, backend)) return;
+  session.Drop("it has lost the right to read a channel that it subscribes to");
 }
 
 void PushMessage(Session& session, const Topic& topic, const Message& message) {

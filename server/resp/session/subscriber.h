@@ -1,5 +1,6 @@
 // A client's side of publish and subscribe: its commands, its rights, and the form of its messages.
-// A channel is judged like a key of its name, and a pattern like a scan.
+// A channel is judged like a key of its name, and a pattern like a scan. A keyspace event is judged
+// by its key.
 //
 // Pure. Threading: confined to the port's thread.
 #pragma once

@@ -308,6 +308,7 @@ TEST(ParseTest, EachBoundIsEnforcedAndNamed) {
       {"rebalance: { max_concurrent: 0 }", "must be 1..64"},
       {"resp: { databases: 17 }", "resp.databases is 17, must be 1..16"},
       {"resp: { max_command_bytes: 1GiB }", "must be 64MiB..256MiB"},
+      {"resp: { keyspace_events: all }", "must be letters of notify-keyspace-events"},
       {"resp: { script_time: 1m }", "must be 20ms..5s"},
       {"resp: { sentinel_name: 'my master' }", "must be 1 to 63 of letters"},
       {"defaults: { shards: 65 }", "defaults.shards is 65, must be 0..64"},

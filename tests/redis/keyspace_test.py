@@ -1,0 +1,53 @@
+#!/usr/bin/env python3
+"""Keyspace events reach a subscriber at one node, wherever and however the key is changed."""
+
+from cluster import await_that
+from fixtures import ClusterCase, main
+
+
+class KeyspaceTest(ClusterCase):
+    NODES = ("n1", "n2", "n3")
+    SETTINGS = "resp: { page_bytes: 64 }"
+
+    def subscribe(self, command, name):
+        client = self.connect()
+        await_that("it has subscribed",
+                   lambda: client(command, name) == [command.encode(), name.encode(), 1])
+        return client
+
+    def test_strings_and_large_collections_give_set_del_and_expired(self):
+        subscriber, writer = self.subscribe("psubscribe", "__keyspace@2__:k*"), self.connect("n2")
+        writer.pipeline(("set", "k", "in database 0"), ("select", 2), ("del", "k"))
+        for words, event in ((("set", "k", 1), b"set"), (("del", "k"), b"del"),
+                             (("rpush", "k", *range(500)), b"set"), (("lpop", "k"), b"set"),
+                             (("pexpire", "k", 2000), b"set"), (("ping",), b"expired")):
+            writer(*words)
+            self.assertEqual(subscriber.read()[2:], [b"__keyspace@2__:k", event], words)
+
+    def test_a_write_of_kvctl_gives_an_event(self):
+        subscriber = self.subscribe("subscribe", "__keyspace@0__:route")
+        self.kvctl("put", "route", "shop")
+        self.assertEqual(subscriber.read(), [b"message", b"__keyspace@0__:route", b"set"])
+
+    def test_no_event_is_lost_or_repeated_when_an_owner_is_killed(self):
+        subscriber, writer = self.subscribe("subscribe", "__keyevent@3__:set"), self.connect("n2")
+        writer("select", 3)
+
+        def write_and_hear(stem):
+            keys = [b"%b%d" % (stem, number) for number in range(40)]
+            for key in keys:
+                self.assertEqual(writer("set", key, 1), "OK")
+            self.assertCountEqual([subscriber.read()[2] for _ in keys], keys)
+
+        write_and_hear(b"before")
+        with self.cluster.killed("n3"):
+            write_and_hear(b"during")
+        write_and_hear(b"after")
+
+    def test_a_subscription_to_an_event_that_kvd_lacks_is_logged(self):
+        self.subscribe("subscribe", "__keyevent@0__:hset")
+        await_that("the log warns", lambda: "never get a keyspace event" in self.cluster.log("n1"))
+
+
+if __name__ == "__main__":
+    main()
