@@ -42,10 +42,14 @@ def go() -> dict[str, Command]:
 
 
 def java() -> dict[str, Command]:
-    made, sources = MADE / "java", list(CLIENTS.glob("java/*.java"))
+    return maven_project("java")
+
+
+def maven_project(folder: str) -> dict[str, Command]:
+    made, sources = MADE / folder, list(CLIENTS.glob(f"{folder}/*.java"))
     shutil.rmtree(made, ignore_errors=True)
     made.mkdir(parents=True)
-    shutil.copy(CLIENTS / "java/pom.xml", made)
+    shutil.copy(CLIENTS / folder / "pom.xml", made)
     run("mvn", "--quiet", "--batch-mode", "dependency:copy-dependencies", cwd=made)
     path = f"{made}:{made}/target/dependency/*"
     run("javac", "-cp", path, "-d", made, *sources)
