@@ -127,9 +127,8 @@ void Broker::OnUpdate(Feed& feed, const node::WatchUpdate& update) {
 
 // Both return false at a gap.
 bool Broker::Take(Feed& feed, const node::WatchPage& page) {
-  if (std::ranges::count(page.events, node::WatchEvent::Kind::kRestart, &node::WatchEvent::kind) >
-      0)
-    return false;
+  using Kind = node::WatchEvent::Kind;
+  if (std::ranges::count(page.events, Kind::kRestart, &node::WatchEvent::kind) > 0) return false;
   if (feed.has_messages) {
     return std::ranges::all_of(
         page.events, [&](const node::WatchEvent& event) { return TakeMessages(feed, event); });

@@ -12,8 +12,7 @@ namespace kvd::resp {
 
 class Session;
 
-// Sends `message` if the client still subscribes to `topic`. Drops a client that has lost the right
-// to.
+// Sends `message` if the client still subscribes to `topic`. Drops one that has lost the right to.
 void DeliverMessage(Session& session, const Topic& topic, const Message& message, Backend& backend);
 
 // Sends `message` whatever the client's rights are. Drops a client that does not read its messages.

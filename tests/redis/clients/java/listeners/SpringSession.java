@@ -1,5 +1,5 @@
-// Spring Session's indexed repository, for tests/redis/listeners. One application makes sessions, and
-// another, at another node, has to hear of their ends.
+// Spring Session's indexed repository, for tests/redis/listeners. One application makes sessions,
+// and another, at another node, has to hear of their ends.
 import java.time.Duration;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
@@ -49,8 +49,8 @@ public class SpringSession {
       assert first instanceof SessionExpiredEvent && first.getSessionId().equals(brief) : first;
       assert sessions.findByPrincipalName("alice").containsKey(lasting);
       sessions.deleteById(lasting);
-      var second = ends.take();
-      assert second instanceof SessionDeletedEvent && second.getSessionId().equals(lasting) : second;
+      var next = ends.take();
+      assert next instanceof SessionDeletedEvent && next.getSessionId().equals(lasting) : next;
     }
     System.exit(0);
   }
