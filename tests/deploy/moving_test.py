@@ -16,12 +16,41 @@ from unittest import mock
 import readme
 from cluster import Cluster, Port, await_that
 from manual import procedures
+from reference import find_valkey
 
 ROOT = Path(__file__).resolve().parents[2]
 KVD, KVCTL = (Path(argument) for argument in sys.argv[1:3])
 
 ETCD = {b"app/text": "M\u00fcller\n".encode(), b"app/\xff": bytes(range(1, 256)), b"app/none": b""}
 REDIS = {b"r:\n\xff": bytes(range(256)), b"r:none": b"", b"r:ends": b"7"}
+
+EVERY_TYPE = """
+    for database, count in pairs({[0] = 5000, [15] = 20}) do
+      redis.call('select', database)
+      for i = 1, count do
+        redis.call('rpush', 'list', i % 7 == 0 and '' or '\\0\\255' .. i % 100)
+        redis.call('sadd', 'set', i)
+        redis.call('hset', 'hash', i, -i)
+        redis.call('zadd', 'zset', i % 9 / 4 - 1, 'm' .. i)
+        redis.call('xadd', 'stream', i .. '-1', 'f', i, 'f', '')
+      end
+      redis.call('zadd', 'zset', '-inf', '', 'inf', 'last')
+      redis.call('xadd', 'emptied', 'maxlen', 0, '7-7', 'f', 'v')
+      redis.call('set', '', database)
+    end"""
+
+GROUPS = b"""xgroup create stream workers 0
+    xgroup create stream "\\xff\\x00" 0
+    xgroup create stream late $
+    xgroup createconsumer stream workers idle
+    xreadgroup group workers ann count 9 streams stream >
+    xreadgroup group workers "" count 2500 streams stream >
+    xreadgroup group "\\xff\\x00" ann count 6 streams stream >
+    xack stream workers 4-1
+    xclaim stream workers bob 0 7-1 idle 3600000 retrycount 5
+    xtrim stream minid 3
+    xgroup create unused workers $ mkstream
+    """
 
 
 class NodeCase(unittest.TestCase):
@@ -80,15 +109,28 @@ class EncryptedCopyTest(NodeCase):
         self.assertEqual(self.call("kvctl", "get", "customer:7"), b"second night")
 
 
-class MovingTest(NodeCase):
+class RedisCase(NodeCase):
+    program = "redis-server"
+
     def setUp(self):
         super().setUp()
         (self.folder / "deploy").symlink_to(ROOT / "deploy")
-        self.port = Port()
-        os.environ.update(REDIS_URL=f"redis://{self.port.address}")
-        self.serve("redis-server", "--bind", "127.0.0.1", "--port", self.port.address.split(":")[1])
-        self.redis = ("redis-cli", "-u", os.environ["REDIS_URL"])
-        self.await_answer(*self.redis, "ping")
+        self.redis_ports = []
+        self.redis = self.serve_redis()
+        self.kvd = ("redis-cli", "-u", f"redis://{self.resp.address}")
+        os.environ.update(REDIS_URL=self.redis[2], KVD_URL=self.kvd[2])
+
+    def serve_redis(self, *options):
+        self.redis_ports.append(port := Port())
+        self.serve(self.program, "--bind", "127.0.0.1", "--port", str(port.number), "--save", "",
+                   "--enable-debug-command", "yes", *options)
+        cli = ("redis-cli", "-u", f"redis://{port.address}")
+        self.await_answer(*cli, "ping")
+        return cli
+
+    def follow(self, heading):
+        blocks = "".join(procedures("deploy/moving.md")[heading])
+        self.assertIsNone(readme.run(readme.commands_of(f"```sh\n{blocks}```"), self.folder))
 
     def serve_etcd(self):
         self.ports = etcd, peer = Port(), Port()
@@ -111,6 +153,8 @@ class MovingTest(NodeCase):
         return subprocess.run((ROOT / "deploy/from-redis", *self.redis[1:], *options),
                               input=given, capture_output=True, text=True)
 
+
+class MovingTest(RedisCase):
     def test_every_key_arrives_with_its_bytes_and_its_end(self):
         self.serve_etcd()
         for key, value in ETCD.items():
@@ -122,8 +166,8 @@ class MovingTest(NodeCase):
         many = {b"many:%d" % i: b"v" for i in range(1000)}  # Several pages.
         self.call(*self.redis, "mset", *(word for pair in many.items() for word in pair))
 
-        page = (ROOT / "deploy/moving.md").read_text(encoding="utf-8")
-        self.assertIsNone(readme.run(readme.commands_of(page), self.folder))
+        self.follow("From Redis")
+        self.follow("From etcd")
 
         lines = self.call("kvctl", "scan", "-o", "base64").splitlines()
         stored = dict(map(base64.b64decode, line.split(b"\t")) for line in lines)
@@ -139,12 +183,11 @@ class MovingTest(NodeCase):
         self.assertEqual((moved.returncode, moved.stderr), (0, ""))
         self.call("kvctl", "import", "-", given=moved.stdout.encode())
 
-        kvd = ("redis-cli", "-u", f"redis://{self.resp.address}")
         for key in ("small", "large"):
             ours, theirs = (self.call(*cli, "--csv", "hgetall", key).strip().split(b",")
-                            for cli in (kvd, self.redis))
+                            for cli in (self.kvd, self.redis))
             self.assertEqual(*(sorted(zip(words[0::2], words[1::2])) for words in (ours, theirs)))
-        self.assertAlmostEqual(int(self.call(*kvd, "pexpiretime", "small")), 4102444800000,
+        self.assertAlmostEqual(int(self.call(*self.kvd, "pexpiretime", "small")), 4102444800000,
                                delta=60_000)
 
     def test_every_type_and_database_arrives_and_can_be_changed(self):
@@ -154,25 +197,11 @@ class MovingTest(NodeCase):
         self.move_every_type("--large-collections", "--max-value-bytes", "8192")
 
     def move_every_type(self, *options):
-        self.lua("""
-            for database, count in pairs({[0] = 5000, [15] = 20}) do
-              redis.call('select', database)
-              for i = 1, count do
-                redis.call('rpush', 'list', i % 7 == 0 and '' or '\\0\\255' .. i % 100)
-                redis.call('sadd', 'set', i)
-                redis.call('hset', 'hash', i, -i)
-                redis.call('zadd', 'zset', i % 9 / 4 - 1, 'm' .. i)
-                redis.call('xadd', 'stream', i .. '-1', 'f', i, 'f', '')
-              end
-              redis.call('zadd', 'zset', '-inf', '', 'inf', 'last')
-              redis.call('xadd', 'emptied', 'maxlen', 0, '7-7', 'f', 'v')
-              redis.call('set', '', database)
-            end""")
+        self.lua(EVERY_TYPE)
         moved = self.from_redis(*options)
         self.assertEqual((moved.returncode, moved.stderr), (0, ""))
         self.call("kvctl", "import", "-", given=moved.stdout.encode())
 
-        kvd = ("redis-cli", "-u", f"redis://{self.resp.address}")
         commands = b"""dbsize
             get ""
             rpush list more
@@ -187,7 +216,7 @@ class MovingTest(NodeCase):
             """
         for database in ("0", "15"):
             self.assertEqual(*(self.call(*cli, "-n", database, "--csv", given=commands)
-                               for cli in (kvd, self.redis)))
+                               for cli in (self.kvd, self.redis)))
 
     def test_no_step_keeps_redis_busy_for_long(self):
         self.lua("for i = 1, 40 do redis.call('set', i, string.rep('x', 500000)) end "
@@ -205,9 +234,10 @@ class MovingTest(NodeCase):
 
     def test_what_is_left_out_of_redis_is_no_success(self):
         self.call(*self.redis, "xgroup", "create", "queue", "workers", "$", "mkstream")
-        left_out = self.from_redis()
-        self.assertEqual((left_out.returncode, len(left_out.stdout.splitlines())), (3, 1))
-        self.assertRegex(left_out.stderr, '^left out the consumer groups of the stream "queue"')
+        for option in ("--without-groups", "--max-value-bytes=80"):
+            left_out = self.from_redis(option)
+            self.assertEqual((left_out.returncode, len(left_out.stdout.splitlines())), (3, 1))
+            self.assertRegex(left_out.stderr, '^left out the consumer groups of the stream "queue"')
 
         self.lua("redis.call('del', 'queue') redis.call('set', 'kvd-025eb52877d4:1:k', 1)"
                  "redis.call('sadd', 'set', 1, 2, 3, 4)"
@@ -222,6 +252,48 @@ class MovingTest(NodeCase):
 
         self.call(*self.redis, "config", "set", "requirepass", "secret")
         self.assertEqual(self.from_redis().returncode, 1)
+
+    def test_a_dump_arrives(self):
+        self.call(*self.redis, given=b"set k dumped\nsave\nset k later\n")
+        self.follow("From a dump.rdb")
+        self.assertEqual(self.call("kvctl", "get", "k"), b"dumped")
+
+    def test_hyperloglogs_and_functions_are_named(self):
+        self.call(*self.redis, given=b"""pfadd visitors ann
+            set text "HYLL is how this text begins"
+            function load "#!lua name=billing\\nredis.register_function('f', function() end)"
+            """)
+        moved = self.from_redis()
+        self.assertEqual((moved.returncode, len(moved.stdout.splitlines())), (3, 2))
+        self.assertEqual(re.findall(r'"(.*)"', moved.stderr), ["billing", "visitors"])
+        self.assertEqual(self.from_redis("-n", "1").returncode, 0)
+
+    def test_one_shard_is_not_taken_for_a_whole_cluster(self):
+        bus = Port()
+        self.redis = self.serve_redis("--cluster-enabled", "yes", "--cluster-port", str(bus.number))
+        for rights in ("+info", "-info"):
+            self.call(*self.redis, "acl", "setuser", "default", rights)
+            for options, code in (((), 0), (("-c",), 3)):
+                moved = self.from_redis(*options)
+                self.assertEqual(moved.returncode, code, moved)
+                self.assertIn("for each primary", moved.stderr)
+
+    def test_a_key_that_changes_between_two_steps_is_named(self):
+        self.lua("for i = 1, 9000 do redis.call('rpush', 'jobs', i) redis.call('rpush', 'log', i) "
+                 "redis.call('hset', 'counts', i, 0) redis.call('sadd', 'quiet', i) end")
+        real, wrapper = shutil.which("redis-cli"), self.folder / "redis-cli"
+        wrapper.write_text(f"""#!/bin/sh
+            printf '%s\\n' 'lpop jobs' "rpush jobs $$" 'rpush log x' 'hincrby counts 1 1' |
+              {real} -u $REDIS_URL >/dev/null
+            exec {real} "$@"
+            """)
+        wrapper.chmod(0o755)
+        with mock.patch.dict(os.environ, PATH=f"{self.folder}:{os.environ['PATH']}"):
+            moved = self.from_redis()
+        self.assertEqual((moved.returncode, len(moved.stdout.splitlines())), (3, 3))
+        self.assertCountEqual(re.findall(r'(left out|warning):? the key "(.*)"', moved.stderr),
+                              [("left out", "jobs"), ("warning", "log"), ("warning", "counts")])
+        self.assertIn("Redis was written to", moved.stderr)
 
     def test_the_password_is_asked_for_once(self):
         self.call(*self.redis, "set", "k", "v")
@@ -260,5 +332,112 @@ class MovingTest(NodeCase):
         self.assertEqual((absent.returncode, absent.stdout), (1, ""))
 
 
+class WayBackTest(RedisCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.program = find_valkey()
+
+    def setUp(self):
+        super().setUp()
+        self.target = self.serve_redis()
+        os.environ.update(NEW_REDIS_URL=self.target[2])
+
+    def to_redis(self, code, *arguments):
+        ended = subprocess.run((ROOT / "deploy/to-redis", *arguments), capture_output=True,
+                               text=True)
+        self.assertEqual(ended.returncode, code, ended)
+        self.assertNotIn("Traceback", ended.stderr)
+        return ended.stdout + ended.stderr
+
+    def go_there_and_back(self, *options):
+        moved = self.from_redis(*options)
+        self.assertEqual((moved.returncode, moved.stderr), (0, ""))
+        self.call("kvctl", "import", "-", given=moved.stdout.encode())
+        self.follow("Back to Redis or Valkey")
+        self.to_redis(0, "--compare", self.redis[2], self.target[2])
+        before, after = (self.call(*cli, "debug", "digest") for cli in (self.redis, self.target))
+        self.assertRegex(before, b"^[0-9a-f]{40}")
+        self.assertEqual(before, after)
+
+    def test_a_round_trip_is_equal(self):
+        self.lua(EVERY_TYPE)
+        self.lua("for i = 1, 1200 do redis.call('set', '\\255\\r\\n' .. i, i, 'ex', 9000 + i) end "
+                 "for i = 1, 5 do redis.call('rpush', 'list', string.rep(i, 900000)) end "
+                 "redis.call('zadd', 'zset', '0.1', 'inexact', '1e300', 'vast')"
+                 "redis.call('pexpireat', 'hash', '4102444800000')")
+        self.go_there_and_back("--large-collections")
+        self.assertEqual(*(self.call(*cli, "pexpiretime", "hash")
+                           for cli in (self.kvd, self.target)))
+
+    def test_consumer_groups_go_on_after_a_round_trip(self):
+        self.lua(EVERY_TYPE)
+        self.call(*self.redis, given=GROUPS + b"select 15\n" + GROUPS + b"xdel stream 5-1 20-1\n")
+        self.lua("redis.call('copy', 'stream', 'only pending')"
+                 "redis.call('xtrim', 'only pending', 'maxlen', 0)")
+        self.go_there_and_back("--large-collections", "--max-value-bytes", "8192")
+        work = b"""xpending stream workers
+            xreadgroup group workers ann streams stream 0
+            xclaim stream workers cy 3000000 6-1 7-1 8-1
+            xreadgroup group workers cy count 2 streams stream >
+            xack stream workers 1-1 4-1 5-1 7-1
+            xgroup delconsumer stream workers ""
+            xgroup createconsumer stream workers idle
+            xgroup create stream new 0
+            xpending stream new
+            xpending stream "\\xff\\x00"
+            xpending stream workers
+            """
+        for database in ("0", "15"):
+            expected, *others = (self.call(*cli, "-n", database, "--csv", given=work)
+                                 for cli in (self.redis, self.kvd, self.target))
+            self.assertEqual(others, [expected, expected])
+
+    def test_the_comparison_finds_each_kind_of_difference(self):
+        stream = ("xadd K 1 f v\nxadd K 2 f v\nxgroup create K g 0\n"
+                  "xreadgroup group g c streams K >")
+        cases = [("set K 1", change) for change in
+                 ("del K", "set K 2", "expire K 900", "del K\nsadd K 1")]
+        cases += [(stream, change) for change in
+                  ("xdel K 1", "xsetid K 3", "xgroup setid K g 1", "xgroup createconsumer K g d",
+                   "xack K g 2", "xclaim K g c 0 2")]
+        cases += [("set K 1 ex 900", "expire K 800"), ("hset K f 1", "hset K f 2"),
+                  ("hset K f 1", "hset K g 1"), ("sadd K 1 2", "srem K 1\nsadd K 3"),
+                  ("zadd K 1 m", "zadd K 1.0000000001 m"), ("rpush K" + " x" * 99, "lset K -1 y"),
+                  ("ping", "select 9\nset K 1")]
+        fill, change = ("".join(text.replace("K", f"k{i}") + "\n" for i, text in enumerate(texts))
+                        for texts in zip(*cases))
+        self.call(*self.redis, given=f"set same 1\n{fill}".encode())
+        self.to_redis(0, self.redis[2], self.target[2])
+        self.call(*self.target, given=change.encode())
+        said = self.to_redis(3, "--compare", self.redis[2], self.target[2])
+        self.assertCountEqual(re.findall(r'the key "(\w+)"', said),
+                              [f"k{i}" for i in range(len(cases))])
+
+    def test_the_keys_of_a_target_are_never_overwritten(self):
+        self.call(*self.kvd, given=b"set k zero\nselect 3\nset k ours\n")
+        self.call(*self.target, "-n", "3", "set", "k", "theirs")
+        self.assertIn("has keys in database 3", self.to_redis(1, self.kvd[2], self.target[2]))
+        self.to_redis(1, self.kvd[2] + "/3", self.target[2] + "/16")
+        self.to_redis(2, self.kvd[2] + "/3", self.target[2])
+        self.to_redis(2, self.kvd[2], "")
+        self.to_redis(0, self.kvd[2] + "/3", self.target[2] + "/4")
+        found = [self.call(*self.target, "-n", number, "get", "k") for number in "034"]
+        self.assertEqual(found, [b"\n", b"theirs\n", b"ours\n"])
+
+    def test_a_target_that_runs_out_of_memory_is_no_success(self):
+        self.call(*self.kvd, given=b"".join(b"setrange %d 200000 x\n" % i for i in range(30)))
+        for policy in ("noeviction", "allkeys-lru"):
+            small = self.serve_redis("--maxmemory", "4mb", "--maxmemory-policy", policy)
+            self.assertIn("raise its maxmemory. The copy is incomplete",
+                          self.to_redis(1, self.kvd[2], small[2]))
+
+    def test_a_password_comes_from_the_url_or_the_environment(self):
+        self.call(*self.target, "config", "set", "requirepass", "se@cret")
+        self.assertIn("NOAUTH", self.to_redis(1, self.kvd[2], self.target[2]))
+        self.to_redis(0, self.kvd[2], self.target[2].replace("//", "//:se%40cret@"))
+        with mock.patch.dict(os.environ, TARGET_PASSWORD="se@cret"):
+            self.to_redis(0, self.kvd[2], self.target[2])
+
+
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1])
+    unittest.main(argv=sys.argv[:1] + sys.argv[3:])
