@@ -90,7 +90,7 @@ std::vector<Member> DrawMembers(const Collection& members, int64_t count, Worksp
   const size_t draws = std::min<size_t>(std::abs(count), Workspace::kMaxWork);
   // A reply that cannot fit is refused before any member is drawn.
   const size_t with_reply = draws * (sizeof(Member) + sizeof(Reply));
-  keys.Spend(with_reply > Workspace::kMaxWork ? with_reply : draws * sizeof(Member));
+  keys.Spend(with_reply > keys.around().max_work ? with_reply : draws * sizeof(Member));
   keys.Expect(draws);
   if (keys.has_failed()) return {};
   Random random(Random(keys.NextDrawSeed()).Next());
