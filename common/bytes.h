@@ -134,4 +134,15 @@ class ByteReader {
   bool ok_ = true;
 };
 
+// Reads seven bits from each byte, the lowest first. Check `in.ok()` afterwards.
+inline uint64_t ReadVarint(ByteReader& in) {
+  uint64_t number = 0;
+  for (unsigned shift = 0; shift < 64; shift += 7) {
+    const uint64_t byte = in.U8().value_or(0);
+    number |= (byte & 0x7fU) << shift;
+    if (byte < 0x80) break;
+  }
+  return number;
+}
+
 }  // namespace kvd

@@ -89,6 +89,27 @@ bool AreGroups(const Records& records) {
   return std::ranges::all_of(records, IsGroupRecord, ElementOf) && Ascend(records);
 }
 
+// server/resp/collections/page_format.h has the form of links and tops.
+uint64_t ReadBytesOfLink(ByteReader& in) {
+  ReadVarint(in);  // The page's number.
+  in.U64();        // Its stamp.
+  ReadVarint(in);  // The number of records.
+  return ReadVarint(in);
+}
+
+constexpr size_t kContentAndLevelBytes = 2;
+
+uint64_t ReadBytesOfTop(ByteReader& root) {
+  ByteReader in(root.String().value_or(""));
+  in.Raw(kContentAndLevelBytes);
+  uint64_t bytes = 0;
+  while (in.ok() && !in.exhausted()) {
+    bytes += ReadBytesOfLink(in);
+    in.Raw(ReadVarint(in));  // The separator.
+  }
+  return bytes;
+}
+
 bool FitsType(const Root& root) {
   if (root.type == Type::kStream) return AreEntries(root) && AreGroups(root.records_of_groups);
   if (root.records.empty()) return false;
@@ -207,6 +228,20 @@ std::optional<PagedHead> PagedHeadOf(std::string_view value) {
   ByteReader in(value.substr(kMark.size()));
   if (in.U32() != kNoHash || !in.U8() || in.U8() != kPagedFormat) return std::nullopt;
   return PagedHead{*type, in.U64().value_or(0), in.U64().value_or(0), in.U32().value_or(0)};
+}
+
+uint64_t SizeWithPages(std::string_view root) {
+  const auto head = PagedHeadOf(root);
+  if (!head) return root.size();
+  ByteReader in(root.substr(PagedHead::kBytes));
+  in.U32();  // The size of a leaf.
+  in.U64();  // The next page number.
+  uint64_t bytes = EncodeHead(head->type, in.String().value_or(""), head->elements).size();
+  bytes += ReadBytesOfTop(in);
+  if (head->type == Type::kSortedSet) bytes += ReadBytesOfTop(in);
+  for (uint32_t i = 0; i < head->unswept && in.Raw(kContentAndLevelBytes); ++i) ReadBytesOfLink(in);
+  if (!in.exhausted()) bytes += ReadBytesOfTop(in);  // Consumer groups.
+  return in.exhausted() ? bytes : root.size();
 }
 
 StatusOr<Root> DecodeRoot(std::string_view value) {

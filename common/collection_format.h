@@ -99,6 +99,10 @@ struct PagedHead {
 // nullopt unless `value` is the root of a collection in pages.
 [[nodiscard]] std::optional<PagedHead> PagedHeadOf(std::string_view value);
 
+// The size of a collection's head and of all records in its pages, which the links in its `root`
+// tell. For any other value it is the size of that value.
+[[nodiscard]] uint64_t SizeWithPages(std::string_view root);
+
 // A collection that is one value. Its views point into that value.
 struct Root {
   Type type = Type::kHash;

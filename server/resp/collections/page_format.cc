@@ -23,16 +23,6 @@ void WriteVarint(uint64_t number, ByteWriter& out) {
   out.Raw({bytes.data(), size});
 }
 
-uint64_t ReadVarint(ByteReader& in) {
-  uint64_t number = 0;
-  for (unsigned shift = 0; shift < 64; shift += 7) {
-    const uint64_t byte = in.U8().value_or(0);
-    number |= (byte & 0x7fU) << shift;
-    if (byte < 0x80) break;
-  }
-  return number;
-}
-
 void WriteLink(const PageLink& link, ByteWriter& out) {
   WriteVarint(link.number, out);
   out.U64(link.stamp);

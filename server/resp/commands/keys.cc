@@ -32,6 +32,28 @@ Reply Type(const Words& words, Workspace& keys) {
   return Reply::Status(std::string(keys.TypeNameOf(words[1])));
 }
 
+std::vector<std::string_view> KeysOfMemory(const Words& words) {
+  if (words.size() < 3 || !Is(words[1], "usage")) return {};
+  return {words[2]};
+}
+
+// The size is exact, so SAMPLES changes nothing.
+Reply MemoryUsage(const Words& words, Workspace& keys) {
+  if (!Is(words[1], "usage")) {
+    return Reply::Error("ERR unknown subcommand " + Cited(words[1]) +
+                        "; kvd has only MEMORY USAGE");
+  }
+  if (words.size() < 3) return WrongArity("memory|usage");
+  if (words.size() > 3) {
+    if (words.size() != 5 || !Is(words[3], "samples")) return SyntaxError();
+    const auto samples = ToInteger(words[4]);
+    if (!samples) return NotAnInteger();
+    if (*samples < 0) return SyntaxError();
+  }
+  const auto bytes = keys.SizeOf(words[2]);
+  return bytes ? Reply::Integer(*bytes) : Reply::Null();
+}
+
 struct CopyTarget {
   std::string_view key;
   uint32_t database = 0;
@@ -124,12 +146,18 @@ Reply Time(const Words& /*words*/, Workspace& keys) {
       {Reply::Bulk(std::to_string(now / 1'000'000)), Reply::Bulk(std::to_string(now % 1'000'000))});
 }
 
+// READONLY allows reads at a replica, and every node serves reads anyway.
+Reply AcceptReadMode(const Words& /*words*/, Workspace& /*keys*/) {
+  return Reply::Ok();
+}
+
 constexpr std::array kKeyCommands = {
     Command{"del", -2, kAllKeys, kWritesByHeads | kCountsKeys, Del},
     Command{"unlink", -2, kAllKeys, kWritesByHeads | kCountsKeys, Del},
     Command{"exists", -2, kAllKeys, kReadsHeads | kCountsKeys, Exists},
     Command{"touch", -2, kAllKeys, kReadsHeads | kCountsKeys, Exists},
     Command{"type", 2, kOneKey, kReads, Type},
+    Command{"memory", -2, kNoKey, kReads, MemoryUsage, nullptr, KeysOfMemory},
     Command{"rename", 3, kTwoKeys, kRewrites, Rename},
     Command{"renamenx", 3, kTwoKeys, kRewrites, RenameNx},
     Command{"copy", -3, kTwoKeys, kRewrites | kFindsKeys, Copy, nullptr, KeysOfCopy},
@@ -138,6 +166,8 @@ constexpr std::array kKeyCommands = {
     Command{"echo", 2, kNoKey, {}, Echo},
     Command{"ping", -1, kNoKey, kPings, Ping},
     Command{"time", 1, kNoKey, kTellsTime, Time},
+    Command{"readonly", 1, kNoKey, {}, AcceptReadMode},
+    Command{"readwrite", 1, kNoKey, {}, AcceptReadMode},
 };
 
 }  // namespace

@@ -172,6 +172,14 @@ std::string_view Workspace::TypeNameOf(std::string_view key) {
   return value != nullptr ? value->type_name() : "none";
 }
 
+std::optional<uint64_t> Workspace::SizeOf(std::string_view key) {
+  Slot* slot = Use(key, Extent::kValue);
+  const Value* value = ValueIn(slot);
+  if (value == nullptr) return std::nullopt;
+  const auto tree = value->is_paged() ? CollectionIn(*slot) : std::nullopt;
+  return slot->key.size() + (tree ? tree->bytes() : value->size());
+}
+
 bool Workspace::HasDeleted(std::string_view key) {
   const auto found = table_.slots().find(StoredName(database_, key));
   if (found == table_.slots().end()) return false;

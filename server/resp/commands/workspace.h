@@ -157,6 +157,9 @@ class Workspace {
   [[nodiscard]] Expiry ExpiryOf(std::string_view key);
   [[nodiscard]] std::string_view TypeNameOf(std::string_view key);
 
+  // The bytes of its stored name and its value, as `kvctl du` counts them. It reads no page.
+  [[nodiscard]] std::optional<uint64_t> SizeOf(std::string_view key);
+
   // Whether the running task has used the key, and the pass has deleted it. This is no use of it.
   [[nodiscard]] bool HasDeleted(std::string_view key);
 

@@ -126,6 +126,28 @@ TEST_F(PagesTest, RandomCommandsAnswerAsWithoutPages) {
   EXPECT_THAT(backend_.drafts, IsEmpty());
 }
 
+TEST_F(PagesTest, MemoryUsageAgreesWithWhatToolsReadFromTheRoot) {
+  Random random(7);
+  for (int step = 0; step < 500; ++step) {
+    Say(DrawCommand(random));
+    for (const auto& [key, found] : backend_.keys) {
+      const uint64_t bytes = key.size() + collection::SizeWithPages(found.value);
+      ASSERT_EQ(Say("MEMORY USAGE " + key), ":" + std::to_string(bytes)) << key;
+    }
+  }
+}
+
+TEST_F(PagesTest, MemoryUsageCountsPagesWithoutReadingThem) {
+  PushMegabytes(2);
+  backend_.served.clear();
+  EXPECT_THAT(Say("MEMORY USAGE l SAMPLES 0"), ::testing::MatchesRegex(":2000..."));
+  EXPECT_EQ(Served("parts"), 0);
+  EXPECT_EQ(Say("READONLY\nMEMORY USAGE absent"), "+OK $-1");
+  for (const char* bad : {"MEMORY USAGE", "MEMORY USAGE l SAMPLES", "MEMORY DOCTOR"}) {
+    EXPECT_THAT(Say(bad), StartsWith("-ERR"));
+  }
+}
+
 TEST_F(PagesTest, AHashStaysOneValueWhileItFitsAndGetsPagesOnlyIfThatIsAllowed) {
   backend_.in_effect.resp.hash_pages_above.reset();
   backend_.in_effect.limits.max_value_bytes = 4096;
