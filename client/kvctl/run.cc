@@ -37,7 +37,7 @@ std::vector<CommandSpec> MakeCommands() {
   add("Keys", KeyCommands());
   add("Keys", {BatchCommand(), TxnCommand(), LockCommand()});
   add("Many keys", ScanCommands());
-  add("Many keys", {WatchCommand(), ExportCommand(), ImportCommand()});
+  add("Many keys", {DuCommand(), WatchCommand(), ExportCommand(), ImportCommand()});
   add(kBackupsGroup, {BackupCommand(), RestoreCommand(), ReplicateCommand(), CompareCommand()});
   add("State of the cluster", StatusCommands());
   add("Changes of the cluster", ChangeCommands());

@@ -22,6 +22,7 @@ namespace kvd::kvctl {
 [[nodiscard]] CommandSpec BatchCommand();
 [[nodiscard]] CommandSpec TxnCommand();
 [[nodiscard]] std::vector<CommandSpec> ScanCommands();
+[[nodiscard]] CommandSpec DuCommand();
 
 Result<> DeletePrefix(Session& session, const CommandLine& line);
 

@@ -148,6 +148,14 @@ class BusyTest(unittest.TestCase):
         with self.repeating([self.redis(APP) for _ in range(48)], command):
             self.await_delays()
 
+    def test_du_and_memory_usage_agree_on_a_large_list(self) -> None:
+        app = self.redis(APP)
+        app.pipeline(*[("RPUSH", "du/list", "x" * 10_000)] * 20, ("SET", "du/text", "x"))
+        keys = json.loads(self.kvctl("du du/ -o json", APP).stdout)["keys"]
+        self.assertEqual([(key["key"], key["bytes"]) for key in keys],
+                         [(name, app("MEMORY", "USAGE", name)) for name in ("du/list", "du/text")])
+        self.assertAlmostEqual(keys[0]["bytes"], 200_000, delta=1000)
+
     def test_changes_and_mass_deletions_are_audited_at_any_log_level(self) -> None:
         admin, app = self.redis(ADMIN), self.redis(APP)
         app("DEL", *(f"old/{number}" for number in range(100)))

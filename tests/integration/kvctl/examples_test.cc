@@ -88,6 +88,8 @@ const std::vector<Step>& ManyKeys() {
       {"kvctl scan --from log:2030-01 --to log:2030-02 -o json"},
       {"kvctl scan log: --reverse --limit 10"},
       {"kvctl count user:"},
+      {"kvctl du"},
+      {"kvctl du user: --depth 1 --limit 20"},
       {"kvctl export all.jsonl"},
       {"kvctl export all.jsonl --resume", /*code=*/1},  // It is complete.
       {"kvctl export --prefix user: -"},

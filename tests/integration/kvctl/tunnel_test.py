@@ -30,6 +30,7 @@ SLOW = 0.6
 COMMANDS = {
     "get": ("k get ${p}1", "far"),
     "count": ("k count $p", "50"),
+    "du": ("k du $p | grep -o 'in 50 keys'", "in 50 keys"),
     "scan": ("k scan big/ | grep -c far", "10001"),
     "export": ("k -q export out --prefix $p; grep -c far out", "50"),
     "export -": ("k export - --prefix $p | grep -c far", "50"),

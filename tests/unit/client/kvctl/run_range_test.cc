@@ -175,6 +175,40 @@ TEST(TextToInsertTest, IsOneWordOfWholeCharacters) {
   EXPECT_EQ(TextToInsert({{"gr\xC3\xBCn", ""}, {"gr\xC3\xB6l", ""}}, "g"), "r");
 }
 
+// A list in the JSON of du, as "name=bytes/keys ".
+std::string RankedByDu(const std::string& json, const char* list) {
+  const auto report = nlohmann::json::parse(json);
+  std::string text;
+  for (const auto& row : report.at(list)) {
+    text += row.at("key").get<std::string>() + "=" + row.at("bytes").dump() + "/" +
+            row.at("count").dump() + " ";
+  }
+  return text;
+}
+
+TEST_F(RunRangeTest, DuRanksPrefixesAndKeysOverShortPages) {
+  for (const char* key : {"u:1:a", "u:1:b:c", "u:2:a", "u:3"}) Out({"put", key, "12345"});
+  Out({"put", "v/big", std::string(25, 'v')});
+  node_.ShortenPages(2);
+  EXPECT_EQ(RankedByDu(Out({"du", "-o", "json"}), "prefixes"),
+            "u:=40/4 v/=30/1 u:1:=22/2 u:2:=10/1 ");
+  EXPECT_EQ(RankedByDu(Out({"du", "--limit=2", "-o", "json"}), "keys"), "v/big=30/1 u:1:b:c=12/1 ");
+  EXPECT_EQ(RankedByDu(Out({"du", "u:", "--depth=1", "-o", "json"}), "prefixes"),
+            "u:1:=22/2 u:2:=10/1 ");
+  EXPECT_THAT(Err(ExitCode::kUsage, {"du", "--rate=0"}), HasSubstr("1 or more"));
+}
+
+TEST_F(RunRangeTest, DuCountsLevelsWithinADatabase) {
+  Out({"put", "--db", "1", "a.b.c", "v"});
+  EXPECT_EQ(RankedByDu(Out({"du", "--depth=1", "--separators=.", "-o", "json"}), "prefixes"),
+            "kvd-025eb52877d4:1:=25/1 kvd-025eb52877d4:1:a.=25/1 ");
+}
+
+TEST_F(RunRangeTest, DuEscapesKeys) {
+  Out({"put", "x\x1b[2J", "v"});
+  EXPECT_THAT(Out({"du", "x"}), ::testing::AllOf(HasSubstr(" in 1 key\n"), HasSubstr("x\\x1")));
+}
+
 TEST_F(RunRangeTest, ASecondPrefixIsRefused) {
   for (const char* command : {"keys", "scan", "count", "export", "del"}) {
     EXPECT_THAT(Err(ExitCode::kUsage, {command, "--prefix", "a", "--prefix=b"}),
