@@ -27,7 +27,7 @@ kvd_module(server/resp
           session/info.cc session/sentinel.cc session/server_state.cc session/session.cc
           session/accounting.cc session/subscriber.cc session/walks.cc
           session/cursors.cc session/key_counter.cc session/script_command.cc
-          session/script_store.cc session/master_election.cc
+          session/script_store.cc session/master_election.cc session/slow_commands.cc
           tasks/backend.cc tasks/memory_pool.cc tasks/task.cc
           types/any_members.cc types/elements.cc types/hashes.cc types/lists.cc types/pops.cc
           types/set_algebra.cc types/sets.cc types/sort.cc types/sorted_ranges.cc

@@ -10,7 +10,7 @@ namespace kvd::daemon {
 void EffectiveAccess::SetFile(const Setup& setup) {
   mode_ = setup.file.tls.mode;
   has_resp_port_ = setup.node.resp_listen.has_value();
-  resp_settings_ = {setup.file.resp, setup.file.limits, setup.node.uri_prefix};
+  resp_settings_ = {setup.file.resp, setup.file.limits, setup.node.uri_prefix, setup.file.log.slow};
   Combine({setup.file.auth, setup.file.resp.users, setup.node.uri_prefix});
 }
 

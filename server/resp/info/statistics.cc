@@ -46,7 +46,8 @@ void Statistics::NoteRequest() {
   commands_.Add();
 }
 
-void Statistics::NoteReply(const Task& task, const Reply& reply, const std::string& host) {
+void Statistics::NoteReply(const Task& task, const Reply& reply, const std::string& host,
+                           Instant now) {
   if (reply.is_error())
     NoteError(task.command, WithoutData(reply.text, task.has(kRunsScript)), host);
   if (task.command == nullptr) return;
@@ -57,7 +58,7 @@ void Statistics::NoteReply(const Task& task, const Reply& reply, const std::stri
   }
   ++counts.calls;
   if (reply.is_error()) ++counts.failed;
-  if (!task.has(kBlocks)) counts.time += backend_.Now() - task.arrived_at;
+  if (!task.has(kBlocks)) counts.time += now - task.arrived_at;
   if (task.kind != Task::Kind::kExec) return;
   for (size_t i = 0; i < reply.items.size(); ++i) {
     if (!reply.items[i].is_error()) continue;

@@ -43,7 +43,7 @@ class Statistics {
   explicit Statistics(Backend& backend) : backend_(backend) {}
 
   void NoteRequest();
-  void NoteReply(const Task& task, const Reply& reply, const std::string& host);
+  void NoteReply(const Task& task, const Reply& reply, const std::string& host, Instant now);
   void Reset() { totals_ = {}; }
 
   [[nodiscard]] const Totals& totals() const { return totals_; }

@@ -553,6 +553,7 @@ void Port::AddTo(observability::MetricsPage& page) const {
   page.AddGauge("kvd_resp_channels", "Channels and patterns that have subscribers.",
                 value(topics_));
   commons_.server.statistics.AddTo(page);
+  commons_.server.slow_commands.AddTo(page);
   page.AddCounter("kvd_resp_undone_scripts_total",
                   "Scripts whose writes were undone after an error.", value(undone_scripts_));
   page.AddCounter("kvd_resp_slow_passes_total",

@@ -147,6 +147,7 @@ void Info(const Words& words, const ServerContext& context, Respond respond) {
 }
 
 Reply GetConfig(std::span<const std::string> words, const ServerContext& context) {
+  const int64_t slow_micros = context.backend.settings().slow / std::chrono::microseconds(1);
   const std::vector<std::pair<std::string, std::string>> settings = {
       {"appendfsync", "always"},
       {"appendonly", "yes"},
@@ -156,7 +157,8 @@ Reply GetConfig(std::span<const std::string> words, const ServerContext& context
       {"maxmemory-policy", "noeviction"},
       {"notify-keyspace-events", context.backend.settings().resp.keyspace_events},
       {"save", ""},
-      {"slowlog-log-slower-than", "-1"},
+      {"slowlog-log-slower-than", std::to_string(slow_micros > 0 ? slow_micros : -1)},
+      {"slowlog-max-len", std::to_string(SlowCommands::kMaxEntries)},
       {"timeout", "0"}};
   std::vector<Glob> patterns;
   for (const std::string& word : words) {
@@ -219,14 +221,11 @@ Reply Config(const Words& words, const ServerContext& context) {
   return GetConfig(std::span(words).subspan(2), context);
 }
 
-// Exporters ask for these two at every scrape. They answer as a Redis does that has them turned
-// off.
-Reply SlowLog(const Words& words, const ServerContext& /*context*/) {
-  if (Is(words[1], "len")) return Reply::Integer(0);
-  if (Is(words[1], "reset")) return Reply::Ok();
-  return Is(words[1], "get") ? Reply::Array() : UnknownSubcommand(words);
+Reply SlowLog(const Words& words, const ServerContext& context) {
+  return context.server.slow_commands.Answer(words, context);
 }
 
+// Exporters ask for it at every scrape. It answers as a Redis does that has it turned off.
 Reply Latency(const Words& words, const ServerContext& /*context*/) {
   if (Is(words[1], "histogram")) return Reply::Map();
   return Is(words[1], "latest") ? Reply::Array() : UnknownSubcommand(words);

@@ -15,6 +15,7 @@
 #include "server/resp/scripts/script_cache.h"
 #include "server/resp/session/master_election.h"
 #include "server/resp/session/script_store.h"
+#include "server/resp/session/slow_commands.h"
 
 namespace kvd::resp {
 
@@ -45,6 +46,7 @@ struct ServerState {
   Broker broker;
   Roster roster{backend, broker.audience()};
   Statistics statistics{backend};
+  SlowCommands slow_commands{backend};
   Census census{backend};
   MasterElection election;
   std::function<PortFigures()> measure = [] { return PortFigures(); };

@@ -150,9 +150,18 @@ void Session::WriteReplies() {
     Record(entry);
     if (const auto reply = Join(entry.task)) {
       output_.Append(*reply, entry.protocol);
-      commons_.server.statistics.NoteReply(entry.task, *reply, dialogue_.client().address.host);
+      const Instant now = commons_.backend.Now();
+      commons_.server.statistics.NoteReply(entry.task, *reply, dialogue_.client().address.host,
+                                           now);
+      NoteDuration(entry.task, now);
     }
   }
+}
+
+// The wait behind a blocking command is the client's own choice, and does not count.
+void Session::NoteDuration(const Task& task, Instant now) {
+  const Instant began = std::max(task.arrived_at, unparked_at_);
+  commons_.server.slow_commands.Note(task, dialogue_.client(), began, now);
 }
 
 void Session::Push(const Reply& push) {
@@ -263,6 +272,7 @@ void Session::Park(Entry& entry) {
   ++running_;
   commons_.scheduler.waiters().Park(entry.task, [self = shared_from_this(), &entry] {
     self->parked_ = nullptr;
+    self->unparked_at_ = self->commons_.backend.Now();
     self->MarkRunning(entry);
     self->OnEnded({&entry});
   });
@@ -286,6 +296,7 @@ void Session::OnEnded(const std::vector<Entry*>& entries) {
     KVD_CHECK(entry->is_running, "only a running task ends");
     KVD_CHECK_OP(>=, running_bytes_, entry->bytes);
     Record(*entry);
+    if (is_closed_ && entry->task.reply) NoteDuration(entry->task, commons_.backend.Now());
     running_bytes_ -= entry->bytes;
     commons_.running_bytes -= entry->bytes;
     size_t bytes = entry->task.reply ? FootprintOf(*entry->task.reply) : 0;

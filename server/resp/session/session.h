@@ -133,6 +133,7 @@ class Session : public std::enable_shared_from_this<Session> {
   void Begin(std::vector<Entry*> entries);
   void RunWithinShare(Entry& first, Scheduler::Group group);
   void Record(Entry& entry);
+  void NoteDuration(const Task& task, Instant now);
   void MarkRunning(Entry& entry);
   void OnEnded(const std::vector<Entry*>& entries);
   void Halt();
@@ -153,6 +154,7 @@ class Session : public std::enable_shared_from_this<Session> {
   OutputBuffer output_;
   UnsentPops unsent_pops_;
   const Task* parked_ = nullptr;
+  Instant unparked_at_ = Instant::min();
   HangUp hang_up_ = HangUp::kNone;
   bool may_block_ = true;
   std::string why_dropped_;

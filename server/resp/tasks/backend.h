@@ -27,6 +27,7 @@ struct Settings {
   config::RespSettings resp;
   config::LimitSettings limits;
   std::string uri_prefix;
+  Duration slow = {};  // log.slow
 
   // Lets tests and the simulator send the pages of small commits ahead.
   uint64_t max_commit_bytes = partition::Mutation::kMaxBytes;

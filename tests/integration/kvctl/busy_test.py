@@ -156,6 +156,13 @@ class BusyTest(unittest.TestCase):
                          [(name, app("MEMORY", "USAGE", name)) for name in ("du/list", "du/text")])
         self.assertAlmostEqual(keys[0]["bytes"], 200_000, delta=1000)
 
+    def test_redis_commands_are_timed_against_log_slow(self) -> None:
+        app, name = self.redis(APP), "kvd_resp_command_seconds_count"
+        before = self.cluster.metric("n1", name)
+        app("GET", "timed")
+        self.assertGreater(self.cluster.metric("n1", name), before)
+        self.assertEqual(int(app("CONFIG", "GET", "slowlog-log-slower-than")[1]), 500_000)
+
     def test_changes_and_mass_deletions_are_audited_at_any_log_level(self) -> None:
         admin, app = self.redis(ADMIN), self.redis(APP)
         app("DEL", *(f"old/{number}" for number in range(100)))
