@@ -39,6 +39,7 @@ class KeyTable {
   struct Change {
     std::optional<Value> value = {};
     std::optional<Expiry> expiry = {};  // Set in every change.
+    uint32_t erased_by = 0;             // The number of the task that has deleted it; 0: none.
   };
 
   struct Slot {

@@ -317,7 +317,10 @@ bool Workspace::MayStore(std::string_view key, const Collection& value, bool in_
 }
 
 void Workspace::Erase(std::string_view key) {
-  Store(Use(key, Extent::kHead), Value(), Expiry());
+  Slot* slot = Use(key, Extent::kHead);
+  const bool existed = slot != nullptr && slot->exists();
+  Store(slot, Value(), Expiry());
+  if (existed) slot->change.erased_by = task_number_;
 }
 
 void Workspace::SetExpiry(std::string_view key, const Expiry& expiry) {

@@ -91,6 +91,7 @@ void DeliverOutcome(Pass::Outcome outcome, Instant tried_at) {
   }
   task.reply = std::move(outcome.reply);
   task.pop = std::move(outcome.pop);
+  if (!outcome.mass_deleted.empty()) task.mass_deleted = std::move(outcome.mass_deleted);
 }
 
 void LogEffects(const Workspace::Effects& effects, Backend& backend) {
@@ -125,7 +126,10 @@ void DeliverRefusal(Refusal refusal, std::span<Task* const> tasks,
   };
   std::ranges::for_each(tasks, answer);
   if (is_unknown && pass != nullptr) {
-    for (const Pass::Outcome& outcome : pass->outcomes) answer(outcome.task);
+    for (const Pass::Outcome& outcome : pass->outcomes) {
+      answer(outcome.task);
+      outcome.task->mass_deleted = outcome.mass_deleted;
+    }
   }
 }
 

@@ -9,6 +9,26 @@
 namespace kvd::resp {
 namespace {
 
+// The keys that a task with scripts has deleted, unless that looks like the work of a job queue. A
+// queue deletes a few keys for each job, and trims old jobs in batches while it writes other keys.
+std::vector<std::string> MassDeletedBy(const Workspace::TaskState& task) {
+  constexpr int64_t kManyAlone = 100;
+  constexpr int64_t kManyBesideWrites = 2500;
+  const auto is_deleted = [](const KeyTable::Slot* slot) {
+    return slot->change.erased_by == slot->used_by && !slot->exists();
+  };
+  const auto is_written = [](const KeyTable::Slot* slot) {
+    return slot->is_changed() && slot->exists();
+  };
+  const int64_t many = std::ranges::any_of(task.used, is_written) ? kManyBesideWrites : kManyAlone;
+  if (task.listings.empty() && std::ranges::count_if(task.used, is_deleted) < many) return {};
+  std::vector<std::string> keys;
+  for (const KeyTable::Slot* slot : task.used) {
+    if (is_deleted(slot)) keys.emplace_back(slot->key);
+  }
+  return keys;
+}
+
 class PassRunner {
  public:
   PassRunner(KeyTable& table, const Pass::Input& input, Pass& pass)
@@ -81,6 +101,7 @@ class PassRunner {
       effects.log.resize(logged);
       effects.undone_scripts = undone;
     }
+    outcome.mass_deleted = MassDeletedBy(workspace_.task());
     time_ += sandbox.time_used();
     pass_.is_out_of_time = sandbox.is_out_of_time();
     for (const KeyTable::Slot* slot : workspace_.task().used) {

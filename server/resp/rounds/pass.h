@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -39,7 +40,8 @@ struct Pass {
     std::optional<Workspace::Wait> wait = {};         // If set, the reply does not count.
     std::optional<Workspace::Listing> unlisted = {};  // The same.
     std::unique_ptr<Pop> pop = nullptr;
-    std::vector<std::string_view> found = {};  // The undeclared keys that its scripts have read.
+    std::vector<std::string_view> found = {};    // The undeclared keys that its scripts have read.
+    std::vector<std::string> mass_deleted = {};  // As in Task.
   };
 
   [[nodiscard]] static Pass Run(KeyTable& table, const Input& input);

@@ -66,7 +66,7 @@ void Accounting::Record(const Client& client, const Task& task) {
     const uint64_t weight = activity_.Draw();
     if (weight > 0) Sample(client, task, task.keys.empty() ? "" : task.keys[i], weight);
   }
-  if (task.has(kFlushes | kCountsKeys)) Audit(client, task);
+  if (task.has(kFlushes | kCountsKeys | kRunsScript)) Audit(client, task);
 }
 
 // A task that was answered at once knows neither its caller nor its keys.
@@ -87,9 +87,13 @@ void Accounting::Sample(const Client& client, const Task& task, std::string_view
 
 void Accounting::Audit(const Client& client, const Task& task) {
   const gateway::Origin origin = OriginOf(client, task.caller);
+  for (const std::string& key : task.mass_deleted) {
+    audit_.CountDeletion(origin, key, task.arrived_at);
+  }
   for (const Call& call : task.calls) {
     const Command& command = *call.command;
-    if (command.has(kCountsKeys) && command.has(kWrites)) {
+    // The keys above include those of a DEL in the same transaction.
+    if (command.has(kCountsKeys) && command.has(kWrites) && task.mass_deleted.empty()) {
       for (const std::string_view key : call.keys)
         audit_.CountDeletion(origin, key, task.arrived_at);
     }

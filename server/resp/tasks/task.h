@@ -88,10 +88,11 @@ struct Task {
   bool is_part = false;     // Its reply is a count, to which that of the next task is added.
 
   std::optional<Reply> reply = {};
-  bool is_unknown = false;                 // Its writes may or may not have been applied.
-  std::optional<Reason> refused_for = {};  // Set if the reply is the refusal of its round.
-  std::unique_ptr<Pop> pop = nullptr;      // What is lost unless the reply is sent.
-  std::unique_ptr<Pop> undoes = nullptr;   // What the task puts back.
+  bool is_unknown = false;                     // Its writes may or may not have been applied.
+  std::optional<Reason> refused_for = {};      // Set if the reply is the refusal of its round.
+  std::unique_ptr<Pop> pop = nullptr;          // What is lost unless the reply is sent.
+  std::unique_ptr<Pop> undoes = nullptr;       // What the task puts back.
+  std::vector<std::string> mass_deleted = {};  // What its scripts have deleted, if that is audited.
 };
 
 void SortUnique(std::vector<std::string_view>& keys);

@@ -181,6 +181,24 @@ class BusyTest(unittest.TestCase):
         self.await_audit(APP, '"delete many keys" keys=100 prefix=old/ ')
         self.await_audit(ADMIN, '"delete many keys" keys=')
 
+    def test_mass_deletions_by_scripts_are_audited_but_not_the_work_of_a_queue(self) -> None:
+        app = self.redis(APP, "n2")
+
+        def delete(prefix: str, first: int, last: int, then: str = "") -> None:
+            loop = f"for i = {first}, {last} do redis.call('del', '{prefix}' .. i) end "
+            app("EVAL", loop + then, 0)
+
+        for prefix, count in (("job/", 400), ("gone/a", 120), ("gone/b", 30)):
+            app.pipeline(*(("SET", f"{prefix}{number}", "") for number in range(count)))
+        delete("job/", 0, 399, "error('undone')")
+        for first in range(0, 200, 20):
+            delete("job/", first, first + 19)
+        delete("job/", 200, 399, "redis.call('incr', 'finished')")
+        app("EVAL", "redis.call('del', unpack(redis.call('keys', 'gone/b*')))", 0)
+        delete("gone/a", 0, 199)
+        line = '"delete many keys" keys=150 prefix=gone/ '
+        await_that(line, lambda: line in self.cluster.log("n2"))
+
 
 if __name__ == "__main__":
     unittest.main()
