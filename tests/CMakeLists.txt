@@ -75,6 +75,6 @@ if(NOT KVD_FUZZ)
   add_compile_options(-O0)
 endif()
 foreach(folder support unit integration terminal released library clients/cpp fuzz deploy redis
-               tidy sanitizers)
+               drills tidy sanitizers)
   add_subdirectory(${folder})
 endforeach()
