@@ -55,6 +55,12 @@ struct NodeAccess {
   bool file_has_access = false;  // It has auth.rules or resp.users.
 };
 
+struct RestoreNotice {
+  std::string backup{};  // Its name, in UTF-8.
+  std::string prefix{};
+  bool deletes = false;  // Keys that the backup lacks are deleted.
+};
+
 // Threading: thread-safe.
 class Admin {
  public:
@@ -90,6 +96,11 @@ class Admin {
   // previous level. The endpoint must be that node: any other node refuses with WRONG_NODE.
   Result<LogLevel> SetLogLevel(const std::string& node, LogLevel level,
                                const ChangeOptions& options = {}) const;
+
+  // Has the answering node write an audit line about a restore that will overwrite keys. Needs only
+  // the right to write the prefix. NODE_TOO_OLD before release 0.11.0.
+  Result<std::monostate> AnnounceRestore(const RestoreNotice& notice,
+                                         CallOptions options = {}) const;
 
   // Returns the keys and clients that keep the answering node busy. It counts only the requests
   // that it has received from clients. NODE_TOO_OLD before release 0.10.0.

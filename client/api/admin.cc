@@ -226,6 +226,19 @@ Result<LogLevel> Admin::SetLogLevel(const std::string& node, LogLevel level,
   return static_cast<LogLevel>(before - v1::LOG_LEVEL_TRACE);
 }
 
+Result<std::monostate> Admin::AnnounceRestore(const RestoreNotice& notice,
+                                              CallOptions options) const {
+  if (!IsUtf8(notice.backup)) return BadRequest("the name of the backup is not UTF-8");
+  v1::AnnounceRestoreRequest request;
+  request.set_backup(notice.backup);
+  request.set_prefix(notice.prefix);
+  request.set_deletes(notice.deletes);
+  const auto reply =
+      core_->Call(&v1::Admin::Stub::AnnounceRestore, request, {.timeout = options.timeout});
+  if (!reply.ok()) return ExplainUnimplemented(reply.error());
+  return std::monostate();
+}
+
 Result<Activity> Admin::GetActivity(CallOptions options) const {
   const auto reply = core_->Call(&v1::Admin::Stub::GetActivity, {}, {.timeout = options.timeout});
   if (!reply.ok()) return ExplainUnimplemented(reply.error());

@@ -5,6 +5,7 @@
 #include <array>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "server/node/cluster/access_fence.h"
 #include "server/rpc/codec/convert.h"
@@ -84,6 +85,41 @@ class LogLevelCall final
   const AdminService::Tuning& tuning_;
 };
 
+// Handles AnnounceRestore, which only writes an audit line.
+class AnnounceRestoreCall final
+    : public UnaryCall<pb::Admin, pb::AnnounceRestoreRequest, pb::AnnounceRestoreResponse> {
+ public:
+  static void New(const Method& method, ClientPort& port) {
+    (new AnnounceRestoreCall(method, port))->Announce();
+  }
+
+ private:
+  AnnounceRestoreCall(const Method& method, ClientPort& port) : UnaryCall(method), port_(port) {}
+
+  void AnnounceNext() override { New(method(), port_); }
+
+  void Handle() override {
+    constexpr size_t kLoggedBytes = 256;
+    constexpr std::array kNeeds = {config::Permission::kWrite};
+    const Caller caller = port_.CallerOf(context());
+    const std::string& prefix = request().prefix();
+    const security::AccessRequest wanted{.what = "restore", .needs = kNeeds, .key = prefix};
+    const auto refusal = port_.gateway.Admit(caller, wanted);
+    LogLine line =
+        gateway::AuditLine(OriginOf(caller, context().peer()),
+                           request().deletes() ? "restore --exact" : "restore --overwrite");
+    line.fields.emplace_back("backup", request().backup().substr(0, kLoggedBytes));
+    if (!prefix.empty()) {
+      line.fields.push_back(LogField::StoredKey("prefix", prefix.substr(0, kLoggedBytes)));
+    }
+    port_.gateway.audit().WriteSparingly(std::move(line),
+                                         refusal ? ReasonName(refusal->reason) : "OK");
+    Finish(refusal ? ToGrpc(*refusal) : grpc::Status::OK);
+  }
+
+  ClientPort& port_;
+};
+
 // Handles GetAccess, which shows what the called node enforces.
 class GetAccessCall final
     : public UnaryCall<pb::Admin, pb::GetAccessRequest, pb::GetAccessResponse> {
@@ -132,6 +168,7 @@ void AdminService::Start() {
   AdminCall<pb::ListCopyClaimsRequest, pb::ListCopyClaimsResponse>::New(
       {service_, service_.IndexOf("ListCopyClaims"), loop_}, &FromProto, port_);
   LogLevelCall::New({service_, service_.IndexOf("SetLogLevel"), loop_}, port_, tuning_);
+  AnnounceRestoreCall::New({service_, service_.IndexOf("AnnounceRestore"), loop_}, port_);
   ActivityCall::New({service_, service_.IndexOf("GetActivity"), loop_}, port_, tuning_);
   GetAccessCall::New({service_, service_.IndexOf("GetAccess"), loop_}, port_, tuning_.node);
   AdminCall<pb::SetAccessRequest, pb::SetAccessResponse>::New(
