@@ -31,6 +31,15 @@ inline constexpr uint32_t kMaxDatabases = 16;
   return std::string(kReservedPrefix).append(std::to_string(database)).append(":");
 }
 
+// The database that a stored key is in.
+[[nodiscard]] inline uint32_t DatabaseHolding(std::string_view key) {
+  if (!IsReservedKey(key)) return 0;
+  for (uint32_t database = 1; database < kMaxDatabases; ++database) {
+    if (key.starts_with(DatabasePrefix(database))) return database;
+  }
+  return 0;
+}
+
 // A stored key is never empty, so this one stands for the empty name in database 0.
 inline constexpr std::string_view kKeyOfEmptyName = "kvd-025eb52877d4:0:";
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "common/bytes.h"
 
@@ -16,6 +17,7 @@ constexpr uint32_t kMaxSlots = kMaxPieceBytes / sizeof(uint32_t);
 constexpr uint32_t kFirstFormat = 1;
 constexpr uint32_t kFormatOfOneMoment = 2;
 constexpr uint32_t kFormatOfParts = 3;
+constexpr uint32_t kFormatOfAccess = 5;  // Wraps a manifest of another format.
 
 // What a key list says about each entry, if one of them has or is a part.
 constexpr uint8_t kEntryIsKey = 0;
@@ -42,7 +44,7 @@ StatusOr<ByteReader> Unseal(std::string_view bytes) {
           format, kFormat));
 }
 
-// REQUIRES: Unseal() accepts `bytes`.
+// REQUIRES: `bytes` begins with kMagic.
 uint32_t FormatOfSealed(std::string_view bytes) {
   return ByteReader(bytes.substr(kMagic.size())).U32().value_or(0);
 }
@@ -145,7 +147,9 @@ Index Manifest::highest_index() const {
   return highest;
 }
 
-std::string EncodeManifest(const Manifest& manifest) {
+namespace {
+
+std::string EncodeWithoutAccess(const Manifest& manifest) {
   ByteWriter out;
   out.Raw(manifest.series.cluster_id.ToBytes()).String(manifest.series.prefix);
   out.String(manifest.cluster);
@@ -161,7 +165,7 @@ std::string EncodeManifest(const Manifest& manifest) {
   return Seal(out.bytes(), kFormatOfParts);
 }
 
-StatusOr<Manifest> DecodeManifest(std::string_view bytes) {
+StatusOr<Manifest> DecodeWithoutAccess(std::string_view bytes) {
   KVD_ASSIGN_OR_RETURN(ByteReader in, Unseal(bytes));
   const auto cluster_id = Uuid::FromBytes(in.Raw(sizeof(Uuid::bytes)).value_or(""));
   Manifest manifest{.series = {cluster_id.value_or(Uuid{}), TakeString(in)},
@@ -179,6 +183,29 @@ StatusOr<Manifest> DecodeManifest(std::string_view bytes) {
   if (!in.exhausted() || manifest.partitions.size() > manifest.partition_count) {
     return Damaged("malformed manifest");
   }
+  return manifest;
+}
+
+}  // namespace
+
+std::string EncodeManifest(const Manifest& manifest) {
+  if (!manifest.access) return EncodeWithoutAccess(manifest);
+  ByteWriter out;
+  out.String(manifest.access->policy).String(manifest.access->uri_prefix);
+  out.U8(manifest.access->is_adopted ? 1 : 0);
+  return Seal(out.String(EncodeWithoutAccess(manifest)).bytes(), kFormatOfAccess);
+}
+
+StatusOr<Manifest> DecodeManifest(std::string_view bytes) {
+  if (!bytes.starts_with(kMagic) || FormatOfSealed(bytes) != kFormatOfAccess) {
+    return DecodeWithoutAccess(bytes);
+  }
+  KVD_ASSIGN_OR_RETURN(ByteReader in, Unseal(bytes));
+  AccessRecord record{
+      .policy = TakeString(in), .uri_prefix = TakeString(in), .is_adopted = in.U8() == 1};
+  KVD_ASSIGN_OR_RETURN(Manifest manifest, DecodeWithoutAccess(in.String().value_or("")));
+  if (!in.exhausted()) return Damaged("malformed manifest");
+  manifest.access = std::move(record);
   return manifest;
 }
 

@@ -22,7 +22,7 @@
 namespace kvd::backup {
 
 inline constexpr std::string_view kMagic = "KVDBACK\n";  // The first bytes of every manifest.
-inline constexpr uint32_t kFormat = 3;                   // The newest format that this build reads.
+inline constexpr uint32_t kFormat = 5;                   // The newest format that this build reads.
 inline constexpr size_t kMaxManifestBytes = size_t{256} << 20U;
 
 // A series is all backups of one cluster and key prefix. Backups share stored values, and make
@@ -48,6 +48,13 @@ struct PartitionRecord {
   friend bool operator==(const PartitionRecord&, const PartitionRecord&) = default;
 };
 
+// Says that the cluster held an access policy. All is empty if the backup could not read it.
+struct AccessRecord {
+  std::string policy{};  // As config::PrintPolicy() prints it.
+  std::string uri_prefix{};
+  bool is_adopted = false;
+};
+
 struct Manifest {
   Series series{};
   std::string cluster{};  // The cluster's name.
@@ -57,6 +64,7 @@ struct Manifest {
   uint32_t partition_count = 0;
   std::vector<PartitionRecord> partitions{};  // Indexed by partition id.
   bool is_one_moment = false;                 // All partitions are of one cut.
+  std::optional<AccessRecord> access{};
 
   [[nodiscard]] bool is_complete() const { return partitions.size() == partition_count; }
   [[nodiscard]] uint64_t keys() const;

@@ -24,13 +24,14 @@ bool MayBeLaterByName(const ManifestId& other, const ManifestId& latest) {
   return other.is_renamed() || latest.is_renamed() || time_in(other) > time_in(latest);
 }
 
-Status CheckIsLatest(const Folder& folder, const Backup& latest) {
+Status CheckIsLatest(const Folder& folder, const std::vector<ManifestId>& ids,
+                     const Backup& latest) {
   // The user has removed the suffix from the manifest's file name. That may be meant to keep the
   // backup or to exclude it, so the user has to choose a backup explicitly.
   if (!latest.id.has_suffix) {
     return NameOne(folder, "has its latest backup under the name " + Quoted(latest.id.name));
   }
-  for (const ManifestId& id : folder.backups()) {
+  for (const ManifestId& id : ids) {
     auto manifest = folder.ReadManifest(id);
     if (!manifest.ok() && MayBeLaterByName(id, latest.id)) return manifest.status();
     if (!manifest.ok() || id.is_renamed()) continue;
@@ -80,7 +81,26 @@ StatusOr<Backup> ChooseBackup(const Folder& folder, const std::optional<std::str
                        name ? folder.Find(*name) : StatusOr<ManifestId>(folder.backups().back()));
   KVD_ASSIGN_OR_RETURN(Manifest manifest, folder.ReadManifest(id));
   Backup chosen{std::move(id), std::move(manifest)};
-  if (!name) KVD_RETURN_IF_ERROR(CheckIsLatest(folder, chosen));
+  if (!name) KVD_RETURN_IF_ERROR(CheckIsLatest(folder, folder.backups(), chosen));
+  return chosen;
+}
+
+StatusOr<Backup> ChooseBackupBefore(const Folder& folder, UnixMillis time) {
+  std::vector<ManifestId> ids = folder.backups();
+  std::erase_if(ids, [&](const ManifestId& id) {
+    const auto found = folder.ReadManifest(id);
+    if (found.ok()) return found->finished_at >= time;
+    return !id.is_renamed() && MayBeLaterByName(id, folder.NextId(time));
+  });
+  if (ids.empty()) {
+    return MakeStatus(StatusCode::kFailedPrecondition,
+                      fmt::format("{0} has no backup that ended before that time, and its first is "
+                                  "{1}; see kvctl backup list {0}",
+                                  folder.path(), Quoted(folder.backups().front().name)));
+  }
+  KVD_ASSIGN_OR_RETURN(Manifest manifest, folder.ReadManifest(ids.back()));
+  Backup chosen{ids.back(), std::move(manifest)};
+  KVD_RETURN_IF_ERROR(CheckIsLatest(folder, ids, chosen));
   return chosen;
 }
 

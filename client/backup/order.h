@@ -28,4 +28,8 @@ void SortBackups(const Folder& folder, std::vector<ManifestId>& ids);
 [[nodiscard]] StatusOr<Backup> ChooseBackup(const Folder& folder,
                                             const std::optional<std::string>& name);
 
+// As ChooseBackup() without a name, among the backups that ended before `time`. One that only began
+// before it may have later writes.
+[[nodiscard]] StatusOr<Backup> ChooseBackupBefore(const Folder& folder, UnixMillis time);
+
 }  // namespace kvd::backup

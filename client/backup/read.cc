@@ -80,8 +80,7 @@ Status ReadBackup(const Folder& folder, const Backup& backup, std::string_view p
   const Manifest& manifest = backup.manifest;
   for (uint32_t partition = 0; partition < manifest.partitions.size(); ++partition) {
     const PartitionRecord& record = manifest.partitions[partition];
-    const Position position{partition, manifest.partition_count, record.index, manifest.series,
-                            manifest.cluster};
+    const Position position{partition, manifest.partition_count, record.index};
     PartitionCheck check(manifest.series, record);
     for (const Digest& digest : record.key_lists) {
       KVD_ASSIGN_OR_RETURN(const KeyList list, folder.ReadKeyList(digest));
@@ -93,25 +92,28 @@ Status ReadBackup(const Folder& folder, const Backup& backup, std::string_view p
   return OkStatus();
 }
 
-std::optional<std::string> FindOlderBackupWith(const Folder& folder, const Backup& backup,
-                                               std::string_view prefix, UnixMillis now,
-                                               const std::function<bool()>& goes_on) {
-  const auto is_wanted = [&](const ListedKey& key) {
-    return key.key.starts_with(prefix) && (key.expires_at == 0 || key.expires_at > now);
-  };
-  std::set<Digest> searched;  // Backups share key lists.
-  const std::vector<ManifestId>& ids = folder.backups();
-  for (auto at = std::ranges::find(ids, backup.id.name, &ManifestId::name); at != ids.begin();) {
-    const auto older = folder.ReadManifest(*--at);
-    if (!older.ok() || older->series.cluster_id != backup.manifest.series.cluster_id) continue;
-    for (const PartitionRecord& partition : older->partitions) {
-      for (const Digest& digest : partition.key_lists) {
-        if (!goes_on()) return std::nullopt;
-        if (!searched.insert(digest).second) continue;
-        const auto list = folder.ReadKeyList(digest);
-        if (list.ok() && std::ranges::any_of(list->keys, is_wanted)) return at->name;
+std::optional<std::string> KeySearch::FindKey(const Manifest& manifest) {
+  for (const PartitionRecord& partition : manifest.partitions) {
+    for (const Digest& digest : partition.key_lists) {
+      if (!goes_on_()) return std::nullopt;
+      if (searched_.contains(digest)) continue;
+      if (const auto list = folder_.ReadKeyList(digest); list.ok()) {
+        const auto found = std::ranges::find_if(list->keys, is_wanted_);
+        if (found != list->keys.end()) return found->key;
       }
+      searched_.insert(digest);
     }
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> KeySearch::FindOlderBackup(const Backup& backup) {
+  const std::vector<ManifestId>& ids = folder_.backups();
+  auto at = std::ranges::find(ids, backup.id.name, &ManifestId::name);
+  while (at != ids.begin() && goes_on_()) {
+    const auto older = folder_.ReadManifest(*--at);
+    if (!older.ok() || older->series.cluster_id != backup.manifest.series.cluster_id) continue;
+    if (FindKey(*older)) return at->name;
   }
   return std::nullopt;
 }

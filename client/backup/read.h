@@ -7,8 +7,10 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "client/backup/folder.h"
@@ -30,8 +32,6 @@ struct Position {
   uint32_t partition = 0;
   uint32_t partition_count = 0;
   Index index = 0;  // The log index of the partition's snapshot.
-  const Series& series;
-  std::string_view cluster{};  // The cluster's name.
 };
 
 // Receives records of a backup, valid only during the call. Returning an error stops the reading.
@@ -75,13 +75,24 @@ class PartitionCheck {
 [[nodiscard]] Status ReadBackup(const Folder& folder, const Backup& backup, std::string_view prefix,
                                 const Visitor& visit);
 
-// Returns the name of the latest backup of the same cluster before `backup` that has a key which
-// begins with `prefix` and has not expired at `now`. Reads only key lists, and passes over those
-// that are damaged. The search ends without a result when `goes_on` returns false.
-[[nodiscard]] std::optional<std::string> FindOlderBackupWith(const Folder& folder,
-                                                             const Backup& backup,
-                                                             std::string_view prefix,
-                                                             UnixMillis now,
-                                                             const std::function<bool()>& goes_on);
+// Looks for a key in the backups of a folder. Reads only key lists, and passes over those that are
+// damaged. The search ends without a result when `goes_on` returns false.
+class KeySearch {
+ public:
+  KeySearch(const Folder& folder, std::function<bool(const ListedKey&)> is_wanted,
+            std::function<bool()> goes_on)
+      : folder_(folder), is_wanted_(std::move(is_wanted)), goes_on_(std::move(goes_on)) {}
+
+  [[nodiscard]] std::optional<std::string> FindKey(const Manifest& manifest);
+
+  // Returns the name of the latest backup of the same cluster before `backup` that has such a key.
+  [[nodiscard]] std::optional<std::string> FindOlderBackup(const Backup& backup);
+
+ private:
+  const Folder& folder_;
+  const std::function<bool(const ListedKey&)> is_wanted_;
+  const std::function<bool()> goes_on_;
+  std::set<Digest> searched_;  // Key lists without such a key. Backups share them.
+};
 
 }  // namespace kvd::backup

@@ -76,11 +76,9 @@ uint64_t SizeSampler::Add(const Record& record) {
   return bytes;
 }
 
-std::vector<Record> RestorePlan::Add(const std::vector<Record>& records, std::string_view prefix,
-                                     UnixMillis now) {
+std::vector<Record> RestorePlan::Add(const std::vector<Record>& records, UnixMillis now) {
   std::vector<Record> wanted;
   for (const Record& record : records) {
-    if (!record.key.starts_with(prefix)) continue;
     if (record.expires_at != 0 && record.expires_at <= now) {
       if (!record.part) ++expired;
       continue;

@@ -38,9 +38,8 @@ struct RestorePlan {
   bool has_parts = false;
   SizeSampler sampler{};
 
-  // Adds the records whose keys begin with `prefix` to the totals; returns the unexpired ones.
-  std::vector<Record> Add(const std::vector<Record>& records, std::string_view prefix,
-                          UnixMillis now);
+  // Adds the records to the totals; returns the unexpired ones.
+  std::vector<Record> Add(const std::vector<Record>& records, UnixMillis now);
 };
 
 // Returns the cluster.first_index setting for a cluster to restore into. It is above every key

@@ -61,9 +61,9 @@ StatusOr<Manifest> WriteStream(Source& source, Manifest manifest, const ByteSink
   return manifest;
 }
 
-StatusOr<Manifest> StreamReader::ReadAll(const Visitor& visit) {
+StatusOr<Manifest> StreamReader::ReadAll(const Visitor& visit, const HeadVisitor& on_head) {
   KVD_RETURN_IF_ERROR(ReadMagic());
-  auto manifest = ReadFrames(visit);
+  auto manifest = ReadFrames(visit, on_head);
   if (!IsDamage(manifest.status())) return manifest;
   return Annotate(manifest.status(), fmt::format("{}, frame at byte {}", name_, frame_offset_));
 }
@@ -77,10 +77,11 @@ Status StreamReader::ReadMagic() {
                   name_, magic.empty() ? "is empty" : "does not begin like a backup"));
 }
 
-StatusOr<Manifest> StreamReader::ReadFrames(const Visitor& visit) {
+StatusOr<Manifest> StreamReader::ReadFrames(const Visitor& visit, const HeadVisitor& on_head) {
   KVD_ASSIGN_OR_RETURN(const std::string first, ReadFrame(kMaxPieceBytes));
   KVD_ASSIGN_OR_RETURN(Manifest seen, DecodeManifest(first));
   if (!seen.partitions.empty()) return Damaged("the beginning is missing");
+  if (on_head) KVD_RETURN_IF_ERROR(on_head(seen));
   while (!seen.is_complete()) {
     KVD_ASSIGN_OR_RETURN(PartitionRecord record, ReadPartition(seen, visit));
     seen.partitions.push_back(std::move(record));
@@ -101,7 +102,7 @@ StatusOr<PartitionRecord> StreamReader::ReadPartition(const Manifest& so_far,
   KVD_ASSIGN_OR_RETURN(const std::string frame, ReadFrame(kMaxManifestBytes));
   KVD_ASSIGN_OR_RETURN(PartitionRecord record, DecodePartition(frame));
   const Position position{static_cast<uint32_t>(so_far.partitions.size()), so_far.partition_count,
-                          record.index, so_far.series, so_far.cluster};
+                          record.index};
   PartitionCheck check(so_far.series, record);
   for (const Digest& digest : record.key_lists) {
     const uint64_t values_offset = offset_;

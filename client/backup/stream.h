@@ -25,6 +25,9 @@ namespace kvd::backup {
 // Returns the next bytes; empty at the end of the input.
 using ByteSource = std::function<StatusOr<std::string>()>;
 
+// Receives the manifest without its partitions. Returning an error stops the reading.
+using HeadVisitor = std::function<Status(const Manifest&)>;
+
 // Reads a backup that WriteStream() wrote. Errors name the byte offset of the damaged frame.
 class StreamReader {
  public:
@@ -32,13 +35,13 @@ class StreamReader {
       : name_(std::move(name)), input_(std::move(input)) {}
 
   // Visits every key once. Succeeds only if the stream is complete and nothing follows it.
-  [[nodiscard]] StatusOr<Manifest> ReadAll(const Visitor& visit);
+  [[nodiscard]] StatusOr<Manifest> ReadAll(const Visitor& visit, const HeadVisitor& on_head = {});
 
   [[nodiscard]] uint64_t bytes_read() const { return offset_; }
 
  private:
   [[nodiscard]] Status ReadMagic();
-  [[nodiscard]] StatusOr<Manifest> ReadFrames(const Visitor& visit);
+  [[nodiscard]] StatusOr<Manifest> ReadFrames(const Visitor& visit, const HeadVisitor& on_head);
   [[nodiscard]] StatusOr<PartitionRecord> ReadPartition(const Manifest& so_far,
                                                         const Visitor& visit);
   [[nodiscard]] StatusOr<std::string> ReadFrame(size_t limit);

@@ -1,7 +1,7 @@
 kvd_module(client/kvctl
   SOURCES run.cc
           access/commands_access.cc access/password.cc access/policy_editor.cc
-          access/policy_rollout.cc access/render_access.cc
+          access/policy_rollout.cc access/render_access.cc access/policy_restore.cc
           bench/bench_plan.cc bench/commands_bench.cc bench/render_bench.cc
           cert/bundle.cc cert/cert_options.cc cert/commands_cert.cc cert/new_files.cc
           cert/render_cert.cc cert/x509.cc
@@ -14,6 +14,7 @@ kvd_module(client/kvctl
           keys/bulk.cc keys/commands_batch.cc keys/commands_data.cc keys/commands_read.cc
           keys/commands_scan.cc keys/delete_prefix.cc keys/lock_guard.cc keys/whole_key.cc
           keys/commands_du.cc keys/space_tally.cc
+          keys/other_databases.cc
           lock/commands_lock.cc lock/descendants.cc lock/signal_relay.cc
           lock/supervised_command.cc lock/supervisor.cc
           replicate/clock_check.cc replicate/commands_compare.cc replicate/commands_replicate.cc
@@ -35,7 +36,9 @@ kvd_module(client/kvctl
           transfer/export_file.cc transfer/export_format.cc transfer/import_writer.cc
           transfer/render_backup.cc transfer/restore_writer.cc transfer/collection_writer.cc
           transfer/export_collections.cc transfer/backup_cut.cc transfer/backup_plan.cc
-          transfer/backup_run.cc
+          transfer/backup_run.cc transfer/backup_access.cc transfer/restore_comparer.cc
+          transfer/restore_consent.cc transfer/restore_difference.cc transfer/restore_request.cc
+          transfer/restore_source.cc
           watch/commands_watch.cc watch/event_command.cc watch/outage_notes.cc
           watch/patient_watch.cc watch/render_event.cc watch/resume_file.cc watch/state_file.cc
           watch/told_keys.cc watch/wait_for_key.cc

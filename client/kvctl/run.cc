@@ -27,8 +27,6 @@
 namespace kvd::kvctl {
 namespace {
 
-constexpr std::string_view kBackupsGroup = "Backups";
-
 std::vector<CommandSpec> MakeCommands() {
   std::vector<CommandSpec> all;
   const auto add = [&](std::string_view group, std::vector<CommandSpec> commands) {
@@ -38,7 +36,7 @@ std::vector<CommandSpec> MakeCommands() {
   add("Keys", {BatchCommand(), TxnCommand(), LockCommand()});
   add("Many keys", ScanCommands());
   add("Many keys", {DuCommand(), WatchCommand(), ExportCommand(), ImportCommand()});
-  add(kBackupsGroup, {BackupCommand(), RestoreCommand(), ReplicateCommand(), CompareCommand()});
+  add("Backups", {BackupCommand(), RestoreCommand(), ReplicateCommand(), CompareCommand()});
   add("State of the cluster", StatusCommands());
   add("Changes of the cluster", ChangeCommands());
   add("Changes of the cluster", {JobsCommand(), MaintenanceCommand(), AccessCommand()});
@@ -74,7 +72,7 @@ Result<> CheckDatabase(const CommandLine& line) {
   const CommandSpec& command = *line.command;
   const bool takes_keys =
       std::ranges::count(command.options, kKeyEncoding.name, &OptionSpec::name) > 0;
-  if (!line.Has("db") || (takes_keys && command.group != kBackupsGroup)) return Ok();
+  if (!line.Has("db") || takes_keys) return Ok();
   return UsageFailure(
       std::string(command.name) +
       ": --db goes with commands on keys, such as get, scan and export; leave it out");

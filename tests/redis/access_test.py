@@ -170,6 +170,37 @@ class HeldByTheCluster(AccessCase):
         self.assertEqual(self.shown(), before)
 
 
+class InBackups(AccessCase):
+    def test_a_restored_cluster_keeps_a_revoked_client_out(self):
+        for name in ("former", "later", "reader"):
+            issue(self.folder, "client", name)
+        self.expect("access grant client/reader read --all-keys")
+        self.expect("access revoke client/former --unlisted")
+        self.expect("put salary 100")
+        self.expect("backup create whole")
+        self.expect("backup create only-keys", says="lacks the access policy", who="reader")
+        self.assertEqual(self.ask("restore whole").stderr, "")
+
+        self.cluster.wipe("n1")
+        self.cluster.start_all()
+        self.expect("restore only-keys --plan", says="are not in effect here")
+        self.expect("restore whole --plan", says="add --access")
+        self.expect("access revoke client/later --unlisted")
+        self.expect("restore only-keys --access --yes", 2, "could not read it")
+        self.expect("restore whole --access --yes", 8, who="former")
+        self.expect("restore whole --access", 2, "revoke kvd://demo/client/former")
+        self.assertIn("client/former", self.expect("restore whole --access --dry-run"))
+        self.expect("get salary", 3, who="former")
+        self.expect("restore whole -q", says="add --access")
+
+        for _ in range(2):
+            self.expect("restore whole --access --yes")
+        for name in ("former", "later", "reader"):
+            self.expect("del salary", 8, who=name)
+        self.assertEqual(self.expect("get salary", who="reader").strip(), "100")
+        self.assertNotIn("access", self.ask("restore whole").stderr)
+
+
 class RulesInFiles(AccessCase):
     NODES = ("n1", "n2")
     RULES = """auth:

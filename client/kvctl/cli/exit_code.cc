@@ -61,7 +61,7 @@ constexpr std::array<ExitCodeMeaning, 15> kMeanings = {{
     {ExitCode::kDamaged, "damaged data"},
     {ExitCode::kDegraded, "degraded cluster, aborted job, lost lock, or not done in time"},
     {ExitCode::kDifferent, "compare: different"},
-    {ExitCode::kStillChanging, "compare: still changing"},
+    {ExitCode::kStillChanging, "keys are still changing"},
 }};
 
 }  // namespace

@@ -25,7 +25,7 @@ enum class ExitCode : int {
   kDamaged = 11,        //
   kDegraded = 12,       // Unhealthy cluster, aborted job, lost lock, or not done in time.
   kDifferent = 13,      // `compare` has found keys that differ.
-  kStillChanging = 14,  // `compare` has found none, but some keys are still changing.
+  kStillChanging = 14,  // Keys are still changing under `compare` or `restore --exact`.
 };
 
 // An exit code and its description in the help. ExitCodeMeanings() lists them by ascending code.

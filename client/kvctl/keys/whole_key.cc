@@ -9,6 +9,7 @@
 
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/jobs/follow.h"
+#include "client/kvctl/keys/bulk.h"
 #include "client/partition_reader.h"
 #include "common/bytes.h"
 #include "common/hash.h"
@@ -17,6 +18,7 @@ namespace kvd::kvctl {
 namespace {
 
 constexpr Duration kPartsPageTimeout = std::chrono::seconds(5);
+constexpr Duration kPartsRetryPause = std::chrono::milliseconds(100);
 
 // A call that --timeout cuts short would look like an outage.
 constexpr Duration kLeastPartsPageTimeout = std::chrono::milliseconds(500);
@@ -88,6 +90,15 @@ Result<std::optional<client::ScanEntry>> WholeKeyReader::ReadHashed(const std::s
   std::optional<client::ScanEntry> entry = EntryOfRoot(key, std::move(root));
   if (entry && entry->has_parts) entry->value = std::to_string(hash);
   return entry;
+}
+
+WholeKeyReader BulkKeyReader(Session& session) {
+  const auto on_error = [&session](const client::Error& error, Duration waited) -> Result<> {
+    if (!IsWorthRetrying(session, error, waited)) return BulkFailure(session, error);
+    Rest(session, kPartsRetryPause);
+    return Ok();
+  };
+  return {session, on_error, [&session] { return session.IsOutOfTime() ? NotDoneInTime() : Ok(); }};
 }
 
 std::optional<client::ScanEntry> EntryOfRoot(const std::string& key, client::KeyRoot root) {

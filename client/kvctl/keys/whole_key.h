@@ -65,6 +65,9 @@ class WholeKeyReader {
   std::map<Request, Begun> prefetched_;
 };
 
+// A reader that is as patient as the other steps of a command on many keys (bulk.h).
+[[nodiscard]] WholeKeyReader BulkKeyReader(Session& session);
+
 // The key as a scan returns it, but without its remaining lifetime. nullopt if it is absent.
 [[nodiscard]] std::optional<client::ScanEntry> EntryOfRoot(const std::string& key,
                                                            client::KeyRoot root);

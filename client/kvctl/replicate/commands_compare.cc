@@ -8,6 +8,7 @@
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/keys/other_databases.h"
 #include "client/kvctl/replicate/commands.h"
 #include "client/kvctl/replicate/comparer.h"
 #include "client/kvctl/replicate/second_cluster.h"
@@ -37,7 +38,7 @@ Result<Uuid> PinComparedCluster(const Session& command, Session& side, const std
 
 Result<> CompareKeys(Session& session, const CommandLine& line) {
   session.LiftDefaultTimeout();
-  KVD_ASSIGN_OR_RETURN(const std::string prefix, KeyOf(line.arguments[0], line));
+  KVD_ASSIGN_OR_RETURN(const std::string prefix, PrefixInDatabaseOf(line.arguments[0], line));
   KVD_ASSIGN_OR_RETURN(const Duration lag, ComparedLagOf(line));
   KVD_ASSIGN_OR_RETURN(const std::unique_ptr<Session> target, ConnectBoth(session, line));
   KVD_ASSIGN_OR_RETURN(const Uuid source_id, PinComparedCluster(session, session, "the source"));
@@ -46,6 +47,7 @@ Result<> CompareKeys(Session& session, const CommandLine& line) {
 
   const LastWords words(InterruptedText(session, "the comparison has no result"));
   KVD_ASSIGN_OR_RETURN(const Comparison found, CompareClusters(session, *target, prefix, lag));
+  WarnIfDatabaseIsLeftOut(session, line, prefix);
   if (found.keys() == 0) {
     session.Warn("NO_KEYS", "neither cluster has a key with the prefix " + ShowKey(prefix) +
                                 "; check the prefix and the endpoints");

@@ -14,6 +14,7 @@
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/replace_file.h"
 #include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/keys/other_databases.h"
 #include "client/kvctl/replicate/commands.h"
 #include "client/kvctl/replicate/replicator.h"
 #include "client/kvctl/replicate/second_cluster.h"
@@ -68,9 +69,12 @@ Result<CopyMonitor::Metrics> CopyMetricsOf(const Session& session, const Command
 Result<> MayReplaceTarget(CopyMonitor& monitor, const CommandLine& line,
                           const std::string& prefix) {
   Session& session = monitor.source().session;
-  if (prefix.empty() || line.Has("confirm")) {
+  KVD_ASSIGN_OR_RETURN(const std::string database, DatabasePrefixOf(line));
+  if (prefix == database || line.Has("confirm")) {
     return ConfirmCluster(monitor.target().session, line,
-                          "an empty prefix replaces all keys of the target");
+                          database.empty()
+                              ? "an empty prefix replaces all keys of the target"
+                              : "an empty prefix replaces the target's whole database");
   }
   if (session.settings().yes) return Ok();
   KVD_ASSIGN_OR_RETURN(const EntryPage page,
@@ -145,6 +149,9 @@ Result<> CopyPrefix(Session& session, Session& target, const CommandLine& line,
     session.Note("the state of this copy is kept in " + name);
   }
 
+  monitor.EraseLine();
+  WarnIfDatabaseIsLeftOut(session, line, prefix);
+
   const LastWords words(InterruptedText(session, "run it again to go on"));
   const Result<> ended = Replicator(monitor, file, state).Run(line.Has("once"));
   const CopyReport report = monitor.Finish();
@@ -164,7 +171,7 @@ Result<> CopyPrefix(Session& session, Session& target, const CommandLine& line,
 Result<> Replicate(Session& session, const CommandLine& line) {
   // A timeout from an environment variable is meant for commands that end by themselves.
   if (!line.Has("timeout")) session.LiftTimeout();
-  KVD_ASSIGN_OR_RETURN(const std::string prefix, KeyOf(line.arguments[0], line));
+  KVD_ASSIGN_OR_RETURN(const std::string prefix, PrefixInDatabaseOf(line.arguments[0], line));
   KVD_ASSIGN_OR_RETURN(const std::unique_ptr<Session> target, ConnectBoth(session, line));
   return CopyPrefix(session, *target, line, prefix);
 }

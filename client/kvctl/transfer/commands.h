@@ -20,9 +20,6 @@ namespace kvd::kvctl {
 [[nodiscard]] CommandSpec BackupCommand();
 [[nodiscard]] CommandSpec RestoreCommand();
 
-// The decoded value of --prefix; empty if it is not given.
-Result<std::string> BackupPrefixOf(const CommandLine& line);
-
 // Checks the last argument, DIR or -, of a command that reads a backup.
 Result<> CheckBackupInput(Session& session, const CommandLine& line);
 

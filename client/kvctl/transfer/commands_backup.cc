@@ -21,7 +21,9 @@
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/ttl.h"
 #include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/keys/other_databases.h"
 #include "client/kvctl/term/interrupt.h"
+#include "client/kvctl/transfer/backup_access.h"
 #include "client/kvctl/transfer/backup_plan.h"
 #include "client/kvctl/transfer/backup_source.h"
 #include "client/kvctl/transfer/commands.h"
@@ -117,10 +119,13 @@ Result<backup::Created> BackUpCluster(Session& session, const CommandLine& line,
         ExitCode::kRefused, "NODE_TOO_OLD",
         "backups are refused until every node runs a release that has them; finish the upgrade"};
   }
-  const backup::Manifest head{.series = {cluster.cluster_id.value_or(Uuid{}), prefix},
-                              .cluster = cluster.cluster,
-                              .started_at = WallClockNow(),
-                              .partition_count = cluster.partitions};
+  backup::Manifest head{.series = {cluster.cluster_id.value_or(Uuid{}), prefix},
+                        .cluster = cluster.cluster,
+                        .started_at = WallClockNow(),
+                        .partition_count = cluster.partitions};
+  if (Includes(feature_level, Feature::kAccessInBackups)) {
+    head.access = AccessForBackup(session, cluster);
+  }
   backup::Folder folder(place);
   const Status opened = place == "-" ? OkStatus() : folder.Open(FolderAccess::kCreate);
   if (!opened.ok()) return BackupFailure(opened);
@@ -144,6 +149,7 @@ Result<> ReportCreated(Session& session, const CommandLine& line, const backup::
                      "; the new backup is whole, check the others with kvctl backup verify");
   }
   const std::string& prefix = created.backup.manifest.series.prefix;
+  WarnIfDatabaseIsLeftOut(session, line, prefix);
   if (created.backup.manifest.keys() == 0 && !prefix.empty()) {
     session.Note("the backup is empty: no key begins with " + ShowKey(prefix));
     NoteIfPattern(session, {.prefix = prefix});
@@ -161,7 +167,8 @@ Result<> ReportCreated(Session& session, const CommandLine& line, const backup::
 }
 
 Result<> CreateBackup(Session& session, const CommandLine& line) {
-  KVD_ASSIGN_OR_RETURN(const std::string prefix, BackupPrefixOf(line));
+  KVD_ASSIGN_OR_RETURN(const std::string prefix,
+                       PrefixInDatabaseOf(line.Has("prefix") ? *line.Value("prefix") : "", line));
   KVD_ASSIGN_OR_RETURN(const uint64_t rate, FromOption("rate", BackupRateOf(line)));
   if (line.Has("cut") && line.Has("no-cut")) {
     return UsageFailure("backup create: --cut does not go with --no-cut; give one of them");
@@ -315,6 +322,9 @@ constexpr std::array kBackupActions = std::to_array<BackupAction>({
 });
 
 Result<> CheckBackupUsage(const BackupAction& action, const CommandLine& line) {
+  if (line.Has("db") && action.name != "create") {
+    return UsageFailure(fmt::format("backup {} takes no --db; see kvctl help backup", action.name));
+  }
   for (const OptionSpec& option : line.command->options) {
     if (!line.Has(option.name) || std::ranges::count(action.options, option.name) > 0) continue;
     return UsageFailure(
@@ -384,11 +394,6 @@ CommandSpec BackupCommand() {
                   {"keep", 0, "N", "", "prune: how many backups stay, 1 or more"},
                   {"keep-within", 0, "TIME", "", "prune: keep those of TIME before the latest"},
                   kKeyEncoding}};
-}
-
-Result<std::string> BackupPrefixOf(const CommandLine& line) {
-  if (!line.Has("prefix")) return std::string();
-  return KeyOf(*line.Value("prefix"), line);
 }
 
 Result<> CheckBackupInput(Session& session, const CommandLine& line) {

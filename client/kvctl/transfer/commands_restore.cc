@@ -1,5 +1,8 @@
 // restore: puts the keys of a backup through a pipeline. A folder is read twice, first to check it
 // and the cluster. A pipe is read once, and each piece is checked before its keys are written.
+//
+// All questions come before the first change. The access policy comes before the keys, so that they
+// are never unprotected. Deletions come last, so that a failed write leaves all new keys.
 
 #include <fmt/format.h>
 
@@ -8,8 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/backup/folder.h"
-#include "client/backup/order.h"
+#include "client/admin.h"
 #include "client/backup/read.h"
 #include "client/backup/restore_plan.h"
 #include "client/kvctl/cli/arguments.h"
@@ -17,10 +19,16 @@
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/term/interrupt.h"
+#include "client/kvctl/transfer/backup_access.h"
 #include "client/kvctl/transfer/cluster_clock.h"
 #include "client/kvctl/transfer/commands.h"
 #include "client/kvctl/transfer/render_backup.h"
+#include "client/kvctl/transfer/restore_comparer.h"
+#include "client/kvctl/transfer/restore_consent.h"
+#include "client/kvctl/transfer/restore_request.h"
+#include "client/kvctl/transfer/restore_source.h"
 #include "client/kvctl/transfer/restore_writer.h"
+#include "common/text.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -29,43 +37,39 @@ constexpr std::string_view kVersionWarning =
     "cluster.first_index is not above the backup's versions, so an old version may match by "
     "accident; restart clients that hold versions or locks, or see restore --plan";
 
-// Names a cluster for messages, with the start of its id, because two clusters may share a name.
-std::string ClusterName(std::string_view name, const Uuid& id) {
-  return fmt::format("{} ({})", Visible(name), id.ToString().substr(0, 8));
-}
-
 class Restoration {
  public:
-  Restoration(Session& session, const CommandLine& line, std::string prefix)
-      : session_(session), line_(line), prefix_(std::move(prefix)) {}
+  Restoration(Session& session, const CommandLine& line, RestoreRequest request)
+      : session_(session), line_(line), request_(std::move(request)) {}
 
   Result<> Run() {
-    if (const Status opened = Open(); !opened.ok()) return FaultFailure({opened});
+    if (const Status opened = source_.Open(); !opened.ok()) return FaultFailure({opened});
+    KVD_RETURN_IF_ERROR(CheckCoverage());
     KVD_RETURN_IF_ERROR(session_.Connect());
     const Result<> reached = AskTarget();
     if (line_.Has("plan")) return ShowPlan(reached.ok());
     KVD_RETURN_IF_ERROR(reached);
-    KVD_RETURN_IF_ERROR(CheckEmptyPrefix());
-    if (folder_) {
-      KVD_RETURN_IF_ERROR(CheckOrigin(backup_.manifest.series, backup_.manifest.cluster));
-      const auto plan = MakePlan();
-      if (!plan.ok()) return FailAfter(0, FaultFailure({plan.status()}));
-      if (const auto misfit = FindMisfit(*plan, target_, feature_level_))
-        return FailAfter(0, MisfitFailure(*misfit));
-      WarnOf(*plan, backup_.manifest.series, backup_.manifest.highest_index());
+    if (request_.is_dry_run) return ShowDryRun();
+    KVD_RETURN_IF_ERROR(consent_.ForEmptyPrefix());
+    if (!source_.is_pipe()) KVD_RETURN_IF_ERROR(Prepare());
+    KVD_ASSIGN_OR_RETURN(RestoreTotals totals, WriteKeys());
+    if (request_.is_exact) {
+      KVD_ASSIGN_OR_RETURN(totals.deleted, DeleteNewKeys(totals.restored));
     }
-    return WriteKeys();
+    return PrintSummary(session_, RenderRestored(totals, session_.json()));
   }
 
  private:
   using Records = std::vector<backup::Record>;
+  using NewKeys = RestoreComparer::NewKeys;
 
-  Status Open() {
-    if (line_.arguments[0] == "-") return OkStatus();
-    KVD_RETURN_IF_ERROR(folder_.emplace(line_.arguments[0]).Open(backup::Folder::Access::kRead));
-    const auto name = line_.Has("backup") ? std::optional(*line_.Value("backup")) : std::nullopt;
-    KVD_ASSIGN_OR_RETURN(backup_, backup::ChooseBackup(*folder_, name));
-    return OkStatus();
+  Result<> CheckCoverage() const {
+    const std::string& covered = source_.manifest().series.prefix;
+    if (!request_.is_exact || request_.scope.prefix.starts_with(covered)) return Ok();
+    return UsageFailure(
+        fmt::format("restore: the backup has only the keys that begin with {}, so --exact would "
+                    "delete others; name that --prefix, or a longer one",
+                    ShowKey(covered)));
   }
 
   Result<> AskTarget() {
@@ -76,51 +80,95 @@ class Restoration {
     return Ok();
   }
 
-  Result<> CheckEmptyPrefix() {
-    const bool overwrites_all = line_.Has("overwrite") && line_.Has("prefix") && prefix_.empty();
-    if (!overwrites_all && !line_.Has("confirm")) return Ok();
-    std::string danger = "an empty prefix overwrites all keys";
-    const backup::Manifest& manifest = backup_.manifest;
-    if (folder_ && target_.cluster_id != manifest.series.cluster_id) {
-      danger += ", and the " + Origins(manifest.series, manifest.cluster);
+  // Does all that comes before the first key is written.
+  Result<> Prepare() {
+    KVD_RETURN_IF_ERROR(consent_.ForBackupOfOtherCluster());
+    KVD_RETURN_IF_ERROR(PlanAccess());
+    if (!source_.is_pipe()) KVD_RETURN_IF_ERROR(CheckFolder());
+    if (request_.is_exact) KVD_RETURN_IF_ERROR(consent_.ForExact(difference_));
+    if (line_.Has("access")) {
+      KVD_RETURN_IF_ERROR(consent_.ForAccess(access_.changes));
+      KVD_RETURN_IF_ERROR(RestoreAccess(session_, access_));
     }
-    return ConfirmCluster(session_, line_, danger);
-  }
-
-  [[nodiscard]] std::string Origins(const backup::Series& series, std::string_view cluster) const {
-    return fmt::format("backup is of cluster {}, and would overwrite keys of cluster {}",
-                       ClusterName(cluster, series.cluster_id),
-                       ClusterName(target_.cluster, target_.cluster_id.value_or(Uuid{})));
-  }
-
-  // Asks for confirmation before --overwrite replaces keys with a backup of another cluster. The
-  // user may have chosen the wrong backup folder or the wrong target cluster.
-  Result<> CheckOrigin(const backup::Series& series, std::string_view cluster) {
-    if (!line_.Has("overwrite") || target_.cluster_id == series.cluster_id) return Ok();
-    if (line_.Has("confirm") || session_.settings().yes) return Ok();
-    if (!MayHaveKeys(prefix_.size() > series.prefix.size() ? prefix_ : series.prefix)) return Ok();
-    const std::string facts = Origins(series, cluster);
-    if (!session_.settings().may_ask || !folder_) {
-      return UsageFailure(fmt::format("restore: the {}; add --yes to go on", facts));
-    }
-    if (!session_.Confirm(fmt::format("The {}. Go on?", facts))) {
-      return Failure{.reason = "DECLINED", .message = "nothing was restored"};
-    }
-    session_.StartClock();
+    if (request_.overwrites) Announce();
     return Ok();
   }
 
-  bool MayHaveKeys(const std::string& prefix) {
-    const auto page = session_.cluster().Scan(
-        {.prefix = prefix},
-        {.timeout = BulkTimeout(session_), .want = client::Want::kKeys, .limit = 1});
-    return !page.ok() || !page->entries.empty() || !page->next.empty();
+  Result<> PlanAccess() {
+    if (line_.Has("access")) {
+      KVD_ASSIGN_OR_RETURN(access_, PlanAccessRestore(session_, source_.manifest()));
+    } else {
+      WarnIfAccessIsNotRestored(session_, source_.manifest(), target_);
+    }
+    return Ok();
   }
 
-  Status Read(const backup::Visitor& visit) {
-    if (folder_) return backup::ReadBackup(*folder_, backup_, prefix_, visit);
-    KVD_ASSIGN_OR_RETURN(backup_.manifest, StreamOfInput(session_).ReadAll(visit));
-    return OkStatus();
+  Result<> CheckFolder() {
+    if (request_.is_exact || request_.is_dry_run || !request_.scope.into.empty()) {
+      comparer_.emplace(session_, clock_, source_.CoveredScope());
+    }
+    const auto plan = MakePlan();
+    if (!plan.ok()) return FailAfter(0, FaultFailure({plan.status()}));
+    if (const auto misfit = FindMisfit(*plan, target_, feature_level_))
+      return FailAfter(0, MisfitFailure(*misfit));
+    WarnOf(*plan, source_.manifest().highest_index());
+    source_.NoteWhatIsAbsent(*plan, clock_.Now());
+    if (request_.is_exact && plan->keys == 0) {
+      return UsageFailure(
+          "restore: the backup has no key to restore, so --exact would only delete; choose another "
+          "backup, or use kvctl del --prefix");
+    }
+    return comparer_ ? CompareWithCluster() : Ok();
+  }
+
+  // Keys below --into that equal the backup's are those of an interrupted run.
+  Result<> CompareWithCluster() {
+    const LastWords words(InterruptedText(session_, "nothing was written"));
+    KVD_ASSIGN_OR_RETURN(difference_, comparer_->Compare(NewKeys::kKeep));
+    const KeySample& live = difference_.added.count > 0 ? difference_.added : difference_.different;
+    if (request_.scope.into.empty() || live.count == 0) return Ok();
+    return Failure{ExitCode::kNotWritten, "PREFIX_IN_USE",
+                   fmt::format("restore: the prefix of --into has other keys than the backup, such "
+                               "as {}; name an unused prefix. Nothing was written",
+                               ShowKey(*live.named.begin()))};
+  }
+
+  Result<> ShowDryRun() {
+    KVD_RETURN_IF_ERROR(PlanAccess());
+    KVD_RETURN_IF_ERROR(CheckFolder());
+    if (const Status named = NameMissingKeys(); !named.ok()) return FaultFailure({named});
+    DryRunView view{.backup_name = source_.chosen().id.name,
+                    .difference = difference_,
+                    .writes = difference_.missing.count,
+                    .access_changes = access_.changes};
+    if (request_.overwrites) view.writes += difference_.different.count;
+    if (request_.overwrites && !request_.is_exact) view.writes += difference_.equal;
+    if (request_.is_exact) view.deletions = difference_.added.count;
+    return session_.Print(RenderDryRun(view, session_.json()));
+  }
+
+  Status NameMissingKeys() {
+    if (std::exchange(difference_.missing.count, uint64_t{0}) == 0) return OkStatus();
+    BulkProgress progress(session_, "listing");
+    return source_.Read([&](const backup::Position& at, const Records& records) {
+      for (const backup::Record& record : records) {
+        if (record.part || comparer_->StateOf(record.key) != backup::KeyState::kMissing) continue;
+        difference_.missing.Add(record.key);
+      }
+      progress.Show(difference_.missing.count, at.partition, at.partition_count);
+      return CheckTimeLeft(session_);
+    });
+  }
+
+  // A node cannot tell the puts of a restore from others, so it is told for its audit log.
+  void Announce() {
+    const client::RestoreNotice notice{.backup = Visible(source_.chosen().id.name),
+                                       .prefix = source_.CoveredScope().prefix,
+                                       .deletes = request_.is_exact};
+    const auto told = client::Admin(session_.cluster())
+                          .AnnounceRestore(notice, {.timeout = BulkTimeout(session_)});
+    if (told.ok() || told.error().reason == Reason::kNodeTooOld) return;
+    session_.Warn("NOT_AUDITED", "the audit log may lack this restore: " + told.error().message);
   }
 
   StatusOr<backup::RestorePlan> MakePlan() {
@@ -128,18 +176,21 @@ class Restoration {
     BulkProgress progress(session_, "verifying");
     backup::RestorePlan plan;
     const auto add = [&](const backup::Position& at, const Records& records) {
-      plan.Add(records, prefix_, clock_.Now());
+      for (const backup::Record& record : plan.Add(records, clock_.Now())) {
+        if (comparer_) comparer_->Add(record);
+      }
       progress.Show(plan.keys, at.partition, at.partition_count, plan.bytes);
       return CheckTimeLeft(session_);
     };
-    KVD_RETURN_IF_ERROR(Read(add));
+    KVD_RETURN_IF_ERROR(source_.Read(add));
     return plan;
   }
 
   Result<> ShowPlan(bool is_reached) {
     const auto plan = MakePlan();
     if (!plan.ok()) return FaultFailure({plan.status()});
-    if (!prefix_.empty()) NoteWhatIsAbsent(*plan);
+    source_.NoteWhatIsAbsent(*plan, clock_.Now());
+    if (is_reached) WarnIfAccessIsNotRestored(session_, source_.manifest(), target_);
     const auto misfit = is_reached ? FindMisfit(*plan, target_, feature_level_) : std::nullopt;
     std::string verdict =
         fmt::format("cluster {} {} take it", target_.cluster, misfit ? "cannot" : "can");
@@ -148,18 +199,19 @@ class Restoration {
     if (!misfit && target_.max_value_bytes == 0)
       verdict += "; its release does not tell its limits on keys and values";
     if (!is_reached) verdict = "not checked, because no founded cluster told its status";
-    const ExitCode printed = session_.Report(session_.Print(RenderRestorePlan(
-        {backup_, *plan, FirstIndexFor(backup_.manifest, WallClockNow()), is_reached, verdict},
-        session_.json())));
+    const ExitCode printed = session_.Report(session_.Print(
+        RenderRestorePlan({source_.chosen(), *plan,
+                           FirstIndexFor(source_.manifest(), WallClockNow()), is_reached, verdict},
+                          session_.json())));
     return misfit ? MisfitFailure(*misfit) : ExitWith(printed);
   }
 
-  void WarnOf(const backup::RestorePlan& plan, const backup::Series& series, Index index) {
+  void WarnOf(const backup::RestorePlan& plan, Index index) {
     if (plan.keys == 0) return;
     // Warn if the target may assign version numbers that clients saw in the source cluster. That
     // cannot happen if both are the same cluster, because its versions only increase.
     if (target_.first_index <= index && !std::exchange(versions_may_repeat_, true) &&
-        target_.cluster_id != series.cluster_id) {
+        target_.cluster_id != source_.manifest().series.cluster_id) {
       session_.Warn("VERSIONS_MAY_REPEAT", kVersionWarning);
     }
     if (IsTight(plan, target_) && !std::exchange(is_tight_, true)) {
@@ -169,17 +221,19 @@ class Restoration {
     }
   }
 
-  Result<> WriteKeys() {
+  Result<RestoreTotals> WriteKeys() {
     KVD_ASSIGN_OR_RETURN(client::Pipeline* const pipeline, session_.OpenPipeline());
     const auto ring = session_.cluster().GetRing({.timeout = BulkTimeout(session_)});
     if (!ring.ok()) return FailAfter(0, BulkFailure(session_, ring.error()));
     const LastWords words(InterruptedText(session_, "run it again to restore the rest"));
-    RestoreWriter writer(session_, *pipeline, ring->key_placement(), !line_.Has("overwrite"));
+    RestoreWriter writer(session_, *pipeline, ring->key_placement(), !request_.overwrites);
     BulkProgress progress(session_, "restoring");
-    const Status read = Read([&](const backup::Position& at, const Records& records) {
+    const auto on_head = [&](const backup::Manifest&) { return StopUnless(Prepare()); };
+    const auto on_records = [&](const backup::Position& at, const Records& records) {
       progress.Show(sent_.keys, at.partition, at.partition_count, sent_.bytes);
       return Send(at, records, writer);
-    });
+    };
+    const Status read = source_.Read(on_records, on_head);
     writer.AwaitAll();
     progress.Erase();
     if (writer.failure()) {
@@ -190,23 +244,32 @@ class Restoration {
     if (!refusal_.ok()) return FailAfter(writer.written(), refusal_.status());
     if (!read.ok()) return FailAfter(writer.written(), FaultFailure({read}));
     // Warn only now, because a piped backup's highest log index is known only at its end.
-    WarnOf(sent_, backup_.manifest.series, backup_.manifest.highest_index());
-    NoteWhatIsAbsent(sent_);
-    const RestoreTotals totals{backup_.id.name, writer.written(), writer.existing(), sent_.expired,
-                               versions_may_repeat_};
-    return PrintSummary(session_, RenderRestored(totals, session_.json()));
+    WarnOf(sent_, source_.manifest().highest_index());
+    if (source_.is_pipe()) source_.NoteWhatIsAbsent(sent_, clock_.Now());
+    return RestoreTotals{.name = source_.chosen().id.name,
+                         .restored = writer.written(),
+                         .existing = writer.existing(),
+                         .expired = sent_.expired,
+                         .versions_may_repeat = versions_may_repeat_,
+                         .equal = difference_.equal};
+  }
+
+  // Carries a refusal out of the reading of a pipe.
+  Status StopUnless(Result<> checked) {
+    refusal_ = std::move(checked);
+    if (refusal_.ok()) return OkStatus();
+    return MakeStatus(StatusCode::kCancelled, refusal_.status().message);
   }
 
   Status Send(const backup::Position& at, const Records& records, RestoreWriter& writer) {
-    const Records wanted = sent_.Add(records, prefix_, clock_.Now());
-    if (!folder_) {
-      if (!std::exchange(knows_origin_, true)) refusal_ = CheckOrigin(at.series, at.cluster);
+    const Records wanted = sent_.Add(records, clock_.Now());
+    if (source_.is_pipe()) {
       if (const auto misfit = FindMisfit(sent_, target_, feature_level_))
-        refusal_ = MisfitFailure(*misfit);
-      if (!refusal_.ok()) return MakeStatus(StatusCode::kCancelled, refusal_.status().message);
-      WarnOf(sent_, at.series, at.index);
+        return StopUnless(MisfitFailure(*misfit));
+      WarnOf(sent_, at.index);
     }
     for (const backup::Record& record : wanted) {
+      if (comparer_ && comparer_->StateOf(record.key) == backup::KeyState::kEqual) continue;
       writer.Put(record);
       if (writer.failure()) return MakeStatus(StatusCode::kCancelled, writer.failure()->message);
     }
@@ -214,24 +277,21 @@ class Restoration {
     return CheckTimeLeft(session_);
   }
 
-  void NoteWhatIsAbsent(const backup::RestorePlan& found) {
-    const std::string& covered = backup_.manifest.series.prefix;
-    const bool found_none = found.keys + found.expired == 0 && !prefix_.empty();
-    if (!prefix_.starts_with(covered)) {
-      session_.Note("the backup has only the keys that begin with " + ShowKey(covered));
-    } else if (found_none) {
-      session_.Note("no key of the backup begins with " + ShowKey(prefix_));
-      NoteIfPattern(session_, {.prefix = prefix_});
+  // Returns their number. The same scan shows whether the cluster now equals the backup.
+  Result<uint64_t> DeleteNewKeys(uint64_t written) {
+    const LastWords words(InterruptedText(session_, "run it again to delete the new keys"));
+    const auto left = comparer_->Compare(NewKeys::kDelete);
+    if (!left.ok()) {
+      return WithSuffix(left.status(),
+                        fmt::format(". Restored {}; run it again to delete the new keys",
+                                    Plural(written, "key")));
     }
-    if (!found_none || !folder_) return;
-    const auto older = backup::FindOlderBackupWith(*folder_, backup_, prefix_, clock_.Now(),
-                                                   [&] { return !session_.IsOutOfTime(); });
-    if (!older) return;
-    session_.Warn(
-        "KEYS_IN_OLDER_BACKUP",
-        fmt::format(
-            "only an older backup has keys that begin with {}; to restore them, add --backup {}",
-            ShowKey(prefix_), *older));
+    const uint64_t changed = left->missing.count + left->different.count;
+    if (changed == 0) return left->added.count;
+    return Failure{ExitCode::kStillChanging, "STILL_CHANGING",
+                   fmt::format("restored {} and deleted {}, but clients have changed {} meanwhile; "
+                               "stop them, and run it again",
+                               Plural(written, "key"), left->added.count, changed)};
   }
 
   static Failure FailAfter(uint64_t written, Failure failure) {
@@ -242,24 +302,26 @@ class Restoration {
 
   Session& session_;
   const CommandLine& line_;
-  const std::string prefix_;
-  std::optional<backup::Folder> folder_;  // The backup's folder; nullopt if it is piped in.
-  backup::Backup backup_{.id = {"-"}};
+  const RestoreRequest request_;
+  RestoreSource source_{session_, line_, request_};
   client::ClusterStatus target_;
   uint32_t feature_level_ = 0;
   ClusterClock clock_;
+  RestoreConsent consent_{session_, line_, request_, source_, target_};
+  std::optional<RestoreComparer> comparer_;  // Only if an option needs it.
+  RestoreDifference difference_;             // Before the first write.
+  AccessRestore access_;
   backup::RestorePlan sent_;
-  Result<> refusal_ = Ok();    // Why a piped backup was refused.
-  bool knows_origin_ = false;  // Whether a piped backup's source cluster was checked.
+  Result<> refusal_ = Ok();  // Why a piped backup was refused.
   bool versions_may_repeat_ = false;
   bool is_tight_ = false;
 };
 
 Result<> Restore(Session& session, const CommandLine& line) {
   KVD_RETURN_IF_ERROR(CheckBackupInput(session, line));
-  KVD_ASSIGN_OR_RETURN(std::string prefix, BackupPrefixOf(line));
+  KVD_ASSIGN_OR_RETURN(RestoreRequest request, RestoreRequestOf(line, WallClockNow()));
   session.LiftDefaultTimeout();
-  return Restoration(session, line, std::move(prefix)).Run();
+  return Restoration(session, line, std::move(request)).Run();
 }
 
 }  // namespace
@@ -268,15 +330,21 @@ CommandSpec RestoreCommand() {
   return {
       .name = "restore",
       .run = Restore,
-      .usage = "DIR|- [--backup NAME] [--prefix P] [--overwrite] [--plan]",
+      .usage = "DIR|- [--before TIME] [--prefix P] [--exact] [--dry-run]",
       .text = "put the keys of a backup into any cluster",
       .more =
           "Keys that exist are kept, keys that have expired are left out, and both are\n"
-          "counted. No key is deleted. After an interruption, run it again. For the moment\n"
-          "that a backup shows, see kvctl help backup.\n"
+          "counted. After an interruption, run it again. For the moment that a backup\n"
+          "shows, see kvctl help backup. TIME has a zone, as in 2030-01-31T12:00:00Z.\n"
           "\n"
           "--overwrite asks first if the backup is of another cluster and there are keys\n"
           "to overwrite; --yes answers. With an empty prefix it needs --confirm.\n"
+          "\n"
+          "--exact also deletes the keys that the backup lacks, and always asks. Without a\n"
+          "prefix it needs --confirm. Stop the clients first: rc 14 if keys change.\n"
+          "\n"
+          "--access shows how the backup's rules and users differ, asks, and restores them\n"
+          "before the keys. Revocations stay, and so does your right admin.\n"
           "\n"
           "Keys get new versions. Found a new cluster with the cluster.first_index that\n"
           "--plan prints, so that no old version matches by accident.\n"
@@ -286,15 +354,27 @@ CommandSpec RestoreCommand() {
           "There is no time limit unless --timeout is given: rc 12 if it is over.",
       .examples = {"kvctl restore backups", "kvctl restore backups --plan",
                    "kvctl restore backups --prefix user: --overwrite",
+                   "kvctl restore backups --prefix user: --dry-run",
                    "cat all.kvd | kvctl restore -"},
       .min_arguments = 1,
       .max_arguments = 1,
       .choices = "FILE",
       .options = {
           {"backup", 0, "NAME", "", "this backup instead of the latest"},
+          {.name = "before",
+           .value = "TIME",
+           .text = "the latest backup that ended before TIME",
+           .once = true},
           {.name = "prefix", .value = "P", .text = "only the keys that begin with P", .once = true},
           {"overwrite", 0, "", "", "replace keys that exist"},
+          {"exact", 0, "", "", "replace them, and delete keys that are new"},
+          {.name = "into",
+           .value = "PREFIX",
+           .text = "put this unused prefix before each key",
+           .once = true},
+          {"access", 0, "", "", "also restore the access policy"},
           {"confirm", 0, "CLUSTER", "", "its name, to overwrite if P is empty"},
+          {"dry-run", 0, "", "", "name keys that are missing, differ or are new"},
           {"plan", 0, "", "", "check, and write nothing; needs no cluster"},
           kKeyEncoding}};
 }

@@ -2,30 +2,17 @@
 
 #include <fmt/format.h>
 
-#include <chrono>
 #include <cstddef>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "client/kvctl/cli/render_entry.h"
-#include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/keys/whole_key.h"
 
 namespace kvd::kvctl {
 namespace {
-
-constexpr Duration kExportRetryPause = std::chrono::milliseconds(100);
-
-WholeKeyReader ReaderForExport(Session& session) {
-  const auto on_error = [&session](const client::Error& error, Duration waited) -> Result<> {
-    if (!IsWorthRetrying(session, error, waited)) return BulkFailure(session, error);
-    Rest(session, kExportRetryPause);
-    return Ok();
-  };
-  return {session, on_error, [&session] { return session.IsOutOfTime() ? NotDoneInTime() : Ok(); }};
-}
 
 // Since the scan, the key may have become one value, or may have gone.
 std::string LinesOfPage(const std::string& key, const client::PartsPage& page,
@@ -49,7 +36,7 @@ std::vector<WholeKeyReader::Request> FirstCollections(std::span<const client::Sc
 Result<uint64_t> ExportCollections(Session& session, const client::ScanPage& page,
                                    const ExportFormat& format, const CollectionOutput& output) {
   uint64_t keys = page.entries.size();
-  WholeKeyReader reader = ReaderForExport(session);
+  WholeKeyReader reader = BulkKeyReader(session);
   for (size_t i = 0, begun = 0; i < page.entries.size(); ++i) {
     const client::ScanEntry& entry = page.entries[i];
     if (!entry.has_parts) continue;

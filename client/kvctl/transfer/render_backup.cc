@@ -213,10 +213,14 @@ std::string RenderRestored(const RestoreTotals& totals, bool json) {
                        {"restored", totals.restored},
                        {"existing", totals.existing},
                        {"expired", totals.expired},
-                       {"versions_may_repeat", totals.versions_may_repeat}});
+                       {"versions_may_repeat", totals.versions_may_repeat},
+                       {"equal", totals.equal},
+                       {"deleted", totals.deleted}});
   }
   std::string text = "restored " + Plural(totals.restored, "key");
   if (totals.name != "-") text += " from " + Visible(totals.name);
+  if (totals.deleted > 0) text += fmt::format(", deleted {} new", totals.deleted);
+  if (totals.equal > 0) text += fmt::format(", kept {} equal", totals.equal);
   if (totals.expired > 0) text += fmt::format(", left out {} expired", totals.expired);
   if (totals.existing > 0)
     text += fmt::format(", kept {} existing (--overwrite replaces them)", totals.existing);

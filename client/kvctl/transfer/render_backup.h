@@ -50,6 +50,8 @@ struct RestoreTotals {
   uint64_t existing = 0;
   uint64_t expired = 0;
   bool versions_may_repeat = false;
+  uint64_t equal = 0;  // Not written, because a comparison has found them in the cluster.
+  uint64_t deleted = 0;
 };
 [[nodiscard]] std::string RenderRestored(const RestoreTotals& totals, bool json);
 

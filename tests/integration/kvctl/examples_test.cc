@@ -108,6 +108,7 @@ const std::vector<Step>& ManyKeys() {
       {"kvctl restore backups --plan"},
       {"kvctl restore backups"},
       {"kvctl restore backups --prefix user: --overwrite"},
+      {"kvctl restore backups --prefix user: --dry-run"},
       {"cat all.kvd | kvctl restore -"},
   };
   return steps;

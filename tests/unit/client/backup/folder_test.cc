@@ -83,7 +83,7 @@ TEST_F(BackupFolderTest, NoNameOrLinkLeadsOutside) {
 
 TEST_F(BackupFolderTest, ANewerFormatIsNeitherReadNorChanged) {
   const std::string file = Folder(path_).PathOf(BackUp().backup.id);
-  const std::string newer("KVDBACK\n\x04\0\0\0", 12);
+  const std::string newer("KVDBACK\n\x7f\0\0\0", 12);
   testing::WriteWholeFile(file, newer + DigestOf(newer));
   const auto before = Files();
   for (const Status& status : {Read().status(), TryBackUp().status(), PruneTo(1).status()}) {

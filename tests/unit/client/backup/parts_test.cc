@@ -119,7 +119,7 @@ TEST_F(BackupPartsTest, AKeyMustFollowExactlyItsParts) {
 
 TEST_F(BackupPartsTest, APlanCountsOneKeyAndNeedsAClusterThatAllowsParts) {
   RestorePlan plan;
-  plan.Add({{.key = "a", .value = "12", .part = 1}, {.key = "a", .value = "3", .parts = 1}}, "", 0);
+  plan.Add({{.key = "a", .value = "12", .part = 1}, {.key = "a", .value = "3", .parts = 1}}, 0);
   EXPECT_EQ(plan.keys, 1U);
   EXPECT_EQ(plan.bytes, 4U);
   client::ClusterStatus target;

@@ -23,11 +23,9 @@ client::ClusterStatus SmallTarget() {
   return target;
 }
 
-TEST(RestorePlanTest, CountsOnlyThePrefixAndLeavesOutWhatHasEnded) {
+TEST(RestorePlanTest, LeavesOutWhatHasEnded) {
   RestorePlan plan;
-  EXPECT_EQ(plan.Add({{"a1", "v"}, {"a2", "long", 100}, {"a3", "v", 101}, {"b", "v", 1}}, "a", 100)
-                .size(),
-            2U);
+  EXPECT_EQ(plan.Add({{"a1", "v"}, {"a2", "long", 100}, {"a3", "v", 101}}, 100).size(), 2U);
   EXPECT_EQ(plan.expired, 1U);
   EXPECT_EQ(plan.largest_value, 1U);
 }
@@ -37,13 +35,13 @@ TEST(RestorePlanTest, OnlyRepetitionWithinABlockSavesRoom) {
   std::string noise(5000, ' ');
   for (char& c : noise) c = static_cast<char>(random.Next());
   RestorePlan noisy;
-  noisy.Add(std::vector<Record>(1000, {"k", noise}), "", 0);
+  noisy.Add(std::vector<Record>(1000, {"k", noise}), 0);
   EXPECT_GT(noisy.stored_bytes, 4'800'000U);
   EXPECT_LT(noisy.stored_bytes, 5'200'000U);
 
   const std::string blanks(5000, ' ');
   RestorePlan blank;
-  blank.Add(std::vector<Record>(1000, {"k", blanks}), "", 0);
+  blank.Add(std::vector<Record>(1000, {"k", blanks}), 0);
   EXPECT_LT(blank.stored_bytes, 100'000U);
 }
 

@@ -186,7 +186,7 @@ TEST_F(RunWriteTest, DbIsNeverIgnoredAndAnEmptyPrefixStillNeedsConfirmation) {
   EXPECT_THAT(Err(ExitCode::kUsage, {"keys", "--db", "16"}), HasSubstr("0 to 15"));
   EXPECT_THAT(Err(ExitCode::kUsage, {"keys", "--db", ""}), HasSubstr("0 to 15"));
   EXPECT_THAT(Err(ExitCode::kUsage, {"import", "-", "--db", "1"}), HasSubstr("--db goes with"));
-  EXPECT_THAT(Err(ExitCode::kUsage, {"restore", "d", "--db", "1"}), HasSubstr("--db goes with"));
+  EXPECT_THAT(Err(ExitCode::kUsage, {"backup", "list", "d", "--db", "1"}), HasSubstr("no --db"));
   EXPECT_THAT(Err(ExitCode::kUsage, {"del", "--prefix", "", "--db", "1", "-y"}),
               HasSubstr("the whole database"));
 }

@@ -1,0 +1,101 @@
+#include "client/kvctl/transfer/restore_comparer.h"
+
+#include <future>
+#include <utility>
+
+#include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/keys/whole_key.h"
+#include "common/reserved_keys.h"
+
+namespace kvd::kvctl {
+namespace {
+
+// A partition's time may be a little ahead of the ClusterClock, so a key may be gone this early.
+constexpr UnixMillis kRestoreExpirySlackMillis = 5000;
+
+}  // namespace
+
+RestoreComparer::RestoreComparer(Session& session, const ClusterClock& clock,
+                                 backup::RestoreScope scope)
+    : session_(session), clock_(clock), scope_(std::move(scope)) {
+  if (scope_.into.empty()) prefixes_.insert(scope_.prefix);
+}
+
+void RestoreComparer::Add(const backup::Record& record) {
+  index_.Add(record);
+  if (!scope_.into.empty())
+    prefixes_.insert(KeyInDatabase(DatabaseHolding(record.key), scope_.into));
+}
+
+Result<RestoreDifference> RestoreComparer::Compare(NewKeys new_keys) {
+  index_.BeginComparison();
+  found_ = {};
+  const auto visit = [&](const client::ScanPage& page, const client::PartitionWalk&) {
+    return ComparePage(page, new_keys);
+  };
+  for (const std::string& prefix : prefixes_) {
+    const RangeQuery query{.range = {.prefix = prefix}};
+    KVD_RETURN_IF_ERROR(WalkRange(session_, query, "comparing", visit));
+  }
+  found_.missing.count = index_.CountMissing(clock_.Now() + kRestoreExpirySlackMillis);
+  return found_;
+}
+
+Result<> RestoreComparer::ComparePage(const client::ScanPage& page, NewKeys new_keys) {
+  const UnixMillis now = clock_.Now();
+  Entries added;
+  for (const client::ScanEntry& entry : page.entries) {
+    if (scope_.into.empty() && !scope_.Has(entry.key)) continue;
+    if (entry.expires && entry.expires->at <= now) continue;
+    if (!index_.Has(entry.key, now)) {
+      added.push_back(&entry);
+      continue;
+    }
+    KVD_ASSIGN_OR_RETURN(const uint64_t fingerprint, ReadFingerprint(entry));
+    if (index_.Compare(entry.key, fingerprint) == backup::KeyState::kEqual) {
+      ++found_.equal;
+    } else {
+      found_.different.Add(entry.key);
+    }
+  }
+  if (new_keys == NewKeys::kDelete) return Delete(added);
+  for (const client::ScanEntry* entry : added) found_.added.Add(entry->key);
+  return Ok();
+}
+
+Result<uint64_t> RestoreComparer::ReadFingerprint(const client::ScanEntry& entry) {
+  if (!entry.has_parts) {
+    return backup::FingerprintOf(
+        {.value = entry.value, .expires_at = entry.expires ? entry.expires->at : UnixMillis{0}});
+  }
+  uint64_t sum = 0;
+  const auto add = [&](const client::PartsPage& page) {
+    if (page.is_first) sum = 0;
+    for (const Part& part : page.parts) {
+      sum += backup::FingerprintOf({.value = *part.value, .part = part.number});
+    }
+    return true;
+  };
+  KVD_ASSIGN_OR_RETURN(const client::KeyRoot root,
+                       BulkKeyReader(session_).Read(entry.key, /*since=*/0, add));
+  return sum + backup::FingerprintOf({.value = root.value, .expires_at = root.expires_at});
+}
+
+Result<> RestoreComparer::Delete(const Entries& entries) {
+  KVD_ASSIGN_OR_RETURN(client::Pipeline* const pipeline, session_.OpenPipeline());
+  std::vector<std::future<client::Result<client::DeleteAnswer>>> answers;
+  for (const client::ScanEntry* entry : entries) {
+    const client::WriteOptions options{.timeout = BulkTimeout(session_),
+                                       .if_version = entry->version};
+    answers.push_back(pipeline->Delete(entry->key, options));
+  }
+  for (size_t i = 0; i < answers.size(); ++i) {
+    const auto answer = answers[i].get();
+    if (!answer.ok()) return BulkFailure(session_, answer.error());
+    if (answer->version) found_.added.Add(entries[i]->key);
+    if (answer->actual_version.value_or(0) != 0) found_.different.Add(entries[i]->key);
+  }
+  return Ok();
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,53 @@
+// Scans the keys of the cluster that a restore is about, and compares them with the backup's.
+//
+// Threading: confined to the main thread.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/backup/key_index.h"
+#include "client/backup/restore_scope.h"
+#include "client/kvctl/cli/result.h"
+#include "client/kvctl/cli/session.h"
+#include "client/kvctl/transfer/cluster_clock.h"
+#include "client/kvctl/transfer/restore_difference.h"
+
+namespace kvd::kvctl {
+
+class RestoreComparer {
+ public:
+  // A new key is deleted at the version that the scan found. One that was written in between stays,
+  // and counts as different.
+  enum class NewKeys : uint8_t { kKeep, kDelete };
+
+  RestoreComparer(Session& session, const ClusterClock& clock, backup::RestoreScope scope);
+
+  // Takes records of RestoreScope::Select(). Add all of them before the first Compare().
+  void Add(const backup::Record& record);
+
+  // Counts the missing keys, but cannot name them.
+  Result<RestoreDifference> Compare(NewKeys new_keys);
+
+  // As of the last Compare().
+  [[nodiscard]] backup::KeyState StateOf(std::string_view key) const { return index_.StateOf(key); }
+
+ private:
+  using Entries = std::vector<const client::ScanEntry*>;
+
+  Result<> ComparePage(const client::ScanPage& page, NewKeys new_keys);
+  Result<uint64_t> ReadFingerprint(const client::ScanEntry& entry);
+  Result<> Delete(const Entries& entries);
+
+  Session& session_;
+  const ClusterClock& clock_;
+  const backup::RestoreScope scope_;
+  std::set<std::string> prefixes_;  // To scan.
+  backup::KeyIndex index_;
+  RestoreDifference found_;
+};
+
+}  // namespace kvd::kvctl
