@@ -65,6 +65,19 @@ struct PartitionReadOptions {
   bool accepts_parts = false;
 };
 
+// A partition at the moment of a cut.
+struct PartitionState {
+  Index index = 0;  // As in PartitionPage.
+  // A partition with the same stamp in two cuts has the same entries in both. 0: none.
+  uint64_t stamp = 0;
+};
+
+// Both lists are by partition. The states are all zero if the node is too old to tell them.
+struct StampedCut {
+  std::vector<std::string> tokens{};
+  std::vector<PartitionState> states{};
+};
+
 // Whether an error of NextPage() means that the partition must be read again from the start.
 [[nodiscard]] bool IsSnapshotLost(const Error& error);
 
@@ -77,6 +90,10 @@ class PartitionReader {
   // Pauses all writes briefly, and needs read permission for all keys. A cut is lost when no page
   // of it is requested for a minute, or when two newer ones are taken.
   static Result<std::vector<std::string>> TakeCut(const Client& client, CallOptions options = {});
+
+  // Like TakeCut(), for a caller that skips the partitions which have not changed since an earlier
+  // cut.
+  static Result<StampedCut> TakeStampedCut(const Client& client, CallOptions options = {});
 
   // Returns the next page, or nullopt after the last one. Even an empty partition has one page.
   Result<std::optional<PartitionPage>> NextPage();

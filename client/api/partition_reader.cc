@@ -37,11 +37,23 @@ PartitionReader::PartitionReader(const Client& client, PartitionId partition,
 
 Result<std::vector<std::string>> PartitionReader::TakeCut(const Client& client,
                                                           CallOptions options) {
+  const auto cut = TakeStampedCut(client, options);
+  if (!cut.ok()) return cut.error();
+  return cut->tokens;
+}
+
+Result<StampedCut> PartitionReader::TakeStampedCut(const Client& client, CallOptions options) {
   const auto reply = client.core_->Call(
       &v1::KV::Stub::Cut, {}, {.persistent = true, .timeout = options.timeout, .scans = true});
   if (!reply.ok()) return ExplainUnimplemented(reply.error());
   const auto& tokens = reply->response.tokens();
-  return std::vector<std::string>(tokens.begin(), tokens.end());
+  StampedCut cut;
+  cut.tokens.assign(tokens.begin(), tokens.end());
+  for (const auto& state : reply->response.states()) {
+    cut.states.push_back({state.index(), state.stamp()});
+  }
+  cut.states.resize(cut.tokens.size());
+  return cut;
 }
 
 Result<std::optional<PartitionPage>> PartitionReader::NextPage() {

@@ -69,6 +69,7 @@ class Run {
       auto command = DecodeCommand(entry.payload);
       if (!command.ok()) return command.status();
       applied_.time = std::max(applied_.time, command->now);
+      has_writes_ = has_writes_ || !command->mutation.writes.empty();
       if (!parts_.ledger().drafts.empty()) parts_.ExpireDrafts(open_);
       KVD_RETURN_IF_ERROR(command->phase ? ExecutePhase(*command, outcome)
                                          : Execute(*command, outcome));
@@ -98,6 +99,7 @@ class Run {
 
   [[nodiscard]] storage::AppliedRecord& applied() { return applied_; }
   [[nodiscard]] const RunCounts& counts() const { return keys_.counts(); }
+  [[nodiscard]] bool has_writes() const { return has_writes_; }
   [[nodiscard]] bool has_changed_transactions() const { return has_changed_transactions_; }
   [[nodiscard]] const std::optional<Checkpoint>& checkpoint() const { return checkpoint_; }
 
@@ -188,6 +190,7 @@ class Run {
   PhaseApplier phases_;
   bool has_changed_transactions_ = false;
   bool has_begun_reign_ = false;
+  bool has_writes_ = false;
   std::optional<Checkpoint> checkpoint_;
 };
 
@@ -227,6 +230,7 @@ StatusOr<std::vector<Outcome>> Applier::Apply(std::span<const storage::LogEntry>
     return Annotate(flushed, fmt::format("apply partition {}", partition_.value));
   }
   applied_ = std::move(run.applied());
+  if (run.has_writes()) no_writes_after_ = applied_.index;
   counts_ = run.counts();
   has_changed_transactions_ = run.has_changed_transactions();
   checkpoint_ = run.checkpoint();
@@ -257,6 +261,12 @@ StatusOr<Swept> Applier::Sweep(const SweepJob& job, storage::Store& store,
   swept.has_more = swept.has_more || !ledger_.trash.empty();
   swept.next_due = next_due();
   return swept;
+}
+
+// A key changes without a further write only if an intent commits, or if it expires.
+std::optional<Index> Applier::UnchangedSince() const {
+  if (open_.has_locks() || index_.next_due() <= applied_.time) return std::nullopt;
+  return no_writes_after_;
 }
 
 UnixMillis Applier::next_due() const {

@@ -63,6 +63,11 @@ class Applier {
   // No sweep is needed before this time.
   [[nodiscard]] UnixMillis next_due() const;
 
+  // An index after which no entry has tried to write. If two calls return the same one, readers saw
+  // the same keys at both. nullopt while a key is locked or may have expired. It is no part of the
+  // replicated state.
+  [[nodiscard]] std::optional<Index> UnchangedSince() const;
+
   [[nodiscard]] const storage::AppliedRecord& applied() const { return applied_; }
   [[nodiscard]] const Sessions& sessions() const { return sessions_; }
   [[nodiscard]] const ExpiryIndex& expiry_index() const { return index_; }
@@ -82,6 +87,7 @@ class Applier {
 
   const PartitionId partition_;
   storage::AppliedRecord applied_;
+  Index no_writes_after_ = applied_.index;
   Sessions sessions_;
   ExpiryIndex index_;
   RemovalWriter removals_;

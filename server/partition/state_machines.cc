@@ -74,7 +74,7 @@ Status ApplyAll(std::span<const storage::LogEntry> entries, Applier& applier, st
     if (const std::optional<Checkpoint>& at = applier.checkpoint()) {
       KVD_ASSIGN_OR_RETURN(auto snapshot, store.OpenSnapshot(done.partition));
       if (const auto* mark = std::get_if<Mark>(&*at)) {
-        done.cuts.push_back({mark->cut, std::move(snapshot)});
+        done.cuts.push_back({mark->cut, std::move(snapshot), applier.UnchangedSince()});
       } else {
         done.checks.push_back({std::get<Check>(*at).id, std::move(snapshot)});
       }

@@ -43,6 +43,7 @@ struct ApplyJob {
 struct CutState {
   uint64_t cut = 0;
   std::shared_ptr<const storage::PartitionSnapshot> snapshot;
+  std::optional<Index> unchanged_since = {};  // See Applier::UnchangedSince().
 };
 
 // A partition's state at a Check.

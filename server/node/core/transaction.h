@@ -67,7 +67,16 @@ struct Cut {
   friend bool operator==(const Cut&, const Cut&) = default;
 };
 struct CutTokens {
+  // As in kvd.v1.CutResponse.
+  struct State {
+    Index index = 0;
+    uint64_t stamp = 0;
+
+    friend bool operator==(const State&, const State&) = default;
+  };
+
   std::vector<std::string> tokens;  // By partition; see CutToken().
+  std::vector<State> states = {};   // By partition.
 
   friend bool operator==(const CutTokens&, const CutTokens&) = default;
 };
@@ -137,6 +146,7 @@ struct Held {
   NodeId owner = {};
   std::vector<partition::Vote> votes = {};  // For a Mark: all that the partition's records name.
   bool is_contended = false;                // As in Values.
+  uint64_t stamp = 0;                       // For a Mark: as in CutTokens.
 
   friend bool operator==(const Held&, const Held&) = default;
 };

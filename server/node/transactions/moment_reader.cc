@@ -203,6 +203,7 @@ CutTokens MomentReader::TokensOf(const Gathering& gathering) {
     cut.tokens.push_back(CutToken(partition, {.index = part.held->grant.number,
                                               .cut = gathering.cut,
                                               .committed = std::move(committed[partition])}));
+    cut.states.push_back({part.held->grant.number, part.held->stamp});
   }
   return cut;
 }

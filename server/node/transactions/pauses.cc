@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 #include <variant>
+#include "common/bytes.h"
 #include "common/check.h"
 #include "common/hash.h"
 
@@ -44,11 +45,17 @@ void Pauses::OnMark(Ticket ticket, const Request& request) {
   shard_.router.table().Move(ticket, Stage::kLog, now);
 }
 
-void Pauses::OnMarkApplied(PartitionId partition) {
+void Pauses::OnMarkApplied(PartitionId partition, const partition::CutState& state) {
   Pause& pause = last_[partition];
   if (!pause.ticket || shard_.router.AppliedOf(partition) < pause.grant.number) return;
   if (!IsUnbroken(partition, pause.grant)) return End(partition, pause);
   Held held{.grant = pause.grant};
+  if (state.unchanged_since && state.snapshot->applied().index == pause.grant.number) {
+    // An index names the same state only within one history, such as one term of one process.
+    const uint64_t nonce = shard_.context.incarnation.nonce;
+    held.stamp =
+        Hash64(ByteWriter().Integers(nonce, pause.grant.term, *state.unchanged_since).bytes());
+  }
   for (const auto& [attempt, record] : shard_.locks.Of(partition).list().records) {
     held.votes.insert(held.votes.end(), record->votes.begin(), record->votes.end());
   }

@@ -10,6 +10,7 @@
 #include <optional>
 
 #include "server/node/transactions/shard_parts.h"
+#include "server/partition/state_machines.h"
 
 namespace kvd::node {
 
@@ -28,7 +29,7 @@ class Pauses {
   void OnResume(Ticket ticket, const Request& request);
 
   // Call when a Mark was applied, and the LockTable has followed.
-  void OnMarkApplied(PartitionId partition);
+  void OnMarkApplied(PartitionId partition, const partition::CutState& state);
   void OnOwnershipLost(PartitionId partition);
 
  private:

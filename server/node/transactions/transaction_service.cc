@@ -34,7 +34,7 @@ void TransactionService::Execute(Ticket ticket, Request& request) {
 void TransactionService::OnApplied(const partition::Applied& applied) {
   participant_.OnApplied(applied);
   coordinator_.OnApplied(applied.partition);
-  if (!applied.cuts.empty()) pauses_.OnMarkApplied(applied.partition);
+  if (!applied.cuts.empty()) pauses_.OnMarkApplied(applied.partition, applied.cuts.back());
 }
 
 void TransactionService::OnOwnershipLost(PartitionId partition) {

@@ -193,8 +193,12 @@ void ToProto(node::Answer answer, pb::ReadResponse& out) {
 }
 
 void ToProto(node::Answer answer, pb::CutResponse& out) {
-  for (std::string& token : std::get<node::CutTokens>(answer.result).tokens) {
-    out.add_tokens(std::move(token));
+  auto& cut = std::get<node::CutTokens>(answer.result);
+  for (std::string& token : cut.tokens) out.add_tokens(std::move(token));
+  for (const node::CutTokens::State& state : cut.states) {
+    pb::CutResponse::State& written = *out.add_states();
+    written.set_index(state.index);
+    written.set_stamp(state.stamp);
   }
 }
 
@@ -251,7 +255,8 @@ node::Held ReadHeld(peer_pb::Held& in) {
   node::Held held{.grant = ReadField(in.grant()),
                   .bytes = in.bytes(),
                   .owner = NodeId{in.owner()},
-                  .is_contended = in.is_contended()};
+                  .is_contended = in.is_contended(),
+                  .stamp = in.stamp()};
   for (auto& value : *in.mutable_values()) held.values.push_back(ReadFound(value));
   for (const auto& vote : in.votes())
     held.votes.push_back({PartitionId{vote.partition()}, vote.index()});
@@ -264,6 +269,7 @@ void WriteHeld(node::Held in, peer_pb::Held& out) {
   out.set_bytes(in.bytes);
   out.set_owner(in.owner.value);
   out.set_is_contended(in.is_contended);
+  out.set_stamp(in.stamp);
   for (const partition::Vote& vote : in.votes) {
     peer_pb::Held::Vote& written = *out.add_votes();
     written.set_partition(vote.partition.value);

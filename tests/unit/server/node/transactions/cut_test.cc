@@ -106,6 +106,26 @@ TEST_F(CutTest, ACutSucceedsWhenEachSyncTakesLongerThanAPauseUsuallyLasts) {
   EXPECT_EQ(await_slowly(Cut{}), "cut");
 }
 
+TEST_F(CutTest, AStampLastsUntilItsPartitionIsWrittenOrHasAnotherOwner) {
+  ExpectWritten(world_.Put(kN2, a_, "old"));
+  const CutTokens first = TakeCut();
+  ExpectWritten(world_.Put(kN2, b_, "new"));
+  world_.Pass(5s);
+  const CutTokens second = TakeCut();
+  EXPECT_NE(first.states.at(home_.value).stamp, 0U);
+  EXPECT_EQ(second.states.at(home_.value).stamp, first.states.at(home_.value).stamp);
+  EXPECT_GT(second.states.at(home_.value).index, first.states.at(home_.value).index);
+  EXPECT_NE(second.states.at(participant_.value).stamp, first.states.at(participant_.value).stamp);
+  world_.Kill(kN1);
+  world_.Pass(10s);
+  EXPECT_NE(TakeCut().states.at(home_.value).stamp, first.states.at(home_.value).stamp);
+}
+
+TEST_F(CutTest, APartitionWithAnUnfinishedTransactionHasNoStamp) {
+  CommitUnfinished("new");
+  EXPECT_EQ(TakeCut().states.at(participant_.value).stamp, 0U);
+}
+
 TEST_F(CutTest, CutsComeAtMostEveryFiveSeconds) {
   (void)TakeCut();
   EXPECT_THAT(world_.InTime(world_.Call(kN2, Cut{})), HasSubstr("allowed once in 5 s"));
