@@ -56,6 +56,7 @@ enum class Feature : uint32_t {
   kDatabases = 7,          // The Redis port has further databases; see reserved_keys.h.
   kParts = 7,              // A key may own parts; see parts.h.
   kAccess = 7,             // The topology holds rules, users and revocations.
+  kFrequentBackups = 8,    // A backup folder may hold differences of key lists.
   kMaintenance = 8,        // The topology records which members are in maintenance.
   kStaging = 8,            // An edit may take parts from a draft, and a reservation may be firm.
   kSharedScripts = 8,      // The cluster stores the scripts that Redis clients have loaded.

@@ -1,9 +1,8 @@
 #include "client/backup/copy.h"
 
 #include <map>
+#include <memory>
 #include <string>
-#include <string_view>
-#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -16,51 +15,26 @@ Status BaseMismatch() {
   return MakeStatus(StatusCode::kDataLoss, "the cluster has given a version twice");
 }
 
-// The order of key lists.
-auto PlaceOf(const ListedKey& key) {
-  return std::tuple(std::string_view(key.key), !key.part, key.part.value_or(0));
-}
+// How full a key list is.
+struct ListFill {
+  uint64_t list_bytes = 0;
+  uint64_t value_bytes = 0;
 
-// Reads the earlier copy of a partition (Base), forwards only.
-class BaseCursor {
- public:
-  explicit BaseCursor(const Base& base) : base_(base) {}
-
-  // Moves to the first entry that is not before `wanted`. Returns false if there is none.
-  StatusOr<bool> Seek(const ListedKey& wanted) {
-    while (true) {
-      while (at_ < list_.keys.size() && PlaceOf(key()) < PlaceOf(wanted)) ++at_;
-      if (at_ < list_.keys.size()) return true;
-      if (next_list_ == base_.partition.key_lists.size()) return false;
-      KVD_ASSIGN_OR_RETURN(list_, base_.read_key_list(base_.partition.key_lists[next_list_++]));
-      at_ = 0;
-    }
+  void Add(const ListedKey& key) {
+    list_bytes += key.key.size() + kListedKeyBytes;
+    value_bytes += key.value_bytes;
   }
 
-  // Like Seek(), but returns whether the earlier copy has `wanted` with the same value.
-  StatusOr<bool> Find(const ListedKey& wanted) {
-    KVD_ASSIGN_OR_RETURN(const bool has_more, Seek(wanted));
-    return has_more && PlaceOf(key()) == PlaceOf(wanted) && key().parts == wanted.parts &&
-           key().value_bytes == wanted.value_bytes && key().value_hash == wanted.value_hash;
+  [[nodiscard]] bool Reaches(uint64_t percent, const PieceSizes& sizes) const {
+    return 100 * list_bytes >= percent * sizes.key_list ||
+           100 * value_bytes >= percent * sizes.values_of_key_list;
   }
-
-  void Skip() { ++at_; }
-
-  // REQUIRES: the last call was a Seek() or Find() that returned true.
-  [[nodiscard]] const ListedKey& key() const { return list_.keys[at_]; }
-  [[nodiscard]] const ValuePiece& piece() const { return list_.pieces[key().piece]; }
-
- private:
-  const Base& base_;
-  size_t next_list_ = 0;
-  KeyList list_;
-  size_t at_ = 0;
 };
 
 class PartitionWriter {
  public:
   PartitionWriter(Source& source, const Base& base, const PieceSizes& sizes, const PieceSink& sink)
-      : source_(source), cursor_(base), sizes_(sizes), sink_(sink) {}
+      : source_(source), base_(base), cursor_(base, sizes.values), sizes_(sizes), sink_(sink) {}
 
   Status Add(client::PartitionEntry entry) {
     const uint64_t parts_before = record_.parts;
@@ -114,7 +88,22 @@ class PartitionWriter {
     }
   }
 
+  // Ends key lists where those of the base end, so that an inserted key changes only one. A list
+  // may therefore outgrow its size. One that has grown or shrunk much is split, or joins the next.
+  Status AlignWithBase(const ListedKey& next) {
+    if (!base_.is_frequent) return OkStatus();
+    KVD_RETURN_IF_ERROR(cursor_.Seek(next).status());
+    if (cursor_.current() == earlier_) return OkStatus();
+    if (fill_.Reaches(25, sizes_)) KVD_RETURN_IF_ERROR(FlushKeyList());
+    earlier_ = cursor_.current();
+    ListFill before;
+    for (const ListedKey& key : earlier_->list.keys) before.Add(key);
+    full_percent_ = before.Reaches(150, sizes_) ? 100 : 200;
+    return OkStatus();
+  }
+
   Status Store(ListedKey key, std::string value) {
+    KVD_RETURN_IF_ERROR(AlignWithBase(key));
     if (values_.empty()) {
       open_piece_ = next_piece();
       list_.pieces.emplace_back();
@@ -129,6 +118,8 @@ class PartitionWriter {
 
   // Lists `key` with the value at the cursor.
   Status Reuse(ListedKey key) {
+    if (const std::string* value = cursor_.value_to_merge()) return Store(std::move(key), *value);
+    KVD_RETURN_IF_ERROR(AlignWithBase(key));
     const auto [place, is_new] = reused_.try_emplace(cursor_.piece().digest, next_piece());
     if (is_new) list_.pieces.push_back(cursor_.piece());
     key.piece = place->second;
@@ -138,12 +129,9 @@ class PartitionWriter {
 
   Status List(ListedKey key) {
     record_.Count(key);
-    list_bytes_ += key.key.size() + kListedKeyBytes;
-    listed_value_bytes_ += key.value_bytes;
+    fill_.Add(key);
     list_.keys.push_back(std::move(key));
-    const bool is_full =
-        list_bytes_ >= sizes_.key_list || listed_value_bytes_ >= sizes_.values_of_key_list;
-    return is_full ? FlushKeyList() : OkStatus();
+    return fill_.Reaches(full_percent_, sizes_) ? FlushKeyList() : OkStatus();
   }
 
   Status FlushValues() {
@@ -156,22 +144,29 @@ class PartitionWriter {
   Status FlushKeyList() {
     if (list_.keys.empty()) return OkStatus();
     KVD_RETURN_IF_ERROR(FlushValues());
-    const Piece piece = EncodeKeyList(std::exchange(list_, {}));
-    record_.key_lists.push_back(piece.digest);
+    KVD_ASSIGN_OR_RETURN(const std::optional<Piece> piece, Encode(std::exchange(list_, {})));
+    record_.key_lists.push_back(piece ? piece->digest : earlier_->digest);
     reused_.clear();
-    list_bytes_ = 0;
-    listed_value_bytes_ = 0;
-    return sink_(piece);
+    fill_ = {};
+    return piece ? sink_(*piece) : OkStatus();
+  }
+
+  // Returns nullopt if `list` equals `earlier_`.
+  [[nodiscard]] StatusOr<std::optional<Piece>> Encode(const KeyList& list) const {
+    if (earlier_->list.keys.empty()) return std::optional(EncodeKeyList(list));
+    return EncodeSuccessor(list, *earlier_, base_.read_key_list);
   }
 
   Source& source_;
+  const Base& base_;
   BaseCursor cursor_;
   const PieceSizes& sizes_;
   const PieceSink& sink_;
   PartitionRecord record_;
   KeyList list_;
-  uint64_t list_bytes_ = 0;
-  uint64_t listed_value_bytes_ = 0;
+  std::shared_ptr<const NamedKeyList> earlier_ = cursor_.current();  // What `list_` replaces.
+  ListFill fill_;
+  uint64_t full_percent_ = 100;
   std::map<Digest, uint32_t> reused_;  // Maps each reused piece to its index in list_.pieces.
   std::vector<std::string> values_;    // The values of list_.pieces[open_piece_].
   uint32_t open_piece_ = 0;

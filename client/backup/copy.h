@@ -1,5 +1,5 @@
 // Copies one partition, read page by page from the cluster, into backup pieces (see piece.h). Only
-// one key list and one piece of values are in memory at a time, whatever the partition's size.
+// a few key lists and pieces of values are in memory at a time, whatever the partition's size.
 //
 // Threading: confined to one thread.
 #pragma once
@@ -10,6 +10,7 @@
 #include <stop_token>
 #include <string>
 
+#include "client/backup/base_cursor.h"
 #include "client/backup/format.h"
 #include "client/backup/piece.h"
 #include "client/partition_reader.h"
@@ -38,6 +39,12 @@ class Source {
   // Once `stop` is requested, from any thread, reads fail instead of waiting.
   virtual void StopOn(const std::stop_token& /*stop*/) {}
 
+  // The partition's state in the cut that is read; all zero without one.
+  [[nodiscard]] virtual StatusOr<client::PartitionState> StateOf(uint32_t partition) = 0;
+
+  // Tells that a partition with this record is not read, because it has not changed.
+  virtual void OnSkipped(const PartitionRecord& /*record*/) {}
+
   // Starts to read a new snapshot of the partition. Keys with a version <= `known` are listed
   // without their values, because an earlier backup has those.
   virtual void Begin(uint32_t partition, Index known) = 0;
@@ -65,12 +72,6 @@ struct PieceSizes {
   uint64_t values = uint64_t{4} << 20U;
   uint64_t key_list = uint64_t{1} << 20U;
   uint64_t values_of_key_list = uint64_t{64} << 20U;
-};
-
-// An earlier copy of the partition, whose values need not be stored again. By default none.
-struct Base {
-  PartitionRecord partition{};
-  std::function<StatusOr<KeyList>(const Digest&)> read_key_list{};
 };
 
 // Receives the pieces to store. A piece of values comes before any key list that refers to it.

@@ -28,6 +28,17 @@ size_t MaxPiecesPerKeyList(uint32_t partition) {
   return 48 + partition % 48;
 }
 
+constexpr UnixMillis kMillisPerHour = 3'600'000;
+constexpr UnixMillis kPinAfterLossMillis = kMillisPerHour * 24 * 7;
+
+// An ordinary backup pins no predecessor with fewer keys.
+constexpr uint64_t kKeysWorthAPin = 100;
+
+// Between 12 and 23 hours, so that no single frequent backup checks all partitions.
+UnixMillis CheckIntervalOf(uint32_t partition) {
+  return 12 * kMillisPerHour + partition % 128 * kMillisPerHour / 12;
+}
+
 // A checkpoint has an empty record for an unfinished partition that comes before a finished one.
 bool HasCopy(const std::vector<PartitionRecord>& records, size_t partition) {
   return partition < records.size() && records[partition].index != 0;
@@ -36,10 +47,11 @@ bool HasCopy(const std::vector<PartitionRecord>& records, size_t partition) {
 class Creation {
  public:
   Creation(Folder& folder, std::span<const ReadStream> streams, const Manifest& head,
-           const PieceSizes& sizes)
+           const PieceSizes& sizes, Cadence cadence)
       : folder_(folder),
         streams_(streams),
         sizes_(sizes),
+        is_frequent_(cadence == Cadence::kFrequent),
         checkpoint_id_(ManifestId::OfCheckpoint(head.series)),
         manifest_(head) {}
 
@@ -60,8 +72,10 @@ class Creation {
     manifest_.finished_at = source.Now();
     manifest_.written_bytes = folder_.written_bytes();
     created_.backup = {folder_.NextId(manifest_.started_at), manifest_};
+    created_.skipped_partitions = static_cast<uint32_t>(pass_.skipped.size());
+    KVD_RETURN_IF_ERROR(PinIfKeysAreLostLocked());
     KVD_RETURN_IF_ERROR(folder_.WriteManifest(created_.backup.id, manifest_));
-    KVD_RETURN_IF_ERROR(ConfirmOrWithdraw(created_.backup.id));
+    KVD_RETURN_IF_ERROR(ConfirmOrWithdraw(created_.backup.id, pass_.skipped));
     KVD_RETURN_IF_ERROR(folder_.RemoveManifest(checkpoint_id_));
     return created_;
   }
@@ -71,6 +85,7 @@ class Creation {
   struct Pass {
     Status status;
     uint32_t finished = 0;
+    std::set<uint32_t> skipped;
     uint32_t sampled = 0;  // Finished partitions that no earlier run or pass had copied.
     uint64_t least_added = std::numeric_limits<uint64_t>::max();  // By one of those, in bytes.
   };
@@ -83,23 +98,35 @@ class Creation {
     std::vector<ManifestId> backups = folder_.backups();
     std::ranges::stable_sort(backups, {}, &ManifestId::number);
     for (const ManifestId& id : backups) KVD_RETURN_IF_ERROR(ConsiderLocked(id, latest_));
+    Backup checkpoint;
     for (const ManifestId& id : folder_.checkpoints()) {
-      KVD_RETURN_IF_ERROR(ConsiderLocked(id, resumed_));
+      KVD_RETURN_IF_ERROR(ConsiderLocked(id, checkpoint));
     }
+    resumed_ = std::move(checkpoint.manifest.partitions);
     copied_ = resumed_;
     return OkStatus();
   }
 
-  Status ConsiderLocked(const ManifestId& id, std::vector<PartitionRecord>& partitions)
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+  Status ConsiderLocked(const ManifestId& id, Backup& base) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     auto found = folder_.ReadManifest(id);
     if (found.status().code() == StatusCode::kUnimplemented) return found.status();
     created_.damage.Update(found.status());
     if (found.ok() && found->series == manifest_.series &&
         found->partition_count == manifest_.partition_count) {
-      partitions = std::move(found->partitions);
+      base = {id, *std::move(found)};
     }
     return OkStatus();
+  }
+
+  // Comes before the manifest, so that no prune sees the new backup without the pin.
+  Status PinIfKeysAreLostLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    const uint64_t before = latest_.manifest.keys();
+    if (before < (is_frequent_ ? 1 : kKeysWorthAPin) || manifest_.keys() > before / 2) {
+      return OkStatus();
+    }
+    created_.before_loss = latest_;
+    if (latest_.id.is_pinned && !folder_.EndOfPin(latest_.id)) return OkStatus();
+    return folder_.PinUntil(latest_.id, manifest_.started_at + kPinAfterLossMillis);
   }
 
   Status CopyAll() {
@@ -139,17 +166,59 @@ class Creation {
 
   Status CopyStream(const ReadStream& stream) {
     stream.source.StopOn(stop_.get_token());
-    for (size_t at = 0; at < stream.partitions.size(); ++at) {
-      const bool is_last = at + 1 == stream.partitions.size();
-      stream.source.Expect(is_last ? std::nullopt
-                                   : std::optional(StartOf(stream.partitions[at + 1])));
-      KVD_RETURN_IF_ERROR(Copy(stream.source, stream.partitions[at]));
+    std::vector<std::pair<uint32_t, client::PartitionState>> to_read;
+    for (const uint32_t partition : stream.partitions) {
+      client::PartitionState state;
+      if (is_frequent_) {
+        KVD_ASSIGN_OR_RETURN(state, stream.source.StateOf(partition));
+      }
+      if (MaySkip(partition, state)) {
+        Skip(stream.source, partition, state);
+      } else {
+        to_read.emplace_back(partition, state);
+      }
+    }
+    for (size_t at = 0; at < to_read.size(); ++at) {
+      const bool is_last = at + 1 == to_read.size();
+      stream.source.Expect(is_last ? std::nullopt : std::optional(StartOf(to_read[at + 1].first)));
+      KVD_RETURN_IF_ERROR(Copy(stream.source, to_read[at].first, to_read[at].second));
     }
     return OkStatus();
   }
 
-  Status Copy(Source& source, uint32_t partition) {
-    Base base{BaseOf(partition), [this](const Digest& list) { return folder_.ReadKeyList(list); }};
+  // Also after the clock has gone back.
+  [[nodiscard]] bool IsCheckDue(uint32_t partition, const PartitionRecord& record) const {
+    const UnixMillis now = manifest_.started_at;
+    return !is_frequent_ || record.checked_at == 0 || now < record.checked_at ||
+           now - record.checked_at >= CheckIntervalOf(partition);
+  }
+
+  [[nodiscard]] bool MaySkip(uint32_t partition, const client::PartitionState& state) const {
+    const PartitionRecord* earlier = EarlierCopyOf(partition);
+    return earlier != nullptr && state.stamp != 0 && state.stamp == earlier->stamp &&
+           !IsCheckDue(partition, *earlier) && CheckKeyListsExist(*earlier).ok();
+  }
+
+  void Skip(Source& source, uint32_t partition, const client::PartitionState& state) {
+    PartitionRecord record = *EarlierCopyOf(partition);
+    record.index = state.index;
+    source.OnSkipped(record);
+    const absl::MutexLock lock(&mu_);
+    pass_.skipped.insert(partition);
+    FinishLocked(partition, std::move(record));
+  }
+
+  void FinishLocked(uint32_t partition, PartitionRecord record) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    if (partition >= copied_.size()) copied_.resize(size_t{partition} + 1);
+    copied_[partition] = std::move(record);
+    ++pass_.finished;
+  }
+
+  Status Copy(Source& source, uint32_t partition, const client::PartitionState& state) {
+    Base base{.partition = BaseOf(partition),
+              .read_key_list = [this](const Digest& list) { return folder_.ReadKeyList(list); },
+              .read_values = [this](const Digest& piece) { return folder_.ReadValues(piece); },
+              .is_frequent = is_frequent_};
     uint64_t added = 0;
     const PieceSink sink = [&](const Piece& piece) {
       if (!folder_.CheckPieceExists(piece.digest).ok()) added += piece.bytes.size();
@@ -159,6 +228,12 @@ class Creation {
     while (true) {
       KVD_RETURN_IF_ERROR(CheckNotStopped());
       auto record = CopyPartition(source, partition, base, sizes_, sink);
+      if (record.ok() && is_frequent_) {
+        const bool is_checked = IsCheckDue(partition, base.partition);
+        record->checked_at = is_checked ? manifest_.started_at : base.partition.checked_at;
+        // Another stream may have replaced the cut that `state` is of.
+        if (record->index == state.index) record->stamp = state.stamp;
+      }
       if (record.ok()) return OnCopied(source, partition, *std::move(record), added);
       if (record.status().code() == StatusCode::kAborted) continue;
       if (!IsDamage(record.status()) || base.partition.index == 0) return record.status();
@@ -171,9 +246,7 @@ class Creation {
   Status OnCopied(const Source& source, uint32_t partition, PartitionRecord record,
                   uint64_t added) {
     const absl::MutexLock lock(&mu_);
-    if (partition >= copied_.size()) copied_.resize(size_t{partition} + 1);
-    copied_[partition] = std::move(record);
-    ++pass_.finished;
+    FinishLocked(partition, std::move(record));
     if (!HasCopy(interrupted_, partition)) KVD_RETURN_IF_ERROR(SampleSpaceLocked(added));
     if (source.Now() < next_checkpoint_) return OkStatus();
     KVD_RETURN_IF_ERROR(CheckpointLocked());
@@ -195,7 +268,8 @@ class Creation {
 
   [[nodiscard]] const PartitionRecord* EarlierCopyOf(uint32_t partition) const {
     if (HasCopy(interrupted_, partition)) return &interrupted_[partition];
-    return partition < latest_.size() ? &latest_[partition] : nullptr;
+    const std::vector<PartitionRecord>& latest = latest_.manifest.partitions;
+    return partition < latest.size() ? &latest[partition] : nullptr;
   }
 
   [[nodiscard]] Source::Start StartOf(uint32_t partition) const {
@@ -207,7 +281,7 @@ class Creation {
     const PartitionRecord* earlier = EarlierCopyOf(partition);
     if (earlier == nullptr) return {};
     const PartitionRecord& record = *earlier;
-    const auto pieces = CountIntactPieces(record);
+    const auto pieces = CountPieces(record, IsCheckDue(partition, record));
     if (stop_.stop_requested()) return {};
     const absl::MutexLock lock(&mu_);
     if (!pieces.ok()) {
@@ -220,14 +294,17 @@ class Creation {
     return record;
   }
 
-  // Counts the pieces that hold the partition's values. Fails unless all are intact.
-  [[nodiscard]] StatusOr<size_t> CountIntactPieces(const PartitionRecord& record) const {
+  // Counts the pieces that hold the partition's values. Fails if one is missing, and with
+  // `reads_them` if one is damaged.
+  [[nodiscard]] StatusOr<size_t> CountPieces(const PartitionRecord& record, bool reads_them) const {
     std::set<Digest> seen;
     for (const Digest& digest : record.key_lists) {
       KVD_RETURN_IF_ERROR(CheckNotStopped());
       KVD_ASSIGN_OR_RETURN(const KeyList list, folder_.ReadKeyList(digest));
       for (const ValuePiece& piece : list.pieces) {
-        if (seen.insert(piece.digest).second) KVD_RETURN_IF_ERROR(folder_.CheckPiece(piece.digest));
+        if (!seen.insert(piece.digest).second) continue;
+        KVD_RETURN_IF_ERROR(reads_them ? folder_.CheckPiece(piece.digest)
+                                       : folder_.CheckPieceExists(piece.digest));
       }
     }
     return seen.size();
@@ -235,8 +312,8 @@ class Creation {
 
   // Removes the new manifest if a file that it refers to is missing. That can happen if file locks
   // do not work and a prune ran at the same time.
-  Status ConfirmOrWithdraw(const ManifestId& id) {
-    Status whole = CheckFilesExist(id);
+  Status ConfirmOrWithdraw(const ManifestId& id, const std::set<uint32_t>& skipped) {
+    Status whole = CheckFilesExist(id, skipped);
     if (whole.ok()) return whole;
     folder_.RemoveManifest(id).IgnoreError();
     return MakeStatus(whole.code(), Message(whole) +
@@ -244,16 +321,22 @@ class Creation {
                                         "backup was made; run it again");
   }
 
-  [[nodiscard]] Status CheckFilesExist(const ManifestId& id) const {
+  [[nodiscard]] Status CheckFilesExist(const ManifestId& id,
+                                       const std::set<uint32_t>& skipped) const {
     KVD_ASSIGN_OR_RETURN(const Manifest manifest, folder_.ReadManifest(id));
-    for (const PartitionRecord& record : manifest.partitions) {
-      for (const Digest& digest : record.key_lists) {
-        KVD_ASSIGN_OR_RETURN(const KeyList list, folder_.ReadKeyList(digest));
-        for (const ValuePiece& piece : list.pieces) {
-          KVD_RETURN_IF_ERROR(folder_.CheckPieceExists(piece.digest));
-        }
+    for (uint32_t partition = 0; partition < manifest.partitions.size(); ++partition) {
+      const PartitionRecord& record = manifest.partitions[partition];
+      if (skipped.contains(partition)) {
+        KVD_RETURN_IF_ERROR(CheckKeyListsExist(record));
+      } else {
+        KVD_RETURN_IF_ERROR(CountPieces(record, /*reads_them=*/false).status());
       }
     }
+    return OkStatus();
+  }
+
+  [[nodiscard]] Status CheckKeyListsExist(const PartitionRecord& record) const {
+    for (const Digest& list : record.key_lists) KVD_RETURN_IF_ERROR(folder_.CheckPieceExists(list));
     return OkStatus();
   }
 
@@ -267,11 +350,12 @@ class Creation {
   Folder& folder_;
   const std::span<const ReadStream> streams_;
   const PieceSizes& sizes_;
+  const bool is_frequent_;
   const ManifestId checkpoint_id_;
 
   // These are assigned only while no stream runs.
   Manifest manifest_;
-  std::vector<PartitionRecord> latest_;
+  Backup latest_;
   std::vector<PartitionRecord> resumed_;      // The checkpoint of an earlier run.
   std::vector<PartitionRecord> interrupted_;  // `copied_` at the start of this pass.
   std::stop_source stop_;
@@ -287,9 +371,9 @@ class Creation {
 }  // namespace
 
 StatusOr<Created> Create(Folder& folder, std::span<const ReadStream> streams, const Manifest& head,
-                         const PieceSizes& sizes) {
+                         const PieceSizes& sizes, Cadence cadence) {
   KVD_CHECK(!streams.empty(), "a backup has a stream");
-  return Creation(folder, streams, head, sizes).Run();
+  return Creation(folder, streams, head, sizes, cadence).Run();
 }
 
 }  // namespace kvd::backup

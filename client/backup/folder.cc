@@ -13,6 +13,7 @@
 #include <filesystem>
 #include <system_error>
 
+#include "client/backup/difference.h"
 #include "client/backup/order.h"
 #include "common/bytes.h"
 #include "common/machine/owner.h"
@@ -27,6 +28,8 @@ constexpr std::string_view kTemporaryFile = "writing.tmp";
 constexpr std::string_view kBackupSuffix = ".manifest";
 constexpr std::string_view kCheckpointSuffix = ".unfinished";
 constexpr std::string_view kPinSuffix = ".pinned";
+constexpr std::string_view kPinUntil = "kvctl backup prune keeps this backup until ";
+constexpr size_t kMaxPinBytes = 100;
 constexpr uint64_t kMinFreeBytes = uint64_t{1} << 20U;
 constexpr uint64_t kMaxReserveBytes = uint64_t{1} << 30U;
 
@@ -290,11 +293,31 @@ Status Folder::RemoveManifest(const ManifestId& id) {
   return files::SyncFolder(path_);
 }
 
+std::string Folder::PathOfPin(const ManifestId& id) const {
+  return PathOfFile(id.name).append(kPinSuffix);
+}
+
 Status Folder::SetPinned(const ManifestId& id, bool pinned) {
-  const std::string pin = PathOfFile(id.name).append(kPinSuffix);
+  const std::string pin = PathOfPin(id);
   KVD_RETURN_IF_ERROR(pinned ? Replace(pin, "kvctl backup prune keeps this backup\n")
                              : RemoveFile(pin));
   return files::SyncFolder(path_);
+}
+
+Status Folder::PinUntil(const ManifestId& id, UnixMillis end) {
+  KVD_RETURN_IF_ERROR(Replace(PathOfPin(id), fmt::format("{}{}\n", kPinUntil, end)));
+  return files::SyncFolder(path_);
+}
+
+std::optional<UnixMillis> Folder::EndOfPin(const ManifestId& id) const {
+  if (!id.is_pinned || id.is_renamed()) return std::nullopt;
+  const std::string text = ReadRegularFile(PathOfPin(id), kMaxPinBytes).value_or("");
+  if (!text.starts_with(kPinUntil)) return std::nullopt;
+  UnixMillis end = 0;
+  const auto parsed =
+      std::from_chars(text.data() + kPinUntil.size(), text.data() + text.size(), end);
+  if (parsed.ec != std::errc() || *parsed.ptr != '\n') return std::nullopt;
+  return end;
 }
 
 Status Folder::CheckNoNewBackup() const {
@@ -337,9 +360,34 @@ Status Folder::CheckPieceExists(const Digest& digest) const {
   return MakeStatus(StatusCode::kDataLoss, PathOf(digest) + ": missing");
 }
 
-StatusOr<KeyList> Folder::ReadKeyList(const Digest& digest) const {
+StatusOr<std::vector<std::string>> Folder::ReadValues(const Digest& digest) const {
   KVD_ASSIGN_OR_RETURN(const Piece piece, ReadPiece(digest));
-  auto list = DecodeKeyList(piece);
+  auto values = DecodeValues(piece);
+  if (!values.ok()) return Annotate(values.status(), PathOf(digest));
+  return values;
+}
+
+StatusOr<StoredKeyList> Folder::ReadStoredKeyList(const Digest& digest) const {
+  KVD_ASSIGN_OR_RETURN(const Piece piece, ReadPiece(digest));
+  auto stored = DecodeStoredKeyList(piece);
+  if (!stored.ok()) return Annotate(stored.status(), PathOf(digest));
+  return stored;
+}
+
+StatusOr<KeyList> Folder::ReadKeyList(const Digest& digest) const {
+  KVD_ASSIGN_OR_RETURN(StoredKeyList stored, ReadStoredKeyList(digest));
+  return Resolve(digest, std::move(stored));
+}
+
+// The generations bound the depth of the recursion.
+StatusOr<KeyList> Folder::Resolve(const Digest& digest, StoredKeyList stored) const {
+  if (stored.generation == 0) return std::move(stored.added);
+  KVD_ASSIGN_OR_RETURN(StoredKeyList below, ReadStoredKeyList(stored.base));
+  if (below.generation != BaseGenerationOf(stored.generation)) {
+    return Annotate(Damaged("a base of the wrong generation"), PathOf(digest));
+  }
+  KVD_ASSIGN_OR_RETURN(KeyList base, Resolve(stored.base, std::move(below)));
+  auto list = ApplyDifference(std::move(base), std::move(stored));
   if (!list.ok()) return Annotate(list.status(), PathOf(digest));
   return list;
 }

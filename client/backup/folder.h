@@ -16,6 +16,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -82,6 +83,12 @@ class Folder {
   // REQUIRES: the folder is open for kPrune; the backup was not renamed.
   [[nodiscard]] Status SetPinned(const ManifestId& id, bool pinned);
 
+  // A pin that a prune removes after `end`. REQUIRES: the folder is not open for kRead.
+  [[nodiscard]] Status PinUntil(const ManifestId& id, UnixMillis end);
+
+  // nullopt unless the backup has such a pin.
+  [[nodiscard]] std::optional<UnixMillis> EndOfPin(const ManifestId& id) const;
+
   // Fails with kUnavailable if a backup was added since Open(), i.e. if file locks do not work.
   [[nodiscard]] Status CheckNoNewBackup() const;
 
@@ -89,6 +96,10 @@ class Folder {
   [[nodiscard]] StatusOr<Piece> ReadPiece(const Digest& digest) const;  // No checksum test.
   [[nodiscard]] Status CheckPiece(const Digest& digest) const;
   [[nodiscard]] Status CheckPieceExists(const Digest& digest) const;
+  [[nodiscard]] StatusOr<std::vector<std::string>> ReadValues(const Digest& digest) const;
+  [[nodiscard]] StatusOr<StoredKeyList> ReadStoredKeyList(const Digest& digest) const;
+
+  // Returns the whole list, also if it is stored as a difference.
   [[nodiscard]] StatusOr<KeyList> ReadKeyList(const Digest& digest) const;
 
   // Writes nothing if the folder has the piece intact. A damaged one is replaced.
@@ -104,6 +115,8 @@ class Folder {
 
  private:
   [[nodiscard]] std::string PathOfFile(std::string_view name) const;
+  [[nodiscard]] std::string PathOfPin(const ManifestId& id) const;
+  [[nodiscard]] StatusOr<KeyList> Resolve(const Digest& digest, StoredKeyList stored) const;
   [[nodiscard]] Status Lock(Access access);
   [[nodiscard]] Status FindManifests(Access access);
   [[nodiscard]] StatusOr<bool> IsRenamedManifest(const std::string& name, Access access) const;

@@ -17,7 +17,11 @@ constexpr uint32_t kMaxSlots = kMaxPieceBytes / sizeof(uint32_t);
 constexpr uint32_t kFirstFormat = 1;
 constexpr uint32_t kFormatOfOneMoment = 2;
 constexpr uint32_t kFormatOfParts = 3;
+constexpr uint32_t kFormatOfDifferences = 4;
 constexpr uint32_t kFormatOfAccess = 5;  // Wraps a manifest of another format.
+
+// A difference begins with this, where a full key list has its number of pieces.
+constexpr uint32_t kDifferenceMark = 0xffff'ffff;
 
 // What a key list says about each entry, if one of them has or is a part.
 constexpr uint8_t kEntryIsKey = 0;
@@ -116,6 +120,29 @@ bool TakeParts(ByteReader& in, KeyList& list) {
   return in.exhausted();
 }
 
+uint32_t TakePosition(ByteReader& in) {
+  return in.U32().value_or(0);
+}
+
+void PutKeyList(const KeyList& list, ByteWriter& out) {
+  out.U32(static_cast<uint32_t>(list.pieces.size()));
+  for (const ValuePiece& piece : list.pieces) out.Raw(piece.digest).U32(piece.value_bytes);
+  out.U32(static_cast<uint32_t>(list.keys.size()));
+  for (const ListedKey& key : list.keys) {
+    out.String(key.key);
+    out.Integers(key.version, key.expires_at, key.value_hash, key.value_bytes, key.piece, key.slot);
+  }
+  PutParts(list, out);
+}
+
+uint32_t OldestFormatFor(const Manifest& manifest) {
+  const auto is_frequent = [](const PartitionRecord& each) { return each.checked_at != 0; };
+  const auto has_parts = [](const PartitionRecord& each) { return each.parts != 0; };
+  if (std::ranges::any_of(manifest.partitions, is_frequent)) return kFormatOfDifferences;
+  if (std::ranges::any_of(manifest.partitions, has_parts)) return kFormatOfParts;
+  return manifest.is_one_moment ? kFormatOfOneMoment : kFirstFormat;
+}
+
 }  // namespace
 
 void PartitionRecord::Count(const ListedKey& key) {
@@ -157,12 +184,16 @@ std::string EncodeWithoutAccess(const Manifest& manifest) {
                manifest.partition_count);
   out.U32(static_cast<uint32_t>(manifest.partitions.size()));
   for (const PartitionRecord& partition : manifest.partitions) PutPartition(partition, out);
-  if (std::ranges::all_of(manifest.partitions, [](const auto& each) { return each.parts == 0; })) {
-    return Seal(out.bytes(), manifest.is_one_moment ? kFormatOfOneMoment : kFirstFormat);
+  const uint32_t format = OldestFormatFor(manifest);
+  if (format >= kFormatOfParts) {
+    out.U8(manifest.is_one_moment ? 1 : 0);
+    for (const PartitionRecord& partition : manifest.partitions) out.U64(partition.parts);
   }
-  out.U8(manifest.is_one_moment ? 1 : 0);
-  for (const PartitionRecord& partition : manifest.partitions) out.U64(partition.parts);
-  return Seal(out.bytes(), kFormatOfParts);
+  if (format >= kFormatOfDifferences) {
+    for (const PartitionRecord& each : manifest.partitions)
+      out.Integers(each.checked_at, each.stamp);
+  }
+  return Seal(out.bytes(), format);
 }
 
 StatusOr<Manifest> DecodeWithoutAccess(std::string_view bytes) {
@@ -176,9 +207,15 @@ StatusOr<Manifest> DecodeWithoutAccess(std::string_view bytes) {
                     .partition_count = in.U32().value_or(0),
                     .partitions = TakeList(in, TakePartition),
                     .is_one_moment = FormatOfSealed(bytes) == kFormatOfOneMoment};
-  if (FormatOfSealed(bytes) == kFormatOfParts) {
+  if (FormatOfSealed(bytes) >= kFormatOfParts) {
     manifest.is_one_moment = in.U8() == 1;
     for (PartitionRecord& partition : manifest.partitions) partition.parts = in.U64().value_or(0);
+  }
+  if (FormatOfSealed(bytes) >= kFormatOfDifferences) {
+    for (PartitionRecord& partition : manifest.partitions) {
+      partition.checked_at = in.U64().value_or(0);
+      partition.stamp = in.U64().value_or(0);
+    }
   }
   if (!in.exhausted() || manifest.partitions.size() > manifest.partition_count) {
     return Damaged("malformed manifest");
@@ -226,28 +263,49 @@ StatusOr<PartitionRecord> DecodePartition(std::string_view bytes) {
 
 Piece EncodeKeyList(const KeyList& list) {
   ByteWriter out;
-  out.U32(static_cast<uint32_t>(list.pieces.size()));
-  for (const ValuePiece& piece : list.pieces) out.Raw(piece.digest).U32(piece.value_bytes);
-  out.U32(static_cast<uint32_t>(list.keys.size()));
-  for (const ListedKey& key : list.keys) {
-    out.String(key.key);
-    out.Integers(key.version, key.expires_at, key.value_hash, key.value_bytes, key.piece, key.slot);
-  }
-  PutParts(list, out);
+  PutKeyList(list, out);
   return Pack(out.bytes());
 }
 
 StatusOr<KeyList> DecodeKeyList(const Piece& piece) {
+  KVD_ASSIGN_OR_RETURN(StoredKeyList stored, DecodeStoredKeyList(piece));
+  if (stored.generation != 0) return Damaged("a difference in place of a key list");
+  return std::move(stored.added);
+}
+
+Piece EncodeStoredKeyList(const StoredKeyList& stored) {
+  ByteWriter out;
+  if (stored.generation != 0) {
+    out.Integers(kDifferenceMark, stored.generation).Raw(stored.base);
+    out.U32(static_cast<uint32_t>(stored.removed.size()));
+    for (const uint32_t position : stored.removed) out.U32(position);
+  }
+  PutKeyList(stored.added, out);
+  return Pack(out.bytes());
+}
+
+StatusOr<StoredKeyList> DecodeStoredKeyList(const Piece& piece) {
   KVD_ASSIGN_OR_RETURN(const std::string content, Unpack(piece));
   ByteReader in(content);
-  KeyList list{.pieces = TakeList(in, TakeValuePiece), .keys = TakeList(in, TakeListedKey)};
+  StoredKeyList stored;
+  const bool is_difference = ByteReader(content).U32() == kDifferenceMark;
+  if (is_difference) {
+    (void)in.U32();
+    stored.generation = in.U8().value_or(0);
+    stored.base = TakeDigest(in);
+    stored.removed = TakeList(in, TakePosition);
+  }
+  KeyList& list = stored.added;
+  list.pieces = TakeList(in, TakeValuePiece);
+  list.keys = TakeList(in, TakeListedKey);
   const auto has_place = [&](const ListedKey& key) {
     return key.piece < list.pieces.size() && key.slot < kMaxSlots;
   };
-  if (!TakeParts(in, list) || list.keys.empty() || !std::ranges::all_of(list.keys, has_place)) {
+  const bool is_void = is_difference ? stored.generation == 0 : list.keys.empty();
+  if (!TakeParts(in, list) || is_void || !std::ranges::all_of(list.keys, has_place)) {
     return Damaged("malformed key list");
   }
-  return list;
+  return stored;
 }
 
 Piece EncodeValues(const std::vector<std::string>& values) {

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "absl/numeric/int128.h"
@@ -42,6 +43,10 @@ struct PartitionRecord {
   uint64_t bytes = 0;               // The size of keys and values.
   std::vector<Digest> key_lists{};  // The digests of the partition's KeyLists, in key order.
   uint64_t parts = 0;               // Of all its keys. `bytes` includes their size.
+
+  // Only a frequent backup sets these, and only its key lists may be differences.
+  UnixMillis checked_at = 0;  // When the pieces were last checked, and compared with the cluster.
+  uint64_t stamp = 0;         // See client::PartitionState.
 
   void Count(const ListedKey& key);
 
@@ -92,6 +97,11 @@ struct ListedKey {
   uint32_t slot = 0;   // The index of the value within that piece.
   std::optional<PartNumber> part{};  // Set for a part, whose `version` is 0.
   uint64_t parts = 0;                // How many parts the key has.
+
+  // The order of key lists.
+  [[nodiscard]] std::tuple<std::string_view, bool, PartNumber> place() const {
+    return {key, !part, part.value_or(0)};
+  }
 };
 
 // The encoded size of a ListedKey, excluding the key itself.
@@ -101,6 +111,19 @@ inline constexpr size_t kListedKeyBytes = 40;
 struct KeyList {
   std::vector<ValuePiece> pieces{};
   std::vector<ListedKey> keys{};
+
+  // If it was read from a difference: its generation, and the key lists below it, the full one
+  // first.
+  uint8_t generation = 0;
+  std::vector<Digest> bases{};
+};
+
+// A key list as its piece has it: in full, or as the difference from another one (difference.h).
+struct StoredKeyList {
+  KeyList added{};
+  uint8_t generation = 0;  // 0: the list is full, and has no base.
+  Digest base{};
+  std::vector<uint32_t> removed{};  // Positions in the base, ascending.
 };
 
 [[nodiscard]] std::string EncodeManifest(const Manifest& manifest);
@@ -112,6 +135,9 @@ struct KeyList {
 
 [[nodiscard]] Piece EncodeKeyList(const KeyList& list);
 [[nodiscard]] StatusOr<KeyList> DecodeKeyList(const Piece& piece);
+
+[[nodiscard]] Piece EncodeStoredKeyList(const StoredKeyList& stored);
+[[nodiscard]] StatusOr<StoredKeyList> DecodeStoredKeyList(const Piece& piece);
 
 [[nodiscard]] Piece EncodeValues(const std::vector<std::string>& values);
 [[nodiscard]] StatusOr<std::vector<std::string>> DecodeValues(const Piece& piece);

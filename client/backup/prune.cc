@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <set>
 #include <string>
@@ -57,6 +58,24 @@ Status RefuseToPrune(const Status& damage, const std::string& manifests) {
                                 Message(damage), manifests));
 }
 
+// Keeps the first backup that it is shown of each period, for a number of periods.
+class PeriodRetention {
+ public:
+  PeriodRetention(std::chrono::milliseconds length, uint64_t periods)
+      : length_ms_(static_cast<uint64_t>(length.count())), periods_(periods) {}
+
+  bool Keeps(UnixMillis started_at) {
+    constexpr UnixMillis kMondayToEpoch = UnixMillis{3} * 24 * 3600 * 1000;
+    return seen_.size() < periods_ &&
+           seen_.insert((started_at + kMondayToEpoch) / length_ms_).second;
+  }
+
+ private:
+  uint64_t length_ms_;
+  uint64_t periods_;
+  std::set<uint64_t> seen_;
+};
+
 // Decides which backups of one series to keep. Call Keeps() for each backup, newest first.
 class SeriesRetention {
  public:
@@ -64,21 +83,38 @@ class SeriesRetention {
 
   bool Keeps(const Backup& backup) {
     if (backup.id.is_renamed()) return true;  // Renamed backups do not use up keep_.count.
-    uint64_t& counted = MayBeLater(backup, latest_) ? maybe_later_ : earlier_;
-    return ++counted <= keep_.count || backup.id.is_pinned || IsYoung(backup.manifest);
+    Tally& tally = MayBeLater(backup, latest_) ? maybe_later_ : earlier_;
+    bool keeps = ++tally.backups <= keep_.count || backup.id.is_pinned || IsYoung(backup.manifest);
+    for (PeriodRetention& period : tally.periods) {
+      if (period.Keeps(backup.manifest.started_at)) keeps = true;
+    }
+    return keeps;
   }
 
+  // The time from which ages count; see Retention::within.
+  [[nodiscard]] UnixMillis now() const { return std::min(latest_.manifest.started_at, keep_.now); }
+
  private:
+  // The backups of one history so far.
+  struct Tally {
+    explicit Tally(const Retention& keep)
+        : periods{PeriodRetention(std::chrono::hours(1), keep.hourly),
+                  PeriodRetention(std::chrono::days(1), keep.daily),
+                  PeriodRetention(std::chrono::weeks(1), keep.weekly)} {}
+
+    std::array<PeriodRetention, 3> periods;
+    uint64_t backups = 0;
+  };
+
   [[nodiscard]] bool IsYoung(const Manifest& manifest) const {
     const auto within = static_cast<UnixMillis>(keep_.within.count());
-    return within > 0 &&
-           manifest.started_at + within >= std::min(latest_.manifest.started_at, keep_.now);
+    return within > 0 && manifest.started_at + within >= now();
   }
 
   const Retention keep_;
   const Backup latest_;
-  uint64_t earlier_ = 0;
-  uint64_t maybe_later_ = 0;
+  Tally earlier_{keep_};
+  Tally maybe_later_{keep_};
 };
 
 class Pruner {
@@ -89,6 +125,7 @@ class Pruner {
     KVD_RETURN_IF_ERROR(ChooseBackups(keep));
     KVD_RETURN_IF_ERROR(VerifyKept());
     KVD_RETURN_IF_ERROR(ChooseCheckpoints());
+    for (const ManifestId& id : unpinned_) KVD_RETURN_IF_ERROR(folder_.SetPinned(id, false));
     for (const ManifestId& id : obsolete_) KVD_RETURN_IF_ERROR(folder_.RemoveManifest(id));
     KVD_RETURN_IF_ERROR(RemoveUnusedPieces());  // Before Compact(), which needs free space.
     KVD_RETURN_IF_ERROR(Compact());
@@ -105,12 +142,17 @@ class Pruner {
       auto manifest = folder_.ReadManifest(*id);
       if (!manifest.ok()) return RefuseToPrune(manifest.status(), "it");
       Backup backup{*id, *std::move(manifest)};
-      if (all.try_emplace(backup.manifest.series, keep, backup).first->second.Keeps(backup)) {
+      SeriesRetention& series = all.try_emplace(backup.manifest.series, keep, backup).first->second;
+      if (const auto end = folder_.EndOfPin(*id); end && *end < series.now()) {
+        backup.id.is_pinned = false;
+        unpinned_.push_back(*id);
+      }
+      if (backup.id.is_pinned) ++result_.pinned;
+      if (series.Keeps(backup)) {
         kept_.push_back(std::move(backup));
       } else {
         obsolete_.push_back(*id);
       }
-      if (id->is_pinned) ++result_.pinned;
     }
     result_.kept = kept_.size();
     result_.removed = obsolete_.size();
@@ -167,6 +209,7 @@ class Pruner {
       for (const Digest& digest : KeyListsOf(partition)) {
         KVD_ASSIGN_OR_RETURN(const KeyList list, folder_.ReadKeyList(digest));
         used.insert(digest);
+        used.insert(list.bases.begin(), list.bases.end());
         for (const ValuePiece& piece : list.pieces) used.insert(piece.digest);
       }
     }
@@ -197,16 +240,30 @@ class Pruner {
   Status RewritePartition(const std::set<Digest>& lists, std::map<Digest, Digest>& new_lists) {
     KVD_ASSIGN_OR_RETURN(const auto new_pieces, RewriteValues(lists));
     if (new_pieces.empty()) return OkStatus();
-    for (const Digest& digest : lists) {
-      KVD_ASSIGN_OR_RETURN(KeyList list, folder_.ReadKeyList(digest));
-      for (ValuePiece& piece : list.pieces) {
-        if (new_pieces.contains(piece.digest)) piece = new_pieces.at(piece.digest);
-      }
-      const Piece rewritten = EncodeKeyList(list);
-      KVD_RETURN_IF_ERROR(folder_.WritePiece(rewritten));
-      new_lists[digest] = rewritten.digest;
+    // A rewritten base may have lost values, so it must not replace a list in another partition.
+    std::map<Digest, Digest> with_bases;
+    for (const Digest& list : lists) {
+      KVD_RETURN_IF_ERROR(RewriteList(list, new_pieces, with_bases));
+      new_lists[list] = with_bases.at(list);
     }
     return OkStatus();
+  }
+
+  // A difference stays one, on its rewritten base.
+  Status RewriteList(const Digest& digest, const std::map<Digest, ValuePiece>& new_pieces,
+                     std::map<Digest, Digest>& new_lists) {
+    if (new_lists.contains(digest)) return OkStatus();
+    KVD_ASSIGN_OR_RETURN(StoredKeyList stored, folder_.ReadStoredKeyList(digest));
+    if (stored.generation != 0) {
+      KVD_RETURN_IF_ERROR(RewriteList(stored.base, new_pieces, new_lists));
+      stored.base = new_lists.at(stored.base);
+    }
+    for (ValuePiece& piece : stored.added.pieces) {
+      if (new_pieces.contains(piece.digest)) piece = new_pieces.at(piece.digest);
+    }
+    const Piece rewritten = EncodeStoredKeyList(stored);
+    new_lists[digest] = rewritten.digest;
+    return folder_.WritePiece(rewritten);
   }
 
   // Rewrites the pieces in which most bytes belong to values that no key refers to any more. Those
@@ -220,13 +277,11 @@ class Pruner {
     std::map<Digest, ValuePiece> new_pieces;
     for (const auto& [digest, liveness] : pieces) {
       if (!liveness.is_mostly_dead()) continue;
-      KVD_ASSIGN_OR_RETURN(const Piece old, folder_.ReadPiece(digest));
-      auto values = DecodeValues(old);
-      if (!values.ok()) return Annotate(values.status(), folder_.PathOf(digest));
-      for (size_t slot = 0; slot < values->size(); ++slot) {
-        if (!liveness.Has(slot)) (*values)[slot].clear();
+      KVD_ASSIGN_OR_RETURN(std::vector<std::string> values, folder_.ReadValues(digest));
+      for (size_t slot = 0; slot < values.size(); ++slot) {
+        if (!liveness.Has(slot)) values[slot].clear();
       }
-      const Piece rewritten = EncodeValues(*values);
+      const Piece rewritten = EncodeValues(values);
       KVD_RETURN_IF_ERROR(folder_.WritePiece(rewritten));
       new_pieces[digest] = {rewritten.digest, static_cast<uint32_t>(liveness.live_bytes)};
       ++result_.rewritten_pieces;
@@ -250,6 +305,7 @@ class Pruner {
   const Progress& progress_;
   std::vector<Backup> kept_;  // The backups that stay, latest first, and then the checkpoints.
   std::vector<ManifestId> obsolete_;
+  std::vector<ManifestId> unpinned_;  // Their pins have ended.
   uint64_t keys_ = 0;
   Pruned result_;
 };

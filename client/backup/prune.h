@@ -23,6 +23,12 @@ struct Retention {
   // Taking the earlier of the two times guards against one clock that is ahead.
   std::chrono::milliseconds within{};
   UnixMillis now = 0;
+
+  // Also keep the latest backup of so many hours, days and weeks. Only those with a backup count.
+  // Days are in UTC, and weeks begin on Monday.
+  uint64_t hourly = 0;
+  uint64_t daily = 0;
+  uint64_t weekly = 0;
 };
 
 struct Pruned {

@@ -1,8 +1,10 @@
 #include "client/backup/verify.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <set>
 #include <system_error>
+#include <tuple>
 
 #include "client/files/file.h"
 
@@ -48,21 +50,50 @@ class Verifier {
   [[nodiscard]] const Verified& result() const { return result_; }
 
  private:
+  // What a record claims, except for its index: prefix, key lists, keys, bytes and parts.
+  using Claim = std::tuple<std::string, std::vector<Digest>, uint64_t, uint64_t, uint64_t>;
+
   void CheckPartition(const ManifestId& id, const Series& series, const PartitionRecord& record) {
+    result_.keys += record.keys;
+    const Claim claim{series.prefix, record.key_lists, record.keys, record.bytes, record.parts};
+    const auto known = sound_.find(claim);
+    if (known != sound_.end() && known->second <= record.index) return;
+    const uint64_t faults_before = faults_met_;
+    const Version highest = CheckKeyLists(id, series, record);
+    if (faults_met_ == faults_before) sound_[claim] = highest;
+  }
+
+  // Returns the highest version in them.
+  Version CheckKeyLists(const ManifestId& id, const Series& series, const PartitionRecord& record) {
     PartitionCheck check(series, record);
     bool has_all_keys = true;
+    Version highest = 0;
     for (const Digest& digest : record.key_lists) {
       const auto list = folder_.ReadKeyList(digest);
-      const std::string path = folder_.PathOf(digest);
+      const std::string path = folder_.PathOf(list.ok() ? digest : CulpritOf(digest));
       // Behind a damaged list, a sound one may seem to lack parts.
       const Status status =
           list.ok() && has_all_keys ? Annotate(check.Add(*list), path) : list.status();
       Note(path, status);
       has_all_keys = has_all_keys && status.ok();
-      if (status.ok()) CheckValues(*list);
+      if (!status.ok()) continue;
+      for (const Digest& base : list->bases) Note(folder_.PathOf(base), OkStatus());
+      for (const ListedKey& key : list->keys) highest = std::max(highest, key.version);
+      CheckValues(*list);
     }
     if (has_all_keys) Note(folder_.PathOf(id), Annotate(check.Finish(), folder_.PathOf(id)));
-    result_.keys += record.keys;
+    return highest;
+  }
+
+  // The piece that makes a key list unreadable: its own, or that of a base.
+  [[nodiscard]] Digest CulpritOf(Digest list) const {
+    while (true) {
+      const auto stored = folder_.ReadStoredKeyList(list);
+      if (!stored.ok() || stored->generation == 0 || folder_.ReadKeyList(stored->base).ok()) {
+        return list;
+      }
+      list = stored->base;
+    }
   }
 
   void CheckValues(const KeyList& list) {
@@ -82,6 +113,7 @@ class Verifier {
       result_.bytes += files::SizeOfFile(path);
     }
     if (status.ok() && !result_.faults.contains(path)) return;
+    ++faults_met_;
     Fault& fault = result_.faults[path];
     fault.status.Update(status);
     if (current_.empty() || (!fault.backups.empty() && fault.backups.back() == current_)) return;
@@ -92,6 +124,8 @@ class Verifier {
   const Progress& progress_;
   std::string current_;
   std::set<std::string> seen_;
+  std::map<Claim, Version> sound_;  // With their highest versions.
+  uint64_t faults_met_ = 0;
   Verified result_;
 };
 

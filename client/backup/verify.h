@@ -1,5 +1,6 @@
 // Checks the files of a backup folder, and continues past damaged ones. The latest backup is read
-// in full, as in a restore. For older backups, pieces of values that were already read are skipped.
+// in full, as in a restore. For older backups, pieces of values and whole partitions that were
+// already read are skipped.
 //
 // Threading: confined to one thread.
 #pragma once

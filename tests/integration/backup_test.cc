@@ -77,6 +77,22 @@ TEST_F(BackupTest, AfterAHundredthChangedABackupCostsLessThanATenthAndNeedsNoOth
   }
 }
 
+TEST_F(BackupTest, AFrequentBackupReadsOnlyThePartitionThatHasChanged) {
+  const Cluster three(Cluster::Options{.nodes = 3, .partitions = 16});
+  for (int i = 0; i < 200; ++i) contents_[fmt::format("user:{}", i)] = "value";
+  PutContents(three, contents_);
+  const std::vector<std::string> back_up = {"backup", "create", backups_, "--frequent"};
+  EXPECT_EQ(KvctlJson(three, back_up)["skipped_partitions"], 0);
+  // A partition is also read if its owner has changed.
+  EXPECT_TRUE(Eventually([&] {
+    EXPECT_TRUE(three.ClientOf(1).Delete(contents_.begin()->first).ok());
+    contents_.erase(contents_.begin());
+    return KvctlJson(three, back_up)["skipped_partitions"] == 15;
+  }));
+  EXPECT_EQ(KvctlJson(three, {"backup", "prune", backups_, "--keep-daily", "1"})["kept"], 1);
+  ExpectRestorable();
+}
+
 TEST_F(BackupTest, AKilledBackupIsResumedAndThenHasWhatWasWrittenSince) {
   Change(1);
   Process kvctl(KvctlCommand({"-e", source_.endpoints(), "backup", "create", backups_, "--rate",

@@ -9,10 +9,9 @@
 
 namespace kvd::kvctl {
 
-BackupCut::BackupCut(const client::Client& cluster, std::vector<std::string> tokens,
-                     Duration renew_every)
+BackupCut::BackupCut(const client::Client& cluster, client::StampedCut cut, Duration renew_every)
     : cluster_(cluster),
-      tokens_(std::move(tokens)),
+      cut_(std::move(cut)),
       renewer_([this, renew_every](const std::stop_token& stop) {
         absl::Notification stopped;
         const std::stop_callback wake(stop, [&stopped] { stopped.Notify(); });

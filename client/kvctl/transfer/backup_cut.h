@@ -9,25 +9,30 @@
 #include <stop_token>
 #include <string>
 #include <thread>
-#include <vector>
 
 #include "client/client.h"
+#include "client/partition_reader.h"
 
 namespace kvd::kvctl {
 
 class BackupCut {
  public:
-  // `tokens` are those of PartitionReader::TakeCut(). `cluster` must outlive this.
-  BackupCut(const client::Client& cluster, std::vector<std::string> tokens,
+  // `cluster` must outlive this.
+  BackupCut(const client::Client& cluster, client::StampedCut cut,
             Duration renew_every = std::chrono::seconds(10));
 
-  [[nodiscard]] const std::string& token(uint32_t partition) const { return tokens_[partition]; }
+  [[nodiscard]] const std::string& token(uint32_t partition) const {
+    return cut_.tokens[partition];
+  }
+  [[nodiscard]] client::PartitionState state(uint32_t partition) const {
+    return cut_.states[partition];
+  }
 
  private:
   void Renew(const std::stop_token& stop) const;
 
   const client::Client& cluster_;
-  const std::vector<std::string> tokens_;
+  const client::StampedCut cut_;
   std::jthread renewer_;  // Last, because it uses the other members.
 };
 

@@ -15,17 +15,17 @@ client::Result<BackupRun::SharedCut> BackupRun::AcquireCut(Duration timeout) {
   const absl::MutexLock lock(&mu_);
   if (cut_ != nullptr || policy_ < Cut::kIfAllowed) return cut_;
   timeout = std::min(session_.TimeLeft().value_or(timeout), timeout);
-  auto tokens = client::PartitionReader::TakeCut(session_.cluster(), {timeout});
+  auto taken = client::PartitionReader::TakeStampedCut(session_.cluster(), {timeout});
   done_ = {};
-  if (tokens.ok() && tokens->size() != head_.partition_count) {
+  if (taken.ok() && taken->tokens.size() != head_.partition_count) {
     return client::Error{.message = "the cut is of a cluster with other partitions"};
   }
-  if (tokens.ok()) {
-    cut_ = std::make_shared<BackupCut>(session_.cluster(), *std::move(tokens));
+  if (taken.ok()) {
+    cut_ = std::make_shared<BackupCut>(session_.cluster(), *std::move(taken));
     return cut_;
   }
-  if (policy_ == Cut::kAlways || tokens.error().reason != Reason::kPermissionDenied) {
-    return tokens.error();
+  if (policy_ == Cut::kAlways || taken.error().reason != Reason::kPermissionDenied) {
+    return taken.error();
   }
   policy_ = Cut::kNever;
   progress_.Erase();

@@ -65,12 +65,18 @@ client::PartitionReader BackupSource::NewReader(Start start) const {
            .accepts_parts = true}};
 }
 
+client::Result<BackupRun::SharedCut> BackupSource::JoinCut() {
+  auto cut = run_.AcquireCut(kBackupPageTimeout);
+  if (cut.ok() && cut_ != *cut) {
+    ahead_.reset();
+    cut_ = *cut;
+  }
+  return cut;
+}
+
 BackupSource::Page BackupSource::ReadPage() {
   if (!reader_) {
-    const auto cut = run_.AcquireCut(kBackupPageTimeout);
-    if (!cut.ok()) return cut.error();
-    if (cut_ != *cut) ahead_.reset();
-    cut_ = *cut;
+    if (const auto cut = JoinCut(); !cut.ok()) return cut.error();
     reader_ = NewReader(current_);
   }
   if (!ahead_ || reader_->is_finished()) return reader_->NextPage();
@@ -134,6 +140,17 @@ StatusOr<Answer> BackupSource::Fetch(const Read& read) {
     if (answer.ok()) return *std::move(answer);
     KVD_RETURN_IF_ERROR(OnError(answer.error(), is_first));
   }
+}
+
+StatusOr<client::PartitionState> BackupSource::StateOf(uint32_t partition) {
+  reader_.reset();
+  const auto join = [&] { return JoinCut(); };
+  KVD_ASSIGN_OR_RETURN(const auto cut, Fetch<BackupRun::SharedCut>(join));
+  return cut ? cut->state(partition) : client::PartitionState();
+}
+
+void BackupSource::OnSkipped(const backup::PartitionRecord& record) {
+  (void)run_.Count({.partitions = 1, .keys = record.keys, .bytes = record.bytes}, asked_at_);
 }
 
 StatusOr<std::optional<client::PartitionPage>> BackupSource::NextPage() {

@@ -25,6 +25,8 @@ class BackupSource final : public backup::Source {
   BackupSource(BackupRun& run, uint32_t streams) : run_(run), streams_(streams) {}
 
   void StopOn(const std::stop_token& stop) override { stop_ = stop; }
+  [[nodiscard]] StatusOr<client::PartitionState> StateOf(uint32_t partition) override;
+  void OnSkipped(const backup::PartitionRecord& record) override;
   void Begin(uint32_t partition, Index known) override;
   void Expect(std::optional<Start> next) override { next_ = next; }
   [[nodiscard]] StatusOr<std::optional<client::PartitionPage>> NextPage() override;
@@ -51,6 +53,7 @@ class BackupSource final : public backup::Source {
   // Returns OK if the page is to be requested again.
   [[nodiscard]] Status OnError(const client::Error& error, bool is_first);
 
+  [[nodiscard]] client::Result<BackupRun::SharedCut> JoinCut();
   [[nodiscard]] Page ReadPage();
   [[nodiscard]] uint32_t PageBytes() const;
   [[nodiscard]] client::PartitionReader NewReader(Start start) const;

@@ -22,6 +22,7 @@
 #include "client/kvctl/cli/ttl.h"
 #include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/keys/other_databases.h"
+#include "client/kvctl/term/escape.h"
 #include "client/kvctl/term/interrupt.h"
 #include "client/kvctl/transfer/backup_access.h"
 #include "client/kvctl/transfer/backup_plan.h"
@@ -79,7 +80,8 @@ std::vector<uint32_t> OwnersForBackup(const Session& session, uint32_t partition
   return owners;
 }
 
-StatusOr<backup::Created> BackUpToFolder(backup::Folder& folder, BackupRun& run) {
+StatusOr<backup::Created> BackUpToFolder(backup::Folder& folder, BackupRun& run,
+                                         backup::Cadence cadence) {
   const auto plan =
       PlanBackupStreams(OwnersForBackup(run.session(), run.head().partition_count), run.rate());
   std::deque<BackupSource> sources;
@@ -87,7 +89,7 @@ StatusOr<backup::Created> BackUpToFolder(backup::Folder& folder, BackupRun& run)
   for (const std::vector<uint32_t>& partitions : plan) {
     streams.push_back({sources.emplace_back(run, static_cast<uint32_t>(plan.size())), partitions});
   }
-  return backup::Create(folder, streams, run.head());
+  return backup::Create(folder, streams, run.head(), {}, cadence);
 }
 
 bool HasBackupOf(const backup::Folder& folder, const backup::Series& series) {
@@ -97,9 +99,23 @@ bool HasBackupOf(const backup::Folder& folder, const backup::Series& series) {
   });
 }
 
-BackupRun::Cut CutOf(const CommandLine& line, const client::ClusterStatus& cluster) {
+// While the cluster can still go back to an earlier release, that one must be able to read the
+// folder.
+backup::Cadence CadenceOf(Session& session, const CommandLine& line, uint32_t feature_level) {
+  if (!line.Has("frequent")) return backup::Cadence::kOrdinary;
+  if (Includes(feature_level, Feature::kFrequentBackups)) return backup::Cadence::kFrequent;
+  session.Warn(
+      "NODE_TOO_OLD",
+      "this is an ordinary backup, because --frequent needs feature level 8; finish the upgrade");
+  return backup::Cadence::kOrdinary;
+}
+
+BackupRun::Cut CutOf(const CommandLine& line, const client::ClusterStatus& cluster,
+                     backup::Cadence cadence) {
   if (line.Has("cut")) return BackupRun::Cut::kAlways;
   if (line.Has("no-cut")) return BackupRun::Cut::kNever;
+  // Only a cut tells which partitions have not changed.
+  if (cadence == backup::Cadence::kFrequent) return BackupRun::Cut::kIfAllowed;
   const bool has_transactions = std::ranges::any_of(cluster.nodes, [](const auto& node) {
     return node.load && node.load->locks.has_transactions;
   });
@@ -129,13 +145,14 @@ Result<backup::Created> BackUpCluster(Session& session, const CommandLine& line,
   backup::Folder folder(place);
   const Status opened = place == "-" ? OkStatus() : folder.Open(FolderAccess::kCreate);
   if (!opened.ok()) return BackupFailure(opened);
-  const BackupRun::Cut cut = CutOf(line, cluster);
+  const backup::Cadence cadence = CadenceOf(session, line, feature_level);
+  const BackupRun::Cut cut = CutOf(line, cluster, cadence);
   if (cut >= BackupRun::Cut::kIfAllowed && prefix.empty()) {
     const auto why = WhyRateIsTooLow(cluster, rate, HasBackupOf(folder, head.series));
     if (why) session.Warn("RATE_TOO_LOW", *why);
   }
   BackupRun run(session, head, rate, cut);
-  auto created = place == "-" ? BackUpToOutput(session, run) : BackUpToFolder(folder, run);
+  auto created = place == "-" ? BackUpToOutput(session, run) : BackUpToFolder(folder, run, cadence);
   if (created.ok()) return *std::move(created);
   Failure failure = run.FailureOf(created.status()).value_or(BackupFailure(created.status()));
   if (place == "-" || session.IsOutOfTime()) failure.message += "; " + advice;
@@ -147,6 +164,13 @@ Result<> ReportCreated(Session& session, const CommandLine& line, const backup::
     session.Warn("DATA_DAMAGED",
                  Message(created.damage) +
                      "; the new backup is whole, check the others with kvctl backup verify");
+  }
+  if (const auto& before = created.before_loss) {
+    session.Warn("KEYS_LOST",
+                 fmt::format("the number of keys fell from {} to {}, so the backup {} is pinned "
+                             "for at least a week; restore it if that was a mistake",
+                             before->manifest.keys(), created.backup.manifest.keys(),
+                             Visible(before->id.name)));
   }
   const std::string& prefix = created.backup.manifest.series.prefix;
   WarnIfDatabaseIsLeftOut(session, line, prefix);
@@ -172,6 +196,9 @@ Result<> CreateBackup(Session& session, const CommandLine& line) {
   KVD_ASSIGN_OR_RETURN(const uint64_t rate, FromOption("rate", BackupRateOf(line)));
   if (line.Has("cut") && line.Has("no-cut")) {
     return UsageFailure("backup create: --cut does not go with --no-cut; give one of them");
+  }
+  if (line.Has("frequent") && line.arguments[1] == "-") {
+    return UsageFailure("backup create: --frequent builds on earlier backups; name a folder");
   }
   KVD_RETURN_IF_ERROR(CheckBackupOutputs(session, line));
   KVD_RETURN_IF_ERROR(session.Connect());
@@ -251,7 +278,10 @@ Result<> VerifyBackup(Session& session, const CommandLine& line) {
 }
 
 Result<backup::Retention> RetentionOf(const CommandLine& line) {
-  if (!line.Has("keep") && !line.Has("keep-within")) {
+  const auto is_given = [&](const OptionSpec& option) {
+    return option.name.starts_with("keep") && line.Has(option.name);
+  };
+  if (std::ranges::none_of(line.command->options, is_given)) {
     return UsageFailure(
         "backup prune: say which backups stay, as in --keep 7 or --keep-within 30d");
   }
@@ -259,6 +289,12 @@ Result<backup::Retention> RetentionOf(const CommandLine& line) {
   backup::Retention keep{.count = count, .now = WallClockNow()};
   if (const std::string* text = line.Value("keep-within")) {
     KVD_ASSIGN_OR_RETURN(keep.within, FromOption("keep-within", ParseTtl(*text)));
+  }
+  for (const auto& [option, periods] :
+       {std::pair("keep-hourly", &keep.hourly), std::pair("keep-daily", &keep.daily),
+        std::pair("keep-weekly", &keep.weekly)}) {
+    if (!line.Has(option)) continue;
+    KVD_ASSIGN_OR_RETURN(*periods, PositiveNumberOf(line, option, 1));
   }
   return keep;
 }
@@ -306,17 +342,20 @@ struct BackupAction {
   std::string_view name;
   Result<> (*run)(Session&, const CommandLine&);
   bool takes_pipe = false;
-  std::array<std::string_view, 6> options{};
+  std::array<std::string_view, 7> options{};
 };
 
 constexpr std::array kBackupActions = std::to_array<BackupAction>({
     {"create",
      CreateBackup,
      true,
-     {"prefix", "key-encoding", "rate", "metrics-file", "cut", "no-cut"}},
+     {"prefix", "key-encoding", "rate", "metrics-file", "cut", "no-cut", "frequent"}},
     {"list", ListBackups},
     {"verify", VerifyBackup, true, {"backup"}},
-    {"prune", PruneBackups, false, {"keep", "keep-within"}},
+    {"prune",
+     PruneBackups,
+     false,
+     {"keep", "keep-within", "keep-hourly", "keep-daily", "keep-weekly"}},
     {"pin", PinOrUnpin, false, {"backup"}},
     {"unpin", PinOrUnpin, false, {"backup"}},
 });
@@ -368,10 +407,12 @@ CommandSpec BackupCommand() {
           "one moment of the whole cluster; that is the default once transactions are used.\n"
           "Without one, each partition has its own moment. A batch is never split. After an\n"
           "interruption, run it again. It needs the right to read the whole prefix, and a\n"
-          "cut all keys. - is a pipe.\n"
+          "cut all keys. - is a pipe. --frequent takes a cut, skips unchanged partitions,\n"
+          "and checks reused files only daily. A backup that has lost half of the keys pins\n"
+          "the one before it for a week.\n"
           "\n"
           "The others need no cluster. verify names every damaged file: rc 11. prune keeps\n"
-          "the latest N backups of each cluster and prefix, those of --keep-within, and\n"
+          "the latest N backups of each cluster and prefix, those of any --keep-*, and\n"
           "those that are pinned or renamed. It verifies them first. There is no time limit\n"
           "unless --timeout is given: rc 12 if it is over.",
       .examples = {"kvctl backup create backups", "kvctl backup list backups",
@@ -389,10 +430,14 @@ CommandSpec BackupCommand() {
                   {"rate", 0, "SIZE", "", rate},
                   {"cut", 0, "", "", "create: one moment; pauses all writes briefly"},
                   {"no-cut", 0, "", "", "create: each partition at its own moment"},
+                  {"frequent", 0, "", "", "create: cheap enough for every five minutes"},
                   {"metrics-file", 0, "FILE", "", "create: metrics of a success, for Prometheus"},
                   {"backup", 0, "NAME", "", "verify, pin, unpin: this backup"},
                   {"keep", 0, "N", "", "prune: how many backups stay, 1 or more"},
                   {"keep-within", 0, "TIME", "", "prune: keep those of TIME before the latest"},
+                  {"keep-hourly", 0, "N", "", "prune: keep the last of each of N hours"},
+                  {"keep-daily", 0, "N", "", "prune: the same for days, in UTC"},
+                  {"keep-weekly", 0, "N", "", "prune: the same for weeks"},
                   kKeyEncoding}};
 }
 

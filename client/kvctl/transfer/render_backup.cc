@@ -136,6 +136,7 @@ std::string RenderCreated(const backup::Created& created, bool json) {
     ordered_json object = BackupObject(created.backup);
     object["resumed_partitions"] = created.resumed_partitions;
     object["reread_partitions"] = created.reread_partitions;
+    object["skipped_partitions"] = created.skipped_partitions;
     return AsJsonLine(object);
   }
   const auto& [id, manifest] = created.backup;
@@ -144,6 +145,8 @@ std::string RenderCreated(const backup::Created& created, bool json) {
                   FormatBytes(manifest.bytes()), id.name == "-" ? "" : " as " + id.name,
                   FormatBytes(manifest.written_bytes), FormatAge(TimeTaken(manifest)));
   if (manifest.is_one_moment) text += ", of one moment";
+  if (created.skipped_partitions > 0)
+    text += ", skipped " + Plural(created.skipped_partitions, "unchanged partition");
   if (created.resumed_partitions > 0)
     text += ", resumed " + Plural(created.resumed_partitions, "partition");
   return text + "\n";

@@ -13,8 +13,8 @@ kvd_test(client_test EXCEPTIONS
   DEPS kvd::client kvd_fake_cluster kvd_proto kvd_test_support)
 
 kvd_test(backup_files_test
-  SOURCES backup/create_test.cc backup/folder_test.cc backup/parts_test.cc backup/prune_test.cc
-          backup/restore_plan_test.cc backup/stream_test.cc backup/verify_test.cc
+  SOURCES backup/create_test.cc backup/folder_test.cc backup/frequent_test.cc backup/parts_test.cc
+          backup/prune_test.cc backup/restore_plan_test.cc backup/stream_test.cc backup/verify_test.cc
   DEPS kvd::backup kvd_test_support)
 target_compile_definitions(backup_files_test
   PRIVATE KVD_FORMAT1="${CMAKE_CURRENT_SOURCE_DIR}/backup/format1")

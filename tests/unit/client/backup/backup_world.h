@@ -20,6 +20,7 @@
 #include "client/backup/prune.h"
 #include "client/backup/read.h"
 #include "client/backup/verify.h"
+#include "common/bytes.h"
 #include "common/hash.h"
 #include "common/random.h"
 #include "tests/support/files.h"
@@ -48,6 +49,16 @@ class MemorySource final : public Source {
         all[NameOf(key, number)] = {value, entries.at(key).expires_at};
     }
     return all;
+  }
+
+  StatusOr<client::PartitionState> StateOf(uint32_t partition) override {
+    if (!has_cut) return client::PartitionState();
+    ByteWriter all;
+    for (const auto& [key, entry] : entries) {
+      if (PartitionOf(key, head.partition_count).value != partition) continue;
+      all.String(key).Integers(entry.version, entry.expires_at, entry.value_hash);
+    }
+    return client::PartitionState{index, Hash64(all.bytes())};
   }
 
   void Begin(uint32_t partition, Index known) override {
@@ -133,7 +144,7 @@ class BackupWorld : public ::testing::Test {
     KVD_RETURN_IF_ERROR(folder.Open(Folder::Access::kCreate));
     ReadStream all{source_, std::vector<uint32_t>(source_.head.partition_count)};
     std::iota(all.partitions.begin(), all.partitions.end(), 0U);
-    return Create(folder, {&all, 1}, source_.head, sizes_);
+    return Create(folder, {&all, 1}, source_.head, sizes_, cadence_);
   }
 
   Created BackUp() { return TryBackUp().value(); }
@@ -191,6 +202,7 @@ class BackupWorld : public ::testing::Test {
   std::string path_ = temp_.path() / "backups";
   MemorySource source_;
   PieceSizes sizes_;
+  Cadence cadence_ = Cadence::kOrdinary;
   Random random_{1};
 };
 

@@ -106,6 +106,37 @@ TEST_F(BackupPruneTest, AgeCountsFromTheLatestBackupOrFromNowIfThatIsEarlier) {
   EXPECT_EQ(PruneBy({.within = two_days, .now = start + 4 * kDay}).value().kept, 3U);
 }
 
+TEST_F(BackupPruneTest, ThinsToTheLastOfEachHourDayAndWeekThatHasABackup) {
+  constexpr UnixMillis kMonday = 1'799'020'800'000;
+  const std::map<int64_t, bool> stays_by_minute = {
+      {-20'000, false}, {-2000, false}, {-1, true},    // The week before.
+      {0, false},       {1439, true},                  // The last day before with a backup.
+      {4320, false},    {4380, false},  {4439, true},  // The last such hour.
+      {4620, false},    {4640, true},   {4645, true}};
+  std::map<std::string, bool> stays;
+  for (const auto& [minute, is_kept] : stays_by_minute) {
+    source_.head.started_at = kMonday + minute * 60'000;
+    stays[BackUp().backup.id.name] = is_kept;
+  }
+  const Retention keep{.within = std::chrono::minutes(10),
+                       .now = source_.head.started_at,
+                       .hourly = 2,
+                       .daily = 2,
+                       .weekly = 2};
+  EXPECT_EQ(PruneBy(keep).status(), OkStatus());
+  for (const auto& [name, is_kept] : stays) EXPECT_EQ(Read(name).ok(), is_kept) << name;
+}
+
+TEST_F(BackupPruneTest, KeepsTheOrdinaryBackupBeforeAFlush) {
+  Fill(100, 1);
+  const std::string good = BackUp().backup.id.name;
+  source_.entries.clear();
+  BackUp();
+  BackUp();
+  EXPECT_EQ(PruneTo(1).value().removed, 1U);
+  EXPECT_EQ(Read(good).value().size(), 100U);
+}
+
 // As on a file system without locks: the files of a backup appear while the folder is locked.
 TEST_F(BackupPruneTest, StopsForABackupThatEndsMeanwhile) {
   Fill(4);

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <filesystem>
+#include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
 
@@ -155,6 +156,15 @@ TEST_F(RunBackupTest, AClusterThatIsNotUpgradedIsRefusedBeforeTheFolderIsMade) {
   EXPECT_FALSE(std::filesystem::exists(dir_));
 }
 
+TEST_F(RunBackupTest, BelowFeatureLevelEightAFrequentBackupHasTheOldFormat) {
+  const client::FakeKvd old({.feature_level = 7});
+  endpoints_ = old.address();
+  const auto made =
+      nlohmann::json::parse(Out({"backup", "create", dir_, "--frequent", "-o", "json"}));
+  const std::string manifest = dir_ + "/" + made["name"].get<std::string>() + ".manifest";
+  EXPECT_EQ(testing::ReadWholeFile(manifest).substr(0, 9), "KVDBACK\n\x01");
+}
+
 TEST_F(RunBackupTest, KeysThatExpireAreRestoredFromFeatureLevelThreeOn) {
   Out({"put", "far", "1", "--ttl", "800000h"});  // An old node leaves the time to kvctl's clock.
   const client::FakeKvd without_expiry({.feature_level = 2});
@@ -245,6 +255,8 @@ TEST_F(RunBackupTest, WrongUsageCreatesNothing) {
       {"backup", "prune", dir_},
       {"backup", "prune", dir_, "--keep", "0"},
       {"backup", "prune", dir_, "--keep-within", "soon"},
+      {"backup", "prune", dir_, "--keep-daily", "0"},
+      {"backup", "create", "-", "--frequent"},
       {"backup", "unpin", dir_},
       {"restore", "-", "--backup", "x"},
   };
@@ -297,7 +309,7 @@ TEST_F(RunBackupTest, AllStreamsShareTheRate) {
 TEST_F(RunBackupTest, ACutIsRenewedWhileNothingReadsItAndAfterAFailure) {
   const auto cluster = client::Client::Open({.endpoints = {target_.address()}});
   target_.RefuseNext(1, {.reason = Reason::kPermissionDenied, .message = "no"});
-  const BackupCut cut(*cluster, {"token"}, std::chrono::milliseconds(1));
+  const BackupCut cut(*cluster, {.tokens = {"token"}}, std::chrono::milliseconds(1));
   EXPECT_TRUE(testing::Eventually([&] { return target_.calls() >= 3; }));
 }
 
