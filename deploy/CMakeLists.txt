@@ -24,6 +24,7 @@ endfunction()
 # The rest belongs to the system and names absolute paths: only the package brings it.
 set(service COMPONENT service EXCLUDE_FROM_ALL)
 install(FILES systemd/kvd@.service systemd/kvd-backup.service systemd/kvd-backup.timer
+  systemd/kvd-backup-frequent.service systemd/kvd-backup-frequent.timer
   systemd/kvd-replicate.service
   DESTINATION /usr/lib/systemd/system ${service})
 install(FILES systemd/kvd.sysusers RENAME kvd.conf DESTINATION /usr/lib/sysusers.d ${service})

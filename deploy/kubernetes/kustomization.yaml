@@ -9,6 +9,8 @@ resources:
   - statefulset.yaml
   - disruption.yaml
   - backup.yaml
+# For a backup every five minutes:
+# patches: [{ path: backup-frequent.yaml }]
 images:
   - name: kvd
     newTag: latest

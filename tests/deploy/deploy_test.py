@@ -74,9 +74,12 @@ class ServiceTest(DeployTest):
 class BackupServiceTest(DeployTest):
     """operations_test.py runs its commands."""
 
+    UNIT = "kvd-backup"
+
     def setUp(self) -> None:
         super().setUp()
-        self.service, self.timer = self.root / "kvd-backup.service", self.root / "kvd-backup.timer"
+        self.service = self.root / f"{self.UNIT}.service"
+        self.timer = self.root / f"{self.UNIT}.timer"
         for unit in (self.service, self.timer):
             text = (DEPLOY / "systemd" / unit.name).read_text()
             unit.write_text(text.replace("/usr/bin/kvctl", KVD))  # Any program that exists.
@@ -88,6 +91,10 @@ class BackupServiceTest(DeployTest):
     def test_a_backup_can_do_little_but_its_work(self) -> None:
         self.succeeds("systemd-analyze", "security", "--offline=true", "--threshold=20",
                       self.service)
+
+
+class FrequentBackupServiceTest(BackupServiceTest):
+    UNIT = "kvd-backup-frequent"
 
 
 class ReplicateServiceTest(DeployTest):

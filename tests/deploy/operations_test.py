@@ -33,8 +33,8 @@ TEXTFILES = "var/lib/prometheus/node-exporter"
 SYSTEMCTL = """\
 #!/bin/bash
 set -euo pipefail
-[[ $* != "start kvd-backup" ]] || exec bash -eu "$ROOT/kvd-backup"
-[[ $* != "enable --now kvd-backup.timer" ]] || exit 0
+[[ $* != "start kvd-backup"* ]] || exec bash -eu "$ROOT/$2"
+[[ $* != *"able --now kvd-backup"*.timer ]] || exit 0
 node="${*: -1}" && node="${node#kvd@}" && data="$ROOT/var/lib/kvd/$node"
 if [[ $* =~ ^(stop|restart|disable --now)" " && -e "$ROOT/run/$node" ]]; then
   kill "$(<"$ROOT/run/$node")" && flock "$data/LOCK" rm "$ROOT/run/$node"
@@ -47,17 +47,21 @@ fi
 """
 
 
-def backup_service() -> str:
-    """The settings and commands of kvd-backup.service, as a script."""
-    unit = (DEPLOY / "systemd/kvd-backup.service").read_text()
+def backup_service(name: str) -> str:
+    """The settings and commands of a service, as a script."""
+    unit = (DEPLOY / f"systemd/{name}.service").read_text().replace("$$", "$")
+    defaults = [f"export {each}" for each in re.findall(r"^Environment=(.*)$", unit, re.MULTILINE)]
     commands = re.findall(r"^ExecStart(?:Pre)?=\S*/bin/(.*)$", unit, re.MULTILINE)
-    return "\n".join(("set -a", (DEPLOY / "systemd/kvd-backup.default").read_text(), *commands))
+    settings = (DEPLOY / "systemd/kvd-backup.default").read_text()
+    return "\n".join(("set -a", *defaults, settings, *commands))
 
 
-def backup_cron_job() -> str:
+def backup_cron_job(*patches: str) -> str:
     """Those of the CronJob."""
-    _, job = yaml.safe_load_all((DEPLOY / "kubernetes/backup.yaml").read_text())
-    (container,) = job["spec"]["jobTemplate"]["spec"]["template"]["spec"]["containers"]
+    container: dict = {}
+    for file in ("backup.yaml", *patches):
+        *_, job = yaml.safe_load_all((DEPLOY / "kubernetes" / file).read_text())
+        container.update(*job["spec"]["jobTemplate"]["spec"]["template"]["spec"]["containers"])
     variables = [f"{each['name']}={each['value']}" for each in container["env"]]
     return shlex.join(["env", *variables, *container["command"], *container["args"]])
 
@@ -75,7 +79,8 @@ class OperationsTest(unittest.TestCase):
         (self.root / "bin/kvctl").symlink_to(KVCTL)
         (self.root / "bin/systemctl").write_text(SYSTEMCTL)
         (self.root / "bin/systemctl").chmod(0o755)
-        (self.root / "kvd-backup").write_text(self.below_root(backup_service()))
+        for name in ("kvd-backup", "kvd-backup-frequent"):
+            (self.root / name).write_text(self.below_root(backup_service(name)))
         # An address of loopback that is nobody else's, so that ports are as usual.
         self.host = f"127.{os.getpid() // 250 % 250 + 1}.{os.getpid() % 250 + 1}.1"
         self.file = self.root / "etc/kvd/cluster.yaml"
@@ -165,6 +170,18 @@ class OperationsTest(unittest.TestCase):
         self.type("truncate -s 9 /var/backups/kvd/pieces/*; kvctl del greeting")
         self.type("systemctl start kvd-backup", code=11)
         self.assertEqual(metrics.read_text(), reported)
+
+    def test_frequent_backups_are_pruned_once_an_hour_and_tell_of_a_flush(self) -> None:
+        page = procedures(*OPERATOR_PAGES)
+        self.found(page, ["n1"])
+        self.type("kvctl put greeting hello")
+        set_up = page["Back up every five minutes"][0].replace("-o kvd -g kvd", "")
+        self.assertIn("kept 1 backup", self.type(set_up))
+        said = self.type("kvctl del greeting; systemctl start kvd-backup-frequent")
+        self.assertIn("fell from 1 to 0", said)
+        self.assertNotIn("kept", said)
+        self.assertIn("kvd_backup_keys 0", self.type("cat /var/lib/kvd-backup/kvd-backup.prom"))
+        self.assertIn("kept 1 backup", self.type(backup_cron_job("backup-frequent.yaml")))
 
     def test_the_cron_job_keeps_the_backups_of_a_week(self) -> None:
         self.found(procedures(*OPERATOR_PAGES), ["n1"])
