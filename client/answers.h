@@ -213,6 +213,8 @@ struct NodeLoad {
   uint64_t catch_up_bytes = 0;
   uint64_t catch_up_bytes_per_second = 0;
 
+  uint32_t held_feature_level = 0;  // The level at which the node holds an upgrade open; 0: none.
+
   // Returns the free share of the disk in percent, rounded down; nullopt: the capacity is unknown.
   [[nodiscard]] std::optional<uint64_t> disk_free_percent() const {
     if (disk_capacity_bytes == 0) return std::nullopt;

@@ -4,7 +4,8 @@
 // back to the previous release. A node therefore reads every format that its build knows, but
 // writes, proposes and sends only formats that every member can read. The topology records this
 // common level. It rises automatically when all members report a higher level, and never falls.
-// Nodes of older releases are then refused (NODE_TOO_OLD).
+// Nodes of older releases are then refused (NODE_TOO_OLD). An operator can put that off with
+// kvd --max-feature-level, so the members' releases never tell what may be written.
 //
 // To add something that the previous release cannot read (a record format, a kind of log entry, a
 // message that changes what a write means):

@@ -101,11 +101,13 @@ Result<Reply<Message>> CallWithFeature(Core& core, const NeededFeature& needed,
   const auto ping = core.Call(&v1::Cluster::Stub::Ping, {}, plan);
   if (!ping.ok()) return ping.error();
   if (!Includes(ping->response.feature_level(), needed.feature)) {
-    return Error{.kind = ErrorKind::kRefused,
-                 .reason = Reason::kNodeTooOld,
-                 .message = fmt::format("the cluster of {} {}; upgrade all its nodes",
-                                        ping->answered.endpoint, needed.lack),
-                 .endpoint = ping->answered.endpoint};
+    return Error{
+        .kind = ErrorKind::kRefused,
+        .reason = Reason::kNodeTooOld,
+        .message = fmt::format(
+            "the cluster of {} {}; upgrade all its nodes, and finish an upgrade that is held open",
+            ping->answered.endpoint, needed.lack),
+        .endpoint = ping->answered.endpoint};
   }
   plan.persistent = true;
   return core.Call(method, request, plan);

@@ -96,6 +96,7 @@ NodeStatus NodeFromProto(const v1::NodeStatus& node) {
     status.load->damaged_partitions = PartitionIdsOf(node.load().damaged_partitions());
     status.load->halted_partitions = PartitionIdsOf(node.load().halted_partitions());
     status.load->renewal_obstacle = node.load().renewal_obstacle();
+    status.load->held_feature_level = node.load().held_feature_level();
     status.load->memory_needed_bytes = node.load().memory_needed_bytes();
     status.load->memory_limit_bytes = node.load().memory_limit_bytes();
     status.load->access_revision = node.load().access_revision();

@@ -19,9 +19,11 @@ auto NewsIn(const Heartbeat& heartbeat) {
                     heartbeat.load.configured, heartbeat.load.damage, heartbeat.load.sentinel);
 }
 
-// The gateway enforces a policy before it is on disk, but a restart would forget it.
-Configured AsStored(Configured configured, const topology::Topology* stored) {
-  if (stored != nullptr) {
+Configured AsReported(Configured configured, const Context& context) {
+  const uint32_t level = context.card.feature_level;
+  if (level < kFeatureLevel) configured.held_feature_level = level;
+  // The gateway enforces a policy before it is on disk, but a restart would forget it.
+  if (const topology::Topology* stored = context.topology) {
     configured.access_revision = std::min(configured.access_revision, stored->access.revision);
   }
   return configured;
@@ -107,7 +109,7 @@ Load Heartbeats::LoadAt(Instant now) const {
           .damaged = damage_.is_found(),
           .wall_clock_ahead = clocks_.WallClockLead(),
           .locks = locks_.Load(),
-          .configured = AsStored(configured_, context_.topology),
+          .configured = AsReported(configured_, context_),
           .damage = damage_.Report(),
           .catch_up_bytes_per_second = catch_up_.BytesPerSecond(),
           .sentinel = sentinel_};

@@ -47,13 +47,27 @@ bool Founding::HandsOn() const {
   return topology_ && !options_.topology && IsFounder() && informed_.size() < options_.peers.size();
 }
 
+uint32_t Founding::feature_level() const {
+  uint32_t needed = kFirstFeatureLevel;
+  if (options_.terms.first_index != 0) needed = static_cast<uint32_t>(Feature::kFirstIndex);
+  if (seen_) needed = seen_->feature_level;
+  if (topology_) needed = topology_->feature_level;
+  return std::min(options_.self.feature_level, std::max(options_.max_feature_level, needed));
+}
+
+NodeCard Founding::MakeCard() const {
+  NodeCard card = options_.self;
+  card.feature_level = feature_level();
+  return card;
+}
+
 Envelope Founding::MakeEnvelope(const Uuid& to) const {
   return {.cluster_id = topology_ ? topology_->cluster_id : binding_.cluster_id,
           .from = options_.self.uuid,
           .from_incarnation = options_.incarnation,
           .to = to,
           .epoch = topology_ ? topology_->epoch : Epoch{},
-          .feature_level = options_.self.feature_level};
+          .feature_level = feature_level()};
 }
 
 std::vector<Addressee> Founding::Addressees() const {
@@ -65,7 +79,7 @@ std::vector<Addressee> Founding::Addressees() const {
 HelloRequest Founding::MakeHello(const Addressee& to) const {
   const auto known = bound_.find(to.label);
   return {.envelope = MakeEnvelope(known == bound_.end() ? Uuid{} : known->second.uuid),
-          .from = options_.self,
+          .from = MakeCard(),
           .to_name = to.peer.name,
           .terms = options_.terms,
           .found = IsFounder() && !topology_ && !binding_.cluster_id.is_nil(),
@@ -156,7 +170,7 @@ void Founding::OnBound() {
 void Founding::FoundIfComplete() {
   if (!IsFounder() || topology_ || storing_ || binding_.cluster_id.is_nil()) return;
   if (bound_.size() < options_.peers.size()) return;
-  std::vector<NodeCard> cards = {options_.self};
+  std::vector<NodeCard> cards = {MakeCard()};
   for (const auto& [name, card] : bound_) cards.push_back(card);
   Say(LogLevel::kInfo,
       fmt::format("founding cluster {}{}", options_.terms.name,
@@ -201,7 +215,7 @@ void Founding::OnStored() {
 // it. That can happen when a clone of this node has announced itself.
 void Founding::AnnounceIfMisplaced() {
   const Member* self = topology_->Find(options_.self.uuid);
-  if (self == nullptr || self->card == topology_->AsKept(options_.self)) return;
+  if (self == nullptr || self->card == topology_->AsKept(MakeCard())) return;
   if (topology_->members.size() < 2) return;
   if (!std::exchange(announcing_, true)) hello_at_ = Instant::min();
 }

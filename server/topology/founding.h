@@ -90,6 +90,8 @@ class Founding {
     Duration ask_every = std::chrono::milliseconds(200);
     // How often a restarted member calls all peers to tell them its NodeCard.
     Duration announce_every = std::chrono::milliseconds(500);
+    // Holds an upgrade open, see feature_level().
+    uint32_t max_feature_level = kFeatureLevel;
   };
 
   explicit Founding(Options options);
@@ -127,6 +129,13 @@ class Founding {
   [[nodiscard]] const Topology* topology() const { return topology_ ? &*topology_ : nullptr; }
   [[nodiscard]] const Binding& binding() const { return binding_; }
 
+  // The level that this node tells others: that of its release, capped by `max_feature_level`. The
+  // cap yields to the level that the cluster has already, so it never shuts the node out.
+  [[nodiscard]] uint32_t feature_level() const;
+
+  // Whether the cap is in effect.
+  [[nodiscard]] bool HoldsUpgrade() const { return feature_level() < options_.self.feature_level; }
+
   // Describes for the operator what this node is waiting for; empty once it has a topology.
   [[nodiscard]] std::string WaitingFor() const;
 
@@ -139,6 +148,7 @@ class Founding {
  private:
   [[nodiscard]] bool IsFounder() const;
   [[nodiscard]] bool HandsOn() const;
+  [[nodiscard]] NodeCard MakeCard() const;
   [[nodiscard]] Envelope MakeEnvelope(const Uuid& to) const;
   [[nodiscard]] std::vector<Addressee> Addressees() const;
   [[nodiscard]] HelloRequest MakeHello(const Addressee& to) const;

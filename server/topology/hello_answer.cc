@@ -62,7 +62,7 @@ void Founding::SetJoinAnswer(const Uuid& node, std::optional<Refusal> refusal) {
 
 HelloResponse Founding::MakeAnswer(const HelloRequest& request) const {
   return {.envelope = MakeEnvelope(request.from.uuid),
-          .from = options_.self,
+          .from = MakeCard(),
           .bound = binding_,
           .topology = topology_ ? EncodeTopology(*topology_) : std::string(),
           .refused = std::nullopt};

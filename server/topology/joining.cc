@@ -82,7 +82,10 @@ void Founding::AskToJoin(Topology topology, const std::string& from,
 
 std::string Founding::WhatIsInTheWay(const Topology& topology,
                                      const std::optional<Refusal>& refused) const {
-  if (refused && SaysMore(*refused)) return refused->message;
+  // The refused call may have told a capped level, because the cluster's was not known yet.
+  const bool is_outdated = refused && refused->reason == Reason::kNodeTooOld &&
+                           feature_level() >= topology.feature_level;
+  if (refused && !is_outdated && SaysMore(*refused)) return refused->message;
   const Member* namesake = topology.FindName(options_.self.name);
   if (namesake == nullptr) return "";
   return Explain({.why = Rejection::Why::kNameInUse, .node = namesake->id}, topology).message;
@@ -114,7 +117,7 @@ void Founding::OnAnswerToMember(const std::string& from, const HelloResponse& re
   if (self != nullptr && response.refused) SetObstacle(from, response.refused->message);
   // Keep announcing until a member's topology has this node's current card.
   announcing_ = announcing_ && self != nullptr &&
-                (response.refused || self->card != topology->AsKept(options_.self));
+                (response.refused || self->card != topology->AsKept(MakeCard()));
   const bool concerns = self != nullptr || topology->FindRemoved(options_.self.uuid) != nullptr;
   if (concerns && topology->epoch > topology_->epoch) effects_.newer = *std::move(topology);
 }

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "client/kvctl/jobs/render_jobs.h"
+#include "client/kvctl/status/advice.h"
 #include "client/kvctl/status/cluster_activity.h"
 #include "client/kvctl/status/health.h"
 #include "client/kvctl/status/outlook.h"
@@ -239,6 +240,9 @@ class Examiner {
   }
 
   void ExamineVersions() {
+    if (const auto held = AdviceOnHeldUpgrade(found_.status)) {
+      Add({Grade::kAdvice, "upgrade", held->what, held->meaning, held->next});
+    }
     std::map<std::string, std::vector<std::string>> nodes;
     for (const auto& node : found_.status.nodes) {
       if (node.load && !node.load->version.empty()) nodes[node.load->version].push_back(node.name);

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "client/kvctl/jobs/render_jobs.h"
+#include "client/kvctl/status/advice.h"
 #include "client/kvctl/status/catch_up.h"
 #include "client/kvctl/status/outlook.h"
 #include "client/kvctl/status/partition_list.h"
@@ -534,6 +535,12 @@ void CheckReloads(const ClusterStatus& status, Health& health) {
                   Listed(failed), failed.front()));
 }
 
+void AddClusterAdvice(const std::optional<ClusterAdvice>& advice, Health& health) {
+  if (!advice) return;
+  health.meaning.push_back(fmt::format("{}: {}", advice->what, advice->meaning));
+  health.next.push_back(advice->next);
+}
+
 }  // namespace
 
 std::string AdviceOnDamage(const std::string& node, uint32_t replication) {
@@ -570,6 +577,7 @@ Health CheckSettings(const ClusterStatus& status) {
 
 Health DisplayedHealth(const ClusterStatus& status, const Ring* ring, std::span<const Job> jobs) {
   Health health = CheckHealth(status, ring, jobs);
+  AddClusterAdvice(AdviceOnHeldUpgrade(status), health);
   const Health other = CheckSettings(status);
   if (other.problems.empty()) return health;
   health.state = Health::State::kDegraded;

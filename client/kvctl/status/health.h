@@ -43,7 +43,7 @@ struct Health {
 // cluster file must be able to go on.
 [[nodiscard]] Health CheckSettings(const client::ClusterStatus& status);
 
-// CheckHealth() and CheckSettings() together: the state that every command displays.
+// CheckHealth() and CheckSettings() together, with advice.h: what every command displays.
 [[nodiscard]] Health DisplayedHealth(const client::ClusterStatus& status,
                                      const client::Ring* ring = nullptr,
                                      std::span<const client::Job> jobs = {});

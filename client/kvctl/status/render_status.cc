@@ -99,6 +99,10 @@ std::string StatusJson(const ClusterStatus& status, const Health& health, JobCou
   if (status.stalled_partitions > 0) object["partitions_stalled"] = status.stalled_partitions;
   for (const NodeStatus& node : status.nodes) {
     if (IsCatchingUp(node, status)) object["catching_up"].push_back(CatchUpJson(node));
+    if (node.load && node.load->held_feature_level != 0) {
+      object["upgrade_held"].push_back(
+          {{"node", Visible(node.name)}, {"feature_level", node.load->held_feature_level}});
+    }
     if (node.maintenance_left == Duration::zero()) continue;
     object["maintenance"].push_back(
         {{"node", Visible(node.name)}, {"left_ms", Milliseconds(node.maintenance_left)}});

@@ -49,7 +49,8 @@ std::string DaemonPage(std::string_view date) {
   page.Section("ENVIRONMENT");
   page.Text(
       "Where the option is not given: KVD_CONFIG, KVD_NODE, KVD_DATA_DIR, KVD_LISTEN,\n"
-      "KVD_PEER_LISTEN, KVD_HTTP_LISTEN, KVD_RESP_LISTEN, KVD_LOG_LEVEL, KVD_LOG_FORMAT.");
+      "KVD_PEER_LISTEN, KVD_HTTP_LISTEN, KVD_RESP_LISTEN, KVD_LOG_LEVEL, KVD_LOG_FORMAT,\n"
+      "KVD_MAX_FEATURE_LEVEL.");
   page.Section("SIGNALS");
   page.Item(
       "TERM, INT",

@@ -15,6 +15,7 @@
 #include "common/version/commit.h"
 #include "config/choices.h"
 #include "config/host_port.h"
+#include "config/units.h"
 
 namespace kvd::daemon {
 namespace {
@@ -38,7 +39,7 @@ constexpr std::string_view kFooter = R"(More examples:
 
 Environment, where the flag is not given: KVD_CONFIG, KVD_NODE, KVD_DATA_DIR,
 KVD_LISTEN, KVD_PEER_LISTEN, KVD_HTTP_LISTEN, KVD_RESP_LISTEN, KVD_LOG_LEVEL,
-KVD_LOG_FORMAT.
+KVD_LOG_FORMAT, KVD_MAX_FEATURE_LEVEL.
 
 Signals: TERM and INT stop cleanly (a second one stops at once), HUP reads the
 file again.
@@ -61,7 +62,7 @@ struct Typed {
 // The unparsed values of all options.
 struct Texts {
   Typed config, node, data_dir, listen, peer_listen, http_listen, resp_listen, log_level,
-      log_format;
+      log_format, max_feature_level;
   std::string print_config, join, check_access, key;
   bool check_config = false;
   bool dev = false;
@@ -81,7 +82,7 @@ struct Setting {
   const char* placeholder;
   const char* help;
 };
-constexpr std::array<Setting, 9> kSettings = {{
+constexpr std::array<Setting, 10> kSettings = {{
     {"-c,--config", "--config", "KVD_CONFIG", &Texts::config, "FILE",
      "The cluster file (default: cluster.yaml, then /etc/kvd/cluster.yaml)"},
     {"-n,--node", "--node", "KVD_NODE", &Texts::node, "NAME", "Which node of the file this is"},
@@ -98,6 +99,9 @@ constexpr std::array<Setting, 9> kSettings = {{
      "trace, debug, info, warn or error"},
     {"--log-format", "--log-format", "KVD_LOG_FORMAT", &Texts::log_format, "FORMAT",
      "text, json, journal or auto"},
+    {"--max-feature-level", "--max-feature-level", "KVD_MAX_FEATURE_LEVEL",
+     &Texts::max_feature_level, "N",
+     "Hold an upgrade open: the cluster does not rise above this feature level"},
 }};
 
 void Describe(CLI::App& app, Texts& texts) {
@@ -200,6 +204,18 @@ std::optional<std::string> ReadOverrides(const Texts& texts, config::Overrides& 
   if (auto wrong = ParseInto(out.resp_listen, texts.resp_listen, http)) return wrong;
   if (auto wrong = ChooseInto(out.log_level, texts.log_level, config::kLogLevels)) return wrong;
   return ChooseInto(out.log_format, texts.log_format, config::kLogFormats);
+}
+
+// A level beyond this release's is no error: the setting may be meant for a later release.
+std::optional<std::string> ReadMaxFeatureLevel(const Typed& typed, uint32_t& out) {
+  if (!typed.given()) return std::nullopt;
+  const auto level = config::ParseNumber(typed.text);
+  if (!level.ok() || *level < kFirstFeatureLevel) {
+    return fmt::format("{}: {} is no feature level; kvctl ping -o json shows the cluster's",
+                       typed.source, config::InQuotes(typed.text));
+  }
+  out = static_cast<uint32_t>(std::min<uint64_t>(*level, kFeatureLevel));
+  return std::nullopt;
 }
 
 // Parses the addresses of --join. Returns the first error, if any.
@@ -329,6 +345,9 @@ std::variant<NodeCommandLine, Ended> ParseCommandLine(int argc, const char* cons
     (texts.node.is_flag ? line.node_flag : line.node_environment) = texts.node.text;
   }
   if (const auto wrong = ReadOverrides(texts, line.overrides)) return UsageError(*wrong);
+  if (const auto wrong = ReadMaxFeatureLevel(texts.max_feature_level, line.max_feature_level)) {
+    return UsageError(*wrong);
+  }
   if (app.count("--join") > 0) {
     if (const auto wrong = ReadJoin(texts.join, line.join)) return UsageError(*wrong);
   }

@@ -6,6 +6,7 @@
 #include <variant>
 #include <vector>
 
+#include "common/features.h"
 #include "config/host_port.h"
 #include "config/node_settings.h"
 #include "server/daemon/process/failure.h"
@@ -29,6 +30,7 @@ struct NodeCommandLine {
   config::Overrides overrides;
   std::vector<config::HostPort> join;  // The peer addresses of --join; empty: not given.
   bool stays = false;  // --stay: a removed node idles instead of exiting, and rejoins on restart.
+  uint32_t max_feature_level = kFeatureLevel;  // At most kFeatureLevel.
   int dev_nodes = 1;
   bool starts_with_all = false;  // All nodes are being started together, as with --dev.
   bool in_background = false;

@@ -134,7 +134,8 @@ OrFailure<Setup> MakeSetup(const NodeCommandLine& line, std::optional<uint64_t> 
               .path = path,
               .join = line.join,
               .stays = line.stays,
-              .warnings = rendered};
+              .warnings = rendered,
+              .max_feature_level = line.max_feature_level};
   if (line.log_file) setup.file.log.file = *line.log_file;
   setup.memory = ShrinkDefaults(setup.file, text, memory_limit.value_or(0));
   setup.node = config::Resolve(setup.file, *index, line.overrides);

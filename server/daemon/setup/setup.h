@@ -25,6 +25,7 @@ struct Setup {
   std::string warnings;  // Formatted cluster file warnings; may be empty.
   MemoryFit memory = {};
   ThreadCounts threads = {};
+  uint32_t max_feature_level = kFeatureLevel;
 };
 
 // Loads the cluster file and selects this node. Fails with kConfiguration, listing all its errors.

@@ -49,11 +49,20 @@ void ClusterMembership::Adopt() {
   const topology::Member* self = context_.topology->Find(context_.card.uuid);
   KVD_CHECK(self != nullptr, "a node adopts only topologies of which it is a member");
   context_.self = self->id;
+  context_.card.feature_level = founding_.feature_level();
+  if (founding_.HoldsUpgrade()) {
+    outbox_.LogOnce({LogLevel::kInfo,
+                     "topology",
+                     "this node holds the upgrade open; to finish it, restart the node without "
+                     "KVD_MAX_FEATURE_LEVEL or --max-feature-level",
+                     {{"feature_level", context_.card.feature_level}}});
+  }
   members_ = context_.topology->members;
 }
 
 bool ClusterMembership::AdoptNext(Instant now) {
   const topology::Topology& topology = *context_.topology;
+  context_.card.feature_level = founding_.feature_level();
   outbox_.LogOnce({LogLevel::kInfo,
                    "topology",
                    fmt::format("the cluster is at epoch {}, {}", topology.epoch.value,
@@ -154,6 +163,11 @@ void ClusterMembership::OnMembership(NodeId peer, const topology::Envelope& enve
   if (envelope.epoch <= ours.epoch || context_.now < fetch_at_) return;
   fetch_at_ = context_.now + kFetchEvery;
   outbox_.FrameTo(peer).membership.topology_wanted = true;
+  // If the level has risen past this node's cap, peers ignore its frames. A Hello is answered.
+  const topology::Member* member = ours.Find(peer);
+  if (member == nullptr || !founding_.HoldsUpgrade()) return;
+  founding_.Seek(*member);
+  TakeFoundingEffects();
 }
 
 void ClusterMembership::OnTopology(NodeId peer, const std::string& record) {

@@ -23,7 +23,7 @@ struct Context {
   };
 
   const Shard shard = {};
-  const topology::NodeCard card = {};
+  topology::NodeCard card = {};  // Its level is Founding::feature_level() once `topology` is set.
   const Incarnation incarnation = {};
   Instant now = {};                              // The time of the latest event.
   NodeId self = {};                              // This node's id; 0 while `topology` is null.

@@ -92,6 +92,7 @@ struct Configured {
   uint32_t access_revision = 0;
   uint64_t memory_needed_bytes = 0;
   uint64_t memory_limit_bytes = 0;  // Of its cgroup; 0: none.
+  uint32_t held_feature_level = 0;  // As in kvd.v1.NodeLoad.
 
   friend bool operator==(const Configured&, const Configured&) = default;
 };

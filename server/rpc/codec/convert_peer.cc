@@ -167,7 +167,8 @@ std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
                          .ignores_file_access = in.ignores_file_access(),
                          .access_revision = in.access_revision(),
                          .memory_needed_bytes = in.memory_needed_bytes(),
-                         .memory_limit_bytes = in.memory_limit_bytes()};
+                         .memory_limit_bytes = in.memory_limit_bytes(),
+                         .held_feature_level = in.held_feature_level()};
   out.load.damage = ReadDamage(in);
   out.load.sentinel = {.address = in.sentinel_address(), .epoch = in.sentinel_epoch()};
   out.disk_delay = FromMilliseconds(in.disk_delay_ms());
@@ -223,6 +224,7 @@ void Write(const node::Heartbeat& in, peer_pb::Heartbeat& out) {
   out.set_memory_needed_bytes(in.load.configured.memory_needed_bytes);
   out.set_ignores_file_access(in.load.configured.ignores_file_access);
   out.set_access_revision(in.load.configured.access_revision);
+  out.set_held_feature_level(in.load.configured.held_feature_level);
   out.set_memory_limit_bytes(in.load.configured.memory_limit_bytes);
   WriteDamage(in.load.damage, out);
   if (!in.load.sentinel.address.empty()) out.set_sentinel_address(in.load.sentinel.address);

@@ -90,6 +90,14 @@ TEST_F(DiagnosisTest, AFailedReloadIsWrongWhileTheNodeIsUp) {
   EXPECT_EQ(On("settings").grade, Grade::kFine);
 }
 
+TEST_F(DiagnosisTest, AHeldUpgradeNamesItsNodesAndHowToFinishIt) {
+  found_.status.nodes[0].load->held_feature_level = 7;
+  found_.status.nodes[2].load->held_feature_level = 6;
+  EXPECT_EQ(On("upgrade").grade, Grade::kAdvice);
+  EXPECT_EQ(On("upgrade").what, "the upgrade is held at feature level 6 by n1, n3");
+  EXPECT_THAT(On("upgrade").next, HasSubstr("without KVD_MAX_FEATURE_LEVEL"));
+}
+
 TEST_F(DiagnosisTest, SettingsBeyondAMemoryLimitGetAdvice) {
   auto& nodes = found_.status.nodes;
   for (client::NodeStatus& node : nodes) node.load->memory_needed_bytes = 900;

@@ -27,7 +27,7 @@ class OptionsTest : public ::testing::Test {
   static void ForgetEnvironment() {
     for (const char* name :
          {"KVD_CONFIG", "KVD_NODE", "KVD_DATA_DIR", "KVD_LISTEN", "KVD_PEER_LISTEN",
-          "KVD_HTTP_LISTEN", "KVD_LOG_LEVEL", "KVD_LOG_FORMAT"}) {
+          "KVD_HTTP_LISTEN", "KVD_LOG_LEVEL", "KVD_LOG_FORMAT", "KVD_MAX_FEATURE_LEVEL"}) {
       unsetenv(name);
     }
   }
@@ -226,6 +226,16 @@ TEST_F(OptionsTest, JoinAddressesThatCannotBeDialledAreRefused) {
   EXPECT_THAT(Refused({"--join", "10.0.0.1:0"}), HasSubstr("has no port to dial"));
   EXPECT_THAT(Refused({"--join", "0.0.0.0:7401"}), HasSubstr("0.0.0.0:7401 is where to listen"));
   EXPECT_THAT(Refused({"--dev", "--join", "10.0.0.1:7401"}), HasSubstr("takes no --join"));
+}
+
+TEST_F(OptionsTest, TheFeatureLevelIsCappedByAPositiveNumber) {
+  EXPECT_EQ(Accepted({}).max_feature_level, kFeatureLevel);
+  setenv("KVD_MAX_FEATURE_LEVEL", "7", 1);
+  EXPECT_EQ(Accepted({}).max_feature_level, 7U);
+  EXPECT_EQ(Accepted({"--max-feature-level", "4294967297"}).max_feature_level, kFeatureLevel);
+  for (const char* wrong : {"0", "0.10.0", "true"}) {
+    EXPECT_THAT(Refused({"--max-feature-level", wrong}), HasSubstr("is no feature level"));
+  }
 }
 
 }  // namespace

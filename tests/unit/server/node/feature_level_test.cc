@@ -136,5 +136,30 @@ TEST_F(UpgradeTest, OldNodeIsNotHeardOnceTheLevelHasRisen) {
   (void)world_.PassUntil([this] { return world_.IsServedAsDesired(); });
 }
 
+TEST(HeldUpgradeTest, TheLevelWaitsForTheLastCap) {
+  constexpr uint32_t kHeld = kFeatureLevel - 1;
+  World world(World::Options{.partitions = 2, .old_nodes = 1});
+  const auto restart_with = [&](uint32_t cap) {
+    world.SetMaxFeatureLevel(cap);
+    world.Upgrade(kN3);
+    world.Pass(std::chrono::seconds(20));
+    return world.at(kN1).ViewCluster(world.now());
+  };
+  const ClusterView held = restart_with(kHeld);
+  EXPECT_EQ(held.feature_level, kHeld);
+  EXPECT_EQ(held.nodes[2].load->configured.held_feature_level, kHeld);
+  EXPECT_EQ(restart_with(kFeatureLevel).feature_level, kFeatureLevel);
+}
+
+TEST(HeldUpgradeTest, ACapBelowTheStoredLevelShutsNobodyOut) {
+  World world(World::Options{.partitions = 2});
+  world.SetMaxFeatureLevel(kFeatureLevel - 1);
+  world.Restart(kN3);
+  world.Pass(std::chrono::seconds(20));
+  const ClusterView late = world.at(kN1).ViewCluster(world.now());
+  EXPECT_EQ(late.nodes[2].state, NodeState::kUp);
+  EXPECT_EQ(late.nodes[2].load->configured.held_feature_level, 0U);
+}
+
 }  // namespace
 }  // namespace kvd::node

@@ -123,6 +123,7 @@ Node::Options World::OptionsOf(NodeId node) const {
   const topology::Member& self = *topology_.Find(node);
   options.founding.self = self.card;
   options.founding.self.feature_level = old_.contains(node) ? kFirstFeatureLevel : kFeatureLevel;
+  options.founding.max_feature_level = max_feature_level_;
   options.founding.terms = terms_;
   options.founding.binding = {topology_.cluster_id, topology_.members.front().card.uuid};
   options.founding.topology = topology_;

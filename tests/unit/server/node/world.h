@@ -180,6 +180,9 @@ class World {
     Restart(node);
   }
 
+  // The cap of the nodes that start from now on.
+  void SetMaxFeatureLevel(uint32_t level) { max_feature_level_ = level; }
+
   // Likewise, with the first one.
   void Downgrade(NodeId node) {
     old_.insert(node);
@@ -253,6 +256,7 @@ class World {
   const Options options_;
   topology::ClusterTerms terms_;
   std::set<NodeId> old_;
+  uint32_t max_feature_level_ = kFeatureLevel;
   topology::Topology topology_;
   std::map<NodeId, Machine> machines_;
   std::set<std::pair<NodeId, NodeId>> links_;  // Both directions.

@@ -1,0 +1,30 @@
+#include "client/kvctl/status/advice.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <vector>
+
+namespace kvd::kvctl {
+
+std::optional<ClusterAdvice> AdviceOnHeldUpgrade(const client::ClusterStatus& status) {
+  std::vector<std::string> holders;
+  uint32_t level = UINT32_MAX;
+  for (const client::NodeStatus& node : status.nodes) {
+    if (!node.load || node.load->held_feature_level == 0) continue;
+    holders.push_back(node.name);
+    level = std::min(level, node.load->held_feature_level);
+  }
+  if (holders.empty()) return std::nullopt;
+  return ClusterAdvice{
+      .what = fmt::format("the upgrade is held at feature level {} by {}", level,
+                          fmt::join(holders, ", ")),
+      .meaning = "nodes can go back to a release of that level, and newer features are refused",
+      .next =
+          "to finish the upgrade, restart each node that holds it without "
+          "KVD_MAX_FEATURE_LEVEL or --max-feature-level"};
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,22 @@
+// What `status` and `doctor` say about an operator's choices that leave the cluster healthy.
+//
+// Pure. Threading: no shared state.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "client/answers.h"
+
+namespace kvd::kvctl {
+
+struct ClusterAdvice {
+  std::string what;
+  std::string meaning;
+  std::string next;
+};
+
+// nullopt unless a node holds an upgrade open.
+[[nodiscard]] std::optional<ClusterAdvice> AdviceOnHeldUpgrade(const client::ClusterStatus& status);
+
+}  // namespace kvd::kvctl
