@@ -258,7 +258,7 @@ struct ClusterStatus {
   Epoch epoch;  // The version number of the cluster's topology; 0 until the cluster is founded.
   uint32_t partitions = 0;
   uint32_t replication = 0;         // The current replication factor.
-  uint32_t replication_wished = 0;  // The replication factor in the cluster file.
+  uint32_t replication_wished = 0;  // The replication factor once there are enough nodes.
   std::string answered_by;
   std::vector<NodeStatus> nodes;  // In order of name.
   std::string waiting_for;        // Why the cluster is not founded yet; empty once it is.

@@ -44,7 +44,13 @@ struct Replace {
 // Spreads the replicas as evenly as the zones permit.
 struct Rebalance {};
 
-using Change = std::variant<Join, Leave, Remove, Replace, Rebalance>;
+// Gives each key 1 to 7 replicas, and at most one for each node. Needs feature level 8.
+struct SetReplicas {
+  uint32_t replicas = 0;
+  bool accept_fewer_copies = false;  // Proceed even if that lowers the number.
+};
+
+using Change = std::variant<Join, Leave, Remove, Replace, Rebalance, SetReplicas>;
 
 enum class JobKind : uint8_t {
   kJoin,
@@ -53,6 +59,7 @@ enum class JobKind : uint8_t {
   kReplace,
   kRebalance,
   kUnknown,  // A kind added by a newer release.
+  kReplicas,
 };
 
 // Returns the name of the kvctl command that starts such a job: "join", "leave", ...
@@ -168,7 +175,8 @@ struct Job {
   Duration age{};                  // How long the job has been observed to run.
   std::optional<Duration> left{};  // The estimated remaining time; nullopt: unknown.
 
-  std::string reason{};  // Why the job is blocked; empty if it is making progress.
+  std::string reason{};   // Why the job is blocked; empty if it is making progress.
+  uint32_t replicas = 0;  // For kReplicas: the number that was asked for.
 
   [[nodiscard]] bool has_ended() const {
     return state == JobState::kDone || state == JobState::kAborted;

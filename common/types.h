@@ -58,4 +58,7 @@ using Version = Index;
 // A Raft term, from 1.
 using Term = uint64_t;
 
+// The most replicas that a partition can be given.
+inline constexpr uint32_t kMaxReplication = 7;
+
 }  // namespace kvd

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "common/clock.h"
+#include "common/types.h"
 #include "common/uuid.h"
 #include "config/access.h"
 #include "config/choices.h"
@@ -26,7 +27,6 @@
 namespace kvd::config {
 
 inline constexpr uint32_t kDefaultReplication = 3;
-inline constexpr uint32_t kMaxReplication = 7;
 inline constexpr uint32_t kMinPartitions = 16;
 inline constexpr uint32_t kMaxPartitions = 16384;
 inline constexpr size_t kMaxNodes = 1000;

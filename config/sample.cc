@@ -25,7 +25,8 @@ cluster:                         # These keys are the same on all nodes, and fix
                                  # will ever have. Many more slow down writes.
   replication: 3                 # Each key has this many replicas: 1 to 7, and at most the number
                                  # of listed nodes. Without this key there are 3 as soon as the
-                                 # cluster has 3 nodes.
+                                 # cluster has 3 nodes. After the founding, only kvctl replicas
+                                 # changes the number.
   # first_index: 1099511627776   # Versions begin above this number, from 0 to 2^52. Set it in a
                                  # cluster to restore into, as kvctl restore --plan prints it. It is
                                  # not needed after the founding.

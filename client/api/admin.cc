@@ -41,6 +41,10 @@ struct SetChange {
     request.mutable_replace()->set_zone(replace.zone);
   }
   void operator()(const Rebalance& /*rebalance*/) const { request.mutable_rebalance(); }
+  void operator()(const SetReplicas& set) const {
+    request.mutable_replicas()->set_count(set.replicas);
+    request.mutable_replicas()->set_accept_fewer_copies(set.accept_fewer_copies);
+  }
 };
 
 // Rejects a node name that is empty or is not UTF-8, which protobuf requires of strings.

@@ -132,6 +132,8 @@ JobKind KindOf(v1::JobKind kind) {
       return JobKind::kReplace;
     case v1::JOB_KIND_REBALANCE:
       return JobKind::kRebalance;
+    case v1::JOB_KIND_REPLICAS:
+      return JobKind::kReplicas;
     default:
       return JobKind::kUnknown;
   }
@@ -216,7 +218,8 @@ std::optional<Job> JobFromProto(const v1::Job& message) {
           .bytes_per_second = message.bytes_per_second(),
           .age = FromMilliseconds(message.age_ms()),
           .left = std::nullopt,
-          .reason = message.reason()};
+          .reason = message.reason(),
+          .replicas = message.replicas()};
   if (message.has_left_ms()) job.left = FromMilliseconds(message.left_ms());
   if (std::ranges::find(job.nodes, "") != job.nodes.end()) return std::nullopt;
   return job;

@@ -496,6 +496,14 @@ std::vector<std::string> Instance::Reload(const Setup& setup) {
   const bool access_applies = setup.file.tls.mode == setup_.file.tls.mode &&
                               !config::WhyRespIsExposed(setup.file, setup_.node);
   for (const config::SettingChange& change : changes) {
+    if (change.key == "cluster.replication") {
+      logger_.Write({LogLevel::kWarn,
+                     "daemon",
+                     "configuration not changed: kvctl replicas sets this number; below feature "
+                     "level 8 put it back, or the next start is refused",
+                     {{"key", change.key}, {"before", change.before}, {"after", change.after}}});
+      continue;
+    }
     const auto starts_with = [&](std::string_view prefix) {
       return change.key.starts_with(prefix);
     };

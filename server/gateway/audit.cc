@@ -30,6 +30,9 @@ struct ActionOf {
     return "replace " + replace.node + " by " + replace.by;
   }
   Action operator()(const node::Rebalance&) const { return "rebalance"; }
+  Action operator()(const node::SetReplicas& set) const {
+    return "replicas " + std::to_string(set.replicas);
+  }
   Action operator()(const node::AbortJob& abort) const {
     return abort.job.value == 0 ? "withdraw " + abort.node
                                 : "abort job " + std::to_string(abort.job.value);

@@ -50,6 +50,9 @@ struct AccessRequestOf {
   AccessRequest operator()(const node::RemoveNode&) const { return {"remove a node", kAdmin}; }
   AccessRequest operator()(const node::ReplaceNode&) const { return {"replace a node", kAdmin}; }
   AccessRequest operator()(const node::Rebalance&) const { return {"rebalance", kAdmin}; }
+  AccessRequest operator()(const node::SetReplicas&) const {
+    return {"change the number of replicas", kAdmin};
+  }
 };
 
 // A write that reveals something of the stored value needs the right to read, too.

@@ -90,6 +90,7 @@ ClusterView NodeParts::ViewCluster(Instant now) const {
   view.epoch = topology->epoch;
   view.feature_level = topology->feature_level;
   view.replication = topology->replication;
+  view.desired_replication = topology->desired_replication;
   view.halted = system_client.halted();
   view.settling = leadership.IsSettling(now) || membership.IsRemovalSpreading();
   view.first_index = topology->first_index;

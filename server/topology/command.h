@@ -81,6 +81,17 @@ struct StartRebalance {
   friend bool operator==(const StartRebalance&, const StartRebalance&) = default;
 };
 
+// Starts a job that gives each partition `replicas` replicas. Lowering the number needs
+// `accept_fewer_copies`. It begins only while no other job runs, because that job may count on the
+// present number: a damaged node, for one, discards its data.
+struct StartReplication {
+  uint32_t replicas = 0;
+  bool accept_fewer_copies = false;
+  std::string asked_by;
+
+  friend bool operator==(const StartReplication&, const StartReplication&) = default;
+};
+
 // Records a member's changed addresses or zone. Moves no replicas.
 struct NoteCard {
   NodeId node;
@@ -145,9 +156,9 @@ struct ChangeMaintenance {
   friend bool operator==(const ChangeMaintenance&, const ChangeMaintenance&) = default;
 };
 
-using Command =
-    std::variant<AddMembers, StartLeave, StartRemove, StartReplace, ReplaceWiped, StartRebalance,
-                 NoteCard, SetVoters, FinishJoin, FinishRemoval, FinishJob, StartAbort, RaiseLevel,
-                 StartRenewal, CancelRenewal, ChangeAccess, ChangeMaintenance>;
+using Command = std::variant<AddMembers, StartLeave, StartRemove, StartReplace, ReplaceWiped,
+                             StartRebalance, StartReplication, NoteCard, SetVoters, FinishJoin,
+                             FinishRemoval, FinishJob, StartAbort, RaiseLevel, StartRenewal,
+                             CancelRenewal, ChangeAccess, ChangeMaintenance>;
 
 }  // namespace kvd::topology

@@ -259,6 +259,38 @@ Decision Apply(const Topology& now, Index at, const StartRebalance& command) {
                {.kind = JobKind::kRebalance, .asked_by = command.asked_by, .asked_at = at});
 }
 
+std::optional<Rejection> CheckReplication(const Topology& now, const StartReplication& command) {
+  const uint32_t replicas = command.replicas;
+  if (!now.Permits(Feature::kReplicationJobs)) return Rejection{.why = Rejection::Why::kTooOld};
+  if (replicas < 1 || replicas > kMaxReplication) {
+    return Rejection{.why = Rejection::Why::kBadReplication};
+  }
+  const Job* same = now.FindReplicationJob();
+  if (same != nullptr && same->state == JobState::kRunning && same->replication_after == replicas) {
+    return Rejection{.why = Rejection::Why::kAlreadyInProgress, .job = same->id};
+  }
+  if (replicas > Placeable(now).size()) return Rejection{.why = Rejection::Why::kTooFewNodes};
+  const auto other = std::ranges::find_if_not(now.jobs, &Job::HasEnded);
+  if (other != now.jobs.end()) return Rejection{.why = Rejection::Why::kBusy, .job = other->id};
+  if (replicas == now.desired_replication) return Rejection{.why = Rejection::Why::kNothingToDo};
+  if (replicas < now.desired_replication && !command.accept_fewer_copies) {
+    return Rejection{.why = Rejection::Why::kLowersReplication};
+  }
+  return std::nullopt;
+}
+
+Decision Apply(const Topology& now, Index at, const StartReplication& command) {
+  if (const auto rejection = CheckReplication(now, command)) return *rejection;
+  Topology next = NextOf(now);
+  next.desired_replication = command.replicas;
+  return Begin(now, std::move(next),
+               {.kind = JobKind::kReplication,
+                .asked_by = command.asked_by,
+                .asked_at = at,
+                .replication_before = now.desired_replication,
+                .replication_after = command.replicas});
+}
+
 Decision Apply(const Topology& now, Index /*at*/, const NoteCard& command) {
   const Member* member = now.Find(command.node);
   if (member == nullptr) return Rejection{.why = Rejection::Why::kNoSuchNode, .node = command.node};
@@ -355,12 +387,27 @@ const Job* FindDeparture(const Topology& now) {
   return it != now.jobs.end() ? &*it : nullptr;
 }
 
+// Drops the newest replicas first. A fresh placement might keep one that has no data yet, on the
+// very node whose failure is the reason for the abort.
+Topology UndoReplication(const Topology& now, const Job& job) {
+  Topology next = NextOf(now);
+  JobOf(next, job.id).state = JobState::kAborting;
+  next.desired_replication = job.replication_before;
+  for (std::vector<raft::ReplicaDescriptor>& list : next.ring) {
+    while (list.size() > next.desired_replication) {
+      list.erase(std::ranges::max_element(list, {}, &raft::ReplicaDescriptor::id));
+    }
+  }
+  return WithDesiredPlacement(std::move(next));
+}
+
 Decision Apply(const Topology& now, Index /*at*/, const StartAbort& command) {
   const Job* job = now.FindJob(command.job);
   if (job == nullptr) return Rejection{.why = Rejection::Why::kNoSuchJob, .job = command.job};
   if (job->HasEnded()) return Rejection{.why = Rejection::Why::kJobEnded, .job = command.job};
   if (job->state == JobState::kAborting)
     return Rejection{.why = Rejection::Why::kAlreadyInProgress, .job = job->id};
+  if (job->kind == JobKind::kReplication) return UndoReplication(now, *job);
   if (!HasWayBack(now, *job))
     return Rejection{.why = Rejection::Why::kNoWayBack, .job = command.job};
   Topology next = NextOf(now);

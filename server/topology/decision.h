@@ -31,9 +31,12 @@ struct Rejection {
     kIsMember,           // `node` cannot replace another node: it is a member already.
     kRemovedBefore,      // The UUID belonged to `node`, which was removed.
     kNoSuchNode,         // `node` is not a member.
-    kBusy,               // `job` is in progress and blocks this change of `node`.
+    kBusy,               // `job` is in progress and blocks this change, of `node` if it is set.
     kAlreadyInProgress,  // `job` is already making this change.
     kFewerCopies,        // Without `node` there would be fewer nodes than replicas.
+    kBadReplication,     // The number of replicas is out of range.
+    kTooFewNodes,        // More replicas are asked for than there are nodes.
+    kLowersReplication,  // Fewer replicas are asked for, without consent.
     kNoNodeLeft,         // No node would be left to hold replicas.
     kStillDesired,       // The desired placement still has a replica on `node`.
     kWrongState,         // The member state of `node` does not permit the command.

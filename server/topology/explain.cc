@@ -89,6 +89,9 @@ Refusal Explain(const Rejection& rejection, const Topology& now) {
     case Rejection::Why::kNoSuchNode:
       return Bad(fmt::format("{} is no member of cluster {}", name, now.cluster_name));
     case Rejection::Why::kBusy:
+      if (!rejection.node) {
+        return InTheWay(rejection, job + " is under way; wait for it or abort it");
+      }
       return InTheWay(rejection,
                       fmt::format("{} is under way for {}; wait for it or abort it", job, name));
     case Rejection::Why::kAlreadyInProgress:
@@ -98,6 +101,17 @@ Refusal Explain(const Rejection& rejection, const Topology& now) {
           fmt::format("{} would remain and there are {} replicas; use replace, or "
                       "accept fewer",
                       Plural(Placeable(now).size() - 1, "node"), now.replication));
+    case Rejection::Why::kBadReplication:
+      return Bad(fmt::format("a key has 1 to {} replicas", kMaxReplication));
+    case Rejection::Why::kTooFewNodes:
+      return Unsafe(fmt::format(
+          "each replica needs a node of its own, and cluster {} has {}; add nodes first",
+          now.cluster_name, Plural(Placeable(now).size(), "node")));
+    case Rejection::Why::kLowersReplication:
+      return Unsafe(
+          fmt::format("with fewer than {} replicas the data survives fewer failures; to go on, add "
+                      "--accept-fewer-replicas",
+                      now.desired_replication));
     case Rejection::Why::kNoNodeLeft:
       return Unsafe("no node would be left to hold the data");
     case Rejection::Why::kStillDesired:

@@ -125,12 +125,13 @@ std::optional<Refusal> Founding::RefuseTerms(const HelloRequest& request) const 
     return disagree("cluster.partitions", fmt::to_string(ours.partitions),
                     fmt::to_string(theirs.partitions));
   }
-  if (ours.replication != theirs.replication) {
+  const bool founding = !topology_ && !asks_ && request.topology.empty() && !request.join;
+  const bool is_fixed = founding || (topology_ && !topology_->Permits(Feature::kReplicationJobs));
+  if (is_fixed && ours.replication != theirs.replication) {
     return disagree("cluster.replication", fmt::to_string(ours.replication),
                     fmt::to_string(theirs.replication));
   }
   // Node lists must match only during founding. Later they are merely addresses to call.
-  const bool founding = !topology_ && !asks_ && request.topology.empty() && !request.join;
   if (founding && ours.node_names != theirs.node_names) {
     return disagree("nodes", fmt::format("{}", fmt::join(ours.node_names, ", ")),
                     fmt::format("{}", fmt::join(theirs.node_names, ", ")));

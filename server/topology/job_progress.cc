@@ -56,9 +56,13 @@ bool IsAsDesired(const std::vector<raft::ReplicaDescriptor>& desired, const Grou
              desired, [&](const raft::ReplicaDescriptor& one) { return Votes(report, one.node); });
 }
 
+bool ConcernsAllGroups(const Job& job) {
+  return job.kind == JobKind::kRebalance || job.kind == JobKind::kReplication;
+}
+
 bool IsDone(const Job& job, const Topology& topology, const Reports& reports) {
   if (job.AwaitsRenewal()) return false;
-  if (job.kind == JobKind::kRebalance) {
+  if (ConcernsAllGroups(job)) {
     return ForAllGroups(topology, reports, IsAsDesired);
   }
   return std::ranges::all_of(job.nodes, [&](NodeId node) {
@@ -71,7 +75,7 @@ bool IsDone(const Job& job, const Topology& topology, const Reports& reports) {
 // Whether a node of the job still has to join or leave the group.
 bool IsConcerned(const Job& job, const std::vector<raft::ReplicaDescriptor>& desired,
                  const GroupReport* report) {
-  if (job.kind == JobKind::kRebalance) return !IsAsDesired(desired, report);
+  if (ConcernsAllGroups(job)) return !IsAsDesired(desired, report);
   return std::ranges::any_of(job.nodes, [&](NodeId node) {
     return IsDesiredIn(desired, node) ? !Votes(report, node) : !IsGone(report, node);
   });

@@ -18,7 +18,7 @@ namespace kvd::topology {
 // Returns the commands that are due, according to the reports of the groups' leaders:
 // - FinishJoin: the node is a voter in every group that should have a replica on it;
 // - FinishRemoval: no group should have a replica on the node, and no committed configuration does;
-// - FinishJob: the job's nodes have joined or left; for a rebalance, every group is as desired.
+// - FinishJob: the job's nodes have joined or left; if it has none, every group is as desired.
 // No removal is due until every group has reported to the current leader of the system group. A
 // delayed step may add a removed node as a learner again after its group's last report. That is
 // harmless: Reconcile() drops the learner. Decide() rejects any commands that have become stale.
@@ -50,7 +50,7 @@ struct JobProgress {
 // only needs time.
 [[nodiscard]] std::string Describe(const JobProgress::Waiting& waiting, const Topology& topology);
 
-// The progress of `job` in the partitions that its nodes join or leave; for a rebalance, in all
+// The progress of `job` in the partitions that its nodes join or leave; if it has none, in all
 // partitions. `pass` is the latest result of Reconcile().
 // REQUIRES: the job has not ended.
 [[nodiscard]] JobProgress ProgressOf(const Job& job, const Topology& topology,

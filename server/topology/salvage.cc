@@ -87,6 +87,8 @@ Topology WithoutLost(const Topology& newest, const std::set<NodeId>& survivors,
   }
   KVD_CHECK_OP(==, next.members.size(), survivors.size());
   next.cluster_id = cluster_id;
+  if (const Job* job = newest.FindReplicationJob())
+    next.desired_replication = job->replication_before;
   for (Job& job : next.jobs) {
     if (!job.HasEnded()) job.state = JobState::kAborted;
   }

@@ -47,6 +47,18 @@ const Job* Topology::FindJobOf(NodeId node) const {
   return it != jobs.end() ? &*it : nullptr;
 }
 
+const Job* Topology::FindReplicationJob() const {
+  const auto it = std::ranges::find_if(
+      jobs, [](const Job& job) { return job.kind == JobKind::kReplication && !job.HasEnded(); });
+  return it != jobs.end() ? &*it : nullptr;
+}
+
+uint32_t Topology::AssuredReplication() const {
+  const Job* job = FindReplicationJob();
+  if (job == nullptr) return replication;
+  return std::min({replication, job->replication_before, job->replication_after});
+}
+
 bool Topology::IsDesiredOn(NodeId node) const {
   const auto is_there = [&](const std::vector<raft::ReplicaDescriptor>& replicas) {
     return std::ranges::find(replicas, node, &raft::ReplicaDescriptor::node) != replicas.end();
@@ -97,7 +109,8 @@ Status CheckTerms(const ClusterTerms& terms, const Topology& topology) {
   if (terms.partitions != topology.partitions()) {
     return differs("partitions", terms.partitions, topology.partitions());
   }
-  if (terms.replication != topology.desired_replication) {
+  if (terms.replication != topology.desired_replication &&
+      !topology.Permits(Feature::kReplicationJobs)) {
     return differs("replication", terms.replication, topology.desired_replication);
   }
   if (terms.first_index != 0 && terms.first_index != topology.first_index) {

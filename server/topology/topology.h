@@ -84,6 +84,7 @@ enum class JobKind : uint8_t {
   kRemove = 3,   // The replicas of a lost node are rebuilt on other nodes.
   kReplace = 4,  // A new node takes the place of a member.
   kRebalance = 5,
+  kReplication = 6,  // The number of replicas changes.
 };
 
 // There is no state for a stuck job. Whether a job is stuck is derived from the groups' reports.
@@ -98,6 +99,10 @@ struct Job {
   Index asked_at = 0;              // The epoch in which the job started.
   std::vector<NodeId> nodes = {};  // The nodes that join, leave or are replaced, in order of id.
   uint64_t copies_to_add = 0;      // Replicas to create, as computed when the job started.
+
+  // Only for kReplication: Topology::desired_replication before and after the job.
+  uint32_t replication_before = 0;
+  uint32_t replication_after = 0;
 
   [[nodiscard]] bool HasEnded() const {
     return state == JobState::kDone || state == JobState::kAborted;
@@ -133,8 +138,8 @@ struct Topology {
   // The feature level at founding, which a recovery keeps. 0 if it lacked Feature::kFoundingLevel.
   uint32_t founding_level = 0;
 
-  // The number of replicas that the cluster file asks for, and the number that the ring has. The
-  // ring has fewer if there are too few nodes.
+  // The number of replicas that the founders' file or the latest job has asked for, and the number
+  // that the ring has. The ring has fewer if there are too few nodes.
   uint32_t desired_replication = 0;
   uint32_t replication = 0;
 
@@ -202,6 +207,13 @@ struct Topology {
   // The unfinished job that includes `node`; nullptr if there is none.
   [[nodiscard]] const Job* FindJobOf(NodeId node) const;
 
+  // The unfinished job that changes the number of replicas; nullptr if there is none.
+  [[nodiscard]] const Job* FindReplicationJob() const;
+
+  // `replication`, but the lower of the two numbers while a job changes it. Use it wherever
+  // something relies on other replicas.
+  [[nodiscard]] uint32_t AssuredReplication() const;
+
   // Whether it is the node's turn to start empty; see StartRenewal in command.h.
   [[nodiscard]] bool AwaitsRenewalOf(NodeId node) const {
     const Job* job = FindJobOf(node);
@@ -228,11 +240,13 @@ struct Topology {
 // fields, and means that the cluster has key tags. Format 5 adds a nonzero first index. Format 6
 // has any first index, and the founding level. Format 7 adds whether there are key tags, and the
 // access, once that has changed. Format 8 adds each member's maintenance, while there is any.
+// A job of the kind kReplication has two more fields, and needs at least format 8.
 [[nodiscard]] std::string EncodeTopology(const Topology& topology);
 [[nodiscard]] StatusOr<Topology> DecodeTopology(std::string_view bytes);
 
 // FAILED_PRECONDITION, naming both values, unless a cluster file's `terms` match what was fixed at
-// founding: name, partitions, replication, and the first index if the file sets one.
+// founding: name, partitions, the first index if the file sets one, and the replication until
+// Feature::kReplicationJobs lets it change.
 [[nodiscard]] Status CheckTerms(const ClusterTerms& terms, const Topology& topology);
 
 }  // namespace kvd::topology

@@ -89,9 +89,16 @@ void WriteJob(ByteWriter& out, const Job& job) {
   out.String(job.asked_by).U64(job.asked_at);
   WriteNodes(out, job.nodes);
   out.U64(job.copies_to_add);
+  if (job.kind == JobKind::kReplication) out.U32(job.replication_before).U32(job.replication_after);
 }
 
-std::optional<Job> ReadJob(ByteReader& in) {
+std::optional<uint32_t> ReadReplication(ByteReader& in) {
+  const uint32_t replicas = in.U32().value_or(0);
+  if (replicas < 1 || replicas > kMaxReplication) return std::nullopt;
+  return replicas;
+}
+
+std::optional<Job> ReadJob(ByteReader& in, uint8_t format) {
   const auto id = in.U64();
   const auto kind = in.U8();
   const auto state = in.U8();
@@ -99,20 +106,27 @@ std::optional<Job> ReadJob(ByteReader& in) {
   const auto asked_at = in.U64();
   auto nodes = ReadNodes(in);
   const auto copies_to_add = in.U64();
-  if (!in.ok() || *kind < 1 || *kind > 5 || *state < 1 || *state > 4) return std::nullopt;
-  return Job{.id = JobId{*id},
-             .kind = static_cast<JobKind>(*kind),
-             .state = static_cast<JobState>(*state),
-             .asked_by = std::string(*asked_by),
-             .asked_at = *asked_at,
-             .nodes = *std::move(nodes),
-             .copies_to_add = *copies_to_add};
+  if (!in.ok() || *kind < 1 || *kind > 6 || *state < 1 || *state > 4) return std::nullopt;
+  Job job{.id = JobId{*id},
+          .kind = static_cast<JobKind>(*kind),
+          .state = static_cast<JobState>(*state),
+          .asked_by = std::string(*asked_by),
+          .asked_at = *asked_at,
+          .nodes = *std::move(nodes),
+          .copies_to_add = *copies_to_add};
+  if (job.kind != JobKind::kReplication) return job;
+  const auto before = ReadReplication(in);
+  const auto after = ReadReplication(in);
+  if (format <= kFormatWithoutMaintenance || !before || !after) return std::nullopt;
+  job.replication_before = *before;
+  job.replication_after = *after;
+  return job;
 }
 
-bool ReadChanges(ByteReader& in, Topology& topology) {
+bool ReadChanges(ByteReader& in, uint8_t format, Topology& topology) {
   auto voters = ReadCounted(in, [&in] { return ReadReplica(in); });
   auto removed = ReadCounted(in, [&in] { return ReadRemoved(in); });
-  auto jobs = ReadCounted(in, [&in] { return ReadJob(in); });
+  auto jobs = ReadCounted(in, [&] { return ReadJob(in, format); });
   const auto next_node = in.U32();
   const auto next_replica = in.U64();
   const auto next_job = in.U64();
@@ -147,7 +161,7 @@ std::optional<Topology> ReadFields(ByteReader& in, uint8_t format) {
   if (!members || !ring) return std::nullopt;
   topology.members = *std::move(members);
   topology.ring = *std::move(ring);
-  if (!ReadChanges(in, topology)) return std::nullopt;
+  if (!ReadChanges(in, format, topology)) return std::nullopt;
   if (format <= kFormatWithoutFirstIndex) return topology;
   const auto first_index = in.U64();
   if (!first_index) return std::nullopt;
@@ -214,6 +228,11 @@ uint8_t FormatOf(const Topology& topology) {
   const bool has_maintenance = std::ranges::any_of(
       topology.members, [](const Member& member) { return member.maintenance_until != 0; });
   if (has_maintenance && topology.Permits(Feature::kMaintenance)) return kTopologyFormat;
+  // In an older format, earlier releases would take such a job for damage.
+  if (std::ranges::count(topology.jobs, JobKind::kReplication, &Job::kind) > 0 &&
+      topology.Permits(Feature::kReplicationJobs)) {
+    return kFormatWithoutMaintenance + 1;
+  }
   if (topology.access.revision > 1 && topology.Permits(Feature::kAccess)) {
     return kFormatWithoutMaintenance;
   }

@@ -111,21 +111,21 @@ TEST_F(RefusalTest, AnOpenDataDirectoryIsClosedAndTheLogSaysSo) {
 }
 
 TEST_F(RefusalTest, ChangedTermsOfTheClusterNameBothValues) {
-  for (const std::string term : {"partitions: 512", "replication: 1"}) {
+  const auto write_with = [this](const std::string& term) {
     std::string text = cluster_.FileText(Cluster::kQuickStop);
     const std::string name = "cluster: { name: demo";
     text.replace(text.find(name), name.size(), name + ", " + term);
     WriteWholeFile(cluster_.file(), text);
-    const Finished refused = RunRefused(cluster_, 1);
-    EXPECT_EQ(refused.code, 78) << refused;
-    const std::string key = term.substr(0, term.find(':'));
-    const std::string founded = key == "partitions" ? "256" : "3";
-    EXPECT_THAT(refused.err,
-                HasSubstr("cluster." + key + " is " + term.substr(term.find(':') + 2) +
-                          " in the cluster file and " + founded + " in the founded cluster"));
-  }
-  WriteWholeFile(cluster_.file(), cluster_.FileText(Cluster::kQuickStop));
+  };
+  write_with("partitions: 512");
+  const Finished refused = RunRefused(cluster_, 1);
+  EXPECT_EQ(refused.code, 78) << refused;
+  EXPECT_THAT(
+      refused.err,
+      HasSubstr("cluster.partitions is 512 in the cluster file and 256 in the founded cluster"));
+  write_with("replication: 5");  // Stops no member, even if the file lists fewer nodes.
   ExpectServedAfterAll();
+  EXPECT_TRUE(Logs(cluster_, 1, "in_file=5 in_cluster=3"));
 }
 
 TEST_F(RefusalTest, APortOfAnotherKvdIsTaken) {

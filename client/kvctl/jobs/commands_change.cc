@@ -1,5 +1,5 @@
-// join, leave, remove, replace, rebalance: changes of the cluster. On a terminal, each shows its
-// plan, asks for confirmation, and follows the job.
+// join, leave, remove, replace, rebalance, replicas: changes of the cluster. On a terminal, each
+// shows its plan, asks for confirmation, and follows the job.
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -66,6 +66,9 @@ std::string HowToStart(const std::string& node, const std::string& address,
 // Whether `job` is carrying out `change`. Several joining nodes may share a job.
 bool Makes(const Job& job, const Change& change) {
   if (job.id == 0 || job.has_ended() || job.kind != client::KindOf(change)) return false;
+  if (const auto* set = std::get_if<client::SetReplicas>(&change)) {
+    return job.replicas == set->replicas && job.state != client::JobState::kAborting;
+  }
   return std::ranges::all_of(client::NodesOf(change), [&](const std::string& node) {
     return std::ranges::find(job.nodes, node) != job.nodes.end();
   });
@@ -86,6 +89,10 @@ class Changer {
     KVD_RETURN_IF_ERROR(CheckConsent());
     if (HasNothingToDo()) {
       session_.Note("nothing to do: the replicas are spread as evenly as the zones permit");
+      return Ok();
+    }
+    if (HasReplicasAlready()) {
+      session_.Note("nothing to do: each key has that many replicas");
       return Ok();
     }
     session_.LiftDefaultTimeout();
@@ -140,6 +147,16 @@ class Changer {
     if (!std::holds_alternative<client::Rebalance>(change_)) return false;
     const auto plan = admin().PlanChange(change_, {.timeout = PollTimeout(session_)});
     return plan.ok() && plan->copies == 0;
+  }
+
+  // There is no plan while a job still creates the replicas.
+  [[nodiscard]] bool HasReplicasAlready() {
+    const auto* set = std::get_if<client::SetReplicas>(&change_);
+    if (set == nullptr) return false;
+    const auto status = session_.cluster().GetStatus({.timeout = PollTimeout(session_)});
+    if (!status.ok() || status->replication_wished != set->replicas) return false;
+    const auto plan = admin().PlanChange(change_, {.timeout = PollTimeout(session_)});
+    return plan.ok() && plan->before.replication == set->replicas;
   }
 
   // Finds a job that already carries out this change, such as one that the user detached from.
@@ -258,6 +275,19 @@ Result<> Rebalance(Session& session, const CommandLine& line) {
   return ChangeCluster(session, line, client::Rebalance{});
 }
 
+Result<> ChangeReplicas(Session& session, const CommandLine& line) {
+  const auto count = config::ParseNumber(line.arguments[0]);
+  if (!count.ok() || *count < 1 || *count > kMaxReplication) {
+    return UsageFailure(fmt::format("replicas: {} is no number from 1 to {}",
+                                    config::InQuotes(line.arguments[0]), kMaxReplication));
+  }
+  // The plan shows the risk that the user is asked to accept.
+  const bool accepts_fewer = line.Has("accept-fewer-replicas") || line.Has("plan");
+  return ChangeCluster(session, line,
+                       client::SetReplicas{.replicas = static_cast<uint32_t>(*count),
+                                           .accept_fewer_copies = accepts_fewer});
+}
+
 }  // namespace
 
 std::vector<CommandSpec> ChangeCommands() {
@@ -310,6 +340,17 @@ std::vector<CommandSpec> ChangeCommands() {
        .more = kChanges,
        .examples = {"kvctl rebalance --plan"},
        .options = {kPlan, kWait}},
+      {.name = "replicas",
+       .run = ChangeReplicas,
+       .usage = "N [--accept-fewer-replicas]",
+       .text = "change the number of replicas of each key",
+       .more = kChanges,
+       .examples = {"kvctl replicas 3 --plan", "kvctl replicas 3 --yes --wait"},
+       .min_arguments = 1,
+       .max_arguments = 1,
+       .options = {{"accept-fewer-replicas", 0, "", "", "even if that lowers the number"},
+                   kPlan,
+                   kWait}},
   };
 }
 

@@ -111,6 +111,7 @@ std::vector<Table::Cell> RowOf(const Job& job) {
 std::string JobTitle(const Job& job) {
   std::string title = job.id == 0 ? "" : fmt::format("job {} ", job.id);
   title += client::JobKindName(job.kind);
+  if (job.replicas != 0) title += fmt::format(" {}", job.replicas);
   for (const std::string& node : job.nodes) title += " " + Visible(node);
   return title;
 }
@@ -162,6 +163,7 @@ std::string JobJson(const Job& job) {
   object["left_ms"] = job.left ? ordered_json(Milliseconds(*job.left)) : ordered_json(nullptr);
   object["reason"] = Visible(job.reason);
   object["asked_by"] = Visible(job.asked_by);
+  if (job.replicas != 0) object["replicas"] = job.replicas;
   return object.dump() + "\n";
 }
 

@@ -54,6 +54,9 @@ struct ToSentence {
   std::string operator()(const client::Rebalance& /*rebalance*/) const {
     return "rebalance " + cluster;
   }
+  std::string operator()(const client::SetReplicas& set) const {
+    return fmt::format("keep {} of each key in {}", Plural(set.replicas, "replica"), cluster);
+  }
 };
 
 std::string Head(const client::Change& change, const Plan& plan, std::string_view cluster) {

@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <vector>
 
+#include "common/text.h"
+
 namespace kvd::kvctl {
 
 std::optional<ClusterAdvice> AdviceOnHeldUpgrade(const client::ClusterStatus& status) {
@@ -25,6 +27,22 @@ std::optional<ClusterAdvice> AdviceOnHeldUpgrade(const client::ClusterStatus& st
       .next =
           "to finish the upgrade, restart each node that holds it without "
           "KVD_MAX_FEATURE_LEVEL or --max-feature-level"};
+}
+
+std::optional<ClusterAdvice> AdviceOnFewReplicas(const client::ClusterStatus& status) {
+  if (status.replication_wished >= 3 || status.nodes.size() < 3) return std::nullopt;
+  return ClusterAdvice{
+      .what = fmt::format("each key has only {}", Plural(status.replication, "replica")),
+      .meaning = "the loss of one node stops the keys it holds",
+      .next = HowToGetThreeReplicas(status)};
+}
+
+std::string HowToGetThreeReplicas(const client::ClusterStatus& status) {
+  const char* steps = "kvctl help join";
+  if (status.replication_wished < 3) {
+    steps = status.nodes.size() < 3 ? "kvctl help join, then kvctl replicas 3" : "kvctl replicas 3";
+  }
+  return fmt::format("three nodes and three replicas bear the loss of any one: {}", steps);
 }
 
 }  // namespace kvd::kvctl

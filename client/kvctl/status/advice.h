@@ -19,4 +19,10 @@ struct ClusterAdvice {
 // nullopt unless a node holds an upgrade open.
 [[nodiscard]] std::optional<ClusterAdvice> AdviceOnHeldUpgrade(const client::ClusterStatus& status);
 
+// nullopt unless the cluster has the nodes for three replicas, and is set to keep fewer.
+[[nodiscard]] std::optional<ClusterAdvice> AdviceOnFewReplicas(const client::ClusterStatus& status);
+
+// The next step of a cluster that has fewer than three replicas.
+[[nodiscard]] std::string HowToGetThreeReplicas(const client::ClusterStatus& status);
+
 }  // namespace kvd::kvctl

@@ -377,7 +377,7 @@ class Examiner {
                              outlook.any_stops_as_much ? "any node" : outlook.weakest,
                              outlook.stopped_with_it, outlook.partitions),
          .meaning = "their keys could then be neither read nor written",
-         .next = alone ? "three nodes and three replicas bear the loss of any one: kvctl help join"
+         .next = alone ? HowToGetThreeReplicas(found_.status)
                        : "bring the missing nodes back before you stop another one"});
   }
 
@@ -445,7 +445,7 @@ class Examiner {
     };
     if (status.replication < status.replication_wished) {
       add(Grade::kAdvice,
-          fmt::format("each key has {}, cluster.replication asks for {}",
+          fmt::format("each key has {}, the cluster asks for {}",
                       Plural(status.replication, "replica"), status.replication_wished),
           status.replication < 3 ? "the loss of one node stops the keys it holds"
                                  : "the cluster survives fewer failures than it should",

@@ -324,6 +324,13 @@ class HealthCheck {
     }
   }
 
+  // The ring then lists replicas that do not exist yet.
+  [[nodiscard]] bool IsRaisingReplicas() const {
+    return std::ranges::any_of(jobs_, [](const Job& job) {
+      return job.kind == JobKind::kReplicas && job.copies_left > 0;
+    });
+  }
+
   void SayWhatItMeans() {
     const std::string stalled = StalledWrites();
     const uint64_t unavailable = health_.partitions_unavailable;
@@ -335,7 +342,7 @@ class HealthCheck {
               : fmt::format(
                     "{} of {} partitions are served; keys in the others are refused (rc {})",
                     status_.partitions - unavailable, status_.partitions, code));
-    } else if (stalled.empty() && status_.replication > 1 &&
+    } else if (stalled.empty() && status_.replication > 1 && !IsRaisingReplicas() &&
                health_.nodes_up < status_.nodes.size()) {
       health_.meaning.push_back("every key is served" + WhatOneMoreFailureDoes());
     }
@@ -358,7 +365,7 @@ class HealthCheck {
     }
     if (status_.replication_wished > status_.replication) {
       health_.meaning.push_back(
-          fmt::format("each key has {}, cluster.replication asks for {}: that needs more nodes",
+          fmt::format("each key has {}, the cluster asks for {}: that needs more nodes",
                       Plural(status_.replication, "replica"), status_.replication_wished));
     }
     if (unwritable_ > 0) {
@@ -577,6 +584,9 @@ Health CheckSettings(const ClusterStatus& status) {
 
 Health DisplayedHealth(const ClusterStatus& status, const Ring* ring, std::span<const Job> jobs) {
   Health health = CheckHealth(status, ring, jobs);
+  if (health.state == Health::State::kHealthy) {
+    AddClusterAdvice(AdviceOnFewReplicas(status), health);
+  }
   AddClusterAdvice(AdviceOnHeldUpgrade(status), health);
   const Health other = CheckSettings(status);
   if (other.problems.empty()) return health;

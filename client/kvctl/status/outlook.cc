@@ -71,7 +71,7 @@ const client::Job* FindGrowth(std::span<const client::Job> jobs, uint64_t nodes,
     if (job.has_ended() || job.copies_left == 0) return false;
     const bool replaces =
         job.kind == client::JobKind::kRemove || job.kind == client::JobKind::kReplace;
-    return replaces ||
+    return replaces || job.kind == client::JobKind::kReplicas ||
            (job.kind == client::JobKind::kJoin && nodes < replication + job.nodes.size());
   });
   return it != jobs.end() ? &*it : nullptr;

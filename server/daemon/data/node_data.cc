@@ -67,8 +67,8 @@ Status NodeData::Explain(const Status& status) const {
       !topology
           ? fmt::format("check the disk. If each key has three replicas or more, {}. If not, {}",
                         anew, recover)
-      : topology->replication >= node::kReplicasToRenew ? "check the disk, then " + anew
-                                                        : recover;
+      : topology->AssuredReplication() >= node::kReplicasToRenew ? "check the disk, then " + anew
+                                                                 : recover;
   return MakeStatus(status.code(), fmt::format("{}; {}", Message(status), remedy));
 }
 
@@ -154,7 +154,7 @@ Status NodeData::OpenDatabases(bool was_clean) {
 bool NodeData::CanRunWithout(const Status& store) const {
   if (store.code() != StatusCode::kDataLoss) return false;
   const auto topology = ReadTopology();
-  return topology && topology->replication >= node::kReplicasToRenew &&
+  return topology && topology->AssuredReplication() >= node::kReplicasToRenew &&
          topology->Permits(Feature::kReplicaChecks) &&
          access((dir_->data_path() + "/CURRENT").c_str(), F_OK) == 0;
 }
@@ -210,6 +210,14 @@ StatusOr<node::Recovery> NodeData::Recover() {
 Status NodeData::CheckTopology(const topology::Topology& topology) const {
   KVD_RETURN_IF_ERROR(Annotate(topology::CheckTerms(TermsOf(setup_.file), topology), setup_.path));
   KVD_RETURN_IF_ERROR(CheckMembership(identity_, topology, *dir_));
+  if (const auto in_file = setup_.file.cluster.replication;
+      in_file && *in_file != topology.desired_replication) {
+    logger_.Write({LogLevel::kWarn,
+                   "daemon",
+                   "cluster.replication is ignored after the founding: correct the file, or change "
+                   "the cluster with kvctl replicas",
+                   {{"in_file", *in_file}, {"in_cluster", topology.desired_replication}}});
+  }
   if (topology::WasSalvaged(topology) && !setup_.file.cluster.id) {
     logger_.Write({LogLevel::kWarn,
                    "daemon",

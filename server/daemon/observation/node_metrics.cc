@@ -42,6 +42,8 @@ std::string_view NameOf(topology::JobKind kind) {
       return "replace";
     case topology::JobKind::kRebalance:
       return "rebalance";
+    case topology::JobKind::kReplication:
+      return "replicas";
   }
   return "unknown";
 }
@@ -149,7 +151,7 @@ void AddCounts(MetricsPage& page, const node::Counts& counts) {
 void AddJobs(MetricsPage& page, const NodeFacts& facts) {
   using enum topology::JobKind;
   using enum topology::JobState;
-  for (const auto kind : {kJoin, kLeave, kRemove, kReplace, kRebalance}) {
+  for (const auto kind : {kJoin, kLeave, kRemove, kReplace, kRebalance, kReplication}) {
     for (const auto state : {kRunning, kAborting}) {
       const auto found = facts.jobs.find({kind, state});
       AddGauge(page, "kvd_topology_jobs", "Changes of the cluster that are underway.",

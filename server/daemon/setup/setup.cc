@@ -24,6 +24,7 @@
 #include "server/daemon/setup/certificates.h"
 #include "server/daemon/setup/reach.h"
 #include "server/daemon/setup/rights.h"
+#include "server/storage/data_dir.h"
 
 namespace kvd::daemon {
 namespace {
@@ -103,6 +104,15 @@ Ended Ends(const ExitError& failure) {
           .error = several_lines ? failure.message : "kvd: " + failure.message + "\n"};
 }
 
+bool IsBoundToCluster(const NodeCommandLine& line, const config::ClusterFile& file,
+                      const std::string& path) {
+  const auto index = config::WhichNode(file, path, Here(line, file));
+  if (!index.ok()) return false;
+  const auto identity =
+      storage::PeekIdentity(config::Resolve(file, *index, line.overrides).data_dir);
+  return identity.ok() && identity->has_value() && !(*identity)->cluster_id.is_nil();
+}
+
 OrFailure<Loaded> LoadFile(const NodeCommandLine& line) {
   Loaded loaded;
   if (line.config_path) {
@@ -116,6 +126,12 @@ OrFailure<Loaded> LoadFile(const NodeCommandLine& line) {
   if (!text.ok()) return Misconfigured(Message(text.status()));
   loaded.text = *std::move(text);
   loaded.parsed = config::Parse(loaded.text, {.joins = !line.join.empty()});
+  if (loaded.parsed.file) return loaded;
+  // The file of a cluster that has shrunk may list too few nodes for its old cluster.replication.
+  config::ParseResult of_member = config::Parse(loaded.text, {.joins = true});
+  if (of_member.file && IsBoundToCluster(line, *of_member.file, loaded.path)) {
+    loaded.parsed = std::move(of_member);
+  }
   return loaded;
 }
 

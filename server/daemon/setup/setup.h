@@ -1,4 +1,4 @@
-// Everything that a process knows before it touches its data: the cluster file, and which of its
+// Everything that a process knows before it opens its data: the cluster file, and which of its
 // nodes this is. It reads the file and asks the machine for its names. Nothing is written.
 #pragma once
 

@@ -67,6 +67,17 @@ const topology::Job* FindArrival(const Change& change, const Topology& topology)
   return old != nullptr && job->Concerns(old->id) ? job : nullptr;
 }
 
+// Returns the newest job if it has set the same number of replicas, or nullptr. Such a job can be
+// done before a client has repeated its call.
+const topology::Job* FindFinished(const Change& change, const Topology& topology) {
+  const auto* set = std::get_if<SetReplicas>(&change);
+  if (set == nullptr || topology.jobs.empty()) return nullptr;
+  const topology::Job& job = topology.jobs.back();
+  const bool is_same =
+      job.kind == topology::JobKind::kReplication && job.replication_after == set->replicas;
+  return is_same && job.state == topology::JobState::kDone ? &job : nullptr;
+}
+
 using Wanted = std::variant<topology::Command, Refusal>;
 
 struct ToCommand {
@@ -102,6 +113,21 @@ struct ToCommand {
   }
   Wanted operator()(const Rebalance&) const {
     return topology::StartRebalance{.asked_by = asked_by};
+  }
+  Wanted operator()(const SetReplicas& set) const {
+    const auto is_silent = [this](const topology::Member& member) {
+      return silent.contains(member.id);
+    };
+    const auto away = std::ranges::find_if(topology.members, is_silent);
+    if (set.replicas < topology.replication && away != topology.members.end()) {
+      return Refusal{
+          .reason = Reason::kUnsafeChange,
+          .message = fmt::format(
+              "{} is silent, and fewer replicas might depend on it; start or remove it first",
+              away->card.name),
+          .metadata = {{"node", away->card.name}}};
+    }
+    return topology::StartReplication{set.replicas, set.accept_fewer_copies, asked_by};
   }
 };
 
@@ -306,6 +332,9 @@ AdminRequests::Outcome AdminRequests::Start(const StartChange& start, const Know
                                             const std::set<NodeId>& silent, Instant now) {
   const Topology& topology = known.topology;
   if (const topology::Job* job = FindArrival(start.change, topology)) {
+    return OnlyJob(*job, known, now);
+  }
+  if (const topology::Job* job = FindFinished(start.change, topology)) {
     return OnlyJob(*job, known, now);
   }
   const auto wanted = std::visit(ToCommand{topology, silent, start.asked_by}, start.change);

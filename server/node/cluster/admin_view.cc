@@ -151,7 +151,8 @@ JobView ViewOf(const topology::Job& job, const Topology& topology,
                .asked_by = job.asked_by,
                .copies = job.copies_to_add,
                .bytes_per_second = pace.bytes_per_second,
-               .age = pace.age};
+               .age = pace.age,
+               .replicas = job.replication_after};
   for (const NodeId node : job.nodes) view.nodes.push_back(NameIn(topology, node));
   if (progress) {
     view.copies = std::max(view.copies, progress->copies_left);

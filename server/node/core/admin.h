@@ -56,7 +56,15 @@ struct Rebalance {
   friend bool operator==(const Rebalance&, const Rebalance&) = default;
 };
 
-using Change = std::variant<JoinNode, LeaveNode, RemoveNode, ReplaceNode, Rebalance>;
+// See kvd.v1.ChangeRequest.SetReplicas.
+struct SetReplicas {
+  uint32_t replicas = 0;
+  bool accept_fewer_copies = false;
+
+  friend bool operator==(const SetReplicas&, const SetReplicas&) = default;
+};
+
+using Change = std::variant<JoinNode, LeaveNode, RemoveNode, ReplaceNode, Rebalance, SetReplicas>;
 
 struct PlanChange {
   Change change;
@@ -241,6 +249,7 @@ struct JobView {
   std::optional<Duration> left = {};
 
   std::string reason = {};  // Why the job makes no progress.
+  uint32_t replicas = 0;    // topology::Job::replication_after.
 
   friend bool operator==(const JobView&, const JobView&) = default;
 };

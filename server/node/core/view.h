@@ -52,7 +52,7 @@ struct ClusterView {
   uint32_t feature_level = kFeatureLevel;  // The cluster's level, or this node's until founded.
   uint32_t partitions = 0;
   uint32_t replication = 0;          // Replicas per key in the current ring.
-  uint32_t desired_replication = 0;  // Replicas per key that the cluster file asks for.
+  uint32_t desired_replication = 0;  // Replicas per key once there are enough nodes.
   topology::NodeCard self;
   std::vector<NodeView> nodes;  // Sorted by id, or by name before founding.
   uint32_t leaderless = 0;  // Partitions with a local replica and no owner, except in a handover.

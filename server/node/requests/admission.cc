@@ -186,6 +186,13 @@ Refusal UntilUpgraded(std::string_view name, Feature feature) {
           .metadata = {{"expected", fmt::to_string(static_cast<uint32_t>(feature))}}};
 }
 
+bool SetsReplicas(const Administer& asked) {
+  const auto* plan = std::get_if<PlanChange>(&asked.request);
+  const auto* start = std::get_if<StartChange>(&asked.request);
+  return (plan != nullptr && std::holds_alternative<SetReplicas>(plan->change)) ||
+         (start != nullptr && std::holds_alternative<SetReplicas>(start->change));
+}
+
 std::optional<Refusal> RefuseTooNewOfPort(const Operation& operation,
                                           const topology::Topology& topology) {
   if (!topology.Permits(Feature::kManyKeys) && CountItems(operation) > kMaxItems) {
@@ -218,6 +225,9 @@ std::optional<Refusal> RefuseTooNew(const Operation& operation,
   if (topology.feature_level == kFeatureLevel) return std::nullopt;
   if (auto refusal = RefuseTooNewOfPort(operation, topology)) return refusal;
   const auto* asked = std::get_if<Administer>(&operation);
+  if (asked != nullptr && SetsReplicas(*asked) && !topology.Permits(Feature::kReplicationJobs)) {
+    return UntilUpgraded("changes of the number of replicas", Feature::kReplicationJobs);
+  }
   if (asked != nullptr && asked->is_of_copies() && !topology.Permits(Feature::kCopyClaims)) {
     return UntilUpgraded("claims of copies", Feature::kCopyClaims);
   }
@@ -291,6 +301,7 @@ struct RefuseNamesOf {
     return RefuseName("zone", replace.zone, kLongest);
   }
   std::optional<Refusal> operator()(const Rebalance&) const { return std::nullopt; }
+  std::optional<Refusal> operator()(const SetReplicas&) const { return std::nullopt; }
 };
 
 std::optional<Refusal> RefuseNames(const Administer& asked) {

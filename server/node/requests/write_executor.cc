@@ -130,7 +130,8 @@ bool WriteExecutor::Admits(Ticket ticket, const Request& request,
 
 bool WriteExecutor::NeedsProbe(const KeyWrite& write) const {
   if (router_.damage().is_found()) return true;
-  if (write.action != KeyWrite::Action::kEdit || context_.topology->replication > 1) return false;
+  if (write.action != KeyWrite::Action::kEdit) return false;
+  if (context_.topology->AssuredReplication() > 1) return false;
   return std::ranges::any_of(ChangesOfStoredParts(write), [](const partition::PartChange& change) {
     return change.kind == partition::PartChange::Kind::kRemove;
   });

@@ -4,7 +4,7 @@ namespace kvd::resp {
 
 ClusterFacts FactsOf(const topology::Topology& topology, std::optional<bool> large_collections) {
   return {.partitions = topology.partitions(),
-          .replicas = static_cast<uint32_t>(topology.ring[0].size()),
+          .replicas = topology.AssuredReplication(),
           .has_key_tags = topology.key_tags,
           .has_reservations = topology.Permits(Feature::kReservations),
           .has_collections = topology.Permits(Feature::kCollections),

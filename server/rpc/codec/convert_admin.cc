@@ -25,6 +25,9 @@ std::optional<node::Change> ReadChange(const pb::ChangeRequest& in) {
           .node = in.replace().node(), .by = in.replace().by(), .zone = in.replace().zone()};
     case pb::ChangeRequest::kRebalance:
       return node::Rebalance{};
+    case pb::ChangeRequest::kReplicas:
+      return node::SetReplicas{.replicas = in.replicas().count(),
+                               .accept_fewer_copies = in.replicas().accept_fewer_copies()};
     case pb::ChangeRequest::CHANGE_NOT_SET:
       return std::nullopt;
   }
@@ -52,6 +55,10 @@ struct WriteChange {
     out.mutable_replace()->set_zone(replace.zone);
   }
   void operator()(const node::Rebalance&) const { out.mutable_rebalance(); }
+  void operator()(const node::SetReplicas& set) const {
+    out.mutable_replicas()->set_count(set.replicas);
+    out.mutable_replicas()->set_accept_fewer_copies(set.accept_fewer_copies);
+  }
 };
 
 std::optional<CopyClaim> ReadClaim(const pb::CopyClaim& in) {
@@ -153,7 +160,7 @@ Asked NoChange() {
 
 // The wire values equal those of the C++ enum. Returns nullopt for an unknown value.
 std::optional<topology::JobKind> ReadKind(pb::JobKind in) {
-  if (in < pb::JOB_KIND_JOIN || in > pb::JOB_KIND_REBALANCE) return std::nullopt;
+  if (in < pb::JOB_KIND_JOIN || in > pb::JOB_KIND_REPLICAS) return std::nullopt;
   return static_cast<topology::JobKind>(in);
 }
 static_assert(static_cast<int>(topology::JobKind::kJoin) == pb::JOB_KIND_JOIN);
@@ -161,6 +168,7 @@ static_assert(static_cast<int>(topology::JobKind::kLeave) == pb::JOB_KIND_LEAVE)
 static_assert(static_cast<int>(topology::JobKind::kRemove) == pb::JOB_KIND_REMOVE);
 static_assert(static_cast<int>(topology::JobKind::kReplace) == pb::JOB_KIND_REPLACE);
 static_assert(static_cast<int>(topology::JobKind::kRebalance) == pb::JOB_KIND_REBALANCE);
+static_assert(static_cast<int>(topology::JobKind::kReplication) == pb::JOB_KIND_REPLICAS);
 
 std::optional<node::JobStage> ReadStage(pb::JobState in) {
   if (in < pb::JOB_STATE_RUNNING || in > pb::JOB_STATE_ABORTED) return std::nullopt;
@@ -229,7 +237,8 @@ std::optional<node::JobView> ReadJob(const pb::Job& in) {
                     .bytes_left = in.bytes_left(),
                     .bytes_per_second = in.bytes_per_second(),
                     .age = FromMilliseconds(in.age_ms()),
-                    .reason = in.reason()};
+                    .reason = in.reason(),
+                    .replicas = in.replicas()};
   if (in.has_left_ms()) out.left = FromMilliseconds(in.left_ms());
   return out;
 }
@@ -245,6 +254,7 @@ void WriteJob(const node::JobView& in, pb::Job& out) {
   out.set_bytes_done(in.bytes_done);
   out.set_bytes_left(in.bytes_left);
   out.set_bytes_per_second(in.bytes_per_second);
+  out.set_replicas(in.replicas);
   out.set_age_ms(ToMilliseconds(in.age));
   if (in.left) out.set_left_ms(ToMilliseconds(*in.left));
   out.set_reason(in.reason);

@@ -187,6 +187,8 @@ const std::vector<Step>& Changes() {
       {"kvctl jobs 1 --abort", /*code=*/2},          // It has ended.
       {"kvctl jobs --node n4 --abort", /*code=*/3},  // Likewise.
       {"kvctl rebalance --plan"},
+      {"kvctl replicas 3 --plan"},
+      {"kvctl replicas 3 --yes --wait"},
       {"kvctl leave n2"},
       {"kvctl leave n2 --yes --wait", 0,
        [](Cluster& cluster) {

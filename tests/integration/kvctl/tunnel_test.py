@@ -63,6 +63,7 @@ COMMANDS = {
     "top": ("k top --count 1 >/dev/null", ""),
     "jobs": ("k jobs --watch >/dev/null", ""),
     "rebalance": ("k rebalance --wait --yes >/dev/null", ""),
+    "replicas": ("k replicas 2 --plan -o json", '.*"plan":"replicas".*'),
     "maintenance": ("k -q maintenance n1; until far status | grep 'n1 is in'; do :; done; "
                     "k -q maintenance n1 --end", " *n1 is in maintenance for another .*"),
     "ping": ("k ping n1 -o json", ".*FAR_NODE.*"),

@@ -98,6 +98,12 @@ TEST_F(DiagnosisTest, AHeldUpgradeNamesItsNodesAndHowToFinishIt) {
   EXPECT_THAT(On("upgrade").next, HasSubstr("without KVD_MAX_FEATURE_LEVEL"));
 }
 
+TEST_F(DiagnosisTest, OneReplicaOnThreeNodesIsNotMendedByAJoin) {
+  found_.status.replication = found_.status.replication_wished = found_.ring->replication = 1;
+  for (auto& partition : found_.ring->partitions) partition.replicas = {partition.owner};
+  EXPECT_THAT(On("majority").next, ::testing::EndsWith(": kvctl replicas 3"));
+}
+
 TEST_F(DiagnosisTest, SettingsBeyondAMemoryLimitGetAdvice) {
   auto& nodes = found_.status.nodes;
   for (client::NodeStatus& node : nodes) node.load->memory_needed_bytes = 900;

@@ -115,7 +115,7 @@ TEST(RenderStatusTest, FewerReplicasThanAskedForAreShown) {
   status.replication_wished = 3;
   EXPECT_EQ(CheckHealth(status).state, Health::State::kHealthy);
   EXPECT_THAT(Text(status, /*jobs=*/0),
-              HasSubstr("each key has 1 replica, cluster.replication asks for 3: that needs more "
+              HasSubstr("each key has 1 replica, the cluster asks for 3: that needs more "
                         "nodes"));
 }
 

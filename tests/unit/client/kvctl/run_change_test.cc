@@ -131,6 +131,19 @@ TEST_F(RunChangeTest, ChangeIsAskedForAsItWasSaid) {
   EXPECT_THAT(admin().asker(), StartsWith("alice@"));
 }
 
+TEST_F(RunChangeTest, ReplicasAreSetToAnotherNumberAndYesIsNoConsentToFewer) {
+  for (const char* wrong : {"0", "8", "4294967299", "three"}) {
+    EXPECT_EQ(Do({"replicas", wrong, "--yes"}), ExitCode::kUsage) << wrong;
+  }
+  EXPECT_EQ(Do({"replicas", "3", "--yes"}), ExitCode::kDone);
+  EXPECT_THAT(console_.err, HasSubstr("nothing to do"));
+  EXPECT_EQ(Do({"replicas", "2", "--yes"}), ExitCode::kDone);
+  EXPECT_EQ(Do({"replicas", "1", "--yes", "--accept-fewer-replicas"}), ExitCode::kDone);
+  EXPECT_THAT(Started(),
+              ElementsAre("StartChange replicas { count: 2 }",
+                          "StartChange replicas { count: 1 accept_fewer_copies: true }"));
+}
+
 TEST_F(RunChangeTest, ARingThatIsEvenNeedsNoRebalance) {
   admin().PlanNothing();
   EXPECT_EQ(Do({"rebalance", "--yes"}), ExitCode::kDone);

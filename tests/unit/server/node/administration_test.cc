@@ -75,6 +75,34 @@ TEST_F(AdministrationTest, ANodeThatLeavesIsNoMemberWhenItsJobIsDone) {
   EXPECT_NE(world_.at(kN4).topology()->FindRemoved(topology::UuidOf(2)), nullptr);
 }
 
+TEST_F(AdministrationTest, AKeyOutlivesChangesOfTheNumberOfReplicasAndThenTwoNodes) {
+  const std::string key = world_.KeyOf(kN1);
+  ASSERT_THAT(world_.InTime(world_.Put(kN1, key, "v")), StartsWith("written"));
+  world_.Pass(1s);
+  for (const uint32_t replicas : {1U, 5U}) {
+    const StartChange start{SetReplicas{replicas, true}, "me"};
+    const JobId job = JobTold(Ask(kN4, start)).id;
+    (void)world_.PassUntil(
+        [&] { return JobTold(Ask(kN5, ListJobs{.job = job})).stage == JobStage::kDone; }, 120s);
+    EXPECT_EQ(JobTold(Ask(kN4, start)).id, job) << "a late retry";
+    EXPECT_EQ(world_.at(kN4).ViewCluster(world_.now()).desired_replication, replicas);
+  }
+  world_.Kill(kN1);
+  world_.Kill(kN2);
+  world_.Pass(5s);
+  EXPECT_THAT(world_.InTime(world_.Get(kN5, key)), StartsWith("found \"v\""));
+}
+
+TEST_F(AdministrationTest, FewerReplicasNeedAllNodesUpAndUpgraded) {
+  const StartChange start{SetReplicas{1, true}, "me"};
+  world_.Pass(1s);
+  world_.Kill(kN5);
+  world_.Pass(5s);
+  EXPECT_THAT(world_.InTime(Ask(kN1, start)), HasSubstr("n5 is silent"));
+  World mixed(World::Options{.old_nodes = 1});
+  EXPECT_THAT(mixed.InTime(mixed.Call(kN1, Administer{start})), HasSubstr("finish the upgrade"));
+}
+
 TEST_F(AdministrationTest, TheClusterSettlesUntilEveryNodeKnowsOfARemoval) {
   const NodeId late = Other();
   const auto knows = [&](NodeId node) { return world_.at(node).topology()->Find(kN2) == nullptr; };

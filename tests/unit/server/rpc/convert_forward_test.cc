@@ -86,7 +86,7 @@ node::GroupView SomeGroup() {
 
 node::JobView SomeJob() {
   return {.id = topology::JobId{3},
-          .kind = topology::JobKind::kRebalance,
+          .kind = topology::JobKind::kReplication,
           .stage = node::JobStage::kAborted,
           .nodes = {"n1", "n2"},
           .asked_by = "me",
@@ -97,7 +97,8 @@ node::JobView SomeJob() {
           .bytes_per_second = 5,
           .age = 4ms,
           .left = 3ms,
-          .reason = "n2 is silent"};
+          .reason = "n2 is silent",
+          .replicas = 2};
 }
 
 std::vector<node::Operation> Operations() {
@@ -127,6 +128,7 @@ std::vector<node::Operation> Operations() {
           node::StartChange{node::RemoveNode{.node = "n1", .accept_fewer_copies = true}, ""}),
       AdministerOf(node::StartChange{node::ReplaceNode{"n1", "n4", "z"}, "me"}),
       AdministerOf(node::PlanChange{node::Rebalance{}}),
+      AdministerOf(node::PlanChange{node::SetReplicas{2, true}}),
       AdministerOf(node::ListGroups{}),
       AdministerOf(node::ClaimCopy{{"a", Uuid{{1}}, "\xff", {{Uuid{{2}}, "a\xff"}}}, true}),
       AdministerOf(node::ListCopyClaims{}),
@@ -287,7 +289,7 @@ TEST(ConvertForwardTest, AChangeOfUnknownKindDropsTheFrame) {
 
 TEST(ConvertForwardTest, AJobOfUnknownKindOrStateDropsTheFrame) {
   peer_pb::Frame kind = OnWire({.id = 6, .result = node::Jobs{{SomeJob()}}});
-  kind.mutable_replies(0)->mutable_jobs()->mutable_jobs(0)->set_kind(static_cast<pb::JobKind>(6));
+  kind.mutable_replies(0)->mutable_jobs()->mutable_jobs(0)->set_kind(static_cast<pb::JobKind>(7));
   EXPECT_FALSE(FromProto(kind));
   peer_pb::Frame role = OnWire({.id = 6, .result = node::Groups{{SomeGroup()}}});
   role.mutable_replies(0)->mutable_groups()->mutable_groups(0)->mutable_copies(1)->clear_role();

@@ -276,7 +276,7 @@ TEST(TopologyCodecTest, StatesOfLaterReleasesAreRefused) {
   topology.members[0].state = MemberState{4};
   EXPECT_THAT(Contradiction(topology), HasSubstr("fields"));
   topology = Small();
-  topology.jobs[0].kind = JobKind{6};
+  topology.jobs[0].kind = JobKind{7};
   EXPECT_THAT(Contradiction(topology), HasSubstr("fields"));
   topology = Small();
   topology.jobs[0].state = JobState{0};

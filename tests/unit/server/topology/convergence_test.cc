@@ -118,6 +118,16 @@ TEST_F(ConvergenceTest, AbortedLeaveTakesBackWhatHadGone) {
   EXPECT_EQ(cluster.topology().members.size(), 4U);
 }
 
+TEST_F(ConvergenceTest, TheNumberOfReplicasFallsAndRises) {
+  Cluster cluster = Settled(5);
+  for (const uint32_t replicas : {1U, 5U, 2U, 3U}) {
+    ASSERT_TRUE(cluster.Ask(StartReplication{replicas, true, "ops"}));
+    Settle(cluster);
+    EXPECT_EQ(cluster.topology().replication, replicas);
+    EXPECT_EQ(cluster.topology().jobs.back().state, JobState::kDone);
+  }
+}
+
 // --- Everything at once.
 
 NodeId AnyNode(const Cluster& cluster, Random& random) {

@@ -31,7 +31,7 @@ NodeId DrawNode(Random& random, const Topology& topology) {
 Command DrawCommand(Random& random, const Topology& topology) {
   const NodeId node = DrawNode(random, topology);
   const JobId job{random.Between(1, topology.next_job.value)};
-  switch (random.Below(13)) {
+  switch (random.Below(14)) {
     case 0:
       return StartLeave{node, random.Chance(500'000), "ops"};
     case 1:
@@ -56,6 +56,9 @@ Command DrawCommand(Random& random, const Topology& topology) {
       return StartAbort{job};
     case 11:
       return RaiseLevel{static_cast<uint32_t>(random.Between(0, kFeatureLevel + 1))};
+    case 12:
+      return StartReplication{static_cast<uint32_t>(random.Below(9)), random.Chance(800'000),
+                              "ops"};
     default:
       return AddMembers{{DrawCard(random), DrawCard(random)}, "ops"};
   }

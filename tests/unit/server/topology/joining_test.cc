@@ -62,6 +62,14 @@ TEST_F(JoiningTest, ANodeThatWasToldToJoinAsksAndIsAnnounced) {
   EXPECT_TRUE(world_.DiskBindingOf("n4").cluster_id.is_nil()) << "it is not bound by asking";
 }
 
+TEST_F(JoiningTest, TheNumberOfReplicasInItsFileDoesNotMatter) {
+  world_.Add(4, {1});
+  world_.options("n4").terms.replication = 1;
+  world_.Start("n4");
+  world_.Run(10);
+  EXPECT_THAT(Announced(), ElementsAre(CardOf(4)));
+}
+
 TEST_F(JoiningTest, ANodeThatIsTakenInBindsItselfAndStoresTheTopology) {
   StartWithJoin(4);
   world_.Run();

@@ -136,9 +136,15 @@ TEST(CheckTermsTest, DifferencesAreRefusedNamingBothValues) {
   terms.partitions = 64;
   EXPECT_THAT(Said(terms),
               AllOf(HasSubstr("cluster.partitions"), HasSubstr("64"), HasSubstr("16")));
-  terms = TermsOf(3);
+}
+
+TEST(CheckTermsTest, ReplicationMustMatchOnlyWhileItCannotChange) {
+  ClusterTerms terms = TermsOf(3);
   terms.replication = 5;
-  EXPECT_EQ(Said(terms),
+  Topology topology = Founded(3);
+  EXPECT_TRUE(CheckTerms(terms, topology).ok());
+  topology.feature_level = 7;
+  EXPECT_EQ(Message(CheckTerms(terms, topology)),
             "cluster.replication is 5 in the cluster file and 3 in the founded cluster; it is "
             "fixed at founding: correct the file");
 }
