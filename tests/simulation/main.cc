@@ -39,14 +39,15 @@ int Report(const SweepReport& report, const SweepOptions& options) {
     std::printf("%s\n", Line(failure, options).c_str());
   }
   if (options.from != options.to) {
-    std::printf("%s\n",
-                fmt::format("{} seeds, {} failed; {} operations done, {} refused, {} of "
-                            "unknown outcome; {} transactions; {} parts; {} events; "
-                            "{} jobs; {} steps; {} processes; {} histories too hard to judge",
-                            report.runs, report.failures.size(), report.done, report.refused,
-                            report.open, report.transactions, report.parts, report.events,
-                            report.jobs, report.steps, report.processes, report.too_hard)
-                    .c_str());
+    std::printf("%s\n", fmt::format("{} seeds, {} failed; {} operations done, {} refused, {} of "
+                                    "unknown outcome; {} transactions; {} parts; {} events; "
+                                    "{} jobs; {} steps; {} changes of replication; "
+                                    "{} processes; {} histories too hard to judge",
+                                    report.runs, report.failures.size(), report.done,
+                                    report.refused, report.open, report.transactions, report.parts,
+                                    report.events, report.jobs, report.steps,
+                                    report.replication_changes, report.processes, report.too_hard)
+                            .c_str());
   }
   return report.failures.empty() ? 0 : static_cast<int>(report.failures.front().failure.kind);
 }

@@ -342,6 +342,7 @@ class Simulation {
     report.events = watchers_.events();
     report.jobs = redis_.popped();
     report.steps = oracle_.steps();
+    report.replication_changes = ledger_.replication_changes();
     report.failure = world_.failure();
     report.digest = world_.digest();
     return report;

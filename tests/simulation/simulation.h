@@ -41,6 +41,7 @@ struct RunReport {
   uint32_t events = 0;        // That watchers have received.
   uint32_t jobs = 0;          // That Redis clients have popped.
   uint32_t steps = 0;         // Changes of a group's members.
+  uint32_t replication_changes = 0;
   uint32_t processes = 0;
   uint32_t too_hard = 0;  // Histories of keys that were not judged to the end.
 };

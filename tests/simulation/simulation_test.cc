@@ -53,6 +53,14 @@ TEST_P(SeedsTest, AreCleanWhileNodesComeAndGo) {
   EXPECT_GT(report.steps, report.runs * 3);
 }
 
+TEST_P(SeedsTest, AreCleanWhileTheNumberOfReplicasChanges) {
+  const SweepReport report = SweepCleanly({.from = GetParam().from / 5 + 1,
+                                           .to = GetParam().to / 5,
+                                           .nemesis = NemesisKind::kMembers,
+                                           .fault = "replication"});
+  EXPECT_GT(report.replication_changes, 0U);
+}
+
 TEST_P(SeedsTest, AreCleanWithTheRedisPort) {
   const SweepOptions options{
       .from = GetParam().from / 3 + 1, .to = GetParam().to / 3, .has_redis = true};

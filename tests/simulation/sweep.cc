@@ -24,6 +24,7 @@ struct SeedMessage {
   uint32_t open = 0;
   uint32_t refused = 0;
   uint32_t steps = 0;
+  uint32_t replication_changes = 0;
   uint32_t transactions = 0;
   uint32_t parts = 0;
   uint32_t events = 0;
@@ -73,6 +74,7 @@ SeedMessage MessageOf(uint64_t seed, const RunReport& report) {
                       .open = report.open,
                       .refused = report.refused,
                       .steps = report.steps,
+                      .replication_changes = report.replication_changes,
                       .transactions = report.transactions,
                       .parts = report.parts,
                       .events = report.events,
@@ -104,6 +106,7 @@ void Add(const SeedMessage& message, SweepReport& report) {
   report.open += message.open;
   report.refused += message.refused;
   report.steps += message.steps;
+  report.replication_changes += message.replication_changes;
   report.transactions += message.transactions;
   report.parts += message.parts;
   report.events += message.events;

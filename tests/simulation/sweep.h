@@ -36,6 +36,7 @@ struct SweepReport {
   uint64_t open = 0;
   uint64_t refused = 0;
   uint64_t steps = 0;
+  uint64_t replication_changes = 0;
   uint64_t transactions = 0;
   uint64_t parts = 0;
   uint64_t events = 0;

@@ -22,6 +22,7 @@ void Operator::Start() {
   ActLater();
   TendLater();
   if (around_.swarm.disk_changes_every > Duration::zero()) ReplaceDisksLater();
+  if (around_.swarm.replication_changes_every > Duration::zero()) ChangeReplicationLater();
 }
 
 void Operator::Stop() {
@@ -124,17 +125,45 @@ bool Operator::SaysThatItIsWhole(const Machine& machine) const {
                              [](const node::Check& check) { return check.wrong.empty(); });
 }
 
+void Operator::ChangeReplicationLater() {
+  around_.world.After(around_.swarm.replication_changes_every, [this] {
+    if (stopped_) return;
+    World& world = around_.world;
+    const auto replicas =
+        static_cast<uint32_t>(world.random().Between(around_.swarm.min_replication, 5));
+    Ask([replicas] {
+      return node::Administer{node::StartChange{node::SetReplicas{replicas, true}, "operator"}};
+    });
+    if (world.random().Chance(300'000)) {
+      world.After(world.Between(Duration::zero(), std::chrono::seconds(1)),
+                  [this] { AbortReplicationJob(); });
+    }
+    ChangeReplicationLater();
+  });
+}
+
+void Operator::AbortReplicationJob() {
+  const auto& newest = around_.ledger.newest();
+  const topology::Job* job = newest ? newest->FindReplicationJob() : nullptr;
+  if (stopped_ || job == nullptr) return;
+  Ask([id = job->id] { return node::Administer{node::AbortJob{id}}; });
+}
+
+bool Operator::MayLoseDiskOf(const Machine& machine) const {
+  return around_.swarm.min_replication >= 3 && around_.consensus.CanDoWithout(machine.host());
+}
+
 void Operator::Act() {
   const uint64_t dice = around_.world.random().Below(100);
   if (dice < 30) return Admit();
   if (dice < 60) return TakeAway();
   if (dice < 70) return MoveOne();
   if (dice < 80) return PutBack();
-  AskForSomething();
+  Ask([this] { return DrawRequest(); });
 }
 
 // Whatever is asked is safe, or refused; what comes of it, the ledger tells.
-void Operator::AskForSomething() {
+void Operator::Ask(const std::function<node::Administer()>& draw_request) {
   Machine* machine = AnyWhere([](const Machine& each) { return !each.is_off(); });
   if (machine == nullptr || machine->process() == nullptr) return;
   const auto judge = [this](const std::optional<node::Answer>& answer) {
@@ -142,7 +171,7 @@ void Operator::AskForSomething() {
     if (refusal == nullptr || refusal->reason != Reason::kInternal) return;
     around_.world.Fail(FailureKind::kWrong, "an operator is told: " + refusal->message);
   };
-  machine->process()->Call(DrawRequest(), std::chrono::seconds(5), judge);
+  machine->process()->Call(draw_request(), std::chrono::seconds(5), judge);
 }
 
 node::Administer Operator::DrawRequest() {
@@ -233,7 +262,7 @@ void Operator::TakeAway() {
 
 void Operator::BringBack(Machine& machine) {
   Random& random = around_.world.random();
-  if (around_.consensus.CanDoWithout(machine.host()) && random.Chance(500'000)) {
+  if (MayLoseDiskOf(machine) && random.Chance(500'000)) {
     if (const auto remembered = RememberedOf(machine); machine.IsCopyBefore(remembered)) {
       machine.RollBack(remembered);
     } else {
@@ -271,7 +300,7 @@ Machine::Remembered Operator::RememberedOf(const Machine& machine) const {
 void Operator::PutBack() {
   Machine* machine = AnyWhere([this](const Machine& each) {
     return each.runs() && !each.is_rolled_back() && StandingOf(each) == Standing::kMember &&
-           each.IsCopyBefore(RememberedOf(each)) && around_.consensus.CanDoWithout(each.host());
+           each.IsCopyBefore(RememberedOf(each)) && MayLoseDiskOf(each);
   });
   if (machine == nullptr) return;
   const Machine::Remembered remembered = RememberedOf(*machine);

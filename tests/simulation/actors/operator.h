@@ -8,6 +8,8 @@
 // In some seeds disks are replaced one after the other, each as soon as every node says that it is
 // whole, as /readyz does. Nothing else is asked: that has to be enough.
 //
+// In others the number of replicas changes again and again, and some of these jobs are aborted.
+//
 // An operator is careful: no other disk is lost or rolled back as long as that could cost a group
 // its majority, or nobody would notice, and nobody moves before the cluster knows where the last
 // one that moved is. Who says that it has to start empty is emptied, and so is a disk that was
@@ -63,7 +65,10 @@ class Operator {
   void ReplaceSomeDisk();
   [[nodiscard]] bool SaysThatItIsWhole(const Machine& machine) const;
   [[nodiscard]] Machine::Remembered RememberedOf(const Machine& machine) const;
-  void AskForSomething();
+  void ChangeReplicationLater();
+  void AbortReplicationJob();
+  [[nodiscard]] bool MayLoseDiskOf(const Machine& machine) const;
+  void Ask(const std::function<node::Administer()>& draw_request);
   [[nodiscard]] node::Administer DrawRequest();
   [[nodiscard]] Standing StandingOf(const Machine& machine) const;
   [[nodiscard]] bool IsFounder(const Machine& machine) const;

@@ -54,6 +54,10 @@ void Ledger::Decided(const std::string& record) {
   const Epoch last = newest_ ? newest_->epoch : topology::kFoundingEpoch;
   const Epoch epoch = topology->epoch;
   if (epoch.value == last.value + 1) {
+    const auto& before = newest_ ? newest_ : founded_;
+    if (before && before->desired_replication != topology->desired_replication) {
+      ++replication_changes_;
+    }
     newest_ = *std::move(topology);
     for (const topology::Removed& removed : newest_->removed) {
       if (removed.at == epoch) consensus_.Removed(removed.id);

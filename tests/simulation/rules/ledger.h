@@ -47,6 +47,9 @@ class Ledger {
   // The newest topology that was decided; nullopt: the one of the founding, or none.
   [[nodiscard]] const std::optional<topology::Topology>& newest() const { return newest_; }
 
+  // How often the desired number of replicas has changed.
+  [[nodiscard]] uint32_t replication_changes() const { return replication_changes_; }
+
   // As the cluster was founded. Until then everything is in partition 0, where nothing is written.
   [[nodiscard]] KeyPlacement key_placement() const {
     return founded_ ? founded_->key_placement() : KeyPlacement{};
@@ -66,6 +69,7 @@ class Ledger {
   std::map<Epoch, std::string> topologies_;  // As bytes: that of the founding, and decided ones.
   std::optional<topology::Topology> founded_;
   std::optional<topology::Topology> newest_;
+  uint32_t replication_changes_ = 0;
   std::map<HostId, Epoch> epochs_;
   std::map<HostId, topology::Binding> bound_;
 };

@@ -133,6 +133,14 @@ void DrawDiskChanges(Draw& draw, Swarm& swarm) {
   swarm.disk_changes_every = draw.Between(milliseconds(50), seconds(2));
 }
 
+// A disk is replaced as soon as all nodes are ready, which they also are while replicas are
+// dropped.
+void DrawReplicationChanges(Draw& draw, Swarm& swarm) {
+  if (!swarm.operations.strikes() || swarm.disk_changes_every > Duration::zero()) return;
+  swarm.replication_changes_every = draw.Between(seconds(1), seconds(10));
+  if (swarm.replication < 3 || swarm.nodes < 4 || draw.Coin()) swarm.min_replication = 1;
+}
+
 void DrawTags(Draw& /*draw*/, Swarm& swarm) {
   swarm.tagged_keys = true;
 }
@@ -187,6 +195,7 @@ constexpr std::array kFaults = {
     Fault{"overload", DrawOverload},
     Fault{"distance", DrawDistance},
     Fault{"disk-changes", DrawDiskChanges},
+    Fault{"replication", DrawReplicationChanges},
     Fault{"tags", DrawTags},
     Fault{"expiry", DrawExpiry},
     Fault{"wrong-clocks", DrawWrongClocks},

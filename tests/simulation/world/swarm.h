@@ -114,6 +114,11 @@ struct Swarm {
   // zero: never.
   Duration disk_changes_every{};
 
+  // How often the operator asks for another number of replicas, zero: never; and the least that he
+  // asks for. Below three he loses no disk, because a change in flight may come to depend on it.
+  Duration replication_changes_every{};
+  uint32_t min_replication = 3;
+
   // The clients.
   Duration think_max{};
   Duration budget_max{};
@@ -156,7 +161,7 @@ struct SwarmOptions {
 
 // Faults that are drawn for themselves, so that one more changes no seed that is without it:
 // "pair-cuts", "overload", "distance", "disk-changes", "tags", "expiry", "wrong-clocks",
-// "aged", "readiness", "damage", "slow-disks".
+// "aged", "readiness", "damage", "slow-disks", "replication".
 [[nodiscard]] std::vector<std::string> FaultNames();
 
 // A rule that is broken on purpose: by the driver, or in a room itself. A rig that does not
