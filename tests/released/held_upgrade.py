@@ -1,0 +1,60 @@
+"""The drill of a held upgrade: upgrade all nodes, write, and go back. Then upgrade for good."""
+
+import json
+import re
+from pathlib import Path
+
+from cluster import await_that
+from machines import Machines
+from manual import procedures
+from workload import Workload
+
+
+def level_of(cluster: Machines) -> int:
+    return json.loads(cluster.follow("kvctl ping -o json", "n1").splitlines()[0])["feature_level"]
+
+
+def write_while_held(cluster: Machines) -> None:
+    """The new release writes data files, and refuses what the old one could not read."""
+    await_that("status says that all nodes hold the upgrade",
+               lambda: re.search("upgrade is held .* by n1, n2, n3",
+                                 cluster.follow("kvctl status || :", "n1")))
+    cluster.follow("for n in $(seq 20); do seq 30000 | kvctl put held-$n -; done", "n1")
+    refusal = cluster.follow("! kvctl replicas 2 --accept-fewer-replicas --yes", "n1")
+    assert "finish the upgrade" in refusal, refusal
+
+
+def drill(cluster: Machines) -> None:
+    hold, go_back, finish = procedures("deploy/operations.md")["Hold an upgrade open"]
+    level = level_of(cluster)
+    workload = Workload()
+
+    def roll(recipe: str) -> None:
+        with workload.running(*map(cluster.resp, cluster.nodes)):
+            for node in cluster.nodes:
+                cluster.follow(recipe, node)
+                workload.await_progress()
+        workload.check(cluster.resp("n1"))
+
+    roll(hold)
+    write_while_held(cluster)
+    roll(go_back)
+    assert level_of(cluster) == level
+    cluster.follow('test "$(kvctl get held-1)" = "$(seq 30000)"\nkvctl verify', "n1")
+    roll(hold)
+    roll(finish)
+    await_that("the level rises when the upgrade is finished", lambda: level_of(cluster) > level)
+
+
+def check_held_upgrade(old: Path, new: Path, folder: Path) -> None:
+    """`old` has the feature level that the manual's recipe names."""
+    cluster = Machines(folder, old, {"./kvd_*.deb": new, "./old/kvd_*.deb": old},
+                       "storage: { write_buffer: 1MiB }")
+    try:
+        cluster.start_all(old / "kvd")
+        drill(cluster)
+    except (SystemExit, AssertionError):
+        cluster.show_logs()
+        raise
+    finally:
+        cluster.end()
