@@ -65,6 +65,7 @@ enum class Feature : uint32_t {
   kSharedMaster = 8,       // In a cluster founded with it, Sentinels name one master by default.
   kAccessInBackups = 8,    // The manifest of a backup may hold the access policy.
   kReplicationJobs = 8,    // A job may change the number of replicas.
+  kStandby = 8,            // The topology holds standbys, and the system group their progress.
   kMixedShards = 8,        // An echoed heartbeat counts although the nodes differ in their shards.
 };
 

@@ -37,6 +37,10 @@ struct ActionOf {
     return abort.job.value == 0 ? "withdraw " + abort.node
                                 : "abort job " + std::to_string(abort.job.value);
   }
+  Action operator()(const node::SetStandby& set) const {
+    return (set.standby.is_promoted ? "promote a standby of " : "keep a standby of ") +
+           set.standby.source_name;
+  }
   Action operator()(const node::SetMaintenance& set) const {
     if (set.duration == Duration::zero()) return "end maintenance of " + set.node;
     return "maintenance of " + set.node + " for " +
@@ -50,6 +54,7 @@ struct ActionOf {
   Action operator()(const node::ListJobs&) const { return {}; }
   Action operator()(const node::ListGroups&) const { return {}; }
   Action operator()(const node::ClaimCopy&) const { return {}; }
+  Action operator()(const node::StandbyProgress&) const { return {}; }
   Action operator()(const node::ListCopyClaims&) const { return {}; }
   Action operator()(const node::VerifyPartition&) const { return {}; }
 };

@@ -31,6 +31,16 @@ struct AccessRequestOf {
     range = KeyRange::OfPrefix(list.prefix);
     return {.what = "copy from", .needs = kRead, .range = &range};
   }
+  AccessRequest operator()(const node::SetStandby& set) const {
+    if (set.standby.is_promoted) return {"promote a standby", kAdmin};
+    range = KeyRange::OfPrefix(set.standby.prefix);
+    return {.what = "copy to", .needs = kWrite, .range = &range};
+  }
+  AccessRequest operator()(const node::StandbyProgress& progress) const {
+    if (!progress.complete_at) return {"look at a standby", {}};
+    range = KeyRange::OfPrefix(progress.prefix);
+    return {.what = "copy to", .needs = kWrite, .range = &range};
+  }
   AccessRequest operator()(const node::ListJobs&) const { return {"list jobs", {}}; }
   AccessRequest operator()(const node::ListGroups&) const { return {"look at replicas", {}}; }
   AccessRequest operator()(const node::VerifyPartition&) const {

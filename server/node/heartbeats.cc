@@ -11,12 +11,12 @@ namespace {
 
 // The fields that peers act on. A change in them is sent even during a heartbeat pause.
 auto NewsIn(const Heartbeat& heartbeat) {
-  return std::tuple(heartbeat.draining, heartbeat.unfit, heartbeat.weakened,
-                    heartbeat.takes_up_to.has_value(), heartbeat.load.disk_stalled,
-                    heartbeat.load.disk_full, heartbeat.load.damaged,
-                    IsCaughtUp(heartbeat.load.lag), heartbeat.watched, heartbeat.load.locks.is_used,
-                    heartbeat.load.locks.oldest >= std::chrono::seconds(1),
-                    heartbeat.load.configured, heartbeat.load.damage, heartbeat.load.sentinel);
+  return std::tuple(
+      heartbeat.draining, heartbeat.unfit, heartbeat.weakened, heartbeat.takes_up_to.has_value(),
+      heartbeat.load.disk_stalled, heartbeat.load.disk_full, heartbeat.load.damaged,
+      IsCaughtUp(heartbeat.load.lag), heartbeat.watched, heartbeat.load.locks.is_used,
+      heartbeat.load.locks.oldest >= std::chrono::seconds(1), heartbeat.load.configured,
+      heartbeat.load.damage, heartbeat.load.sentinel, heartbeat.load.standby_revision);
 }
 
 Configured AsReported(Configured configured, const Context& context) {
@@ -96,6 +96,7 @@ Heartbeat Heartbeats::Make(NodeId peer, Instant now) const {
 
 Load Heartbeats::LoadAt(Instant now) const {
   const topology::Disk& disk = disk_.disk();
+  const topology::Topology* stored = context_.topology;
   return {.keys = replicas_ ? replicas_->CountKeys() : 0,
           .disk_bytes = disk_.used_bytes(),
           .lag = peers_ && context_.shard.is_first() ? peers_->OwnLag() : raft::Lag{},
@@ -112,7 +113,8 @@ Load Heartbeats::LoadAt(Instant now) const {
           .configured = AsReported(configured_, context_),
           .damage = damage_.Report(),
           .catch_up_bytes_per_second = catch_up_.BytesPerSecond(),
-          .sentinel = sentinel_};
+          .sentinel = sentinel_,
+          .standby_revision = stored != nullptr ? stored->standbys.revision : 0};
 }
 
 // Uses the count that this shard last sent to its peers, not a fresh one, so that all nodes show

@@ -94,6 +94,8 @@ ClusterView NodeParts::ViewCluster(Instant now) const {
   view.halted = system_client.halted();
   view.settling = leadership.IsSettling(now) || membership.IsRemovalSpreading();
   view.first_index = topology->first_index;
+  view.standbys = topology->standbys.entries;
+  view.standby_revision = topology->standbys.revision;
   view.clock = clocks.Of(context.self).value_or(0);
   view.max_key_bytes = admission.limits().max_key_bytes;
   view.max_value_bytes = admission.limits().max_value_bytes;

@@ -37,6 +37,9 @@ struct Command {
   // client needs no rights.
   uint32_t access_revision = 0;
 
+  // In a request, never in the log: the copy that writes a standby (common/standby.h). 0: none.
+  uint64_t copy_id = 0;
+
   // In a request, never in the log: the age of the reservation whose turn this batch takes.
   Age reservation = {};
 

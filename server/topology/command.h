@@ -148,6 +148,13 @@ struct ChangeAccess {
   friend bool operator==(const ChangeAccess&, const ChangeAccess&) = default;
 };
 
+// Replaces the standbys by a result of WithStandby().
+struct ChangeStandbys {
+  Standbys standbys;
+
+  friend bool operator==(const ChangeStandbys&, const ChangeStandbys&) = default;
+};
+
 // Sets Member::maintenance_until. Moves no replicas.
 struct ChangeMaintenance {
   NodeId node;
@@ -159,6 +166,6 @@ struct ChangeMaintenance {
 using Command = std::variant<AddMembers, StartLeave, StartRemove, StartReplace, ReplaceWiped,
                              StartRebalance, StartReplication, NoteCard, SetVoters, FinishJoin,
                              FinishRemoval, FinishJob, StartAbort, RaiseLevel, StartRenewal,
-                             CancelRenewal, ChangeAccess, ChangeMaintenance>;
+                             CancelRenewal, ChangeAccess, ChangeMaintenance, ChangeStandbys>;
 
 }  // namespace kvd::topology

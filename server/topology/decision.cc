@@ -447,6 +447,13 @@ Decision Apply(const Topology& now, Index /*at*/, const ChangeAccess& command) {
   return next;
 }
 
+Decision Apply(const Topology& now, Index /*at*/, const ChangeStandbys& command) {
+  if (!now.Permits(Feature::kStandby)) return Rejection{.why = Rejection::Why::kTooOld};
+  Topology next = NextOf(now);
+  next.standbys = command.standbys;
+  return next;
+}
+
 Decision Apply(const Topology& now, Index /*at*/, const ChangeMaintenance& command) {
   if (!now.Permits(Feature::kMaintenance)) return Rejection{.why = Rejection::Why::kTooOld};
   const Member* member = now.Find(command.node);

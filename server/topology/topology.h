@@ -22,6 +22,7 @@
 #include "common/types.h"
 #include "common/uuid.h"
 #include "server/raft/configuration.h"
+#include "server/topology/standbys.h"
 
 namespace kvd::topology {
 
@@ -171,6 +172,7 @@ struct Topology {
   JobId next_job{1};
 
   HeldAccess access = {};
+  Standbys standbys = {};
 
   [[nodiscard]] uint32_t partitions() const { return static_cast<uint32_t>(ring.size()); }
   [[nodiscard]] KeyPlacement key_placement() const { return {partitions(), key_tags}; }
@@ -241,6 +243,7 @@ struct Topology {
 // has any first index, and the founding level. Format 7 adds whether there are key tags, and the
 // access, once that has changed. Format 8 adds each member's maintenance, while there is any.
 // A job of the kind kReplication has two more fields, and needs at least format 8.
+// Format 9 adds the standbys, once there has been one.
 [[nodiscard]] std::string EncodeTopology(const Topology& topology);
 [[nodiscard]] StatusOr<Topology> DecodeTopology(std::string_view bytes);
 

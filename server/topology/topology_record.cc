@@ -15,7 +15,8 @@
 namespace kvd::topology {
 namespace {
 
-constexpr uint8_t kTopologyFormat = 8;
+constexpr uint8_t kTopologyFormat = 9;
+constexpr uint8_t kFormatWithoutStandbys = 8;
 constexpr uint8_t kFormatWithoutMaintenance = 7;
 constexpr uint8_t kFormatWithoutAccess = 6;
 constexpr uint8_t kFormatWithoutFoundingLevel = 5;
@@ -177,6 +178,10 @@ std::optional<Topology> ReadFields(ByteReader& in, uint8_t format) {
   if (format <= kFormatWithoutMaintenance) return topology;
   for (Member& member : topology.members) member.maintenance_until = in.U64().value_or(0);
   if (!in.ok()) return std::nullopt;
+  if (format <= kFormatWithoutStandbys) return topology;
+  auto standbys = ReadStandbys(in);
+  if (!standbys) return std::nullopt;
+  topology.standbys = *std::move(standbys);
   return topology;
 }
 
@@ -225,13 +230,14 @@ bool IsConsistent(const Topology& topology) {
 }
 
 uint8_t FormatOf(const Topology& topology) {
+  if (topology.standbys.revision > 0 && topology.Permits(Feature::kStandby)) return kTopologyFormat;
   const bool has_maintenance = std::ranges::any_of(
       topology.members, [](const Member& member) { return member.maintenance_until != 0; });
-  if (has_maintenance && topology.Permits(Feature::kMaintenance)) return kTopologyFormat;
+  if (has_maintenance && topology.Permits(Feature::kMaintenance)) return kFormatWithoutStandbys;
   // In an older format, earlier releases would take such a job for damage.
   if (std::ranges::count(topology.jobs, JobKind::kReplication, &Job::kind) > 0 &&
       topology.Permits(Feature::kReplicationJobs)) {
-    return kFormatWithoutMaintenance + 1;
+    return kFormatWithoutStandbys;
   }
   if (topology.access.revision > 1 && topology.Permits(Feature::kAccess)) {
     return kFormatWithoutMaintenance;
@@ -273,6 +279,7 @@ std::string EncodeTopology(const Topology& topology) {
   if (format > kFormatWithoutMaintenance) {
     for (const Member& member : topology.members) out.U64(member.maintenance_until);
   }
+  if (format > kFormatWithoutStandbys) WriteStandbys(out, topology.standbys);
   out.U32(Checksum32(out.bytes()));
   return out.Take();
 }

@@ -174,6 +174,17 @@ std::variant<Result, Topology> DecideAccess(const SetAccess& set, uint32_t acces
   return topology::Explain(std::get<topology::Rejection>(decision), topology);
 }
 
+std::variant<Result, Topology> DecideStandby(const SetStandby& set, const Topology& topology) {
+  const auto changed = topology::WithStandby(topology.standbys, set.standby);
+  if (const auto* refusal = std::get_if<Refusal>(&changed)) return Result(*refusal);
+  const auto& standbys = std::get<topology::Standbys>(changed);
+  if (standbys == topology.standbys) return Result(Written{.version = standbys.revision});
+  auto decision =
+      topology::Decide(topology, topology.epoch.value + 1, topology::ChangeStandbys{standbys});
+  if (auto* next = std::get_if<Topology>(&decision)) return std::move(*next);
+  return topology::Explain(std::get<topology::Rejection>(decision), topology);
+}
+
 std::variant<Result, Topology> DecideMaintenance(const SetMaintenance& set,
                                                  const AdminRequests::Known& known) {
   const Topology& topology = known.topology;
@@ -229,6 +240,10 @@ void AdminRequests::OnWritten(const Known& known, Instant now) {
   const Deciding decided = *std::exchange(deciding_, std::nullopt);
   if (std::holds_alternative<SetAccess>(decided.ask.asked.request)) {
     answers_.emplace_back(decided.ask.ticket, Written{.version = known.topology.access.revision});
+    return;
+  }
+  if (std::holds_alternative<SetStandby>(decided.ask.asked.request)) {
+    answers_.emplace_back(decided.ask.ticket, Written{.version = known.topology.standbys.revision});
     return;
   }
   if (std::holds_alternative<SetMaintenance>(decided.ask.asked.request)) {
@@ -291,6 +306,9 @@ AdminRequests::Outcome AdminRequests::Decide(const Administer& asked, const Know
     return DecideAccess(*set, asked.access_revision, known.topology);
   }
   if (IsFenced(asked.access_revision, known.topology)) return AccessChanged();
+  if (const auto* set = std::get_if<SetStandby>(&asked.request)) {
+    return DecideStandby(*set, known.topology);
+  }
   if (const auto* set = std::get_if<SetMaintenance>(&asked.request)) {
     return DecideMaintenance(*set, known);
   }

@@ -15,6 +15,7 @@ namespace kvd::node {
 namespace {
 
 constexpr uint8_t kCopyClaimsFormat = 1;
+constexpr uint8_t kCopyClaimsFormatWithProgress = 2;
 
 size_t UpstreamBytesOf(const CopyClaim& claim) {
   size_t bytes = 0;
@@ -79,7 +80,13 @@ std::optional<Refusal> RefuseCopyClaim(const CopyClaim& claim) {
 CopyClaimTable::CopyClaimTable(std::string_view record, UnixMillis now) : now_(now) {
   if (record.empty()) return;
   ByteReader in(record);
-  const bool is_known = in.U8() == kCopyClaimsFormat;
+  const auto format = in.U8();
+  const bool has_progress = format == kCopyClaimsFormatWithProgress;
+  const bool is_known = has_progress || format == kCopyClaimsFormat;
+  for (uint64_t left = has_progress ? in.U64().value_or(0) : 0; left > 0 && in.ok(); --left) {
+    const uint64_t copy_id = in.U64().value_or(0);
+    progress_[copy_id] = in.U64().value_or(0);
+  }
   while (is_known && in.ok() && !in.exhausted()) {
     Entry entry{.claim = ReadCopyClaim(in), .renewed_at = in.U64().value_or(0)};
     if (std::chrono::abs(AgeOf(entry)) < CopyClaim::kLifetime) entries_.push_back(std::move(entry));
@@ -108,6 +115,26 @@ std::optional<Refusal> CopyClaimTable::Apply(const ClaimCopy& asked) {
   return std::nullopt;
 }
 
+std::optional<Refusal> CopyClaimTable::Record(const StandbyProgress& report,
+                                              const topology::Standbys& held) {
+  if (auto refusal = held.RefuseIfBarred(report.copy_id)) return refusal;
+  const Standby* standby = held.Find(report.copy_id);
+  // The caller's rights were checked for the report's prefix.
+  if (standby == nullptr || standby->prefix != report.prefix) {
+    return Refusal{.reason = Reason::kNotFound,
+                   .message = fmt::format("the copy {} has no standby of {}; begin it first",
+                                          report.copy_id, Quoted(report.prefix))};
+  }
+  std::erase_if(progress_, [&](const auto& each) { return held.Find(each.first) == nullptr; });
+  progress_[report.copy_id] = *report.complete_at;
+  return std::nullopt;
+}
+
+UnixMillis CopyClaimTable::ProgressOf(uint64_t copy_id) const {
+  const auto found = progress_.find(copy_id);
+  return found != progress_.end() ? found->second : 0;
+}
+
 CopyClaims CopyClaimTable::Overlapping(std::string_view prefix) const {
   CopyClaims found;
   for (const Entry& entry : entries_) {
@@ -123,7 +150,9 @@ CopyClaims CopyClaimTable::Overlapping(std::string_view prefix) const {
 
 std::string CopyClaimTable::Encode() const {
   ByteWriter out;
-  out.U8(kCopyClaimsFormat);
+  out.U8(progress_.empty() ? kCopyClaimsFormat : kCopyClaimsFormatWithProgress);
+  if (!progress_.empty()) out.U64(progress_.size());
+  for (const auto& [copy_id, complete_at] : progress_) out.U64(copy_id).U64(complete_at);
   for (const Entry& entry : entries_) {
     WriteCopyClaim(entry.claim, out);
     out.U64(entry.renewed_at);

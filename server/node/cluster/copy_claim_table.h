@@ -1,11 +1,14 @@
 // The claims of the copies that write to this cluster (common/copy_claim.h). The system group
 // stores them as one value beside the topology, where no operation on keys reaches. Only its leader
-// evaluates requests; followers store the result.
+// evaluates requests; followers store the result. The value also has the progress of each standby,
+// which changes too often for the topology, and does not lapse.
 //
 // Pure. Threading: values.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -35,6 +38,13 @@ class CopyClaimTable {
   // Changes nothing if it refuses. REQUIRES: RefuseCopyClaim() accepts the claim.
   [[nodiscard]] std::optional<Refusal> Apply(const ClaimCopy& asked);
 
+  // Also forgets the progress of copies that `held` lacks. REQUIRES: the report has a time.
+  [[nodiscard]] std::optional<Refusal> Record(const StandbyProgress& report,
+                                              const topology::Standbys& held);
+
+  // 0: the copy is not known to be complete.
+  [[nodiscard]] UnixMillis ProgressOf(uint64_t copy_id) const;
+
   [[nodiscard]] CopyClaims Overlapping(std::string_view prefix) const;
   [[nodiscard]] std::string Encode() const;
 
@@ -48,6 +58,7 @@ class CopyClaimTable {
 
   UnixMillis now_;
   std::vector<Entry> entries_;
+  std::map<uint64_t, UnixMillis> progress_;  // By the id of the copy.
 };
 
 }  // namespace kvd::node

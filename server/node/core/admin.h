@@ -14,6 +14,7 @@
 
 #include "common/clock.h"
 #include "common/copy_claim.h"
+#include "common/standby.h"
 #include "server/topology/topology.h"
 
 namespace kvd::node {
@@ -116,6 +117,22 @@ struct ListCopyClaims {
   friend bool operator==(const ListCopyClaims&, const ListCopyClaims&) = default;
 };
 
+// See kvd.v1.Admin.SetStandby. The response is Written, with the revision as its version.
+struct SetStandby {
+  Standby standby;
+
+  friend bool operator==(const SetStandby&, const SetStandby&) = default;
+};
+
+// See kvd.v1.Admin.StandbyProgress. The response is Written, with the time as its version.
+struct StandbyProgress {
+  std::string prefix;
+  uint64_t copy_id = 0;
+  std::optional<UnixMillis> complete_at = {};
+
+  friend bool operator==(const StandbyProgress&, const StandbyProgress&) = default;
+};
+
 // See kvd.v1.Admin.VerifyPartition.
 struct VerifyPartition {
   PartitionId partition;
@@ -164,19 +181,26 @@ struct SetMaintenance {
 // An operator's request. Idempotent: a change that is finished or in progress is not started again.
 struct Administer {
   std::variant<ListJobs, PlanChange, StartChange, AbortJob, ListGroups, ClaimCopy, ListCopyClaims,
-               VerifyPartition, SetAccess, SetMaintenance>
+               VerifyPartition, SetAccess, SetMaintenance, SetStandby, StandbyProgress>
       request;
   uint32_t access_revision = 0;  // As in partition::Command.
 
   // Whether it changes the topology without a job.
   [[nodiscard]] bool is_setting() const {
     return std::holds_alternative<SetAccess>(request) ||
+           std::holds_alternative<SetStandby>(request) ||
            std::holds_alternative<SetMaintenance>(request);
   }
 
   [[nodiscard]] bool is_of_copies() const {
     return std::holds_alternative<ClaimCopy>(request) ||
+           std::holds_alternative<StandbyProgress>(request) ||
            std::holds_alternative<ListCopyClaims>(request);
+  }
+
+  [[nodiscard]] bool is_of_standbys() const {
+    return std::holds_alternative<SetStandby>(request) ||
+           std::holds_alternative<StandbyProgress>(request);
   }
 
   friend bool operator==(const Administer&, const Administer&) = default;

@@ -128,6 +128,7 @@ struct Load {
   DamageReport damage = {};
   uint64_t catch_up_bytes_per_second = 0;  // How fast `lag.bytes` shrinks.
   SentinelReport sentinel = {};
+  uint32_t standby_revision = 0;  // Of the stored topology. Of a node: the least of its shards.
 };
 
 // One of the `count` shards of a node, see shard.h. REQUIRES: index < count.

@@ -61,6 +61,10 @@ void Merge(ClusterView& first, const ClusterView& other) {
   first.missing += other.missing;
   first.weakened += other.weakened;
   first.settling = first.settling || other.settling;
+  for (NodeView& node : first.nodes) {
+    if (node.card.uuid != first.self.uuid || !node.load) continue;
+    node.load->standby_revision = std::min(node.load->standby_revision, other.standby_revision);
+  }
   if (other.epoch != first.epoch) return;
   for (size_t i = 0; i < first.nodes.size(); ++i) {
     NodeView& to = first.nodes[i];

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "common/clock.h"
+#include "common/standby.h"
 #include "common/types.h"
 #include "server/node/core/messages.h"
 #include "server/topology/topology.h"
@@ -80,6 +81,9 @@ struct ClusterView {
   uint64_t max_key_bytes = 0;
   uint64_t max_value_bytes = 0;
   bool allows_parts = false;
+
+  std::vector<Standby> standbys = {};
+  uint32_t standby_revision = 0;
 };
 
 struct PartitionView {

@@ -350,6 +350,9 @@ void Peers::Describe(NodeId peer, Instant now, NodeView& view) const {
     view.load->keys = keys + told.load.keys;
     view.load->largest = std::max(view.load->largest, told.load.largest);
     view.load->disk_stalled = stalled || told.load.disk_stalled;
+    const bool are_all_heard = it->second.told.size() == told.shard.count;
+    view.load->standby_revision =
+        are_all_heard ? std::min(view.load->standby_revision, told.load.standby_revision) : 0;
     draining = draining || told.draining;
   }
   if (state->health == PeerHealth::kAlive && it->second.linked) {

@@ -11,6 +11,7 @@
 #include "common/names.h"
 #include "common/reserved_keys.h"
 #include "server/node/cluster/copy_claim_table.h"
+#include "server/node/cluster/standby_fence.h"
 #include "server/node/core/validation.h"
 #include "server/partition/edit.h"
 #include "server/partition/patch.h"
@@ -228,6 +229,9 @@ std::optional<Refusal> RefuseTooNew(const Operation& operation,
   if (asked != nullptr && SetsReplicas(*asked) && !topology.Permits(Feature::kReplicationJobs)) {
     return UntilUpgraded("changes of the number of replicas", Feature::kReplicationJobs);
   }
+  if (asked != nullptr && asked->is_of_standbys() && !topology.Permits(Feature::kStandby)) {
+    return UntilUpgraded("standbys", Feature::kStandby);
+  }
   if (asked != nullptr && asked->is_of_copies() && !topology.Permits(Feature::kCopyClaims)) {
     return UntilUpgraded("claims of copies", Feature::kCopyClaims);
   }
@@ -317,6 +321,15 @@ std::optional<Refusal> RefuseNames(const Administer& asked) {
       return BadRequest("duration_ms", "maintenance lasts at most 30 days; renew it if needed");
     }
     return RefuseName("node", set->node, RefuseNamesOf::kLongest);
+  }
+  if (const auto* set = std::get_if<SetStandby>(&asked.request)) {
+    return RefuseMalformedStandby(set->standby);
+  }
+  if (const auto* progress = std::get_if<StandbyProgress>(&asked.request)) {
+    if (progress->complete_at > partition::kLatestTime) {
+      return BadRequest("complete_at_ms", "complete_at_ms is no Unix time in milliseconds");
+    }
+    return RefuseCopyClaim({.prefix = progress->prefix});
   }
   if (const auto* copy = std::get_if<ClaimCopy>(&asked.request))
     return RefuseCopyClaim(copy->claim);

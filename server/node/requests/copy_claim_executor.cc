@@ -8,6 +8,17 @@
 #include "server/node/cluster/copy_claim_table.h"
 
 namespace kvd::node {
+namespace {
+
+Result AnswerStandbyProgress(const StandbyProgress& asked, const topology::Standbys& held,
+                             CopyClaimTable& table) {
+  if (asked.complete_at) {
+    if (auto refusal = table.Record(asked, held)) return *std::move(refusal);
+  }
+  return Written{.version = table.ProgressOf(asked.copy_id)};
+}
+
+}  // namespace
 
 void CopyClaimExecutor::Settle() {
   if (const std::optional<Result> result = answers_.TakeClaimsResult()) {
@@ -36,6 +47,10 @@ void CopyClaimExecutor::Evaluate(const Found& stored, UnixMillis now) {
     const auto& what = std::get<Administer>(request->operation).request;
     if (const auto* list = std::get_if<ListCopyClaims>(&what)) {
       asked.result = table.Overlapping(list->prefix);
+    } else if (const auto* progress = std::get_if<StandbyProgress>(&what)) {
+      const UnixMillis before = table.ProgressOf(progress->copy_id);
+      asked.result = AnswerStandbyProgress(*progress, context_.topology->standbys, table);
+      is_changed |= table.ProgressOf(progress->copy_id) != before;
     } else if (auto refusal = table.Apply(std::get<ClaimCopy>(what))) {
       asked.result = *std::move(refusal);
     } else {

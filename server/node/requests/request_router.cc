@@ -10,6 +10,7 @@
 
 #include <array>
 #include "server/node/cluster/access_fence.h"
+#include "server/node/cluster/standby_fence.h"
 #include "server/node/core/validation.h"
 #include "server/node/requests/refusals.h"
 #include "server/node/requests/request_base.h"
@@ -122,7 +123,10 @@ void RequestRouter::OnForward(NodeId peer, Forward forward, Instant now) {
 void RequestRouter::Route(Ticket ticket, Instant now) {
   Request& request = *requests_.Find(ticket);
   const auto* command = std::get_if<Command>(&request.operation);
-  if (command != nullptr && command->access_revision != 0 && !PassesFence(ticket, request)) return;
+  const bool may_be_fenced =
+      command != nullptr &&
+      (command->access_revision != 0 || MayConcernStandbys(*command, *context_.topology));
+  if (may_be_fenced && !PassesFence(ticket, request)) return;
   const bool is_transaction = command != nullptr && command->is_transaction;
   Executor& executor = is_transaction ? *coordinator_ : *executors_[request.operation.index()];
   // An attempt may still commit after its owner has lost the partition, so all need one id.
@@ -157,14 +161,27 @@ void RequestRouter::Route(Ticket ticket, Instant now) {
 
 // An owner that has heard of a newer topology waits for it, because it may revoke the client.
 bool RequestRouter::PassesFence(Ticket ticket, const Request& request) {
+  if (request.is_system()) return true;
   if (IsFenced(std::get<Command>(request.operation).access_revision, *context_.topology)) {
     Finish(ticket, request.maybe_applied
                        ? OutcomeUnknown(context_, request, "the access rules changed meanwhile")
                        : AccessChanged());
     return false;
   }
-  if (!context_.AwaitsTopology() || !replicas_->Owns(request.partition)) return true;
+  if (!context_.AwaitsTopology() || !replicas_->Owns(request.partition)) {
+    return PassesStandbyFence(ticket, request);
+  }
   Wait(ticket, context_.now);
+  return false;
+}
+
+bool RequestRouter::PassesStandbyFence(Ticket ticket, const Request& request) {
+  auto refusal = RefuseForStandbys(std::get<Command>(request.operation), *context_.topology);
+  if (!refusal || request.is_system()) return true;
+  if (request.maybe_applied) {
+    refusal = OutcomeUnknown(context_, request, "a standby began or was promoted meanwhile");
+  }
+  Finish(ticket, *std::move(refusal));
   return false;
 }
 

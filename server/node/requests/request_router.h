@@ -132,6 +132,9 @@ class RequestRouter {
   // The partition's applied index on this node; without a local replica, the group's first index.
   [[nodiscard]] Index AppliedOf(PartitionId partition) const;
 
+  // Refuses a write that standby_fence.h forbids, and then returns false.
+  [[nodiscard]] bool PassesStandbyFence(Ticket ticket, const Request& request);
+
   [[nodiscard]] RequestTable& table() { return requests_; }
   [[nodiscard]] const RoutingTable& routes() const { return routes_; }
   [[nodiscard]] const Damage& damage() const { return damage_; }

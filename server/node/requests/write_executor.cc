@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/node/cluster/standby_fence.h"
 #include "server/node/requests/refusals.h"
 #include "server/node/requests/request_base.h"
 #include "server/partition/command.h"
@@ -178,6 +179,11 @@ bool WriteExecutor::IsUnhindered(const Request& request,
 bool WriteExecutor::Stamp(Ticket ticket, Request& request) {
   const PartitionId partition = request.partition;
   Command& command = std::get<Command>(request.operation);
+  // The request may have waited for a lock or for votes since it was routed.
+  if (MayConcernStandbys(command, *context_.topology) &&
+      !router_.PassesStandbyFence(ticket, request)) {
+    return false;
+  }
   command.now = expiry_.Now(partition);
   // If this node generated the request id and no attempt can have been applied, set RequestId::base
   // to the current applied index. The previous base may have come from a wrong clock.

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "common/collection_format.h"
+#include "common/standby.h"
 
 namespace kvd::resp {
 namespace {
@@ -65,6 +66,7 @@ Reply Reply::Double(double number) {
 }
 
 Reply ErrorOf(const Refusal& refusal) {
+  if (refusal.metadata.contains(kStandbyOf)) return Reply::Error("READONLY " + refusal.message);
   return Reply::Error(fmt::format("{} {} ({})", CodeOf(refusal.reason), refusal.message,
                                   ReasonName(refusal.reason)));
 }

@@ -37,7 +37,8 @@ void BeginWaiting(Task& task, Workspace::Wait wait, Instant now) {
 bool MayBeOfOneTask(Reason reason) {
   return reason == Reason::kBadRequest || reason == Reason::kKeyTooLarge ||
          reason == Reason::kValueTooLarge || reason == Reason::kDiskFull ||
-         reason == Reason::kDataDamaged || reason == Reason::kNodeTooOld;
+         reason == Reason::kDataDamaged || reason == Reason::kNodeTooOld ||
+         reason == Reason::kPermissionDenied;
 }
 
 bool HasSeveralCallers(std::span<Task* const> tasks, std::span<const Waiters::Line> lines) {

@@ -12,10 +12,12 @@
 namespace kvd::resp {
 namespace {
 
-// False for an error of the command itself, such as WRONGTYPE, and for a write that is too large.
+// False for an error of the command itself, such as WRONGTYPE, for a write that is too large, and
+// for a standby.
 bool MaySucceedLater(const Task& task) {
   return task.refused_for && task.refused_for != Reason::kBadRequest &&
-         task.refused_for != Reason::kKeyTooLarge && task.refused_for != Reason::kValueTooLarge;
+         task.refused_for != Reason::kKeyTooLarge && task.refused_for != Reason::kValueTooLarge &&
+         task.refused_for != Reason::kPermissionDenied;
 }
 
 }  // namespace

@@ -27,11 +27,13 @@ bool IsRecorded(const node::Result& result) {
          (refusal->reason == Reason::kBadRequest && refusal->metadata.contains("partition"));
 }
 
-// Whether each repetition would be refused again. Limits may have been lowered meanwhile.
+// Whether each repetition would be refused again. Limits may have been lowered meanwhile, or the
+// keys may have become a standby.
 bool IsPermanent(Reason reason) {
   return reason == Reason::kBaseTooOld || reason == Reason::kStaleRequest ||
          reason == Reason::kRequestIdReused || reason == Reason::kBadRequest ||
-         reason == Reason::kKeyTooLarge || reason == Reason::kValueTooLarge;
+         reason == Reason::kKeyTooLarge || reason == Reason::kValueTooLarge ||
+         reason == Reason::kPermissionDenied;
 }
 
 uint64_t BytesAtStake(const node::Command& commit, const Settler::Stakes& stakes) {

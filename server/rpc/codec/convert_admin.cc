@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/check.h"
+#include "common/standby_message.h"
 #include "server/rpc/codec/convert_frame.h"
 
 namespace kvd::rpc {
@@ -127,6 +128,15 @@ struct WriteRequest {
     out.mutable_maintenance()->set_node(set.node);
     out.mutable_maintenance()->set_duration_ms(ToMilliseconds(set.duration));
   }
+  void operator()(const node::SetStandby& set) const {
+    StandbyToMessage(set.standby, *out.mutable_standby());
+  }
+  void operator()(const node::StandbyProgress& progress) const {
+    pb::StandbyProgressRequest& written = *out.mutable_standby_progress();
+    written.set_prefix(progress.prefix);
+    written.set_copy_id(progress.copy_id);
+    if (progress.complete_at) written.set_complete_at_ms(*progress.complete_at);
+  }
   void operator()(const node::ClaimCopy& copy) const {
     WriteClaim(copy.claim, *out.mutable_claim()->mutable_claim());
     out.mutable_claim()->set_release(copy.release);
@@ -152,6 +162,12 @@ node::ListGroups ReadList(const pb::ListGroupsRequest& in) {
 
 node::SetMaintenance ReadMaintenance(const pb::SetMaintenanceRequest& in) {
   return {.node = in.node(), .duration = FromMilliseconds(in.duration_ms())};
+}
+
+node::StandbyProgress ReadStandbyProgress(const pb::StandbyProgressRequest& in) {
+  node::StandbyProgress out{.prefix = in.prefix(), .copy_id = in.copy_id()};
+  if (in.has_complete_at_ms()) out.complete_at = in.complete_at_ms();
+  return out;
 }
 
 Asked NoChange() {
@@ -331,6 +347,14 @@ Asked FromProto(pb::ListCopyClaimsRequest& in) {
   return node::Administer{.request = node::ListCopyClaims{in.prefix()}};
 }
 
+Asked FromProto(pb::SetStandbyRequest& in) {
+  return node::Administer{.request = node::SetStandby{StandbyFromMessage(in)}};
+}
+
+Asked FromProto(pb::StandbyProgressRequest& in) {
+  return node::Administer{.request = ReadStandbyProgress(in)};
+}
+
 Asked FromProto(pb::SetMaintenanceRequest& in) {
   return node::Administer{.request = ReadMaintenance(in)};
 }
@@ -340,6 +364,14 @@ void ToProto(node::Answer /*answer*/, pb::SetMaintenanceResponse& /*out*/) {}
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): all overloads have this signature.
 void ToProto(node::Answer /*answer*/, pb::ClaimCopyResponse& /*out*/) {}
+
+void ToProto(node::Answer answer, pb::SetStandbyResponse& out) {
+  out.set_revision(static_cast<uint32_t>(std::get<node::Written>(answer.result).version));
+}
+
+void ToProto(node::Answer answer, pb::StandbyProgressResponse& out) {
+  out.set_complete_at_ms(std::get<node::Written>(answer.result).version);
+}
 
 void ToProto(node::Answer answer, pb::ListCopyClaimsResponse& out) {
   WriteAdmin(std::get<node::CopyClaims>(answer.result), out);
@@ -389,6 +421,10 @@ std::optional<node::Administer> ReadAdmin(const peer_pb::Forward::Administer& in
       return node::Administer{node::SetAccess{in.access().if_revision(), in.access().policy()}};
     case Case::kMaintenance:
       return node::Administer{ReadMaintenance(in.maintenance())};
+    case Case::kStandby:
+      return node::Administer{node::SetStandby{StandbyFromMessage(in.standby())}};
+    case Case::kStandbyProgress:
+      return node::Administer{ReadStandbyProgress(in.standby_progress())};
     case Case::kClaim:
       return ReadClaim(in.claim());
     case Case::kClaims:

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/check.h"
+#include "common/standby_message.h"
 #include "server/rpc/codec/convert.h"
 #include "server/rpc/codec/convert_frame.h"
 #include "server/rpc/codec/convert_repair.h"
@@ -321,6 +322,7 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
   out.set_max_key_bytes(view.max_key_bytes);
   out.set_max_value_bytes(view.max_value_bytes);
   out.set_allows_parts(view.allows_parts);
+  for (const Standby& standby : view.standbys) StandbyToMessage(standby, *out.add_standbys());
   out.set_weakened_partitions(view.weakened.partitions);
   out.set_weakened_system_group(view.weakened.system_group);
   out.set_stalled_partitions(view.weakened.stalled);
@@ -361,6 +363,7 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
       status.mutable_load()->set_catch_up_bytes_per_second(node.load->catch_up_bytes_per_second);
     }
     status.mutable_load()->set_damaged(node.load->damaged);
+    status.mutable_load()->set_standby_revision(node.load->standby_revision);
     status.mutable_load()->set_wall_clock_ahead_ms(node.load->wall_clock_ahead.count());
     status.mutable_load()->set_rules_variant(node.rules_variant);
     status.mutable_load()->set_users_variant(node.users_variant);

@@ -63,6 +63,7 @@ struct WriteOperation {
   }
   void operator()(node::Command& command) const {
     out.set_access_revision(command.access_revision);
+    out.set_copy_id(command.copy_id);
     if (!HasPatchOrEdit(command.mutation)) return WriteRequest(command);
     WritePatching(std::move(command), *out.mutable_patching());
   }
@@ -179,7 +180,10 @@ std::optional<node::Forward> Read(peer_pb::Forward& in) {
   if (!operation) return std::nullopt;
   auto* command = std::get_if<node::Command>(&*operation);
   if (command != nullptr && command->id) command->purpose.who = in.asker();
-  if (command != nullptr) command->access_revision = in.access_revision();
+  if (command != nullptr) {
+    command->access_revision = in.access_revision();
+    command->copy_id = in.copy_id();
+  }
   if (auto* get = std::get_if<node::Get>(&*operation)) get->cached = in.cached_version();
   return node::Forward{.id = in.id(),
                        .remaining = FromMilliseconds(in.remaining_ms()),

@@ -160,6 +160,7 @@ std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
   out.grant = FromMilliseconds(in.grant_ms());
   for (const uint32_t node : in.missed()) out.missed.push_back(NodeId{node});
   out.watched = in.watched();
+  out.load.standby_revision = in.standby_revision();
   out.load.locks = ReadLocks(in.locks());
   out.load.configured = {.rules_digest = in.rules_digest(),
                          .users_digest = in.users_digest(),
@@ -223,6 +224,7 @@ void Write(const node::Heartbeat& in, peer_pb::Heartbeat& out) {
   out.set_reload_failed(in.load.configured.reload_failed);
   out.set_memory_needed_bytes(in.load.configured.memory_needed_bytes);
   out.set_ignores_file_access(in.load.configured.ignores_file_access);
+  out.set_standby_revision(in.load.standby_revision);
   out.set_access_revision(in.load.configured.access_revision);
   out.set_held_feature_level(in.load.configured.held_feature_level);
   out.set_memory_limit_bytes(in.load.configured.memory_limit_bytes);

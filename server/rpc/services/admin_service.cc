@@ -167,6 +167,10 @@ void AdminService::Start() {
       {service_, service_.IndexOf("ClaimCopy"), loop_}, &FromProto, port_);
   AdminCall<pb::ListCopyClaimsRequest, pb::ListCopyClaimsResponse>::New(
       {service_, service_.IndexOf("ListCopyClaims"), loop_}, &FromProto, port_);
+  AdminCall<pb::SetStandbyRequest, pb::SetStandbyResponse>::New(
+      {service_, service_.IndexOf("SetStandby"), loop_}, &FromProto, port_);
+  AdminCall<pb::StandbyProgressRequest, pb::StandbyProgressResponse>::New(
+      {service_, service_.IndexOf("StandbyProgress"), loop_}, &FromProto, port_);
   LogLevelCall::New({service_, service_.IndexOf("SetLogLevel"), loop_}, port_, tuning_);
   AnnounceRestoreCall::New({service_, service_.IndexOf("AnnounceRestore"), loop_}, port_);
   ActivityCall::New({service_, service_.IndexOf("GetActivity"), loop_}, port_, tuning_);

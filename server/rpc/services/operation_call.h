@@ -12,6 +12,7 @@
 
 #include "server/rpc/codec/convert.h"
 #include "server/rpc/services/client_port.h"
+#include "server/rpc/services/copy_id.h"
 #include "server/rpc/transport/unary_call.h"
 
 namespace kvd::rpc {
@@ -57,6 +58,7 @@ class OperationCall final : public UnaryCall<Api, Request, Response>, public Gat
   void Handle() override {
     port_.flood_meter.OnDelivered(this->request_bytes());
     Asked asked = parse_(this->request());
+    if (node::Command* command = AskedCommand(asked)) command->copy_id = CopyIdOf(this->context());
     peer_ = this->context().peer();
     const Caller caller = port_.CallerOf(this->context());
     const gateway::Origin origin = OriginOf(caller, peer_);

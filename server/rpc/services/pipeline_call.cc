@@ -11,6 +11,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "common/compat.h"
 #include "server/rpc/codec/convert.h"
+#include "server/rpc/services/copy_id.h"
 #include "server/runtime/effect_lock.h"
 
 namespace kvd::rpc {
@@ -79,6 +80,7 @@ void PipelineCall::Began(bool ok) {
   pipelines_.open.insert(this);
   if (pipelines_.stopping) return Stop();
   caller_ = pipelines_.port.CallerOf(context_);
+  copy_id_ = CopyIdOf(context_);
   peer_ = context_.peer();
   origin_ = OriginOf(caller_, peer_);
   reader_.emplace(pipelines_.port.gateway.response_budget(), peer_);
@@ -136,6 +138,7 @@ void PipelineCall::PostAll(Request& request) {
   asking.reserve(static_cast<size_t>(request.operations_size()));
   for (Request::Operation& in : *request.mutable_operations()) {
     Asked asked = FromProto(in);
+    if (node::Command* command = AskedCommand(asked)) command->copy_id = copy_id_;
     if (auto refusal = pipelines_.port.Admit(caller_, origin_, asked)) {
       AddRefusal(refusals, in.tag(), *refusal);
       continue;

@@ -85,6 +85,7 @@ class PipelineCall final : public Gateway::Batch {
   Tag written_{[this](bool ok) { Written(ok); }};
   Tag end_{[this](bool) { Finished(); }};
   Caller caller_;
+  uint64_t copy_id_ = 0;
   std::string peer_;
   gateway::Origin origin_;                        // Points into the two above.
   std::optional<ResponseBudget::Reader> reader_;  // Counts the memory of unread responses.

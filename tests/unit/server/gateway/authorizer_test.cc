@@ -153,6 +153,20 @@ TEST_F(AuthorizerTest, ACopyClaimsWhatItMayWriteAndSeesClaimsOnWhatItMayRead) {
   EXPECT_THAT(Refused(node::Administer{node::ListCopyClaims{"w/"}}), HasSubstr("(needs read)"));
 }
 
+TEST_F(AuthorizerTest, ACopyKeepsAStandbyOfWhatItMayWriteAndOnlyAnAdminPromotes) {
+  const auto set = [&](const Standby& standby) {
+    return Refused(node::Administer{node::SetStandby{standby}});
+  };
+  const auto report = [&](const std::string& prefix) {
+    return Refused(node::Administer{node::StandbyProgress{prefix, 7, UnixMillis{1}}});
+  };
+  EXPECT_EQ(set({.prefix = "w/"}), "");
+  EXPECT_THAT(set({.prefix = "r/"}), HasSubstr("(needs write)"));
+  EXPECT_THAT(set({.prefix = "w/", .is_promoted = true}), HasSubstr("(needs admin)"));
+  EXPECT_EQ(report("w/"), "");
+  EXPECT_THAT(report("r/"), HasSubstr("(needs write)"));
+}
+
 TEST_F(AuthorizerTest, HowTheNodeWorksIsForAdminsToChange) {
   const std::vector admin = {Permission::kAdmin};
   const auto refusal = authorizer_.Authorize(alice_, {"set the log level", admin});

@@ -132,6 +132,9 @@ std::vector<node::Operation> Operations() {
       AdministerOf(node::ListGroups{}),
       AdministerOf(node::ClaimCopy{{"a", Uuid{{1}}, "\xff", {{Uuid{{2}}, "a\xff"}}}, true}),
       AdministerOf(node::ListCopyClaims{}),
+      AdministerOf(node::SetStandby{Standby{"\xff", 7, Uuid{{1}}, "east", true}}),
+      AdministerOf(node::StandbyProgress{"a", 7, std::nullopt}),
+      AdministerOf(node::StandbyProgress{"a", 7, UnixMillis{0}}),
       node::Administer{node::SetAccess{3, "\xff"}, /*access_revision=*/4},
       node::Administer{node::SetMaintenance{"n2", std::chrono::hours(2)}},
       AdministerOf(node::VerifyPartition{PartitionId{0}, 7}),
@@ -161,6 +164,14 @@ node::Command SomePut() {
   return {.id = node::RequestId{.client = 1, .sequence = 3, .done_below = 2, .base = 4},
           .mutation = partition::Put{.key = "k", .value = "v", .if_version = 0},
           .purpose = {.what = 0, .who = 5}};
+}
+
+TEST(ConvertForwardTest, AWriteKeepsTheIdOfItsCopy) {
+  node::Command command = SomePut();
+  command.copy_id = 7;
+  const auto back = FromProto(OnWire(command));
+  ASSERT_TRUE(back);
+  EXPECT_EQ(std::get<node::Command>(back->forwards.at(0).operation).copy_id, 7U);
 }
 
 TEST(ConvertForwardTest, ARequestIsForwardedAsTheClientSentIt) {

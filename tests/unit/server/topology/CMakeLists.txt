@@ -5,6 +5,6 @@ kvd_test(topology_test EXCEPTIONS
           group_change_test.cc incarnation_table_test.cc joining_test.cc lost_node_test.cc
           messages_test.cc model/cluster.cc model/group.cc model/model_test.cc plan_test.cc
           reconciler_test.cc reports_test.cc salvage_test.cc silence_test.cc topology_test.cc
-          voters_test.cc
+          standbys_test.cc voters_test.cc
   DEPS kvd::topology rapidcheck_gtest)
 kvd_link_first(topology_test topology ring)

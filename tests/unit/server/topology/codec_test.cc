@@ -177,10 +177,10 @@ TEST(TopologyCodecTest, FieldsThatAreMissingOrTooManyAreRefused) {
 
 TEST(TopologyCodecTest, NewerFormatIsRefusedNamingBoth) {
   std::string body = BodyOf(Small());
-  body[0] = 9;
+  body[0] = 10;
   const Status status = DecodeTopology(Sealed(body)).status();
   EXPECT_EQ(status.code(), StatusCode::kFailedPrecondition);
-  EXPECT_EQ(Message(status), "topology record has format 9, this kvd reads 8; run a newer kvd");
+  EXPECT_EQ(Message(status), "topology record has format 10, this kvd reads 9; run a newer kvd");
 }
 
 // Its directory may hold anything that this build cannot read.
@@ -293,6 +293,21 @@ TEST(HeldAccessTest, ItsFormatKeepsWhatAClusterOfAnyAgeWasFoundedWith) {
     ASSERT_TRUE(decoded.ok());
     EXPECT_EQ(*decoded, topology);
   }
+}
+
+TEST(TopologyCodecTest, StandbysEndARecordOfFormatNine) {
+  Topology topology = SmallAtLevelTwo();
+  topology.feature_level = 8;
+  for (Member& member : topology.members) member.card.feature_level = 8;
+  topology.standbys = {
+      .revision = 2, .entries = {Standby{"a", 7, Uuid{{9}}, "b", true}}, .barred = {7}};
+  const std::string body = BodyOf(topology);
+  EXPECT_EQ(body[0], 9);
+  EXPECT_THAT(Hex(body), ::testing::EndsWith("020000000100000001000000610700000000000000"
+                                             "09000000000000000000000000000000"
+                                             "010000006201010000000700000000000000"));
+  EXPECT_EQ(DecodeTopology(Sealed(body)).value(), topology);
+  EXPECT_EQ(CodeOf(Sealed(body.substr(0, body.size() - 8))), StatusCode::kDataLoss);
 }
 
 TEST(TopologyCodecTest, MaintenanceEndsARecordOfFormatEight) {

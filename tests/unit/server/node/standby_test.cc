@@ -1,0 +1,152 @@
+// A cluster of three nodes, all of whose keys become a standby of the cluster "east".
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <string>
+
+#include "common/reserved_keys.h"
+#include "tests/unit/server/node/transactions/transacting.h"
+
+namespace kvd::node {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::HasSubstr;
+using ::testing::StartsWith;
+
+class StandbyTest : public Transacting {
+ protected:
+  static constexpr uint64_t kIdOfCopy = 7;
+
+  StandbyTest() { world_.Pass(1s); }
+
+  static Administer SetOfAllKeys(bool is_promoted) {
+    return Administer{SetStandby{Standby{"", kIdOfCopy, Uuid{{1}}, "east", is_promoted}}};
+  }
+  uint32_t Confirmed() {
+    uint32_t least = ~0U;
+    for (const NodeView& node : world_.at(kN1).ViewCluster(world_.now()).nodes) {
+      least = std::min(least, node.load ? node.load->standby_revision : 0U);
+    }
+    return least;
+  }
+  void BeginStandby() {
+    ASSERT_EQ(world_.InTime(world_.Call(kN2, SetOfAllKeys(false))), "written 1");
+    world_.PassUntil([this] { return Confirmed() == 1; });
+  }
+  void PromoteStandby() {
+    ASSERT_EQ(world_.InTime(world_.Call(kN2, SetOfAllKeys(true))), "written 2");
+    world_.PassUntil([this] { return Confirmed() == 2; });
+  }
+  CallId PutAsCopy(const KeyWrite& write) {
+    return world_.Call(kN3, Command{.mutation = write, .copy_id = kIdOfCopy}, 10s);
+  }
+  std::string ProgressAfter(std::optional<UnixMillis> report, const std::string& prefix = "") {
+    return world_.InTime(world_.Call(kN3, Administer{StandbyProgress{prefix, kIdOfCopy, report}}));
+  }
+  void ExpectReadOnly(CallId call) {
+    EXPECT_THAT(world_.InTime(call), HasSubstr("read-only standby of the cluster \"east\""));
+  }
+  void ExpectBarred(CallId call) {
+    EXPECT_THAT(world_.InTime(call), StartsWith("PERMISSION_DENIED: the standby was promoted"));
+  }
+};
+
+TEST_F(StandbyTest, OnlyTheCopyWritesUntilThePromotionAndThenOnlyOthers) {
+  EXPECT_THAT(world_.InTime(PutAsCopy(Set(a_, "early"))), StartsWith("OVERLOADED"));
+  BeginStandby();
+  ExpectWritten(PutAsCopy(Set(a_, "copied")));
+  ExpectReadOnly(world_.Delete(kN1, a_));
+  ExpectReadOnly(world_.Increment(kN3, b_));
+  ExpectReadOnly(SetBoth("v"));
+  EXPECT_EQ(world_.InTime(ReadBoth()), "values copied -");
+  PromoteStandby();
+  ExpectWritten(SetBoth("new"));
+  ExpectBarred(PutAsCopy(Set(a_, "late")));
+}
+
+TEST_F(StandbyTest, ChecksMessagesAndExpiryPass) {
+  BeginStandby();
+  KeyWrite expiring = Set(a_, "v");
+  expiring.lifetime = {.kind = partition::Lifetime::Kind::kTtl, .ms = 1000};
+  ExpectWritten(PutAsCopy(expiring));
+  const KeyWrite check{.key = a_, .action = KeyWrite::Action::kCheck, .if_exists = true};
+  ExpectWritten(Transact({Set(std::string(kMessagePrefix) + "1", "v"), check}));
+  world_.Pass(2s);
+  EXPECT_EQ(world_.InTime(world_.Get(kN3, a_)), "absent");
+}
+
+TEST_F(StandbyTest, ADecidedTransactionEndsAndAWriteThatWaitedForItIsJudgedAgain) {
+  CommitUnfinished("decided");
+  const CallId waiting = world_.Put(kN3, b_, "waited", 10s);
+  BeginStandby();
+  LoseNothing();
+  ExpectReadOnly(waiting);
+  EXPECT_EQ(world_.InTime(ReadBoth()), "values decided decided");
+}
+
+TEST_F(StandbyTest, ANodeThatLacksThePromotionDoesNotConfirmItAndLetsNoCopyThrough) {
+  BeginStandby();
+  world_.SetFilter([](World::Sent& sent) {
+    if (sent.to == kN3) sent.frame.membership.topology.clear();
+    return true;
+  });
+  ASSERT_EQ(world_.InTime(world_.Call(kN2, SetOfAllKeys(true))), "written 2");
+  world_.Pass(1s);
+  EXPECT_EQ(Confirmed(), 1U);
+  ExpectBarred(PutAsCopy(Set(a_, "forwarded")));
+  const CallId own = PutAsCopy(Set(world_.KeyOf(kN3), "own"));
+  world_.Pass(200ms);
+  LoseNothing();
+  ExpectBarred(own);
+}
+
+TEST_F(StandbyTest, ANodeConfirmsOnlyWhatAllItsShardsHave) {
+  BeginStandby();
+  const ClusterView behind = world_.at(kN1).ViewCluster(world_.now());
+  PromoteStandby();
+  ClusterView view = world_.at(kN1).ViewCluster(world_.now());
+  Merge(view, behind);
+  EXPECT_EQ(view.nodes[0].load->standby_revision, 1U);
+}
+
+TEST_F(StandbyTest, TwoPromotionsAtOnceAreOne) {
+  BeginStandby();
+  world_.HoldNetwork();
+  const CallId first = world_.Call(kN2, SetOfAllKeys(true));
+  const CallId second = world_.Call(kN3, SetOfAllKeys(true));
+  world_.ReleaseNetwork();
+  EXPECT_EQ(world_.InTime(first), "written 2");
+  EXPECT_EQ(world_.InTime(second), "written 2");
+}
+
+TEST_F(StandbyTest, ItAndItsProgressOutliveRestartsAndTheCopy) {
+  EXPECT_THAT(ProgressAfter(5), StartsWith("NOT_FOUND"));
+  BeginStandby();
+  EXPECT_EQ(ProgressAfter(std::nullopt), "written 0");
+  EXPECT_EQ(ProgressAfter(5), "written 5");
+  EXPECT_THAT(ProgressAfter(6, "other/"), StartsWith("NOT_FOUND"));
+  for (const NodeId node : {kN1, kN2, kN3}) world_.Restart(node);
+  world_.Pass(CopyClaim::kLifetime + 1s);
+  ExpectReadOnly(world_.Put(kN3, a_, "v"));
+  PromoteStandby();
+  EXPECT_THAT(ProgressAfter(6), StartsWith("PERMISSION_DENIED"));
+  EXPECT_EQ(ProgressAfter(std::nullopt), "written 5");
+}
+
+TEST_F(StandbyTest, ItNeedsACopyASourceAShortPrefixAndAnUpgradedCluster) {
+  for (const Standby& bad :
+       {Standby{"", 0, Uuid{{1}}}, Standby{"", 1}, Standby{std::string(1025, 'p'), 1, Uuid{{1}}}}) {
+    const CallId call = world_.Call(kN1, Administer{SetStandby{bad}});
+    EXPECT_THAT(world_.InTime(call), StartsWith("BAD_REQUEST"));
+  }
+  World mixed(World::Options{.old_nodes = 1});
+  EXPECT_THAT(mixed.InTime(mixed.Call(kN1, SetOfAllKeys(false))), StartsWith("NODE_TOO_OLD"));
+}
+
+}  // namespace
+}  // namespace kvd::node
