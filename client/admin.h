@@ -26,6 +26,7 @@
 #include "client/verification.h"
 #include "common/copy_claim.h"
 #include "common/log.h"
+#include "common/standby.h"
 #include "common/types.h"
 #include "config/access.h"
 
@@ -117,6 +118,17 @@ class Admin {
   // do. Needs only the right to read the prefix.
   Result<std::vector<CopyClaim>> ListCopyClaims(const std::string& prefix,
                                                 const ClaimOptions& options = {}) const;
+
+  // Makes a prefix a standby, which only clients with its Options::copy_id may write, or promotes
+  // it. Returns a revision, which a node enforces once NodeLoad::standby_revision has reached it.
+  // admin.proto has the rules. Needs feature level 8.
+  Result<uint32_t> SetStandby(const Standby& standby, const ClaimOptions& options = {}) const;
+
+  // Returns the source's time up to which the standby has all changes, or 0 if it is not complete.
+  // Its copy sets that time by `report`.
+  Result<UnixMillis> StandbyProgress(const Standby& standby,
+                                     std::optional<UnixMillis> report = std::nullopt,
+                                     const ClaimOptions& options = {}) const;
 
   // Has each replica of `partition`, which may be kSystemPartition, verify its files and read its
   // keys at the same log entry, and compares them. Returns within about a second: repeat the call

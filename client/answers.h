@@ -14,6 +14,7 @@
 #include "client/expiry.h"
 #include "common/clock.h"
 #include "common/key_placement.h"
+#include "common/standby.h"
 #include "common/types.h"
 #include "common/uuid.h"
 
@@ -215,6 +216,8 @@ struct NodeLoad {
 
   uint32_t held_feature_level = 0;  // The level at which the node holds an upgrade open; 0: none.
 
+  uint32_t standby_revision = 0;  // That the node enforces and has on disk.
+
   // Returns the free share of the disk in percent, rounded down; nullopt: the capacity is unknown.
   [[nodiscard]] std::optional<uint64_t> disk_free_percent() const {
     if (disk_capacity_bytes == 0) return std::nullopt;
@@ -294,6 +297,8 @@ struct ClusterStatus {
 
   // Partitions that have an owner, but commit no write until a replica has caught up.
   uint32_t stalled_partitions = 0;
+
+  std::vector<Standby> standbys = {};  // With those that were promoted lately.
 };
 
 struct RingNode {

@@ -108,6 +108,9 @@ struct Options {
 
   // Returns the calling thread's context, such as its current span, for AttemptInfo::context.
   std::function<std::any()> attempt_context{};
+
+  // Only for the copy that writes a standby: its id. See Admin::SetStandby().
+  uint64_t copy_id = 0;
 };
 
 // Here and in the other per-call options, `timeout` overrides Options::timeout.

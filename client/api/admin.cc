@@ -12,6 +12,7 @@
 #include "client/engine/core.h"
 #include "common/bytes.h"
 #include "common/features.h"
+#include "common/standby_message.h"
 #include "config/access_message.h"
 #include "config/units.h"
 
@@ -92,6 +93,7 @@ struct NeededFeature {
   const char* lack;  // Completes "the cluster ...".
 };
 constexpr NeededFeature kNeedsClaims{Feature::kCopyClaims, "keeps no claims of copies"};
+constexpr NeededFeature kNeedsStandby{Feature::kStandby, "cannot be a standby"};
 constexpr NeededFeature kNeedsAccess{Feature::kAccess, "has its access rules only in files"};
 constexpr NeededFeature kNeedsChecks{Feature::kReplicaChecks, "cannot verify its replicas"};
 constexpr NeededFeature kNeedsMaintenance{Feature::kMaintenance, "cannot plan maintenance"};
@@ -278,6 +280,27 @@ Result<std::vector<CopyClaim>> Admin::ListCopyClaims(const std::string& prefix,
   auto claims = FromProto(reply->response);
   if (!claims) return Nonsense("a list of claims", reply->answered.endpoint);
   return *std::move(claims);
+}
+
+Result<uint32_t> Admin::SetStandby(const Standby& standby, const ClaimOptions& options) const {
+  v1::SetStandbyRequest request;
+  StandbyToMessage(standby, request);
+  const auto reply =
+      CallWithFeature(*core_, kNeedsStandby, &v1::Admin::Stub::SetStandby, request, options);
+  if (!reply.ok()) return reply.error();
+  return reply->response.revision();
+}
+
+Result<UnixMillis> Admin::StandbyProgress(const Standby& standby, std::optional<UnixMillis> report,
+                                          const ClaimOptions& options) const {
+  v1::StandbyProgressRequest request;
+  request.set_prefix(standby.prefix);
+  request.set_copy_id(standby.copy_id);
+  if (report) request.set_complete_at_ms(*report);
+  const auto reply =
+      CallWithFeature(*core_, kNeedsStandby, &v1::Admin::Stub::StandbyProgress, request, options);
+  if (!reply.ok()) return reply.error();
+  return reply->response.complete_at_ms();
 }
 
 Result<Verification> Admin::VerifyPartition(PartitionId partition, uint64_t run,

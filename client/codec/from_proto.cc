@@ -4,6 +4,7 @@
 #include <bit>
 #include <chrono>
 
+#include "common/standby_message.h"
 #include "kvd/v1/admin.pb.h"
 #include "kvd/v1/cluster.pb.h"
 #include "kvd/v1/kv.pb.h"
@@ -90,6 +91,7 @@ NodeStatus NodeFromProto(const v1::NodeStatus& node) {
                           .partition = PartitionId{locks.partition()},
                           .home = PartitionId{locks.home()},
                           .has_transactions = locks.has_transactions()};
+    status.load->standby_revision = node.load().standby_revision();
     status.load->rules_variant = node.load().rules_variant();
     status.load->users_variant = node.load().users_variant();
     status.load->reload_failed = node.load().reload_failed();
@@ -299,6 +301,7 @@ ClusterStatus FromProto(const v1::GetStatusResponse& response) {
       .stalled_partitions = response.stalled_partitions(),
   };
   for (const auto& node : response.nodes()) status.nodes.push_back(NodeFromProto(node));
+  for (const auto& each : response.standbys()) status.standbys.push_back(StandbyFromMessage(each));
   for (const auto& cut : response.cut_links()) {
     status.cut_links.emplace_back(cut.first(), cut.second());
   }

@@ -6,6 +6,7 @@
 
 #include "client/codec/own_errors.h"
 #include "client/codec/translate.h"
+#include "common/standby.h"
 #include "config/host_port.h"
 
 namespace kvd::client {
@@ -63,7 +64,8 @@ Result<std::shared_ptr<Core>> Core::Open(const Options& options, const PipelineO
   auto credentials = Credentials::Open(options.tls);
   if (!credentials.ok()) return credentials.error();
   return std::make_shared<Core>(
-      Access{*std::move(endpoints), *std::move(credentials), options.insecure}, options, pipeline);
+      Access{*std::move(endpoints), *std::move(credentials), options.insecure, options.copy_id},
+      options, pipeline);
 }
 
 Core::Core(Access access, const Options& options, const PipelineOptions& pipeline)
@@ -112,6 +114,9 @@ Result<Caller::Answered> Core::Send(const Op& op, v1::PipelineResponse::Answer& 
                    .stop = stop},
                   [&](const Connection& at, grpc::ClientContext& context, const RequestId& id) {
                     if (op.writes()) op.SetId(id);
+                    if (access_.copy_id != 0) {
+                      context.AddMetadata(kCopyIdHeader, std::to_string(access_.copy_id));
+                    }
                     return CallUnary(*at.kv, &context, *op.request, message);
                   });
   if (!answered.ok()) {

@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "common/standby.h"
+
 namespace kvd::client {
 
 PipelineStream::PipelineStream(std::string address, size_t number, grpc::CompletionQueue& queue,
@@ -21,7 +23,7 @@ bool PipelineStream::was_open() const {
   return was_open_;
 }
 
-void PipelineStream::Open(const ConnectionOptions& options) {
+void PipelineStream::Open(const ConnectionOptions& options, uint64_t copy_id) {
   {
     absl::MutexLock lock(&mu_);
     if (state_ != State::kClosed) return;
@@ -33,6 +35,7 @@ void PipelineStream::Open(const ConnectionOptions& options) {
   const auto channel = MakeChannel(options, call_->seal);
   kv_ = v1::KV::NewStub(channel);
   cluster_ = v1::Cluster::NewStub(channel);
+  if (copy_id != 0) call_->context.AddMetadata(kCopyIdHeader, std::to_string(copy_id));
   call_->stream = kv_->PrepareAsyncPipeline(&call_->context, &queue_);
   call_->stream->StartCall(&started_);
   End();

@@ -77,7 +77,7 @@ class PipelineStream {
 
   // Starts a new call on a new channel, which uses the current certificate and lets a load
   // balancer pick a new target. A no-op unless the stream is closed.
-  void Open(const ConnectionOptions& options) ABSL_LOCKS_EXCLUDED(mu_);
+  void Open(const ConnectionOptions& options, uint64_t copy_id) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Queues an operation, which must not be modified afterwards. Returns false if the stream is
   // neither open nor opening.

@@ -124,7 +124,8 @@ bool PipelineStreams::Open(Place& place, Deadline now) {
   place.is_judged = false;
   place.stream->Open({.target = machine::GrpcTarget(*found),
                       .authority = place.endpoint.at.ToString(),
-                      .credentials = access_.credentials});
+                      .credentials = access_.credentials},
+                     access_.copy_id);
   place.open_by = now + place.open_timeout;
   return true;
 }

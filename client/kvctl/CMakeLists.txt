@@ -10,6 +10,7 @@ kvd_module(client/kvctl
           cli/session.cc cli/settings.cc cli/ttl.cc
           jobs/commands_change.cc jobs/commands_jobs.cc jobs/follow.cc jobs/progress.cc
           jobs/commands_maintenance.cc jobs/refresh.cc jobs/render_jobs.cc jobs/render_plan.cc
+          jobs/rollout.cc
           status/advice.cc status/catch_up.cc
           keys/bulk.cc keys/commands_batch.cc keys/commands_data.cc keys/commands_read.cc
           keys/commands_scan.cc keys/delete_prefix.cc keys/lock_guard.cc keys/whole_key.cc
@@ -20,6 +21,7 @@ kvd_module(client/kvctl
           replicate/clock_check.cc replicate/commands_compare.cc replicate/commands_replicate.cc
           replicate/comparer.cc replicate/comparison.cc replicate/copy_claim.cc
           replicate/copy_claim_rules.cc replicate/copy_monitor.cc
+          replicate/commands_promote.cc replicate/standby_copy.cc
           replicate/copy_report.cc replicate/copy_state.cc replicate/page_merge.cc
           replicate/replicator.cc replicate/second_cluster.cc replicate/source_watch.cc
           replicate/target_history.cc replicate/target_writer.cc replicate/collection_copier.cc

@@ -36,7 +36,8 @@ std::vector<CommandSpec> MakeCommands() {
   add("Keys", {BatchCommand(), TxnCommand(), LockCommand()});
   add("Many keys", ScanCommands());
   add("Many keys", {DuCommand(), WatchCommand(), ExportCommand(), ImportCommand()});
-  add("Backups", {BackupCommand(), RestoreCommand(), ReplicateCommand(), CompareCommand()});
+  add("Backups",
+      {BackupCommand(), RestoreCommand(), ReplicateCommand(), CompareCommand(), PromoteCommand()});
   add("State of the cluster", StatusCommands());
   add("Changes of the cluster", ChangeCommands());
   add("Changes of the cluster", {JobsCommand(), MaintenanceCommand(), AccessCommand()});

@@ -3,6 +3,7 @@
 // Threading: no shared state.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <vector>
 
@@ -15,6 +16,7 @@ struct Access {
   std::vector<Endpoint> endpoints;  // The given ones, then the learned ones.
   std::shared_ptr<Credentials> credentials;
   bool insecure = false;  // Whether plaintext connections to non-loopback addresses are allowed.
+  uint64_t copy_id = 0;   // As in Options.
 
   // Whether an address that a node has told may be dialled.
   [[nodiscard]] bool Permits(const config::HostPort& at) const {

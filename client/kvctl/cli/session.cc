@@ -30,7 +30,8 @@ bool AreSame(const client::Options& a, const client::Options& b) {
     return std::tuple(options.tls.has_value(), tls.ca_file, tls.cert_file, tls.key_file);
   };
   return a.endpoints == b.endpoints && a.timeout == b.timeout && a.insecure == b.insecure &&
-         files(a) == files(b) && a.cluster_id == b.cluster_id && a.learned == b.learned;
+         files(a) == files(b) && a.cluster_id == b.cluster_id && a.learned == b.learned &&
+         a.copy_id == b.copy_id;
 }
 
 void ReportFailure(Console& console, const Failure& failure, FailureStyle style) {
@@ -108,6 +109,12 @@ Result<> Session::PinHere(std::optional<Duration> timeout) {
   }
   Pin(*ping->cluster_id);
   return Ok();
+}
+
+Result<> Session::ActAsCopy(uint64_t copy_id) {
+  access_.copy_id = copy_id;
+  client_.reset();
+  return ConnectWithoutAsking();
 }
 
 void Session::Reopen(client::Options options) {

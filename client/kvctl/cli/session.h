@@ -125,6 +125,9 @@ class Session {
   // or copies many keys calls this first. REQUIRES: Connect() has succeeded.
   Result<> PinHere(std::optional<Duration> timeout);
 
+  // Replaces cluster() and later pipelines by those of a standby's copy. Sends nothing.
+  Result<> ActAsCopy(uint64_t copy_id);
+
   // The options of cluster(), for opening further connections.
   [[nodiscard]] const client::Options& access() const { return access_; }
 

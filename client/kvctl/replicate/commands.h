@@ -1,4 +1,4 @@
-// The commands that keep a copy of a prefix in another cluster, and compare it with its source.
+// The commands that keep a copy of a prefix in another cluster, compare it, and promote it.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -9,5 +9,6 @@ namespace kvd::kvctl {
 
 [[nodiscard]] CommandSpec ReplicateCommand();
 [[nodiscard]] CommandSpec CompareCommand();
+[[nodiscard]] CommandSpec PromoteCommand();
 
 }  // namespace kvd::kvctl

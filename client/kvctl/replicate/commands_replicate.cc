@@ -18,6 +18,7 @@
 #include "client/kvctl/replicate/commands.h"
 #include "client/kvctl/replicate/replicator.h"
 #include "client/kvctl/replicate/second_cluster.h"
+#include "client/kvctl/replicate/standby_copy.h"
 #include "client/kvctl/replicate/target_history.h"
 #include "client/kvctl/term/interrupt.h"
 #include "common/hash.h"
@@ -131,6 +132,21 @@ Result<CopyState> PrepareCopy(CopyMonitor& monitor, const CommandLine& line, Sta
   return state;
 }
 
+// A copy that has had --standby keeps it.
+Result<> RunReplicator(CopyMonitor& monitor, const CommandLine& line, StateFile& file,
+                       CopyState& state) {
+  const bool once = line.Has("once");
+  if (line.Has("standby") || state.copy_id != 0) return CopyToStandby(monitor, file, state, once);
+  if (!once) {
+    monitor.EraseLine();
+    monitor.Warn(
+        "TARGET_WRITABLE",
+        "clients can write these keys in the target, and this copy may erase their writes; "
+        "add --standby to refuse them until kvctl promote");
+  }
+  return Replicator(monitor, file, state).Run(once);
+}
+
 Result<> CopyPrefix(Session& session, Session& target, const CommandLine& line,
                     const std::string& prefix) {
   KVD_ASSIGN_OR_RETURN(CopyMonitor::Metrics metrics, CopyMetricsOf(session, line, prefix));
@@ -143,7 +159,7 @@ Result<> CopyPrefix(Session& session, Session& target, const CommandLine& line,
   StateFile file;
   KVD_ASSIGN_OR_RETURN(const std::optional<CopyState> saved, LoadCopyState(file, name, prefix));
   CopyMonitor monitor(session, target, std::move(metrics));
-  KVD_ASSIGN_OR_RETURN(const CopyState state, PrepareCopy(monitor, line, file, prefix, saved));
+  KVD_ASSIGN_OR_RETURN(CopyState state, PrepareCopy(monitor, line, file, prefix, saved));
   if (!saved) {
     monitor.EraseLine();
     session.Note("the state of this copy is kept in " + name);
@@ -153,10 +169,11 @@ Result<> CopyPrefix(Session& session, Session& target, const CommandLine& line,
   WarnIfDatabaseIsLeftOut(session, line, prefix);
 
   const LastWords words(InterruptedText(session, "run it again to go on"));
-  const Result<> ended = Replicator(monitor, file, state).Run(line.Has("once"));
+  const Result<> ended = RunReplicator(monitor, line, file, state);
   const CopyReport report = monitor.Finish();
   // The next start must ask again, because the target may get keys of its own until then.
-  if (!ended.ok() && !saved && report.written == 0 && report.phase != CopyPhase::kFollowing) {
+  if (!ended.ok() && !saved && state.copy_id == 0 && report.written == 0 &&
+      report.phase != CopyPhase::kFollowing) {
     std::filesystem::remove(name, ignored);
   }
   if (!ended.ok()) return ExplainStop(ended.status(), state, name);
@@ -188,13 +205,15 @@ CommandSpec ReplicateCommand() {
               "of PREFIX that only the target has are deleted; it asks before that only if it\n"
               "has no state file. It shows the lag, goes on through outages, and resumes from\n"
               "that file, also after kill -9. Nobody else may write PREFIX in the target.\n"
+              "With --standby the target refuses them, also after this command has ended, until\n"
+              "kvctl promote. That ends the copy with rc 10.\n"
               "\n"
               "The options of all commands name the source, and only the --to options name the\n"
               "target. rc 10 if either is another cluster than at the first start, if the\n"
               "source has lost changes that were copied, or if another copy runs the other way;\n"
               "the message says how to go on. --timeout ends it: rc 0 if the copy is complete,\n"
               "else 12. KVCTL_TIMEOUT does not.",
-          .examples = {"kvctl replicate --to 10.1.0.1:7400 config/",
+          .examples = {"kvctl replicate --to 10.1.0.1:7400 config/ --standby",
                        "kvctl replicate --to-context standby user: --state user.json --once"},
           .min_arguments = 1,
           .max_arguments = 1,
@@ -202,6 +221,7 @@ CommandSpec ReplicateCommand() {
           .options = WithTargetOptions(
               {{"state", 0, "FILE", "", "default: a file in ~/.local/state/kvctl"},
                {"metrics-file", 0, "FILE", "", "the lag for Prometheus, every second"},
+               {"standby", 0, "", "", "the target refuses other writers"},
                {"once", 0, "", "", "copy, compare and mend all keys, and end"},
                {"confirm", 0, "CLUSTER", "", "the target's name, for an empty PREFIX"},
                kKeyEncoding})};

@@ -38,6 +38,7 @@ Result<> CopyMonitor::Tick() {
                                            "; run it again to go on");
   }
   if (age_.Elapsed() < report_at_) return Ok();
+  if (before_report_) KVD_RETURN_IF_ERROR(before_report_());
   const CopyReport report = Report();
   WriteMetrics(report);
   report_at_ = age_.Elapsed() + kCopyReportEvery;

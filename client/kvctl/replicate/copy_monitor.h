@@ -4,6 +4,7 @@
 // Threading: confined to the main thread.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -45,6 +46,9 @@ class CopyMonitor {
 
   // Reports if that is due. Call it several times a second. Fails when --timeout is over.
   Result<> Tick();
+
+  // Tick() calls `hook`, unless it is empty, before each report, and fails if that fails.
+  void BeforeEachReport(std::function<Result<>()> hook) { before_report_ = std::move(hook); }
 
   // Writes the metrics file a last time, erases the line on the terminal, and returns the report.
   CopyReport Finish();
@@ -110,6 +114,7 @@ class CopyMonitor {
   std::optional<CopyPhase> logged_phase_;
   bool metrics_fail_ = false;
   std::optional<Stopwatch> overtime_;
+  std::function<Result<>()> before_report_;
 };
 
 }  // namespace kvd::kvctl

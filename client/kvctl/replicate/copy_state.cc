@@ -5,11 +5,16 @@
 #include <nlohmann/json.hpp>
 
 #include "client/formats/encoding.h"
+#include "common/standby.h"
 
 namespace kvd::kvctl {
 namespace {
 
 constexpr std::string_view kCopyStateFormat = "kvctl-replicate-1";
+
+// An earlier release must refuse such a file. It would write without the id, also after a
+// promotion.
+constexpr std::string_view kStandbyStateFormat = "kvctl-replicate-2";
 
 // Returns a text that no parser below accepts if the field is absent or not a string.
 std::string TextOfField(const nlohmann::json& object, const char* name) {
@@ -31,22 +36,30 @@ Failure ClusterChanged(std::string_view side, const Uuid& known, std::string_vie
 }  // namespace
 
 std::string CopyStateText(const CopyState& state) {
-  const nlohmann::ordered_json object{{"format", kCopyStateFormat},
-                                      {"source", state.source.ToString()},
-                                      {"target", state.target.ToString()},
-                                      {"prefix", formats::ToBase64(state.prefix)},
-                                      {"as_of_ms", state.as_of_ms},
-                                      {"needs_sweep", state.needs_sweep},
-                                      {"needs_repair", state.needs_repair},
-                                      {"was_strict", state.was_strict},
-                                      {"token", formats::ToBase64(state.token)},
-                                      {"target_token", formats::ToBase64(state.target_token)}};
+  nlohmann::ordered_json object{{"format", kCopyStateFormat},
+                                {"source", state.source.ToString()},
+                                {"target", state.target.ToString()},
+                                {"prefix", formats::ToBase64(state.prefix)},
+                                {"as_of_ms", state.as_of_ms},
+                                {"needs_sweep", state.needs_sweep},
+                                {"needs_repair", state.needs_repair},
+                                {"was_strict", state.was_strict},
+                                {"token", formats::ToBase64(state.token)},
+                                {"target_token", formats::ToBase64(state.target_token)}};
+  if (state.copy_id != 0) {
+    object["format"] = kStandbyStateFormat;
+    object["copy_id"] = state.copy_id;
+  }
   return object.dump() + "\n";
 }
 
 std::optional<CopyState> ParseCopyState(std::string_view text) {
   auto object = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
-  if (!object.is_object() || TextOfField(object, "format") != kCopyStateFormat) return std::nullopt;
+  if (!object.is_object()) return std::nullopt;
+  const uint64_t copy_id =
+      object["copy_id"].is_number_unsigned() ? object["copy_id"].get<uint64_t>() : 0;
+  const std::string_view format = copy_id != 0 ? kStandbyStateFormat : kCopyStateFormat;
+  if (TextOfField(object, "format") != format) return std::nullopt;
   // Files of earlier releases lack these.
   object.emplace("needs_repair", false);
   object.emplace("was_strict", false);
@@ -69,7 +82,8 @@ std::optional<CopyState> ParseCopyState(std::string_view text) {
                    .needs_sweep = object["needs_sweep"].get<bool>(),
                    .needs_repair = object["needs_repair"].get<bool>(),
                    .was_strict = object["was_strict"].get<bool>(),
-                   .target_token = *target_token};
+                   .target_token = *target_token,
+                   .copy_id = copy_id};
 }
 
 Result<> CheckSameCluster(std::string_view side, const Uuid& known, const Uuid& found,
@@ -79,6 +93,15 @@ Result<> CheckSameCluster(std::string_view side, const Uuid& known, const Uuid& 
 }
 
 Failure ExplainStop(Failure failure, const CopyState& state, const std::string& state_file) {
+  if (failure.metadata.contains(kBarredCopy)) {
+    return {.exit_code = ExitCode::kUnsafe,
+            .reason = "COPY_BARRED",
+            .message = fmt::format(
+                "replicate: the target was promoted, or another copy has taken it over; this copy "
+                "has ended for good. To make the target a standby again, and lose what was "
+                "written there, remove {} and run it again",
+                state_file)};
+  }
   if (HasReason(failure, Reason::kWrongCluster)) {
     const bool is_source = failure.metadata["expected"] == state.source.ToString();
     return ClusterChanged(is_source ? "the source" : "the target",

@@ -3,6 +3,7 @@
 // Pure. Threading: no shared state.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,6 +24,7 @@ struct CopyState {
   bool needs_repair = false;   // The target may lack changes from before `token`.
   bool was_strict = false;     // The source has served a strict watch.
   std::string target_token{};  // The mark behind the writes up to `token` (target_history.h).
+  uint64_t copy_id = 0;        // Of its standby (common/standby.h). 0: the target is none.
 
   friend bool operator==(const CopyState&, const CopyState&) = default;
 };
@@ -37,7 +39,8 @@ struct CopyState {
 Result<> CheckSameCluster(std::string_view side, const Uuid& known, const Uuid& found,
                           const std::string& state_file);
 
-// Says what to do if `failure` is WRONG_CLUSTER, or HISTORY_LOST of the source. Others stay.
+// Says what to do if `failure` is WRONG_CLUSTER, HISTORY_LOST of the source, or bars the copy.
+// Others stay.
 [[nodiscard]] Failure ExplainStop(Failure failure, const CopyState& state,
                                   const std::string& state_file);
 

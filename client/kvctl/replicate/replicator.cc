@@ -83,6 +83,13 @@ Result<> Replicator::Run(bool once) {
   return clocks_.CheckNoneLost();
 }
 
+// A watch may catch up before it can tell a time. It then has all changes from before its start.
+UnixMillis Replicator::CompleteAt() const {
+  const CopyState& state = confirmed_.state;
+  if (state.needs_sweep || state.needs_repair) return 0;
+  return state.as_of_ms == 0 && watch_.is_caught_up() ? began_at_ : state.as_of_ms;
+}
+
 Result<> Replicator::Step() {
   RefreshIfDue();
   KVD_RETURN_IF_ERROR(claim_.AwaitTurn());

@@ -43,6 +43,9 @@ class Replicator {
   // source had at the start. If --timeout ends it, it succeeds if the copy is complete.
   Result<> Run(bool once);
 
+  // The source's time up to which the target has confirmed all changes. 0: it is not complete.
+  [[nodiscard]] UnixMillis CompleteAt() const;
+
  private:
   // The updates that have arrived together.
   struct Arrived {
@@ -81,6 +84,7 @@ class Replicator {
 
   CopyMonitor& monitor_;
   StateFile& file_;
+  const UnixMillis began_at_ = monitor_.SourceTime().value_or(0);
   Place place_;
   Place confirmed_;  // At the last checkpoint.
   CopyState saved_;

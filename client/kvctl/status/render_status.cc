@@ -8,6 +8,7 @@
 
 #include "client/kvctl/status/catch_up.h"
 #include "client/kvctl/status/partition_list.h"
+#include "client/kvctl/status/render_standby.h"
 #include "common/bytes.h"
 
 namespace kvd::kvctl {
@@ -78,6 +79,9 @@ Tint TintOf(NodeState state) {
 std::string RenderStatus(const ClusterStatus& status, const Health& health, JobCount jobs,
                          bool colour, size_t columns) {
   std::string out = Summary(status, health, jobs, colour);
+  for (const Standby& standby : status.standbys) {
+    if (!standby.is_promoted) out += fmt::format("  {}\n", StandbyText(standby));
+  }
   for (const Problem& problem : health.problems) out += Line("  ", problem.message);
   for (const std::string& meaning : health.meaning) out += Line("  ", meaning);
   for (const std::string& next : health.next) out += Line("  next: ", next);
@@ -106,6 +110,9 @@ std::string StatusJson(const ClusterStatus& status, const Health& health, JobCou
     if (node.maintenance_left == Duration::zero()) continue;
     object["maintenance"].push_back(
         {{"node", Visible(node.name)}, {"left_ms", Milliseconds(node.maintenance_left)}});
+  }
+  for (const Standby& standby : status.standbys) {
+    if (!standby.is_promoted) object["standbys"].push_back(StandbyObject(standby));
   }
   object["answered_by"] = Visible(status.answered_by);
   object["problems"] = ordered_json::array();

@@ -13,7 +13,7 @@ bool IsFinalRefusal(const client::Error& error) {
          error.reason == Reason::kKeyTooLarge || error.reason == Reason::kValueTooLarge ||
          error.reason == Reason::kUnauthenticated || error.reason == Reason::kPermissionDenied ||
          error.reason == Reason::kNodeTooOld || error.reason == Reason::kHistoryLost ||
-         error.reason == Reason::kWrongCluster;
+         error.reason == Reason::kWrongCluster || error.reason == Reason::kJobConflict;
 }
 
 void OutageNotes::OnError(const client::Error& error) {

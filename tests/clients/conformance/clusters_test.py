@@ -3,12 +3,13 @@
 import json
 import os
 import subprocess
+from pathlib import Path
 from typing import Any
 
 from cluster import Cluster, Port
 from connections_test import start_mock
 from driver import Json
-from expect import PATIENCE, eventually, expect_equal, expect_fields
+from expect import PATIENCE, eventually, expect, expect_equal, expect_fields
 from nodes import KVCTL, KVD
 from operations_test import put
 from stage import Player, Stage, scenario
@@ -43,6 +44,11 @@ class Site:
     def expect_no_keys(self, me: Player) -> None:
         listed = self._kvctl("keys", me.space)
         expect_equal((listed.returncode, listed.stdout), (0, ""))
+
+    def make_standby(self, target: "Site", name: str, state: Path) -> None:
+        copied = self._kvctl("replicate", "", "--to", target.address, "--confirm", name,
+                             "--standby", "--once", "--state", str(state))
+        expect(copied.returncode == 0, "a copy", copied.stderr)
 
     def _kvctl(self, *words: str) -> subprocess.CompletedProcess[str]:
         return subprocess.run([KVCTL, "-e", self.address, "-o", "json", *words],
@@ -131,6 +137,22 @@ def a_pinned_client_uses_only_its_cluster(stage: Stage) -> None:
         expect_fields(watcher.error("refused"), reason="WRONG_CLUSTER")
         notice_the_broken_connection(me)
         other.expect_no_keys(me)
+
+
+@scenario()
+def a_standby_serves_reads_and_says_why_it_refuses_writes(stage: Stage) -> None:
+    source, standby = Site(stage, "east"), Site(stage, "west")
+    source.make_standby(standby, "west", stage.folder / "standby.json")
+    writes: list[Json] = [{"op": "put", "key": "k", "value": "v"},
+                          {"op": "transact", "items": [put("a", "1"), put("b", "2")]}]
+
+    @stage.each
+    def _(me: Player) -> None:
+        me.open([standby.address])
+        for write in writes:
+            refusal = me.send(**write).error("refused", says="read-only standby of the cluster")
+            expect_fields(refusal, reason="PERMISSION_DENIED")
+        expect_equal(me.value_of("k"), None)
 
 
 @scenario()

@@ -109,6 +109,12 @@ TEST(CopyStateTest, AStateIsReadAsItWasWrittenAndNothingElseIs) {
   EXPECT_EQ(ParseCopyState(R"({"format":"kvctl-replicate-1"})"), std::nullopt);
 }
 
+TEST(CopyStateTest, TheStateOfAStandbyHasAFormatThatEarlierReleasesRefuse) {
+  const CopyState state{.copy_id = 7};
+  EXPECT_EQ(ParseCopyState(CopyStateText(state)), state);
+  EXPECT_TRUE(CopyStateText(state).starts_with(R"({"format":"kvctl-replicate-2")"));
+}
+
 TEST(CopyStateTest, TheStateOfAnEarlierReleaseIsRead) {
   const std::string ids = R"({"format":"kvctl-replicate-1","source":")" + Uuid{{1}}.ToString() +
                           R"(","target":")" + Uuid{{2}}.ToString();

@@ -1,0 +1,18 @@
+// What `replicate --standby` adds to a copy: it makes the target a standby (common/standby.h), and
+// tells it every second how far the copy is. The answer shows a promotion also to an idle copy.
+//
+// Threading: confined to the main thread.
+#pragma once
+
+#include "client/kvctl/cli/result.h"
+#include "client/kvctl/replicate/copy_monitor.h"
+#include "client/kvctl/replicate/copy_state.h"
+#include "client/kvctl/watch/state_file.h"
+
+namespace kvd::kvctl {
+
+// As Replicator::Run(). A copy without an id gets one, in `state` and `file`, and keeps it unless
+// the target has refused it. REQUIRES: as for a Replicator.
+Result<> CopyToStandby(CopyMonitor& monitor, StateFile& file, CopyState& state, bool once);
+
+}  // namespace kvd::kvctl
