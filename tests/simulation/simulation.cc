@@ -16,6 +16,7 @@
 #include "tests/simulation/actors/nemesis.h"
 #include "tests/simulation/actors/operator.h"
 #include "tests/simulation/actors/overload.h"
+#include "tests/simulation/actors/promoter.h"
 #include "tests/simulation/actors/revoker.h"
 #include "tests/simulation/actors/scanner.h"
 #include "tests/simulation/actors/silent_corruption.h"
@@ -154,6 +155,7 @@ class Simulation {
     UnderTrial();
     TimeTravel(around_, machines_, options_.seed, [this] { Recover(); }).Run();
     Revoker(around_, machines_, options_.seed).Run([this] { Recover(); });
+    Promoter(around_, machines_, options_.seed).Run([this] { Recover(); });
     SilentCorruption(around_, machines_, rot_).Run([this] { Recover(); });
     return Judge();
   }

@@ -318,6 +318,7 @@ constexpr std::array kNames = {
     Named{Sabotage::kReadyWithCutLink, "ready-with-cut-link"},
     Named{Sabotage::kRenewBase, "renew-base"},
     Named{Sabotage::kForwardsLackRevision, "forwards-lack-revision"},
+    Named{Sabotage::kCopyLacksId, "copy-lacks-id"},
     Named{Sabotage::kLoseChange, "lose-change"},
     Named{Sabotage::kLoseDeletions, "lose-deletions"},
     Named{Sabotage::kRestartInSilence, "restart-in-silence"},

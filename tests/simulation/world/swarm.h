@@ -197,6 +197,7 @@ enum class Sabotage : uint8_t {
   kReadyWithCutLink,      // The operator takes a node for whole that knows of a cut link.
   kRenewBase,             // A client repeats a write with a new base.
   kForwardsLackRevision,  // A forwarded write does not say which access policy has allowed it.
+  kCopyLacksId,           // The copy of a standby deletes keys without naming its id.
 
   // Rules of watches.
   kLoseChange,        // The applier now and then does not record a change.
