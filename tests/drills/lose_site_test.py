@@ -1,0 +1,193 @@
+#!/usr/bin/env python3
+"""Lose a site, promote, let the source return, and hand back, as replication.md says."""
+
+import json
+import signal
+import ssl
+import subprocess
+import tempfile
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from cluster import PATIENCE, await_that
+from fixtures import TLS_FILES, code, issue, main, run, with_any_lua
+from manual import procedures
+from wire import KVCTL, Client, RespCluster, encode
+from workload import Workload, follow
+
+RECIPES = procedures("deploy/replication.md")
+
+
+class TwoSites(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.east = self.start("east")
+
+    def start(self, name, nodes=("n1",), settings=""):
+        (self.folder / name).mkdir()
+        cluster = RespCluster(self.folder / name, nodes, settings=with_any_lua(settings))
+        self.addCleanup(cluster.end)
+        cluster.start_all()
+        return cluster
+
+    def ask(self, cluster, line):
+        timeout = () if "--timeout" in line else ("--timeout", "60s")
+        return run(KVCTL, "-e", cluster.endpoints(), *timeout, *line.split(), cwd=self.folder,
+                   text=True, stdin=subprocess.DEVNULL)
+
+    def expect(self, cluster, line, exit_code=0, says=""):
+        done = self.ask(cluster, line)
+        self.assertEqual(done.returncode, exit_code, f"{line}: {done.stdout}{done.stderr}")
+        self.assertIn(says, done.stdout + done.stderr)
+        return done.stdout
+
+    def standbys(self, cluster):
+        status = json.loads(self.ask(cluster, "status -o json").stdout)
+        return [standby["prefix"] for standby in status.get("standbys", [])]
+
+    def copy_to(self, target, *options):
+        with open(self.folder / "said", "wb") as said:
+            copy = self.enterContext(subprocess.Popen(
+                (KVCTL, "-e", self.east.endpoints(), "replicate", "--to", target.endpoints(),
+                 "app:", "--state", "state", *options), cwd=self.folder, stderr=said))
+        self.addCleanup(copy.kill)
+        await_that("the copy follows", lambda: "following" in self.said() or copy.poll())
+        self.assertIsNone(copy.poll(), self.said())
+        return copy
+
+    def said(self):
+        return (self.folder / "said").read_text()
+
+
+class Drill(TwoSites):
+    def test_only_the_writes_of_the_lag_are_lost(self):
+        east, west = self.east, self.start("west", ("n1", "n2", "n3"))
+        sites = {"10.0.0.1:7400": east.endpoints(), "10.1.0.1:7400": west.endpoints(),
+                 "failback.json": self.folder / "failback.json"}
+        (promote,) = RECIPES["Failover to the standby"]
+        copy_back, hand_back = RECIPES["Failback"]
+        workload = Workload()
+
+        with workload.running(east.resp("n1")):
+            copy = self.copy_to(west, "--standby")
+            workload.await_progress()
+        compare = f"compare --to {west.endpoints()} app:"
+        await_that("the copy is equal", lambda: self.ask(east, compare).returncode == 0)
+        copied = workload.acknowledged()
+
+        # The copy falls behind. It wakes up with old changes when clients have long moved.
+        copy.send_signal(signal.SIGSTOP)
+        with workload.running(east.resp("n1")):
+            workload.await_progress()
+            east.end()
+        workload.forget(workload.acknowledged() - copied)
+
+        with workload.running(*map(west.resp, west.nodes)):
+            self.assertIn("has all changes up to", follow(promote, sites, KVCTL_TIMEOUT="60s"))
+            workload.await_progress()
+            east.start_all()
+            self.expect(east, "put app:straggler v")
+            copy.send_signal(signal.SIGCONT)
+            self.assertEqual(copy.wait(PATIENCE), 10, self.said())
+            self.assertIn("the target was promoted", self.said())
+            follow(copy_back, sites)
+            self.expect(east, "put app:straggler v", 8, "read-only standby")
+            workload.await_progress()
+        written = workload.check(west.resp("n1"))
+
+        follow(hand_back, sites, KVCTL_TIMEOUT="60s")
+        self.assertEqual(workload.check(east.resp("n1")), written)
+        self.expect(east, "get app:straggler", 3)
+        with workload.running(east.resp("n1")):
+            workload.await_progress()
+        workload.check(east.resp("n1"))
+
+
+class Mistakes(TwoSites):
+    def test_redis_clients_read_a_standby_and_write_only_beside_it(self):
+        west = self.start("west")
+        self.copy_to(west, "--standby")
+        source, client, waiter = (self.enterContext(Client(site.resp("n1")))
+                                  for site in (self.east, west, west))
+        waiter.socket.sendall(encode("blpop", "app:jobs", 0))
+        source("rpush", "app:jobs", *(f"{job:0200}" for job in range(5000)))
+        await_that("a large list is copied", lambda: client("llen", "app:jobs") == 5000)
+        self.assertTrue(waiter.socket.recv(100).startswith(b"-READONLY"))
+        for write in (("set", "app:k", "v"), ("incr", "app:n"), ("lpop", "app:jobs"), ("flushall",),
+                      ("mset", "own", "v", "app:k", "v"),
+                      ("eval", "return redis.call('del', KEYS[1])", 1, "app:jobs")):
+            self.assertEqual(code(client(*write)), "READONLY", write)
+        replies = client.pipeline(("set", "own", "v"), ("set", "app:k", "v"), ("llen", "app:jobs"),
+                                  ("publish", "app:news", "v"))
+        self.assertEqual([code(reply) for reply in replies], ["OK", "READONLY", 5000, 0])
+
+    def test_a_wrong_prefix_cluster_or_direction_changes_nothing(self):
+        east, west = self.east, self.start("west")
+        there = f"replicate --to {west.endpoints()} --standby --once"
+        back = f"replicate --to {east.endpoints()} app: --standby --once --state back"
+        plain = self.copy_to(west)
+        self.assertIn("add --standby", self.said())
+        self.expect(west, back, 10, "from the target")
+        plain.terminate()
+        plain.wait(PATIENCE)
+        self.expect(east, f"{there} app: --state state")
+        self.expect(west, back, 10, "is a standby of the target")
+        self.expect(east, f"{there} app:a --state inner", 10, "overlaps the standby")
+        self.assertFalse((self.folder / "inner").exists())
+        self.expect(east, f"{there} web: --state web")
+        self.expect(east, "promote", 3, "has no standby")
+        self.expect(west, "promote app", 3, '"app:", "web:"')
+        self.expect(west, "promote", 2, "several prefixes")
+        self.assertEqual((self.standbys(east), self.standbys(west)), ([], ["app:", "web:"]))
+
+    def test_an_incomplete_copy_is_promoted_only_with_consent(self):
+        west = self.start("west", settings="limits: { max_value_bytes: 1KiB }")
+        self.expect(self.east, f"put app:large {'v' * 2000}")
+        self.expect(self.east, f"replicate --to {west.endpoints()} app: --standby --state state", 9)
+        self.expect(west, "promote", 10, "not complete")
+        self.expect(west, "put app:k v", 8, "kvctl promote")
+        self.expect(west, "promote --yes", 0, "not complete")
+        self.expect(west, "put app:k v")
+
+    def test_interrupted_commands_can_be_run_again_and_twice_at_once(self):
+        west = self.start("west", ("n1", "n2", "n3"))
+        copy = self.copy_to(west, "--standby")
+        copy.kill()
+        copy.wait()
+        self.expect(self.east, "put app:k old")
+        with west.killed("n3"):
+            copy = self.copy_to(west)
+            self.expect(west, "get app:k", 0, "old")
+            await_that("all but n3 have the promotion", lambda: "not confirmed by n3;" in self.ask(
+                west, "promote --timeout 1500ms").stderr)
+            self.assertEqual(copy.wait(PATIENCE), 10, "an idle copy ends too")
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(lambda line: self.expect(west, line), ("promote", "promote app:")))
+        self.expect(west, "put app:k new")
+        self.expect(self.east, f"replicate --to {west.endpoints()} app: --state state --yes", 10)
+        self.expect(west, "get app:k", 0, "new")
+
+    def test_with_mutual_tls_a_standby_refuses_even_an_admin_who_alone_may_promote(self):
+        for role, name in (("node", "n1"), ("admin", "root"), ("client", "copy")):
+            issue(self.folder, role, name)
+        files = TLS_FILES.format(self.folder)
+        west = self.start("west", settings=f"tls: {{ mode: mutual, {files} }}")
+        root = "--cacert ca.pem --cert root.pem --key root.key"
+        copier = root.replace("root", "copy")
+        self.expect(west, f"{root} access grant client/copy read,write --prefix app:")
+        self.expect(self.east, "put app:k old")
+        copy = self.copy_to(west, "--standby", *copier.replace("--", "--to-").split())
+        tls = ssl.create_default_context(cafile=self.folder / "ca.pem")
+        tls.load_cert_chain(self.folder / "copy.pem", self.folder / "copy.key")
+        client = self.enterContext(Client(west.resp("n1"), tls))
+        self.assertEqual(code(client("getset", "app:k", "new")), "READONLY")
+        self.expect(west, f"{root} del app:k", 8, "read-only standby")
+        self.expect(west, f"{copier} promote", 8, "needs admin")
+        self.expect(west, f"{root} promote")
+        self.assertEqual(client("getset", "app:k", "new"), b"old")
+        self.assertEqual(copy.wait(PATIENCE), 10)
+
+
+if __name__ == "__main__":
+    main()
