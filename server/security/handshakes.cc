@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "common/check.h"
+#include "server/security/tls_server.h"
 
 namespace kvd::security {
 namespace {
@@ -70,6 +71,7 @@ void OnMessage(int is_ours, int /*version*/, int type, const void* data, size_t 
 void OnNewContext(void* context, void* /*value*/, CRYPTO_EX_DATA* /*data*/, int /*index*/,
                   long /*unused*/, void* /*unused*/) {
   SSL_CTX_set_msg_callback(static_cast<SSL_CTX*>(context), &OnMessage);
+  ForbidResumption(static_cast<SSL_CTX*>(context));
 }
 
 void OnNew(void* /*connection*/, void* /*value*/, CRYPTO_EX_DATA* data, int index, long /*unused*/,

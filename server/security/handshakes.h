@@ -1,5 +1,6 @@
 // Finds out why TLS handshakes fail, which gRPC does not report. It installs OpenSSL hooks that run
-// for every new context and connection in the process, and for every TLS message.
+// for every new context and connection in the process, and for every TLS message. The hooks also
+// switch off session resumption, for which gRPC has no option.
 //
 // Threading: thread-safe. Callbacks run on any thread.
 #pragma once

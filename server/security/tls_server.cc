@@ -16,14 +16,18 @@ void FreeTls::operator()(SSL_CTX* context) const {
   SSL_CTX_free(context);
 }
 
+// Without the cache, the tickets that TLS 1.3 may still send refer to nothing.
+void ForbidResumption(SSL_CTX* context) {
+  SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
+  SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+}
+
 TlsServer::TlsServer(const Certificates& certificates, bool asks_clients)
     : context_(SSL_CTX_new(TLS_server_method())) {
   SSL_CTX* const context = context_.get();
   SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
-  // A resumed session would outlive a renewal of the authorities.
-  SSL_CTX_set_options(context,
-                      SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF);
-  SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF);
+  ForbidResumption(context);
   SSL_CTX_set_num_tickets(context, 0);
   SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
                                 SSL_MODE_RELEASE_BUFFERS);

@@ -21,6 +21,10 @@ struct FreeTls {
 };
 using TlsConnection = std::unique_ptr<ssl_st, FreeTls>;
 
+// Makes every handshake a full one. A resumed session checks no certificate, so it would outlive
+// the certificate's expiry and a change of the authorities.
+void ForbidResumption(ssl_ctx_st* context);
+
 class TlsServer {
  public:
   // `asks_clients`: a client may present a certificate, which must then be valid.

@@ -57,6 +57,8 @@ class HandshakesTest : public ::testing::TestWithParam<int> {
     const Connection client(SSL_new(client_.get()), SSL_free);
     SSL_set_accept_state(server.get());
     SSL_set_connect_state(client.get());
+    SSL_clear_options(client.get(), SSL_OP_NO_TICKET);  // The hooks have set it at this end too.
+    if (session_ != nullptr) SSL_set_session(client.get(), session_.get());
     if (!offered.empty()) {
       SSL_set_alpn_protos(client.get(), reinterpret_cast<const unsigned char*>(offered.data()),
                           static_cast<unsigned int>(offered.size()));
@@ -70,10 +72,19 @@ class HandshakesTest : public ::testing::TestWithParam<int> {
       SSL_do_handshake(client.get());
       SSL_do_handshake(server.get());
     }
+    char byte = 0;
+    EXPECT_LE(SSL_read(client.get(), &byte, 1), 0);  // Receives the tickets of TLS 1.3.
+    session_.reset(SSL_get1_session(client.get()));
+    was_resumed_ = SSL_session_reused(server.get()) != 0;
+    // OpenSSL discards the session of a connection that was not shut down.
+    for (SSL* end : {client.get(), server.get()}) SSL_set_shutdown(end, SSL_SENT_SHUTDOWN);
     return SSL_is_init_finished(client.get()) != 0 && SSL_is_init_finished(server.get()) != 0;
   }
 
+  bool was_resumed_ = false;
+
  private:
+  std::unique_ptr<SSL_SESSION, decltype(&SSL_SESSION_free)> session_{nullptr, SSL_SESSION_free};
   const testing::TempFolder folder_;
   const testing::Authority authority_{folder_.path()};
   const Context server_{SSL_CTX_new(TLS_server_method()), SSL_CTX_free};
@@ -92,6 +103,12 @@ TEST_P(HandshakesTest, AClientThatDoesNotOfferHttp2IsToldOfOnceWithWhatToDo) {
   told.clear();
   EXPECT_TRUE(Shake("\10http/1.1"));
   EXPECT_THAT(told, ElementsAre(HasSubstr("does not offer HTTP/2")));
+}
+
+TEST_P(HandshakesTest, AClientThatOffersItsLastSessionGetsAFullHandshake) {
+  ASSERT_TRUE(Shake("\2h2"));
+  ASSERT_TRUE(Shake("\2h2"));
+  EXPECT_FALSE(was_resumed_);
 }
 
 INSTANTIATE_TEST_SUITE_P(Versions, HandshakesTest,
