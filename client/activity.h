@@ -3,7 +3,9 @@
 // Threading: values.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -35,12 +37,25 @@ struct Activity {
     uint64_t for_reads_bytes = 0;    // Suits its data. 0 unless many reads have missed lately.
   };
 
+  struct Certificate {
+    std::string name{};  // The name of a node, the subject of an authority, or the URI of a client.
+    std::chrono::sys_seconds expires{};
+  };
+
+  // The certificates that expire soon or have expired, by the node's clock.
+  struct ExpiringCertificates {
+    std::vector<Certificate> nodes;  // At most its own.
+    std::vector<Certificate> authorities;
+    std::vector<Certificate> clients;  // Those used at this node since its start.
+  };
+
   std::string node{};
   Rates total{};
   std::vector<Row> keys{};
   std::vector<Row> clients{};
   double hidden_accesses = 0;  // Of keys that are left out, because the caller may not read them.
   Cache cache{};
+  std::optional<ExpiringCertificates> expiring{};  // nullopt without TLS, and before 0.11.0.
 };
 
 }  // namespace kvd::client

@@ -142,6 +142,20 @@ Activity::Rates ActivityRatesOf(const v1::GetActivityResponse::Rates& rates) {
   return {rates.reads(), rates.writes(), rates.bytes(), rates.refused()};
 }
 
+Activity::ExpiringCertificates ExpiringCertificatesOf(
+    const v1::GetActivityResponse::ExpiringCertificates& in) {
+  const auto convert = [](const auto& certificates) {
+    std::vector<Activity::Certificate> out;
+    out.reserve(static_cast<size_t>(certificates.size()));
+    for (const v1::GetActivityResponse::Certificate& each : certificates) {
+      const std::chrono::seconds since_1970(each.expires_unix_seconds());
+      out.push_back({each.name(), std::chrono::sys_seconds(since_1970)});
+    }
+    return out;
+  };
+  return {convert(in.nodes()), convert(in.authorities()), convert(in.clients())};
+}
+
 Activity::Row ActivityRowOf(const v1::GetActivityResponse::Row& row) {
   return {row.name(), ActivityRatesOf(row.rates()), row.source(), row.source_accesses()};
 }
@@ -256,6 +270,9 @@ Result<Activity> Admin::GetActivity(CallOptions options) const {
                     .hidden_accesses = in.hidden_accesses()};
   const auto& cache = in.cache();
   activity.cache = {cache.size_bytes(), cache.for_filters_bytes(), cache.for_reads_bytes()};
+  if (in.has_expiring_certificates()) {
+    activity.expiring = ExpiringCertificatesOf(in.expiring_certificates());
+  }
   for (const auto& row : in.keys()) activity.keys.push_back(ActivityRowOf(row));
   for (const auto& row : in.clients()) activity.clients.push_back(ActivityRowOf(row));
   return activity;

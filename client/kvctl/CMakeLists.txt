@@ -27,7 +27,7 @@ kvd_module(client/kvctl
           replicate/target_history.cc replicate/target_writer.cc replicate/collection_copier.cc
           shell/commands_completion.cc shell/commands_context.cc shell/commands_shell.cc
           shell/completion.cc shell/grouped_puts.cc shell/line_reader.cc shell/shell_syntax.cc
-          status/activity_poller.cc status/cluster_activity.cc
+          status/activity_poller.cc status/certificate_findings.cc status/cluster_activity.cc
           status/commands_cluster.cc status/commands_node.cc status/commands_top.cc
           status/commands_verify.cc status/crowding.cc status/diagnosis.cc status/health.cc
           status/outlook.cc status/partition_list.cc status/render_ring.cc status/render_status.cc

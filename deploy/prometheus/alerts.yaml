@@ -204,6 +204,26 @@ groups:
           next: >-
             kvctl nodes shows what kvd itself takes of it. Make room, or add a node that takes a share: kvctl
             join.
+      - alert: KvdAuthorityExpires
+        expr: max by (cluster) (kvd_rpc_expiring_authorities) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "a certificate authority of {{ $labels.cluster }} expires soon"
+          description: >-
+            From then on all certificates that it has issued are refused.
+          next: >-
+            kvctl doctor names it and the date. Change the authority as SECURITY.md says.
+      - alert: KvdClientCertificateExpires
+        expr: max by (cluster) (kvd_rpc_expiring_client_certificates) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "the certificate of a client of {{ $labels.cluster }} expires soon"
+          description: >-
+            From then on that client cannot connect.
+          next: >-
+            kvctl doctor names it and the date. Renew it and let the client connect again, or revoke it.
       # In the last quarter of its life, and 14 days before its end at the earliest. Nodes of 0.2 do not
       # tell its life: if theirs was renewed lately, in its last hour.
       - alert: KvdCertificateExpires

@@ -11,6 +11,7 @@
 #include "common/bytes.h"
 #include "common/check.h"
 #include "server/node/core/validation.h"
+#include "server/observability/metrics_page.h"
 
 namespace kvd::gateway {
 namespace {
@@ -83,6 +84,10 @@ void Gateway::AddTo(observability::MetricsPage& page) {
   metrics_.AddTo(page);
   fair_queue_.AddTo(page);
   activity_.AddTo(page, clock_.Now());
+  const auto expiring = client_certificates_.Expiring(*rules(), CertificateTime());
+  page.AddGauge("kvd_rpc_expiring_client_certificates",
+                "Certificates that clients have used at this node, and that expire soon.",
+                static_cast<double>(expiring.size()));
 }
 
 bool Gateway::Begin(const Asking& asking, Instant now) {

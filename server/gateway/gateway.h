@@ -14,6 +14,7 @@
 
 #include "common/refusal.h"
 #include "server/gateway/authorizer.h"
+#include "server/gateway/client_certificates.h"
 #include "server/gateway/fair_queue.h"
 #include "server/gateway/port_watches.h"
 #include "server/gateway/recorder.h"
@@ -121,6 +122,7 @@ class Gateway {
   [[nodiscard]] AuditLog& audit() { return audit_; }
   [[nodiscard]] Recorder& recorder() { return recorder_; }
   [[nodiscard]] PortWatches& port_watches() { return port_watches_; }
+  [[nodiscard]] ClientCertificates& client_certificates() { return client_certificates_; }
 
   [[nodiscard]] bool IsIdle() const { return in_flight_ == 0; }
   void AwaitAnswered() const;
@@ -163,6 +165,7 @@ class Gateway {
   AuditLog audit_;
   Recorder recorder_{activity_, audit_};
   PortWatches port_watches_;
+  ClientCertificates client_certificates_;
   std::atomic<uint64_t> in_flight_ = 0;  // Operations that the node has yet to answer.
 };
 

@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
-#include <ctime>
 #include <fstream>
 #include <iterator>
 #include <memory>
@@ -104,19 +104,20 @@ Status CheckRights(const Source& key) {
                  StatusCode::kPermissionDenied);
 }
 
-sys_seconds ToTime(const ASN1_TIME* time) {
-  std::tm parts{};
-  if (ASN1_TIME_to_tm(time, &parts) != 1) return {};
-  return sys_seconds(std::chrono::seconds(timegm(&parts)));
+std::string SubjectOf(const Certificate& certificate) {
+  std::array<char, 256> text{};
+  X509_NAME_oneline(X509_get_subject_name(certificate.get()), text.data(),
+                    static_cast<int>(text.size()));
+  return text.data();
 }
 
 sys_seconds ExpiryOf(const Certificate& certificate) {
-  return ToTime(X509_get0_notAfter(certificate.get()));
+  return ValidityOf(certificate).expires;
 }
 
 Status CheckTimes(const Source& source, const Chain& chain, sys_seconds now) {
   for (const Certificate& each : chain) {
-    const sys_seconds begins = ToTime(X509_get0_notBefore(each.get()));
+    const sys_seconds begins = ValidityOf(each).issued;
     if (ExpiryOf(each) < now) {
       return source.Bad(
           fmt::format("expired at {}; have a new one issued", FormatTime(ExpiryOf(each))));
@@ -204,9 +205,20 @@ StatusOr<Certificates> ReadCertificates(const CertificateFiles& files, const std
     return certificate.Bad(fmt::format(
         "it is not this node's: among its subject alternative names must be URI:{}", uri));
   }
-  out.issued = ToTime(X509_get0_notBefore(chain.front().get()));
+  out.issued = ValidityOf(chain.front()).issued;
   out.expires = ExpiryOf(*std::ranges::min_element(chain, {}, ExpiryOf));
+  for (const Certificate& each : trusted) {
+    if (ExpiryOf(each) >= now) out.trusted.push_back({SubjectOf(each), ValidityOf(each)});
+  }
   return out;
+}
+
+std::vector<NamedValidity> ExpiringAuthorities(const Certificates& certificates, sys_seconds now) {
+  std::vector<NamedValidity> expiring = certificates.trusted;
+  std::erase_if(expiring, [&](const NamedValidity& each) {
+    return each.validity.is_short_lived() || !each.validity.EndsSoon(now, kAuthorityNotice);
+  });
+  return expiring;
 }
 
 bool IsValidFor(const Certificates& certificates, const std::string& host) {

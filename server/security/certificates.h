@@ -6,8 +6,10 @@
 
 #include <chrono>
 #include <string>
+#include <vector>
 
 #include "common/status.h"
+#include "server/security/validity.h"
 
 namespace kvd::security {
 
@@ -24,8 +26,11 @@ struct Certificates {
   std::string authorities;
   std::string chain;
   std::string key;
-  std::chrono::sys_seconds issued{};   // notBefore of the node's certificate.
-  std::chrono::sys_seconds expires{};  // The earliest notAfter in the chain.
+  std::chrono::sys_seconds issued{};     // notBefore of the node's certificate.
+  std::chrono::sys_seconds expires{};    // The earliest notAfter in the chain.
+  std::vector<NamedValidity> trusted{};  // The authorities that had not expired when read.
+
+  [[nodiscard]] Validity validity() const { return {issued, expires}; }
 
   friend bool operator==(const Certificates&, const Certificates&) = default;
 };
@@ -37,6 +42,9 @@ struct Certificates {
 [[nodiscard]] StatusOr<Certificates> ReadCertificates(const CertificateFiles& files,
                                                       const std::string& uri,
                                                       std::chrono::sys_seconds now);
+
+[[nodiscard]] std::vector<NamedValidity> ExpiringAuthorities(const Certificates& certificates,
+                                                             std::chrono::sys_seconds now);
 
 [[nodiscard]] bool IsValidFor(const Certificates& certificates, const std::string& host);
 

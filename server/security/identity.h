@@ -16,6 +16,7 @@
 
 #include "config/access.h"
 #include "config/choices.h"
+#include "server/security/validity.h"
 
 namespace kvd::security {
 
@@ -35,6 +36,11 @@ struct Identity {
 
   // The proof does not count.
   friend bool operator==(const Identity& a, const Identity& b) { return a.uri == b.uri; }
+};
+
+struct ClientCertificate {
+  Identity identity;
+  Validity validity;
 };
 
 // Returns the identity in the first URI of the form `prefix`ROLE/NAME. If there is none, returns

@@ -2,9 +2,31 @@
 
 #include <openssl/sha.h>
 
+#include <chrono>
+#include <ctime>
+
 #include "common/check.h"
 
 namespace kvd::security {
+namespace {
+
+std::chrono::sys_seconds ToTime(const ASN1_TIME* time) {
+  std::tm parts{};
+  if (ASN1_TIME_to_tm(time, &parts) != 1) return {};
+  return std::chrono::sys_seconds(std::chrono::seconds(timegm(&parts)));
+}
+
+KeyHash KeyHashOf(const Certificate& certificate) {
+  unsigned char* der = nullptr;
+  const int size = i2d_X509_PUBKEY(X509_get_X509_PUBKEY(certificate.get()), &der);
+  KVD_CHECK(size > 0, "a key that was parsed can be encoded");
+  KeyHash hash{};
+  SHA256(der, static_cast<size_t>(size), hash.data());
+  OPENSSL_free(der);
+  return hash;
+}
+
+}  // namespace
 
 Bio Reader(const std::string& text) {
   return Bio(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
@@ -34,14 +56,15 @@ std::vector<std::string> UrisOf(const Certificate& certificate) {
   return uris;
 }
 
-KeyHash KeyHashOf(const Certificate& certificate) {
-  unsigned char* der = nullptr;
-  const int size = i2d_X509_PUBKEY(X509_get_X509_PUBKEY(certificate.get()), &der);
-  KVD_CHECK(size > 0, "a key that was parsed can be encoded");
-  KeyHash hash{};
-  SHA256(der, static_cast<size_t>(size), hash.data());
-  OPENSSL_free(der);
-  return hash;
+Validity ValidityOf(const Certificate& certificate) {
+  return {.issued = ToTime(X509_get0_notBefore(certificate.get())),
+          .expires = ToTime(X509_get0_notAfter(certificate.get()))};
+}
+
+ClientCertificate AsClientCertificate(const Certificate& certificate, std::string_view uri_prefix) {
+  ClientCertificate out{IdentityOf(UrisOf(certificate), uri_prefix), ValidityOf(certificate)};
+  out.identity.key = KeyHashOf(certificate);
+  return out;
 }
 
 }  // namespace kvd::security

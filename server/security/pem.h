@@ -8,6 +8,7 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "server/security/identity.h"
@@ -35,6 +36,9 @@ using Key = std::unique_ptr<EVP_PKEY, Free<EVP_PKEY_free>>;
 // The URIs among the subject alternative names.
 [[nodiscard]] std::vector<std::string> UrisOf(const Certificate& certificate);
 
-[[nodiscard]] KeyHash KeyHashOf(const Certificate& certificate);
+[[nodiscard]] Validity ValidityOf(const Certificate& certificate);
+
+[[nodiscard]] ClientCertificate AsClientCertificate(const Certificate& certificate,
+                                                    std::string_view uri_prefix);
 
 }  // namespace kvd::security

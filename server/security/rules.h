@@ -72,6 +72,10 @@ class Rules {
   // Whether there is a key that `who` may write.
   [[nodiscard]] bool MayWriteAnyKey(const Identity& who) const;
 
+  [[nodiscard]] bool IsRevoked(const Identity& who) const {
+    return IsProofRevoked(who) || revoked_uris_.contains(who.uri);
+  }
+
   // Names the rule that decided `rights`, such as "auth.rules[2]", or says that no rule did.
   [[nodiscard]] std::string Name(const Rights& rights) const;
 

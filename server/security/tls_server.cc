@@ -51,12 +51,11 @@ TlsConnection TlsServer::Accept(int fd) const {
   return connection;
 }
 
-std::optional<Identity> IdentityOf(const SSL& connection, std::string_view uri_prefix) {
+std::optional<ClientCertificate> ClientCertificateOf(const SSL& connection,
+                                                     std::string_view uri_prefix) {
   const Certificate certificate(SSL_get1_peer_certificate(&connection));
   if (certificate == nullptr) return std::nullopt;
-  Identity identity = IdentityOf(UrisOf(certificate), uri_prefix);
-  identity.key = KeyHashOf(certificate);
-  return identity;
+  return AsClientCertificate(certificate, uri_prefix);
 }
 
 }  // namespace kvd::security

@@ -39,7 +39,7 @@ class TlsServer {
 };
 
 // nullopt if the client has presented no certificate.
-[[nodiscard]] std::optional<Identity> IdentityOf(const ssl_st& connection,
-                                                 std::string_view uri_prefix);
+[[nodiscard]] std::optional<ClientCertificate> ClientCertificateOf(const ssl_st& connection,
+                                                                   std::string_view uri_prefix);
 
 }  // namespace kvd::security

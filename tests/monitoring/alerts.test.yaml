@@ -145,6 +145,23 @@ tests:
           - labels: 'ALERTS{alertname="KvdCertificateExpires", alertstate="firing", severity="warning", cluster="c", instance="n1"}'
             value: 1
 
+  - name: an authority and a client that expire raise one alert each for all nodes
+    interval: 1m
+    input_series:
+      - { series: 'kvd_rpc_expiring_authorities{cluster="c", instance="n1"}', values: "0x10 1x10" }
+      - { series: 'kvd_rpc_expiring_authorities{cluster="c", instance="n2"}', values: "0x10 1x10" }
+      - { series: 'kvd_rpc_expiring_client_certificates{cluster="c", instance="n1"}', values: "0x21" }
+      - { series: 'kvd_rpc_expiring_client_certificates{cluster="c", instance="n2"}', values: "0x10 2x10" }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 10m, exp_samples: [] }
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 20m
+        exp_samples:
+          - labels: 'ALERTS{alertname="KvdAuthorityExpires", alertstate="firing", severity="warning", cluster="c"}'
+            value: 1
+          - labels: 'ALERTS{alertname="KvdClientCertificateExpires", alertstate="firing", severity="warning", cluster="c"}'
+            value: 1
+
   - name: a certificate that lives for a day, in its last six hours
     interval: 1m
     input_series:

@@ -5,6 +5,7 @@ import itertools
 import json
 import signal
 import ssl
+import time
 
 from cluster import await_that
 from fixtures import TLS_FILES, ClusterCase, code, issue, main, meanwhile, run, users
@@ -199,6 +200,49 @@ class InBackups(AccessCase):
             self.expect("del salary", 8, who=name)
         self.assertEqual(self.expect("get salary", who="reader").strip(), "100")
         self.assertNotIn("access", self.ask("restore whole").stderr)
+
+
+class ExpiringCertificates(AccessCase):
+    NODES = ("n1",)
+
+    @classmethod
+    def prepare(cls):
+        settings = super().prepare()
+        for name in ("grpc", "redis"):
+            issue(cls.folder, "client", name)
+        for name in ("grpc", "redis", "n1", "ca"):
+            cls.age(name)
+        return settings
+
+    @classmethod
+    def age(cls, name):
+        """Signs the certificate anew, for a year that ends in two days."""
+        (cls.folder / "index").write_text("")
+        (cls.folder / "ca.cnf").write_text(
+            "[ca]\ndefault_ca=own\n[own]\ndatabase=index\nnew_certs_dir=.\nrand_serial=yes\n"
+            "default_md=sha256\npolicy=names\ncopy_extensions=copy\n[names]\ncommonName=supplied\n")
+        start, end = (time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() + days * 86400))
+                      for days in (-363, 2))
+        for line in (
+                f"x509 -x509toreq -in {name}.pem -key {name}.key -copy_extensions copy -out csr",
+                "ca -batch -notext -config ca.cnf -cert ca.pem -keyfile ca.key -in csr -out aged "
+                f"-startdate {start} -enddate {end}"):
+            run("openssl", *line.split(), cwd=cls.folder).check_returncode()
+        (cls.folder / "aged").replace(cls.folder / f"{name}.pem")
+
+    def test_doctor_and_metrics_tell_of_them_until_they_are_renewed_or_revoked(self):
+        self.expect("put k v", who="grpc")
+        self.assertEqual(self.secure("redis")("get", "k"), b"v")
+        said = self.ask("doctor").stdout
+        for owner in ("node n1", "authority /CN=ca", "client/grpc", "client/redis"):
+            self.assertIn(f"{owner} expires", said)
+        self.assertEqual(self.cluster.metric("n1", "kvd_rpc_expiring_authorities"), 1)
+        self.assertEqual(self.cluster.metric("n1", "kvd_rpc_expiring_client_certificates"), 2)
+
+        issue(self.folder, "client", "grpc")
+        self.expect("get k", who="grpc")
+        self.expect("access revoke --certificate redis.pem")
+        self.assertEqual(self.cluster.metric("n1", "kvd_rpc_expiring_client_certificates"), 0)
 
 
 class RulesInFiles(AccessCase):

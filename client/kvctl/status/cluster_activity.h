@@ -16,7 +16,8 @@ namespace kvd::kvctl {
 struct ClusterActivity {
   client::Activity sum{};
   std::map<std::string, std::string> missing{};  // The nodes that are not in it, and why.
-  std::map<std::string, client::Activity::Cache> caches{};  // By node.
+  std::map<std::string, client::Activity::Cache> caches{};                   // By node.
+  std::map<std::string, client::Activity::ExpiringCertificates> expiring{};  // Likewise.
 };
 
 // The rows with the most accesses come first.

@@ -252,6 +252,7 @@ Examination Examine(Session& session, client::ClusterStatus status) {
   if (const auto answer = activity.get(); answer.ok()) {
     found.activity = answer->sum;
     found.caches = answer->caches;
+    found.expiring = answer->expiring;
   }
   found.crowding = FindCrowding(found.status);
   if (found.crowding)
@@ -290,9 +291,9 @@ std::vector<CommandSpec> StatusCommands() {
        .run = Doctor,
        .text = "examine the cluster, and say what to do",
        .more = "Asks every endpoint and every node, and checks versions, majorities, replicas,\n"
-               "zones, balance, memory, caches, jobs and access rules. For each finding it says\n"
-               "what it means and what to do next. rc 0, or 12 if something is wrong that needs\n"
-               "doing; advice alone is 0.",
+               "zones, balance, memory, caches, jobs, certificates and access rules. For each\n"
+               "finding it says what it means and what to do next. rc 0, or 12 if something is\n"
+               "wrong that needs doing; advice alone is 0.",
        .examples = {"kvctl doctor"}},
       VerifyCommand(),
       {.name = "ring",

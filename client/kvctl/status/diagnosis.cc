@@ -14,6 +14,7 @@
 
 #include "client/kvctl/jobs/render_jobs.h"
 #include "client/kvctl/status/advice.h"
+#include "client/kvctl/status/certificate_findings.h"
 #include "client/kvctl/status/cluster_activity.h"
 #include "client/kvctl/status/health.h"
 #include "client/kvctl/status/outlook.h"
@@ -55,6 +56,7 @@ class Examiner {
     ExamineVersions();
     ExamineSettings();
     ExamineIgnoredAccess();
+    for (Finding& finding : DiagnoseCertificates(found_)) Add(std::move(finding));
     ExamineClocks();
     if (found_.ring) {
       ExamineMajorities(*found_.ring);

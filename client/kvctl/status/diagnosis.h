@@ -37,6 +37,9 @@ struct Examination {
   std::optional<Crowding> crowding{};
   client::Activity activity{};  // Of all nodes. Empty unless the caller is an admin.
   std::map<std::string, client::Activity::Cache> caches{};  // By node. Only for an admin, too.
+
+  // By node, and only for an admin.
+  std::map<std::string, client::Activity::ExpiringCertificates> expiring{};
 };
 
 struct Finding {

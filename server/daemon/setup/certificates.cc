@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <sys/stat.h>
 
-#include <algorithm>
 #include <chrono>
 #include <condition_variable>
 #include <mutex>
@@ -148,11 +147,8 @@ void CertificateWatch::Renew(const security::CertificateFiles& files, sys_second
                  {{"expires", security::FormatTime(in_effect_.expires)}}});
 }
 
-// Warns 14 days ahead, or in the last quarter of a short-lived certificate's lifetime.
 void CertificateWatch::NoteExpiry(sys_seconds now) {
-  const auto life = in_effect_.expires - in_effect_.issued;
-  const auto soon = std::min<std::chrono::seconds>(life / 4, std::chrono::days(14));
-  if (now + soon < in_effect_.expires) return;
+  if (!in_effect_.validity().EndsSoon(now)) return;
   const bool over = now >= in_effect_.expires;
   const std::string said = security::FormatTime(in_effect_.expires) + (over ? " over" : "");
   if (std::exchange(expiry_logged_, said) == said) return;

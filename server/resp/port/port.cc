@@ -101,6 +101,7 @@ Port::Port(Options options, std::vector<int> listeners, gateway::Gateway& gatewa
            runtime::Runtime& runtime)
     : options_(std::move(options)),
       runtime_(runtime),
+      client_certificates_(gateway.client_certificates()),
       availability_(IsSentinel(options_.settings)),
       listeners_(std::move(listeners)),
       epoll_(epoll_create1(EPOLL_CLOEXEC)),
@@ -307,7 +308,10 @@ void Port::OpenSession(uint64_t id, Connection& connection) {
                 .needs_identity = options_.asks_clients,
                 .fd = socket.fd()};
   if (const auto* tls = socket.tls()) {
-    client.certified = security::IdentityOf(*tls, backend_.settings().uri_prefix);
+    if (const auto shown = security::ClientCertificateOf(*tls, backend_.settings().uri_prefix)) {
+      client.certified = shown->identity;
+      client_certificates_.OnUse(*shown, gateway::CertificateTime());
+    }
   }
   connection.session =
       std::make_shared<Session>(std::move(client), commons_, [this, id] { MarkDue(id); });

@@ -138,6 +138,7 @@ class Port {
 
   const Options options_;
   runtime::Runtime& runtime_;
+  gateway::ClientCertificates& client_certificates_;
   Availability availability_;
   std::vector<int> listeners_;  // Empty while clients are sent away.
   config::HostPort address_;

@@ -1,6 +1,7 @@
 #include "server/rpc/services/activity_call.h"
 
 #include <array>
+#include <string>
 
 #include "server/runtime/steady_clock.h"
 
@@ -27,6 +28,25 @@ void FillCache(const CacheNeeds& needs, pb::GetActivityResponse::Cache& out) {
   out.set_for_reads_bytes(needs.for_reads_bytes);
 }
 
+void FillCertificate(const security::NamedValidity& certificate,
+                     pb::GetActivityResponse::Certificate& out) {
+  out.set_name(certificate.name);
+  out.set_expires_unix_seconds(certificate.validity.expires.time_since_epoch().count());
+}
+
+void FillExpiring(const ClientPort& port, const std::string& node,
+                  pb::GetActivityResponse::ExpiringCertificates& out) {
+  const auto now = gateway::CertificateTime();
+  const auto own = port.credentials.current();
+  if (own->validity().EndsSoon(now)) FillCertificate({node, own->validity()}, *out.add_nodes());
+  for (const auto& each : security::ExpiringAuthorities(*own, now)) {
+    FillCertificate(each, *out.add_authorities());
+  }
+  for (const auto& each : port.gateway.client_certificates().Expiring(*port.gateway.rules(), now)) {
+    FillCertificate(each, *out.add_clients());
+  }
+}
+
 }  // namespace
 
 void ActivityCall::Handle() {
@@ -40,6 +60,9 @@ void ActivityCall::Handle() {
   const auto rules = port_.gateway.rules();
   response().set_node(tuning_.node);
   FillCache(tuning_.cache_needs(), *response().mutable_cache());
+  if (port_.credentials.has_tls()) {
+    FillExpiring(port_, tuning_.node, *response().mutable_expiring_certificates());
+  }
   FillRates(report.total, *response().mutable_total());
   for (const auto& row : report.clients) FillRow(row, *response().add_clients());
   for (const auto& row : report.keys) {

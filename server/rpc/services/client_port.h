@@ -5,6 +5,7 @@
 
 #include <grpcpp/server_context.h>
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <variant>
@@ -31,7 +32,7 @@ struct ClientPort {
   [[nodiscard]] Caller CallerOf(const grpc::ServerContext& call) {
     if (!credentials.asks_clients()) return std::nullopt;
     KVD_CHECK(loop.IsCurrent(), "a call uses the identities of its own loop");
-    return identities.Of(CertificateOf(*call.auth_context()));
+    return identities.Of(CertificateOf(*call.auth_context()), gateway::CertificateTime());
   }
 
   // Returns the refusal for a request that is malformed or that Gateway::Admit() rejects, or
@@ -54,7 +55,9 @@ struct ClientPort {
   ResponseTimeout response_timeout;
   FloodMeter& flood_meter;
   ReceiveQuota& receive_quota;  // Only for the first loop.
-  security::IdentityCache identities{credentials.uri_prefix()};
+  security::IdentityCache identities{
+      credentials.uri_prefix(),
+      std::bind_front(&gateway::ClientCertificates::OnUse, &gateway.client_certificates())};
 };
 
 using ClientPorts = std::vector<std::unique_ptr<ClientPort>>;  // One for each client loop.

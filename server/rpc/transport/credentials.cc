@@ -13,6 +13,7 @@
 
 #include "common/check.h"
 #include "common/compat.h"
+#include "server/gateway/client_certificates.h"
 #include "server/observability/metrics_page.h"
 #include "server/security/identity.h"
 
@@ -156,6 +157,10 @@ void Credentials::AddTo(observability::MetricsPage& page) const {
   page.AddGauge("kvd_rpc_certificate_issued_timestamp_seconds",
                 "When it became valid, in seconds since 1970; 0: there is no TLS.",
                 now == nullptr ? 0 : static_cast<double>(now->issued.time_since_epoch().count()));
+  const size_t expiring =
+      now == nullptr ? 0 : security::ExpiringAuthorities(*now, gateway::CertificateTime()).size();
+  page.AddGauge("kvd_rpc_expiring_authorities", "Authorities in tls.ca_file that expire soon.",
+                static_cast<double>(expiring));
 }
 
 Refusal NotCertified(const std::string& as) {

@@ -71,8 +71,12 @@ class Credentials {
 
   [[nodiscard]] Proof ProofOf(const grpc::AuthContext& other_end) const;
 
-  // Adds the validity period of the current certificate to the metrics in `page`.
+  // Adds the expiry of the current certificate and of its authorities to the metrics in `page`.
   void AddTo(observability::MetricsPage& page) const ABSL_LOCKS_EXCLUDED(mu_);
+
+  // Null without TLS.
+  [[nodiscard]] std::shared_ptr<const security::Certificates> current() const
+      ABSL_LOCKS_EXCLUDED(mu_);
 
   [[nodiscard]] bool has_tls() const { return tls_; }
 
@@ -82,8 +86,6 @@ class Credentials {
  private:
   class Port;
 
-  [[nodiscard]] std::shared_ptr<const security::Certificates> current() const
-      ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] PortCredentials ForPort(bool asks);
 
   const bool tls_;

@@ -104,6 +104,22 @@ TEST_F(DiagnosisTest, OneReplicaOnThreeNodesIsNotMendedByAJoin) {
   EXPECT_THAT(On("majority").next, ::testing::EndsWith(": kvctl replicas 3"));
 }
 
+TEST_F(DiagnosisTest, EachExpiringCertificateIsNamedOnceAndTheMostUrgentFirst) {
+  const std::chrono::sys_seconds day = std::chrono::sys_days(std::chrono::year(2030) / 3 / 1);
+  auto& n1 = found_.expiring["n1"];
+  auto& n2 = found_.expiring["n2"];
+  EXPECT_EQ(On("tls").what, "2 of 3 nodes report on certificates, and none expires soon");
+  n1.clients.push_back({"a", day + std::chrono::hours(1)});
+  n2.clients = n1.clients;
+  n2.clients.push_back({"b", day});
+  EXPECT_EQ(On("tls").grade, Grade::kAdvice);
+  EXPECT_EQ(On("tls").what,
+            "the certificate of b expires at 2030-03-01 00:00 UTC (seen by n2); "
+            "the certificate of a expires at 2030-03-01 01:00 UTC (seen by n1, n2)");
+  n2.nodes.push_back({"n2", day});
+  EXPECT_EQ(On("tls").what, "the certificate of node n2 expires at 2030-03-01 00:00 UTC");
+}
+
 TEST_F(DiagnosisTest, SettingsBeyondAMemoryLimitGetAdvice) {
   auto& nodes = found_.status.nodes;
   for (client::NodeStatus& node : nodes) node.load->memory_needed_bytes = 900;

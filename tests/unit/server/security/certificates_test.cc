@@ -8,6 +8,7 @@
 #include <chrono>
 #include <filesystem>
 
+#include "server/security/identity_cache.h"
 #include "tests/support/authority.h"
 #include "tests/support/files.h"
 
@@ -53,6 +54,27 @@ TEST_F(CertificatesTest, WhatTheDocumentationMakesIsGood) {
   for (const char* host : {"127.0.0.2", "kv2.example.net", ""}) {
     EXPECT_FALSE(IsValidFor(*read, host)) << host;
   }
+}
+
+TEST_F(CertificatesTest, AnAuthorityExpiresSoonInItsLastNinetyDays) {
+  const auto read = ReadCertificates(Files(), "kvd://demo/node/n1", Now());
+  ASSERT_TRUE(read.ok()) << read.status();
+  EXPECT_TRUE(ExpiringAuthorities(*read, Now() + days(3650 - 91)).empty());
+  const auto expiring = ExpiringAuthorities(*read, Now() + days(3650 - 89));
+  ASSERT_EQ(expiring.size(), 1U);
+  EXPECT_EQ(expiring[0].name, "/CN=kvd demo");
+}
+
+TEST_F(CertificatesTest, TheCacheReportsACertificateInUseOnceAMinute) {
+  int uses = 0;
+  IdentityCache cache("kvd://demo/", [&](const auto&, auto) { ++uses; });
+  const std::string pem = testing::ReadWholeFile(ours_.certificate("n1"));
+  const auto start = Now();
+  for (const int second : {0, 1, 59, 60, 61}) {
+    EXPECT_EQ(cache.Of(pem, start + std::chrono::seconds(second)).name, "n1");
+  }
+  EXPECT_EQ(cache.Of("no certificate", start).uri, "");
+  EXPECT_EQ(uses, 2);
 }
 
 TEST_F(CertificatesTest, AMissingFileIsNamedWithItsKey) {
