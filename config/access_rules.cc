@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <functional>
 #include <set>
 
@@ -46,6 +47,16 @@ AuthRule DefaultClientRule(std::string_view uri_prefix) {
 bool Covers(const AuthRule& rule, const AuthRule& other, std::string_view uri_prefix) {
   return other.prefix.starts_with(rule.prefix) &&
          IdentityPattern(rule.identity).Covers(IdentityPattern(other.identity), uri_prefix);
+}
+
+std::optional<std::string> WhyMisleading(const AuthRule& rule) {
+  if (rule.prefix.ends_with('*')) {
+    return "fits only keys with a literal *: a prefix is no pattern; leave out the *";
+  }
+  if (!rule.prefix.empty() && std::ranges::count(rule.allow, Permission::kAdmin) > 0) {
+    return "makes no admin: that right is not about keys; give it by a rule for all keys";
+  }
+  return std::nullopt;
 }
 
 std::string UriOf(const RespUser& user, std::string_view uri_prefix) {

@@ -3,6 +3,7 @@
 // Pure. Threading: no shared state.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,6 +18,9 @@ namespace kvd::config {
 
 // Whether `rule` matches every request that `other` matches.
 [[nodiscard]] bool Covers(const AuthRule& rule, const AuthRule& other, std::string_view uri_prefix);
+
+// Why the prefix of `rule` does not do what it seems to, as the rest of a sentence about the rule.
+[[nodiscard]] std::optional<std::string> WhyMisleading(const AuthRule& rule);
 
 [[nodiscard]] std::string UriOf(const RespUser& user, std::string_view uri_prefix);
 

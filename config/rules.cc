@@ -303,6 +303,8 @@ void CheckIdleRules(const ClusterFile& file, Reading& reading) {
                    fmt::format("auth.rules[{}] never decides: auth.rules[{}] comes first and fits "
                                "all that it fits",
                                i, *earlier));
+    } else if (const auto flaw = WhyMisleading(rules[i])) {
+      reading.Warn(reading.PlaceOf(path), fmt::format("auth.rules[{}] {}", i, *flaw));
     }
   }
 }

@@ -71,6 +71,7 @@ ExitCode CompleteLine(std::span<const std::string> words, const Environment& env
 // A command that ignored --db would use other keys than were meant.
 Result<> CheckDatabase(const CommandLine& line) {
   const CommandSpec& command = *line.command;
+  if (command.name == "access") return Ok();  // It checks the options of each verb itself.
   const bool takes_keys =
       std::ranges::count(command.options, kKeyEncoding.name, &OptionSpec::name) > 0;
   if (!line.Has("db") || takes_keys) return Ok();

@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """kvctl access on real nodes, as clients of both ports notice it."""
 
+import hashlib
 import itertools
 import json
+import shutil
 import signal
 import ssl
 import time
@@ -101,6 +103,30 @@ class HeldByTheCluster(AccessCase):
         self.expect("access user client/shop --remove")
         self.assertEqual(code(new("get", "k")), "NOAUTH")
 
+    def test_a_rule_covers_one_database(self):
+        issue(self.folder, "client", "temp")
+        client = self.secure("temp")
+        self.expect("access grant client/temp none --prefix pay/ -o json", says="RULE_CAVEAT")
+        self.assertEqual([client("select", 1), client("set", "pay/ann", 1)], ["OK", "OK"])
+        for keys in ("--prefix pay/", "--all-keys"):
+            self.expect(f"access grant client/temp none {keys} --db 1")
+            self.assertEqual(code(client("get", "pay/ann")), "NOPERM")
+            self.expect("put unpaid v", who="temp")
+            self.expect(f"access remove client/temp {keys} --db 1")
+            self.assertEqual(client("get", "pay/ann"), b"1")
+
+    def test_a_fingerprint_is_told_from_the_hash_of_a_key(self):
+        issue(self.folder, "client", "lost")
+        self.addCleanup(shutil.rmtree, self.folder / "client")
+        (self.folder / "client/lost~1").mkdir(parents=True)
+        pem = (self.folder / "lost.pem").read_text()
+        (self.folder / "client/lost~1/cert.pem").write_text(pem)
+        fingerprint = hashlib.sha256(ssl.PEM_cert_to_DER_cert(pem)).hexdigest()
+        self.expect(f"access revoke sha256:{fingerprint}", says="--certificate client/lost~1/")
+        self.expect(f"access revoke sha256:{'1' * 64} -o json", says="KEY_UNKNOWN")
+        key = json.loads(self.expect("cert show lost.pem -o json"))["key"]
+        self.assertEqual(self.ask(f"-q access revoke {key}").stderr, "")
+
     def test_other_clients_notice_no_change(self):
         def counting(node):
             def work(stop):
@@ -156,6 +182,10 @@ class HeldByTheCluster(AccessCase):
                 ("grant client/a read --prefix \x1b[2J", 2, "printable"),
                 ("revoke client/plian", 3, "did you mean 'client/plain'"),
                 ("revoke client/plain --prefix a/", 2, "usage"),
+                ("revoke client/plain --db 1", 2, "usage"),
+                ("grant client/a read --all-keys --db 0", 2, "all databases"),
+                ("grant client/a read --all-keys --db 16", 2, "0 to 15"),
+                ("remove client/plain --prefix a/*", 3, "has no rule"),
                 ("revoke sha256:abc", 2, "64 lower-case digits"),
                 ("revoke --certificate n2.pem", 2, "new authority"),
                 ("revoke --certificate root.pem", 10, "would lose"),

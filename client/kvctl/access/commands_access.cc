@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <functional>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <string_view>
@@ -23,6 +24,7 @@
 #include "client/kvctl/term/escape.h"
 #include "client/kvctl/term/interrupt.h"
 #include "common/bytes.h"
+#include "common/reserved_keys.h"
 #include "config/access_rules.h"
 #include "config/load.h"
 #include "config/parse.h"
@@ -73,10 +75,15 @@ Result<> PrintPolicyChange(Session& session, const config::AccessPolicy& before,
   if (changes.empty()) session.Note("nothing to change");
   for (const std::string& change : changes) session.Note(change);
   for (const std::string& remark : editor.remarks()) session.Note(Visible(remark));
+  for (const std::string& warning : editor.warnings()) session.Warn("RULE_CAVEAT", warning);
   if (!session.json()) return password.empty() ? Ok() : session.Print(password + "\n", kDone);
   nlohmann::ordered_json out = {{"revision", revision}, {"changes", changes}};
   if (!password.empty()) out["password"] = password;
   return session.Print(out.dump() + "\n", kDone);
+}
+
+std::string OwnCertificateFile(const Session& session) {
+  return session.settings().client.tls.value_or(client::Tls{}).cert_file;
 }
 
 // A change without effect is sent too: the answering node may be behind.
@@ -84,8 +91,7 @@ Result<> ChangePolicy(Session& session, const CommandLine& line, const PolicyCha
   session.StartClock();
   KVD_ASSIGN_OR_RETURN(const client::NodeAccess access, FetchAccess(session));
   KVD_RETURN_IF_ERROR(CheckAccessRevision(line, access.revision));
-  const client::Tls tls = session.settings().client.tls.value_or(client::Tls{});
-  PolicyEditor editor(access.policy, access.uri_prefix, IssuedBeside(tls.cert_file));
+  PolicyEditor editor(access.policy, access.uri_prefix, IssuedBeside(OwnCertificateFile(session)));
   KVD_RETURN_IF_ERROR(change.edit(editor));
   KVD_RETURN_IF_ERROR(AdoptFor(change, session, access, editor));
 
@@ -100,7 +106,7 @@ Result<> ChangePolicy(Session& session, const CommandLine& line, const PolicyCha
   return Ok();
 }
 
-Result<std::string> RulePrefixOf(const CommandLine& line) {
+Result<std::string> TypedRulePrefixOf(const CommandLine& line) {
   const std::string* prefix = line.Value("prefix");
   if ((prefix != nullptr) == line.Has("all-keys")) {
     return UsageFailure("access: which keys? Give either --prefix PREFIX or --all-keys");
@@ -109,9 +115,40 @@ Result<std::string> RulePrefixOf(const CommandLine& line) {
   if (prefix->empty())
     return UsageFailure("--prefix is empty; if all keys are meant, write --all-keys");
   if (!IsUtf8(*prefix)) return UsageFailure("--prefix: a rule's prefix must be UTF-8");
-  if (prefix->ends_with('*'))
+  // An import may have stored such a rule, so it can be removed.
+  if (prefix->ends_with('*') && line.arguments[0] != "remove")
     return UsageFailure("--prefix: a prefix is no pattern; leave out the *");
   return *prefix;
+}
+
+Result<std::string> RulePrefixOf(const CommandLine& line) {
+  KVD_ASSIGN_OR_RETURN(const std::string database, DatabasePrefixOf(line));
+  KVD_ASSIGN_OR_RETURN(const std::string typed, TypedRulePrefixOf(line));
+  if (line.Has("db") && kReservedPrefix.starts_with(database + typed)) {
+    return UsageFailure(
+        "access: this rule covers all databases, also with --db 0; give a longer --prefix, or "
+        "leave out --db");
+  }
+  return database + typed;
+}
+
+// Other tools print the hash of a whole certificate, which looks like that of its key.
+void WarnOfUnknownKey(Session& session, const std::string& hash,
+                      const std::map<std::string, CertificateFacts>& known) {
+  for (const auto& [file, facts] : known) {
+    if (facts.key == hash) return;
+    if (facts.fingerprint != hash) continue;
+    return session.Warn("KEY_UNKNOWN",
+                        fmt::format("{} is the fingerprint of a certificate, not of its key, and "
+                                    "stops nobody; run: kvctl access revoke --certificate {}",
+                                    hash, file));
+  }
+  session.Warn(
+      "KEY_UNKNOWN",
+      fmt::format(
+          "kvctl knows no client or admin with the key {}; the fingerprint of a certificate, or a "
+          "node's key, stops nobody: compare it with kvctl cert show FILE",
+          hash));
 }
 
 struct RevokedName {
@@ -165,7 +202,11 @@ Result<> AccessGrant(Session& session, const CommandLine& line) {
   config::AuthRule rule{line.arguments[1], {}, ""};
   KVD_ASSIGN_OR_RETURN(rule.allow, ParseRights(line.arguments[2]));
   KVD_ASSIGN_OR_RETURN(rule.prefix, RulePrefixOf(line));
-  const auto grant = [&](PolicyEditor& editor) { return editor.Grant(rule, line.Has("unlisted")); };
+  const auto grant = [&](PolicyEditor& editor) -> Result<> {
+    KVD_RETURN_IF_ERROR(editor.Grant(rule, line.Has("unlisted")));
+    if (!line.Has("db")) editor.WarnOfOpenDatabase(rule);
+    return Ok();
+  };
   return ChangePolicy(session, line, {.edit = grant});
 }
 
@@ -181,7 +222,7 @@ Result<> AccessRevoke(Session& session, const CommandLine& line) {
   const auto revoke = [&](PolicyEditor& editor) -> Result<> {
     KVD_ASSIGN_OR_RETURN(const RevokedName revoked, RevokedNameOf(line, editor.uri_prefix()));
     if (revoked.owner.empty() && revoked.name.starts_with(config::kKeyHashPrefix)) {
-      session.Note("a hash stops only a client or admin with exactly this key, never a node");
+      WarnOfUnknownKey(session, revoked.name, CertificatesBeside(OwnCertificateFile(session)));
     }
     editor.RemarkOnPassword(revoked.owner);
     return editor.Revoke(revoked.name, line.Has("unlisted"));
@@ -238,6 +279,12 @@ Result<> AccessImport(Session& session, const CommandLine& line) {
   if (file == nullptr) return UsageFailure("access import: from where? Give --file FILE");
   KVD_ASSIGN_OR_RETURN(const config::AccessPolicy imported, LoadPolicy(*file));
   const auto replace = [&](PolicyEditor& editor) {
+    const auto known = CertificatesBeside(OwnCertificateFile(session));
+    for (const std::string& name : imported.revoked) {
+      const bool is_new = std::ranges::count(editor.policy().revoked, name) == 0;
+      if (is_new && name.starts_with(config::kKeyHashPrefix))
+        WarnOfUnknownKey(session, name, known);
+    }
     editor.Import(imported);
     return Ok();
   };
@@ -255,8 +302,8 @@ struct AccessVerb {
 constexpr std::array kAccessVerbs = {
     AccessVerb{"show", AccessShow, 0, 1, " [IDENTITY]"},
     AccessVerb{"grant", AccessGrant, 2, 2,
-               " IDENTITY RIGHTS --prefix PREFIX|--all-keys [--unlisted]"},
-    AccessVerb{"remove", AccessRemove, 1, 1, " IDENTITY --prefix PREFIX|--all-keys"},
+               " IDENTITY RIGHTS --prefix PREFIX|--all-keys [--db N] [--unlisted]"},
+    AccessVerb{"remove", AccessRemove, 1, 1, " IDENTITY --prefix PREFIX|--all-keys [--db N]"},
     AccessVerb{"revoke", AccessRevoke, 0, 1,
                " IDENTITY [--unlisted] | sha256:HEX | --certificate FILE"},
     AccessVerb{"unrevoke", AccessUnrevoke, 0, 1, " IDENTITY | sha256:HEX | --certificate FILE"},
@@ -271,12 +318,12 @@ constexpr std::array kAccessVerbs = {
 // An ignored option could do harm: `revoke --prefix` would take far more than was meant.
 bool FitsAccessVerb(const CommandLine& line, const AccessVerb& verb) {
   const size_t arguments = line.arguments.size() - 1;
-  const auto is_foreign = [&](const OptionSpec& option) {
-    return line.Has(option.name) &&
-           verb.usage.find(fmt::format("--{}", option.name)) == std::string_view::npos;
+  const auto is_foreign = [&](std::string_view option) {
+    return line.Has(option) &&
+           verb.usage.find(fmt::format("--{}", option)) == std::string_view::npos;
   };
-  return arguments >= verb.min_arguments && arguments <= verb.max_arguments &&
-         std::ranges::none_of(line.command->options, is_foreign);
+  return arguments >= verb.min_arguments && arguments <= verb.max_arguments && !is_foreign("db") &&
+         std::ranges::none_of(line.command->options, is_foreign, &OptionSpec::name);
 }
 
 Result<> ManageAccess(Session& session, const CommandLine& line) {
@@ -314,6 +361,7 @@ CommandSpec AccessCommand() {
           "\n"
           "IDENTITY is client/NAME, admin/NAME or a URI; in a rule it may end in *. RIGHTS\n"
           "is none, or some of read,write,admin. It needs mutual TLS and the right admin.\n"
+          "A prefix covers one database of the Redis port: that of --db, or else 0.\n"
           "rc 0: all nodes enforce the change, also on open connections. rc 12: it is\n"
           "decided, but the named nodes have not confirmed it.",
       .examples = {"kvctl access grant client/billing read,write --prefix billing/",

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "absl/strings/str_split.h"
+#include "common/reserved_keys.h"
 #include "config/access_rules.h"
 #include "config/identity_pattern.h"
 #include "config/suggest.h"
@@ -24,6 +25,13 @@ std::string ExpandIdentity(const std::string& typed, const std::string& uri_pref
 
 std::string AbbreviateIdentity(const std::string& uri, const std::string& uri_prefix) {
   return uri.starts_with(uri_prefix) ? uri.substr(uri_prefix.size()) : uri;
+}
+
+bool ShareClients(const config::AuthRule& a, const config::AuthRule& b,
+                  const std::string& uri_prefix) {
+  const config::IdentityPattern first(a.identity);
+  const config::IdentityPattern second(b.identity);
+  return first.Covers(second, uri_prefix) || second.Covers(first, uri_prefix);
 }
 
 }  // namespace
@@ -63,10 +71,8 @@ Result<std::string> ParseIdentityPattern(const std::string& typed, const std::st
 
 Result<> PolicyEditor::Grant(config::AuthRule rule, bool may_be_unlisted) {
   KVD_ASSIGN_OR_RETURN(rule.identity, ParseUnrevoked(rule.identity));
-  if (!rule.prefix.empty() && std::ranges::count(rule.allow, config::Permission::kAdmin) > 0) {
-    return UsageFailure("the right admin is not about keys, so it goes only with --all-keys");
-  }
-  if (!may_be_unlisted && !issued_.empty() && !rule.identity.ends_with('*')) {
+  if (const auto why = config::WhyMisleading(rule)) return UsageFailure("this rule " + *why);
+  if (!may_be_unlisted && CanCheckName(rule)) {
     KVD_RETURN_IF_ERROR(CheckListed(rule.identity));
   }
   Place(rule);
@@ -92,14 +98,11 @@ void PolicyEditor::Place(const config::AuthRule& rule) {
 }
 
 void PolicyEditor::RemarkOnEarlierRules(const config::AuthRule& rule) {
-  const config::IdentityPattern own(rule.identity);
   for (const config::AuthRule& earlier : policy_.rules) {
     if (earlier == rule) return;
-    const config::IdentityPattern other(earlier.identity);
-    const bool shares_clients = own.Covers(other, uri_prefix_) || other.Covers(own, uri_prefix_);
     const bool shares_keys =
         rule.prefix.starts_with(earlier.prefix) || earlier.prefix.starts_with(rule.prefix);
-    if (shares_clients && shares_keys && earlier.allow != rule.allow) {
+    if (ShareClients(rule, earlier, uri_prefix_) && shares_keys && earlier.allow != rule.allow) {
       remarks_.push_back("this rule still comes first: " + config::RuleText(earlier));
     }
   }
@@ -155,11 +158,20 @@ void PolicyEditor::RemarkOnPassword(const std::string& uri) {
                   AbbreviateIdentity(uri, uri_prefix_)));
 }
 
-Result<> PolicyEditor::CheckListed(const std::string& uri) const {
+bool PolicyEditor::CanCheckName(const config::AuthRule& rule) const {
+  return !issued_.empty() && !rule.identity.ends_with('*');
+}
+
+std::vector<std::string> PolicyEditor::ListedNames() const {
   std::vector<std::string> listed = issued_;
   for (const auto& rule : policy_.rules)
     listed.push_back(AbbreviateIdentity(rule.identity, uri_prefix_));
   for (const auto& user : policy_.users) listed.push_back(config::UriOf(user, ""));
+  return listed;
+}
+
+Result<> PolicyEditor::CheckListed(const std::string& uri) const {
+  std::vector<std::string> listed = ListedNames();
   const std::string name = AbbreviateIdentity(uri, uri_prefix_);
   if (std::ranges::count(listed, name) > 0) return Ok();
   std::erase_if(listed, [](const std::string& each) { return each.ends_with('*'); });
@@ -199,15 +211,64 @@ Result<> PolicyEditor::RemoveUser(const std::string& identity) {
 }
 
 void PolicyEditor::Import(config::AccessPolicy imported) {
-  policy_.rules = std::move(imported.rules);
   policy_.users = std::move(imported.users);
+  const std::vector<std::string> listed = ListedNames();
+  const auto old_rules = std::exchange(policy_.rules, std::move(imported.rules));
   for (config::AuthRule& rule : policy_.rules) std::ranges::sort(rule.allow);
+  for (const config::AuthRule& rule : policy_.rules) {
+    WarnOfIdleRule(rule, listed);
+    if (std::ranges::count(old_rules, rule) == 0) WarnOfOpenDatabase(rule);
+  }
   std::set<std::string> added(imported.revoked.begin(), imported.revoked.end());
   for (const std::string& name : policy_.revoked) {
     if (added.erase(name) == 0)
       remarks_.push_back(name + " stays revoked, though the file lacks it");
   }
   policy_.revoked.insert(policy_.revoked.end(), added.begin(), added.end());
+}
+
+void PolicyEditor::Warn(const config::AuthRule& rule, std::string_view why) {
+  warnings_.push_back(fmt::format("the rule {} {}", config::RuleText(rule), why));
+}
+
+void PolicyEditor::WarnOfIdleRule(const config::AuthRule& rule,
+                                  const std::vector<std::string>& listed) {
+  if (const auto why = config::WhyMisleading(rule)) Warn(rule, *why);
+  if (const auto cover = FindCover(rule); cover != policy_.rules.end() && *cover != rule) {
+    Warn(rule, "never decides; move it before " + config::RuleText(*cover));
+  }
+  if (CanCheckName(rule) &&
+      std::ranges::count(listed, AbbreviateIdentity(rule.identity, uri_prefix_)) == 0) {
+    Warn(rule, "names no user or known certificate; check its spelling");
+  }
+}
+
+void PolicyEditor::WarnOfOpenDatabase(config::AuthRule rule) {
+  if (IsReservedKey(rule.prefix) || kReservedPrefix.starts_with(rule.prefix)) return;
+  rule.identity = ExpandIdentity(rule.identity, uri_prefix_);
+  for (uint32_t database = 1; database < kMaxDatabases; ++database) {
+    if (!IsOpenIn(database, rule)) continue;
+    return Warn(rule, fmt::format("covers only database 0 of the Redis port; if you use others, "
+                                  "grant it for each too, as with --db {}",
+                                  database));
+  }
+}
+
+bool PolicyEditor::IsOpenIn(uint32_t database, const config::AuthRule& rule) const {
+  const config::AuthRule there{rule.identity, {}, KeyInDatabase(database, rule.prefix)};
+  const auto is_withheld = [&](config::Permission right) {
+    return right != config::Permission::kAdmin && std::ranges::count(rule.allow, right) == 0;
+  };
+  bool is_earlier = true;
+  for (const config::AuthRule& other : policy_.rules) {
+    if (other == rule) is_earlier = false;
+    if (!there.prefix.starts_with(other.prefix) || !ShareClients(rule, other, uri_prefix_))
+      continue;
+    const bool is_exempt = is_earlier && other.prefix.empty();  // In database 0, too.
+    if (!is_exempt && std::ranges::any_of(other.allow, is_withheld)) return true;
+    if (config::Covers(other, there, uri_prefix_)) return false;
+  }
+  return false;
 }
 
 Result<std::string> PolicyEditor::ParseUnrevoked(const std::string& identity) const {

@@ -4,6 +4,7 @@
 // Pure. Threading: values.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -47,7 +48,12 @@ class PolicyEditor {
   Result<> RemoveUser(const std::string& identity);
 
   // Replaces the rules and users. Revocations are only added, so that an old file revives nobody.
+  // Rules that Grant() would refuse, or that never decide, are kept with a warning.
   void Import(config::AccessPolicy imported);
+
+  // Warns if a rule of the policy withholds a right that its clients have on the same prefix in
+  // another database of the Redis port. REQUIRES: Grant() has accepted `rule`, or it was imported.
+  void WarnOfOpenDatabase(config::AuthRule rule);
 
   [[nodiscard]] const config::AccessPolicy& policy() const { return policy_; }
   [[nodiscard]] const std::string& uri_prefix() const { return uri_prefix_; }
@@ -55,12 +61,20 @@ class PolicyEditor {
   // Consequences that the admin may not expect.
   [[nodiscard]] const std::vector<std::string>& remarks() const { return remarks_; }
 
+  // Rules that protect less than they seem to.
+  [[nodiscard]] const std::vector<std::string>& warnings() const { return warnings_; }
+
  private:
   [[nodiscard]] std::vector<config::AuthRule>::iterator FindCover(const config::AuthRule& rule);
   void Place(const config::AuthRule& rule);
   void RemarkOnEarlierRules(const config::AuthRule& rule);
   void ConfineIfByDefault(const std::string& uri);
   Result<std::string> ParseUnrevoked(const std::string& identity) const;
+  void Warn(const config::AuthRule& rule, std::string_view why);
+  void WarnOfIdleRule(const config::AuthRule& rule, const std::vector<std::string>& listed);
+  [[nodiscard]] bool IsOpenIn(uint32_t database, const config::AuthRule& rule) const;
+  [[nodiscard]] bool CanCheckName(const config::AuthRule& rule) const;
+  [[nodiscard]] std::vector<std::string> ListedNames() const;
   Result<> CheckListed(const std::string& uri) const;
   [[nodiscard]] bool IsRevoked(const std::string& name) const;
 
@@ -68,6 +82,7 @@ class PolicyEditor {
   std::string uri_prefix_;
   std::vector<std::string> issued_;
   std::vector<std::string> remarks_;
+  std::vector<std::string> warnings_;
 };
 
 }  // namespace kvd::kvctl

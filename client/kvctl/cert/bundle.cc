@@ -35,6 +35,18 @@ std::vector<std::string> HostsForClients(const config::NodeSettings& node,
   return {hosts.begin(), hosts.end()};
 }
 
+std::vector<std::filesystem::path> UserFoldersBeside(const std::filesystem::path& own) {
+  const std::filesystem::path root = own.parent_path().parent_path().parent_path();
+  std::error_code error;
+  if (!std::filesystem::exists(root / "ca.pem", error)) return {};
+  std::vector<std::filesystem::path> folders;
+  for (const char* role : {"admin", "client"}) {
+    std::filesystem::directory_iterator folder(root / role, error);
+    for (; folder != end(folder); folder.increment(error)) folders.push_back(folder->path());
+  }
+  return folders;
+}
+
 }  // namespace
 
 Result<Bundle> Issuer::ForUser(const std::string& identity) const {
@@ -73,18 +85,21 @@ Result<Bundle> Issuer::ForNode(const ClusterText& cluster, size_t node) const {
 }
 
 std::vector<std::string> IssuedBeside(const std::filesystem::path& own) {
-  const std::filesystem::path root = own.parent_path().parent_path().parent_path();
-  std::error_code error;
-  if (!std::filesystem::exists(root / "ca.pem", error)) return {};
   std::vector<std::string> identities;
-  for (const std::filesystem::path role : {"admin", "client"}) {
-    std::filesystem::directory_iterator folder(root / role, error);
-    for (; folder != end(folder); folder.increment(error)) {
-      const std::string identity = role / folder->path().filename();
-      if (CheckNewIdentity(identity).ok()) identities.push_back(identity);
-    }
+  for (const std::filesystem::path& folder : UserFoldersBeside(own)) {
+    const std::string identity = folder.parent_path().filename() / folder.filename();
+    if (CheckNewIdentity(identity).ok()) identities.push_back(identity);
   }
   return identities;
+}
+
+std::map<std::string, CertificateFacts> CertificatesBeside(const std::filesystem::path& own) {
+  std::map<std::string, CertificateFacts> certificates;
+  for (const std::filesystem::path& folder : UserFoldersBeside(own)) {
+    const std::string file = folder / "cert.pem";
+    if (const auto facts = ReadCertificate(file); facts.ok()) certificates.emplace(file, *facts);
+  }
+  return certificates;
 }
 
 bool FitsEtcKvd(const config::TlsSettings& tls) {

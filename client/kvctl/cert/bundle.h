@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <filesystem>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -39,6 +40,10 @@ struct Issuer {
 // The admins and clients that have a folder beside that of the certificate `own`. Empty unless it
 // lies in an authority's folder.
 [[nodiscard]] std::vector<std::string> IssuedBeside(const std::filesystem::path& own);
+
+// The certificates of those folders by their files, with the ones from before a renewal.
+[[nodiscard]] std::map<std::string, CertificateFacts> CertificatesBeside(
+    const std::filesystem::path& own);
 
 // Whether a node finds its TLS files once its folder is copied to /etc/kvd.
 [[nodiscard]] bool FitsEtcKvd(const config::TlsSettings& tls);

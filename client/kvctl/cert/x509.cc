@@ -144,9 +144,9 @@ std::chrono::sys_seconds FromAsn1(const ASN1_TIME* time) {
   return std::chrono::sys_seconds(std::chrono::seconds(timegm(&parts)));
 }
 
-std::string PublicKeyHash(const X509* certificate) {
+std::string HashOfDer(auto encode, auto* object) {
   const BioPtr bio(BIO_new(BIO_s_mem()));
-  i2d_X509_PUBKEY_bio(bio.get(), X509_get_X509_PUBKEY(certificate));
+  encode(bio.get(), object);
   const std::string der = ContentOf(bio);
   std::array<unsigned char, SHA256_DIGEST_LENGTH> hash{};
   SHA256(reinterpret_cast<const unsigned char*>(der.data()), der.size(), hash.data());
@@ -171,10 +171,11 @@ CertificateFacts FactsOfCertificate(X509* certificate) {
   const BioPtr issuer(BIO_new(BIO_s_mem()));
   X509_NAME_print_ex(issuer.get(), X509_get_issuer_name(certificate), 0, XN_FLAG_RFC2253);
   CertificateFacts facts{.issuer = ContentOf(issuer),
-                         .key = PublicKeyHash(certificate),
+                         .key = HashOfDer(i2d_X509_PUBKEY_bio, X509_get_X509_PUBKEY(certificate)),
                          .valid_from = FromAsn1(X509_get0_notBefore(certificate)),
                          .valid_until = FromAsn1(X509_get0_notAfter(certificate)),
-                         .is_authority = X509_check_ca(certificate) != 0};
+                         .is_authority = X509_check_ca(certificate) != 0,
+                         .fingerprint = HashOfDer(i2d_X509_bio, certificate)};
   const NamesPtr names(static_cast<GENERAL_NAMES*>(
       X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
   for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {

@@ -32,6 +32,7 @@ struct CertificateFacts {
   std::chrono::sys_seconds valid_from{};
   std::chrono::sys_seconds valid_until{};
   bool is_authority = false;
+  std::string fingerprint{};  // "sha256:" and the hash of the whole certificate.
 };
 
 // Certificates are valid since a day ago, because the clock of a host may be behind.

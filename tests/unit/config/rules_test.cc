@@ -223,6 +223,11 @@ TEST(RulesTest, ARuleThatFitsNobodyIsAWarning) {
               ElementsAre(HasSubstr("spiffe://example.org/kvd/{node,admin,client}/NAME")));
 }
 
+TEST(RulesTest, APrefixThatLooksLikeAPatternIsAWarning) {
+  EXPECT_THAT(SaidOf({{"*", "app/*"}}),
+              ElementsAre(HasSubstr("warning: auth.rules[0] fits only keys with a literal *")));
+}
+
 TEST(RulesTest, ARuleBehindOneThatCoversItIsAWarning) {
   EXPECT_THAT(SaidOf({{"*", ""}, {"kvd://demo/client/al", "app/"}}),
               ElementsAre("11:19: warning: auth.rules[1] never decides: auth.rules[0] comes first "

@@ -96,5 +96,28 @@ TEST_F(PolicyEditorTest, NeitherAGrantNorAnImportUndoesARevocation) {
   EXPECT_THAT(editor_.policy().revoked, ElementsAre("kvd://demo/client/a", "kvd://demo/client/b"));
 }
 
+TEST_F(PolicyEditorTest, AnImportKeepsIdleRulesAndWarnsOfEach) {
+  PolicyEditor editor({}, std::string(kOurs), {"client/shop"});
+  const std::vector<config::AuthRule> rules = {
+      {"kvd://demo/client/shop", {}, "a/*"},
+      {"kvd://demo/client/shop", {config::Permission::kAdmin}, "b/"},
+      {"kvd://demo/client/shpo", {}, "c/"},
+      {"kvd://demo/client/*", {config::Permission::kRead}, "d/"},
+      {"kvd://demo/client/shop", {}, "d/secret"}};
+  editor.Import({.rules = rules});
+  EXPECT_EQ(editor.policy().rules, rules);
+  EXPECT_THAT(editor.warnings(), ElementsAre(HasSubstr("no pattern"), HasSubstr("makes no admin"),
+                                             HasSubstr("spelling"), HasSubstr("never decides")));
+}
+
+TEST_F(PolicyEditorTest, OnlyARuleThatLeavesAnotherDatabaseOpenGetsAWarning) {
+  Grant("client/confined", "read", "x/");
+  editor_.WarnOfOpenDatabase({"client/confined", {config::Permission::kRead}, "x/"});
+  Grant("client/a", "none", "kvd-025eb52877d4:1:x/");
+  Grant("client/a", "none", "x/");
+  editor_.WarnOfOpenDatabase({"client/a", {}, "x/"});
+  EXPECT_THAT(editor_.warnings(), ElementsAre(HasSubstr("--db 2")));
+}
+
 }  // namespace
 }  // namespace kvd::kvctl
