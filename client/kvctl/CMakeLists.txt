@@ -4,7 +4,7 @@ kvd_module(client/kvctl
           access/policy_rollout.cc access/render_access.cc access/policy_restore.cc
           bench/bench_plan.cc bench/commands_bench.cc bench/render_bench.cc
           cert/bundle.cc cert/cert_options.cc cert/commands_cert.cc cert/new_files.cc
-          cert/render_cert.cc cert/x509.cc
+          cert/render_cert.cc cert/renewal.cc cert/x509.cc
           cli/arguments.cc cli/command_line.cc cli/contexts.cc cli/exit_code.cc cli/failure.cc
           cli/grammar.cc cli/help.cc cli/live_line.cc cli/render_entry.cc cli/replace_file.cc
           cli/session.cc cli/settings.cc cli/ttl.cc

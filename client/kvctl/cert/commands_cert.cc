@@ -16,6 +16,7 @@
 #include "client/kvctl/cert/cert_options.h"
 #include "client/kvctl/cert/commands.h"
 #include "client/kvctl/cert/render_cert.h"
+#include "client/kvctl/cert/renewal.h"
 #include "client/kvctl/cli/contexts.h"
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/term/layout.h"
@@ -43,15 +44,22 @@ Result<> PrintCertificate(Session& session, const std::string& path,
                            : RenderCertificate(path, facts, std::chrono::system_clock::now()));
 }
 
+// A host that has run may have newer files than the folder: kvd recover writes into its cluster
+// file, and a change of the authority into its ca_file.
 void NoteHowToCopy(Session& session, const std::filesystem::path& folder,
-                   const config::ClusterFile& file, size_t node) {
+                   const config::ClusterFile& file, size_t node, bool is_renewal = false) {
   const config::NodeSettings settings = config::Resolve(file, node);
   const std::string from = folder / "node" / settings.name;
+  if (!FitsEtcKvd(file.tls)) {
+    return session.Note(fmt::format("next: copy {} of {} to where tls: names them",
+                                    is_renewal ? "only the certificate and the key" : "the files",
+                                    from));
+  }
+  const std::string ca = std::filesystem::path(settings.ca_file).filename();
+  const std::string excluded = is_renewal ? " --exclude=cluster.yaml --exclude=" + ca : "";
   const std::string address = settings.address.ToString();
-  session.Note(FitsEtcKvd(file.tls)
-                   ? fmt::format("next: rsync -a --chown=root:kvd {}/ root@{}:/etc/kvd", from,
-                                 address.substr(0, address.rfind(':')))
-                   : fmt::format("next: copy the files of {} to where tls: names them", from));
+  session.Note(fmt::format("next: rsync -a --chown=root:kvd{} {}/ root@{}:/etc/kvd", excluded, from,
+                           address.substr(0, address.rfind(':'))));
 }
 
 class CertInit {
@@ -191,7 +199,8 @@ Result<size_t> FindListedNode(const std::string& name, const std::optional<Clust
 }
 
 // The old certificate is kept, because it is needed to revoke it. No identity has a '~'.
-Result<> RenewBundle(Session& session, const std::filesystem::path& root, const Bundle& bundle) {
+Result<> RenewBundle(Session& session, const std::filesystem::path& root, const Bundle& bundle,
+                     const BundleFacts& before) {
   const std::string folder = root / bundle.identity;
   std::string old = folder;
   for (int number = 1; IsTaken(old); ++number) old = fmt::format("{}~{}", folder, number);
@@ -203,6 +212,8 @@ Result<> RenewBundle(Session& session, const std::filesystem::path& root, const 
     return LocalFailure(created);
   }
   session.Note(fmt::format("the old files are in {}, and still valid", old));
+  const BundleFacts after = ReadBundleFacts(folder, bundle.certificate.uris.front());
+  for (const std::string& loss : LossesOfRenewal(before, after)) session.Warn("NOT_KEPT", loss);
   return Ok();
 }
 
@@ -223,14 +234,16 @@ Result<> IssueBundle(Session& session, const CommandLine& line, const CertOption
   if (IsTaken(folder) && !line.Has("renew")) {
     return WouldOverwrite(folder, "--renew makes a new key and certificate, and keeps these");
   }
-  KVD_ASSIGN_OR_RETURN(const Issuer issuer, OpenIssuer(options, cluster));
+  KVD_ASSIGN_OR_RETURN(Issuer issuer, OpenIssuer(options, cluster));
+  const BundleFacts before = ReadBundleFacts(folder, issuer.uri_prefix + identity);
+  if (before.own && !line.Has("host")) issuer.more_hosts = before.own->hosts;
   KVD_ASSIGN_OR_RETURN(const Bundle bundle,
                        node ? issuer.ForNode(*cluster, *node) : issuer.ForUser(identity));
-  KVD_RETURN_IF_ERROR(line.Has("renew") ? RenewBundle(session, options.folder, bundle)
+  KVD_RETURN_IF_ERROR(line.Has("renew") ? RenewBundle(session, options.folder, bundle, before)
                                         : FromLocal(CreateFiles(options.folder, bundle.files)));
   if (session.settings().quiet) return Ok();
   KVD_RETURN_IF_ERROR(PrintCertificate(session, folder, bundle.certificate));
-  if (node) NoteHowToCopy(session, options.folder, cluster->file, *node);
+  if (node) NoteHowToCopy(session, options.folder, cluster->file, *node, line.Has("renew"));
   if (identity.starts_with("client/") && !line.Has("renew")) {
     session.Note("by default a client may use all keys; kvctl access grant sets its rights");
   }
@@ -278,7 +291,7 @@ CommandSpec CertCommand() {
               {"host", 0, "HOST[,..]", "", "further names of nodes, such as a balancer's", true},
               {"admin", 0, "NAME", "", "init: your name, default $USER"},
               {"config", 0, "FILE", "", "issue: the cluster file, which a node needs"},
-              {"renew", 0, "", "", "issue: move the present folder aside"}}};
+              {"renew", 0, "", "", "issue: move the folder aside, keep its hosts"}}};
 }
 
 }  // namespace kvd::kvctl

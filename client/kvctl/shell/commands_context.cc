@@ -39,6 +39,17 @@ std::string AsTyped(const Contexts::Options& options) {
   return text;
 }
 
+// The TLS files of `old` that `given` does not replace. A certificate goes with its key.
+Contexts::Options KeptTlsFiles(Contexts::Options old, const Contexts::Options& given) {
+  if (given.contains("insecure")) return {};
+  std::erase_if(old, [&](const auto& option) {
+    if (option.first == "cacert") return given.contains("cacert");
+    if (option.first != "cert" && option.first != "key") return true;
+    return given.contains("cert") || given.contains("key");
+  });
+  return old;
+}
+
 std::string ListText(const Contexts& contexts, bool colour) {
   if (contexts.saved.empty()) return "no contexts; kvctl help context says how to add one\n";
   Table table;
@@ -112,6 +123,12 @@ class Editor {
         return Wrong(fmt::format("--{}: standard input (-) cannot be saved; name a file", option));
       }
     }
+    const Contexts::Options kept = KeptTlsFiles(contexts_.saved[name], options);
+    options.insert(kept.begin(), kept.end());
+    if (!kept.empty()) {
+      session_.Note(fmt::format("{0} keeps {1}; to drop that, first run kvctl context rm {0}", name,
+                                AsTyped(kept)));
+    }
     contexts_.saved[name] = std::move(options);
     return Save(fmt::format("saved; kvctl context use {} makes it the current one", name));
   }
@@ -162,7 +179,8 @@ CommandSpec ContextCommand() {
               "--cert, --key and --insecure; use makes it the one that is asked when neither\n"
               "options nor variables name endpoints or a cluster file. The other four override\n"
               "only their part of it. --context NAME is for one command. Contexts are in\n"
-              "$XDG_CONFIG_HOME/kvctl/contexts.json.",
+              "$XDG_CONFIG_HOME/kvctl/contexts.json. add with a saved name keeps the TLS files\n"
+              "that the line does not replace, unless it has --insecure.",
           .examples = {"kvctl context add prod -e 10.0.0.1:7400 --cacert ca.pem",
                        "kvctl context use prod", "kvctl --context prod status"},
           .min_arguments = 1,

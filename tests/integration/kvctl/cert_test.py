@@ -100,6 +100,25 @@ class CertTest(unittest.TestCase):
             self.kvctl("cert issue admin/alice --renew")
         self.assertEqual(len({key.read_text() for key in self.certs.glob("admin/*/key.pem")}), 3)
 
+    def test_a_renewal_keeps_the_hosts_and_names_what_it_loses(self) -> None:
+        renew = "cert issue node/n1 --config cluster.yaml --renew -o json 2>&1"
+        (self.home / "cluster.yaml").write_text(FILE.replace("${node}.pem", "renamed.pem"))
+        self.assertEqual(json.loads(self.kvctl(renew))["hosts"], ["10.0.0.1", "kvd.example.net"])
+        self.kvctl("cert init cluster.yaml --dir second")
+        self.run_line("cat second/ca.pem >>kvd-certs/node/n1/ca.pem")
+        said = self.kvctl(f"{renew} --host new.example.net --days 7")
+        for loss in ("lacks kvd.example.net", "expires before", "lacks an authority"):
+            self.assertRegex(said, f"NOT_KEPT.*{loss}")
+        (self.certs / "node/n1/tls/renamed.pem").write_text("damaged")
+        self.assertIn("cannot be read", self.kvctl(renew))
+
+    def test_the_copy_after_a_renewal_spares_the_cluster_file_as_the_manual_does(self) -> None:
+        (self.home / "cluster.yaml").write_text(FILE.replace("../../../elsewhere", "tls"))
+        said = self.kvctl("cert issue node/n1 --config cluster.yaml --renew 2>&1")
+        command = said.split("next: ")[1].splitlines()[0]
+        self.assertIn("--exclude=cluster.yaml", command)
+        self.assertIn(command, (Path(__file__).resolve().parents[3] / "SECURITY.md").read_text())
+
     def test_a_second_authority_neither_replaces_a_context_nor_becomes_the_current(self) -> None:
         before = self.kvctl("context list -o json")
         (self.home / "other.yaml").write_text(FILE.replace("demo", "other"))

@@ -100,5 +100,17 @@ TEST_F(RunContextTest, FilesAreSavedAsSeenFromAnywhere) {
   EXPECT_EQ(console_.out, "prod\ta:1\n");
 }
 
+TEST_F(RunContextTest, ANewEndpointKeepsTheTlsFilesThatAreNotReplaced) {
+  Out({"context", "add", "p", "-e", "a:1", "--cacert", "/ca", "--cert", "/c", "--key", "/k"});
+  Out({"context", "add", "p", "-e", "b:1"});
+  EXPECT_THAT(Out({"context", "list"}),
+              HasSubstr("--cacert /ca --cert /c --endpoints b:1 --key /k\n"));
+  Out({"context", "add", "p", "-e", "b:1", "--cert", "/c2", "--key", "/k2"});
+  EXPECT_THAT(Out({"context", "list"}),
+              HasSubstr("--cacert /ca --cert /c2 --endpoints b:1 --key /k2\n"));
+  Out({"context", "add", "p", "-e", "b:1", "--insecure"});
+  EXPECT_THAT(Out({"context", "list"}), HasSubstr("  --endpoints b:1 --insecure\n"));
+}
+
 }  // namespace
 }  // namespace kvd::kvctl
