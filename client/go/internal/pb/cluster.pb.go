@@ -262,7 +262,7 @@ type GetStatusResponse struct {
 	// The version number of the cluster's topology. 0 before founding.
 	Epoch      uint64 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	Partitions uint32 `protobuf:"varint,4,opt,name=partitions,proto3" json:"partitions,omitempty"`
-	// The current replication factor of the ring, and the one that the cluster file asks for.
+	// The current replication factor of the ring, and the one that it has with enough nodes.
 	Replication       uint32 `protobuf:"varint,5,opt,name=replication,proto3" json:"replication,omitempty"`
 	ReplicationWished uint32 `protobuf:"varint,6,opt,name=replication_wished,json=replicationWished,proto3" json:"replication_wished,omitempty"`
 	// The name of the node that answers.
@@ -300,6 +300,8 @@ type GetStatusResponse struct {
 	CutLinks []*CutLink `protobuf:"bytes,20,rep,name=cut_links,json=cutLinks,proto3" json:"cut_links,omitempty"`
 	// The answering node accepts keys with parts, see limits.large_collections.
 	AllowsParts bool `protobuf:"varint,21,opt,name=allows_parts,json=allowsParts,proto3" json:"allows_parts,omitempty"`
+	// The prefixes that are standbys, and those that were promoted lately.
+	Standbys []*Standby `protobuf:"bytes,40,rep,name=standbys,proto3" json:"standbys,omitempty"`
 	// Partitions that have an owner, but commit no write until a replica has caught up. Owners of
 	// releases before 0.11.0 report none.
 	StalledPartitions uint32 `protobuf:"varint,22,opt,name=stalled_partitions,json=stalledPartitions,proto3" json:"stalled_partitions,omitempty"`
@@ -484,6 +486,13 @@ func (x *GetStatusResponse) GetAllowsParts() bool {
 	return false
 }
 
+func (x *GetStatusResponse) GetStandbys() []*Standby {
+	if x != nil {
+		return x.Standbys
+	}
+	return nil
+}
+
 func (x *GetStatusResponse) GetStalledPartitions() uint32 {
 	if x != nil {
 		return x.StalledPartitions
@@ -544,6 +553,87 @@ func (x *CutLink) GetSecond() string {
 	return ""
 }
 
+// A prefix that only one copy from another cluster may write. See Admin.SetStandby.
+type Standby struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// At most 1 KiB.
+	Prefix []byte `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	// Drawn by the copy. Never 0.
+	CopyId uint64 `protobuf:"varint,2,opt,name=copy_id,json=copyId,proto3" json:"copy_id,omitempty"`
+	// The cluster that the copy reads: its id of 16 bytes, and its name of at most 256.
+	Source     []byte `protobuf:"bytes,3,opt,name=source,proto3" json:"source,omitempty"`
+	SourceName []byte `protobuf:"bytes,4,opt,name=source_name,json=sourceName,proto3" json:"source_name,omitempty"`
+	// Everybody but the copy may write the prefix.
+	Promoted      bool `protobuf:"varint,5,opt,name=promoted,proto3" json:"promoted,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Standby) Reset() {
+	*x = Standby{}
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Standby) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Standby) ProtoMessage() {}
+
+func (x *Standby) ProtoReflect() protoreflect.Message {
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Standby.ProtoReflect.Descriptor instead.
+func (*Standby) Descriptor() ([]byte, []int) {
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Standby) GetPrefix() []byte {
+	if x != nil {
+		return x.Prefix
+	}
+	return nil
+}
+
+func (x *Standby) GetCopyId() uint64 {
+	if x != nil {
+		return x.CopyId
+	}
+	return 0
+}
+
+func (x *Standby) GetSource() []byte {
+	if x != nil {
+		return x.Source
+	}
+	return nil
+}
+
+func (x *Standby) GetSourceName() []byte {
+	if x != nil {
+		return x.SourceName
+	}
+	return nil
+}
+
+func (x *Standby) GetPromoted() bool {
+	if x != nil {
+		return x.Promoted
+	}
+	return false
+}
+
 type Traffic struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Latency histograms, including refused operations. The buckets are those of /metrics (up to 50
@@ -556,7 +646,7 @@ type Traffic struct {
 
 func (x *Traffic) Reset() {
 	*x = Traffic{}
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[5]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -568,7 +658,7 @@ func (x *Traffic) String() string {
 func (*Traffic) ProtoMessage() {}
 
 func (x *Traffic) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[5]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -581,7 +671,7 @@ func (x *Traffic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Traffic.ProtoReflect.Descriptor instead.
 func (*Traffic) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{5}
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Traffic) GetReads() []uint64 {
@@ -629,7 +719,7 @@ type NodeStatus struct {
 
 func (x *NodeStatus) Reset() {
 	*x = NodeStatus{}
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[6]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -641,7 +731,7 @@ func (x *NodeStatus) String() string {
 func (*NodeStatus) ProtoMessage() {}
 
 func (x *NodeStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[6]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -654,7 +744,7 @@ func (x *NodeStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatus.ProtoReflect.Descriptor instead.
 func (*NodeStatus) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{6}
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *NodeStatus) GetName() string {
@@ -797,9 +887,14 @@ type NodeLoad struct {
 	// The memory that the node's settings may need, and the limit of its cgroup. 0: none, or unknown.
 	MemoryNeededBytes uint64 `protobuf:"varint,23,opt,name=memory_needed_bytes,json=memoryNeededBytes,proto3" json:"memory_needed_bytes,omitempty"`
 	MemoryLimitBytes  uint64 `protobuf:"varint,24,opt,name=memory_limit_bytes,json=memoryLimitBytes,proto3" json:"memory_limit_bytes,omitempty"`
+	// The node keeps the cluster from rising above this feature level, although its release knows a
+	// higher one (kvd --max-feature-level). 0: it holds no upgrade open.
+	HeldFeatureLevel uint32 `protobuf:"varint,29,opt,name=held_feature_level,json=heldFeatureLevel,proto3" json:"held_feature_level,omitempty"`
 	// The revision of the access policy that the node enforces and has on disk. 0: the node does not
 	// use mutual TLS, or runs a release without Admin.SetAccess.
 	AccessRevision uint32 `protobuf:"varint,25,opt,name=access_revision,json=accessRevision,proto3" json:"access_revision,omitempty"`
+	// The revision of the standbys that the node enforces and has on disk. 0: none, or not known.
+	StandbyRevision uint32 `protobuf:"varint,45,opt,name=standby_revision,json=standbyRevision,proto3" json:"standby_revision,omitempty"`
 	// The node's cluster file has other rules or users than the cluster holds, which have no effect.
 	IgnoresFileAccess bool `protobuf:"varint,26,opt,name=ignores_file_access,json=ignoresFileAccess,proto3" json:"ignores_file_access,omitempty"`
 	// The estimated bytes of snapshots and log that the node has yet to receive, and how fast they
@@ -812,7 +907,7 @@ type NodeLoad struct {
 
 func (x *NodeLoad) Reset() {
 	*x = NodeLoad{}
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[7]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -824,7 +919,7 @@ func (x *NodeLoad) String() string {
 func (*NodeLoad) ProtoMessage() {}
 
 func (x *NodeLoad) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[7]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -837,7 +932,7 @@ func (x *NodeLoad) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeLoad.ProtoReflect.Descriptor instead.
 func (*NodeLoad) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{7}
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *NodeLoad) GetKeys() uint64 {
@@ -994,9 +1089,23 @@ func (x *NodeLoad) GetMemoryLimitBytes() uint64 {
 	return 0
 }
 
+func (x *NodeLoad) GetHeldFeatureLevel() uint32 {
+	if x != nil {
+		return x.HeldFeatureLevel
+	}
+	return 0
+}
+
 func (x *NodeLoad) GetAccessRevision() uint32 {
 	if x != nil {
 		return x.AccessRevision
+	}
+	return 0
+}
+
+func (x *NodeLoad) GetStandbyRevision() uint32 {
+	if x != nil {
+		return x.StandbyRevision
 	}
 	return 0
 }
@@ -1040,7 +1149,7 @@ type Locks struct {
 
 func (x *Locks) Reset() {
 	*x = Locks{}
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[8]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1052,7 +1161,7 @@ func (x *Locks) String() string {
 func (*Locks) ProtoMessage() {}
 
 func (x *Locks) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[8]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1065,7 +1174,7 @@ func (x *Locks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Locks.ProtoReflect.Descriptor instead.
 func (*Locks) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{8}
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Locks) GetIntents() uint32 {
@@ -1118,7 +1227,7 @@ type GetRingRequest struct {
 
 func (x *GetRingRequest) Reset() {
 	*x = GetRingRequest{}
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[9]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1130,7 +1239,7 @@ func (x *GetRingRequest) String() string {
 func (*GetRingRequest) ProtoMessage() {}
 
 func (x *GetRingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[9]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1143,7 +1252,7 @@ func (x *GetRingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRingRequest.ProtoReflect.Descriptor instead.
 func (*GetRingRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{9}
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 type GetRingResponse struct {
@@ -1168,7 +1277,7 @@ type GetRingResponse struct {
 
 func (x *GetRingResponse) Reset() {
 	*x = GetRingResponse{}
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[10]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1180,7 +1289,7 @@ func (x *GetRingResponse) String() string {
 func (*GetRingResponse) ProtoMessage() {}
 
 func (x *GetRingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[10]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1193,7 +1302,7 @@ func (x *GetRingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRingResponse.ProtoReflect.Descriptor instead.
 func (*GetRingResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{10}
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *GetRingResponse) GetCluster() string {
@@ -1267,7 +1376,7 @@ type RingNode struct {
 
 func (x *RingNode) Reset() {
 	*x = RingNode{}
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[11]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1279,7 +1388,7 @@ func (x *RingNode) String() string {
 func (*RingNode) ProtoMessage() {}
 
 func (x *RingNode) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[11]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1292,7 +1401,7 @@ func (x *RingNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RingNode.ProtoReflect.Descriptor instead.
 func (*RingNode) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{11}
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RingNode) GetName() string {
@@ -1355,7 +1464,7 @@ type RingPartition struct {
 
 func (x *RingPartition) Reset() {
 	*x = RingPartition{}
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[12]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1367,7 +1476,7 @@ func (x *RingPartition) String() string {
 func (*RingPartition) ProtoMessage() {}
 
 func (x *RingPartition) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[12]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1380,7 +1489,7 @@ func (x *RingPartition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RingPartition.ProtoReflect.Descriptor instead.
 func (*RingPartition) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{12}
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RingPartition) GetReplicas() []uint32 {
@@ -1433,7 +1542,7 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\aversion\x18\x05 \x01(\tR\aversion\x12#\n" +
 	"\rfeature_level\x18\x06 \x01(\rR\ffeatureLevel\x12\x12\n" +
 	"\x04base\x18\a \x01(\x04R\x04base\"\x12\n" +
-	"\x10GetStatusRequest\"\xbd\x06\n" +
+	"\x10GetStatusRequest\"\xf0\x06\n" +
 	"\x11GetStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x1d\n" +
 	"\n" +
@@ -1464,11 +1573,19 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\rmax_key_bytes\x18\x12 \x01(\x04R\vmaxKeyBytes\x12&\n" +
 	"\x0fmax_value_bytes\x18\x13 \x01(\x04R\rmaxValueBytes\x122\n" +
 	"\tcut_links\x18\x14 \x03(\v2\x15.kvd.goclient.CutLinkR\bcutLinks\x12!\n" +
-	"\fallows_parts\x18\x15 \x01(\bR\vallowsParts\x12-\n" +
+	"\fallows_parts\x18\x15 \x01(\bR\vallowsParts\x121\n" +
+	"\bstandbys\x18( \x03(\v2\x15.kvd.goclient.StandbyR\bstandbys\x12-\n" +
 	"\x12stalled_partitions\x18\x16 \x01(\rR\x11stalledPartitions\"7\n" +
 	"\aCutLink\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\tR\x05first\x12\x16\n" +
-	"\x06second\x18\x02 \x01(\tR\x06second\"7\n" +
+	"\x06second\x18\x02 \x01(\tR\x06second\"\x8f\x01\n" +
+	"\aStandby\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x12\x17\n" +
+	"\acopy_id\x18\x02 \x01(\x04R\x06copyId\x12\x16\n" +
+	"\x06source\x18\x03 \x01(\fR\x06source\x12\x1f\n" +
+	"\vsource_name\x18\x04 \x01(\fR\n" +
+	"sourceName\x12\x1a\n" +
+	"\bpromoted\x18\x05 \x01(\bR\bpromoted\"7\n" +
 	"\aTraffic\x12\x14\n" +
 	"\x05reads\x18\x01 \x03(\x04R\x05reads\x12\x16\n" +
 	"\x06writes\x18\x02 \x03(\x04R\x06writes\"\xea\x03\n" +
@@ -1490,7 +1607,7 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\x0eclock_ahead_ms\x18\r \x01(\x12H\x01R\fclockAheadMs\x88\x01\x01\x12.\n" +
 	"\x13maintenance_left_ms\x18\x0e \x01(\x04R\x11maintenanceLeftMsB\t\n" +
 	"\a_behindB\x11\n" +
-	"\x0f_clock_ahead_ms\"\x9d\b\n" +
+	"\x0f_clock_ahead_ms\"\xf6\b\n" +
 	"\bNodeLoad\x12\x12\n" +
 	"\x04keys\x18\x01 \x01(\x04R\x04keys\x12\x1d\n" +
 	"\n" +
@@ -1515,8 +1632,10 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\x11halted_partitions\x18\x15 \x03(\rR\x10haltedPartitions\x12)\n" +
 	"\x10renewal_obstacle\x18\x16 \x01(\tR\x0frenewalObstacle\x12.\n" +
 	"\x13memory_needed_bytes\x18\x17 \x01(\x04R\x11memoryNeededBytes\x12,\n" +
-	"\x12memory_limit_bytes\x18\x18 \x01(\x04R\x10memoryLimitBytes\x12'\n" +
-	"\x0faccess_revision\x18\x19 \x01(\rR\x0eaccessRevision\x12.\n" +
+	"\x12memory_limit_bytes\x18\x18 \x01(\x04R\x10memoryLimitBytes\x12,\n" +
+	"\x12held_feature_level\x18\x1d \x01(\rR\x10heldFeatureLevel\x12'\n" +
+	"\x0faccess_revision\x18\x19 \x01(\rR\x0eaccessRevision\x12)\n" +
+	"\x10standby_revision\x18- \x01(\rR\x0fstandbyRevision\x12.\n" +
 	"\x13ignores_file_access\x18\x1a \x01(\bR\x11ignoresFileAccess\x12$\n" +
 	"\x0ecatch_up_bytes\x18\x1e \x01(\x04R\fcatchUpBytes\x128\n" +
 	"\x19catch_up_bytes_per_second\x18\x1f \x01(\x04R\x15catchUpBytesPerSecond\"\xb5\x01\n" +
@@ -1580,7 +1699,7 @@ func file_kvd_goclient_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_kvd_goclient_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_kvd_goclient_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_kvd_goclient_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_kvd_goclient_cluster_proto_goTypes = []any{
 	(NodeState)(0),            // 0: kvd.goclient.NodeState
 	(*PingRequest)(nil),       // 1: kvd.goclient.PingRequest
@@ -1588,36 +1707,38 @@ var file_kvd_goclient_cluster_proto_goTypes = []any{
 	(*GetStatusRequest)(nil),  // 3: kvd.goclient.GetStatusRequest
 	(*GetStatusResponse)(nil), // 4: kvd.goclient.GetStatusResponse
 	(*CutLink)(nil),           // 5: kvd.goclient.CutLink
-	(*Traffic)(nil),           // 6: kvd.goclient.Traffic
-	(*NodeStatus)(nil),        // 7: kvd.goclient.NodeStatus
-	(*NodeLoad)(nil),          // 8: kvd.goclient.NodeLoad
-	(*Locks)(nil),             // 9: kvd.goclient.Locks
-	(*GetRingRequest)(nil),    // 10: kvd.goclient.GetRingRequest
-	(*GetRingResponse)(nil),   // 11: kvd.goclient.GetRingResponse
-	(*RingNode)(nil),          // 12: kvd.goclient.RingNode
-	(*RingPartition)(nil),     // 13: kvd.goclient.RingPartition
+	(*Standby)(nil),           // 6: kvd.goclient.Standby
+	(*Traffic)(nil),           // 7: kvd.goclient.Traffic
+	(*NodeStatus)(nil),        // 8: kvd.goclient.NodeStatus
+	(*NodeLoad)(nil),          // 9: kvd.goclient.NodeLoad
+	(*Locks)(nil),             // 10: kvd.goclient.Locks
+	(*GetRingRequest)(nil),    // 11: kvd.goclient.GetRingRequest
+	(*GetRingResponse)(nil),   // 12: kvd.goclient.GetRingResponse
+	(*RingNode)(nil),          // 13: kvd.goclient.RingNode
+	(*RingPartition)(nil),     // 14: kvd.goclient.RingPartition
 }
 var file_kvd_goclient_cluster_proto_depIdxs = []int32{
-	7,  // 0: kvd.goclient.GetStatusResponse.nodes:type_name -> kvd.goclient.NodeStatus
-	6,  // 1: kvd.goclient.GetStatusResponse.traffic:type_name -> kvd.goclient.Traffic
+	8,  // 0: kvd.goclient.GetStatusResponse.nodes:type_name -> kvd.goclient.NodeStatus
+	7,  // 1: kvd.goclient.GetStatusResponse.traffic:type_name -> kvd.goclient.Traffic
 	5,  // 2: kvd.goclient.GetStatusResponse.cut_links:type_name -> kvd.goclient.CutLink
-	0,  // 3: kvd.goclient.NodeStatus.state:type_name -> kvd.goclient.NodeState
-	8,  // 4: kvd.goclient.NodeStatus.load:type_name -> kvd.goclient.NodeLoad
-	9,  // 5: kvd.goclient.NodeLoad.locks:type_name -> kvd.goclient.Locks
-	12, // 6: kvd.goclient.GetRingResponse.nodes:type_name -> kvd.goclient.RingNode
-	13, // 7: kvd.goclient.GetRingResponse.partitions:type_name -> kvd.goclient.RingPartition
-	0,  // 8: kvd.goclient.RingNode.state:type_name -> kvd.goclient.NodeState
-	1,  // 9: kvd.goclient.Cluster.Ping:input_type -> kvd.goclient.PingRequest
-	3,  // 10: kvd.goclient.Cluster.GetStatus:input_type -> kvd.goclient.GetStatusRequest
-	10, // 11: kvd.goclient.Cluster.GetRing:input_type -> kvd.goclient.GetRingRequest
-	2,  // 12: kvd.goclient.Cluster.Ping:output_type -> kvd.goclient.PingResponse
-	4,  // 13: kvd.goclient.Cluster.GetStatus:output_type -> kvd.goclient.GetStatusResponse
-	11, // 14: kvd.goclient.Cluster.GetRing:output_type -> kvd.goclient.GetRingResponse
-	12, // [12:15] is the sub-list for method output_type
-	9,  // [9:12] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	6,  // 3: kvd.goclient.GetStatusResponse.standbys:type_name -> kvd.goclient.Standby
+	0,  // 4: kvd.goclient.NodeStatus.state:type_name -> kvd.goclient.NodeState
+	9,  // 5: kvd.goclient.NodeStatus.load:type_name -> kvd.goclient.NodeLoad
+	10, // 6: kvd.goclient.NodeLoad.locks:type_name -> kvd.goclient.Locks
+	13, // 7: kvd.goclient.GetRingResponse.nodes:type_name -> kvd.goclient.RingNode
+	14, // 8: kvd.goclient.GetRingResponse.partitions:type_name -> kvd.goclient.RingPartition
+	0,  // 9: kvd.goclient.RingNode.state:type_name -> kvd.goclient.NodeState
+	1,  // 10: kvd.goclient.Cluster.Ping:input_type -> kvd.goclient.PingRequest
+	3,  // 11: kvd.goclient.Cluster.GetStatus:input_type -> kvd.goclient.GetStatusRequest
+	11, // 12: kvd.goclient.Cluster.GetRing:input_type -> kvd.goclient.GetRingRequest
+	2,  // 13: kvd.goclient.Cluster.Ping:output_type -> kvd.goclient.PingResponse
+	4,  // 14: kvd.goclient.Cluster.GetStatus:output_type -> kvd.goclient.GetStatusResponse
+	12, // 15: kvd.goclient.Cluster.GetRing:output_type -> kvd.goclient.GetRingResponse
+	13, // [13:16] is the sub-list for method output_type
+	10, // [10:13] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_kvd_goclient_cluster_proto_init() }
@@ -1625,14 +1746,14 @@ func file_kvd_goclient_cluster_proto_init() {
 	if File_kvd_goclient_cluster_proto != nil {
 		return
 	}
-	file_kvd_goclient_cluster_proto_msgTypes[6].OneofWrappers = []any{}
+	file_kvd_goclient_cluster_proto_msgTypes[7].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvd_goclient_cluster_proto_rawDesc), len(file_kvd_goclient_cluster_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   13,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

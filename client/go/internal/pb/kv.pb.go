@@ -2092,7 +2092,9 @@ func (*CutRequest) Descriptor() ([]byte, []int) {
 type CutResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Opaque, one for each partition, for ReadPartitionRequest.cut.
-	Tokens        [][]byte `protobuf:"bytes,1,rep,name=tokens,proto3" json:"tokens,omitempty"`
+	Tokens [][]byte `protobuf:"bytes,1,rep,name=tokens,proto3" json:"tokens,omitempty"`
+	// One for each partition. Nodes before release 0.11.0 send none.
+	States        []*CutResponse_State `protobuf:"bytes,2,rep,name=states,proto3" json:"states,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2130,6 +2132,13 @@ func (*CutResponse) Descriptor() ([]byte, []int) {
 func (x *CutResponse) GetTokens() [][]byte {
 	if x != nil {
 		return x.Tokens
+	}
+	return nil
+}
+
+func (x *CutResponse) GetStates() []*CutResponse_State {
+	if x != nil {
+		return x.States
 	}
 	return nil
 }
@@ -3448,6 +3457,61 @@ func (*BatchItem_Delete) Descriptor() ([]byte, []int) {
 	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{14, 1}
 }
 
+type CutResponse_State struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// As in ReadPartitionResponse.
+	Index uint64 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	// If a partition has the same stamp in two cuts, it has the same entries in both. Another stamp
+	// does not prove a change. 0: none.
+	Stamp         uint64 `protobuf:"fixed64,2,opt,name=stamp,proto3" json:"stamp,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CutResponse_State) Reset() {
+	*x = CutResponse_State{}
+	mi := &file_kvd_goclient_kv_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CutResponse_State) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CutResponse_State) ProtoMessage() {}
+
+func (x *CutResponse_State) ProtoReflect() protoreflect.Message {
+	mi := &file_kvd_goclient_kv_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CutResponse_State.ProtoReflect.Descriptor instead.
+func (*CutResponse_State) Descriptor() ([]byte, []int) {
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{22, 0}
+}
+
+func (x *CutResponse_State) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *CutResponse_State) GetStamp() uint64 {
+	if x != nil {
+		return x.Stamp
+	}
+	return 0
+}
+
 type ScanResponse_Entry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -3468,7 +3532,7 @@ type ScanResponse_Entry struct {
 
 func (x *ScanResponse_Entry) Reset() {
 	*x = ScanResponse_Entry{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[42]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3480,7 +3544,7 @@ func (x *ScanResponse_Entry) String() string {
 func (*ScanResponse_Entry) ProtoMessage() {}
 
 func (x *ScanResponse_Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[42]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3575,7 +3639,7 @@ type WatchResponse_Event struct {
 
 func (x *WatchResponse_Event) Reset() {
 	*x = WatchResponse_Event{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[43]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3587,7 +3651,7 @@ func (x *WatchResponse_Event) String() string {
 func (*WatchResponse_Event) ProtoMessage() {}
 
 func (x *WatchResponse_Event) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[43]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3692,7 +3756,7 @@ type PipelineRequest_Operation struct {
 
 func (x *PipelineRequest_Operation) Reset() {
 	*x = PipelineRequest_Operation{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[44]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3704,7 +3768,7 @@ func (x *PipelineRequest_Operation) String() string {
 func (*PipelineRequest_Operation) ProtoMessage() {}
 
 func (x *PipelineRequest_Operation) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[44]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3902,7 +3966,7 @@ type PipelineResponse_Answer struct {
 
 func (x *PipelineResponse_Answer) Reset() {
 	*x = PipelineResponse_Answer{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[45]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3914,7 +3978,7 @@ func (x *PipelineResponse_Answer) String() string {
 func (*PipelineResponse_Answer) ProtoMessage() {}
 
 func (x *PipelineResponse_Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[45]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4287,9 +4351,13 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\vreservation\x18\x02 \x01(\fR\vreservation\x12\x1c\n" +
 	"\tcontended\x18\x03 \x01(\bR\tcontended\"\f\n" +
 	"\n" +
-	"CutRequest\"%\n" +
+	"CutRequest\"\x93\x01\n" +
 	"\vCutResponse\x12\x16\n" +
-	"\x06tokens\x18\x01 \x03(\fR\x06tokens\"\xd5\x03\n" +
+	"\x06tokens\x18\x01 \x03(\fR\x06tokens\x127\n" +
+	"\x06states\x18\x02 \x03(\v2\x1f.kvd.goclient.CutResponse.StateR\x06states\x1a3\n" +
+	"\x05State\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x14\n" +
+	"\x05stamp\x18\x02 \x01(\x06R\x05stamp\"\xd5\x03\n" +
 	"\vScanRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x12\x14\n" +
 	"\x05start\x18\x02 \x01(\fR\x05start\x12\x10\n" +
@@ -4472,7 +4540,7 @@ func file_kvd_goclient_kv_proto_rawDescGZIP() []byte {
 }
 
 var file_kvd_goclient_kv_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_kvd_goclient_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
+var file_kvd_goclient_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
 var file_kvd_goclient_kv_proto_goTypes = []any{
 	(Consistency)(0),                  // 0: kvd.goclient.Consistency
 	(KeyWrite_Touch_IfEnd)(0),         // 1: kvd.goclient.KeyWrite.Touch.IfEnd
@@ -4521,11 +4589,12 @@ var file_kvd_goclient_kv_proto_goTypes = []any{
 	(*KeyWrite_Draft)(nil),            // 44: kvd.goclient.KeyWrite.Draft
 	(*BatchItem_Put)(nil),             // 45: kvd.goclient.BatchItem.Put
 	(*BatchItem_Delete)(nil),          // 46: kvd.goclient.BatchItem.Delete
-	(*ScanResponse_Entry)(nil),        // 47: kvd.goclient.ScanResponse.Entry
-	(*WatchResponse_Event)(nil),       // 48: kvd.goclient.WatchResponse.Event
-	(*PipelineRequest_Operation)(nil), // 49: kvd.goclient.PipelineRequest.Operation
-	(*PipelineResponse_Answer)(nil),   // 50: kvd.goclient.PipelineResponse.Answer
-	(*status.Status)(nil),             // 51: google.rpc.Status
+	(*CutResponse_State)(nil),         // 47: kvd.goclient.CutResponse.State
+	(*ScanResponse_Entry)(nil),        // 48: kvd.goclient.ScanResponse.Entry
+	(*WatchResponse_Event)(nil),       // 49: kvd.goclient.WatchResponse.Event
+	(*PipelineRequest_Operation)(nil), // 50: kvd.goclient.PipelineRequest.Operation
+	(*PipelineResponse_Answer)(nil),   // 51: kvd.goclient.PipelineResponse.Answer
+	(*status.Status)(nil),             // 52: google.rpc.Status
 }
 var file_kvd_goclient_kv_proto_depIdxs = []int32{
 	0,  // 0: kvd.goclient.GetRequest.consistency:type_name -> kvd.goclient.Consistency
@@ -4556,72 +4625,73 @@ var file_kvd_goclient_kv_proto_depIdxs = []int32{
 	5,  // 25: kvd.goclient.TransactRequest.request_id:type_name -> kvd.goclient.RequestId
 	6,  // 26: kvd.goclient.TransactResponse.served:type_name -> kvd.goclient.Served
 	8,  // 27: kvd.goclient.ReadResponse.values:type_name -> kvd.goclient.GetResponse
-	2,  // 28: kvd.goclient.ScanRequest.want:type_name -> kvd.goclient.ScanRequest.Want
-	0,  // 29: kvd.goclient.ScanRequest.consistency:type_name -> kvd.goclient.Consistency
-	47, // 30: kvd.goclient.ScanResponse.entries:type_name -> kvd.goclient.ScanResponse.Entry
-	47, // 31: kvd.goclient.ReadPartitionResponse.entries:type_name -> kvd.goclient.ScanResponse.Entry
-	47, // 32: kvd.goclient.ReadPartsResponse.entry:type_name -> kvd.goclient.ScanResponse.Entry
-	15, // 33: kvd.goclient.ReadPartsResponse.parts:type_name -> kvd.goclient.Part
-	3,  // 34: kvd.goclient.WatchRequest.from:type_name -> kvd.goclient.WatchRequest.From
-	48, // 35: kvd.goclient.WatchResponse.events:type_name -> kvd.goclient.WatchResponse.Event
-	49, // 36: kvd.goclient.PipelineRequest.operations:type_name -> kvd.goclient.PipelineRequest.Operation
-	50, // 37: kvd.goclient.PipelineResponse.answers:type_name -> kvd.goclient.PipelineResponse.Answer
-	1,  // 38: kvd.goclient.KeyWrite.Touch.if_end:type_name -> kvd.goclient.KeyWrite.Touch.IfEnd
-	15, // 39: kvd.goclient.KeyWrite.Edit.parts:type_name -> kvd.goclient.Part
-	15, // 40: kvd.goclient.KeyWrite.Draft.parts:type_name -> kvd.goclient.Part
-	4,  // 41: kvd.goclient.WatchResponse.Event.kind:type_name -> kvd.goclient.WatchResponse.Event.Kind
-	7,  // 42: kvd.goclient.PipelineRequest.Operation.get:type_name -> kvd.goclient.GetRequest
-	9,  // 43: kvd.goclient.PipelineRequest.Operation.put:type_name -> kvd.goclient.PutRequest
-	11, // 44: kvd.goclient.PipelineRequest.Operation.delete:type_name -> kvd.goclient.DeleteRequest
-	13, // 45: kvd.goclient.PipelineRequest.Operation.increment:type_name -> kvd.goclient.IncrementRequest
-	20, // 46: kvd.goclient.PipelineRequest.Operation.batch:type_name -> kvd.goclient.BatchRequest
-	17, // 47: kvd.goclient.PipelineRequest.Operation.write:type_name -> kvd.goclient.WriteRequest
-	28, // 48: kvd.goclient.PipelineRequest.Operation.scan:type_name -> kvd.goclient.ScanRequest
-	22, // 49: kvd.goclient.PipelineRequest.Operation.transact:type_name -> kvd.goclient.TransactRequest
-	24, // 50: kvd.goclient.PipelineRequest.Operation.read:type_name -> kvd.goclient.ReadRequest
-	51, // 51: kvd.goclient.PipelineResponse.Answer.refusal:type_name -> google.rpc.Status
-	8,  // 52: kvd.goclient.PipelineResponse.Answer.get:type_name -> kvd.goclient.GetResponse
-	10, // 53: kvd.goclient.PipelineResponse.Answer.put:type_name -> kvd.goclient.PutResponse
-	12, // 54: kvd.goclient.PipelineResponse.Answer.delete:type_name -> kvd.goclient.DeleteResponse
-	14, // 55: kvd.goclient.PipelineResponse.Answer.increment:type_name -> kvd.goclient.IncrementResponse
-	21, // 56: kvd.goclient.PipelineResponse.Answer.batch:type_name -> kvd.goclient.BatchResponse
-	18, // 57: kvd.goclient.PipelineResponse.Answer.write:type_name -> kvd.goclient.WriteResponse
-	29, // 58: kvd.goclient.PipelineResponse.Answer.scan:type_name -> kvd.goclient.ScanResponse
-	23, // 59: kvd.goclient.PipelineResponse.Answer.transact:type_name -> kvd.goclient.TransactResponse
-	25, // 60: kvd.goclient.PipelineResponse.Answer.read:type_name -> kvd.goclient.ReadResponse
-	7,  // 61: kvd.goclient.KV.Get:input_type -> kvd.goclient.GetRequest
-	9,  // 62: kvd.goclient.KV.Put:input_type -> kvd.goclient.PutRequest
-	11, // 63: kvd.goclient.KV.Delete:input_type -> kvd.goclient.DeleteRequest
-	13, // 64: kvd.goclient.KV.Increment:input_type -> kvd.goclient.IncrementRequest
-	20, // 65: kvd.goclient.KV.Batch:input_type -> kvd.goclient.BatchRequest
-	22, // 66: kvd.goclient.KV.Transact:input_type -> kvd.goclient.TransactRequest
-	24, // 67: kvd.goclient.KV.Read:input_type -> kvd.goclient.ReadRequest
-	36, // 68: kvd.goclient.KV.Pipeline:input_type -> kvd.goclient.PipelineRequest
-	17, // 69: kvd.goclient.KV.Write:input_type -> kvd.goclient.WriteRequest
-	28, // 70: kvd.goclient.KV.Scan:input_type -> kvd.goclient.ScanRequest
-	30, // 71: kvd.goclient.KV.ReadPartition:input_type -> kvd.goclient.ReadPartitionRequest
-	32, // 72: kvd.goclient.KV.ReadParts:input_type -> kvd.goclient.ReadPartsRequest
-	26, // 73: kvd.goclient.KV.Cut:input_type -> kvd.goclient.CutRequest
-	34, // 74: kvd.goclient.KV.Watch:input_type -> kvd.goclient.WatchRequest
-	8,  // 75: kvd.goclient.KV.Get:output_type -> kvd.goclient.GetResponse
-	10, // 76: kvd.goclient.KV.Put:output_type -> kvd.goclient.PutResponse
-	12, // 77: kvd.goclient.KV.Delete:output_type -> kvd.goclient.DeleteResponse
-	14, // 78: kvd.goclient.KV.Increment:output_type -> kvd.goclient.IncrementResponse
-	21, // 79: kvd.goclient.KV.Batch:output_type -> kvd.goclient.BatchResponse
-	23, // 80: kvd.goclient.KV.Transact:output_type -> kvd.goclient.TransactResponse
-	25, // 81: kvd.goclient.KV.Read:output_type -> kvd.goclient.ReadResponse
-	37, // 82: kvd.goclient.KV.Pipeline:output_type -> kvd.goclient.PipelineResponse
-	18, // 83: kvd.goclient.KV.Write:output_type -> kvd.goclient.WriteResponse
-	29, // 84: kvd.goclient.KV.Scan:output_type -> kvd.goclient.ScanResponse
-	31, // 85: kvd.goclient.KV.ReadPartition:output_type -> kvd.goclient.ReadPartitionResponse
-	33, // 86: kvd.goclient.KV.ReadParts:output_type -> kvd.goclient.ReadPartsResponse
-	27, // 87: kvd.goclient.KV.Cut:output_type -> kvd.goclient.CutResponse
-	35, // 88: kvd.goclient.KV.Watch:output_type -> kvd.goclient.WatchResponse
-	75, // [75:89] is the sub-list for method output_type
-	61, // [61:75] is the sub-list for method input_type
-	61, // [61:61] is the sub-list for extension type_name
-	61, // [61:61] is the sub-list for extension extendee
-	0,  // [0:61] is the sub-list for field type_name
+	47, // 28: kvd.goclient.CutResponse.states:type_name -> kvd.goclient.CutResponse.State
+	2,  // 29: kvd.goclient.ScanRequest.want:type_name -> kvd.goclient.ScanRequest.Want
+	0,  // 30: kvd.goclient.ScanRequest.consistency:type_name -> kvd.goclient.Consistency
+	48, // 31: kvd.goclient.ScanResponse.entries:type_name -> kvd.goclient.ScanResponse.Entry
+	48, // 32: kvd.goclient.ReadPartitionResponse.entries:type_name -> kvd.goclient.ScanResponse.Entry
+	48, // 33: kvd.goclient.ReadPartsResponse.entry:type_name -> kvd.goclient.ScanResponse.Entry
+	15, // 34: kvd.goclient.ReadPartsResponse.parts:type_name -> kvd.goclient.Part
+	3,  // 35: kvd.goclient.WatchRequest.from:type_name -> kvd.goclient.WatchRequest.From
+	49, // 36: kvd.goclient.WatchResponse.events:type_name -> kvd.goclient.WatchResponse.Event
+	50, // 37: kvd.goclient.PipelineRequest.operations:type_name -> kvd.goclient.PipelineRequest.Operation
+	51, // 38: kvd.goclient.PipelineResponse.answers:type_name -> kvd.goclient.PipelineResponse.Answer
+	1,  // 39: kvd.goclient.KeyWrite.Touch.if_end:type_name -> kvd.goclient.KeyWrite.Touch.IfEnd
+	15, // 40: kvd.goclient.KeyWrite.Edit.parts:type_name -> kvd.goclient.Part
+	15, // 41: kvd.goclient.KeyWrite.Draft.parts:type_name -> kvd.goclient.Part
+	4,  // 42: kvd.goclient.WatchResponse.Event.kind:type_name -> kvd.goclient.WatchResponse.Event.Kind
+	7,  // 43: kvd.goclient.PipelineRequest.Operation.get:type_name -> kvd.goclient.GetRequest
+	9,  // 44: kvd.goclient.PipelineRequest.Operation.put:type_name -> kvd.goclient.PutRequest
+	11, // 45: kvd.goclient.PipelineRequest.Operation.delete:type_name -> kvd.goclient.DeleteRequest
+	13, // 46: kvd.goclient.PipelineRequest.Operation.increment:type_name -> kvd.goclient.IncrementRequest
+	20, // 47: kvd.goclient.PipelineRequest.Operation.batch:type_name -> kvd.goclient.BatchRequest
+	17, // 48: kvd.goclient.PipelineRequest.Operation.write:type_name -> kvd.goclient.WriteRequest
+	28, // 49: kvd.goclient.PipelineRequest.Operation.scan:type_name -> kvd.goclient.ScanRequest
+	22, // 50: kvd.goclient.PipelineRequest.Operation.transact:type_name -> kvd.goclient.TransactRequest
+	24, // 51: kvd.goclient.PipelineRequest.Operation.read:type_name -> kvd.goclient.ReadRequest
+	52, // 52: kvd.goclient.PipelineResponse.Answer.refusal:type_name -> google.rpc.Status
+	8,  // 53: kvd.goclient.PipelineResponse.Answer.get:type_name -> kvd.goclient.GetResponse
+	10, // 54: kvd.goclient.PipelineResponse.Answer.put:type_name -> kvd.goclient.PutResponse
+	12, // 55: kvd.goclient.PipelineResponse.Answer.delete:type_name -> kvd.goclient.DeleteResponse
+	14, // 56: kvd.goclient.PipelineResponse.Answer.increment:type_name -> kvd.goclient.IncrementResponse
+	21, // 57: kvd.goclient.PipelineResponse.Answer.batch:type_name -> kvd.goclient.BatchResponse
+	18, // 58: kvd.goclient.PipelineResponse.Answer.write:type_name -> kvd.goclient.WriteResponse
+	29, // 59: kvd.goclient.PipelineResponse.Answer.scan:type_name -> kvd.goclient.ScanResponse
+	23, // 60: kvd.goclient.PipelineResponse.Answer.transact:type_name -> kvd.goclient.TransactResponse
+	25, // 61: kvd.goclient.PipelineResponse.Answer.read:type_name -> kvd.goclient.ReadResponse
+	7,  // 62: kvd.goclient.KV.Get:input_type -> kvd.goclient.GetRequest
+	9,  // 63: kvd.goclient.KV.Put:input_type -> kvd.goclient.PutRequest
+	11, // 64: kvd.goclient.KV.Delete:input_type -> kvd.goclient.DeleteRequest
+	13, // 65: kvd.goclient.KV.Increment:input_type -> kvd.goclient.IncrementRequest
+	20, // 66: kvd.goclient.KV.Batch:input_type -> kvd.goclient.BatchRequest
+	22, // 67: kvd.goclient.KV.Transact:input_type -> kvd.goclient.TransactRequest
+	24, // 68: kvd.goclient.KV.Read:input_type -> kvd.goclient.ReadRequest
+	36, // 69: kvd.goclient.KV.Pipeline:input_type -> kvd.goclient.PipelineRequest
+	17, // 70: kvd.goclient.KV.Write:input_type -> kvd.goclient.WriteRequest
+	28, // 71: kvd.goclient.KV.Scan:input_type -> kvd.goclient.ScanRequest
+	30, // 72: kvd.goclient.KV.ReadPartition:input_type -> kvd.goclient.ReadPartitionRequest
+	32, // 73: kvd.goclient.KV.ReadParts:input_type -> kvd.goclient.ReadPartsRequest
+	26, // 74: kvd.goclient.KV.Cut:input_type -> kvd.goclient.CutRequest
+	34, // 75: kvd.goclient.KV.Watch:input_type -> kvd.goclient.WatchRequest
+	8,  // 76: kvd.goclient.KV.Get:output_type -> kvd.goclient.GetResponse
+	10, // 77: kvd.goclient.KV.Put:output_type -> kvd.goclient.PutResponse
+	12, // 78: kvd.goclient.KV.Delete:output_type -> kvd.goclient.DeleteResponse
+	14, // 79: kvd.goclient.KV.Increment:output_type -> kvd.goclient.IncrementResponse
+	21, // 80: kvd.goclient.KV.Batch:output_type -> kvd.goclient.BatchResponse
+	23, // 81: kvd.goclient.KV.Transact:output_type -> kvd.goclient.TransactResponse
+	25, // 82: kvd.goclient.KV.Read:output_type -> kvd.goclient.ReadResponse
+	37, // 83: kvd.goclient.KV.Pipeline:output_type -> kvd.goclient.PipelineResponse
+	18, // 84: kvd.goclient.KV.Write:output_type -> kvd.goclient.WriteResponse
+	29, // 85: kvd.goclient.KV.Scan:output_type -> kvd.goclient.ScanResponse
+	31, // 86: kvd.goclient.KV.ReadPartition:output_type -> kvd.goclient.ReadPartitionResponse
+	33, // 87: kvd.goclient.KV.ReadParts:output_type -> kvd.goclient.ReadPartsResponse
+	27, // 88: kvd.goclient.KV.Cut:output_type -> kvd.goclient.CutResponse
+	35, // 89: kvd.goclient.KV.Watch:output_type -> kvd.goclient.WatchResponse
+	76, // [76:90] is the sub-list for method output_type
+	62, // [62:76] is the sub-list for method input_type
+	62, // [62:62] is the sub-list for extension type_name
+	62, // [62:62] is the sub-list for extension extendee
+	0,  // [0:62] is the sub-list for field type_name
 }
 
 func init() { file_kvd_goclient_kv_proto_init() }
@@ -4663,9 +4733,9 @@ func file_kvd_goclient_kv_proto_init() {
 		(*KeyWrite_Edit_KeepParts)(nil),
 		(*KeyWrite_Edit_Draft)(nil),
 	}
-	file_kvd_goclient_kv_proto_msgTypes[42].OneofWrappers = []any{}
 	file_kvd_goclient_kv_proto_msgTypes[43].OneofWrappers = []any{}
-	file_kvd_goclient_kv_proto_msgTypes[44].OneofWrappers = []any{
+	file_kvd_goclient_kv_proto_msgTypes[44].OneofWrappers = []any{}
+	file_kvd_goclient_kv_proto_msgTypes[45].OneofWrappers = []any{
 		(*PipelineRequest_Operation_Get)(nil),
 		(*PipelineRequest_Operation_Put)(nil),
 		(*PipelineRequest_Operation_Delete)(nil),
@@ -4676,7 +4746,7 @@ func file_kvd_goclient_kv_proto_init() {
 		(*PipelineRequest_Operation_Transact)(nil),
 		(*PipelineRequest_Operation_Read)(nil),
 	}
-	file_kvd_goclient_kv_proto_msgTypes[45].OneofWrappers = []any{
+	file_kvd_goclient_kv_proto_msgTypes[46].OneofWrappers = []any{
 		(*PipelineResponse_Answer_Refusal)(nil),
 		(*PipelineResponse_Answer_Get)(nil),
 		(*PipelineResponse_Answer_Put)(nil),
@@ -4694,7 +4764,7 @@ func file_kvd_goclient_kv_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvd_goclient_kv_proto_rawDesc), len(file_kvd_goclient_kv_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   46,
+			NumMessages:   47,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -49,7 +49,7 @@ class GetStatusRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class GetStatusResponse(_message.Message):
-    __slots__ = ["allows_parts", "answered_by", "clock_ms", "cluster", "cluster_id", "cut_links", "epoch", "first_index", "halted", "leaderless", "max_key_bytes", "max_value_bytes", "nodes", "partitions", "replication", "replication_wished", "settling", "stalled_partitions", "traffic", "waiting_for", "weakened_partitions", "weakened_system_group"]
+    __slots__ = ["allows_parts", "answered_by", "clock_ms", "cluster", "cluster_id", "cut_links", "epoch", "first_index", "halted", "leaderless", "max_key_bytes", "max_value_bytes", "nodes", "partitions", "replication", "replication_wished", "settling", "stalled_partitions", "standbys", "traffic", "waiting_for", "weakened_partitions", "weakened_system_group"]
     ALLOWS_PARTS_FIELD_NUMBER: _ClassVar[int]
     ANSWERED_BY_FIELD_NUMBER: _ClassVar[int]
     CLOCK_MS_FIELD_NUMBER: _ClassVar[int]
@@ -68,6 +68,7 @@ class GetStatusResponse(_message.Message):
     REPLICATION_WISHED_FIELD_NUMBER: _ClassVar[int]
     SETTLING_FIELD_NUMBER: _ClassVar[int]
     STALLED_PARTITIONS_FIELD_NUMBER: _ClassVar[int]
+    STANDBYS_FIELD_NUMBER: _ClassVar[int]
     TRAFFIC_FIELD_NUMBER: _ClassVar[int]
     WAITING_FOR_FIELD_NUMBER: _ClassVar[int]
     WEAKENED_PARTITIONS_FIELD_NUMBER: _ClassVar[int]
@@ -90,11 +91,12 @@ class GetStatusResponse(_message.Message):
     replication_wished: int
     settling: bool
     stalled_partitions: int
+    standbys: _containers.RepeatedCompositeFieldContainer[Standby]
     traffic: Traffic
     waiting_for: str
     weakened_partitions: int
     weakened_system_group: bool
-    def __init__(self, cluster: _Optional[str] = ..., cluster_id: _Optional[bytes] = ..., epoch: _Optional[int] = ..., partitions: _Optional[int] = ..., replication: _Optional[int] = ..., replication_wished: _Optional[int] = ..., answered_by: _Optional[str] = ..., nodes: _Optional[_Iterable[_Union[NodeStatus, _Mapping]]] = ..., waiting_for: _Optional[str] = ..., leaderless: _Optional[int] = ..., halted: _Optional[str] = ..., weakened_partitions: _Optional[int] = ..., weakened_system_group: bool = ..., traffic: _Optional[_Union[Traffic, _Mapping]] = ..., settling: bool = ..., first_index: _Optional[int] = ..., clock_ms: _Optional[int] = ..., max_key_bytes: _Optional[int] = ..., max_value_bytes: _Optional[int] = ..., cut_links: _Optional[_Iterable[_Union[CutLink, _Mapping]]] = ..., allows_parts: bool = ..., stalled_partitions: _Optional[int] = ...) -> None: ...
+    def __init__(self, cluster: _Optional[str] = ..., cluster_id: _Optional[bytes] = ..., epoch: _Optional[int] = ..., partitions: _Optional[int] = ..., replication: _Optional[int] = ..., replication_wished: _Optional[int] = ..., answered_by: _Optional[str] = ..., nodes: _Optional[_Iterable[_Union[NodeStatus, _Mapping]]] = ..., waiting_for: _Optional[str] = ..., leaderless: _Optional[int] = ..., halted: _Optional[str] = ..., weakened_partitions: _Optional[int] = ..., weakened_system_group: bool = ..., traffic: _Optional[_Union[Traffic, _Mapping]] = ..., settling: bool = ..., first_index: _Optional[int] = ..., clock_ms: _Optional[int] = ..., max_key_bytes: _Optional[int] = ..., max_value_bytes: _Optional[int] = ..., cut_links: _Optional[_Iterable[_Union[CutLink, _Mapping]]] = ..., allows_parts: bool = ..., standbys: _Optional[_Iterable[_Union[Standby, _Mapping]]] = ..., stalled_partitions: _Optional[int] = ...) -> None: ...
 
 class Locks(_message.Message):
     __slots__ = ["has_transactions", "home", "intents", "oldest_ms", "partition", "waiters"]
@@ -113,7 +115,7 @@ class Locks(_message.Message):
     def __init__(self, intents: _Optional[int] = ..., waiters: _Optional[int] = ..., oldest_ms: _Optional[int] = ..., partition: _Optional[int] = ..., home: _Optional[int] = ..., has_transactions: bool = ...) -> None: ...
 
 class NodeLoad(_message.Message):
-    __slots__ = ["access_revision", "awaited_snapshots", "catch_up_bytes", "catch_up_bytes_per_second", "damaged", "damaged_partitions", "disk_bytes", "disk_capacity_bytes", "disk_free_bytes", "disk_full", "disk_stalled", "halted_partitions", "ignores_file_access", "keys", "largest_partition", "largest_partition_keys", "locks", "memory_limit_bytes", "memory_needed_bytes", "reload_failed", "renewal_obstacle", "rules_variant", "uptime_ms", "users_variant", "version", "wall_clock_ahead_ms"]
+    __slots__ = ["access_revision", "awaited_snapshots", "catch_up_bytes", "catch_up_bytes_per_second", "damaged", "damaged_partitions", "disk_bytes", "disk_capacity_bytes", "disk_free_bytes", "disk_full", "disk_stalled", "halted_partitions", "held_feature_level", "ignores_file_access", "keys", "largest_partition", "largest_partition_keys", "locks", "memory_limit_bytes", "memory_needed_bytes", "reload_failed", "renewal_obstacle", "rules_variant", "standby_revision", "uptime_ms", "users_variant", "version", "wall_clock_ahead_ms"]
     ACCESS_REVISION_FIELD_NUMBER: _ClassVar[int]
     AWAITED_SNAPSHOTS_FIELD_NUMBER: _ClassVar[int]
     CATCH_UP_BYTES_FIELD_NUMBER: _ClassVar[int]
@@ -126,6 +128,7 @@ class NodeLoad(_message.Message):
     DISK_FULL_FIELD_NUMBER: _ClassVar[int]
     DISK_STALLED_FIELD_NUMBER: _ClassVar[int]
     HALTED_PARTITIONS_FIELD_NUMBER: _ClassVar[int]
+    HELD_FEATURE_LEVEL_FIELD_NUMBER: _ClassVar[int]
     IGNORES_FILE_ACCESS_FIELD_NUMBER: _ClassVar[int]
     KEYS_FIELD_NUMBER: _ClassVar[int]
     LARGEST_PARTITION_FIELD_NUMBER: _ClassVar[int]
@@ -136,6 +139,7 @@ class NodeLoad(_message.Message):
     RELOAD_FAILED_FIELD_NUMBER: _ClassVar[int]
     RENEWAL_OBSTACLE_FIELD_NUMBER: _ClassVar[int]
     RULES_VARIANT_FIELD_NUMBER: _ClassVar[int]
+    STANDBY_REVISION_FIELD_NUMBER: _ClassVar[int]
     UPTIME_MS_FIELD_NUMBER: _ClassVar[int]
     USERS_VARIANT_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
@@ -152,6 +156,7 @@ class NodeLoad(_message.Message):
     disk_full: bool
     disk_stalled: bool
     halted_partitions: _containers.RepeatedScalarFieldContainer[int]
+    held_feature_level: int
     ignores_file_access: bool
     keys: int
     largest_partition: int
@@ -162,11 +167,12 @@ class NodeLoad(_message.Message):
     reload_failed: bool
     renewal_obstacle: str
     rules_variant: int
+    standby_revision: int
     uptime_ms: int
     users_variant: int
     version: str
     wall_clock_ahead_ms: int
-    def __init__(self, keys: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., uptime_ms: _Optional[int] = ..., version: _Optional[str] = ..., disk_free_bytes: _Optional[int] = ..., disk_capacity_bytes: _Optional[int] = ..., disk_full: bool = ..., disk_stalled: bool = ..., largest_partition: _Optional[int] = ..., largest_partition_keys: _Optional[int] = ..., awaited_snapshots: _Optional[int] = ..., damaged: bool = ..., wall_clock_ahead_ms: _Optional[int] = ..., locks: _Optional[_Union[Locks, _Mapping]] = ..., rules_variant: _Optional[int] = ..., users_variant: _Optional[int] = ..., reload_failed: bool = ..., damaged_partitions: _Optional[_Iterable[int]] = ..., halted_partitions: _Optional[_Iterable[int]] = ..., renewal_obstacle: _Optional[str] = ..., memory_needed_bytes: _Optional[int] = ..., memory_limit_bytes: _Optional[int] = ..., access_revision: _Optional[int] = ..., ignores_file_access: bool = ..., catch_up_bytes: _Optional[int] = ..., catch_up_bytes_per_second: _Optional[int] = ...) -> None: ...
+    def __init__(self, keys: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., uptime_ms: _Optional[int] = ..., version: _Optional[str] = ..., disk_free_bytes: _Optional[int] = ..., disk_capacity_bytes: _Optional[int] = ..., disk_full: bool = ..., disk_stalled: bool = ..., largest_partition: _Optional[int] = ..., largest_partition_keys: _Optional[int] = ..., awaited_snapshots: _Optional[int] = ..., damaged: bool = ..., wall_clock_ahead_ms: _Optional[int] = ..., locks: _Optional[_Union[Locks, _Mapping]] = ..., rules_variant: _Optional[int] = ..., users_variant: _Optional[int] = ..., reload_failed: bool = ..., damaged_partitions: _Optional[_Iterable[int]] = ..., halted_partitions: _Optional[_Iterable[int]] = ..., renewal_obstacle: _Optional[str] = ..., memory_needed_bytes: _Optional[int] = ..., memory_limit_bytes: _Optional[int] = ..., held_feature_level: _Optional[int] = ..., access_revision: _Optional[int] = ..., standby_revision: _Optional[int] = ..., ignores_file_access: bool = ..., catch_up_bytes: _Optional[int] = ..., catch_up_bytes_per_second: _Optional[int] = ...) -> None: ...
 
 class NodeStatus(_message.Message):
     __slots__ = ["address", "behind", "clock_ahead_ms", "load", "maintenance_left_ms", "name", "owned", "peer_address", "replicas", "silent_ms", "silent_reason", "state", "uuid", "zone"]
@@ -251,6 +257,20 @@ class RingPartition(_message.Message):
     replicas: _containers.RepeatedScalarFieldContainer[int]
     term: int
     def __init__(self, replicas: _Optional[_Iterable[int]] = ..., owner: _Optional[int] = ..., term: _Optional[int] = ..., base: _Optional[int] = ..., leaderless: bool = ...) -> None: ...
+
+class Standby(_message.Message):
+    __slots__ = ["copy_id", "prefix", "promoted", "source", "source_name"]
+    COPY_ID_FIELD_NUMBER: _ClassVar[int]
+    PREFIX_FIELD_NUMBER: _ClassVar[int]
+    PROMOTED_FIELD_NUMBER: _ClassVar[int]
+    SOURCE_FIELD_NUMBER: _ClassVar[int]
+    SOURCE_NAME_FIELD_NUMBER: _ClassVar[int]
+    copy_id: int
+    prefix: bytes
+    promoted: bool
+    source: bytes
+    source_name: bytes
+    def __init__(self, prefix: _Optional[bytes] = ..., copy_id: _Optional[int] = ..., source: _Optional[bytes] = ..., source_name: _Optional[bytes] = ..., promoted: bool = ...) -> None: ...
 
 class Traffic(_message.Message):
     __slots__ = ["reads", "writes"]

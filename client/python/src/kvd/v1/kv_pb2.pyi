@@ -59,10 +59,19 @@ class CutRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class CutResponse(_message.Message):
-    __slots__ = ["tokens"]
+    __slots__ = ["states", "tokens"]
+    class State(_message.Message):
+        __slots__ = ["index", "stamp"]
+        INDEX_FIELD_NUMBER: _ClassVar[int]
+        STAMP_FIELD_NUMBER: _ClassVar[int]
+        index: int
+        stamp: int
+        def __init__(self, index: _Optional[int] = ..., stamp: _Optional[int] = ...) -> None: ...
+    STATES_FIELD_NUMBER: _ClassVar[int]
     TOKENS_FIELD_NUMBER: _ClassVar[int]
+    states: _containers.RepeatedCompositeFieldContainer[CutResponse.State]
     tokens: _containers.RepeatedScalarFieldContainer[bytes]
-    def __init__(self, tokens: _Optional[_Iterable[bytes]] = ...) -> None: ...
+    def __init__(self, tokens: _Optional[_Iterable[bytes]] = ..., states: _Optional[_Iterable[_Union[CutResponse.State, _Mapping]]] = ...) -> None: ...
 
 class DeleteRequest(_message.Message):
     __slots__ = ["if_version", "key", "request_id"]

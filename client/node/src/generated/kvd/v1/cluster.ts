@@ -51,12 +51,21 @@ export interface GetStatusResponse {
   maxValueBytes: bigint;
   cutLinks: CutLink[];
   allowsParts: boolean;
+  standbys: Standby[];
   stalledPartitions: number;
 }
 
 export interface CutLink {
   first: string;
   second: string;
+}
+
+export interface Standby {
+  prefix: Buffer;
+  copyId: bigint;
+  source: Buffer;
+  sourceName: Buffer;
+  promoted: boolean;
 }
 
 export interface Traffic {
@@ -104,7 +113,9 @@ export interface NodeLoad {
   renewalObstacle: string;
   memoryNeededBytes: bigint;
   memoryLimitBytes: bigint;
+  heldFeatureLevel: number;
   accessRevision: number;
+  standbyRevision: number;
   ignoresFileAccess: boolean;
   catchUpBytes: bigint;
   catchUpBytesPerSecond: bigint;
@@ -366,6 +377,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     maxValueBytes: 0n,
     cutLinks: [],
     allowsParts: false,
+    standbys: [],
     stalledPartitions: 0,
   };
 }
@@ -449,6 +461,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.allowsParts !== false) {
       writer.uint32(168).bool(message.allowsParts);
+    }
+    for (const v of message.standbys) {
+      Standby.encode(v!, writer.uint32(322).fork()).join();
     }
     if (message.stalledPartitions !== 0) {
       writer.uint32(176).uint32(message.stalledPartitions);
@@ -637,6 +652,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             message.allowsParts = reader.bool();
             continue;
           }
+          case 40: {
+            if (tag !== 322) {
+              break;
+            }
+
+            message.standbys.push(Standby.decode(reader, reader.uint32()));
+            continue;
+          }
           case 22: {
             if (tag !== 176) {
               break;
@@ -700,6 +723,99 @@ export const CutLink: MessageFns<CutLink> = {
             }
 
             message.second = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseStandby(): Standby {
+  return { prefix: Buffer.alloc(0), copyId: 0n, source: Buffer.alloc(0), sourceName: Buffer.alloc(0), promoted: false };
+}
+
+export const Standby: MessageFns<Standby> = {
+  encode(message: Standby, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.prefix.length !== 0) {
+      writer.uint32(10).bytes(message.prefix);
+    }
+    if (message.copyId !== 0n) {
+      if (BigInt.asUintN(64, message.copyId) !== message.copyId) {
+        throw new globalThis.Error("value provided for field message.copyId of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.copyId);
+    }
+    if (message.source.length !== 0) {
+      writer.uint32(26).bytes(message.source);
+    }
+    if (message.sourceName.length !== 0) {
+      writer.uint32(34).bytes(message.sourceName);
+    }
+    if (message.promoted !== false) {
+      writer.uint32(40).bool(message.promoted);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Standby {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStandby();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.prefix = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.copyId = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.source = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.sourceName = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.promoted = reader.bool();
             continue;
           }
         }
@@ -1046,7 +1162,9 @@ function createBaseNodeLoad(): NodeLoad {
     renewalObstacle: "",
     memoryNeededBytes: 0n,
     memoryLimitBytes: 0n,
+    heldFeatureLevel: 0,
     accessRevision: 0,
+    standbyRevision: 0,
     ignoresFileAccess: false,
     catchUpBytes: 0n,
     catchUpBytesPerSecond: 0n,
@@ -1156,8 +1274,14 @@ export const NodeLoad: MessageFns<NodeLoad> = {
       }
       writer.uint32(192).uint64(message.memoryLimitBytes);
     }
+    if (message.heldFeatureLevel !== 0) {
+      writer.uint32(232).uint32(message.heldFeatureLevel);
+    }
     if (message.accessRevision !== 0) {
       writer.uint32(200).uint32(message.accessRevision);
+    }
+    if (message.standbyRevision !== 0) {
+      writer.uint32(360).uint32(message.standbyRevision);
     }
     if (message.ignoresFileAccess !== false) {
       writer.uint32(208).bool(message.ignoresFileAccess);
@@ -1386,12 +1510,28 @@ export const NodeLoad: MessageFns<NodeLoad> = {
             message.memoryLimitBytes = reader.uint64() as bigint;
             continue;
           }
+          case 29: {
+            if (tag !== 232) {
+              break;
+            }
+
+            message.heldFeatureLevel = reader.uint32();
+            continue;
+          }
           case 25: {
             if (tag !== 200) {
               break;
             }
 
             message.accessRevision = reader.uint32();
+            continue;
+          }
+          case 45: {
+            if (tag !== 360) {
+              break;
+            }
+
+            message.standbyRevision = reader.uint32();
             continue;
           }
           case 26: {

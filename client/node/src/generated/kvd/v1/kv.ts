@@ -216,6 +216,12 @@ export interface CutRequest {
 
 export interface CutResponse {
   tokens: Buffer[];
+  states: CutResponse_State[];
+}
+
+export interface CutResponse_State {
+  index: bigint;
+  stamp: bigint;
 }
 
 export interface ScanRequest {
@@ -2704,13 +2710,16 @@ export const CutRequest: MessageFns<CutRequest> = {
 };
 
 function createBaseCutResponse(): CutResponse {
-  return { tokens: [] };
+  return { tokens: [], states: [] };
 }
 
 export const CutResponse: MessageFns<CutResponse> = {
   encode(message: CutResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.tokens) {
       writer.uint32(10).bytes(v!);
+    }
+    for (const v of message.states) {
+      CutResponse_State.encode(v!, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -2734,6 +2743,77 @@ export const CutResponse: MessageFns<CutResponse> = {
             }
 
             message.tokens.push(Buffer.from(reader.bytes()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.states.push(CutResponse_State.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCutResponse_State(): CutResponse_State {
+  return { index: 0n, stamp: 0n };
+}
+
+export const CutResponse_State: MessageFns<CutResponse_State> = {
+  encode(message: CutResponse_State, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.index !== 0n) {
+      if (BigInt.asUintN(64, message.index) !== message.index) {
+        throw new globalThis.Error("value provided for field message.index of type uint64 too large");
+      }
+      writer.uint32(8).uint64(message.index);
+    }
+    if (message.stamp !== 0n) {
+      if (BigInt.asUintN(64, message.stamp) !== message.stamp) {
+        throw new globalThis.Error("value provided for field message.stamp of type fixed64 too large");
+      }
+      writer.uint32(17).fixed64(message.stamp);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CutResponse_State {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCutResponse_State();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.index = reader.uint64() as bigint;
+            continue;
+          }
+          case 2: {
+            if (tag !== 17) {
+              break;
+            }
+
+            message.stamp = reader.fixed64() as bigint;
             continue;
           }
         }
