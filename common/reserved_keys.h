@@ -25,6 +25,11 @@ inline constexpr uint32_t kMaxDatabases = 16;
   return key.starts_with(kMessagePrefix);
 }
 
+// Whether all keys that begin with `prefix` are of database 0.
+[[nodiscard]] constexpr bool CoversOnlyDatabaseZero(std::string_view prefix) {
+  return !IsReservedKey(prefix) && !kReservedPrefix.starts_with(prefix);
+}
+
 // What the keys of a database begin with. Those of database 0 have no prefix.
 [[nodiscard]] inline std::string DatabasePrefix(uint32_t database) {
   if (database == 0) return {};

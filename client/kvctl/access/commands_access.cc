@@ -21,10 +21,10 @@
 #include "client/kvctl/cert/x509.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/keys/other_databases.h"
 #include "client/kvctl/term/escape.h"
 #include "client/kvctl/term/interrupt.h"
 #include "common/bytes.h"
-#include "common/reserved_keys.h"
 #include "config/access_rules.h"
 #include "config/load.h"
 #include "config/parse.h"
@@ -122,14 +122,8 @@ Result<std::string> TypedRulePrefixOf(const CommandLine& line) {
 }
 
 Result<std::string> RulePrefixOf(const CommandLine& line) {
-  KVD_ASSIGN_OR_RETURN(const std::string database, DatabasePrefixOf(line));
   KVD_ASSIGN_OR_RETURN(const std::string typed, TypedRulePrefixOf(line));
-  if (line.Has("db") && kReservedPrefix.starts_with(database + typed)) {
-    return UsageFailure(
-        "access: this rule covers all databases, also with --db 0; give a longer --prefix, or "
-        "leave out --db");
-  }
-  return database + typed;
+  return PrefixInDatabaseOf(typed, line);
 }
 
 // Other tools print the hash of a whole certificate, which looks like that of its key.

@@ -244,7 +244,7 @@ void PolicyEditor::WarnOfIdleRule(const config::AuthRule& rule,
 }
 
 void PolicyEditor::WarnOfOpenDatabase(config::AuthRule rule) {
-  if (IsReservedKey(rule.prefix) || kReservedPrefix.starts_with(rule.prefix)) return;
+  if (!CoversOnlyDatabaseZero(rule.prefix)) return;
   rule.identity = ExpandIdentity(rule.identity, uri_prefix_);
   for (uint32_t database = 1; database < kMaxDatabases; ++database) {
     if (!IsOpenIn(database, rule)) continue;

@@ -21,7 +21,7 @@ Result<std::string> PrefixInDatabaseOf(const std::string& argument, const Comman
 }
 
 bool LeavesOutDatabases(const CommandLine& line, std::string_view prefix) {
-  return !line.Has("db") && !kReservedPrefix.starts_with(prefix) && !IsReservedKey(prefix);
+  return !line.Has("db") && CoversOnlyDatabaseZero(prefix);
 }
 
 void WarnOfLeftOutDatabase(Session& session, std::string_view prefix, uint32_t database) {

@@ -16,6 +16,7 @@
 #include "client/kvctl/cli/ttl.h"
 #include "client/kvctl/jobs/rollout.h"
 #include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/keys/other_databases.h"
 #include "client/kvctl/replicate/commands.h"
 #include "client/kvctl/status/render_standby.h"
 #include "client/kvctl/term/escape.h"
@@ -148,7 +149,8 @@ Result<> PrintPromotion(Session& session, const Standby& standby, const StandbyL
 Result<> Promote(Session& session, const CommandLine& line) {
   std::optional<std::string> prefix;
   if (!line.arguments.empty() || line.Has("db")) {
-    KVD_ASSIGN_OR_RETURN(prefix, KeyOf(line.arguments.empty() ? "" : line.arguments[0], line));
+    KVD_ASSIGN_OR_RETURN(prefix,
+                         PrefixInDatabaseOf(line.arguments.empty() ? "" : line.arguments[0], line));
   }
   KVD_RETURN_IF_ERROR(session.Connect());
   KVD_RETURN_IF_ERROR(session.PinHere(session.TimeLeft()));

@@ -50,7 +50,7 @@ Result<std::string> RestoreIntoOf(const CommandLine& line, const std::string& da
   KVD_ASSIGN_OR_RETURN(std::string into, KeyOf(*line.Value("into"), line));
   into.erase(0, database.size());
   if (into.empty()) return UsageFailure("--into is empty; name a new prefix, such as restored:");
-  if (!IsReservedKey(into) && !kReservedPrefix.starts_with(into)) return into;
+  if (CoversOnlyDatabaseZero(into)) return into;
   return UsageFailure(fmt::format(
       "--into: the Redis port keeps {} for its databases; name another prefix", kReservedPrefix));
 }

@@ -193,13 +193,14 @@ TEST_F(RunRestoreTest, APrefixThatLeavesOutADatabaseIsWarnedOf) {
     EXPECT_THAT(console_.err, HasSubstr("database 3 has keys")) << words[0];
     words.emplace_back("--db=0");
     Do(words);
-    EXPECT_EQ(console_.err, "") << words[0];
+    EXPECT_THAT(console_.err, ::testing::Not(HasSubstr("database"))) << words[0];
   }
   Out({"backup", "create", dir_, "--prefix", "other"});
   EXPECT_EQ(console_.err, "");
   EXPECT_THAT(Out({"backup", "create", dir_, "--db", "3"}), HasSubstr("backed up 1 key "));
   EXPECT_THAT(Err(ExitCode::kUsage, {"replicate", "", "--db", "0", "--to", other.address()}),
               HasSubstr("covers all databases"));
+  EXPECT_THAT(Err(ExitCode::kUsage, {"promote", "--db", "0"}), HasSubstr("covers all databases"));
 }
 
 TEST_F(RunRestoreTest, AClusterWithoutTheBackupsAccessPolicyIsWarnedOf) {
