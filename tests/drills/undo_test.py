@@ -37,14 +37,14 @@ class Undo(ClusterCase):
         with workload.running(*ports):
             workload.await_progress()
             saved = workload.acknowledged()
-            self.kvctl("backup", "create", self.backups)
+            self.kvctl("backup", "create", self.backups, "--frequent")
             workload.await_progress()
             before = next_second()
             self.assertEqual(self.client("flushall"), "OK")
             until_flush = workload.acknowledged()
             self.assertEqual(self.client("set", "app:later", 1), "OK")
             workload.await_progress()
-            self.kvctl("backup", "create", self.backups)
+            self.kvctl("backup", "create", self.backups, "--frequent")
         after_flush = workload.acknowledged() - until_flush
 
         self.assertLessEqual(len(UNDO.splitlines()), 3)

@@ -310,6 +310,18 @@ TEST(TopologyCodecTest, StandbysEndARecordOfFormatNine) {
   EXPECT_EQ(CodeOf(Sealed(body.substr(0, body.size() - 8))), StatusCode::kDataLoss);
 }
 
+TEST(TopologyCodecTest, ARecordWithStandbysKeepsAChangeOfTheReplicas) {
+  Topology topology = SmallAtLevelTwo();
+  topology.feature_level = 8;
+  for (Member& member : topology.members) member.card.feature_level = 8;
+  topology.standbys.revision = 1;
+  Job& job = topology.jobs.at(0);
+  job.kind = JobKind::kReplication;
+  job.replication_before = 1;
+  job.replication_after = 2;
+  EXPECT_EQ(DecodeTopology(EncodeTopology(topology)).value(), topology);
+}
+
 TEST(TopologyCodecTest, MaintenanceEndsARecordOfFormatEight) {
   Topology topology = SmallAtLevelTwo();
   topology.feature_level = 8;
