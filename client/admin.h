@@ -77,6 +77,11 @@ class Admin {
   // Starts the change. If the returned job has id 0, it starts once the new node makes contact.
   Result<Job> StartChange(const Change& change, const ChangeOptions& options = {}) const;
 
+  // The same two for the number of replicas. NODE_TOO_OLD below feature level 8. The timeout
+  // applies to the check of that level, and again to the call.
+  Result<Plan> PlanReplicas(const SetReplicas& change, CallOptions options = {}) const;
+  Result<Job> StartReplicas(const SetReplicas& change, const ChangeOptions& options = {}) const;
+
   // Starts to roll the job back. The rollback is complete when the job's state is kAborted.
   Result<Job> AbortJob(uint64_t job, CallOptions options = {}) const;
 

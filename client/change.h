@@ -44,13 +44,14 @@ struct Replace {
 // Spreads the replicas as evenly as the zones permit.
 struct Rebalance {};
 
-// Gives each key 1 to 7 replicas, and at most one for each node. Needs feature level 8.
+// Programs visit all alternatives, so further changes get calls of their own.
+using Change = std::variant<Join, Leave, Remove, Replace, Rebalance>;
+
+// Gives each key 1 to 7 replicas, and at most one for each node. See Admin::StartReplicas().
 struct SetReplicas {
   uint32_t replicas = 0;
   bool accept_fewer_copies = false;  // Proceed even if that lowers the number.
 };
-
-using Change = std::variant<Join, Leave, Remove, Replace, Rebalance, SetReplicas>;
 
 enum class JobKind : uint8_t {
   kJoin,

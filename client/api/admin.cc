@@ -42,10 +42,6 @@ struct SetChange {
     request.mutable_replace()->set_zone(replace.zone);
   }
   void operator()(const Rebalance& /*rebalance*/) const { request.mutable_rebalance(); }
-  void operator()(const SetReplicas& set) const {
-    request.mutable_replicas()->set_count(set.replicas);
-    request.mutable_replicas()->set_accept_fewer_copies(set.accept_fewer_copies);
-  }
 };
 
 // Rejects a node name that is empty or is not UTF-8, which protobuf requires of strings.
@@ -71,9 +67,24 @@ Result<v1::ChangeRequest> ToProto(const Change& change, const std::string& asked
   return request;
 }
 
+v1::ChangeRequest ReplicasRequest(const SetReplicas& change, const std::string& asked_by) {
+  v1::ChangeRequest request;
+  request.mutable_replicas()->set_count(change.replicas);
+  request.mutable_replicas()->set_accept_fewer_copies(change.accept_fewer_copies);
+  request.set_asked_by(asked_by);
+  return request;
+}
+
 std::optional<Error> BadJob(uint64_t job) {
   if (job != 0) return std::nullopt;
   return BadRequest("0 is no job; jobs are numbered from 1");
+}
+
+Result<Plan> ChangePlanOf(const Result<Reply<v1::PlanResponse>>& reply) {
+  if (!reply.ok()) return reply.error();
+  auto plan = FromProto(reply->response);
+  if (!plan) return Nonsense("a plan", reply->answered.endpoint);
+  return *std::move(plan);
 }
 
 Result<Job> JobOf(const Result<Reply<v1::JobResponse>>& reply) {
@@ -97,6 +108,7 @@ constexpr NeededFeature kNeedsStandby{Feature::kStandby, "cannot be a standby"};
 constexpr NeededFeature kNeedsAccess{Feature::kAccess, "has its access rules only in files"};
 constexpr NeededFeature kNeedsChecks{Feature::kReplicaChecks, "cannot verify its replicas"};
 constexpr NeededFeature kNeedsMaintenance{Feature::kMaintenance, "cannot plan maintenance"};
+constexpr NeededFeature kNeedsReplicas{Feature::kReplicationJobs, "has a fixed number of replicas"};
 
 // Asks for the feature level first, because a call that a node lacks costs the connection to it.
 template <typename Request, typename Message>
@@ -173,12 +185,8 @@ Result<Admin> Admin::Open(const Options& options) {
 Result<Plan> Admin::PlanChange(const Change& change, CallOptions options) const {
   const auto request = ToProto(change, /*asked_by=*/"");
   if (!request.ok()) return request.error();
-  const auto reply = core_->Call(&v1::Admin::Stub::PlanChange, *request,
-                                 {.persistent = true, .timeout = options.timeout});
-  if (!reply.ok()) return reply.error();
-  auto plan = FromProto(reply->response);
-  if (!plan) return Nonsense("a plan", reply->answered.endpoint);
-  return *std::move(plan);
+  return ChangePlanOf(core_->Call(&v1::Admin::Stub::PlanChange, *request,
+                                  {.persistent = true, .timeout = options.timeout}));
 }
 
 Result<Job> Admin::StartChange(const Change& change, const ChangeOptions& options) const {
@@ -186,6 +194,19 @@ Result<Job> Admin::StartChange(const Change& change, const ChangeOptions& option
   if (!request.ok()) return request.error();
   return JobOf(core_->Call(&v1::Admin::Stub::StartChange, *request,
                            {.persistent = true, .timeout = options.timeout}));
+}
+
+Result<Plan> Admin::PlanReplicas(const SetReplicas& change, CallOptions options) const {
+  return ChangePlanOf(CallWithFeature(*core_, kNeedsReplicas, &v1::Admin::Stub::PlanChange,
+                                      ReplicasRequest(change, /*asked_by=*/""),
+                                      {.timeout = options.timeout}));
+}
+
+Result<Job> Admin::StartReplicas(const SetReplicas& change, const ChangeOptions& options) const {
+  if (auto bad = BadAsker(options.asked_by)) return *std::move(bad);
+  return JobOf(CallWithFeature(*core_, kNeedsReplicas, &v1::Admin::Stub::StartChange,
+                               ReplicasRequest(change, options.asked_by),
+                               {.timeout = options.timeout}));
 }
 
 Result<Job> Admin::AbortJob(uint64_t job, CallOptions options) const {

@@ -9,7 +9,6 @@ struct ToKind {
   JobKind operator()(const Remove& /*remove*/) const { return JobKind::kRemove; }
   JobKind operator()(const Replace& /*replace*/) const { return JobKind::kReplace; }
   JobKind operator()(const Rebalance& /*rebalance*/) const { return JobKind::kRebalance; }
-  JobKind operator()(const SetReplicas& /*set*/) const { return JobKind::kReplicas; }
 };
 
 struct ToNodes {
@@ -20,7 +19,6 @@ struct ToNodes {
   Nodes operator()(const Remove& remove) const { return {remove.node}; }
   Nodes operator()(const Replace& replace) const { return {replace.node, replace.by}; }
   Nodes operator()(const Rebalance& /*rebalance*/) const { return {}; }
-  Nodes operator()(const SetReplicas& /*set*/) const { return {}; }
 };
 
 }  // namespace

@@ -21,7 +21,7 @@ def write_while_held(cluster: Machines) -> None:
                                  cluster.follow("kvctl status || :", "n1")))
     cluster.follow("for n in $(seq 20); do seq 30000 | kvctl put held-$n -; done", "n1")
     refusal = cluster.follow("! kvctl replicas 2 --accept-fewer-replicas --yes", "n1")
-    assert "finish the upgrade" in refusal, refusal
+    assert re.search("finish (an|the) upgrade", refusal), refusal
 
 
 def drill(cluster: Machines) -> None:

@@ -64,12 +64,14 @@ std::string HowToStart(const std::string& node, const std::string& address,
 }
 
 // Whether `job` is carrying out `change`. Several joining nodes may share a job.
-bool Makes(const Job& job, const Change& change) {
-  if (job.id == 0 || job.has_ended() || job.kind != client::KindOf(change)) return false;
+bool Makes(const Job& job, const AnyChange& change) {
+  if (job.id == 0 || job.has_ended()) return false;
   if (const auto* set = std::get_if<client::SetReplicas>(&change)) {
     return job.replicas == set->replicas && job.state != client::JobState::kAborting;
   }
-  return std::ranges::all_of(client::NodesOf(change), [&](const std::string& node) {
+  const auto& of_nodes = std::get<Change>(change);
+  if (job.kind != client::KindOf(of_nodes)) return false;
+  return std::ranges::all_of(client::NodesOf(of_nodes), [&](const std::string& node) {
     return std::ranges::find(job.nodes, node) != job.nodes.end();
   });
 }
@@ -77,7 +79,7 @@ bool Makes(const Job& job, const Change& change) {
 // Runs one command that changes the cluster: shows the plan, asks for consent, and starts the job.
 class Changer {
  public:
-  Changer(Session& session, const CommandLine& line, Change change)
+  Changer(Session& session, const CommandLine& line, AnyChange change)
       : session_(session),
         line_(line),
         change_(std::move(change)),
@@ -110,9 +112,12 @@ class Changer {
  private:
   [[nodiscard]] client::Admin admin() { return client::Admin(session_.cluster()); }
 
+  // nullptr if the number of replicas changes.
+  [[nodiscard]] const Change* of_nodes() const { return std::get_if<Change>(&change_); }
+
   // Whether the user has already consented: by --yes, or for `remove` by --confirm NODE.
   [[nodiscard]] bool consented() const {
-    return session_.settings().yes || std::holds_alternative<client::Remove>(change_);
+    return session_.settings().yes || std::get_if<client::Remove>(of_nodes()) != nullptr;
   }
 
   [[nodiscard]] bool ShowsPlan() const {
@@ -123,7 +128,7 @@ class Changer {
 
   Result<> CheckConsent() const {
     const std::string_view command = line_.command->name;
-    if (const auto* remove = std::get_if<client::Remove>(&change_)) {
+    if (const auto* remove = std::get_if<client::Remove>(of_nodes())) {
       const std::string* confirmed = line_.Value("confirm");
       if (confirmed == nullptr) {
         return UsageFailure(fmt::format(
@@ -144,8 +149,8 @@ class Changer {
 
   // Whether a rebalance would move nothing. An error is left for the later calls to report.
   [[nodiscard]] bool HasNothingToDo() {
-    if (!std::holds_alternative<client::Rebalance>(change_)) return false;
-    const auto plan = admin().PlanChange(change_, {.timeout = PollTimeout(session_)});
+    if (std::get_if<client::Rebalance>(of_nodes()) == nullptr) return false;
+    const auto plan = AskForPlan(PollTimeout(session_));
     return plan.ok() && plan->copies == 0;
   }
 
@@ -155,7 +160,7 @@ class Changer {
     if (set == nullptr) return false;
     const auto status = session_.cluster().GetStatus({.timeout = PollTimeout(session_)});
     if (!status.ok() || status->replication_wished != set->replicas) return false;
-    const auto plan = admin().PlanChange(change_, {.timeout = PollTimeout(session_)});
+    const auto plan = AskForPlan(PollTimeout(session_));
     return plan.ok() && plan->before.replication == set->replicas;
   }
 
@@ -170,7 +175,7 @@ class Changer {
   }
 
   Result<> ShowPlan() {
-    const auto plan = admin().PlanChange(change_, {.timeout = session_.TimeLeft()});
+    const auto plan = AskForPlan(session_.TimeLeft());
     if (!plan.ok()) return plan.error();
     if (session_.json()) return session_.Print(PlanJson(change_, *plan));
     const auto ping = session_.cluster().Ping({.timeout = PollTimeout(session_)});
@@ -189,8 +194,9 @@ class Changer {
     if (!job.ok()) return job.error();
     if (job->id != 0) return Attend(*job);
     const client::ClusterStatus status = DiscoverNodes(session_);
-    const std::string node =
-        client::NodesOf(change_).empty() ? "" : client::NodesOf(change_).back();
+    std::vector<std::string> nodes;
+    if (const Change* change = of_nodes()) nodes = client::NodesOf(*change);
+    const std::string node = nodes.empty() ? "" : nodes.back();
     const std::string how = HowToStart(node, TextOf(line_, "address"), status);
     if (!follows_) return NotCalledIn(*job, how);
     session_.Note(fmt::format("waiting for {} to call in: {}", node, how));
@@ -199,8 +205,15 @@ class Changer {
   }
 
   client::Result<Job> Ask(std::optional<Duration> timeout) {
-    return admin().StartChange(change_,
-                               {.timeout = timeout, .asked_by = session_.settings().asked_by});
+    const client::ChangeOptions options{.timeout = timeout,
+                                        .asked_by = session_.settings().asked_by};
+    if (const Change* change = of_nodes()) return admin().StartChange(*change, options);
+    return admin().StartReplicas(std::get<client::SetReplicas>(change_), options);
+  }
+
+  client::Result<client::Plan> AskForPlan(std::optional<Duration> timeout) {
+    if (const Change* change = of_nodes()) return admin().PlanChange(*change, {.timeout = timeout});
+    return admin().PlanReplicas(std::get<client::SetReplicas>(change_), {.timeout = timeout});
   }
 
   // Repeats the request for the change until the new node has contacted the cluster.
@@ -238,11 +251,11 @@ class Changer {
 
   Session& session_;
   const CommandLine& line_;
-  const Change change_;
+  const AnyChange change_;
   const bool follows_;
 };
 
-Result<> ChangeCluster(Session& session, const CommandLine& line, Change change) {
+Result<> ChangeCluster(Session& session, const CommandLine& line, AnyChange change) {
   KVD_RETURN_IF_ERROR(session.Connect());
   return Changer(session, line, std::move(change)).Run();
 }

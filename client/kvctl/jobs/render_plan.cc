@@ -54,12 +54,13 @@ struct ToSentence {
   std::string operator()(const client::Rebalance& /*rebalance*/) const {
     return "rebalance " + cluster;
   }
+  std::string operator()(const client::Change& change) const { return std::visit(*this, change); }
   std::string operator()(const client::SetReplicas& set) const {
     return fmt::format("keep {} of each key in {}", Plural(set.replicas, "replica"), cluster);
   }
 };
 
-std::string Head(const client::Change& change, const Plan& plan, std::string_view cluster) {
+std::string Head(const AnyChange& change, const Plan& plan, std::string_view cluster) {
   const std::string name =
       cluster.empty() ? "the cluster" : fmt::format("cluster {}", Visible(cluster));
   const size_t before = plan.before.shares.size();
@@ -201,16 +202,22 @@ ordered_json SideJson(const Side& side) {
 
 }  // namespace
 
-std::string RenderPlan(const client::Change& change, const Plan& plan, std::string_view cluster) {
+std::string RenderPlan(const AnyChange& change, const Plan& plan, std::string_view cluster) {
   return Head(change, plan, cluster) + Moves(plan) + After(plan) + Replication(plan) + Time(plan) +
          Risks(plan);
 }
 
-std::string PlanJson(const client::Change& change, const Plan& plan) {
+std::string PlanJson(const AnyChange& change, const Plan& plan) {
   ordered_json object;
-  object["plan"] = client::JobKindName(client::KindOf(change));
+  const auto* of_nodes = std::get_if<client::Change>(&change);
+  object["plan"] = client::JobKindName(of_nodes != nullptr ? client::KindOf(*of_nodes)
+                                                           : client::JobKind::kReplicas);
   object["nodes"] = ordered_json::array();
-  for (const std::string& node : client::NodesOf(change)) object["nodes"].push_back(Visible(node));
+  if (of_nodes != nullptr) {
+    for (const std::string& node : client::NodesOf(*of_nodes)) {
+      object["nodes"].push_back(Visible(node));
+    }
+  }
   object["copies"] = plan.copies;
   object["minimum_copies"] = plan.minimum_copies;
   object["bytes"] = plan.bytes;
