@@ -355,10 +355,12 @@ class Examiner {
     const auto* growth =
         found_.jobs ? FindGrowth(*found_.jobs, ring.nodes.size(), ring.replication) : nullptr;
     if (growth != nullptr) {
+      // The ring of such a job does not tell which replicas vote.
+      const bool is_known = growth->kind != client::JobKind::kReplicas;
       return Add({.grade = Grade::kAdvice,
                   .subject = "majority",
-                  .what = fmt::format("every partition has one; job {} still creates replicas",
-                                      growth->id),
+                  .what = fmt::format("{}job {} still creates replicas",
+                                      is_known ? "every partition has one; " : "", growth->id),
                   .meaning = "until it is done, one more failure may stop keys",
                   .next = fmt::format("stop no node before: kvctl wait --job {}", growth->id)});
     }

@@ -128,7 +128,7 @@ class HealthCheck {
         return add(fmt::format("is silent{}; requests for its {} may wait", ForHowLong(node),
                                Plural(node.owned, "partition")));
       case NodeState::kDown:
-        if (status_.replication <= 1) health_.partitions_unavailable += node.owned;
+        if (HasNoSuccessor(node)) health_.partitions_unavailable += node.owned;
         return add(fmt::format("is unreachable{}; {}", ForHowLong(node), WhatItOwned(node)));
       case NodeState::kJoining:
         return add("has not been founded yet" + ForHowLong(node));
@@ -148,8 +148,13 @@ class HealthCheck {
     return text;
   }
 
+  // Whether the partitions that a node owns stay with it although it is down.
+  [[nodiscard]] bool HasNoSuccessor(const NodeStatus& node) const {
+    return status_.replication <= 1 || (node.owned > 0 && IsRaisingReplicas());
+  }
+
   [[nodiscard]] std::string WhatItOwned(const NodeStatus& node) const {
-    if (status_.replication > 1) {
+    if (!HasNoSuccessor(node)) {
       if (status_.leaderless > 0) return "not all of its partitions have an owner";
       const Takeover left = ring_ != nullptr ? TakeoverOf(*ring_, node.name) : Takeover{};
       if (left.successors.empty()) return "other nodes own its partitions";

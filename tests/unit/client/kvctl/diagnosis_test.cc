@@ -120,6 +120,12 @@ TEST_F(DiagnosisTest, EachExpiringCertificateIsNamedOnceAndTheMostUrgentFirst) {
   EXPECT_EQ(On("tls").what, "the certificate of node n2 expires at 2030-03-01 00:00 UTC");
 }
 
+TEST_F(DiagnosisTest, PlannedReplicasPromiseNoMajority) {
+  found_.jobs = std::vector<client::Job>{
+      {.id = 1, .kind = client::JobKind::kReplicas, .copies = 6, .copies_left = 6, .replicas = 3}};
+  EXPECT_EQ(On("majority").what, "job 1 still creates replicas");
+}
+
 TEST_F(DiagnosisTest, SettingsBeyondAMemoryLimitGetAdvice) {
   auto& nodes = found_.status.nodes;
   for (client::NodeStatus& node : nodes) node.load->memory_needed_bytes = 900;

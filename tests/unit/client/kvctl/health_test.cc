@@ -187,6 +187,16 @@ TEST_F(HealthTest, CopiesThatAreStillMadeBearNoFailure) {
   EXPECT_THAT(CheckHealth(status_, &ring_, jobs).meaning, IsEmpty());
 }
 
+TEST_F(HealthTest, ReplicasThatAreOnlyPlannedTakeNothingOver) {
+  Build(3, {2});
+  status_.nodes[2].owned = 1;
+  const std::vector<client::Job> jobs = {
+      {.id = 1, .kind = client::JobKind::kReplicas, .copies = 6, .copies_left = 6, .replicas = 3}};
+  const Health health = CheckHealth(status_, &ring_, jobs);
+  EXPECT_EQ(health.partitions_unavailable, 1U);
+  EXPECT_THAT(health.next, ::testing::Each(::testing::Not(::testing::HasSubstr("kvctl replace"))));
+}
+
 TEST_F(HealthTest, CopiesThatDoNotCountYetAreMissed) {
   Build(3, {});
   status_.weakened_partitions = 2;
