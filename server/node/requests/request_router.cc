@@ -159,7 +159,8 @@ void RequestRouter::Route(Ticket ticket, Instant now) {
   SendForward(ticket, *way, now);
 }
 
-// An owner that has heard of a newer topology waits for it, because it may revoke the client.
+// An owner that has heard of a newer topology waits for it, because it may revoke the client or
+// bar the copy.
 bool RequestRouter::PassesFence(Ticket ticket, const Request& request) {
   if (request.is_system()) return true;
   if (IsFenced(std::get<Command>(request.operation).access_revision, *context_.topology)) {
@@ -168,16 +169,12 @@ bool RequestRouter::PassesFence(Ticket ticket, const Request& request) {
                        : AccessChanged());
     return false;
   }
-  if (!context_.AwaitsTopology() || !replicas_->Owns(request.partition)) {
-    return PassesStandbyFence(ticket, request);
+  if (context_.AwaitsTopology() && replicas_->Owns(request.partition)) {
+    Wait(ticket, context_.now);
+    return false;
   }
-  Wait(ticket, context_.now);
-  return false;
-}
-
-bool RequestRouter::PassesStandbyFence(Ticket ticket, const Request& request) {
   auto refusal = RefuseForStandbys(std::get<Command>(request.operation), *context_.topology);
-  if (!refusal || request.is_system()) return true;
+  if (!refusal) return true;
   if (request.maybe_applied) {
     refusal = OutcomeUnknown(context_, request, "a standby began or was promoted meanwhile");
   }

@@ -132,8 +132,8 @@ class RequestRouter {
   // The partition's applied index on this node; without a local replica, the group's first index.
   [[nodiscard]] Index AppliedOf(PartitionId partition) const;
 
-  // Refuses a write that standby_fence.h forbids, and then returns false.
-  [[nodiscard]] bool PassesStandbyFence(Ticket ticket, const Request& request);
+  // Judges a write by access_fence.h and standby_fence.h. False: it is refused or waits.
+  [[nodiscard]] bool PassesFence(Ticket ticket, const Request& request);
 
   [[nodiscard]] RequestTable& table() { return requests_; }
   [[nodiscard]] const RoutingTable& routes() const { return routes_; }
@@ -144,7 +144,6 @@ class RequestRouter {
 
  private:
   void Route(Ticket ticket, Instant now);
-  [[nodiscard]] bool PassesFence(Ticket ticket, const Request& request);
   void RoutePageOfCut(Ticket ticket, Request& request, Instant now);
   [[nodiscard]] bool IsInCharge(PartitionId partition) const;
   void AssignId(Ticket ticket, Request& request);

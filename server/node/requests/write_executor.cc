@@ -180,8 +180,7 @@ bool WriteExecutor::Stamp(Ticket ticket, Request& request) {
   const PartitionId partition = request.partition;
   Command& command = std::get<Command>(request.operation);
   // The request may have waited for a lock or for votes since it was routed.
-  if (MayConcernStandbys(command, *context_.topology) &&
-      !router_.PassesStandbyFence(ticket, request)) {
+  if (MayConcernStandbys(command, *context_.topology) && !router_.PassesFence(ticket, request)) {
     return false;
   }
   command.now = expiry_.Now(partition);

@@ -105,6 +105,29 @@ TEST_F(StandbyTest, ANodeThatLacksThePromotionDoesNotConfirmItAndLetsNoCopyThrou
   ExpectBarred(own);
 }
 
+TEST_F(StandbyTest, ACopysWriteThatWaitedForALockAlsoWaitsForAPromotionThatItsOwnerHasHeardOf) {
+  const std::string key = world_.KeyOf(kN3);
+  Lose<partition::Finish, Ask>();
+  ExpectWritten(Transact({Set(a_, "decided"), Set(key, "decided")}));
+  BeginStandby();
+  const CallId waiting = PutAsCopy(Set(key, "late"));
+  bool stays_locked = true;
+  world_.SetFilter([&stays_locked](World::Sent& sent) {
+    if (sent.to == kN3) sent.frame.membership.topology.clear();
+    std::erase_if(sent.frame.forwards, [&stays_locked](const Forward& forward) {
+      return stays_locked && std::holds_alternative<Errand>(forward.operation);
+    });
+    return true;
+  });
+  EXPECT_EQ(world_.InTime(world_.Call(kN2, SetOfAllKeys(true))), "written 2");
+  world_.Pass(200ms);
+  stays_locked = false;
+  AwaitUnlocked();
+  world_.Pass(100ms);
+  LoseNothing();
+  ExpectBarred(waiting);
+}
+
 TEST_F(StandbyTest, ANodeConfirmsOnlyWhatAllItsShardsHave) {
   BeginStandby();
   const ClusterView behind = world_.at(kN1).ViewCluster(world_.now());
