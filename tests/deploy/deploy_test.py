@@ -108,6 +108,10 @@ class ReplicateServiceTest(DeployTest):
         said = self.succeeds("systemd-analyze", "verify", "--man=no", self.service)
         self.assertNotIn("kvd-replicate", said)
 
+    def test_an_upgrade_of_the_package_makes_no_target_a_standby(self) -> None:
+        for file in (self.service, DEPLOY / "systemd/kvd-replicate.default"):
+            self.assertNotIn("--standby", file.read_text())
+
     def test_a_copy_can_do_little_but_its_work(self) -> None:
         self.succeeds("systemd-analyze", "security", "--offline=true", "--threshold=20",
                       self.service)
