@@ -200,7 +200,7 @@ Result<size_t> FindListedNode(const std::string& name, const std::optional<Clust
 
 // The old certificate is kept, because it is needed to revoke it. No identity has a '~'.
 Result<> RenewBundle(Session& session, const std::filesystem::path& root, const Bundle& bundle,
-                     const BundleFacts& before) {
+                     const BundleFacts& before, bool has_days) {
   const std::string folder = root / bundle.identity;
   std::string old = folder;
   for (int number = 1; IsTaken(old); ++number) old = fmt::format("{}~{}", folder, number);
@@ -213,7 +213,9 @@ Result<> RenewBundle(Session& session, const std::filesystem::path& root, const 
   }
   session.Note(fmt::format("the old files are in {}, and still valid", old));
   const BundleFacts after = ReadBundleFacts(folder, bundle.certificate.uris.front());
-  for (const std::string& loss : LossesOfRenewal(before, after)) session.Warn("NOT_KEPT", loss);
+  for (const std::string& loss : LossesOfRenewal(before, after, has_days)) {
+    session.Warn("NOT_KEPT", loss);
+  }
   return Ok();
 }
 
@@ -237,10 +239,15 @@ Result<> IssueBundle(Session& session, const CommandLine& line, const CertOption
   KVD_ASSIGN_OR_RETURN(Issuer issuer, OpenIssuer(options, cluster));
   const BundleFacts before = ReadBundleFacts(folder, issuer.uri_prefix + identity);
   if (before.own && !line.Has("host")) issuer.more_hosts = before.own->hosts;
+  // A shorter lifetime is not inherited: it would end before the next run of a yearly script.
+  if (before.own && !line.Has("days")) {
+    issuer.days = std::max(issuer.days, DaysOfIssue(*before.own));
+  }
   KVD_ASSIGN_OR_RETURN(const Bundle bundle,
                        node ? issuer.ForNode(*cluster, *node) : issuer.ForUser(identity));
-  KVD_RETURN_IF_ERROR(line.Has("renew") ? RenewBundle(session, options.folder, bundle, before)
-                                        : FromLocal(CreateFiles(options.folder, bundle.files)));
+  KVD_RETURN_IF_ERROR(line.Has("renew")
+                          ? RenewBundle(session, options.folder, bundle, before, line.Has("days"))
+                          : FromLocal(CreateFiles(options.folder, bundle.files)));
   if (session.settings().quiet) return Ok();
   KVD_RETURN_IF_ERROR(PrintCertificate(session, folder, bundle.certificate));
   if (node) NoteHowToCopy(session, options.folder, cluster->file, *node, line.Has("renew"));

@@ -3,7 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <system_error>
+
+#include "client/kvctl/cert/cert_options.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -34,7 +37,13 @@ BundleFacts ReadBundleFacts(const std::filesystem::path& folder, const std::stri
   return bundle;
 }
 
-std::vector<std::string> LossesOfRenewal(const BundleFacts& before, const BundleFacts& after) {
+int DaysOfIssue(const CertificateFacts& facts) {
+  const auto lifetime = std::chrono::round<std::chrono::days>(facts.valid_until - facts.valid_from);
+  return std::clamp(static_cast<int>(lifetime.count()) - kBackdatedDays, 1, kAuthorityDays);
+}
+
+std::vector<std::string> LossesOfRenewal(const BundleFacts& before, const BundleFacts& after,
+                                         bool has_days) {
   std::vector<std::string> losses;
   const CertificateFacts old = before.own.value_or(CertificateFacts{});
   const CertificateFacts fresh = after.own.value_or(CertificateFacts{});
@@ -46,8 +55,10 @@ std::vector<std::string> LossesOfRenewal(const BundleFacts& before, const Bundle
     losses.push_back(fmt::format(
         "the new certificate lacks {}; if clients dial that name, add it to --host", host));
   }
-  if (fresh.valid_until < old.valid_until) {
-    losses.emplace_back("the new certificate expires before the old one; --days sets its lifetime");
+  if (before.own && !has_days && DaysOfIssue(fresh) > DaysOfIssue(old)) {
+    losses.push_back(fmt::format(
+        "the new certificate is valid for {} days, longer than the old one; --days {} keeps that",
+        DaysOfIssue(fresh), DaysOfIssue(old)));
   }
   for (const CertificateFacts& authority : before.authorities) {
     if (std::ranges::count(after.authorities, authority.key, &CertificateFacts::key) > 0) continue;

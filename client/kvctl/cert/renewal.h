@@ -22,8 +22,11 @@ struct BundleFacts {
 [[nodiscard]] BundleFacts ReadBundleFacts(const std::filesystem::path& folder,
                                           const std::string& uri);
 
-// A sentence for each loss, with its remedy.
+// The value of --days that gives a certificate the same lifetime.
+[[nodiscard]] int DaysOfIssue(const CertificateFacts& facts);
+
+// A sentence for each loss, with its remedy. `has_days`: the user has chosen the new lifetime.
 [[nodiscard]] std::vector<std::string> LossesOfRenewal(const BundleFacts& before,
-                                                       const BundleFacts& after);
+                                                       const BundleFacts& after, bool has_days);
 
 }  // namespace kvd::kvctl

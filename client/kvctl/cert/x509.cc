@@ -69,7 +69,9 @@ bool SetSerialAndName(X509* made, const std::string& name) {
 }
 
 bool SetValidity(X509* made, const X509* issuer, int days) {
-  if (X509_time_adj_ex(X509_getm_notBefore(made), -1, 0, nullptr) == nullptr) return false;
+  if (X509_time_adj_ex(X509_getm_notBefore(made), -kBackdatedDays, 0, nullptr) == nullptr) {
+    return false;
+  }
   if (X509_time_adj_ex(X509_getm_notAfter(made), days, 0, nullptr) == nullptr) return false;
   const ASN1_TIME* latest = X509_get0_notAfter(issuer);
   return ASN1_TIME_compare(X509_get0_notAfter(made), latest) <= 0 ||

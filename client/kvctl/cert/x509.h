@@ -36,6 +36,8 @@ struct CertificateFacts {
 };
 
 // Certificates are valid since a day ago, because the clock of a host may be behind.
+inline constexpr int kBackdatedDays = 1;
+
 Result<CertificateAndKey> MakeAuthority(const CertificateRequest& request);
 
 // The result expires with its authority at the latest. Fails if that has expired, or if none of its

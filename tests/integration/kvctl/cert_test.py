@@ -106,11 +106,20 @@ class CertTest(unittest.TestCase):
         self.assertEqual(json.loads(self.kvctl(renew))["hosts"], ["10.0.0.1", "kvd.example.net"])
         self.kvctl("cert init cluster.yaml --dir second")
         self.run_line("cat second/ca.pem >>kvd-certs/node/n1/ca.pem")
-        said = self.kvctl(f"{renew} --host new.example.net --days 7")
-        for loss in ("lacks kvd.example.net", "expires before", "lacks an authority"):
+        said = self.kvctl(f"{renew} --host new.example.net")
+        for loss in ("lacks kvd.example.net", "lacks an authority"):
             self.assertRegex(said, f"NOT_KEPT.*{loss}")
         (self.certs / "node/n1/tls/renamed.pem").write_text("damaged")
         self.assertIn("cannot be read", self.kvctl(renew))
+
+    def test_a_renewal_keeps_a_long_lifetime_and_warns_when_a_short_one_grows(self) -> None:
+        outlasts = "openssl x509 -in kvd-certs/admin/alice/cert.pem -checkend"
+        for option, days, warns in (("--days 730", 730, False), ("", 730, False),
+                                    ("--days 7", 7, False), ("", 365, True), ("", 365, False)):
+            said = self.kvctl(f"cert issue admin/alice --renew {option} -o json 2>&1")
+            self.assertEqual(("NOT_KEPT" in said, "--days 7 " in said), (warns, warns), said)
+            self.run_line(f"{outlasts} {days * 86400 - 3600}")
+            self.run_line(f"{outlasts} {days * 86400 + 3600}", 1)
 
     def test_the_copy_after_a_renewal_spares_the_cluster_file_as_the_manual_does(self) -> None:
         (self.home / "cluster.yaml").write_text(FILE.replace("../../../elsewhere", "tls"))
