@@ -230,6 +230,7 @@ std::string DescribeWhatNext(const topology::Topology& recovered,
       "\n"
       "  1. {}\n"
       "     Without it lost nodes that come back together go on as the old cluster.\n"
+      "     Also update the copies that you deploy from, or give to kvctl cert.\n"
       "  2. Bring each directory back to its machine:\n{}"
       "\nThen start {}. Every other node joins with an empty data directory. Missing copies are "
       "made "

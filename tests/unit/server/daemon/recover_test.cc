@@ -146,7 +146,8 @@ TEST(RecoverReportTest, SaysWhatComesBeforeTheNextStart) {
                     HasSubstr("Before any kvd is started again"),
                     HasSubstr("id: \"" + topology.cluster_id.ToString() + "\""),
                     HasSubstr("/tmp/n3  to n3, 127.0.0.1:7430"), HasSubstr("Then start n1, n3")));
-  EXPECT_THAT(DescribeWhatNext(topology, paths, "/c.yaml"), HasSubstr("Copy /c.yaml"));
+  EXPECT_THAT(DescribeWhatNext(topology, paths, "/c.yaml"),
+              AllOf(HasSubstr("Copy /c.yaml"), HasSubstr("give to kvctl cert")));
 }
 
 TEST(RecoverReportTest, WhereNothingIsLostOldCopiesAreNamed) {
