@@ -42,6 +42,10 @@ std::string ScriptCatalog::Encode() const {
 void ScriptCatalog::Add(std::string_view owner, const ScriptText& script,
                         uint64_t max_value_bytes) {
   const uint64_t hash = Hash64(owner);
+  const auto known = std::ranges::find_if(oldest_first_, [&](const Entry& entry) {
+    return entry.owner == hash && entry.sha1 == script.sha1;
+  });
+  if (known != oldest_first_.end()) oldest_first_.splice(oldest_first_.end(), oldest_first_, known);
   Append({hash, static_cast<uint32_t>(std::max(script.source.size(), kLeastBytes)), script.sha1});
   while (shares_.contains(hash) && shares_.at(hash) > ScriptCache::kMaxBytesPerOwner)
     DropOldest(hash);
@@ -62,8 +66,14 @@ void ScriptCatalog::FlushAll() {
   while (!empty()) DropOldest(oldest_first_.front().owner);
 }
 
-bool ScriptCatalog::IsOwner(std::string_view owner, const std::string& sha1) const {
-  return Has(sha1) && owners_.at(sha1).contains(Hash64(owner));
+bool ScriptCatalog::IsRecent(std::string_view owner, const std::string& sha1) const {
+  const uint64_t hash = Hash64(owner);
+  constexpr uint64_t kHalf = ScriptCache::kMaxBytesPerOwner / 2;
+  uint64_t newer_bytes = kHalf;
+  for (const Entry& entry : oldest_first_) {
+    if (entry.owner == hash) newer_bytes = entry.sha1 == sha1 ? 0 : newer_bytes + entry.bytes;
+  }
+  return newer_bytes < kHalf;
 }
 
 std::set<std::string> ScriptCatalog::ScriptsNotIn(const ScriptCatalog& other) const {

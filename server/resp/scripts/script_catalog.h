@@ -27,7 +27,7 @@ class ScriptCatalog {
   [[nodiscard]] static std::optional<ScriptCatalog> Decode(std::string_view bytes);
   [[nodiscard]] std::string Encode() const;
 
-  // Also evicts until the encoding fits `max_value_bytes`. Adding twice is a no-op.
+  // Also evicts until the encoding fits `max_value_bytes`. Adding again makes it the newest.
   void Add(std::string_view owner, const ScriptText& script, uint64_t max_value_bytes);
 
   // Drops the scripts that have no other owner.
@@ -35,8 +35,10 @@ class ScriptCatalog {
   void FlushAll();
 
   [[nodiscard]] bool Has(const std::string& sha1) const { return owners_.contains(sha1); }
-  [[nodiscard]] bool IsOwner(std::string_view owner, const std::string& sha1) const;
   [[nodiscard]] std::set<std::string> ScriptsNotIn(const ScriptCatalog& other) const;
+
+  // Whether `owner` has added the script, and less than half of its budget since.
+  [[nodiscard]] bool IsRecent(std::string_view owner, const std::string& sha1) const;
 
   [[nodiscard]] bool empty() const { return oldest_first_.empty(); }
 

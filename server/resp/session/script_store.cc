@@ -141,7 +141,7 @@ void ScriptStore::Adopt(ScriptCatalog next) {
 
 bool ScriptStore::MayChangeCatalog(const Request& request) const {
   if (request.action == Action::kLoad)
-    return !catalog_.IsOwner(request.owner, request.script->sha1);
+    return !catalog_.IsRecent(request.owner, request.script->sha1);
   return request.action != Action::kRefresh && !catalog_.empty();
 }
 

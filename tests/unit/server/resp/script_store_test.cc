@@ -142,6 +142,22 @@ TEST_F(ScriptStoreTest, AnEvictedScriptLeavesTheClusterButNotTheCache) {
   EXPECT_EQ(Say(run_), ":1");
 }
 
+TEST_F(ScriptStoreTest, AnOldScriptThatIsLoadedAgainIsNotTheNextToBeEvicted) {
+  const auto load_large = [this](int number) {
+    const std::string source = std::string(255U << 10U, '-') + std::to_string(number);
+    commons_.server.script_store.Load(
+        ScriptOwnerOf(std::nullopt),
+        std::make_shared<const ScriptText>(ScriptText{Sha1Of(source), source}));
+    Settle();
+  };
+  Say(load_);
+  for (int i = 0; i < 64; ++i) load_large(i);
+  Say(load_);
+  load_large(64);
+  EXPECT_THAT(backend_.keys, SizeIs(66));  // With the catalog, so one script was evicted.
+  EXPECT_EQ(Say(far_, run_), ":1");
+}
+
 TEST(ScriptCatalogTest, OwnersThatExceedTheBudgetLoseOnlyTheirOwnOldestScripts) {
   ScriptCatalog catalog;
   const auto add = [&catalog](const std::string& owner, int scripts) {
@@ -161,7 +177,7 @@ TEST(ScriptCatalogTest, ItDecodesOnlyWholeEntriesOfItsFormat) {
   ScriptCatalog catalog;
   catalog.Add("a", {Sha1Of(""), ""}, 1000);
   const std::string bytes = catalog.Encode();
-  EXPECT_TRUE(ScriptCatalog::Decode(bytes).value().IsOwner("a", Sha1Of("")));
+  EXPECT_TRUE(ScriptCatalog::Decode(bytes).value().IsRecent("a", Sha1Of("")));
   EXPECT_FALSE(ScriptCatalog::Decode(bytes.substr(0, bytes.size() - 1)).has_value());
   EXPECT_FALSE(ScriptCatalog::Decode("\x02" + bytes.substr(1)).has_value());
 }
