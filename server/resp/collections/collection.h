@@ -66,6 +66,7 @@ class Collection {
   [[nodiscard]] size_t page_bytes() const { return page_bytes_; }
   [[nodiscard]] bool is_paged() const { return page_bytes_ != 0; }
   [[nodiscard]] bool has_stored_pages() const { return next_page_ > 1; }
+  [[nodiscard]] PartNumber next_page() const { return next_page_; }
 
   // Its elements, and the records of its consumer groups.
   [[nodiscard]] size_t items() const { return size() + groups.size(); }

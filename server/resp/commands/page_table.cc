@@ -61,6 +61,10 @@ void PageTable::OfKey::Load(StoredPage stored) {
   Replace(entry, std::move(stored));
 }
 
+void PageTable::OfKey::AddStampsTo(Stamps& stamps) const {
+  for (const auto& [number, entry] : entries_) stamps.try_emplace(number, entry.stored.link.stamp);
+}
+
 void PageTable::OfKey::Replace(Entry& entry, StoredPage stored) {
   table_.held_bytes_ -= entry.bytes();
   entry.stored = std::move(stored);

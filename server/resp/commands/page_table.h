@@ -19,6 +19,8 @@ namespace kvd::resp {
 
 class PageTable {
  public:
+  using Stamps = absl::flat_hash_map<PartNumber, uint64_t>;
+
   struct Wanted {
     PageLink link;
     bool is_needed = false;  // If not, it is read ahead into the cache.
@@ -40,6 +42,9 @@ class PageTable {
 
     // Adds a page that was read. Without its `page`, it is damaged.
     void Load(StoredPage stored);
+
+    // Adds the pages that were asked for, unless `stamps` has them. One that is not held gets 0.
+    void AddStampsTo(Stamps& stamps) const;
 
     void BeginPass() { wanted_.clear(); }
     void ForgetUnused();

@@ -106,6 +106,12 @@ std::optional<node::AtomicRead> KeyReader::Release() const {
                           .reservation = reservation_};
 }
 
+void KeyReader::OnReleased() {
+  reserves_ = false;
+  reservation_ = {};
+  reserved_.clear();
+}
+
 // A renewal may have come behind the commit, and a firm one would take long to lapse.
 void KeyReader::OnCommitted(size_t keys) {
   if (keys == reserved_.size() && !is_firm_) reservation_ = {};

@@ -43,6 +43,9 @@ class KeyReader {
   [[nodiscard]] std::optional<node::AtomicRead> Renewal() const;
   [[nodiscard]] std::optional<node::AtomicRead> Release() const;
 
+  // The read of Release() was sent. Further reads reserve nothing.
+  void OnReleased();
+
   // A commit has ended the reservation of so many keys.
   void OnCommitted(size_t keys);
 

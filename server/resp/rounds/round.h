@@ -20,6 +20,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "server/resp/rounds/attempt.h"
+#include "server/resp/rounds/changed_pages.h"
 #include "server/resp/rounds/key_reader.h"
 #include "server/resp/rounds/page_reader.h"
 #include "server/resp/rounds/pass.h"
@@ -122,6 +123,7 @@ class Round : public std::enable_shared_from_this<Round> {
   void ReadNotedKeys();
   void ReadPages();
   void OnPagesRead(const PageReader::Outcome& outcome);
+  void ReleaseEarly();
   void RenewIfDue();
   [[nodiscard]] bool MayYield() const;
   void Yield();
@@ -158,11 +160,13 @@ class Round : public std::enable_shared_from_this<Round> {
   Duration extra_time_ = {};  // What `give_up_at_` includes for a large write.
   KeyTable table_;
   KeyReader reader_;
+  ChangedPages changed_pages_;  // Only if the round does not write.
   MemoryPool::Share share_;
   size_t most_tasks_;  // That a pass runs.
   uint32_t passes_ = 0;
   uint32_t page_reads_ = 0;
   uint32_t conflicts_ = 0;
+  uint32_t early_releases_ = 0;
   uint32_t drafted_attempts_ = 0;
   Instant renewed_at_;
   bool is_slow_ = false;

@@ -108,6 +108,11 @@ void Round::OnRead(node::Result result) {
 }
 
 void Round::RunPass() {
+  if (!attempt_->around && !changed_pages_.empty()) {
+    const bool has_asked_for_all = changed_pages_.AskFor(table_, backend_.page_cache());
+    if (table_.lacks_pages()) return ReadPages();
+    if (has_asked_for_all) ReleaseEarly();
+  }
   if (!attempt_->around) {
     if ((plan_.flags() & kOpenEnded) != 0) attempt_->rules = backend_.access_rules();
     attempt_->around = SurroundingsIn(context_, attempt_->rules.get());
@@ -199,8 +204,20 @@ void Round::OnPagesRead(const PageReader::Outcome& outcome) {
   constexpr uint32_t kTriesOfReaders = 3;
   if (outcome.refusal) return OnRefused(*outcome.refusal);
   if (!outcome.changed_key) return ReadNotedKeys();
-  const bool races = (plan_.flags() & kWrites) == 0 && ++conflicts_ < kTriesOfReaders;
-  if (!races || !TryAgainAfter(Duration::zero())) OnConflict(*outcome.changed_key);
+  const std::string_view key = *outcome.changed_key;
+  if ((plan_.flags() & kWrites) != 0) return OnConflict(key);
+  changed_pages_.Remember(key, table_);
+  reads_.push_back(key);  // A script may not have declared it.
+  if (++conflicts_ >= kTriesOfReaders || !TryAgainAfter(Duration::zero())) OnConflict(key);
+}
+
+// A reader that has the changed pages lets writers go on during its passes. If these keep needing
+// other changed pages, it keeps the reservation, or it would starve.
+void Round::ReleaseEarly() {
+  constexpr uint32_t kMostEarlyReleases = 3;
+  if (!reader_.reserves() || ++early_releases_ > kMostEarlyReleases) return;
+  AskAndForget(reader_.Release());
+  reader_.OnReleased();
 }
 
 void Round::RenewIfDue() {

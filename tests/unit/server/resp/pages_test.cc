@@ -39,6 +39,19 @@ class PagesTest : public Talking {
     return std::ranges::count(std::exchange(backend_.served, {}), kind);
   }
 
+  // The list `l` changes whenever its pages are read without a reservation.
+  void PushListThatKeepsChanging() {
+    Say("RPUSH a" + Numbered("e", 100) + "\nCOPY a l");
+    Say("COPY l a REPLACE");
+    backend_.before = [this](const node::Operation& operation) -> std::optional<Refusal> {
+      const auto* read = std::get_if<node::GetParts>(&operation);
+      if (read == nullptr || !read->stale) return std::nullopt;
+      backend_.parts["a"].swap(backend_.parts["l"]);
+      std::swap(backend_.keys["a"], backend_.keys["l"]);
+      return Refusal{Reason::kNoMajority, "this replica is cut off"};
+    };
+  }
+
   void PushMegabytes(int count) {
     Say("EVAL \"local job = ('x'):rep(1000):rep(1000) for i = 1, ARGV[1] do redis.call('rpush', "
         "'l', job) end\" 0 " +
@@ -255,17 +268,20 @@ TEST_F(PagesTest, RemovingMostOfASortedSetReadsOnlyTheRest) {
 }
 
 TEST_F(PagesTest, AReaderWhosePagesKeepChangingMakesTheWritersWait) {
-  Say("RPUSH a" + Numbered("e", 100) + "\nCOPY a l");
-  Say("COPY l a REPLACE");
-  backend_.before = [this](const node::Operation& operation) -> std::optional<Refusal> {
-    const auto* read = std::get_if<node::GetParts>(&operation);
-    if (read == nullptr || !read->stale) return std::nullopt;
-    backend_.parts["a"].swap(backend_.parts["l"]);
-    std::swap(backend_.keys["a"], backend_.keys["l"]);
-    return Refusal{Reason::kNoMajority, "this replica is cut off"};
-  };
+  PushListThatKeepsChanging();
   EXPECT_EQ(Say("LINDEX l 50"), "$3 e50");
   EXPECT_EQ(backend_.served.back(), "release");
+}
+
+TEST_F(PagesTest, AReaderKeepsNoReservationWhileItWaitsForAWorker) {
+  Say("SADD s a");
+  PushListThatKeepsChanging();
+  backend_.worker_delay = std::chrono::milliseconds(500);
+  backend_.served.clear();
+  EXPECT_THAT(Say("MULTI\nSRANDMEMBER s -30000\nLINDEX l 50\nEXEC"), EndsWith("$3 e50"));
+  const int64_t releases = std::ranges::count(backend_.served, std::string("release"));
+  EXPECT_GT(releases, 0);
+  EXPECT_EQ(Served("reserve"), releases);  // None was renewed.
 }
 
 TEST_F(PagesTest, PopsAndTrimsTellAFullDiskThatTheyShrink) {
