@@ -11,6 +11,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -58,7 +59,8 @@ class Round : public std::enable_shared_from_this<Round> {
     PageReader pages{backend};
     RecurringKeys recurring = {};
     Counts counts = {};
-    uint64_t last_micros = 0;  // The latest time that TIME may have told.
+    uint64_t last_micros = 0;                     // The latest time that TIME may have told.
+    std::map<uint64_t, uint32_t> offloaded = {};  // The passes at workers, by user and script.
   };
 
   struct Report {

@@ -78,6 +78,26 @@ Backend::Job JobOf(const Round::Plan& plan, Instant deadline) {
           .runs_scripts = (plan.flags() & kRunsScript) != 0};
 }
 
+// Stands for the plan's first script and its user. 0 if it has no script.
+uint64_t HashOfFirstScript(const Round::Plan& plan) {
+  for (const Task* task : plan.tasks) {
+    for (const Call& call : task->calls) {
+      if ((call.flags & kRunsScript) == 0) continue;
+      return Hash64(call.words[1]) + (task->caller ? Hash64(task->caller->uri) : 0);
+    }
+  }
+  return 0;
+}
+
+// Each of a crowd of looping scripts would otherwise hold the port for the full time.
+Duration TimeOnPortFor(const Round::Plan& plan, const Round::Context& context) {
+  constexpr uint32_t kCrowd = 8;
+  if (context.offloaded.empty()) return Round::kTimeOnPort;
+  const auto alike = context.offloaded.find(HashOfFirstScript(plan));
+  const bool is_crowd = alike != context.offloaded.end() && alike->second >= kCrowd;
+  return is_crowd ? Round::kTimeOnPort / 20 : Round::kTimeOnPort;
+}
+
 }  // namespace
 
 void Round::BeginAttempt() {
@@ -121,7 +141,7 @@ void Round::RunPass() {
   ++passes_;
   attempt_->pass.reset();
   const auto tasks = std::span(plan_.tasks).first(std::min(plan_.tasks.size(), most_tasks_));
-  const Pass::Input input{tasks, plan_.lines, *attempt_->around, kTimeOnPort};
+  const Pass::Input input{tasks, plan_.lines, *attempt_->around, TimeOnPortFor(plan_, context_)};
   if (is_slow_) return Offload(input);
   attempt_->pass = Pass::Run(table_, input);
   OnPassed(/*had_all_time=*/false);
@@ -130,6 +150,7 @@ void Round::RunPass() {
 void Round::Offload(Pass::Input input) {
   if (!MayGoOn()) return;
   ++context_.counts.slow_passes;
+  ++context_.offloaded[HashOfFirstScript(plan_)];
   input.script_time = backend_.settings().resp.script_time;
   input.around.is_on_port = false;
   const Backend::Job job = JobOf(plan_, give_up_at_);
@@ -144,6 +165,8 @@ void Round::Offload(Pass::Input input) {
 }
 
 void Round::OnWorkerDone() {
+  const uint64_t script = HashOfFirstScript(plan_);
+  if (--context_.offloaded.at(script) == 0) context_.offloaded.erase(script);
   if (!attempt_->pass) return OnRefused(TimedOut("long scripts or commands kept this node busy"));
   OnPassed(/*had_all_time=*/!table_.is_guessing());
 }

@@ -62,6 +62,22 @@ TEST_F(LongWorkTest, TheScriptOfAClientThatMayOnlyReadHoldsUpNoWriter) {
   EXPECT_THAT(Say(reader, "EVAL \"redis.call('del', 'b')\" 0"), StartsWith("-NOPERM"));
 }
 
+TEST_F(LongWorkTest, ACrowdOfOneLoopingScriptGetsLessTimeOnThePort) {
+  backend_.in_effect.resp.script_time = std::chrono::milliseconds(20);
+  backend_.worker_delay = std::chrono::seconds(2);
+  const auto gets_full_time = [this](const std::string& comment) {
+    Send(Connect(), "EVAL_RO \"while true do end --" + comment + "\" 0");
+    Settle(std::chrono::milliseconds(100));
+    return backend_.sandbox().time_used() >= Round::kTimeOnPort;
+  };
+  for (int i = 0; i < 8; ++i) EXPECT_TRUE(gets_full_time("crowd"));
+  EXPECT_FALSE(gets_full_time("crowd"));
+  EXPECT_TRUE(gets_full_time("other"));
+  Settle();
+  EXPECT_TRUE(gets_full_time("crowd"));
+  Settle();
+}
+
 TEST(WorkerTest, UsersTakeTurns) {
   absl::Notification posted;
   absl::Notification done;
