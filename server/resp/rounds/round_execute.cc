@@ -154,8 +154,7 @@ void Round::Offload(Pass::Input input) {
   input.script_time = backend_.settings().resp.script_time;
   input.around.is_on_port = false;
   const Backend::Job job = JobOf(plan_, give_up_at_);
-  // A script that only reads keeps writers waiting while it fetches pages, but not while it loops.
-  if (job.writes || !job.runs_scripts) KeepReservation(passes_);
+  KeepReservation(passes_);
   auto work = [this, input, audience = context_.broker.FrozenAudience()](Sandbox& sandbox) mutable {
     input.around.sandbox = &sandbox;
     input.around.audience = audience.get();

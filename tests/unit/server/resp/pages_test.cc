@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "server/partition/edit.h"
 #include "tests/unit/server/resp/talking.h"
@@ -282,6 +283,18 @@ TEST_F(PagesTest, AReaderKeepsNoReservationWhileItWaitsForAWorker) {
   const int64_t releases = std::ranges::count(backend_.served, std::string("release"));
   EXPECT_GT(releases, 0);
   EXPECT_EQ(Served("reserve"), releases);  // None was renewed.
+}
+
+TEST_F(PagesTest, ASlowScriptThatKeepsNeedingOtherPagesRenewsItsReservationAtLast) {
+  Say("SADD s a");
+  PushListThatKeepsChanging();
+  backend_.worker_delay = std::chrono::milliseconds(400);
+  backend_.served.clear();
+  EXPECT_EQ(Say("EVAL_RO \"redis.call('srandmember', 's', -30000) for i = 10, 70, 12 do "
+                "assert(redis.call('lindex', 'l', i) == 'e' .. i) end return 1\" 2 l s"),
+            ":1");
+  const std::vector<std::string> last(backend_.served.end() - 3, backend_.served.end());
+  EXPECT_THAT(last, ElementsAre("reserve", "reserve", "release"));  // During its last pass.
 }
 
 TEST_F(PagesTest, PopsAndTrimsTellAFullDiskThatTheyShrink) {
