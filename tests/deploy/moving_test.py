@@ -218,6 +218,14 @@ class MovingTest(RedisCase):
             self.assertEqual(*(self.call(*cli, "-n", database, "--csv", given=commands)
                                for cli in (self.kvd, self.redis)))
 
+    def test_long_members_that_differ_at_their_end_leave_the_root_small(self):
+        self.lua("for i = 1, 5 do redis.call('zadd', 'z', 0, string.rep('m', 8100) .. i) end")
+        moved = self.from_redis("--large-collections", "--max-value-bytes", "8192")
+        self.assertEqual((moved.returncode, moved.stderr), (0, ""))
+        self.call("kvctl", "import", "-", given=moved.stdout.encode())
+        commands = b"zadd z 0 a\nzrange z 0 -1\n" + b"zpopmax z\n" * 7
+        self.assertEqual(*(self.call(*cli, given=commands) for cli in (self.kvd, self.redis)))
+
     def test_no_step_keeps_redis_busy_for_long(self):
         self.lua("for i = 1, 40 do redis.call('set', i, string.rep('x', 500000)) end "
                  "for i = 1, 200000 do redis.call('hset', 'many', i, i) end "
