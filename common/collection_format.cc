@@ -21,6 +21,7 @@ using Records = std::vector<std::string_view>;
 // No UTF-8 text begins like this. The last byte is the format of hashes.
 constexpr std::string_view kMark("\xff\x00kvd:resp:hash\x01", 16);
 constexpr uint32_t kNoHash = 0xffffffff;  // No field is so long.
+constexpr size_t kFormatAt = kMark.size() + sizeof kNoHash + sizeof(Type);
 constexpr uint8_t kFormat = 1;
 constexpr uint8_t kPagedFormat = 2;
 constexpr uint8_t kFormatWithGroups = 3;
@@ -107,6 +108,17 @@ uint64_t ReadBytesOfTop(ByteReader& root) {
     bytes += ReadBytesOfLink(in);
     in.Raw(ReadVarint(in));  // The separator.
   }
+  return bytes;
+}
+
+// `in` begins behind the head of a root.
+uint64_t ReadBytesBeforeGroups(const PagedHead& head, ByteReader& in) {
+  in.U32();  // The size of a leaf.
+  in.U64();  // The next page number.
+  uint64_t bytes = EncodeHead(head.type, in.String().value_or(""), head.elements).size();
+  bytes += ReadBytesOfTop(in);
+  if (head.type == Type::kSortedSet) bytes += ReadBytesOfTop(in);
+  for (uint32_t i = 0; i < head.unswept && in.Raw(kContentAndLevelBytes); ++i) ReadBytesOfLink(in);
   return bytes;
 }
 
@@ -234,14 +246,19 @@ uint64_t SizeWithPages(std::string_view root) {
   const auto head = PagedHeadOf(root);
   if (!head) return root.size();
   ByteReader in(root.substr(PagedHead::kBytes));
-  in.U32();  // The size of a leaf.
-  in.U64();  // The next page number.
-  uint64_t bytes = EncodeHead(head->type, in.String().value_or(""), head->elements).size();
-  bytes += ReadBytesOfTop(in);
-  if (head->type == Type::kSortedSet) bytes += ReadBytesOfTop(in);
-  for (uint32_t i = 0; i < head->unswept && in.Raw(kContentAndLevelBytes); ++i) ReadBytesOfLink(in);
-  if (!in.exhausted()) bytes += ReadBytesOfTop(in);  // Consumer groups.
+  uint64_t bytes = ReadBytesBeforeGroups(*head, in);
+  if (!in.exhausted()) bytes += ReadBytesOfTop(in);
   return in.exhausted() ? bytes : root.size();
+}
+
+bool HasGroups(std::string_view value) {
+  if (TypeOf(value) != Type::kStream) return false;
+  if (const auto head = PagedHeadOf(value)) {
+    ByteReader in(value.substr(PagedHead::kBytes));
+    ReadBytesBeforeGroups(*head, in);
+    return in.ok() && !in.exhausted();
+  }
+  return ByteReader(value.substr(kFormatAt)).U8() == kFormatWithGroups;
 }
 
 StatusOr<Root> DecodeRoot(std::string_view value) {
@@ -249,7 +266,7 @@ StatusOr<Root> DecodeRoot(std::string_view value) {
   if (!type) return Invalid("this release does not know its type");
   if (PagedHeadOf(value)) return Invalid("its elements are in the parts of its key");
   if (type == Type::kHash) return DecodeHash(value);
-  ByteReader in(value.substr(kMark.size() + sizeof kNoHash + sizeof(Type)));
+  ByteReader in(value.substr(kFormatAt));
   const auto format = in.U8();
   const bool has_groups = type == Type::kStream && format == kFormatWithGroups;
   if (format != kFormat && !has_groups) return Invalid("this release does not know its format");

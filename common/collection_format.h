@@ -103,6 +103,9 @@ struct PagedHead {
 // tell. For any other value it is the size of that value.
 [[nodiscard]] uint64_t SizeWithPages(std::string_view root);
 
+// Whether `value` is a stream with consumer groups, or its root. See Feature::kConsumerGroups.
+[[nodiscard]] bool HasGroups(std::string_view value);
+
 // A collection that is one value. Its views point into that value.
 struct Root {
   Type type = Type::kHash;

@@ -15,7 +15,7 @@ kvd_module(client/kvctl
           keys/bulk.cc keys/commands_batch.cc keys/commands_data.cc keys/commands_read.cc
           keys/commands_scan.cc keys/delete_prefix.cc keys/lock_guard.cc keys/whole_key.cc
           keys/commands_du.cc keys/space_tally.cc
-          keys/other_databases.cc
+          keys/level_check.cc keys/other_databases.cc
           lock/commands_lock.cc lock/descendants.cc lock/signal_relay.cc
           lock/supervised_command.cc lock/supervisor.cc
           replicate/clock_check.cc replicate/commands_compare.cc replicate/commands_replicate.cc

@@ -5,10 +5,12 @@ until the last node is upgraded. The release's kvctl then copies every type whol
 operator has allowed large collections, a kvctl before 0.10.0 fails at one, and copies no part.
 """
 
+import os
 import subprocess
 import sys
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 from cluster import PATIENCE, await_that
 from release import ask, run
@@ -141,6 +143,28 @@ def check_tools(kvctl: Path, cluster: RespCluster, target: RespCluster, folder: 
     say(cluster, "n1", ("del", "grouped"))
 
 
+def check_groups_stay_out(kvctl: Path, kvd: Path, cluster: RespCluster, folder: Path) -> None:
+    """No copy brings a stream with groups, small or in pages, to a `kvd` at feature level 7."""
+    folder.mkdir()
+    target = RespCluster(folder, ("n1",))
+    with mock.patch.dict(os.environ, KVD_MAX_FEATURE_LEVEL="7"):
+        target.start_all(kvd)
+    try:
+        say(cluster, "n1", ("flushall",), CREATE_GROUP)
+        for size in ("small", "large"):
+            if size == "large":
+                deliver_to_group(cluster)
+            for at_source, at_target in ways_to_copy(target, folder / size):
+                ran = run(kvctl, cluster.endpoints(), *at_source)
+                if at_target:
+                    ran = run(kvctl, target.endpoints(), *at_target)
+                expect(f"{size} groups by {at_source[0]} to level 7: {ran.stderr}",
+                       (ran.returncode != 0, "consumer groups" in ran.stderr,
+                        say(target, "n1", ("exists", "grouped"))), (True, True, [0]))
+    finally:
+        target.end()
+
+
 def check_not_allowed(cluster: RespCluster) -> None:
     """A list grows as one value, and its refusal at the limit names the setting."""
     length, refusal = say(cluster, "n1", GROW, GROW)
@@ -228,6 +252,10 @@ def check_redis_port(old: Path, new: Path, folder: Path) -> None:
         check_tools(new / "kvctl", cluster, target, folder / "large")
         check_names_work(old / "kvctl", cluster)
         print("the release copies a large list whole or stops, and this build copies it")
+        if not gains_collections:
+            check_groups_stay_out(new / "kvctl", old / "kvd", cluster, folder / "old")
+            check_groups_stay_out(old / "kvctl", new / "kvd", cluster, folder / "held")
+            print("no copy brings consumer groups below their feature level")
     finally:
         cluster.end()
         target.end()

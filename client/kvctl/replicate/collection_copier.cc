@@ -67,6 +67,9 @@ Result<> CollectionCopier::CopyTogether(const std::vector<WholeKeyReader::Reques
 }
 
 Result<> CollectionCopier::SendAll(std::vector<Transfer>& transfers) {
+  for (const Transfer& transfer : transfers) {
+    KVD_RETURN_IF_ERROR(CheckTargetLevel(monitor_, transfer.key, transfer.root.value));
+  }
   KVD_ASSIGN_OR_RETURN(const bool is_confirmed, ConfirmSource());
   KVD_RETURN_IF_ERROR(claim_.AwaitTurn());
   for (Transfer& transfer : transfers) {
@@ -226,6 +229,7 @@ Result<bool> CollectionCopier::ConfirmSource() {
 }
 
 Result<> CollectionCopier::Commit(Transfer& transfer) {
+  KVD_RETURN_IF_ERROR(CheckTargetLevel(monitor_, transfer.key, transfer.root.value));
   KVD_ASSIGN_OR_RETURN(const bool is_confirmed, ConfirmSource());
   transfer.is_void = !is_confirmed && !transfer.sent.valid();
   if (transfer.is_void) return Ok();

@@ -14,6 +14,7 @@
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/jobs/follow.h"
+#include "client/kvctl/keys/level_check.h"
 #include "client/kvctl/replicate/copy_report.h"
 #include "client/kvctl/watch/outage_notes.h"
 #include "client/result.h"
@@ -26,6 +27,7 @@ namespace kvd::kvctl {
 struct CopySide {
   Session& session;
   OutageNotes outage;
+  LevelCheck level{};
 };
 
 class CopyMonitor {

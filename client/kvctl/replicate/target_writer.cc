@@ -105,7 +105,18 @@ client::Error WithKeyAndAdvice(client::Error error, const std::string& key) {
   return error;
 }
 
+Result<> CheckTargetLevel(CopyMonitor& monitor, const std::string& key, const std::string& value) {
+  CopySide& target = monitor.target();
+  while (auto error = target.level.Refuse(value, target.session, monitor.AskTimeout())) {
+    KVD_RETURN_IF_ERROR(monitor.OnError(target, WithKeyAndAdvice(*std::move(error), key)));
+  }
+  return Ok();
+}
+
 Result<> WriteToTarget(CopyMonitor& monitor, CopyClaimKeeper& claim, const KeyChanges& changes) {
+  for (const auto& [key, change] : changes) {
+    if (change.value) KVD_RETURN_IF_ERROR(CheckTargetLevel(monitor, key, *change.value));
+  }
   TargetWriter writer(monitor, changes);
   while (!writer.is_done()) {
     KVD_RETURN_IF_ERROR(claim.AwaitTurn());

@@ -29,6 +29,9 @@ using KeyChanges = std::map<std::string, KeyChange>;
 // The error of a write to the target, as the user gets it.
 [[nodiscard]] client::Error WithKeyAndAdvice(client::Error error, const std::string& key);
 
+// Fails if the target's feature level is too low for `value`, which may be a root.
+Result<> CheckTargetLevel(CopyMonitor& monitor, const std::string& key, const std::string& value);
+
 // Returns when all changes without parts are applied. Fails if a write is refused for good; no key
 // is ever skipped.
 Result<> WriteToTarget(CopyMonitor& monitor, CopyClaimKeeper& claim, const KeyChanges& changes);

@@ -25,6 +25,9 @@ bool HasForgottenId(const client::Error& error) {
 void ImportWriter::Put(formats::Record record) {
   while (!pending_.empty() && (!HasCapacityFor(record.key) || IsOldestAnswered())) AwaitOldest();
   if (failure_) return;
+  if (const auto error = level_.Refuse(record.value, session_, BulkTimeout(session_))) {
+    return FailAfterPending(*error, record);
+  }
   if (!record.is_whole_key()) return AddToCollection(std::move(record));
   auto answer = Send(record);
   const size_t bytes = record.key.size() + record.value.size();
@@ -84,13 +87,17 @@ void ImportWriter::AddToCollection(formats::Record record) {
                         .parts = record.parts};
   auto last = collections_.Add(std::move(record));
   if (!last.ok()) {
-    AwaitAll();
-    if (!failure_) Fail(last.error(), place.key, place.line);
+    FailAfterPending(last.error(), place);
   } else if (*last) {
     place.line = (*last)->line;
     Track(
         {std::move(place), kMaxPendingBytes / kMaxPendingCollections, std::move((*last)->answer)});
   }
+}
+
+void ImportWriter::FailAfterPending(const client::Error& error, const formats::Record& record) {
+  AwaitAll();
+  if (!failure_) Fail(error, record.key, record.line);
 }
 
 void ImportWriter::Fail(const client::Error& error, const std::string& key, uint64_t line) {

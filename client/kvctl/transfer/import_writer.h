@@ -14,6 +14,7 @@
 
 #include "client/formats/record.h"
 #include "client/kvctl/cli/session.h"
+#include "client/kvctl/keys/level_check.h"
 #include "client/kvctl/transfer/collection_writer.h"
 
 namespace kvd::kvctl {
@@ -55,6 +56,7 @@ class ImportWriter {
   void Track(Pending put);
   void AwaitOldest();
   void AddToCollection(formats::Record record);
+  void FailAfterPending(const client::Error& error, const formats::Record& record);
   void Fail(const client::Error& error, const std::string& key, uint64_t line);
 
   const Session& session_;
@@ -62,6 +64,7 @@ class ImportWriter {
   const bool if_absent_;
   uint64_t next_line_;
   CollectionWriter collections_{session_, if_absent_};
+  LevelCheck level_;
   std::deque<Pending> pending_;
   std::unordered_set<std::string> pending_keys_;
   size_t pending_bytes_ = 0;

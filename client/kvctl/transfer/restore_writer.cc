@@ -8,6 +8,7 @@
 #include "client/kvctl/cli/exit_code.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/keys/bulk.h"
+#include "common/collection_format.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -32,7 +33,8 @@ void RestoreWriter::Put(const backup::Record& record) {
                       .part = record.part,
                       .parts = record.parts};
   if (record.expires_at != 0) put.expiry = client::Expiry::At(record.expires_at);
-  if (put.is_whole_key()) {
+  // Only single puts check the feature level.
+  if (put.is_whole_key() && !collection::HasGroups(put.value)) {
     AddToBatch({.key = std::move(put.key), .value = std::move(put.value), .expiry = put.expiry});
   } else if (!failure_) {
     singles_.Put(std::move(put));

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/bytes.h"
+#include "common/collection_format.h"
 #include "common/key_placement.h"
 #include "common/names.h"
 #include "common/reserved_keys.h"
@@ -213,6 +214,13 @@ std::optional<Refusal> RefuseTooNewOfPort(const Operation& operation,
   };
   if (!topology.Permits(Feature::kStaging) && std::ranges::any_of(writes, is_staged)) {
     return UntilUpgraded("staged changes of collections", Feature::kStaging);
+  }
+  const auto has_groups = [](const KeyWrite& write) {
+    return collection::HasGroups(write.has_edit() ? ValidEditOf(write).value
+                                                  : std::string_view(write.value));
+  };
+  if (!topology.Permits(Feature::kConsumerGroups) && std::ranges::any_of(writes, has_groups)) {
+    return UntilUpgraded("streams with consumer groups", Feature::kConsumerGroups);
   }
   if (!topology.Permits(Feature::kMessages) &&
       std::ranges::any_of(writes, IsMessageKey, &KeyWrite::key)) {
