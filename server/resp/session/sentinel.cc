@@ -160,4 +160,11 @@ bool IsSentinelChannel(std::string_view name, const Settings& settings) {
   return std::ranges::count(kBareSentinelEvents, name) > 0;
 }
 
+bool IsReservedChannel(std::string_view name, const Settings& settings) {
+  constexpr auto kChannels = std::to_array<std::string_view>(
+      {"+switch-master", "switch-master", "+sentinel", "+slave", "+slave-reconf-done",
+       "+replica-reconf-done", "+sdown", "-sdown", "[-+]sdown", "+odown", "-odown", "[-+]odown"});
+  return !settings.resp.sentinel_name.empty() && std::ranges::count(kChannels, name) > 0;
+}
+
 }  // namespace kvd::resp

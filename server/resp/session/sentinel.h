@@ -18,8 +18,11 @@ namespace kvd::resp {
 // Tells this node's subscribers to leave `from` for the master.
 void AnnounceSwitch(const MasterElection::Address& from, ServerState& server);
 
-// Whether libraries await a Sentinel's events on this channel or pattern. What clients publish is
-// not delivered there, or one could send the others to a master of its choice.
+// Whether libraries await a Sentinel's events on this channel or pattern.
 [[nodiscard]] bool IsSentinelChannel(std::string_view name, const Settings& settings);
+
+// Whether it is one of those that carry nothing that clients publish, because one client could
+// send the others to a master of its choice.
+[[nodiscard]] bool IsReservedChannel(std::string_view name, const Settings& settings);
 
 }  // namespace kvd::resp

@@ -50,9 +50,19 @@ security::AccessRequest AccessToChannel(std::string_view channel) {
   return {"subscribe to", RightsFor(kReads), channel};
 }
 
+security::AccessRequest AccessToChannels(const KeyRange& range) {
+  return {"subscribe to", RightsFor(kReads), std::nullopt, &range};
+}
+
 // Such a subscription gets nothing that clients publish, so it needs no right and no watch.
-bool IsSentinelTopic(TopicKind kind, std::string_view name, Backend& backend) {
-  return kind != TopicKind::kShardChannel && IsSentinelChannel(name, backend.settings());
+bool IsSentinelOnly(TopicKind kind, std::string_view name, const ServerContext& context) {
+  const Settings& settings = context.backend.settings();
+  if (kind == TopicKind::kShardChannel || !IsSentinelChannel(name, settings)) return false;
+  if (IsReservedChannel(name, settings)) return true;
+  if (kind == TopicKind::kChannel)
+    return !context.client.May(AccessToChannel(name), context.backend);
+  const KeyRange range = KeyRange::OfPrefix(name.substr(0, name.find('[')));
+  return !context.client.May(AccessToChannels(range), context.backend);
 }
 
 std::optional<Reply> RefuseChannelSize(std::string_view name, uint64_t longest) {
@@ -82,7 +92,7 @@ std::variant<Topic, Reply> MakeTopic(TopicKind kind, const std::string& name,
     return *std::move(error);
   }
   Topic topic{kind, name};
-  if (IsSentinelTopic(kind, name, backend)) return topic;
+  if (IsSentinelOnly(kind, name, context)) return topic;
   security::AccessRequest access = AccessToChannel(name);
   KeyRange range;
   if (kind == TopicKind::kPattern) {
@@ -90,8 +100,7 @@ std::variant<Topic, Reply> MakeTopic(TopicKind kind, const std::string& name,
     if (!pattern) return PatternTooLong();
     topic.pattern = std::make_shared<const Glob>(*std::move(pattern));
     range = KeyRange::OfPrefix(topic.pattern->prefix());
-    access.key.reset();
-    access.range = &range;
+    access = AccessToChannels(range);
   }
   if (IsKeyspaceTopic(topic)) {
     const KeyspaceEvents events(backend.settings().resp.keyspace_events, backend.databases());
@@ -173,7 +182,7 @@ Reply AddTopics(TopicKind kind, std::span<const std::string> names, const Scopes
     if (client.subscriptions.names[kind].insert(topic.name).second) {
       client.subscriptions.bytes += SubscriptionBytes(kind, topic.name);
     }
-    if (!IsSentinelTopic(kind, topic.name, context.backend)) audience.Add(client.id, topic);
+    if (!IsSentinelOnly(kind, topic.name, context)) audience.Add(client.id, topic);
     replies.items.push_back(Confirmation(kind, "subscribe", Reply::Bulk(topic.name), client));
   }
   return replies;
@@ -199,7 +208,7 @@ template <TopicKind kKind>
 void Subscribe(const Words& words, const ServerContext& context, Respond respond) {
   const auto names = std::span(words).subspan(1);
   const auto is_of_sentinel = [&](const std::string& name) {
-    return IsSentinelTopic(kKind, name, context.backend);
+    return IsSentinelOnly(kKind, name, context);
   };
   if (std::ranges::all_of(names, is_of_sentinel))
     return respond(AddTopics(kKind, names, {}, context));
@@ -299,7 +308,7 @@ void DeliverMessage(Session& session, const Topic& topic, const Message& message
                     Backend& backend) {
   const Client& client = session.dialogue().client();
   if (!client.subscriptions.names[topic.kind].contains(topic.name)) return;
-  if (IsSentinelTopic(topic.kind, message.channel, backend)) return;
+  if (!message.is_sharded && IsReservedChannel(message.channel, backend.settings())) return;
   if (client.May(AccessToChannel(message.key.empty() ? message.channel : message.key), backend)) {
     return PushMessage(session, topic, message);
   }

@@ -159,6 +159,18 @@ TEST_F(PubSubTest, EverybodyMayAwaitTheEventsOfASentinelAndNobodyCanForgeThem) {
   EXPECT_EQ(Heard(reader) + Heard(subscriber_), "");
 }
 
+TEST_F(PubSubTest, OtherChannelsOfASentinelCarryMessagesToThoseWhoMayReadThem) {
+  backend_.in_effect.resp.sentinel_name = "kvd";
+  Session& reader = ConnectReader();
+  EXPECT_THAT(Say(reader, "SUBSCRIBE +reboot\nPSUBSCRIBE [-+]reboot"), EndsWith(":2"));
+  Say(subscriber_, "SUBSCRIBE +reboot\nPSUBSCRIBE [-+]reboot");
+  EXPECT_EQ(Say("PUBLISH +reboot 1"), ":2");
+  EXPECT_EQ(Heard(subscriber_),
+            "*3 $7 message $7 +reboot $1 1 *4 $8 pmessage $10 [-+]reboot $7 +reboot $1 1");
+  EXPECT_EQ(Heard(reader), "");
+  EXPECT_EQ(reader.why_dropped(), "");
+}
+
 TEST_F(PubSubTest, PubSubCountsTheSubscribersOfOtherNodesWhileTheseRenewThem) {
   Audience there;
   Roster roster(backend_, there);
