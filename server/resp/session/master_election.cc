@@ -9,6 +9,7 @@ std::set<MasterElection::Address> MasterElection::Observe(const node::ClusterVie
                                                           const Self& self, Instant now) {
   NoteLinks(view, now);
   NotePeers(view);
+  is_isolated_ = self.shares_master && heard_ == 1 && view.nodes.size() > 1 && view.replication > 1;
   const bool is_stable = stable_at_ && now >= *stable_at_;
   own_.address = self.is_serving ? self.address : Address();
   former_masters_.insert(master_.address);
@@ -32,7 +33,6 @@ void MasterElection::NoteLinks(const node::ClusterView& view, Instant now) {
   };
   const size_t before = heard_;
   heard_ = static_cast<size_t>(std::ranges::count_if(view.nodes, is_heard));
-  is_isolated_ = heard_ == 1 && view.nodes.size() > 1 && view.replication > 1;
   if (2 * heard_ <= view.nodes.size()) {
     stable_at_.reset();
   } else if (heard_ == view.nodes.size()) {

@@ -55,7 +55,7 @@ class MasterElection {
   [[nodiscard]] const Candidates& peers() const { return peers_; }  // The other nodes that are up.
   [[nodiscard]] node::SentinelReport report() const;
 
-  // Whether this node needs others and hears none, so that clients should ask elsewhere.
+  // Whether this node shares a master with others and hears none, so clients should ask elsewhere.
   [[nodiscard]] bool is_isolated() const { return is_isolated_; }
 
  private:

@@ -191,6 +191,13 @@ TEST_F(SentinelTest, WithoutASharedMasterEachNodeOffersItselfForALostOne) {
   EXPECT_EQ(Heard(client), "*3 $7 message $14 +switch-master $11 kvd c 1 c 1");
 }
 
+TEST_F(SentinelTest, WithoutASharedMasterANodeThatHearsNobodyStillNamesItself) {
+  shares_master_ = false;
+  Session& client = Listener("PING");
+  MastersWithout({"ac", "bc"}, 1);
+  EXPECT_EQ(Say(client, "SENTINEL GET-MASTER-ADDR-BY-NAME kvd"), "*2 $1 c $1 1");
+}
+
 TEST_F(SentinelTest, NodeNamesItselfAsTheMasterOfItsName) {
   Session& client = Connect({.node_address = {"n1", 6379}});
   EXPECT_THAT(Say(client, "SENTINEL MASTERS"), HasSubstr("set resp.sentinel_name"));
