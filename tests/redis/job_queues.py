@@ -37,13 +37,14 @@ class Library(NamedTuple):
     counts: str  # The commands that count its unfinished jobs.
     at_risk: int = 0  # The jobs that a worker can have popped without a copy in another key.
     has_workers_killed: bool = False
+    shares_master: bool = False
 
 
 LIBRARIES = {
     "celery": Library(
         libraries.python,
         [MADE / "python/bin/python", "-B", CLIENTS / "python/queues/with_celery.py"],
-        "llen celery, hlen unacked", at_risk=1),
+        "llen celery, hlen unacked", at_risk=1, shares_master=True),
     "rq": Library(
         libraries.python, [MADE / "python/bin/python", "-B", CLIENTS / "python/queues/with_rq.py"],
         "llen rq:queue:default, llen rq:queue:default:intermediate, zcard rq:wip:default, "
@@ -53,7 +54,7 @@ LIBRARIES = {
         "llen queue:default, zcard schedule, zcard retry", at_risk=3),  # Two threads, one poller.
     "bullmq": Library(
         libraries.node, ["node", MADE / "node/queues/bullmq.js"],
-        "llen bull:jobs:wait, llen bull:jobs:active, zcard bull:jobs:delayed"),
+        "llen bull:jobs:wait, llen bull:jobs:active, zcard bull:jobs:delayed", shares_master=True),
     "asynq": Library(
         libraries.go, [MADE / "go/asynq"],
         "llen asynq:{default}:pending, llen asynq:{default}:active, "
