@@ -39,6 +39,9 @@ inline constexpr const char* kParticipant = "participant";
 // Beside kBusy, with the same value: the key is not stuck, but its queue is too long.
 inline constexpr const char* kQueue = "queue";
 
+// Beside kQueue, with the same value: the request has waited for a firm reservation.
+inline constexpr const char* kLargeWrite = "large_write";
+
 // A client's request for the values of distinct keys at one moment.
 struct AtomicRead {
   std::vector<std::string> keys;

@@ -101,6 +101,17 @@ Refusal QueueTooLong(const Request& request) {
   return refusal;
 }
 
+Refusal BehindLargeWrite(const Request& request) {
+  Refusal refusal = QueueTooLong(request);
+  refusal.metadata[kLargeWrite] = refusal.metadata.at(kBusy);
+  refusal.message = fmt::format(
+      "a large write of a Redis client has reserved key {}{} of partition {}; not {}; try again",
+      Quoted(KeyOf(request.operation)),
+      WritesOf(request.operation).size() > 1 ? " or another one" : "", request.partition.value,
+      request.would_write() ? "written" : "read");
+  return refusal;
+}
+
 Refusal GaveUp(const Context& context, const RoutingTable& routes, const Request& request) {
   if (request.is_scan()) return BehindOtherScans(context, request);
   const bool tried = request.stage == Stage::kForwarded || request.stage == Stage::kLog;

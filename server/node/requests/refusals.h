@@ -37,6 +37,9 @@ namespace kvd::node {
 // The request would still wait for its keys at its deadline.
 [[nodiscard]] Refusal QueueTooLong(const Request& request);
 
+// The same, because of a firm reservation.
+[[nodiscard]] Refusal BehindLargeWrite(const Request& request);
+
 // The error for a request that has reached its deadline.
 [[nodiscard]] Refusal GaveUp(const Context& context, const RoutingTable& routes,
                              const Request& request);

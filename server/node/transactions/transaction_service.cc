@@ -74,8 +74,11 @@ void TransactionService::Advance() {
 void TransactionService::RefuseLatecomers() {
   for (const auto& [partition, place] : shard_.locks.Latecomers()) {
     const Request& request = shard_.RequestOf(place.second);
+    const Claim* claim = shard_.locks.Find(partition, place);
+    const bool is_behind_firm = claim != nullptr && claim->is_behind_firm;
     shard_.locks.Remove(partition, place);
-    writes_.Refuse(place.second, request, QueueTooLong(request));
+    writes_.Refuse(place.second, request,
+                   is_behind_firm ? BehindLargeWrite(request) : QueueTooLong(request));
   }
 }
 

@@ -33,7 +33,8 @@ Round::Round(Context& context, Plan plan)
     : context_(context),
       backend_(context.backend),
       plan_(std::move(plan)),
-      give_up_at_(backend_.Now() + kRetryTimeout),
+      began_(backend_.Now()),
+      give_up_at_(began_ + kRetryTimeout),
       reader_(table_, context.cache),
       most_tasks_(plan_.tasks.size()) {
   if (plan_.is_hot && backend_.cluster().has_reservations) reader_.Reserve();
@@ -148,7 +149,11 @@ void Round::OnRefused(const Refusal& refusal) {
   const bool passes =
       refusal.reason == Reason::kOverloaded && refusal.retry_after &&
       (!refusal.metadata.contains(node::kBusy) || refusal.metadata.contains(node::kQueue));
-  if (passes && TryAgainAfter(*refusal.retry_after)) return;
+  if (passes) {
+    const Duration pause = *refusal.retry_after;
+    const bool is_shut_out = refusal.metadata.contains(node::kLargeWrite);
+    if (is_shut_out ? WaitForLargeWrite(pause) : TryAgainAfter(pause)) return;
+  }
   if (refusal.reason != Reason::kOutcomeUnknown) DiscardDrafts();
   report_.is_refused = true;
   AskAndForget(reader_.Release());

@@ -145,6 +145,7 @@ class Round : public std::enable_shared_from_this<Round> {
 
   // round_staging.cc
   void NoteLargeWrite(uint64_t bytes);
+  [[nodiscard]] bool WaitForLargeWrite(Duration pause);
   void KeepFirmReservation();
   void RenewFirmly(node::AtomicRead renewal);
   void SendOrStage(std::vector<node::KeyWrite> items);
@@ -158,6 +159,7 @@ class Round : public std::enable_shared_from_this<Round> {
   Context& context_;
   Backend& backend_;
   Plan plan_;
+  const Instant began_;
   Instant give_up_at_;
   Duration extra_time_ = {};  // What `give_up_at_` includes for a large write.
   KeyTable table_;

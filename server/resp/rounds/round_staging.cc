@@ -33,6 +33,16 @@ void Round::NoteLargeWrite(uint64_t bytes) {
   KeepFirmReservation();
 }
 
+// Another node's large write may take longer than kRetryTimeout, so this round's time begins anew.
+// A shared round ends instead, or clients that write other keys would wait too.
+bool Round::WaitForLargeWrite(Duration pause) {
+  constexpr Duration kLongestWait = std::chrono::minutes(2);
+  const Instant now = backend_.Now();
+  if (plan_.is_shared || now >= began_ + kLongestWait) return false;
+  give_up_at_ = now + kRetryTimeout + extra_time_;
+  return TryAgainAfter(pause);
+}
+
 // A round that waits for memory, or for the end of an outage, lets its reservation lapse.
 void Round::KeepFirmReservation() {
   constexpr Duration kInterval = std::chrono::milliseconds(150);

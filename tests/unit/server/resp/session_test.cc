@@ -129,6 +129,21 @@ TEST_F(SessionTest, ACommandThatALongQueueRefusesAsksAgain) {
   EXPECT_EQ(Say("APPEND k !"), ":1");
 }
 
+TEST_F(SessionTest, ACommandOutwaitsALargeWriteOfAnotherNodeButNotForEver) {
+  int seconds_left = 60;
+  backend_.before = [&](const node::Operation&) -> std::optional<Refusal> {
+    if (--seconds_left < 0) return std::nullopt;
+    backend_.Pass(std::chrono::seconds(1));
+    return Refusal{.reason = Reason::kOverloaded,
+                   .message = "no",
+                   .metadata = {{node::kBusy, "1"}, {node::kQueue, "1"}, {node::kLargeWrite, "1"}},
+                   .retry_after = std::chrono::milliseconds(50)};
+  };
+  EXPECT_EQ(Say("APPEND k !"), ":1");
+  seconds_left = 200;
+  EXPECT_THAT(Say("APPEND k !"), StartsWith("-TRYAGAIN"));
+}
+
 TEST_F(SessionTest, AHalfUpgradedClusterIsNotAskedToReserve) {
   backend_.has_reservations = false;
   Interfere("k", 1);

@@ -120,7 +120,8 @@ TEST_F(ReservationTest, AFirmOneHasOthersRefusedForAsLongAsItIsRenewed) {
     (void)Reserved(ReserveFirmly(read.reservation));
   }
   for (const CallId other : others) {
-    EXPECT_THAT(world_.OutcomeOf(other), HasSubstr("more transactions want key"));
+    EXPECT_THAT(world_.OutcomeOf(other), HasSubstr("a large write"));
+    EXPECT_TRUE(world_.RefusalOf(other).metadata.contains(kLargeWrite));
   }
   EXPECT_FALSE(Waits(ReadBoth()));
   ExpectWritten(Commit(both_, read));
