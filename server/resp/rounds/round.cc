@@ -83,6 +83,8 @@ void Round::OnConflict(std::string_view key) {
   constexpr uint32_t kLongestPauseInAttempts = 8;
   ++context_.counts.conflicts;
   report_.is_contended = true;
+  // A large write has outlasted an ordinary reservation, so any steady writer would starve it.
+  if (extra_time_ > Duration::zero() && reader_.reservation().stamp != 0) MakeFirm();
   if (backend_.cluster().has_reservations) reader_.Reserve();
   const Duration took = reader_.reserves() ? Duration::zero() : backend_.Now() - attempt_->began;
   const auto longest = took * std::min(conflicts_++, kLongestPauseInAttempts);
@@ -100,7 +102,7 @@ bool Round::MayGoOn() {
     return false;
   }
   const uint64_t page_bytes = table_.pages() != nullptr ? table_.pages()->footprint() : 0;
-  if (page_bytes >= node::kMaxReadBytes && (plan_.flags() & kWrites) != 0) NoteLargeWrite(bytes);
+  if (page_bytes >= node::kMaxReadBytes && (plan_.flags() & kWrites) != 0) AllowTimeFor(bytes);
   if (backend_.Now() >= give_up_at_) {
     OnRefused(TimedOut("the command kept finding new or changed keys"));
     return false;

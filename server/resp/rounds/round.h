@@ -144,7 +144,8 @@ class Round : public std::enable_shared_from_this<Round> {
   void OnCommitted(node::Result result);
 
   // round_staging.cc
-  void NoteLargeWrite(uint64_t bytes);
+  void AllowTimeFor(uint64_t bytes);
+  void MakeFirm();
   [[nodiscard]] bool WaitForLargeWrite(Duration pause);
   void KeepFirmReservation();
   void RenewFirmly(node::AtomicRead renewal);

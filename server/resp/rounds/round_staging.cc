@@ -23,11 +23,13 @@ Refusal StagingNeedsUpgrade(uint64_t max_bytes) {
 
 }  // namespace
 
-// Such a round outlasts an ordinary reservation, so any steady writer would starve it.
-void Round::NoteLargeWrite(uint64_t bytes) {
+void Round::AllowTimeFor(uint64_t bytes) {
   constexpr uint64_t kBytesPerSecond = uint64_t{1} << 20U;
   const Duration extra = std::chrono::seconds(static_cast<int64_t>(bytes / kBytesPerSecond));
   if (extra > extra_time_) give_up_at_ += extra - std::exchange(extra_time_, extra);
+}
+
+void Round::MakeFirm() {
   if (reader_.is_firm() || !backend_.cluster().has_staging) return;
   reader_.MakeFirm();
   KeepFirmReservation();
@@ -83,7 +85,8 @@ void Round::SendOrStage(std::vector<node::KeyWrite> items) {
     attempt_->drafts->Add(choice.item, std::exchange(attempt_->trees[choice.tree].writes, {}));
     bytes += choice.page_bytes;
   }
-  NoteLargeWrite(bytes);
+  AllowTimeFor(bytes);
+  MakeFirm();
   may_stage ? ReserveForDrafts() : BeginDrafts();
 }
 

@@ -398,6 +398,24 @@ TEST_F(StagingTest, AConflictAtTheCommitDiscardsTheDraftAndBeginsAgain) {
   EXPECT_EQ(Served("transact"), 2);
 }
 
+TEST_F(StagingTest, AWriterThatReadsMuchReservesFirmlyOnlyAfterAnOrdinaryReservationHasFailed) {
+  backend_.in_effect.max_commit_bytes = partition::Mutation::kMaxBytes;
+  for (int i = 0; i < 12; ++i) PushMegabytes(1);
+  Say("RPUSH l last");
+  bool is_firm = false;
+  Version of_another_node = 1'000'000;
+  backend_.before = [&](const node::Operation& operation) {
+    is_firm = is_firm || ReservesFirmly(operation);
+    if (std::holds_alternative<node::Command>(operation) && !is_firm) {
+      backend_.keys["l"].version = ++of_another_node;
+      backend_.Pass(std::chrono::seconds(2));
+    }
+    return std::nullopt;
+  };
+  EXPECT_EQ(Say("LINSERT l AFTER last new"), ":114");
+  EXPECT_EQ(commons_.scheduler.counts().conflicts, 2U);
+}
+
 TEST_F(StagingTest, AHalfUpgradedClusterSaysWhatItLacksAndStillCopies) {
   EXPECT_EQ(PushMany(), ":200");
   backend_.has_staging = false;
