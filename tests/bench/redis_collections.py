@@ -177,7 +177,9 @@ class Bench(contextlib.ExitStack):
         waits: list[float] = []
         while not moving.done():
             sent = time.monotonic()
-            refused += isinstance(due_jobs.push(producer), Error)
+            if isinstance(reply := due_jobs.push(producer), Error):
+                refused += 1
+                print(f"a push got {reply.line}")
             waits.append(time.monotonic() - sent)
         if moving.result() != jobs:
             sys.exit(f"the jobs did not move: {str(moving.result())[:300]}")

@@ -148,9 +148,9 @@ void Round::DropAttempt() {
 }
 
 void Round::OnRefused(const Refusal& refusal) {
-  const bool passes =
-      refusal.reason == Reason::kOverloaded && refusal.retry_after &&
-      (!refusal.metadata.contains(node::kBusy) || refusal.metadata.contains(node::kQueue));
+  const bool passes = refusal.reason == Reason::kOverloaded && refusal.retry_after &&
+                      (!refusal.metadata.contains(node::kBusy) ||
+                       refusal.metadata.contains(node::kQueue) || has_met_large_write_);
   if (passes) {
     const Duration pause = *refusal.retry_after;
     const bool is_shut_out = refusal.metadata.contains(node::kLargeWrite);

@@ -175,6 +175,7 @@ class Round : public std::enable_shared_from_this<Round> {
   uint32_t drafted_attempts_ = 0;
   Instant renewed_at_;
   bool is_slow_ = false;
+  bool has_met_large_write_ = false;  // Whose commit may then lock the keys for long.
   Report report_;
   std::vector<std::string_view> reads_;  // A retry also reads the keys that were found so far.
   RoundPhase phase_ = RoundPhase::kExecuting;

@@ -41,6 +41,7 @@ bool Round::WaitForLargeWrite(Duration pause) {
   constexpr Duration kLongestWait = std::chrono::minutes(2);
   const Instant now = backend_.Now();
   if (plan_.is_shared || now >= began_ + kLongestWait) return false;
+  has_met_large_write_ = true;
   give_up_at_ = now + kRetryTimeout + extra_time_;
   return TryAgainAfter(pause);
 }

@@ -144,6 +144,22 @@ TEST_F(SessionTest, ACommandOutwaitsALargeWriteOfAnotherNodeButNotForEver) {
   EXPECT_THAT(Say("APPEND k !"), StartsWith("-TRYAGAIN"));
 }
 
+TEST_F(SessionTest, ACommandThatHasWaitedForALargeWriteAlsoOutwaitsItsLocks) {
+  backend_.before = [this](const node::Operation&) -> std::optional<Refusal> {
+    if (backend_.served.size() > 3) return std::nullopt;
+    Refusal locked{.reason = Reason::kOverloaded,
+                   .message = "no",
+                   .metadata = {{node::kBusy, "1"}},
+                   .retry_after = std::chrono::milliseconds(50)};
+    if (backend_.served.size() == 1) {
+      locked.metadata[node::kQueue] = "1";
+      locked.metadata[node::kLargeWrite] = "1";
+    }
+    return locked;
+  };
+  EXPECT_EQ(Say("APPEND k !"), ":1");
+}
+
 TEST_F(SessionTest, AHalfUpgradedClusterIsNotAskedToReserve) {
   backend_.has_reservations = false;
   Interfere("k", 1);
