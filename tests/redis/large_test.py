@@ -149,7 +149,7 @@ class ManyBytesTest(LargeCase):
 
 class BusyQueueTest(LargeCase):
     NODES = ("n1", "n2", "n3")
-    SETTINGS = "resp: { script_time: 5s }\ntimeouts: { request: 20s }"
+    SETTINGS = "resp: { script_time: 5s }"
 
     @contextlib.contextmanager
     def producer(self):
