@@ -33,14 +33,14 @@ kvd_module(client/kvctl
           status/outlook.cc status/partition_list.cc status/render_ring.cc status/render_status.cc
           status/render_top.cc status/verify_report.cc
           term/console.cc term/escape.cc term/interrupt.cc term/layout.cc term/typed_bytes.cc
-          transfer/backup_source.cc transfer/cluster_clock.cc transfer/commands_backup.cc
-          transfer/commands_export.cc transfer/commands_import.cc transfer/commands_restore.cc
-          transfer/export_file.cc transfer/export_format.cc transfer/import_writer.cc
-          transfer/render_backup.cc transfer/restore_writer.cc transfer/collection_writer.cc
-          transfer/export_collections.cc transfer/backup_cut.cc transfer/backup_plan.cc
-          transfer/backup_run.cc transfer/backup_access.cc transfer/restore_comparer.cc
-          transfer/restore_consent.cc transfer/restore_difference.cc transfer/restore_request.cc
-          transfer/restore_source.cc
+          transfer/cluster_clock.cc transfer/collection_writer.cc transfer/commands_export.cc
+          transfer/commands_import.cc transfer/export_collections.cc transfer/export_file.cc
+          transfer/export_format.cc transfer/import_writer.cc
+          backup/backup_access.cc backup/backup_cut.cc backup/backup_plan.cc backup/backup_run.cc
+          backup/backup_source.cc backup/commands_backup.cc backup/commands_restore.cc
+          backup/render_backup.cc backup/restore_comparer.cc backup/restore_consent.cc
+          backup/restore_difference.cc backup/restore_request.cc backup/restore_source.cc
+          backup/restore_writer.cc
           watch/commands_watch.cc watch/event_command.cc watch/outage_notes.cc
           watch/patient_watch.cc watch/render_event.cc watch/resume_file.cc watch/state_file.cc
           watch/told_keys.cc watch/wait_for_key.cc

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/kvctl/access/commands.h"
+#include "client/kvctl/backup/commands.h"
 #include "client/kvctl/bench/commands.h"
 #include "client/kvctl/cert/commands.h"
 #include "client/kvctl/cli/arguments.h"

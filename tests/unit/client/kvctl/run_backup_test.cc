@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "client/kvctl/transfer/backup_cut.h"
-#include "client/kvctl/transfer/backup_plan.h"
+#include "client/kvctl/backup/backup_cut.h"
+#include "client/kvctl/backup/backup_plan.h"
 #include "tests/support/eventually.h"
 #include "tests/support/files.h"
 #include "tests/support/reserved_port.h"

@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "client/backup/copy.h"
-#include "client/kvctl/transfer/backup_run.h"
+#include "client/kvctl/backup/backup_run.h"
 #include "client/partition_reader.h"
 
 namespace kvd::kvctl {

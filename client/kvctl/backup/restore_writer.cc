@@ -1,4 +1,4 @@
-#include "client/kvctl/transfer/restore_writer.h"
+#include "client/kvctl/backup/restore_writer.h"
 
 #include <fmt/format.h>
 

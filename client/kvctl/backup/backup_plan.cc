@@ -1,4 +1,4 @@
-#include "client/kvctl/transfer/backup_plan.h"
+#include "client/kvctl/backup/backup_plan.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "client/kvctl/transfer/restore_comparer.h"
+#include "client/kvctl/backup/restore_comparer.h"
 
 #include <future>
 #include <utility>

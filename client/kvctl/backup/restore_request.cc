@@ -1,4 +1,4 @@
-#include "client/kvctl/transfer/restore_request.h"
+#include "client/kvctl/backup/restore_request.h"
 
 #include <fmt/format.h>
 

@@ -11,9 +11,9 @@
 #include "client/backup/read.h"
 #include "client/backup/restore_plan.h"
 #include "client/backup/stream.h"
+#include "client/kvctl/backup/restore_request.h"
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/session.h"
-#include "client/kvctl/transfer/restore_request.h"
 
 namespace kvd::kvctl {
 

@@ -1,4 +1,4 @@
-#include "client/kvctl/transfer/backup_source.h"
+#include "client/kvctl/backup/backup_source.h"
 
 #include <fmt/format.h>
 
@@ -6,8 +6,8 @@
 #include <thread>
 #include <utility>
 
+#include "client/kvctl/backup/backup_plan.h"
 #include "client/kvctl/cli/render_entry.h"
-#include "client/kvctl/transfer/backup_plan.h"
 #include "client/parts.h"
 #include "config/units.h"
 

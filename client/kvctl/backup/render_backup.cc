@@ -1,4 +1,4 @@
-#include "client/kvctl/transfer/render_backup.h"
+#include "client/kvctl/backup/render_backup.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -1,4 +1,4 @@
-#include "client/kvctl/transfer/restore_consent.h"
+#include "client/kvctl/backup/restore_consent.h"
 
 #include <fmt/format.h>
 

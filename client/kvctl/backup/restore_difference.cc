@@ -1,4 +1,4 @@
-#include "client/kvctl/transfer/restore_difference.h"
+#include "client/kvctl/backup/restore_difference.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "client/kvctl/transfer/backup_access.h"
+#include "client/kvctl/backup/backup_access.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "client/kvctl/transfer/backup_cut.h"
+#include "client/kvctl/backup/backup_cut.h"
 
 #include <limits>
 #include <utility>

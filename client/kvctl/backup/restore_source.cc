@@ -1,4 +1,4 @@
-#include "client/kvctl/transfer/restore_source.h"
+#include "client/kvctl/backup/restore_source.h"
 
 #include <fmt/format.h>
 
@@ -6,11 +6,11 @@
 #include <vector>
 
 #include "client/backup/order.h"
+#include "client/kvctl/backup/commands.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/ttl.h"
 #include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/keys/other_databases.h"
-#include "client/kvctl/transfer/commands.h"
 #include "common/reserved_keys.h"
 #include "common/text.h"
 

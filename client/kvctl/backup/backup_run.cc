@@ -1,4 +1,4 @@
-#include "client/kvctl/transfer/backup_run.h"
+#include "client/kvctl/backup/backup_run.h"
 
 #include <fmt/format.h>
 

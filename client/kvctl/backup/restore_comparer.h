@@ -11,10 +11,10 @@
 
 #include "client/backup/key_index.h"
 #include "client/backup/restore_scope.h"
+#include "client/kvctl/backup/restore_difference.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/transfer/cluster_clock.h"
-#include "client/kvctl/transfer/restore_difference.h"
 
 namespace kvd::kvctl {
 

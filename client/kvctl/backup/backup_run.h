@@ -12,9 +12,9 @@
 
 #include "absl/synchronization/mutex.h"
 #include "client/backup/format.h"
+#include "client/kvctl/backup/backup_cut.h"
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/keys/bulk.h"
-#include "client/kvctl/transfer/backup_cut.h"
 
 namespace kvd::kvctl {
 

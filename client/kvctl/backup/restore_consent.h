@@ -8,12 +8,12 @@
 #include <vector>
 
 #include "client/answers.h"
+#include "client/kvctl/backup/restore_difference.h"
+#include "client/kvctl/backup/restore_request.h"
+#include "client/kvctl/backup/restore_source.h"
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
-#include "client/kvctl/transfer/restore_difference.h"
-#include "client/kvctl/transfer/restore_request.h"
-#include "client/kvctl/transfer/restore_source.h"
 
 namespace kvd::kvctl {
 

@@ -1,0 +1,35 @@
+// The commands backup and restore, and what they share.
+//
+// Threading: confined to the main thread.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "client/answers.h"
+#include "client/backup/stream.h"
+#include "client/kvctl/cli/command_line.h"
+#include "client/kvctl/cli/grammar.h"
+#include "client/kvctl/cli/result.h"
+#include "client/kvctl/cli/session.h"
+
+namespace kvd::kvctl {
+
+[[nodiscard]] CommandSpec BackupCommand();
+[[nodiscard]] CommandSpec RestoreCommand();
+
+// Checks the last argument, DIR or -, of a command that reads a backup.
+Result<> CheckBackupInput(Session& session, const CommandLine& line);
+
+[[nodiscard]] backup::StreamReader StreamOfInput(Session& session);
+
+struct ReachedCluster {
+  client::ClusterStatus status;
+  uint32_t feature_level = 0;
+};
+
+// Returns the status of a founded cluster, and adds all its nodes to the session's endpoints.
+// REQUIRES: the session is connected.
+Result<ReachedCluster> ReachAllNodes(Session& session);
+
+}  // namespace kvd::kvctl
