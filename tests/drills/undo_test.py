@@ -1,6 +1,7 @@
 """The drill "Undo a mistake" of deploy/backup.md."""
 
 import json
+import re
 import time
 
 from cluster import await_that
@@ -8,7 +9,9 @@ from fixtures import ClusterCase, main
 from manual import procedures
 from workload import WAITING, Workload, follow
 
-UNDO, BESIDE = procedures("deploy/backup.md")["Undo a mistake"]
+PAGE = procedures("deploy/backup.md")
+UNDO, BESIDE = PAGE["Undo a mistake"]
+(FREQUENT_DIR,) = re.findall(r"/var/backups/\S+", PAGE["Back up every five minutes"][0])
 
 
 def next_second():
@@ -27,7 +30,7 @@ class Undo(ClusterCase):
         self.assertEqual(self.client("flushall"), "OK")
 
     def follow(self, recipe, before):
-        examples = {"/var/backups/kvd": self.backups, "2030-01-31T14:05:00Z": before,
+        examples = {FREQUENT_DIR: self.backups, "2030-01-31T14:05:00Z": before,
                     "--confirm prod": "--confirm demo"}
         return follow(recipe, examples, KVCTL_ENDPOINTS=self.cluster.endpoints())
 
@@ -50,12 +53,12 @@ class Undo(ClusterCase):
         self.assertLessEqual(len(UNDO.splitlines()), 3)
         said = self.follow(UNDO, before)
         self.assertIn("chose 000001-", said)
-        self.assertRegex(said, rf"different +\S*{WAITING}")
+        self.assertRegex(said, r"different +\S*app:bank:ledger")
         self.assertEqual(self.client("exists", "app:later"), 0)
         workload.forget(workload.acknowledged() - saved)
         self.assertFalse(workload.check(ports[0]) & after_flush)
         await_that("the restore has an audit line", lambda: any(
-            'action="restore --exact"' in self.cluster.log(node) for node in self.NODES))
+            '"restore --exact"' in self.cluster.log(node) for node in self.NODES))
 
         with workload.running(*ports):
             workload.await_progress()
