@@ -58,7 +58,8 @@ class Creation {
   StatusOr<Created> Run() {
     KVD_RETURN_IF_ERROR(FindBases());
     Status copied = CopyAll();
-    while (copied.code() == kStartOver) copied = CopyAll();
+    while (copied.code() == kStartOver || (copied.ok() && WidenCheckIfDamaged()))
+      copied = CopyAll();
     const absl::MutexLock lock(&mu_);
     if (!copied.ok()) {
       if (copied_ != resumed_) CheckpointLocked().IgnoreError();
@@ -131,6 +132,12 @@ class Creation {
     return folder_.PinUntil(latest_.id, manifest_.started_at + kPinAfterLossMillis);
   }
 
+  // A folder with one damaged file may have more. Returns whether another pass must look for them.
+  bool WidenCheckIfDamaged() {
+    const absl::MutexLock lock(&mu_);
+    return !created_.damage.ok() && !std::exchange(checks_all_, true);
+  }
+
   Status CopyAll() {
     KVD_RETURN_IF_ERROR(BeginPass());
     std::vector<std::future<void>> others;
@@ -191,7 +198,7 @@ class Creation {
   // Also after the clock has gone back.
   [[nodiscard]] bool IsCheckDue(uint32_t partition, const PartitionRecord& record) const {
     const UnixMillis now = manifest_.started_at;
-    return !is_frequent_ || record.checked_at == 0 || now < record.checked_at ||
+    return checks_all_ || record.checked_at == 0 || now < record.checked_at ||
            now - record.checked_at >= CheckIntervalOf(partition);
   }
 
@@ -361,6 +368,7 @@ class Creation {
   std::vector<PartitionRecord> resumed_;      // The checkpoint of an earlier run.
   std::vector<PartitionRecord> interrupted_;  // `copied_` at the start of this pass.
   std::stop_source stop_;
+  bool checks_all_ = !is_frequent_;
 
   absl::Mutex mu_;  // Also held for each write to the folder.
   PieceWriter pieces_ ABSL_GUARDED_BY(mu_){folder_};

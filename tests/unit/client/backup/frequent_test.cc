@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <map>
 #include <string>
 #include <tuple>
@@ -184,6 +185,15 @@ TEST_F(FrequentBackupTest, ARottenPieceIsReplacedWithinADayAndAtOnceByAnOrdinary
   rot(checked);
   cadence_ = Cadence::kOrdinary;
   EXPECT_TRUE(IsDamage(BackUpAfter().damage));
+  EXPECT_EQ(Read().value(), source_.contents());
+}
+
+TEST_F(FrequentBackupTest, AfterOneDamagedFileAllPartitionsAreChecked) {
+  Fill(40);
+  const Created first = BackUp();
+  testing::WriteWholeFile(Folder(path_).PathOf(FirstListOf(first).pieces[0].digest), "rot");
+  std::filesystem::remove(Folder(path_).PathOf(first.backup.manifest.partitions[1].key_lists[0]));
+  EXPECT_EQ(BackUpAfter().reread_partitions, 2U);
   EXPECT_EQ(Read().value(), source_.contents());
 }
 
