@@ -114,6 +114,8 @@ Swarm SwarmFor(const RunOptions& options, Random& random) {
   if (HasRedis(options)) {
     // These actors expect only their own keys, and the first release has no Redis port.
     swarm.watches = swarm.transacts = swarm.has_parts = swarm.begins_old = false;
+    // A put-back is tried until it succeeds, so its draft must outlast a slow write.
+    if (swarm.stages_parts) swarm.draft_ms = std::max<uint64_t>(swarm.draft_ms, 1600);
     // Some outages have to last longer than a round waits for its commit.
     if (options.seed % 3 == 0) {
       swarm.safety_phase *= 2;
