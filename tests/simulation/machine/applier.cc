@@ -55,6 +55,14 @@ void Applier::FlushLater() {
   });
 }
 
+void Applier::ReportFlushed() {
+  owes_flush_report_ = busy_;
+  if (busy_) return;
+  auto flushed = FindFlushed();
+  if (!flushed.ok()) return callbacks_.on_fatal(flushed.status());
+  callbacks_.report_flushed(*std::move(flushed));
+}
+
 void Applier::Do(node::DiskJobs jobs) {
   std::erase_if(jobs.reads, [this](const node::ReadJob& job) { return StartLookUp(job); });
   std::erase_if(jobs.part_reads, [this](const node::PartsJob& job) { return StartLookUp(job); });
@@ -108,6 +116,7 @@ void Applier::Run() {
                 callbacks_.on_done(now);
                 ReportWhenDurable(after_flush);
                 busy_ = false;
+                if (owes_flush_report_) ReportFlushed();
                 Start();
               });
 }

@@ -28,6 +28,7 @@ class Applier final : private driver::DiskWorker {
   struct Callbacks {
     std::function<void(const driver::Reports&)> on_done;
     std::function<void()> on_flushed;
+    std::function<void(std::vector<driver::Flushed>)> report_flushed;
     std::function<void(const Status&)> on_fatal;
 
     std::function<Instant()> now;
@@ -43,7 +44,9 @@ class Applier final : private driver::DiskWorker {
 
   // Flushes the store at intervals from now on. One applier does that for all shards.
   void FlushLater();
-  using DiskWorker::FindFlushed;
+
+  // Reports what is durable of this shard, but never ahead of the report that it was applied.
+  void ReportFlushed();
 
   // The result of a read job, if the value happens to be in memory.
   [[nodiscard]] std::optional<Value> Peek(const node::ReadJob& job);
@@ -74,6 +77,7 @@ class Applier final : private driver::DiskWorker {
   driver::Prefetcher prefetcher_;
   bool has_prefetched_ = false;
   bool flush_due_ = false;
+  bool owes_flush_report_ = false;
   bool busy_ = false;
   std::map<std::pair<PartitionId, std::string>, Value> read_before_;  // For Sabotage::kReadStale.
   std::map<partition::StreamId, partition::ChunkContents::End> lacking_;  // kSendStaleSnapshot.

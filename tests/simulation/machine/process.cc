@@ -134,7 +134,13 @@ void Process::StartThreads() {
   const auto fatal = std::bind_front(&Process::Fatal, this);
   writer_ =
       std::make_unique<LogWriter>(around_, life_, disk_, LogWriter::Callbacks{deliver, fatal});
-  const Applier::Callbacks callbacks{deliver, std::bind_front(&Process::NoteFlushed, this), fatal,
+  const auto on_flushed = [this] {
+    for (const auto& applier : appliers_) applier->ReportFlushed();
+  };
+  const Applier::Callbacks callbacks{deliver,
+                                     on_flushed,
+                                     std::bind_front(&Process::NoteFlushed, this),
+                                     fatal,
                                      std::bind_front(&Process::Now, this),
                                      std::bind_front(&Process::NoteApplied, this)};
   for (partition::StateMachines& machines : machines_) {
@@ -185,13 +191,7 @@ void Process::NoteInstalled(PartitionId partition) {
   if (digest.ok()) around_.truth.Digest(name_, partition, index, *digest);
 }
 
-void Process::NoteFlushed() {
-  std::vector<driver::Flushed> flushed;
-  for (const auto& applier : appliers_) {
-    const auto found = applier->FindFlushed();
-    if (!found.ok()) return Fatal(found.status());
-    flushed.insert(flushed.end(), found->begin(), found->end());
-  }
+void Process::NoteFlushed(std::vector<driver::Flushed> flushed) {
   for (auto& [partition, through, log_bytes] : flushed) {
     around_.consensus.Flushed(options_.host, partition, through);
     if (around_.sabotage == Sabotage::kTruncateUnflushed) through += 10;

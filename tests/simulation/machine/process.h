@@ -145,7 +145,7 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
   [[nodiscard]] node::Node::Options NodeOptions();
   void NoteApplied(const partition::ApplyJob& job, const partition::Applied& applied);
   void NoteInstalled(PartitionId partition);
-  void NoteFlushed();
+  void NoteFlushed(std::vector<driver::Flushed> flushed);
   void MeasureDisk();
 
   void OnFrameForAnyone(NodeId peer, node::Frame frame);
