@@ -13,8 +13,8 @@ constexpr std::string_view kSample =
 # ten. Durations are written as 250ms, 5s, 10m, 2h or 7d.
 version: 1                       # The version of this file's format.
 
-cluster:                         # These keys are the same on all nodes, and fixed when the cluster
-                                 # is founded.
+cluster:                         # These keys are the same on all nodes, and take effect when the
+                                 # cluster is founded.
   name: demo                     # An example. A name has 1 to 32 of a-z, 0-9 and -.
   # id: "6f1c2a9e-0b1d-4c3e-8f5a-112233445566"
                                  # With the id of a founded cluster, a node joins that cluster and
