@@ -146,12 +146,12 @@ def measure_expiry(stage: Stage, keys: int, rounds: int) -> None:
 
 
 def main() -> None:
-    works = {"import": (measure_import, 150_000), "expiry": (measure_expiry, 1_200_000)}
+    works = {"import": (measure_import, 150_000), "expiry": (measure_expiry, 1_600_000)}
     parser = argparse.ArgumentParser(prog="tests/bench/quiet", description=__doc__)
     parser.add_argument("work", choices=works)
     parser.add_argument("folders", type=Path, nargs="*", metavar="FOLDER", help="has kvd and kvctl",
                         default=[Path(os.environ.get("KVD_BUILD", ROOT / "build/release/bin"))])
-    parser.add_argument("--keys", type=int, help="default 150000 to import, 1200000 to expire")
+    parser.add_argument("--keys", type=int, help="default 150000 to import, 1600000 to expire")
     parser.add_argument("--rounds", type=int, default=3, help="default 3")
     arguments = parser.parse_args()
     measure, default_keys = works[arguments.work]
