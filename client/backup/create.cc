@@ -31,8 +31,8 @@ size_t MaxPiecesPerKeyList(uint32_t partition) {
 constexpr UnixMillis kMillisPerHour = 3'600'000;
 constexpr UnixMillis kPinAfterLossMillis = kMillisPerHour * 24 * 7;
 
-// An ordinary backup reports no loss if its predecessor has fewer keys.
-constexpr uint64_t kKeysWorthAWarning = 100;
+// An ordinary backup pins no predecessor with fewer keys.
+constexpr uint64_t kKeysWorthAPin = 100;
 
 // Between 12 and 23 hours, so that no single frequent backup checks all partitions.
 UnixMillis CheckIntervalOf(uint32_t partition) {
@@ -122,13 +122,11 @@ class Creation {
   // Comes before the manifest, so that no prune sees the new backup without the pin.
   Status PinIfKeysAreLostLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     const uint64_t before = latest_.manifest.keys();
-    const bool pins = is_frequent_ || latest_.manifest.is_frequent();
-    if (before < (pins ? 1 : kKeysWorthAWarning) || manifest_.keys() > before / 2) {
+    if (before < (is_frequent_ ? 1 : kKeysWorthAPin) || manifest_.keys() > before / 2) {
       return OkStatus();
     }
     created_.before_loss = latest_;
-    if (!pins || (latest_.id.is_pinned && !folder_.EndOfPin(latest_.id))) return OkStatus();
-    created_.before_loss->id.is_pinned = true;
+    if (latest_.id.is_pinned && !folder_.EndOfPin(latest_.id)) return OkStatus();
     return folder_.PinUntil(latest_.id, manifest_.started_at + kPinAfterLossMillis);
   }
 

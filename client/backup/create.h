@@ -30,8 +30,7 @@ struct Created {
   uint32_t reread_partitions = 0;   // Partitions whose earlier copy could not be used.
   Status damage{};                  // The error of the first unusable file; OK: none.
   uint32_t skipped_partitions = 0;
-  // The previous backup, if this one has lost half of its keys. If either is frequent, it is
-  // pinned for at least a week.
+  // The previous backup, if this one has lost half of its keys. It is pinned for at least a week.
   std::optional<Backup> before_loss{};
 };
 

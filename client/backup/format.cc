@@ -136,8 +136,9 @@ void PutKeyList(const KeyList& list, ByteWriter& out) {
 }
 
 uint32_t OldestFormatFor(const Manifest& manifest) {
+  const auto is_frequent = [](const PartitionRecord& each) { return each.checked_at != 0; };
   const auto has_parts = [](const PartitionRecord& each) { return each.parts != 0; };
-  if (manifest.is_frequent()) return kFormatOfDifferences;
+  if (std::ranges::any_of(manifest.partitions, is_frequent)) return kFormatOfDifferences;
   if (std::ranges::any_of(manifest.partitions, has_parts)) return kFormatOfParts;
   return manifest.is_one_moment ? kFormatOfOneMoment : kFirstFormat;
 }
@@ -147,10 +148,6 @@ uint32_t OldestFormatFor(const Manifest& manifest) {
 void PartitionRecord::Count(const ListedKey& key) {
   ++(key.part ? parts : keys);
   bytes += (key.part ? 0 : key.key.size()) + key.value_bytes;
-}
-
-bool Manifest::is_frequent() const {
-  return std::ranges::any_of(partitions, [](const auto& each) { return each.checked_at != 0; });
 }
 
 uint64_t Manifest::keys() const {

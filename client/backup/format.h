@@ -72,7 +72,6 @@ struct Manifest {
   std::optional<AccessRecord> access{};
 
   [[nodiscard]] bool is_complete() const { return partitions.size() == partition_count; }
-  [[nodiscard]] bool is_frequent() const;
   [[nodiscard]] uint64_t keys() const;
   [[nodiscard]] uint64_t bytes() const;
   [[nodiscard]] Index highest_index() const;

@@ -166,13 +166,11 @@ Result<> ReportCreated(Session& session, const CommandLine& line, const backup::
                      "; the new backup is whole, check the others with kvctl backup verify");
   }
   if (const auto& before = created.before_loss) {
-    const std::string_view fate = before->id.is_pinned ? "is pinned for at least a week"
-                                                       : "prune may remove unless you pin it";
     session.Warn("KEYS_LOST",
-                 fmt::format("the number of keys fell from {} to {}; if that was a mistake, "
-                             "restore the backup {}, which {}",
+                 fmt::format("the number of keys fell from {} to {}, so the backup {} is pinned "
+                             "for at least a week; restore it if that was a mistake",
                              before->manifest.keys(), created.backup.manifest.keys(),
-                             Visible(before->id.name), fate));
+                             Visible(before->id.name)));
   }
   const std::string& prefix = created.backup.manifest.series.prefix;
   WarnIfDatabaseIsLeftOut(session, line, prefix);
@@ -410,8 +408,8 @@ CommandSpec BackupCommand() {
           "Without one, each partition has its own moment. A batch is never split. After an\n"
           "interruption, run it again. It needs the right to read the whole prefix, and a\n"
           "cut all keys. - is a pipe. --frequent takes a cut, skips unchanged partitions,\n"
-          "and checks reused files only daily. If half of the keys are gone, it pins the\n"
-          "previous backup for a week.\n"
+          "and checks reused files only daily. A backup that has lost half of the keys pins\n"
+          "the one before it for a week.\n"
           "\n"
           "The others need no cluster. verify names every damaged file: rc 11. prune keeps\n"
           "the latest N backups of each cluster and prefix, those of any --keep-*, and\n"

@@ -231,19 +231,6 @@ TEST_F(FrequentBackupTest, TheBackupBeforeALossOfHalfTheKeysStaysForAWeek) {
   EXPECT_EQ(PruneBy(keep).value().kept, 1U);
 }
 
-TEST_F(FrequentBackupTest, AnOrdinaryBackupPinsOnlyAFrequentOne) {
-  for (const Cadence first : {Cadence::kOrdinary, Cadence::kFrequent}) {
-    const bool pins = first == Cadence::kFrequent;
-    cadence_ = first;
-    Fill(100, 10);
-    BackUpAfter();
-    source_.entries.clear();
-    cadence_ = Cadence::kOrdinary;
-    EXPECT_EQ(BackUpAfter().before_loss.value().id.is_pinned, pins);
-    EXPECT_EQ(PruneTo(1).value().kept, pins ? 2U : 1U);
-  }
-}
-
 TEST_F(FrequentBackupTest, ALossDoesNotShortenTheOperatorsPin) {
   Fill(4);
   const ManifestId pinned = BackUp().backup.id;
