@@ -141,6 +141,7 @@ void Node::OnShardMessage(ShardMessage message, Instant now) {
     parts.OnTopology(now);
   }
   parts.damage.OnShardMessage(message);
+  parts.renewal.OnShardMessage(message);
   parts.retention.OnShardMessage(message);
   parts.scans.OnShardMessage(message);
   for (PollOrder& order : message.poll_orders) parts.requests.AskForWatch(std::move(order));

@@ -226,6 +226,7 @@ void NodeParts::Beat(Instant now) {
   lifecycle.Inquire(now);
   membership.SeekSilent(now);
   checks.ForgetOld();
+  renewal.ReportLeaders(*replicas);
   if (renewal.HasWork()) renewal.Tend(ViewCluster(now));
 }
 

@@ -138,6 +138,7 @@ struct ShardMessage {
   std::optional<std::pair<uint32_t, uint64_t>> retained = {};  // A shard, and its retained bytes.
   std::vector<ChunkWritten> paced_chunks = {};                 // For SnapshotReceiver::Pace().
   std::vector<SnapshotTurn> snapshot_turns = {};
+  std::map<PartitionId, std::optional<NodeId>> leaders = {};  // For the RenewalPlanner.
 };
 
 using CallAnswer = std::pair<CallId, Answer>;

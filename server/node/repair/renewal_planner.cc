@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "server/node/core/settings.h"
+#include "server/node/core/shard.h"
 #include "server/partition/rules.h"
 
 namespace kvd::node {
@@ -41,6 +42,22 @@ std::string NameOfGroup(PartitionId partition) {
 void RenewalPlanner::OnReport(NodeId from, const CheckReport& report) {
   if (report.id != run_.id || !report.is_done) return;
   run_.is_sound[from][report.partition] = report.digest.has_value();
+}
+
+void RenewalPlanner::ReportLeaders(const Replicas& replicas) {
+  if (!damage_.is_found() || !context_.topology->AwaitsRenewalOf(context_.self)) {
+    return leaders_.clear();
+  }
+  auto& leaders =
+      context_.shard.is_first() ? leaders_ : effects_.shard_messages[kFirstShard].leaders;
+  for (const auto& [partition, replica] : replicas.all()) {
+    const auto leader = replica.raft().leader();
+    leaders[partition] = leader ? std::optional(leader->node) : std::nullopt;
+  }
+}
+
+void RenewalPlanner::OnShardMessage(const ShardMessage& message) {
+  for (const auto& [partition, leader] : message.leaders) leaders_[partition] = leader;
 }
 
 bool RenewalPlanner::HasWork() const {
@@ -126,19 +143,25 @@ std::string RenewalPlanner::VerifyOthers(PartitionId partition) {
   if (std::erase(others, context_.self) == 0) return {};
   if (others.size() + 1 < kReplicasToRenew) return NameOfGroup(partition) + " needs its vote";
   std::string obstacle;
-  bool has_sound = false;
+  size_t sound = 0;
+  bool is_leader_sound = false;
   for (const NodeId node : others) {
     const std::map<PartitionId, bool>& is_sound = run_.is_sound[node];
     if (!is_sound.contains(partition)) {
       checks_.Send(node, {CheckOrder::Kind::kRead, partition, run_.id, run_.id});
       obstacle =
           fmt::format("{} has yet to verify {}", context_.NameOf(node), NameOfGroup(partition));
-    } else if (is_sound.at(partition)) {
-      has_sound = has_sound || peers_->SoundnessOf(node, partition) == Soundness::kSound;
+    } else if (is_sound.at(partition) &&
+               peers_->SoundnessOf(node, partition) == Soundness::kSound) {
+      ++sound;
+      is_leader_sound = is_leader_sound || leaders_[partition] == node;
     }
   }
-  if (has_sound || !obstacle.empty()) return obstacle;
-  return NameOfGroup(partition) + " has no sound replica on another node";
+  if (!obstacle.empty()) return obstacle;
+  if (sound == 0) return NameOfGroup(partition) + " has no sound replica on another node";
+  // A sound replica may lack writes that a damaged one can no longer send. A leader lacks none.
+  if (!turn_since_ || sound == others.size() || is_leader_sound) return {};
+  return "a sound replica on another node has yet to take over " + NameOfGroup(partition);
 }
 
 void RenewalPlanner::Tell(const std::string& obstacle) {

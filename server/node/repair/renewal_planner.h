@@ -1,6 +1,6 @@
 // Decides when a damaged node gives up its data and starts empty. README.md has the conditions.
 //
-// Pure. Threading: confined to the first shard.
+// Pure. Threading: confined to the node. Only the first shard decides.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +15,7 @@
 #include "server/node/peers/peers.h"
 #include "server/node/repair/replica_checks.h"
 #include "server/node/replicas/damage.h"
+#include "server/node/replicas/replicas.h"
 
 namespace kvd::node {
 
@@ -33,6 +34,11 @@ class RenewalPlanner {
   void SetRestartObstacle(std::string why) { restart_obstacle_ = std::move(why); }
 
   void OnReport(NodeId from, const CheckReport& report);
+
+  // During the node's turn, tells the first shard who leads the groups of this one. Call it at each
+  // heartbeat.
+  void ReportLeaders(const Replicas& replicas);
+  void OnShardMessage(const ShardMessage& message);
 
   // Call Tend() if HasWork(), at each heartbeat. REQUIRES: the cluster is founded.
   [[nodiscard]] bool HasWork() const;
@@ -64,6 +70,7 @@ class RenewalPlanner {
   std::string restart_obstacle_ = "it has yet to check its cluster file";
   Run run_ = {.id = context_.incarnation.nonce};
   std::optional<Instant> turn_since_;
+  std::map<PartitionId, std::optional<NodeId>> leaders_;  // As reported in this turn.
   Instant tend_at_ = Instant::min();
   Instant log_at_ = Instant::min();
   std::string logged_;

@@ -116,6 +116,28 @@ TEST_F(DamageTest, TheLastSoundReplicaIsKeptThoughNobodyKnewThatItIsTheLast) {
   EXPECT_EQ(world_.InTime(world_.Get(kN2, key_)), FoundAt("v", version_));
 }
 
+TEST_F(DamageTest, ASoundReplicaThatLacksWritesIsNoReasonToGiveUpTheData) {
+  world_.at(kN3).SetRestartObstacle("it has no room");
+  bool is_behind = true;
+  world_.SetFilter([&](World::Sent& sent) {
+    std::erase_if(sent.frame.raft, [&](const auto& one) {
+      return is_behind && sent.to == kN2 && one.group == GroupOf(partition_) &&
+             std::holds_alternative<raft::AppendRequest>(one.message.body);
+    });
+    return true;
+  });
+  ASSERT_THAT(world_.InTime(world_.Put(kN1, key_, "late")), StartsWith("written"));
+  world_.Pass(1s);
+  DamageAt(kN3);
+  FindDamageAt(kN1);
+  (void)world_.PassUntil([this] { return world_.at(kN1).topology()->AwaitsRenewalOf(kN1); });
+  world_.Pass(5s);
+  EXPECT_FALSE(world_.WantsRenewal(kN1));
+  is_behind = false;
+  (void)world_.PassUntil([this] { return world_.WantsRenewal(kN1); }, 1min);
+  EXPECT_EQ(world_.ServerOf(partition_), kN2);
+}
+
 TEST_F(DamageTest, ANodeThatCouldNotStartAgainKeepsItsDataAndSaysWhy) {
   world_.at(kN1).SetRestartObstacle("its file is bad");
   FindDamageAt(kN1);
