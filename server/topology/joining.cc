@@ -16,6 +16,12 @@ bool SaysMore(const Refusal& refusal) {
   return refusal.reason != Reason::kWrongCluster || refusal.metadata.contains("field");
 }
 
+// Whether a call was refused only for its capped feature level. The cap yields to `topology`, which
+// came with the refusal, so the operator has nothing to do.
+bool IsDueToCap(const Refusal& refusal, const NodeCard& self, const Topology& topology) {
+  return refusal.reason == Reason::kNodeTooOld && self.feature_level >= topology.feature_level;
+}
+
 }  // namespace
 
 void Founding::ConsiderTopology(const std::string& record, const std::string& from,
@@ -82,10 +88,9 @@ void Founding::AskToJoin(Topology topology, const std::string& from,
 
 std::string Founding::WhatIsInTheWay(const Topology& topology,
                                      const std::optional<Refusal>& refused) const {
-  // The refused call may have told a capped level, because the cluster's was not known yet.
-  const bool is_outdated = refused && refused->reason == Reason::kNodeTooOld &&
-                           feature_level() >= topology.feature_level;
-  if (refused && !is_outdated && SaysMore(*refused)) return refused->message;
+  if (refused && !IsDueToCap(*refused, options_.self, topology) && SaysMore(*refused)) {
+    return refused->message;
+  }
   const Member* namesake = topology.FindName(options_.self.name);
   if (namesake == nullptr) return "";
   return Explain({.why = Rejection::Why::kNameInUse, .node = namesake->id}, topology).message;
@@ -114,7 +119,10 @@ void Founding::OnAnswerToMember(const std::string& from, const HelloResponse& re
                           topology.ok() ? "it is of another cluster" : Message(topology.status())));
   }
   const Member* self = topology->Find(options_.self.uuid);
-  if (self != nullptr && response.refused) SetObstacle(from, response.refused->message);
+  if (self != nullptr && response.refused &&
+      !IsDueToCap(*response.refused, options_.self, *topology)) {
+    SetObstacle(from, response.refused->message);
+  }
   // Keep announcing until a member's topology has this node's current card.
   announcing_ = announcing_ && self != nullptr &&
                 (response.refused || self->card != topology->AsKept(MakeCard()));

@@ -42,7 +42,7 @@ bool PeerIncarnations::IsTooOld(NodeId peer, const topology::Envelope& envelope)
         {LogLevel::kError,
          "node",
          "peer is not heard, its kvd is too old for this cluster: start it with the release of the "
-         "others",
+         "others; a peer that only has KVD_MAX_FEATURE_LEVEL set returns by itself",
          {{"peer", context_.NameOf(peer)}, {"level", envelope.feature_level}, {"needed", needed}}});
   }
   return true;

@@ -47,6 +47,21 @@ TEST_F(HeldUpgradeTest, ACapThatCameTooLateYieldsToTheRise) {
   EXPECT_FALSE(world_.at("n2").HoldsUpgrade());
 }
 
+TEST_F(HeldUpgradeTest, ANodeThatMissedTheRiseReturnsWithItsCap) {
+  world_.options("n2").max_feature_level = kHeld;
+  Found();
+  world_.Kill("n2");
+  world_.Decide(RaiseLevel{kFeatureLevel});
+  world_.Start("n2");
+  world_.Run();
+  const auto later = world_.LaterShownTo("n2");
+  ASSERT_TRUE(later.has_value());
+  world_.at("n2").Supersede(*later);
+  world_.Run();
+  EXPECT_EQ(world_.at("n2").feature_level(), kFeatureLevel);
+  EXPECT_EQ(Times(world_.LogOf("n2"), "release of the others"), 0);
+}
+
 TEST_F(HeldUpgradeTest, AFirstIndexIsNotLostToTheCap) {
   for (const char* name : {"n1", "n2", "n3"}) world_.options(name).terms.first_index = 7;
   world_.options("n1").max_feature_level = kFirstFeatureLevel;
