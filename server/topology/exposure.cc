@@ -8,15 +8,23 @@
 namespace kvd::topology {
 namespace {
 
+// While a job adds replicas, only the oldest ones are sure to have the data. This assumes the worst
+// of the others: those on `nodes` vote already, and the rest is still empty.
 Exposure Lose(const Topology& topology, const std::set<NodeId>& nodes) {
   Exposure exposure;
+  const size_t assured = topology.AssuredReplication();
+  std::vector<raft::ReplicaDescriptor> left;
   for (const auto& replicas : topology.ring) {
     const auto is_lost = [&](const raft::ReplicaDescriptor& replica) {
       return nodes.contains(replica.node);
     };
     const auto lost = static_cast<size_t>(std::ranges::count_if(replicas, is_lost));
-    if (lost == replicas.size()) ++exposure.lost;
-    if ((replicas.size() - lost) * 2 <= replicas.size()) ++exposure.stopped;
+    left = replicas;
+    std::ranges::sort(left, {}, &raft::ReplicaDescriptor::id);
+    while (left.size() > assured) left.pop_back();
+    std::erase_if(left, is_lost);
+    if (left.empty()) ++exposure.lost;
+    if (left.size() <= lost) ++exposure.stopped;
   }
   return exposure;
 }

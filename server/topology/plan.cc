@@ -44,7 +44,9 @@ Plan MakePlan(const Topology& before, const Topology& after,
   plan.balance_before = BalanceOf(before, from);
   plan.balance_after = BalanceOf(after, to);
   plan.exposures_before = ExposuresOf(before);
-  plan.exposures_after = ExposuresOf(after);
+  Topology finished = after;
+  finished.jobs.clear();  // New replicas count only once their job has ended.
+  plan.exposures_after = ExposuresOf(finished);
   return plan;
 }
 

@@ -44,6 +44,21 @@ TEST(PlanTest, AdditionalCopiesAreTakenFromNobody) {
   EXPECT_THAT(plan.transfers, ElementsAre(Transfer{std::nullopt, NodeId{2}, 16, 1600}));
 }
 
+TEST(PlanTest, ReplicasThatAJobStillAddsAreNotReliedOn) {
+  Decided cluster{FoundedBy(3)};
+  cluster.Accept(StartReplication{1, true, "ops"});
+  cluster.Accept(FinishJob{JobId{1}});
+  const StartReplication to_three{3, false, "ops"};
+  const Plan growth = PlanOf(cluster.now(), to_three);
+  EXPECT_THAT(growth.exposures_after, IsEmpty());
+
+  cluster.Accept(to_three);
+  const Plan removal = PlanOf(cluster.now(), StartRemove{NodeId{1}, true, "ops"});
+  const uint32_t only_on_n1 = growth.exposures_before.at(0).lost;
+  EXPECT_GT(only_on_n1, 0U);
+  EXPECT_THAT(removal.exposures_before, ::testing::Contains(Exposure{NodeId{1}, only_on_n1, 16}));
+}
+
 TEST(PlanTest, LeaveGivesToTheOthers) {
   const Plan plan = PlanOf(FoundedBy(4), StartLeave{NodeId{4}, false, "ops"});
   EXPECT_EQ(plan.copies, 12U);
