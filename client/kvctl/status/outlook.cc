@@ -83,4 +83,10 @@ bool CanDoWithoutTheDown(const Ring& ring) {
   return static_cast<uint32_t>(there) >= ring.replication;
 }
 
+bool IsRaisingReplicas(std::span<const client::Job> jobs) {
+  return std::ranges::any_of(jobs, [](const client::Job& job) {
+    return job.kind == client::JobKind::kReplicas && job.copies_left > 0;
+  });
+}
+
 }  // namespace kvd::kvctl

@@ -46,4 +46,7 @@ struct Takeover {
 [[nodiscard]] const client::Job* FindGrowth(std::span<const client::Job> jobs, uint64_t nodes,
                                             uint32_t replication);
 
+// Whether a job raises the number of replicas. The ring then lists replicas that do not exist yet.
+[[nodiscard]] bool IsRaisingReplicas(std::span<const client::Job> jobs);
+
 }  // namespace kvd::kvctl

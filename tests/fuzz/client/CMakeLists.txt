@@ -5,7 +5,8 @@ kvd_fuzz_part(fuzz_formats OF client/formats
 kvd_fuzz_part(fuzz_kvctl OF client/kvctl
   SOURCES cli/contexts.cc cli/exit_code.cc cli/failure.cc cli/render_entry.cc cli/ttl.cc
           jobs/progress.cc jobs/render_jobs.cc jobs/render_plan.cc
-          status/crowding.cc status/diagnosis.cc status/health.cc status/outlook.cc
+          status/crowding.cc status/diagnosis.cc status/explanation.cc status/health.cc
+          status/outlook.cc
           status/render_ring.cc status/render_status.cc status/render_top.cc
           term/console.cc term/escape.cc term/interrupt.cc term/layout.cc
   DEPS fuzz_client fuzz_formats kvd::common kvd::config kvd::files fmt::fmt
