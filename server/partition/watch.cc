@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "common/bytes.h"
+
 namespace kvd::partition {
 namespace {
 
@@ -15,22 +17,11 @@ void PutVarint(uint64_t value, std::string& out) {
   out.push_back(static_cast<char>(value));
 }
 
-// Returns 0 at the end of `in`, which is then not ok().
-uint64_t TakeVarint(ByteReader& in) {
-  uint64_t value = 0;
-  for (uint32_t shift = 0; shift < 64; shift += 7) {
-    const uint64_t byte = in.U8().value_or(0);
-    value |= (byte & 0x7FU) << shift;
-    if (byte < 0x80) break;
-  }
-  return value;
-}
-
 void TakeView(ByteReader& in, WatchCursor& cursor) {
-  cursor.view = TakeVarint(in);
+  cursor.view = ReadVarint(in);
   if (cursor.view != 0) return;
-  const auto items = static_cast<uint32_t>(TakeVarint(in));
-  cursor.view = TakeVarint(in);
+  const auto items = static_cast<uint32_t>(ReadVarint(in));
+  cursor.view = ReadVarint(in);
   if (cursor.view > cursor.index) cursor.items = items;
 }
 
@@ -66,21 +57,21 @@ std::string EncodeCursors(std::span<const WatchCursor> cursors) {
 }
 
 std::optional<std::vector<WatchCursor>> DecodeCursors(ByteReader& in) {
-  const uint64_t count = TakeVarint(in);
+  const uint64_t count = ReadVarint(in);
   if (count == 0 || count > std::min<uint64_t>(kMostCursors, in.rest().size())) return std::nullopt;
   std::vector<WatchCursor> cursors;
   cursors.reserve(count);
   uint64_t partition = 0;
   while (cursors.size() < count) {
-    const uint64_t head = TakeVarint(in);
+    const uint64_t head = ReadVarint(in);
     const uint64_t step = head >> kStepShift;
     partition += step;
     if (partition >= kMostCursors || (step == 0 && !cursors.empty())) return std::nullopt;
     WatchCursor cursor{.partition = PartitionId{static_cast<uint32_t>(partition)},
                        .phase = static_cast<WatchCursor::Phase>(head & kPhaseBits),
-                       .index = TakeVarint(in)};
+                       .index = ReadVarint(in)};
     if ((head & kHasView) != 0) TakeView(in, cursor);
-    if (cursor.reads_keys()) cursor.next = in.Raw(TakeVarint(in)).value_or("");
+    if (cursor.reads_keys()) cursor.next = in.Raw(ReadVarint(in)).value_or("");
     cursors.push_back(std::move(cursor));
   }
   if (!in.ok()) return std::nullopt;
@@ -106,14 +97,14 @@ std::string EncodeReigns(std::span<const WatchCursor> cursors) {
 }
 
 bool DecodeReigns(ByteReader& in, std::span<WatchCursor> cursors) {
-  const uint64_t count = TakeVarint(in);
+  const uint64_t count = ReadVarint(in);
   if (count == 0 || count > cursors.size()) return count == 0 && in.ok();
   std::vector<uint64_t> nonces(count);
   for (uint64_t& nonce : nonces) nonce = in.U64().value_or(0);
   for (WatchCursor& cursor : cursors) {
-    const Term term = TakeVarint(in);
+    const Term term = ReadVarint(in);
     if (term == 0) continue;
-    const uint64_t position = TakeVarint(in);
+    const uint64_t position = ReadVarint(in);
     if (position >= count) return false;
     cursor.reign = {term, nonces[position]};
   }
