@@ -5,11 +5,13 @@ kvd_fuzz_part(fuzz_formats OF client/formats
 kvd_fuzz_part(fuzz_kvctl OF client/kvctl
   SOURCES cli/contexts.cc cli/exit_code.cc cli/failure.cc cli/render_entry.cc cli/ttl.cc
           jobs/progress.cc jobs/render_jobs.cc jobs/render_plan.cc
+          status/advice.cc status/catch_up.cc status/certificate_findings.cc
+          status/cluster_activity.cc
           status/crowding.cc status/diagnosis.cc status/explanation.cc status/health.cc
-          status/outlook.cc
+          status/outlook.cc status/partition_list.cc
           status/render_ring.cc status/render_status.cc status/render_top.cc
           term/console.cc term/escape.cc term/interrupt.cc term/layout.cc
-  DEPS fuzz_client fuzz_formats kvd::common kvd::config kvd::files fmt::fmt
+  DEPS fuzz_client fuzz_formats kvd::common kvd::config kvd::files absl::time fmt::fmt
        nlohmann_json::nlohmann_json)
 kvd_fuzz(answer_fuzz SOURCES answer_fuzz.cc DEPS fuzz_kvctl fuzz_client kvd_proto kvd::common)
 kvd_fuzz(import_fuzz SOURCES import_fuzz.cc DEPS fuzz_formats nlohmann_json::nlohmann_json)
