@@ -89,9 +89,7 @@ def main(keys: int, rounds: int) -> None:
     with tempfile.TemporaryDirectory(prefix="kvd-backups-") as folder:
         cluster = Cluster(Path(folder), ("n1", "n2", "n3"), "backups", 256)
         try:
-            for node in cluster.nodes:
-                cluster.start(node, PROGRAMS / "kvd")
-            await_that("all nodes are ready", cluster.is_ready)
+            cluster.start_and_wait(PROGRAMS / "kvd")
             measure(Trial(cluster, Path(folder) / "backups"), keys, rounds)
         finally:
             cluster.end()

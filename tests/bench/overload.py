@@ -17,7 +17,7 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
-from cluster import Cluster, await_that
+from cluster import Cluster
 
 PROGRAMS = Path(os.environ.get("KVD_BUILD", "build/release/bin")).resolve()
 MOST_CALLERS = 4096  # Of one kvctl bench.
@@ -88,9 +88,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory(prefix="kvd-overload-") as folder:
         cluster = Cluster(Path(folder), ("n1", "n2", "n3"), "overload", 256)
         try:
-            for node in cluster.nodes:
-                cluster.start(node, PROGRAMS / "kvd")
-            await_that("all nodes are ready", cluster.is_ready)
+            cluster.start_and_wait(PROGRAMS / "kvd")
             print(ROW.format("value", "sent as", "callers", "peak/s", "best/s", "overload",
                              "in time/s", "share", "unknown", "not written"))
             for size in arguments.sizes.split(","):

@@ -83,9 +83,7 @@ def main(total: int, stops: int) -> int:
     with tempfile.TemporaryDirectory(prefix="kvd-restarts-") as folder:
         cluster = Cluster(Path(folder), ("n1", "n2", "n3"), "restarts", 256)
         try:
-            for node in cluster.nodes:
-                cluster.start(node, KVD)
-            await_that("all nodes are ready", cluster.is_ready)
+            cluster.start_and_wait(KVD)
             for number in range(CLIENTS):
                 shared = (cluster.endpoints(), number, calls, is_over, ends)
                 multiprocessing.Process(target=use, args=shared, daemon=True).start()

@@ -123,6 +123,12 @@ class Cluster:
         """Every node says that the next one of a rolling restart may be stopped."""
         return all(fetch(self.http(node), "/readyz") for node in self.nodes)
 
+    def start_and_wait(self, kvd: Path) -> None:
+        """Starts all nodes, and waits until they are ready."""
+        for node in self.nodes:
+            self.start(node, kvd)
+        await_that("all nodes are ready", self.is_ready)
+
     def end(self) -> None:
         for node in list(self._running):
             self.kill(node)
