@@ -93,10 +93,7 @@ class Changer {
       session_.Note("nothing to do: the replicas are spread as evenly as the zones permit");
       return Ok();
     }
-    if (HasReplicasAlready()) {
-      session_.Note("nothing to do: each key has that many replicas");
-      return Ok();
-    }
+    if (HasReplicasAlready()) return ReportSameReplicas();
     session_.LiftDefaultTimeout();
     if (ShowsPlan()) {
       if (const auto job = FindRunningJob()) {
@@ -162,6 +159,16 @@ class Changer {
     if (!status.ok() || status->replication_wished != set->replicas) return false;
     const auto plan = AskForPlan(PollTimeout(session_));
     return plan.ok() && plan->before.replication == set->replicas;
+  }
+
+  Result<> ReportSameReplicas() {
+    session_.Note("nothing to do: each key has that many replicas");
+    if (!session_.json()) return Ok();
+    Job job;
+    job.kind = client::JobKind::kReplicas;
+    job.state = client::JobState::kDone;
+    job.replicas = std::get<client::SetReplicas>(change_).replicas;
+    return session_.Print(JobJson(job));
   }
 
   // Finds a job that already carries out this change, such as one that the user detached from.

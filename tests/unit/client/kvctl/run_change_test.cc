@@ -144,6 +144,13 @@ TEST_F(RunChangeTest, ReplicasAreSetToAnotherNumberAndYesIsNoConsentToFewer) {
                           "StartChange replicas { count: 1 accept_fewer_copies: true }"));
 }
 
+TEST_F(RunChangeTest, TheSameNumberOfReplicasIsAFinishedJobInJson) {
+  EXPECT_EQ(Do({"replicas", "3", "--yes", "-o", "json"}), ExitCode::kDone);
+  EXPECT_THAT(console_.out, AllOf(StartsWith(R"({"job":0,"kind":"replicas",)"),
+                                  HasSubstr(R"("state":"done")"), EndsWith("\"replicas\":3}\n")));
+  EXPECT_THAT(Started(), IsEmpty());
+}
+
 TEST_F(RunChangeTest, ARingThatIsEvenNeedsNoRebalance) {
   admin().PlanNothing();
   EXPECT_EQ(Do({"rebalance", "--yes"}), ExitCode::kDone);
