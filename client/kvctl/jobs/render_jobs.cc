@@ -58,10 +58,23 @@ std::string ShownJobReason(const Job& job) {
   return job.reason;
 }
 
+// Undoing a rise of replicas copies nothing, so its counters look complete from the start.
+bool AbortsWithoutCopying(const Job& job) {
+  return job.kind == client::JobKind::kReplicas && job.state == JobState::kAborting &&
+         job.copies_left == 0;
+}
+
+std::string JobStateWithReason(const Job& job) {
+  std::string out(client::JobStateName(job.state));
+  if (!job.reason.empty()) out += ": " + Visible(job.reason);
+  return out;
+}
+
 // The text after a job's title: its progress, plus its state and reason unless it is running. An
 // aborted job shows no progress, because its counters describe the rollback.
 std::string Figures(const Job& job) {
   if (job.state == JobState::kAborted) return " aborted";
+  if (AbortsWithoutCopying(job)) return fmt::format(" {}", JobStateWithReason(job));
   if (AwaitsRenewedNode(job)) return fmt::format(" {}", Visible(ShownJobReason(job)));
   std::string out = fmt::format("{:>3}%  {} replicas", PercentDone(job), CopiesOf(job));
   if (job.bytes_total() > 0) out += "  " + FormatBytesOf(job.bytes_done, job.bytes_total());
@@ -70,9 +83,7 @@ std::string Figures(const Job& job) {
     if (const std::string left = LeftOf(job); !left.empty()) out += "  " + left + " left";
     return out;
   }
-  out += fmt::format("  {}", client::JobStateName(job.state));
-  if (!job.reason.empty()) out += ": " + Visible(job.reason);
-  return out;
+  return fmt::format("{}  {}", out, JobStateWithReason(job));
 }
 
 Tint JobTint(JobState state) {
@@ -90,7 +101,8 @@ Tint JobTint(JobState state) {
 
 std::vector<Table::Cell> RowOf(const Job& job) {
   // The counters of an aborted job describe its rollback, so they are not shown.
-  const bool counts = job.id != 0 && job.state != JobState::kAborted && !AwaitsRenewedNode(job);
+  const bool counts = job.id != 0 && job.state != JobState::kAborted && !AwaitsRenewedNode(job) &&
+                      !AbortsWithoutCopying(job);
   std::string remark = ShownJobReason(job);
   if (remark.empty() && !job.has_ended() && job.bytes_total() > 0) {
     remark = FormatBytesOf(job.bytes_done, job.bytes_total()) + " copied";
@@ -117,7 +129,7 @@ std::string JobTitle(const Job& job) {
 }
 
 uint64_t PercentDone(const Job& job) {
-  if (AwaitsRenewedNode(job)) return 0;
+  if (AwaitsRenewedNode(job) || AbortsWithoutCopying(job)) return 0;
   if (job.copies == 0) return 100;
   const auto percent = [](uint64_t part, uint64_t total) {
     return static_cast<uint64_t>(100.0 * static_cast<double>(part) / static_cast<double>(total));

@@ -120,6 +120,20 @@ TEST(RenderJobsTest, LineOfAJobThatDoesNotAdvanceSaysWhy) {
   EXPECT_EQ(JobLine(job), "job 7 join n4   aborted");
 }
 
+TEST(RenderJobsTest, AbortingARiseOfReplicasDoesNotLookComplete) {
+  Job job;
+  job.id = 7;
+  job.kind = JobKind::kReplicas;
+  job.state = JobState::kAborting;
+  job.replicas = 3;
+  job.copies = 512;
+  EXPECT_EQ(JobLine(job), "job 7 replicas 3   aborting");
+  EXPECT_EQ(PercentDone(job), 0U);
+  EXPECT_THAT(JobsTable({job}, /*colour=*/false), Not(HasSubstr("512")));
+  job.copies_left = 256;
+  EXPECT_EQ(JobLine(job), "job 7 replicas 3   50%  256/512 replicas  aborting");
+}
+
 TEST(RenderJobsTest, LongTimesHaveHours) {
   Job job = RunningJob();
   job.left = seconds(3 * 3600 + 4 * 60 + 5);
