@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <chrono>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
@@ -202,6 +203,13 @@ TEST_F(RunRangeTest, DuCountsLevelsWithinADatabase) {
   Out({"put", "--db", "1", "a.b.c", "v"});
   EXPECT_EQ(RankedByDu(Out({"du", "--depth=1", "--separators=.", "-o", "json"}), "prefixes"),
             "kvd-025eb52877d4:1:=25/1 kvd-025eb52877d4:1:a.=25/1 ");
+}
+
+TEST_F(RunRangeTest, DuIsNoFasterThanItsRate) {
+  // A page has the keys of one second, so the fifth key waits that long.
+  const auto began = std::chrono::steady_clock::now();
+  EXPECT_THAT(Out({"du", "--rate=4"}), HasSubstr(" in 5 keys\n"));
+  EXPECT_GE(std::chrono::steady_clock::now() - began, std::chrono::seconds(1));
 }
 
 TEST_F(RunRangeTest, DuEscapesKeys) {
