@@ -245,9 +245,14 @@ groups:
             Put a new certificate in the place of the old one (tls.cert_file, tls.key_file): kvd uses it within
             5 s, without a restart, and says in its log why if it does not.
       - alert: KvdBackupTooOld
+        # Frequent backups get one hour. They are remembered until the limit of 30 hours takes over.
         expr: >-
           time() - max by (cluster) (kvd_backup_last_success_timestamp_seconds
           or kube_cronjob_status_last_successful_time{cronjob="kvd-backup"}) > 30 * 3600
+          or (time() - max by (cluster) (kvd_backup_last_success_timestamp_seconds
+          or kube_cronjob_status_last_successful_time{cronjob="kvd-backup"}) > 3600
+          and on (cluster) max_over_time((changes(kvd_backup_last_success_timestamp_seconds[2h])
+          or changes(kube_cronjob_status_last_successful_time{cronjob="kvd-backup"}[2h]))[31h:30m]) >= 12)
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -255,8 +260,9 @@ groups:
           description: >-
             A restore would lose everything that was written since.
           next: >-
-            journalctl -u kvd-backup says why it failed, and systemctl start kvd-backup tries again. On
-            Kubernetes: kubectl -n kvd logs -l app.kubernetes.io/name=kvd-backup.
+            journalctl -u kvd-backup says why it failed, and systemctl start kvd-backup tries again. The unit of
+            frequent backups is kvd-backup-frequent. On Kubernetes:
+            kubectl -n kvd logs -l app.kubernetes.io/name=kvd-backup.
       - alert: KvdBackupMissing
         expr: >-
           count by (cluster) (up{job="kvd"}) unless on (cluster) (kvd_backup_last_success_timestamp_seconds

@@ -401,6 +401,24 @@ tests:
             value: 1
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 34h, exp_samples: [] }
 
+  - name: frequent backups that stop are too old after an hour, and stay so; a few by hand are not frequent
+    interval: 5m
+    input_series:
+      - { series: 'kvd_backup_last_success_timestamp_seconds{cluster="c", instance="m1"}', values: "0+300x24 7200x400" }
+      - { series: 'kube_cronjob_status_last_successful_time{cluster="e", cronjob="kvd-backup"}', values: "0+300x24 7200x400" }
+      - { series: 'kvd_backup_last_success_timestamp_seconds{cluster="works", instance="m1"}', values: "0+300x424" }
+      - { series: 'kvd_backup_last_success_timestamp_seconds{cluster="by-hand", instance="m1"}', values: "0+300x5 1500x282 86400x136" }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 3h, exp_samples: [] }
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 3h15m
+        exp_samples: &stopped
+          - labels: 'ALERTS{alertname="KvdBackupTooOld", alertstate="firing", severity="warning", cluster="c"}'
+            value: 1
+          - labels: 'ALERTS{alertname="KvdBackupTooOld", alertstate="firing", severity="warning", cluster="e"}'
+            value: 1
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 32h5m, exp_samples: *stopped }
+
   - name: a cluster whose backup never succeeded, or is not reported any more; a new one has a night's time
     interval: 5m
     input_series:
