@@ -269,9 +269,8 @@ Status Database::Verify(const File& file, const std::shared_ptr<rocksdb::RateLim
     verified = rocksdb::VerifySstFileChecksum(options, access, read, file.path);
     if (!verified.IsIOError()) break;
   }
-  const bool is_deleted =
-      verified.IsIOError() && std::ranges::count(Files(), file.path, &File::path) == 0;
-  if (verified.ok() || is_deleted) return OkStatus();
+  // RocksDB reports a file that is deleted right after it was opened as empty, and so as corrupt.
+  if (verified.ok() || std::ranges::count(Files(), file.path, &File::path) == 0) return OkStatus();
   return MakeStatus(LacksResources(verified) ? StatusCode::kUnavailable : StatusCode::kDataLoss,
                     fmt::format("verify {}: {}", file.path, verified.ToString()));
 }

@@ -180,6 +180,16 @@ TEST_F(DamagedBlockTest, ATableThatCannotBeOpenedAgainIsDamage) {
             StatusCode::kDataLoss);
 }
 
+TEST_F(DamagedBlockTest, AFileThatLooksEmptyIsDamagedOnlyWhileItIsInUse) {
+  const auto db = Database::Open(SafeOptions(/*must_exist=*/true), dir_ / "whole", {}, {}).value();
+  Database::File file = db->Files().front();
+  std::filesystem::resize_file(file.path, 0);
+  EXPECT_EQ(db->Verify(file, /*pace=*/nullptr).code(), StatusCode::kDataLoss);
+  std::filesystem::copy(file.path, dir_ / "merged.sst");
+  file.path = dir_ / "merged.sst";
+  EXPECT_EQ(db->Verify(file, /*pace=*/nullptr), OkStatus());
+}
+
 TEST_F(DamagedBlockTest, EveryByteOfTheManifestIsVerified) {
   const auto db = Database::Open(SafeOptions(/*must_exist=*/true), dir_ / "whole", {}, {}).value();
   std::string manifest = ReadFile(dir_ / "whole/CURRENT").value();
