@@ -47,6 +47,18 @@ std::optional<double> TakeTtlPart(std::string_view& text) {
   return number * static_cast<double>(unit->length.count());
 }
 
+// Skips a fraction of a second such as ".25", if any, and returns it in whole milliseconds.
+UnixMillis TakeFractionOfSecond(const char*& text) {
+  const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
+  if ((text[0] != '.' && text[0] != ',') || !is_digit(text[1])) return 0;
+  ++text;
+  UnixMillis millis = 0;
+  for (UnixMillis unit = 100; is_digit(*text); unit /= 10, ++text) {
+    millis += unit * static_cast<UnixMillis>(*text - '0');
+  }
+  return millis;
+}
+
 }  // namespace
 
 StatusOr<std::chrono::milliseconds> ParseTtl(std::string_view text) {
@@ -70,14 +82,20 @@ StatusOr<std::chrono::milliseconds> ParseTtl(std::string_view text) {
 
 StatusOr<UnixMillis> ParseTimestamp(const std::string& text) {
   std::tm given{};
-  const char* end = strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S%z", &given);
+  const char* end = strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &given);
+  if (end == nullptr) end = strptime(text.c_str(), "%Y-%m-%d %H:%M:%S", &given);
+  UnixMillis fraction = 0;
+  if (end != nullptr) {
+    fraction = TakeFractionOfSecond(end);
+    end = strptime(end, text.ends_with("UTC") ? " UTC" : "%z", &given);
+  }
   std::tm normal = given;  // timegm() turns February 30 into a day of March.
   const int64_t seconds = timegm(&normal) - given.tm_gmtoff;
   if (end == nullptr || *end != '\0' || normal.tm_mday != given.tm_mday || seconds <= 0) {
     return config::Refused(
         text, "is not a time (examples: 2030-01-31T12:00:00Z, 2030-01-31T13:00:00+01:00)");
   }
-  return static_cast<UnixMillis>(seconds) * 1000;
+  return static_cast<UnixMillis>(seconds) * 1000 + fraction;
 }
 
 std::string FormatTimestamp(UnixMillis at) {

@@ -41,5 +41,16 @@ TEST(TtlTest, ATimeIsARealDateWithAZone) {
   }
 }
 
+TEST(TtlTest, ATimeMayBeCopiedFromALog) {
+  for (const char* text : {"2030-01-31T12:00:00.250Z", "2030-01-31T13:00:00,250999999+01:00",
+                           "2030-01-31 07:00:00.25 -0500", "2030-01-31 12:00:00.25 UTC"}) {
+    EXPECT_EQ(ParseTimestamp(text).value_or(UnixMillis{0}), 1'896'091'200'250U) << text;
+  }
+  for (const char* text : {"2030-01-31T12:00:00.250", "2030-01-31T12:00:00.Z",
+                           "2030-01-31 12:00:00 CET", "2030-01-31 12:00:00+01:00 UTC"}) {
+    EXPECT_FALSE(ParseTimestamp(text).ok()) << text;
+  }
+}
+
 }  // namespace
 }  // namespace kvd::kvctl
