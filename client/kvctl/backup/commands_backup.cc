@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <deque>
 #include <filesystem>
 #include <string_view>
@@ -29,6 +30,7 @@
 #include "client/kvctl/keys/other_databases.h"
 #include "client/kvctl/term/escape.h"
 #include "client/kvctl/term/interrupt.h"
+#include "client/kvctl/term/layout.h"
 #include "common/features.h"
 #include "config/units.h"
 
@@ -122,6 +124,17 @@ BackupRun::Cut CutOf(const CommandLine& line, const client::ClusterStatus& clust
   return has_transactions ? BackupRun::Cut::kIfAllowed : BackupRun::Cut::kIfNeeded;
 }
 
+// Backups get their times from this machine. If those are too early, a backup that holds a mistake
+// seems to precede it.
+void WarnIfClockIsBehind(Session& session, UnixMillis here, UnixMillis of_cluster) {
+  const Duration behind = std::chrono::milliseconds(of_cluster - std::min(here, of_cluster));
+  if (behind <= std::chrono::seconds(5)) return;
+  session.Warn("CLOCKS_APART",
+               fmt::format("this machine's clock is {} behind the cluster's, so restore --before "
+                           "may choose a backup that is too new; correct the clock",
+                           FormatAge(behind)));
+}
+
 Result<backup::Created> BackUpCluster(Session& session, const CommandLine& line,
                                       const std::string& prefix, uint64_t rate) {
   const std::string& place = line.arguments[1];
@@ -139,6 +152,7 @@ Result<backup::Created> BackUpCluster(Session& session, const CommandLine& line,
                         .cluster = cluster.cluster,
                         .started_at = WallClockNow(),
                         .partition_count = cluster.partitions};
+  if (line.Has("frequent")) WarnIfClockIsBehind(session, head.started_at, cluster.clock);
   if (Includes(feature_level, Feature::kAccessInBackups)) {
     head.access = AccessForBackup(session, cluster);
   }

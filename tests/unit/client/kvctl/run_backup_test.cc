@@ -64,6 +64,13 @@ TEST_F(RunBackupTest, OneWrongClockEndsNoKeyOfARestoreOrAnImport) {
   EXPECT_EQ(Out({"import", "-"}), "imported 2 keys, left out 1 expired\n");
 }
 
+TEST_F(RunBackupTest, AFrequentBackupWarnsIfItsTimeWouldBeTooEarly) {
+  endpoints_ = target_.address();
+  target_.AdvanceClock(std::chrono::years(100));
+  Out({"backup", "create", dir_, "--frequent"});
+  EXPECT_THAT(console_.err, HasSubstr("behind the cluster's"));
+}
+
 TEST_F(RunBackupTest, AnEmptyPrefixOverwritesOnlyIfTheClusterIsNamed) {
   Out({"backup", "create", dir_});
   Out({"put", "a", "newer"});
