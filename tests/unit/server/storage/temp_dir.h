@@ -3,8 +3,10 @@
 // Threading: confined to the test.
 #pragma once
 
+#include <cstdint>
 #include <cstdlib>
 #include <filesystem>
+#include <map>
 #include <string>
 #include <system_error>
 #include <vector>
@@ -43,16 +45,25 @@ inline std::vector<std::string> NamesIn(const std::string& path) {
   return *std::move(names);
 }
 
-// Copies an open log or store as a crash would leave it. If its own threads add or remove a file
-// meanwhile, then once more.
+inline std::map<std::string, std::uintmax_t> FileSizesIn(const std::string& path) {
+  std::map<std::string, std::uintmax_t> sizes;
+  for (const std::string& name : NamesIn(path)) {
+    std::error_code ignored;  // A folder, or a file that has just gone, gets the size -1.
+    sizes[name] = std::filesystem::file_size(std::filesystem::path(path) / name, ignored);
+  }
+  return sizes;
+}
+
+// Copies an open log or store as a crash would leave it. If its own threads add, extend or remove a
+// file meanwhile, then once more: the copied MANIFEST might name a table that was copied too early.
 inline void CopyAsCrashed(const std::string& from, const std::string& to) {
   std::error_code error;
-  std::vector<std::string> before;
+  std::map<std::string, std::uintmax_t> before;
   do {
     std::filesystem::remove_all(to);
-    before = NamesIn(from);
+    before = FileSizesIn(from);
     std::filesystem::copy(from, to, std::filesystem::copy_options::recursive, error);
-  } while (error || NamesIn(from) != before);
+  } while (error || FileSizesIn(from) != before);
 }
 
 }  // namespace kvd::storage
