@@ -17,6 +17,7 @@
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/jobs/render_jobs.h"
 #include "client/kvctl/jobs/render_plan.h"
+#include "client/kvctl/jobs/rollout.h"
 #include "client/kvctl/term/interrupt.h"
 #include "config/units.h"
 
@@ -87,6 +88,7 @@ class Changer {
 
   // REQUIRES: the session is connected.
   Result<> Run() {
+    WarnIfNewReplicasMustWait();
     if (line_.Has("plan")) return ShowPlan();
     KVD_RETURN_IF_ERROR(CheckConsent());
     if (HasNothingToDo()) {
@@ -149,6 +151,17 @@ class Changer {
     if (std::get_if<client::Rebalance>(of_nodes()) == nullptr) return false;
     const auto plan = AskForPlan(PollTimeout(session_));
     return plan.ok() && plan->copies == 0;
+  }
+
+  // The cluster itself refuses a lower number while a node is down.
+  void WarnIfNewReplicasMustWait() {
+    const auto* set = std::get_if<client::SetReplicas>(&change_);
+    if (set == nullptr) return;
+    const auto status = session_.cluster().GetStatus({.timeout = PollTimeout(session_)});
+    if (!status.ok() || set->replicas <= status->replication) return;
+    const std::string down = NamesOfNodesDown(*status);
+    if (down.empty()) return;
+    session_.Warn("NODE_DOWN", "the job would wait for nodes that are down; start " + down);
   }
 
   // There is no plan while a job still creates the replicas.

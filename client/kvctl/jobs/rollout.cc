@@ -22,6 +22,12 @@ std::string NodesFailing(const client::ClusterStatus& status, const NodePredicat
   return fmt::format("{}", fmt::join(names, ", "));
 }
 
+std::string NamesOfNodesDown(const client::ClusterStatus& status) {
+  return NodesFailing(status, [](const client::NodeStatus& node) {
+    return node.state != client::NodeState::kDown;
+  });
+}
+
 Result<client::ClusterStatus> PollUntilAllNodes(Session& session, const NodePredicate& holds) {
   constexpr Duration kPause = std::chrono::milliseconds(25);
   const auto ask = [&] { return session.cluster().GetStatus({.timeout = session.TimeLeft()}); };

@@ -18,6 +18,9 @@ using NodePredicate = std::function<bool(const client::NodeStatus&)>;
 [[nodiscard]] std::string NodesFailing(const client::ClusterStatus& status,
                                        const NodePredicate& holds);
 
+// Likewise, the nodes that are down.
+[[nodiscard]] std::string NamesOfNodesDown(const client::ClusterStatus& status);
+
 // Returns the first status in which `holds` for all nodes, or the last one when the time is up.
 Result<client::ClusterStatus> PollUntilAllNodes(Session& session, const NodePredicate& holds);
 

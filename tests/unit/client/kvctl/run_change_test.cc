@@ -144,6 +144,16 @@ TEST_F(RunChangeTest, ReplicasAreSetToAnotherNumberAndYesIsNoConsentToFewer) {
                           "StartChange replicas { count: 1 accept_fewer_copies: true }"));
 }
 
+TEST_F(RunChangeTest, MoreReplicasWarnOfANodeThatIsDown) {
+  Out({"replicas", "2", "--plan"});
+  EXPECT_THAT(console_.err, IsEmpty());
+  node_.SetDown("n2");
+  for (const char* option : {"--plan", "--yes"}) {
+    Out({"replicas", "2", option});
+    EXPECT_THAT(console_.err, HasSubstr("down; start n2")) << option;
+  }
+}
+
 TEST_F(RunChangeTest, TheSameNumberOfReplicasIsAFinishedJobInJson) {
   EXPECT_EQ(Do({"replicas", "3", "--yes", "-o", "json"}), ExitCode::kDone);
   EXPECT_THAT(console_.out, AllOf(StartsWith(R"({"job":0,"kind":"replicas",)"),
