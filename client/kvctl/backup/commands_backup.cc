@@ -26,6 +26,7 @@
 #include "client/kvctl/cli/replace_file.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/ttl.h"
+#include "client/kvctl/jobs/rollout.h"
 #include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/keys/other_databases.h"
 #include "client/kvctl/term/escape.h"
@@ -135,6 +136,15 @@ void WarnIfClockIsBehind(Session& session, UnixMillis here, UnixMillis of_cluste
                            FormatAge(behind)));
 }
 
+// While a node is down, the last error before a timeout may mislead: the backup's own attempts to
+// take a cut make the other nodes refuse the next one.
+Failure ExplainBackupTimeout(Failure failure, const client::ClusterStatus& cluster) {
+  const std::string down = NamesOfNodesDown(cluster);
+  if (failure.reason != NotDoneInTime().reason || down.empty()) return failure;
+  return WithSuffix(NotDoneInTime(),
+                    fmt::format(": the backup began with {} down, see kvctl status", down));
+}
+
 Result<backup::Created> BackUpCluster(Session& session, const CommandLine& line,
                                       const std::string& prefix, uint64_t rate) {
   const std::string& place = line.arguments[1];
@@ -168,7 +178,8 @@ Result<backup::Created> BackUpCluster(Session& session, const CommandLine& line,
   BackupRun run(session, head, rate, cut);
   auto created = place == "-" ? BackUpToOutput(session, run) : BackUpToFolder(folder, run, cadence);
   if (created.ok()) return *std::move(created);
-  Failure failure = run.FailureOf(created.status()).value_or(BackupFailure(created.status()));
+  Failure failure = ExplainBackupTimeout(
+      run.FailureOf(created.status()).value_or(BackupFailure(created.status())), cluster);
   if (place == "-" || session.IsOutOfTime()) failure.message += "; " + advice;
   return failure;
 }

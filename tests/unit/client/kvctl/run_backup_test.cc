@@ -232,6 +232,13 @@ TEST_F(RunBackupTest, TheRateHoldsABackupUpUntilItsTimeout) {
   Err(ExitCode::kNotFound, {"restore", dir_});
 }
 
+TEST_F(RunBackupTest, ATimeoutNamesTheNodesThatAreDown) {
+  node_.SetDown("n2");
+  node_.Refuse({.reason = Reason::kOverloaded, .message = "a backup has just paused the writes"});
+  EXPECT_THAT(Err(ExitCode::kDegraded, {"backup", "create", "-", "-qt", "2s"}),
+              AllOf(HasSubstr("with n2 down"), ::testing::Not(HasSubstr("paused"))));
+}
+
 TEST_F(RunBackupTest, OnlyASuccessReplacesTheMetrics) {
   const std::string file = temp_.path() / "kvd.prom";
   Out({"backup", "create", dir_, "--prefix", "a", "--metrics-file", file});
