@@ -14,6 +14,7 @@
 #include "client/admin.h"
 #include "client/backup/read.h"
 #include "client/backup/restore_plan.h"
+#include "client/formats/record.h"
 #include "client/kvctl/backup/backup_access.h"
 #include "client/kvctl/backup/commands.h"
 #include "client/kvctl/backup/render_backup.h"
@@ -28,6 +29,7 @@
 #include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/term/interrupt.h"
 #include "client/kvctl/transfer/cluster_clock.h"
+#include "common/bytes.h"
 #include "common/text.h"
 
 namespace kvd::kvctl {
@@ -109,8 +111,7 @@ class Restoration {
     }
     const auto plan = MakePlan();
     if (!plan.ok()) return FailAfter(0, FaultFailure({plan.status()}));
-    if (const auto misfit = FindMisfit(*plan, target_, feature_level_))
-      return FailAfter(0, MisfitFailure(*misfit));
+    if (const auto misfit = MisfitOf(*plan)) return FailAfter(0, MisfitFailure(*misfit));
     WarnOf(*plan, source_.manifest().highest_index());
     source_.NoteWhatIsAbsent(*plan, clock_.Now());
     if (request_.is_exact && plan->keys == 0) {
@@ -119,6 +120,20 @@ class Restoration {
           "backup, or use kvctl del --prefix");
     }
     return comparer_ ? CompareWithCluster() : Ok();
+  }
+
+  [[nodiscard]] std::optional<backup::Misfit> MisfitOf(const backup::RestorePlan& plan) const {
+    auto misfit = FindMisfit(plan, target_, feature_level_);
+    if (misfit && misfit->kind == backup::Misfit::Kind::kKeyTooLarge &&
+        !request_.scope.into.empty()) {
+      misfit->message = fmt::format(
+          "with the prefix of --into a key has {}, and the cluster takes {}; name a shorter "
+          "prefix{}",
+          FormatBytesBeside(plan.largest_key, target_.max_key_bytes),
+          FormatBytes(target_.max_key_bytes),
+          plan.largest_key <= formats::kMaxKeyBytes ? ", or raise limits.max_key_bytes" : "");
+    }
+    return misfit;
   }
 
   // Keys below --into that equal the backup's are those of an interrupted run.
@@ -191,7 +206,7 @@ class Restoration {
     if (!plan.ok()) return FaultFailure({plan.status()});
     source_.NoteWhatIsAbsent(*plan, clock_.Now());
     if (is_reached) WarnIfAccessIsNotRestored(session_, source_.manifest(), target_);
-    const auto misfit = is_reached ? FindMisfit(*plan, target_, feature_level_) : std::nullopt;
+    const auto misfit = is_reached ? MisfitOf(*plan) : std::nullopt;
     std::string verdict =
         fmt::format("cluster {} {} take it", target_.cluster, misfit ? "cannot" : "can");
     if (!misfit && IsTight(*plan, target_))
@@ -238,8 +253,7 @@ class Restoration {
     progress.Erase();
     if (writer.failure()) {
       // Never claim that nothing was written, because other puts may have an unknown outcome.
-      return WithSuffix(*writer.failure(), fmt::format(". Restored {}; run it again for the rest",
-                                                       Plural(writer.written(), "key")));
+      return FailMidway(writer.written(), *writer.failure(), "run it again for the rest");
     }
     if (!refusal_.ok()) return FailAfter(writer.written(), refusal_.status());
     if (!read.ok()) return FailAfter(writer.written(), FaultFailure({read}));
@@ -264,8 +278,7 @@ class Restoration {
   Status Send(const backup::Position& at, const Records& records, RestoreWriter& writer) {
     const Records wanted = sent_.Add(records, clock_.Now());
     if (source_.is_pipe()) {
-      if (const auto misfit = FindMisfit(sent_, target_, feature_level_))
-        return StopUnless(MisfitFailure(*misfit));
+      if (const auto misfit = MisfitOf(sent_)) return StopUnless(MisfitFailure(*misfit));
       WarnOf(sent_, at.index);
     }
     for (const backup::Record& record : wanted) {
@@ -282,9 +295,7 @@ class Restoration {
     const LastWords words(InterruptedText(session_, "run it again to delete the new keys"));
     const auto left = comparer_->Compare(NewKeys::kDelete);
     if (!left.ok()) {
-      return WithSuffix(left.status(),
-                        fmt::format(". Restored {}; run it again to delete the new keys",
-                                    Plural(written, "key")));
+      return FailMidway(written, left.status(), "run it again to delete the new keys");
     }
     const uint64_t changed = left->missing.count + left->different.count;
     if (changed == 0) return left->added.count;
@@ -292,6 +303,13 @@ class Restoration {
                    fmt::format("restored {} and deleted {}, but clients have changed {} meanwhile; "
                                "stop them, and run it again",
                                Plural(written, "key"), left->added.count, changed)};
+  }
+
+  static Failure FailMidway(uint64_t written, Failure failure, std::string_view advice) {
+    // A standby or an access rule would refuse the next run too.
+    if (failure.exit_code == ExitCode::kNotPermitted) advice = "the restore is incomplete";
+    failure.message += fmt::format(". Restored {}; {}", Plural(written, "key"), advice);
+    return failure;
   }
 
   static Failure FailAfter(uint64_t written, Failure failure) {

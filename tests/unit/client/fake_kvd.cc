@@ -244,6 +244,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
       response->set_clock_ms(store_->now() + options_.clock_ahead_ms);
     }
     response->set_first_index(options_.first_index);
+    if (options_.max_value_bytes != 0) response->set_max_key_bytes(4096);
     response->set_max_value_bytes(options_.max_value_bytes);
     const std::lock_guard lock(mu_);
     response->set_cluster(options_.cluster);

@@ -239,6 +239,24 @@ TEST_F(RunBackupTest, ATimeoutNamesTheNodesThatAreDown) {
               AllOf(HasSubstr("with n2 down"), ::testing::Not(HasSubstr("paused"))));
 }
 
+TEST_F(RunBackupTest, AKeyThatIntoMakesTooLongNeedsAShorterPrefix) {
+  Out({"put", std::string(4095, 'k'), "1"});
+  const client::FakeKvd limited({.max_value_bytes = 1000});
+  BackUpAndTurnTo(limited);
+  EXPECT_THAT(Err(ExitCode::kLimit, {"restore", dir_, "--into", "was:", "-q"}),
+              HasSubstr("name a shorter prefix. Nothing was written"));
+}
+
+TEST_F(RunBackupTest, ARestoreThatIsNotPermittedDoesNotAdviseAnotherRun) {
+  console_.in = Out({"backup", "create", "-"});
+  client::FakeKvd other({.cluster_id = 7});
+  endpoints_ = other.address();
+  // The warning about versions comes just before the first write.
+  console_.on_err = [&] { other.Refuse({.reason = Reason::kPermissionDenied, .message = "no"}); };
+  EXPECT_EQ(Do({"restore", "-", "-q"}), ExitCode::kNotPermitted);
+  EXPECT_THAT(console_.err, HasSubstr("Restored 0 keys; the restore is incomplete"));
+}
+
 TEST_F(RunBackupTest, OnlyASuccessReplacesTheMetrics) {
   const std::string file = temp_.path() / "kvd.prom";
   Out({"backup", "create", dir_, "--prefix", "a", "--metrics-file", file});
