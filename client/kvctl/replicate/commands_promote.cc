@@ -65,7 +65,11 @@ Result<StandbyLag> AskStandbyLag(Session& session, const client::ClusterStatus& 
   const auto complete_at =
       client::Admin(session.cluster())
           .StandbyProgress(standby, std::nullopt, {.timeout = session.TimeLeft()});
-  if (!complete_at.ok()) return WithSuffix(FromError(complete_at.error()), ". Nothing was changed");
+  if (!complete_at.ok()) {
+    const client::Error& error = complete_at.error();
+    const bool says_so = error.message.ends_with("nothing can be changed");
+    return WithSuffix(FromError(error), says_so ? "" : ". Nothing was changed");
+  }
   const UnixMillis now = std::max(TimeOfCluster(status).value_or(0), *complete_at);
   return StandbyLag{*complete_at,
                     std::chrono::milliseconds(static_cast<int64_t>(now - *complete_at))};

@@ -120,6 +120,13 @@ class FakeAdmin::Service final : public v1::Admin::Service {
                      .message = "there is no job " + std::to_string(request->job())});
   }
 
+  grpc::Status StandbyProgress(grpc::ServerContext* /*context*/,
+                               const v1::StandbyProgressRequest* request,
+                               v1::StandbyProgressResponse* /*response*/) override {
+    if (auto refused = Arrived("StandbyProgress", *request)) return *refused;
+    return {grpc::StatusCode::UNIMPLEMENTED, ""};
+  }
+
   grpc::Status ListGroups(grpc::ServerContext* /*context*/, const v1::ListGroupsRequest* request,
                           v1::ListGroupsResponse* response) override {
     if (auto refused = Arrived("ListGroups", *request)) return *refused;

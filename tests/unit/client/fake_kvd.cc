@@ -243,6 +243,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
       const std::lock_guard lock(store_->mu);
       response->set_clock_ms(store_->now() + options_.clock_ahead_ms);
     }
+    if (options_.cluster == "standby") response->add_standbys()->set_copy_id(1);
     response->set_first_index(options_.first_index);
     if (options_.max_value_bytes != 0) response->set_max_key_bytes(4096);
     response->set_max_value_bytes(options_.max_value_bytes);

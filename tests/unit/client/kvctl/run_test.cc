@@ -297,6 +297,14 @@ TEST_F(RunTest, StatusIsTwelveUnlessHealthy) {
   EXPECT_THAT(console_.err, StartsWith("kvctl: not ready after 1s: 1/2 nodes up; n2 is "));
 }
 
+TEST_F(RunTest, PromoteWithoutAMajoritySaysOnceThatNothingChanges) {
+  client::FakeKvd standby({.cluster = "standby"});
+  endpoints_ = standby.address();
+  standby.admin().Refuse({.reason = Reason::kNoMajority, .message = "nothing can be changed"});
+  EXPECT_THAT(Err(ExitCode::kRefused, {"promote", "-t", "2s"}),
+              HasSubstr("nothing can be changed\n"));
+}
+
 TEST_F(RunTest, SilentNodesLeaveDoctorTimeForTheOthers) {
   client::FakeKvd last({.node = "n3", .nodes = {"n1", "n2", "n3"}});
   endpoints_ = last.address();
