@@ -253,6 +253,9 @@ Examination Examine(Session& session, client::ClusterStatus status) {
     found.activity = answer->sum;
     found.caches = answer->caches;
     found.expiring = answer->expiring;
+  } else if (answer.error().reason == Reason::kPermissionDenied) {
+    session.Warn("PERMISSION_DENIED",
+                 "certificates, caches and busy keys are not checked; run doctor as an admin");
   }
   found.crowding = FindCrowding(found.status);
   if (found.crowding)

@@ -127,6 +127,12 @@ class FakeAdmin::Service final : public v1::Admin::Service {
     return {grpc::StatusCode::UNIMPLEMENTED, ""};
   }
 
+  grpc::Status GetActivity(grpc::ServerContext* /*context*/, const v1::GetActivityRequest* request,
+                           v1::GetActivityResponse* /*response*/) override {
+    if (auto refused = Arrived("GetActivity", *request)) return *refused;
+    return {grpc::StatusCode::UNIMPLEMENTED, ""};
+  }
+
   grpc::Status ListGroups(grpc::ServerContext* /*context*/, const v1::ListGroupsRequest* request,
                           v1::ListGroupsResponse* response) override {
     if (auto refused = Arrived("ListGroups", *request)) return *refused;

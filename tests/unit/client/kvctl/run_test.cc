@@ -305,6 +305,14 @@ TEST_F(RunTest, PromoteWithoutAMajoritySaysOnceThatNothingChanges) {
               HasSubstr("nothing can be changed\n"));
 }
 
+TEST_F(RunTest, DoctorSaysWhatItChecksOnlyForAnAdmin) {
+  Do({"doctor"});
+  EXPECT_THAT(console_.err, IsEmpty());
+  node_.admin().Refuse({.reason = Reason::kPermissionDenied, .message = "no"});
+  Do({"doctor"});
+  EXPECT_THAT(console_.err, HasSubstr("certificates, caches and busy keys are not checked"));
+}
+
 TEST_F(RunTest, SilentNodesLeaveDoctorTimeForTheOthers) {
   client::FakeKvd last({.node = "n3", .nodes = {"n1", "n2", "n3"}});
   endpoints_ = last.address();
