@@ -32,6 +32,7 @@
 #include "client/kvctl/term/escape.h"
 #include "client/kvctl/term/interrupt.h"
 #include "client/kvctl/term/layout.h"
+#include "client/kvctl/transfer/cluster_clock.h"
 #include "common/features.h"
 #include "config/units.h"
 
@@ -127,7 +128,8 @@ BackupRun::Cut CutOf(const CommandLine& line, const client::ClusterStatus& clust
 
 // Backups get their times from this machine. If those are too early, a backup that holds a mistake
 // seems to precede it.
-void WarnIfClockIsBehind(Session& session, UnixMillis here, UnixMillis of_cluster) {
+void WarnIfClockIsBehind(Session& session, UnixMillis here, const client::ClusterStatus& cluster) {
+  const UnixMillis of_cluster = TimeOfCluster(cluster).value_or(here);
   const Duration behind = std::chrono::milliseconds(of_cluster - std::min(here, of_cluster));
   if (behind <= std::chrono::seconds(5)) return;
   session.Warn("CLOCKS_APART",
@@ -162,7 +164,7 @@ Result<backup::Created> BackUpCluster(Session& session, const CommandLine& line,
                         .cluster = cluster.cluster,
                         .started_at = WallClockNow(),
                         .partition_count = cluster.partitions};
-  if (line.Has("frequent")) WarnIfClockIsBehind(session, head.started_at, cluster.clock);
+  if (line.Has("frequent")) WarnIfClockIsBehind(session, head.started_at, cluster);
   if (Includes(feature_level, Feature::kAccessInBackups)) {
     head.access = AccessForBackup(session, cluster);
   }
