@@ -115,9 +115,11 @@ void Promoter::SetStandby(bool is_promoted) {
   Call(node::Administer{node::SetStandby{standby}}, "");
 }
 
-// Some writes are transactions, whose home has a key outside the standby.
+// Some writes are transactions, whose home has a key outside the standby. They end after 30 s of a
+// step: between distant nodes they arrive faster than one key takes them, and if clocks drift by
+// more than 2 %, they can seem older than every put and starve it.
 void Promoter::Write(const std::string& key, node::KeyWrite::Action action, uint64_t copy_id) {
-  const bool is_transaction = random_.Below(4) == 0;
+  const bool is_transaction = random_.Below(4) == 0 && around_.world.now() < transacts_until_;
   node::Command command{.mutation = {}, .is_transaction = is_transaction, .copy_id = copy_id};
   command.mutation.is_batch = is_transaction;
   if (is_transaction) command.mutation.writes.push_back({.key = "beside-" + key});
@@ -167,6 +169,7 @@ void Promoter::Repeat(const std::string& what, const std::function<void()>& step
                       const std::function<bool()>& until) {
   World& world = around_.world;
   const Duration deadline = world.now() + std::chrono::seconds(60);
+  transacts_until_ = world.now() + std::chrono::seconds(30);
   while (!world.failure() && !until()) {
     if (world.now() >= deadline) return world.Fail(FailureKind::kNoProgress, what);
     step();

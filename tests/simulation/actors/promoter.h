@@ -56,6 +56,7 @@ class Promoter {
 
   const Surroundings& around_;
   Random random_;
+  Duration transacts_until_{};
   std::vector<Machine*> members_;
   const std::shared_ptr<Calls> calls_ = std::make_shared<Calls>();
 };
