@@ -53,6 +53,7 @@ struct StartReplace {
 struct ReplaceWiped {
   NodeId old;
   NodeCard card;
+  bool is_awaited = false;  // Some group waits to fill a new replica on `old`.
 
   friend bool operator==(const ReplaceWiped&, const ReplaceWiped&) = default;
 };

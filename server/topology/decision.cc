@@ -193,8 +193,8 @@ Decision SubstituteAgain(const Topology& now, JobId job, NodeId old, const NodeC
 }
 
 // Wiped nodes are replaced one at a time, because each wipe loses a copy of the data. The exception
-// is a node that was wiped while receiving replicas in a job. It is replaced at once, because the
-// running jobs cannot finish without it.
+// is a node that was wiped while receiving replicas, in its own job or in another. It is replaced
+// at once, because the running jobs cannot finish without it.
 Decision Apply(const Topology& now, Index at, const ReplaceWiped& command) {
   const Member* old = now.Find(command.old);
   if (old == nullptr) return Rejection{.why = Rejection::Why::kNoSuchNode, .node = command.old};
@@ -206,7 +206,7 @@ Decision Apply(const Topology& now, Index at, const ReplaceWiped& command) {
   }
   const auto other = std::ranges::find_if(
       now.jobs, [](const Job& job) { return job.kind == JobKind::kReplace && !job.HasEnded(); });
-  if (other != now.jobs.end()) {
+  if (other != now.jobs.end() && !command.is_awaited) {
     return Rejection{.why = Rejection::Why::kBusy, .node = command.old, .job = other->id};
   }
   return Substitute(now, command.old, command.card,

@@ -107,7 +107,7 @@ std::string Describe(const RemovalHalted& halted, const Topology& topology) {
 }
 
 ReturnDecision DecideReturn(const Topology& topology, const NodeCard& card,
-                            const Silences& silences) {
+                            const Silences& silences, const Reconciliation& pass) {
   const Member* namesake = topology.FindName(card.name);
   const Member* same = topology.Find(card.uuid);
   if (same != nullptr && same->card.name == card.name) {
@@ -127,7 +127,10 @@ ReturnDecision DecideReturn(const Topology& topology, const NodeCard& card,
   if (!is_down && !topology.AwaitsRenewalOf(namesake->id)) {
     return Explain({.why = Rejection::Why::kNameInUse, .node = namesake->id}, topology);
   }
-  ReplaceWiped command{namesake->id, card};
+  const bool is_awaited = std::ranges::any_of(pass.obstacles, [&](const auto& of_group) {
+    return of_group.second == Obstacle{Obstacle::Why::kNodeSilent, namesake->id};
+  });
+  ReplaceWiped command{namesake->id, card, is_awaited};
   const Decision decision = Decide(topology, 0, command);
   if (const auto* no = std::get_if<Rejection>(&decision)) return Explain(*no, topology);
   return command;

@@ -15,6 +15,7 @@
 #include "common/clock.h"
 #include "common/refusal.h"
 #include "server/topology/command.h"
+#include "server/topology/reconciler.h"
 #include "server/topology/topology.h"
 
 namespace kvd::topology {
@@ -90,7 +91,9 @@ using ReturnDecision = std::variant<Known, NoteCard, ReplaceWiped, Stranger, Ref
 // NoteCard command. A wiped node (known name, new UUID) yields ReplaceWiped if the member of that
 // name is down and no other replacement is in progress; if not, it is refused with NAME_IN_USE or
 // JOB_CONFLICT. A removed node is refused with NODE_REMOVED, and an old release with NODE_TOO_OLD.
+// A member for which a group waits in `pass` does not wait for other replacements.
 [[nodiscard]] ReturnDecision DecideReturn(const Topology& topology, const NodeCard& card,
-                                          const Silences& silences);
+                                          const Silences& silences,
+                                          const Reconciliation& pass = {});
 
 }  // namespace kvd::topology

@@ -85,7 +85,7 @@ void SystemGroup::OnLivenessReport(NodeId from, LivenessReport liveness_report,
 
 void SystemGroup::OnAnnounced(const topology::NodeCard& card, Instant now) {
   if (!topology_) return;
-  const auto decision = topology::DecideReturn(*topology_, card, AgreedSilences(now));
+  const auto decision = topology::DecideReturn(*topology_, card, AgreedSilences(now), pass_);
   if (const auto* refusal = std::get_if<Refusal>(&decision)) {
     effects_.join_answers.emplace_back(card.uuid, *refusal);
     return;

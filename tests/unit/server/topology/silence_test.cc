@@ -147,6 +147,19 @@ TEST(JudgeReturnTest, WipedNodesReturnOneAtATime) {
   EXPECT_EQ(refusal.metadata.at("job"), "1");
 }
 
+TEST(JudgeReturnTest, AWipedNodeDoesNotWaitForAReplacementThatMayWaitForIt) {
+  Decided cluster(FoundedBy(5));
+  cluster.Accept(ReplaceWiped{NodeId{2}, WipedCardOf(2)});
+  const Silences silences = {{NodeId{3}, minutes(1)}, {NodeId{4}, minutes(1)}};
+  Reconciliation pass;
+  pass.obstacles[PartitionId{0}] = {Obstacle::Why::kNodeSilent, NodeId{3}};
+  const auto decide = [&](uint8_t node) {
+    return DecideReturn(cluster.now(), WipedCardOf(node), silences, pass);
+  };
+  EXPECT_TRUE(std::holds_alternative<ReplaceWiped>(decide(3)));
+  EXPECT_TRUE(std::holds_alternative<Refusal>(decide(4)));
+}
+
 TEST(JudgeReturnTest, RemovedNodeIsToldSo) {
   Decided cluster(FoundedBy(4));
   cluster.Accept(StartLeave{NodeId{4}, false, "ops"});
