@@ -67,7 +67,7 @@ TEST_F(RunBackupTest, OneWrongClockEndsNoKeyOfARestoreOrAnImport) {
 TEST_F(RunBackupTest, AFrequentBackupWarnsIfItsTimeWouldBeTooEarly) {
   endpoints_ = target_.address();
   target_.AdvanceClock(std::chrono::years(100));
-  Out({"backup", "create", dir_, "--frequent"});
+  Out({"backup", "create", dir_, "--frequent", "--no-cut"});
   EXPECT_THAT(console_.err, HasSubstr("behind the cluster's"));
 }
 
