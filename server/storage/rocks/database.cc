@@ -209,8 +209,7 @@ StatusOr<std::unique_ptr<Database>> Database::Open(rocksdb::Options options,
 }
 
 Database::Database(std::string path, std::unique_ptr<rocksdb::Env> env,
-                   std::shared_ptr<Errors> errors,
-                   std::shared_ptr<const EventCounters> event_counters,
+                   std::shared_ptr<Errors> errors, std::shared_ptr<EventCounters> event_counters,
                    std::shared_ptr<const IngestedFiles> ingested,
                    std::shared_ptr<rocksdb::SstFileManager> files, std::unique_ptr<rocksdb::DB> db)
     : path_(std::move(path)),
@@ -400,6 +399,31 @@ Status Database::Merge(const std::string& from, const std::string& to) {
   }
   if (merged.IsIncomplete()) return MakeStatus(StatusCode::kCancelled, "merging was stopped");
   return merged.IsCorruption() ? ReadError(merged) : Fatal(merged, "merge files of");
+}
+
+Status Database::MergeSmallFiles(uint64_t max_bytes) {
+  constexpr size_t kMinFiles = 4;
+  rocksdb::ColumnFamilyMetaData all;
+  db_->GetColumnFamilyMetaData(&all);
+  const auto& newest_first = all.levels.at(0).files;
+  const int trigger = db_->GetOptions().level0_file_num_compaction_trigger;
+  if (std::ssize(newest_first) + 1 < trigger) return OkStatus();
+  std::vector<std::string> names;
+  uint64_t bytes = 0;
+  for (const rocksdb::SstFileMetaData& file : newest_first) {
+    bytes += file.size;
+    if (file.being_compacted || bytes > max_bytes) break;
+    names.push_back(file.name);
+  }
+  if (names.size() < kMinFiles) return OkStatus();
+  rocksdb::CompactionOptions options;
+  options.compression = rocksdb::kDisableCompressionOption;  // Means that of the database.
+  rocksdb::CompactionJobInfo done;
+  // Listeners are told of I/O errors and of corruption, but not of success.
+  const rocksdb::Status merged =
+      db_->CompactFiles(options, names, /*output_level=*/0, /*output_path_id=*/-1, nullptr, &done);
+  if (merged.ok()) event_counters_->OnCompactionCompleted(db_.get(), done);
+  return Check();
 }
 
 // Once a compaction has found corruption, this grants no space at all. That stops compactions,

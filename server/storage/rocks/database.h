@@ -211,6 +211,10 @@ class Database {
   // space) or CANCELLED (StopMerging()). Any other error except corruption is fatal.
   [[nodiscard]] Status Merge(const std::string& from, const std::string& to);
 
+  // If one more file in level 0 would start a compaction, compacts the newest ones there into one
+  // of at most `max_bytes`. Does nothing if they are too few, in use, or if space is short.
+  [[nodiscard]] Status MergeSmallFiles(uint64_t max_bytes);
+
   // Lets compactions use at most `bytes` of the currently free disk space. A compaction that needs
   // more is postponed, because running out of space would make the database fail.
   void SetCompactionSpace(uint64_t bytes);
@@ -235,7 +239,7 @@ class Database {
 
  private:
   Database(std::string path, std::unique_ptr<rocksdb::Env> env, std::shared_ptr<Errors> errors,
-           std::shared_ptr<const EventCounters> event_counters,
+           std::shared_ptr<EventCounters> event_counters,
            std::shared_ptr<const IngestedFiles> ingested,
            std::shared_ptr<rocksdb::SstFileManager> files, std::unique_ptr<rocksdb::DB> db);
 
@@ -250,7 +254,7 @@ class Database {
   const std::string path_;
   const std::unique_ptr<rocksdb::Env> env_;  // Its file system is a WatchedReads.
   const std::shared_ptr<Errors> errors_;
-  const std::shared_ptr<const EventCounters> event_counters_;
+  const std::shared_ptr<EventCounters> event_counters_;
   const std::shared_ptr<const IngestedFiles> ingested_;
   const std::shared_ptr<rocksdb::SstFileManager> files_;
   const std::unique_ptr<rocksdb::DB> db_;

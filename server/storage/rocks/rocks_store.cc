@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <functional>
 #include <limits>
 #include <memory>
@@ -266,6 +267,7 @@ class RocksStore : public StoreOnDisk {
     std::vector<const StoreBatch::Change*> rest;
     if (is_load) {
       KVD_ASSIGN_OR_RETURN(rest, loader_.Load(changes));
+      has_loaded_ = true;
     }
     BatchBuilder builder(EncodedBytes(batch));
     for (const StoreBatch::Change* change : is_load ? rest : changes) std::visit(builder, *change);
@@ -318,6 +320,11 @@ class RocksStore : public StoreOnDisk {
                                                                Tier tier) const override;
   [[nodiscard]] Status Flush() override {
     KVD_RETURN_IF_ERROR(db_->Flush());
+    // Each received snapshot causes a flush, and with its entries of the key index that file
+    // overlaps all of level 1, which would thus be rewritten for every few small snapshots.
+    if (has_loaded_.exchange(false)) {
+      KVD_RETURN_IF_ERROR(db_->MergeSmallFiles(sizing_.write_buffer_bytes / 2));
+    }
     reclaimer_.OnFlushed();
     return OkStatus();
   }
@@ -353,6 +360,7 @@ class RocksStore : public StoreOnDisk {
   mutable KeyFilters filters_;
   Reclaimer reclaimer_;
   BulkLoader loader_;
+  std::atomic<bool> has_loaded_ = false;  // Since the last flush.
   KeyIndex index_;
   mutable Scrubber scrubber_;
 };

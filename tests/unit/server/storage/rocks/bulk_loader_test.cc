@@ -138,6 +138,36 @@ TEST_F(BulkLoaderTest, SmallLoadsLeaveNoFilesAndFewAreOpenAtOnce) {
   EXPECT_EQ(Files("incoming") + Files(".sst"), 0U);
 }
 
+TEST_F(BulkLoaderTest, ManySmallLoadsDoNotRewriteWhatTheStoreHolds) {
+  constexpr uint32_t kLoads = 30;
+  ASSERT_EQ(store_->Write(Puts(0, 1500, 2, PartitionId{kLoads})), OkStatus());
+  Switch(1500, PartitionId{kLoads});
+  Flush();
+  for (uint32_t partition = 0; partition < kLoads; ++partition) {
+    Load(0, 5, 2, PartitionId{partition});
+    Switch(5, PartitionId{partition});
+    Flush();
+  }
+  ASSERT_TRUE(Becomes([this] { return store_->figures().compaction_written_bytes > 0; }));
+  EXPECT_LT(store_->figures().compaction_written_bytes, 500 * value_bytes_);
+  Crash();
+  for (uint32_t partition = 0; partition < kLoads; ++partition) {
+    ExpectKeys(5, 2, PartitionId{partition});
+  }
+}
+
+TEST_F(BulkLoaderTest, TheLastOfManySmallAndLargeLoadsOfAPartitionWins) {
+  for (size_t round = 0; round < 40; ++round) {
+    const size_t keys = round % 7 == 3 ? 40 : 1 + round % 5;
+    BeginAgain();
+    Load(0, keys);
+    Switch(keys);
+    Flush();
+    if (round % 9 == 0) Open();
+    ExpectKeys(keys);
+  }
+}
+
 TEST_F(BulkLoaderTest, NoFileIsBegunOnAFullDisk) {
   store_->SetFreeSpace(0);
   Load(0, 100);
