@@ -24,9 +24,10 @@ class Newcomer {
   explicit Newcomer(const std::string& cluster_name = "demo") {
     WriteWholeFile(folder_.path() / "own.yaml",
                    "version: 1\ncluster: { name: " + cluster_name + " }\n" + Cluster::kQuickStop +
-                       "nodes:\n  - { name: n9, address: \"" + port_.address() +
-                       "\", peer_address: \"" + peer_port_.address() + "\", data_dir: \"" +
-                       (folder_.path() / "data").string() + "\" }\n");
+                       "defaults: { http_listen: \"\" }\n"  // Its default port is not reserved.
+                       "nodes:\n  - { name: n9, address: \"" +
+                       port_.address() + "\", peer_address: \"" + peer_port_.address() +
+                       "\", data_dir: \"" + (folder_.path() / "data").string() + "\" }\n");
   }
 
   void Start(const std::vector<std::string>& more) {
@@ -108,7 +109,8 @@ TEST(JoiningTest, ANodeThatWasToldToJoinFoundsNothingAlone) {
   Newcomer n9;
   n9.Start({"--join", nobody.address()});
   EXPECT_TRUE(n9.SaysItWaits("waiting for cluster demo to take n9 in; no answer yet from " +
-                             nobody.address()));
+                             nobody.address()))
+      << n9.log();
 }
 
 }  // namespace

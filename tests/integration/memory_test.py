@@ -82,7 +82,10 @@ class MemoryTest(unittest.IsolatedAsyncioTestCase):
             self.assertIn("larger than max", await call.details())
         else:  # Too slow to count as a flood.
             self.assertIn("RST_STREAM", await call.details())
-        await self.put(PUT_OF_ONE_MIB)
+        # Until gRPC has freed that request, it closes idle connections, and so also new ones.
+        async with asyncio.timeout(PATIENCE):
+            while await self.put(PUT_OF_ONE_MIB).code() != grpc.StatusCode.OK:
+                pass
         self.cluster.reload("limits: {max_inflight_bytes: 256MiB}")
         await_that("it has reloaded", lambda: "configuration reloaded" in self.cluster.log("n1"))
         self.assertIn("larger than max", await self.put(bytes(64 * MIB)).details())
