@@ -320,13 +320,11 @@ class RocksStore : public StoreOnDisk {
                                                                Tier tier) const override;
   [[nodiscard]] Status Flush() override {
     KVD_RETURN_IF_ERROR(db_->Flush());
+    reclaimer_.OnFlushed();
+    if (!has_loaded_.exchange(false)) return OkStatus();
     // Each received snapshot causes a flush, and with its entries of the key index that file
     // overlaps all of level 1, which would thus be rewritten for every few small snapshots.
-    if (has_loaded_.exchange(false)) {
-      KVD_RETURN_IF_ERROR(db_->MergeSmallFiles(sizing_.write_buffer_bytes / 2));
-    }
-    reclaimer_.OnFlushed();
-    return OkStatus();
+    return db_->MergeSmallFiles(sizing_.write_buffer_bytes / 2);
   }
   [[nodiscard]] uint64_t disk_bytes() const override { return db_->disk_bytes(); }
   [[nodiscard]] bool is_slow() const override { return db_->is_slow(); }
