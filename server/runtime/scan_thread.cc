@@ -5,7 +5,6 @@
 #include "server/node/core/shard.h"
 #include "server/partition/reads/watch_read.h"
 #include "server/runtime/thread_name.h"
-#include "server/runtime/yielder.h"
 
 namespace kvd::runtime {
 namespace {
@@ -19,11 +18,13 @@ bool IsShortPage(const ScanThread::Job& job) {
 }  // namespace
 
 ScanThread::ScanThread(const storage::Store& store, const storage::Log& log, const Clock& clock,
-                       const std::atomic<bool>& disk_full, OnDone on_done, uint32_t helpers)
+                       const std::atomic<bool>& disk_full, OnDone on_done, uint32_t helpers,
+                       std::function<void()> yield)
     : store_(store),
       log_(log),
       snapshots_(store, log),
       clock_(clock),
+      yielder_(clock, Instant::min(), std::move(yield)),
       disk_full_(disk_full),
       on_done_(std::move(on_done)),
       helpers_(helpers),
@@ -44,6 +45,7 @@ void ScanThread::Run() {
 }
 
 void ScanThread::WorkOff(std::vector<Job> jobs) {
+  yielder_.Resume(clock_.Now());
   for (std::span<Job> left = jobs; !left.empty() && !stopping_;) {
     const Instant begun = clock_.Now();
     driver::Reports reports;
@@ -54,7 +56,7 @@ void ScanThread::WorkOff(std::vector<Job> jobs) {
     if ((clock_.Now() - begun) * std::ssize(left) >= kBacklog * std::ssize(reports))
       left = Share(left);
     on_done_(std::move(reports));
-    if (!left.empty()) std::this_thread::yield();
+    if (!left.empty()) yielder_.YieldIfDue();
   }
 }
 
@@ -74,12 +76,14 @@ std::span<ScanThread::Job> ScanThread::Share(std::span<Job> jobs) {
 
 // A read takes at most half the time left until its deadline, so that a client with a short timeout
 // gets a short page instead of none.
-partition::ScanPace ScanThread::PaceFor(Instant deadline, Duration undisturbed) const {
+partition::ScanPace ScanThread::PaceFor(Instant deadline, Duration undisturbed) {
   const Instant begun = clock_.Now();
   const Instant late = begun + std::min(kTimePerPage, (deadline - begun) / 2);
   return {.is_late = [this, late] { return clock_.Now() >= late; },
           .between_steps =
-              [yielder = Yielder(clock_, begun + undisturbed)]() mutable { yielder.YieldIfDue(); }};
+              [this, from = begun + undisturbed] {
+                if (clock_.Now() >= from) yielder_.YieldIfDue();
+              }};
 }
 
 driver::Report ScanThread::Read(node::ScanJob& job) {

@@ -23,6 +23,7 @@
 #include "server/partition/reads/scan_read.h"
 #include "server/partition/reads/scan_snapshots.h"
 #include "server/runtime/queue.h"
+#include "server/runtime/yielder.h"
 #include "server/storage/log.h"
 #include "server/storage/store.h"
 
@@ -45,7 +46,8 @@ class ScanThread {
 
   // All reference arguments must outlive this object.
   ScanThread(const storage::Store& store, const storage::Log& log, const Clock& clock,
-             const std::atomic<bool>& disk_full, OnDone on_done, uint32_t helpers = 0);
+             const std::atomic<bool>& disk_full, OnDone on_done, uint32_t helpers = 0,
+             std::function<void()> yield = std::this_thread::yield);
 
   // Drops what is queued, and ends the thread.
   ~ScanThread();
@@ -59,12 +61,14 @@ class ScanThread {
   [[nodiscard]] std::span<Job> Share(std::span<Job> jobs);
   [[nodiscard]] driver::Report Read(node::ScanJob& job);
   [[nodiscard]] driver::Report Read(node::EventsJob& job);
-  [[nodiscard]] partition::ScanPace PaceFor(Instant deadline, Duration undisturbed = {}) const;
+  [[nodiscard]] partition::ScanPace PaceFor(Instant deadline, Duration undisturbed = {});
 
   const storage::Store& store_;
   const storage::Log& log_;
   partition::ScanSnapshots snapshots_;  // Used only by the scan thread.
   const Clock& clock_;
+  // One for all jobs. On a busy machine, a yield for each small job would starve the scans.
+  Yielder yielder_;
   const std::atomic<bool>& disk_full_;
   const OnDone on_done_;
   const uint32_t helpers_;

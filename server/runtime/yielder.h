@@ -28,6 +28,9 @@ class Yielder {
   Yielder(const Clock& clock, Instant begun, std::function<void()> yield = std::this_thread::yield)
       : clock_(clock), yield_(std::move(yield)), yield_at_(begun + kMinSlice) {}
 
+  // For further work that begins at `begun`. What is left of the current slice still counts.
+  void Resume(Instant begun) { yield_at_ = std::max(yield_at_, begun + kMinSlice); }
+
   // Yields the CPU if enough work was done since the last yield. Call often, with no lock held.
   void YieldIfDue() {
     const Instant before = clock_.Now();

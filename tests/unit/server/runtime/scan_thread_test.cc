@@ -20,6 +20,7 @@ class SteppingClock final : public Clock {
  public:
   explicit SteppingClock(Duration step) : step_(step) {}
   [[nodiscard]] Instant Now() const override { return Instant() + ++looks_ * step_; }
+  void Pass(Duration time) { looks_ += time / step_; }
 
  private:
   const Duration step_;
@@ -102,6 +103,27 @@ TEST(ScanThreadTest, TheShortPagesOfEachShardHaveAThreadAndLongPagesShareTheFirs
   read.wait();
   EXPECT_EQ(readers[0], readers[1]);
   EXPECT_NE(readers[0], readers[2]);
+}
+
+TEST(ScanThreadTest, ALongYieldIsFollowedByManySmallJobsWithoutOne) {
+  constexpr uint64_t kPages = 20;
+  const storage::MemoryStore store;
+  const storage::MemoryLog log;
+  SteppingClock clock(Yielder::kMinSlice);
+  const std::atomic<bool> disk_full = false;
+  std::latch read(kPages);
+  std::atomic<int> yields = 0;
+  const auto note = [&](const driver::Reports& done) { read.count_down(std::ssize(done)); };
+  ScanThread thread(store, log, clock, disk_full, note, /*helpers=*/0, [&] {
+    ++yields;
+    clock.Pass(std::chrono::seconds(1));
+  });
+  for (uint64_t page = 0; page < kPages; ++page) {
+    thread.Do(
+        node::ScanJob{node::Ticket{page}, {.limit = 1}, {{PartitionId{0}, 0}}, Instant::max()});
+  }
+  read.wait();
+  EXPECT_EQ(yields, 1);
 }
 
 TEST(ScanThreadTest, NothingIsReadAfterTheDeadline) {
