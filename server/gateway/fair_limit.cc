@@ -67,6 +67,11 @@ void FairLimit::OnLightRequests(uint64_t count, uint64_t highest_cost, Instant n
   waiting_at_ = now;
 }
 
+void FairLimit::ForgetLightRequests() {
+  light_requests_.clear();
+  limit_.reset();
+}
+
 double FairLimit::ToleratedDelayMs() const {
   const auto gaps = std::ssize(light_requests_) - 1;
   const Duration gap =

@@ -48,6 +48,9 @@ class FairLimit {
   // REQUIRES: count > 0.
   void OnLightRequests(uint64_t count, uint64_t highest_cost, Instant now);
 
+  // Ends the limit, because the clients of those requests are no longer light.
+  void ForgetLightRequests();
+
   // Call it every kInterval while there are operations.
   void EndInterval(Instant now);
 

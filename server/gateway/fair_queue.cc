@@ -11,6 +11,9 @@ namespace {
 // A client is light if another one wants this many times as much.
 constexpr uint64_t kLightFactor = 4;
 
+// A light client has become heavy if it is so at the ends of this many intervals.
+constexpr int kHeavyIntervals = 2;
+
 // Of turns that end together, one in so many is timed.
 constexpr size_t kTimedOneIn = 16;
 
@@ -41,7 +44,7 @@ std::optional<FairQueue::Turn> FairQueue::TryEnterLocked(uint64_t client, uint64
   account.RaisePeak(account.running + account.waiting + cost);
   const bool is_light = kLightFactor * account.peak < highest_peak_;
   // A single call now and then is not worth slowing the others.
-  if (is_light && !is_new) OnLightRequestLocked(now);
+  if (is_light && !is_new) OnLightRequestLocked(account, now);
   if (account.waiting > 0 || !FitsLocked(account, cost)) return std::nullopt;
   account.running += cost;
   // FairLimit must see enough light requests to know how frequent they are.
@@ -52,7 +55,8 @@ std::optional<FairQueue::Turn> FairQueue::TryEnterLocked(uint64_t client, uint64
   return Turn{&account, cost, now};
 }
 
-void FairQueue::OnLightRequestLocked(Instant now) {
+void FairQueue::OnLightRequestLocked(Account& sender, Instant now) {
+  sender.intervals_until_heavy = kHeavyIntervals;
   const bool was_limited = limit_.limit().has_value();
   ++light_requests_;
   limit_.OnLightRequests(1, highest_peak_, now);
@@ -70,6 +74,7 @@ FairQueue::Account& FairQueue::OpenAccountLocked(uint64_t client) {
   account->client = client;
   account->peak = 0;
   account->last_turn = 0;
+  account->intervals_until_heavy = 0;
   return *account;
 }
 
@@ -165,6 +170,7 @@ void FairQueue::AdvanceLocked(Instant now, Waiters& released) {
   interval_ends_at_ = now + FairLimit::kInterval;
   limit_.EndInterval(now);
   JudgeForwardedLocked(now);
+  ForgetGrownClientsLocked(now);
   CloseIdleAccountsLocked(now);
   light_requests_ = 0;
   highest_peak_ = 0;
@@ -178,12 +184,29 @@ void FairQueue::AdvanceLocked(Instant now, Waiters& released) {
   }
 }
 
+// A heavy client is light while it starts. A limit that only it has caused must not linger.
+void FairQueue::ForgetGrownClientsLocked(Instant now) {
+  bool has_grown = false;
+  bool is_any_light = now < trickle_counts_until_;
+  for (auto& [client, account] : accounts_) {
+    if (account->intervals_until_heavy == 0) continue;
+    const bool is_heavy = kLightFactor * (account->running + account->waiting) >= highest_peak_;
+    if (is_heavy && --account->intervals_until_heavy == 0) {
+      has_grown = true;
+    } else {
+      is_any_light = true;
+    }
+  }
+  if (has_grown && !is_any_light) limit_.ForgetLightRequests();
+}
+
 void FairQueue::JudgeForwardedLocked(Instant now) {
   constexpr uint64_t kTrickleOneIn = 16;
   const uint64_t forwarded = forwarded_.exchange(0);
   const uint64_t answered = std::exchange(answered_, 0);
   if (forwarded == 0 || kTrickleOneIn * forwarded > answered) return;
   if (now - std::exchange(trickle_at_, now) > FairLimit::kLinger) return;
+  trickle_counts_until_ = now + FairLimit::kLinger;
   limit_.OnLightRequests(forwarded, highest_peak_, now);
 }
 

@@ -105,6 +105,7 @@ class FairQueue {
     uint64_t waiting = 0;
     std::atomic<uint64_t> peak = 0;  // Of their sum. It decays.
     uint64_t last_turn = 0;
+    int intervals_until_heavy = 0;  // Above 0 once FairLimit has heard of a light request.
     Instant used_at{};
     Waiters waiters;
   };
@@ -113,7 +114,8 @@ class FairQueue {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   [[nodiscard]] Account& OpenAccountLocked(uint64_t client) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void CloseIdleAccountsLocked(Instant now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void OnLightRequestLocked(Instant now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void OnLightRequestLocked(Account& sender, Instant now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void ForgetGrownClientsLocked(Instant now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   [[nodiscard]] bool FitsLocked(const Account& account, uint64_t cost) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void ReleaseLocked(Account& account, Instant now, Waiters& released)
@@ -135,6 +137,7 @@ class FairQueue {
   Instant interval_ends_at_ ABSL_GUARDED_BY(mu_){};
   uint64_t answered_ ABSL_GUARDED_BY(mu_) = 0;  // Turns, in this interval.
   Instant trickle_at_ ABSL_GUARDED_BY(mu_){};
+  Instant trickle_counts_until_ ABSL_GUARDED_BY(mu_){};
   uint64_t highest_peak_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t max_waiting_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t waiting_clients_ ABSL_GUARDED_BY(mu_) = 0;

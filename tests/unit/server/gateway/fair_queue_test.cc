@@ -116,6 +116,42 @@ TEST_F(FairQueueTest, NeitherAnEqualNorARareCallerCausesALimit) {
   EXPECT_EQ(seen_[kHeavy].waited, 0);
 }
 
+TEST_F(FairQueueTest, TheStartOfAHeavyClientLeavesNoLimitBehind) {
+  AddCallers(kHeavy, 500);
+  RunFor(1s);
+  AddCallers(kOther, 500);
+  RunFor(3 * FairLimit::kInterval);
+  RunFor(1s);
+  EXPECT_EQ(seen_[kHeavy].waited, 0);
+}
+
+TEST_F(FairQueueTest, TheStartOfAHeavyClientLeavesALightOneProtected) {
+  Flood(500);
+  AddCallers(kOther, 500);
+  RunFor(1s);
+  EXPECT_LT(seen_[kLight].slowest, 20ms);
+}
+
+TEST_F(FairQueueTest, TheStartOfAHeavyClientLeavesATrickleProtected) {
+  AddCallers(kHeavy, 500);
+  for (int i = 0; i < 30; ++i) {
+    if (i == 20) AddCallers(kOther, 500);
+    queue_.CountForwarded(1);
+    RunFor(100ms);
+    EXPECT_TRUE(i < 20 || seen_[kHeavy].waited > 0) << i;
+  }
+}
+
+TEST_F(FairQueueTest, OneLargeRequestLeavesALightClientProtected) {
+  Flood(500);
+  queue_.Wait(kLight, 200 * kCostPerOperation, now_, [&](FairQueue::Turn turn) {
+    events_.emplace(now_, [=, this] { queue_.Leave({&turn, 1}, now_); });
+  });
+  EXPECT_FALSE(queue_.TryEnter(kLight, kCostPerOperation, now_));
+  RunFor(1s);
+  EXPECT_LT(seen_[kLight].slowest, 20ms);
+}
+
 TEST_F(FairQueueTest, AQuietClientWithATolerableDelayCausesNoLimit) {
   AddCallers(kHeavy, 250);  // 50 ms of work.
   AddCallers(kLight, 1, 150ms);
