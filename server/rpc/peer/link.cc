@@ -111,6 +111,7 @@ void Link::Deliver() {
   peer_reads_packed_ = reading_.frame().reads_packed_appends();
   const size_t bytes = sizeof(node::Frame) + reading_.frame().ByteSizeLong();
   std::optional<node::Frame> frame = Take(reading_.frame());
+  if (frame && ReadAhead::ShowsSeveralShards(*frame)) always_reads_on_ = true;
   const bool is_busy = frame && (always_reads_on_ || ReadAhead::IsOfBusyPeer(*frame));
   bool reads_on = false;
   {

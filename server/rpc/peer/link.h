@@ -129,7 +129,7 @@ class Link {
   const std::shared_ptr<LinkListener> listener_;
   EventLoop& loop_;
   const uint64_t serial_;
-  const bool always_reads_on_;
+  bool always_reads_on_;  // Confined to the loop.
   Tag read_{[this](bool ok) { Read(ok); }};
   Tag written_{[this](bool ok) { Written(ok); }};
   Tag finished_{[this](bool) { Done(); }};

@@ -3,8 +3,10 @@
 // A busy link reads on at once, so that all frames that have arrived share one round of the node.
 // With one frame per round, each small frame would cause further small frames, and batches would
 // not grow with the load. A quiet link waits for the node, because gRPC sends an extra packet for
-// flow control if a read begins before the reply is written. With several shards a link always
-// counts as busy, or else all shards would wait for the one that got the last frame.
+// flow control if a read begins before the reply is written.
+//
+// A link always counts as busy if one of its nodes has several shards. Those of this node would all
+// wait for the one that got the last frame. Those of the peer send more than one frame per round.
 //
 // Pure. Threading: confined to its owner.
 #pragma once
@@ -23,6 +25,10 @@ class ReadAhead {
 
   [[nodiscard]] static bool IsOfBusyPeer(const node::Frame& frame) {
     return !frame.heartbeat && frame.raft.size() + frame.forwards.size() + frame.replies.size() > 1;
+  }
+
+  [[nodiscard]] static bool ShowsSeveralShards(const node::Frame& frame) {
+    return frame.heartbeat && frame.heartbeat->shard.count > 1;
   }
 
   // Both return whether to start the next read.

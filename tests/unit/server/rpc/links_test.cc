@@ -36,6 +36,9 @@ class LinksTest : public ::testing::Test {
     return status.error_details() + ": " + status.error_message();
   }
 
+  // The link reads on while the node is stuck, and so finds the end of the stream.
+  void ExpectEndAheadOfNodeAfter(const node::Frame& frame);
+
   LinksWorld world_;  // First: gRPC takes the event loop's hooks before its first server only.
   DialledPeer third_;
   DialledPeer fourth_;
@@ -58,7 +61,7 @@ TEST_F(LinksTest, AMemberThatGoesIsCutOffAndTheNodeIsTold) {
   EXPECT_TRUE(world_.AwaitLinked(4));
 }
 
-TEST_F(LinksTest, ALinkThatEndsAheadOfTheNodeIsDownOnceTheNodeHasCaughtUp) {
+void LinksTest::ExpectEndAheadOfNodeAfter(const node::Frame& frame) {
   world_.SetTargets({LinksWorld::Target(1, fourth_.address())});
   DiallingPeer first(world_.address(), world_.IntroductionOf(1));
   ASSERT_TRUE(first.IsAccepted());
@@ -67,12 +70,25 @@ TEST_F(LinksTest, ALinkThatEndsAheadOfTheNodeIsDownOnceTheNodeHasCaughtUp) {
   absl::Notification may_go_on;
   world_.HoldNode(is_stuck, may_go_on);
   is_stuck.WaitForNotification();
-  first.SendLastOfManyMessages();
+  first.SendLast(frame);
   EXPECT_EQ(first.AwaitEnd().error_code(), grpc::StatusCode::CANCELLED);
   may_go_on.Notify();
   EXPECT_TRUE(world_.AwaitLinked(1, false));
   EXPECT_EQ(world_.CountInLog("malformed"), 0);
   world_.StopLinks();  // Waits until gRPC has released the stream.
+}
+
+TEST_F(LinksTest, ALinkThatEndsAheadOfTheNodeIsDownOnceTheNodeHasCaughtUp) {
+  node::Frame frame;
+  frame.raft.resize(2);
+  ExpectEndAheadOfNodeAfter(frame);
+}
+
+TEST_F(LinksTest, ANodeWithOneShardReadsAheadFromAPeerWithSeveral) {
+  node::Frame frame;
+  frame.heartbeat = node::Heartbeat();
+  frame.heartbeat->shard.count = 2;
+  ExpectEndAheadOfNodeAfter(frame);
 }
 
 TEST_F(LinksTest, AMemberThatComesBackIsDialledAgain) {

@@ -134,10 +134,8 @@ bool DiallingPeer::IsAccepted() {
   return stream_->Read(&frame);  // The node speaks at once.
 }
 
-void DiallingPeer::SendLastOfManyMessages() {
-  node::Frame frame;
+void DiallingPeer::SendLast(node::Frame frame) {
   frame.envelope.from = topology::UuidOf(1);
-  frame.raft.resize(2);
   peer_pb::Frame sent;
   Write(std::move(frame), sent, Appends::kSeparate);
   stream_->WriteLast(sent, {});

@@ -81,8 +81,8 @@ class DiallingPeer {
   // True once the stream is open; false if it is refused.
   [[nodiscard]] bool IsAccepted();
 
-  // Sends a frame after which the node reads on at once, and then says that no more will come.
-  void SendLastOfManyMessages();
+  // Sends a frame as n1, and then says that no more will come.
+  void SendLast(node::Frame frame);
 
   // Forwards an operation as node `from`. It has no time left, so the node refuses it at once.
   void Forward(uint8_t from, uint64_t id);
