@@ -28,6 +28,7 @@ constexpr size_t kHeavyLoad = 512;
 // With more unfinished operations, only the background thread writes. A caller that wrote by itself
 // would send each operation in a message of its own, as long as the node keeps up.
 constexpr size_t kManyUnfinished = 64;
+constexpr int kMaxEventsPerFlush = 32;
 
 // The background thread's timer keeps running this long after the last operation, so that a caller
 // that submits operations one by one does not have to wake it each time.
@@ -126,17 +127,31 @@ void PipelineCore::AwaitAll() {
 }
 
 void PipelineCore::Run() {
-  while (true) {
-    void* tag = nullptr;
-    bool ok = false;
-    const auto next = queue_.AsyncNext(&tag, &ok, ToGrpc(NextTick()));
-    if (next == grpc::CompletionQueue::SHUTDOWN) return;
-    if (next == grpc::CompletionQueue::GOT_EVENT) static_cast<CompletionTag*>(tag)->Done(ok);
-    TickIfDue();
-    TellFinished();
+  while (HandleEvents()) {
     // Without the lock, so that callers can fill the next message meanwhile.
     for (PipelineStream* stream : EndIteration()) stream->Flush();
   }
+}
+
+// Callbacks submit operations for all nodes. A flush after each event would turn one message of
+// answers into several smaller ones, until each has a single operation.
+bool PipelineCore::HandleEvents() {
+  gpr_timespec deadline = ToGrpc(NextTick());
+  size_t told = 0;
+  for (int events = 0; events < kMaxEventsPerFlush; ++events) {
+    void* tag = nullptr;
+    bool ok = false;
+    const auto next = queue_.AsyncNext(&tag, &ok, deadline);
+    if (next == grpc::CompletionQueue::SHUTDOWN) return false;
+    if (next == grpc::CompletionQueue::GOT_EVENT) static_cast<CompletionTag*>(tag)->Done(ok);
+    TickIfDue();
+    told += TellFinished();  // Before the next event, which may free their answers.
+    if (next == grpc::CompletionQueue::TIMEOUT || told >= kManyUnfinished) break;
+    absl::MutexLock lock(&mu_);
+    if (unfinished_ <= kManyUnfinished) break;
+    deadline = gpr_inf_past(GPR_CLOCK_MONOTONIC);
+  }
+  return true;
 }
 
 std::vector<PipelineStream*> PipelineCore::EndIteration() {
@@ -199,7 +214,7 @@ void PipelineCore::OnTick(uint64_t tag, Operation& operation) {
                     {.writes = operation.op.writes(), .endpoint = at->address()}));
 }
 
-void PipelineCore::TellFinished() {
+size_t PipelineCore::TellFinished() {
   std::vector<Told> finished;
   std::vector<Traced> traced;
   {
@@ -208,7 +223,7 @@ void PipelineCore::TellFinished() {
     traced.swap(traced_);
   }
   for (auto& [trace, attempt] : traced) trace->Report(std::move(attempt));
-  if (finished.empty()) return;
+  if (finished.empty()) return 0;
   for (Told& told : finished) {
     told.operation->finish(told.operation->op, told.result);
     told.operation.reset();  // Lets the next callback reuse the operation's memory.
@@ -216,6 +231,7 @@ void PipelineCore::TellFinished() {
   absl::MutexLock lock(&mu_);
   unfinished_ -= finished.size();
   if (unfinished_ == 0) idle_since_ = SteadyClock::now();
+  return finished.size();
 }
 
 // Queues the operation on a stream. If that stream has closed meanwhile, another one is tried.

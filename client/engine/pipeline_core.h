@@ -98,10 +98,12 @@ class PipelineCore final : public PipelineStreamListener {
       ABSL_LOCKS_EXCLUDED(mu_);
 
   void Run();
+  // Waits for an event, and under load also handles those that are ready. False after the last.
+  [[nodiscard]] bool HandleEvents() ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] bool IsMine() const { return std::this_thread::get_id() == thread_.get_id(); }
   [[nodiscard]] Deadline NextTick() ABSL_LOCKS_EXCLUDED(mu_);
   void TickIfDue() ABSL_LOCKS_EXCLUDED(mu_);
-  void TellFinished() ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] size_t TellFinished() ABSL_LOCKS_EXCLUDED(mu_);  // Returns their number.
   // Returns the streams to flush.
   [[nodiscard]] std::vector<PipelineStream*> EndIteration() ABSL_LOCKS_EXCLUDED(mu_);
   void Wake() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

@@ -161,7 +161,6 @@ void PipelineStream::Written() {
     writing_ = false;
   }
   End();
-  Flush();
 }
 
 // Decrements using_. If that leaves a closing stream unused, finishes the gRPC call.
