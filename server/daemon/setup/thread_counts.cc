@@ -13,6 +13,9 @@ constexpr uint32_t kFewCpus = 4;
 // Each shard has its own heartbeats, and more threads make smaller batches.
 constexpr uint32_t kMaxOfAKind = 8;
 
+// One for each peer of a partition with three replicas. A single one limits forwarded writes.
+constexpr uint32_t kMinLinkLoops = 2;
+
 }  // namespace
 
 ThreadCounts CountThreads(uint32_t cpus, uint32_t requested_shards) {
@@ -24,7 +27,7 @@ ThreadCounts CountThreads(uint32_t cpus, uint32_t requested_shards) {
   if (shards == 1 || cpus <= kFewCpus) return {.shards = shards};
   return {.shards = shards,
           .client_loops = per_16_cpus(5),
-          .link_loops = per_16_cpus(2),
+          .link_loops = std::max(per_16_cpus(2), kMinLinkLoops),
           .resp_threads = per_16_cpus(4)};
 }
 

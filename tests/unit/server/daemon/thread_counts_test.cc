@@ -14,7 +14,7 @@ TEST(ThreadCountsTest, ASmallMachineHasOneThreadOfEachKind) {
 }
 
 TEST(ThreadCountsTest, CountsGrowWithTheCpusUpToEight) {
-  EXPECT_THAT(CountThreads(8, 0), FieldsAre(3, 3, 1, 2));
+  EXPECT_THAT(CountThreads(8, 0), FieldsAre(3, 3, 2, 2));
   EXPECT_THAT(CountThreads(16, 0), FieldsAre(6, 5, 2, 4));
   EXPECT_THAT(CountThreads(256, 0), FieldsAre(8, 8, 8, 8));
 }
