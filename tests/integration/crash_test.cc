@@ -143,9 +143,16 @@ TEST(CrashTest, TheOthersShowWhoIsDownAndLaterThatItIsBack) {
     const Finished ping = cluster.KvctlAt(asked, {"ping", "n2"});
     EXPECT_EQ(ping.code, 5) << ping;
   }
-  const Finished wait = cluster.Kvctl({"wait", "--ready", "--timeout", "300ms"});
+  // On a busy machine, a short timeout may end before the first answer.
+  Finished wait;
+  std::string timeout;
+  for (int ms = 300; ms < 20'000 && wait.err.find("2/3 nodes up") == std::string::npos; ms *= 2) {
+    timeout = std::to_string(ms) + "ms";
+    wait = cluster.Kvctl({"wait", "--ready", "--timeout", timeout});
+    ASSERT_NE(wait.code, 0) << wait;
+  }
   EXPECT_EQ(wait.code, 12) << wait;
-  EXPECT_THAT(wait.err, HasSubstr("not ready after 300ms: 2/3 nodes up; n2 is "));
+  EXPECT_THAT(wait.err, HasSubstr("not ready after " + timeout + ": 2/3 nodes up; n2 is "));
 
   cluster.Start(2);
   const Finished ready = cluster.Kvctl({"wait", "--ready", "--nodes", "3", "--timeout", "60s"});

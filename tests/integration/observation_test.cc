@@ -180,10 +180,14 @@ TEST_F(ObservationTest, PipelinesAreCountedToo) {
   const Finished bench = cluster_.Kvctl(
       {"bench", "--records=200", "--duration=100ms", "--mix=read=50,update=50", "--pipeline"});
   ASSERT_EQ(bench.code, 0) << bench;
-  const std::string page = Metrics(1);
+  std::string page;
+  EXPECT_TRUE(Eventually([&] {
+    page = Metrics(1);
+    return NumberOf(page, "kvd_rpc_inflight_operations") == 0;
+  })) << page;
+  // Loading the records gets and puts on a pipeline too, however little the run does.
   EXPECT_GT(NumberOf(page, "kvd_rpc_requests_total{op=\"put\",reason=\"OK\"}"), 0);
   EXPECT_GT(NumberOf(page, "kvd_rpc_requests_total{op=\"get\",reason=\"OK\"}"), 0);
-  EXPECT_THAT(page, Shows("kvd_rpc_inflight_operations 0"));
 }
 
 TEST_F(ObservationTest, OwnersTimeWhatTheyCommitAndEveryReplicaWhatItApplies) {

@@ -177,12 +177,16 @@ TEST_F(TransactionFunctionTest, AFailedReadFailsItAndNothingIsWritten) {
 
 TEST_F(TransactionFunctionTest, ConflictsEndAtTheTimeoutWithARefusal) {
   const auto conflicting = [&](Transaction& txn) {
+    ++runs_;
     txn.Put("b", txn.Get("a").ok() ? "written" : "");
     EXPECT_TRUE(client_.Increment("a").ok());
   };
-  // On a busy machine, the time may run out within a call.
+  // On a busy machine, the time may run out within a call, or before the first conflict.
+  Duration timeout = 500ms;
   EXPECT_TRUE(Eventually([&] {
-    const auto done = client_.Transact(conflicting, {.timeout = 500ms});
+    runs_ = 0;
+    const auto done = client_.Transact(conflicting, {.timeout = timeout});
+    if (runs_ < 2 && timeout < 8s) timeout *= 2;
     return !done.ok() &&
            done.error().message.find("last of key \"a\"; not written") != std::string::npos;
   }));

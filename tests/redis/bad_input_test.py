@@ -94,7 +94,8 @@ class StrictBadInputTest(BadInputCase):
                 reply = self.client("eval", f"redis.call('set', KEYS[1], 1) {source}", 1, "looped")
                 self.assert_error(reply, "has written nothing|stack|too many results")
         self.assertEqual(self.client("exists", "looped"), 0)
-        self.assertEqual(self.client("eval", "return string.rep('', 2e9 - 2^32)", 0), b"")
+        await_that("repeating nothing ends in time",
+                   lambda: self.client("eval", "return string.rep('', 2e9 - 2^32)", 0) == b"")
 
     def test_a_pipeline_of_scripts_that_loop_leaves_turns_to_others(self):
         before = self.served

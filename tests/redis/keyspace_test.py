@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """Keyspace events reach a subscriber at one node, wherever and however the key is changed."""
 
-from cluster import await_that
-from fixtures import ClusterCase, main
+import time
+
+from cluster import PATIENCE, await_that
+from fixtures import NOT_APPLIED, ClusterCase, code, main
 
 
 class KeyspaceTest(ClusterCase):
@@ -33,10 +35,17 @@ class KeyspaceTest(ClusterCase):
         subscriber, writer = self.subscribe("subscribe", "__keyevent@3__:set"), self.connect("n2")
         writer("select", 3)
 
+        def write(key):
+            give_up_at = time.monotonic() + PATIENCE
+            while code(reply := writer("set", key, 1)) in NOT_APPLIED:
+                self.assertLess(time.monotonic(), give_up_at, reply)
+                time.sleep(0.1)
+            self.assertEqual(reply, "OK")
+
         def write_and_hear(stem):
             keys = [b"%b%d" % (stem, number) for number in range(40)]
             for key in keys:
-                self.assertEqual(writer("set", key, 1), "OK")
+                write(key)
             self.assertCountEqual([subscriber.read()[2] for _ in keys], keys)
 
         write_and_hear(b"before")

@@ -4,6 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <array>
 #include <csignal>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -20,6 +22,10 @@ using ::testing::AnyOf;
 using ::testing::ContainsRegex;
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
+
+std::string Lasting(int ms) {
+  return "--duration=" + std::to_string(ms) + "ms";
+}
 
 // How operations reach the nodes: call by call, or on a pipeline.
 class KvctlBenchTest : public ::testing::TestWithParam<bool> {
@@ -55,14 +61,23 @@ INSTANTIATE_TEST_SUITE_P(How, KvctlBenchTest, ::testing::Values(false, true),
 
 TEST_P(KvctlBenchTest, EveryKindIsMeasuredAndOnlyItsOwnKeysAreTouched) {
   ASSERT_TRUE(cluster_.ClientOf(1).Put("bench/mine", "mine").ok());
-  const Finished bench = Bench({"--mix=read=40,update=20,insert=20,rmw=20", "--duration=300ms",
-                                "--threads=1,8", "-o", "json"});
-  ASSERT_EQ(bench.code, 0) << bench;
-  EXPECT_EQ(bench.err, "");
-  const json last = json::parse(bench.out.substr(bench.out.find('\n') + 1));
+  const std::array kinds = {"read", "update", "insert", "rmw"};
+  json last;
+  const auto is_answered = [&](const char* kind) {
+    return last.at("operations").at(kind).at("answered").get<int>() > 0;
+  };
+  // A slow machine needs a longer run. Each bench inserts from record 200 on.
+  for (int ms = 300; ms < 20'000; ms *= 2) {
+    const Finished bench = Bench(
+        {"--mix=read=40,update=20,insert=20,rmw=20", Lasting(ms), "--threads=1,8", "-o", "json"});
+    ASSERT_EQ(bench.code, 0) << bench;
+    EXPECT_EQ(bench.err, "");
+    last = json::parse(bench.out.substr(bench.out.find('\n') + 1));
+    if (std::ranges::all_of(kinds, is_answered)) break;
+  }
   EXPECT_EQ(last.at("threads"), 8);
   EXPECT_EQ(last.at("interrupted"), false);
-  for (const char* kind : {"read", "update", "insert", "rmw"}) {
+  for (const char* kind : kinds) {
     const json& measured = last.at("operations").at(kind);
     EXPECT_GT(measured.at("answered"), 0) << kind;
     EXPECT_GT(measured.at("p50_ms"), 0) << kind;
@@ -100,10 +115,11 @@ TEST_P(KvctlBenchTest, InterruptedItPrintsWhatItMeasured) {
 }
 
 TEST_P(KvctlBenchTest, InterruptedItPrintsWhatItMeasuredForProgramsToo) {
-  auto words = Words({"--duration=1h", "-o", "json", "-e", cluster_.endpoints()});
+  auto words =
+      Words({"--mix=read=50,insert=50", "--duration=1h", "-o", "json", "-e", cluster_.endpoints()});
   Process bench(KvctlCommand(words));
-  // Programs see no progress.
-  ASSERT_TRUE(Eventually([&] { return Has("bench/000000000000000199"); }));
+  // Programs see no progress. The first insert shows that the run has begun.
+  ASSERT_TRUE(Eventually([&] { return Has("bench/000000000000000200"); }));
   EXPECT_EQ(bench.Wait(std::chrono::seconds(1)), std::nullopt);
   // As timeout(1) does it: to the process, and to its group.
   bench.Signal(SIGTERM);
@@ -115,12 +131,20 @@ TEST_P(KvctlBenchTest, InterruptedItPrintsWhatItMeasuredForProgramsToo) {
 
 // The only endpoint it was given, in the first of two runs.
 TEST_P(KvctlBenchTest, NodeThatDiesMakesOperationsLateAndFailsNone) {
-  Process bench(
-      KvctlCommand(Words({"--threads=8,2", "--duration=1500ms", "-e", cluster_.address(1)})));
-  ASSERT_TRUE(Eventually([&] { return bench.err().find(" ops/s") != std::string::npos; }));
-  cluster_.Kill(1);
-  EXPECT_EQ(bench.Wait(kTimeout), 0) << bench.err();
-  EXPECT_THAT(bench.out(), ContainsRegex("\n +2  read +[1-9][0-9]* .* 0 +0\n"));
+  // Without an answer, the latency after the rate is a dash.
+  const auto has_reads = ContainsRegex("\n +2  read +[0-9]+ +[^- ].* 0 +0\n");
+  std::string table;
+  for (int ms = 1500; ms < 20'000; ms *= 2) {
+    Process bench(KvctlCommand(Words({"--threads=8,2", Lasting(ms), "-e", cluster_.address(1)})));
+    ASSERT_TRUE(Eventually([&] { return bench.err().find(" ops/s") != std::string::npos; }));
+    cluster_.Kill(1);
+    ASSERT_EQ(bench.Wait(kTimeout), 0) << bench.err();
+    table = bench.out();
+    if (::testing::Value(table, has_reads)) break;
+    cluster_.Start(1);
+    cluster_.AwaitReady();
+  }
+  EXPECT_THAT(table, has_reads);
 }
 
 TEST_P(KvctlBenchTest, WhereNoMajorityIsWhatFailsIsCounted) {

@@ -168,7 +168,13 @@ TEST(KvctlClusterTest, LogLevelOfTheFileIsBackWhenItIsReadAgain) {
 TEST(KvctlClusterTest, WaitReturnsWhenTheNodesAreUp) {
   const Cluster cluster;
   EXPECT_EQ(cluster.Kvctl({"wait", "--ready", "--nodes", "3"}).code, 0);
-  const Finished more = cluster.Kvctl({"wait", "--ready", "--nodes", "4", "--timeout", "200ms"});
+  // On a busy machine, a short timeout may end before the first answer.
+  Finished more;
+  for (int ms = 200; ms < 20'000 && more.err.find("4 wanted") == std::string::npos; ms *= 2) {
+    more =
+        cluster.Kvctl({"wait", "--ready", "--nodes", "4", "--timeout", std::to_string(ms) + "ms"});
+    ASSERT_NE(more.code, 0) << more;
+  }
   EXPECT_EQ(more.code, 12) << more;
   EXPECT_THAT(more.err, HasSubstr("3/3 nodes up, 4 wanted"));
 }

@@ -186,7 +186,7 @@ TEST(AdminTest, OutcomeIsNeverUnknown) {
   node.admin().Refuse(Because(Reason::kOutcomeUnknown));
   const Client client =
       *Client::Open({.endpoints = {node.address()}, .timeout = std::chrono::milliseconds(100)});
-  ASSERT_TRUE(client.Ping().ok());  // Connected: the time below is the node's.
+  ASSERT_TRUE(client.Ping({.timeout = kTimeout}).ok());  // Connected: the time below is the node's.
   EXPECT_EQ(Admin(client).StartChange(Leave{.node = "n2"}).error().kind, ErrorKind::kTimedOut);
   EXPECT_THAT(node.admin().asked(), Each(HasSubstr("StartChange leave")));
 }

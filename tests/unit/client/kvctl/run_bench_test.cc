@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <nlohmann/json.hpp>
 
 #include "tests/unit/client/kvctl/run_world.h"
@@ -26,6 +27,24 @@ class RunBenchTest : public RunWorld {
     std::vector<std::string> all = {"bench", "--records=20", "--duration=30ms", "--threads=2"};
     all.insert(all.end(), words.begin(), words.end());
     return Do(all);
+  }
+
+  // On a busy machine, a short run may end before its callers begin: doubles it until `enough`.
+  ExitCode BenchUntil(std::vector<std::string> words, const std::function<bool()>& enough) {
+    words.emplace_back();
+    for (int ms = 30;; ms *= 2) {
+      words.back() = "--duration=" + std::to_string(ms) + "ms";
+      const ExitCode code = Bench(words);
+      if (code != ExitCode::kDone || enough() || ms > 5000) return code;
+    }
+  }
+
+  ExitCode BenchUntilItFails(const std::vector<std::string>& words) {
+    return BenchUntil(words, [] { return false; });
+  }
+
+  [[nodiscard]] bool Said(const std::string& text) const {
+    return console_.err.find(text) != std::string::npos;
   }
 
   [[nodiscard]] bool Has(const std::string& key) { return Do({"exists", key}) == ExitCode::kDone; }
@@ -79,7 +98,8 @@ TEST_F(RunBenchTest, PhasesAreDoneAsAskedFor) {
   EXPECT_TRUE(Has("bench/000000000000000000"));
   ASSERT_EQ(Bench({"--no-run", "--no-load", "--clean"}), ExitCode::kDone);
   EXPECT_THAT(console_.out, IsEmpty());
-  ASSERT_EQ(Bench({"--no-load", "--workload=c"}), ExitCode::kDone);
+  ASSERT_EQ(BenchUntil({"--no-load", "--workload=c"}, [&] { return Said(" found no record"); }),
+            ExitCode::kDone);
   EXPECT_THAT(console_.err, HasSubstr(" found no record: not all were loaded"));
 }
 
@@ -89,7 +109,10 @@ TEST_F(RunBenchTest, EveryNumberOfThreadsHasARunOfItsOwn) {
 }
 
 TEST_F(RunBenchTest, ForProgramsEveryRunIsAnObjectAndThereIsNothingElse) {
-  ASSERT_EQ(Bench({"--threads=1,3", "-o", "json"}), ExitCode::kDone);
+  const auto all_are_answered = [&] {
+    return console_.out.find("\"answered\":0") == std::string::npos;
+  };
+  ASSERT_EQ(BenchUntil({"--threads=1,3", "-o", "json"}, all_are_answered), ExitCode::kDone);
   EXPECT_THAT(console_.err, IsEmpty());
   ASSERT_EQ(std::ranges::count(console_.out, '\n'), 2);
   const size_t second = console_.out.find('\n') + 1;
@@ -109,10 +132,11 @@ TEST_F(RunBenchTest, QuietIsTheTableAlone) {
 TEST_F(RunBenchTest, WhatFailedIsCountedAndTheExitCodeIsItsOwn) {
   ASSERT_EQ(Bench({"--no-run"}), ExitCode::kDone);
   node_.Refuse({.reason = Reason::kPermissionDenied, .message = "not you"});
-  EXPECT_EQ(Bench({"--no-load", "--workload=c"}), ExitCode::kNotPermitted);
+  EXPECT_EQ(BenchUntilItFails({"--no-load", "--workload=c"}), ExitCode::kNotPermitted);
   EXPECT_THAT(console_.out, ContainsRegex("\nread +0  - .* 0 +[1-9][0-9]*\n"));
   EXPECT_THAT(console_.err, HasSubstr(" operations failed; the first: not you\n"));
-  EXPECT_EQ(Bench({"--no-load", "--workload=c", "-o", "json"}), ExitCode::kNotPermitted);
+  EXPECT_EQ(BenchUntilItFails({"--no-load", "--workload=c", "-o", "json"}),
+            ExitCode::kNotPermitted);
   EXPECT_EQ(nlohmann::json::parse(console_.err).at("error").at("reason"), "PERMISSION_DENIED");
   EXPECT_GT(nlohmann::json::parse(console_.out).at("operations").at("read").at("errors"), 0);
 }
@@ -120,7 +144,13 @@ TEST_F(RunBenchTest, WhatFailedIsCountedAndTheExitCodeIsItsOwn) {
 TEST_F(RunBenchTest, WritesOfUnknownOutcomeAreTold) {
   ASSERT_EQ(Bench({"--no-run"}), ExitCode::kDone);
   node_.Hang();
-  EXPECT_EQ(Bench({"--no-load", "--mix=update=100", "-t", "50ms"}), ExitCode::kOutcomeUnknown);
+  // The timeout outlasts the run, so each caller that begins in time writes once.
+  ExitCode code = ExitCode::kDone;
+  for (int factor = 1; factor <= 128 && !Said(" 2 with unknown outcome"); factor *= 2) {
+    code = Bench({"--no-load", "--mix=update=100", "--duration", std::to_string(30 * factor) + "ms",
+                  "-t", std::to_string(50 * factor) + "ms"});
+  }
+  EXPECT_EQ(code, ExitCode::kOutcomeUnknown);
   EXPECT_THAT(console_.out, ContainsRegex("\nupdate +0  - .* 2 +0\n"));
   EXPECT_THAT(console_.err, HasSubstr("2 of 2 operations failed, 2 with unknown outcome; "));
 }

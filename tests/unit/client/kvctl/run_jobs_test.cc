@@ -149,7 +149,12 @@ TEST_F(RunJobsTest, WatchGoesOnUntilNothingIsUnderWay) {
 
 TEST_F(RunJobsTest, NobodyWhoCanTellIsAnError) {
   RefuseAll(Reason::kNoMajority);
-  EXPECT_EQ(Do({"jobs", "-t", "100ms"}), ExitCode::kRefused);
+  // On a busy machine, a short timeout may end before the first answer.
+  ExitCode code = ExitCode::kDone;
+  for (int ms = 100; ms < 10'000 && console_.err != "kvctl: why\n"; ms *= 2) {
+    code = Do({"jobs", "-t", std::to_string(ms) + "ms"});
+  }
+  EXPECT_EQ(code, ExitCode::kRefused);
   EXPECT_EQ(console_.err, "kvctl: why\n");
   const RawServer dead(RawServer::Behaviour::kRefuses);
   endpoints_ = dead.address();

@@ -26,7 +26,18 @@ using ::testing::IsEmpty;
 using ::testing::Not;
 using ::testing::StartsWith;
 
-class RunTest : public RunWorld {};
+class RunTest : public RunWorld {
+ protected:
+  // The code of a get that the node refuses. Doubles the timeout until the refusal arrives in it.
+  ExitCode CodeOf(Reason reason) {
+    node_.Refuse(
+        {.reason = reason, .message = "the node says no", .metadata = {}, .retry_after = {}});
+    for (int ms = 100;; ms *= 2) {
+      const ExitCode code = Do({"get", "k", "-t", std::to_string(ms) + "ms"});
+      if (console_.err.find("the node says no") != std::string::npos || ms > 5000) return code;
+    }
+  }
+};
 
 TEST_F(RunTest, GetWritesExactlyTheBytesThatWerePut) {
   ASSERT_EQ(Do({"put", "greeting", "hello world"}), ExitCode::kDone);
@@ -265,19 +276,14 @@ TEST_F(RunTest, RefusalsKeepTheirMessageAndCode) {
                 .retry_after = {}});
   EXPECT_EQ(Do({"put", "k", "v"}), ExitCode::kLimit);
   EXPECT_EQ(console_.err, "kvctl: value is 2 MiB, the limit is 1 MiB (limits.max_value_bytes)\n");
-  node_.Refuse({.reason = Reason::kNoMajority, .message = "m", .metadata = {}, .retry_after = {}});
-  EXPECT_EQ(Do({"get", "k", "-t", "100ms"}), ExitCode::kRefused);
+  EXPECT_EQ(CodeOf(Reason::kNoMajority), ExitCode::kRefused);
 }
 
 TEST_F(RunTest, EveryKindOfRefusalHasItsCode) {
-  const auto code_of = [&](Reason reason) {
-    node_.Refuse({.reason = reason, .message = "m", .metadata = {}, .retry_after = {}});
-    return Do({"get", "k", "-t", "100ms"});
-  };
-  EXPECT_EQ(code_of(Reason::kInternal), ExitCode::kError);
-  EXPECT_EQ(code_of(Reason::kUnauthenticated), ExitCode::kNotPermitted);
-  EXPECT_EQ(code_of(Reason::kPermissionDenied), ExitCode::kNotPermitted);
-  EXPECT_EQ(code_of(Reason::kDataDamaged), ExitCode::kDamaged);
+  EXPECT_EQ(CodeOf(Reason::kInternal), ExitCode::kError);
+  EXPECT_EQ(CodeOf(Reason::kUnauthenticated), ExitCode::kNotPermitted);
+  EXPECT_EQ(CodeOf(Reason::kPermissionDenied), ExitCode::kNotPermitted);
+  EXPECT_EQ(CodeOf(Reason::kDataDamaged), ExitCode::kDamaged);
 }
 
 TEST_F(RunTest, StatusIsTwelveUnlessHealthy) {

@@ -15,10 +15,20 @@ using ::testing::StartsWith;
 
 class ScriptTest : public Talking {
  protected:
-  ScriptTest() { backend_.in_effect.resp.script_time = std::chrono::milliseconds(100); }
+  static constexpr Duration kAmpleTime = std::chrono::seconds(60);
+  static constexpr Duration kShortTime = std::chrono::milliseconds(100);
+
+  ScriptTest() { backend_.in_effect.resp.script_time = kAmpleTime; }
 
   // The script gets the key k, and the argument "mine".
   std::string Eval(const std::string& script) { return Say("EVAL \"" + script + "\" 1 k mine"); }
+
+  std::string EvalEndless(const std::string& script) {
+    backend_.in_effect.resp.script_time = kShortTime;
+    std::string reply = Eval(script);
+    backend_.in_effect.resp.script_time = kAmpleTime;
+    return reply;
+  }
 };
 
 TEST_F(ScriptTest, ALockIsReleasedOnlyByItsHolder) {
@@ -74,7 +84,7 @@ TEST_F(ScriptTest, ALongScriptBeginsAnewEachTimeWhetherItFitsAnImageOrNot) {
 TEST_F(ScriptTest, TheLimitsHoldForEachRunOfALongScript) {
   const std::string padding(4096, ' ');
   for (int run = 0; run < 3; ++run) {
-    EXPECT_THAT(Eval(padding + "while true do end"), HasSubstr("resp.script_time"));
+    EXPECT_THAT(EvalEndless(padding + "while true do end"), HasSubstr("resp.script_time"));
     EXPECT_THAT(Eval(padding + "local s = 'x' while true do s = s .. s end"),
                 HasSubstr("of memory"));
   }
@@ -93,11 +103,12 @@ TEST_F(ScriptTest, NothingThatAScriptDoesToItsInterpreterReachesTheNext) {
            "for i = 1, 3000 do _G['g' .. i] = i string['s' .. i] = {} end",
            "string, table, math = nil for i = 1, 9000 do local garbage = {i} end",
            "local s = 'x' while true do s = s .. s table[#s] = s end",
-           "while true do math[1] = {math[1]} end",
        }) {
     Eval(script);
     EXPECT_EQ(Eval(census), fresh) << script;
   }
+  EvalEndless("while true do math[1] = {math[1]} end");
+  EXPECT_EQ(Eval(census), fresh);
 }
 
 TEST_F(ScriptTest, ResultsMayHaveTheTypesOfResp3) {
@@ -192,6 +203,7 @@ TEST(ScriptCacheTest, AnOwnerFlushesAndEvictsOnlyItsOwnScripts) {
 }
 
 TEST_F(ScriptTest, APipelineOfSlowScriptsLetsOthersGoFirst) {
+  backend_.in_effect.resp.script_time = kShortTime;
   const std::string loop = "EVAL \"while true do end\" 0\n";
   Send(session_, loop + loop + loop);
   while (session_.unsent().empty() && backend_.Step()) session_.Advance();
@@ -276,7 +288,6 @@ TEST_F(ScriptScanTest, ALoopSeesEachKeyOnceWithTheWritesBeforeIt) {
 }
 
 TEST_F(ScriptTest, ATransactionHoldsAScriptOnceAndKeepsItThroughAFlush) {
-  backend_.in_effect.resp.script_time = std::chrono::seconds(60);
   const std::string source = "return redis.call('incr', 'k')" + std::string(30'000, ' ');
   Say("SCRIPT LOAD \"" + source + "\"\nMULTI");
   for (int i = 0; i < 400; ++i) ASSERT_EQ(Say("EVALSHA " + Sha1Of(source) + " 1 k"), "+QUEUED");
