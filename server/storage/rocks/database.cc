@@ -433,6 +433,13 @@ void Database::SetCompactionSpace(uint64_t bytes) {
   files_->SetMaxAllowedSpaceUsage(files_->GetTotalSize() + bytes + kBeyondAnyDisk);
 }
 
+void Database::SetMergeTrigger(int files) {
+  if (!Check().ok()) return;
+  const rocksdb::Status set =
+      db_->SetOptions({{"level0_file_num_compaction_trigger", std::to_string(files)}});
+  if (!set.ok()) Fatal(set, "change an option of").IgnoreError();
+}
+
 uint64_t Database::sequence() const {
   return db_->GetLatestSequenceNumber();
 }
@@ -453,10 +460,10 @@ uint64_t Database::passing_bytes() const {
   return all - std::min(all, live);
 }
 
-uint64_t Database::unmerged_bytes() const {
+uint64_t Database::level_bytes(size_t level) const {
   rocksdb::ColumnFamilyMetaData files;
   db_->GetColumnFamilyMetaData(&files);
-  return files.levels.at(0).size + files.levels.at(1).size;
+  return files.levels.at(level).size;
 }
 
 uint64_t Database::flushed_bytes() const {

@@ -219,6 +219,9 @@ class Database {
   // more is postponed, because running out of space would make the database fail.
   void SetCompactionSpace(uint64_t bytes);
 
+  // Sets the number of files in level 0 at which they are compacted. An error is fatal.
+  void SetMergeTrigger(int files);
+
   [[nodiscard]] uint64_t sequence() const;
 
   // Whether a snapshot older than sequence number `write` exists. Compactions cannot drop the data
@@ -233,7 +236,8 @@ class Database {
   // The size of the SST files that are obsolete or still being written.
   [[nodiscard]] uint64_t passing_bytes() const;
   // The size of levels 0 and 1, which are the input of the largest compaction.
-  [[nodiscard]] uint64_t unmerged_bytes() const;
+  [[nodiscard]] uint64_t unmerged_bytes() const { return level_bytes(0) + level_bytes(1); }
+  [[nodiscard]] uint64_t level_bytes(size_t level) const;
   [[nodiscard]] uint64_t flushed_bytes() const;
   [[nodiscard]] RocksFigures figures() const;
 
