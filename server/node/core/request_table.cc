@@ -20,7 +20,7 @@ bool IsDecision(const Request& request, const Result& result) {
          refusal->reason == Reason::kRequestIdReused;
 }
 
-Ticket RequestTable::Add(Request request) {
+Ticket RequestTable::Add(Request&& request) {
   const Ticket ticket{next_ticket_};
   next_ticket_ += shards_;
   bytes_ += request.bytes;

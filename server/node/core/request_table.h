@@ -175,7 +175,7 @@ class RequestTable {
   explicit RequestTable(Shard shard = {}, uint64_t last_ticket = 0)
       : shards_(shard.count), next_ticket_(shard.NumberAbove(last_ticket)) {}
 
-  Ticket Add(Request request);
+  Ticket Add(Request&& request);
 
   // Returns the request, which stays valid until it is removed; nullptr if it has been removed.
   [[nodiscard]] Request* Find(Ticket ticket);
