@@ -10,6 +10,7 @@
 #include "absl/container/inlined_vector.h"
 #include "common/bytes.h"
 #include "common/check.h"
+#include "common/cpu_cache.h"
 #include "server/node/core/validation.h"
 #include "server/observability/metrics_page.h"
 
@@ -20,6 +21,11 @@ constexpr Duration kRetryAfter = std::chrono::milliseconds(50);
 
 // For all shards together, so that more shards take no more memory.
 constexpr uint64_t kMaxQueuedEvents = 1U << 16U;
+
+Gateway::Call* CallOf(node::CallId id) {
+  // NOLINTNEXTLINE(performance-no-int-to-ptr): the id is the call's address, see Call.
+  return reinterpret_cast<Gateway::Call*>(id.value);
+}
 
 // An operator must get through, and a commit frees the keys that its transaction has reserved.
 bool NeverWaits(const node::Operation& operation) {
@@ -275,9 +281,9 @@ void Gateway::Answer(std::vector<node::CallAnswer> answers) {
   std::vector<std::pair<Batch*, uint64_t>> batches;
   absl::InlinedVector<FairQueue::Turn, 64> turns;
   turns.reserve(answers.size());
+  for (const node::CallAnswer& one : answers) LoadIntoCpuCache(*CallOf(one.first));
   for (node::CallAnswer& one : answers) {
-    // NOLINTNEXTLINE(performance-no-int-to-ptr): the id is the call's address, see Call.
-    auto* call = reinterpret_cast<Call*>(one.first.value);
+    Call* call = CallOf(one.first);
     ResponseBudget::Share share = TakeShare(*call, one.second);
     const auto* refusal = std::get_if<Refusal>(&one.second.result);
     End(*call, refusal == nullptr ? std::nullopt : std::optional(refusal->reason), share.bytes(),
