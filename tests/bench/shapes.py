@@ -136,6 +136,7 @@ def describe(turns: list[Turn]) -> str:
 def compare(name: str, pair: tuple[Shape, Shape], loads: dict[str, str],
             options: argparse.Namespace) -> None:
     with filled(pair[0]) as usual, filled(pair[1]) as other:
+        time.sleep(options.settle)
         for load, words in loads.items():
             _warm_up, *rounds = [[nodes.turn(words, options.seconds) for nodes in (usual, other)]
                                  for _ in range(1 + options.rounds)]
@@ -165,6 +166,8 @@ def main() -> None:
     parser.add_argument("shapes", nargs="*", help=f"by default all: {' '.join(names)}")
     parser.add_argument("--seconds", type=float, default=3, help="of each turn; default 3")
     parser.add_argument("--rounds", type=int, default=3, help="default 3")
+    parser.add_argument("--settle", type=float, default=0, metavar="SECONDS",
+                        help="wait so long after filling the clusters; default 0")
     parser.add_argument("--load", action="append", default=[], metavar="NAME",
                         help="compare only under this load, such as 'pipelined gets'; repeatable")
     parser.add_argument("--previous", type=Path, metavar="KVD",
@@ -180,6 +183,8 @@ def main() -> None:
     loads = {load: loads[load] for load in options.load or loads}
     if min(options.seconds, options.rounds) <= 0:
         parser.error("seconds and rounds must be above 0")
+    if options.settle < 0:
+        parser.error("--settle must be 0 or more")
     if options.previous:
         if not options.previous.is_file():
             parser.error(f"--previous: there is no file {options.previous}; name a kvd program")
