@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <array>
-#include <optional>
+#include <cstdint>
 #include <variant>
 
 #include "common/cpu_cache.h"
@@ -17,13 +17,17 @@ constexpr Duration kAWhile = std::chrono::milliseconds(100);
 // A direct-mapped cache, so that the many reads of a call share the work for each partition.
 class RecentPartitions {
  public:
-  void Add(PartitionId partition) { slots_[partition.value % slots_.size()] = partition; }
+  void Add(PartitionId partition) { tags_[partition.value % kSlots] = TagOf(partition); }
   [[nodiscard]] bool Contains(PartitionId partition) const {
-    return slots_[partition.value % slots_.size()] == partition;
+    return tags_[partition.value % kSlots] == TagOf(partition);
   }
 
  private:
-  std::array<std::optional<PartitionId>, 256> slots_;
+  static constexpr uint32_t kSlots = 256;
+
+  static uint32_t TagOf(PartitionId partition) { return partition.value / kSlots + 1; }
+
+  std::array<uint32_t, kSlots> tags_{};  // 0: empty.
 };
 
 // Requests leave the CPU's cache while they wait for an answer.
