@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "common/check.h"
 #include "common/compat.h"
 
 namespace kvd::rpc {
@@ -26,7 +27,9 @@ EncodedAnswers AnswerEncoder::Take() {
   EncodedAnswers encoded;
   if (arena_ == nullptr) return encoded;
   grpc_slice slice = grpc_slice_malloc(response_->ByteSizeLong());
-  response_->SerializeWithCachedSizesToArray(GRPC_SLICE_START_PTR(slice));
+  uint8_t* const begin = GRPC_SLICE_START_PTR(slice);
+  const size_t written = response_->SerializeWithCachedSizesToArray(begin) - begin;
+  KVD_CHECK_OP(==, written, GRPC_SLICE_LENGTH(slice));
   arena_.reset();
   encoded.slices.emplace_back(slice, grpc::Slice::STEAL_REF);
   encoded.share = std::move(share_);
