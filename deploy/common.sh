@@ -10,10 +10,10 @@ fi
 
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
 
-# The demo's and the tests' build folders compile the same sources with the same flags: told to
-# ignore which folder it is in, ccache compiles each once.
+# All build folders and checkouts compile the same sources with the same flags: told to ignore which
+# folder it is in, ccache compiles each once. Unity files name their sources by absolute paths, so
+# another checkout hits only by the preprocessed text. CCACHE_DEPEND would switch that off.
 export CCACHE_BASEDIR="$root" CCACHE_NOHASHDIR=1
-export CCACHE_DEPEND=1  # Otherwise it preprocesses each source that it lacks twice.
 export CCACHE_SLOPPINESS=pch_defines,time_macros  # Otherwise it skips users of precompiled headers.
 
 # The folder of the active environment of deploy/environment.yaml. Empty: the system's libraries.
