@@ -218,6 +218,12 @@ struct NodeLoad {
 
   uint32_t standby_revision = 0;  // That the node enforces and has on disk.
 
+  // With `disk_stalled`: what is too slow, for display. Empty: the node's release does not say.
+  std::string stall_cause = {};
+
+  // "systemd", "kubernetes", "container", "background" or "shell". Empty: not reported.
+  std::string started_by = {};
+
   // Returns the free share of the disk in percent, rounded down; nullopt: the capacity is unknown.
   [[nodiscard]] std::optional<uint64_t> disk_free_percent() const {
     if (disk_capacity_bytes == 0) return std::nullopt;
@@ -246,6 +252,8 @@ struct NodeStatus {
   std::optional<std::chrono::milliseconds> clock_ahead = {};
 
   Duration maintenance_left{};  // See Admin::SetMaintenance(). 0: the node is not in maintenance.
+
+  uint32_t feature_level = 0;  // The highest one that the node accepts. 0: not reported.
 };
 
 // Latency histograms of the client operations that a node has served since it started. Bucket i
@@ -299,6 +307,9 @@ struct ClusterStatus {
   uint32_t stalled_partitions = 0;
 
   std::vector<Standby> standbys = {};  // With those that were promoted lately.
+
+  // The responding node is no member yet, but has found that its cluster exists.
+  bool awaits_admission = false;
 };
 
 struct RingNode {

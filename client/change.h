@@ -179,6 +179,10 @@ struct Job {
   std::string reason{};   // Why the job is blocked; empty if it is making progress.
   uint32_t replicas = 0;  // For kReplicas: the number that was asked for.
 
+  // By the cluster's clock. 0: the job has not started or ended, or the cluster did not record it.
+  UnixMillis started_at = 0;
+  UnixMillis ended_at = 0;
+
   [[nodiscard]] bool has_ended() const {
     return state == JobState::kDone || state == JobState::kAborted;
   }

@@ -22,7 +22,7 @@
 namespace kvd {
 
 // The highest feature level that this build supports. Each release raises it by at most one.
-inline constexpr uint32_t kFeatureLevel = 8;
+inline constexpr uint32_t kFeatureLevel = 9;
 
 // The feature level of the first release. Its nodes report their level, but do not check others'.
 inline constexpr uint32_t kFirstFeatureLevel = 1;
@@ -67,6 +67,7 @@ enum class Feature : uint32_t {
   kReplicationJobs = 8,    // A job may change the number of replicas.
   kStandby = 8,            // The topology holds standbys, and the system group their progress.
   kMixedShards = 8,        // An echoed heartbeat counts although the nodes differ in their shards.
+  kJobTimes = 9,           // The topology records when each job started and ended.
 };
 
 constexpr bool Includes(uint32_t level, Feature feature) {

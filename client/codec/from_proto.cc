@@ -68,6 +68,7 @@ NodeStatus NodeFromProto(const v1::NodeStatus& node) {
   if (node.has_behind()) status.behind = node.behind();
   if (node.has_clock_ahead_ms()) status.clock_ahead = milliseconds(node.clock_ahead_ms());
   status.maintenance_left = FromMilliseconds(node.maintenance_left_ms());
+  status.feature_level = node.feature_level();
   if (node.has_load()) {
     status.load = NodeLoad{.keys = node.load().keys(),
                            .disk_bytes = node.load().disk_bytes(),
@@ -103,6 +104,8 @@ NodeStatus NodeFromProto(const v1::NodeStatus& node) {
     status.load->memory_limit_bytes = node.load().memory_limit_bytes();
     status.load->access_revision = node.load().access_revision();
     status.load->ignores_file_access = node.load().ignores_file_access();
+    status.load->stall_cause = node.load().stall_cause();
+    status.load->started_by = node.load().started_by();
   }
   return status;
 }
@@ -221,7 +224,9 @@ std::optional<Job> JobFromProto(const v1::Job& message) {
           .age = FromMilliseconds(message.age_ms()),
           .left = std::nullopt,
           .reason = message.reason(),
-          .replicas = message.replicas()};
+          .replicas = message.replicas(),
+          .started_at = message.started_at_ms(),
+          .ended_at = message.ended_at_ms()};
   if (message.has_left_ms()) job.left = FromMilliseconds(message.left_ms());
   if (std::ranges::find(job.nodes, "") != job.nodes.end()) return std::nullopt;
   return job;
@@ -299,6 +304,7 @@ ClusterStatus FromProto(const v1::GetStatusResponse& response) {
       .max_value_bytes = response.max_value_bytes(),
       .allows_parts = response.allows_parts(),
       .stalled_partitions = response.stalled_partitions(),
+      .awaits_admission = response.awaits_admission(),
   };
   for (const auto& node : response.nodes()) status.nodes.push_back(NodeFromProto(node));
   for (const auto& each : response.standbys()) status.standbys.push_back(StandbyFromMessage(each));

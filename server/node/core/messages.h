@@ -92,7 +92,8 @@ struct Configured {
   uint32_t access_revision = 0;
   uint64_t memory_needed_bytes = 0;
   uint64_t memory_limit_bytes = 0;  // Of its cgroup; 0: none.
-  uint32_t held_feature_level = 0;  // As in kvd.v1.NodeLoad.
+  uint32_t held_feature_level = 0;  // These two are as in kvd.v1.NodeLoad.
+  std::string started_by = {};
 
   friend bool operator==(const Configured&, const Configured&) = default;
 };
@@ -110,7 +111,7 @@ struct Load {
   uint64_t keys = 0;
   uint64_t disk_bytes = 0;
   raft::Lag lag = {};         // The lag of the node's replicas, as their owners see it.
-  bool disk_stalled = false;  // Log writes are persistently slow.
+  bool disk_stalled = false;  // A part of the node is persistently slow; see `stall_cause`.
   Duration uptime{};
   std::string version;
 
@@ -129,6 +130,7 @@ struct Load {
   uint64_t catch_up_bytes_per_second = 0;  // How fast `lag.bytes` shrinks.
   SentinelReport sentinel = {};
   uint32_t standby_revision = 0;  // Of the stored topology. Of a node: the least of its shards.
+  std::string stall_cause = {};   // As in kvd.v1.NodeLoad.
 };
 
 // One of the `count` shards of a node, see shard.h. REQUIRES: index < count.
@@ -170,6 +172,15 @@ struct Weakened {
   }
 
   friend bool operator==(const Weakened&, const Weakened&) = default;
+};
+
+// A partition, and the term and replica by which a node owns it.
+struct OwnedPartition {
+  PartitionId partition;
+  Term term = 0;
+  ReplicaId replica;
+
+  friend bool operator==(const OwnedPartition&, const OwnedPartition&) = default;
 };
 
 struct Heartbeat {
@@ -215,6 +226,10 @@ struct Heartbeat {
   bool watched = false;  // The sender has served a watch lately; see the class RecentEvents.
 
   Duration disk_delay{};  // See DiskDelay::Here().
+
+  // All partitions that the sending shard owns and in which the receiver does not vote, in their
+  // order. nullopt: no news.
+  std::optional<std::vector<OwnedPartition>> owned = {};
 };
 
 // A point in a partition's log: after the entry at `index`, the partition's time was `time`.

@@ -57,6 +57,7 @@ bool HasOtherAccess(const NodeView& node, const std::vector<NodeView>& nodes) {
 
 void Merge(ClusterView& first, const ClusterView& other) {
   first.leaderless += other.leaderless;
+  first.leaderless_elsewhere += other.leaderless_elsewhere;
   first.replicas += other.replicas;
   first.missing += other.missing;
   first.weakened += other.weakened;
@@ -79,6 +80,7 @@ void Merge(ClusterView& first, const ClusterView& other) {
     to.load->locks.Add(from.load->locks);
     to.load->damage.Add(from.load->damage);
     to.load->disk_stalled = to.load->disk_stalled || from.load->disk_stalled;
+    if (to.load->stall_cause.empty()) to.load->stall_cause = from.load->stall_cause;
   }
 }
 

@@ -60,6 +60,8 @@ struct ClusterView {
   std::string waiting_for;  // What the node awaits to found or join a cluster; empty once it has.
   std::string halted = {};  // Why the removal of a node is halted; empty if none is.
   bool settling = false;    // Owners still move after founding, or a removal still spreads.
+  bool awaits_admission = false;  // This node is no member, and has found that its cluster exists.
+  uint32_t leaderless_elsewhere = 0;  // Like `leaderless`, of partitions without a local replica.
 
   bool joining = false;   // This node is a member, but not all of its replicas exist yet.
   uint32_t replicas = 0;  // Local replicas, not counting the system group.

@@ -314,7 +314,8 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
   out.set_replication_wished(view.desired_replication);
   out.set_answered_by(view.self.name);
   out.set_waiting_for(view.waiting_for);
-  out.set_leaderless(view.leaderless);
+  out.set_leaderless(view.leaderless + view.leaderless_elsewhere);
+  out.set_awaits_admission(view.awaits_admission);
   out.set_halted(view.halted);
   out.set_settling(view.settling);
   out.set_first_index(view.first_index);
@@ -345,6 +346,7 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
     status.set_replicas(node.replicas);
     if (node.clock_ahead) status.set_clock_ahead_ms(node.clock_ahead->count());
     status.set_maintenance_left_ms(static_cast<uint64_t>(node.maintenance_left.count()));
+    status.set_feature_level(node.card.feature_level);
     if (!node.load) continue;
     status.set_behind(node.load->lag.entries);
     status.mutable_load()->set_keys(node.load->keys);
@@ -355,6 +357,8 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
     status.mutable_load()->set_disk_capacity_bytes(node.load->disk_capacity_bytes);
     status.mutable_load()->set_disk_full(node.load->disk_full);
     status.mutable_load()->set_disk_stalled(node.load->disk_stalled);
+    status.mutable_load()->set_stall_cause(node.load->stall_cause);
+    status.mutable_load()->set_started_by(node.load->configured.started_by);
     status.mutable_load()->set_largest_partition(node.load->largest.partition.value);
     status.mutable_load()->set_largest_partition_keys(node.load->largest.keys);
     status.mutable_load()->set_awaited_snapshots(node.load->lag.snapshots);

@@ -169,7 +169,9 @@ std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
                          .access_revision = in.access_revision(),
                          .memory_needed_bytes = in.memory_needed_bytes(),
                          .memory_limit_bytes = in.memory_limit_bytes(),
-                         .held_feature_level = in.held_feature_level()};
+                         .held_feature_level = in.held_feature_level(),
+                         .started_by = in.started_by()};
+  out.load.stall_cause = in.stall_cause();
   out.load.damage = ReadDamage(in);
   out.load.sentinel = {.address = in.sentinel_address(), .epoch = in.sentinel_epoch()};
   out.disk_delay = FromMilliseconds(in.disk_delay_ms());
@@ -206,6 +208,8 @@ void Write(const node::Heartbeat& in, peer_pb::Heartbeat& out) {
   out.set_disk_capacity_bytes(in.load.disk_capacity_bytes);
   out.set_disk_full(in.load.disk_full);
   out.set_disk_stalled(in.load.disk_stalled);
+  if (!in.load.stall_cause.empty()) out.set_stall_cause(in.load.stall_cause);
+  if (!in.load.configured.started_by.empty()) out.set_started_by(in.load.configured.started_by);
   out.set_draining(in.draining);
   out.set_unfit(in.unfit);
   out.set_weakened_partitions(in.weakened.partitions);
