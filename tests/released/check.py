@@ -7,7 +7,7 @@ With the programs of a release: an aged cluster of it is upgraded node by node u
 node goes back meanwhile; new features wait for the last node; a backup of the upgraded cluster
 restores into both releases; its kvctl works on a cluster with key tags; a copy that it has begun
 goes on; its Redis clients get the same replies; everything that people and programs see of it is
-still there. All nodes go back to dedde21 from an upgrade that is held open.
+still there. All nodes go back to the last release from an upgrade that is held open.
 
 Ends with 0, or says what was not so.
 """
@@ -249,7 +249,7 @@ def main() -> None:
             continue
         with programs_of(release.name, arguments.programs) as old:
             run_in_folder(check_upgrade, old, binaries)
-            if release.name == "dedde21":
+            if release == releases[-1]:
                 run_in_folder(check_held_upgrade, old, binaries)
             run_in_folder(check_key_tags, old, binaries)
             run_in_folder(check_copies, old, binaries)

@@ -15,13 +15,13 @@ def level_of(cluster: Machines) -> int:
 
 
 def write_while_held(cluster: Machines) -> None:
-    """The new release writes data files, and refuses what the old one could not read."""
+    """The new release writes data files and the record of a job, which the old one must read."""
     await_that("status says that all nodes hold the upgrade",
                lambda: re.search("upgrade is held .* by n1, n2, n3",
                                  cluster.follow("kvctl status || :", "n1")))
     cluster.follow("for n in $(seq 20); do seq 30000 | kvctl put held-$n -; done", "n1")
-    refusal = cluster.follow("! kvctl replicas 2 --accept-fewer-replicas --yes", "n1")
-    assert re.search("finish (an|the) upgrade", refusal), refusal
+    for count in (2, 3):
+        cluster.follow(f"kvctl replicas {count} --accept-fewer-replicas --yes --wait", "n1")
 
 
 def drill(cluster: Machines) -> None:
