@@ -11,6 +11,7 @@
 #include "common/random.h"
 #include "server/resp/commands/command.h"
 #include "server/resp/scripts/libraries.h"
+#include "server/resp/scripts/listing.h"
 #include "server/resp/scripts/lua_stack.h"
 #include "server/resp/scripts/reply_conversion.h"
 #include "server/resp/scripts/script_cache.h"
@@ -83,9 +84,9 @@ Reply Evaluate(const Call& call, Workspace& workspace, bool may_write) {
   const auto keys = static_cast<size_t>(*ToInteger(words[2]));
   ScriptRun run{call.source(), rest.first(keys), rest.subspan(keys), may_write, workspace};
   run.random_state = Random(workspace.NextScriptSeed()).Next();
-  if (const auto why = workspace.around().sandbox->Run(RunScript, &run, run.source)) {
-    workspace.Fail(fmt::format("ERR {}; the script has written nothing", *why));
-  }
+  const auto why = workspace.around().sandbox->Run(RunScript, &run, run.source);
+  if (why) workspace.Fail(fmt::format("ERR {}; the script has written nothing", *why));
+  ReviewListings(run.result, /*has_exceeded_limit=*/why.has_value(), workspace);
   return std::move(run.result);
 }
 

@@ -255,6 +255,13 @@ class ScriptScanTest : public Talking {
            "redis.call('set', 'at', at) return n\" 0";
   }
 
+  static std::string DeleteFirstPage(const std::string& options) {
+    return "local keys = redis.call('scan', '0', 'match', 't:*'" + options +
+           ")[2] for _, key in ipairs(keys) do redis.call('del', key) end return #keys";
+  }
+
+  std::string Run(const std::string& script) { return Say("EVAL \"" + script + "\" 0"); }
+
   int64_t KeysWith(const std::string& value) {
     return std::ranges::count_if(backend_.keys, [&](const auto& one) {
       return one.first.starts_with("t:") && one.second.value == value;
@@ -285,6 +292,43 @@ TEST_F(ScriptScanTest, ALoopSeesEachKeyOnceWithTheWritesBeforeIt) {
                 "at, n = page[1], n + #page[2] until at == '0' return n\" 0"),
             ":" + std::to_string(kKeys - 1));
   EXPECT_EQ(commons_.walk_memory.bytes(), 0U);
+}
+
+TEST_F(ScriptScanTest, AScriptThatIgnoresItsCursorGetsAllKeys) {
+  const std::string all = ":" + std::to_string(kKeys);
+  EXPECT_EQ(Run("return #redis.call('scan', 0, 'count', 500)[2]"), all);
+  EXPECT_EQ(Run("local page = redis.call('scan', 0) assert(page[1] == '0') return #page[2]"), all);
+  EXPECT_EQ(Run("repeat local page = redis.call('scan', 0) until page[1] == '0' return 1"), ":1");
+  EXPECT_EQ(Run("return #redis.call('scan', 0)[2] + #redis.call('scan', 0, 'match', 't:1*')[2]"),
+            ":" + std::to_string(kKeys + 1111));
+  EXPECT_EQ(Run(DeleteFirstPage("")), all);
+  EXPECT_EQ(KeysWith("0"), 0);
+  EXPECT_EQ(commons_.walk_memory.bytes(), 0U);
+}
+
+TEST_F(ScriptScanTest, AScriptThatKeepsItsCursorOrWouldFollowItGetsAPage) {
+  for (const std::string rest :
+       {"return {n, page[1]}", "return {n, tonumber(page[1])}",
+        "return {n, cjson.encode({at = page[1]})}", "redis.call('set', 'at', page[1]) return n",
+        "if n == 0 then redis.call('scan', page[1]) end return n"}) {
+    const std::string reply = Run("local page = redis.call('scan', 0) local n = #page[2] " + rest);
+    const int keys = std::stoi(reply.substr(reply.find(':') + 1));
+    EXPECT_TRUE(keys >= 10 && keys <= 110) << rest << ": " << reply;
+  }
+}
+
+TEST_F(ScriptScanTest, IfAllKeysAreTooManyOnlyAScriptWithACountGetsAPage) {
+  int keys = kKeys;
+  for (const int total : {16'100, 18'000}) {  // The walk gives up only at the second number.
+    while (KeysWith("0") < total) {
+      for (int i = 0; i < 100; ++i) backend_.Put("t:" + std::to_string(keys++), "0");
+    }
+    const int64_t before = KeysWith("0");
+    EXPECT_THAT(Run(DeleteFirstPage("")), HasSubstr("more than 16000 keys"));
+    const int deleted = std::stoi(Run(DeleteFirstPage(", 'count', 200")).substr(1));
+    EXPECT_TRUE(deleted >= 200 && deleted <= 300) << deleted;
+    EXPECT_EQ(KeysWith("0"), before - deleted);
+  }
 }
 
 TEST_F(ScriptTest, ATransactionHoldsAScriptOnceAndKeepsItThroughAFlush) {
