@@ -99,6 +99,7 @@ std::string Render(const std::vector<Diagnostic>& diagnostics, std::string_view 
     out += fmt::format("{}:{}:{}: {}: {}\n", file_name, each.line, each.column,
                        each.severity == Severity::kError ? "error" : "warning", each.message);
     AppendSource(out, each, lines);
+    out += each.hint;
   }
   if (diagnostics.size() > kMaxShown) {
     out += fmt::format("... and {} more\n", diagnostics.size() - kMaxShown);

@@ -29,6 +29,7 @@ struct Diagnostic {
   // The number of bytes to underline. 0: the source line is not shown.
   uint32_t length = 0;
   std::string message;
+  std::string_view hint = {};  // Whole lines that follow the message. It points to a constant.
 };
 
 [[nodiscard]] bool HasErrors(const std::vector<Diagnostic>& diagnostics);

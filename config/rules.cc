@@ -189,6 +189,17 @@ void CheckDataDirs(const ClusterFile& file, Reading& reading) {
   }
 }
 
+constexpr std::string_view kHowToUseTls = R"(Write this as the file's section tls:
+
+tls:
+  mode: mutual
+  ca_file: /etc/kvd/tls/ca.pem
+  cert_file: /etc/kvd/tls/${node}.pem
+  key_file: /etc/kvd/tls/${node}.key
+
+Then give the file to kvctl cert init, which makes the certificates.
+)";
+
 void CheckPlaintext(const ClusterFile& file, Reading& reading) {
   if (file.tls.mode != TlsMode::kDisabled || file.tls.allow_insecure) return;
   if (!reading.Sound("tls.mode") || !reading.Sound("tls.allow_insecure")) return;
@@ -209,6 +220,7 @@ void CheckPlaintext(const ClusterFile& file, Reading& reading) {
                 fmt::format("{} would speak plaintext on addresses that are not loopback; set "
                             "tls.mode: mutual, or write tls.allow_insecure: true",
                             InWords(exposed)));
+  reading.Hint(kHowToUseTls);
 }
 
 void CheckResp(const ClusterFile& file, Reading& reading) {

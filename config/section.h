@@ -35,6 +35,9 @@ class Reading {
   void Error(Place place, std::string message, uint32_t length = 0);
   void Warn(Place place, std::string message);
 
+  // Sets Diagnostic::hint of the last error.
+  void Hint(std::string_view lines) { diagnostics_.back().hint = lines; }
+
   // The position of the value at `path` ("nodes[1].zone"), or of its nearest parent in the file.
   [[nodiscard]] Place PlaceOf(std::string_view path) const;
   [[nodiscard]] bool Given(std::string_view path) const { return places_.contains(path); }

@@ -61,9 +61,17 @@ StatusOr<size_t> WhichNode(const ClusterFile& file, std::string_view file_name,
 
   std::vector<std::string> addresses;
   for (const std::string& each : here.local_addresses) addresses.push_back(CanonicalHost(each));
-  const auto by_address = Matching(file, [&](const NodeEntry& node) {
+  auto by_address = Matching(file, [&](const NodeEntry& node) {
     return std::find(addresses.begin(), addresses.end(), node.address.host) != addresses.end();
   });
+  if (by_address.empty()) {
+    by_address = Matching(file, [&](const NodeEntry& node) {
+      const std::string& host = node.address.host;
+      // A machine that does not know its domain takes any.
+      return host == short_name || host == full_name ||
+             (full_name == short_name && host.starts_with(short_name + "."));
+    });
+  }
   if (by_address.size() == 1) return by_address.front();
 
   if (by_address.empty()) {

@@ -25,8 +25,9 @@ struct Whereabouts {
 };
 
 // Returns the index of this node in `file.nodes`. Tries in order: --node; KVD_NODE; the only entry;
-// the only entry with the short or full host name; the only entry with a local address. An explicit
-// name that is not listed is an error. `file_name` is used in error messages.
+// the only entry with the short or full host name; the only entry with a local address; the only
+// entry whose address has the host name. An explicit name that is not listed is an error.
+// `file_name` is used in error messages.
 [[nodiscard]] StatusOr<size_t> WhichNode(const ClusterFile& file, std::string_view file_name,
                                          const Whereabouts& here);
 

@@ -173,7 +173,7 @@ std::optional<Diagnostic> CheckText(std::string_view text) {
   return std::nullopt;
 }
 
-// Explains a syntax error, with specific messages for pasted code fences and no-break spaces.
+// Explains a syntax error, with specific messages for the usual slips.
 Diagnostic WhyNoYaml(std::string_view text, const YAML::Exception& error) {
   const Place at = PlaceOf(error.mark);
   for (uint32_t number = 1; number <= at.line; ++number) {
@@ -186,6 +186,11 @@ Diagnostic WhyNoYaml(std::string_view text, const YAML::Exception& error) {
     if (const size_t space = near.find("\u00a0"); space != std::string_view::npos) {
       return Error({number, static_cast<uint32_t>(space) + 1}, 1,
                    "this space is a no-break space; replace it by an ordinary one");
+    }
+    const size_t dollar = at.column - size_t{2};  // The parser stops at the brace.
+    if (number == at.line && dollar < line.size() && line.substr(dollar).starts_with("${")) {
+      return Error({number, at.column - 1}, 2,
+                   "within { } or [ ], a value with ${node} needs quotes, as in \"/srv/${node}\"");
     }
     text.remove_prefix(std::min(text.size(), line.size() + 1));
   }

@@ -98,11 +98,12 @@ Result<ClusterText> LoadClusterWithTls(const std::string& file) {
   auto text = config::Load(file == "-" ? "/dev/stdin" : file);
   if (!text.ok()) return LocalFailure(text.status());
   auto parsed = config::Parse(*text, {.joins = true});
-  if (!parsed.file) {
+  // The only error with a hint is that of plaintext, whose lines a failure cannot show.
+  if (!parsed.file && parsed.diagnostics.front().hint.empty()) {
     const std::string errors = config::Render(parsed.diagnostics, *text, file);
     return UsageFailure(errors.substr(0, errors.find('\n')));
   }
-  if (parsed.file->tls.mode == config::TlsMode::kDisabled) {
+  if (!parsed.file || parsed.file->tls.mode == config::TlsMode::kDisabled) {
     return UsageFailure(file +
                         " has no TLS; write tls: { mode: mutual, ca_file: /etc/kvd/tls/ca.pem, "
                         "cert_file: /etc/kvd/tls/node.pem, key_file: /etc/kvd/tls/node.key }");

@@ -68,6 +68,7 @@ class CertTest(unittest.TestCase):
     def test_bad_input_is_refused_and_changes_nothing(self) -> None:
         (self.home / "other.yaml").write_text(FILE.replace("demo", "other"))
         (self.home / "typo.yaml").write_text(FILE.replace("mode", "mdoe"))
+        (self.home / "plain.yaml").write_text(FILE.partition("tls:")[0])
         self.run_line("mkdir -p used/admin/alice && ln -s nowhere used/admin/alice/cert.pem")
         self.run_line("mkdir mixed && cp kvd-certs/ca.pem mixed && "
                       "cp kvd-certs/admin/alice/key.pem mixed/ca.key")
@@ -79,6 +80,7 @@ class CertTest(unittest.TestCase):
                 ("init cluster.yaml --renew", 2, "has no --renew"),
                 ("init cluster.yaml --dir new --host a:7400", 2, "without a port"),
                 ("init typo.yaml --dir new", 2, "typo.yaml:"),
+                ("init plain.yaml --dir new", 2, "write tls: { mode: mutual, ca_file"),
                 ("issue admin/alice", 4, "--renew"),
                 ("issue admin/alcie --renew", 1, "cannot renew"),
                 ("issue clinet/a", 2, "client/NAME"),

@@ -398,6 +398,15 @@ TEST(ParseTest, BrokenYamlHasItsPlace) {
               ElementsAre(HasSubstr("2:9: error: this space is a no-break space")));
 }
 
+TEST(ParseTest, AVariableWithinBracesNeedsQuotes) {
+  for (const std::string section : {"defaults: { data_dir: /srv/${node} }\n", "a: [ x, ${node} ]\n",
+                                    "tls: {\r\n  key_file: ${node}.key,\r\n}\r\n"}) {
+    EXPECT_THAT(Said("version: 1\n" + section), ElementsAre(HasSubstr("needs quotes"))) << section;
+  }
+  EXPECT_THAT(Said("version: 1\ndefaults: { data_dir: '${node}' ]\n"),
+              ElementsAre(HasSubstr("not valid YAML")));
+}
+
 TEST(ParseTest, AMissingValueIsReportedWhereItsKeyIs) {
   EXPECT_THAT(Said("version:\ncluster: { name: demo }\n"),
               Contains(StartsWith("1:1: error: version")));

@@ -147,6 +147,15 @@ TEST(RulesTest, NodesOfOneHostHaveDataDirectoriesOfTheirOwn) {
   EXPECT_THAT(Said(Hosts(2, "name: a") + "defaults: { data_dir: /data }\n"), IsEmpty());
 }
 
+TEST(RulesTest, TheLinesThatTheErrorOfPlaintextPrintsMendIt) {
+  const std::string text = FileOf({"name: n1, address: '10.0.0.2:7400'"});
+  const std::string said = Render(Parse(text).diagnostics, text, "cluster.yaml");
+  const size_t begin = said.find("\ntls:\n");
+  ASSERT_NE(begin, std::string::npos) << said;
+  const std::string lines = said.substr(begin, said.find("\n\n", begin) - begin);
+  EXPECT_EQ(Accepted(text + lines).tls.mode, TlsMode::kMutual);
+}
+
 TEST(RulesTest, PlaintextStaysOnLoopbackUnlessAllowed) {
   const std::string remote = "name: n2, address: '10.0.0.2:7400'";
   EXPECT_THAT(

@@ -66,6 +66,18 @@ TEST_F(WhichNodeTest, AddressOnALocalInterfaceDecides) {
             2U);
 }
 
+TEST_F(WhichNodeTest, AnAddressMayHaveTheNameOfTheHost) {
+  const ClusterFile file =
+      Accepted(FileOf({"name: n1, address: 'kv1:7400'", "name: n2, address: 'kv2.a.example:7400'",
+                       "name: n3, address: '10.0.0.3:7400'"},
+                      "tls: { allow_insecure: true }\n"));
+  EXPECT_EQ(*Ask(file, {.short_host_name = "KV1", .full_host_name = "kv1.a.example"}), 0U);
+  EXPECT_EQ(*Ask(file, {.short_host_name = "kv2", .full_host_name = "kv2.a.example"}), 1U);
+  EXPECT_EQ(*Ask(file, {.short_host_name = "kv2", .full_host_name = "kv2"}), 1U);
+  EXPECT_FALSE(Ask(file, {.short_host_name = "kv2", .full_host_name = "kv2.b.example"}).ok());
+  EXPECT_EQ(*Ask(file, {.short_host_name = "kv1", .local_addresses = {"10.0.0.3"}}), 2U);
+}
+
 TEST_F(WhichNodeTest, NoAnswerIsAnErrorThatNamesTheHostAndTheNodes) {
   EXPECT_EQ(Message(Ask(file_, {.short_host_name = "web7",
                                 .full_host_name = "web7.example.net",
