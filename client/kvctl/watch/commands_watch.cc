@@ -80,6 +80,7 @@ class WatchRun {
                .has_values = !options.omit_values,
                .remembers_keys = command_ != nullptr,
                .tells_restarts = command_ == nullptr || asks_for_restarts_,
+               .handles_restarts = command_ != nullptr && MentionsRestartEvent(*command_),
                .begins_with_state = !options.from_now && options.resume.empty(),
                .has_token = !options.resume.empty()}),
         watch_(session, std::move(keys), std::move(options), outage_) {}
@@ -100,8 +101,10 @@ class WatchRun {
 
   Result<> Follow() {
     while (!MustEnd()) {
-      KVD_ASSIGN_OR_RETURN(const std::optional<client::WatchUpdate> update, watch_.Next());
+      KVD_ASSIGN_OR_RETURN(const std::optional<client::WatchUpdate> update,
+                           watch_.Next(IsListing() ? std::chrono::milliseconds(1) : kWatchTick));
       if (update) KVD_RETURN_IF_ERROR(Handle(*update));
+      if (!update) KVD_RETURN_IF_ERROR(ListPage());
       was_caught_up_ = watch_.is_caught_up();
       // Without this, `kvctl watch | head -1` would last until the next event.
       if (command_ == nullptr && session_.console().AwaitReader({}) == Console::Reader::kGone) {
@@ -122,10 +125,36 @@ class WatchRun {
       KVD_RETURN_IF_ERROR(PrintLines(CaughtUpJson()));
     }
     if (resume_ != nullptr) KVD_RETURN_IF_ERROR(resume_->OnHandled(update));
+    KVD_RETURN_IF_ERROR(ListPage());
     if (!catches_up || std::exchange(has_ever_caught_up_, true)) return Ok();
     if (!has_had_events_) NoteIfPattern(session_, range_);
     session_.Note("caught up; waiting for changes");
     return Ok();
+  }
+
+  [[nodiscard]] bool IsListing() const {
+    return told_.needs_list() && watch_.is_caught_up() && !MustEnd() &&
+           (!since_failed_page_ || since_failed_page_->Elapsed() >= std::chrono::seconds(1));
+  }
+
+  // Reads one page of the list of keys, so that no event waits for a long list. The watch itself
+  // reports whatever makes a page fail.
+  Result<> ListPage() {
+    if (!IsListing()) return Ok();
+    const client::Client& cluster = session_.cluster();
+    if (!placement_) {
+      const auto ring = cluster.GetRing({.timeout = PollTimeout(session_)});
+      if (ring.ok() && !ring->partitions.empty()) placement_ = ring->key_placement();
+    }
+    const auto page = cluster.Scan(
+        range_, {.timeout = PollTimeout(session_), .want = client::Want::kKeys, .after = listed_});
+    if (!placement_ || !page.ok()) {
+      since_failed_page_.emplace();
+      return Ok();
+    }
+    told_.OnListed(*page, *placement_);
+    listed_ = page->next;
+    return resume_ != nullptr ? resume_->OnTold() : Ok();
   }
 
   Result<> TellNews(const client::WatchUpdate& update) {
@@ -142,10 +171,9 @@ class WatchRun {
     if (told_.may_have_missed_deletions() && !std::exchange(has_warned_of_deletions_, true)) {
       session_.Warn("DELETIONS_UNKNOWN",
                     "the watch had to read its keys anew, and does not remember all that the "
-                    "command has, so a command that does not handle the event restart "
-                    "may have missed deletions; compare with kvctl keys. To give the watch that "
-                    "memory, remove the file of --resume once, and start without --from-now. "
-                    "If the command handles restart, add --restarts");
+                    "command has, so a command that does not handle the event restart may have "
+                    "missed deletions; compare with kvctl keys. If the command handles restart, "
+                    "add --restarts");
     }
     return Ok();
   }
@@ -241,6 +269,9 @@ class WatchRun {
   const Interruption interruption_;
   OutageNotes outage_{session_, "the cluster"};
   PatientWatch watch_;
+  std::optional<KeyPlacement> placement_;
+  std::string listed_;  // The cursor of the list of keys.
+  std::optional<Stopwatch> since_failed_page_;
   uint64_t printed_bytes_ = 0;  // To a pipe or a file.
   bool was_caught_up_ = false;
   bool has_ever_caught_up_ = false;
@@ -290,7 +321,7 @@ CommandSpec WatchCommand() {
               "the rest. A key with a NUL byte is in hex, and KVCTL_WATCH_ENCODING is then hex.\n"
               "If COMMAND fails, the watch ends with its rc, and --resume repeats the event.\n"
               "Instead of a restart, COMMAND gets the keys that were changed or deleted.\n"
-              "If the watch cannot name them all, as with --from-now, it gets the restart too.\n"
+              "For more than 4 MiB of names, let it handle restart, and add --restarts.\n"
               "\n"
               "The watch goes on through outages, and reports them on standard error. --timeout\n"
               "ends it: rc 0 if it has caught up, else 12. KVCTL_TIMEOUT does not. The private\n"

@@ -14,6 +14,7 @@ using client::WatchEvent;
 constexpr uint8_t kToldFormat = 2;
 constexpr uint64_t kAbsentDigest = 0;
 constexpr uint64_t kForeignDigest = 1;    // Of a put that another cluster has sent.
+constexpr uint64_t kListedDigest = 2;     // Of a key of which only the name is known.
 constexpr size_t kBytesPerKnownKey = 16;  // What Encode() writes beside the key.
 
 uint64_t DigestOfEvent(const WatchEvent& event) {
@@ -128,10 +129,12 @@ std::vector<WatchEvent> ToldKeys::NewsOfRestart(const WatchEvent& restart,
   std::vector<WatchEvent> news;
   news.reserve(gone.size() + 1);
   for (const std::string& key : gone) news.push_back(DeletionAt(restart.partition, key));
-  if (knows_all_ || can_name_key || has_the_key || options_.tells_restarts) return news;
+  const bool knows_names = knows_all_ || list_ == List::kComplete;
+  if (knows_names || can_name_key || has_the_key || options_.tells_restarts) return news;
   may_have_missed_deletions_ = true;
   const bool has_changed_cluster = !former_cluster_.is_nil();
-  if (!has_changed_cluster && !restarts_.contains(DigestOfEvent(restart))) news.push_back(restart);
+  if (!options_.handles_restarts || has_changed_cluster) return news;
+  if (!restarts_.contains(DigestOfEvent(restart))) news.push_back(restart);
   return news;
 }
 
@@ -151,10 +154,31 @@ void ToldKeys::OnTold(const WatchEvent& event) {
   digest == kAbsentDigest ? Forget(place) : Remember(place, digest);
 }
 
+bool ToldKeys::needs_list() const {
+  return options_.remembers_keys && !options_.tells_restarts && !options_.keys.key && !knows_all_ &&
+         list_ == List::kMissing;
+}
+
+void ToldKeys::OnListed(const client::ScanPage& page, const KeyPlacement& placement) {
+  for (const client::ScanEntry& entry : page.entries) {
+    const Place place{placement.PartitionOf(entry.key), entry.key};
+    if (!known_.contains(place) && !stranded_.contains(entry.key)) Remember(place, kListedDigest);
+  }
+  if (list_ != List::kTooLong) {
+    if (page.next.empty()) list_ = List::kComplete;
+    return;
+  }
+  for (auto at = known_.begin(); at != known_.end();) {
+    const auto& [place, digest] = *at++;
+    if (digest == kListedDigest) Forget(place);
+  }
+}
+
 void ToldKeys::Remember(const Place& place, uint64_t digest) {
   const size_t bytes = known_.contains(place) ? 0 : kBytesPerKnownKey + place.second.size();
   if (!options_.remembers_keys || known_bytes_ + bytes > kMaxKnownBytes) {
     knows_all_ = false;
+    list_ = options_.remembers_keys ? List::kTooLong : List::kMissing;
     return;
   }
   known_[place] = digest;
@@ -206,7 +230,7 @@ bool ToldKeys::IsWatched(std::string_view key) const {
 std::string ToldKeys::Encode(bool is_final) const {
   ByteWriter out;
   out.U8(kToldFormat)
-      .U8(knows_all_ ? 1 : 0)
+      .U8(knows_all_ ? 1 : static_cast<uint8_t>(list_))
       .U8(may_be_elsewhere_ ? 1 : 0)
       .U8(may_lag_ || !is_final ? 1 : 0);
   out.String(cluster_.ToBytes()).String(former_cluster_.ToBytes()).U64(stranded_.size());
@@ -229,7 +253,11 @@ std::string ToldKeys::Encode(bool is_final) const {
 bool ToldKeys::Decode(std::string_view bytes) {
   ByteReader in(bytes);
   if (in.U8() != kToldFormat) return false;
-  knows_all_ = in.U8() == 1 && options_.remembers_keys;
+  const uint8_t knowledge = in.U8().value_or(0);
+  knows_all_ = knowledge == 1 && options_.remembers_keys;
+  for (const List list : {List::kComplete, List::kTooLong}) {
+    if (knowledge == static_cast<uint8_t>(list) && options_.remembers_keys) list_ = list;
+  }
   may_be_elsewhere_ = in.U8() == 1;
   may_lag_ = in.U8() == 1;
   cluster_ = ReadClusterId(in);

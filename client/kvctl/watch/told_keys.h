@@ -3,7 +3,9 @@
 //
 // - A restart becomes what has happened to keys. A known key that does not follow it was deleted,
 //   and a put that the reader knows is left out. If the reader may have keys that are not known
-//   here, it gets the restart too, because nothing else can tell it of their deletion.
+//   here, and handles restarts, it gets the restart too: nothing else can tell it of a deletion.
+// - A watch that did not begin with the state is given a *list* of the keys that exist, because the
+//   reader may have them from elsewhere.
 // - A run that ends within an update resumes before that update. What the reader was told of it is
 //   *ahead* of the token, and is left out when the watch repeats it. The watch may not repeat it: a
 //   first state lacks a key that was deleted meanwhile, and a cluster can lose history. Such a key
@@ -45,6 +47,7 @@ class ToldKeys {
     bool has_values = true;
     bool remembers_keys = true;     // Otherwise only what is ahead of the token.
     bool tells_restarts = false;    // The reader gets restarts, and all puts that follow them.
+    bool handles_restarts = false;  // It gets those that may hide a deletion.
     bool begins_with_state = true;  // Otherwise there may be keys that it was never told of.
     bool has_token = false;         // Only Decode() can tell of which cluster that is.
   };
@@ -78,6 +81,11 @@ class ToldKeys {
   // The token is now behind the update.
   void OnUpdateDone(bool caught_up);
 
+  // Whether a list of the keys is missing. Give it in pages, between updates, once the watch has
+  // caught up. A list that exceeds kMaxKnownBytes is dropped, and not asked for again.
+  [[nodiscard]] bool needs_list() const;
+  void OnListed(const client::ScanPage& page, const KeyPlacement& placement);
+
   // Whether nothing is ahead of the token or remembered, so that every event is news.
   [[nodiscard]] bool is_blank() const {
     return !options_.remembers_keys && ahead_.empty() && restarts_.empty();
@@ -94,6 +102,9 @@ class ToldKeys {
 
  private:
   using Place = std::pair<PartitionId, std::string>;
+
+  // Stored in place of `knows_all_`, whose value 1 is all that 0.10.0 and 0.11.0 look for.
+  enum class List : uint8_t { kMissing = 0, kComplete = 2, kTooLong = 3 };
 
   struct Ahead {
     uint64_t digest = 0;
@@ -125,6 +136,7 @@ class ToldKeys {
   std::map<Place, Ahead> ahead_;
   std::set<uint64_t> restarts_;  // Digests of those that were told since the watch last caught up.
   bool knows_all_;               // The reader has no key that is neither known nor stranded.
+  List list_ = List::kMissing;
 
   // Until the watch has caught up:
   bool may_be_elsewhere_;  // A restart may be due to another cluster.

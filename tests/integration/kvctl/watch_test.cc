@@ -155,7 +155,7 @@ TEST_F(KvctlWatchTest, ARunThatEndsAtAFullPipeGetsFurther) {
 }
 
 // The token of another cluster restarts all partitions, as a long absence does.
-TEST_F(KvctlWatchTest, ACommandGetsARestartOnlyIfItAsksForItOrItsKeysAreUnknown) {
+TEST_F(KvctlWatchTest, ACommandGetsARestartOnlyIfItAsksForItOrNeedsAndHandlesIt) {
   std::string tell = R"sh(echo "$KVCTL_WATCH_EVENT $KVCTL_WATCH_KEY $(cat)")sh";
   Put("k", "v");
   EXPECT_EQ(UntilCaughtUp(Command({"watch", "--resume", token_, "--exec", tell})), "put k v\n");
@@ -175,12 +175,29 @@ TEST_F(KvctlWatchTest, ACommandGetsARestartOnlyIfItAsksForItOrItsKeysAreUnknown)
   }
   EXPECT_THAT(UntilCaughtUp(resume(saved, {"--restarts"})), HasSubstr("restart"));
 
-  tell += "; [ $KVCTL_WATCH_EVENT != restart ]";  // That failure does not end the watch.
-  const Process of_old_release(resume(saved.substr(0, saved.find('\n') + 1), {}));
+  const std::string without_names = saved.substr(0, saved.find('\n') + 1);
+  EXPECT_EQ(UntilCaughtUp(resume(without_names, {})), "put new w\n");
+
+  // The script's failure at a restart does not end the watch.
+  WriteWholeFile(token_ + ".sh", tell + "; [ $KVCTL_WATCH_EVENT != restart ]");
+  tell = "sh " + token_ + ".sh";
+  const Process of_old_release(resume(without_names, {}));
   ASSERT_TRUE(Says(of_old_release, "caught up")) << of_old_release.err();
   EXPECT_THAT(of_old_release.err(), HasSubstr("may have missed deletions"));
   EXPECT_THAT(of_old_release.out(), HasSubstr("restart"));
   EXPECT_THAT(of_old_release.out(), HasSubstr("put new w\n"));
+}
+
+TEST_F(KvctlWatchTest, ACommandFromNowOnKnowsTheNamesOfTheKeysThatExist) {
+  for (const char* key : {"a/1", "a/2", "b"}) Put(key, "v");
+  const std::vector<std::string> watch = {"watch", "a/",     "--from-now", "--resume",
+                                          token_,  "--exec", "echo ran"};
+  EXPECT_EQ(UntilCaughtUp(Command(watch)), "");
+  const Cluster other({.nodes = 1, .partitions = 16});
+  const Process elsewhere(At(other.endpoints(), watch));
+  ASSERT_TRUE(Says(elsewhere, "caught up")) << elsewhere.err();
+  EXPECT_THAT(elsewhere.err(), HasSubstr("which lacks 2 keys"));
+  EXPECT_THAT(elsewhere.err(), ::testing::Not(HasSubstr("missed deletions")));
 }
 
 TEST_F(KvctlWatchTest, ASignalEndsTheWatchEvenIfTheCommandSurvivesIt) {

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/kvctl/watch/event_command.h"
 #include "client/kvctl/watch/render_event.h"
 
 namespace kvd::kvctl {
@@ -125,16 +126,57 @@ TEST_F(ToldKeysTest, WithoutMemoryOnlyTheDeletionOfOneWatchedKeyIsKnown) {
   EXPECT_EQ(Update({Restart("k"), Put("k", 1)}), "put k=v;");
 }
 
-TEST_F(ToldKeysTest, AReaderThatMayHaveUnknownKeysGetsTheRestartOnceAndThenAllKeys) {
+TEST_F(ToldKeysTest, AReaderThatMayHaveUnknownKeysGetsTheRestartOnlyIfItHandlesIt) {
   Use({.begins_with_state = false});
+  EXPECT_EQ(Update({Restart(), Put("k", 1)}), "put k=v;");
+  EXPECT_TRUE(told_.may_have_missed_deletions());
+
+  Use({.handles_restarts = true, .begins_with_state = false});
   Update({Put("gone", 1), Put("same", 2)});
   std::string said;
   for (int run = 0; run < 3; ++run) said += Update({Restart(), Put("same", 2)}, 1);
   EXPECT_EQ(said, "deleted gone=;restart =;put same=v;");
 }
 
-TEST_F(ToldKeysTest, AnotherClusterCausesNoRestartThatWasNotAskedFor) {
+TEST_F(ToldKeysTest, WithAListOfTheKeysARestartBecomesTheirDeletions) {
+  Use({.handles_restarts = true, .begins_with_state = false});
+  told_.OnListed({.entries = {{"gone"}}, .next = "more"}, {});
+  ASSERT_TRUE(told_.needs_list());
+  told_.OnListed({.entries = {{"stays"}}}, {});
+  RunAgain();
+  EXPECT_FALSE(told_.needs_list());
+  EXPECT_EQ(Update({Deleted("before the list", 1)}), "deleted before the list=;");
+  EXPECT_EQ(Update({Restart(), Put("stays", 1)}), "deleted gone=;put stays=v;");
+  EXPECT_FALSE(told_.may_have_missed_deletions());
+}
+
+TEST_F(ToldKeysTest, AListThatIsTooLongIsDroppedForGood) {
   Use({.begins_with_state = false});
+  Update({Put("told", 1)});
+  client::ScanPage page;
+  for (int i = 0; i < 1200; ++i) page.entries.push_back({fmt::format("{:4000}", i)});
+  told_.OnListed(page, {});
+  RunAgain();
+  EXPECT_FALSE(told_.needs_list());
+  EXPECT_EQ(Update({Restart()}), "deleted told=;");
+  EXPECT_TRUE(told_.may_have_missed_deletions());
+}
+
+TEST(EventCommandTest, OnlyACommandThatComparesTheEventWithRestartHandlesIt) {
+  for (const std::string rest :
+       {"case $e in restart) a ;; esac", "case $e in\n  'restart' | x) a", "[ $e = restart ] && a",
+        "if e=='restart':", "case \"restart\":"}) {
+    EXPECT_TRUE(MentionsRestartEvent("e=$KVCTL_WATCH_EVENT; " + rest)) << rest;
+  }
+  for (const std::string rest :
+       {"systemctl restart app", "out=$(service app restart)", "ACTION=restart ./a", "# restart: x",
+        "run(['systemctl', 'restart'])", "a; restart"}) {
+    EXPECT_FALSE(MentionsRestartEvent("e=$KVCTL_WATCH_EVENT; " + rest)) << rest;
+  }
+}
+
+TEST_F(ToldKeysTest, AnotherClusterCausesNoRestartThatWasNotAskedFor) {
+  Use({.handles_restarts = true, .begins_with_state = false});
   told_.OnCluster(ClusterId('a'));
   told_.OnCluster(ClusterId('b'));
   EXPECT_EQ(Update({Restart()}), "");
@@ -171,7 +213,10 @@ TEST_F(ToldKeysTest, BackAtItsClusterTheWatchTellsWhatHasHappenedThere) {
 }
 
 TEST_F(ToldKeysTest, ATokenOfAnUnknownClusterDeletesNoWatchedKey) {
-  Use({.keys = {.key = "k"}, .begins_with_state = false, .has_token = true});
+  Use({.keys = {.key = "k"},
+       .handles_restarts = true,
+       .begins_with_state = false,
+       .has_token = true});
   told_.OnCluster(ClusterId('b'));
   EXPECT_EQ(Update({Restart("k")}), "restart k=;");
   EXPECT_TRUE(told_.may_have_missed_deletions());
