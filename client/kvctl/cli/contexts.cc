@@ -1,6 +1,7 @@
 #include "client/kvctl/cli/contexts.h"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <filesystem>
 #include <nlohmann/json.hpp>
@@ -74,7 +75,7 @@ Status SaveContexts(const std::string& file, const Contexts& contexts) {
   std::filesystem::create_directories(std::filesystem::path(file).parent_path(), error);
   const nlohmann::ordered_json object = {{"contexts", contexts.saved},
                                          {"current", contexts.current}};
-  const std::string next = file + ".new";
+  const std::string next = fmt::format("{}.new.{}", file, getpid());
   if (Status written = WriteFile(next, object.dump(2) + "\n"); !written.ok()) return written;
   std::filesystem::rename(next, file, error);
   if (!error) return OkStatus();

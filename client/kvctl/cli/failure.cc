@@ -73,10 +73,6 @@ Failure FromError(const client::Error& error) {
     failure.message += id == error.metadata.end() ? ". Read the key to find out"
                                                   : ". To retry safely: --request-id " + id->second;
   }
-  // This is often the first error that a new user sees.
-  if (error.message.ends_with("connection refused")) {
-    failure.message += ". Is kvd running? Try: kvd --dev --background";
-  }
   return failure;
 }
 

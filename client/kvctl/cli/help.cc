@@ -53,24 +53,43 @@ void AddCommand(const CommandSpec& command, ManualPage& page) {
   page.Text(examples);
 }
 
+constexpr std::string_view kFirstSteps =
+    "kvctl: read and write a kvd cluster, see how it is, and change it.\n"
+    "\n"
+    "usage: kvctl [OPTIONS] COMMAND [ARGUMENTS]\n"
+    "\n"
+    "To begin:\n"
+    "  $ kvd --dev --background    start a node to try\n"
+    "  $ kvctl put foo bar         write a value\n"
+    "  $ kvctl get foo             read it\n"
+    "  $ kvctl ring                the members of the cluster\n"
+    "  $ kvctl keys                list the keys\n"
+    "  $ kvctl status              is the cluster healthy?\n"
+    "  $ kvctl help COMMAND        the options of a command, and examples\n"
+    "\n";
+
 }  // namespace
 
+std::string ShortHelp() {
+  constexpr size_t kIndent = 23;
+  constexpr size_t kColumns = 80;
+  std::string out(kFirstSteps);
+  std::string_view group;
+  for (const CommandSpec& command : Commands()) {
+    const size_t column = out.size() - out.rfind('\n') - 1;
+    if (std::exchange(group, command.group) != command.group) {
+      out += fmt::format("{}{:<{}}", column == 0 ? "" : "\n", fmt::format("{}:", group), kIndent);
+    } else if (column + 1 + command.name.size() >= kColumns) {
+      out += "\n" + std::string(kIndent, ' ');
+    }
+    out += fmt::format(" {}", command.name);
+  }
+  return out +
+         "\n\nkvctl help --all has examples, the options, the variables and the exit codes.\n";
+}
+
 std::string GeneralHelp() {
-  std::string out =
-      "kvctl: read and write a kvd cluster, see how it is, and change it.\n"
-      "\n"
-      "usage: kvctl [OPTIONS] COMMAND [ARGUMENTS]\n"
-      "\n"
-      "To begin:\n"
-      "  $ kvd --dev --background    start a node to try\n"
-      "  $ kvctl put foo bar         write a value\n"
-      "  $ kvctl get foo             read it\n"
-      "  $ kvctl ring                the members of the cluster\n"
-      "  $ kvctl keys                list the keys\n"
-      "  $ kvctl status              is the cluster healthy?\n"
-      "  $ kvctl help COMMAND        the options of a command, and examples\n"
-      "\n"
-      "Commands, with an example each.\n";
+  std::string out = fmt::format("{}Commands, with an example each.\n", kFirstSteps);
   std::string_view group;
   for (const CommandSpec& command : Commands()) {
     if (std::exchange(group, command.group) != command.group) out += fmt::format("\n{}:\n", group);
@@ -98,7 +117,7 @@ std::string CommandHelp(const CommandSpec& command) {
   if (!command.options.empty()) out += "\nOptions:\n" + OptionList(command.options);
   out += "\nExamples:\n";
   for (const std::string_view example : command.examples) out += fmt::format("  $ {}\n", example);
-  out += "\nOptions of all commands: kvctl --help\n";
+  out += "\nOptions of all commands: kvctl help --all\n";
   return out;
 }
 

@@ -12,6 +12,9 @@ namespace kvd::kvctl {
 
 [[nodiscard]] std::string GeneralHelp();
 
+// The first steps and the names of all commands, for a terminal. It fits 24 rows with two prompts.
+[[nodiscard]] std::string ShortHelp();
+
 [[nodiscard]] std::string CommandHelp(const CommandSpec& command);
 
 // kvctl(1) in the man(7) language; `date` as in "2026-12-18".

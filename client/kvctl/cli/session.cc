@@ -47,6 +47,11 @@ Session::Session(Settings settings, Console& console, ShellState* shell, Launche
       shell_(shell),
       launcher_(std::move(launcher)) {}
 
+void Session::LeaveOut(const KeptTls& kept) {
+  (kept.is_target ? *settings_.target : settings_.client).tls = kept.without;
+  access_ = settings_.client;
+}
+
 Result<> Session::Connect() {
   if (client_ != nullptr) return Ok();
   KVD_RETURN_IF_ERROR(ConnectWithoutAsking());
@@ -180,10 +185,24 @@ Result<> Session::PrintPage(std::string_view page) {
   return Print(Fold(page, columns()));
 }
 
+// A refused connection is often the first error that a new user sees. During an outage, though, an
+// empty cluster on the port of a dead node would look like lost data.
+std::string_view Session::AdviceFor(const Failure& failure) const {
+  if (shell_ != nullptr && HasReason(failure, Reason::kWrongCluster)) return kShellStays;
+  if (failure.reason != "UNREACHABLE" ||
+      failure.message.find(kConnectionRefused) == std::string::npos) {
+    return "";
+  }
+  if (!settings_.knows_of_cluster && !access_.cluster_id && !access_.learned) {
+    return ". Is kvd running? Try: kvd --dev --background";
+  }
+  return ". Is kvd running there? Start the nodes that are down, or name others with -e or "
+         "--context";
+}
+
 ExitCode Session::Report(const Result<>& result) {
   if (!result.ok() && !result.status().reason.empty()) {
-    const bool is_replaced = shell_ != nullptr && HasReason(result.status(), Reason::kWrongCluster);
-    const Failure failure = WithSuffix(result.status(), is_replaced ? kShellStays : "");
+    const Failure failure = WithSuffix(result.status(), AdviceFor(result.status()));
     ReportFailure(console_, InScript(failure, shell_ != nullptr ? shell_->script_line : 0),
                   {.as_json = json(), .colour = settings_.err_colour});
   }

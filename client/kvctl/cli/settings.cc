@@ -6,6 +6,7 @@
 #include <array>
 #include <utility>
 
+#include "client/kvctl/cli/cluster_traces.h"
 #include "client/kvctl/cli/contexts.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/term/layout.h"
@@ -22,6 +23,7 @@ struct Given {
   std::string value;
   std::string source;  // "--timeout" or "KVCTL_TIMEOUT".
   bool by_flag = false;
+  bool by_context = false;
 };
 
 std::optional<Given> Find(std::string_view option, const CommandLine& line,
@@ -105,6 +107,8 @@ class SettingsMaker {
     TakeClusterFile();
     TakeEndpoints();
     TakeTls();
+    settings_.knows_of_cluster = !context_.empty() || Find("endpoints") || Find("cluster-file") ||
+                                 settings_.client.tls || HasTracesOfCluster(around_.environment);
     if (failure_) return *std::move(failure_);
     return std::move(settings_);
   }
@@ -116,7 +120,7 @@ class SettingsMaker {
     if (said && (said->by_flag || !is_context_named_)) return said;
     const auto saved = context_.find(option);
     if (saved == context_.end()) return std::nullopt;
-    return Given{saved->second, fmt::format("{} of the context", option), false};
+    return Given{saved->second, fmt::format("{} of the context", option), false, true};
   }
 
   // Resolves a path, where - means standard input. Returns "" after a failure.
@@ -147,6 +151,7 @@ class SettingsMaker {
     const std::string& name = named ? named->value : contexts->current;
     const auto it = contexts->saved.find(name);
     if (it != contexts->saved.end()) {
+      context_name_ = name;
       context_ = it->second;
     } else if (named) {
       Fail(fmt::format("{}: there is no context {}; kvctl context list shows them", named->source,
@@ -246,16 +251,34 @@ class SettingsMaker {
         {"cert", &client::Tls::cert_file},
         {"key", &client::Tls::key_file},
     }};
+    KeptTls kept{.context = context_name_,
+                 .without = settings_.client.tls,
+                 .has_own_endpoints = !line_.Has("endpoints") && !line_.Has("cluster-file")};
+    bool uses_kept = false;
     for (const auto& [option, member] : files) {
       const auto given = Find(option);
       if (!given) continue;
       if (!settings_.client.tls) settings_.client.tls.emplace();
       (*settings_.client.tls).*member = FileOf(*given);
+      if (given->by_context && IsKept(option)) {
+        uses_kept = true;
+        continue;
+      }
+      if (!kept.without) kept.without.emplace();
+      (*kept.without).*member = (*settings_.client.tls).*member;
     }
+    if (uses_kept) settings_.kept_tls.push_back(std::move(kept));
+  }
+
+  [[nodiscard]] bool IsKept(std::string_view option) const {
+    const auto kept = context_.find(kKeptOptions);
+    return kept != context_.end() &&
+           kept->second.find(fmt::format("--{}", option)) != std::string::npos;
   }
 
   const CommandLine& line_;
   const Surroundings& around_;
+  std::string context_name_;
   Contexts::Options context_;
   bool is_context_named_ = false;
   Settings settings_;
@@ -264,7 +287,7 @@ class SettingsMaker {
 
 // --to stands for --endpoints, and --to-NAME for --NAME. The variables of kvctl and the other
 // options describe the source, so none of them applies to the target.
-Result<client::Options> TargetOptionsOf(const CommandLine& line, Surroundings around) {
+Result<Settings> TargetSettingsOf(const CommandLine& line, Surroundings around) {
   CommandLine of_target;
   for (const auto& [name, value] : line.options) {
     if (name == "to") of_target.options["endpoints"] = value;
@@ -273,9 +296,9 @@ Result<client::Options> TargetOptionsOf(const CommandLine& line, Surroundings ar
   around.environment = [all = around.environment](std::string_view name) {
     return name.starts_with("KVCTL_") ? std::nullopt : all(name);
   };
-  const Result<Settings> target = SettingsMaker(of_target, around).Run();
+  Result<Settings> target = SettingsMaker(of_target, around).Run();
   if (!target.ok()) return UsageFailure("the target: " + target.status().message);
-  return target->client;
+  return target;
 }
 
 bool NamesTarget(const CommandLine& line) {
@@ -289,7 +312,11 @@ bool NamesTarget(const CommandLine& line) {
 Result<Settings> MakeSettings(const CommandLine& line, const Surroundings& around) {
   KVD_ASSIGN_OR_RETURN(Settings settings, SettingsMaker(line, around).Run());
   if (NamesTarget(line)) {
-    KVD_ASSIGN_OR_RETURN(settings.target, TargetOptionsOf(line, around));
+    KVD_ASSIGN_OR_RETURN(const Settings target, TargetSettingsOf(line, around));
+    settings.target = target.client;
+    settings.knows_of_cluster = true;
+    for (const KeptTls& kept : target.kept_tls)
+      settings.kept_tls.emplace_back(kept).is_target = true;
   }
   return settings;
 }

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "client/client.h"
 #include "client/kvctl/cli/command_line.h"
@@ -20,10 +21,20 @@ namespace kvd::kvctl {
 
 enum class Format : uint8_t { kText, kJson, kTable, kRaw, kHex, kBase64 };
 
+// A context whose TLS files may be those of another cluster; see kept_tls.h.
+struct KeptTls {
+  std::string context;
+  std::optional<client::Tls> without{};  // The TLS settings without those files.
+  bool has_own_endpoints = true;         // No option overrides those of the context.
+  bool is_target = false;                // It is for Settings::target.
+};
+
 struct Settings {
   client::Options client;      // Connection options. The timeout covers the whole command.
   bool timeout_given = false;  // The user set a timeout; only then does it limit long commands.
   std::optional<client::Options> target;  // Of replicate: the cluster that its --to options name.
+  std::vector<KeptTls> kept_tls;
+  bool knows_of_cluster = true;  // The user has named one, or this machine has traces of one.
   Format output = Format::kText;
   bool out_colour = false;
   bool err_colour = false;

@@ -111,7 +111,10 @@ Result<> PrintCompletionScript(Session& session, const CommandLine& line) {
 }
 
 Result<> Help(Session& session, const CommandLine& line) {
-  if (line.arguments.empty()) return session.Print(GeneralHelp());
+  if (line.arguments.empty()) {
+    const bool is_short = session.console().out_is_terminal() && !line.Has("all");
+    return session.Print(is_short ? ShortHelp() : GeneralHelp());
+  }
   const CommandSpec* command = FindCommand(line.arguments[0]);
   if (command == nullptr) return UnknownCommand(line.arguments[0]);
   return session.Print(CommandHelp(*command));
@@ -142,11 +145,12 @@ std::vector<CommandSpec> InfoCommands() {
        .options = {{"server", 0, "", "", "and that of the node that answers"}}},
       {.name = "help",
        .run = Help,
-       .usage = "[COMMAND]",
+       .usage = "[COMMAND | --all]",
        .text = "this page, or a command's",
        .examples = {"kvctl help put"},
        .max_arguments = 1,
-       .choices = "COMMAND"},
+       .choices = "COMMAND",
+       .options = {{"all", 0, "", "", "the long page, also on a terminal"}}},
   };
 }
 

@@ -65,7 +65,7 @@ TEST(KvctlInputTest, NobodyThereIsSaidAtOnceWithWhatToDo) {
     EXPECT_EQ(refused.code, 5) << refused;
     EXPECT_THAT(refused.err, HasSubstr(nobody.address()));
     EXPECT_THAT(refused.err,
-                HasSubstr("connection refused. Is kvd running? Try: kvd --dev --background\n"));
+                HasSubstr("connection refused. Is kvd running there? Start the nodes"));
   }
 }
 

@@ -112,7 +112,7 @@ TEST(CommandLineTest, NumberOfArgumentsIsChecked) {
 }
 
 TEST(HelpTest, EveryPageFitsEightyColumnsAndHasAnExample) {
-  std::vector<std::string> pages{GeneralHelp()};
+  std::vector<std::string> pages{GeneralHelp(), ShortHelp()};
   for (const CommandSpec& command : Commands()) {
     ASSERT_FALSE(command.examples.empty()) << command.name;
     EXPECT_THAT(pages[0], HasSubstr(std::string(command.examples.front())));

@@ -7,6 +7,8 @@
 #include <filesystem>
 #include <fstream>
 
+#include "client/kvctl/cli/cluster_traces.h"
+#include "client/kvctl/cli/session.h"
 #include "tests/unit/client/kvctl/run_world.h"
 
 namespace kvd::kvctl {
@@ -110,6 +112,54 @@ TEST_F(RunContextTest, ANewEndpointKeepsTheTlsFilesThatAreNotReplaced) {
               HasSubstr("--cacert /ca --cert /c2 --endpoints b:1 --key /k2\n"));
   Out({"context", "add", "p", "-e", "b:1", "--insecure"});
   EXPECT_THAT(Out({"context", "list"}), HasSubstr("  --endpoints b:1 --insecure\n"));
+}
+
+TEST_F(RunContextTest, KeptTlsFilesGiveWayToAClusterThatAnswersOnlyWithoutThem) {
+  Out({"context", "add", "p", "-e", node_.address(), "--cacert", "/ca"});
+  EXPECT_THAT(Err(ExitCode::kUsage, {"--context", "p", "ping"}), HasSubstr("/ca"));
+  Out({"context", "add", "p", "-e", node_.address()});
+  for (int run = 0; run < 2; ++run) {
+    Out({"--context", "p", "-q", "-o", "json", "put", "k", "v"});
+    EXPECT_THAT(console_.err, HasSubstr("TLS_FILES_UNUSED"));
+  }
+}
+
+TEST_F(RunContextTest, KeptTlsFilesGiveWayToPlaintextOffLoopbackOnlyIfThatIsAllowed) {
+  Out({"context", "add", "p", "-e", "a:1", "--cacert", "/ca"});
+  // This address leads to the node, but does not count as loopback.
+  const std::string remote = "0.0.0.0" + node_.address().substr(node_.address().rfind(':'));
+  Out({"context", "add", "p", "-e", remote});
+  EXPECT_THAT(Err(ExitCode::kUsage, {"--context", "p", "ping"}), HasSubstr("/ca"));
+  Out({"--context", "p", "--insecure", "ping"});
+}
+
+TEST_F(RunContextTest, ASavedContextOrTheLogOfANodeIsATraceOfACluster) {
+  variables_["XDG_STATE_HOME"] = folder_;
+  const auto has_traces = [&] {
+    return HasTracesOfCluster([&](std::string_view name) {
+      return variables_.contains(name) ? std::optional(folder_) : std::nullopt;
+    });
+  };
+  const bool is_installed = has_traces();
+  std::filesystem::create_directories(folder_ + "/kvd");
+  std::ofstream(folder_ + "/kvd/dev-7400.log") << "\n";
+  EXPECT_EQ(has_traces(), is_installed);
+  Out({"context", "add", "prod", "-e", "a:1"});
+  EXPECT_TRUE(has_traces());
+  Out({"context", "rm", "prod"});
+  std::ofstream(folder_ + "/kvd/n1-7400.log") << "\n";
+  EXPECT_TRUE(has_traces());
+}
+
+TEST_F(RunContextTest, OnlyWhoKnowsOfNoClusterIsAdvisedToStartAnEmptyOne) {
+  for (const bool knows : {false, true}) {
+    console_.err.clear();
+    Settings settings;
+    settings.knows_of_cluster = knows;
+    Session(settings, console_)
+        .Report(Failure{ExitCode::kUnreachable, "UNREACHABLE", "a:1 connection refused"});
+    EXPECT_THAT(console_.err, HasSubstr(knows ? "Start the nodes that are down" : "kvd --dev"));
+  }
 }
 
 }  // namespace

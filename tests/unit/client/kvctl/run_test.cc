@@ -11,6 +11,7 @@
 #include <cstdio>
 #include <fstream>
 
+#include "client/kvctl/cli/grammar.h"
 #include "common/version/commit.h"
 #include "tests/unit/client/kvctl/run_world.h"
 #include "tests/unit/client/raw_server.h"
@@ -241,12 +242,26 @@ TEST_F(RunTest, RequestIdOfAnUnknownOutcomeRepeatsTheWrite) {
   }
 }
 
+TEST_F(RunTest, OnATerminalTheHelpFitsOneScreenAndNamesEveryCommand) {
+  const std::string all = Out({"--help"});
+  console_.terminal = true;
+  const std::string page = Out({"--help"});
+  EXPECT_LE(std::ranges::count(page, '\n'), 22);
+  EXPECT_THAT(page, HasSubstr("To begin:"));
+  for (const CommandSpec& command : Commands()) {
+    EXPECT_THAT(page, ::testing::ContainsRegex(" " + std::string(command.name) + "[ \n]"));
+  }
+  EXPECT_EQ(Out({"help"}), page);
+  EXPECT_EQ(Out({"help", "--all"}), all);
+}
+
 TEST_F(RunTest, NobodyReachedIsFive) {
   const RawServer dead(RawServer::Behaviour::kRefuses);
   endpoints_ = dead.address();
   EXPECT_EQ(Do({"put", "k", "v"}), ExitCode::kUnreachable);
   EXPECT_EQ(console_.err, "kvctl: no endpoint answered: " + dead.address() +
-                              " connection refused. Is kvd running? Try: kvd --dev --background\n");
+                              " connection refused. Is kvd running there? Start the nodes that are "
+                              "down, or name others with -e or --context\n");
   EXPECT_EQ(Do({"status"}), ExitCode::kUnreachable);
   // Nobody waits for a cluster that was never there.
   EXPECT_EQ(Do({"status", "--watch"}), ExitCode::kUnreachable);

@@ -1,0 +1,14 @@
+// Looks for signs that the user of this machine has a cluster, other than one of `kvd --dev`.
+//
+// Threading: no shared state.
+#pragma once
+
+#include "client/kvctl/cli/contexts.h"
+
+namespace kvd::kvctl {
+
+// Whether there is a saved context, a cluster file that kvd would find, the data of a service or of
+// the demo, or the log of a node that was started with --background.
+[[nodiscard]] bool HasTracesOfCluster(const Variables& environment);
+
+}  // namespace kvd::kvctl
