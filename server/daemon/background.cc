@@ -100,14 +100,14 @@ OrFailure<Service> ServiceOf(const NodeCommandLine& line) {
   return WithFiles({.title = "node " + setup.node.name,
                     .address = setup.node.address.ToString(),
                     .has_tls = setup.file.tls.mode != config::TlsMode::kDisabled,
-                    .data = setup.node.data_dir,
+                    .data = AbsoluteDataDir(setup),
                     .warnings = setup.warnings,
                     .pid_file = line.pid_file.value_or(""),
                     .log_file = setup.file.log.file},
                    setup.node.name);
 }
 
-std::string Welcome(const Service& service, pid_t pid, const std::string& awaited) {
+std::string Welcome(const Service& service, pid_t pid, const std::string& notes) {
   const std::string& address = service.address;
   const bool is_default = address == fmt::format("127.0.0.1:{}", kFirstDevPort);
   return fmt::format(
@@ -117,9 +117,7 @@ std::string Welcome(const Service& service, pid_t pid, const std::string& awaite
       "  log   {}\n"
       "  pid   {}\n"
       "  stop  kill {}, or the same command with --stop\n",
-      service.title, address,
-      awaited.empty() ? "" : Fold("  it does not serve yet: " + awaited + "\n", 80),
-      is_default ? "" : "-e " + address + " ",
+      service.title, address, Fold(notes, 80), is_default ? "" : "-e " + address + " ",
       service.has_tls ? "--cacert CA --cert CERT --key KEY " : "", service.data, service.log_file,
       service.pid_file, pid);
 }
@@ -146,8 +144,8 @@ void LeaveCallersFiles(int log, int serving) {
     _exit(failure->code);
   }
   std::signal(SIGPIPE, SIG_IGN);  // The parent may have exited.
-  const int code = run(line, [serving](const std::string& awaited) {
-    (void)!write(serving, awaited.c_str(), std::min<size_t>(awaited.size() + 1, PIPE_BUF));
+  const int code = run(line, [serving](const std::string& notes) {
+    (void)!write(serving, notes.c_str(), std::min<size_t>(notes.size() + 1, PIPE_BUF));
   });
   RemovePidFile();
   _exit(code);
@@ -189,9 +187,9 @@ OrFailure<Ended> StartInBackground(NodeCommandLine line, RunNode run) {
     return ExitError{kInternal, fmt::format("start a process: {}", std::strerror(errno))};
   if (pid == 0) BeService(line, service, run, log, serving[1]);
   close(serving[1]);
-  std::array<char, PIPE_BUF + 1> awaited{};
-  if (TEMP_FAILURE_RETRY(read(serving[0], awaited.data(), PIPE_BUF)) > 0) {
-    return Ended{.out = Welcome(service, pid, awaited.data()), .error = service.warnings};
+  std::array<char, PIPE_BUF + 1> notes{};
+  if (TEMP_FAILURE_RETRY(read(serving[0], notes.data(), PIPE_BUF)) > 0) {
+    return Ended{.out = Welcome(service, pid, notes.data()), .error = service.warnings};
   }
   int status = 0;
   waitpid(pid, &status, 0);

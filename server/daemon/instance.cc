@@ -162,6 +162,7 @@ std::optional<ExitError> Instance::Serve(NodeData::Recovered recovered,
   if (const auto line = DescribeMemory(setup_.file, setup_.memory)) logger_.Write(*line);
   const std::optional<topology::Topology> stored = recovered.node.topology;
   const EffectiveAccess access = StartAccess(stored);
+  began_without_cluster_ = !stored;
   runtime_ = std::make_unique<runtime::Runtime>(
       runtime::Runtime::Options{
           .node = NodeOptions(std::move(recovered), unreached),
@@ -435,6 +436,14 @@ void Instance::ReloadAccess() {
 
 void Instance::OnTopology(const topology::Topology& topology) {
   if (resp_ != nullptr) resp_->OnTopology(topology);
+  if (began_without_cluster_ && topology.epoch == topology::kFoundingEpoch &&
+      !has_founded_.exchange(true)) {
+    logger_.Write(
+        {LogLevel::kInfo,
+         "daemon",
+         "this start has founded a new, empty cluster; if you expected keys, check data_dir",
+         {{"cluster", topology.cluster_name}, {"data_dir", AbsoluteDataDir(setup_)}}});
+  }
   const absl::MutexLock lock(&configured_mu_);
   if (!access_.SetHeld(topology.access)) return;
   logger_.Write(
@@ -453,7 +462,8 @@ void Instance::TellConfigured(bool reload_failed) {
   const absl::MutexLock lock(&configured_mu_);
   configured_ = {.reload_failed = reload_failed,
                  .memory_needed_bytes = setup_.memory.needed_bytes,
-                 .memory_limit_bytes = setup_.memory.limit_bytes};
+                 .memory_limit_bytes = setup_.memory.limit_bytes,
+                 .started_by = setup_.started_by};
   PostConfigured();
 }
 

@@ -4,6 +4,7 @@
 // Threading: confined to the main thread.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -60,6 +61,9 @@ class Instance {
   // node is still waiting for, or an empty string.
   [[nodiscard]] std::string AwaitService(Duration limit);
 
+  // Whether this process has taken part in founding its cluster.
+  [[nodiscard]] bool has_founded() const { return has_founded_; }
+
   void LogState();
 
   // Applies the settings that can change at run time. Returns the changed keys that need a restart.
@@ -102,6 +106,8 @@ class Instance {
   observability::LineLogger& logger_;
   const ServiceManager& manager_;
   runtime::SteadyClock clock_;
+  bool began_without_cluster_ = false;  // Set before the node runs.
+  std::atomic<bool> has_founded_ = false;
 
   // Shared with the thread of `certificate_watch_`, and the one that runs the first shard.
   absl::Mutex configured_mu_;

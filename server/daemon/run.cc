@@ -245,7 +245,10 @@ int Serve(const NodeCommandLine& line, const Setup& setup, const OnStarted& star
       const StopsWhileStarting stops(**logger);
       return instance.AwaitService(StartTimeoutFor(line, setup));
     }();
-    started(awaited);
+    started((instance.has_founded() ? fmt::format("  it has founded the new, empty cluster {}\n",
+                                                  setup.file.cluster.name)
+                                    : "") +
+            (awaited.empty() ? "" : "  it does not serve yet: " + awaited + "\n"));
   }
 
   AwaitStop(line, instance, **logger, manager);

@@ -51,6 +51,7 @@ TEST_F(ServiceTest, LearnsThatANodeIsReadyLivesWaitsReloadsAndStops) {
   EXPECT_THAT(socket_.NextWith("WATCHDOG="), HasSubstr("WATCHDOG=1\n"));
   cluster_.Start(2);
   EXPECT_THAT(socket_.NextWith("STATUS=serving"), HasSubstr("WATCHDOG=1\n"));
+  EXPECT_EQ(cluster_.ClientOf(1).GetStatus()->nodes.at(0).load.value().started_by, "systemd");
 
   node->Signal(SIGHUP);
   EXPECT_THAT(socket_.NextWith("RELOADING=1"), ContainsRegex("MONOTONIC_USEC=[0-9]+\n"));

@@ -10,9 +10,9 @@
 
 namespace kvd::daemon {
 
-// Called once a node's ports are bound. `awaited` is what the node still waits for; it is empty if
-// the node serves.
-using OnStarted = std::function<void(const std::string& awaited)>;
+// Called once a node's ports are bound. `notes` are lines for the user, if the node has founded a
+// cluster or still waits for something.
+using OnStarted = std::function<void(const std::string& notes)>;
 
 // Runs one node until it is stopped, and returns its exit code. `started` may be empty.
 using RunNode = int (*)(const NodeCommandLine& line, const OnStarted& started);

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <array>
+#include <filesystem>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -20,6 +21,7 @@
 #include "config/parse.h"
 #include "config/print.h"
 #include "config/which_node.h"
+#include "server/daemon/process/started_by.h"
 #include "server/daemon/setup/access.h"
 #include "server/daemon/setup/certificates.h"
 #include "server/daemon/setup/reach.h"
@@ -151,7 +153,8 @@ OrFailure<Setup> MakeSetup(const NodeCommandLine& line, std::optional<uint64_t> 
               .join = line.join,
               .stays = line.stays,
               .warnings = rendered,
-              .max_feature_level = line.max_feature_level};
+              .max_feature_level = line.max_feature_level,
+              .started_by = std::string(StartedBy(Origin::OfThisProcess(line.in_background)))};
   if (line.log_file) setup.file.log.file = *line.log_file;
   setup.memory = ShrinkDefaults(setup.file, text, memory_limit.value_or(0));
   setup.node = config::Resolve(setup.file, *index, line.overrides);
@@ -160,6 +163,12 @@ OrFailure<Setup> MakeSetup(const NodeCommandLine& line, std::optional<uint64_t> 
     return Misconfigured(Message(fits));
   }
   return setup;
+}
+
+std::string AbsoluteDataDir(const Setup& setup) {
+  std::error_code error;
+  const auto path = std::filesystem::absolute(setup.node.data_dir, error);
+  return error ? setup.node.data_dir : path.string();
 }
 
 Ended CheckConfig(const NodeCommandLine& line) {

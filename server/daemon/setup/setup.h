@@ -26,12 +26,16 @@ struct Setup {
   MemoryFit memory = {};
   ThreadCounts threads = {};
   uint32_t max_feature_level = kFeatureLevel;
+  std::string started_by = {};  // As in kvd.v1.NodeLoad.
 };
 
 // Loads the cluster file and selects this node. Fails with kConfiguration, listing all its errors.
 // Defaults shrink to fit `memory_limit`.
 [[nodiscard]] OrFailure<Setup> MakeSetup(
     const NodeCommandLine& line, std::optional<uint64_t> memory_limit = machine::MemoryLimit());
+
+// The node's data directory for messages. A relative one would hide a start in the wrong folder.
+[[nodiscard]] std::string AbsoluteDataDir(const Setup& setup);
 
 // Implements --check-config: validates the cluster file and reports errors like a compiler. If a
 // node is named, also checks what that node needs. `code` is kOk or kConfiguration.

@@ -10,6 +10,7 @@
 #include <cstdlib>
 #include <string>
 
+#include "server/daemon/process/started_by.h"
 #include "tests/support/notify_socket.h"
 
 namespace kvd::daemon {
@@ -79,6 +80,19 @@ TEST_F(EnvironmentTest, AWatchdogOfAnotherProcessOrOfNoTimeIsNone) {
     setenv("WATCHDOG_USEC", wrong, 1);
     EXPECT_EQ(ServiceManager::FromEnvironment().watchdog(), std::nullopt) << wrong;
   }
+}
+
+TEST(StartedByTest, AContainerCountsOnlyIfItRunsTheNodeItself) {
+  EXPECT_EQ(StartedBy({.in_background = true, .is_systemd_unit = true}), "background");
+  EXPECT_EQ(StartedBy({.is_systemd_unit = true, .is_in_container = true, .is_top_process = true}),
+            "systemd");
+  EXPECT_EQ(StartedBy({.is_in_pod = true, .is_in_container = true, .is_top_process = true}),
+            "kubernetes");
+  EXPECT_EQ(StartedBy({.is_in_container = true, .is_top_process = true}), "container");
+  EXPECT_EQ(StartedBy({.is_in_pod = true, .is_in_container = true}), "shell");
+  EXPECT_EQ(StartedBy({.is_in_container = true, .is_top_process = true, .has_terminal = true}),
+            "shell");
+  EXPECT_EQ(StartedBy({.is_top_process = true}), "shell");
 }
 
 }  // namespace
