@@ -155,6 +155,19 @@ groups:
           next: >-
             journalctl -u kvd@NODE names the mistake. Correct the file, and run systemctl reload kvd@NODE.
       # A node may mend itself between two scrapes.
+      - alert: KvdDiskStalled
+        expr: kvd_storage_stalled > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is stalled"
+          description: >-
+            The node cannot write or read its files in time, and has handed its partitions over where
+            it could. It falls behind, so one more failure may stop them.
+          next: >-
+            kvctl status names the cause. Look at its disk (dmesg, iostat), and at "A disk that hangs" in
+            deploy/recovery.md.
+
       - alert: KvdDataDamaged
         expr: >-
           kvd_storage_damaged > 0

@@ -120,9 +120,9 @@ Status DiskWorker::Transfer(const node::DiskJobs& jobs, Done& done) {
     const Status written =
         transfers_.Write(job.peer, job.stream, job.partition, job.sequence, job.bytes);
     if (written.code() == StatusCode::kInternal) return Annotate(written, "receive a snapshot");
-    if (written.code() == StatusCode::kOutOfRange) continue;
+    const bool is_early = written.code() == StatusCode::kOutOfRange;
     done.now.emplace_back(WriteResult{job.stream, job.partition, job.peer, written.ok(),
-                                      job.sequence, job.bytes.size()});
+                                      job.sequence, job.bytes.size(), is_early});
   }
   return OkStatus();
 }

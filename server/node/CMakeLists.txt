@@ -15,12 +15,12 @@ kvd_module(server/node
           peers/clocks.cc peers/cut_links.cc peers/heard_logs.cc peers/peer_incarnations.cc
           peers/peer_outbox.cc peers/peers.cc
           repair/renewal_planner.cc repair/replica_checks.cc repair/verifier.cc
-          replicas/damage.cc replicas/disk_space.cc replicas/follower_digests.cc
-          replicas/group_members.cc
+          replicas/damage.cc replicas/disk_backlog.cc replicas/disk_space.cc
+          replicas/follower_digests.cc replicas/group_members.cc
           replicas/kept_cuts.cc replicas/leader_selection.cc replicas/leadership.cc replicas/led_groups.cc
           replicas/local_replica.cc replicas/recovery.cc replicas/replica_registry.cc
-          replicas/replicas.cc replicas/timeline.cc
-          requests/admission.cc requests/copy_claim_executor.cc
+          replicas/replicas.cc replicas/stall_detector.cc replicas/timeline.cc
+          requests/admission.cc requests/announced_owners.cc requests/copy_claim_executor.cc
           requests/read_confirmations.cc requests/refusals.cc
           requests/request_answers.cc requests/request_base.cc requests/get_executor.cc requests/write_executor.cc
           requests/request_router.cc requests/roll_calls.cc requests/routing_table.cc requests/slow_log.cc

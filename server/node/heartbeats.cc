@@ -2,12 +2,20 @@
 
 #include <algorithm>
 #include <chrono>
+#include <string>
+#include <string_view>
 #include <tuple>
+#include <utility>
 #include <vector>
 #include "common/release.h"
 
 namespace kvd::node {
 namespace {
+
+// Frames can be lost. So every heartbeat announces the owned partitions for kAnnounceChangeFor
+// after a change, and one does every kAnnounceEvery.
+constexpr Duration kAnnounceChangeFor = std::chrono::milliseconds(300);
+constexpr Duration kAnnounceEvery = std::chrono::seconds(1);
 
 // The fields that peers act on. A change in them is sent even during a heartbeat pause.
 auto NewsIn(const Heartbeat& heartbeat) {
@@ -16,7 +24,8 @@ auto NewsIn(const Heartbeat& heartbeat) {
       heartbeat.load.disk_stalled, heartbeat.load.disk_full, heartbeat.load.damaged,
       IsCaughtUp(heartbeat.load.lag), heartbeat.watched, heartbeat.load.locks.is_used,
       heartbeat.load.locks.oldest >= std::chrono::seconds(1), heartbeat.load.configured,
-      heartbeat.load.damage, heartbeat.load.sentinel, heartbeat.load.standby_revision);
+      heartbeat.load.damage, heartbeat.load.sentinel, heartbeat.load.standby_revision,
+      heartbeat.data_delay / std::chrono::milliseconds(500));
 }
 
 Configured AsReported(Configured configured, const Context& context) {
@@ -45,6 +54,7 @@ void Heartbeats::SendDue(bool is_beat, Instant now) {
   for (const auto& [peer, grant, is_sparse] : peers_->pacer().TakeDue(is_beat, now)) {
     Frame& frame = outbox_.FrameTo(peer);
     frame.heartbeat = Make(peer, now);
+    AnnounceOwned(peer, now, *frame.heartbeat);
     frame.heartbeat->grant = grant;
     frame.heartbeat->missed = peers_->pacer().missed();
     const bool has_lines = replicas_->led().Beat(peer, frame, now, /*of_all=*/is_sparse);
@@ -60,7 +70,17 @@ void Heartbeats::SendTo(NodeId peer, Instant now) {
   Refresh(now);
   Frame& frame = outbox_.FrameTo(peer);
   frame.heartbeat = Make(peer, now);
+  announced_at_.erase(peer);
+  AnnounceOwned(peer, now, *frame.heartbeat);
   replicas_->led().Beat(peer, frame, now);
+}
+
+void Heartbeats::AnnounceOwned(NodeId peer, Instant now, Heartbeat& heartbeat) {
+  Instant& announced_at = announced_at_.try_emplace(peer, Instant::min()).first->second;
+  const bool is_new = announced_at < led_changed_at_ + kAnnounceChangeFor;
+  if (!is_new && now < announced_at + kAnnounceEvery) return;
+  announced_at = now;
+  heartbeat.owned = replicas_->led().OwnedWithout(peer);
 }
 
 void Heartbeats::Refresh(Instant now) {
@@ -74,14 +94,20 @@ void Heartbeats::Refresh(Instant now) {
              .weakened = replicas_->led().FindWeakened(),
              .hears = peers_->Heard(now),
              .watched = recent_.is_polled(),
-             .disk_delay = replicas_->disk_delay().Here(now)};
+             .disk_delay = replicas_->disk_delay().Here(now),
+             .data_delay = stalls_.DataDelay(now)};
+  if (std::exchange(led_changes_, replicas_->led().changes()) != replicas_->led().changes()) {
+    led_changed_at_ = now;
+    std::erase_if(announced_at_,
+                  [this](const auto& each) { return !peers_->IsReachable(each.first); });
+  }
   clocks_.AddTo(common_);
   catch_up_.Record(common_.load.lag.bytes, now);
   if (!peers_->pacer().is_enabled()) return;
   // A reachable member that seems silent has only paused its heartbeats. It reports its own clock.
   std::erase_if(common_.silent_clocks,
                 [this](const auto& clock) { return peers_->IsReachable(clock.first); });
-  if (NewsIn(common_) != told) peers_->pacer().TellAll();
+  if (NewsIn(common_) != told || led_changed_at_ == now) peers_->pacer().TellAll();
 }
 
 Heartbeat Heartbeats::Make(NodeId peer, Instant now) const {
@@ -97,10 +123,11 @@ Heartbeat Heartbeats::Make(NodeId peer, Instant now) const {
 Load Heartbeats::LoadAt(Instant now) const {
   const topology::Disk& disk = disk_.disk();
   const topology::Topology* stored = context_.topology;
+  const std::string_view stall_cause = stalls_.ReportedCause(now);
   return {.keys = replicas_ ? replicas_->CountKeys() : 0,
           .disk_bytes = disk_.used_bytes(),
           .lag = peers_ && context_.shard.is_first() ? peers_->OwnLag() : raft::Lag{},
-          .disk_stalled = leadership_.IsDiskStalled(now),
+          .disk_stalled = !stall_cause.empty(),
           .uptime = now - started_at_,
           .version = ReleaseVersion(),
           .disk_free_bytes = disk.capacity_bytes - disk.used_bytes,
@@ -114,7 +141,8 @@ Load Heartbeats::LoadAt(Instant now) const {
           .damage = damage_.Report(),
           .catch_up_bytes_per_second = catch_up_.BytesPerSecond(),
           .sentinel = sentinel_,
-          .standby_revision = stored != nullptr ? stored->standbys.revision : 0};
+          .standby_revision = stored != nullptr ? stored->standbys.revision : 0,
+          .stall_cause = std::string(stall_cause)};
 }
 
 // Uses the count that this shard last sent to its peers, not a fresh one, so that all nodes show

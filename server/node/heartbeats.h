@@ -1,10 +1,12 @@
 // Builds this node's heartbeats: its load, clock, fitness to lead and disk space, the peers that it
-// reaches, and its under-replicated groups. The same frame carries the Raft beats of the groups
-// that this node leads.
+// reaches, its under-replicated groups, and the partitions that it owns. The same frame carries the
+// Raft beats of the groups that this node leads.
 //
 // Pure. Threading: confined to the node.
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <optional>
 
 #include "common/clock.h"
@@ -20,6 +22,7 @@
 #include "server/node/replicas/disk_space.h"
 #include "server/node/replicas/leadership.h"
 #include "server/node/replicas/replicas.h"
+#include "server/node/replicas/stall_detector.h"
 #include "server/node/watch/recent_events.h"
 
 namespace kvd::node {
@@ -28,8 +31,8 @@ class Heartbeats {
  public:
   Heartbeats(Instant now, const Context& context, PeerOutbox& outbox, std::optional<Peers>& peers,
              std::optional<Replicas>& replicas, const DiskSpace& disk, const Damage& damage,
-             const Leadership& leadership, const Clocks& clocks, const RecentEvents& recent,
-             const LockTable& locks)
+             const StallDetector& stalls, const Leadership& leadership, const Clocks& clocks,
+             const RecentEvents& recent, const LockTable& locks)
       : started_at_(now),
         context_(context),
         outbox_(outbox),
@@ -37,6 +40,7 @@ class Heartbeats {
         replicas_(replicas),
         disk_(disk),
         damage_(damage),
+        stalls_(stalls),
         leadership_(leadership),
         clocks_(clocks),
         recent_(recent),
@@ -66,6 +70,7 @@ class Heartbeats {
 
   void Refresh(Instant now);
   [[nodiscard]] Heartbeat Make(NodeId peer, Instant now) const;
+  void AnnounceOwned(NodeId peer, Instant now, Heartbeat& heartbeat);
 
   const Instant started_at_;
   const Context& context_;
@@ -74,14 +79,18 @@ class Heartbeats {
   std::optional<Replicas>& replicas_;  // nullopt until the node has a topology.
   const DiskSpace& disk_;
   const Damage& damage_;
+  const StallDetector& stalls_;
   const Leadership& leadership_;
   const Clocks& clocks_;
   const RecentEvents& recent_;
   const LockTable& locks_;
   Configured configured_;
   SentinelReport sentinel_;
-  ProgressMeter catch_up_;  // Of this node's own lag.
-  Heartbeat common_;        // The fields that are the same for all peers, as last sent.
+  ProgressMeter catch_up_;    // Of this node's own lag.
+  Heartbeat common_;          // The fields that are the same for all peers, as last sent.
+  uint64_t led_changes_ = 0;  // LedGroups::changes() at the last heartbeat.
+  Instant led_changed_at_ = Instant::min();
+  std::map<NodeId, Instant> announced_at_;  // When each peer was last told what is owned here.
 };
 
 }  // namespace kvd::node

@@ -77,6 +77,7 @@ Instant Node::NextWakeAt() const {
       {parts.requests.NextWakeAt(), parts.gets.NextWakeAt(), parts.roll_calls.NextWakeAt()});
   if (parts.context.shard.is_first()) wake = std::min(wake, parts.founding.NextWakeAt());
   if (!parts.peers) return wake;
+  if (!parts.backlog.empty()) wake = std::min(wake, parts.peers->beat_at());
   return std::min({wake, parts.peers->NextWakeAt(), parts.replicas->NextWakeAt(),
                    parts.snapshot_receiver.NextWakeAt(), parts.system.NextWakeAt(),
                    parts.expiry.NextWakeAt(), parts.watches.NextWakeAt(),
@@ -97,6 +98,7 @@ Effects Node::TakeEffects(const std::function<void(Reads&)>& answer_at_once) {
   if (parts.watches.recent.is_recording()) {
     for (partition::ApplyJob& job : parts.effects.applies) job.is_watched = true;
   }
+  parts.backlog.Add(parts.effects);
   parts.outbox.Send();
   for (const auto& [peer, frame] : parts.effects.frames)
     parts.peers->OnTraffic(peer, frame, parts.context.now);
@@ -141,6 +143,7 @@ void Node::OnShardMessage(ShardMessage message, Instant now) {
     parts.OnTopology(now);
   }
   parts.damage.OnShardMessage(message);
+  parts.stalls.OnShardMessage(message);
   parts.renewal.OnShardMessage(message);
   parts.retention.OnShardMessage(message);
   parts.scans.OnShardMessage(message);
@@ -155,7 +158,7 @@ void Node::OnShardMessage(ShardMessage message, Instant now) {
   // These come from any shard, and may overtake the topology that the first one sends.
   const bool may_be_early = !message.errand_orders.empty() || message.damaged ||
                             !message.outvoted.empty() || message.stored_outvoted ||
-                            message.retained || !message.scan_orders.empty() ||
+                            message.retained || message.stall || !message.scan_orders.empty() ||
                             !message.confirm_orders.empty();
   if (parts.membership.has_left() || (!parts.peers && may_be_early)) return;
   KVD_CHECK(parts.peers.has_value(), "the topology comes before what depends on it");
@@ -170,11 +173,13 @@ void Node::OnShardMessage(ShardMessage message, Instant now) {
 void Node::SetMemoryOfOtherShards(const MemoryUse& others) {
   parts_->requests.SetBytesOfOtherShards(others.request_bytes);
   parts_->watches.recent.SetRecordedByOtherShards(others.recorded_event_bytes);
+  parts_->unapplied_of_other_shards = others.unapplied_bytes;
 }
 
 MemoryUse Node::memory_use() const {
   return {.request_bytes = parts_->table.bytes(),
-          .recorded_event_bytes = parts_->watches.recent.recorded_bytes()};
+          .recorded_event_bytes = parts_->watches.recent.recorded_bytes(),
+          .unapplied_bytes = parts_->backlog.unapplied_bytes()};
 }
 
 void Node::OnIncarnationsStored(Instant now) {
@@ -191,6 +196,7 @@ void Node::OnLinkUp(NodeId peer, Instant now) {
   NodeParts& parts = At(now);
   if (!parts.peers) return;
   parts.peers->OnLinkUp(peer);
+  parts.routes.OnLinkUp(peer);
   parts.heartbeats.SendTo(peer, now);
   parts.leadership.OnLinkUp(now);
   parts.snapshots.OnLinkUp(peer);
@@ -247,6 +253,9 @@ void Node::OnDurable(GroupId group, uint64_t number, Instant now) {
 
 void Node::OnApplied(const partition::Applied& applied, Instant now) {
   NodeParts& parts = At(now);
+  KVD_CHECK(!applied.damage.ok() || !applied.outcomes.empty(), "a job applies at least one entry");
+  const Index index = applied.damage.ok() ? applied.outcomes.back().index : ~Index{0};
+  parts.backlog.OnApplied(applied.partition, index);
   if (parts.replicas->Find(applied.partition) == nullptr) return;  // The replica was removed.
   if (!applied.damage.ok()) {
     parts.damage.Note(applied.partition, applied.damage, Soundness::kHalted);
@@ -258,8 +267,6 @@ void Node::OnApplied(const partition::Applied& applied, Instant now) {
   for (const partition::CutState& cut : applied.cuts) parts.cuts.Keep(applied.partition, cut);
   for (const auto& check : applied.checks) parts.checks.OnApplied(applied.partition, check);
   parts.writes.OnApplied(applied);
-  KVD_CHECK(!applied.outcomes.empty(), "a job applies at least one entry");
-  const Index index = applied.outcomes.back().index;
   if (applied.history) parts.replicas->SetHistory(applied.partition, applied.history);
   parts.watches.polls.OnApplied(applied);
   if (parts.damage.is_outvoted() && !parts.replicas->Get(applied.partition)->MayServe()) {
@@ -275,23 +282,27 @@ void Node::OnApplied(const partition::Applied& applied, Instant now) {
 
 void Node::OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredValue>> value, Instant now) {
   NodeParts& parts = At(now);
+  parts.backlog.OnDone(DiskBacklog::Kind::kRead, ticket.value);
   if (Holds::IsOfHold(ticket)) return parts.transactions.holds().OnRead(ticket, std::move(value));
   parts.gets.OnRead(ticket, std::move(value));
 }
 
 void Node::OnPartsRead(Ticket ticket, StatusOr<FoundParts> parts, Instant now) {
-  if (At(now).writes.OnProbed(ticket, parts.status())) return;
+  At(now).backlog.OnDone(DiskBacklog::Kind::kRead, ticket.value);
+  if (parts_->writes.OnProbed(ticket, parts.status())) return;
   parts_->gets.OnPartsRead(ticket, std::move(parts));
 }
 
 void Node::OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read, Instant now) {
   NodeParts& parts = At(now);
+  parts.backlog.OnDone(DiskBacklog::Kind::kRead, ticket.value);
   parts.damage.Note(read.status());
   parts.scans.OnScanned(ticket, std::move(read));
 }
 
 void Node::OnEventsRead(Ticket ticket, StatusOr<WatchPage> read, Instant now) {
   NodeParts& parts = At(now);
+  parts.backlog.OnDone(DiskBacklog::Kind::kRead, ticket.value);
   parts.damage.Note(read.status());
   parts.watches.polls.OnEventsRead(ticket, std::move(read));
 }
@@ -311,6 +322,7 @@ void Node::OnFlushed(const Flushed& flushed, Instant now) {
 void Node::OnChunkRead(partition::StreamId stream, StatusOr<partition::Transfers::Chunk> chunk,
                        Instant now) {
   NodeParts& parts = At(now);
+  parts.backlog.OnDone(DiskBacklog::Kind::kChunkRead, stream.value);
   if (!chunk.ok() && chunk.status().code() != StatusCode::kDataLoss) {
     parts.effects.log.push_back(
         {LogLevel::kError, "node", "snapshot not sent: " + Message(chunk.status()), {}});
@@ -322,7 +334,8 @@ void Node::OnChunkRead(partition::StreamId stream, StatusOr<partition::Transfers
 }
 
 void Node::OnChunkWritten(const ChunkWritten& written, Instant now) {
-  At(now).snapshot_receiver.OnWritten(written);
+  At(now).backlog.OnDone(DiskBacklog::Kind::kChunkWrite, written.stream.value);
+  parts_->snapshot_receiver.OnWritten(written);
 }
 
 void Node::OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapshot,

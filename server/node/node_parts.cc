@@ -4,6 +4,7 @@
 #include <iterator>
 #include <map>
 #include <utility>
+#include <variant>
 
 #include "common/hash.h"
 #include "server/node/core/shard.h"
@@ -34,15 +35,17 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
       snapshots(options.snapshots, context, effects, outbox, replicas, LastNumber(context)),
       system(options.system),
       incarnations(context, effects, outbox),
-      routes(options.majority_timeout, context, peers, replicas),
+      stalls({.log_stalled_after = options.stalled_after,
+              .data_stalled_after = options.data_stalled_after,
+              .pause = options.stall_pause},
+             context, outbox, effects, peers, replicas, backlog),
+      routes(options.majority_timeout, context, peers, replicas, stalls),
       disk(context, outbox, peers, replicas),
       damage(context.shard, effects, outbox, replicas),
       leadership({.handback = options.handback,
                   .hand_back_every = options.replicas.rebalance_every,
-                  .rank_delay = options.replicas.rank_delay,
-                  .stalled_after = options.stalled_after,
-                  .stall_pause = options.stall_pause},
-                 now, context, effects, peers, replicas, disk, damage),
+                  .rank_delay = options.replicas.rank_delay},
+                 now, context, peers, replicas, disk, damage, stalls),
       clocks(context),
       expiry(context, effects, replicas, clocks),
       table(context.shard, LastNumber(context)),
@@ -61,8 +64,8 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
                                 LastNumber(context)},
             .confirmer = {context, effects, scans.shard_confirmer},
             .reader = {context, effects, outbox, replicas, expiry, scans.confirmer},
-            .rounds = {context, outbox, peers, replicas, scans.confirmer, scans.reader, scan_inbox,
-                       LastNumber(context)},
+            .rounds = {context, outbox, peers, replicas, stalls, scans.confirmer, scans.reader,
+                       scan_inbox, LastNumber(context)},
             .gatherer = {context, effects, routes, admission, cuts, scans.rounds, requests,
                          scan_inbox},
             .executor = {context, effects, peers, replicas, expiry, locks, cuts, roll_calls,
@@ -71,7 +74,7 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
               .recent = {context, options.recent_event_bytes},
               .polls = {context, effects, replicas, expiry, locks, watches.recent, requests},
               .clients = {context, effects, admission, requests}},
-      heartbeats(now, context, outbox, peers, replicas, disk, damage, leadership, clocks,
+      heartbeats(now, context, outbox, peers, replicas, disk, damage, stalls, leadership, clocks,
                  watches.recent, locks) {
   requests.SetExecutors({&gets, &writes, &admin, &scans.gatherer, &scans.executor, &watches.polls,
                          &transactions.reader(), &transactions.reader(), &transactions, &gets},
@@ -156,22 +159,12 @@ void NodeParts::OnFrame(NodeId peer, Frame&& frame, Instant now) {
   if (frame.heartbeat) {
     clocks.OnHeartbeat(peer, envelope.from_incarnation, *frame.heartbeat);
     cut_links.OnHeartbeat(peer, *frame.heartbeat);
+    routes.OnHeartbeat(peer, *frame.heartbeat);
     if (frame.heartbeat->watched) watches.recent.OnWatchedPeer();
   }
   peers->OnTraffic(peer, frame, now);
   if (frame.reply_now) outbox.AnswerSoon(peer);
-  const uint64_t settled = frame.heartbeat ? frame.heartbeat->settled : 0;
-  // The peer echoes a timestamp of this node, so a value in the future is invalid.
-  const bool is_stamp =
-      settled != 0 && settled <= static_cast<uint64_t>(now.time_since_epoch().count());
-  for (size_t i = 0; i < frame.raft.size(); ++i) {
-    const size_t later = i + Replicas::kAnnounceAhead;
-    if (later < frame.raft.size()) replicas->Announce(PartitionOf(frame.raft[later].group));
-    const GroupMessage& message = frame.raft[i];
-    const bool is_covered = is_stamp && frame.heartbeat->shard.Holds(PartitionOf(message.group));
-    const Instant as_of = is_covered ? Instant(Duration(settled)) : Instant::min();
-    if (!replicas->Step(peer, message, as_of, now)) lifecycle.OnAbsent(peer, message);
-  }
+  OnRaftMessages(peer, frame, now);
   membership.OnMembership(peer, envelope, frame.membership);  // Needs the epoch of every frame.
   if (!frame.membership.empty()) OnMembership(peer, envelope, frame.membership, now);
   for (Forward& forward : frame.forwards) requests.OnForward(peer, std::move(forward), now);
@@ -186,14 +179,43 @@ void NodeParts::OnFrame(NodeId peer, Frame&& frame, Instant now) {
   }
   cuts.Renew(frame.cuts);
   for (const SnapshotAck& ack : frame.chunk_acks) snapshots.OnAck(peer, ack);
-  for (SnapshotChunk& chunk : frame.chunks) {
-    if (replicas->Holds(chunk.group, chunk.to) && !disk.LacksSpaceFor(chunk)) {
-      snapshot_receiver.OnChunk(peer, std::move(chunk));
-    } else {
-      snapshot_receiver.Refuse(peer, chunk);
-    }
-  }
+  for (SnapshotChunk& chunk : frame.chunks) OnChunk(peer, std::move(chunk));
   if (frame.heartbeat && peers->IsTimeToBeat(now, /*awake=*/true)) Beat(now);
+}
+
+void NodeParts::OnRaftMessages(NodeId peer, const Frame& frame, Instant now) {
+  const uint64_t settled = frame.heartbeat ? frame.heartbeat->settled : 0;
+  // The peer echoes a timestamp of this node, so a value in the future is invalid.
+  const bool is_stamp =
+      settled != 0 && settled <= static_cast<uint64_t>(now.time_since_epoch().count());
+  const bool is_full = IsBacklogFull();
+  for (size_t i = 0; i < frame.raft.size(); ++i) {
+    const size_t later = i + Replicas::kAnnounceAhead;
+    if (later < frame.raft.size()) replicas->Announce(PartitionOf(frame.raft[later].group));
+    const GroupMessage& message = frame.raft[i];
+    // As if it were lost. The leader probes with each heartbeat until an append is answered.
+    const bool is_append = std::holds_alternative<raft::AppendRequest>(message.message.body);
+    if (is_full && is_append && message.group != kSystemGroup) continue;
+    const bool is_covered = is_stamp && frame.heartbeat->shard.Holds(PartitionOf(message.group));
+    const Instant as_of = is_covered ? Instant(Duration(settled)) : Instant::min();
+    if (!replicas->Step(peer, message, as_of, now)) lifecycle.OnAbsent(peer, message);
+  }
+}
+
+// A shard whose applier is idle takes entries in any case, so that a stalled one stops no other.
+bool NodeParts::IsBacklogFull() const {
+  const uint64_t own = backlog.unapplied_bytes();
+  return own > 0 && own + unapplied_of_other_shards > admission.limits().max_unapplied_bytes;
+}
+
+void NodeParts::OnChunk(NodeId peer, SnapshotChunk chunk) {
+  // The sender repeats unanswered chunks for ever, and each copy would wait in memory.
+  if (stalls.is_applier_stalled()) return;
+  if (replicas->Holds(chunk.group, chunk.to) && !disk.LacksSpaceFor(chunk)) {
+    snapshot_receiver.OnChunk(peer, std::move(chunk));
+  } else {
+    snapshot_receiver.Refuse(peer, chunk);
+  }
 }
 
 void NodeParts::OnMembership(NodeId peer, const topology::Envelope& envelope,
@@ -220,6 +242,7 @@ void NodeParts::OnCheckOrder(NodeId peer, Epoch epoch, const CheckOrder& order) 
 void NodeParts::Beat(Instant now) {
   leadership.SetRoundTrips(peers->RoundTrips());
   replicas->disk_delay().SetOfPeers(peers->LongestDiskDelay());
+  stalls.Examine();
   leadership.HandOver(now);
   disk.SpareFullDisks();
   heartbeats.Send(now);
@@ -294,6 +317,8 @@ void NodeParts::SettleRollCalls() {
 void NodeParts::OnOwnershipLost(PartitionId partition) {
   transactions.OnOwnershipLost(partition);
   gets.OnOwnershipLost(partition);
+  // Its requests would wait for the applier until their deadlines, though another node serves.
+  if (stalls.is_applier_stalled()) requests.OnReplicaRemoved(partition);
 }
 
 void NodeParts::SettleSystemGroup() {

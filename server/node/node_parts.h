@@ -11,7 +11,7 @@
 //   peers                  Peers (who is reachable), CutLinks, PeerIncarnations, PeerOutbox,
 //                          Heartbeats
 //   keys that expire       Clocks, Expiry
-//   this node's health     Leadership, DiskSpace, Damage
+//   this node's health     Leadership, DiskSpace, DiskBacklog, StallDetector, Damage
 //   repair                 ReplicaChecks, Verifier, RenewalPlanner
 //
 // The components share one Context, query each other through their public methods, and add the I/O
@@ -47,10 +47,12 @@
 #include "server/node/repair/verifier.h"
 #include "server/node/replica_lifecycle.h"
 #include "server/node/replicas/damage.h"
+#include "server/node/replicas/disk_backlog.h"
 #include "server/node/replicas/disk_space.h"
 #include "server/node/replicas/kept_cuts.h"
 #include "server/node/replicas/leadership.h"
 #include "server/node/replicas/replicas.h"
+#include "server/node/replicas/stall_detector.h"
 #include "server/node/requests/admin_executor.h"
 #include "server/node/requests/admission.h"
 #include "server/node/requests/get_executor.h"
@@ -76,6 +78,9 @@ struct NodeParts {
   void LogReignsIfPermitted();
 
   void OnFrame(NodeId peer, Frame&& frame, Instant now);
+  void OnRaftMessages(NodeId peer, const Frame& frame, Instant now);
+  void OnChunk(NodeId peer, SnapshotChunk chunk);
+  [[nodiscard]] bool IsBacklogFull() const;
   void OnMembership(NodeId peer, const topology::Envelope& envelope, const Membership& message,
                     Instant now);
   void OnCheckOrder(NodeId peer, Epoch epoch, const CheckOrder& order);
@@ -106,6 +111,9 @@ struct NodeParts {
                                      replicas};
   SystemGroup system;
   PeerIncarnations incarnations;
+  DiskBacklog backlog;
+  uint64_t unapplied_of_other_shards = 0;
+  StallDetector stalls;
   RoutingTable routes;
   DiskSpace disk;
   Damage damage;

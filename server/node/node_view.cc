@@ -33,19 +33,26 @@ uint32_t PositionOf(const topology::Topology& topology, NodeId id) {
   return static_cast<uint32_t>(topology.Find(id) - topology.members.data());
 }
 
-void CountReplicas(const Context& context, const RoutingTable& routes,
-                   std::vector<NodeView>& nodes) {
-  const topology::Topology& topology = *context.topology;
+void CountReplicas(const topology::Topology& topology, std::vector<NodeView>& nodes) {
   for (uint32_t p = 0; p < topology.partitions(); ++p) {
     for (const raft::ReplicaDescriptor& replica : topology.ring[p]) {
       nodes[PositionOf(topology, replica.node)].replicas += 1;
     }
-    if (!context.shard.Holds(PartitionId{p})) continue;
-    const auto hint = routes.OwnerOf(PartitionId{p});
-    const NodeId preferred = topology.ring[p].front().node;
-    const bool is_known = hint && topology.Find(hint->node) != nullptr;
-    const NodeId owner = is_known ? hint->node : preferred;
-    nodes[PositionOf(topology, owner)].owned += 1;
+  }
+}
+
+void CountOwners(const NodeParts& parts, Instant now, ClusterView& view) {
+  const topology::Topology& topology = *parts.context.topology;
+  for (PartitionId partition{0}; partition.value < topology.partitions(); ++partition.value) {
+    if (!parts.context.shard.Holds(partition)) continue;
+    const RoutingTable::Ownership owner = parts.routes.OwnershipOf(partition);
+    if (!owner.is_leaderless) {
+      view.nodes[PositionOf(topology, owner.node)].owned += 1;
+    } else if (parts.replicas->Get(partition) == nullptr) {
+      ++view.leaderless_elsewhere;
+    } else if (parts.routes.IsUnserved(partition, now)) {
+      ++view.leaderless;
+    }
   }
 }
 
@@ -115,11 +122,9 @@ ClusterView NodeParts::ViewCluster(Instant now) const {
     view.nodes.push_back(std::move(node));
   }
   NumberVariants(view.nodes);
-  CountReplicas(context, routes, view.nodes);
+  CountReplicas(*topology, view.nodes);
   CountReplicasHere(context, *replicas, view);
-  for (uint32_t p = 0; p < topology->partitions(); ++p) {
-    view.leaderless += routes.IsUnserved(PartitionId{p}, now) ? 1 : 0;
-  }
+  CountOwners(*this, now, view);
   view.weakened = heartbeats.FindWeakened();
   view.cut_links = cut_links.Find();
   view.base = IssueBase(context, clocks);
@@ -158,13 +163,13 @@ std::optional<RingView> Node::ViewRing(Instant now) const {
     for (const raft::ReplicaDescriptor& replica : topology->ring[p]) {
       partition.replicas.push_back(PositionOf(*topology, replica.node));
     }
-    partition.owner = partition.replicas.front();
-    const auto hint = parts.routes.OwnerOf(PartitionId{p});
-    if (hint && topology->Find(hint->node) != nullptr) {
-      partition.owner = PositionOf(*topology, hint->node);
-      partition.term = hint->term;
-    }
-    partition.leaderless = parts.routes.IsLeaderless(PartitionId{p});
+    const RoutingTable::Ownership owner =
+        parts.context.shard.Holds(PartitionId{p})
+            ? parts.routes.OwnershipOf(PartitionId{p})
+            : RoutingTable::Ownership{.node = topology->ring[p].front().node};
+    partition.owner = PositionOf(*topology, owner.node);
+    partition.term = owner.term;
+    partition.leaderless = owner.is_leaderless;
     partition.base = parts.requests.AppliedOf(PartitionId{p});
     view.partitions.push_back(std::move(partition));
   }

@@ -34,9 +34,11 @@ struct NodeOptions {
   // How long an operation waits for a majority that is not reachable before it is refused.
   Duration majority_timeout = std::chrono::milliseconds(200);
 
-  // If a log write takes longer than `stalled_after` plus the commits of its peers, the node hands
-  // over all its leaderships and accepts none for `stall_pause`.
+  // A node is stalled if a log write takes `stalled_after` longer than the commits of its peers, or
+  // if its applier or a reader makes no progress for `data_stalled_after` plus twice the delay of
+  // its peers. It then hands over all its leaderships, and accepts none for `stall_pause`.
   Duration stalled_after = std::chrono::milliseconds(500);
+  Duration data_stalled_after = std::chrono::seconds(3);
   Duration stall_pause = std::chrono::seconds(10);
 
   // How often a replica that has lost contact with its group asks whether it is still a member.

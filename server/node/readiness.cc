@@ -48,7 +48,7 @@ std::vector<Check> CheckReadiness(const ClusterView& view) {
                                                           view.leaderless, view.replicas))},
       {"caught_up", WrongIf(!IsCaughtUp(load.lag) || load.lag.probed > 0, DescribeLag(load.lag))},
       {"links", DescribeCuts(view.cut_links)},
-      {"disk", WrongIf(load.disk_stalled, "stalled, writes to the log take too long")},
+      {"disk", WrongIf(load.disk_stalled, "stalled, " + load.stall_cause)},
       {"data", WrongIf(load.damaged, "damaged, see the log")},
   };
 }

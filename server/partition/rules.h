@@ -42,6 +42,7 @@ enum class DamageRule : uint8_t {
   kRenewUnverified,     // A damaged node starts empty without having the others verified.
   kRenewOutOfTurn,      // It does so without asking the system group.
   kFitnessOfNodesOnly,  // No replica on a damaged node takes over from a damaged replica.
+  kOnlyLogsStall,       // A node whose applier or reader hangs keeps its partitions.
 };
 
 enum class PartsRule : uint8_t {

@@ -17,7 +17,8 @@ class MemoryLedger {
   // Records what `shard` uses now. Returns the sum of all other shards.
   [[nodiscard]] node::MemoryUse Exchange(uint32_t shard, const node::MemoryUse& own) {
     return {.request_bytes = requests_.Exchange(shard, own.request_bytes),
-            .recorded_event_bytes = events_.Exchange(shard, own.recorded_event_bytes)};
+            .recorded_event_bytes = events_.Exchange(shard, own.recorded_event_bytes),
+            .unapplied_bytes = unapplied_.Exchange(shard, own.unapplied_bytes)};
   }
 
  private:
@@ -36,6 +37,7 @@ class MemoryLedger {
 
   Sum requests_;
   Sum events_;
+  Sum unapplied_;
 };
 
 }  // namespace kvd::runtime

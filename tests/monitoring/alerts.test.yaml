@@ -228,6 +228,18 @@ tests:
           - labels: 'ALERTS{alertname="KvdReloadFailed", alertstate="firing", severity="warning", cluster="c", instance="n2"}'
             value: 1
 
+  - name: a stall that lasts, and not one that passes
+    interval: 30s
+    input_series:
+      - { series: 'kvd_storage_stalled{cluster="c", instance="n1"}', values: "0 1x10" }
+      - { series: 'kvd_storage_stalled{cluster="c", instance="n2"}', values: "0 0 0 1 1 0x6" }
+    promql_expr_test:
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 2m
+        exp_samples:
+          - labels: 'ALERTS{alertname="KvdDiskStalled", alertstate="firing", severity="warning", cluster="c", instance="n1"}'
+            value: 1
+
   - name: damage, and the hour after a node has mended it
     interval: 1m
     input_series:

@@ -191,6 +191,8 @@ void AddPartitions(MetricsPage& page, const NodeFacts& facts) {
              each.load->lag.snapshots);
     AddGauge(page, "kvd_storage_damaged", "1 since the node has found damage in its data.",
              each.load->damaged ? 1 : 0);
+    AddGauge(page, "kvd_storage_stalled", "1 while the log, an applier or a reader is stalled.",
+             each.load->disk_stalled ? 1 : 0);
     AddGauge(page, "kvd_partition_damaged_replicas", "Replicas here that are known to be damaged.",
              each.load->damage.replicas.size());
     page.AddGauge("kvd_node_wall_clock_ahead_seconds",

@@ -40,9 +40,12 @@ node::SystemGroupOptions SystemOf(const config::ClusterFile& file) {
 }
 
 node::RequestLimits LimitsOf(const config::ClusterFile& file) {
+  // Raft and the applier each hold a copy of an entry that waits.
+  const uint64_t unapplied_bytes = std::max(file.limits.max_inflight_bytes / 4, 16 * config::kMiB);
   return {.max_key_bytes = file.limits.max_key_bytes,
           .max_value_bytes = file.limits.max_value_bytes,
           .max_inflight_bytes = file.limits.max_inflight_bytes,
+          .max_unapplied_bytes = unapplied_bytes,
           .max_watches = file.limits.max_watches,
           .request_default = file.timeouts.request,
           .request_max = file.timeouts.request_max,

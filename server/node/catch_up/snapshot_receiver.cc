@@ -30,6 +30,7 @@ void SnapshotReceiver::Refuse(NodeId peer, const SnapshotChunk& chunk) {
 }
 
 void SnapshotReceiver::OnWritten(const ChunkWritten& chunk) {
+  if (chunk.is_early) return;
   if (!chunk.ok || !IsPaced(chunk.partition)) return Acknowledge(chunk);
   if (context_.shard.is_first()) return Pace(chunk);
   effects_.shard_messages[kFirstShard].paced_chunks.push_back(chunk);

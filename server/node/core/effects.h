@@ -17,6 +17,7 @@
 #include "server/node/core/outvoted.h"
 #include "server/node/core/request_table.h"
 #include "server/node/core/scan_work.h"
+#include "server/node/core/stall.h"
 #include "server/node/core/watch_work.h"
 #include "server/partition/state_machines.h"
 #include "server/partition/transfers.h"
@@ -56,8 +57,7 @@ struct FetchJob {
 };
 
 // Snapshot transfer jobs for partition::Transfers. ChunkRead reads the next chunk to send and ends
-// with OnChunkRead(). ChunkWrite stores a received chunk and ends with OnChunkWritten(), unless an
-// earlier chunk is missing.
+// with OnChunkRead(). ChunkWrite stores a received chunk and ends with OnChunkWritten().
 struct ChunkRead {
   partition::StreamId stream;
   PartitionId partition;
@@ -77,6 +77,8 @@ struct ChunkWritten {
   bool ok = false;
   uint32_t sequence = 0;
   uint64_t bytes = 0;
+  bool is_early =
+      false;  // An earlier chunk is missing. The sender repeats both if it hears nothing.
 };
 
 // The data of a replica is durable up to the entry `through`, and its log takes `log_bytes`.
@@ -139,6 +141,7 @@ struct ShardMessage {
   std::vector<ChunkWritten> paced_chunks = {};                 // For SnapshotReceiver::Pace().
   std::vector<SnapshotTurn> snapshot_turns = {};
   std::map<PartitionId, std::optional<NodeId>> leaders = {};  // For the RenewalPlanner.
+  std::optional<Stall> stall = {};                            // For the StallDetector.
 };
 
 using CallAnswer = std::pair<CallId, Answer>;

@@ -226,6 +226,7 @@ struct Heartbeat {
   bool watched = false;  // The sender has served a watch lately; see the class RecentEvents.
 
   Duration disk_delay{};  // See DiskDelay::Here().
+  Duration data_delay{};  // See StallDetector::DataDelay().
 
   // All partitions that the sending shard owns and in which the receiver does not vote, in their
   // order. nullopt: no news.

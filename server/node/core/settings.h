@@ -99,6 +99,8 @@ struct RequestLimits {
   uint64_t max_key_bytes = 4096;
   uint64_t max_value_bytes = 1U << 20U;
   uint64_t max_inflight_bytes = 256U << 20U;  // For all shards together.
+  // Beyond so many bytes that wait for the appliers, the node takes no entries from other nodes.
+  uint64_t max_unapplied_bytes = 64U << 20U;
   uint32_t max_watches = 20000;
   Duration request_default = std::chrono::seconds(2);
   Duration request_max = std::chrono::seconds(30);

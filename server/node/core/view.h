@@ -90,11 +90,11 @@ struct ClusterView {
 
 struct PartitionView {
   std::vector<uint32_t> replicas;  // The replicas' nodes, as indexes into ClusterView::nodes.
-  // The owner, as an index into ClusterView::nodes. If it is not known, the preferred owner.
+  // The owner, as an index into ClusterView::nodes. If it is not known, the likeliest one.
   uint32_t owner = 0;
   Term term = 0;  // The owner's Raft term; 0: the owner is not known here.
   Index base = 0;
-  bool leaderless = false;  // The partition has a local replica and no owner.
+  bool leaderless = false;  // The partition has no owner. `owner` is the preferred one.
 };
 
 struct RingView {

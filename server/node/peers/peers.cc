@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include "server/node/core/stall.h"
 #include "server/partition/rules.h"
 
 namespace kvd::node {
@@ -97,12 +98,17 @@ bool Peers::OnFrame(NodeId peer, const Incarnation& incarnation,
   const auto before = std::exchange(it->second.incarnation, incarnation);
   const bool is_restarted = before && *before != incarnation;
   // Forget the old run's heartbeats: if the peer now has fewer shards, some would stay forever.
-  if (is_restarted) it->second.told.clear();
+  if (is_restarted) {
+    it->second.told.clear();
+    it->second.overtaken.clear();
+  }
   detector_.Heard(peer, now);
   if (heartbeat) {
     detector_.PeerHeardUs(peer, heartbeat->heard_ago, now);
     NoteRoundTrip(peer, it->second, *heartbeat, now);
     it->second.told.insert_or_assign(heartbeat->shard.index, *heartbeat);
+    for (auto& [shard, heartbeats] : it->second.overtaken) ++heartbeats;
+    it->second.overtaken[heartbeat->shard.index] = 0;
     it->second.hears = heartbeat->hears;
     it->second.told_at = now;
     std::ranges::sort(it->second.hears);
@@ -219,9 +225,19 @@ uint32_t Peers::ShardsOf(NodeId peer) const {
 
 bool Peers::IsFit(NodeId peer) const {
   const auto it = peers_.find(peer);
-  if (it == peers_.end() || it->second.told.empty()) return false;
+  if (it == peers_.end() || it->second.told.empty() || HasSilentShard(it->second)) return false;
   return std::ranges::none_of(
       it->second.told, [](const auto& each) { return each.second.draining || each.second.unfit; });
+}
+
+// Counts heartbeats instead of time, so that a silence of the whole node or of its link does not
+// count. One shard may pause its heartbeats, for an interval per member, while the others do not.
+bool Peers::HasSilentShard(const Peer& peer) const {
+  constexpr uint64_t kIntervals = 30;
+  if (peer.overtaken.size() < 2) return false;
+  const uint64_t intervals = kIntervals + (pacer_.is_enabled() ? peers_.size() : 0);
+  const uint64_t most = intervals * (peer.overtaken.size() - 1);
+  return std::ranges::any_of(peer.overtaken, [&](const auto& each) { return each.second > most; });
 }
 
 Fitness Peers::FitnessOf(NodeId peer, PartitionId partition) const {
@@ -254,6 +270,13 @@ Duration Peers::LongestDiskDelay() const {
       if (told.disk_delay > longest && IsReachable(id)) longest = told.disk_delay;
     }
   }
+  return longest;
+}
+
+Duration Peers::DataDelayOf(NodeId peer) const {
+  Duration longest{};
+  for (const auto& [shard, told] : peers_.at(peer).told)
+    longest = std::max(longest, told.data_delay);
   return longest;
 }
 
@@ -350,10 +373,15 @@ void Peers::Describe(NodeId peer, Instant now, NodeView& view) const {
     view.load->keys = keys + told.load.keys;
     view.load->largest = std::max(view.load->largest, told.load.largest);
     view.load->disk_stalled = stalled || told.load.disk_stalled;
+    if (view.load->stall_cause.empty()) view.load->stall_cause = told.load.stall_cause;
     const bool are_all_heard = it->second.told.size() == told.shard.count;
     view.load->standby_revision =
         are_all_heard ? std::min(view.load->standby_revision, told.load.standby_revision) : 0;
     draining = draining || told.draining;
+  }
+  if (view.load && HasSilentShard(it->second)) {
+    view.load->disk_stalled = true;
+    view.load->stall_cause = DescribeStall(Stall::kShard);
   }
   if (state->health == PeerHealth::kAlive && it->second.linked) {
     view.state = draining ? NodeState::kDraining : NodeState::kUp;

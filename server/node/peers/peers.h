@@ -75,7 +75,8 @@ class Peers {
   // Whether the node `by` says that it reaches `peer`, in a report made after we lost `peer`.
   [[nodiscard]] bool IsReachableBy(NodeId by, NodeId peer) const;
 
-  // False if `peer` has sent no heartbeat yet, or reports that it is draining or unfit to lead.
+  // False if `peer` has sent no heartbeat yet, or reports that it is draining or unfit to lead, or
+  // if one of its shards is silent.
   [[nodiscard]] bool IsFit(NodeId peer) const;
 
   // The shard count that `peer` reported; 1 if unknown.
@@ -89,6 +90,9 @@ class Peers {
 
   // The longest Heartbeat::disk_delay of the reachable peers.
   [[nodiscard]] Duration LongestDiskDelay() const;
+
+  // The longest Heartbeat::data_delay of the peer's shards.
+  [[nodiscard]] Duration DataDelayOf(NodeId peer) const;
 
   // The largest partition, in bytes, for which `peer` has disk space to take puts; nullopt: any.
   [[nodiscard]] std::optional<uint64_t> TakesUpTo(NodeId peer) const;
@@ -130,6 +134,9 @@ class Peers {
   [[nodiscard]] std::vector<NodeId> ids() const;
   [[nodiscard]] Instant NextWakeAt() const;
 
+  // When IsTimeToBeat() is next true. Without peers, NextWakeAt() does not include this time.
+  [[nodiscard]] Instant beat_at() const { return beat_at_; }
+
  private:
   void Confirm(NodeId reporter, const std::vector<NodeId>& hears, Instant now);
 
@@ -140,6 +147,8 @@ class Peers {
     std::optional<Incarnation> incarnation = {};  // The incarnation in its latest frame.
     // The latest heartbeat from each of the peer's shards. Cleared when the peer restarts.
     std::map<uint32_t, Heartbeat> told = {};
+    // For each shard in `told`: how many heartbeats of the others have arrived since its last one.
+    std::map<uint32_t, uint64_t> overtaken = {};
     std::vector<NodeId> hears = {};    // Members that it last reported reaching; sorted.
     Instant told_at = Instant::min();  // When the latest heartbeat arrived.
     uint64_t suspicions = 0;
@@ -151,6 +160,7 @@ class Peers {
   void NotePace(NodeId peer, const Heartbeat& heartbeat, Instant now);
   void NoteRoundTrip(NodeId id, Peer& peer, const Heartbeat& heartbeat, Instant now);
   [[nodiscard]] bool IsDividedAsHere(const Peer& peer) const;
+  [[nodiscard]] bool HasSilentShard(const Peer& peer) const;
 
   const Options options_;
   const Shard shard_;

@@ -6,9 +6,6 @@
 namespace kvd::node {
 namespace {
 
-// A disk stall (slow log writes) that lasts this long is reported to peers.
-constexpr Duration kLastingStall = std::chrono::seconds(1);
-
 // For kSettling after founding, partitions are handed back to their preferred owners every
 // kSettlingStep.
 constexpr Duration kSettling = std::chrono::seconds(15);
@@ -40,7 +37,8 @@ bool Leadership::IsFit(Instant now) const {
 }
 
 Fitness Leadership::OwnFitness(Instant now) const {
-  if (is_draining() || disk_.headroom().full || now < stalled_until_) return Fitness::kOnUnfitNode;
+  if (is_draining() || disk_.headroom().full || stalls_.IsStalled(now))
+    return Fitness::kOnUnfitNode;
   return damage_.is_found() ? Fitness::kOnDamagedNode : Fitness::kFit;
 }
 
@@ -50,24 +48,7 @@ IsAlive Leadership::Campaigners(Instant now) const {
   };
 }
 
-// A disk that is only as slow as the others is not stalled: a handover would gain nothing.
-void Leadership::NoteStall(Instant now) {
-  const auto oldest = replicas_->OldestWrite();
-  if (!oldest || now - *oldest <= options_.stalled_after + peers_->LongestDiskDelay()) return;
-  if (now >= stalled_until_) {
-    effects_.log.push_back({LogLevel::kError,
-                            "node",
-                            "the disk is stalled, a write to the log takes too long: handing over "
-                            "the partitions owned here; check the disk, unless kvd was suspended",
-                            {}});
-    stalled_since_ = now;
-  }
-  stall_lasts_ = now - stalled_since_ >= kLastingStall;
-  stalled_until_ = now + options_.stall_pause;
-}
-
 void Leadership::HandOver(Instant now) {
-  NoteStall(now);
   if (!IsFit(now)) {
     const auto is_fitter = [this, own = OwnFitness(now)](NodeId id, const LocalReplica& leader) {
       return peers_->FitnessOf(id, leader.partition()) < FitnessOf(leader.soundness(), own);

@@ -15,12 +15,12 @@
 #include "server/heartbeat/failure_detector.h"
 #include "server/heartbeat/handback.h"
 #include "server/node/core/context.h"
-#include "server/node/core/effects.h"
 #include "server/node/peers/peers.h"
 #include "server/node/replicas/damage.h"
 #include "server/node/replicas/disk_space.h"
 #include "server/node/replicas/leader_selection.h"
 #include "server/node/replicas/replicas.h"
+#include "server/node/replicas/stall_detector.h"
 
 namespace kvd::node {
 
@@ -34,22 +34,18 @@ class Leadership {
 
     // The time between the campaigns of consecutive replicas of a group; see LeaderSelection.
     Duration rank_delay{};
-
-    // A log write slower than `stalled_after` marks the disk as stalled for at least `stall_pause`.
-    Duration stalled_after{};
-    Duration stall_pause{};
   };
 
-  Leadership(Options options, Instant now, const Context& context, Effects& effects,
+  Leadership(Options options, Instant now, const Context& context,
              const std::optional<Peers>& peers, std::optional<Replicas>& replicas,
-             const DiskSpace& disk, const Damage& damage)
+             const DiskSpace& disk, const Damage& damage, const StallDetector& stalls)
       : options_(options),
         context_(context),
-        effects_(effects),
         peers_(peers),
         replicas_(replicas),
         disk_(disk),
         damage_(damage),
+        stalls_(stalls),
         selection_(options.rank_delay, replicas),
         handback_(options.handback),
         hand_back_at_(now) {}
@@ -69,11 +65,6 @@ class Leadership {
   }
 
   [[nodiscard]] bool IsFit(Instant now) const;
-
-  // Whether log writes are persistently slow. A single slow write is not reported to peers.
-  [[nodiscard]] bool IsDiskStalled(Instant now) const {
-    return stall_lasts_ && now < stalled_until_;
-  }
 
   // Sets the round-trip times to the peers. REQUIRES: the cluster is founded.
   void SetRoundTrips(std::map<NodeId, Duration> round_trips) {
@@ -98,22 +89,18 @@ class Leadership {
   // draining or its disk is full, stalled or damaged. In that case it campaigns after the others.
   [[nodiscard]] IsAlive Campaigners(Instant now) const;
   [[nodiscard]] Fitness OwnFitness(Instant now) const;
-  void NoteStall(Instant now);
 
   const Options options_;
   const Context& context_;
-  Effects& effects_;
   const std::optional<Peers>& peers_;  // nullopt until the cluster is founded.
   std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
   const DiskSpace& disk_;
   const Damage& damage_;
+  const StallDetector& stalls_;
   LeaderSelection selection_;
   heartbeat::Handback handback_;
   Instant hand_back_at_;
   Instant settles_until_ = Instant::min();
-  Instant stalled_since_ = Instant::min();
-  Instant stalled_until_ = Instant::min();
-  bool stall_lasts_ = false;
   bool draining_ = false;
 };
 

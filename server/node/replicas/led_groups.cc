@@ -13,10 +13,24 @@ void LedGroups::OnLeaderChanged(LocalReplica& replica) {
   const auto behind =
       std::ranges::upper_bound(leaders_, replica.partition(), {}, &LocalReplica::partition);
   leaders_.insert(behind, &replica);
+  ++changes_;
 }
 
 void LedGroups::Remove(const LocalReplica& replica) {
-  std::erase(leaders_, &replica);
+  changes_ += std::erase(leaders_, &replica);
+}
+
+std::vector<OwnedPartition> LedGroups::OwnedWithout(NodeId peer) const {
+  std::vector<OwnedPartition> owned;
+  for (const LocalReplica* leader : leaders_) {
+    const raft::Replica& raft = leader->raft();
+    if (leader->partition() == topology::kSystemPartition) continue;
+    if (raft.role() != raft::Role::kLeader) continue;
+    const auto& voters = raft.configuration().voters;
+    if (std::ranges::find(voters, peer, &raft::ReplicaDescriptor::node) != voters.end()) continue;
+    owned.push_back({leader->partition(), raft.term(), raft.self().id});
+  }
+  return owned;
 }
 
 // An idle group adds its Raft heartbeat to only every fourth frame, because the heartbeats of

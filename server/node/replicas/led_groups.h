@@ -24,6 +24,12 @@ class LedGroups {
 
   [[nodiscard]] const std::vector<LocalReplica*>& all() const { return leaders_; }
 
+  // Rises whenever this node begins or ceases to lead a group.
+  [[nodiscard]] uint64_t changes() const { return changes_; }
+
+  // The partitions that are led here, and in which `peer` does not vote.
+  [[nodiscard]] std::vector<OwnedPartition> OwnedWithout(NodeId peer) const;
+
   // Adds to the frame for `peer` the Raft heartbeats of all active groups, and of the idle groups
   // that are due to send one (of all idle groups, if `of_all`). Returns false if none was added.
   bool Beat(NodeId peer, Frame& frame, Instant now, bool of_all = false);
@@ -41,6 +47,7 @@ class LedGroups {
  private:
   std::vector<LocalReplica*> leaders_;  // Local leaders, by partition; about 1/3 of all replicas.
   std::map<NodeId, uint32_t> beats_;    // The number of Beat() calls per peer.
+  uint64_t changes_ = 0;
 };
 
 }  // namespace kvd::node

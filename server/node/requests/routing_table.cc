@@ -57,6 +57,45 @@ void RoutingTable::OnReply(PartitionId partition, NodeId peer, const ForwardRepl
   }
 }
 
+void RoutingTable::OnHeartbeat(NodeId peer, const Heartbeat& heartbeat) {
+  if (!heartbeat.owned) return;
+  announced_.Record(peer, heartbeat.shard, *heartbeat.owned);
+  for (const OwnedPartition& owned : *heartbeat.owned) {
+    if (const auto owner = announced_.Of(owned.partition)) Learn(owned.partition, *owner);
+  }
+}
+
+RoutingTable::Ownership RoutingTable::OwnershipOf(PartitionId partition) const {
+  if (replicas_->Get(partition) == nullptr) return OwnershipElsewhere(partition);
+  const bool is_leaderless = IsLeaderless(partition);
+  const auto owner = is_leaderless ? std::nullopt : OwnerOf(partition);
+  if (owner && IsWithinReach(owner->node)) return {owner->node, owner->term};
+  return {.node = context_.DesiredReplicas(partition).front().node, .is_leaderless = is_leaderless};
+}
+
+// If no owner is announced, one may still be on a node whose announcements do not arrive here.
+RoutingTable::Ownership RoutingTable::OwnershipElsewhere(PartitionId partition) const {
+  const auto hint = OwnerOf(partition);
+  auto announced = announced_.Of(partition);
+  if (announced && hint && hint->term > announced->term) announced = hint;  // From a reply.
+  if (announced && IsWithinReach(announced->node)) return {announced->node, announced->term};
+  const auto may_own = [this](NodeId node) {
+    if (node == context_.self || !IsWithinReach(node)) return false;
+    return !peers_->IsReachable(node) || !announced_.Announces(node);
+  };
+  if (hint && may_own(hint->node)) return {hint->node, hint->term};
+  const auto& ring = context_.DesiredReplicas(partition);
+  const auto guess = std::ranges::find_if(ring, may_own, &raft::ReplicaDescriptor::node);
+  if (guess != ring.end() && !LacksMajority(partition, /*may_relay=*/true, context_.now)) {
+    return {.node = guess->node};
+  }
+  return {.node = ring.front().node, .is_leaderless = true};
+}
+
+bool RoutingTable::IsWithinReach(NodeId node) const {
+  return node == context_.self || peers_->IsReachable(node) || FindRelay(node, 0);
+}
+
 // A relay is a peer that passes a request on to the owner. Only the node that the client called may
 // use one, so requests cannot loop. Every fourth attempt may use any member as a relay, because the
 // nodes tried so far may be cut off from the nodes that know the owner.
@@ -110,6 +149,7 @@ bool RoutingTable::HasSuccessor(PartitionId partition) const {
 
 bool RoutingTable::ServesStaleReads(PartitionId partition) const {
   const LocalReplica* here = replicas_->Get(partition);
+  if (!stalls_.ReportedCause(context_.now).empty() && !IsLeaderless(partition)) return false;
   // A node that has just started reaches no peer yet, so only peers known to be down count as dead.
   const auto may_be_alive = [this](NodeId node) { return !peers_->IsDown(node, context_.now); };
   return here != nullptr && here->ServesStaleReads(may_be_alive);

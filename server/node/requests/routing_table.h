@@ -20,6 +20,8 @@
 #include "server/node/core/request_table.h"
 #include "server/node/peers/peers.h"
 #include "server/node/replicas/replicas.h"
+#include "server/node/replicas/stall_detector.h"
+#include "server/node/requests/announced_owners.h"
 
 namespace kvd::node {
 
@@ -34,11 +36,12 @@ class RoutingTable {
   // `majority_timeout`: how long a request waits for a majority that is not reachable before it is
   // refused.
   RoutingTable(Duration majority_timeout, const Context& context, const std::optional<Peers>& peers,
-               const std::optional<Replicas>& replicas)
+               const std::optional<Replicas>& replicas, const StallDetector& stalls)
       : majority_timeout_(majority_timeout),
         context_(context),
         peers_(peers),
-        replicas_(replicas) {}
+        replicas_(replicas),
+        stalls_(stalls) {}
 
   [[nodiscard]] std::optional<OwnerHint> OwnerOf(PartitionId partition) const;
 
@@ -46,6 +49,16 @@ class RoutingTable {
   void Learn(PartitionId partition, const OwnerHint& hint);
 
   void OnReply(PartitionId partition, NodeId peer, const ForwardReply& reply);
+  void OnHeartbeat(NodeId peer, const Heartbeat& heartbeat);
+  void OnLinkUp(NodeId peer) { announced_.OnLinkUp(peer); }
+
+  // Who owns a partition, as operators and clients are told. No node that is known to be gone.
+  struct Ownership {
+    NodeId node;                 // The owner, or the node that should be.
+    Term term = 0;               // 0: `node` is a guess.
+    bool is_leaderless = false;  // The partition is known to have no owner within reach.
+  };
+  [[nodiscard]] Ownership OwnershipOf(PartitionId partition) const;
 
   // Returns nullopt if no node that could serve the request is known and reachable.
   [[nodiscard]] std::optional<Way> FindWay(const Request& request) const;
@@ -69,9 +82,7 @@ class RoutingTable {
   [[nodiscard]] Duration majority_timeout() const { return majority_timeout_; }
 
   // Whether this node has a replica of the partition but no way to send requests to its owner.
-  [[nodiscard]] bool IsLeaderless(PartitionId partition) const;
-
-  // As IsLeaderless(), but false during a leadership transfer that has just begun.
+  // False during a leadership transfer that has just begun.
   [[nodiscard]] bool IsUnserved(PartitionId partition, Instant now) const;
 
   // NotOwner() builds a refusal that names the owner, if one is known. NoMajority() builds a
@@ -80,6 +91,9 @@ class RoutingTable {
   [[nodiscard]] Refusal NoMajority(PartitionId partition, bool is_write) const;
 
  private:
+  [[nodiscard]] bool IsLeaderless(PartitionId partition) const;
+  [[nodiscard]] bool IsWithinReach(NodeId node) const;
+  [[nodiscard]] Ownership OwnershipElsewhere(PartitionId partition) const;
   [[nodiscard]] std::optional<NodeId> FindRelay(NodeId owner, uint32_t turn) const;
   [[nodiscard]] std::optional<raft::ReplicaDescriptor> AnyReplica(const Request& request) const;
 
@@ -87,7 +101,9 @@ class RoutingTable {
   const Context& context_;
   const std::optional<Peers>& peers_;        // nullopt until the cluster is founded.
   const std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
-  std::map<PartitionId, OwnerHint> hints_;   // The last reported owner of each partition.
+  const StallDetector& stalls_;
+  AnnouncedOwners announced_{context_};
+  std::map<PartitionId, OwnerHint> hints_;  // The last reported owner of each partition.
 };
 
 }  // namespace kvd::node

@@ -13,7 +13,7 @@ bool ScanRounds::MayServe(const Scan& scan) const {
   return !scan.partition && !scan.stale &&
          scan.query.limit <= partition::kLookupsPerSeek * topology.partitions() &&
          topology.Permits(needs_no_peer ? Feature::kRollCalls : Feature::kScanRounds) &&
-         context_.now >= paused_until_;
+         context_.now >= paused_until_ && stalls_.ReportedCause(context_.now).empty();
 }
 
 uint64_t ScanRounds::NewNumber() {

@@ -25,6 +25,7 @@
 #include "server/node/peers/peer_outbox.h"
 #include "server/node/peers/peers.h"
 #include "server/node/replicas/replicas.h"
+#include "server/node/replicas/stall_detector.h"
 #include "server/node/scan/batch_reader.h"
 #include "server/node/scan/node_confirmer.h"
 #include "server/node/scan/scan_shares.h"
@@ -42,12 +43,13 @@ class ScanRounds {
 
   // Numbers begin above `last_number`, so that no answer to an earlier process counts.
   ScanRounds(const Context& context, PeerOutbox& outbox, const std::optional<Peers>& peers,
-             const std::optional<Replicas>& replicas, NodeConfirmer& confirmer, BatchReader& reader,
-             ScanInbox& inbox, uint64_t last_number)
+             const std::optional<Replicas>& replicas, const StallDetector& stalls,
+             NodeConfirmer& confirmer, BatchReader& reader, ScanInbox& inbox, uint64_t last_number)
       : context_(context),
         outbox_(outbox),
         peers_(peers),
         replicas_(replicas),
+        stalls_(stalls),
         confirmer_(confirmer),
         reader_(reader),
         inbox_(inbox),
@@ -109,6 +111,7 @@ class ScanRounds {
   PeerOutbox& outbox_;
   const std::optional<Peers>& peers_;
   const std::optional<Replicas>& replicas_;
+  const StallDetector& stalls_;
   NodeConfirmer& confirmer_;
   BatchReader& reader_;
   ScanInbox& inbox_;

@@ -119,6 +119,22 @@ void Write(node::ScanBatch in, peer_pb::ScanBatch& out) {
   }
 }
 
+std::vector<node::OwnedPartition> Read(const peer_pb::Heartbeat::Owned& in) {
+  std::vector<node::OwnedPartition> out;
+  for (int i = 0; i < std::min({in.partitions_size(), in.terms_size(), in.replicas_size()}); ++i) {
+    out.push_back({PartitionId{in.partitions(i)}, in.terms(i), ReplicaId{in.replicas(i)}});
+  }
+  return out;
+}
+
+void Write(const std::vector<node::OwnedPartition>& in, peer_pb::Heartbeat::Owned& out) {
+  for (const auto& [partition, term, replica] : in) {
+    out.add_partitions(partition.value);
+    out.add_terms(term);
+    out.add_replicas(replica.value);
+  }
+}
+
 std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
   const auto shard = ReadShard(in);
   if (!shard) return std::nullopt;
@@ -175,6 +191,8 @@ std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
   out.load.damage = ReadDamage(in);
   out.load.sentinel = {.address = in.sentinel_address(), .epoch = in.sentinel_epoch()};
   out.disk_delay = FromMilliseconds(in.disk_delay_ms());
+  out.data_delay = FromMilliseconds(in.data_delay_ms());
+  if (in.has_owned()) out.owned = Read(in.owned());
   out.clock = in.clock_ms();
   for (const auto& clock : in.silent_clocks()) {
     out.silent_clocks.emplace_back(NodeId{clock.node()}, clock.ms());
@@ -236,6 +254,8 @@ void Write(const node::Heartbeat& in, peer_pb::Heartbeat& out) {
   if (!in.load.sentinel.address.empty()) out.set_sentinel_address(in.load.sentinel.address);
   out.set_sentinel_epoch(in.load.sentinel.epoch);
   out.set_disk_delay_ms(ToMilliseconds(in.disk_delay));
+  out.set_data_delay_ms(ToMilliseconds(in.data_delay));
+  if (in.owned) Write(*in.owned, *out.mutable_owned());
   out.set_clock_ms(in.clock);
   for (const auto& [member, time] : in.silent_clocks) {
     auto& clock = *out.add_silent_clocks();

@@ -8,7 +8,7 @@ kvd_test(node_test
           liveness_reports_test.cc machine.cc membership_test.cc operations_test.cc ownership_test.cc
           peer_incarnations_test.cc peers_test.cc read_partition_test.cc recovery_test.cc
           relay_test.cc replica_registry_test.cc replicas_test.cc replication_test.cc
-          request_base_test.cc standby_test.cc
+          announced_owners_test.cc request_base_test.cc stall_test.cc standby_test.cc
           requests_test.cc routing_test.cc scan_test.cc shard_test.cc slow_log_test.cc
           snapshot_transfer_test.cc sweep_pace_test.cc system_changes_test.cc system_group_test.cc
           view_test.cc watch_test.cc world.cc writes_test.cc

@@ -24,6 +24,7 @@ class RoutingTest : public ::testing::Test {
       if (std::ranges::none_of(order_, is_there)) outsider_ = node;
     }
     world_.SetFilter([this](World::Sent& sent) {
+      if (sent.frame.heartbeat && loses_announcements_) sent.frame.heartbeat->owned.reset();
       if (sent.from != outsider_) return true;
       for (size_t i = 0; i < sent.frame.forwards.size(); ++i) asked_.push_back(sent.to);
       return true;
@@ -36,6 +37,7 @@ class RoutingTest : public ::testing::Test {
   const std::vector<raft::ReplicaDescriptor> order_ = world_.topology().ring[partition_.value];
   NodeId outsider_;
   std::vector<NodeId> asked_;  // By the outsider, in order.
+  bool loses_announcements_ = false;
 };
 
 TEST_F(RoutingTest, NodeWithoutReplicaAsksThePreferredOwner) {
@@ -45,7 +47,15 @@ TEST_F(RoutingTest, NodeWithoutReplicaAsksThePreferredOwner) {
   EXPECT_EQ(world_.AnswerTo(put)->hops, 1U);
 }
 
+TEST_F(RoutingTest, AnAnnouncedOwnerIsAskedFirst) {
+  world_.at(order_[0].node).StartDraining(world_.now());
+  world_.Pass(200ms);
+  EXPECT_THAT(world_.OutcomeOf(world_.Put(outsider_, key_, "v")), StartsWith("written"));
+  EXPECT_THAT(asked_, ElementsAre(world_.ServerOf(partition_).value()));
+}
+
 TEST_F(RoutingTest, HintOfWhoDoesNotOwnIsFollowedAndRemembered) {
+  loses_announcements_ = true;
   world_.at(order_[0].node).StartDraining(world_.now());
   world_.Pass(200ms);
   const auto owner = world_.ServerOf(partition_);

@@ -285,6 +285,21 @@ TEST(ConvertPeerTest, ReplyWithoutAResultIsMalformed) {
   EXPECT_FALSE(FromProto(frame));
 }
 
+TEST(ConvertPeerTest, HeartbeatTellsOfAStallAndOfOwnedPartitions) {
+  node::Frame frame = SomeFrame();
+  EXPECT_FALSE(FromProto(ToProto(frame))->heartbeat->owned) << "no news";
+  frame.heartbeat->owned.emplace();
+  EXPECT_TRUE(FromProto(ToProto(frame))->heartbeat->owned) << "it owns nothing";
+
+  frame.heartbeat->owned->push_back({PartitionId{7}, 8, ReplicaId{9}});
+  frame.heartbeat->data_delay = 2500ms;
+  frame.heartbeat->load.stall_cause = "why";
+  const node::Heartbeat back = *FromProto(ToProto(frame))->heartbeat;
+  EXPECT_EQ(back.owned, frame.heartbeat->owned);
+  EXPECT_EQ(back.data_delay, Duration(2500ms));
+  EXPECT_EQ(back.load.stall_cause, "why");
+}
+
 TEST(ConvertPeerTest, HeartbeatOfAShardThatCannotBeDropsTheFrame) {
   const auto back = [](uint32_t index, uint32_t count) {
     peer_pb::Frame frame = ToProto(SomeFrame());
