@@ -4,7 +4,7 @@
 //   kvsim --seeds A..B [--jobs J]   runs many
 //   ... --nemesis reconfigure       with replicas that move meanwhile
 //   ... --nemesis members           with nodes that come and go
-//   ... --fault pair-cuts           with this fault in every seed
+//   ... --fault pair-cuts,hangs     with these faults in every seed
 //   ... --long                      with 5 to 9 nodes, and ten times the life
 //   ... --redis                     with the Redis port and its clients
 //
@@ -68,7 +68,9 @@ int main(int argc, char** argv) {
           std::map<std::string, NemesisKind>{{"faults", NemesisKind::kFaults},
                                              {"reconfigure", NemesisKind::kReconfigure},
                                              {"members", NemesisKind::kMembers}}));
-  app.add_option("--fault", options.fault, "A fault that every seed has, instead of one in four")
+  app.add_option("--fault", options.fault, "Faults that every seed has, instead of one in four")
+      ->delimiter(',')
+      ->join(',')
       ->check(CLI::IsMember(FaultNames()));
   app.add_flag("--long", options.is_long, "5 to 9 nodes, and ten times the life");
   app.add_flag("--redis", options.has_redis, "Run the Redis port and its clients");

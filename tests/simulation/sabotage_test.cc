@@ -64,6 +64,7 @@ const std::map<std::string_view, uint64_t> kSeedThatNotices = {
     {"lose-change", 3},
     {"lose-deletions", 7},
     {"lose-vote", 1},
+    {"only-logs-stall", 3},
     {"overstate-level", 1},
     {"patch-ignores-version", 11},
     {"put-back-unnoticed", 8},

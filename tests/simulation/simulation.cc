@@ -62,6 +62,8 @@ std::string_view FaultFor(const RunOptions& options) {
       return "aged";
     case Sabotage::kReaderIgnoresGate:
       return "slow-disks";
+    case Sabotage::kOnlyLogsStall:
+      return "hangs";
     case Sabotage::kRenewUnverified:
     case Sabotage::kRenewOutOfTurn:
     case Sabotage::kFitnessOfNodesOnly:
@@ -318,8 +320,8 @@ class Simulation {
 
   // Behind each the cluster has to be whole again.
   void UnderTrial() {
-    for (const auto trial :
-         {&Trials::CutPair, &Trials::LoseOwner, &Trials::StopWhenReady, &Trials::DamageSeveral}) {
+    for (const auto trial : {&Trials::CutPair, &Trials::LoseOwner, &Trials::StopWhenReady,
+                             &Trials::DamageSeveral, &Trials::HangOnePart}) {
       if (!world_.failure() && (trials_.*trial)()) Recover();
     }
   }

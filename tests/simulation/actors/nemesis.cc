@@ -20,6 +20,9 @@ void Nemesis::Start() {
   Repeat(swarm.full_disks, [this](Duration time) { FillDisk(time); });
   Repeat(swarm.clock_jumps, [this](Duration off) { around_.clocks.Jump(off); });
   Repeat(swarm.damage, [this](Duration found_after) { rot_.Strike(found_after); });
+  Repeat(swarm.hangs, [this](Duration time) {
+    if (Process* process = AnyMachine().process()) process->HangAnyPart(time);
+  });
 }
 
 // Founding is over so soon that what befalls it must be aimed.

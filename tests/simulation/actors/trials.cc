@@ -228,18 +228,66 @@ bool Trials::IsServedWithout(const Machine& lost, PartitionId partition) const {
   });
 }
 
-void Trials::ExpectServedEverywhere(Duration within, std::string_view though) {
+bool Trials::HangOnePart() {
+  if (!around_.swarm.hangs.strikes() || HasGroupOf(1) || HasGroupOf(2)) return false;
+  std::vector<Machine*> others = Running();
+  Machine& hung = *others[around_.world.random().Below(others.size())];
+  std::erase(others, &hung);
+  const node::Stall part = hung.process()->HangAnyPart(std::chrono::hours(1));
+  const bool has_met_work = !UseEveryKey(*others.front());
+  around_.world.RunFor(Allow(std::chrono::seconds(5)));
+  // A stuck shard answers no client, and stuck reads may fill a small limits.max_inflight_bytes.
+  if (part == node::Stall::kApplier) others.push_back(&hung);
+  for (Machine* machine : others) ExpectServedAt(*machine, Allow(kPromptly), "a majority works");
+  if (has_met_work || part == node::Stall::kShard) ExpectStallKnown(hung, part);
+  hung.Resume();
+  return true;
+}
+
+// Returns whether all operations were answered in time.
+bool Trials::UseEveryKey(Machine& machine) {
+  const Duration budget = Allow(std::chrono::seconds(2));
+  bool are_all_in_time = true;
+  const auto use = [&](const std::vector<std::string>& keys, OpKind kind) {
+    for (const std::string& key : keys) {
+      const Duration asked_at = around_.world.now();
+      clients_.Ask(machine, key, kind, budget);
+      clients_.Await();
+      are_all_in_time = are_all_in_time && around_.world.now() - asked_at < budget * 3 / 4;
+    }
+  };
+  use(clients_.registers(), OpKind::kGet);
+  use(clients_.registers(), OpKind::kPut);
+  use(clients_.counters(), OpKind::kIncrement);
+  return are_all_in_time;
+}
+
+void Trials::ExpectStallKnown(Machine& stalled, node::Stall part) {
+  // Shards that pause their heartbeats are heard too seldom to tell within the time of a trial.
+  if (part == node::Stall::kShard && around_.swarm.pauses_heartbeats) return;
   for (Machine* machine : Running()) {
-    const auto expect = [&](const std::vector<std::string>& keys, OpKind kind) {
-      for (const std::string& key : keys) {
-        ExpectDone(*machine, key, kind, within, though);
-      }
-    };
-    expect(clients_.registers(), OpKind::kPut);
-    expect(clients_.registers(), OpKind::kGet);
-    expect(clients_.counters(), OpKind::kIncrement);
-    ExpectJobs(*machine, within, though);
+    if (machine == &stalled && part == node::Stall::kShard) continue;
+    for (const node::NodeView& node : machine->process()->View().nodes) {
+      if (node.card.name != stalled.name() || (node.load && node.load->disk_stalled)) continue;
+      around_.world.Fail(FailureKind::kWrong,
+                         fmt::format("{} does not know of {} that {}", machine->name(),
+                                     stalled.name(), DescribeStall(part)));
+    }
   }
+}
+
+void Trials::ExpectServedEverywhere(Duration within, std::string_view though) {
+  for (Machine* machine : Running()) ExpectServedAt(*machine, within, though);
+}
+
+void Trials::ExpectServedAt(Machine& machine, Duration within, std::string_view though) {
+  const auto expect = [&](const std::vector<std::string>& keys, OpKind kind) {
+    for (const std::string& key : keys) ExpectDone(machine, key, kind, within, though);
+  };
+  expect(clients_.registers(), OpKind::kPut);
+  expect(clients_.registers(), OpKind::kGet);
+  expect(clients_.counters(), OpKind::kIncrement);
+  ExpectJobs(machine, within, though);
 }
 
 void Trials::ExpectDone(Machine& machine, const std::string& key, OpKind kind, Duration within,

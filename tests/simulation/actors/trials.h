@@ -44,12 +44,19 @@ class Trials {
   // the node with a group's last sound replica is the first to find damage: it starts empty last.
   [[nodiscard]] bool DamageSeveral();
 
+  // An applier, the readers or a shard of one node hang. A few seconds after work has met them,
+  // every partition with a working majority serves, and the other nodes name the cause.
+  [[nodiscard]] bool HangOnePart();
+
  private:
   [[nodiscard]] Duration Allow(Duration near) const;
   [[nodiscard]] std::vector<Machine*> Running() const;
   [[nodiscard]] bool HasGroupOf(size_t voters) const;
   void CutAnyPair();
   void ExpectServedEverywhere(Duration within, std::string_view though);
+  void ExpectServedAt(Machine& machine, Duration within, std::string_view though);
+  [[nodiscard]] bool UseEveryKey(Machine& machine);
+  void ExpectStallKnown(Machine& stalled, node::Stall part);
   void ExpectDone(Machine& machine, const std::string& key, OpKind kind, Duration within,
                   std::string_view though);
   void LetOneFallBehind();

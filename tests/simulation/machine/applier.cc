@@ -37,12 +37,13 @@ std::string WithoutNewest(const std::string& bytes, partition::ChunkContents::En
 
 }  // namespace
 
-Applier::Applier(const Surroundings& around, std::string name, Life& life, Disk& disk,
+Applier::Applier(const Surroundings& around, std::string name, Life& life, Hangs& hangs, Disk& disk,
                  partition::StateMachines& machines, Callbacks callbacks)
     : DiskWorker(machines, disk.log()),
       around_(around),
       name_(std::move(name)),
       life_(life),
+      hangs_(hangs),
       disk_(disk),
       callbacks_(std::move(callbacks)),
       prefetcher_(machines) {}
@@ -80,7 +81,7 @@ bool Applier::StartLookUp(const Job& job) {
 
 // Anything may happen before the read, and between the read and its report.
 void Applier::ReadAside(std::function<driver::Report()> read) {
-  life_.After(around_.DrawReadTime(), [this, due = std::move(read)] {
+  hangs_.readers.After(around_.DrawReadTime(), [this, due = std::move(read)] {
     life_.After(around_.DrawReadTime() / 4,
                 [this, report = due()] { callbacks_.on_done({report}); });
   });
@@ -90,7 +91,7 @@ void Applier::Prefetch(node::DiskJobs& jobs) {
   has_prefetched_ = false;
   disk_.files().SetSlow(around_.swarm.has_slow_disks && !around_.network.is_calm());
   for (const driver::Prefetcher::Prefetch& prefetch : prefetcher_.Exchange(jobs)) {
-    life_.After(around_.DrawReadTime(), [this, prefetch] {
+    hangs_.readers.After(around_.DrawReadTime(), [this, prefetch] {
       prefetch.read();
       prefetcher_.OnRead(prefetch.place);
       has_prefetched_ = true;
@@ -102,7 +103,7 @@ void Applier::Prefetch(node::DiskJobs& jobs) {
 void Applier::Start() {
   if (busy_ || (driver::IsEmpty(jobs_) && !flush_due_ && !has_prefetched_)) return;
   busy_ = true;
-  life_.After(around_.DrawWriteTime() / 2, [this] { Run(); });
+  hangs_.applier.After(around_.DrawWriteTime() / 2, [this] { Run(); });
 }
 
 void Applier::Run() {
@@ -124,7 +125,7 @@ void Applier::Run() {
 // Further jobs are done meanwhile.
 void Applier::ReportWhenDurable(driver::Reports reports) {
   if (reports.empty()) return;
-  life_.After(around_.DrawWriteTime(), [this, durable = std::move(reports)] {
+  hangs_.applier.After(around_.DrawWriteTime(), [this, durable = std::move(reports)] {
     if (Status status = machines().FlushData(); !status.ok()) return callbacks_.on_fatal(status);
     callbacks_.on_done(durable);
   });
@@ -200,7 +201,7 @@ Status Applier::Flush() {
 }
 
 std::optional<Applier::Value> Applier::Peek(const node::ReadJob& job) {
-  if (around_.world.random().Chance(500'000)) return std::nullopt;
+  if (hangs_.readers.lasts() || around_.world.random().Chance(500'000)) return std::nullopt;
   const auto known = driver::Peek(machines(), job);
   if (!known) return std::nullopt;
   Value read = known->value;

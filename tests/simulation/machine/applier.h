@@ -15,6 +15,7 @@
 #include "server/driver/disk_worker.h"
 #include "server/driver/prefetcher.h"
 #include "server/partition/snapshot.h"
+#include "tests/simulation/machine/hang.h"
 #include "tests/simulation/machine/surroundings.h"
 #include "tests/simulation/world/disk.h"
 #include "tests/simulation/world/life.h"
@@ -37,7 +38,7 @@ class Applier final : private driver::DiskWorker {
     std::function<void(const partition::ApplyJob&, const partition::Applied&)> on_applied;
   };
 
-  Applier(const Surroundings& around, std::string name, Life& life, Disk& disk,
+  Applier(const Surroundings& around, std::string name, Life& life, Hangs& hangs, Disk& disk,
           partition::StateMachines& machines, Callbacks callbacks);
 
   void Do(node::DiskJobs jobs);
@@ -71,6 +72,7 @@ class Applier final : private driver::DiskWorker {
   const Surroundings& around_;
   const std::string name_;  // Of the machine.
   Life& life_;
+  Hangs& hangs_;
   Disk& disk_;
   const Callbacks callbacks_;
   node::DiskJobs jobs_;

@@ -234,7 +234,7 @@ void Machine::Pause(Duration time) {
 void Machine::Resume() {
   if (process_ == nullptr) return;
   process_->life().Resume();
-  process_->EndStall();
+  process_->EndStalls();
   process_->SlowDown({});
 }
 

@@ -7,10 +7,8 @@
 
 #include "common/key_placement.h"
 #include "server/driver/reads.h"
-#include "server/node/replicas/replicas.h"
 #include "tests/simulation/machine/scan_reader.h"
 #include "tests/simulation/world/recovery.h"
-#include "tests/simulation/world/release.h"
 
 namespace kvd::simulation {
 namespace {
@@ -115,7 +113,8 @@ node::Node::Options Process::NodeOptions() {
                               .snapshots = {},
                               .handback = swarm.handback,
                               .system = {},
-                              .limits = {.max_inflight_bytes = swarm.max_inflight_bytes},
+                              .limits = {.max_inflight_bytes = swarm.max_inflight_bytes,
+                                         .max_unapplied_bytes = swarm.max_unapplied_bytes},
                               .recovered = std::move(recovery_.replicas),
                               .tombstones = recovery_.tombstones,
                               .incarnations = std::move(incarnations_),
@@ -144,8 +143,9 @@ void Process::StartThreads() {
                                      std::bind_front(&Process::Now, this),
                                      std::bind_front(&Process::NoteApplied, this)};
   for (partition::StateMachines& machines : machines_) {
+    Hangs& hangs = hangs_.emplace_back(around_.world, life_);
     appliers_.push_back(
-        std::make_unique<Applier>(around_, name_, life_, disk_, machines, callbacks));
+        std::make_unique<Applier>(around_, name_, life_, hangs, disk_, machines, callbacks));
   }
   appliers_.front()->FlushLater();
   for (node::Node::Options& options : node::Divide(NodeOptions(), shards())) {
@@ -216,11 +216,6 @@ void Process::MeasureDisk() {
 
 void Process::SetHeadroom(const node::Headroom& headroom) {
   headroom_ = headroom;
-}
-
-void Process::StallDisk(Duration time) {
-  writer_->Stall(time);
-  stalled_until_ = around_.world.now() + time + around_.swarm.stall_pause;
 }
 
 void Process::StartDraining() {
@@ -302,83 +297,6 @@ void Process::OnRefused(NodeId peer) {
   PostToAll([peer](node::Node& node, Instant now) { node.OnRefused(peer, now); });
 }
 
-void Process::OnFrame(NodeId peer, const node::Frame& frame) {
-  if (const std::string newer = options_.is_old ? BeyondFirstRelease(frame) : ""; !newer.empty()) {
-    around_.world.Fail(FailureKind::kWrong,
-                       fmt::format("{} runs the first release and is sent {}", name_, newer));
-  }
-  const bool delays =
-      around_.swarm.late_errand_ppm != 0 && !frame.forwards.empty() && !around_.network.is_calm();
-  if (around_.sabotage == Sabotage::kNone && !delays) return PostFrame(peer, frame);
-  if (around_.sabotage == Sabotage::kIgnoreReplicaIds) return OnFrameForAnyone(peer, frame);
-  node::Frame taken = frame;
-  if (delays) DelayErrands(peer, taken);
-  if (around_.sabotage == Sabotage::kForwardOnce) {
-    for (node::Forward& forward : taken.forwards) forward.relay = false;
-  }
-  if (around_.sabotage == Sabotage::kForwardsLackRevision) {
-    for (node::Forward& forward : taken.forwards) {
-      if (auto* write = std::get_if<node::Command>(&forward.operation)) write->access_revision = 0;
-    }
-  }
-  if (around_.sabotage == Sabotage::kAssumeNeighbours && taken.heartbeat) {
-    taken.heartbeat->seen_ago.reset();
-  }
-  if (around_.sabotage == Sabotage::kReadyBeforeSnapshots && taken.heartbeat) {
-    taken.heartbeat->lag.snapshots = 0;
-  }
-  if (taken.heartbeat) TrustOwnClock(*taken.heartbeat);
-  Abstain(taken);
-  PostFrame(peer, taken);
-}
-
-// Some errands arrive late, or now and once more later, as when one copy has gone by a relay.
-void Process::DelayErrands(NodeId peer, node::Frame& frame) {
-  World& world = around_.world;
-  for (node::Forward& forward : std::exchange(frame.forwards, {})) {
-    if (std::holds_alternative<node::Errand>(forward.operation) &&
-        world.random().Chance(around_.swarm.late_errand_ppm)) {
-      node::Frame late;
-      late.envelope = frame.envelope;
-      late.forwards = {forward};
-      const bool stalls = around_.swarm.stalls_transactions && world.random().Below(4) == 0;
-      const Duration longest = stalls ? std::chrono::seconds(2) : 10 * around_.swarm.delay_max;
-      life_.After(world.Between(Duration::zero(), longest),
-                  [this, peer, late, links = lost_links_[peer]] {
-                    if (lost_links_[peer] == links) PostFrame(peer, late);
-                  });
-      if (world.random().Below(2) == 0) continue;
-    }
-    frame.forwards.push_back(std::move(forward));
-  }
-}
-
-void Process::TrustOwnClock(node::Heartbeat& heartbeat) const {
-  const UnixMillis own = around_.clocks.Of(name_);
-  const Sabotage trusting =
-      own > heartbeat.clock ? Sabotage::kTrustFastClock : Sabotage::kTrustSlowClock;
-  if (around_.sabotage == trusting) heartbeat.clock = own;
-}
-
-void Process::Abstain(node::Frame& frame) const {
-  if (around_.sabotage != Sabotage::kAbstainWhenStalled) return;
-  if (around_.world.now() >= stalled_until_) return;
-  std::erase_if(frame.raft, [](const node::GroupMessage& message) {
-    return std::holds_alternative<raft::VoteRequest>(message.message.body);
-  });
-}
-
-// Whatever replica of the group is here takes it for its own.
-void Process::OnFrameForAnyone(NodeId peer, node::Frame frame) {
-  for (node::GroupMessage& each : frame.raft) {
-    const node::Replicas* replicas = NodeOf(PartitionOf(each.group)).replicas();
-    const raft::Replica* here =
-        replicas == nullptr ? nullptr : replicas->Find(PartitionOf(each.group));
-    if (here != nullptr) each.message.to = here->self().id;
-  }
-  PostFrame(peer, frame);
-}
-
 void Process::PostFrame(NodeId peer, const node::Frame& frame) {
   for (const auto& forward : frame.forwards) {
     around_.world.Trace(name_, fmt::format("gets forward {} of {}", forward.id, peer.value));
@@ -443,7 +361,7 @@ void Process::RunAfter(uint32_t shard, Duration delay) {
   const Duration at = around_.world.now() + delay;
   if (at >= shards_[shard].run_at) return;
   shards_[shard].run_at = at;
-  life_.After(delay, [this, shard, at] {
+  hangs_[shard].loop.After(delay, [this, shard, at] {
     if (shards_[shard].run_at == at) Run(shard);  // Else an earlier run took its place.
   });
 }
@@ -458,6 +376,7 @@ void Process::Run(uint32_t shard) {
     if (other.node.get() == &node) continue;
     others.request_bytes += other.node->memory_use().request_bytes;
     others.recorded_event_bytes += other.node->memory_use().recorded_event_bytes;
+    others.unapplied_bytes += other.node->memory_use().unapplied_bytes;
   }
   node.SetMemoryOfOtherShards(others);
   for (const Event& event : std::exchange(shards_[shard].mailbox, {})) event(node, now);
@@ -515,14 +434,16 @@ void Process::Scan(node::ScanJob job) {
   const bool is_late = around_.swarm.late_errand_ppm != 0 && !around_.network.is_calm() &&
                        around_.world.random().Chance(around_.swarm.late_errand_ppm);
   const Duration queued = is_late ? 10 * around_.swarm.delay_max : Duration::zero();
-  life_.After(queued + around_.DrawWriteTime(), [this, due = std::move(job)] {
+  Hang& readers = ReadersFor(job.ticket);
+  readers.After(queued + around_.DrawWriteTime(), [this, due = std::move(job)] {
     Deliver({driver::ScanResult{due.ticket,
                                 ReadScanJob(around_, disk_.store(), scan_snapshots_, due)}});
   });
 }
 
 void Process::Scan(node::EventsJob job) {
-  life_.After(around_.DrawWriteTime(), [this, due = std::move(job)] {
+  Hang& readers = ReadersFor(job.ticket);
+  readers.After(around_.DrawWriteTime(), [this, due = std::move(job)] {
     Deliver({driver::EventsResult{due.ticket,
                                   ReadEventsJob(around_, disk_.store(), disk_.log(), due)}});
   });

@@ -6,6 +6,7 @@
 // Threading: one world, one thread.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -18,6 +19,7 @@
 #include "server/node/replicas/recovery.h"
 #include "server/partition/reads/scan_snapshots.h"
 #include "tests/simulation/machine/applier.h"
+#include "tests/simulation/machine/hang.h"
 #include "tests/simulation/machine/log_writer.h"
 #include "tests/simulation/machine/surroundings.h"
 #include "tests/simulation/rules/catch_up.h"
@@ -87,7 +89,11 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
   void SendStep(NodeId leader, const node::Step& step);
   void SetHeadroom(const node::Headroom& headroom);
   void StallDisk(Duration time);
-  void EndStall() { writer_->EndStall(); }
+  void EndStalls();
+
+  // A part of any shard hangs. Returns which: a node's only loop never does, which would be a
+  // pause.
+  node::Stall HangAnyPart(Duration time);
   void StartDraining();
   void StopAccepting();
 
@@ -160,6 +166,9 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
   void RunAfter(uint32_t shard, Duration delay);
   void Run(uint32_t shard);
   void TakeEffects(node::Node& node, Instant now);
+  [[nodiscard]] Hang& ReadersFor(node::Ticket ticket) {
+    return hangs_[node::ShardOfNumber(ticket.value, shards())].readers;
+  }
   void Deliver(const driver::Reports& reports);
   void Answer(node::CallId id, node::Answer answer);
   void CheckShown();
@@ -211,6 +220,7 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
   std::map<topology::HelloId, HelloDone> hellos_;
 
   Life life_;
+  std::deque<Hangs> hangs_;  // By shard.
   std::unique_ptr<LogWriter> writer_;
   std::vector<std::unique_ptr<Applier>> appliers_;
 };

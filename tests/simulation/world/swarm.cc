@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <utility>
 #include <variant>
 
+#include "absl/strings/str_split.h"
 #include "common/check.h"
 #include "common/hash.h"
 #include "server/partition/rules.h"
@@ -182,6 +184,12 @@ void DrawSlowDisks(Draw& draw, Swarm& swarm) {
   swarm.write_max = draw.Between(milliseconds(20), milliseconds(500));
 }
 
+void DrawHangs(Draw& draw, Swarm& swarm) {
+  swarm.hangs = {draw.Between(seconds(2), swarm.safety_phase / 2),
+                 draw.Between(seconds(4), seconds(swarm.operations.strikes() ? 60 : 15))};
+  if (draw.Coin()) swarm.max_unapplied_bytes = draw.Between(1000, 20'000);
+}
+
 // Each is drawn from chance of its own, and then with a likelihood of one in four. A new one is a
 // line here, a function above, fields of the swarm, and whoever strikes: nemesis.cc, if it strikes
 // now and then.
@@ -203,14 +211,16 @@ constexpr std::array kFaults = {
     Fault{"readiness", DrawReadiness},
     Fault{"damage", DrawDamage, true},
     Fault{"slow-disks", DrawSlowDisks, true},
+    Fault{"hangs", DrawHangs, true},
 };
 
 void DrawFaults(const SwarmOptions& options, Swarm& swarm) {
+  const std::set<std::string> named = absl::StrSplit(std::string(options.fault), ',');
   for (const Fault& fault : kFaults) {
     Random random(options.seed ^ Hash64(fault.name));
     Draw draw(random);
     const bool is_drawn = draw.Between(1, 4) == 1 && !(fault.is_of_data && options.spares_data);
-    if (is_drawn || fault.name == options.fault) fault.draw(draw, swarm);
+    if (is_drawn || named.contains(std::string(fault.name))) fault.draw(draw, swarm);
   }
 }
 
@@ -411,6 +421,8 @@ constexpr std::array kNames = {
           partition::DamageRule::kRenewOutOfTurn},
     Named{Sabotage::kFitnessOfNodesOnly, "fitness-of-nodes-only", kFaultsAlone,
           partition::DamageRule::kFitnessOfNodesOnly},
+    Named{Sabotage::kOnlyLogsStall, "only-logs-stall", kFaultsAlone,
+          partition::DamageRule::kOnlyLogsStall},
     Named{Sabotage::kForgetOutvoted, "forget-outvoted"},
     Named{Sabotage::kPutLeavesParts, "put-leaves-parts", kFaultsAlone,
           partition::PartsRule::kPutLeavesParts},

@@ -72,6 +72,8 @@ struct Swarm {
   Plague damage = {};   // Of blocks, and how long the scrubber takes to find it.
   Duration read_max{};  // Zero: the applier does all reads.
   bool has_slow_disks = false;
+  Plague hangs = {};  // Of one applier, of the readers of one shard, or of one shard.
+  uint64_t max_unapplied_bytes = node::RequestLimits().max_unapplied_bytes;
 
   // The nodes. A process has as many shards as it drew when it started.
   uint32_t max_shards = 1;
@@ -146,7 +148,7 @@ struct SwarmOptions {
   uint64_t seed = 0;
   NemesisKind nemesis = NemesisKind::kFaults;
 
-  // A fault that the seed has in any case; see FaultNames().
+  // The faults that the seed has in any case, separated by commas; see FaultNames().
   std::string_view fault = {};
 
   // More nodes, and a life many times as long.
@@ -161,7 +163,7 @@ struct SwarmOptions {
 
 // Faults that are drawn for themselves, so that one more changes no seed that is without it:
 // "pair-cuts", "overload", "distance", "disk-changes", "tags", "expiry", "wrong-clocks",
-// "aged", "readiness", "damage", "slow-disks", "replication".
+// "aged", "readiness", "damage", "slow-disks", "hangs", "replication".
 [[nodiscard]] std::vector<std::string> FaultNames();
 
 // A rule that is broken on purpose: by the driver, or in a room itself. A rig that does not
@@ -259,6 +261,7 @@ enum class Sabotage : uint8_t {
   kRenewUnverified,
   kRenewOutOfTurn,
   kFitnessOfNodesOnly,
+  kOnlyLogsStall,
   kForgetOutvoted,  // A start ignores the marks of outvoted replicas.
   kPutLeavesParts,
   kEditIgnoresVersion,

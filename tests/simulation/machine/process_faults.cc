@@ -1,0 +1,118 @@
+// The faults and sabotages that strike a Process: its disk, its threads, and the frames that it
+// gets.
+
+#include <fmt/format.h>
+
+#include <utility>
+#include <variant>
+
+#include "server/node/replicas/replicas.h"
+#include "tests/simulation/machine/process.h"
+#include "tests/simulation/world/release.h"
+
+namespace kvd::simulation {
+
+void Process::StallDisk(Duration time) {
+  writer_->Stall(time);
+  stalled_until_ = around_.world.now() + time + around_.swarm.stall_pause;
+}
+
+node::Stall Process::HangAnyPart(Duration time) {
+  Random& random = around_.world.random();
+  const uint64_t shard = random.Below(shards());
+  const uint64_t dice = random.Below(shards() > 1 ? 3 : 2);
+  Hangs& hangs = hangs_[shard];
+  const auto [hang, part] = dice == 0   ? std::pair(&hangs.applier, node::Stall::kApplier)
+                            : dice == 1 ? std::pair(&hangs.readers, node::Stall::kReader)
+                                        : std::pair(&hangs.loop, node::Stall::kShard);
+  hang->LastFor(time);
+  around_.world.Trace(name_, fmt::format("shard {} of {} hangs for {}: {}", shard, shards(),
+                                         ForPeople(time), DescribeStall(part)));
+  return part;
+}
+
+void Process::EndStalls() {
+  writer_->EndStall();
+  for (Hangs& hangs : hangs_) {
+    for (Hang* hang : {&hangs.applier, &hangs.readers, &hangs.loop}) hang->LastFor({});
+  }
+}
+
+void Process::OnFrame(NodeId peer, const node::Frame& frame) {
+  if (const std::string newer = options_.is_old ? BeyondFirstRelease(frame) : ""; !newer.empty()) {
+    around_.world.Fail(FailureKind::kWrong,
+                       fmt::format("{} runs the first release and is sent {}", name_, newer));
+  }
+  const bool delays =
+      around_.swarm.late_errand_ppm != 0 && !frame.forwards.empty() && !around_.network.is_calm();
+  if (around_.sabotage == Sabotage::kNone && !delays) return PostFrame(peer, frame);
+  if (around_.sabotage == Sabotage::kIgnoreReplicaIds) return OnFrameForAnyone(peer, frame);
+  node::Frame taken = frame;
+  if (delays) DelayErrands(peer, taken);
+  if (around_.sabotage == Sabotage::kForwardOnce) {
+    for (node::Forward& forward : taken.forwards) forward.relay = false;
+  }
+  if (around_.sabotage == Sabotage::kForwardsLackRevision) {
+    for (node::Forward& forward : taken.forwards) {
+      if (auto* write = std::get_if<node::Command>(&forward.operation)) write->access_revision = 0;
+    }
+  }
+  if (around_.sabotage == Sabotage::kAssumeNeighbours && taken.heartbeat) {
+    taken.heartbeat->seen_ago.reset();
+  }
+  if (around_.sabotage == Sabotage::kReadyBeforeSnapshots && taken.heartbeat) {
+    taken.heartbeat->lag.snapshots = 0;
+  }
+  if (taken.heartbeat) TrustOwnClock(*taken.heartbeat);
+  Abstain(taken);
+  PostFrame(peer, taken);
+}
+
+// Some errands arrive late, or now and once more later, as when one copy has gone by a relay.
+void Process::DelayErrands(NodeId peer, node::Frame& frame) {
+  World& world = around_.world;
+  for (node::Forward& forward : std::exchange(frame.forwards, {})) {
+    if (std::holds_alternative<node::Errand>(forward.operation) &&
+        world.random().Chance(around_.swarm.late_errand_ppm)) {
+      node::Frame late;
+      late.envelope = frame.envelope;
+      late.forwards = {forward};
+      const bool stalls = around_.swarm.stalls_transactions && world.random().Below(4) == 0;
+      const Duration longest = stalls ? std::chrono::seconds(2) : 10 * around_.swarm.delay_max;
+      life_.After(world.Between(Duration::zero(), longest),
+                  [this, peer, late, links = lost_links_[peer]] {
+                    if (lost_links_[peer] == links) PostFrame(peer, late);
+                  });
+      if (world.random().Below(2) == 0) continue;
+    }
+    frame.forwards.push_back(std::move(forward));
+  }
+}
+
+void Process::TrustOwnClock(node::Heartbeat& heartbeat) const {
+  const UnixMillis own = around_.clocks.Of(name_);
+  const Sabotage trusting =
+      own > heartbeat.clock ? Sabotage::kTrustFastClock : Sabotage::kTrustSlowClock;
+  if (around_.sabotage == trusting) heartbeat.clock = own;
+}
+
+void Process::Abstain(node::Frame& frame) const {
+  if (around_.sabotage != Sabotage::kAbstainWhenStalled) return;
+  if (around_.world.now() >= stalled_until_) return;
+  std::erase_if(frame.raft, [](const node::GroupMessage& message) {
+    return std::holds_alternative<raft::VoteRequest>(message.message.body);
+  });
+}
+
+// Whatever replica of the group is here takes it for its own.
+void Process::OnFrameForAnyone(NodeId peer, node::Frame frame) {
+  for (node::GroupMessage& each : frame.raft) {
+    const node::Replicas* replicas = NodeOf(PartitionOf(each.group)).replicas();
+    const raft::Replica* here =
+        replicas == nullptr ? nullptr : replicas->Find(PartitionOf(each.group));
+    if (here != nullptr) each.message.to = here->self().id;
+  }
+  PostFrame(peer, frame);
+}
+
+}  // namespace kvd::simulation
