@@ -271,8 +271,8 @@ type GetStatusResponse struct {
 	Nodes []*NodeStatus `protobuf:"bytes,8,rep,name=nodes,proto3" json:"nodes,omitempty"`
 	// Empty once founded. Before that, a text such as "waiting for n2, n3 to found cluster demo".
 	WaitingFor string `protobuf:"bytes,9,opt,name=waiting_for,json=waitingFor,proto3" json:"waiting_for,omitempty"`
-	// The number of unavailable partitions: they have a replica on the answering node, but no known
-	// owner.
+	// The number of unavailable partitions: they have no known owner. Releases before 0.12.0 count
+	// only those with a replica on the answering node.
 	Leaderless uint32 `protobuf:"varint,10,opt,name=leaderless,proto3" json:"leaderless,omitempty"`
 	// Why the cluster holds back a due change: "n3 is not removed by itself: its whole zone is down".
 	// Empty: nothing is blocked.
@@ -305,8 +305,11 @@ type GetStatusResponse struct {
 	// Partitions that have an owner, but commit no write until a replica has caught up. Owners of
 	// releases before 0.11.0 report none.
 	StalledPartitions uint32 `protobuf:"varint,22,opt,name=stalled_partitions,json=stalledPartitions,proto3" json:"stalled_partitions,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// The answering node is no member yet, but has found that its cluster exists. `waiting_for` says
+	// why it is not taken in. Releases before 0.12.0 leave this false.
+	AwaitsAdmission bool `protobuf:"varint,23,opt,name=awaits_admission,json=awaitsAdmission,proto3" json:"awaits_admission,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *GetStatusResponse) Reset() {
@@ -498,6 +501,13 @@ func (x *GetStatusResponse) GetStalledPartitions() uint32 {
 		return x.StalledPartitions
 	}
 	return 0
+}
+
+func (x *GetStatusResponse) GetAwaitsAdmission() bool {
+	if x != nil {
+		return x.AwaitsAdmission
+	}
+	return false
 }
 
 // The names of two nodes, sorted.
@@ -713,8 +723,10 @@ type NodeStatus struct {
 	ClockAheadMs *int64 `protobuf:"zigzag64,13,opt,name=clock_ahead_ms,json=clockAheadMs,proto3,oneof" json:"clock_ahead_ms,omitempty"`
 	// The time until the node's maintenance ends, see Admin.SetMaintenance. 0: it is in none.
 	MaintenanceLeftMs uint64 `protobuf:"varint,14,opt,name=maintenance_left_ms,json=maintenanceLeftMs,proto3" json:"maintenance_left_ms,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// The highest feature level that the node accepts, as the topology records it. 0: not reported.
+	FeatureLevel  uint32 `protobuf:"varint,15,opt,name=feature_level,json=featureLevel,proto3" json:"feature_level,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *NodeStatus) Reset() {
@@ -845,6 +857,13 @@ func (x *NodeStatus) GetMaintenanceLeftMs() uint64 {
 	return 0
 }
 
+func (x *NodeStatus) GetFeatureLevel() uint32 {
+	if x != nil {
+		return x.FeatureLevel
+	}
+	return 0
+}
+
 type NodeLoad struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Keys      uint64                 `protobuf:"varint,1,opt,name=keys,proto3" json:"keys,omitempty"`
@@ -857,8 +876,15 @@ type NodeLoad struct {
 	// Free space is below the node's reserve. Puts to partitions that it owns fail with DISK_FULL.
 	// The node transfers ownership to nodes with free space, if there are any.
 	DiskFull bool `protobuf:"varint,7,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"`
-	// Log writes are too slow, or were in the last seconds. The node gives up ownership meanwhile.
+	// A part of the node is too slow, or was in the last seconds. The node gives up ownership
+	// meanwhile.
 	DiskStalled bool `protobuf:"varint,10,opt,name=disk_stalled,json=diskStalled,proto3" json:"disk_stalled,omitempty"`
+	// What is stalled, for display: "writes to its log take too long". Releases before 0.12.0 leave
+	// it empty, and notice only a stall of the log.
+	StallCause string `protobuf:"bytes,32,opt,name=stall_cause,json=stallCause,proto3" json:"stall_cause,omitempty"`
+	// How the process was started: "systemd", "kubernetes", "container", "background" or "shell".
+	// Empty: not reported.
+	StartedBy string `protobuf:"bytes,33,opt,name=started_by,json=startedBy,proto3" json:"started_by,omitempty"`
 	// The partition with the most keys among the node's replicas.
 	LargestPartition     uint32 `protobuf:"varint,11,opt,name=largest_partition,json=largestPartition,proto3" json:"largest_partition,omitempty"`
 	LargestPartitionKeys uint64 `protobuf:"varint,12,opt,name=largest_partition_keys,json=largestPartitionKeys,proto3" json:"largest_partition_keys,omitempty"`
@@ -989,6 +1015,20 @@ func (x *NodeLoad) GetDiskStalled() bool {
 		return x.DiskStalled
 	}
 	return false
+}
+
+func (x *NodeLoad) GetStallCause() string {
+	if x != nil {
+		return x.StallCause
+	}
+	return ""
+}
+
+func (x *NodeLoad) GetStartedBy() string {
+	if x != nil {
+		return x.StartedBy
+	}
+	return ""
 }
 
 func (x *NodeLoad) GetLargestPartition() uint32 {
@@ -1542,7 +1582,7 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\aversion\x18\x05 \x01(\tR\aversion\x12#\n" +
 	"\rfeature_level\x18\x06 \x01(\rR\ffeatureLevel\x12\x12\n" +
 	"\x04base\x18\a \x01(\x04R\x04base\"\x12\n" +
-	"\x10GetStatusRequest\"\xf0\x06\n" +
+	"\x10GetStatusRequest\"\x9b\a\n" +
 	"\x11GetStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x1d\n" +
 	"\n" +
@@ -1575,7 +1615,8 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\tcut_links\x18\x14 \x03(\v2\x15.kvd.goclient.CutLinkR\bcutLinks\x12!\n" +
 	"\fallows_parts\x18\x15 \x01(\bR\vallowsParts\x121\n" +
 	"\bstandbys\x18( \x03(\v2\x15.kvd.goclient.StandbyR\bstandbys\x12-\n" +
-	"\x12stalled_partitions\x18\x16 \x01(\rR\x11stalledPartitions\"7\n" +
+	"\x12stalled_partitions\x18\x16 \x01(\rR\x11stalledPartitions\x12)\n" +
+	"\x10awaits_admission\x18\x17 \x01(\bR\x0fawaitsAdmission\"7\n" +
 	"\aCutLink\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\tR\x05first\x12\x16\n" +
 	"\x06second\x18\x02 \x01(\tR\x06second\"\x8f\x01\n" +
@@ -1588,7 +1629,7 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\bpromoted\x18\x05 \x01(\bR\bpromoted\"7\n" +
 	"\aTraffic\x12\x14\n" +
 	"\x05reads\x18\x01 \x03(\x04R\x05reads\x12\x16\n" +
-	"\x06writes\x18\x02 \x03(\x04R\x06writes\"\xea\x03\n" +
+	"\x06writes\x18\x02 \x03(\x04R\x06writes\"\x8f\x04\n" +
 	"\n" +
 	"NodeStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
@@ -1605,9 +1646,10 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\x04load\x18\v \x01(\v2\x16.kvd.goclient.NodeLoadR\x04load\x12\x1b\n" +
 	"\x06behind\x18\f \x01(\x04H\x00R\x06behind\x88\x01\x01\x12)\n" +
 	"\x0eclock_ahead_ms\x18\r \x01(\x12H\x01R\fclockAheadMs\x88\x01\x01\x12.\n" +
-	"\x13maintenance_left_ms\x18\x0e \x01(\x04R\x11maintenanceLeftMsB\t\n" +
+	"\x13maintenance_left_ms\x18\x0e \x01(\x04R\x11maintenanceLeftMs\x12#\n" +
+	"\rfeature_level\x18\x0f \x01(\rR\ffeatureLevelB\t\n" +
 	"\a_behindB\x11\n" +
-	"\x0f_clock_ahead_ms\"\xf6\b\n" +
+	"\x0f_clock_ahead_ms\"\xb6\t\n" +
 	"\bNodeLoad\x12\x12\n" +
 	"\x04keys\x18\x01 \x01(\x04R\x04keys\x12\x1d\n" +
 	"\n" +
@@ -1618,7 +1660,11 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\x13disk_capacity_bytes\x18\x06 \x01(\x04R\x11diskCapacityBytes\x12\x1b\n" +
 	"\tdisk_full\x18\a \x01(\bR\bdiskFull\x12!\n" +
 	"\fdisk_stalled\x18\n" +
-	" \x01(\bR\vdiskStalled\x12+\n" +
+	" \x01(\bR\vdiskStalled\x12\x1f\n" +
+	"\vstall_cause\x18  \x01(\tR\n" +
+	"stallCause\x12\x1d\n" +
+	"\n" +
+	"started_by\x18! \x01(\tR\tstartedBy\x12+\n" +
 	"\x11largest_partition\x18\v \x01(\rR\x10largestPartition\x124\n" +
 	"\x16largest_partition_keys\x18\f \x01(\x04R\x14largestPartitionKeys\x12+\n" +
 	"\x11awaited_snapshots\x18\r \x01(\rR\x10awaitedSnapshots\x12\x18\n" +

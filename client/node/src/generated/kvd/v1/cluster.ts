@@ -53,6 +53,7 @@ export interface GetStatusResponse {
   allowsParts: boolean;
   standbys: Standby[];
   stalledPartitions: number;
+  awaitsAdmission: boolean;
 }
 
 export interface CutLink {
@@ -88,6 +89,7 @@ export interface NodeStatus {
   behind?: bigint | undefined;
   clockAheadMs?: bigint | undefined;
   maintenanceLeftMs: bigint;
+  featureLevel: number;
 }
 
 export interface NodeLoad {
@@ -99,6 +101,8 @@ export interface NodeLoad {
   diskCapacityBytes: bigint;
   diskFull: boolean;
   diskStalled: boolean;
+  stallCause: string;
+  startedBy: string;
   largestPartition: number;
   largestPartitionKeys: bigint;
   awaitedSnapshots: number;
@@ -379,6 +383,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     allowsParts: false,
     standbys: [],
     stalledPartitions: 0,
+    awaitsAdmission: false,
   };
 }
 
@@ -467,6 +472,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.stalledPartitions !== 0) {
       writer.uint32(176).uint32(message.stalledPartitions);
+    }
+    if (message.awaitsAdmission !== false) {
+      writer.uint32(184).bool(message.awaitsAdmission);
     }
     return writer;
   },
@@ -666,6 +674,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             }
 
             message.stalledPartitions = reader.uint32();
+            continue;
+          }
+          case 23: {
+            if (tag !== 184) {
+              break;
+            }
+
+            message.awaitsAdmission = reader.bool();
             continue;
           }
         }
@@ -938,6 +954,7 @@ function createBaseNodeStatus(): NodeStatus {
     behind: undefined,
     clockAheadMs: undefined,
     maintenanceLeftMs: 0n,
+    featureLevel: 0,
   };
 }
 
@@ -996,6 +1013,9 @@ export const NodeStatus: MessageFns<NodeStatus> = {
         throw new globalThis.Error("value provided for field message.maintenanceLeftMs of type uint64 too large");
       }
       writer.uint32(112).uint64(message.maintenanceLeftMs);
+    }
+    if (message.featureLevel !== 0) {
+      writer.uint32(120).uint32(message.featureLevel);
     }
     return writer;
   },
@@ -1125,6 +1145,14 @@ export const NodeStatus: MessageFns<NodeStatus> = {
             message.maintenanceLeftMs = reader.uint64() as bigint;
             continue;
           }
+          case 15: {
+            if (tag !== 120) {
+              break;
+            }
+
+            message.featureLevel = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1148,6 +1176,8 @@ function createBaseNodeLoad(): NodeLoad {
     diskCapacityBytes: 0n,
     diskFull: false,
     diskStalled: false,
+    stallCause: "",
+    startedBy: "",
     largestPartition: 0,
     largestPartitionKeys: 0n,
     awaitedSnapshots: 0,
@@ -1211,6 +1241,12 @@ export const NodeLoad: MessageFns<NodeLoad> = {
     }
     if (message.diskStalled !== false) {
       writer.uint32(80).bool(message.diskStalled);
+    }
+    if (message.stallCause !== "") {
+      writer.uint32(258).string(message.stallCause);
+    }
+    if (message.startedBy !== "") {
+      writer.uint32(266).string(message.startedBy);
     }
     if (message.largestPartition !== 0) {
       writer.uint32(88).uint32(message.largestPartition);
@@ -1376,6 +1412,22 @@ export const NodeLoad: MessageFns<NodeLoad> = {
             }
 
             message.diskStalled = reader.bool();
+            continue;
+          }
+          case 32: {
+            if (tag !== 258) {
+              break;
+            }
+
+            message.stallCause = reader.string();
+            continue;
+          }
+          case 33: {
+            if (tag !== 266) {
+              break;
+            }
+
+            message.startedBy = reader.string();
             continue;
           }
           case 11: {
