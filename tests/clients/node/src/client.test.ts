@@ -2,22 +2,25 @@
 
 import assert from "node:assert/strict";
 import dns from "node:dns";
-import { getEventListeners } from "node:events";
+import { getEventListeners, once } from "node:events";
 import net from "node:net";
 import { join } from "node:path";
 import { type TestContext, after, before, describe, test } from "node:test";
 import { buildSync } from "esbuild";
 import * as kvd from "kvd-client";
+import { Budget } from "../../../../client/node/dist/budget.js";
+import { probe } from "../../../../client/node/dist/probe.js";
 import { RequestIds } from "../../../../client/node/dist/request-ids.js";
 import * as support from "./support.js";
 import { clientAt, collect, eventually, runScript, startRelay } from "./support.js";
 
 let node: support.DevNode;
 
-/** After `delay` each name resolves to 127.0.0.1, or fails with `error`. */
-function mockLookup(t: TestContext, delay: number, error: Error | null) {
+/** After `delay` each name resolves to `hosts`, or fails with `error`. */
+function mockLookup(t: TestContext, delay: number, error: Error | null, hosts = ["127.0.0.1"]) {
+  const found = hosts.map((address) => ({ address, family: 4 }));
   const lookup = (_name: string, _options: object, done: (...result: unknown[]) => void) =>
-    setTimeout(done, delay, error, [{ address: "127.0.0.1", family: 4 }]);
+    setTimeout(done, delay, error, found);
   return t.mock.method(dns, "lookup", lookup);
 }
 
@@ -41,6 +44,17 @@ test("writes that overtake a slow one do not make the cluster forget it", () => 
   });
   assert.ok(clients.filter((client) => client === slow.client).length < 1024);
   assert.equal(new Set(clients).size, 2);
+});
+
+test("gRPC, which cannot abort a dial, gets no address that has not accepted one", async (t) => {
+  const server = net.createServer();
+  t.after(() => server.close());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const { port } = server.address() as net.AddressInfo;
+  mockLookup(t, 0, null, ["127.0.0.1", "127.0.0.2"]);
+  const endpoint = { address: `both.invalid:${port}`, host: "both.invalid", port };
+  const target = await probe(endpoint, undefined, support.PATIENCE, new Budget(Infinity, []));
+  assert.equal(target, `ipv4:127.0.0.1:${port}`);
 });
 
 describe("a client", { timeout: 5 * support.PATIENCE }, () => {
