@@ -8,12 +8,12 @@ kvd_module(client EXCEPTIONS
           codec/walk_position.cc
           engine/attempts.cc engine/bases.cc engine/blocking_window.cc engine/caller.cc
           engine/attempt_trace.cc engine/cluster_guard.cc engine/hot_keys.cc engine/lock_queues.cc
-          engine/core.cc engine/pipeline_core.cc engine/pipeline_stream.cc
+          engine/core.cc engine/discovery.cc engine/pipeline_core.cc engine/pipeline_stream.cc
           engine/pipeline_streams.cc
           engine/retry.cc engine/routes.cc engine/watch_session.cc engine/watch_stream.cc
           engine/send_window.cc engine/write_ids.cc
-          net/connection.cc net/credentials.cc net/dial.cc net/failover.cc net/handshake.cc
-          net/seal.cc
+          net/connection.cc net/credentials.cc net/dial.cc net/endpoint_list.cc net/failover.cc
+          net/handshake.cc net/seal.cc
   DEPS kvd::common kvd::config kvd::machine absl::any_invocable
   PRIVATE fmt::fmt absl::flat_hash_map absl::strings absl::synchronization kvd_proto
           OpenSSL::Crypto OpenSSL::SSL)

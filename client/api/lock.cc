@@ -47,6 +47,7 @@ Result<std::optional<Lock>> Lock::Acquire(const Client& client, std::string_view
   Lease lease{.key = std::string(key),
               .value = fmt::format("{} {:016x}", options.holder, DrawClientNumber()),
               .ttl = options.ttl};
+  const auto learning = client.core_->KeepLearning();
   auto place = std::make_unique<LockQueues::Place>(client.core_->lock_queues(), lease.key);
   const auto taken = AcquireLease(client, options, *place, lease);
   if (!taken.ok()) return taken.error();

@@ -82,6 +82,7 @@ Result<bool> LockKeeper::Release() {
 }
 
 void LockKeeper::Run() {
+  const auto learning = core_->KeepLearning();
   std::optional<std::string> why;
   while (!why) {
     (void)AwaitLoss(lease_.renew_at() - TimeSinceBoot());

@@ -40,7 +40,7 @@ class Caller::Operation {
 
   Result<Answered> Run() {
     while (HasTime(retry_.LeastTime())) {
-      auto connected = caller_.failover_.Connect(passed_over_, ConnectDeadline());
+      auto connected = caller_.failover_->Connect(passed_over_, ConnectDeadline());
       if (connected.ok()) {
         if (auto result = Try(*connected)) return *std::move(result);
       } else if (!attempts_.OnUnreachable(connected.error(), caller_.has_connected_) ||
@@ -79,7 +79,7 @@ class Caller::Operation {
       const grpc::Status status = Ping(*at, ping);
       if (!status.ok()) return OnError(at, Translate(status, {.endpoint = at->name}));
       if (const auto refusal = caller_.guard_.Check(*at, ping, deadline_)) {
-        caller_.failover_.Forget(at);
+        caller_.failover_->Forget(at);
         attempts_.OnNotAdmitted(*refusal, at->endpoint);
         return std::nullopt;
       }
@@ -91,13 +91,13 @@ class Caller::Operation {
 
   std::optional<Result<Answered>> SendInWindow(const std::shared_ptr<Connection>& at) {
     const uint64_t generation = caller_.guard_.generation();
-    window_tag_ = caller_.windows_[at->endpoint].Enter({.bytes = plan_.write_bytes,
-                                                        .deadline = deadline_,
-                                                        .is_unanswered = retry_.is_unanswered()},
-                                                       plan_.stop);
+    window_tag_ = caller_.WindowOf(*at).Enter({.bytes = plan_.write_bytes,
+                                               .deadline = deadline_,
+                                               .is_unanswered = retry_.is_unanswered()},
+                                              plan_.stop);
     const bool is_late = !window_tag_ || SteadyClock::now() + retry_.LeastTime() >= deadline_;
     // During the wait the node may have failed, or the client may have changed its cluster.
-    if (!is_late && caller_.failover_.IsOpen(at) && caller_.guard_.generation() == generation)
+    if (!is_late && caller_.failover_->IsOpen(at) && caller_.guard_.generation() == generation)
       return SendTo(at);
     LeaveWindow(*at, SendWindow::Feedback::kNone);
     if (!is_late) return std::nullopt;
@@ -107,7 +107,7 @@ class Caller::Operation {
 
   void LeaveWindow(const Connection& at, SendWindow::Feedback feedback) {
     if (!window_tag_) return;
-    caller_.windows_[at.endpoint].Leave(*window_tag_, feedback);
+    caller_.WindowOf(at).Leave(*window_tag_, feedback);
     window_tag_.reset();
   }
 
@@ -173,7 +173,7 @@ class Caller::Operation {
     const Retry::Step step = attempts_.OnError(error, at->endpoint, SteadyClock::now());
     const bool stops = step == Retry::Step::kStop || plan_.stop.stop_requested();
     // A connection that broke or is silent is not used again while there is another.
-    if (!stops && !error.reason && !WasShed(error)) caller_.failover_.Forget(at);
+    if (!stops && !error.reason && !WasShed(error)) caller_.failover_->Forget(at);
     LeaveWindow(*at, SendWindow::FeedbackOf(error));
     Trace(*at, error);
     const bool pauses = step == Retry::Step::kHere || WasShed(error);
@@ -191,9 +191,10 @@ class Caller::Operation {
   // all the time that the operation has left.
   [[nodiscard]] Deadline TryDeadline(const Connection& at) const {
     const Duration limit =
-        caller_.answer_time_.Extend(retry_.TryTimeout(), caller_.windows_[at.endpoint].delay());
-    const bool last = passed_over_.size() + 1 >= caller_.failover_.size();
-    if (limit == Duration::zero() || (!plan_.persistent && last)) return deadline_;
+        caller_.answer_time_.Extend(retry_.TryTimeout(), caller_.WindowOf(at).delay());
+    const bool last =
+        !plan_.persistent && caller_.failover_->endpoints().Except(passed_over_).size() <= 1;
+    if (limit == Duration::zero() || last) return deadline_;
     return std::min(deadline_, SteadyClock::now() + limit);
   }
 
@@ -225,12 +226,17 @@ Caller::Caller(Options options, ClusterGuard& guard)
     : timeout_(options.timeout),
       try_timeout_(options.try_timeout),
       guard_(guard),
-      failover_(std::move(options.endpoints), std::move(options.credentials)),
-      windows_(failover_.size()),
-      has_connected_(failover_.has_learned()) {}
+      failover_(
+          std::make_shared<Failover>(std::move(options.endpoints), std::move(options.credentials))),
+      has_connected_(failover_->endpoints().has_learned()) {}
 
 Result<Caller::Answered> Caller::Run(const Plan& plan, const Send& send) {
   return Operation(*this, plan, send).Run();
+}
+
+BlockingWindow& Caller::WindowOf(const Connection& at) {
+  const std::lock_guard lock(windows_mu_);
+  return windows_[at.endpoint];
 }
 
 void Caller::LearnIssued(const v1::PingResponse& response) {

@@ -1,18 +1,19 @@
 // Sends a request as unary gRPC calls on the calling thread, and retries it by the rules of the
-// class Attempts. It contacts only the configured endpoints, so a short-lived client needs neither
-// a background thread nor the ring (the map of partitions to nodes).
+// class Attempts. It does not look for other nodes than those of its EndpointList, so a short-lived
+// client needs neither a background thread nor the ring (the map of partitions to nodes).
 //
 // Threading: thread-safe. Run() blocks, and holds no lock while it waits for a node.
 #pragma once
 
 #include <atomic>
 #include <functional>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <stop_token>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "client/engine/attempt_trace.h"
 #include "client/engine/attempts.h"
@@ -33,7 +34,7 @@ namespace kvd::client {
 class Caller {
  public:
   struct Options {
-    std::vector<Endpoint> endpoints;
+    std::shared_ptr<const EndpointList> endpoints;
     std::shared_ptr<Credentials> credentials;
     Duration timeout{};
     Duration try_timeout{};
@@ -74,10 +75,12 @@ class Caller {
   void Learn(const Ring& ring) { names_.bases.Learn(ring); }
 
   [[nodiscard]] bool has_connected() const { return has_connected_; }
+  [[nodiscard]] const std::shared_ptr<Failover>& failover() const { return failover_; }
 
  private:
   class Operation;
 
+  [[nodiscard]] BlockingWindow& WindowOf(const Connection& at);
   void LearnIssued(const v1::PingResponse& response);
 
   // Fetches the ring from `at` to learn the partitions' log indexes. Returns true on success.
@@ -87,9 +90,10 @@ class Caller {
   const Duration try_timeout_;
   AnswerTime answer_time_;
   ClusterGuard& guard_;
-  Failover failover_;
-  std::vector<BlockingWindow> windows_;  // By endpoint.
-  std::atomic<bool> has_connected_;      // To a node that the guard has admitted.
+  const std::shared_ptr<Failover> failover_;
+  std::mutex windows_mu_;
+  std::map<size_t, BlockingWindow> windows_;  // By endpoint.
+  std::atomic<bool> has_connected_;           // To a node that the guard has admitted.
   WriteNames names_;
 };
 

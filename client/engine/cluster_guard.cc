@@ -8,6 +8,7 @@
 #include <iterator>
 #include <utility>
 
+#include "client/net/failover.h"
 #include "client/net/grpc_time.h"
 #include "config/units.h"
 
@@ -93,7 +94,7 @@ Result<uint64_t> ClusterGuard::Admit(const Endpoint& endpoint, const v1::PingRes
 
 std::optional<Error> ClusterGuard::Check(const Connection& at, const v1::PingResponse& ping,
                                          Deadline until) {
-  const Endpoint& endpoint = access_.endpoints.at(at.endpoint);
+  const Endpoint endpoint{.name = at.name, .at = {}, .is_learned = at.is_learned};
   if (ping.cluster_id().empty() && !is_pinned_ && !endpoint.is_learned) return std::nullopt;
   const Result<uint64_t> admitted = Admit(endpoint, ping, until);
   if (!admitted.ok()) return admitted.error();
@@ -119,7 +120,7 @@ std::shared_future<void> ClusterGuard::Consider(const Endpoint& endpoint, const 
 void ClusterGuard::Survey(const std::string& except, const Uuid& old_id, const Cluster& found) {
   std::vector<Endpoint> others = given_;
   std::erase_if(others, [&](const Endpoint& endpoint) { return endpoint.name == except; });
-  Failover endpoints(std::move(others), access_.credentials);
+  Failover endpoints(std::make_shared<EndpointList>(others), access_.credentials);
   if (AnyLeadsTo(old_id, endpoints, std::chrono::steady_clock::now() + kSurveyLimit)) return;
   const absl::MutexLock lock(&mu_);
   MoveTo(found);

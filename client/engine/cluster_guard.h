@@ -24,6 +24,7 @@
 #include "absl/synchronization/mutex.h"
 #include "client/client.h"
 #include "client/net/access.h"
+#include "client/net/connection.h"
 #include "client/result.h"
 
 namespace kvd::client {
@@ -39,6 +40,12 @@ class ClusterGuard {
   // that Admit() returned for it. It is 0 as long as a lone endpoint has nothing to be compared
   // with, so that a short-lived client saves the round trip.
   [[nodiscard]] uint64_t generation() const { return generation_; }
+
+  // Ends that saving, because learned addresses will be compared with the lone endpoint.
+  void CheckLoneEndpoint() {
+    uint64_t unchecked = 0;
+    generation_.compare_exchange_strong(unchecked, 1);
+  }
 
   // Judges the node that answered `ping` at `endpoint`. Waits for the other endpoints until `until`
   // at most. Fails with NODE_JOINING or WRONG_CLUSTER, and for a learned address with kUnreachable.

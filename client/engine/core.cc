@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
 #include "client/codec/own_errors.h"
 #include "client/codec/translate.h"
 #include "common/standby.h"
@@ -29,17 +27,6 @@ Result<std::vector<Endpoint>> ParseEndpoints(const Options& options) {
   }
   if (endpoints.empty()) return BadRequest("no endpoint given");
   return endpoints;
-}
-
-Access WithLearned(Access access, const std::optional<LearnedNodes>& learned) {
-  if (!learned) return access;
-  for (const std::string& address : learned->addresses) {
-    const auto at = config::HostPort::Parse(address);
-    const auto is_it = [&](const Endpoint& each) { return each.at.ToString() == at->ToString(); };
-    if (!at.ok() || !access.Permits(*at) || std::ranges::any_of(access.endpoints, is_it)) continue;
-    access.endpoints.push_back({.name = address, .at = *at, .is_learned = true});
-  }
-  return access;
 }
 
 grpc::Status CallUnary(v1::KV::Stub& kv, grpc::ClientContext* context, const Op::Request& in,
@@ -71,9 +58,10 @@ Result<std::shared_ptr<Core>> Core::Open(const Options& options, const PipelineO
 Core::Core(Access access, const Options& options, const PipelineOptions& pipeline)
     : options_(options),
       settings_{options.timeout, options.try_timeout, pipeline.max_underway},
-      access_(WithLearned(std::move(access), options.learned)),
+      access_(options.learned ? access.WithLearned(options.learned->addresses) : std::move(access)),
       guard_(std::make_shared<ClusterGuard>(access_, options)),
-      caller_({access_.endpoints, access_.credentials, options.timeout, options.try_timeout},
+      discovery_(std::make_shared<Discovery>(access_, guard_)),
+      caller_({discovery_->endpoints(), access_.credentials, options.timeout, options.try_timeout},
               *guard_) {}
 
 std::shared_ptr<Core> Core::With(const std::optional<Uuid>& cluster_id,
@@ -92,10 +80,10 @@ std::shared_ptr<Failover> Core::EndpointsForWatch() {
   constexpr int64_t kWatchesPerConnection = 1000;
   const std::lock_guard lock(watches_mu_);
   for (const auto& endpoints : of_watches_) {
-    if (endpoints.use_count() <= kWatchesPerConnection) return endpoints;
+    if (endpoints.use_count() <= kWatchesPerConnection) return discovery_->KeepLearning(endpoints);
   }
-  return of_watches_.emplace_back(
-      std::make_shared<Failover>(access_.endpoints, access_.credentials));
+  of_watches_.push_back(std::make_shared<Failover>(discovery_->endpoints(), access_.credentials));
+  return discovery_->KeepLearning(of_watches_.back());
 }
 
 Result<Caller::Answered> Core::Send(const Op& op, v1::PipelineResponse::Answer& message,

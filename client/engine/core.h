@@ -19,6 +19,7 @@
 #include "client/codec/op.h"
 #include "client/engine/caller.h"
 #include "client/engine/cluster_guard.h"
+#include "client/engine/discovery.h"
 #include "client/engine/hot_keys.h"
 #include "client/engine/lock_queues.h"
 #include "client/engine/pipeline_core.h"
@@ -110,7 +111,12 @@ class Core {
   [[nodiscard]] LockQueues& lock_queues() { return lock_queues_; }
   void Learn(const Ring& ring) { caller_.Learn(ring); }
 
-  // The connections for one more watch, which keeps the result for as long as it lasts.
+  // The client learns the members of its cluster for as long as the result lives.
+  [[nodiscard]] std::shared_ptr<void> KeepLearning() {
+    return discovery_->KeepLearning(caller_.failover());
+  }
+
+  // Likewise, with the connections for one more watch.
   [[nodiscard]] std::shared_ptr<Failover> EndpointsForWatch();
   [[nodiscard]] const std::shared_ptr<ClusterGuard>& guard() const { return guard_; }
 
@@ -133,6 +139,7 @@ class Core {
   const PipelineCore::Settings settings_;
   const Access access_;
   const std::shared_ptr<ClusterGuard> guard_;  // A Watcher may outlive its client.
+  const std::shared_ptr<Discovery> discovery_;
   Caller caller_;
   HotKeys hot_keys_;
   LockQueues lock_queues_;

@@ -148,7 +148,7 @@ std::optional<Error> WatchSession::OnFailure(Error error) {
     if (!error.reason) endpoints_->Forget(stream_->connection());
   }
   // The pause is drawn, so that the watchers of a node that has failed do not all return at once.
-  if (!stream_ || passed_over_.size() == endpoints_->size()) {
+  if (!stream_ || endpoints_->endpoints().Except(passed_over_).empty()) {
     passed_over_.clear();
     pause_ = std::clamp(2 * pause_, kFirstWatchPause, kLongestWatchPause);
     call_at_ = now + pause_ / 100 * static_cast<int64_t>(random_.Between(50, 100));

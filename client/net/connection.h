@@ -22,8 +22,9 @@
 namespace kvd::client {
 
 struct Connection {
-  size_t endpoint = 0;  // The index in Options::endpoints.
-  std::string name;     // The endpoint as written in the options.
+  size_t endpoint = 0;      // The index in the EndpointList.
+  std::string name;         // The endpoint as written in the options.
+  bool is_learned = false;  // As in Endpoint.
   std::shared_ptr<grpc::Channel> channel;
   std::unique_ptr<v1::KV::Stub> kv;
   std::unique_ptr<v1::Cluster::Stub> cluster;

@@ -27,7 +27,8 @@ void Erase(std::vector<DialCandidate>& candidates, size_t endpoint) {
 
 }  // namespace
 
-Failover::Failover(std::vector<Endpoint> endpoints, std::shared_ptr<Credentials> credentials)
+Failover::Failover(std::shared_ptr<const EndpointList> endpoints,
+                   std::shared_ptr<Credentials> credentials)
     : endpoints_(std::move(endpoints)), credentials_(std::move(credentials)) {}
 
 Result<std::shared_ptr<Connection>> Failover::Connect(const std::set<size_t>& passed_over,
@@ -61,6 +62,7 @@ Result<std::shared_ptr<Connection>> Failover::Connect(const std::set<size_t>& pa
   }
   left_alone_until_.erase(found.connection->endpoint);
   open_.insert(open_.begin(), found.connection);
+  has_connected_ = true;
   return found.connection;
 }
 
@@ -89,13 +91,12 @@ std::vector<DialCandidate> Failover::CandidatesLocked(const std::set<size_t>& pa
   std::vector<DialCandidate> candidates;
   // A slow tunnel is not waited for again before each learned address that leads elsewhere.
   std::vector<DialCandidate> last;
-  for (size_t i = 0; i < endpoints_.size(); ++i) {
-    if (passed_over.contains(i)) continue;
-    const auto left_alone = left_alone_until_.find(i);
+  for (const DialCandidate& each : endpoints_->Except(passed_over)) {
+    const auto left_alone = left_alone_until_.find(each.endpoint);
     const bool leave_alone =
         left_alone != left_alone_until_.end() && SteadyClock::now() < left_alone->second;
     if (leave_alone && !open_.empty()) continue;
-    (leave_alone && has_learned() ? last : candidates).push_back({i, endpoints_[i].at});
+    (leave_alone && endpoints_->has_learned() ? last : candidates).push_back(each);
   }
   candidates.insert(candidates.end(), last.begin(), last.end());
   return candidates;
@@ -133,7 +134,8 @@ Failover::Found Failover::Search(std::vector<DialCandidate> candidates, bool is_
       const Duration timeout = (is_spare ? kSpareHandshakeLimit : kHandshakeLimit) +
                                kRoundTripsOfHandshake * dialled.connected->took;
       const Deadline end = SteadyClock::now() + (alone ? kLearnedHandshakeLimit : timeout);
-      const Deadline limit = alone && !has_learned() ? deadline : std::min(deadline, end);
+      const Deadline limit =
+          alone && !endpoints_->has_learned() ? deadline : std::min(deadline, end);
       OpenedChannel opened = Open(*dialled.connected, limit);
       if (opened.channel != nullptr) {
         return {MakeConnection(endpoint, std::move(opened.channel)), std::move(failures)};
@@ -141,8 +143,8 @@ Failover::Found Failover::Search(std::vector<DialCandidate> candidates, bool is_
       not_authenticated |= opened.not_authenticated;
       failures[endpoint] = opened.timed_out ? opened.why : WhyClosed(endpoint, opened.why, limit);
       if (opened.timed_out && limit < deadline && !is_spare && !alone &&
-          !endpoints_[endpoint].is_learned)
-        slow.push_back({endpoint, endpoints_[endpoint].at});
+          !endpoints_->at(endpoint).is_learned)
+        slow.push_back({endpoint, endpoints_->at(endpoint).at});
       Erase(candidates, endpoint);
     }
     if (!candidates.empty() || slow.empty() || SteadyClock::now() >= dial_until) continue;
@@ -153,7 +155,9 @@ Failover::Found Failover::Search(std::vector<DialCandidate> candidates, bool is_
 }
 
 DialOutcome Failover::Dial(const std::vector<DialCandidate>& candidates, Deadline deadline) const {
-  const auto is_learned = [&](const DialCandidate& c) { return endpoints_[c.endpoint].is_learned; };
+  const auto is_learned = [&](const DialCandidate& c) {
+    return endpoints_->at(c.endpoint).is_learned;
+  };
   if (std::ranges::none_of(candidates, is_learned))
     return DialFirst(candidates, deadline, resolver_);
   const Duration limit = kLearnedDialLimit + kHeadStart * static_cast<int64_t>(candidates.size());
@@ -164,13 +168,13 @@ DialOutcome Failover::Dial(const std::vector<DialCandidate>& candidates, Deadlin
 // like one that requires TLS, so this dials again. Returns the error of that attempt, or `why` if
 // the node still accepts connections.
 std::string Failover::WhyClosed(size_t endpoint, std::string why, Deadline deadline) const {
-  DialOutcome again = DialFirst({{endpoint, endpoints_[endpoint].at}}, deadline, resolver_);
+  DialOutcome again = DialFirst({{endpoint, endpoints_->at(endpoint).at}}, deadline, resolver_);
   return again.connected ? std::move(why) : std::move(again.failures[endpoint]);
 }
 
 OpenedChannel Failover::Open(const DialOutcome::Connected& at, Deadline deadline) const {
   return OpenChannel({.target = at.target,
-                      .authority = endpoints_[at.endpoint].at.ToString(),
+                      .authority = endpoints_->at(at.endpoint).at.ToString(),
                       .credentials = credentials_},
                      kRedialAfter + kRoundTripsOfHandshake * at.took, deadline);
 }
@@ -179,7 +183,8 @@ std::shared_ptr<Connection> Failover::MakeConnection(size_t endpoint,
                                                      std::shared_ptr<grpc::Channel> channel) const {
   auto connection = std::make_shared<Connection>();
   connection->endpoint = endpoint;
-  connection->name = endpoints_[endpoint].name;
+  connection->name = endpoints_->at(endpoint).name;
+  connection->is_learned = endpoints_->at(endpoint).is_learned;
   connection->kv = v1::KV::NewStub(channel);
   connection->cluster = v1::Cluster::NewStub(channel);
   connection->admin = v1::Admin::NewStub(channel);
@@ -190,7 +195,7 @@ std::shared_ptr<Connection> Failover::MakeConnection(size_t endpoint,
 std::string Failover::Listed(const Failures& failures) const {
   std::string whys;
   for (const auto& [endpoint, why] : failures) {
-    whys += fmt::format("{}{} {}", whys.empty() ? "" : ", ", endpoints_[endpoint].name, why);
+    whys += fmt::format("{}{} {}", whys.empty() ? "" : ", ", endpoints_->at(endpoint).name, why);
   }
   return whys;
 }

@@ -5,6 +5,7 @@
 // need a new connection wait for its result.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <memory>
 #include <optional>
@@ -16,16 +17,10 @@
 #include "absl/synchronization/mutex.h"
 #include "client/net/connection.h"
 #include "client/net/dial.h"
+#include "client/net/endpoint_list.h"
 #include "client/result.h"
-#include "config/host_port.h"
 
 namespace kvd::client {
-
-struct Endpoint {
-  std::string name;  // The endpoint as written in Options::endpoints.
-  config::HostPort at;
-  bool is_learned = false;  // The cluster has told this address, not the user.
-};
 
 class Failover {
  public:
@@ -43,8 +38,7 @@ class Failover {
   static constexpr Duration kLearnedDialLimit = std::chrono::seconds(1);
   static constexpr Duration kLearnedHandshakeLimit = std::chrono::seconds(3);
 
-  // REQUIRES: learned endpoints come last.
-  Failover(std::vector<Endpoint> endpoints, std::shared_ptr<Credentials> credentials);
+  Failover(std::shared_ptr<const EndpointList> endpoints, std::shared_ptr<Credentials> credentials);
 
   // Returns an open connection to an endpoint outside `passed_over`, and makes it the current one.
   // Prefers the current connection, then any open one, then a new one. Fails with kUnreachable,
@@ -59,10 +53,8 @@ class Failover {
   [[nodiscard]] bool IsOpen(const std::shared_ptr<Connection>& connection) const
       ABSL_LOCKS_EXCLUDED(mu_);
 
-  [[nodiscard]] size_t size() const { return endpoints_.size(); }
-  [[nodiscard]] bool has_learned() const {
-    return !endpoints_.empty() && endpoints_.back().is_learned;
-  }
+  [[nodiscard]] const EndpointList& endpoints() const { return *endpoints_; }
+  [[nodiscard]] bool has_connected() const { return has_connected_; }
 
  private:
   using Failures = std::map<size_t, std::string>;
@@ -88,9 +80,10 @@ class Failover {
   [[nodiscard]] std::string Listed(const Failures& failures) const;
   [[nodiscard]] bool IsQuietLocked() const ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !connecting_; }
 
-  const std::vector<Endpoint> endpoints_;
+  const std::shared_ptr<const EndpointList> endpoints_;
   const std::shared_ptr<Credentials> credentials_;
   mutable Resolver resolver_;  // Only the thread that is in Search() uses it.
+  std::atomic<bool> has_connected_ = false;
 
   mutable absl::Mutex mu_;
   bool connecting_ ABSL_GUARDED_BY(mu_) = false;  // A thread is in Search().

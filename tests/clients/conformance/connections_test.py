@@ -14,7 +14,7 @@ from stage import TIMEOUT_MS, Player, Stage, at_most, scenario
 
 
 def count(me: Player) -> int:
-    """In C++ this uses a Pipeline, because a Client does not learn other nodes."""
+    """In C++ this uses a Pipeline, because a Client learns nodes only for watches and locks."""
     if me.name == "cpp":
         return int(me.ok("increments", key="n", times=1)["sums"][0])
     return int(me.ok("increment", key="n", by=1)["sum"])
