@@ -75,8 +75,12 @@ func (g *clusterGuard) admit(c *connection, pong *pb.PingResponse) error {
 	default:
 		return g.reject(c, id, pong.Cluster)
 	}
-	g.admitted[c], g.haveLedToIt[c.address] = true, true
+	g.haveLedToIt[c.address] = true
 	delete(g.leadElsewhere, c.address)
+	if g.admitted[c] {
+		return nil
+	}
+	g.admitted[c] = true
 	context.AfterFunc(c.life, func() {
 		g.mu.Lock()
 		defer g.mu.Unlock()

@@ -87,8 +87,13 @@ func (c *connection) connect(nodes *nodes) {
 		nodes.failure.Store(&err)
 		return
 	}
-	ring, err := c.ring(c.life)
-	if err == nil && len(c.pong.ClusterId) == 0 { // The node may have refused the Ping.
+	c.learnMembers(c.life, nodes)
+}
+
+func (c *connection) learnMembers(ctx context.Context, nodes *nodes) {
+	ring, err := c.ring(ctx)
+	// The node may have refused the Ping, or been in no cluster yet.
+	if err == nil && len(c.pong.ClusterId) == 0 {
 		err = nodes.guard.admit(c, &pb.PingResponse{ClusterId: ring.ClusterId})
 	}
 	if err == nil {

@@ -159,6 +159,7 @@ func (l *Lock) timeLeftLocked() time.Duration {
 func (l *Lock) keep(ctx context.Context) {
 	l.life, l.end = context.WithCancelCause(context.WithoutCancel(ctx))
 	go func() {
+		defer l.client.calls.keepLearning()()
 		for left := l.timeLeft(); left > 0; left = l.timeLeft() {
 			l.client.sleep(l.life, min(left, longestNap))
 			if at := l.client.calls.current.Load(); at != nil && l.life.Err() == nil {

@@ -125,6 +125,7 @@ func (l *Lock) awaitAbsence(ctx context.Context, q *lockQueue) error {
 }
 
 func (l *Lock) poll(ctx context.Context) error {
+	defer l.client.calls.keepLearning()()
 	for {
 		l.client.sleep(ctx, jitter(pollPause))
 		switch holder, err := l.client.Get(ctx, l.key); {

@@ -38,6 +38,10 @@ type nodes struct {
 	reached      atomic.Bool            // A node has answered before.
 	failure      atomic.Pointer[error]  // Why the last connection could not be opened.
 	warning      sync.Once
+
+	mu      sync.Mutex
+	cluster string // The id and the epoch of the ring that was learned last.
+	epoch   uint64
 }
 
 func newNodes(options Options) (n *nodes, err error) {
@@ -71,7 +75,14 @@ func (n *nodes) clusterAt(address string) string {
 	return formatUUID(c.pong.ClusterId)
 }
 
+// learn takes the members from a ring, unless it is older than the last one.
 func (n *nodes) learn(ring *pb.GetRingResponse) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if string(ring.ClusterId) == n.cluster && ring.Epoch < n.epoch {
+		return
+	}
+	n.cluster, n.epoch = string(ring.ClusterId), ring.Epoch
 	all := slices.Clone(n.endpoints)
 	for _, member := range ring.Nodes {
 		isNew := !slices.Contains(all, node{address: member.Address})
@@ -109,6 +120,8 @@ type pool struct {
 
 	mu          sync.Mutex
 	connections map[node]*connection
+	learners    int  // The watches and locks that need to know the members.
+	isLearning  bool // A goroutine asks for them.
 }
 
 func newPool(life context.Context, nodes *nodes) *pool {

@@ -30,6 +30,8 @@ type watcher struct {
 	request  *pb.WatchRequest
 	onOutage func(error)
 
+	stopLearning func()
+
 	at       *connection // Nil between streams.
 	stream   grpc.ClientStream
 	hangUp   context.CancelFunc
@@ -53,11 +55,13 @@ func newWatcher(c *Client, request *pb.WatchRequest, onOutage func(error)) *watc
 		w.pool = newPool(c.life, c.nodes)
 	}
 	c.watches[w.pool]++
+	w.stopLearning = w.pool.keepLearning()
 	return w
 }
 
 func (w *watcher) close() {
 	w.endStream()
+	w.stopLearning()
 	w.client.mu.Lock()
 	defer w.client.mu.Unlock()
 	w.client.watches[w.pool]--

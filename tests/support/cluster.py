@@ -52,9 +52,10 @@ class Cluster:
     """Its processes end with the check: with end(), or when one is told to before."""
 
     def __init__(self, folder: Path, nodes: tuple[str, ...], name: str, partitions: int,
-                 first_index: int = 0, settings: str = "") -> None:
+                 first_index: int = 0, settings: str = "", drain_delay: str = "0s") -> None:
         self.nodes = nodes
         self._folder = folder
+        self._drain_delay = drain_delay
         self._file = folder / "cluster.yaml"
         self._ports = {node: [self._reserve_port() for _ in range(3)] for node in nodes}
         self._running: dict[str, subprocess.Popen] = {}
@@ -75,7 +76,7 @@ class Cluster:
             lines.append(f'  - {{ name: {node}, address: "{address or client.address}"{listen}, '
                          f'peer_address: "{peer.address}", http_listen: "{http.address}" }}')
         lines.append(f"defaults: {{ data_dir: '{self._folder}/${{node}}' }}")
-        lines.append("timeouts: { drain_delay: 0s }")
+        lines.append(f"timeouts: {{ drain_delay: {self._drain_delay} }}")
         self._file.write_text("\n".join(lines) + "\n", encoding="utf-8")
 
     def endpoints(self, *nodes: str) -> str:

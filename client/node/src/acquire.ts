@@ -63,11 +63,14 @@ export class Acquisition {
   }
 
   async run(): Promise<Lock> {
+    const stopLearning = this.engine.nodes.keepLearning();
     try {
       return await this.#queue.inTurn(this.#wait, () => this.#run());
     } catch (error) {
       if (this.#mayLinger) this.#deleteKey().catch(() => undefined); // Then the key expires.
       throw error;
+    } finally {
+      stopLearning();
     }
   }
 

@@ -49,7 +49,7 @@ export class Engine {
     const guard = new ClusterGuard(settings, this.#closing.signal, () => {
       for (const { nodes } of [this, ...this.#watchPools]) nodes.retireOtherClusters();
     });
-    this.nodes = new Nodes(settings, this.#closing.signal, guard);
+    this.nodes = this.#newPool(guard);
   }
 
   get isClosed(): boolean {
@@ -91,13 +91,10 @@ export class Engine {
   watchPool(): { nodes: Nodes; watches: number } {
     let pool = this.#watchPools.find(({ watches }) => watches < WATCHES_PER_CONNECTION);
     if (!pool) {
-      pool = {
-        nodes: new Nodes(this.settings, this.#closing.signal, this.nodes.guard),
-        watches: 0,
-      };
+      pool = { nodes: this.#newPool(this.nodes.guard), watches: 0 };
+      pool.nodes.learn(this.nodes.ring);
       this.#watchPools.push(pool);
     }
-    pool.nodes.learn(this.nodes.ring);
     pool.watches++;
     return pool;
   }
@@ -106,6 +103,13 @@ export class Engine {
     this.#closing.abort(new ClosedError("the client is closed; make a new one"));
     this.nodes.close();
     for (const { nodes } of this.#watchPools) nodes.close();
+  }
+
+  /** All pools share what one of them learns. */
+  #newPool(guard: ClusterGuard): Nodes {
+    return new Nodes(this.settings, this.#closing.signal, guard, (ring) => {
+      for (const { nodes } of [this, ...this.#watchPools]) nodes.learn(ring);
+    });
   }
 
   /** Takes the next step towards an answer: connects, fetches a base, or sends. */
@@ -187,8 +191,7 @@ export class Engine {
   async #greet(connection: Connection, limit: number): Promise<void> {
     try {
       await connection.greet(connection.pipeline.extend(limit));
-      if (this.nodes.guard.troubleWith(connection)) connection.retire();
-      else this.nodes.learn(connection.ring);
+      this.nodes.onGreeted(connection);
     } catch {
       connection.retire();
     }

@@ -76,6 +76,7 @@ export class Lock {
     this.#lease = lease;
     this.#onEnd = onEnd;
     this.token = lease.version;
+    this.#ended.signal.addEventListener("abort", engine.nodes.keepLearning());
     this.#keep().catch((error: unknown) => {
       this.#lose(messageOf(error));
     });

@@ -20,6 +20,7 @@ const SPARE_SEARCH_LIMIT = 400;
 const SPARE_REDIAL_AFTER = 500;
 const REDIAL_AFTER = 25;
 const PROBE_LIFETIME = 2000;
+const ASK_FOR_MEMBERS_EVERY = 2000;
 
 /** A node that rejects a client's certificate only hangs up, as one that stops does once. */
 const MOST_HANG_UPS = 5;
@@ -41,11 +42,15 @@ export class Nodes {
   readonly #places = new Map<string, Place>();
   #current: Connection | undefined;
   #ring: GetRingResponse | undefined;
+  /** The watches and locks that need to know the members. */
+  #learners = 0;
+  #isLearning = false;
 
   constructor(
     private readonly settings: Settings,
     private readonly closing: AbortSignal,
     readonly guard: ClusterGuard,
+    private readonly onRing: (ring: GetRingResponse | undefined) => void,
   ) {
     for (const endpoint of settings.endpoints) this.#places.set(endpoint.address, { endpoint });
   }
@@ -111,6 +116,7 @@ export class Nodes {
   /** Takes the members of `ring` as further endpoints, in place of the earlier members. */
   learn(ring: GetRingResponse | undefined): void {
     if (!ring || ring === this.#ring) return;
+    if (this.#ring?.clusterId.equals(ring.clusterId) && ring.epoch < this.#ring.epoch) return;
     this.#ring = ring;
     const members = ring.nodes.map((node) => node.address);
     for (const [address, place] of this.#places) {
@@ -128,6 +134,24 @@ export class Nodes {
     }
   }
 
+  /**
+   * Asks for the members until the returned function is called. proto/README.md has the rule, under
+   * "Endpoints". The pauses do not keep the process alive.
+   */
+  keepLearning(): () => void {
+    this.#learners++;
+    if (!this.#isLearning) this.#askLater();
+    return () => {
+      this.#learners--;
+    };
+  }
+
+  /** Takes the members from a connection that was greeted again, if it is still admitted. */
+  onGreeted(connection: Connection): void {
+    if (this.guard.troubleWith(connection)) connection.retire();
+    else this.onRing(connection.ring);
+  }
+
   retireOtherClusters(): void {
     for (const { connection } of this.#places.values()) {
       if (connection && !this.guard.isCurrent(connection)) connection.retire();
@@ -136,6 +160,30 @@ export class Nodes {
 
   close(): void {
     for (const { connection } of this.#places.values()) connection?.retire();
+  }
+
+  #askLater(): void {
+    this.#isLearning = true;
+    setTimeout(() => {
+      this.#isLearning = this.#learners > 0 && !this.closing.aborted;
+      if (this.#isLearning) void this.#askForMembers();
+    }, ASK_FOR_MEMBERS_EVERY).unref();
+  }
+
+  async #askForMembers(): Promise<void> {
+    try {
+      const budget = new Budget(ASK_FOR_MEMBERS_EVERY, [this.closing]);
+      const connection = await this.connect(new Set(), budget);
+      if (connection?.clusterId) {
+        this.onRing(await connection.getRing(ASK_FOR_MEMBERS_EVERY));
+      } else if (connection) {
+        await connection.greet(ASK_FOR_MEMBERS_EVERY); // The node may be in a cluster by now.
+        this.onGreeted(connection);
+      }
+    } catch {
+      // The calls on the connection judge it.
+    }
+    this.#askLater();
   }
 
   #isGiven(place: Place): boolean {
@@ -169,7 +217,7 @@ export class Nodes {
       place.connection = connection;
       place.failure = undefined;
       this.#current ??= connection;
-      this.learn(connection?.ring);
+      this.onRing(connection?.ring);
     }
   }
 }

@@ -111,9 +111,11 @@ export async function* watch(
   const { timeout } = engine.budget(options);
   const budget = engine.budget({ signal: options.signal, timeout: Infinity });
   const pool = engine.watchPool();
+  const stopLearning = pool.nodes.keepLearning();
   try {
     yield* new Session(pool.nodes, request, budget, timeout, options.onOutage).run();
   } finally {
+    stopLearning();
     pool.watches--;
   }
 }

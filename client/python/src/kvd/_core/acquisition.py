@@ -68,7 +68,8 @@ class Acquisition:
 
     async def _acquire_or_withdraw(self, is_free: bool) -> Lease | None:
         try:
-            return await self._acquire(is_free)
+            with self._caller.discovery.used_by(self):
+                return await self._acquire(is_free)
         except BaseException as error:
             # A put may have been applied, and its key would block others for a whole TTL.
             if isinstance(error, OutcomeUnknownError) or not isinstance(error, Error):

@@ -14,8 +14,10 @@ from ..v1 import kv_pb2 as pb
 from .arguments import Seconds, to_timeout
 from .callbacks import log, refuse_async, tell
 from .cluster_guard import ClusterGuard
+from .discovery import Discovery
 from .hot_keys import HotKeys
 from .lock_queues import LockQueues
+from .members import Members
 from .nodes import Connection, Nodes, NoGreetingError
 from .request_ids import RequestId, RequestIds
 from .retry import Retry
@@ -104,6 +106,7 @@ class Caller:
         self.closed = runtime.signal()
         self.guard = ClusterGuard(settings, runtime)
         self.hot_keys = HotKeys()
+        self._members = Members(settings)
         self._on_attempt = on_attempt
         self._has_warned = False
         self._answer_time = 0.5  # The shortest recent one, which tells how far away the nodes are.
@@ -114,7 +117,7 @@ class Caller:
         nodes, was_closed = self.nodes, self.closed.is_set
         self.closed = self.runtime.signal()
         self._begin()
-        self.nodes.learned, self.nodes.has_connected = nodes.learned, nodes.has_connected
+        self.nodes.has_connected = nodes.has_connected
         if was_closed:
             self.close()
 
@@ -168,8 +171,11 @@ class Caller:
         return response
 
     def _begin(self) -> None:
-        self.nodes = Nodes(self.settings, self.runtime, self.guard)
-        self.watch_nodes = Nodes(self.settings, self.runtime, self.guard, _WATCHES_PER_CONNECTION)
+        shared = self.settings, self.runtime, self.guard, self._members
+        self.nodes = Nodes(*shared)
+        self.watch_nodes = Nodes(*shared, _WATCHES_PER_CONNECTION)
+        self.discovery = Discovery(self.nodes, self.runtime, self.closed)
+        self.watch_discovery = Discovery(self.watch_nodes, self.runtime, self.closed)
         self.lock_queues = LockQueues()
         self._ids = RequestIds()
 

@@ -74,7 +74,8 @@ class Lease:
 
     async def keep(self, on_lost: OnLost | None) -> None:
         try:
-            with contextlib.suppress(ValueError):  # The client is closed.
+            # ValueError: the client is closed.
+            with self._caller.discovery.used_by(self), contextlib.suppress(ValueError):
                 while not await self.wait_lost(self._sent_at + self._ttl / 3 - now()):
                     await self._renew()
         except asyncio.CancelledError:

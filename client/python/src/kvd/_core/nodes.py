@@ -15,6 +15,7 @@ from google.protobuf.message import DecodeError
 from ..errors import RefusedError
 from ..v1 import cluster_pb2
 from .cluster_guard import ClusterGuard, ping
+from .members import Members
 from .pipeline import Pipeline
 from .routes import Routes
 from .runtime import CallError, DisconnectedError, Link, Runtime, Signal, now
@@ -80,15 +81,15 @@ class Nodes:
         settings: Settings,
         runtime: Runtime,
         guard: ClusterGuard,
+        members: Members,
         most_users: float = math.inf,
     ) -> None:
         self.has_connected = False
-        self.learned: tuple[bytes, list[str]] = (b"", [])
-        """The id of the cluster, and the addresses of its nodes."""
         self.routes = Routes(cluster_pb2.GetRingResponse())
         self._settings = settings
         self._runtime = runtime
         self._guard = guard
+        self._members = members
         self._most_users = most_users
         self._mutex = runtime.mutex
         self._current = settings.endpoints[0]
@@ -169,6 +170,18 @@ class Nodes:
         if not connection.is_greeted:  # The caller that sent the Ping was cancelled.
             await self.greet(connection, seconds)
 
+    async def learn(self, link: Link, seconds: float) -> None:
+        """Asks for the ring. Raises only `DisconnectedError`."""
+        try:
+            answer = await link.call("/kvd.v1.Cluster/GetRing", b"", seconds)
+            ring = cluster_pb2.GetRingResponse.FromString(answer)
+        except DisconnectedError:
+            raise
+        except (CallError, DecodeError):
+            return  # The known addresses will do.
+        self._members.learn(ring)
+        self.routes, self._learned_at = Routes(ring), now()
+
     def close(self) -> None:
         with self._mutex:
             self._is_closed = True
@@ -197,7 +210,7 @@ class Nodes:
         if len(self._settings.endpoints) == 1 or not (owner := self.routes.owner_of(key)):
             return None
         for connection in self._open.copy().values():
-            if connection.node == (self.learned[0], owner):
+            if connection.node == (self.routes.cluster_id, owner):
                 return connection
         if now() >= self._look_at and not self._is_closed:
             self._look_at = now() + _LOOK_EVERY
@@ -227,7 +240,7 @@ class Nodes:
         if self._current in self._open and self._current not in passed_over:
             return self._current
         working = [address for address, each in self._open.items() if each.is_greeted]
-        others = [*self._settings.endpoints, *self.learned[1]]
+        others = [*self._settings.endpoints, *self._members.addresses()]
         others.sort(key=lambda address: self._failed_at.get(address, -math.inf))
         if working:
             others = [a for a in others if now() - self._failed_at.get(a, -math.inf) > _LEFT_ALONE]
@@ -265,7 +278,8 @@ class Nodes:
         connection.cluster_id = node.cluster_id
         is_ring_old = now() - self._learned_at > _RING_GOOD_FOR
         if not is_spare and (is_ring_old or not connection.is_greeted):
-            await self._learn(connection.link, began + seconds - now())
+            with contextlib.suppress(DisconnectedError):
+                await self.learn(connection.link, began + seconds - now())
         if node.base or node.feature_level < _LEVEL_OF_BASES:  # Otherwise it is still joining.
             connection.base, connection.base_at = node.base, began
         self._failed_at.pop(connection.address, None)
@@ -273,16 +287,3 @@ class Nodes:
         connection.node = (node.cluster_id, node.node) if is_endpoint else None
         connection.is_greeted = self.has_connected = True
         return None
-
-    async def _learn(self, link: Link, seconds: float) -> None:
-        try:
-            answer = await link.call("/kvd.v1.Cluster/GetRing", b"", seconds)
-            ring = cluster_pb2.GetRingResponse.FromString(answer)
-        except (CallError, DecodeError):
-            return  # The endpoints will do.
-        addresses = []
-        for node in ring.nodes:
-            with contextlib.suppress(ValueError):
-                addresses.append(self._settings.check(node.address))
-        self.learned, self._learned_at = (ring.cluster_id, addresses), now()
-        self.routes = Routes(ring)

@@ -8,6 +8,7 @@ from ..v1 import kv_pb2 as pb
 
 class Routes:
     def __init__(self, ring: cluster_pb2.GetRingResponse) -> None:
+        self.cluster_id = ring.cluster_id
         names = {position: node.name for position, node in enumerate(ring.nodes)}
         self._owners = [names.get(partition.owner, "") for partition in ring.partitions] or [""]
         self._has_tags = ring.key_tags

@@ -129,6 +129,7 @@ class Session:
             call = self._calls.pop()
         except IndexError:
             return
+        self._caller.watch_discovery.discard(call)
         call.stream.cancel()
         call.nodes.release(call.connection, is_broken=is_broken)
 
@@ -154,9 +155,7 @@ class Session:
             self._caller.warn_if_never_connected("a watch", self._cause)
 
     async def _connect(self, until: float) -> None:
-        nodes, others = self._caller.watch_nodes, self._caller.nodes
-        if not nodes.has_connected:
-            nodes.learned = others.learned
+        nodes = self._caller.watch_nodes
         connection = nodes.acquire(self._passed_over)
         if connection is None:
             return self._end_round()
@@ -175,7 +174,8 @@ class Session:
             refusal = why.refusal if isinstance(why, NoGreetingError) else None
             error = refusal or UnreachableError(f"no endpoint answered: {connection.address} {why}")
         else:
-            return self._calls.append(_Call(nodes, connection, stream))
+            self._calls.append(call := _Call(nodes, connection, stream))
+            return self._caller.watch_discovery.add(call)
         self._on_failure(error, connection.address, silence=0)
 
     async def _read(self, call: _Call, until: float) -> Update | None:

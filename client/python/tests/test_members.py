@@ -1,0 +1,39 @@
+"""A client asks for the members while it needs them, and no longer."""
+
+import gc
+
+import pytest
+from conftest import eventually
+
+import kvd
+from kvd._core import discovery
+from kvd._core.members import Members
+from kvd.v1.cluster_pb2 import GetRingResponse, RingNode
+
+
+def test_asking_ends_with_the_last_lock_and_with_a_dropped_watch(
+    client: kvd.Client, key: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(discovery, "_ASK_EVERY", 0.05)
+    of_calls, of_watches = client._caller.discovery, client._caller.watch_discovery
+    with client.lock(key):
+        watch = client.watch(key)
+        next(iter(watch))
+        eventually(lambda: of_calls._is_running and of_watches._is_running)
+    del watch
+    gc.collect()
+    eventually(lambda: not of_calls._is_running and not of_watches._is_running)
+
+
+def test_an_older_ring_of_the_same_cluster_is_ignored(client: kvd.Client) -> None:
+    members = Members(client._caller.settings)
+
+    def port_after(cluster_id: bytes, epoch: int, port: int) -> int:
+        node = RingNode(address=f"127.0.0.1:{port}")
+        members.learn(GetRingResponse(cluster_id=cluster_id, epoch=epoch, nodes=[node]))
+        (address,) = members.addresses()
+        return int(address.rpartition(":")[2])
+
+    assert port_after(b"own", epoch=9, port=1) == 1
+    assert port_after(b"own", epoch=8, port=2) == 1
+    assert port_after(b"recovered", epoch=1, port=3) == 3
