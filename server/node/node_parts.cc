@@ -8,6 +8,7 @@
 
 #include "common/hash.h"
 #include "server/node/core/shard.h"
+#include "server/node/replicas/group_members.h"
 
 namespace kvd::node {
 namespace {
@@ -52,7 +53,9 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
       admission(options.limits, context, founding),
       requests({.retry_every = options.retry_every, .client_id = ClientId(context)}, context, table,
                answers, outbox, replicas, routes, admission, clocks, expiry, cuts, damage),
-      lifecycle({.inquire_every = options.inquire_every, .reconciles = options.system.reconciles},
+      lifecycle({.inquire_every = options.inquire_every,
+                 .reconciles = options.system.reconciles,
+                 .health = [this] { return HealthOfMembers(); }},
                 now, context, effects, outbox, peers, replicas, routes, expiry, requests),
       system_client(context, outbox, peers, replicas, disk, founding, system),
       membership(options.founding.peers, now, context, effects, outbox, peers, founding,
@@ -321,9 +324,20 @@ void NodeParts::OnOwnershipLost(PartitionId partition) {
   if (stalls.is_applier_stalled()) requests.OnReplicaRemoved(partition);
 }
 
+topology::Health NodeParts::HealthOfMembers() const {
+  topology::Health health = {{context.self, HealthOf(heartbeats.LoadAt(context.now))}};
+  for (const NodeId peer : peers->ids()) {
+    NodeView view{.card = {}};
+    peers->Describe(peer, context.now, view);
+    health.emplace(peer, HealthOf(view.load));
+  }
+  return health;
+}
+
 void NodeParts::SettleSystemGroup() {
   if (system.NextWakeAt() <= context.now) {
-    system.Advance(peers->Unreachable(), clocks.Median().value_or(0), context.now);
+    system.Advance(peers->Unreachable(), clocks.Median().value_or(0), context.now,
+                   HealthOfMembers());
   }
   if (!system.HasEffects()) return;
   SystemGroup::Effects wanted = system.TakeEffects();

@@ -96,6 +96,7 @@ struct NodeParts {
   void SettleSystemGroup();
 
   [[nodiscard]] ClusterView ViewCluster(Instant now) const;
+  [[nodiscard]] topology::Health HealthOfMembers() const;
 
   NodeOptions options;
   Context context;

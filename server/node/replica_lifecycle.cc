@@ -209,20 +209,7 @@ StepResult ReplicaLifecycle::OnStep(const Step& step, Instant now) {
       !std::ranges::all_of(step.learners, is_member)) {
     return StepRefused::kMalformed;
   }
-  if (DropsLastSoundReplica(step)) return StepRefused::kNotCaughtUp;
-  return TakeStep(*replicas_, step, now);
-}
-
-bool ReplicaLifecycle::DropsLastSoundReplica(const Step& step) const {
-  const LocalReplica* own = replicas_->Get(step.partition);
-  if (own == nullptr || step.voters.empty()) return false;
-  const auto is_sound = [&](const raft::ReplicaDescriptor& voter) {
-    return voter.node == context_.self
-               ? own->is_sound()
-               : peers_->SoundnessOf(voter.node, step.partition) == Soundness::kSound;
-  };
-  return std::ranges::none_of(step.voters, is_sound) &&
-         std::ranges::any_of(own->raft().configuration().voters, is_sound);
+  return TakeStep(*replicas_, step, options_.health(), now);
 }
 
 std::vector<GroupReport> ReplicaLifecycle::Reports() const {

@@ -4,8 +4,10 @@
 // Pure. Threading: confined to the node.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "common/clock.h"
@@ -32,13 +34,16 @@ class ReplicaLifecycle {
 
     // Whether the system group moves replicas to their desired placement.
     bool reconciles = true;
+
+    // What this node knows of all members at the moment.
+    std::function<topology::Health()> health;
   };
 
   ReplicaLifecycle(Options options, Instant now, const Context& context, Effects& effects,
                    PeerOutbox& outbox, const std::optional<Peers>& peers,
                    std::optional<Replicas>& replicas, RoutingTable& routes, Expiry& expiry,
                    RequestRouter& requests)
-      : options_(options),
+      : options_(std::move(options)),
         context_(context),
         effects_(effects),
         outbox_(outbox),
@@ -78,7 +83,6 @@ class ReplicaLifecycle {
   void StartFounding(PartitionId partition, RecoveredReplica found, Instant now);
   void StartReplica(RecoveredReplica found, Instant now);
   void OnRemoval(const Removal& removal);
-  [[nodiscard]] bool DropsLastSoundReplica(const Step& step) const;
   [[nodiscard]] bool IsDesired(const Removal& removal) const;
 
   const Options options_;

@@ -4,11 +4,52 @@
 #include <utility>
 
 #include "common/check.h"
+#include "server/topology/rules.h"
 
 namespace kvd::topology {
 namespace {
 
 using Members = std::vector<raft::ReplicaDescriptor>;
+
+// Used if a report does not say how many bytes a voter lacks.
+constexpr uint64_t kKeepsUpEntries = 64;
+
+// A damaged node repairs itself only if its groups have this many voters.
+constexpr size_t kVotersToRepair = 3;
+
+const NodeHealth& HealthOn(const Health& health, NodeId node) {
+  static const NodeHealth kHealthy;
+  const auto found = health.find(node);
+  return found != health.end() ? found->second : kHealthy;
+}
+
+// nullopt if the member keeps up.
+std::optional<Obstacle> WhyLags(const GroupReport& report, const raft::ReplicaDescriptor& member,
+                                const Health& health) {
+  const NodeHealth& node = HealthOn(health, member.node);
+  if (!report.IsActive(member.id) || !node.is_heard) {
+    return Obstacle{Obstacle::Why::kNodeSilent, member.node};
+  }
+  if (node.is_stalled) return Obstacle{Obstacle::Why::kNodeStalled, member.node};
+  if (member.id == report.leader.id) return std::nullopt;
+  const MemberProgress& progress = *report.Find(member.id);
+  const bool is_near = progress.behind_bytes ? *progress.behind_bytes <= kKeepsUpBytes
+                                             : progress.behind <= kKeepsUpEntries;
+  if (is_near && !progress.snapshot) return std::nullopt;
+  return Obstacle{Obstacle::Why::kVoterBehind, member.node};
+}
+
+size_t CountOf(const Members& members, const auto& holds) {
+  return static_cast<size_t>(std::ranges::count_if(members, holds));
+}
+
+// Damage whose place is unknown is assumed to be in the replicas that stay, and in none that goes.
+// The exception is a step that leaves enough voters for the repair that follows the job, and no
+// fewer than before. The system group may have fewer than before, because every node has its data.
+bool SuspectsDamagedNodes(const GroupReport& report, const Members& voters) {
+  if (voters.size() < kVotersToRepair) return true;
+  return voters.size() < report.configuration.voters.size() && report.partition != kSystemPartition;
+}
 
 const raft::ReplicaDescriptor* FindOn(const Members& members, NodeId node) {
   const auto it = std::ranges::find(members, node, &raft::ReplicaDescriptor::node);
@@ -95,7 +136,7 @@ std::optional<NodeId> FindSilent(const Comparison& compared, const std::set<Node
 
 // Returns a step that promotes caught-up learners without waiting for the other desired replicas.
 // Each replaces an undesired voter that is silent. If the node of an awaited replica is silent,
-// live undesired voters are replaced too. nullopt if there is no such pair, or no live majority.
+// live undesired voters are replaced too. nullopt if there is no such pair.
 std::optional<Step> TakeOver(const Comparison& compared, const GroupReport& report,
                              const std::set<NodeId>& silent) {
   Members leaving = compared.surplus;
@@ -112,32 +153,73 @@ std::optional<Step> TakeOver(const Comparison& compared, const GroupReport& repo
   const Members promoted(compared.ready.begin(), first_behind);
   const Members waiting(first_behind, compared.ready.end());
   const Members voters = Concat(Concat(compared.voting, promoted), leaving);
-  if (!HasMajorities(report, voters)) return std::nullopt;
   return MakeStep(report, voters, Concat(waiting, compared.behind));
 }
 
 std::optional<Step> StepOf(const Comparison& compared, const GroupReport& report,
-                           const std::set<NodeId>& silent) {
+                           const std::set<NodeId>& silent, const Health& health) {
+  const auto is_safe = [&](const Members& voters) {
+    return HasMajorities(report, voters) && !CheckRemoval(report, voters, health);
+  };
   if (compared.missing.empty() && compared.behind.empty()) {
     const Members voters = Concat(compared.voting, compared.ready);
-    if (HasMajorities(report, voters)) return MakeStep(report, voters, {});
+    if (is_safe(voters)) return MakeStep(report, voters, {});
   }
-  if (auto step = TakeOver(compared, report, silent)) return step;
+  if (auto step = TakeOver(compared, report, silent); step && is_safe(step->voters)) return step;
   if (compared.abandoned.empty()) return std::nullopt;
   return MakeStep(report, report.configuration.voters, Concat(compared.ready, compared.behind));
 }
 
-Obstacle ObstacleOf(const Comparison& compared, const std::set<NodeId>& silent) {
+Obstacle ObstacleOf(const Comparison& compared, const GroupReport& report,
+                    const std::set<NodeId>& silent, const Health& health) {
   if (const auto node = FindSilent(compared, silent)) return {Obstacle::Why::kNodeSilent, *node};
-  if (!compared.behind.empty()) return {Obstacle::Why::kCatchingUp, compared.behind.front().node};
-  return {Obstacle::Why::kNoMajority};
+  if (!compared.behind.empty()) {
+    const NodeId node = compared.behind.front().node;
+    const bool is_stalled = HealthOn(health, node).is_stalled;
+    return {is_stalled ? Obstacle::Why::kNodeStalled : Obstacle::Why::kCatchingUp, node};
+  }
+  return CheckRemoval(report, Concat(compared.voting, compared.ready), health)
+      .value_or(Obstacle{Obstacle::Why::kNoMajority});
 }
 
 }  // namespace
 
+std::optional<Obstacle> CheckRemoval(const GroupReport& report, const Members& voters,
+                                     const Health& health) {
+  using Voter = raft::ReplicaDescriptor;
+  const Members& before = report.configuration.voters;
+  const auto stays = [&](const Voter& one) {
+    return std::ranges::find(voters, one) != voters.end();
+  };
+  if (std::ranges::all_of(before, stays) || IsBroken(TopologyRule::kTrustWhoLives)) {
+    return std::nullopt;
+  }
+  const size_t majority = voters.size() / 2 + 1;
+  const auto keeps_up = [&](const Voter& one) { return !WhyLags(report, one, health); };
+  if (CountOf(voters, keeps_up) < std::clamp(CountOf(before, keeps_up), majority, voters.size())) {
+    return WhyLags(report, *std::ranges::find_if_not(voters, keeps_up), health);
+  }
+
+  const bool suspects = SuspectsDamagedNodes(report, voters);
+  const auto is_sound = [&](const Voter& one) {
+    const NodeHealth& node = HealthOn(health, one.node);
+    return !node.damaged_replicas.contains(report.partition) &&
+           !(node.is_damaged && suspects && stays(one));
+  };
+  const auto is_reliable = [&](const Voter& one) { return is_sound(one) && keeps_up(one); };
+  const bool drops_sound =
+      std::ranges::any_of(before, [&](const Voter& one) { return is_sound(one) && !stays(one); });
+  const size_t needed =
+      std::clamp<size_t>(CountOf(before, is_reliable), drops_sound ? 1 : 0, majority);
+  if (CountOf(voters, is_reliable) >= needed) return std::nullopt;
+  const Voter& unreliable = *std::ranges::find_if_not(voters, is_reliable);
+  if (is_sound(unreliable)) return WhyLags(report, unreliable, health);
+  return Obstacle{Obstacle::Why::kVoterDamaged, unreliable.node};
+}
+
 GroupChange NextChange(const std::vector<raft::ReplicaDescriptor>& desired,
                        const GroupReport& report, const std::set<NodeId>& silent,
-                       uint64_t caught_up) {
+                       uint64_t caught_up, const Health& health) {
   const Comparison compared = Compare(desired, report, caught_up);
   GroupChange change;
   for (const raft::ReplicaDescriptor& member : compared.behind) {
@@ -150,12 +232,12 @@ GroupChange NextChange(const std::vector<raft::ReplicaDescriptor>& desired,
   change.as_desired = compared.voting.size() == desired.size() && compared.surplus.empty() &&
                       compared.abandoned.empty();
   if (change.as_desired) return change;
-  change.step = StepOf(compared, report, silent);
+  change.step = StepOf(compared, report, silent, health);
   if (change.step) return change;
   for (const raft::ReplicaDescriptor& member : compared.missing) {
     if (!silent.contains(member.node)) change.newcomers.push_back(member);
   }
-  if (change.newcomers.empty()) change.obstacle = ObstacleOf(compared, silent);
+  if (change.newcomers.empty()) change.obstacle = ObstacleOf(compared, report, silent, health);
   return change;
 }
 

@@ -81,10 +81,19 @@ bool IsConcerned(const Job& job, const std::vector<raft::ReplicaDescriptor>& des
   });
 }
 
-// Whether the obstacle is a failure, rather than work that only needs time.
+// Whether the obstacle is a failure, rather than work of the job that only needs time.
 bool HoldsUp(Obstacle::Why why) {
-  return why == Obstacle::Why::kNoReport || why == Obstacle::Why::kNodeSilent ||
-         why == Obstacle::Why::kNoMajority;
+  using enum Obstacle::Why;
+  return why == kNoReport || why == kNodeSilent || why == kNoMajority || why == kNodeStalled ||
+         why == kVoterBehind || why == kVoterDamaged;
+}
+
+void NoteObstacle(PartitionId partition, const Reconciliation& pass, JobProgress& progress) {
+  const auto obstacle = pass.obstacles.find(partition);
+  if (obstacle == pass.obstacles.end()) return;
+  const bool is_worse = !progress.waiting ||
+                        (HoldsUp(obstacle->second.why) && !HoldsUp(progress.waiting->obstacle.why));
+  if (is_worse) progress.waiting = JobProgress::Waiting{partition, obstacle->second};
 }
 
 }  // namespace
@@ -132,11 +141,10 @@ JobProgress ProgressOf(const Job& job, const Topology& topology, const Reports& 
       ++progress.copies_left;
       progress.bytes_left += report != nullptr ? report->BytesToCopyTo(replica.node) : 0;
     }
-    const auto obstacle = pass.obstacles.find(partition);
-    if (obstacle == pass.obstacles.end()) continue;
-    const bool is_worse = !progress.waiting || (HoldsUp(obstacle->second.why) &&
-                                                !HoldsUp(progress.waiting->obstacle.why));
-    if (is_worse) progress.waiting = JobProgress::Waiting{partition, obstacle->second};
+    NoteObstacle(partition, pass, progress);
+  }
+  if (IsConcerned(job, topology.system_voters, reports.Of(kSystemPartition))) {
+    NoteObstacle(kSystemPartition, pass, progress);
   }
   return progress;
 }
@@ -144,16 +152,25 @@ JobProgress ProgressOf(const Job& job, const Topology& topology, const Reports& 
 std::string Describe(const JobProgress::Waiting& waiting, const Topology& topology) {
   const Obstacle& obstacle = waiting.obstacle;
   if (!HoldsUp(obstacle.why)) return "";
-  const uint32_t partition = waiting.partition.value;
-  if (obstacle.why == Obstacle::Why::kNoReport) {
-    return fmt::format("partition {} has no owner that reports", partition);
-  }
-  if (obstacle.why == Obstacle::Why::kNoMajority) {
-    return fmt::format("partition {} has too few replicas up", partition);
-  }
+  const std::string group = NameOfGroup(waiting.partition);
   const Member* member = obstacle.node ? topology.Find(*obstacle.node) : nullptr;
-  return fmt::format("{} is silent; partition {} waits for it",
-                     member != nullptr ? member->card.name : "a node", partition);
+  const std::string node = member != nullptr ? member->card.name : "a node";
+  switch (obstacle.why) {
+    case Obstacle::Why::kNoReport:
+      return group + " has no owner that reports";
+    case Obstacle::Why::kNoMajority:
+      return group + " has too few replicas up";
+    case Obstacle::Why::kNodeStalled:
+      return fmt::format("{} is stalled; {} waits for it; check its disk", node, group);
+    case Obstacle::Why::kVoterBehind:
+      return fmt::format("{} has not caught up; {} waits for it", node, group);
+    case Obstacle::Why::kVoterDamaged:
+      return fmt::format(
+          "{0} is damaged, so {1} keeps its other replicas; abort the job, or replace {0}", node,
+          group);
+    default:
+      return fmt::format("{} is silent; {} waits for it", node, group);
+  }
 }
 
 }  // namespace kvd::topology

@@ -21,13 +21,14 @@ uint64_t ShareOf(const GroupReport& report) {
 
 class Pass {
  public:
-  Pass(const Reports& reports, const std::set<NodeId>& silent, const ReconcilerLimits& limits)
-      : reports_(reports), silent_(silent), limits_(limits) {}
+  Pass(const Reports& reports, const std::set<NodeId>& silent, const ReconcilerLimits& limits,
+       const Health& health)
+      : reports_(reports), silent_(silent), limits_(limits), health_(health) {}
 
   void Consider(PartitionId partition, const std::vector<raft::ReplicaDescriptor>& desired) {
     const GroupReport* report = reports_.Of(partition);
     if (report == nullptr) return Wait(partition, {Obstacle::Why::kNoReport});
-    GroupChange change = NextChange(desired, *report, silent_, limits_.caught_up);
+    GroupChange change = NextChange(desired, *report, silent_, limits_.caught_up, health_);
     done_.places += change.transfers * ShareOf(*report);
     if (change.as_desired) return;
     if (change.obstacle) return Wait(partition, *change.obstacle);
@@ -75,6 +76,7 @@ class Pass {
   const Reports& reports_;
   const std::set<NodeId>& silent_;
   const ReconcilerLimits& limits_;
+  const Health& health_;
   std::vector<Candidate> candidates_;
   Reconciliation done_;
 };
@@ -82,8 +84,9 @@ class Pass {
 }  // namespace
 
 Reconciliation Reconcile(const Topology& topology, const Reports& reports,
-                         const std::set<NodeId>& silent, const ReconcilerLimits& limits) {
-  Pass pass(reports, silent, limits);
+                         const std::set<NodeId>& silent, const ReconcilerLimits& limits,
+                         const Health& health) {
+  Pass pass(reports, silent, limits, health);
   pass.Consider(kSystemPartition, topology.system_voters);
   for (uint32_t p = 0; p < topology.partitions(); ++p) {
     pass.Consider(PartitionId{p}, topology.ring[p]);

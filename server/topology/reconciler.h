@@ -49,6 +49,6 @@ struct Reconciliation {
 // that have the fewest live voters. `silent` lists the nodes that are not heard.
 [[nodiscard]] Reconciliation Reconcile(const Topology& topology, const Reports& reports,
                                        const std::set<NodeId>& silent,
-                                       const ReconcilerLimits& limits);
+                                       const ReconcilerLimits& limits, const Health& health = {});
 
 }  // namespace kvd::topology

@@ -6,6 +6,11 @@
 
 namespace kvd::topology {
 
+std::string NameOfGroup(PartitionId partition) {
+  if (partition == kSystemPartition) return "the system group";
+  return "partition " + std::to_string(partition.value);
+}
+
 const MemberProgress* GroupReport::Find(ReplicaId id) const {
   const auto it = std::ranges::find(members, id, &MemberProgress::id);
   return it != members.end() ? &*it : nullptr;

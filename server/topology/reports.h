@@ -9,6 +9,8 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "common/types.h"
@@ -19,6 +21,9 @@ namespace kvd::topology {
 // The pseudo partition id of the system group in reports and steps. GroupOf() maps it to group 0.
 inline constexpr PartitionId kSystemPartition{UINT32_MAX};
 static_assert(GroupOf(kSystemPartition) == kSystemGroup);
+
+// "partition 12", or "the system group".
+[[nodiscard]] std::string NameOfGroup(PartitionId partition);
 
 // A leader's view of another member of its group.
 struct MemberProgress {
@@ -55,11 +60,22 @@ struct GroupReport {
   friend bool operator==(const GroupReport&, const GroupReport&) = default;
 };
 
+// What a node's latest heartbeats say about the replicas on it.
+struct NodeHealth {
+  bool is_heard = true;     // If not, the other fields say nothing.
+  bool is_stalled = false;  // It cannot write or apply in time.
+  bool is_damaged = false;  // Its files have damage, which may be in any of its replicas.
+  std::set<PartitionId> damaged_replicas = {};  // Those that are known to be damaged.
+};
+
+// A node without an entry is healthy.
+using Health = std::map<NodeId, NodeHealth>;
+
 // A configuration that a group's leader should propose, if its current configuration still has
 // index `if_index` and its term is `term`. `voters` lists the desired replicas first: existing
 // voters, then promoted learners, each in ring order.
 //
-// A leader that is not in `voters` first transfers its leadership to an active voter that is. The
+// A leader that is not in `voters` first transfers its leadership to a healthy voter that is. The
 // step is then sent again to the new leader, once that leader reports. If there is no such voter,
 // the leader proposes the step, and leads the group until its own removal is committed.
 struct Step {

@@ -13,6 +13,7 @@ namespace kvd::topology {
 
 enum class TopologyRule : uint8_t {
   kRemoveWhoCounts,  // A node is removed although groups still count on its replicas.
+  kTrustWhoLives,    // A voter is removed whatever the state of those that stay.
 };
 
 #ifdef KVD_TOPOLOGY_BREAKABLE

@@ -149,7 +149,8 @@ Instant SystemGroup::NextWakeAt() const {
   return std::min({ask_at, pass_at_, join_at});
 }
 
-void SystemGroup::Advance(const std::set<NodeId>& silent, UnixMillis time, Instant now) {
+void SystemGroup::Advance(const std::set<NodeId>& silent, UnixMillis time, Instant now,
+                          const topology::Health& health) {
   time_ = time;
   if (!topology_ || writing_) return;
   if (version_ == 0 && IsFoundingHeld(now)) return Propose(*topology_);
@@ -164,7 +165,7 @@ void SystemGroup::Advance(const std::set<NodeId>& silent, UnixMillis time, Insta
     return Propose(*std::move(next));
   }
   if (version_ != 0 && DecideJoin(now)) return;
-  if (now >= pass_at_) Pass(silent, now);
+  if (now >= pass_at_) Pass(silent, health, now);
 }
 
 // Whether all founding nodes have stored the first topology; no change is decided until then. A
@@ -304,7 +305,8 @@ void SystemGroup::NoteHalted(std::string why) {
   if (!halted_.empty()) Say(LogLevel::kWarn, halted_);
 }
 
-void SystemGroup::Pass(const std::set<NodeId>& silent, Instant now) {
+void SystemGroup::Pass(const std::set<NodeId>& silent, const topology::Health& health,
+                       Instant now) {
   effects_.poll = term_;
   pass_at_ = now + options_.busy_every;
   if (version_ == 0) return NoteHalted(WhyNothingIsDecided(silent));
@@ -313,7 +315,7 @@ void SystemGroup::Pass(const std::set<NodeId>& silent, Instant now) {
   const uint32_t receivers = std::max(CountReceivers(), 1U);
   const topology::ReconcilerLimits limits{.transfers = options_.transfers * receivers,
                                           .bytes = budget_.At(now, receivers)};
-  pass_ = topology::Reconcile(*topology_, *reports_, silent, limits);
+  pass_ = topology::Reconcile(*topology_, *reports_, silent, limits, health);
   admin_.WatchJobs(Known(), now);
   if (options_.reconciles) {
     for (const Step& step : pass_.steps) AskFor(step, now);

@@ -93,7 +93,8 @@ class SystemGroup {
 
   // Decides pending changes and runs the reconciler. `silent`: the members this node cannot reach.
   // `time`: the cluster's time, by which maintenance ends; 0: not known.
-  void Advance(const std::set<NodeId>& silent, UnixMillis time, Instant now);
+  void Advance(const std::set<NodeId>& silent, UnixMillis time, Instant now,
+               const topology::Health& health = {});
   [[nodiscard]] Instant NextWakeAt() const;
 
   [[nodiscard]] Effects TakeEffects();
@@ -120,7 +121,7 @@ class SystemGroup {
   [[nodiscard]] bool Decide(const topology::Command& command);
   [[nodiscard]] bool DecideJoin(Instant now);
   [[nodiscard]] bool DecideWhatIsDue(Instant now);
-  void Pass(const std::set<NodeId>& silent, Instant now);
+  void Pass(const std::set<NodeId>& silent, const topology::Health& health, Instant now);
   void AskFor(const Step& step, Instant now);
   [[nodiscard]] topology::Silences AgreedSilences(Instant now) const;
   [[nodiscard]] uint32_t CountReceivers() const;

@@ -76,7 +76,7 @@ enum class StepRefused : uint8_t {
   kTransferring,
   kHandingOver,  // The leader is to be removed and transfers leadership. Retry at the new one.
   kNotReady,     // The leader has committed no entry of its term yet.
-  kNotCaughtUp,  // A future voter lags, or the live voters are not a majority.
+  kNotCaughtUp,  // A future voter lags or is damaged, or the live voters are not a majority.
   kMalformed,    // No voters, a replica or node listed twice, or a voter listed as a learner.
   kOldEpoch,     // The requester has an older topology than the leader.
 };

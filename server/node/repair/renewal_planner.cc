@@ -14,6 +14,8 @@
 namespace kvd::node {
 namespace {
 
+using topology::NameOfGroup;
+
 constexpr Duration kTendEvery = std::chrono::milliseconds(500);
 
 // In its turn the node first hands over what it owns. It gives back a turn that it cannot use.
@@ -30,11 +32,6 @@ std::string WhyUnreliable(const NodeView& node) {
   if (!IsCaughtUp(node.load->lag)) return node.card.name + " has not caught up";
   if (!node.load->disk_full && !node.load->disk_stalled) return {};
   return fmt::format("the disk of {} is full or stalled", node.card.name);
-}
-
-std::string NameOfGroup(PartitionId partition) {
-  return partition == topology::kSystemPartition ? "the system group"
-                                                 : fmt::format("partition {}", partition.value);
 }
 
 }  // namespace

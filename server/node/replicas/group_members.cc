@@ -6,6 +6,8 @@
 #include <variant>
 #include <vector>
 
+#include "server/topology/group_change.h"
+
 namespace kvd::node {
 namespace {
 
@@ -53,16 +55,22 @@ StepRefused ReasonOf(raft::Replica::ChangeRefused why) {
 
 // If `step` removes the leader, starts a leadership transfer and returns true; the step is later
 // requested from the successor. If no voter can take over, the leader makes the change itself.
-bool HandOver(Replicas& replicas, const LocalReplica& leader, const Step& step, Instant now) {
+// A voter on a damaged or stalled node does not take over, because it would hand the group back.
+bool HandOver(Replicas& replicas, const LocalReplica& leader, const Step& step,
+              const topology::Health& health, Instant now) {
   if (IsIn(step.voters, leader.raft().self().id) || leader.raft().IsTransferring()) return false;
-  const auto next = leader.NextLeader(
-      [&](const raft::ReplicaDescriptor& voter) { return IsIn(step.voters, voter.id); });
+  const auto next = leader.NextLeader([&](const raft::ReplicaDescriptor& voter) {
+    if (!IsIn(step.voters, voter.id)) return false;
+    const auto node = health.find(voter.node);
+    return node == health.end() || (!node->second.is_damaged && !node->second.is_stalled);
+  });
   return next && replicas.Transfer(step.partition, *next, now);
 }
 
 }  // namespace
 
-StepResult TakeStep(Replicas& replicas, const Step& step, Instant now) {
+StepResult TakeStep(Replicas& replicas, const Step& step, const topology::Health& health,
+                    Instant now) {
   const LocalReplica* leader = replicas.Get(step.partition);
   if (leader == nullptr || leader->raft().role() != raft::Role::kLeader ||
       leader->raft().term() != step.term) {
@@ -72,7 +80,9 @@ StepResult TakeStep(Replicas& replicas, const Step& step, Instant now) {
     return StepRefused::kOtherConfiguration;
   }
   if (!IsWellFormed(step, leader->raft().configuration())) return StepRefused::kMalformed;
-  if (HandOver(replicas, *leader, step, now)) return StepRefused::kHandingOver;
+  if (topology::CheckRemoval(ReportOf(*leader), step.voters, health))
+    return StepRefused::kNotCaughtUp;
+  if (HandOver(replicas, *leader, step, health, now)) return StepRefused::kHandingOver;
   const auto proposed =
       replicas.Change(step.partition)
           ->raft()
@@ -80,6 +90,15 @@ StepResult TakeStep(Replicas& replicas, const Step& step, Instant now) {
               {.if_index = step.if_index, .voters = step.voters, .learners = step.learners}, now);
   if (const auto* why = std::get_if<raft::Replica::ChangeRefused>(&proposed)) return ReasonOf(*why);
   return StepTaken{std::get<raft::Replica::Proposed>(proposed).index};
+}
+
+topology::NodeHealth HealthOf(const std::optional<Load>& load) {
+  if (!load) return {.is_heard = false};
+  topology::NodeHealth health{.is_stalled = load->disk_stalled, .is_damaged = load->damaged};
+  for (const auto& [partition, soundness] : load->damage.replicas) {
+    health.damaged_replicas.insert(partition);
+  }
+  return health;
 }
 
 GroupReport ReportOf(const LocalReplica& leader) {
@@ -96,10 +115,12 @@ GroupReport ReportOf(const LocalReplica& leader) {
   for (const raft::ReplicaDescriptor& member : raft.configuration().All()) {
     const auto progress = raft.ProgressOf(member.id);
     if (!progress) continue;
+    // A member that is still being probed may turn out to need a snapshot.
+    const bool is_before_log = progress->match + 1 < raft.first();
     report.members.push_back({.id = member.id,
                               .behind = raft.last() - std::min(progress->match, raft.last()),
                               .active = progress->active,
-                              .snapshot = progress->snapshot});
+                              .snapshot = progress->snapshot || is_before_log});
     const bool is_known = progress->snapshot || progress->match > leader.first_index();
     if (is_known) report.members.back().behind_bytes = leader.BytesBehind(member.id);
   }

@@ -16,9 +16,14 @@
 
 namespace kvd::node {
 
-// Proposes the membership change `step`, if this node leads the group in the step's term. A leader
-// that the step removes first transfers its leadership, if possible. `step` may be malformed.
-[[nodiscard]] StepResult TakeStep(Replicas& replicas, const Step& step, Instant now);
+// Proposes the membership change `step`, if this node leads the group in the step's term, and
+// topology::CheckRemoval() allows it. A leader that the step removes first transfers its
+// leadership, if possible. `step` may be malformed.
+[[nodiscard]] StepResult TakeStep(Replicas& replicas, const Step& step,
+                                  const topology::Health& health, Instant now);
+
+// `load`: what a node has reported last; nullopt: nothing.
+[[nodiscard]] topology::NodeHealth HealthOf(const std::optional<Load>& load);
 
 [[nodiscard]] GroupReport ReportOf(const LocalReplica& leader);
 
