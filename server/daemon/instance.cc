@@ -142,7 +142,8 @@ node::Node::Options Instance::NodeOptions(NodeData::Recovered recovered,
       .recovered = std::move(recovered.node.replicas),
       .tombstones = std::move(recovered.node.tombstones),
       .incarnations = std::move(recovered.incarnations),
-      .outvoted = std::move(recovered.node.outvoted)};
+      .outvoted = std::move(recovered.node.outvoted),
+      .was_damaged = data_.on_disk().was_damaged()};
   const auto& before = data_.renewal().before();
   if (before && !options.founding.topology) JoinAgain(*before, options.founding);
   return options;

@@ -390,6 +390,10 @@ void Node::OnChecked(const CheckResult& result, Instant now) {
   At(now).checks.OnChecked(result);
 }
 
+void Node::ForgetEarlierDamage() {
+  parts_->damage.SetRemembered(false);
+}
+
 bool Node::IsDamaged() const {
   return parts_->damage.is_found();
 }

@@ -122,6 +122,9 @@ class Node {
   void OnDamage(const Status& status, Instant now);
   void OnChecked(const CheckResult& result, Instant now);
 
+  // The store has verified all its files, and the damage of Options::was_damaged is gone.
+  void ForgetEarlierDamage();
+
   // A damaged node asks to start empty only after its first shard is told that nothing keeps the
   // process from it. `why` is then empty.
   [[nodiscard]] bool IsDamaged() const;

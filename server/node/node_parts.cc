@@ -86,6 +86,7 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
   membership.TakeFoundingEffects();
   effects.shard_messages.clear();  // The other shards load the topology from disk.
   if (damage.is_found()) outbox.TellShards([](ShardMessage& message) { message.damaged = true; });
+  damage.SetRemembered(options.was_damaged);
 }
 
 void NodeParts::HearAgain(Instant now) {

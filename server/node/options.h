@@ -52,6 +52,7 @@ struct NodeOptions {
   std::map<PartitionId, ReplicaId> tombstones;
   std::optional<topology::IncarnationTable> incarnations;  // As stored; nullopt: none is on disk.
   OutvotedMarks outvoted = {};                             // Of all shards.
+  bool was_damaged = false;  // An earlier process has found damage. See ForgetEarlierDamage().
 };
 
 // Splits the options of a whole node into those for each of its `count` shards.

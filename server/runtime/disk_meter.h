@@ -25,7 +25,8 @@ struct DiskUsage {
   uint64_t used_bytes = 0;   // The size of this node's files.
   topology::Disk disk = {};  // The capacity and usage of the whole file system.
   node::Headroom headroom = {};
-  Status damage = {};  // Not OK if the store has found corrupt data.
+  Status damage = {};        // Not OK if the store has found corrupt data.
+  bool was_damaged = false;  // See StoreOnDisk::was_damaged().
 };
 
 class DiskMeter {

@@ -355,6 +355,7 @@ void Runtime::OnDisk(const DiskUsage& disk) {
   };
   PostToAll([this, disk, ask_why_not_renew](node::Node& node, Instant now) {
     node.OnDisk(disk.used_bytes, disk.disk, disk.headroom, now);
+    if (!disk.was_damaged && disk.damage.ok()) node.ForgetEarlierDamage();
     if (!node.shard().is_first()) return;
     node.OnDamage(disk.damage, now);
     if (node.IsDamaged() && !is_asking_why_not_renew_.exchange(true))

@@ -270,7 +270,8 @@ runtime::DiskUsage NodeData::Measure(const partition::StateTotals& totals) {
           .disk = {.used_bytes = disk.capacity_bytes - disk.free_bytes,
                    .capacity_bytes = disk.capacity_bytes},
           .headroom = headroom,
-          .damage = on_disk_->damage()};
+          .damage = on_disk_->damage(),
+          .was_damaged = on_disk_->was_damaged()};
 }
 
 // Rates the disk by the first real log syncs, so that the start needs no benchmark.

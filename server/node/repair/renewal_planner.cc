@@ -87,6 +87,9 @@ void RenewalPlanner::Tend(const ClusterView& view) {
 
 std::string RenewalPlanner::ObstacleHere() const {
   const topology::Topology& topology = *context_.topology;
+  if (damage_.is_only_remembered()) {
+    return "the damage was found before its restart, and it is verifying its files again";
+  }
   if (topology.replication < kReplicasToRenew) {
     return "there are too few replicas; see kvd recover --help";
   }

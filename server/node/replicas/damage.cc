@@ -87,7 +87,7 @@ void Damage::OnShardMessage(const ShardMessage& message) {
 }
 
 DamageReport Damage::Report() const {
-  if (!is_found_ || !replicas_) return {};
+  if (!is_found() || !replicas_) return {};
   DamageReport report{.renewal_obstacle = renewal_obstacle_};
   for (const auto& [partition, replica] : replicas_->all()) {
     if (replica.is_sound()) continue;

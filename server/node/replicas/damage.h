@@ -42,8 +42,12 @@ class Damage {
 
   void OnShardMessage(const ShardMessage& message);
 
-  // Of any shard. Once true, is_found() stays true until the process ends.
-  [[nodiscard]] bool is_found() const { return is_found_; }
+  // Whether an earlier process has found damage that the store has yet to rule out.
+  void SetRemembered(bool is_remembered) { is_remembered_ = is_remembered; }
+  [[nodiscard]] bool is_only_remembered() const { return is_remembered_ && !is_found_; }
+
+  // Of any shard. Damage that this process has found counts until the process ends.
+  [[nodiscard]] bool is_found() const { return is_found_ || is_remembered_; }
   [[nodiscard]] bool is_outvoted() const { return !marks_.empty(); }
 
   void SetRenewalObstacle(std::string why) { renewal_obstacle_ = std::move(why); }
@@ -58,6 +62,7 @@ class Damage {
   PeerOutbox& outbox_;
   std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
   bool is_found_ = false;
+  bool is_remembered_ = false;
   OutvotedMarks marks_;  // Of all shards.
   OutvotedMarks stored_marks_;
   int writes_in_flight_ = 0;  // Of the marks.

@@ -342,6 +342,7 @@ class RocksStore : public StoreOnDisk {
   }
   [[nodiscard]] StatusOr<bool> VisitNames(const NameVisitor& visit) const override;
   [[nodiscard]] Status damage() const override { return db_->damage(); }
+  [[nodiscard]] bool was_damaged() const override { return db_->was_damaged(); }
   [[nodiscard]] RocksFigures figures() const override {
     RocksFigures figures = db_->figures();
     figures.unindexed_partitions = index_.unindexed();

@@ -66,6 +66,10 @@ class StoreOnDisk : public Store {
   // has found corruption, no further compactions run.
   [[nodiscard]] virtual Status damage() const = 0;
 
+  // Whether this run or an earlier one has found corruption. That of an earlier run counts until
+  // the scrubber has found all files sound.
+  [[nodiscard]] virtual bool was_damaged() const = 0;
+
   // Visits the names of keys in all readable blocks, of the data and of the key index, older files
   // first. Only Get() says whether such a key exists. Returns whether all of the index was
   // readable.

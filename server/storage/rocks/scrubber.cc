@@ -42,7 +42,13 @@ Scrubber::~Scrubber() {
 }
 
 void Scrubber::Run() {
-  if (db_.was_damaged() && VerifyAll().ok() && db_.damage().ok()) db_.ForgetEarlierDamage();
+  if (db_.was_damaged()) {
+    // The node counts as damaged until a check is complete.
+    while (!VerifyAll().ok()) {
+      if (stop_.WaitForNotificationWithTimeout(absl::Seconds(10))) return;
+    }
+    if (db_.damage().ok()) db_.ForgetEarlierDamage();
+  }
   if (period_ == Duration::zero()) return;
   const Duration pause = std::min<Duration>(period_ / 8, std::chrono::minutes(1));
   UnixMillis last = WallTime();

@@ -83,6 +83,7 @@ class UnreadableStore final : public StoreOnDisk {
   [[nodiscard]] uint64_t disk_bytes() const override { return disk_bytes_; }
   [[nodiscard]] RocksFigures figures() const override { return {}; }
   [[nodiscard]] Status damage() const override { return damage_; }
+  [[nodiscard]] bool was_damaged() const override { return true; }
   [[nodiscard]] uint64_t passing_bytes() const override { return 0; }
   [[nodiscard]] uint64_t unmerged_bytes() const override { return 0; }
   [[nodiscard]] uint64_t BlockCacheNeeded() const override { return 0; }
