@@ -5,7 +5,7 @@ kvd_module(server/node
           catch_up/snapshot_sender.cc
           cluster/admin_requests.cc cluster/admin_view.cc cluster/awaited_changes.cc
           cluster/cluster_membership.cc cluster/copy_claim_table.cc cluster/job_watch.cc
-          cluster/standby_fence.cc
+          cluster/job_log.cc cluster/standby_fence.cc
           cluster/system_group.cc cluster/system_group_client.cc cluster/transfer_budget.cc
           core/context.cc core/errand_reply.cc core/liveness_reports.cc core/operation.cc
           core/outvoted.cc core/progress_meter.cc core/request_table.cc core/unaccepted_parts.cc

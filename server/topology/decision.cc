@@ -473,4 +473,14 @@ Decision Decide(const Topology& now, Index at, const Command& command) {
   return std::visit([&](const auto& one) { return Apply(now, at, one); }, command);
 }
 
+Topology WithJobTimes(const Topology& now, Topology next, UnixMillis time) {
+  if (!next.Permits(Feature::kJobTimes)) return next;
+  for (Job& job : next.jobs) {
+    const Job* before = now.FindJob(job.id);
+    if (before == nullptr) job.started_at = time;
+    if (before != nullptr && !before->HasEnded() && job.HasEnded()) job.ended_at = time;
+  }
+  return next;
+}
+
 }  // namespace kvd::topology

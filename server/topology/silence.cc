@@ -73,7 +73,7 @@ RemovalDecision DecideRemoval(const Topology& topology, const Silences& silences
   if (lost == nullptr) return NoRemoval{};
   if (auto halted = CheckOthers(topology, DownNodes(silences), *lost)) return *halted;
   const StartRemove command{
-      .node = lost->id, .accept_fewer_copies = false, .asked_by = "remove_after"};
+      .node = lost->id, .accept_fewer_copies = false, .asked_by = std::string(kAskedByRemoveAfter)};
   const Decision decision = Decide(topology, 0, command);
   const auto* next = std::get_if<Topology>(&decision);
   if (next == nullptr) return RemovalHalted{RemovalHalted::Why::kNoTarget, lost->id};

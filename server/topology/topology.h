@@ -91,6 +91,9 @@ enum class JobKind : uint8_t {
 // There is no state for a stuck job. Whether a job is stuck is derived from the groups' reports.
 enum class JobState : uint8_t { kRunning = 1, kAborting = 2, kDone = 3, kAborted = 4 };
 
+// Job::asked_by of an automatic removal.
+inline constexpr std::string_view kAskedByRemoveAfter = "remove_after";
+
 // A long-running change of the cluster.
 struct Job {
   JobId id = {};
@@ -104,6 +107,10 @@ struct Job {
   // Only for kReplication: Topology::desired_replication before and after the job.
   uint32_t replication_before = 0;
   uint32_t replication_after = 0;
+
+  // By the cluster's time. 0: not yet, or not recorded. See WithJobTimes().
+  UnixMillis started_at = 0;
+  UnixMillis ended_at = 0;
 
   [[nodiscard]] bool HasEnded() const {
     return state == JobState::kDone || state == JobState::kAborted;
@@ -243,7 +250,8 @@ struct Topology {
 // has any first index, and the founding level. Format 7 adds whether there are key tags, and the
 // access, once that has changed. Format 8 adds each member's maintenance, while there is any.
 // A job of the kind kReplication has two more fields, and needs at least format 8.
-// Format 9 adds the standbys, once there has been one.
+// Format 9 adds the standbys, once there has been one. Format 10 adds each job's times, while any
+// job has one.
 [[nodiscard]] std::string EncodeTopology(const Topology& topology);
 [[nodiscard]] StatusOr<Topology> DecodeTopology(std::string_view bytes);
 

@@ -15,7 +15,8 @@
 namespace kvd::topology {
 namespace {
 
-constexpr uint8_t kTopologyFormat = 9;
+constexpr uint8_t kTopologyFormat = 10;
+constexpr uint8_t kFormatWithoutJobTimes = 9;
 constexpr uint8_t kFormatWithoutStandbys = 8;
 constexpr uint8_t kFormatWithoutMaintenance = 7;
 constexpr uint8_t kFormatWithoutAccess = 6;
@@ -124,6 +125,14 @@ std::optional<Job> ReadJob(ByteReader& in, uint8_t format) {
   return job;
 }
 
+bool ReadJobTimes(ByteReader& in, std::vector<Job>& jobs) {
+  for (Job& job : jobs) {
+    job.started_at = in.U64().value_or(0);
+    job.ended_at = in.U64().value_or(0);
+  }
+  return in.ok();
+}
+
 bool ReadChanges(ByteReader& in, uint8_t format, Topology& topology) {
   auto voters = ReadCounted(in, [&in] { return ReadReplica(in); });
   auto removed = ReadCounted(in, [&in] { return ReadRemoved(in); });
@@ -182,6 +191,7 @@ std::optional<Topology> ReadFields(ByteReader& in, uint8_t format) {
   auto standbys = ReadStandbys(in);
   if (!standbys) return std::nullopt;
   topology.standbys = *std::move(standbys);
+  if (format > kFormatWithoutJobTimes && !ReadJobTimes(in, topology.jobs)) return std::nullopt;
   return topology;
 }
 
@@ -230,7 +240,11 @@ bool IsConsistent(const Topology& topology) {
 }
 
 uint8_t FormatOf(const Topology& topology) {
-  if (topology.standbys.revision > 0 && topology.Permits(Feature::kStandby)) return kTopologyFormat;
+  const bool has_job_times = std::ranges::any_of(
+      topology.jobs, [](const Job& job) { return job.started_at != 0 || job.ended_at != 0; });
+  if (has_job_times && topology.Permits(Feature::kJobTimes)) return kTopologyFormat;
+  if (topology.standbys.revision > 0 && topology.Permits(Feature::kStandby))
+    return kFormatWithoutJobTimes;
   const bool has_maintenance = std::ranges::any_of(
       topology.members, [](const Member& member) { return member.maintenance_until != 0; });
   if (has_maintenance && topology.Permits(Feature::kMaintenance)) return kFormatWithoutStandbys;
@@ -280,6 +294,9 @@ std::string EncodeTopology(const Topology& topology) {
     for (const Member& member : topology.members) out.U64(member.maintenance_until);
   }
   if (format > kFormatWithoutStandbys) WriteStandbys(out, topology.standbys);
+  if (format > kFormatWithoutJobTimes) {
+    for (const Job& job : topology.jobs) out.U64(job.started_at).U64(job.ended_at);
+  }
   out.U32(Checksum32(out.bytes()));
   return out.Take();
 }

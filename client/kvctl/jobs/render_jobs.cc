@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "client/kvctl/cli/ttl.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
 
@@ -49,8 +50,27 @@ std::string RateOf(const Job& job) {
   return FormatBytes(job.bytes_per_second) + "/s";
 }
 
+// Nodes before 0.12.0 estimate a time for a blocked job too.
+bool HasTimeLeft(const Job& job) {
+  return job.left && job.reason.empty();
+}
+
 std::string LeftOf(const Job& job) {
-  return job.has_ended() || !job.left ? std::string() : FormatClock(*job.left);
+  return job.has_ended() || !HasTimeLeft(job) ? std::string() : FormatClock(*job.left);
+}
+
+// Of a job that has ended, how long it ran.
+std::string AgeOf(const Job& job) {
+  if (job.started_at != 0 && job.ended_at >= job.started_at) {
+    constexpr UnixMillis kCentury = UnixMillis{100} * 365 * 24 * 3600 * 1000;
+    return FormatAge(std::chrono::milliseconds(std::min(job.ended_at - job.started_at, kCentury)));
+  }
+  return job.age > Duration::zero() ? FormatAge(job.age) : "";
+}
+
+std::string AskerOf(const Job& job) {
+  const bool is_automatic = job.kind == client::JobKind::kRemove && job.asked_by == "remove_after";
+  return is_automatic ? "topology.remove_after" : job.asked_by;
 }
 
 std::string ShownJobReason(const Job& job) {
@@ -114,8 +134,10 @@ std::vector<Table::Cell> RowOf(const Job& job) {
           {counts ? CopiesOf(job) : ""},
           {RateOf(job)},
           {LeftOf(job)},
-          {job.age > Duration::zero() ? FormatAge(job.age) : ""},
-          {std::move(remark)}};
+          {AgeOf(job)},
+          {std::move(remark)},
+          {job.started_at != 0 ? FormatTimestamp(job.started_at) : ""},
+          {AskerOf(job)}};
 }
 
 }  // namespace
@@ -151,7 +173,7 @@ std::string JobsTable(const std::vector<Job>& jobs, bool colour) {
   if (jobs.empty()) return "no jobs\n";
   Table table;
   for (const char* name :
-       {"ID", "KIND", "NODE", "STATE", "DONE", "RATE", "LEFT", "AGE", "REASON"}) {
+       {"ID", "KIND", "NODE", "STATE", "DONE", "RATE", "LEFT", "AGE", "REASON", "STARTED", "BY"}) {
     table.AddColumn(name);
   }
   for (const Job& job : jobs) table.AddRow(RowOf(job));
@@ -172,10 +194,13 @@ std::string JobJson(const Job& job) {
   object["bytes_total"] = job.bytes_total();
   object["bytes_per_second"] = job.bytes_per_second;
   object["age_ms"] = Milliseconds(job.age);
-  object["left_ms"] = job.left ? ordered_json(Milliseconds(*job.left)) : ordered_json(nullptr);
+  object["left_ms"] =
+      HasTimeLeft(job) ? ordered_json(Milliseconds(*job.left)) : ordered_json(nullptr);
   object["reason"] = Visible(job.reason);
   object["asked_by"] = Visible(job.asked_by);
   if (job.replicas != 0) object["replicas"] = job.replicas;
+  if (job.started_at != 0) object["started_at_ms"] = job.started_at;
+  if (job.ended_at != 0) object["ended_at_ms"] = job.ended_at;
   return object.dump() + "\n";
 }
 

@@ -11,13 +11,6 @@ namespace {
 
 using topology::Topology;
 
-// `node` may be a current or a removed member.
-std::string NameIn(const Topology& topology, NodeId node) {
-  if (const topology::Member* member = topology.Find(node)) return member->card.name;
-  const auto removed = std::ranges::find(topology.removed, node, &topology::Removed::id);
-  return removed != topology.removed.end() ? removed->name : fmt::format("node {}", node.value);
-}
-
 uint32_t Thousandths(const ring::Ratio& ratio) {
   const uint64_t whole = std::max<uint64_t>(ratio.denominator, 1);
   return static_cast<uint32_t>((ratio.numerator * 1000 + whole - 1) / whole);
@@ -99,6 +92,12 @@ JobStage StageOf(const topology::Job& job, bool is_stuck) {
 
 }  // namespace
 
+std::string NameIn(const Topology& topology, NodeId node) {
+  if (const topology::Member* member = topology.Find(node)) return member->card.name;
+  const auto removed = std::ranges::find(topology.removed, node, &topology::Removed::id);
+  return removed != topology.removed.end() ? removed->name : fmt::format("node {}", node.value);
+}
+
 PlanView ViewOf(const topology::Plan& plan, const Topology& before, const Topology& after,
                 uint64_t bytes_per_second) {
   PlanView view{
@@ -152,15 +151,17 @@ JobView ViewOf(const topology::Job& job, const Topology& topology,
                .copies = job.copies_to_add,
                .bytes_per_second = pace.bytes_per_second,
                .age = pace.age,
-               .replicas = job.replication_after};
+               .replicas = job.replication_after,
+               .started_at = job.started_at,
+               .ended_at = job.ended_at};
   for (const NodeId node : job.nodes) view.nodes.push_back(NameIn(topology, node));
   if (progress) {
     view.copies = std::max(view.copies, progress->copies_left);
     view.copies_left = progress->copies_left;
     view.bytes_left = progress->bytes_left;
     view.bytes_done = pace.bytes_total - std::min(pace.bytes_total, progress->bytes_left);
-    view.left = pace.left;
     if (progress->waiting) view.reason = Describe(*progress->waiting, topology);
+    if (view.reason.empty()) view.left = pace.left;
   }
   view.stage = StageOf(job, !view.reason.empty());
   return view;

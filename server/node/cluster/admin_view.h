@@ -3,6 +3,8 @@
 // Pure. Threading: no shared state.
 #pragma once
 
+#include <string>
+
 #include "server/node/cluster/job_watch.h"
 #include "server/node/core/admin.h"
 #include "server/topology/job_progress.h"
@@ -10,6 +12,9 @@
 #include "server/topology/topology.h"
 
 namespace kvd::node {
+
+// The name of a current or a removed member.
+[[nodiscard]] std::string NameIn(const topology::Topology& topology, NodeId node);
 
 // Describes the plan from `before` to `after`. `bytes_per_second`: transfer rate per receiver.
 [[nodiscard]] PlanView ViewOf(const topology::Plan& plan, const topology::Topology& before,

@@ -8,6 +8,7 @@
 
 #include "common/check.h"
 #include "common/text.h"
+#include "server/node/cluster/job_log.h"
 
 namespace kvd::node {
 namespace {
@@ -58,6 +59,7 @@ void ClusterMembership::Adopt() {
                      {{"feature_level", context_.card.feature_level}}});
   }
   members_ = context_.topology->members;
+  jobs_ = context_.topology->jobs;
 }
 
 bool ClusterMembership::AdoptNext(Instant now) {
@@ -68,6 +70,9 @@ bool ClusterMembership::AdoptNext(Instant now) {
                    fmt::format("the cluster is at epoch {}, {}", topology.epoch.value,
                                Plural(topology.members.size(), "node")),
                    {}});
+  for (LogLine& line : DescribeJobChanges(std::exchange(jobs_, topology.jobs), topology)) {
+    outbox_.LogOnce(std::move(line));
+  }
   if (topology.Find(context_.self) == nullptr) {
     Leave();
     return false;

@@ -85,6 +85,7 @@ class ClusterMembership {
   topology::Founding& founding_;
   SystemGroupClient& system_;
   std::vector<topology::Member> members_;  // The members in the last adopted topology.
+  std::vector<topology::Job> jobs_;        // Its jobs.
 
   // New addresses that members have announced. The system group may need a link to the new address
   // before it can commit the change.

@@ -211,6 +211,7 @@ bool SystemGroup::IsToBeReplaced(NodeId member) const {
 }
 
 void SystemGroup::Propose(Topology next) {
+  next = topology::WithJobTimes(*topology_, std::move(next), time_);
   effects_.write =
       Write{.record = topology::EncodeTopology(next), .if_version = version_, .number = ++number_};
   writing_ = std::move(next);
@@ -279,7 +280,12 @@ bool SystemGroup::DecideWhatIsDue(Instant now) {
   const auto* halted = std::get_if<topology::RemovalHalted>(&decision);
   NoteHalted(halted != nullptr ? topology::Describe(*halted, *topology_) : std::string());
   const auto* remove = std::get_if<topology::StartRemove>(&decision);
-  return remove != nullptr && Decide(*remove);
+  if (remove == nullptr) return false;
+  Say(LogLevel::kWarn,
+      fmt::format("{} has been silent for {} s, which is past topology.remove_after: removing it",
+                  topology_->Find(remove->node)->card.name,
+                  silences.at(remove->node) / std::chrono::seconds(1)));
+  return Decide(*remove);
 }
 
 // Returns for how long a majority of the system group's voters has not heard each member. It counts

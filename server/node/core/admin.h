@@ -275,6 +275,9 @@ struct JobView {
   std::string reason = {};  // Why the job makes no progress.
   uint32_t replicas = 0;    // topology::Job::replication_after.
 
+  UnixMillis started_at = 0;  // These two are as in topology::Job.
+  UnixMillis ended_at = 0;
+
   friend bool operator==(const JobView&, const JobView&) = default;
 };
 

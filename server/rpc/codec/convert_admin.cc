@@ -254,7 +254,9 @@ std::optional<node::JobView> ReadJob(const pb::Job& in) {
                     .bytes_per_second = in.bytes_per_second(),
                     .age = FromMilliseconds(in.age_ms()),
                     .reason = in.reason(),
-                    .replicas = in.replicas()};
+                    .replicas = in.replicas(),
+                    .started_at = in.started_at_ms(),
+                    .ended_at = in.ended_at_ms()};
   if (in.has_left_ms()) out.left = FromMilliseconds(in.left_ms());
   return out;
 }
@@ -271,6 +273,8 @@ void WriteJob(const node::JobView& in, pb::Job& out) {
   out.set_bytes_left(in.bytes_left);
   out.set_bytes_per_second(in.bytes_per_second);
   out.set_replicas(in.replicas);
+  out.set_started_at_ms(in.started_at);
+  out.set_ended_at_ms(in.ended_at);
   out.set_age_ms(ToMilliseconds(in.age));
   if (in.left) out.set_left_ms(ToMilliseconds(*in.left));
   out.set_reason(in.reason);
