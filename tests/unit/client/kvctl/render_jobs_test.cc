@@ -42,10 +42,33 @@ Job WaitingJob() {
 
 TEST(RenderJobsTest, TableIsALineEach) {
   EXPECT_EQ(JobsTable({RunningJob(), WaitingJob()}, /*colour=*/false),
-            "ID  KIND       NODE  STATE    DONE     RATE        LEFT  AGE    REASON\n"
-            "7   join       n4    running  112/192  15.8 MiB/s  0:45  1m02s  0.9/1.6 GiB copied\n"
+            "ID  KIND       NODE  STATE    DONE     RATE        LEFT  AGE    REASON"
+            "                                 STARTED  BY\n"
+            "7   join       n4    running  112/192  15.8 MiB/s  0:45  1m02s  0.9/1.6 GiB copied"
+            "                     -        alice@laptop\n"
             "8   rebalance  -     waiting  0/6      -           -     12s    "
-            "partitions 12, 40 are moving in job 7\n");
+            "partitions 12, 40 are moving in job 7  -        -\n");
+}
+
+TEST(RenderJobsTest, AnEndedJobSaysWhenItRanAndWhatAskedForIt) {
+  const Job job{.id = 1,
+                .kind = JobKind::kRemove,
+                .state = JobState::kDone,
+                .nodes = {"n4"},
+                .asked_by = "remove_after",
+                .started_at = 1'800'000'000'000,
+                .ended_at = 1'800'000'042'000};
+  EXPECT_THAT(JobsTable({job}, /*colour=*/false),
+              HasSubstr("  42s  -       2027-01-15T08:00:00Z  topology.remove_after\n"));
+  EXPECT_THAT(JobJson(job), HasSubstr(R"("asked_by":"remove_after","started_at_ms":1800000000000,)"
+                                      R"("ended_at_ms":1800000042000})"));
+}
+
+TEST(RenderJobsTest, ABlockedJobShowsNoTimeLeft) {
+  Job job = WaitingJob();
+  job.left = seconds(45);
+  EXPECT_THAT(JobsTable({job}, /*colour=*/false), Not(HasSubstr("0:45")));
+  EXPECT_THAT(JobJson(job), HasSubstr(R"("left_ms":null,)"));
 }
 
 TEST(RenderJobsTest, NoneAreSaidInWordsAndAreNothingForPrograms) {
@@ -62,7 +85,7 @@ TEST(RenderJobsTest, JobThatHasNotBegunHasNoNumber) {
   job.age = {};
   job.reason = "n4 has not called in";
   EXPECT_THAT(JobsTable({job}, /*colour=*/false),
-              HasSubstr("-   join  n4    waiting  -     -     -     -    n4 has not called in\n"));
+              HasSubstr("-   join  n4    waiting  -     -     -     -    n4 has not called in  "));
   EXPECT_EQ(JobTitle(job), "join n4");
 }
 

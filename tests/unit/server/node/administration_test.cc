@@ -59,6 +59,46 @@ class AdministrationTest : public ::testing::Test {
   World world_{World::Options{.nodes = 5, .reconciles = true}};
 };
 
+// The messages that `node` has logged since the last call and that contain `word`.
+std::vector<std::string> MessagesWith(const std::string& word, World& world, NodeId node) {
+  std::vector<std::string> messages;
+  for (const LogLine& line : world.TakeLogOf(node)) {
+    if (line.message.find(word) != std::string::npos) messages.push_back(line.message);
+  }
+  return messages;
+}
+
+TEST_F(AdministrationTest, EveryMemberLogsAJobOnceAndItsTimesAreRecorded) {
+  world_.Pass(1s);
+  const UnixMillis before = world_.at(kN1).ClusterTime().value();
+  const JobView begun = JobTold(Ask(kN4, StartChange{LeaveNode{.node = "n2"}, "me"}));
+  EXPECT_NEAR(static_cast<double>(begun.started_at), static_cast<double>(before), 1000);
+  EXPECT_EQ(begun.ended_at, 0U);
+  world_.Pass(10s);
+  const JobView done = JobTold(Ask(kN4, ListJobs{}));
+  EXPECT_EQ(done.started_at, begun.started_at);
+  EXPECT_GT(done.ended_at, done.started_at);
+  (void)world_.Await(Ask(kN1, SetMaintenance{.node = "n5", .duration = 1h}));
+  world_.Pass(1s);
+  for (const NodeId node : {kN1, kN3, kN4, kN5}) {
+    EXPECT_THAT(
+        MessagesWith("job", world_, node),
+        ::testing::ElementsAre("job 1 has started: let n2 leave", "job 1 is done: let n2 leave"));
+  }
+}
+
+TEST(AutomaticRemovalTest, ItIsLoggedWithItsSilence) {
+  World world({.nodes = 5, .reconciles = true, .remove_after = 30s, .has_zones = false});
+  const NodeId leader = *world.ServerOf(topology::kSystemPartition);
+  ASSERT_NE(leader, kN5);
+  world.Kill(kN5);
+  world.Pass(50s);
+  EXPECT_THAT(MessagesWith("remove_after", world, leader),
+              ::testing::ElementsAre(StartsWith("n5 has been silent for 3"),
+                                     StartsWith("job 1 has started: remove n5 automatically"),
+                                     StartsWith("job 1 is done: remove n5 automatically")));
+}
+
 TEST_F(AdministrationTest, AnyNodeAnswersOperators) {
   for (const NodeId node : world_.nodes()) {
     EXPECT_EQ(world_.InTime(Ask(node, ListJobs{})), "jobs");

@@ -146,6 +146,23 @@ TEST_F(DamageTest, ANodeThatCouldNotStartAgainKeepsItsDataAndSaysWhy) {
   EXPECT_EQ(ReportOfN1().renewal_obstacle, "its file is bad");
 }
 
+TEST_F(DamageTest, DamageOutlastsARestartUntilTheFilesAreVerified) {
+  world_.RestartDamaged(kN1);
+  world_.Pass(30s);
+  EXPECT_THAT(world_.WhyNotReady(kN1), StartsWith("data: damaged"));
+  EXPECT_THAT(ReportOfN1().renewal_obstacle, ::testing::HasSubstr("verifying its files"));
+  EXPECT_FALSE(world_.WantsRenewal(kN1));
+  world_.at(kN1).ForgetEarlierDamage();
+  (void)world_.PassUntil([this] { return world_.ServerOf(partition_) == kN1; });
+  EXPECT_EQ(world_.WhyNotReady(kN1), "");
+}
+
+TEST_F(DamageTest, DamageThatIsFoundAgainAfterARestartIsRepaired) {
+  world_.RestartDamaged(kN1);
+  FindDamageAt(kN1);
+  (void)world_.PassUntil([this] { return world_.WantsRenewal(kN1); });
+}
+
 TEST_F(DamageTest, TheTurnOfANodeThatStaysAwayEnds) {
   FindDamageAt(kN1);
   (void)world_.PassUntil([this] { return world_.WantsRenewal(kN1); });

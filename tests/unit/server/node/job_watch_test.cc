@@ -5,6 +5,8 @@
 #include <chrono>
 #include <limits>
 
+#include "server/node/cluster/admin_view.h"
+
 namespace kvd::node {
 namespace {
 
@@ -13,6 +15,16 @@ using topology::JobId;
 
 constexpr JobId kJob{3};
 constexpr Instant kStart = Instant{} + 1h;
+
+TEST(JobWatchTest, ABlockedJobHasNoTimeLeft) {
+  using enum topology::Obstacle::Why;
+  const auto left_if = [](topology::Obstacle::Why why) {
+    const topology::JobProgress progress{.job = kJob, .waiting = {{PartitionId{1}, {why}}}};
+    return ViewOf(topology::Job{.id = kJob}, topology::Topology(), progress, {.left = 5s}).left;
+  };
+  EXPECT_EQ(left_if(kCatchingUp), Duration(5s));
+  EXPECT_EQ(left_if(kNodeSilent), std::nullopt);
+}
 
 TEST(JobWatchTest, TheRateIsThatOfTheLastSeconds) {
   JobWatch watch;

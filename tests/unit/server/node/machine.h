@@ -33,6 +33,7 @@ class Machine final : driver::Host, driver::Transport {
   uint64_t starts = 0;        // As they really were.
   std::optional<std::string> kept_incarnations;
   std::optional<std::string> kept_outvoted;
+  bool was_damaged = false;
   std::optional<std::string> condemned;
   std::unique_ptr<storage::MemoryLog> log = std::make_unique<storage::MemoryLog>();
   std::unique_ptr<storage::MemoryStore> store = std::make_unique<storage::MemoryStore>();

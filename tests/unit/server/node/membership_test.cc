@@ -402,6 +402,18 @@ TEST_F(MembershipTest, ALearnerThatIsBehindIsNotPromoted) {
   EXPECT_EQ(Take(StepTo(voters)), StepResult(StepRefused::kNotCaughtUp));
 }
 
+TEST_F(MembershipTest, TheLeaderRefusesToRelyOnAVoterThatIsDamagedOrStalled) {
+  const std::vector<raft::ReplicaDescriptor> home = Home();
+  world_.at(home[1].node).OnDamage(MakeStatus(StatusCode::kDataLoss, "a bad block"), world_.now());
+  world_.HoldLog(home[2].node);
+  (void)world_.Put(kN1, key_, "w");
+  world_.Pass(3s);
+  ASSERT_EQ(Leader(), home[0].node);
+  EXPECT_EQ(Take(StepTo({home[1]})), StepResult(StepRefused::kNotCaughtUp));
+  EXPECT_EQ(Take(StepTo({home[0], home[2]})), StepResult(StepRefused::kNotCaughtUp));
+  EXPECT_TRUE(std::holds_alternative<StepTaken>(Take(StepTo({home[0]}))));
+}
+
 // As after the loss of a disk: the replica is there long before it counts.
 TEST_F(MembershipTest, AReplicaIsMissedUntilItVotes) {
   const auto view_of = [&](NodeId node) { return world_.at(node).ViewCluster(world_.now()); };

@@ -28,6 +28,9 @@ std::vector<topology::NodeCard> CardsFor(const World::Options& options) {
   for (size_t i = options.nodes - options.old_nodes; i < cards.size(); ++i) {
     cards[i].feature_level = kFirstFeatureLevel;
   }
+  for (topology::NodeCard& card : cards) {
+    if (!options.has_zones) card.zone.clear();
+  }
   return cards;
 }
 
@@ -157,6 +160,7 @@ void World::Start(NodeId node) {
   options.recovered = std::move(recovery.replicas);
   options.tombstones = std::move(recovery.tombstones);
   options.outvoted = std::move(recovery.outvoted);
+  options.was_damaged = machine.was_damaged;
   if (machine.kept_incarnations) {
     options.incarnations =
         topology::IncarnationTable::Decode(*machine.kept_incarnations, topology_.cluster_id)

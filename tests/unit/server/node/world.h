@@ -68,6 +68,7 @@ class World {
     bool linked = true;  // False: it begins before any node has heard another.
     uint64_t log_budget = 0;
     uint64_t transfer_bytes_per_second = 16U << 20U;
+    bool has_zones = true;  // Each node is alone in a zone, and so is never removed automatically.
   };
 
   explicit World(const Options& options);
@@ -173,6 +174,12 @@ class World {
 
   // Starts the node on what its disk holds, killing it first if it runs, and links it.
   void Restart(NodeId node);
+
+  // Likewise, with a store that remembers damage, and has yet to verify its files.
+  void RestartDamaged(NodeId node) {
+    machines_.at(node).was_damaged = true;
+    Restart(node);
+  }
 
   // Likewise, with this release.
   void Upgrade(NodeId node) {

@@ -98,7 +98,9 @@ node::JobView SomeJob() {
           .age = 4ms,
           .left = 3ms,
           .reason = "n2 is silent",
-          .replicas = 2};
+          .replicas = 2,
+          .started_at = 11,
+          .ended_at = 12};
 }
 
 std::vector<node::Operation> Operations() {

@@ -177,10 +177,10 @@ TEST(TopologyCodecTest, FieldsThatAreMissingOrTooManyAreRefused) {
 
 TEST(TopologyCodecTest, NewerFormatIsRefusedNamingBoth) {
   std::string body = BodyOf(Small());
-  body[0] = 10;
+  body[0] = 11;
   const Status status = DecodeTopology(Sealed(body)).status();
   EXPECT_EQ(status.code(), StatusCode::kFailedPrecondition);
-  EXPECT_EQ(Message(status), "topology record has format 10, this kvd reads 9; run a newer kvd");
+  EXPECT_EQ(Message(status), "topology record has format 11, this kvd reads 10; run a newer kvd");
 }
 
 // Its directory may hold anything that this build cannot read.
@@ -293,6 +293,21 @@ TEST(HeldAccessTest, ItsFormatKeepsWhatAClusterOfAnyAgeWasFoundedWith) {
     ASSERT_TRUE(decoded.ok());
     EXPECT_EQ(*decoded, topology);
   }
+}
+
+TEST(TopologyCodecTest, JobTimesEndARecordOfFormatTenAndNeedLevelNine) {
+  Topology topology = SmallAtLevelTwo();
+  for (Member& member : topology.members) member.card.feature_level = 9;
+  topology.jobs.at(0).started_at = 0x1234;
+  topology.jobs.at(0).ended_at = 0x5678;
+  topology.feature_level = 8;
+  EXPECT_LT(BodyOf(topology)[0], 10);
+  topology.feature_level = 9;
+  const std::string body = BodyOf(topology);
+  EXPECT_EQ(body[0], 10);
+  EXPECT_THAT(Hex(body), ::testing::EndsWith("34120000000000007856000000000000"));
+  EXPECT_EQ(DecodeTopology(Sealed(body)).value(), topology);
+  EXPECT_EQ(CodeOf(Sealed(body.substr(0, body.size() - 8))), StatusCode::kDataLoss);
 }
 
 TEST(TopologyCodecTest, StandbysEndARecordOfFormatNine) {

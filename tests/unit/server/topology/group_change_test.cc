@@ -48,11 +48,20 @@ class GroupChangeTest : public ::testing::Test {
   }
 
   [[nodiscard]] GroupChange Next(std::initializer_list<raft::ReplicaDescriptor> desired) const {
-    return NextChange(Desired(desired), report_, silent_, kCaughtUp);
+    return NextChange(Desired(desired), report_, silent_, kCaughtUp, health_);
+  }
+
+  MemberProgress& ProgressOf(uint32_t replica) {
+    return *std::ranges::find(report_.members, ReplicaId{replica}, &MemberProgress::id);
+  }
+
+  void DamageReplicaOn(uint32_t node) {
+    health_[NodeId{node}] = {.is_damaged = true, .damaged_replicas = {report_.partition}};
   }
 
   GroupReport report_ = ReportOf(PartitionId{7}, Desired({Here(1), Here(2), Here(3)}));
   std::set<NodeId> silent_;
+  Health health_;
 };
 
 TEST_F(GroupChangeTest, GroupThatIsAsDesiredIsLeftAlone) {
@@ -154,7 +163,7 @@ TEST_F(GroupChangeTest, LiveVotersMustBeAMajorityOfTheOldOnes) {
 
 TEST_F(GroupChangeTest, LiveVotersMustBeAMajorityOfTheNewOnes) {
   Silence(NodeId{2});
-  EXPECT_EQ(Next({Here(1), Here(2)}).obstacle, (Obstacle{Obstacle::Why::kNoMajority}));
+  EXPECT_EQ(Next({Here(1), Here(2)}).obstacle, (Obstacle{Obstacle::Why::kNodeSilent, NodeId{2}}));
   EXPECT_TRUE(Next({Here(1), Here(3)}).step);
 }
 
@@ -216,6 +225,92 @@ TEST_F(GroupChangeTest, LeaderThatIsDesiredUnderANewIdHoldsUpNoLearner) {
   Silence(NodeId{2});
   EXPECT_THAT(Next({New(4), New(5), New(1)}).step.value().voters,
               ElementsAre(Here(1), New(4), New(5)));
+}
+
+TEST_F(GroupChangeTest, NoVoterGoesInFavourOfOneThatLacksTheData) {
+  const Obstacle behind{Obstacle::Why::kVoterBehind, NodeId{3}};
+  ProgressOf(3).snapshot = true;
+  EXPECT_EQ(Next({Here(1), Here(3)}).obstacle, behind);
+  EXPECT_TRUE(Next({Here(1), Here(2)}).step);
+  ProgressOf(3) = {
+      .id = ReplicaId{3}, .behind = 20, .active = true, .behind_bytes = kKeepsUpBytes + 1};
+  EXPECT_EQ(Next({Here(1), Here(3)}).obstacle, behind);
+  Silence(NodeId{2});
+  EXPECT_EQ(Next({Here(1), Here(3)}).obstacle, behind) << "n2 may only be restarting";
+}
+
+TEST_F(GroupChangeTest, EntriesInFlightDoNotKeepAVoterFromBeingReliedOn) {
+  for (MemberProgress& member : report_.members) member.behind = 5000;
+  ProgressOf(3).behind_bytes = kKeepsUpBytes;
+  EXPECT_TRUE(Next({Here(1), Here(3)}).step);
+}
+
+TEST_F(GroupChangeTest, AStalledNodeIsNotReliedOnAndCanBeLeft) {
+  health_[NodeId{3}].is_stalled = true;
+  EXPECT_EQ(Next({Here(1), Here(3)}).obstacle, (Obstacle{Obstacle::Why::kNodeStalled, NodeId{3}}));
+  EXPECT_TRUE(Next({Here(1), Here(2)}).step);
+  AddLearner(New(4), 0);
+  health_ = {{NodeId{4}, {.is_stalled = true}}};
+  EXPECT_EQ(Next({Here(1), Here(2), New(4)}).obstacle,
+            (Obstacle{Obstacle::Why::kNodeStalled, NodeId{4}}));
+}
+
+TEST_F(GroupChangeTest, NoSoundVoterGoesInFavourOfADamagedOne) {
+  const Obstacle damaged{Obstacle::Why::kVoterDamaged, NodeId{1}};
+  DamageReplicaOn(1);
+  EXPECT_EQ(Next({Here(1)}).obstacle, damaged);
+  EXPECT_EQ(Next({Here(1), Here(2)}).obstacle, damaged);
+  EXPECT_TRUE(Next({Here(2), Here(3)}).step);
+}
+
+TEST_F(GroupChangeTest, DamageOfUnknownPlaceMayBeInTheReplicaThatStays) {
+  for (const uint32_t node : {1, 2, 3}) {
+    health_[NodeId{node}].is_damaged = true;
+    EXPECT_EQ(Next({Here(1)}).obstacle, (Obstacle{Obstacle::Why::kVoterDamaged, NodeId{1}}));
+  }
+}
+
+TEST_F(GroupChangeTest, TheLastSoundVoterStaysThoughItIsAway) {
+  DamageReplicaOn(1);
+  DamageReplicaOn(2);
+  Silence(NodeId{3});
+  EXPECT_EQ(Next({Here(1), Here(2)}).obstacle, (Obstacle{Obstacle::Why::kVoterDamaged, NodeId{1}}));
+  AddLearner(New(4), 0);
+  EXPECT_TRUE(Next({Here(1), Here(2), New(4)}).step);
+}
+
+TEST_F(GroupChangeTest, ADeadOrDamagedVoterGoesWhileAnotherIsDamaged) {
+  DamageReplicaOn(2);
+  DamageReplicaOn(3);
+  EXPECT_TRUE(Next({Here(1), Here(2)}).step);
+  health_.erase(NodeId{3});
+  Silence(NodeId{3});
+  EXPECT_TRUE(Next({Here(1), Here(2)}).step);
+}
+
+TEST_F(GroupChangeTest, ANewReplicaTakesAnyPlaceWhileAVoterIsAway) {
+  AddLearner(New(4), 0);
+  Silence(NodeId{3});
+  EXPECT_TRUE(Next({Here(1), Here(3), New(4)}).step);
+}
+
+// Damaged nodes repair themselves only when the job has ended.
+TEST_F(GroupChangeTest, ThreeReplicasMoveAmongDamagedNodes) {
+  AddLearner(New(4), 0);
+  for (const uint32_t node : {1, 2, 4}) health_[NodeId{node}].is_damaged = true;
+  EXPECT_TRUE(Next({Here(1), Here(2), New(4)}).step);
+}
+
+TEST_F(GroupChangeTest, FiveVotersBecomeThreeThatKeepUpAndHaveASoundMajority) {
+  report_ = ReportOf(PartitionId{7}, Desired({Here(1), Here(2), Here(3), Here(4), Here(5)}));
+  ProgressOf(5).snapshot = true;
+  EXPECT_EQ(Next({Here(1), Here(2), Here(5)}).obstacle,
+            (Obstacle{Obstacle::Why::kVoterBehind, NodeId{5}}));
+  health_[NodeId{2}].is_damaged = true;
+  EXPECT_TRUE(Next({Here(1), Here(2), Here(3)}).step);
+  health_[NodeId{3}].is_damaged = true;
+  EXPECT_EQ(Next({Here(1), Here(2), Here(3)}).obstacle,
+            (Obstacle{Obstacle::Why::kVoterDamaged, NodeId{2}}));
 }
 
 }  // namespace

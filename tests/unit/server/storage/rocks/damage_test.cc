@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <chrono>
 #include <filesystem>
@@ -171,6 +172,27 @@ TEST_F(DamagedBlockTest, IsFoundByTheScrubberAndAgainAtOnceAfterARestart) {
     while (store->damage().ok()) std::this_thread::yield();
     EXPECT_EQ(store->damage().code(), StatusCode::kDataLoss);
   }
+}
+
+TEST_F(DamagedBlockTest, DamageIsRememberedUntilAllFilesAreFoundSound) {
+  std::atomic<bool> is_sound = false;
+  std::atomic<bool> is_held = true;
+  const auto verify = [&](const IsCancelled& is_cancelled) {
+    while (is_sound && is_held && !is_cancelled()) {
+    }
+    return is_sound ? OkStatus() : MakeStatus(StatusCode::kDataLoss, "a bad sector");
+  };
+  const RocksStoreOptions options{.verify_other_files = verify, .on_fatal = {}};
+  auto store = OpenRocksStore(dir_ / "whole", options).value();
+  EXPECT_FALSE(store->was_damaged());
+  EXPECT_FALSE(store->VerifyFiles(kPartition, /*run=*/1, [] { return false; }).ok());
+  store.reset();
+  is_sound = true;
+  store = OpenRocksStore(dir_ / "whole", options).value();
+  EXPECT_TRUE(store->was_damaged());
+  is_held = false;
+  while (store->was_damaged()) std::this_thread::yield();
+  EXPECT_EQ(store->damage(), OkStatus());
 }
 
 TEST_F(DamagedBlockTest, ATableThatCannotBeOpenedAgainIsDamage) {
