@@ -114,6 +114,7 @@ const std::map<std::string_view, uint64_t> kSeedThatNotices = {
     {"snapshot-without-intents", 6},
     {"split-updates", 3},
     {"topology-remove-who-counts", 1},
+    {"topology-trust-who-lives", 3},
     {"touch-drops-parts", 3},
     {"truncate-unflushed", 3},
     {"trust-fast-clock", 5},

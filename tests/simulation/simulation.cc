@@ -13,6 +13,7 @@
 #include "common/hash.h"
 #include "tests/simulation/actors/clients.h"
 #include "tests/simulation/actors/editors.h"
+#include "tests/simulation/actors/fewer_replicas.h"
 #include "tests/simulation/actors/nemesis.h"
 #include "tests/simulation/actors/operator.h"
 #include "tests/simulation/actors/overload.h"
@@ -68,6 +69,7 @@ std::string_view FaultFor(const RunOptions& options) {
     case Sabotage::kRenewOutOfTurn:
     case Sabotage::kFitnessOfNodesOnly:
     case Sabotage::kForgetOutvoted:
+    case Sabotage::kTopologyTrustWhoLives:
       return "damage";
     default:
       return options.fault;
@@ -161,6 +163,7 @@ class Simulation {
     Revoker(around_, machines_, options_.seed).Run([this] { Recover(); });
     Promoter(around_, machines_, options_.seed).Run([this] { Recover(); });
     SilentCorruption(around_, machines_, rot_).Run([this] { Recover(); });
+    if (FewerReplicas(around_, machines_, rot_).Run()) Recover();
     return Judge();
   }
 

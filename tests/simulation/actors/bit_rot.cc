@@ -13,7 +13,7 @@
 
 namespace kvd::simulation {
 
-bool BitRot::is_possible() const {
+bool BitRot::strikes() const {
   return around_.swarm.damage.strikes() && around_.ledger.Permits(Feature::kReplicaChecks);
 }
 
@@ -38,7 +38,6 @@ const raft::Configuration* BitRot::ConfigurationOf(PartitionId group) const {
   return best == nullptr ? nullptr : &best->configuration();
 }
 
-// nullptr if the replica's disk is gone.
 Machine* BitRot::MachineOf(const raft::ReplicaDescriptor& replica) const {
   for (const auto& machine : machines_) {
     if (around_.consensus.NodeOf(machine->host()) == replica.node) return machine.get();
@@ -57,7 +56,7 @@ bool BitRot::IsSoundElsewhere(PartitionId group, const raft::ReplicaDescriptor& 
 }
 
 void BitRot::Strike(Duration found_after) {
-  if (!is_possible()) return;
+  if (!strikes()) return;
   World& world = around_.world;
   Machine& machine = *machines_[world.random().Below(machines_.size())];
   const PartitionId group = AnyGroup();
@@ -67,6 +66,10 @@ void BitRot::Strike(Duration found_after) {
     return IsSoundElsewhere(group, voter, machine);
   };
   if (configuration == nullptr || !HasMajorities(*configuration, stays_sound)) return;
+  // A job waits for a person if a new replica is damaged beside an old one.
+  const auto is_here = [&](const auto& voter) { return MachineOf(voter) == &machine; };
+  if (around_.swarm.operations.strikes() && std::ranges::none_of(configuration->voters, is_here))
+    return;
   if (world.random().Below(4) != 0) return DamageValues(machine, group, found_after);
   // The next write would cover the record, so only a start meets this damage.
   machine.Crash(world.Between(Duration::zero(), std::chrono::seconds(1)));

@@ -19,7 +19,12 @@ class BitRot {
   BitRot(const Surroundings& around, Machines& machines) : around_(around), machines_(machines) {}
 
   // Whether the seed has this fault, and the cluster is ready for it.
-  [[nodiscard]] bool is_possible() const;
+  [[nodiscard]] bool strikes() const;
+
+  // Likewise, and all machines stay members.
+  [[nodiscard]] bool is_possible() const {
+    return strikes() && !around_.swarm.operations.strikes();
+  }
 
   // Damages a block on any machine, unless that leaves a group without a sound majority. The
   // scrubber finds it after `found_after`.
@@ -30,6 +35,12 @@ class BitRot {
   void DamageOwners();
   void LeaveOneSoundReplica();
 
+  // Damages some values of the group on the machine, if it has any.
+  void DamageValues(Machine& machine, PartitionId group, Duration found_after);
+
+  // nullptr if the replica's disk is gone.
+  [[nodiscard]] Machine* MachineOf(const raft::ReplicaDescriptor& replica) const;
+
   // The machine restarts empty.
   void Renew(Machine& machine);
 
@@ -37,10 +48,8 @@ class BitRot {
   [[nodiscard]] std::vector<PartitionId> Groups() const;
   [[nodiscard]] PartitionId AnyGroup() const;
   [[nodiscard]] const raft::Configuration* ConfigurationOf(PartitionId group) const;
-  [[nodiscard]] Machine* MachineOf(const raft::ReplicaDescriptor& replica) const;
   [[nodiscard]] bool IsSoundElsewhere(PartitionId group, const raft::ReplicaDescriptor& replica,
                                       const Machine& here) const;
-  void DamageValues(Machine& machine, PartitionId group, Duration found_after);
   void Verify(Machine& asked, PartitionId group);
 
   const Surroundings& around_;

@@ -58,6 +58,7 @@ void Operator::TendLater() {
 
 void Operator::Tend() {
   CopySomeDisk();
+  if (stopped_ && around_.swarm.damage.strikes()) AbortReplicationJob();
   for (const auto& machine : machines_) {
     const bool gave_up = machine->runs() && !machine->disk().topology() &&
                          StandingOf(*machine) == Standing::kRemoved;
@@ -135,8 +136,9 @@ void Operator::ChangeReplicationLater() {
       return node::Administer{node::StartChange{node::SetReplicas{replicas, true}, "operator"}};
     });
     if (world.random().Chance(300'000)) {
-      world.After(world.Between(Duration::zero(), std::chrono::seconds(1)),
-                  [this] { AbortReplicationJob(); });
+      world.After(world.Between(Duration::zero(), std::chrono::seconds(1)), [this] {
+        if (!stopped_) AbortReplicationJob();
+      });
     }
     ChangeReplicationLater();
   });
@@ -145,11 +147,22 @@ void Operator::ChangeReplicationLater() {
 void Operator::AbortReplicationJob() {
   const auto& newest = around_.ledger.newest();
   const topology::Job* job = newest ? newest->FindReplicationJob() : nullptr;
-  if (stopped_ || job == nullptr) return;
+  if (job == nullptr || !MayAbort(job->id)) return;
   Ask([id = job->id] { return node::Administer{node::AbortJob{id}}; });
 }
 
+// The abort of a join may leave too few nodes for a repair. That of a raise drops replicas, and
+// cannot be taken back if it has to wait for damaged ones.
+bool Operator::MayAbort(topology::JobId id) const {
+  if (!around_.swarm.damage.strikes()) return true;
+  const auto& newest = around_.ledger.newest();
+  const topology::Job* job = newest ? newest->FindJob(id) : nullptr;
+  return job != nullptr && job->kind != topology::JobKind::kJoin &&
+         job->replication_after <= job->replication_before;
+}
+
 bool Operator::MayLoseDiskOf(const Machine& machine) const {
+  if (around_.swarm.damage.strikes()) return false;
   return around_.swarm.min_replication >= 3 && around_.consensus.CanDoWithout(machine.host());
 }
 
@@ -180,9 +193,10 @@ node::Administer Operator::DrawRequest() {
   const uint64_t dice = random.Below(100);
   if (dice < 15) {
     const uint64_t jobs = around_.ledger.newest() ? around_.ledger.newest()->next_job.value : 1;
-    return {node::AbortJob{topology::JobId{jobs - random.Below(std::min<uint64_t>(jobs, 3))}}};
+    const topology::JobId job{jobs - random.Below(std::min<uint64_t>(jobs, 3))};
+    if (MayAbort(job)) return {node::AbortJob{job}};
   }
-  const bool accept_fewer = random.Chance(100'000);
+  const bool accept_fewer = random.Chance(100'000) && !around_.swarm.damage.strikes();
   node::Change change = node::Rebalance{};
   if (dice < 50) {
     change = node::LeaveNode{any_name(), accept_fewer};

@@ -10,6 +10,9 @@
 //
 // In others the number of replicas changes again and again, and some of these jobs are aborted.
 //
+// Where blocks rot, no disk is lost, and three replicas remain, so that damaged nodes can repair
+// themselves. A lowering of the replicas may wait for such a node, and is aborted at the end.
+//
 // An operator is careful: no other disk is lost or rolled back as long as that could cost a group
 // its majority, or nobody would notice, and nobody moves before the cluster knows where the last
 // one that moved is. Who says that it has to start empty is emptied, and so is a disk that was
@@ -67,6 +70,7 @@ class Operator {
   [[nodiscard]] Machine::Remembered RememberedOf(const Machine& machine) const;
   void ChangeReplicationLater();
   void AbortReplicationJob();
+  [[nodiscard]] bool MayAbort(topology::JobId id) const;
   [[nodiscard]] bool MayLoseDiskOf(const Machine& machine) const;
   void Ask(const std::function<node::Administer()>& draw_request);
   [[nodiscard]] node::Administer DrawRequest();

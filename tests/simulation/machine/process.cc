@@ -8,6 +8,7 @@
 #include "common/key_placement.h"
 #include "server/driver/reads.h"
 #include "tests/simulation/machine/scan_reader.h"
+#include "tests/simulation/rules/sound_copies.h"
 #include "tests/simulation/world/recovery.h"
 
 namespace kvd::simulation {
@@ -410,6 +411,7 @@ void Process::TakeEffects(node::Node& node, Instant now) {
   node::Effects effects =
       node.TakeEffects([&](node::Node::Reads& reads) { std::erase_if(reads.values, answer); });
   around_.consensus.Stepped(options_.host, node, effects);
+  CheckSoundCopies(around_.world, around_.consensus, node, effects);
   around_.catch_up.Stepped(node, effects);
   snapshot_limit_.Stepped(around_.world, effects);
   driver::CarryOut(shard, effects, *this, *this);

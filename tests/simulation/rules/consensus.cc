@@ -123,6 +123,13 @@ const Consensus::Machine* Consensus::MachineOf(NodeId node) const {
   return lost == lost_.end() ? nullptr : &*lost;
 }
 
+const Disk* Consensus::DiskOf(NodeId node) const {
+  for (const auto& [host, machine] : machines_) {
+    if (machine.node == node) return machine.disk;
+  }
+  return nullptr;
+}
+
 void Consensus::Stepped(HostId host, const node::Node& node, const node::Effects& effects) {
   Machine& machine = machines_.at(host);
   if (node.replicas() == nullptr || machine.is_rolled_back) return;

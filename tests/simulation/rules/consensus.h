@@ -73,6 +73,9 @@ class Consensus {
   // The node whose disk `host` has; 0 until it has run as a member.
   [[nodiscard]] NodeId NodeOf(HostId host) const { return machines_.at(host).node; }
 
+  // nullptr if the node's disk is lost.
+  [[nodiscard]] const Disk* DiskOf(NodeId node) const;
+
   // Whether the disk of `member` has that entry, or a snapshot that includes it.
   [[nodiscard]] bool Holds(const raft::ReplicaDescriptor& member, GroupId group, Index index,
                            Term term) const;

@@ -170,10 +170,15 @@ void DrawReadiness(Draw& /*draw*/, Swarm& swarm) {
 
 // Only three replicas that stay where the ring wants them are repaired without a person.
 void DrawDamage(Draw& draw, Swarm& swarm) {
-  if (swarm.replication < 3 || swarm.steps.strikes() || swarm.operations.strikes()) return;
+  if (swarm.replication < 3 || swarm.steps.strikes()) return;
   swarm.damage = {draw.Between(milliseconds(200), seconds(4)),
                   draw.Between(seconds(1), seconds(20))};
   swarm.flush_every = std::min<Duration>(swarm.flush_every, seconds(2));
+  if (!swarm.operations.strikes()) return;
+  swarm.damage.every *= 5;  // The run is longer, and jobs need their turn between the repairs.
+  swarm.nodes = std::max(swarm.nodes, 4U);
+  swarm.min_replication = 3;
+  swarm.disk_changes_every = {};
 }
 
 void DrawSlowDisks(Draw& draw, Swarm& swarm) {
@@ -440,6 +445,8 @@ constexpr std::array kNames = {
           partition::PartsRule::kDifferenceOmitsRemovals},
     Named{Sabotage::kTopologyRemoveWhoCounts, "topology-remove-who-counts", kMembers,
           topology::TopologyRule::kRemoveWhoCounts},
+    Named{Sabotage::kTopologyTrustWhoLives, "topology-trust-who-lives", kFaultsAlone,
+          topology::TopologyRule::kTrustWhoLives},
     Named{Sabotage::kRedisCommitBlindly, "redis-commit-blindly"},
     Named{Sabotage::kRedisSameStamp, "redis-same-stamp", kFaultsAlone, resp::PortRule::kSameStamp},
     Named{Sabotage::kRedisSkipValidation, "redis-skip-validation", kFaultsAlone,

@@ -273,6 +273,7 @@ enum class Sabotage : uint8_t {
 
   // Rules of server/topology/rules.h.
   kTopologyRemoveWhoCounts,
+  kTopologyTrustWhoLives,
 
   // Rules of the Redis port. All but the first are in server/resp/rounds/rules.h.
   kRedisCommitBlindly,  // A commit overwrites a value, whatever its version is.
