@@ -115,8 +115,8 @@ class Server final : public driver::Transport {
   HealthService health_;
   KvService kv_;
   AdminService admin_;
-  ClusterService cluster_;
   Links links_;
+  ClusterService cluster_;
   PeerService peer_;
   HelloClient hello_client_;
   ConnectionLimiter limiter_;

@@ -4,16 +4,27 @@
 
 #include <algorithm>
 #include <chrono>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "absl/time/clock.h"
+#include "common/link_failure.h"
 #include "config/units.h"
 #include "server/rpc/peer/probe.h"
 #include "server/rpc/transport/channel.h"
 #include "server/runtime/thread_name.h"
 
 namespace kvd::rpc {
+namespace {
+
+std::string_view FailureOfProbe(const machine::Addresses& at, ProbeResult probe) {
+  if (at.status().code() == StatusCode::kNotFound) return link_failure::kUnresolved;
+  if (probe == ProbeResult::kRefused) return link_failure::kRefused;
+  return probe == ProbeResult::kNoRoute ? link_failure::kNoRoute : link_failure::kSilent;
+}
+
+}  // namespace
 
 Connector::Connector(const Options& options, const Uuid& cluster_id, std::shared_ptr<PeerLink> peer,
                      EventLoop& loop, Logger& logger)
@@ -42,11 +53,13 @@ void Connector::Run() {
     if (has_changed || !failing_since_ || opened != peer_->opened()) failing_since_ = clock_.Now();
     if (!found) {
       Explain(
-          "the peer accepts no connection; check that it runs, and that its peer_address resolves "
-          "and passes the firewalls");
+          fmt::format("the peer accepts no connection ({}); check that it runs, and that its "
+                      "peer_address resolves and passes the firewalls",
+                      peer_->failure()));
     } else if (peer_->target().dial) {
       Dial(*found);
     } else {
+      peer_->SetFailure(link_failure::kNotDialled);
       Explain("the peer listens, but has not connected to this node; see its log");
     }
     const uint64_t before = std::exchange(opened, peer_->opened());
@@ -95,13 +108,17 @@ std::optional<std::string> Connector::FindAnyone() {
   }
   const size_t first = looks_++;
   bool all_refused = true;
+  std::string_view failure;  // At the peer_address of the topology.
   for (size_t i = 0; i < addresses.size(); ++i) {
-    const auto at = directory_.Find(addresses[(first + i) % addresses.size()]);
+    const size_t index = (first + i) % addresses.size();
+    const auto at = directory_.Find(addresses[index]);
     ProbeResult probe = at.ok() ? ProbeAddresses(*at, limit, is_over) : ProbeResult::kUnreachable;
     if (probe == ProbeResult::kRefused) probe = ProbeAddresses(*at, limit, is_over);
     if (probe == ProbeResult::kConnected) return machine::GrpcTarget(*at);
     all_refused = all_refused && probe == ProbeResult::kRefused;
+    if (index == 0) failure = FailureOfProbe(at, probe);
   }
+  peer_->SetFailure(failure);
   if (all_refused) {
     peer_->ReportRefused();
   } else {
@@ -133,9 +150,12 @@ void Connector::Dial(const std::string& grpc_target) {
   if (!status.error_details().empty()) return NoteRefusal(status);
   if (peer_->opened() != opened) return;
   if (!handshake_.OnFailed(clock_.Now() - begun)) {
+    peer_->SetFailure(options_.credentials.has_tls() ? link_failure::kHandshake
+                                                     : link_failure::kRejected);
     return Explain(
         fmt::format("the connection failed ({}); see the peer's log", status.error_message()));
   }
+  peer_->SetFailure(link_failure::kSilent);
   Explain(
       fmt::format("the handshake took more than {}, and the next may take {}; check the load of "
                   "both nodes and of the network",
@@ -160,6 +180,7 @@ void Connector::Explain(const std::string& why) {
 // Logs that the peer refused a link. A refusal may be transient, because nodes learn of membership
 // changes at different times.
 void Connector::NoteRefusal(const grpc::Status& status) {
+  peer_->SetFailure(link_failure::kRejected);
   const uint64_t opened = std::exchange(refused_after_, peer_->opened());
   const bool is_known = std::exchange(refusal_, status.error_message()) == status.error_message();
   if (is_known && opened == refused_after_) return;

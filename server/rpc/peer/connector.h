@@ -1,7 +1,7 @@
 // Connects this node to one peer whenever there is no link. Only one node of a pair opens the link,
 // but both first probe the peer's addresses with plain TCP connections. Two refusals in a row
-// indicate that the peer's process is gone, and are reported to the node. If a link stays down, the
-// log says why.
+// indicate that the peer's process is gone, and are reported to the node. The PeerLink keeps why
+// the latest attempt failed. If a link stays down, the log says so too.
 //
 // Owns: a thread, which sleeps while the link is up. gRPC's channels are created and destroyed on
 // it.

@@ -99,6 +99,17 @@ void Links::AddLocked(node::LinkTarget target) {
   peer.connector = std::make_unique<Connector>(options_, cluster_id_, peer.link, loop, logger_);
 }
 
+std::string_view Links::FailureOf(const Uuid& node) const {
+  std::shared_ptr<PeerLink> link;
+  {
+    runtime::EffectLock lock(&mu_);
+    for (const auto& [id, peer] : peers_) {
+      if (peer.link->target().uuid == node) link = peer.link;
+    }
+  }
+  return link != nullptr ? link->failure() : std::string_view();
+}
+
 EventLoop& Links::LeastUsedLoopLocked() const {
   std::map<const EventLoop*, int> links = {{reserved_, 1}};
   for (const auto& [id, peer] : peers_) ++links[peer.loop];

@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string_view>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -50,6 +51,9 @@ class Links {
   // transient NODE_JOINING and NODE_DRAINING.
   [[nodiscard]] std::variant<std::shared_ptr<PeerLink>, Refusal> Recognise(
       const Introduction& introduction) const ABSL_LOCKS_EXCLUDED(mu_);
+
+  // PeerLink::failure() of the member `node`; empty if there is no such member.
+  [[nodiscard]] std::string_view FailureOf(const Uuid& node) const ABSL_LOCKS_EXCLUDED(mu_);
 
   // Returns the loop for the next incoming link. The one returned before has gone to a link of
   // `accepted`; nullptr if it has gone to none.

@@ -43,6 +43,16 @@ bool PeerLink::is_retired() const {
   return retired_;
 }
 
+void PeerLink::SetFailure(std::string_view failure) {
+  runtime::EffectLock lock(&mu_);
+  if (link_ == nullptr) failure_ = failure;
+}
+
+std::string_view PeerLink::failure() const {
+  runtime::EffectLock lock(&mu_);
+  return failure_;
+}
+
 bool PeerLink::IsSettled() const {
   runtime::EffectLock lock(&mu_);
   return retired_ || link_ != nullptr;
@@ -68,6 +78,7 @@ void PeerLink::OnOpen(const std::shared_ptr<Link>& link) {
       useless = std::exchange(link_, link);
       latest_serial_ = link->serial();
       ++opened_;
+      failure_ = {};
     }
   }
   if (useless != nullptr) useless->Cancel();

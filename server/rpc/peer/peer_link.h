@@ -14,6 +14,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -47,6 +48,11 @@ class PeerLink final : public LinkListener, public std::enable_shared_from_this<
   // Tells the node that the peer's host refuses connections. No-op once retired.
   void ReportRefused() ABSL_LOCKS_EXCLUDED(mu_);
 
+  // Why the latest attempt to connect failed, as a constant of common/link_failure.h. It is empty
+  // from the opening of a link until the next failure.
+  void SetFailure(std::string_view failure) ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] std::string_view failure() const ABSL_LOCKS_EXCLUDED(mu_);
+
   // True if there is no need to connect, because a link is open or Retire() was called.
   [[nodiscard]] bool IsSettled() const ABSL_LOCKS_EXCLUDED(mu_);
 
@@ -78,6 +84,7 @@ class PeerLink final : public LinkListener, public std::enable_shared_from_this<
   mutable absl::CondVar changed_;
   bool retired_ ABSL_GUARDED_BY(mu_) = false;
   std::shared_ptr<Link> link_ ABSL_GUARDED_BY(mu_);
+  std::string_view failure_ ABSL_GUARDED_BY(mu_);
   uint64_t opened_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t latest_serial_ ABSL_GUARDED_BY(mu_) = 0;  // Of the links that have opened.
   // For each shard, the value of `opened_` when the shard was last told that a link is up; 0 if the

@@ -12,7 +12,17 @@ namespace kvd::rpc {
 namespace {
 
 ProbeResult FromErrno(int error) {
-  return error == ECONNREFUSED ? ProbeResult::kRefused : ProbeResult::kUnreachable;
+  switch (error) {
+    case ECONNREFUSED:
+      return ProbeResult::kRefused;
+    case ENETUNREACH:
+    case EINVAL:  // A blackhole route.
+    case EACCES:
+    case EPERM:
+      return ProbeResult::kNoRoute;
+    default:
+      return ProbeResult::kUnreachable;
+  }
 }
 
 // Waits for the connection attempt on `fd`. Returns whether it has finished, successfully or not.
@@ -46,11 +56,11 @@ ProbeResult Connect(const machine::SocketAddress& to, Duration timeout,
 
 ProbeResult ProbeAddresses(const std::vector<machine::SocketAddress>& addresses, Duration timeout,
                            const std::function<bool()>& is_over) {
-  ProbeResult result = ProbeResult::kUnreachable;
+  ProbeResult result = ProbeResult::kNoRoute;
   for (const machine::SocketAddress& each : addresses) {
     const ProbeResult probe = Connect(each, timeout, is_over);
     if (probe == ProbeResult::kConnected) return probe;
-    if (probe == ProbeResult::kRefused) result = probe;
+    if (probe == ProbeResult::kRefused || result == ProbeResult::kNoRoute) result = probe;
   }
   return result;
 }

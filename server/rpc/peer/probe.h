@@ -15,11 +15,13 @@ namespace kvd::rpc {
 enum class ProbeResult : uint8_t {
   kConnected,
   kRefused,      // The host is up, but no process listens on the port.
-  kUnreachable,  // Timeout, or no route.
+  kNoRoute,      // This machine has no route to the host, or forbids the connection.
+  kUnreachable,  // The host does not answer.
 };
 
 // Probes the addresses of one host. Returns kConnected if any address connects, else kRefused if
-// any refuses. `is_over` is polled, and cancels the probe by returning true.
+// any refuses, and kNoRoute only if that holds for all. `is_over` is polled, and cancels the probe
+// by returning true.
 [[nodiscard]] ProbeResult ProbeAddresses(const std::vector<machine::SocketAddress>& addresses,
                                          Duration timeout, const std::function<bool()>& is_over);
 

@@ -48,6 +48,15 @@ void AddTraffic(const gateway::RequestMetrics& metrics, pb::GetStatusResponse& r
   response.mutable_traffic()->mutable_writes()->Add(writes.counts.begin(), writes.counts.end());
 }
 
+// The node knows only that a peer fell silent. The link knows why it does not open now.
+void AddLinkFailures(const Links& links, node::ClusterView& view) {
+  for (node::NodeView& each : view.nodes) {
+    if (each.silent_reason.empty()) continue;
+    const std::string_view failure = links.FailureOf(each.card.uuid);
+    if (!failure.empty()) each.silent_reason = failure;
+  }
+}
+
 grpc::Status Unheard() {
   return ToGrpc({.reason = Reason::kOverloaded,
                  .message = "too many requests are queued at the node asked, or it is stopping",
@@ -60,15 +69,16 @@ class Question final : public UnaryCall<pb::Cluster, Request, Response> {
   using Base = UnaryCall<pb::Cluster, Request, Response>;
   using Method = typename Base::Method;
 
-  static void New(const Method& method, runtime::Runtime& runtime, ClientPort& port) {
-    (new Question(method, runtime, port))->Announce();
+  static void New(const Method& method, runtime::Runtime& runtime, ClientPort& port,
+                  const Links& links) {
+    (new Question(method, runtime, port, links))->Announce();
   }
 
  private:
-  Question(const Method& method, runtime::Runtime& runtime, ClientPort& port)
-      : Base(method), runtime_(runtime), port_(port) {}
+  Question(const Method& method, runtime::Runtime& runtime, ClientPort& port, const Links& links)
+      : Base(method), runtime_(runtime), port_(port), links_(links) {}
 
-  void AnnounceNext() override { New(this->method(), runtime_, port_); }
+  void AnnounceNext() override { New(this->method(), runtime_, port_, links_); }
 
   void Handle() override {
     constexpr bool kWithRing = std::is_same_v<Response, pb::GetRingResponse>;
@@ -82,25 +92,26 @@ class Question final : public UnaryCall<pb::Cluster, Request, Response> {
     if constexpr (std::is_same_v<Response, pb::GetStatusResponse>) {
       AddTraffic(port_.gateway.metrics(), this->response());
     }
-    runtime::CollectView(runtime_, kWithRing,
-                         [this](const std::optional<runtime::CollectedView>& seen) {
-                           this->Finish(seen ? Fill(*seen, this->response()) : Unheard());
-                         });
+    runtime::CollectView(runtime_, kWithRing, [this](std::optional<runtime::CollectedView> seen) {
+      if (seen) AddLinkFailures(links_, seen->cluster);
+      this->Finish(seen ? Fill(*seen, this->response()) : Unheard());
+    });
   }
 
   runtime::Runtime& runtime_;
   ClientPort& port_;
+  const Links& links_;
 };
 
 }  // namespace
 
 void ClusterService::Start() {
   Question<pb::PingRequest, pb::PingResponse>::New({service_, service_.IndexOf("Ping"), loop_},
-                                                   runtime_, port_);
+                                                   runtime_, port_, links_);
   Question<pb::GetStatusRequest, pb::GetStatusResponse>::New(
-      {service_, service_.IndexOf("GetStatus"), loop_}, runtime_, port_);
+      {service_, service_.IndexOf("GetStatus"), loop_}, runtime_, port_, links_);
   Question<pb::GetRingRequest, pb::GetRingResponse>::New(
-      {service_, service_.IndexOf("GetRing"), loop_}, runtime_, port_);
+      {service_, service_.IndexOf("GetRing"), loop_}, runtime_, port_, links_);
 }
 
 }  // namespace kvd::rpc

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "kvd/v1/cluster.grpc.pb.h"
+#include "server/rpc/peer/links.h"
 #include "server/rpc/services/client_port.h"
 #include "server/rpc/transport/bytes_service.h"
 #include "server/rpc/transport/event_loop.h"
@@ -14,8 +15,8 @@ namespace kvd::rpc {
 
 class ClusterService {
  public:
-  ClusterService(EventLoop& loop, runtime::Runtime& runtime, ClientPort& port)
-      : loop_(loop), runtime_(runtime), port_(port) {}
+  ClusterService(EventLoop& loop, runtime::Runtime& runtime, ClientPort& port, const Links& links)
+      : loop_(loop), runtime_(runtime), port_(port), links_(links) {}
 
   [[nodiscard]] BytesService<::kvd::v1::Cluster>& service() { return service_; }
 
@@ -26,6 +27,7 @@ class ClusterService {
   EventLoop& loop_;
   runtime::Runtime& runtime_;
   ClientPort& port_;
+  const Links& links_;
   BytesService<::kvd::v1::Cluster> service_;
 };
 
