@@ -91,6 +91,7 @@ ClusterView NodeParts::ViewCluster(Instant now) const {
                    .waiting_for = founding.WaitingFor()};
   if (topology == nullptr) {
     view.nodes = ListedNodes(options.founding, founding);
+    view.awaits_admission = founding.AwaitsAdmission();
     return view;
   }
   view.cluster_id = topology->cluster_id;

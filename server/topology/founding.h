@@ -139,6 +139,9 @@ class Founding {
   // Describes for the operator what this node is waiting for; empty once it has a topology.
   [[nodiscard]] std::string WaitingFor() const;
 
+  // Whether this node is no member yet, but has seen a topology of the cluster to join.
+  [[nodiscard]] bool AwaitsAdmission() const { return !topology_ && seen_; }
+
   // Whether the peer `name` has answered a Hello since this process started.
   [[nodiscard]] bool HasHeard(const std::string& name) const { return heard_.contains(name); }
 
