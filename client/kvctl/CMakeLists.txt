@@ -11,7 +11,8 @@ kvd_module(client/kvctl
           jobs/commands_change.cc jobs/commands_jobs.cc jobs/follow.cc jobs/progress.cc
           jobs/commands_maintenance.cc jobs/refresh.cc jobs/render_jobs.cc jobs/render_plan.cc
           jobs/rollout.cc
-          status/advice.cc status/catch_up.cc status/explanation.cc
+          health/advice.cc health/catch_up.cc health/explanation.cc health/health.cc
+          health/outlook.cc health/partition_list.cc
           keys/bulk.cc keys/commands_batch.cc keys/commands_data.cc keys/commands_read.cc
           keys/commands_scan.cc keys/delete_prefix.cc keys/lock_guard.cc keys/whole_key.cc
           keys/commands_du.cc keys/space_tally.cc
@@ -29,8 +30,8 @@ kvd_module(client/kvctl
           shell/completion.cc shell/grouped_puts.cc shell/line_reader.cc shell/shell_syntax.cc
           status/activity_poller.cc status/certificate_findings.cc status/cluster_activity.cc
           status/commands_cluster.cc status/commands_node.cc status/commands_top.cc
-          status/commands_verify.cc status/crowding.cc status/diagnosis.cc status/health.cc
-          status/outlook.cc status/partition_list.cc status/render_ring.cc status/render_status.cc
+          status/commands_verify.cc status/crowding.cc status/diagnosis.cc
+          status/render_ring.cc status/render_status.cc
           status/render_top.cc status/verify_report.cc
           term/console.cc term/escape.cc term/interrupt.cc term/layout.cc term/typed_bytes.cc
           transfer/cluster_clock.cc transfer/collection_writer.cc transfer/commands_export.cc

@@ -12,12 +12,12 @@
 #include <set>
 #include <utility>
 
+#include "client/kvctl/health/advice.h"
+#include "client/kvctl/health/health.h"
+#include "client/kvctl/health/outlook.h"
 #include "client/kvctl/jobs/render_jobs.h"
-#include "client/kvctl/status/advice.h"
 #include "client/kvctl/status/certificate_findings.h"
 #include "client/kvctl/status/cluster_activity.h"
-#include "client/kvctl/status/health.h"
-#include "client/kvctl/status/outlook.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
 #include "config/units.h"

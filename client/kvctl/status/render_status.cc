@@ -6,8 +6,8 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
-#include "client/kvctl/status/catch_up.h"
-#include "client/kvctl/status/partition_list.h"
+#include "client/kvctl/health/catch_up.h"
+#include "client/kvctl/health/partition_list.h"
 #include "client/kvctl/status/render_standby.h"
 #include "common/bytes.h"
 

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "client/answers.h"
-#include "client/kvctl/status/health.h"
+#include "client/kvctl/health/health.h"
 #include "client/kvctl/term/layout.h"
 
 namespace kvd::kvctl {

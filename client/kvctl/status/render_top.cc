@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/kvctl/status/health.h"
+#include "client/kvctl/health/health.h"
 #include "client/kvctl/status/render_status.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"

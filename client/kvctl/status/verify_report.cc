@@ -6,8 +6,8 @@
 #include <nlohmann/json.hpp>
 
 #include "client/answers.h"
-#include "client/kvctl/status/health.h"
-#include "client/kvctl/status/partition_list.h"
+#include "client/kvctl/health/health.h"
+#include "client/kvctl/health/partition_list.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
 

@@ -5,10 +5,10 @@ kvd_fuzz_part(fuzz_formats OF client/formats
 kvd_fuzz_part(fuzz_kvctl OF client/kvctl
   SOURCES cli/contexts.cc cli/exit_code.cc cli/failure.cc cli/render_entry.cc cli/ttl.cc
           jobs/progress.cc jobs/render_jobs.cc jobs/render_plan.cc
-          status/advice.cc status/catch_up.cc status/certificate_findings.cc
+          health/advice.cc health/catch_up.cc status/certificate_findings.cc
           status/cluster_activity.cc
-          status/crowding.cc status/diagnosis.cc status/explanation.cc status/health.cc
-          status/outlook.cc status/partition_list.cc
+          status/crowding.cc status/diagnosis.cc health/explanation.cc health/health.cc
+          health/outlook.cc health/partition_list.cc
           status/render_ring.cc status/render_status.cc status/render_top.cc
           term/console.cc term/escape.cc term/interrupt.cc term/layout.cc
   DEPS fuzz_client fuzz_formats kvd::common kvd::config kvd::files absl::time fmt::fmt

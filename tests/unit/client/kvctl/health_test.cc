@@ -1,7 +1,7 @@
 // What an operator is told at night: a cluster of three replicas per key, of which nodes are
 // missing.
 
-#include "client/kvctl/status/health.h"
+#include "client/kvctl/health/health.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

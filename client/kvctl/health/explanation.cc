@@ -1,4 +1,4 @@
-#include "client/kvctl/status/explanation.h"
+#include "client/kvctl/health/explanation.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <iterator>
 
+#include "client/kvctl/health/catch_up.h"
+#include "client/kvctl/health/outlook.h"
 #include "client/kvctl/jobs/render_jobs.h"
-#include "client/kvctl/status/catch_up.h"
-#include "client/kvctl/status/outlook.h"
 #include "client/kvctl/term/layout.h"
 #include "common/text.h"
 

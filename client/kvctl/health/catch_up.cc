@@ -1,4 +1,4 @@
-#include "client/kvctl/status/catch_up.h"
+#include "client/kvctl/health/catch_up.h"
 
 #include <fmt/format.h>
 

@@ -10,7 +10,7 @@
 
 #include "client/answers.h"
 #include "client/change.h"
-#include "client/kvctl/status/health.h"
+#include "client/kvctl/health/health.h"
 
 namespace kvd::kvctl {
 

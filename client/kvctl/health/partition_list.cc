@@ -1,4 +1,4 @@
-#include "client/kvctl/status/partition_list.h"
+#include "client/kvctl/health/partition_list.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -1,4 +1,4 @@
-#include "client/kvctl/status/advice.h"
+#include "client/kvctl/health/advice.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -1,4 +1,4 @@
-#include "client/kvctl/status/health.h"
+#include "client/kvctl/health/health.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -9,11 +9,11 @@
 #include <map>
 #include <utility>
 
-#include "client/kvctl/status/advice.h"
-#include "client/kvctl/status/catch_up.h"
-#include "client/kvctl/status/explanation.h"
-#include "client/kvctl/status/outlook.h"
-#include "client/kvctl/status/partition_list.h"
+#include "client/kvctl/health/advice.h"
+#include "client/kvctl/health/catch_up.h"
+#include "client/kvctl/health/explanation.h"
+#include "client/kvctl/health/outlook.h"
+#include "client/kvctl/health/partition_list.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
 #include "common/text.h"

@@ -1,4 +1,4 @@
-#include "client/kvctl/status/outlook.h"
+#include "client/kvctl/health/outlook.h"
 
 #include <algorithm>
 #include <set>
