@@ -12,7 +12,8 @@ kvd_module(client/kvctl
           jobs/commands_maintenance.cc jobs/refresh.cc jobs/render_jobs.cc jobs/render_plan.cc
           jobs/rollout.cc
           health/advice.cc health/catch_up.cc health/explanation.cc health/health.cc
-          health/outlook.cc health/partition_list.cc
+          health/outlook.cc health/partition_list.cc health/absence.cc health/link_faults.cc
+          health/ownership.cc health/service_hints.cc health/survey.cc
           keys/bulk.cc keys/commands_batch.cc keys/commands_data.cc keys/commands_read.cc
           keys/commands_scan.cc keys/delete_prefix.cc keys/lock_guard.cc keys/whole_key.cc
           keys/commands_du.cc keys/space_tally.cc
@@ -32,7 +33,8 @@ kvd_module(client/kvctl
           status/commands_cluster.cc status/commands_node.cc status/commands_top.cc
           status/commands_verify.cc status/crowding.cc status/diagnosis.cc
           status/render_ring.cc status/render_status.cc
-          status/render_top.cc status/verify_report.cc
+          status/render_top.cc status/verify_report.cc status/reach_findings.cc status/surveyor.cc
+          status/render_findings.cc
           term/console.cc term/escape.cc term/interrupt.cc term/layout.cc term/typed_bytes.cc
           transfer/cluster_clock.cc transfer/collection_writer.cc transfer/commands_export.cc
           transfer/commands_import.cc transfer/export_collections.cc transfer/export_file.cc

@@ -10,6 +10,30 @@
 #include "common/text.h"
 
 namespace kvd::kvctl {
+namespace {
+
+std::optional<ClusterAdvice> AdviceOnUnheardHolder(const client::ClusterStatus& status) {
+  const auto node = std::ranges::find_if(
+      status.nodes, [&](const client::NodeStatus& each) { return MayHoldUpgrade(status, each); });
+  if (node == status.nodes.end()) return std::nullopt;
+  return ClusterAdvice{
+      .what = fmt::format("{} keeps the cluster at feature level {}, because it holds the upgrade "
+                          "or runs an older release",
+                          node->name, node->feature_level),
+      .meaning = "newer features are refused",
+      .next = fmt::format("to keep the way back, let another node hold the upgrade before {} is "
+                          "removed or replaced: KVD_MAX_FEATURE_LEVEL={}",
+                          node->name, node->feature_level)};
+}
+
+}  // namespace
+
+bool MayHoldUpgrade(const client::ClusterStatus& status, const client::NodeStatus& node) {
+  return !node.load && node.feature_level != 0 && status.waiting_for.empty() &&
+         std::ranges::any_of(status.nodes, [&](const client::NodeStatus& other) {
+           return other.feature_level > node.feature_level;
+         });
+}
 
 std::optional<ClusterAdvice> AdviceOnHeldUpgrade(const client::ClusterStatus& status) {
   std::vector<std::string> holders;
@@ -19,7 +43,7 @@ std::optional<ClusterAdvice> AdviceOnHeldUpgrade(const client::ClusterStatus& st
     holders.push_back(node.name);
     level = std::min(level, node.load->held_feature_level);
   }
-  if (holders.empty()) return std::nullopt;
+  if (holders.empty()) return AdviceOnUnheardHolder(status);
   return ClusterAdvice{
       .what = fmt::format("the upgrade is held at feature level {} by {}", level,
                           fmt::join(holders, ", ")),

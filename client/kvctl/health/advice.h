@@ -16,7 +16,12 @@ struct ClusterAdvice {
   std::string next;
 };
 
-// nullopt unless a node holds an upgrade open.
+// Whether `node` keeps the cluster at a lower feature level than others accept, and nobody has
+// heard why. It then holds the upgrade or runs an older release.
+[[nodiscard]] bool MayHoldUpgrade(const client::ClusterStatus& status,
+                                  const client::NodeStatus& node);
+
+// nullopt unless a node holds an upgrade open, or may do so.
 [[nodiscard]] std::optional<ClusterAdvice> AdviceOnHeldUpgrade(const client::ClusterStatus& status);
 
 // nullopt unless the cluster has the nodes for three replicas, and is set to keep fewer.

@@ -5,10 +5,11 @@
 
 #include <algorithm>
 #include <iterator>
+#include <span>
 
+#include "client/kvctl/health/absence.h"
 #include "client/kvctl/health/catch_up.h"
 #include "client/kvctl/health/outlook.h"
-#include "client/kvctl/jobs/render_jobs.h"
 #include "client/kvctl/term/layout.h"
 #include "common/text.h"
 
@@ -17,32 +18,19 @@ namespace {
 
 using client::ClusterStatus;
 using client::Job;
-using client::JobKind;
-using client::JobState;
 using client::NodeState;
 using client::NodeStatus;
 using client::Ring;
 
-// Suggests a name for a new node: "n4" after "n3".
-std::string NextName(const ClusterStatus& status) {
-  std::string stem;
-  uint64_t highest = 0;
-  for (const NodeStatus& node : status.nodes) {
-    const size_t digits = node.name.find_last_not_of("0123456789") + 1;
-    if (digits == node.name.size() || node.name.size() - digits > 9) continue;
-    const uint64_t number = std::stoull(node.name.substr(digits));
-    if (number < highest) continue;
-    highest = number;
-    stem = node.name.substr(0, digits);
-  }
-  return stem.empty() ? "NEW" : fmt::format("{}{}", stem, highest + 1);
-}
-
 class HealthExplanation {
  public:
-  HealthExplanation(const ClusterStatus& status, const Ring* ring, std::span<const Job> jobs,
-                    const Symptoms& symptoms, Health& health)
-      : status_(status), ring_(ring), jobs_(jobs), symptoms_(symptoms), health_(health) {}
+  HealthExplanation(const Survey& survey, const Symptoms& symptoms, Health& health)
+      : survey_(survey),
+        status_(survey.status),
+        ring_(survey.ring ? &*survey.ring : nullptr),
+        jobs_(survey.known_jobs()),
+        symptoms_(symptoms),
+        health_(health) {}
 
   void Run() {
     SayWhatItMeans();
@@ -80,6 +68,21 @@ class HealthExplanation {
     }
   }
 
+  // The answering node may be the one that is cut off.
+  void SayWhoServesMore() {
+    const auto nodes_up = [](const ClusterStatus& status) {
+      return std::ranges::count(status.nodes, NodeState::kUp, &NodeStatus::state);
+    };
+    const auto better = std::ranges::find_if(survey_.probes, [&](const Probe& probe) {
+      return probe.status && nodes_up(*probe.status) > nodes_up(status_) &&
+             probe.status->leaderless < health_.partitions_unavailable;
+    });
+    if (better == survey_.probes.end()) return;
+    health_.meaning.push_back(
+        fmt::format("that holds for the clients of {}; {} reaches more nodes: kvctl -e {} status",
+                    status_.answered_by, better->node, better->address));
+  }
+
   void SayWhatItMeans() {
     const std::string stalled = StalledWrites();
     const uint64_t unavailable = health_.partitions_unavailable;
@@ -91,6 +94,7 @@ class HealthExplanation {
               : fmt::format(
                     "{} of {} partitions are served; keys in the others are refused (rc {})",
                     status_.partitions - unavailable, status_.partitions, code));
+      SayWhoServesMore();
     } else if (stalled.empty() && status_.replication > 1 && !IsRaisingReplicas(jobs_) &&
                health_.nodes_up < status_.nodes.size()) {
       health_.meaning.push_back("every key is served" + WhatOneMoreFailureDoes());
@@ -99,7 +103,7 @@ class HealthExplanation {
     if (unavailable == 0 && status_.halted.empty() && ring_ != nullptr &&
         !CanDoWithoutTheDown(*ring_)) {
       const std::vector<std::string> down = NamesOf(NodeState::kDown);
-      if (!down.empty()) {
+      if (!down.empty() && status_.cut_links.empty()) {
         health_.meaning.push_back(fmt::format(
             "replicas of {} cannot be rebuilt: no other node can take them", Listed(down)));
       }
@@ -149,44 +153,13 @@ class HealthExplanation {
     return names;
   }
 
-  // A node that is being replaced may have the same name as its replacement.
-  [[nodiscard]] bool IsReplacementDownToo(const std::string& name) const {
-    return std::ranges::count_if(status_.nodes, [&](const NodeStatus& node) {
-             return node.name == name && node.state == NodeState::kDown;
-           }) > 1;
-  }
-
   void SayWhatNext() {
-    std::vector<std::string> lost = NamesOf(NodeState::kDown);
-    std::ranges::copy(NamesOf(NodeState::kJoining), std::back_inserter(lost));
-    for (const std::string& node : lost) {
-      const Job* job = IsReplacementDownToo(node) ? nullptr : FindRemovalOf(node);
-      if (job != nullptr && AwaitsRenewedNode(*job)) {
-        health_.next.push_back(fmt::format(
-            "{} restarts with empty data (job {}); if it stays down, see journalctl -u kvd@{}",
-            node, job->id, node));
-        continue;
-      }
-      if (job != nullptr) {
-        const std::string& by = job->nodes.back();
-        health_.next.push_back(
-            job->id != 0 ? fmt::format("nothing for {}: job {} takes it out (kvctl jobs {})", node,
-                                       job->id, job->id)
-                         : fmt::format("start {}, which takes the place of {} then; kvctl jobs "
-                                       "--node {} --abort withdraws that",
-                                       by, node, by));
-        continue;
-      }
-      health_.next.push_back(AdviceToStart(node));
-    }
-    if (!lost.empty() && health_.partitions_unavailable > symptoms_.all_halted &&
-        status_.replication > 1) {
-      health_.next.emplace_back("if a majority is lost for good: kvd recover --help");
-    }
+    const bool lacks_owners = health_.partitions_unavailable > symptoms_.all_halted;
+    std::ranges::move(AdviceOnAbsentNodes(survey_, lacks_owners), std::back_inserter(health_.next));
     if (symptoms_.makes_copies) {
       health_.next.emplace_back("stop no node before it is done: kvctl wait --ready");
     }
-    if (lost.empty()) SayWhatNextWithAllUp();
+    if (NamesOf(NodeState::kDown).empty()) SayWhatNextWithAllUp(lacks_owners);
     if (!symptoms_.full_disks.empty()) {
       health_.next.push_back(fmt::format(
           "make room on the {} of {}: delete keys or other files, or add a node that "
@@ -199,8 +172,7 @@ class HealthExplanation {
   }
 
   // Halted replicas can pass on their logs, but cannot make a snapshot.
-  void SayWhatNextWithAllUp() {
-    const bool lacks_owners = health_.partitions_unavailable > symptoms_.all_halted;
+  void SayWhatNextWithAllUp(bool lacks_owners) {
     if (symptoms_.has_halted_majority && (lacks_owners || symptoms_.makes_copies)) {
       health_.next.emplace_back(
           "if keys stay unavailable, see kvd recover --help, or restore a backup: the healthy "
@@ -211,35 +183,7 @@ class HealthExplanation {
     }
   }
 
-  // The job in progress that removes or replaces `node`; null if there is none.
-  [[nodiscard]] const Job* FindRemovalOf(const std::string& node) const {
-    const auto it = std::ranges::find_if(jobs_, [&](const Job& job) {
-      const bool removes = job.kind == JobKind::kRemove || job.kind == JobKind::kReplace;
-      return removes && job.state != JobState::kAborting && !job.has_ended() &&
-             !job.nodes.empty() && job.nodes.front() == node;
-    });
-    return it != jobs_.end() ? &*it : nullptr;
-  }
-
-  [[nodiscard]] std::string AdviceToStart(const std::string& node) const {
-    const Duration left =
-        std::ranges::find(status_.nodes, node, &NodeStatus::name)->maintenance_left;
-    if (left > Duration::zero() && health_.partitions_unavailable == 0) {
-      return fmt::format("start {0} within {1}, or extend that: kvctl maintenance {0} --for TIME",
-                         node, FormatAge(left));
-    }
-    return fmt::format("start {0} (journalctl -u kvd@{0} says why it stopped){1}", node,
-                       health_.partitions_unavailable == 0 ? IfItIsLost(node) : "");
-  }
-
-  [[nodiscard]] std::string IfItIsLost(const std::string& node) const {
-    if (status_.replication <= 1) return "";
-    const bool can_shrink = ring_ != nullptr && CanDoWithoutTheDown(*ring_);
-    return ", or if it is lost: " +
-           (can_shrink ? fmt::format("kvctl remove {} --confirm {}", node, node)
-                       : fmt::format("kvctl replace {} {}", node, NextName(status_)));
-  }
-
+  const Survey& survey_;
   const ClusterStatus& status_;
   const Ring* const ring_;
   const std::span<const Job> jobs_;
@@ -249,9 +193,8 @@ class HealthExplanation {
 
 }  // namespace
 
-void ExplainHealth(const ClusterStatus& status, const Ring* ring, std::span<const Job> jobs,
-                   const Symptoms& symptoms, Health& health) {
-  HealthExplanation(status, ring, jobs, symptoms, health).Run();
+void ExplainHealth(const Survey& survey, const Symptoms& symptoms, Health& health) {
+  HealthExplanation(survey, symptoms, health).Run();
 }
 
 std::string Listed(const std::vector<std::string>& names) {

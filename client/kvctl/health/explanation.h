@@ -4,13 +4,11 @@
 #pragma once
 
 #include <cstdint>
-#include <span>
 #include <string>
 #include <vector>
 
-#include "client/answers.h"
-#include "client/change.h"
 #include "client/kvctl/health/health.h"
+#include "client/kvctl/health/survey.h"
 
 namespace kvd::kvctl {
 
@@ -24,10 +22,9 @@ struct Symptoms {
   bool has_halted_majority = false;  // In some group most replicas are halted, but not all.
 };
 
-// Appends to `health.meaning` and `health.next`. `ring` may be null.
+// Appends to `health.meaning` and `health.next`.
 // REQUIRES: the other fields of `health` are complete.
-void ExplainHealth(const client::ClusterStatus& status, const client::Ring* ring,
-                   std::span<const client::Job> jobs, const Symptoms& symptoms, Health& health);
+void ExplainHealth(const Survey& survey, const Symptoms& symptoms, Health& health);
 
 // "n1", "n1 and n2", "n1, n2, n3 and 4 others". REQUIRES: `names` is not empty.
 [[nodiscard]] std::string Listed(const std::vector<std::string>& names);

@@ -7,13 +7,18 @@
 #include <chrono>
 #include <iterator>
 #include <map>
+#include <optional>
 #include <utility>
 
+#include "client/kvctl/health/absence.h"
 #include "client/kvctl/health/advice.h"
 #include "client/kvctl/health/catch_up.h"
 #include "client/kvctl/health/explanation.h"
+#include "client/kvctl/health/link_faults.h"
 #include "client/kvctl/health/outlook.h"
+#include "client/kvctl/health/ownership.h"
 #include "client/kvctl/health/partition_list.h"
+#include "client/kvctl/health/service_hints.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
 #include "common/text.h"
@@ -22,7 +27,6 @@ namespace kvd::kvctl {
 namespace {
 
 using client::ClusterStatus;
-using client::Job;
 using client::NodeState;
 using client::NodeStatus;
 using client::Ring;
@@ -35,17 +39,18 @@ bool HasStuckLocks(const NodeStatus& node) {
 
 class HealthCheck {
  public:
-  HealthCheck(const ClusterStatus& status, const Ring* ring, std::span<const Job> jobs)
-      : status_(status), ring_(ring), jobs_(jobs) {}
+  explicit HealthCheck(const Survey& survey)
+      : survey_(survey), status_(survey.status), ring_(CurrentRing(survey)) {}
 
   Health Run() {
     for (const NodeStatus& node : status_.nodes) {
       if (node.state == NodeState::kUp) ++health_.nodes_up;
     }
     if (!status_.waiting_for.empty()) {
-      CheckFounding();
+      AwaitsAdmission(status_) ? CheckAdmission() : CheckFounding();
       return std::move(health_);
     }
+    health_.partitions_unavailable = CountUnserved(survey_);
     for (const NodeStatus& node : status_.nodes) CheckNode(node);
     CheckHalted();
     CheckUnserved();
@@ -59,7 +64,7 @@ class HealthCheck {
     if (!health_.problems.empty() || status_.nodes.empty()) {
       health_.state = Health::State::kDegraded;
     }
-    ExplainHealth(status_, ring_, jobs_, symptoms_, health_);
+    ExplainHealth(survey_, symptoms_, health_);
     return std::move(health_);
   }
 
@@ -73,6 +78,20 @@ class HealthCheck {
         fmt::format("start the nodes it waits for, each with the same cluster file; {} goes on by "
                     "itself once it reaches them (kvctl wait --ready)",
                     status_.answered_by.empty() ? "it" : status_.answered_by));
+  }
+
+  // The answering node knows nothing of the state of the cluster, which may well serve.
+  void CheckAdmission() {
+    const std::string& self = status_.answered_by;
+    health_.state = Health::State::kDegraded;
+    Add(self, status_.waiting_for);
+    health_.meaning.push_back(fmt::format(
+        "{} has no data, and serves no key until it is a member; the others may serve all", self));
+    const auto other = std::ranges::find_if(status_.nodes, [&](const NodeStatus& node) {
+      return node.name != self && node.state != NodeState::kDown;
+    });
+    health_.next.push_back(fmt::format("ask a member what to do: kvctl -e {} status",
+                                       other != status_.nodes.end() ? other->address : "ADDRESS"));
   }
 
   void Add(const std::string& node, std::string message) {
@@ -98,8 +117,8 @@ class HealthCheck {
         return add(fmt::format("is silent{}; requests for its {} may wait", ForHowLong(node),
                                Plural(node.owned, "partition")));
       case NodeState::kDown:
-        if (HasNoSuccessor(node)) health_.partitions_unavailable += node.owned;
-        return add(fmt::format("is unreachable{}; {}", ForHowLong(node), WhatItOwned(node)));
+        return add(fmt::format("is unreachable{}{}; {}", ForHowLong(node), WhatAnswers(node),
+                               WhatItOwned(node)));
       case NodeState::kJoining:
         return add("has not been founded yet" + ForHowLong(node));
       case NodeState::kDraining:
@@ -118,36 +137,46 @@ class HealthCheck {
     return text;
   }
 
-  // Whether the partitions that a node owns stay with it although it is down.
-  [[nodiscard]] bool HasNoSuccessor(const NodeStatus& node) const {
-    return status_.replication <= 1 || (node.owned > 0 && IsRaisingReplicas(jobs_));
+  [[nodiscard]] std::string_view WhatAnswers(const NodeStatus& node) const {
+    switch (PresenceOf(survey_, node)) {
+      case Presence::kRuns:
+        return ", although it runs";
+      case Presence::kEmpty:
+        return ": it runs, but with another or an empty data directory";
+      case Presence::kExpired:
+        return ": it runs, but its certificate has expired";
+      default:
+        return "";
+    }
+  }
+
+  // The partitions that stay without an owner until `node` is back.
+  [[nodiscard]] uint64_t StrandedOn(const NodeStatus& node) const {
+    if (node.state != NodeState::kDown || IsBehindCut(status_, node.name)) return 0;
+    return CountOnlyReplicas(survey_, node);
   }
 
   [[nodiscard]] std::string WhatItOwned(const NodeStatus& node) const {
-    if (!HasNoSuccessor(node)) {
-      if (status_.leaderless > 0) return "not all of its partitions have an owner";
-      const Takeover left = ring_ != nullptr ? TakeoverOf(*ring_, node.name) : Takeover{};
-      if (left.successors.empty()) return "other nodes own its partitions";
-      return fmt::format("{} {} its {}", Listed(left.successors),
-                         left.successors.size() == 1 ? "owns" : "own",
-                         Plural(left.partitions, "partition"));
+    if (const uint64_t stranded = StrandedOn(node); stranded > 0) {
+      return fmt::format("its {} {} unavailable until it is back", Plural(stranded, "partition"),
+                         stranded == 1 ? "is" : "are");
     }
-    if (node.owned == 0) return "it owns no partition";
-    return fmt::format("its {} {} unavailable until it is back", Plural(node.owned, "partition"),
-                       node.owned == 1 ? "is" : "are");
+    if (IsBehindCut(status_, node.name)) return "other nodes reach it";
+    if (status_.replication <= 1) return "it owns no partition";
+    if (health_.partitions_unavailable > 0) return "not all of its partitions have an owner";
+    const Takeover left = ring_ ? TakeoverOf(*ring_, node.name) : Takeover{};
+    if (left.successors.empty()) return "other nodes own its partitions";
+    return fmt::format("{} {} its {}", Listed(left.successors),
+                       left.successors.size() == 1 ? "owns" : "own",
+                       Plural(left.partitions, "partition"));
   }
 
-  // Reports partitions without a leader. The status covers only those that have a replica on the
-  // answering node, so the ring is checked too. CheckNode() counts partitions with a single
-  // replica.
+  // Reports partitions without an owner, unless CheckNode() has named them all.
   void CheckUnserved() {
-    uint64_t unserved = status_.leaderless;
-    if (ring_ != nullptr && status_.replication > 1) {
-      const Outlook outlook = LookAhead(*ring_);
-      unserved = std::max<uint64_t>(unserved, outlook.partitions - outlook.served);
-    }
-    if (unserved == 0) return;
-    health_.partitions_unavailable = std::max(health_.partitions_unavailable, unserved);
+    const uint64_t unserved = CountUnserved(survey_);
+    uint64_t stranded = 0;
+    for (const NodeStatus& node : status_.nodes) stranded += StrandedOn(node);
+    if (unserved <= stranded) return;
     Add({}, fmt::format("{} without an owner: too few of their replicas are up, or an election is "
                         "under way",
                         Plural(unserved, "partition")));
@@ -184,9 +213,15 @@ class HealthCheck {
     for (const auto& [first, second] : status_.cut_links) {
       Add({}, fmt::format("{} and {} cannot reach each other", first, second));
     }
+    const std::vector<LinkFault> faults = FindLinkFaults(survey_);
+    for (const LinkFault& fault : faults) {
+      Add(fault.node, fault.what);
+      health_.next.push_back(fault.next);
+    }
     if (status_.cut_links.empty()) return;
     health_.meaning.emplace_back(
         "replicas behind a cut fall behind, and the loss of a third node may stop keys");
+    if (!faults.empty()) return;
     health_.next.emplace_back(
         "look at routes and firewalls between their peer addresses; stop no node meanwhile");
   }
@@ -198,12 +233,12 @@ class HealthCheck {
   void CheckDisk(const NodeStatus& node) {
     if (node.state != NodeState::kUp || !node.load) return;
     if (node.load->disk_stalled) {
-      Add(node.name, fmt::format("the disk of {} is stalled: writes to its log take too long; it "
-                                 "gives its partitions to other nodes",
-                                 node.name));
-      health_.next.push_back(fmt::format(
-          "look at the disk of {} (dmesg, smartctl, iostat); stop no other node meanwhile",
-          node.name));
+      Add(node.name, fmt::format("{} is stalled: {}; it gives its partitions to other nodes",
+                                 node.name, StallCause(*node.load)));
+      health_.next.push_back(
+          fmt::format("look at the disk of {} (dmesg, smartctl, iostat) and at {}; restart it if "
+                      "the disk is sound; stop no other node meanwhile",
+                      node.name, HintsFor(status_, node.name).log));
     }
     if (!HasFullDisk(node)) return;
     symptoms_.full_disks.push_back(node.name);
@@ -239,7 +274,7 @@ class HealthCheck {
 
   // The replicas of `partition` whose nodes are not known to be down.
   [[nodiscard]] size_t RunningReplicas(PartitionId partition) const {
-    if (ring_ == nullptr || partition.value >= ring_->partitions.size()) return status_.replication;
+    if (!ring_ || partition.value >= ring_->partitions.size()) return status_.replication;
     return static_cast<size_t>(std::ranges::count_if(
         ring_->partitions[partition.value].replicas,
         [&](uint32_t node) { return ring_->nodes[node].state != NodeState::kDown; }));
@@ -271,9 +306,9 @@ class HealthCheck {
     }
   }
 
+  const Survey& survey_;
   const ClusterStatus& status_;
-  const Ring* const ring_;
-  const std::span<const Job> jobs_;
+  const std::optional<Ring> ring_;
   Symptoms symptoms_;
   Health health_;
 };
@@ -314,9 +349,8 @@ void CheckReloads(const ClusterStatus& status, Health& health) {
   if (failed.empty()) return;
   health.meaning.emplace_back(
       "a node whose reload failed keeps its earlier settings, and may not start again");
-  health.next.push_back(
-      fmt::format("correct the files of {} (journalctl -u kvd@{} names the mistake), and reload",
-                  Listed(failed), failed.front()));
+  health.next.push_back(fmt::format("correct the files of {} ({} names the mistake), and reload",
+                                    Listed(failed), HintsFor(status, failed.front()).log));
 }
 
 void AddClusterAdvice(const std::optional<ClusterAdvice>& advice, Health& health) {
@@ -341,8 +375,18 @@ bool IsDiskLow(const client::NodeLoad& load) {
   return load.disk_free_percent().value_or(100) < kLowPercent;
 }
 
-Health CheckHealth(const ClusterStatus& status, const Ring* ring, std::span<const Job> jobs) {
-  return HealthCheck(status, ring, jobs).Run();
+std::string StallCause(const client::NodeLoad& load) {
+  return load.stall_cause.empty() ? "writes to its log take too long" : load.stall_cause;
+}
+
+Health CheckHealth(const Survey& survey) {
+  return HealthCheck(survey).Run();
+}
+
+// Releases before 0.12.0 say it only in words.
+bool AwaitsAdmission(const ClusterStatus& status) {
+  return status.awaits_admission || (status.waiting_for.starts_with("waiting for cluster ") &&
+                                     status.waiting_for.find(" is in use") != std::string::npos);
 }
 
 Health CheckSettings(const ClusterStatus& status) {
@@ -351,16 +395,17 @@ Health CheckSettings(const ClusterStatus& status) {
   CheckVariants(status, &client::NodeLoad::users_variant, "Redis users", health);
   if (!health.problems.empty()) {
     health.meaning.emplace_back("a client that one node refuses may be served by another");
-    health.next.emplace_back(
-        "give every node the same cluster file, and reload it there: systemctl reload kvd@NODE");
+    health.next.push_back("give every node the same cluster file, and reload it there: " +
+                          HintsFor(status, "NODE").reload);
   }
   CheckReloads(status, health);
   if (!health.problems.empty()) health.state = Health::State::kDegraded;
   return health;
 }
 
-Health DisplayedHealth(const ClusterStatus& status, const Ring* ring, std::span<const Job> jobs) {
-  Health health = CheckHealth(status, ring, jobs);
+Health DisplayedHealth(const Survey& survey) {
+  const ClusterStatus& status = survey.status;
+  Health health = CheckHealth(survey);
   if (health.state == Health::State::kHealthy) {
     AddClusterAdvice(AdviceOnFewReplicas(status), health);
   }

@@ -4,13 +4,12 @@
 #pragma once
 
 #include <cstdint>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "client/answers.h"
-#include "client/change.h"
+#include "client/kvctl/health/survey.h"
 
 namespace kvd::kvctl {
 
@@ -32,11 +31,14 @@ struct Health {
 
 // Healthy means: the cluster is founded, every node is up with disk space and undamaged data, all
 // nodes reach each other, and every partition has an owner and all its replicas, voting and caught
-// up. With `ring`, the result also names the new owners and the effect of one more failure. No
-// action is advised for a lost node that one of `jobs` already removes.
-[[nodiscard]] Health CheckHealth(const client::ClusterStatus& status,
-                                 const client::Ring* ring = nullptr,
-                                 std::span<const client::Job> jobs = {});
+// up. With a ring, the result also names the new owners and the effect of one more failure.
+[[nodiscard]] Health CheckHealth(const Survey& survey);
+[[nodiscard]] inline Health CheckHealth(const client::ClusterStatus& status) {
+  return CheckHealth(Survey{.status = status});
+}
+
+// Whether the answering node is no member of its cluster, and knows that the cluster exists.
+[[nodiscard]] bool AwaitsAdmission(const client::ClusterStatus& status);
 
 // Finds nodes that are up and differ in their access rules or Redis users, or whose last reload
 // failed. CheckHealth() leaves these out: such a cluster is ready, and a rolling restart with a new
@@ -44,12 +46,13 @@ struct Health {
 [[nodiscard]] Health CheckSettings(const client::ClusterStatus& status);
 
 // CheckHealth() and CheckSettings() together, with advice.h: what every command displays.
-[[nodiscard]] Health DisplayedHealth(const client::ClusterStatus& status,
-                                     const client::Ring* ring = nullptr,
-                                     std::span<const client::Job> jobs = {});
+[[nodiscard]] Health DisplayedHealth(const Survey& survey);
 
 // The next step for a node that cannot read some of its data.
 [[nodiscard]] std::string AdviceOnDamage(const std::string& node, uint32_t replication);
+
+// What is too slow at a node with `disk_stalled`.
+[[nodiscard]] std::string StallCause(const client::NodeLoad& load);
 
 [[nodiscard]] bool IsDiskLow(const client::NodeLoad& load);
 

@@ -55,7 +55,7 @@ Takeover TakeoverOf(const Ring& ring, std::string_view node) {
     if (partition.replicas.empty()) continue;
     if (ring.nodes[partition.replicas.front()].name != node) continue;
     ++found.partitions;
-    if (!partition.leaderless && ring.nodes[partition.owner].name != node) {
+    if (!partition.leaderless && IsUp(ring, partition.owner)) {
       successors.insert(partition.owner);
     }
   }
@@ -85,7 +85,7 @@ bool CanDoWithoutTheDown(const Ring& ring) {
 
 bool IsRaisingReplicas(std::span<const client::Job> jobs) {
   return std::ranges::any_of(jobs, [](const client::Job& job) {
-    return job.kind == client::JobKind::kReplicas && job.copies_left > 0;
+    return job.kind == client::JobKind::kReplicas && !job.has_ended() && job.copies_left > 0;
   });
 }
 

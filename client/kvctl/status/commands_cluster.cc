@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <functional>
 #include <future>
 #include <optional>
 #include <utility>
@@ -12,14 +11,17 @@
 #include "client/admin.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/result.h"
+#include "client/kvctl/health/ownership.h"
 #include "client/kvctl/jobs/commands.h"
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/jobs/refresh.h"
 #include "client/kvctl/status/activity_poller.h"
 #include "client/kvctl/status/commands.h"
 #include "client/kvctl/status/diagnosis.h"
+#include "client/kvctl/status/render_findings.h"
 #include "client/kvctl/status/render_ring.h"
 #include "client/kvctl/status/render_status.h"
+#include "client/kvctl/status/surveyor.h"
 #include "client/kvctl/term/layout.h"
 #include "client/kvctl/watch/commands.h"
 #include "config/units.h"
@@ -29,39 +31,21 @@ namespace {
 
 constexpr Duration kWaitInterval = std::chrono::milliseconds(100);
 
-using JobList = std::vector<client::Job>;
-
 constexpr Duration kWatchInterval = std::chrono::seconds(1);
 
 // The timeout of calls that only add detail to the output.
 constexpr Duration kExtraLimit = std::chrono::seconds(1);
 
-// The jobs in progress; nullopt if the call failed.
-std::optional<JobList> JobsOf(const Session& session, const client::Client& cluster) {
-  const Duration limit = std::min(session.TimeLeft().value_or(kExtraLimit), kExtraLimit);
-  auto jobs = client::Admin(cluster).ListJobs(std::nullopt, {.timeout = limit});
-  if (!jobs.ok()) return std::nullopt;
-  std::erase_if(*jobs, [](const client::Job& job) { return job.has_ended(); });
-  return *std::move(jobs);
+JobCount CountRunningJobs(const Survey& survey) {
+  if (!survey.jobs) return std::nullopt;
+  return std::ranges::count(*survey.jobs, false, &client::Job::has_ended);
 }
 
-// Fetches the ring only for a degraded cluster, to predict the effect of one more failure.
-std::optional<client::Ring> RingOf(const Session& session, const client::Client& cluster,
-                                   const client::ClusterStatus& status) {
-  if (CheckHealth(status).state != Health::State::kDegraded) return std::nullopt;
-  auto ring =
-      cluster.GetRing({.timeout = std::min(session.TimeLeft().value_or(kExtraLimit), kExtraLimit)});
-  if (!ring.ok()) return std::nullopt;
-  return *std::move(ring);
-}
-
-Frame Describe(Session& session, const client::ClusterStatus& status) {
-  const client::Client& cluster = session.cluster();
-  const auto running_jobs = JobsOf(session, cluster);
-  const JobCount jobs = running_jobs ? JobCount(running_jobs->size()) : std::nullopt;
-  const auto ring = RingOf(session, cluster, status);
-  const Health health =
-      DisplayedHealth(status, ring ? &*ring : nullptr, running_jobs.value_or(JobList{}));
+Frame Describe(Session& session, const client::ClusterStatus& reported) {
+  const Survey survey = TakeSurvey(session, reported, SurveyDepth::kIfDegraded, kExtraLimit);
+  const Health health = DisplayedHealth(survey);
+  const client::ClusterStatus status = WithCurrentOwners(survey);
+  const JobCount jobs = CountRunningJobs(survey);
   Frame frame{.page = session.json()
                           ? StatusJson(status, health, jobs)
                           : RenderStatus(status, health, jobs, session.settings().out_colour,
@@ -143,6 +127,27 @@ Result<> ShowNodes(Session& session, const CommandLine& /*line*/) {
                      : NodesTable(*status, session.settings().out_colour, session.columns()));
 }
 
+// A node without a ring can still show whom it waits for to found the cluster.
+void ShowFounders(Session& session) {
+  const auto status = session.cluster().GetStatus({.timeout = session.TimeLeft()});
+  if (!status.ok() || AwaitsAdmission(*status)) return;
+  session.Report(
+      session.PrintPage(NodesTable(*status, session.settings().out_colour, session.columns())));
+}
+
+// While every node is reached, the ring needs no correction, and so no further calls.
+Survey SurveyOfRing(Session& session, client::Ring ring) {
+  Survey survey;
+  if (std::ranges::any_of(ring.nodes, IsAbsent, &client::RingNode::state)) {
+    auto status = session.cluster().GetStatus({.timeout = PollTimeout(session)});
+    if (status.ok()) {
+      survey = TakeSurvey(session, *std::move(status), SurveyDepth::kWhole, kExtraLimit);
+    }
+  }
+  if (!survey.ring) survey.ring = std::move(ring);
+  return survey;
+}
+
 Result<> ShowRing(Session& session, const CommandLine& line) {
   std::optional<std::string> key;
   if (!line.arguments.empty()) {
@@ -150,12 +155,14 @@ Result<> ShowRing(Session& session, const CommandLine& line) {
     if (key->empty()) return UsageFailure("ring: the key is empty");
   }
   KVD_RETURN_IF_ERROR(session.Connect());
-  const auto ring = session.cluster().GetRing({.timeout = session.TimeLeft()});
-  if (!ring.ok()) {
-    const bool is_founding = ring.error().reason == Reason::kNodeJoining;
-    if (is_founding && !key && !session.json()) session.Report(ShowNodes(session, line));
-    return ring.error();
+  auto reported = session.cluster().GetRing({.timeout = session.TimeLeft()});
+  if (!reported.ok()) {
+    const bool is_founding = reported.error().reason == Reason::kNodeJoining;
+    if (is_founding && !key && !session.json()) ShowFounders(session);
+    return reported.error();
   }
+  const Survey survey = SurveyOfRing(session, *std::move(reported));
+  const std::optional<client::Ring> ring = CurrentRing(survey);
 
   const bool colour = session.settings().out_colour;
   if (key) {
@@ -166,7 +173,9 @@ Result<> ShowRing(Session& session, const CommandLine& line) {
   }
   if (session.settings().output == Format::kTable)
     return session.PrintPage(RingTable(*ring, colour));
-  const auto moving = GroupsOf(session, std::nullopt);
+  const bool is_surveyed = !survey.status.nodes.empty();
+  const auto moving = is_surveyed ? survey.moving.value_or(std::vector<client::Group>{})
+                                  : GroupsOf(session, std::nullopt);
   return session.PrintPage(session.json() ? RingJson(*ring, moving)
                                           : RingPicture(*ring, colour, moving, session.columns()));
 }
@@ -188,50 +197,9 @@ Result<> Wait(Session& session, const CommandLine& line) {
   return WaitUntilReady(session, nodes);
 }
 
-// Removes the address from an error message, because the report names it already.
-std::string WithoutAddress(const std::string& message, const std::string& address) {
-  const size_t at = message.find(address + " ");
-  return at == std::string::npos ? message : message.substr(at + address.size() + 1);
-}
-
-void Ask(client::Options options, Duration limit, Probe& probe) {
-  options.endpoints = {probe.address};
-  const auto at = client::Client::Open(options);
-  if (!at.ok()) {
-    probe.error = at.error().message;
-    return;
-  }
-  auto answer = at->Ping({.timeout = limit});
-  if (answer.ok()) {
-    probe.answer = *std::move(answer);
-  } else {
-    probe.error = WithoutAddress(answer.error().message, probe.address);
-  }
-}
-
-// Probes in parallel, so that a slow or silent node does not use up the time for the others.
-void AskAll(const Session& session, std::vector<Probe>& probes) {
-  constexpr size_t kAtOnce = 64;  // Limits the open file descriptors.
-  for (size_t first = 0; first < probes.size(); first += kAtOnce) {
-    std::vector<std::future<void>> asked;  // The destructors wait for the answers.
-    for (size_t i = first; i < std::min(first + kAtOnce, probes.size()); ++i) {
-      asked.push_back(std::async(std::launch::async, Ask, session.settings().client,
-                                 PollTimeout(session), std::ref(probes[i])));
-    }
-  }
-}
-
-Examination Examine(Session& session, client::ClusterStatus status) {
-  const client::Client& cluster = session.cluster();
-  const client::Admin admin(cluster);
-  const client::CallOptions call{.timeout = PollTimeout(session)};
-  auto ring = std::async(std::launch::async, [&] { return cluster.GetRing(call); });
-  auto jobs = std::async(std::launch::async, [&] { return admin.ListJobs(std::nullopt, call); });
-  auto moving =
-      std::async(std::launch::async, [&] { return admin.ListGroups(std::nullopt, call); });
-  auto activity = std::async(std::launch::async,
-                             [&session, status] { return ActivityPoller(session).Poll(status); });
-
+// Pings kvctl's endpoints, and the nodes that are up.
+void PingAddresses(const Session& session, const client::ClusterStatus& status,
+                   Examination& found) {
   std::vector<Probe> probes;
   for (const std::string& endpoint : session.settings().client.endpoints) {
     probes.push_back({.address = endpoint});
@@ -241,14 +209,20 @@ Examination Examine(Session& session, client::ClusterStatus status) {
     if (node.state != client::NodeState::kUp || node.address.empty()) continue;
     probes.push_back({.address = node.address, .node = node.name});
   }
-  AskAll(session, probes);
+  PingAll(session, kPollLimit, probes);
+  found.endpoints = {probes.begin(), probes.begin() + endpoints};
+  found.nodes = {probes.begin() + endpoints, probes.end()};
+}
 
-  Examination found{.endpoints = {probes.begin(), probes.begin() + endpoints},
-                    .nodes = {probes.begin() + endpoints, probes.end()},
-                    .status = std::move(status)};
-  if (auto answer = ring.get(); answer.ok()) found.ring = *std::move(answer);
-  if (auto answer = jobs.get(); answer.ok()) found.jobs = *std::move(answer);
-  if (auto answer = moving.get(); answer.ok()) found.moving = *std::move(answer);
+Examination Examine(Session& session, const client::ClusterStatus& status) {
+  const client::Client& cluster = session.cluster();
+  Examination found;
+  auto activity =
+      std::async(std::launch::async, [&] { return ActivityPoller(session).Poll(status); });
+  auto pings = std::async(std::launch::async, [&] { PingAddresses(session, status, found); });
+  Survey survey = TakeSurvey(session, status, SurveyDepth::kWhole, kPollLimit);
+  pings.get();
+  static_cast<Survey&>(found) = std::move(survey);
   if (const auto answer = activity.get(); answer.ok()) {
     found.activity = answer->sum;
     found.caches = answer->caches;
@@ -265,9 +239,9 @@ Examination Examine(Session& session, client::ClusterStatus status) {
 
 Result<> Doctor(Session& session, const CommandLine& /*line*/) {
   KVD_RETURN_IF_ERROR(session.Connect());
-  auto status = session.cluster().GetStatus({.timeout = session.TimeLeft()});
+  const auto status = session.cluster().GetStatus({.timeout = session.TimeLeft()});
   if (!status.ok()) return status.error();
-  const auto findings = Diagnose(Examine(session, *std::move(status)));
+  const auto findings = Diagnose(Examine(session, *status));
   KVD_RETURN_IF_ERROR(
       session.PrintPage(session.json() ? FindingsJson(findings)
                                        : RenderFindings(findings, session.settings().out_colour)));
@@ -305,8 +279,8 @@ std::vector<CommandSpec> StatusCommands() {
        .usage = "[KEY]",
        .text = "the members and what they own, or where a key lives",
        .more = "The members, then a map with one letter per partition: letter and colour are\n"
-               "the owner's, red if it is down. -o table prints one line per partition, -o json\n"
-               "one object.",
+               "the owner's, and a red - has none. -o table prints one line per partition,\n"
+               "-o json one object.",
        .examples = {"kvctl ring", "kvctl ring greeting", "kvctl ring -o json"},
        .max_arguments = 1,
        .choices = "KEY",

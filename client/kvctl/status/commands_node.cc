@@ -14,6 +14,7 @@
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
+#include "client/kvctl/health/survey.h"
 #include "client/kvctl/status/commands.h"
 #include "client/kvctl/term/layout.h"
 #include "config/choices.h"
@@ -51,17 +52,17 @@ Result<> PingAt(Session& session, const client::Client& at) {
   return session.Print(session.json() ? PingJson(*answer) : PingText(*answer));
 }
 
-// Returns a client for `address` if the node `name` of the cluster answers there soon. A node that
-// has lost its disk has no cluster id, and is known by the name of its cluster.
+// Returns a client for `address` if `node` of the cluster answers there soon. It may have
+// lost its disk.
 std::optional<client::Client> FindAt(const Session& session, const std::string& address,
-                                     const std::string& name, const client::ClusterStatus& status) {
+                                     const client::NodeStatus& node,
+                                     const client::ClusterStatus& status) {
   constexpr Duration kSoon = std::chrono::seconds(1);
   const auto at = client::Client::Open(session.AccessTo(address, std::nullopt));
   if (!at.ok()) return std::nullopt;
   const auto ping =
       at->Ping({.timeout = std::min(session.TimeLeft().value_or(2 * kSoon) / 2, kSoon)});
-  if (!ping.ok() || ping->node != name || ping->cluster != status.cluster) return std::nullopt;
-  if (ping->cluster_id && ping->cluster_id != status.cluster_id) return std::nullopt;
+  if (!ping.ok() || Identify(*ping, node, status) == Presence::kStranger) return std::nullopt;
   return at->With(ping->cluster_id, std::nullopt);
 }
 
@@ -78,12 +79,12 @@ Result<client::Client> Reach(Session& session, const std::string& name) {
                    .message = fmt::format("node {} not found in cluster {}; kvctl nodes lists them",
                                           config::InQuotes(name), status->cluster)};
   }
-  if (auto at = FindAt(session, node->address, name, *status)) return *std::move(at);
+  if (auto at = FindAt(session, node->address, *node, *status)) return *std::move(at);
   const std::string& address = status->answered_by == name ? status->endpoint : node->address;
   for (const std::string& endpoint : session.settings().client.endpoints) {
     if (address != node->address || endpoint == node->address || endpoint == status->endpoint)
       continue;
-    if (auto at = FindAt(session, endpoint, name, *status)) return *std::move(at);
+    if (auto at = FindAt(session, endpoint, *node, *status)) return *std::move(at);
   }
   auto at = client::Client::Open(session.AccessTo(address, status->cluster_id));
   if (!at.ok()) return at.error();

@@ -8,7 +8,6 @@
 #include <chrono>
 #include <cmath>
 #include <map>
-#include <nlohmann/json.hpp>
 #include <set>
 #include <utility>
 
@@ -18,6 +17,7 @@
 #include "client/kvctl/jobs/render_jobs.h"
 #include "client/kvctl/status/certificate_findings.h"
 #include "client/kvctl/status/cluster_activity.h"
+#include "client/kvctl/status/reach_findings.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
 #include "config/units.h"
@@ -43,13 +43,13 @@ uint64_t RoundCacheSize(uint64_t bytes) {
 
 class Examiner {
  public:
-  explicit Examiner(const Examination& found) : found_(found) {}
+  explicit Examiner(const Examination& found) : found_(found), health_(CheckHealth(found)) {}
 
   std::vector<Finding> Run() {
-    ExamineEndpoints();
+    Add(DiagnoseEndpoints(found_));
     ExamineHealth();
     if (!found_.status.waiting_for.empty()) return std::move(findings_);  // No cluster yet.
-    ExamineReach();
+    for (Finding& finding : DiagnoseAddresses(found_)) Add(std::move(finding));
     ExamineDisks();
     ExamineMemory();
     ExamineCaches();
@@ -76,44 +76,11 @@ class Examiner {
     Add({.subject = subject, .what = std::move(what)});
   }
 
-  void ExamineEndpoints() {
-    std::vector<std::string> silent;
-    std::set<std::pair<std::string, Uuid>> clusters;
-    for (const Probe& probe : found_.endpoints) {
-      if (!probe.answer) {
-        silent.push_back(fmt::format("{} ({})", probe.address, probe.error));
-      } else if (probe.answer->cluster_id) {
-        clusters.emplace(probe.answer->cluster, *probe.answer->cluster_id);
-      }
-    }
-    const size_t all = found_.endpoints.size();
-    if (clusters.size() > 1) {
-      std::vector<std::string> names;
-      names.reserve(clusters.size());
-      for (const auto& [name, id] : clusters) names.push_back(name);
-      Add({.grade = Grade::kWrong,
-           .subject = "endpoints",
-           .what = fmt::format("they belong to different clusters: {}", fmt::join(names, ", ")),
-           .meaning = "which keys you see depends on who answers first",
-           .next = "name the nodes of one cluster only: --endpoints, KVCTL_ENDPOINTS"});
-    } else if (silent.empty()) {
-      AddFine("endpoints", all == 1 ? "it answers" : fmt::format("all {} answer", all));
-    } else {
-      Add({.grade = Grade::kAdvice,
-           .subject = "endpoints",
-           .what = fmt::format("{} of {} {} not answer: {}", silent.size(), all,
-                               silent.size() == 1 ? "does" : "do", fmt::join(silent, ", ")),
-           .meaning = "clients that ask there first lose time, and fail if they know no other",
-           .next = "start these nodes, or take them out of --endpoints and KVCTL_ENDPOINTS"});
-    }
-  }
-
   void ExamineHealth() {
-    const Health health = CheckHealth(found_.status, found_.ring ? &*found_.ring : nullptr);
-    if (health.state == Health::State::kHealthy) {
-      return AddFine("nodes", fmt::format("all {} are up", health.nodes_up));
+    if (health_.state == Health::State::kHealthy) {
+      return AddFine("nodes", fmt::format("all {} are up", health_.nodes_up));
     }
-    AddWrong("nodes", health);
+    AddWrong("nodes", health_);
   }
 
   void ExamineSettings() {
@@ -150,31 +117,6 @@ class Examiner {
          .what = fmt::format("{}", fmt::join(what, "; ")),
          .meaning = fmt::format("{}", fmt::join(health.meaning, "; ")),
          .next = fmt::format("{}", fmt::join(health.next, "; "))});
-  }
-
-  // Reports nodes that are up but that this client cannot reach, even if other nodes can.
-  void ExamineReach() {
-    std::vector<std::string> unreachable;
-    for (const Probe& probe : found_.nodes) {
-      if (!probe.answer) {
-        unreachable.push_back(fmt::format("{} at {} ({})", probe.node, probe.address, probe.error));
-      } else if (probe.answer->cluster_id && found_.status.cluster_id &&
-                 probe.answer->cluster_id != found_.status.cluster_id) {
-        unreachable.push_back(fmt::format("{} at {} (there answers another cluster, {})",
-                                          probe.node, probe.address, probe.answer->cluster));
-      } else if (probe.answer->node != probe.node) {
-        unreachable.push_back(fmt::format("{} at {} (there answers {})", probe.node, probe.address,
-                                          probe.answer->node));
-      }
-    }
-    if (unreachable.empty()) {
-      return AddFine("addresses", "from here every node that is up answers at its address");
-    }
-    Add({.grade = Grade::kAdvice,
-         .subject = "addresses",
-         .what = fmt::format("up, but not reached from here: {}", fmt::join(unreachable, ", ")),
-         .meaning = "clients on this machine take a detour through other nodes",
-         .next = "compare nodes[].address in the cluster file with names, routes and firewalls"});
   }
 
   // Warns of low disk space. ExamineHealth() reports a full disk.
@@ -342,16 +284,15 @@ class Examiner {
   }
 
   void ExamineMajorities(const Ring& ring) {
-    const Outlook outlook = LookAhead(ring);
-    if (outlook.served < outlook.partitions) {
-      return Add(
-          {.grade = Grade::kWrong,
-           .subject = "majority",
-           .what = fmt::format("{} of {} partitions have no majority of their replicas up",
-                               outlook.partitions - outlook.served, outlook.partitions),
-           .meaning = "their keys can be neither read nor written (rc 6)",
-           .next = "start the nodes that are down; kvctl ring -o table shows which partitions"});
+    if (health_.partitions_unavailable > 0) {
+      return Add({.grade = Grade::kWrong,
+                  .subject = "majority",
+                  .what = fmt::format("{} of {} partitions are not served",
+                                      health_.partitions_unavailable, ring.partitions.size()),
+                  .meaning = "their keys can be neither read nor written",
+                  .next = "see the finding on nodes; kvctl ring -o table shows which partitions"});
     }
+    const Outlook outlook = LookAhead(ring);
     const auto* growth =
         found_.jobs ? FindGrowth(*found_.jobs, ring.nodes.size(), ring.replication) : nullptr;
     if (growth != nullptr) {
@@ -440,6 +381,14 @@ class Examiner {
          .next = "kvctl rebalance --plan shows what can be gained"});
   }
 
+  [[nodiscard]] std::string WhatMovingMeans() const {
+    if (health_.partitions_unavailable > 0)
+      return "the replicas of a partition that is not served cannot move";
+    if (found_.status.stalled_partitions > 0)
+      return "some writes fail until a replica has caught up";
+    return "every key is served meanwhile, but another failure may cost more than usual";
+  }
+
   void ExamineReplicas() {
     const auto& status = found_.status;
     bool fine = true;
@@ -463,10 +412,7 @@ class Examiner {
                           ? "those of 1 partition are"
                           : fmt::format("those of {} partitions are", found_.moving->size()),
                       reason.empty() ? "" : ": ", reason),
-          status.stalled_partitions > 0
-              ? "some writes fail until a replica has caught up"
-              : "every key is served meanwhile, but another failure may cost more than usual",
-          "kvctl jobs shows how far it is, kvctl ring where they are going");
+          WhatMovingMeans(), "kvctl jobs shows how far it is, kvctl ring where they are going");
     }
     for (const auto& node : status.nodes) {
       if (node.state != NodeState::kUp || node.behind.value_or(0) < kFarBehind) continue;
@@ -503,63 +449,21 @@ class Examiner {
            .next = job.id == 0
                        ? fmt::format("start {}, or withdraw it: kvctl jobs --node {} --abort",
                                      job.nodes.back(), job.nodes.back())
-                       : fmt::format("remove what is in its way, or undo it: kvctl jobs {} --abort",
+                       : fmt::format("mend what it waits for, or undo it: kvctl jobs {} --abort",
                                      job.id)});
     }
     if (!waits) AddFine("jobs", running == 0 ? "none" : fmt::format("{} under way", running));
   }
 
   const Examination& found_;
+  const Health health_;
   std::vector<Finding> findings_;
 };
-
-std::string_view GradeName(Grade grade) {
-  switch (grade) {
-    case Grade::kFine:
-      return "fine";
-    case Grade::kAdvice:
-      return "advice";
-    case Grade::kWrong:
-      return "WRONG";
-  }
-  return "WRONG";
-}
 
 }  // namespace
 
 std::vector<Finding> Diagnose(const Examination& found) {
   return Examiner(found).Run();
-}
-
-std::string RenderFindings(const std::vector<Finding>& findings, bool colour) {
-  std::string out;
-  for (const Finding& finding : findings) {
-    const Tint tint = finding.grade == Grade::kFine     ? Tint::kGreen
-                      : finding.grade == Grade::kAdvice ? Tint::kYellow
-                                                        : Tint::kRed;
-    const std::string grade = fmt::format("{:<6}", GradeName(finding.grade));
-    out += fmt::format("{}  {:<9}  {}\n", Paint(grade, tint, colour), finding.subject,
-                       Visible(finding.what));
-    if (!finding.meaning.empty())
-      out += fmt::format("        means: {}\n", Visible(finding.meaning));
-    if (!finding.next.empty()) out += fmt::format("        next:  {}\n", Visible(finding.next));
-  }
-  return out;
-}
-
-std::string FindingsJson(const std::vector<Finding>& findings) {
-  constexpr std::array kGrades = {"fine", "advice", "wrong"};
-  std::string out;
-  for (const Finding& finding : findings) {
-    nlohmann::ordered_json object;
-    object["subject"] = finding.subject;
-    object["grade"] = kGrades.at(static_cast<size_t>(finding.grade));
-    object["what"] = Visible(finding.what);
-    object["meaning"] = Visible(finding.meaning);
-    object["next"] = Visible(finding.next);
-    out += object.dump() + "\n";
-  }
-  return out;
 }
 
 }  // namespace kvd::kvctl

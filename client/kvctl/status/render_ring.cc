@@ -11,6 +11,7 @@
 
 #include "client/formats/encoding.h"
 #include "client/kvctl/cli/render_entry.h"
+#include "client/kvctl/health/ownership.h"
 #include "client/kvctl/status/render_status.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
@@ -36,7 +37,7 @@ struct Share {
 std::vector<Share> SharesOf(const Ring& ring) {
   std::vector<Share> shares(ring.nodes.size());
   for (const RingPartition& partition : ring.partitions) {
-    if (!partition.leaderless) ++shares[partition.owner].owned;
+    if (HasKnownOwner(ring, partition)) ++shares[partition.owner].owned;
     for (const uint32_t replica : partition.replicas) ++shares[replica].replicas;
   }
   return shares;
@@ -58,11 +59,14 @@ std::string Strip(const Ring& ring, bool colour) {
   for (size_t p = 0; p < ring.partitions.size(); ++p) {
     if (p % per_line == 0) out += fmt::format("{}{:>{}} ", p == 0 ? "" : "\n", p, label);
     if (letters > 1 && p % per_line != 0) out += ' ';
-    const uint32_t owner = ring.partitions[p].owner;
-    const bool down = ring.partitions[p].leaderless || ring.nodes[owner].state == NodeState::kDown;
-    std::string who = NodeLetters(owner, ring.nodes.size());
-    if (ring.partitions[p].leaderless) who.assign(who.size(), '-');
-    out += down ? Paint(who, Tint::kRed, colour) : PaintNth(who, owner, colour);
+    const RingPartition& partition = ring.partitions[p];
+    if (HasKnownOwner(ring, partition)) {
+      out += PaintNth(NodeLetters(partition.owner, ring.nodes.size()), partition.owner, colour);
+    } else if (partition.leaderless) {
+      out += Paint(std::string(letters, '-'), Tint::kRed, colour);
+    } else {
+      out.append(letters, '?');
+    }
   }
   return out + "\n";
 }
@@ -93,9 +97,12 @@ std::string MemberTable(const Ring& ring, bool colour, size_t columns) {
 
 std::string MapTitle(const Ring& ring) {
   const bool has_orphans = std::ranges::any_of(ring.partitions, &RingPartition::leaderless);
+  const bool has_unknown = std::ranges::any_of(
+      ring.partitions, [&](const RingPartition& each) { return HasUnknownOwner(ring, each); });
   return fmt::format(
-      "A key hashes to one of {}. {}\n", Plural(ring.partitions.size(), "partition"),
-      has_orphans ? "Its letter is its owner, - is none:" : "Each is shown by its owner's letter:");
+      "A key hashes to one of {}. {}\n{}", Plural(ring.partitions.size(), "partition"),
+      has_orphans ? "Its letter is its owner, - is none:" : "Each is shown by its owner's letter:",
+      has_unknown ? "(? is served, by an owner that the node asked does not know or reach)\n" : "");
 }
 
 // The owner, then the other replicas in ring order.
@@ -201,7 +208,8 @@ ordered_json PartitionObject(const Ring& ring, uint32_t number) {
   const RingPartition& partition = ring.partitions[number];
   ordered_json object;
   object["partition"] = number;
-  object["owner"] = partition.leaderless ? "" : Visible(ring.nodes[partition.owner].name);
+  object["owner"] = HasKnownOwner(ring, partition) ? Visible(ring.nodes[partition.owner].name) : "";
+  if (HasUnknownOwner(ring, partition)) object["owner_unknown"] = true;
   object["term"] = partition.term;
   object["replicas"] = NamesOf(ring, partition.replicas);
   object["epoch"] = ring.epoch.value;
@@ -242,10 +250,13 @@ std::string RingTable(const Ring& ring, bool colour) {
   for (size_t i = 0; i < ring.partitions.size(); ++i) {
     const RingPartition& partition = ring.partitions[i];
     const RingNode& owner = ring.nodes[partition.owner];
+    const bool is_owned = HasKnownOwner(ring, partition);
+    Table::Cell state{"owner unknown", Tint::kYellow};
+    if (partition.leaderless) state = {"no owner", Tint::kRed};
+    if (is_owned) state = {StateOf(owner), TintOf(owner.state)};
     table.AddRow({{std::to_string(i)},
-                  {partition.leaderless ? "" : owner.name},
-                  {partition.leaderless ? "no owner" : StateOf(owner),
-                   partition.leaderless ? Tint::kRed : TintOf(owner.state)},
+                  {is_owned ? owner.name : ""},
+                  state,
                   {partition.term == 0 ? "" : std::to_string(partition.term)},
                   {fmt::format("{}", fmt::join(NamesOf(ring, partition.replicas), " "))}});
   }
@@ -288,11 +299,12 @@ std::string KeyPlace(const Ring& ring, std::string_view key, bool colour,
   for (const uint32_t holder : holders) {
     const RingNode& node = ring.nodes[holder];
     const Group::Copy* copy = CopyOn(group, node.name);
-    const bool owns = holder == partition.owner && !partition.leaderless;
+    const bool owns = holder == partition.owner && HasKnownOwner(ring, partition);
     out += fmt::format("  {:<{}}  {:<{}}  {:<7}  {}{}\n", Visible(node.name), name_width,
                        Visible(node.address), address_width, owns ? "owner" : RoleOf(copy),
                        Paint(StateOf(node), TintOf(node.state), colour), LagOf(copy));
   }
+  if (partition.leaderless) out += "  no owner: the key is not served\n";
   if (group && !group->reason.empty()) out += fmt::format("  {}\n", Visible(group->reason));
   return out;
 }

@@ -1,4 +1,5 @@
-// Draws the ring as one letter per partition, in order. The letter names the partition's owner.
+// Draws the ring as one letter per partition, in order. The letter names the partition's owner. A
+// node that the answering node does not reach is never shown as an owner.
 //
 // Pure. Threading: no shared state.
 #pragma once
@@ -18,7 +19,7 @@ namespace kvd::kvctl {
 [[nodiscard]] std::string NodeLetters(size_t position, size_t nodes);
 
 // Draws the node table (fitted to `columns`), the partition map, and the first few `moving` groups,
-// whose members differ from the ring. With `colour`, partitions without a live owner are red.
+// whose members differ from the ring. With `colour`, partitions without an owner are red.
 [[nodiscard]] std::string RingPicture(const client::Ring& ring, bool colour,
                                       const std::vector<client::Group>& moving = {},
                                       size_t columns = kAnyWidth);

@@ -6,6 +6,7 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "client/kvctl/health/advice.h"
 #include "client/kvctl/health/catch_up.h"
 #include "client/kvctl/health/partition_list.h"
 #include "client/kvctl/status/render_standby.h"
@@ -25,6 +26,11 @@ std::string JobsText(JobCount jobs) {
 }
 
 std::string Summary(const ClusterStatus& status, const Health& health, JobCount jobs, bool colour) {
+  if (AwaitsAdmission(status)) {
+    return fmt::format(
+        "cluster {}   exists   {}\n", Visible(status.cluster),
+        Paint(Visible(status.answered_by) + " is NO MEMBER yet", Tint::kYellow, colour));
+  }
   std::string name(HealthName(health.state));
   if (health.state != Health::State::kHealthy) {
     std::ranges::transform(name, name.begin(), [](char c) { return static_cast<char>(c - 32); });
@@ -85,7 +91,8 @@ std::string RenderStatus(const ClusterStatus& status, const Health& health, JobC
   for (const Problem& problem : health.problems) out += Line("  ", problem.message);
   for (const std::string& meaning : health.meaning) out += Line("  ", meaning);
   for (const std::string& next : health.next) out += Line("  next: ", next);
-  return out + NodesTable(status, colour, columns);
+  // A node that is no member knows the others only from its cluster file.
+  return AwaitsAdmission(status) ? out : out + NodesTable(status, colour, columns);
 }
 
 std::string StatusJson(const ClusterStatus& status, const Health& health, JobCount jobs) {
@@ -107,6 +114,14 @@ std::string StatusJson(const ClusterStatus& status, const Health& health, JobCou
       object["upgrade_held"].push_back(
           {{"node", Visible(node.name)}, {"feature_level", node.load->held_feature_level}});
     }
+    if (MayHoldUpgrade(status, node)) {
+      object["upgrade_waits_for"].push_back(
+          {{"node", Visible(node.name)}, {"feature_level", node.feature_level}});
+    }
+    if (node.state == NodeState::kUp && node.load && node.load->disk_stalled) {
+      object["stalled"].push_back(
+          {{"node", Visible(node.name)}, {"cause", Visible(StallCause(*node.load))}});
+    }
     if (node.maintenance_left == Duration::zero()) continue;
     object["maintenance"].push_back(
         {{"node", Visible(node.name)}, {"left_ms", Milliseconds(node.maintenance_left)}});
@@ -114,6 +129,7 @@ std::string StatusJson(const ClusterStatus& status, const Health& health, JobCou
   for (const Standby& standby : status.standbys) {
     if (!standby.is_promoted) object["standbys"].push_back(StandbyObject(standby));
   }
+  if (AwaitsAdmission(status)) object["awaits_admission"] = true;
   object["answered_by"] = Visible(status.answered_by);
   object["problems"] = ordered_json::array();
   for (const Problem& problem : health.problems) {
@@ -183,6 +199,8 @@ std::string NodesJson(const ClusterStatus& status) {
       object["disk_capacity_bytes"] = node.load->disk_capacity_bytes;
       object["disk_full"] = node.load->disk_full;
       object["disk_stalled"] = node.load->disk_stalled;
+      if (node.load->disk_stalled) object["stall_cause"] = Visible(StallCause(*node.load));
+      if (!node.load->started_by.empty()) object["started_by"] = Visible(node.load->started_by);
       object["damaged"] = node.load->damaged;
       object["damaged_partitions"] = PartitionListJson(node.load->damaged_partitions);
       object["halted_partitions"] = PartitionListJson(node.load->halted_partitions);

@@ -24,6 +24,7 @@
 #include "client/kvctl/jobs/render_jobs.h"
 #include "client/kvctl/jobs/render_plan.h"
 #include "client/kvctl/status/diagnosis.h"
+#include "client/kvctl/status/render_findings.h"
 #include "client/kvctl/status/render_ring.h"
 #include "client/kvctl/status/render_status.h"
 #include "client/kvctl/status/render_top.h"
@@ -102,7 +103,7 @@ void TryStatus(std::string_view bytes) {
   RequireText(NodesTable(status, /*colour=*/false));
   RequireJson(NodesJson(status));
   RequireTop({.status = status, .ring = {}, .at = {}});
-  Examine({.endpoints = {}, .nodes = {}, .status = status});
+  Examine({Survey{.status = status}});
 }
 
 void TryRing(std::string_view bytes) {
@@ -116,7 +117,7 @@ void TryRing(std::string_view bytes) {
   RequireText(KeyPlace(*ring, "key", /*colour=*/false));
   RequireJson(KeyPlaceJson(*ring, "key"));
   RequireTop({.status = {}, .ring = *ring, .at = {}});
-  Examine({.endpoints = {}, .nodes = {}, .status = {}, .ring = *ring});
+  Examine({Survey{.status = {}, .ring = *ring}});
 }
 
 // The same groups, beside a ring that knows nothing of them.
@@ -173,7 +174,7 @@ void TryPing(std::string_view bytes) {
   v1::PingResponse response;
   if (!Parse(bytes, response)) return;
   const Probe probe{.address = "n1:7400", .node = "n1", .answer = client::FromProto(response)};
-  Examine({.endpoints = {probe}, .nodes = {probe}, .status = {}});
+  Examine({Survey{}, /*endpoints=*/{probe}, /*nodes=*/{probe}});
 }
 
 void TryEntry(std::string_view bytes) {

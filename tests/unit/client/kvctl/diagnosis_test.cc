@@ -7,6 +7,8 @@
 
 #include <algorithm>
 
+#include "client/kvctl/status/render_findings.h"
+
 namespace kvd::kvctl {
 namespace {
 

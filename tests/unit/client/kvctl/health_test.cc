@@ -10,12 +10,16 @@
 #include <set>
 #include <vector>
 
+#include "client/kvctl/health/ownership.h"
+
 namespace kvd::kvctl {
 namespace {
 
 using client::NodeState;
 using ::testing::ElementsAre;
+using ::testing::HasSubstr;
 using ::testing::IsEmpty;
+using ::testing::StartsWith;
 
 // As many partitions as nodes; partition p is on nodes p, p + 1 and p + 2, and owned by the first
 // of them that is up.
@@ -23,6 +27,7 @@ class HealthTest : public ::testing::Test {
  protected:
   void Build(uint32_t nodes, const std::set<uint32_t>& down) {
     status_ = {};
+    status_.answered_by = "n1";
     status_.partitions = nodes;
     status_.replication = status_.replication_wished = 3;
     ring_ = {};
@@ -33,6 +38,8 @@ class HealthTest : public ::testing::Test {
       client::NodeStatus& node = status_.nodes.emplace_back();
       node.name = name;
       node.state = state;
+      node.uuid.emplace();
+      node.peer_address = "host-" + name + ":7401";
       ring_.nodes.push_back({.name = name, .address = "", .zone = "", .state = state});
     }
     for (uint32_t p = 0; p < nodes; ++p) {
@@ -46,10 +53,31 @@ class HealthTest : public ::testing::Test {
     }
   }
 
-  [[nodiscard]] Health Judged() const { return CheckHealth(status_, &ring_); }
+  [[nodiscard]] Survey Surveyed(const std::vector<client::Job>& jobs = {}) const {
+    return {.status = status_, .ring = ring_, .jobs = jobs, .moving = moving_, .probes = probes_};
+  }
+  [[nodiscard]] Health Judged(const std::vector<client::Job>& jobs = {}) const {
+    return CheckHealth(Surveyed(jobs));
+  }
+
+  // The node at `index` answers kvctl, and does not reach the others for `reason`.
+  Probe& Answers(uint32_t index, const std::string& reason = "listens, but does not connect") {
+    const client::NodeStatus& node = status_.nodes[index];
+    Probe& probe = probes_.emplace_back(Probe{.address = node.address, .node = node.name});
+    probe.answer.emplace().node = node.name;
+    probe.status = status_;
+    probe.status->answered_by = node.name;
+    for (client::NodeStatus& other : probe.status->nodes) {
+      other.state = other.name == node.name ? NodeState::kUp : NodeState::kDown;
+      other.silent_reason = reason;
+    }
+    return probe;
+  }
 
   client::ClusterStatus status_;
   client::Ring ring_;
+  std::optional<std::vector<client::Group>> moving_;
+  std::vector<Probe> probes_;
 };
 
 MATCHER_P(Says, message, "") {
@@ -64,8 +92,9 @@ TEST_F(HealthTest, LossOfOneOfThreeLeavesNothingToLose) {
   EXPECT_THAT(health.meaning,
               ElementsAre("every key is served; if one more node fails, no key is",
                           "replicas of n3 cannot be rebuilt: no other node can take them"));
-  EXPECT_THAT(health.next, ElementsAre("start n3 (journalctl -u kvd@n3 says why it stopped), or if "
-                                       "it is lost: kvctl replace n3 n4"));
+  EXPECT_THAT(health.next,
+              ElementsAre("start n3 (its log or journalctl -u kvd@n3 says why it stopped), or if "
+                          "it is lost: kvctl replace n3 n4"));
 }
 
 TEST_F(HealthTest, WhereNodesRemainALostOneIsRemoved) {
@@ -74,8 +103,9 @@ TEST_F(HealthTest, WhereNodesRemainALostOneIsRemoved) {
   // Partitions 3, 4 and 5 have two of three replicas left: n5 holds one of 3 and 4, n1 of 4 and 5.
   EXPECT_THAT(health.meaning,
               ElementsAre("every key is served; if n1 fails too, 2 of 6 partitions are not"));
-  EXPECT_THAT(health.next, ElementsAre("start n6 (journalctl -u kvd@n6 says why it stopped), or if "
-                                       "it is lost: kvctl remove n6 --confirm n6"));
+  EXPECT_THAT(health.next,
+              ElementsAre("start n6 (its log or journalctl -u kvd@n6 says why it stopped), or if "
+                          "it is lost: kvctl remove n6 --confirm n6"));
 }
 
 TEST_F(HealthTest, WhatHasNoMajorityIsRefused) {
@@ -84,9 +114,10 @@ TEST_F(HealthTest, WhatHasNoMajorityIsRefused) {
   EXPECT_EQ(health.partitions_unavailable, 2U);
   EXPECT_THAT(health.meaning,
               ElementsAre("4 of 6 partitions are served; keys in the others are refused (rc 6)"));
-  EXPECT_THAT(health.next, ElementsAre("start n5 (journalctl -u kvd@n5 says why it stopped)",
-                                       "start n6 (journalctl -u kvd@n6 says why it stopped)",
-                                       "if a majority is lost for good: kvd recover --help"));
+  EXPECT_THAT(health.next,
+              ElementsAre("start n5 (its log or journalctl -u kvd@n5 says why it stopped)",
+                          "start n6 (its log or journalctl -u kvd@n6 says why it stopped)",
+                          "if a majority is lost for good: kvd recover --help"));
   Build(3, {1, 2});
   EXPECT_THAT(Judged().meaning.front(), "no key is served: reads and writes are refused (rc 6)");
 }
@@ -138,10 +169,12 @@ TEST_F(HealthTest, StalledDiskIsAProblemOfTheCluster) {
   status_.nodes[1].load.emplace().disk_stalled = true;
   const Health health = Judged();
   EXPECT_EQ(health.state, Health::State::kDegraded);
-  EXPECT_THAT(health.problems, ElementsAre(Says("the disk of n2 is stalled: writes to its log take "
+  EXPECT_THAT(health.problems, ElementsAre(Says("n2 is stalled: writes to its log take "
                                                 "too long; it gives its partitions to other "
                                                 "nodes")));
   EXPECT_THAT(health.next, ElementsAre(::testing::StartsWith("look at the disk of n2")));
+  status_.nodes[1].load->stall_cause = "one of its shards does not run";
+  EXPECT_THAT(Judged().problems.at(0).message, HasSubstr("n2 is stalled: one of its shards"));
 }
 
 TEST_F(HealthTest, AReplacementOfTheSameNameThatIsDownHasToBeStarted) {
@@ -151,7 +184,7 @@ TEST_F(HealthTest, AReplacementOfTheSameNameThatIsDownHasToBeStarted) {
                                           .kind = client::JobKind::kReplace,
                                           .state = client::JobState::kRunning,
                                           .nodes = {"n4", "n4"}}};
-  EXPECT_THAT(CheckHealth(status_, nullptr, jobs).next,
+  EXPECT_THAT(CheckHealth({.status = status_, .jobs = jobs}).next,
               ElementsAre(::testing::StartsWith("start n4 ")));
 }
 
@@ -161,18 +194,15 @@ TEST_F(HealthTest, NobodyIsToldToStartANodeThatAJobTakesOut) {
                                     .kind = client::JobKind::kReplace,
                                     .state = client::JobState::kRunning,
                                     .nodes = {"n4", "n5"}}};
-  EXPECT_THAT(CheckHealth(status_, &ring_, jobs).next,
-              ElementsAre("nothing for n4: job 7 takes it out (kvctl jobs 7)"));
+  EXPECT_THAT(Judged(jobs).next, ElementsAre("nothing for n4: job 7 takes it out (kvctl jobs 7)"));
   jobs.front().id = 0;  // It waits for n5.
-  EXPECT_THAT(CheckHealth(status_, &ring_, jobs).next,
+  EXPECT_THAT(Judged(jobs).next,
               ElementsAre("start n5, which takes the place of n4 then; kvctl jobs --node n5 "
                           "--abort withdraws that"));
   jobs.front().nodes = {"n5", "n4"};
-  EXPECT_THAT(CheckHealth(status_, &ring_, jobs).next,
-              ElementsAre(::testing::StartsWith("start n4 ")));
+  EXPECT_THAT(Judged(jobs).next, ElementsAre(::testing::StartsWith("start n4 ")));
   jobs.front() = {.id = 8, .kind = client::JobKind::kJoin, .nodes = {"n4"}};
-  EXPECT_THAT(CheckHealth(status_, &ring_, jobs).next,
-              ElementsAre(::testing::StartsWith("start n4 ")));
+  EXPECT_THAT(Judged(jobs).next, ElementsAre(::testing::StartsWith("start n4 ")));
 }
 
 TEST_F(HealthTest, CopiesThatAreStillMadeBearNoFailure) {
@@ -180,19 +210,19 @@ TEST_F(HealthTest, CopiesThatAreStillMadeBearNoFailure) {
   std::vector<client::Job> jobs = {
       {.id = 6, .kind = client::JobKind::kJoin, .nodes = {"n3"}, .copies = 9, .copies_left = 4}};
   EXPECT_THAT(
-      CheckHealth(status_, &ring_, jobs).meaning,
+      Judged(jobs).meaning,
       ElementsAre("job 6 still creates replicas: until it is done, one more failure may stop "
                   "keys"));
   Build(4, {});  // Three others have all replicas until the new ones are there.
-  EXPECT_THAT(CheckHealth(status_, &ring_, jobs).meaning, IsEmpty());
+  EXPECT_THAT(Judged(jobs).meaning, IsEmpty());
 }
 
 TEST_F(HealthTest, ReplicasThatAreOnlyPlannedTakeNothingOver) {
   Build(3, {2});
-  status_.nodes[2].owned = 1;
+  ring_.partitions[2].owner = 2;
   const std::vector<client::Job> jobs = {
       {.id = 1, .kind = client::JobKind::kReplicas, .copies = 6, .copies_left = 6, .replicas = 3}};
-  const Health health = CheckHealth(status_, &ring_, jobs);
+  const Health health = Judged(jobs);
   EXPECT_EQ(health.partitions_unavailable, 1U);
   EXPECT_THAT(health.next, ::testing::Each(::testing::Not(::testing::HasSubstr("kvctl replace"))));
 }
@@ -333,6 +363,92 @@ TEST_F(HealthTest, MaintenanceIsShownButIsNoProblem) {
               ElementsAre("n2 is in maintenance for another 1m02s, and is not removed until then"));
   status_.nodes[1].state = NodeState::kDown;
   EXPECT_THAT(Judged().next, ElementsAre(::testing::StartsWith("start n2 within 1m02s, or")));
+}
+
+TEST_F(HealthTest, AnOwnerThatIsDownGivesWayToTheOneThatAnotherNodeKnows) {
+  Build(4, {1});
+  Probe other{.address = "", .ring = ring_};
+  other.ring->partitions[1].term = 2;
+  ring_.partitions[1].owner = 1;  // As a node before 0.12.0 reports it, which has no replica.
+  EXPECT_TRUE(HasUnknownOwner(ring_, CurrentRing(Surveyed())->partitions[1]));
+  EXPECT_EQ(Judged().partitions_unavailable, 0U);
+  EXPECT_EQ(WithCurrentOwners(Surveyed()).nodes[1].owned, 0U);
+  probes_.push_back(other);
+  EXPECT_EQ(CurrentRing(Surveyed())->partitions[1].owner, 2U);
+}
+
+TEST_F(HealthTest, TheOnlyReplicaHasToBeStartedAlsoWhileAJobRemovesIt) {
+  Build(4, {3});
+  moving_ = {{.partition = PartitionId{0},
+              .owner = "n4",
+              .copies = {{.node = "n1", .role = client::Group::Role::kMissing},
+                         {.node = "n4", .role = client::Group::Role::kVoter}},
+              .reason = ""}};
+  const std::vector<client::Job> jobs = {
+      {.id = 1, .kind = client::JobKind::kReplicas, .copies_left = 2},
+      {.id = 2, .kind = client::JobKind::kRemove, .nodes = {"n4"}}};
+  EXPECT_TRUE(CurrentRing(Surveyed(jobs))->partitions[0].leaderless);
+  EXPECT_EQ(Judged(jobs).partitions_unavailable, 1U);
+  EXPECT_THAT(Judged(jobs).next, ElementsAre(::testing::MatchesRegex("start n4 .*only replica.*")));
+}
+
+TEST_F(HealthTest, ANodeThatRunsGetsAdviceOnItsLinkOnly) {
+  Build(3, {2});
+  Answers(2);
+  for (const auto& [reason, next] :
+       {std::pair{"connection refused", "open host-n3:7401 for n1 in the firewalls"},
+        std::pair{"name does not resolve", "make host-n3 resolve on n1"},
+        std::pair{"no route", "let n1 send to host-n3"},
+        std::pair{"TLS handshake failed", "check certificate"},
+        std::pair{"silent", "let packets pass from n1 to host-n3:7401"}}) {
+    status_.nodes[2].silent_reason = reason;
+    EXPECT_THAT(Judged().next, ::testing::Contains(StartsWith(next)));
+    EXPECT_THAT(Judged().next, ::testing::Each(::testing::Not(HasSubstr("start n3"))));
+    EXPECT_THAT(Judged().problems.at(0).message, HasSubstr("although it runs"));
+  }
+  EXPECT_THAT(Judged().problems,
+              ::testing::Contains(
+                  Says("n1 cannot reach n3 at host-n3:7401 (silent), but the other way is open")));
+}
+
+TEST_F(HealthTest, AnotherProcessAtTheAddressIsNotTakenForTheNode) {
+  Build(3, {2});
+  Probe& probe = Answers(2);
+  probe.status.reset();
+  probe.answer->node_uuid = *Uuid::Parse("00000000-0000-4000-8000-000000000001");
+  EXPECT_THAT(Judged().next, ElementsAre(StartsWith("if n3 has lost its data, wait")));
+  probe.answer->cluster_id = probe.answer->node_uuid;
+  EXPECT_THAT(Judged().next,
+              ElementsAre(StartsWith("n3 of another cluster"), StartsWith("start n3")));
+}
+
+TEST_F(HealthTest, ANodeIsNotGivenUpWhileAnotherIsDamaged) {
+  Build(4, {3});
+  status_.nodes[1].load.emplace().damaged = true;
+  EXPECT_THAT(Judged().next, ::testing::Each(::testing::Not(HasSubstr("kvctl remove"))));
+}
+
+TEST_F(HealthTest, ANodeIsStartedAsBeforeOrElseLikeTheOthers) {
+  Build(3, {2});
+  status_.nodes[0].load.emplace().started_by = "systemd";
+  EXPECT_THAT(Judged().next.at(0), StartsWith("start n3 with systemctl start kvd@n3 (journalctl"));
+  for (const char* how : {"kubernetes", "container", "background", "shell"}) {
+    status_.nodes[2].load.emplace().started_by = how;
+    EXPECT_THAT(Judged().next.at(0), ::testing::Not(::testing::ContainsRegex("systemctl|journal")));
+  }
+}
+
+TEST_F(HealthTest, AnUpgradeIsHeldAlsoByANodeThatIsDown) {
+  Build(3, {2});
+  for (client::NodeStatus& node : status_.nodes) node.feature_level = 9;
+  const auto says = [&] { return DisplayedHealth(Surveyed()).meaning.back(); };
+  EXPECT_THAT(says(), ::testing::Not(HasSubstr("feature level")));
+  status_.nodes[2].feature_level = 8;
+  EXPECT_THAT(says(), StartsWith("n3 keeps the cluster at feature level 8"));
+  status_.nodes[2].load.emplace();  // It was heard, and runs an older release.
+  EXPECT_THAT(says(), ::testing::Not(HasSubstr("feature level")));
+  status_.nodes[2].load->held_feature_level = 8;
+  EXPECT_THAT(says(), StartsWith("the upgrade is held at feature level 8 by n3"));
 }
 
 }  // namespace

@@ -68,13 +68,14 @@ TEST(RenderRingTest, LinesStayNarrowWithManyNodes) {
   }
 }
 
-TEST(RenderRingTest, NodeThatIsDownIsNamed) {
+TEST(RenderRingTest, NodeThatIsDownIsNamedButOwnsNothing) {
   client::Ring ring = RingOf(2, 16);
   ring.nodes[1].state = client::NodeState::kDown;
   ring.nodes[1].silent = std::chrono::seconds(252);
   EXPECT_THAT(RingPicture(ring, /*colour=*/false), HasSubstr("n2    down 4m12s  10.0.0.1:7400"));
-  EXPECT_THAT(RingPicture(ring, /*colour=*/true),
-              HasSubstr("\x1b[36mA\x1b[0m\x1b[31mB\x1b[0m\x1b[36mA\x1b[0m"));
+  EXPECT_THAT(RingPicture(ring, /*colour=*/false), HasSubstr("  0 A?A?"));
+  EXPECT_THAT(RingJson(ring), HasSubstr(R"({"partition":1,"owner":"","owner_unknown":true,)"));
+  EXPECT_THAT(RingTable(ring, /*colour=*/false), HasSubstr("owner unknown"));
 }
 
 TEST(RenderRingTest, JsonIsOneObjectPerPartition) {

@@ -85,7 +85,7 @@ TEST(RenderStatusTest, DegradedClusterSaysWhatItMeansAndWhatNext) {
                 "  n3 is unreachable for 4m12s (connection refused); its 85 partitions are "
                 "unavailable until it is back\n"
                 "  170 of 255 partitions are served; keys in the others are refused (rc 6)\n"
-                "  next: start n3 (journalctl -u kvd@n3 says why it stopped)\n"));
+                "  next: start n3 (its log or journalctl -u kvd@n3 says why it stopped)\n"));
 }
 
 TEST(RenderStatusTest, PartitionWithoutAnOwnerIsNotHealthy) {
@@ -140,6 +140,27 @@ TEST(RenderStatusTest, FoundingSaysWhatItWaitsFor) {
   EXPECT_THAT(text, Not(HasSubstr("unreachable")));
 }
 
+TEST(RenderStatusTest, ANodeThatWaitsToBeTakenInPointsToAMember) {
+  auto status = StatusOf({Down("n1"), Up("n2")});
+  status.answered_by = "n1";
+  status.waiting_for = "waiting for cluster demo to take n1 in";
+  status.awaits_admission = true;
+  EXPECT_THAT(Text(status, /*jobs=*/0), HasSubstr("cluster demo   exists   n1 is NO MEMBER yet\n"));
+  EXPECT_THAT(Text(status, /*jobs=*/0), ::testing::EndsWith(": kvctl -e 10.0.0.1:7400 status\n"));
+  status.awaits_admission = false;  // As before 0.12.0.
+  status.waiting_for += "; name n1 is in use by another node";
+  EXPECT_THAT(StatusJson(status, CheckHealth(status), /*jobs=*/0), HasSubstr("awaits_admission"));
+}
+
+TEST(RenderStatusTest, JsonHasTheCauseOfAStall) {
+  auto status = StatusOf({Up("n1")});
+  status.nodes[0].load->disk_stalled = true;
+  status.nodes[0].load->stall_cause = "slow";
+  EXPECT_THAT(StatusJson(status, CheckHealth(status), /*jobs=*/0),
+              HasSubstr(R"("stalled":[{"node":"n1","cause":"slow"}])"));
+  EXPECT_THAT(NodesJson(status), HasSubstr(R"("stall_cause":"slow")"));
+}
+
 TEST(RenderStatusTest, JsonKeepsItsFields) {
   auto status = StatusOf({Up("n1"), Down("n3")});
   status.answered_by = "n1";
@@ -149,7 +170,7 @@ TEST(RenderStatusTest, JsonKeepsItsFields) {
             R"("answered_by":"n1","problems":[{"node":"n3","message":"n3 is unreachable for 4m12s )"
             R"((connection refused); its 85 partitions are unavailable until it is back"}],)"
             R"("meaning":["170 of 255 partitions are served; keys in the others are refused (rc )"
-            R"-(6)"],"next":["start n3 (journalctl -u kvd@n3 says why it stopped)"]})-"
+            R"-(6)"],"next":["start n3 (its log or journalctl -u kvd@n3 says why it stopped)"]})-"
             "\n");
 }
 

@@ -1,0 +1,68 @@
+// The one view of a cluster that status, ring and doctor judge: what a node says about it, and what
+// kvctl found when it asked the nodes that seem down. status/surveyor.h collects it.
+//
+// Pure. Threading: no shared state.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/answers.h"
+#include "client/change.h"
+
+namespace kvd::kvctl {
+
+// What kvctl found at one client address.
+struct Probe {
+  std::string address;
+  std::string node{};                          // The name of the node expected there; empty: any.
+  std::optional<client::PingAnswer> answer{};  // nullopt if the ping failed; see `error`.
+  std::string error{};
+
+  // That node's own view. Only a member of the surveyed cluster is asked for it.
+  std::optional<client::ClusterStatus> status{};
+  std::optional<client::Ring> ring{};
+
+  // Whether the ping failed because the certificate at the address has expired.
+  [[nodiscard]] bool MetExpiredCertificate() const;
+};
+
+// A part is nullopt if it was not fetched, or could not be.
+struct Survey {
+  client::ClusterStatus status;
+  std::optional<client::Ring> ring{};  // As reported. Judge it by CurrentRing() of ownership.h.
+  std::optional<std::vector<client::Job>> jobs{};
+  // The Raft groups whose actual members differ from those that the ring assigns to them.
+  std::optional<std::vector<client::Group>> moving{};
+  std::vector<Probe> probes{};  // Of the absent nodes, and of the others if they may know more.
+
+  [[nodiscard]] std::span<const client::Job> known_jobs() const;
+  [[nodiscard]] const Probe* ProbeOf(const client::NodeStatus& node) const;  // Null: not asked.
+};
+
+// Whether the answering node does not reach a node in this state. That node may run all the same.
+[[nodiscard]] bool IsAbsent(client::NodeState state);
+
+// Whether `node` is an end of a cut link, and so reached by some member.
+[[nodiscard]] bool IsBehindCut(const client::ClusterStatus& status, std::string_view node);
+
+// What is known of the process of a member.
+enum class Presence : uint8_t {
+  kUnknown,   // Nothing answers at its address, or it was not asked.
+  kRuns,      // It answers kvctl, or some member.
+  kEmpty,     // A node of its name answers that does not have its data directory.
+  kExpired,   // A process answers with a certificate that has expired.
+  kStranger,  // Another node answers, or one of another cluster.
+};
+
+[[nodiscard]] Presence PresenceOf(const Survey& survey, const client::NodeStatus& node);
+
+// Whose `answer` is, if `node` of the cluster of `status` was expected: kRuns, kEmpty or kStranger.
+[[nodiscard]] Presence Identify(const client::PingAnswer& answer, const client::NodeStatus& node,
+                                const client::ClusterStatus& status);
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,163 @@
+#include "client/kvctl/status/surveyor.h"
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <functional>
+#include <future>
+#include <optional>
+#include <string>
+#include <system_error>
+#include <utility>
+
+#include "client/admin.h"
+#include "client/kvctl/health/health.h"
+#include "client/kvctl/health/ownership.h"
+
+namespace kvd::kvctl {
+namespace {
+
+using client::NodeStatus;
+
+// The time for several calls in a row.
+class CallBudget {
+ public:
+  CallBudget(const Session& session, Duration limit)
+      : end_(std::chrono::steady_clock::now() +
+             std::min(session.TimeLeft().value_or(limit), limit)) {}
+
+  // A timeout of zero would mean "no limit".
+  [[nodiscard]] client::CallOptions Left() const {
+    return {.timeout = std::max<Duration>(end_ - std::chrono::steady_clock::now(),
+                                          std::chrono::milliseconds(1))};
+  }
+
+ private:
+  std::chrono::steady_clock::time_point end_;
+};
+
+template <typename T>
+std::optional<T> IfAnswered(client::Result<T> result) {
+  if (!result.ok()) return std::nullopt;
+  return *std::move(result);
+}
+
+// Removes the address from an error message, because the report names it already.
+std::string WithoutAddress(const std::string& message, const std::string& address) {
+  const size_t at = message.find(address + " ");
+  return at == std::string::npos ? message : message.substr(at + address.size() + 1);
+}
+
+// Returns the client that has pinged; nullopt if there was no answer.
+std::optional<client::Client> PingAddress(const client::Options& options, const CallBudget& budget,
+                                          Probe& probe) {
+  auto at = client::Client::Open(options);
+  auto answer = at.ok() ? at->Ping(budget.Left()) : at.error();
+  if (!answer.ok()) {
+    probe.error = WithoutAddress(answer.error().message, probe.address);
+    return std::nullopt;
+  }
+  probe.answer = *std::move(answer);
+  return *std::move(at);
+}
+
+// In parallel, so that a slow or silent node does not use up the time for the others.
+void ForEachAtOnce(size_t count, const std::function<void(size_t)>& ask) {
+  constexpr size_t kAtOnce = 64;  // Limits the open file descriptors.
+  for (size_t first = 0; first < count; first += kAtOnce) {
+    std::vector<std::future<void>> asked;  // The destructors wait for the answers.
+    for (size_t i = first; i < std::min(first + kAtOnce, count); ++i) {
+      asked.push_back(std::async(std::launch::async, ask, i));
+    }
+  }
+}
+
+// Each probe reads the TLS files anew. A pipe would be empty by then, or block.
+bool CanReadAgain(const std::optional<client::Tls>& tls) {
+  const auto is_pipe = [](const std::string& path) {
+    std::error_code ignored;
+    return std::filesystem::is_fifo(path, ignored);
+  };
+  return !tls || (!is_pipe(tls->ca_file) && !is_pipe(tls->cert_file) && !is_pipe(tls->key_file));
+}
+
+// Asks the absent nodes, or else the others, who they are and what they see.
+void AskNodes(const Session& session, Duration limit, bool absent, Survey& survey) {
+  if (!CanReadAgain(session.settings().client.tls)) return;
+  std::vector<const NodeStatus*> nodes;
+  for (const NodeStatus& node : survey.status.nodes) {
+    if (IsAbsent(node.state) != absent || node.address.empty()) continue;
+    if (absent || node.name != survey.status.answered_by) nodes.push_back(&node);
+  }
+  const size_t first = survey.probes.size();
+  survey.probes.resize(first + nodes.size());
+  ForEachAtOnce(nodes.size(), [&](size_t i) {
+    Probe& probe = survey.probes[first + i];
+    probe = {.address = nodes[i]->address, .node = nodes[i]->name};
+    const CallBudget budget(session, limit);
+    const auto at = PingAddress(session.AccessTo(probe.address, std::nullopt), budget, probe);
+    if (!at || Identify(*probe.answer, *nodes[i], survey.status) != Presence::kRuns) return;
+    probe.status = IfAnswered(at->GetStatus(budget.Left()));
+    if (!absent) probe.ring = IfAnswered(at->GetRing(budget.Left()));
+  });
+}
+
+bool MayOthersKnowMore(const Survey& survey) {
+  const auto is_puzzling = [&](const NodeStatus& node) {
+    return IsAbsent(node.state) && (!node.load || PresenceOf(survey, node) == Presence::kRuns);
+  };
+  if (!survey.status.cut_links.empty() || std::ranges::any_of(survey.status.nodes, is_puzzling)) {
+    return true;
+  }
+  const auto ring = CurrentRing(survey);
+  return ring && std::ranges::any_of(ring->partitions, [&](const auto& partition) {
+           return HasUnknownOwner(*ring, partition);
+         });
+}
+
+// A node knows nothing of one that it has not heard since its own start, but others may remember.
+void AdoptLoads(const client::ClusterStatus& witness, client::ClusterStatus& status) {
+  for (NodeStatus& node : status.nodes) {
+    const auto known = std::ranges::find(witness.nodes, node.uuid, &NodeStatus::uuid);
+    if (!node.load && node.uuid && known != witness.nodes.end()) node.load = known->load;
+  }
+}
+
+}  // namespace
+
+Survey TakeSurvey(Session& session, client::ClusterStatus status, SurveyDepth depth,
+                  Duration limit) {
+  const client::Client& cluster = session.cluster();
+  const client::Admin admin(cluster);
+  const client::CallOptions call = CallBudget(session, limit).Left();
+  Survey survey{.status = std::move(status)};
+  if (!survey.status.waiting_for.empty()) return survey;
+  if (depth == SurveyDepth::kIfDegraded && CheckHealth(survey).state == Health::State::kHealthy) {
+    survey.jobs = IfAnswered(admin.ListJobs(std::nullopt, call));
+    return survey;
+  }
+
+  auto ring = std::async(std::launch::async, [&] { return cluster.GetRing(call); });
+  auto jobs = std::async(std::launch::async, [&] { return admin.ListJobs(std::nullopt, call); });
+  auto moving =
+      std::async(std::launch::async, [&] { return admin.ListGroups(std::nullopt, call); });
+  AskNodes(session, limit, /*absent=*/true, survey);
+  survey.ring = IfAnswered(ring.get());
+  survey.jobs = IfAnswered(jobs.get());
+  survey.moving = IfAnswered(moving.get());
+
+  if (MayOthersKnowMore(survey)) AskNodes(session, limit, /*absent=*/false, survey);
+  for (const Probe& probe : survey.probes) {
+    if (probe.status) AdoptLoads(*probe.status, survey.status);
+  }
+  return survey;
+}
+
+void PingAll(const Session& session, Duration limit, std::vector<Probe>& probes) {
+  ForEachAtOnce(probes.size(), [&](size_t i) {
+    const auto options = session.AccessTo(probes[i].address, session.settings().client.cluster_id);
+    (void)PingAddress(options, CallBudget(session, limit), probes[i]);
+  });
+}
+
+}  // namespace kvd::kvctl
