@@ -165,9 +165,7 @@ std::string Describe(const JobProgress::Waiting& waiting, const Topology& topolo
     case Obstacle::Why::kVoterBehind:
       return fmt::format("{} has not caught up; {} waits for it", node, group);
     case Obstacle::Why::kVoterDamaged:
-      return fmt::format(
-          "{0} is damaged, so {1} keeps its other replicas; abort the job, or replace {0}", node,
-          group);
+      return fmt::format("{} is damaged, so {} keeps its other replicas", node, group);
     default:
       return fmt::format("{} is silent; {} waits for it", node, group);
   }

@@ -5,6 +5,9 @@
 #include <algorithm>
 #include <map>
 #include <utility>
+#include <variant>
+
+#include "server/topology/decision.h"
 
 namespace kvd::node {
 namespace {
@@ -74,6 +77,17 @@ std::map<NodeId, Copy> CopiesIn(const topology::GroupReport& report, const Topol
                                  .behind = progress != nullptr ? progress->behind : 0});
   }
   return copies;
+}
+
+// Waiting does not end damage, because a node repairs itself only while no job runs.
+std::string ReasonOfJob(const topology::Job& job, const topology::JobProgress::Waiting& waiting,
+                        const Topology& topology) {
+  std::string cause = Describe(waiting, topology);
+  if (waiting.obstacle.why != topology::Obstacle::Why::kVoterDamaged) return cause;
+  const bool can_abort = std::holds_alternative<Topology>(
+      topology::Decide(topology, /*at=*/0, topology::StartAbort{job.id}));
+  return fmt::format("{}; {}replace {}", cause, can_abort ? "abort the job, or " : "",
+                     NameIn(topology, waiting.obstacle.node.value_or(NodeId{})));
 }
 
 JobStage StageOf(const topology::Job& job, bool is_stuck) {
@@ -160,7 +174,7 @@ JobView ViewOf(const topology::Job& job, const Topology& topology,
     view.copies_left = progress->copies_left;
     view.bytes_left = progress->bytes_left;
     view.bytes_done = pace.bytes_total - std::min(pace.bytes_total, progress->bytes_left);
-    if (progress->waiting) view.reason = Describe(*progress->waiting, topology);
+    if (progress->waiting) view.reason = ReasonOfJob(job, *progress->waiting, topology);
     if (view.reason.empty()) view.left = pace.left;
   }
   view.stage = StageOf(job, !view.reason.empty());

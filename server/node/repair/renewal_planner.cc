@@ -90,7 +90,11 @@ std::string RenewalPlanner::ObstacleHere() const {
   if (damage_.is_only_remembered()) {
     return "the damage was found before its restart, and it is verifying its files again";
   }
-  if (topology.replication < kReplicasToRenew) {
+  // While a job runs, its abort may bring the replicas back. ObstacleIn() then names the job.
+  const bool may_change = std::ranges::any_of(topology.jobs, [](const topology::Job& job) {
+    return !job.HasEnded() && !job.AwaitsRenewal();
+  });
+  if (topology.replication < kReplicasToRenew && !may_change) {
     return "there are too few replicas; see kvd recover --help";
   }
   if (damage_.is_outvoted()) {

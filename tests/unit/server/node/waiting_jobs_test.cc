@@ -73,8 +73,12 @@ TEST_P(WaitingJobTest, ItWaitsForADamagedNodeWhichIsRepairedAfterAnAbort) {
   const JobView job = Ask(ListJobs{});
   EXPECT_EQ(job.stage, JobStage::kWaiting);
   EXPECT_THAT(job.reason, StartsWith("n3 is damaged, so partition"));
+  EXPECT_THAT(job.reason, ::testing::EndsWith("; abort the job, or replace n3"));
   world_.at(kN3).OnDamage(MakeStatus(StatusCode::kDataLoss, "a bad block"), world_.now());
-  (void)Ask(AbortJob{job.id});
+  world_.Pass(1s);
+  EXPECT_EQ(world_.at(kN1).ViewCluster(world_.now()).nodes.back().load->damage.renewal_obstacle,
+            "job 1 runs; see kvctl jobs");
+  EXPECT_THAT(Ask(AbortJob{job.id}).reason, ::testing::Not(::testing::HasSubstr("abort")));
   AwaitStage(JobStage::kAborted);
   (void)world_.PassUntil([this] { return world_.WantsRenewal(kN3); });
 }
