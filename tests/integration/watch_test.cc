@@ -223,9 +223,9 @@ TEST(WatchFaultsTest, ANodeWithoutAMajorityAndASilentOneAreReportedAndTheWatchGo
       Eventually([&] { return cluster.ClientOf(2).Put("k", "1", {.if_exists = false}).ok(); }));
   EXPECT_EQ(NextEvents(watcher).at(0).value, "1");
 
-  cluster.Freeze(1);
+  for (const int node : {1, 2, 3}) cluster.Freeze(node);  // The watcher has learned them all.
   EXPECT_TRUE(client::IsOutage(NextError(watcher)));
-  cluster.Thaw(1);
+  for (const int node : {1, 2, 3}) cluster.Thaw(node);
   ASSERT_TRUE(
       Eventually([&] { return cluster.ClientOf(2).Put("k", "2", {.if_value = "1"}).ok(); }));
   EXPECT_EQ(NextEvents(watcher).at(0).value, "2");
