@@ -197,7 +197,7 @@ Result<> Wait(Session& session, const CommandLine& line) {
   return WaitUntilReady(session, nodes);
 }
 
-// Pings kvctl's endpoints, and the nodes that are up.
+// Pings kvctl's endpoints, and the nodes that are up and not stalled.
 void PingAddresses(const Session& session, const client::ClusterStatus& status,
                    Examination& found) {
   std::vector<Probe> probes;
@@ -207,6 +207,7 @@ void PingAddresses(const Session& session, const client::ClusterStatus& status,
   const auto endpoints = static_cast<std::ptrdiff_t>(probes.size());
   for (const client::NodeStatus& node : status.nodes) {
     if (node.state != client::NodeState::kUp || node.address.empty()) continue;
+    if (node.load && node.load->disk_stalled) continue;  // Its silence would not be the network's.
     probes.push_back({.address = node.address, .node = node.name});
   }
   PingAll(session, kPollLimit, probes);

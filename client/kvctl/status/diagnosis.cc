@@ -358,7 +358,9 @@ class Examiner {
              "have nodes in three zones or more, as even as can be; then: kvctl rebalance --plan"});
   }
 
+  // During a job the ring includes nodes that come or go, and a rebalance is not the remedy.
   void ExamineBalance(const Ring& ring) {
+    if (!std::ranges::all_of(found_.known_jobs(), &client::Job::has_ended)) return;
     std::vector<uint64_t> held(ring.nodes.size());
     uint64_t all = 0;
     for (const auto& partition : ring.partitions) {
