@@ -75,6 +75,6 @@ if(NOT KVD_FUZZ)
   add_compile_options(-O0)
 endif()
 foreach(folder support unit integration terminal released library clients/cpp fuzz deploy redis
-               drills tidy sanitizers)
+               drills advice tidy sanitizers)
   add_subdirectory(${folder})
 endforeach()

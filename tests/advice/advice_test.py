@@ -1,0 +1,145 @@
+#!/usr/bin/env python3
+"""Tests kvctl's advice by following it: advice_test.py [all | FAULT...]
+
+For each fault of faults.py, by default for the quick ones: ring, status and doctor agree with what
+clients get; remedies.py does what they advise; the cluster is then healthy, and has every key.
+KVD_BIN names the kvd to test. Exit code 77: this machine gives no namespaces.
+"""
+
+import json
+import os
+import re
+import subprocess
+import sys
+import tempfile
+import time
+import traceback
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from faults import FAKETIME, FAULTS, Fault
+from lab import Lab, address_of, eventually
+from remedies import follow
+
+# One for each of the 16 partitions, in their order.
+PROBE_KEYS = "k24 k25 k27 k3 k81 k9 k21 k11 k1 k16 k38 k0 k10 k2 k4 k7".split()
+DATA = {f"data/{number}": f"value {number}" for number in range(200)}
+AT_ONCE = 4
+
+
+def refused_partitions(lab: Lab, node: str) -> set[int]:
+    puts = "".join(f"kvctl -q -e {address_of(node)} put {key} v --timeout 3s || echo {partition} & "
+                   for partition, key in enumerate(PROBE_KEYS))
+    return set(map(int, lab.sh(puts + "wait").split()))
+
+
+def examine_outage(lab: Lab, fault: Fault) -> set[str]:
+    errors = [lab.run(f"kvctl {command}") for command in ("get k", "ring", "status", "doctor")]
+    assert {ran.returncode for ran in errors} == {5}, errors
+    assert all(re.search(fault.says, ran.stderr) for ran in errors), errors
+    return {ran.stderr for ran in errors}
+
+
+def examine(lab: Lab, fault: Fault, node: str) -> set[str]:
+    """Compares the three commands at `node` with its clients. Returns their advice."""
+    at = f"-e {address_of(node)}"
+    [status] = lab.ask(f"{at} status")
+    ring = lab.ask(f"{at} ring")
+    findings = lab.ask("doctor" if node == "n1" else f"{at} doctor")
+    said = json.dumps([status, findings], indent=1)
+
+    down = {problem["node"] for problem in status["problems"]
+            if " is unreachable" in problem["message"] and not lab.runs(problem["node"])}
+    if down & {partition["owner"] for partition in ring}:
+        raise RuntimeError(f"ring at {node} names a dead owner: {ring}")
+    assert " is silent" not in json.dumps(status), said  # It is not called down yet.
+    assert node != "n1" or any(re.search(fault.says, each["what"]) for each in findings), said
+
+    # Clients come last, because a node learns owners from their requests.
+    refused = refused_partitions(lab, node)
+    assert node != "n1" or bool(refused) == fault.refuses, f"refused: {refused}\n{said}"
+    assert refused == {each["partition"] for each in ring
+                       if not each["owner"] and "owner_unknown" not in each}, (refused, ring)
+    assert len(refused) == status["partitions_unavailable"], f"refused: {refused}\n{said}"
+    wrong = {each["subject"]: each for each in findings if each["grade"] == "wrong"}
+    assert bool(refused) == ("majority" in wrong), said
+    assert not refused or "every key is served" not in said, said
+    assert (status["state"] != "healthy") == ("nodes" in wrong), said
+    if "nodes" in wrong:
+        assert wrong["nodes"]["next"] == "; ".join(status.get("next", [])), said
+    return set(status.get("next", [])) | {f"{each['next']} [{each['what']}]" for each in findings
+                                          if each["next"] and each["subject"] != "nodes"}
+
+
+def check_healed(lab: Lab) -> None:
+    lab.sh("kvctl status")
+    findings = lab.ask("doctor")
+    for each in findings:
+        is_fine = each["grade"] == "fine"
+        assert is_fine or each["subject"] not in ("nodes", "clocks", "addresses"), findings
+        assert each["grade"] != "wrong", findings
+    assert not refused_partitions(lab, "n1")
+
+
+def go_through(lab: Lab, fault: Fault) -> set[str]:
+    lab.build_hosts()
+    fault.prepare(lab)
+    for node in lab.nodes:
+        lab.start(node)
+    (lab.folder / "data.jsonl").write_text(
+        "".join(json.dumps({"key": key, "value": value}) + "\n" for key, value in DATA.items()))
+    lab.sh(f"kvctl wait --ready --nodes {fault.nodes}; kvctl import data.jsonl")
+
+    fault.make(lab)
+    advice: set[str] = set()
+    if any(map(lab.runs, lab.nodes)):
+        for node in fault.asked:
+            advice |= eventually(lambda: examine(lab, fault, node))
+    else:
+        advice = examine_outage(lab, fault)
+    assert not [each for each in advice if re.search(fault.never, each)], advice
+
+    follow(lab, advice)
+    eventually(lambda: check_healed(lab))
+    assert {each["key"]: each["value"] for each in lab.ask("scan data/")} == DATA
+    return advice
+
+
+def passes(name: str) -> bool:
+    fault = FAULTS[name]
+    if fault.needs_faketime and not FAKETIME:
+        print(f"{name}: skipped, libfaketime is not installed", flush=True)
+        return True
+    began = time.monotonic()
+    with tempfile.TemporaryDirectory() as folder:
+        lab = Lab(Path(folder), fault.nodes, fault.replication, fault.settings)
+        try:
+            followed = "".join(f"\n    {each.strip()}" for each in sorted(go_through(lab, fault)))
+            print(f"{name}: healed in {time.monotonic() - began:.0f} s by{followed}", flush=True)
+            return True
+        except (AssertionError, RuntimeError, subprocess.TimeoutExpired):
+            print(f"{name}: FAILED\n{traceback.format_exc()}{lab.logs()}", flush=True)
+            return False
+        finally:
+            lab.end()
+
+
+def main(words: list[str]) -> int:
+    names = list(FAULTS) if words == ["all"] else words
+    if not set(names) <= set(FAULTS):
+        sys.exit(f"{__doc__}\nFaults: {' '.join(FAULTS)}")
+    if os.getpid() != 1:
+        # As the first process of a namespace, the test takes all others along when it ends.
+        isolated = ["unshare", "--net", "--pid", "--kill-child", "--mount-proc"]
+        needed = "ip link add bridge0 type bridge && ip link add type veth"
+        if subprocess.run([*isolated, "sh", "-c", needed], check=False).returncode != 0:
+            print("this machine gives no network namespaces, so no advice was tested")
+            return 77
+        os.execvp("unshare", [*isolated, sys.executable, "-B", *sys.argv])
+    with ThreadPoolExecutor(AT_ONCE) as pool:
+        results = list(pool.map(passes, names or [n for n in FAULTS if FAULTS[n].is_quick]))
+    return 0 if all(results) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

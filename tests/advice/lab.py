@@ -1,0 +1,143 @@
+"""A cluster whose nodes each have a host: a network and a mount namespace, on one bridge.
+
+Clients reach n3 at 10.93.0.3:7400, and nodes reach it at peer-n3:7401, by the hosts file of their
+own host. Commands run on a further host, the operator's. The lab stands in for systemd.
+"""
+
+import json
+import os
+import subprocess
+import time
+from pathlib import Path
+from typing import Any, Callable
+
+KVD = Path(os.environ.get("KVD_BIN", "build/release/bin/kvd")).resolve()
+KVCTL = Path(os.environ.get("KVCTL_BIN", KVD.with_name("kvctl"))).resolve()
+OPERATOR = "operator"
+PATIENCE = 120  # Seconds. Machines that run checks are busy.
+
+
+def ip_of(node: str) -> str:
+    return f"10.93.0.{node[1:]}"
+
+
+def address_of(node: str) -> str:
+    return f"{ip_of(node)}:7400"
+
+
+def eventually(check: Callable[[], Any]) -> Any:
+    """Repeats `check` until no assertion of it fails, and returns its result."""
+    end = time.monotonic() + PATIENCE
+    while True:
+        try:
+            return check()
+        except AssertionError:
+            if time.monotonic() > end:
+                raise
+        time.sleep(0.5)
+
+
+class Lab:
+    def __init__(self, folder: Path, nodes: int, replication: int, settings: str) -> None:
+        self.folder = folder
+        self.nodes = [f"n{number}" for number in range(1, nodes + 1)]
+        self.endpoints = list(map(address_of, self.nodes))
+        self.environment = {"HOME": str(folder), "PATH": f"{folder}:{os.environ['PATH']}",
+                            "KVCTL_TIMEOUT": f"{PATIENCE}s", "INSECURE": "--insecure"}
+        (folder / "kvctl").write_text(f"#!/bin/sh\nexec '{KVCTL}' $INSECURE \"$@\"\n")
+        (folder / "kvctl").chmod(0o755)
+        self.node_environment: dict[str, dict[str, str]] = {node: {} for node in self.nodes}
+        self.lost: set[str] = set()  # The nodes whose machines never come back.
+        # What ends a fault, by its kind and its host. Only advice that names both may run it.
+        self.repairs: dict[tuple[str, str], Callable[[], Any]] = {}
+        self._hosts: dict[str, subprocess.Popen] = {}
+        self._running: dict[str, subprocess.Popen] = {}
+        listed = "".join(f"  - {{ name: {node}, address: '{address_of(node)}', "
+                         f"peer_address: 'peer-{node}:7401' }}\n" for node in self.nodes)
+        tls = "" if "tls:" in settings else "tls: { allow_insecure: true }"
+        (folder / "cluster.yaml").write_text(f"""version: 1
+cluster: {{ name: lab, partitions: 16, replication: {replication} }}
+nodes:
+{listed}defaults: {{ data_dir: '{folder}/${{node}}', http_listen: '' }}
+timeouts: {{ drain_delay: 0s }}
+{tls}
+{settings}
+""", encoding="utf-8")
+
+    def build_hosts(self) -> None:
+        self._add_host(OPERATOR)
+        self.sh("ip link add bridge0 type bridge; ip link set bridge0 up;"
+                "ip address add 10.93.0.254/24 dev bridge0")
+        for node in self.nodes:
+            pid = self._add_host(node)
+            self.sh(f"ip link add to-{node} type veth peer name eth0 netns {pid};"
+                    f"ip link set to-{node} master bridge0 up")
+            self.write_hosts_file(node, self.nodes)
+            self.sh(f"ip address add {ip_of(node)}/24 dev eth0; ip link set eth0 up;"
+                    f"ip link set lo up; mount --bind {node}.hosts /etc/hosts", node)
+
+    def _add_host(self, host: str) -> int:
+        keeper = subprocess.Popen(["unshare", "--net", "--mount", "sh", "-c", "echo; exec cat"],
+                                  stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        self._hosts[host] = keeper
+        assert keeper.stdout and keeper.stdout.readline(), "no namespace"
+        return keeper.pid
+
+    def write_hosts_file(self, node: str, known: list[str]) -> None:
+        lines = "".join(f"{ip_of(each)} peer-{each}\n" for each in known)
+        (self.folder / f"{node}.hosts").write_text(lines, encoding="utf-8")
+
+    def _on(self, host: str, script: str) -> list[str]:
+        return ["nsenter", "--target", str(self._hosts[host].pid), "--net", "--mount",
+                "sh", "-ec", f"cd '{self.folder}'; {script}"]
+
+    def run(self, script: str, host: str = OPERATOR) -> subprocess.CompletedProcess:
+        environment = self.environment | {"KVCTL_ENDPOINTS": ",".join(self.endpoints)}
+        return subprocess.run(self._on(host, script), env=environment, stdin=subprocess.DEVNULL,
+                              capture_output=True, text=True, timeout=2 * PATIENCE, check=False)
+
+    def sh(self, script: str, host: str = OPERATOR) -> str:
+        """Like run(), for a script that must succeed. Returns its output."""
+        ran = self.run(script, host)
+        assert ran.returncode == 0, f"{script}: {ran.returncode}\n{ran.stdout}{ran.stderr}"
+        return ran.stdout
+
+    def ask(self, words: str) -> list[Any]:
+        """The objects that kvctl prints, whatever its exit code."""
+        ran = self.run(f"kvctl -o json {words}")
+        assert ran.stdout, f"{words}: {ran.stderr}"
+        return [json.loads(line) for line in ran.stdout.splitlines()]
+
+    def start(self, node: str) -> None:
+        assert not self.runs(node), f"{node} runs already"
+        variables = "".join(f"{name}='{value}' "
+                            for name, value in self.node_environment[node].items())
+        script = f"{variables}SYSTEMD_EXEC_PID=$$ exec '{KVD}' -c cluster.yaml -n {node}"
+        with open(self.folder / f"{node}.log", "ab") as log:
+            self._running[node] = subprocess.Popen(self._on(node, script), env=self.environment,
+                                                   stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def runs(self, node: str) -> bool:
+        return node in self._running and self._running[node].poll() is None
+
+    def kill(self, node: str) -> None:
+        self._running[node].kill()
+        self._running[node].wait()
+
+    def stop(self, node: str) -> None:
+        self._running[node].terminate()
+        self._running[node].wait(PATIENCE)
+
+    def restart(self, node: str, **environment: str) -> None:
+        self.kill(node)
+        self.node_environment[node] = environment
+        self.start(node)
+
+    def end(self) -> None:
+        for process in [*self._running.values(), *self._hosts.values()]:
+            with process:
+                process.kill()
+
+    def logs(self) -> str:
+        return "".join(f"---- {log.name}\n{log.read_text(errors='replace')[-3000:]}"
+                       for log in sorted(self.folder.glob("*.log")))

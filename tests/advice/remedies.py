@@ -1,0 +1,74 @@
+"""An operator who knows nothing but what kvctl prints, and does that.
+
+A printed command is run as it is. An instruction in words has an action here, which mends a fault
+only if the instruction names its kind and its host. Advice that has no entry fails the test.
+"""
+
+import re
+from typing import Callable
+
+from lab import Lab
+
+
+def mend(lab: Lab, kind: str, hosts: str) -> None:
+    for host in re.findall(r"n\d", hosts):
+        lab.repairs.pop((kind, host), lambda: None)()
+
+
+def start_or_give_up(lab: Lab, node: str, if_lost: str | None) -> None:
+    if node not in lab.lost:
+        lab.start(node)
+    elif if_lost:
+        lab.sh(if_lost)
+
+
+def start_all(lab: Lab) -> None:
+    for node in lab.nodes:
+        lab.start(node)
+
+
+def renew_certificate(lab: Lab, command: str, node: str) -> None:
+    lab.sh(command.replace("CLUSTER-FILE", "cluster.yaml"))
+    mend(lab, "certificate", node)
+
+
+def correct_clock(lab: Lab, finding: str) -> None:
+    mend(lab, "clock", " ".join(re.findall(r"(n\d) is [\d.]+ s", finding)))
+
+
+def wait(lab: Lab, command: str) -> None:
+    """Ends the faults that stand for a long time."""
+    mend(lab, "time", " ".join(lab.nodes))
+    ran = lab.run(command)
+    assert ran.returncode == 0, f"{command}: {ran.stderr}"
+
+
+# The groups of a pattern are the arguments of its action. Actions run in this order.
+REMEDIES: list[tuple[str, Callable[..., None]]] = [
+    (r"^start (n\d)(?: with systemctl start kvd@\1)? \(.*says why it stopped\)"
+     r"(?:, or if it is lost: (.*))?", start_or_give_up),
+    (r"Start the nodes that are down", start_all),
+    (r"^open \S+ for .* and check that (n\d) listens there", lambda lab, n: mend(lab, "port", n)),
+    (r"^make (\S+) resolve on ([^(]+)", lambda lab, name, at: mend(lab, f"name {name}", at)),
+    (r"^let (.+) send to (\S+): look at the routes",
+     lambda lab, at, to: mend(lab, f"route to {to}", at)),
+    (r"^let packets pass from .* to (\S+) and back", lambda lab, to: mend(lab, "firewall", to)),
+    (r"^(kvctl cert issue .*), then copy the new certificate and key to (n\d)", renew_certificate),
+    (r"^make room on the disk of (n\d)", lambda lab, node: mend(lab, "room", node)),
+    (r"^look at the disk of (n\d)", lambda lab, node: mend(lab, "disk", node)),
+    (r"^correct the clock of that machine \(NTP\), then restart its node \[(.*)\]", correct_clock),
+    (r"^take (\S+) out of --endpoints", lambda lab, address: lab.endpoints.remove(address)),
+    (r"(?:stop no node before.*|has lost its data, wait .*): (kvctl wait [^;[]*)", wait),
+    (r"^(?:see the finding|bring the missing nodes back|look again in a second|try again in a few"
+     r"|kvctl jobs shows how far|mend what it waits for|nothing for n\d: job"
+     r"|n\d restarts with empty data)", lambda lab: None),
+]
+
+
+def follow(lab: Lab, advice: set[str]) -> None:
+    unknown = {each for each in advice
+               if not any(re.search(pattern, each) for pattern, _ in REMEDIES)}
+    assert not unknown, f"advice that the test cannot follow: {unknown}"
+    for pattern, action in REMEDIES:
+        for arguments in {found.groups() for each in advice if (found := re.search(pattern, each))}:
+            action(lab, *arguments)
