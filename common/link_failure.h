@@ -26,4 +26,7 @@ inline constexpr std::string_view kRejected = "link refused";  // By the process
 // The peer accepts connections, but does not open the link, which is its part.
 inline constexpr std::string_view kNotDialled = "listens, but does not connect";
 
+// As in kvd.v1.NodeLoad.stall_cause. The frames for that shard soon fill the node's links.
+inline constexpr std::string_view kStuckShard = "one of its shards does not run";
+
 }  // namespace kvd::link_failure

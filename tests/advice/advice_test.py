@@ -112,7 +112,7 @@ def passes(name: str) -> bool:
         return True
     began = time.monotonic()
     with tempfile.TemporaryDirectory() as folder:
-        lab = Lab(Path(folder), fault.nodes, fault.replication, fault.settings)
+        lab = Lab(Path(folder), fault.nodes, fault.replication, fault.shards, fault.settings)
         try:
             followed = "".join(f"\n    {each.strip()}" for each in sorted(go_through(lab, fault)))
             print(f"{name}: healed in {time.monotonic() - began:.0f} s by{followed}", flush=True)

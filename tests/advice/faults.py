@@ -26,6 +26,7 @@ class Fault:
     needs_faketime: bool = False
     nodes: int = 3
     replication: int = 3
+    shards: int = 1
     settings: str = ""
     prepare: Callable[[Lab], None] = lambda lab: None  # Runs before the nodes start.
 
@@ -164,6 +165,13 @@ def hang_table_file(lab: Lab) -> None:
     write_megabytes(lab, 16)
 
 
+def stop_one_shard(lab: Lab) -> None:
+    """Waits until the frames for that shard have filled the links, which looks like a cut."""
+    lab.stop_thread("n3", "kvd-shard")
+    lab.repairs["process", "n3"] = partial(lab.restart, "n3")
+    await_status(lab, "does not hear us")
+
+
 def lag_and_lower_replicas(lab: Lab) -> None:
     """The held files stand for the hours that a large node takes to catch up."""
     lab.stop("n3")
@@ -209,6 +217,8 @@ FAULTS = {
                                NOT_START, asked=("n1", "n3"), is_quick=False),
     "hanging-table-file": Fault(hang_table_file, "n3 is stalled: applying", NOT_START,
                                 is_quick=False, settings=SMALL_BUFFER, prepare=let_tables_hang),
+    "stuck-shard": Fault(stop_one_shard, "n3 is stalled: one of its shards",
+                         GIVE_UP + "|firewall|disk", is_quick=False, shards=4),
     "fewer-replicas-while-lagging": Fault(
         lag_and_lower_replicas, "n3 has yet to get", NOT_START, is_quick=False,
         settings="storage: { write_buffer: 1MiB, log_retention: 1MiB }", prepare=let_tables_hang),

@@ -7,6 +7,7 @@ own host. Commands run on a further host, the operator's. The lab stands in for 
 import json
 import os
 import subprocess
+import sys
 import time
 from pathlib import Path
 from typing import Any, Callable
@@ -15,6 +16,15 @@ KVD = Path(os.environ.get("KVD_BIN", "build/release/bin/kvd")).resolve()
 KVCTL = Path(os.environ.get("KVCTL_BIN", KVD.with_name("kvctl"))).resolve()
 OPERATOR = "operator"
 PATIENCE = 120  # Seconds. Machines that run checks are busy.
+
+# Seizes and interrupts a thread by ptrace, and holds it until its process is killed.
+HOLD_THREAD = """import ctypes, os, sys
+thread = int(sys.argv[1])
+for request in (0x4206, 0x4207):
+    assert ctypes.CDLL(None).ptrace(*map(ctypes.c_long, (request, thread, 0, 0))) == 0
+while os.WIFSTOPPED(os.waitpid(thread, 0x40000000)[1]):
+    pass
+"""
 
 
 def ip_of(node: str) -> str:
@@ -38,7 +48,8 @@ def eventually(check: Callable[[], Any]) -> Any:
 
 
 class Lab:
-    def __init__(self, folder: Path, nodes: int, replication: int, settings: str) -> None:
+    def __init__(self, folder: Path, nodes: int, replication: int, shards: int,
+                 settings: str) -> None:
         self.folder = folder
         self.nodes = [f"n{number}" for number in range(1, nodes + 1)]
         self.endpoints = list(map(address_of, self.nodes))
@@ -58,7 +69,7 @@ class Lab:
         (folder / "cluster.yaml").write_text(f"""version: 1
 cluster: {{ name: lab, partitions: 16, replication: {replication} }}
 nodes:
-{listed}defaults: {{ data_dir: '{folder}/${{node}}', http_listen: '' }}
+{listed}defaults: {{ data_dir: '{folder}/${{node}}', http_listen: '', shards: {shards} }}
 timeouts: {{ drain_delay: 0s }}
 {tls}
 {settings}
@@ -127,6 +138,11 @@ timeouts: {{ drain_delay: 0s }}
     def stop(self, node: str) -> None:
         self._running[node].terminate()
         self._running[node].wait(PATIENCE)
+
+    def stop_thread(self, node: str, name: str) -> None:
+        tasks = Path(f"/proc/{self._running[node].pid}/task").iterdir()
+        thread = max(int(task.name) for task in tasks if (task / "comm").read_text() == name + "\n")
+        self._running["tracer"] = subprocess.Popen([sys.executable, "-c", HOLD_THREAD, str(thread)])
 
     def restart(self, node: str, **environment: str) -> None:
         self.kill(node)

@@ -54,6 +54,7 @@ REMEDIES: list[tuple[str, Callable[..., None]]] = [
      lambda lab, at, to: mend(lab, f"route to {to}", at)),
     (r"^let packets pass from .* to (\S+) and back", lambda lab, to: mend(lab, "firewall", to)),
     (r"^(kvctl cert issue .*), then copy the new certificate and key to (n\d)", renew_certificate),
+    (r"^restart (n\d), with kill -9", lambda lab, node: mend(lab, "process", node)),
     (r"^make room on the disk of (n\d)", lambda lab, node: mend(lab, "room", node)),
     (r"^look at the disk of (n\d)", lambda lab, node: mend(lab, "disk", node)),
     (r"^correct the clock of that machine \(NTP\), then restart its node \[(.*)\]", correct_clock),

@@ -231,6 +231,13 @@ class HealthCheck {
   }
 
   void CheckDisk(const NodeStatus& node) {
+    if (HasStuckShard(survey_, node)) {
+      Add(node.name, fmt::format("{} is stalled: {}", node.name, StallCause(*node.load)));
+      return health_.next.push_back(
+          fmt::format("restart {}, with kill -9 if it does not stop, and keep its log ({}) for a "
+                      "bug report",
+                      node.name, HintsFor(status_, node.name).log));
+    }
     if (node.state != NodeState::kUp || !node.load) return;
     if (node.load->disk_stalled) {
       Add(node.name, fmt::format("{} is stalled: {}; it gives its partitions to other nodes",
@@ -269,7 +276,17 @@ class HealthCheck {
       Add(node.name,
           fmt::format("{} does not copy its data anew yet: {}", node.name, load.renewal_obstacle));
     }
-    health_.next.push_back(AdviceOnDamage(node.name, status_.replication));
+    const auto jobs = survey_.known_jobs();
+    const auto lowering = std::ranges::find_if(jobs, [&](const client::Job& job) {
+      return job.kind == client::JobKind::kReplicas && job.state == client::JobState::kWaiting &&
+             job.reason.starts_with(node.name + " is damaged");
+    });
+    health_.next.push_back(
+        lowering == jobs.end()
+            ? AdviceOnDamage(node.name, status_.replication)
+            : fmt::format(
+                  "keep the other replicas, by which {} can be mended: kvctl jobs {} --abort",
+                  node.name, lowering->id));
   }
 
   // The replicas of `partition` whose nodes are not known to be down.

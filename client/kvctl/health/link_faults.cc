@@ -22,6 +22,7 @@ using client::NodeStatus;
 using Complaints = std::map<std::pair<std::string, std::string>, std::string>;
 
 bool IsLinkToBlame(const Survey& survey, const NodeStatus& node, std::string_view reason) {
+  if (HasStuckShard(survey, node)) return false;
   const Presence presence = PresenceOf(survey, node);
   if (presence == Presence::kUnknown) return ProvesListener(reason) || ProvesNoPath(reason);
   return presence == Presence::kRuns;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "common/link_failure.h"
+
 namespace kvd::kvctl {
 
 // The library tells the cause of a failed handshake only in words.
@@ -36,6 +38,12 @@ Presence PresenceOf(const Survey& survey, const client::NodeStatus& node) {
   if (!IsAbsent(node.state) || IsBehindCut(survey.status, node.name)) return Presence::kRuns;
   if (probe == nullptr || !probe->answer) return Presence::kUnknown;
   return Identify(*probe->answer, node, survey.status);
+}
+
+bool HasStuckShard(const Survey& survey, const client::NodeStatus& node) {
+  if (!node.load || node.load->stall_cause != link_failure::kStuckShard) return false;
+  return node.silent_reason == link_failure::kNotHeard ||
+         PresenceOf(survey, node) == Presence::kRuns;
 }
 
 // A node that has lost its disk has no cluster id, and is known by the name of its cluster.

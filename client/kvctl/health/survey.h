@@ -61,6 +61,9 @@ enum class Presence : uint8_t {
 
 [[nodiscard]] Presence PresenceOf(const Survey& survey, const client::NodeStatus& node);
 
+// Whether the node runs but for one shard. It soon reads no link, and then seems to be cut off.
+[[nodiscard]] bool HasStuckShard(const Survey& survey, const client::NodeStatus& node);
+
 // Whose `answer` is, if `node` of the cluster of `status` was expected: kRuns, kEmpty or kStranger.
 [[nodiscard]] Presence Identify(const client::PingAnswer& answer, const client::NodeStatus& node,
                                 const client::ClusterStatus& status);

@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include "common/link_failure.h"
 #include "server/node/core/stall.h"
 #include "server/partition/rules.h"
 
@@ -14,6 +15,8 @@ namespace {
 
 using heartbeat::PeerHealth;
 using heartbeat::Suspicion;
+
+static_assert(DescribeStall(Stall::kShard) == link_failure::kStuckShard);
 
 std::string ReasonForPeople(Suspicion why) {
   return why == Suspicion::kRefused ? "connection refused" : std::string(SuspicionName(why));

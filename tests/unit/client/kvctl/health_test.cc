@@ -173,8 +173,28 @@ TEST_F(HealthTest, StalledDiskIsAProblemOfTheCluster) {
                                                 "too long; it gives its partitions to other "
                                                 "nodes")));
   EXPECT_THAT(health.next, ElementsAre(::testing::StartsWith("look at the disk of n2")));
-  status_.nodes[1].load->stall_cause = "one of its shards does not run";
-  EXPECT_THAT(Judged().problems.at(0).message, HasSubstr("n2 is stalled: one of its shards"));
+  status_.nodes[1].load->stall_cause = "reads of its data take too long";
+  EXPECT_THAT(Judged().problems.at(0).message, HasSubstr("n2 is stalled: reads of its data"));
+}
+
+TEST_F(HealthTest, ANodeWithAStuckShardIsToBeRestartedAlsoWhenItSeemsCutOff) {
+  Build(3, {1});
+  status_.nodes[1].load.emplace().stall_cause = "one of its shards does not run";
+  status_.nodes[1].silent_reason = "does not hear us";
+  EXPECT_THAT(Judged().next, ElementsAre(StartsWith("restart n2")));
+  status_.nodes[1].silent_reason = "connection refused";
+  EXPECT_THAT(Judged().next, ElementsAre(StartsWith("start n2")));
+}
+
+TEST_F(HealthTest, AJobThatWaitsToKeepOnlyADamagedReplicaIsToBeAborted) {
+  Build(3, {});
+  status_.replication = status_.replication_wished = 1;
+  status_.nodes[0].load.emplace().damaged = true;
+  const Health health = Judged({{.id = 7,
+                                 .kind = client::JobKind::kReplicas,
+                                 .state = client::JobState::kWaiting,
+                                 .reason = "n1 is damaged, so partition 2 keeps its replicas"}});
+  EXPECT_THAT(health.next, ElementsAre(::testing::EndsWith("kvctl jobs 7 --abort")));
 }
 
 TEST_F(HealthTest, AReplacementOfTheSameNameThatIsDownHasToBeStarted) {
