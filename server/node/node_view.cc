@@ -46,9 +46,9 @@ void CountOwners(const NodeParts& parts, Instant now, ClusterView& view) {
   for (PartitionId partition{0}; partition.value < topology.partitions(); ++partition.value) {
     if (!parts.context.shard.Holds(partition)) continue;
     const RoutingTable::Ownership owner = parts.routes.OwnershipOf(partition);
-    if (!owner.is_leaderless) {
-      view.nodes[PositionOf(topology, owner.node)].owned += 1;
-    } else if (parts.replicas->Get(partition) == nullptr) {
+    view.nodes[PositionOf(topology, owner.node)].owned += 1;
+    if (!owner.is_leaderless) continue;
+    if (parts.replicas->Get(partition) == nullptr) {
       ++view.leaderless_elsewhere;
     } else if (parts.routes.IsUnserved(partition, now)) {
       ++view.leaderless;

@@ -67,8 +67,8 @@ void DiskBacklog::OnApplied(PartitionId partition, Index through) {
   for (; pending != applies.end() && pending->through <= through; ++pending) {
     unapplied_bytes_ -= pending->bytes;
   }
-  // Unlike erase(), clear() frees what a long backlog has allocated.
-  pending == applies.end() ? applies.clear() : void(applies.erase(applies.begin(), pending));
+  applies.erase(applies.begin(), pending);
+  if (applies.empty()) applies.clear();  // Frees what a long backlog has allocated.
 }
 
 DiskBacklog::Oldest DiskBacklog::OldestWrites() const {
