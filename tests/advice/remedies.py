@@ -7,7 +7,7 @@ only if the instruction names its kind and its host. Advice that has no entry fa
 import re
 from typing import Callable
 
-from lab import Lab
+from lab import Lab, eventually
 
 
 def mend(lab: Lab, kind: str, hosts: str) -> None:
@@ -43,6 +43,11 @@ def wait(lab: Lab, command: str) -> None:
     assert ran.returncode == 0, f"{command}: {ran.stderr}"
 
 
+def change_replicas(lab: Lab, command: str) -> None:
+    """Answers its question, and repeats it while an earlier change still runs."""
+    eventually(lambda: lab.sh(f"{command} --yes --wait"))
+
+
 # The groups of a pattern are the arguments of its action. Actions run in this order.
 REMEDIES: list[tuple[str, Callable[..., None]]] = [
     (r"^start (n\d)(?: with systemctl start kvd@\1)? \(.*says why it stopped\)"
@@ -60,6 +65,7 @@ REMEDIES: list[tuple[str, Callable[..., None]]] = [
     (r"^correct the clock of that machine \(NTP\), then restart its node \[(.*)\]", correct_clock),
     (r"^take (\S+) out of --endpoints", lambda lab, address: lab.endpoints.remove(address)),
     (r"(?:stop no node before.*|has lost its data, wait .*): (kvctl wait [^;[]*)", wait),
+    (r"bear the loss of any one: (kvctl replicas 3)", change_replicas),
     (r"^(?:see the finding|bring the missing nodes back|look again in a second|try again in a few"
      r"|kvctl jobs shows how far|mend what it waits for|nothing for n\d: job"
      r"|n\d restarts with empty data)", lambda lab: None),

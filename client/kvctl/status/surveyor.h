@@ -4,6 +4,7 @@
 // Threading: confined to the main thread; the calls run on threads of their own.
 #pragma once
 
+#include <cstdint>
 #include <vector>
 
 #include "client/answers.h"
