@@ -278,8 +278,10 @@ Duration Peers::LongestDiskDelay() const {
 
 Duration Peers::DataDelayOf(NodeId peer) const {
   Duration longest{};
-  for (const auto& [shard, told] : peers_.at(peer).told)
+  for (const auto& [shard, told] : peers_.at(peer).told) {
+    if (told.load.disk_stalled) return Duration::max();
     longest = std::max(longest, told.data_delay);
+  }
   return longest;
 }
 

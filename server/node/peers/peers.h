@@ -91,7 +91,7 @@ class Peers {
   // The longest Heartbeat::disk_delay of the reachable peers.
   [[nodiscard]] Duration LongestDiskDelay() const;
 
-  // The longest Heartbeat::data_delay of the peer's shards.
+  // The longest Heartbeat::data_delay of the peer's shards; Duration::max() if it is stalled.
   [[nodiscard]] Duration DataDelayOf(NodeId peer) const;
 
   // The largest partition, in bytes, for which `peer` has disk space to take puts; nullopt: any.

@@ -19,6 +19,8 @@ constexpr Duration kLongestStep = std::chrono::seconds(1);
 // No client waits longer than this, so it is a stall even if all other disks are as slow.
 constexpr Duration kMaxDataDelay = RequestLimits().request_max;
 
+constexpr Duration kDelayRememberedFor = std::chrono::seconds(10);
+
 }  // namespace
 
 void StallDetector::Examine() {
@@ -42,13 +44,14 @@ bool StallDetector::IsLogStalled() const {
 void StallDetector::Examine(Queue& queue, const DiskBacklog::Oldest& oldest, Duration passed,
                             Stall cause) {
   if (std::exchange(queue.oldest, oldest) != oldest || oldest.jobs == 0) {
+    if (queue.is_stalled) delay_until_ = Instant::min();  // A stall is no pace for the others.
     queue = {.oldest = oldest};
     return;
   }
   queue.waited = std::min(queue.waited + passed, kMaxDataDelay);
   if (queue.waited >= DataDelay(context_.now)) {
     longest_delay_ = queue.waited;
-    delay_until_ = context_.now + kMaxDataDelay;
+    delay_until_ = context_.now + kDelayRememberedFor;
   }
   if (partition::IsBroken(partition::DamageRule::kOnlyLogsStall)) return;
   queue.is_stalled = queue.is_stalled || queue.waited >= AllowedFor(oldest.partition);

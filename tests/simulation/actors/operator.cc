@@ -58,7 +58,10 @@ void Operator::TendLater() {
 
 void Operator::Tend() {
   CopySomeDisk();
-  if (stopped_ && around_.swarm.damage.strikes()) AbortReplicationJob();
+  if (stopped_ && around_.swarm.damage.strikes()) {
+    AbortReplicationJob();
+    AbortJobsThatWaitForDamage();
+  }
   for (const auto& machine : machines_) {
     const bool gave_up = machine->runs() && !machine->disk().topology() &&
                          StandingOf(*machine) == Standing::kRemoved;
@@ -149,6 +152,22 @@ void Operator::AbortReplicationJob() {
   const topology::Job* job = newest ? newest->FindReplicationJob() : nullptr;
   if (job == nullptr || !MayAbort(job->id)) return;
   Ask([id = job->id] { return node::Administer{node::AbortJob{id}}; });
+}
+
+// As their reason advises.
+void Operator::AbortJobsThatWaitForDamage() {
+  Machine* asked = AnyWhere([](const Machine& each) { return each.runs(); });
+  if (asked == nullptr) return;
+  asked->process()->Call(
+      node::Administer{node::ListJobs{}}, std::chrono::seconds(2),
+      [this](const std::optional<node::Answer>& answer) {
+        const auto* listed = answer ? std::get_if<node::Jobs>(&answer->result) : nullptr;
+        if (listed == nullptr) return;
+        for (const node::JobView& job : listed->jobs) {
+          if (job.reason.find("abort the job") == std::string::npos || !MayAbort(job.id)) continue;
+          Ask([id = job.id] { return node::Administer{node::AbortJob{id}}; });
+        }
+      });
 }
 
 // The abort of a join may leave too few nodes for a repair. That of a raise drops replicas, and

@@ -70,6 +70,7 @@ class Operator {
   [[nodiscard]] Machine::Remembered RememberedOf(const Machine& machine) const;
   void ChangeReplicationLater();
   void AbortReplicationJob();
+  void AbortJobsThatWaitForDamage();
   [[nodiscard]] bool MayAbort(topology::JobId id) const;
   [[nodiscard]] bool MayLoseDiskOf(const Machine& machine) const;
   void Ask(const std::function<node::Administer()>& draw_request);

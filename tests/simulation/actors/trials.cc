@@ -230,6 +230,7 @@ bool Trials::IsServedWithout(const Machine& lost, PartitionId partition) const {
 
 bool Trials::HangOnePart() {
   if (!around_.swarm.hangs.strikes() || HasGroupOf(1) || HasGroupOf(2)) return false;
+  around_.world.RunFor(std::chrono::seconds(10));  // Earlier delays would excuse this one.
   std::vector<Machine*> others = Running();
   Machine& hung = *others[around_.world.random().Below(others.size())];
   std::erase(others, &hung);

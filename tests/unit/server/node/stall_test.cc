@@ -112,6 +112,17 @@ TEST_F(StallTest, AppliersThatAreAllSlowAreNotStalledUntilNoClientWouldWait) {
   EXPECT_EQ(CauseAt(kN1), DescribeStall(Stall::kApplier));
 }
 
+TEST_F(StallTest, EarlierStallsOfTheOthersExcuseNoNewOne) {
+  for (const NodeId node : {kN1, kN3}) world_.HoldApplier(node);
+  (void)world_.Put(kN2, key_of_n2_, "v");
+  world_.Pass(20s);
+  for (const NodeId node : {kN1, kN3}) world_.ReleaseApplier(node);
+  (void)world_.PassUntil([this] { return world_.IsServedAsDesired(); });
+
+  StallApplierOfN2();
+  EXPECT_EQ(CauseAt(kN1), DescribeStall(Stall::kApplier));
+}
+
 TEST_F(StallTest, AnApplierThatIsAlwaysBusyButAdvancesIsNotStalled) {
   for (int i = 0; i < 5; ++i) {
     world_.HoldApplier(kN2);
