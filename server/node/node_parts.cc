@@ -321,8 +321,11 @@ void NodeParts::SettleRollCalls() {
 void NodeParts::OnOwnershipLost(PartitionId partition) {
   transactions.OnOwnershipLost(partition);
   gets.OnOwnershipLost(partition);
-  // Its requests would wait for the applier until their deadlines, though another node serves.
-  if (stalls.is_applier_stalled()) requests.OnReplicaRemoved(partition);
+  if (!stalls.is_applier_stalled()) return;
+  // These would wait for the applier until their deadlines, though another node serves. The lock
+  // table must keep its intents, because the replica stays.
+  writes.OnReplicaRemoved(partition);
+  gets.OnReplicaRemoved(partition);
 }
 
 topology::Health NodeParts::HealthOfMembers() const {

@@ -78,6 +78,18 @@ TEST(SimulationTest, ANodeIsNotReadyWhileOnlyOneShardHasHeardOfItsLag) {
     ADD_FAILURE() << Line(failure, options);
 }
 
+// The first seed has a stalled owner that comes back to its open transactions. In the second, the
+// shard that leads the system group is stuck.
+TEST(SimulationTest, WhatANodeLedBeforeItHungGoesOn) {
+  for (const uint64_t seed : {504, 540}) {
+    const SweepOptions options{
+        .from = seed, .to = seed, .nemesis = NemesisKind::kMembers, .fault = "hangs,replication"};
+    for (const SeedFailure& failure : Sweep(options).failures) {
+      ADD_FAILURE() << Line(failure, options);
+    }
+  }
+}
+
 TEST(SimulationTest, ASeedDecidesEverything) {
   const RunReport report = simulation::Run({.seed = 3});
   EXPECT_EQ(report.digest, simulation::Run({.seed = 3}).digest);

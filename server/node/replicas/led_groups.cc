@@ -24,7 +24,6 @@ std::vector<OwnedPartition> LedGroups::OwnedWithout(NodeId peer) const {
   std::vector<OwnedPartition> owned;
   for (const LocalReplica* leader : leaders_) {
     const raft::Replica& raft = leader->raft();
-    if (leader->partition() == topology::kSystemPartition) continue;
     if (raft.role() != raft::Role::kLeader) continue;
     const auto& voters = raft.configuration().voters;
     if (std::ranges::find(voters, peer, &raft::ReplicaDescriptor::node) != voters.end()) continue;

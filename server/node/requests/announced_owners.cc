@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "server/topology/reports.h"
+
 namespace kvd::node {
 
 void AnnouncedOwners::Record(NodeId peer, const Shard& sender,
@@ -13,8 +15,9 @@ void AnnouncedOwners::Record(NodeId peer, const Shard& sender,
     known.holds_until = std::min(known.holds_until, context_.now + kHandover);
   }
   for (const auto& [partition, term, replica] : owned) {
-    if (partition.value >= context_.topology->partitions()) continue;
-    if (!context_.shard.Holds(partition)) continue;
+    const bool exists = partition == topology::kSystemPartition ||
+                        partition.value < context_.topology->partitions();
+    if (!exists || !context_.shard.Holds(partition)) continue;
     Announcement& known = announcements_[partition];
     if (term >= known.owner.term) known = {{.term = term, .node = peer, .replica = replica}};
   }
