@@ -32,6 +32,9 @@ target_link_libraries(kvd_simulation
   PUBLIC kvd::common kvd::driver kvd::node kvd::partition kvd::resp kvd::storage kvd::topology
          kvd_append_history kvd_memory_storage kvd_watch_history fmt::fmt
   PRIVATE kvd_options)
+if(NOT KVD_SANITIZE)  # A run spends a fifth of its time in the C library's allocator.
+  target_link_libraries(kvd_simulation PUBLIC ${KVD_TCMALLOC})
+endif()
 
 add_executable(kvsim main.cc ${breakable})
 target_link_libraries(kvsim PRIVATE kvd_simulation CLI11::CLI11 fmt::fmt kvd_options)
