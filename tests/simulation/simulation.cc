@@ -62,7 +62,7 @@ std::string_view FaultFor(const RunOptions& options) {
     case Sabotage::kRenewBase:
       return "aged";
     case Sabotage::kReaderIgnoresGate:
-      return "slow-disks";
+      return "slow-disks,hangs";
     case Sabotage::kOnlyLogsStall:
       return "hangs";
     case Sabotage::kRenewUnverified:
