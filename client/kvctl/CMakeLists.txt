@@ -44,6 +44,7 @@ kvd_module(client/kvctl
           backup/render_backup.cc backup/restore_comparer.cc backup/restore_consent.cc
           backup/restore_difference.cc backup/restore_request.cc backup/restore_source.cc
           backup/restore_writer.cc
+          undo/impact.cc
           watch/commands_watch.cc watch/event_command.cc watch/outage_notes.cc
           watch/patient_watch.cc watch/render_event.cc watch/resume_file.cc watch/state_file.cc
           watch/told_keys.cc watch/wait_for_key.cc

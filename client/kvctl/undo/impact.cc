@@ -1,0 +1,119 @@
+#include "client/kvctl/undo/impact.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <utility>
+
+#include "client/kvctl/cli/render_entry.h"
+#include "client/kvctl/term/escape.h"
+#include "common/reserved_keys.h"
+#include "common/text.h"
+
+namespace kvd::kvctl {
+namespace {
+
+constexpr uint64_t kFewestComparedKeys = 20;
+
+std::string ImpactSourceText(const Impact& impact) {
+  const std::string cluster = impact.source ? "cluster " + impact.source->ToString() : "";
+  if (impact.backup.empty()) return cluster;
+  return fmt::format("{}{}{}", Visible(impact.backup), cluster.empty() ? "" : " of ", cluster);
+}
+
+std::string ImpactTargetText(const Impact& impact) {
+  if (!impact.target) return "the folder " + Visible(impact.folder);
+  std::string text = "cluster " + impact.target->ToString();
+  std::string_view prefix = impact.prefix;
+  if (const uint32_t database = DatabaseHolding(prefix); database != 0) {
+    text += fmt::format(", database {}", database);
+    prefix = NameInDatabase(prefix);
+  }
+  return prefix.empty() ? text : fmt::format("{}, prefix {}", text, ShowKey(prefix));
+}
+
+// As in "overwrites 2 keys, deletes 1 key, such as "a"".
+std::string ImpactEffectText(const Impact& impact) {
+  const std::string_view noun = impact.target ? "key" : "backup";
+  std::vector<std::string> effects;
+  for (const auto& [verb, count] :
+       {std::pair("add", impact.adds), std::pair("overwrite", impact.overwrites),
+        std::pair("delete", impact.deletes)}) {
+    if (count == 0) continue;
+    effects.push_back(count ? fmt::format("{}s {}", verb, Plural(*count, noun))
+                            : fmt::format("may {} {}s", verb, noun));
+  }
+  if (effects.empty()) return fmt::format("changes no {}", noun);
+  if (!impact.example.empty()) effects.push_back("such as " + ShowKey(impact.example));
+  return fmt::format("{}", fmt::join(effects, ", "));
+}
+
+void WarnOfSurprises(Session& session, const Impact& impact) {
+  for (const Surprise& surprise : impact.surprises) session.Warn(surprise.code, surprise.message);
+}
+
+}  // namespace
+
+std::string NamedCluster::ToString() const {
+  return fmt::format("{} ({})", Visible(name), id.ToString().substr(0, 8));
+}
+
+bool HasFarFewerKeys(uint64_t keys, uint64_t reference) {
+  return reference >= kFewestComparedKeys && keys < reference - reference / 2;
+}
+
+std::string ImpactText(const Impact& impact) {
+  const std::string source = ImpactSourceText(impact);
+  return fmt::format("{}{:<11}{}\neffect     {}\n",
+                     source.empty() ? "" : fmt::format("from       {}\n", source),
+                     source.empty() ? "in" : "to", ImpactTargetText(impact),
+                     ImpactEffectText(impact));
+}
+
+nlohmann::ordered_json ImpactObject(const Impact& impact) {
+  auto object = nlohmann::ordered_json::object();
+  for (const auto& [field, cluster] :
+       {std::pair("source", impact.source), std::pair("target", impact.target)}) {
+    if (cluster) object[field] = {{"name", Visible(cluster->name)}, {"id", cluster->id.ToString()}};
+  }
+  if (!impact.backup.empty()) object["backup"] = Visible(impact.backup);
+  if (!impact.folder.empty()) object["folder"] = Visible(impact.folder);
+  if (!impact.prefix.empty()) object["prefix"] = KeyObject(impact.prefix);
+  for (const auto& [field, count] :
+       {std::pair("adds", impact.adds), std::pair("overwrites", impact.overwrites),
+        std::pair("deletes", impact.deletes)}) {
+    object[field] = count ? nlohmann::ordered_json(*count) : nullptr;
+  }
+  object["surprises"] = nlohmann::ordered_json::array();
+  for (const Surprise& surprise : impact.surprises) object["surprises"].push_back(surprise.code);
+  return object;
+}
+
+Result<> AnnounceImpact(Session& session, const Impact& impact, Consent consent) {
+  WarnOfSurprises(session, impact);
+  const Settings& settings = session.settings();
+  if (settings.yes || consent == Consent::kGiven) return Ok();
+  if (consent == Consent::kImplied &&
+      (impact.surprises.empty() || settings.quiet || !settings.may_ask)) {
+    return Ok();
+  }
+  if (!settings.may_ask) {
+    return UsageFailure(fmt::format("{}: in {}, this {}; add --yes to go on", impact.command,
+                                    ImpactTargetText(impact), ImpactEffectText(impact)));
+  }
+  if (!session.Confirm(ImpactText(impact) + "Go on?")) {
+    return Failure{.reason = "DECLINED", .message = "nothing was changed"};
+  }
+  session.StartClock();
+  return Ok();
+}
+
+Result<> PrintDryRun(Session& session, const Impact& impact, std::string_view details,
+                     nlohmann::ordered_json fields) {
+  WarnOfSurprises(session, impact);
+  if (!session.json()) return session.Print(ImpactText(impact).append(details));
+  fields["impact"] = ImpactObject(impact);
+  return session.Print(fields.dump() + "\n");
+}
+
+}  // namespace kvd::kvctl
