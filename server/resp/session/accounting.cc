@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <string>
 
 namespace kvd::resp {
@@ -59,6 +60,14 @@ void Accounting::Wait(const Client& client, std::span<Task* const> tasks,
                 turn.writes = writes;
                 post_([turn, start = std::move(start)]() mutable { start(turn); });
               });
+}
+
+void Accounting::RecordStartOfFlush(const Client& client, const Task& task) {
+  constexpr std::array kNeeds = {config::Permission::kAdmin};
+  if (!client.May({"delete all keys", kNeeds}, backend_)) return;
+  const Call& call = task.calls.front();
+  std::string action = fmt::format("start of {} in database {}", call.command->name, call.database);
+  audit_.Write(gateway::AuditLine(OriginOf(client, task.caller), std::move(action)), "OK");
 }
 
 void Accounting::Record(const Client& client, const Task& task) {

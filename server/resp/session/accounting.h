@@ -39,6 +39,10 @@ class Accounting {
   void Wait(const Client& client, std::span<Task* const> tasks, gateway::FairQueue::Start start);
   void Leave(const Turn& turn) { queue_.Leave({&turn, 1}, backend_.Now()); }
 
+  // Logs the start of a flush, unless its client lacks the right. Call it before the first
+  // deletion.
+  void RecordStartOfFlush(const Client& client, const Task& task);
+
   // Call it once for each task, when it has its reply.
   void Record(const Client& client, const Task& task);
 

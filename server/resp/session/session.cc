@@ -234,6 +234,9 @@ void Session::Begin(std::vector<Entry*> entries) {
   if (first.has(kInTurn)) return dialogue_.RunInTurn(first, std::move(ended));
   Scheduler::Group group{std::move(tasks), std::move(ended)};
   if (!first.has(kWalks)) return RunWithinShare(head, std::move(group));
+  if (first.has(kFlushes) && commons_.accounting) {
+    commons_.accounting->RecordStartOfFlush(dialogue_.client(), first);
+  }
   RunWalks(first, commons_.backend, commons_.cursors, commons_.key_counter, commons_.walk_memory,
            [this, &first, group = std::move(group)]() mutable {
              first.reply ? group.ended() : commons_.scheduler.Run(std::move(group));

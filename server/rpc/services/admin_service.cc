@@ -85,7 +85,7 @@ class LogLevelCall final
   const AdminService::Tuning& tuning_;
 };
 
-// Handles AnnounceRestore, which only writes an audit line.
+// Handles AnnounceRestore, which only writes an audit line. Without a backup it is of a deletion.
 class AnnounceRestoreCall final
     : public UnaryCall<pb::Admin, pb::AnnounceRestoreRequest, pb::AnnounceRestoreResponse> {
  public:
@@ -103,12 +103,14 @@ class AnnounceRestoreCall final
     constexpr std::array kNeeds = {config::Permission::kWrite};
     const Caller caller = port_.CallerOf(context());
     const std::string& prefix = request().prefix();
-    const security::AccessRequest wanted{.what = "restore", .needs = kNeeds, .key = prefix};
+    const std::string& backup = request().backup();
+    const security::AccessRequest wanted{
+        .what = backup.empty() ? "delete" : "restore", .needs = kNeeds, .key = prefix};
     const auto refusal = port_.gateway.Admit(caller, wanted);
-    LogLine line =
-        gateway::AuditLine(OriginOf(caller, context().peer()),
-                           request().deletes() ? "restore --exact" : "restore --overwrite");
-    line.fields.emplace_back("backup", request().backup().substr(0, kLoggedBytes));
+    const char* restore = request().deletes() ? "restore --exact" : "restore --overwrite";
+    LogLine line = gateway::AuditLine(OriginOf(caller, context().peer()),
+                                      backup.empty() ? "del --prefix" : restore);
+    if (!backup.empty()) line.fields.emplace_back("backup", backup.substr(0, kLoggedBytes));
     if (!prefix.empty()) {
       line.fields.push_back(LogField::StoredKey("prefix", prefix.substr(0, kLoggedBytes)));
     }

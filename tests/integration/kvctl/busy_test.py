@@ -177,7 +177,9 @@ class BusyTest(unittest.TestCase):
         self.await_audit(ADMIN, '"abort job 9" outcome=NOT_FOUND')
         self.await_audit(ADMIN, '"log-level error" outcome=OK')
         self.await_audit(APP, '"flushall in database 0" outcome=NOPERM')
+        self.await_audit(ADMIN, '"start of flushdb in database 1" outcome=OK')
         self.await_audit(ADMIN, '"flushdb in database 1" outcome=OK')
+        self.assertNotIn("start of flushall", self.cluster.log("n1"))
         self.await_audit(APP, '"delete many keys" keys=100 prefix=old/ ')
         self.await_audit(ADMIN, '"delete many keys" keys=')
 
