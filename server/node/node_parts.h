@@ -145,7 +145,7 @@ struct NodeParts {
   WatchService watches;
   Heartbeats heartbeats;
   TransactionService transactions{
-      {context, effects, replicas, routes, expiry, locks, requests, gets}, answers, writes};
+      {context, effects, replicas, peers, routes, expiry, locks, requests, gets}, answers, writes};
 };
 
 }  // namespace kvd::node

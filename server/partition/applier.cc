@@ -230,7 +230,9 @@ StatusOr<std::vector<Outcome>> Applier::Apply(std::span<const storage::LogEntry>
     return Annotate(flushed, fmt::format("apply partition {}", partition_.value));
   }
   applied_ = std::move(run.applied());
-  if (run.has_writes()) no_writes_after_ = applied_.index;
+  // A Check may show that a reader has got the values of a wrong replica.
+  const bool is_checked = run.checkpoint() && std::holds_alternative<Check>(*run.checkpoint());
+  if (run.has_writes() || is_checked) no_writes_after_ = applied_.index;
   counts_ = run.counts();
   has_changed_transactions_ = run.has_changed_transactions();
   checkpoint_ = run.checkpoint();

@@ -25,6 +25,17 @@ Refusal TooSoon(uint64_t cut, Duration left) {
           .retry_after = wait};
 }
 
+// An index names the same state only within one history, such as one term of one process. Any
+// replica may have served an earlier cut, so the stamp also changes when one of them is outvoted.
+uint64_t StampOf(const ShardParts& shard, PartitionId partition, Term term, Index unchanged_since) {
+  ByteWriter facts;
+  facts.Integers(shard.context.incarnation.nonce, term, unchanged_since);
+  for (const NodeId node : shard.context.DesiredNodes(partition)) {
+    if (shard.peers->SoundnessOf(node, partition) != Soundness::kSound) facts.U64(node.value);
+  }
+  return Hash64(facts.bytes());
+}
+
 }  // namespace
 
 void Pauses::OnMark(Ticket ticket, const Request& request) {
@@ -51,10 +62,7 @@ void Pauses::OnMarkApplied(PartitionId partition, const partition::CutState& sta
   if (!IsUnbroken(partition, pause.grant)) return End(partition, pause);
   Held held{.grant = pause.grant};
   if (state.unchanged_since && state.snapshot->applied().index == pause.grant.number) {
-    // An index names the same state only within one history, such as one term of one process.
-    const uint64_t nonce = shard_.context.incarnation.nonce;
-    held.stamp =
-        Hash64(ByteWriter().Integers(nonce, pause.grant.term, *state.unchanged_since).bytes());
+    held.stamp = StampOf(shard_, partition, pause.grant.term, *state.unchanged_since);
   }
   for (const auto& [attempt, record] : shard_.locks.Of(partition).list().records) {
     held.votes.insert(held.votes.end(), record->votes.begin(), record->votes.end());

@@ -22,6 +22,7 @@ struct ShardParts {
   const Context& context;
   Effects& effects;
   std::optional<Replicas>& replicas;  // nullopt until the cluster is founded.
+  const std::optional<Peers>& peers;  // Likewise.
   const RoutingTable& routes;
   Expiry& expiry;
   LockTable& locks;

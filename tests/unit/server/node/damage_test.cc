@@ -248,6 +248,35 @@ TEST_F(DamageTest, VerifyRepeatsALostVerdictUntilTheMarkIsStored) {
   EXPECT_FALSE(world_.at(wrong).replicas()->Get(partition_)->MayServe());
 }
 
+// A frequent backup had read the wrong replica, and went on skipping the partition as unchanged.
+TEST_F(DamageTest, ACheckAndItsVerdictEachChangeTheStampOfThePartition) {
+  const auto take_stamp = [this] {
+    const CallId cut = world_.Call(kN2, Cut{});
+    EXPECT_EQ(world_.InTime(cut), "cut");
+    return std::get<CutTokens>(world_.ResultOf(cut)).states.at(partition_.value).stamp;
+  };
+  storage::StoreBatch batch;
+  batch.Add(storage::StoreBatch::Put{partition_, 1, key_, {version_, "x"}});
+  const NodeId wrong = world_.ServerOf(topology::kSystemPartition) == kN3 ? kN2 : kN3;
+  ASSERT_TRUE(world_.store(wrong).Write(batch).ok());
+  const uint64_t unchecked = take_stamp();
+  world_.Pass(5s);
+  bool loses_verdicts = true;
+  world_.SetFilter([&](World::Sent& sent) {
+    std::erase_if(sent.frame.membership.check_orders, [&](const CheckOrder& order) {
+      return loses_verdicts && order.kind == CheckOrder::Kind::kOutvoted;
+    });
+    return true;
+  });
+  (void)world_.Await(world_.Call(kN2, Administer{VerifyPartition{partition_}}));
+  const uint64_t checked = take_stamp();
+  EXPECT_NE(checked, unchecked);
+  loses_verdicts = false;
+  (void)world_.Await(world_.Call(kN2, Administer{VerifyPartition{partition_}}));
+  world_.Pass(5s);
+  EXPECT_THAT(take_stamp(), ::testing::Not(::testing::AnyOf(0U, unchecked, checked)));
+}
+
 // The store of n1 has a wrong value with a valid checksum, and a verification has found that.
 class OutvotedTest : public DamageTest {
  protected:
