@@ -13,6 +13,7 @@ metadata:
   name: kvd-backup
 spec:
   schedule: "15 4 * * *"
+  timeZone: Etc/UTC
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
