@@ -28,11 +28,7 @@ size_t MaxPiecesPerKeyList(uint32_t partition) {
   return 48 + partition % 48;
 }
 
-constexpr UnixMillis kMillisPerHour = 3'600'000;
-constexpr UnixMillis kPinAfterLossMillis = kMillisPerHour * 24 * 7;
-
-// An ordinary backup pins no predecessor with fewer keys.
-constexpr uint64_t kKeysWorthAPin = 100;
+constexpr UnixMillis kPinAfterLossMillis = 7 * kMillisPerDay;
 
 // Between 12 and 23 hours, so that no single frequent backup checks all partitions.
 UnixMillis CheckIntervalOf(uint32_t partition) {
@@ -47,11 +43,12 @@ bool HasCopy(const std::vector<PartitionRecord>& records, size_t partition) {
 class Creation {
  public:
   Creation(Folder& folder, std::span<const ReadStream> streams, const Manifest& head,
-           const PieceSizes& sizes, Cadence cadence)
+           const PieceSizes& sizes, Cadence cadence, UnixMillis cluster_time)
       : folder_(folder),
         streams_(streams),
         sizes_(sizes),
         is_frequent_(cadence == Cadence::kFrequent),
+        cluster_time_(cluster_time),
         checkpoint_id_(ManifestId::OfCheckpoint(head.series)),
         manifest_(head) {}
 
@@ -75,9 +72,11 @@ class Creation {
     created_.backup = {folder_.NextId(manifest_.started_at), manifest_};
     created_.skipped_partitions = static_cast<uint32_t>(pass_.skipped.size());
     KVD_RETURN_IF_ERROR(PinIfKeysAreLostLocked());
+    KVD_RETURN_IF_ERROR(NoteClock());
     KVD_RETURN_IF_ERROR(folder_.WriteManifest(created_.backup.id, manifest_));
     KVD_RETURN_IF_ERROR(ConfirmOrWithdraw(created_.backup.id, pass_.skipped));
     KVD_RETURN_IF_ERROR(folder_.RemoveManifest(checkpoint_id_));
+    folder_.ForgetDamage([this](const Digest& piece) { return folder_.CheckPiece(piece).ok(); });
     return created_;
   }
 
@@ -105,6 +104,9 @@ class Creation {
     }
     resumed_ = std::move(checkpoint.manifest.partitions);
     copied_ = resumed_;
+    const auto damaged = folder_.ListDamagedPieces();
+    if (damaged.ok()) damaged_.insert(damaged->begin(), damaged->end());
+    checks_all_ = checks_all_ || !damaged.ok();
     return OkStatus();
   }
 
@@ -114,6 +116,7 @@ class Creation {
     created_.damage.Update(found.status());
     if (found.ok() && found->series == manifest_.series &&
         found->partition_count == manifest_.partition_count) {
+      if (id.number() != 0) history_.push_back({id, found->keys(), found->started_at});
       base = {id, *std::move(found)};
     }
     return OkStatus();
@@ -121,13 +124,23 @@ class Creation {
 
   // Comes before the manifest, so that no prune sees the new backup without the pin.
   Status PinIfKeysAreLostLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-    const uint64_t before = latest_.manifest.keys();
-    if (before < (is_frequent_ ? 1 : kKeysWorthAPin) || manifest_.keys() > before / 2) {
-      return OkStatus();
-    }
-    created_.before_loss = latest_;
-    if (latest_.id.is_pinned && !folder_.EndOfPin(latest_.id)) return OkStatus();
-    return folder_.PinUntil(latest_.id, manifest_.started_at + kPinAfterLossMillis);
+    // Either clock may be wrong, so each question gets the time that keeps more.
+    const auto [earlier, later] = std::minmax(manifest_.started_at, cluster_time_);
+    history_.push_back({created_.backup.id, manifest_.keys(), manifest_.started_at});
+    std::vector<KeyCount> marks = HighWaterMarks(history_, earlier);
+    if (!is_frequent_) std::erase_if(marks, [](auto& mark) { return mark.keys < kKeysWorthAPin; });
+    KVD_ASSIGN_OR_RETURN(created_.before_loss, PinIfKeysAreLost(folder_, history_, std::move(marks),
+                                                                later + kPinAfterLossMillis));
+    return OkStatus();
+  }
+
+  // A prune has no cluster to ask, and must not take a jump of the clock for time that has passed.
+  Status NoteClock() {
+    const UnixMillis ahead = manifest_.started_at - std::min(manifest_.started_at, cluster_time_);
+    if (ahead < kMillisPerHour) return folder_.WriteClockNote({});
+    const UnixMillis noted = folder_.ReadClockNote().value_or(ClockNote()).ahead_by;
+    if (std::max(ahead, noted) - std::min(ahead, noted) < kMillisPerHour) return OkStatus();
+    return folder_.WriteClockNote({manifest_.started_at, ahead});
   }
 
   // A folder with one damaged file may have more. Returns whether another pass must look for them.
@@ -202,8 +215,9 @@ class Creation {
 
   [[nodiscard]] bool MaySkip(uint32_t partition, const client::PartitionState& state) const {
     const PartitionRecord* earlier = EarlierCopyOf(partition);
-    return earlier != nullptr && state.stamp != 0 && state.stamp == earlier->stamp &&
-           !IsCheckDue(partition, *earlier) && CheckKeyListsExist(*earlier).ok();
+    if (earlier == nullptr || state.stamp == 0 || state.stamp != earlier->stamp) return false;
+    return !IsCheckDue(partition, *earlier) && CheckKeyListsExist(*earlier).ok() &&
+           (damaged_.empty() || CountPieces(*earlier, /*reads_them=*/false).ok());
   }
 
   void Skip(Source& source, uint32_t partition, const client::PartitionState& state) {
@@ -301,8 +315,8 @@ class Creation {
     return record;
   }
 
-  // Counts the pieces that hold the partition's values. Fails if one is missing, and with
-  // `reads_them` if one is damaged.
+  // Counts the pieces that hold the partition's values. Fails if one is missing or known to be
+  // damaged, and with `reads_them` if any is damaged.
   [[nodiscard]] StatusOr<size_t> CountPieces(const PartitionRecord& record, bool reads_them) const {
     std::set<Digest> seen;
     for (const Digest& digest : record.key_lists) {
@@ -310,8 +324,9 @@ class Creation {
       KVD_ASSIGN_OR_RETURN(const KeyList list, folder_.ReadKeyList(digest));
       for (const ValuePiece& piece : list.pieces) {
         if (!seen.insert(piece.digest).second) continue;
-        KVD_RETURN_IF_ERROR(reads_them ? folder_.CheckPiece(piece.digest)
-                                       : folder_.CheckPieceExists(piece.digest));
+        const bool may_pass = !reads_them && !damaged_.contains(piece.digest) &&
+                              folder_.CheckPieceExists(piece.digest).ok();
+        if (!may_pass) KVD_RETURN_IF_ERROR(folder_.CheckPiece(piece.digest));
       }
     }
     return seen.size();
@@ -358,11 +373,14 @@ class Creation {
   const std::span<const ReadStream> streams_;
   const PieceSizes& sizes_;
   const bool is_frequent_;
+  const UnixMillis cluster_time_;
   const ManifestId checkpoint_id_;
 
   // These are assigned only while no stream runs.
   Manifest manifest_;
   Backup latest_;
+  std::vector<KeyCount> history_;
+  std::set<Digest> damaged_;                  // The pieces that were noted before this run.
   std::vector<PartitionRecord> resumed_;      // The checkpoint of an earlier run.
   std::vector<PartitionRecord> interrupted_;  // `copied_` at the start of this pass.
   std::stop_source stop_;
@@ -379,9 +397,11 @@ class Creation {
 }  // namespace
 
 StatusOr<Created> Create(Folder& folder, std::span<const ReadStream> streams, const Manifest& head,
-                         const PieceSizes& sizes, Cadence cadence) {
+                         const PieceSizes& sizes, Cadence cadence,
+                         std::optional<UnixMillis> cluster_time) {
   KVD_CHECK(!streams.empty(), "a backup has a stream");
-  return Creation(folder, streams, head, sizes, cadence).Run();
+  return Creation(folder, streams, head, sizes, cadence, cluster_time.value_or(head.started_at))
+      .Run();
 }
 
 }  // namespace kvd::backup

@@ -13,6 +13,7 @@
 #include "client/backup/copy.h"
 #include "client/backup/folder.h"
 #include "client/backup/format.h"
+#include "client/backup/key_loss.h"
 #include "common/status.h"
 
 namespace kvd::backup {
@@ -30,8 +31,8 @@ struct Created {
   uint32_t reread_partitions = 0;   // Partitions whose earlier copy could not be used.
   Status damage{};                  // The error of the first unusable file; OK: none.
   uint32_t skipped_partitions = 0;
-  // The previous backup, if this one has lost half of its keys. It is pinned for at least a week.
-  std::optional<Backup> before_loss{};
+  // The backups of whose keys this one has lost half, the fullest first. They are pinned.
+  std::vector<KeyCount> before_loss{};
 };
 
 // Partitions that are read one after the other, beside those of other streams.
@@ -41,10 +42,11 @@ struct ReadStream {
 };
 
 // Makes a backup; `head` is its manifest, still without partitions. Succeeds only if every file of
-// the backup is durable and still exists at the end. REQUIRES: the folder is open for kCreate;
-// each partition is in exactly one stream.
+// the backup is durable and still exists at the end. `cluster_time` is the cluster's time at the
+// start. REQUIRES: the folder is open for kCreate; each partition is in exactly one stream.
 [[nodiscard]] StatusOr<Created> Create(Folder& folder, std::span<const ReadStream> streams,
                                        const Manifest& head, const PieceSizes& sizes = {},
-                                       Cadence cadence = Cadence::kOrdinary);
+                                       Cadence cadence = Cadence::kOrdinary,
+                                       std::optional<UnixMillis> cluster_time = {});
 
 }  // namespace kvd::backup

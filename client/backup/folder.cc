@@ -11,6 +11,7 @@
 #include <charconv>
 #include <ctime>
 #include <filesystem>
+#include <sstream>
 #include <system_error>
 
 #include "client/backup/difference.h"
@@ -24,6 +25,8 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::string_view kPiecesFolder = "pieces";
+constexpr std::string_view kDamageFolder = "damaged";
+constexpr std::string_view kClockFile = "clock-ahead";
 constexpr std::string_view kTemporaryFile = "writing.tmp";
 constexpr std::string_view kBackupSuffix = ".manifest";
 constexpr std::string_view kCheckpointSuffix = ".unfinished";
@@ -57,10 +60,34 @@ StatusOr<std::vector<std::string>> NamesIn(const std::string& folder) {
   return names;
 }
 
+StatusOr<std::vector<Digest>> DigestsIn(const std::string& folder) {
+  std::vector<Digest> digests;
+  const auto names = NamesIn(folder);
+  if (names.status().code() == StatusCode::kNotFound) return digests;
+  if (!names.ok()) return names.status();
+  for (const std::string& name : *names) {
+    if (auto digest = DigestFromHex(name)) digests.push_back(*std::move(digest));
+  }
+  return digests;
+}
+
+// Whether the lookup of a file has left open what the file is. A loop of links leads to no file.
+Status DoubtAbout(const std::string& path, const std::error_code& error) {
+  const int code = error.value();
+  if (code == 0 || code == ENOENT || code == ENOTDIR || code == ELOOP) return OkStatus();
+  return Annotate(files::ErrnoStatus(code), "read " + path);
+}
+
 bool HasOnlyPieces(const std::string& folder) {
   const auto names = NamesIn(folder);
   const auto is_piece = [](const std::string& name) { return DigestFromHex(name).has_value(); };
   return names.ok() && std::ranges::all_of(*names, is_piece);
+}
+
+// False for a symbolic link, which may lead to files that are not ours.
+bool IsRealFolder(const std::string& path) {
+  std::error_code ignored;
+  return fs::is_directory(fs::symlink_status(path, ignored));
 }
 
 Status MakeFolders(const fs::path& folder) {
@@ -163,13 +190,14 @@ Status Folder::Lock(Access access) {
   KVD_RETURN_IF_ERROR(writer_lock_.Open(path_, O_RDONLY | O_DIRECTORY));
   if (access != Access::kRead) KVD_RETURN_IF_ERROR(writer_lock_.Lock());
   const std::string pieces = PathOfFile(kPiecesFolder);
-  std::error_code ignored;
-  if (access != Access::kRead && fs::is_symlink(pieces, ignored)) {
+  std::error_code error;
+  if (access != Access::kRead && fs::is_symlink(pieces, error)) {
     return MakeStatus(StatusCode::kUnknown,
                       pieces +
                           " is a symbolic link, and other backups may need what it leads to; "
                           "copy the folder with cp -rL, and use the copy");
   }
+  doubt_.Update(DoubtAbout(pieces, error));
   Status opened = reader_lock_.Open(pieces, O_RDONLY | O_DIRECTORY);
   // The subfolder may be missing, because some copying tools skip empty folders.
   if (opened.code() == StatusCode::kNotFound) return OkStatus();
@@ -188,11 +216,13 @@ Status Folder::FindManifests(Access access) {
     KVD_ASSIGN_OR_RETURN(const bool is_renamed, IsRenamedManifest(name, access));
     if (is_renamed) backups_.push_back(IdOfRenamed(name));
   }
-  SortBackups(*this, backups_);
+  doubt_.Update(SortBackups(*this, backups_));
   if (!backups_.empty()) return OkStatus();
   if (HasOnlyPieces(PathOfFile(kPiecesFolder))) {
-    std::erase(names, kPiecesFolder);
-    std::erase(names, kTemporaryFile);
+    for (const auto own : {kPiecesFolder, kTemporaryFile, kDamageFolder, kClockFile}) {
+      std::erase(names, own);
+    }
+    std::erase_if(names, [](const std::string& name) { return name.ends_with(kPinSuffix); });
   }
   const bool is_begun = (reader_lock_.is_open() && names.empty()) || !checkpoints_.empty();
   if (access != Access::kCreate) {
@@ -224,16 +254,19 @@ bool Folder::AddIfWellNamed(const std::string& name, const std::vector<std::stri
 
 // Returns whether the file `name` is a manifest that the user renamed. If the file cannot be
 // opened, a prune fails, because it might otherwise remove pieces that this manifest needs.
-StatusOr<bool> Folder::IsRenamedManifest(const std::string& name, Access access) const {
-  std::error_code ignored;
+StatusOr<bool> Folder::IsRenamedManifest(const std::string& name, Access access) {
+  std::error_code error;
   const std::string path = PathOfFile(name);
-  if (name == kTemporaryFile || !fs::is_regular_file(path, ignored)) return false;
+  const bool is_file = name != kTemporaryFile && fs::is_regular_file(path, error);
+  doubt_.Update(DoubtAbout(path, error));
+  if (!is_file) return false;
   // A symbolic link within the folder, such as "latest", is only an alias, not a renamed backup.
-  const fs::path target = fs::read_symlink(path, ignored);
+  const fs::path target = fs::read_symlink(path, error);
   const fs::path folder_of_target = (fs::path(path_) / target).parent_path();
-  if (!target.empty() && fs::equivalent(folder_of_target, path_, ignored)) return false;
+  if (!target.empty() && fs::equivalent(folder_of_target, path_, error)) return false;
   files::File file;
   const Status opened = file.Open(path, O_RDONLY);
+  doubt_.Update(opened);
   if (!opened.ok() && access != Access::kPrune) return false;
   KVD_RETURN_IF_ERROR(Annotate(opened, "nothing was removed, because this may be a manifest"));
   KVD_ASSIGN_OR_RETURN(const std::string head, file.ReadSome());
@@ -242,7 +275,10 @@ StatusOr<bool> Folder::IsRenamedManifest(const std::string& name, Access access)
     return head.starts_with(kMagic) || (name.ends_with(kBackupSuffix) && !backups_.empty());
   }
   // A hidden file may be an unfinished copy, so it counts only if it is a complete manifest.
-  return head.starts_with(kMagic) && ReadManifest({.name = name, .has_suffix = false}).ok();
+  if (!head.starts_with(kMagic)) return false;
+  const Status read = ReadManifest({.name = name, .has_suffix = false}).status();
+  if (!IsDamage(read)) doubt_.Update(read);
+  return read.ok();
 }
 
 std::string Folder::PathOfFile(std::string_view name) const {
@@ -320,6 +356,19 @@ std::optional<UnixMillis> Folder::EndOfPin(const ManifestId& id) const {
   return end;
 }
 
+StatusOr<ClockNote> Folder::ReadClockNote() const {
+  const auto text = ReadRegularFile(PathOfFile(kClockFile), kMaxPinBytes);
+  if (!text.ok() && !IsDamage(text.status())) return text.status();
+  ClockNote note;
+  std::istringstream(text.value_or("")) >> note.since >> note.ahead_by;
+  return note;
+}
+
+Status Folder::WriteClockNote(const ClockNote& note) {
+  if (note.ahead_by == 0) return RemoveFile(PathOfFile(kClockFile));
+  return Replace(PathOfFile(kClockFile), fmt::format("{} {}\n", note.since, note.ahead_by));
+}
+
 Status Folder::CheckNoNewBackup() const {
   KVD_ASSIGN_OR_RETURN(const std::vector<std::string> names, NamesIn(path_));
   const uint64_t next = NextId(0).number();
@@ -335,24 +384,20 @@ Status Folder::CheckNoNewBackup() const {
 }
 
 StatusOr<std::vector<Digest>> Folder::ListPieces() const {
-  std::vector<Digest> digests;
-  const auto names = NamesIn(PathOfFile(kPiecesFolder));
-  if (names.status().code() == StatusCode::kNotFound) return digests;
-  if (!names.ok()) return names.status();
-  for (const std::string& name : *names) {
-    if (auto digest = DigestFromHex(name)) digests.push_back(*std::move(digest));
-  }
-  return digests;
+  return DigestsIn(PathOfFile(kPiecesFolder));
 }
 
 StatusOr<Piece> Folder::ReadPiece(const Digest& digest) const {
-  KVD_ASSIGN_OR_RETURN(std::string bytes, ReadRegularFile(PathOf(digest), kMaxPieceBytes));
-  return Piece{digest, std::move(bytes)};
+  auto bytes = ReadRegularFile(PathOf(digest), kMaxPieceBytes);
+  if (bytes.ok()) return Piece{digest, *std::move(bytes)};
+  NoteDamage(digest);
+  return bytes.status();
 }
 
 Status Folder::CheckPiece(const Digest& digest) const {
   KVD_ASSIGN_OR_RETURN(const Piece piece, ReadPiece(digest));
-  return Annotate(CheckDigest(piece), PathOf(digest));
+  const Status checked = CheckDigest(piece);
+  return checked.ok() ? checked : Blame(digest, checked);
 }
 
 Status Folder::CheckPieceExists(const Digest& digest) const {
@@ -363,14 +408,14 @@ Status Folder::CheckPieceExists(const Digest& digest) const {
 StatusOr<std::vector<std::string>> Folder::ReadValues(const Digest& digest) const {
   KVD_ASSIGN_OR_RETURN(const Piece piece, ReadPiece(digest));
   auto values = DecodeValues(piece);
-  if (!values.ok()) return Annotate(values.status(), PathOf(digest));
+  if (!values.ok()) return Blame(digest, values.status());
   return values;
 }
 
 StatusOr<StoredKeyList> Folder::ReadStoredKeyList(const Digest& digest) const {
   KVD_ASSIGN_OR_RETURN(const Piece piece, ReadPiece(digest));
   auto stored = DecodeStoredKeyList(piece);
-  if (!stored.ok()) return Annotate(stored.status(), PathOf(digest));
+  if (!stored.ok()) return Blame(digest, stored.status());
   return stored;
 }
 
@@ -392,9 +437,35 @@ StatusOr<KeyList> Folder::Resolve(const Digest& digest, StoredKeyList stored) co
   return list;
 }
 
+Status Folder::Blame(const Digest& digest, const Status& error) const {
+  NoteDamage(digest);
+  return Annotate(error, PathOf(digest));
+}
+
+// Each note is a file of its own, so readers need no lock to add one.
+void Folder::NoteDamage(const Digest& digest) const {
+  const std::string notes = PathOfFile(kDamageFolder);
+  const std::string note = notes + "/" + DigestToHex(digest);
+  if (!MakeFolders(notes).ok() || !IsRealFolder(notes)) return;
+  if (files::File().Open(note, O_WRONLY | O_CREAT | O_EXCL).ok()) machine::LeaveToOwner(note);
+}
+
+StatusOr<std::vector<Digest>> Folder::ListDamagedPieces() const {
+  return DigestsIn(PathOfFile(kDamageFolder));
+}
+
+void Folder::ForgetDamage(const std::function<bool(const Digest&)>& is_over) const {
+  const std::string notes = PathOfFile(kDamageFolder);
+  if (!IsRealFolder(notes)) return;
+  for (const Digest& digest : ListDamagedPieces().value_or(std::vector<Digest>())) {
+    if (is_over(digest)) RemoveFile(notes + "/" + DigestToHex(digest)).IgnoreError();
+  }
+  rmdir(notes.c_str());  // It fails while a note is left.
+}
+
 Status Folder::WritePiece(const Piece& piece) {
-  const auto existing = ReadPiece(piece.digest);
-  if (existing.ok() && existing->bytes == piece.bytes) return OkStatus();
+  const auto existing = ReadRegularFile(PathOf(piece.digest), kMaxPieceBytes);
+  if (existing.ok() && *existing == piece.bytes) return OkStatus();
   KVD_RETURN_IF_ERROR(Replace(PathOf(piece.digest), piece.bytes));
   written_bytes_ += piece.bytes.size();
   return OkStatus();

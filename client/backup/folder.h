@@ -16,6 +16,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -48,6 +49,12 @@ struct Backup {
   Manifest manifest{};
 };
 
+// Says that the machine that makes the backups has a later time than the cluster.
+struct ClockNote {
+  UnixMillis since = 0;  // By the machine's clock.
+  UnixMillis ahead_by = 0;
+};
+
 class Folder {
  public:
   enum class Access : uint8_t {
@@ -71,6 +78,10 @@ class Folder {
   // The manifests that Open() found. Backups are sorted as described in order.h, the latest last.
   [[nodiscard]] const std::vector<ManifestId>& backups() const { return backups_; }
   [[nodiscard]] const std::vector<ManifestId>& checkpoints() const { return checkpoints_; }
+
+  // The first error that Open() passed over. It may have hidden a backup, or changed their order.
+  [[nodiscard]] const Status& doubt() const { return doubt_; }
+
   [[nodiscard]] StatusOr<ManifestId> Find(std::string_view name) const;
   [[nodiscard]] ManifestId NextId(UnixMillis started_at) const;
 
@@ -80,7 +91,7 @@ class Folder {
   [[nodiscard]] Status WriteManifest(const ManifestId& id, const Manifest& manifest);
   [[nodiscard]] Status RemoveManifest(const ManifestId& id);
 
-  // REQUIRES: the folder is open for kPrune; the backup was not renamed.
+  // REQUIRES: the folder is not open for kRead; the backup was not renamed.
   [[nodiscard]] Status SetPinned(const ManifestId& id, bool pinned);
 
   // A pin that a prune removes after `end`. REQUIRES: the folder is not open for kRead.
@@ -88,6 +99,9 @@ class Folder {
 
   // nullopt unless the backup has such a pin.
   [[nodiscard]] std::optional<UnixMillis> EndOfPin(const ManifestId& id) const;
+
+  [[nodiscard]] StatusOr<ClockNote> ReadClockNote() const;  // An absent note is all zero.
+  [[nodiscard]] Status WriteClockNote(const ClockNote& note);
 
   // Fails with kUnavailable if a backup was added since Open(), i.e. if file locks do not work.
   [[nodiscard]] Status CheckNoNewBackup() const;
@@ -101,6 +115,12 @@ class Folder {
 
   // Returns the whole list, also if it is stored as a difference.
   [[nodiscard]] StatusOr<KeyList> ReadKeyList(const Digest& digest) const;
+
+  // Notes the piece as damaged if the folder is writable, and returns `error` with the piece's
+  // path. Each method above that fails to read a piece leaves such a note.
+  [[nodiscard]] Status Blame(const Digest& digest, const Status& error) const;
+  [[nodiscard]] StatusOr<std::vector<Digest>> ListDamagedPieces() const;
+  void ForgetDamage(const std::function<bool(const Digest&)>& is_over) const;
 
   // Writes nothing if the folder has the piece intact. A damaged one is replaced.
   [[nodiscard]] Status WritePiece(const Piece& piece);
@@ -117,9 +137,10 @@ class Folder {
   [[nodiscard]] std::string PathOfFile(std::string_view name) const;
   [[nodiscard]] std::string PathOfPin(const ManifestId& id) const;
   [[nodiscard]] StatusOr<KeyList> Resolve(const Digest& digest, StoredKeyList stored) const;
+  void NoteDamage(const Digest& digest) const;
   [[nodiscard]] Status Lock(Access access);
   [[nodiscard]] Status FindManifests(Access access);
-  [[nodiscard]] StatusOr<bool> IsRenamedManifest(const std::string& name, Access access) const;
+  [[nodiscard]] StatusOr<bool> IsRenamedManifest(const std::string& name, Access access);
   [[nodiscard]] bool AddIfWellNamed(const std::string& name, const std::vector<std::string>& all);
   [[nodiscard]] Status Replace(const std::string& file, std::string_view bytes);
 
@@ -128,6 +149,7 @@ class Folder {
   files::File reader_lock_;  // Locks the subfolder of pieces.
   std::vector<ManifestId> backups_;
   std::vector<ManifestId> checkpoints_;
+  Status doubt_;
   uint64_t written_bytes_ = 0;
   uint64_t removed_bytes_ = 0;
 };

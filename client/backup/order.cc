@@ -47,7 +47,7 @@ Status CheckIsLatest(const Folder& folder, const std::vector<ManifestId>& ids,
 
 }  // namespace
 
-void SortBackups(const Folder& folder, std::vector<ManifestId>& ids) {
+Status SortBackups(const Folder& folder, std::vector<ManifestId>& ids) {
   struct Member {
     absl::uint128 progress;
     ManifestId id;
@@ -58,9 +58,11 @@ void SortBackups(const Folder& folder, std::vector<ManifestId>& ids) {
   };
   std::ranges::stable_sort(ids, {}, &ManifestId::number);
   std::map<Series, Members> all;
+  Status read;
   for (size_t place = 0; place < ids.size(); ++place) {
     const auto manifest = folder.ReadManifest(ids[place]);
-    if (!manifest.ok()) continue;  // Keeps its position. A later read reports the error.
+    read.Update(manifest.status());
+    if (!manifest.ok()) continue;
     Members& series = all[manifest->series];
     series.places.push_back(place);
     series.members.push_back({manifest->progress(), ids[place]});
@@ -69,6 +71,7 @@ void SortBackups(const Folder& folder, std::vector<ManifestId>& ids) {
     std::ranges::stable_sort(each.members, {}, &Member::progress);
     for (size_t i = 0; i < each.places.size(); ++i) ids[each.places[i]] = each.members[i].id;
   }
+  return read;
 }
 
 bool MayBeLater(const Backup& other, const Backup& latest) {

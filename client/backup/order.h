@@ -16,8 +16,9 @@
 
 namespace kvd::backup {
 
-// Sorts by number, and then within each series by Manifest::progress().
-void SortBackups(const Folder& folder, std::vector<ManifestId>& ids);
+// Sorts by number, and then within each series by Manifest::progress(). A manifest that cannot be
+// read keeps its place, and the first such error is returned.
+[[nodiscard]] Status SortBackups(const Folder& folder, std::vector<ManifestId>& ids);
 
 // Returns whether `other` has both a higher number and a later start time than `latest`. If so, it
 // may be the newer backup even though its log indexes are lower.

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/backup/key_loss.h"
 #include "client/backup/order.h"
 #include "client/backup/verify.h"
 #include "common/check.h"
@@ -19,7 +20,9 @@ namespace kvd::backup {
 namespace {
 
 // A checkpoint that is this much older than the latest backup is removed.
-constexpr UnixMillis kCheckpointLifeMillis = UnixMillis{7} * 24 * 3600 * 1000;
+constexpr UnixMillis kCheckpointLifeMillis = 7 * kMillisPerDay;
+// A clock that stays ahead of the cluster's is believed after this time.
+constexpr UnixMillis kClockNoteLifeMillis = 7 * kMillisPerDay;
 // A piece is rewritten only if that drops this many unused bytes. Less would free no disk block.
 constexpr uint64_t kMinDeadBytes = 4096;
 
@@ -51,11 +54,25 @@ void MarkLive(const KeyList& list, std::map<Digest, Liveness>& pieces) {
   }
 }
 
-Status RefuseToPrune(const Status& damage, const std::string& manifests) {
-  if (!IsDamage(damage)) return damage;
-  return MakeStatus(damage.code(),
-                    fmt::format("{}; nothing was removed. Replace it from a copy, or delete {}",
-                                Message(damage), manifests));
+Status RefuseToPrune(const Status& error, std::string_view advice_on_damage = {}) {
+  if (error.ok() || error.code() == StatusCode::kUnimplemented) return error;
+  const bool has_advice = IsDamage(error) && !advice_on_damage.empty();
+  return MakeStatus(error.code(),
+                    fmt::format("{}; nothing was removed. {}", Message(error),
+                                has_advice ? advice_on_damage : "Prune again when it can be read"));
+}
+
+// The time that has surely come. The latest backup's is in doubt if the cluster disagreed with it,
+// or if it lies far beyond the rhythm of the backups before.
+UnixMillis SureTimeOf(KeyHistory history, const ClockNote& note, UnixMillis now) {
+  const UnixMillis latest = history.back().started_at;
+  if (latest >= note.since && latest < note.since + kClockNoteLifeMillis) {
+    now = std::min(now, latest - std::min(latest, note.ahead_by));
+  }
+  if (history.size() < 3) return now;
+  const UnixMillis previous = history[history.size() - 2].started_at;
+  const UnixMillis gap = previous - std::min(previous, history[history.size() - 3].started_at);
+  return now > previous + std::max(4 * gap, 2 * kMillisPerDay) ? previous : now;
 }
 
 // Keeps the first backup that it is shown of each period, for a number of periods.
@@ -79,20 +96,35 @@ class PeriodRetention {
 // Decides which backups of one series to keep. Call Keeps() for each backup, newest first.
 class SeriesRetention {
  public:
-  SeriesRetention(const Retention& keep, Backup latest) : keep_(keep), latest_(std::move(latest)) {}
+  SeriesRetention(const Retention& keep, Backup latest, std::vector<KeyCount> history,
+                  const ClockNote& note)
+      : keep_(keep), latest_(std::move(latest)), history_(std::move(history)) {
+    if (!history_.empty()) now_ = SureTimeOf(history_, note, now_);
+    const auto& partitions = latest_.manifest.partitions;
+    const bool is_frequent = !partitions.empty() && partitions.front().checked_at != 0;
+    if (is_frequent) marks_ = HighWaterMarks(history_, now_);
+    may_mean_more_ = std::ranges::any_of(history_, [this](const KeyCount& each) {
+      return !each.id.is_pinned && each.started_at + 25 * kMillisPerHour < now_;
+    });
+  }
 
   bool Keeps(const Backup& backup) {
     if (backup.id.is_renamed()) return true;  // Renamed backups do not use up keep_.count.
     Tally& tally = MayBeLater(backup, latest_) ? maybe_later_ : earlier_;
-    bool keeps = ++tally.backups <= keep_.count || backup.id.is_pinned || IsYoung(backup.manifest);
+    bool keeps = ++tally.backups <= keep_.count || backup.id.is_pinned ||
+                 IsYoung(backup.manifest) || MayPrecedeALoss(backup.id);
     for (PeriodRetention& period : tally.periods) {
       if (period.Keeps(backup.manifest.started_at)) keeps = true;
     }
     return keeps;
   }
 
-  // The time from which ages count; see Retention::within.
-  [[nodiscard]] UnixMillis now() const { return std::min(latest_.manifest.started_at, keep_.now); }
+  // It takes two backups to end a pin, because one may have a wrong time.
+  [[nodiscard]] bool HasPassed(UnixMillis end_of_pin) const {
+    return history_.size() > 1 && end_of_pin < std::min(now_, history_.end()[-2].started_at);
+  }
+
+  [[nodiscard]] bool doubts_clock() const { return keep_.within.count() > 0 && now_ < told_; }
 
  private:
   // The backups of one history so far.
@@ -107,12 +139,29 @@ class SeriesRetention {
   };
 
   [[nodiscard]] bool IsYoung(const Manifest& manifest) const {
-    const auto within = static_cast<UnixMillis>(keep_.within.count());
-    return within > 0 && manifest.started_at + within >= now();
+    // Daily runs are 23 to 25 hours apart.
+    const bool is_old = may_mean_more_ && manifest.started_at + 23 * kMillisPerHour <= now_;
+    const auto within = static_cast<UnixMillis>(
+        (is_old ? std::max(keep_.within, keep_.perhaps_within) : keep_.within).count());
+    return within > 0 && manifest.started_at + within >= now_;
+  }
+
+  // A slow deletion gets its pin only when half of the keys are gone. Until then its marks stay.
+  [[nodiscard]] bool MayPrecedeALoss(const ManifestId& id) const {
+    return std::ranges::any_of(marks_, [&](const KeyCount& mark) {
+      const uint64_t left = history_.back().keys;
+      return mark.id.name == id.name && mark.keys >= kKeysWorthAPin && left > mark.keys / 2 &&
+             left < mark.keys - mark.keys / 32;
+    });
   }
 
   const Retention keep_;
   const Backup latest_;
+  const std::vector<KeyCount> history_;
+  const UnixMillis told_ = std::min(latest_.manifest.started_at, keep_.now);
+  UnixMillis now_ = told_;  // Ages count from here.
+  std::vector<KeyCount> marks_;
+  bool may_mean_more_ = false;  // Retention::perhaps_within applies.
   Tally earlier_{keep_};
   Tally maybe_later_{keep_};
 };
@@ -121,13 +170,15 @@ class Pruner {
  public:
   Pruner(Folder& folder, const Progress& progress) : folder_(folder), progress_(progress) {}
 
-  StatusOr<Pruned> Run(const Retention& keep) {
+  StatusOr<Pruned> Run(const Retention& keep, const std::function<bool(const Pruned&)>& approves) {
     KVD_RETURN_IF_ERROR(ChooseBackups(keep));
     KVD_RETURN_IF_ERROR(VerifyKept());
     KVD_RETURN_IF_ERROR(ChooseCheckpoints());
+    if (approves && !approves(result_)) return result_;
     for (const ManifestId& id : unpinned_) KVD_RETURN_IF_ERROR(folder_.SetPinned(id, false));
     for (const ManifestId& id : obsolete_) KVD_RETURN_IF_ERROR(folder_.RemoveManifest(id));
     KVD_RETURN_IF_ERROR(RemoveUnusedPieces());  // Before Compact(), which needs free space.
+    folder_.ForgetDamage([](const Digest&) { return true; });  // What is left has been verified.
     KVD_RETURN_IF_ERROR(Compact());
     if (result_.rewritten_pieces > 0) KVD_RETURN_IF_ERROR(RemoveUnusedPieces());
     result_.freed_bytes =
@@ -136,14 +187,30 @@ class Pruner {
   }
 
  private:
+  [[nodiscard]] StatusOr<std::map<Series, std::vector<KeyCount>>> ReadHistories() const {
+    std::map<Series, std::vector<KeyCount>> all;
+    for (const ManifestId& id : folder_.backups()) {
+      const auto found = folder_.ReadManifest(id);
+      if (!found.ok()) return RefuseToPrune(found.status(), "Replace it from a copy, or delete it");
+      if (!id.is_renamed()) all[found->series].push_back({id, found->keys(), found->started_at});
+    }
+    return all;
+  }
+
   Status ChooseBackups(const Retention& keep) {
+    KVD_ASSIGN_OR_RETURN(auto histories, ReadHistories());
+    KVD_RETURN_IF_ERROR(RefuseToPrune(folder_.doubt()));
+    KVD_ASSIGN_OR_RETURN(const ClockNote note, folder_.ReadClockNote());
     std::map<Series, SeriesRetention> all;
     for (auto id = folder_.backups().rbegin(); id != folder_.backups().rend(); ++id) {
       auto manifest = folder_.ReadManifest(*id);
-      if (!manifest.ok()) return RefuseToPrune(manifest.status(), "it");
+      if (!manifest.ok()) return RefuseToPrune(manifest.status());
       Backup backup{*id, *std::move(manifest)};
-      SeriesRetention& series = all.try_emplace(backup.manifest.series, keep, backup).first->second;
-      if (const auto end = folder_.EndOfPin(*id); end && *end < series.now()) {
+      const Series& of = backup.manifest.series;
+      SeriesRetention& series =
+          all.try_emplace(of, keep, backup, histories[of], note).first->second;
+      result_.doubts_clock = result_.doubts_clock || series.doubts_clock();
+      if (const auto end = folder_.EndOfPin(*id); end && series.HasPassed(*end)) {
         backup.id.is_pinned = false;
         unpinned_.push_back(*id);
       }
@@ -152,6 +219,7 @@ class Pruner {
         kept_.push_back(std::move(backup));
       } else {
         obsolete_.push_back(*id);
+        result_.removed_names.push_back(id->name);
       }
     }
     result_.kept = kept_.size();
@@ -165,9 +233,17 @@ class Pruner {
     KVD_ASSIGN_OR_RETURN(const Verified verified, VerifyBackups(folder_, ids, progress_));
     keys_ = verified.keys;
     if (verified.faults.empty()) return OkStatus();
-    const Fault& fault = verified.faults.begin()->second;
-    return RefuseToPrune(fault.status,
-                         fmt::format("the manifest of {}", fmt::join(fault.backups, ", ")));
+    std::set<std::string> names;
+    for (const auto& [path, fault] : verified.faults) {
+      if (!IsDamage(fault.status)) return RefuseToPrune(fault.status);
+      names.insert(fault.backups.begin(), fault.backups.end());
+    }
+    return RefuseToPrune(
+        verified.faults.begin()->second.status,
+        fmt::format("Run kvctl backup create, which may heal it, and prune again. If it stays, "
+                    "replace it from a copy. Or, if you need none of their other keys, delete the "
+                    "manifest of {}",
+                    fmt::join(names, ", ")));
   }
 
   Status ChooseCheckpoints() {
@@ -177,6 +253,9 @@ class Pruner {
       auto manifest = folder_.ReadManifest(id);
       if (!manifest.ok() && !IsDamage(manifest.status())) return manifest.status();
       KVD_ASSIGN_OR_RETURN(const Verified verified, VerifyBackups(folder_, {id}, go_on));
+      for (const auto& [path, fault] : verified.faults) {
+        if (!IsDamage(fault.status)) return RefuseToPrune(fault.status);
+      }
       if (manifest.ok() && verified.faults.empty() &&
           manifest->started_at + kCheckpointLifeMillis > latest) {
         kept_.push_back({id, *std::move(manifest)});
@@ -312,9 +391,10 @@ class Pruner {
 
 }  // namespace
 
-StatusOr<Pruned> Prune(Folder& folder, const Retention& keep, const Progress& progress) {
+StatusOr<Pruned> Prune(Folder& folder, const Retention& keep, const Progress& progress,
+                       const std::function<bool(const Pruned&)>& approves) {
   KVD_CHECK_OP(>, keep.count, uint64_t{0});
-  return Pruner(folder, progress).Run(keep);
+  return Pruner(folder, progress).Run(keep, approves);
 }
 
 }  // namespace kvd::backup

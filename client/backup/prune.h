@@ -1,12 +1,15 @@
 // Removes old backups and the values that only they need. It changes nothing unless the backups
-// that stay are intact. A piece is removed only after no durable manifest refers to it, so a crash
-// at any point leaves complete backups.
+// that stay are intact, and all files could be read. A piece is removed only after no durable
+// manifest refers to it, so a crash at any point leaves complete backups.
 //
 // Threading: confined to one thread.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
 
 #include "client/backup/folder.h"
 #include "client/backup/read.h"
@@ -29,6 +32,10 @@ struct Retention {
   uint64_t hourly = 0;
   uint64_t daily = 0;
   uint64_t weekly = 0;
+
+  // What the user may have meant by `within`. It keeps only backups of a day or older, and none
+  // if a daily prune by `within` explains the folder.
+  std::chrono::milliseconds perhaps_within{};
 };
 
 struct Pruned {
@@ -37,10 +44,14 @@ struct Pruned {
   uint64_t removed = 0;
   uint64_t rewritten_pieces = 0;
   uint64_t freed_bytes = 0;
+  std::vector<std::string> removed_names{};  // The latest first.
+  bool doubts_clock = false;                 // Ages count from before the latest backup's time.
 };
 
-// REQUIRES: keep.count > 0; the folder is open for kPrune.
+// `approves` sees the plan before the first change. If it refuses, the plan is the result.
+// REQUIRES: keep.count > 0; the folder is open for kPrune, unless `approves` returns false.
 [[nodiscard]] StatusOr<Pruned> Prune(Folder& folder, const Retention& keep,
-                                     const Progress& progress);
+                                     const Progress& progress,
+                                     const std::function<bool(const Pruned&)>& approves = {});
 
 }  // namespace kvd::backup

@@ -71,9 +71,25 @@ class PartitionCheck {
                                                         uint32_t number,
                                                         std::vector<std::string>& values);
 
-// Visits every key that begins with `prefix` once, and perhaps other keys.
+// What cannot be read of a backup.
+struct Losses {
+  std::set<Digest> key_lists{};
+  std::set<std::pair<Digest, uint32_t>> pieces{};  // By key list, and number in it.
+  std::set<std::string, std::less<>> torn_keys{};  // Lost keys with parts, of which some are sound.
+  uint64_t keys = 0;                               // Without those that only `key_lists` name.
+  std::vector<std::string> examples{};             // A few of these keys.
+  std::set<std::string> errors{};                  // Each names its file.
+};
+
+struct RestoreScope;
+
+// Reads all pieces that `scope` needs. `progress` gets no records, and may end the search.
+[[nodiscard]] StatusOr<Losses> FindLosses(const Folder& folder, const Manifest& manifest,
+                                          const RestoreScope& scope, const Visitor& progress);
+
+// Visits every key that begins with `prefix` once, except those of `left_out`, and perhaps others.
 [[nodiscard]] Status ReadBackup(const Folder& folder, const Backup& backup, std::string_view prefix,
-                                const Visitor& visit);
+                                const Visitor& visit, const Losses& left_out = {});
 
 // Looks for a key in the backups of a folder. Reads only key lists, and passes over those that are
 // damaged. The search ends without a result when `goes_on` returns false.

@@ -3,6 +3,7 @@
 // Threading: confined to the main thread.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 
@@ -12,11 +13,21 @@
 #include "client/kvctl/cli/grammar.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
+#include "client/kvctl/keys/bulk.h"
 
 namespace kvd::kvctl {
 
 [[nodiscard]] CommandSpec BackupCommand();
 [[nodiscard]] CommandSpec RestoreCommand();
+
+Result<> PruneBackups(Session& session, const CommandLine& line);
+Result<> PinOrUnpin(Session& session, const CommandLine& line);
+
+// As ParseTtl(), with the further units min and mo (31 days).
+[[nodiscard]] StatusOr<std::chrono::milliseconds> ParseAge(const std::string& text);
+
+// Shows the progress in `shown`, and ends the task when the session is out of time.
+[[nodiscard]] backup::Progress ShownBy(const Session& session, BulkProgress& shown);
 
 // Checks the last argument, DIR or -, of a command that reads a backup.
 Result<> CheckBackupInput(Session& session, const CommandLine& line);

@@ -1,4 +1,4 @@
-// backup: create, list, verify, prune, pin and unpin.
+// backup: its options, and create, list and verify.
 
 #include <fmt/format.h>
 
@@ -13,8 +13,6 @@
 #include <vector>
 
 #include "client/backup/create.h"
-#include "client/backup/order.h"
-#include "client/backup/prune.h"
 #include "client/backup/verify.h"
 #include "client/kvctl/backup/backup_access.h"
 #include "client/kvctl/backup/backup_plan.h"
@@ -25,7 +23,6 @@
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/replace_file.h"
 #include "client/kvctl/cli/result.h"
-#include "client/kvctl/cli/ttl.h"
 #include "client/kvctl/jobs/rollout.h"
 #include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/keys/other_databases.h"
@@ -85,7 +82,7 @@ std::vector<uint32_t> OwnersForBackup(const Session& session, uint32_t partition
 }
 
 StatusOr<backup::Created> BackUpToFolder(backup::Folder& folder, BackupRun& run,
-                                         backup::Cadence cadence) {
+                                         backup::Cadence cadence, UnixMillis cluster_time) {
   const auto plan =
       PlanBackupStreams(OwnersForBackup(run.session(), run.head().partition_count), run.rate());
   std::deque<BackupSource> sources;
@@ -93,7 +90,7 @@ StatusOr<backup::Created> BackUpToFolder(backup::Folder& folder, BackupRun& run,
   for (const std::vector<uint32_t>& partitions : plan) {
     streams.push_back({sources.emplace_back(run, static_cast<uint32_t>(plan.size())), partitions});
   }
-  return backup::Create(folder, streams, run.head(), {}, cadence);
+  return backup::Create(folder, streams, run.head(), {}, cadence, cluster_time);
 }
 
 bool HasBackupOf(const backup::Folder& folder, const backup::Series& series) {
@@ -127,15 +124,17 @@ BackupRun::Cut CutOf(const CommandLine& line, const client::ClusterStatus& clust
 }
 
 // Backups get their times from this machine. If those are too early, a backup that holds a mistake
-// seems to precede it.
-void WarnIfClockIsBehind(Session& session, UnixMillis here, const client::ClusterStatus& cluster) {
-  const UnixMillis of_cluster = TimeOfCluster(cluster).value_or(here);
-  const Duration behind = std::chrono::milliseconds(of_cluster - std::min(here, of_cluster));
-  if (behind <= std::chrono::seconds(5)) return;
-  session.Warn("CLOCKS_APART",
-               fmt::format("this machine's clock is {} behind the cluster's, so restore --before "
-                           "may choose a backup that is too new; correct the clock",
-                           FormatAge(behind)));
+// seems to precede it. If they are too late, the earlier backups seem old.
+void WarnIfClocksAreApart(Session& session, const CommandLine& line, UnixMillis here,
+                          UnixMillis of_cluster) {
+  const bool is_behind = here < of_cluster;
+  const std::chrono::milliseconds apart(is_behind ? of_cluster - here : here - of_cluster);
+  if (apart <= std::chrono::seconds(is_behind && line.Has("frequent") ? 5 : 3600)) return;
+  session.Warn(
+      "CLOCKS_APART",
+      fmt::format("this machine's clock is {} {} the cluster's, so restore --before may "
+                  "choose a backup that is too {}; correct the clock",
+                  FormatAge(apart), is_behind ? "behind" : "ahead of", is_behind ? "new" : "old"));
 }
 
 // While a node is down, the last error before a timeout may mislead: the backup's own attempts to
@@ -164,7 +163,7 @@ Result<backup::Created> BackUpCluster(Session& session, const CommandLine& line,
                         .cluster = cluster.cluster,
                         .started_at = WallClockNow(),
                         .partition_count = cluster.partitions};
-  if (line.Has("frequent")) WarnIfClockIsBehind(session, head.started_at, cluster);
+  const UnixMillis cluster_time = TimeOfCluster(cluster).value_or(head.started_at);
   if (Includes(feature_level, Feature::kAccessInBackups)) {
     head.access = AccessForBackup(session, cluster);
   }
@@ -178,7 +177,10 @@ Result<backup::Created> BackUpCluster(Session& session, const CommandLine& line,
     if (why) session.Warn("RATE_TOO_LOW", *why);
   }
   BackupRun run(session, head, rate, cut);
-  auto created = place == "-" ? BackUpToOutput(session, run) : BackUpToFolder(folder, run, cadence);
+  auto created = place == "-" ? BackUpToOutput(session, run)
+                              : BackUpToFolder(folder, run, cadence, cluster_time);
+  if (created.ok() && place != "-")
+    WarnIfClocksAreApart(session, line, head.started_at, cluster_time);
   if (created.ok()) return *std::move(created);
   Failure failure = ExplainBackupTimeout(
       run.FailureOf(created.status()).value_or(BackupFailure(created.status())), cluster);
@@ -192,12 +194,11 @@ Result<> ReportCreated(Session& session, const CommandLine& line, const backup::
                  Message(created.damage) +
                      "; the new backup is whole, check the others with kvctl backup verify");
   }
-  if (const auto& before = created.before_loss) {
+  for (const backup::KeyCount& before : created.before_loss) {
     session.Warn("KEYS_LOST",
                  fmt::format("the number of keys fell from {} to {}, so the backup {} is pinned "
                              "for at least a week; restore it if that was a mistake",
-                             before->manifest.keys(), created.backup.manifest.keys(),
-                             Visible(before->id.name)));
+                             before.keys, created.backup.manifest.keys(), Visible(before.id.name)));
   }
   const std::string& prefix = created.backup.manifest.series.prefix;
   WarnIfDatabaseIsLeftOut(session, line, prefix);
@@ -253,17 +254,10 @@ Result<> ListBackups(Session& session, const CommandLine& line) {
   if (!folder.checkpoints().empty())
     session.Note("a further backup is under way or was interrupted");
   Table table = BackupTable(backups);
-  table.Fit(session.columns(), std::to_array<std::string_view>({"TOOK", "WRITTEN"}));
+  table.Fit(session.columns(), std::to_array<std::string_view>({"TOOK", "WRITTEN", "ENDED"}));
   const bool colour = session.settings().out_colour;
   return ExitWith(std::max(
       code, session.Report(session.Print(session.json() ? objects : table.Render(colour)))));
-}
-
-backup::Progress ShownBy(const Session& session, BulkProgress& shown) {
-  return [&session, &shown](uint64_t keys, uint64_t done, uint64_t total) {
-    shown.Show(keys, done, total);
-    return CheckTimeLeft(session);
-  };
 }
 
 StatusOr<backup::Verified> VerifyStream(Session& session, const backup::Progress& progress) {
@@ -304,67 +298,6 @@ Result<> VerifyBackup(Session& session, const CommandLine& line) {
   return ExitWith(code);
 }
 
-Result<backup::Retention> RetentionOf(const CommandLine& line) {
-  const auto is_given = [&](const OptionSpec& option) {
-    return option.name.starts_with("keep") && line.Has(option.name);
-  };
-  if (std::ranges::none_of(line.command->options, is_given)) {
-    return UsageFailure(
-        "backup prune: say which backups stay, as in --keep 7 or --keep-within 30d");
-  }
-  KVD_ASSIGN_OR_RETURN(const uint64_t count, PositiveNumberOf(line, "keep", 1));
-  backup::Retention keep{.count = count, .now = WallClockNow()};
-  if (const std::string* text = line.Value("keep-within")) {
-    KVD_ASSIGN_OR_RETURN(keep.within, FromOption("keep-within", ParseTtl(*text)));
-  }
-  for (const auto& [option, periods] :
-       {std::pair("keep-hourly", &keep.hourly), std::pair("keep-daily", &keep.daily),
-        std::pair("keep-weekly", &keep.weekly)}) {
-    if (!line.Has(option)) continue;
-    KVD_ASSIGN_OR_RETURN(*periods, PositiveNumberOf(line, option, 1));
-  }
-  return keep;
-}
-
-Result<> PruneBackups(Session& session, const CommandLine& line) {
-  KVD_ASSIGN_OR_RETURN(const backup::Retention keep, RetentionOf(line));
-  backup::Folder folder(line.arguments[1]);
-  const Status opened = folder.Open(FolderAccess::kPrune);
-  if (!opened.ok()) return BackupFailure(opened);
-  const LastWords words(InterruptedText(session, "the backups that stay are unharmed"));
-  BulkProgress shown(session, "pruning");
-  const auto pruned = backup::Prune(folder, keep, ShownBy(session, shown));
-  shown.Erase();
-  if (!pruned.ok()) return BackupFailure(pruned.status());
-  return PrintSummary(session, RenderPruned(*pruned, session.json()));
-}
-
-// Pins or unpins the backup that `line` selects, and returns the backup's name.
-StatusOr<std::string> SetPin(const CommandLine& line, bool pinned) {
-  backup::Folder folder(line.arguments[1]);
-  KVD_RETURN_IF_ERROR(folder.Open(FolderAccess::kPrune));
-  const auto name = line.Has("backup") ? std::optional(*line.Value("backup")) : std::nullopt;
-  KVD_ASSIGN_OR_RETURN(const backup::Backup chosen, backup::ChooseBackup(folder, name));
-  if (!chosen.id.is_renamed()) {
-    KVD_RETURN_IF_ERROR(folder.SetPinned(chosen.id, pinned));
-  } else if (!pinned) {
-    return MakeStatus(
-        StatusCode::kInvalidArgument,
-        folder.PathOf(chosen.id) + " is kept for its name; delete that file, and prune");
-  }
-  return chosen.id.name;
-}
-
-Result<> PinOrUnpin(Session& session, const CommandLine& line) {
-  const bool pinned = line.arguments[0] == "pin";
-  if (!pinned && !line.Has("backup")) {
-    return UsageFailure("backup unpin: name the backup with --backup NAME");
-  }
-  const auto name = SetPin(line, pinned);
-  if (!name.ok()) return BackupFailure(name.status());
-  return PrintSummary(session, RenderPin(*name, pinned, session.json()));
-}
-
 struct BackupAction {
   std::string_view name;
   Result<> (*run)(Session&, const CommandLine&);
@@ -382,7 +315,7 @@ constexpr std::array kBackupActions = std::to_array<BackupAction>({
     {"prune",
      PruneBackups,
      false,
-     {"keep", "keep-within", "keep-hourly", "keep-daily", "keep-weekly"}},
+     {"keep", "keep-within", "keep-hourly", "keep-daily", "keep-weekly", "dry-run"}},
     {"pin", PinOrUnpin, false, {"backup"}},
     {"unpin", PinOrUnpin, false, {"backup"}},
 });
@@ -436,12 +369,13 @@ CommandSpec BackupCommand() {
           "interruption, run it again. It needs the right to read the whole prefix, and a\n"
           "cut all keys. - is a pipe. --frequent takes a cut, skips unchanged partitions,\n"
           "and checks reused files only daily. A backup that has lost half of the keys pins\n"
-          "the one before it for a week.\n"
+          "the fullest one of the last day for a week.\n"
           "\n"
           "The others need no cluster. verify names every damaged file: rc 11. prune keeps\n"
           "the latest N backups of each cluster and prefix, those of any --keep-*, and\n"
           "those that are pinned or renamed. It verifies them first. There is no time limit\n"
-          "unless --timeout is given: rc 12 if it is over.",
+          "unless --timeout is given: rc 12 if it is over. TIME has the units s, min, h, d,\n"
+          "w, mo (31 days) and y.",
       .examples = {"kvctl backup create backups", "kvctl backup list backups",
                    "kvctl backup verify backups", "kvctl backup prune backups --keep 7",
                    "kvctl backup prune backups --keep-within 30d", "kvctl backup pin backups",
@@ -465,6 +399,7 @@ CommandSpec BackupCommand() {
                   {"keep-hourly", 0, "N", "", "prune: keep the last of each of N hours"},
                   {"keep-daily", 0, "N", "", "prune: the same for days, in UTC"},
                   {"keep-weekly", 0, "N", "", "prune: the same for weeks"},
+                  {"dry-run", 0, "", "", "prune: name the backups that would go"},
                   kKeyEncoding}};
 }
 
@@ -475,6 +410,13 @@ Result<> CheckBackupInput(Session& session, const CommandLine& line) {
   if (line.Has("backup")) return UsageFailure("--backup goes with a folder; a pipe has one backup");
   if (!session.console().in_is_terminal()) return Ok();
   return UsageFailure("standard input is a terminal; redirect it, or name a folder");
+}
+
+backup::Progress ShownBy(const Session& session, BulkProgress& shown) {
+  return [&session, &shown](uint64_t keys, uint64_t done, uint64_t total) {
+    shown.Show(keys, done, total);
+    return CheckTimeLeft(session);
+  };
 }
 
 backup::StreamReader StreamOfInput(Session& session) {

@@ -108,6 +108,7 @@ Table BackupTable(const std::vector<backup::Backup>& backups) {
   for (const char* name : {"KEYS", "SIZE", "WRITTEN", "TOOK"}) {
     table.AddColumn(name, Table::Align::kRight);
   }
+  table.AddColumn("ENDED");
   for (const auto& [id, manifest] : backups) {
     table.AddRow({{Visible(id.name) + (id.is_pinned ? " (pinned)" : "")},
                   {Visible(manifest.cluster)},
@@ -116,7 +117,8 @@ Table BackupTable(const std::vector<backup::Backup>& backups) {
                   {FormatCount(manifest.keys())},
                   {FormatBytes(manifest.bytes())},
                   {FormatBytes(manifest.written_bytes)},
-                  {FormatAge(TimeTaken(manifest))}});
+                  {FormatAge(TimeTaken(manifest))},
+                  {FormatTimestamp(manifest.finished_at)}});
   }
   return table;
 }

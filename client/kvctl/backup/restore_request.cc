@@ -2,11 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "client/kvctl/backup/commands.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/ttl.h"
 #include "common/reserved_keys.h"
@@ -15,8 +17,12 @@ namespace kvd::kvctl {
 namespace {
 
 Result<> CheckRestoreOptions(const CommandLine& line) {
-  constexpr auto kExclusive = std::to_array<std::pair<std::string_view, std::string_view>>(
-      {{"before", "backup"}, {"into", "overwrite"}, {"into", "exact"}, {"plan", "dry-run"}});
+  constexpr auto kExclusive =
+      std::to_array<std::pair<std::string_view, std::string_view>>({{"before", "backup"},
+                                                                    {"into", "overwrite"},
+                                                                    {"into", "exact"},
+                                                                    {"plan", "dry-run"},
+                                                                    {"skip-damaged", "exact"}});
   for (const auto& [one, other] : kExclusive) {
     if (!line.Has(one) || !line.Has(other)) continue;
     return UsageFailure(
@@ -26,7 +32,7 @@ Result<> CheckRestoreOptions(const CommandLine& line) {
     if (!line.Has("plan") || !line.Has(option)) continue;
     return UsageFailure(fmt::format("restore: --plan does not check --{}; use --dry-run", option));
   }
-  for (const char* option : {"before", "dry-run", "exact", "into"}) {
+  for (const char* option : {"before", "dry-run", "exact", "into", "skip-damaged"}) {
     if (line.arguments[0] != "-" || !line.Has(option)) continue;
     return UsageFailure(fmt::format(
         "restore: --{} goes with a folder; a pipe has one backup, and is read only once", option));
@@ -34,9 +40,26 @@ Result<> CheckRestoreOptions(const CommandLine& line) {
   return Ok();
 }
 
+// Gives "000007-20300131T020000Z" and "2030-01-31T02:00Z" the form "2030-01-31T02:00:00Z".
+std::string AsFullTimestamp(std::string text) {
+  if (text.size() > 16 && text[13] == ':' && text[16] != ':') return text.insert(16, ":00");
+  text.erase(0, text.find('-') + 1);
+  if (text.size() != 16 || text[8] != 'T') return "";
+  return text.insert(13, ":").insert(11, ":").insert(6, "-").insert(4, "-");
+}
+
+StatusOr<UnixMillis> ParsePastTime(const std::string& text, UnixMillis now) {
+  if (text.ends_with(" ago")) {
+    KVD_ASSIGN_OR_RETURN(const auto age, ParseAge(text.substr(0, text.rfind(' '))));
+    return now - std::min(now, static_cast<UnixMillis>(age.count()));
+  }
+  const auto time = ParseTimestamp(AsFullTimestamp(text));
+  return time.ok() ? time : ParseTimestamp(text);
+}
+
 // A time in the future is mostly of the wrong zone, and would choose a backup of the mistake.
 Result<UnixMillis> RestoreTimeOf(const std::string& text, UnixMillis now) {
-  const auto time = ParseTimestamp(text);
+  const auto time = ParsePastTime(text, now);
   if (!time.ok()) {
     return UsageFailure(
         fmt::format("--before: {}; give the date, the time and the zone", Message(time.status())));
@@ -64,7 +87,8 @@ Result<RestoreRequest> RestoreRequestOf(const CommandLine& line, UnixMillis now)
       .scope = {.prefix = database, .only_database_zero = line.Has("db") && database.empty()},
       .overwrites = line.Has("overwrite") || line.Has("exact"),
       .is_exact = line.Has("exact"),
-      .is_dry_run = line.Has("dry-run")};
+      .is_dry_run = line.Has("dry-run"),
+      .skips_damaged = line.Has("skip-damaged")};
   if (line.Has("prefix")) {
     KVD_ASSIGN_OR_RETURN(request.scope.prefix, KeyOf(*line.Value("prefix"), line));
   }

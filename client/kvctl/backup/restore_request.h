@@ -19,6 +19,7 @@ struct RestoreRequest {
   bool overwrites = false;        // Also set with `is_exact`.
   bool is_exact = false;
   bool is_dry_run = false;
+  bool skips_damaged = false;
 };
 
 Result<RestoreRequest> RestoreRequestOf(const CommandLine& line, UnixMillis now);

@@ -5,6 +5,7 @@
 #include <deque>
 #include <vector>
 
+#include "client/backup/key_loss.h"
 #include "client/backup/order.h"
 #include "client/kvctl/backup/commands.h"
 #include "client/kvctl/cli/render_entry.h"
@@ -15,12 +16,33 @@
 #include "common/text.h"
 
 namespace kvd::kvctl {
+namespace {
+
+constexpr size_t kNamedDamagedFiles = 10;
+
+// Whether the keys fell before the backup at `at`, and went on to fall by half. Of the latest
+// backup only the first is known, so it must have lost a tenth within an hour.
+bool IsWithinDeletion(backup::KeyHistory all, size_t at) {
+  const backup::KeyCount& start = backup::StartOfFall(all.first(at + 1));
+  if (&start == &all[at]) return false;
+  size_t end = at;
+  while (end + 1 < all.size() && all[end + 1].keys < all[end].keys) ++end;
+  if (at + 1 < all.size()) return end > at && HasFarFewerKeys(all[end].keys, start.keys);
+  return start.keys >= backup::kKeysWorthAPin && all[at].keys < start.keys - start.keys / 10 &&
+         all[at].started_at < start.started_at + backup::kMillisPerHour;
+}
+
+}  // namespace
 
 Status RestoreSource::Open() {
   if (line_.arguments[0] == "-") return OkStatus();
   KVD_RETURN_IF_ERROR(folder_.emplace(line_.arguments[0]).Open(backup::Folder::Access::kRead));
   if (request_.before) {
-    KVD_ASSIGN_OR_RETURN(chosen_, backup::ChooseBackupBefore(*folder_, *request_.before));
+    UnixMillis before = *request_.before;
+    if (const auto named = backup::ChooseBackup(*folder_, *line_.Value("before")); named.ok()) {
+      before = named->manifest.started_at;  // The name has only its whole seconds.
+    }
+    KVD_ASSIGN_OR_RETURN(chosen_, backup::ChooseBackupBefore(*folder_, before));
     session_.Note(fmt::format("chose {}, which ended at {} with {}", chosen_.id.name,
                               FormatTimestamp(manifest().finished_at),
                               Plural(manifest().keys(), "key")));
@@ -40,6 +62,10 @@ Status RestoreSource::Read(const backup::Visitor& visit, const backup::HeadVisit
     std::deque<std::string> names;
     return visit(at, scope.Select(records, names));
   };
+  if (request_.skips_damaged && !losses_) {
+    KVD_ASSIGN_OR_RETURN(losses_, backup::FindLosses(*folder_, manifest(), scope, visit));
+  }
+  if (losses_) return backup::ReadBackup(*folder_, chosen_, scope.prefix, filter, *losses_);
   if (folder_) return backup::ReadBackup(*folder_, chosen_, scope.prefix, filter);
   const auto keep_head = [&](const backup::Manifest& head) {
     chosen_.manifest = head;
@@ -47,6 +73,53 @@ Status RestoreSource::Read(const backup::Visitor& visit, const backup::HeadVisit
   };
   KVD_ASSIGN_OR_RETURN(chosen_.manifest, StreamOfInput(session_).ReadAll(filter, keep_head));
   return OkStatus();
+}
+
+Result<> RestoreSource::ReportDamage() {
+  if (!losses_ || (losses_->keys == 0 && losses_->key_lists.empty())) return Ok();
+  size_t files = 0;
+  for (const std::string& error : losses_->errors) {
+    if (++files <= kNamedDamagedFiles) session_.Warn("DATA_DAMAGED", error);
+  }
+  for (const std::string& key : losses_->examples) {
+    session_.Warn("KEY_SKIPPED", ShowKey(key) + " is left out, because its value is damaged");
+  }
+  const size_t lists = losses_->key_lists.size();
+  return Failure{
+      ExitCode::kDamaged, "DATA_DAMAGED",
+      fmt::format("damage in {} leaves out {}{}; an older backup may have them",
+                  Plural(files, "file"), Plural(losses_->keys, "key"),
+                  lists == 0 ? "" : ", and those of " + Plural(lists, "unreadable key list"))};
+}
+
+std::vector<Surprise> RestoreSource::Surprises() const {
+  if (!folder_ || chosen_.id.is_renamed()) return {};
+  std::vector<backup::KeyCount> counts;
+  size_t at = 0;
+  for (const backup::ManifestId& id : folder_->backups()) {
+    const bool is_chosen = id.name == chosen_.id.name;
+    const auto found = is_chosen ? manifest() : folder_->ReadManifest(id);
+    if (!found.ok() || found->series != manifest().series || id.is_renamed()) continue;
+    if (is_chosen) at = counts.size();
+    counts.push_back({id, found->keys(), found->started_at});
+  }
+  const backup::KeyHistory all = counts;
+  const auto surprise = [&](const char* code, std::string_view fact, size_t last) {
+    const backup::KeyCount& whole = backup::StartOfFall(all.first(last + 1));
+    return Surprise{
+        code,
+        fmt::format("{} {}: it has {}, and {} has {}; to take that one, {} --backup {}",
+                    chosen_.id.name, fact, Plural(all[at].keys, "key"), whole.id.name, whole.keys,
+                    request_.before ? "replace --before by" : "give", whole.id.name)};
+  };
+  if (IsWithinDeletion(all, at)) {
+    return {surprise("BACKUP_DURING_DELETION", "was probably made during a mass deletion", at)};
+  }
+  for (size_t earlier = at; earlier-- > 0;) {
+    if (!HasFarFewerKeys(all[at].keys, all[earlier].keys)) continue;
+    return {surprise("FAR_FEWER_KEYS", "has far fewer keys than an earlier backup", earlier)};
+  }
+  return {};
 }
 
 backup::RestoreScope RestoreSource::CoveredScope() const {

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "client/backup/folder.h"
 #include "client/backup/read.h"
@@ -14,6 +15,7 @@
 #include "client/kvctl/backup/restore_request.h"
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/session.h"
+#include "client/kvctl/undo/impact.h"
 
 namespace kvd::kvctl {
 
@@ -26,8 +28,15 @@ class RestoreSource {
   [[nodiscard]] Status Open();
 
   // Visits the records of the scope, under their new names. A pipe can be read only once, and calls
-  // `on_head` as soon as manifest() is known, which has no partitions until the end.
+  // `on_head` as soon as manifest() is known, which has no partitions until the end. With
+  // --skip-damaged, each call leaves out the keys that the first one has found damaged.
   [[nodiscard]] Status Read(const backup::Visitor& visit, const backup::HeadVisitor& on_head = {});
+
+  // Warns of what Read() has left out as damaged, and then fails. Succeeds if that is nothing.
+  Result<> ReportDamage();
+
+  // What suggests that an earlier backup of the folder is meant.
+  [[nodiscard]] std::vector<Surprise> Surprises() const;
 
   // Tells the user of keys that may have been meant, and are not among those that Read() has found.
   void NoteWhatIsAbsent(const backup::RestorePlan& found, UnixMillis now);
@@ -48,6 +57,7 @@ class RestoreSource {
   const RestoreRequest& request_;
   std::optional<backup::Folder> folder_;
   backup::Backup chosen_{.id = {"-"}};
+  std::optional<backup::Losses> losses_;
   std::optional<std::string> left_out_;  // A key with the prefix in another database.
 };
 

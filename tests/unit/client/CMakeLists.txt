@@ -15,6 +15,7 @@ kvd_test(client_test EXCEPTIONS
 kvd_test(backup_files_test
   SOURCES backup/create_test.cc backup/folder_test.cc backup/frequent_test.cc backup/parts_test.cc
           backup/prune_test.cc backup/restore_plan_test.cc backup/stream_test.cc backup/verify_test.cc
+          backup/bad_days_test.cc backup/key_loss_test.cc
   DEPS kvd::backup kvd_test_support)
 target_compile_definitions(backup_files_test
   PRIVATE KVD_FORMAT1="${CMAKE_CURRENT_SOURCE_DIR}/backup/format1")
@@ -38,6 +39,7 @@ kvd_test(kvctl_test EXCEPTIONS
           kvctl/render_bench_test.cc kvctl/render_jobs_test.cc kvctl/render_plan_test.cc
           kvctl/render_ring_test.cc kvctl/render_status_test.cc kvctl/render_top_test.cc
           kvctl/run_bench_test.cc kvctl/run_change_test.cc kvctl/run_context_test.cc
+          kvctl/run_folder_test.cc
           kvctl/run_backup_test.cc kvctl/run_jobs_test.cc kvctl/run_shell_test.cc kvctl/run_test.cc
           kvctl/policy_restore_test.cc kvctl/run_restore_test.cc
           kvctl/run_range_test.cc kvctl/run_transfer_test.cc kvctl/run_write_test.cc

@@ -126,6 +126,12 @@ inline std::string WithFlippedBit(std::string bytes, size_t bit) {
   return bytes;
 }
 
+// Replaces the file by a link at which stat() and open() fail, also for root.
+inline void MakeUnreadable(const std::string& path) {
+  std::filesystem::remove(path);
+  std::filesystem::create_symlink(std::string(300, 'x'), path);
+}
+
 class BackupWorld : public ::testing::Test {
  protected:
   void PutRandom(uint64_t key, size_t bytes) {
@@ -144,7 +150,7 @@ class BackupWorld : public ::testing::Test {
     KVD_RETURN_IF_ERROR(folder.Open(Folder::Access::kCreate));
     ReadStream all{source_, std::vector<uint32_t>(source_.head.partition_count)};
     std::iota(all.partitions.begin(), all.partitions.end(), 0U);
-    return Create(folder, {&all, 1}, source_.head, sizes_, cadence_);
+    return Create(folder, {&all, 1}, source_.head, sizes_, cadence_, cluster_time_);
   }
 
   Created BackUp() { return TryBackUp().value(); }
@@ -189,10 +195,11 @@ class BackupWorld : public ::testing::Test {
     return paths;
   }
 
-  // Their bytes, by path.
+  // Their bytes, by path. Notes of damage do not count.
   [[nodiscard]] std::map<std::string, std::string> Files() const {
     std::map<std::string, std::string> all;
     for (const auto& file : std::filesystem::recursive_directory_iterator(path_)) {
+      if (file.path().parent_path().filename() == "damaged") continue;
       if (file.is_regular_file()) all[file.path()] = testing::ReadWholeFile(file.path());
     }
     return all;
@@ -203,6 +210,7 @@ class BackupWorld : public ::testing::Test {
   MemorySource source_;
   PieceSizes sizes_;
   Cadence cadence_ = Cadence::kOrdinary;
+  std::optional<UnixMillis> cluster_time_;  // By default that of the backup.
   Random random_{1};
 };
 

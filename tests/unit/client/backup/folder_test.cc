@@ -68,13 +68,25 @@ TEST_F(BackupFolderTest, ABackupThatStoppedBeforeItsFirstCheckpointCanRunAgain) 
   EXPECT_EQ(TryBackUp().status(), OkStatus());
 }
 
+TEST_F(BackupFolderTest, NotesAndPinsWithoutAManifestAreNoOtherFiles) {
+  Fill(4);
+  const ManifestId id = BackUp().backup.id;
+  Folder folder(path_);
+  ASSERT_EQ(folder.SetPinned(id, true), OkStatus());
+  EXPECT_FALSE(folder.CheckPiece(DigestOf("absent")).ok());
+  std::filesystem::remove(folder.PathOf(id));
+  EXPECT_EQ(TryBackUp().status(), OkStatus());
+}
+
 TEST_F(BackupFolderTest, NoNameOrLinkLeadsOutside) {
   const std::string name = BackUp().backup.id.name;
   EXPECT_EQ(Read("../backups/" + name).status().code(), StatusCode::kFailedPrecondition);
   const auto outside = temp_.path() / std::string(64, 'a');
   testing::WriteWholeFile(outside, "mine");
   std::filesystem::create_symlink(outside, path_ + "/writing.tmp");
+  std::filesystem::create_symlink(temp_.path(), path_ + "/damaged");
   BackUp();
+  EXPECT_EQ(PruneTo(1).status(), OkStatus());
   std::filesystem::remove(path_ + "/pieces");
   std::filesystem::create_symlink(temp_.path(), path_ + "/pieces");
   EXPECT_FALSE(PruneTo(1).ok());

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <functional>
 #include <map>
 #include <string>
 #include <tuple>
@@ -188,6 +189,47 @@ TEST_F(FrequentBackupTest, ARottenPieceIsReplacedWithinADayAndAtOnceByAnOrdinary
   EXPECT_EQ(Read().value(), source_.contents());
 }
 
+TEST_F(FrequentBackupTest, DamageThatAnyCommandHasFoundIsHealedByTheNextBackup) {
+  Fill(40);
+  const std::string piece = Folder(path_).PathOf(FirstListOf(BackUp()).pieces[0].digest);
+  const std::vector<std::function<bool()>> finders = {[&] { return Read().ok(); },
+                                                      [&] { return BadFiles().empty(); },
+                                                      [&] { return PruneTo(9).ok(); }};
+  for (const auto& is_sound : finders) {
+    testing::WriteWholeFile(piece, "rot");
+    EXPECT_FALSE(is_sound());
+    EXPECT_TRUE(IsDamage(BackUpAfter().damage));
+    EXPECT_FALSE(std::filesystem::exists(path_ + "/damaged"));
+    EXPECT_TRUE(BadFiles().empty());
+  }
+}
+
+TEST_F(FrequentBackupTest, DamageThatCannotBeHealedEndsByTheAdviceOfPrune) {
+  Fill(40);
+  const Created first = BackUp();
+  const KeyList list = FirstListOf(first);
+  std::filesystem::remove(Folder(path_).PathOf(list.pieces[0].digest));
+  EXPECT_THAT(Message(PruneTo(9).status()), ::testing::HasSubstr("Run kvctl backup create"));
+  source_.Put(list.keys[0].key, "other");
+  BackUpAfter();
+  EXPECT_EQ(BackUpAfter().skipped_partitions, 2U) << "a note slows no backup that avoids the piece";
+  EXPECT_THAT(Message(PruneTo(9).status()),
+              ::testing::EndsWith("delete the manifest of " + first.backup.id.name));
+  std::filesystem::remove(Folder(path_).PathOf(first.backup.id));
+  EXPECT_EQ(PruneTo(9).value().kept, 2U);
+  EXPECT_FALSE(std::filesystem::exists(path_ + "/damaged"));
+  EXPECT_EQ(Read().value(), source_.contents());
+}
+
+TEST_F(FrequentBackupTest, WithoutReadableNotesEveryPieceIsChecked) {
+  Fill(40);
+  testing::WriteWholeFile(Folder(path_).PathOf(FirstListOf(BackUp()).pieces[0].digest), "rot");
+  testing::WriteWholeFile(path_ + "/damaged", "no folder");
+  EXPECT_EQ(BadFiles().size(), 1U);
+  BackUpAfter();
+  EXPECT_EQ(Read().value(), source_.contents());
+}
+
 TEST_F(FrequentBackupTest, AfterOneDamagedFileAllPartitionsAreChecked) {
   Fill(40);
   const Created first = BackUp();
@@ -216,18 +258,18 @@ TEST_F(FrequentBackupTest, PruneRewritesADifferenceWithItsBaseAndVerifyNamesEach
 
 TEST_F(FrequentBackupTest, TheBackupBeforeALossOfHalfTheKeysStaysForAWeek) {
   Fill(5);
-  BackUp();
+  const Created good = BackUp();
   source_.entries.erase("k0");
-  const Created good = BackUpAfter();
-  EXPECT_FALSE(good.before_loss.has_value());
+  EXPECT_TRUE(BackUpAfter().before_loss.empty());
   source_.entries.clear();
   Fill(2);
-  EXPECT_EQ(BackUpAfter().before_loss.value().id.name, good.backup.id.name);
+  EXPECT_EQ(BackUpAfter().before_loss.at(0).id.name, good.backup.id.name);
   BackUpAfter(6 * kOneDay);
   const Retention keep{.now = source_.head.started_at + 100 * kOneDay};
   EXPECT_EQ(PruneBy(keep).value().pinned, 1U);
-  EXPECT_EQ(Read(good.backup.id.name).value().size(), 4U);
+  EXPECT_EQ(Read(good.backup.id.name).value().size(), 5U);
   BackUpAfter(2 * kOneDay);
+  BackUpAfter();
   EXPECT_EQ(PruneBy(keep).value().kept, 1U);
 }
 
@@ -238,6 +280,7 @@ TEST_F(FrequentBackupTest, ALossDoesNotShortenTheOperatorsPin) {
   source_.entries.clear();
   BackUpAfter();
   BackUpAfter(8 * kOneDay);
+  BackUpAfter();
   EXPECT_EQ(PruneBy({.now = source_.head.started_at}).value().pinned, 1U);
 }
 

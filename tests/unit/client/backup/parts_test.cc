@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <string>
 #include <string_view>
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include "client/backup/restore_plan.h"
+#include "client/backup/restore_scope.h"
 #include "client/backup/stream.h"
 #include "tests/support/noise.h"
 #include "tests/unit/client/backup/backup_world.h"
@@ -45,6 +47,27 @@ TEST_F(BackupPartsTest, OnlyABackupWithPartsHasTheNewFormat) {
   source_.Put("k5", "root");
   EXPECT_EQ(FormatOf(BackUp().backup.manifest), 1);
   EXPECT_TRUE(*Read() == source_.contents());
+}
+
+TEST_F(BackupPartsTest, WithAnyPieceDamagedEachKeyIsReadWholeOrLeftOut) {
+  const Backup backup = BackUp().backup;
+  const Folder folder(path_);
+  const Contents all = source_.contents();
+  for (const auto& [path, bytes] : Files()) {
+    if (path.ends_with(".manifest")) continue;
+    testing::WriteWholeFile(path, "rot");
+    Contents read;
+    const Losses losses = FindLosses(folder, backup.manifest, {}, CollectInto(read)).value();
+    ASSERT_EQ(ReadBackup(folder, backup, "", CollectInto(read), losses), OkStatus());
+    EXPECT_THAT(losses.errors, ::testing::ElementsAre(::testing::StartsWith(path)));
+    EXPECT_TRUE(!read.empty() && read.size() < all.size() && std::ranges::includes(all, read));
+    const bool has_large = read.contains("k5");
+    const size_t parts = std::erase_if(
+        read, [](const auto& each) { return each.first.find('#') != std::string::npos; });
+    EXPECT_EQ(parts, has_large ? 200U : 0U);
+    EXPECT_TRUE(!losses.key_lists.empty() || read.size() + losses.keys == 10);
+    testing::WriteWholeFile(path, bytes);
+  }
 }
 
 TEST_F(BackupPartsTest, AnUnchangedKeyIsNotReadAgain) {

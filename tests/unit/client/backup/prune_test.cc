@@ -181,6 +181,24 @@ TEST_F(BackupPruneTest, RemovesNothingIfAKeptBackupIsDamaged) {
   }
 }
 
+TEST_F(BackupPruneTest, RemovesNothingWhileAFileThatItNeedsCannotBeRead) {
+  Fill(10);
+  std::filesystem::rename(Folder(path_).PathOf(BackUp().backup.id), path_ + "/renamed");
+  Fill(10);
+  BackUp();
+  BackUp();
+  Fill(10);
+  InterruptBackupAt(1);
+  const auto before = Files();
+  for (const auto& [path, bytes] : before) {
+    MakeUnreadable(path);
+    EXPECT_FALSE(PruneTo(1).ok()) << path;
+    std::filesystem::remove(path);
+    testing::WriteWholeFile(path, bytes);
+    EXPECT_TRUE(Files() == before) << path;
+  }
+}
+
 TEST_F(BackupPruneTest, KeepsACheckpointForAWeek) {
   BackUp();
   Fill(10);

@@ -323,7 +323,7 @@ TEST_F(RunBackupTest, ABackupOfSymbolicLinksIsRead) {
 
 TEST_F(RunBackupTest, ARateThatHoldsABackupBackIsNamed) {
   Out({"backup", "create", dir_});
-  EXPECT_EQ(console_.err, "");
+  EXPECT_THAT(console_.err, ::testing::Not(HasSubstr("--rate")));
   Out({"put", "large", std::string(4000, 'x')});
   Do({"backup", "create", "-", "--rate", "1KiB", "--timeout", "3s"});
   EXPECT_THAT(console_.err, HasSubstr("--rate holds the backup back"));
