@@ -2,12 +2,13 @@
 
 #include <cstdint>
 
+#include "common/database_prefix.h"
 #include "common/reserved_keys.h"
 
 namespace kvd::backup {
 
 bool RestoreScope::Has(std::string_view key) const {
-  return key.starts_with(prefix) && (!only_database_zero || DatabaseHolding(key) == 0);
+  return PrefixCovers(prefix, key) && (!only_database_zero || DatabaseHolding(key) == 0);
 }
 
 std::vector<Record> RestoreScope::Select(const std::vector<Record>& records,

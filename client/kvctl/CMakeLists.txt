@@ -17,13 +17,13 @@ kvd_module(client/kvctl
           keys/bulk.cc keys/commands_batch.cc keys/commands_data.cc keys/commands_read.cc
           keys/commands_scan.cc keys/delete_prefix.cc keys/lock_guard.cc keys/whole_key.cc
           keys/commands_du.cc keys/space_tally.cc
-          keys/level_check.cc keys/other_databases.cc
+          keys/key_deleter.cc keys/level_check.cc keys/other_databases.cc
           lock/commands_lock.cc lock/descendants.cc lock/signal_relay.cc
           lock/supervised_command.cc lock/supervisor.cc
           replicate/clock_check.cc replicate/commands_compare.cc replicate/commands_replicate.cc
           replicate/comparer.cc replicate/comparison.cc replicate/copy_claim.cc
           replicate/copy_claim_rules.cc replicate/copy_monitor.cc
-          replicate/commands_promote.cc replicate/standby_copy.cc
+          replicate/commands_promote.cc replicate/standby_copy.cc replicate/takeover.cc
           replicate/copy_report.cc replicate/copy_state.cc replicate/page_merge.cc
           replicate/replicator.cc replicate/second_cluster.cc replicate/source_watch.cc
           replicate/target_history.cc replicate/target_writer.cc replicate/collection_copier.cc
@@ -42,10 +42,12 @@ kvd_module(client/kvctl
           backup/commands_prune.cc
           backup/backup_access.cc backup/backup_cut.cc backup/backup_plan.cc backup/backup_run.cc
           backup/backup_source.cc backup/commands_backup.cc backup/commands_restore.cc
-          backup/render_backup.cc backup/restore_comparer.cc backup/restore_consent.cc
+          backup/render_backup.cc backup/restore_comparer.cc backup/restore_impact.cc
           backup/restore_difference.cc backup/restore_request.cc backup/restore_source.cc
           backup/restore_writer.cc
-          undo/impact.cc
+          undo/commands_undo.cc undo/copy_ending.cc undo/impact.cc undo/journal.cc
+          undo/key_states.cc undo/record.cc undo/record_choice.cc undo/recorder.cc
+          undo/render_undo.cc undo/reversal.cc undo/undo_plan.cc
           watch/commands_watch.cc watch/event_command.cc watch/outage_notes.cc
           watch/patient_watch.cc watch/render_event.cc watch/resume_file.cc watch/state_file.cc
           watch/told_keys.cc watch/wait_for_key.cc

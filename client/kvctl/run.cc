@@ -24,6 +24,7 @@
 #include "client/kvctl/shell/commands.h"
 #include "client/kvctl/status/commands.h"
 #include "client/kvctl/transfer/commands.h"
+#include "client/kvctl/undo/commands.h"
 #include "client/kvctl/watch/commands.h"
 
 namespace kvd::kvctl {
@@ -38,8 +39,8 @@ std::vector<CommandSpec> MakeCommands() {
   add("Keys", {BatchCommand(), TxnCommand(), LockCommand()});
   add("Many keys", ScanCommands());
   add("Many keys", {DuCommand(), WatchCommand(), ExportCommand(), ImportCommand()});
-  add("Backups",
-      {BackupCommand(), RestoreCommand(), ReplicateCommand(), CompareCommand(), PromoteCommand()});
+  add("Backups", {BackupCommand(), RestoreCommand(), UndoCommand(), ReplicateCommand(),
+                  CompareCommand(), PromoteCommand()});
   add("State of the cluster", StatusCommands());
   add("Changes of the cluster", ChangeCommands());
   add("Changes of the cluster", {JobsCommand(), MaintenanceCommand(), AccessCommand()});

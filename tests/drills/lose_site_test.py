@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Lose a site, promote, let the source return, and hand back, as replication.md says."""
 
+import fcntl
 import json
 import signal
 import ssl
@@ -14,7 +15,7 @@ from cluster import PATIENCE, await_that
 from fixtures import TLS_FILES, code, issue, main, run, with_any_lua
 from manual import procedures
 from wire import KVCTL, Client, RespCluster, encode
-from workload import Workload, follow
+from workload import Workload, follow, own_state_folder, take_back
 
 RECIPES = procedures("deploy/replication.md")
 
@@ -22,6 +23,7 @@ RECIPES = procedures("deploy/replication.md")
 class TwoSites(unittest.TestCase):
     def setUp(self):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.enterContext(own_state_folder())
         self.east = self.start("east")
 
     def start(self, name, nodes=("n1",), settings=""):
@@ -102,6 +104,71 @@ class Drill(TwoSites):
         with workload.running(east.resp("n1")):
             workload.await_progress()
         workload.check(east.resp("n1"))
+
+
+class Slips(TwoSites):
+    """West was promoted, and its clients have written since. East is back, with old keys."""
+
+    def setUp(self):
+        super().setUp()
+        self.west = self.start("west")
+        self.workload = Workload()
+        self.work_at(self.east)
+        self.expect(self.east, f"replicate --to {self.west.endpoints()} app: --standby --once")
+        self.expect(self.west, "promote app:")
+        self.work_at(self.west)
+
+    def work_at(self, site):
+        with self.workload.running(site.resp("n1")):
+            self.workload.await_progress()
+
+    def follow(self, recipe, first, second, exit_code=0):
+        sites = {"10.0.0.1:7400": first.endpoints(), "10.1.0.1:7400": second.endpoints(),
+                 "failback.json": self.folder / "failback.json"}
+        return follow(recipe, sites, exit_code, KVCTL_TIMEOUT="60s")
+
+    def fail_back(self, first, second):
+        for recipe in RECIPES["Failback"]:
+            self.assertNotIn("warning", self.follow(recipe, first, second))
+        self.workload.check(first.resp("n1"))
+
+    def test_a_failback_with_exchanged_addresses_changes_nothing_also_after_an_earlier_one(self):
+        for first, second in ((self.east, self.west), (self.west, self.east)):
+            for recipe in RECIPES["Failback"]:
+                self.assertIn("exchange it", self.follow(recipe, second, first, exit_code=10))
+            self.fail_back(first, second)
+            self.work_at(first)
+
+    def test_a_forced_copy_in_the_wrong_direction_is_taken_back(self):
+        forced = RECIPES["Failback"][0].replace("--failback", "--standby --yes")
+        said = self.follow(forced, self.west, self.east)
+        self.assertIn("warning: the target demo", said)
+        self.assertIn("the standby has ended", take_back(said))
+        self.work_at(self.west)
+        (self.folder / "failback.json").unlink()
+        self.fail_back(self.east, self.west)
+
+    def test_a_standby_that_follows_the_wrong_source_is_taken_back_with_its_later_changes(self):
+        copy = self.copy_to(self.west, "--standby", "--yes")
+        await_that("the record is finished", lambda: '"finished"' in self.expect(
+            self.west, "undo --list -o json"))
+        self.expect(self.east, "put app:later v")
+        await_that("it is copied", lambda: self.ask(self.west, "get app:later").returncode == 0)
+        self.expect(self.west, "undo --yes")
+        self.assertEqual(copy.wait(PATIENCE), 10)
+        self.expect(self.west, "get app:later", 3)
+        self.workload.check(self.west.resp("n1"))
+
+    def test_no_step_of_a_failback_follows_one_that_has_failed(self):
+        copy_back, hand_back = RECIPES["Failback"]
+        self.follow(copy_back, self.east, self.west)
+        self.work_at(self.west)
+        with open(self.folder / "failback.json.lock", "wb") as held:
+            fcntl.flock(held, fcntl.LOCK_EX)
+            self.follow(hand_back, self.east, self.west, exit_code=6)
+        self.expect(self.east, "put app:k v", 8, "read-only standby")
+        self.follow(hand_back, self.east, self.west)
+        self.workload.check(self.east.resp("n1"))
 
 
 class Mistakes(TwoSites):

@@ -5,9 +5,10 @@ import re
 import time
 
 from cluster import await_that
-from fixtures import ClusterCase, main
+from fixtures import ClusterCase, main, with_any_lua
 from manual import procedures
-from workload import WAITING, Workload, follow
+from wire import Client, RespCluster
+from workload import WAITING, Workload, follow, own_state_folder, take_back
 
 PAGE = procedures("deploy/backup.md")
 UNDO, BESIDE = PAGE["Undo a mistake"]
@@ -25,6 +26,7 @@ class Undo(ClusterCase):
     NODES = ("n1", "n2", "n3")
 
     def setUp(self):
+        self.enterContext(own_state_folder())
         self.backups = self.folder / self.id()
         self.client = self.connect()
         self.assertEqual(self.client("flushall"), "OK")
@@ -63,6 +65,45 @@ class Undo(ClusterCase):
         with workload.running(*ports):
             workload.await_progress()
         workload.check(ports[0])
+
+    def write_for_a_while(self):
+        workload = Workload()
+        with workload.running(self.cluster.resp("n1")):
+            workload.await_progress()
+        return workload
+
+    def test_the_folder_of_another_cluster_is_named_and_its_restore_is_taken_back(self):
+        (self.folder / "staging").mkdir()
+        staging = RespCluster(self.folder / "staging", ("n1",), settings=with_any_lua(""))
+        self.addCleanup(staging.end)
+        staging.start_all()
+        with Client(staging.resp("n1")) as client:
+            client("rpush", WAITING, "a job of staging")
+        follow(f"kvctl backup create {self.backups} -e {staging.endpoints()}", {})
+        workload = self.write_for_a_while()
+
+        said = self.follow(UNDO, next_second())
+        self.assertEqual(said.count("warning: the backup is of another cluster"), 2, said)
+        self.assertEqual(self.client("lrange", WAITING, 0, -1), [b"a job of staging"])
+        take_back(said, KVCTL_ENDPOINTS=self.cluster.endpoints())
+        workload.check(self.cluster.resp("n1"))
+
+    def test_a_backup_from_the_middle_of_a_deletion_points_to_the_one_before(self):
+        workload = self.write_for_a_while()
+        self.client("mset", *(word for number in range(200) for word in (f"user:{number}", 1)))
+        self.kvctl("backup", "create", self.backups, "--frequent", "--no-cut")
+        self.kvctl("del", "--prefix", "app:", "--yes")  # As far as a flush has come.
+        self.kvctl("backup", "create", self.backups, "--frequent", "--no-cut")
+        self.assertEqual(self.client("flushall"), "OK")
+        its_end = next_second()
+        self.kvctl("backup", "create", self.backups, "--frequent", "--no-cut")
+
+        said = self.follow(UNDO, its_end)
+        self.assertIn("chose 000002-", said)
+        advice = re.search(r"warning: .*(--backup \S*\w)", said)
+        self.assertTrue(advice, said)
+        self.follow(UNDO.replace("--before 2030-01-31T14:05:00Z", advice[1]), "")
+        workload.check(self.cluster.resp("n1"))
 
     def test_a_long_queue_is_merged_with_the_jobs_that_came_after_a_flush(self):
         jobs = [b"job %0100d" % number for number in range(300)]

@@ -9,9 +9,13 @@ import contextlib
 import itertools
 import os
 import random
+import re
 import subprocess
+import tempfile
 import threading
+from pathlib import Path
 from typing import Any, Callable, Iterator
+from unittest import mock
 
 from cluster import PATIENCE, await_that
 from fixtures import meanwhile
@@ -25,16 +29,36 @@ ACCOUNTS = tuple(f"app:bank:{number}" for number in range(8))
 _EXPECTED_ERRORS = ("TRYAGAIN", "CLUSTERDOWN", "UNKNOWN", "LOADING", "READONLY", "EXECABORT")
 
 
-def follow(recipe: str, replacements: dict[str, object], **variables: str) -> str:
-    """Runs a block of manual.procedures(), which must succeed. Returns all that it prints."""
+def follow(recipe: str, replacements: dict[str, object], exit_code: int = 0,
+           **variables: str) -> str:
+    """Runs a block of manual.procedures(), which must end so. Returns all that it prints.
+
+    A block that is to fail runs as if it were pasted into a shell, which goes on after an error.
+    """
     for example, actual in replacements.items():
         recipe = recipe.replace(example, str(actual))
     path = f"{KVCTL.parent}:{os.environ['PATH']}"
-    ended = subprocess.run(("sh", "-ec", recipe), env={**os.environ, "PATH": path, **variables},
+    ended = subprocess.run(("sh", "-c" if exit_code else "-ec", recipe),
+                           env={**os.environ, "PATH": path, **variables},
                            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                            stderr=subprocess.STDOUT, text=True, timeout=PATIENCE, check=False)
-    assert ended.returncode == 0, f"{recipe}\nended with {ended.returncode}:\n{ended.stdout}"
+    assert ended.returncode == exit_code, (
+        f"{recipe}\nended with {ended.returncode}:\n{ended.stdout}")
     return ended.stdout
+
+
+def take_back(said: str, **variables: str) -> str:
+    """Runs the undo that a command has printed in its last line, and answers its question."""
+    printed = re.search(r"kvctl undo .*$", said.rstrip())
+    assert printed, said
+    return follow(f"{printed[0]} --yes", {}, **variables)
+
+
+@contextlib.contextmanager
+def own_state_folder() -> Iterator[Path]:
+    """Keeps kvctl's records out of the user's home. Yields their folder."""
+    with tempfile.TemporaryDirectory() as state, mock.patch.dict(os.environ, XDG_STATE_HOME=state):
+        yield Path(state) / "kvctl/undo"
 
 
 class Workload:

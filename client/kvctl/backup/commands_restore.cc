@@ -11,7 +11,6 @@
 #include <utility>
 #include <vector>
 
-#include "client/admin.h"
 #include "client/backup/read.h"
 #include "client/backup/restore_plan.h"
 #include "client/formats/record.h"
@@ -19,7 +18,7 @@
 #include "client/kvctl/backup/commands.h"
 #include "client/kvctl/backup/render_backup.h"
 #include "client/kvctl/backup/restore_comparer.h"
-#include "client/kvctl/backup/restore_consent.h"
+#include "client/kvctl/backup/restore_impact.h"
 #include "client/kvctl/backup/restore_request.h"
 #include "client/kvctl/backup/restore_source.h"
 #include "client/kvctl/backup/restore_writer.h"
@@ -29,6 +28,7 @@
 #include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/term/interrupt.h"
 #include "client/kvctl/transfer/cluster_clock.h"
+#include "client/kvctl/undo/recorder.h"
 #include "common/bytes.h"
 #include "common/text.h"
 
@@ -52,18 +52,23 @@ class Restoration {
     if (line_.Has("plan")) return ShowPlan(reached.ok());
     KVD_RETURN_IF_ERROR(reached);
     if (request_.is_dry_run) return ShowDryRun();
-    KVD_RETURN_IF_ERROR(consent_.ForEmptyPrefix());
+    KVD_RETURN_IF_ERROR(impact_.ConfirmEmptyPrefix());
     if (!source_.is_pipe()) KVD_RETURN_IF_ERROR(Prepare());
-    KVD_ASSIGN_OR_RETURN(RestoreTotals totals, WriteKeys());
-    if (request_.is_exact) {
-      KVD_ASSIGN_OR_RETURN(totals.deleted, DeleteNewKeys(totals.restored));
-    }
-    return PrintSummary(session_, RenderRestored(totals, session_.json()));
+    return recorder_.Conclude(ChangeKeys());
   }
 
  private:
   using Records = std::vector<backup::Record>;
-  using NewKeys = RestoreComparer::NewKeys;
+
+  Result<> ChangeKeys() {
+    KVD_ASSIGN_OR_RETURN(RestoreTotals totals, WriteKeys());
+    if (request_.is_exact) {
+      KVD_ASSIGN_OR_RETURN(totals.deleted, DeleteNewKeys(totals.restored));
+    }
+    KVD_RETURN_IF_ERROR(
+        PrintSummary(session_, recorder_.WithName(RenderRestored(totals, session_.json()))));
+    return source_.ReportDamage();
+  }
 
   Result<> CheckCoverage() const {
     const std::string& covered = source_.manifest().series.prefix;
@@ -84,16 +89,24 @@ class Restoration {
 
   // Does all that comes before the first key is written.
   Result<> Prepare() {
-    KVD_RETURN_IF_ERROR(consent_.ForBackupOfOtherCluster());
     KVD_RETURN_IF_ERROR(PlanAccess());
     if (!source_.is_pipe()) KVD_RETURN_IF_ERROR(CheckFolder());
-    if (request_.is_exact) KVD_RETURN_IF_ERROR(consent_.ForExact(difference_));
-    if (line_.Has("access")) {
-      KVD_RETURN_IF_ERROR(consent_.ForAccess(access_.changes));
-      KVD_RETURN_IF_ERROR(RestoreAccess(session_, access_));
+    for (const std::string& change : access_.changes)
+      session_.Warn("ACCESS_CHANGE", "access: " + change);
+    Impact impact = DescribeImpact();
+    if (const auto run = impact_.RunToRecord(impact)) recorder_.Begin(*run, clock_.Now(), impact);
+    KVD_RETURN_IF_ERROR(AnnounceImpact(session_, impact, impact_.ConsentFor(impact)));
+    if (line_.Has("access")) KVD_RETURN_IF_ERROR(RestoreAccess(session_, access_));
+    if (request_.overwrites) {
+      AnnounceToAuditLog(session_, {.backup = Visible(source_.chosen().id.name),
+                                    .prefix = impact.prefix,
+                                    .deletes = request_.is_exact});
     }
-    if (request_.overwrites) Announce();
     return Ok();
+  }
+
+  Impact DescribeImpact() {
+    return impact_.Describe(comparer_ ? &difference_ : nullptr, access_.changes.size());
   }
 
   Result<> PlanAccess() {
@@ -139,7 +152,7 @@ class Restoration {
   // Keys below --into that equal the backup's are those of an interrupted run.
   Result<> CompareWithCluster() {
     const LastWords words(InterruptedText(session_, "nothing was written"));
-    KVD_ASSIGN_OR_RETURN(difference_, comparer_->Compare(NewKeys::kKeep));
+    KVD_ASSIGN_OR_RETURN(difference_, comparer_->Compare());
     const KeySample& live = difference_.added.count > 0 ? difference_.added : difference_.different;
     if (request_.scope.into.empty() || live.count == 0) return Ok();
     return Failure{ExitCode::kNotWritten, "PREFIX_IN_USE",
@@ -159,7 +172,9 @@ class Restoration {
     if (request_.overwrites) view.writes += difference_.different.count;
     if (request_.overwrites && !request_.is_exact) view.writes += difference_.equal;
     if (request_.is_exact) view.deletions = difference_.added.count;
-    return session_.Print(RenderDryRun(view, session_.json()));
+    KVD_RETURN_IF_ERROR(
+        PrintDryRun(session_, DescribeImpact(), DryRunText(view), DryRunObject(view)));
+    return source_.ReportDamage();
   }
 
   Status NameMissingKeys() {
@@ -173,17 +188,6 @@ class Restoration {
       progress.Show(difference_.missing.count, at.partition, at.partition_count);
       return CheckTimeLeft(session_);
     });
-  }
-
-  // A node cannot tell the puts of a restore from others, so it is told for its audit log.
-  void Announce() {
-    const client::RestoreNotice notice{.backup = Visible(source_.chosen().id.name),
-                                       .prefix = source_.CoveredScope().prefix,
-                                       .deletes = request_.is_exact};
-    const auto told = client::Admin(session_.cluster())
-                          .AnnounceRestore(notice, {.timeout = BulkTimeout(session_)});
-    if (told.ok() || told.error().reason == Reason::kNodeTooOld) return;
-    session_.Warn("NOT_AUDITED", "the audit log may lack this restore: " + told.error().message);
   }
 
   StatusOr<backup::RestorePlan> MakePlan() {
@@ -218,7 +222,8 @@ class Restoration {
         RenderRestorePlan({source_.chosen(), *plan,
                            FirstIndexFor(source_.manifest(), WallClockNow()), is_reached, verdict},
                           session_.json())));
-    return misfit ? MisfitFailure(*misfit) : ExitWith(printed);
+    if (misfit) return MisfitFailure(*misfit);
+    return printed == ExitCode::kDone ? source_.ReportDamage() : ExitWith(printed);
   }
 
   void WarnOf(const backup::RestorePlan& plan, Index index) {
@@ -240,8 +245,10 @@ class Restoration {
     KVD_ASSIGN_OR_RETURN(client::Pipeline* const pipeline, session_.OpenPipeline());
     const auto ring = session_.cluster().GetRing({.timeout = BulkTimeout(session_)});
     if (!ring.ok()) return FailAfter(0, BulkFailure(session_, ring.error()));
-    const LastWords words(InterruptedText(session_, "run it again to restore the rest"));
-    RestoreWriter writer(session_, *pipeline, ring->key_placement(), !request_.overwrites);
+    const LastWords words(
+        InterruptedText(session_, WithWayBack("run it again to restore the rest")));
+    RestoreWriter writer(session_, *pipeline, ring->key_placement(),
+                         request_.overwrites ? &recorder_ : nullptr);
     BulkProgress progress(session_, "restoring");
     const auto on_head = [&](const backup::Manifest&) { return StopUnless(Prepare()); };
     const auto on_records = [&](const backup::Position& at, const Records& records) {
@@ -282,8 +289,9 @@ class Restoration {
       WarnOf(sent_, at.index);
     }
     for (const backup::Record& record : wanted) {
-      if (comparer_ && comparer_->StateOf(record.key) == backup::KeyState::kEqual) continue;
-      writer.Put(record);
+      const auto state = comparer_ ? comparer_->StateOf(record.key) : backup::KeyState::kDifferent;
+      if (state == backup::KeyState::kEqual) continue;
+      writer.Put(record, /*was_absent=*/state == backup::KeyState::kMissing);
       if (writer.failure()) return MakeStatus(StatusCode::kCancelled, writer.failure()->message);
     }
     writer.Flush();  // The next records are mostly of other partitions, and a pipe may pause.
@@ -292,8 +300,10 @@ class Restoration {
 
   // Returns their number. The same scan shows whether the cluster now equals the backup.
   Result<uint64_t> DeleteNewKeys(uint64_t written) {
-    const LastWords words(InterruptedText(session_, "run it again to delete the new keys"));
-    const auto left = comparer_->Compare(NewKeys::kDelete);
+    const LastWords words(
+        InterruptedText(session_, WithWayBack("run it again to delete the new keys")));
+    KeyDeleter deleter(session_, recorder_);
+    const auto left = comparer_->Compare(&deleter);
     if (!left.ok()) {
       return FailMidway(written, left.status(), "run it again to delete the new keys");
     }
@@ -303,6 +313,11 @@ class Restoration {
                    fmt::format("restored {} and deleted {}, but clients have changed {} meanwhile; "
                                "stop them, and run it again",
                                Plural(written, "key"), left->added.count, changed)};
+  }
+
+  [[nodiscard]] std::string WithWayBack(const std::string& advice) const {
+    return recorder_.is_recording() ? advice + ", or take it back: " + recorder_.UndoCommand()
+                                    : advice;
   }
 
   static Failure FailMidway(uint64_t written, Failure failure, std::string_view advice) {
@@ -325,7 +340,8 @@ class Restoration {
   client::ClusterStatus target_;
   uint32_t feature_level_ = 0;
   ClusterClock clock_;
-  RestoreConsent consent_{session_, line_, request_, source_, target_};
+  RestoreImpact impact_{session_, line_, request_, source_, target_};
+  UndoRecorder recorder_{session_, line_, BulkKeyReader(session_)};
   std::optional<RestoreComparer> comparer_;  // Only if an option needs it.
   RestoreDifference difference_;             // Before the first write.
   AccessRestore access_;
@@ -360,6 +376,7 @@ CommandSpec RestoreCommand() {
           "\n"
           "--exact also deletes the keys that the backup lacks, and always asks. Without a\n"
           "prefix it needs --confirm. Stop the clients first: rc 14 if keys change.\n"
+          "Both save the keys that they displace; see kvctl help undo.\n"
           "\n"
           "--access shows how the backup's rules and users differ, asks, and restores them\n"
           "before the keys. Revocations stay, and so does your right admin.\n"
@@ -394,6 +411,9 @@ CommandSpec RestoreCommand() {
           {"confirm", 0, "CLUSTER", "", "its name, to overwrite if P is empty"},
           {"dry-run", 0, "", "", "name keys that are missing, differ or are new"},
           {"plan", 0, "", "", "check, and write nothing; needs no cluster"},
+          {"skip-damaged", 0, "", "", "restore what is sound, and end with rc 11"},
+          kNoUndo,
+          kUndoDir,
           kKeyEncoding}};
 }
 

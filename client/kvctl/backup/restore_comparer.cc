@@ -1,7 +1,7 @@
 #include "client/kvctl/backup/restore_comparer.h"
 
-#include <future>
 #include <utility>
+#include <vector>
 
 #include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/keys/whole_key.h"
@@ -27,23 +27,28 @@ void RestoreComparer::Add(const backup::Record& record) {
     prefixes_.insert(KeyInDatabase(DatabaseHolding(record.key), scope_.into));
 }
 
-Result<RestoreDifference> RestoreComparer::Compare(NewKeys new_keys) {
+Result<RestoreDifference> RestoreComparer::Compare(KeyDeleter* deleter) {
   index_.BeginComparison();
   found_ = {};
   const auto visit = [&](const client::ScanPage& page, const client::PartitionWalk&) {
-    return ComparePage(page, new_keys);
+    return ComparePage(page, deleter);
   };
   for (const std::string& prefix : prefixes_) {
     const RangeQuery query{.range = {.prefix = prefix}};
     KVD_RETURN_IF_ERROR(WalkRange(session_, query, "comparing", visit));
   }
+  if (deleter != nullptr) {
+    KVD_RETURN_IF_ERROR(deleter->AwaitAll());
+    found_.added.count = deleter->deleted();
+    found_.different.count += deleter->kept();
+  }
   found_.missing.count = index_.CountMissing(clock_.Now() + kRestoreExpirySlackMillis);
   return found_;
 }
 
-Result<> RestoreComparer::ComparePage(const client::ScanPage& page, NewKeys new_keys) {
+Result<> RestoreComparer::ComparePage(const client::ScanPage& page, KeyDeleter* deleter) {
   const UnixMillis now = clock_.Now();
-  Entries added;
+  std::vector<const client::ScanEntry*> added;
   for (const client::ScanEntry& entry : page.entries) {
     if (scope_.into.empty() && !scope_.Has(entry.key)) continue;
     if (entry.expires && entry.expires->at <= now) continue;
@@ -58,7 +63,7 @@ Result<> RestoreComparer::ComparePage(const client::ScanPage& page, NewKeys new_
       found_.different.Add(entry.key);
     }
   }
-  if (new_keys == NewKeys::kDelete) return Delete(added);
+  if (deleter != nullptr) return deleter->Delete(added);
   for (const client::ScanEntry* entry : added) found_.added.Add(entry->key);
   return Ok();
 }
@@ -79,23 +84,6 @@ Result<uint64_t> RestoreComparer::ReadFingerprint(const client::ScanEntry& entry
   KVD_ASSIGN_OR_RETURN(const client::KeyRoot root,
                        BulkKeyReader(session_).Read(entry.key, /*since=*/0, add));
   return sum + backup::FingerprintOf({.value = root.value, .expires_at = root.expires_at});
-}
-
-Result<> RestoreComparer::Delete(const Entries& entries) {
-  KVD_ASSIGN_OR_RETURN(client::Pipeline* const pipeline, session_.OpenPipeline());
-  std::vector<std::future<client::Result<client::DeleteAnswer>>> answers;
-  for (const client::ScanEntry* entry : entries) {
-    const client::WriteOptions options{.timeout = BulkTimeout(session_),
-                                       .if_version = entry->version};
-    answers.push_back(pipeline->Delete(entry->key, options));
-  }
-  for (size_t i = 0; i < answers.size(); ++i) {
-    const auto answer = answers[i].get();
-    if (!answer.ok()) return BulkFailure(session_, answer.error());
-    if (answer->version) found_.added.Add(entries[i]->key);
-    if (answer->actual_version.value_or(0) != 0) found_.different.Add(entries[i]->key);
-  }
-  return Ok();
 }
 
 }  // namespace kvd::kvctl

@@ -7,40 +7,34 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "client/backup/key_index.h"
 #include "client/backup/restore_scope.h"
 #include "client/kvctl/backup/restore_difference.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
+#include "client/kvctl/keys/key_deleter.h"
 #include "client/kvctl/transfer/cluster_clock.h"
 
 namespace kvd::kvctl {
 
 class RestoreComparer {
  public:
-  // A new key is deleted at the version that the scan found. One that was written in between stays,
-  // and counts as different.
-  enum class NewKeys : uint8_t { kKeep, kDelete };
-
   RestoreComparer(Session& session, const ClusterClock& clock, backup::RestoreScope scope);
 
   // Takes records of RestoreScope::Select(). Add all of them before the first Compare().
   void Add(const backup::Record& record);
 
-  // Counts the missing keys, but cannot name them.
-  Result<RestoreDifference> Compare(NewKeys new_keys);
+  // Counts the missing keys, but cannot name them. With a `deleter` it deletes the new keys, and
+  // counts as different those that were written in between.
+  Result<RestoreDifference> Compare(KeyDeleter* deleter = nullptr);
 
   // As of the last Compare().
   [[nodiscard]] backup::KeyState StateOf(std::string_view key) const { return index_.StateOf(key); }
 
  private:
-  using Entries = std::vector<const client::ScanEntry*>;
-
-  Result<> ComparePage(const client::ScanPage& page, NewKeys new_keys);
+  Result<> ComparePage(const client::ScanPage& page, KeyDeleter* deleter);
   Result<uint64_t> ReadFingerprint(const client::ScanEntry& entry);
-  Result<> Delete(const Entries& entries);
 
   Session& session_;
   const ClusterClock& clock_;

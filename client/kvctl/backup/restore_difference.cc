@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <iterator>
-#include <nlohmann/json.hpp>
 
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/term/escape.h"
@@ -19,7 +18,9 @@ std::string KeySampleLines(std::string_view label, const KeySample& keys) {
   return more == 0 ? text : text + fmt::format("{:<11}and {} more\n", label, more);
 }
 
-std::string DryRunJson(const DryRunView& view) {
+}  // namespace
+
+nlohmann::ordered_json DryRunObject(const DryRunView& view) {
   nlohmann::ordered_json out = {{"name", Visible(view.backup_name)},
                                 {"equal", view.difference.equal}};
   auto named = nlohmann::ordered_json::array();
@@ -36,10 +37,8 @@ std::string DryRunJson(const DryRunView& view) {
   out["would_delete"] = view.deletions;
   out["keys"] = named;
   out["access_changes"] = view.access_changes;
-  return out.dump() + "\n";
+  return out;
 }
-
-}  // namespace
 
 void KeySample::Add(std::string_view key) {
   ++count;
@@ -47,8 +46,7 @@ void KeySample::Add(std::string_view key) {
   if (named.size() > kMostNamed) named.erase(std::prev(named.end()));
 }
 
-std::string RenderDryRun(const DryRunView& view, bool json) {
-  if (json) return DryRunJson(view);
+std::string DryRunText(const DryRunView& view) {
   const auto& [missing, different, added, equal] = view.difference;
   std::string text = KeySampleLines("missing", missing) + KeySampleLines("different", different) +
                      KeySampleLines("new", added);

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <nlohmann/json.hpp>
 #include <set>
 #include <string>
 #include <string_view>
@@ -37,6 +38,7 @@ struct DryRunView {
   std::vector<std::string> access_changes{};
 };
 
-[[nodiscard]] std::string RenderDryRun(const DryRunView& view, bool json);
+[[nodiscard]] std::string DryRunText(const DryRunView& view);
+[[nodiscard]] nlohmann::ordered_json DryRunObject(const DryRunView& view);
 
 }  // namespace kvd::kvctl

@@ -27,22 +27,46 @@ bool MaySucceedKeyByKey(const client::Error& error) {
 
 }  // namespace
 
-void RestoreWriter::Put(const backup::Record& record) {
+void RestoreWriter::Put(const backup::Record& record, bool was_absent) {
   formats::Record put{.key = std::string(record.key),
                       .value = std::string(record.value),
                       .part = record.part,
                       .parts = record.parts};
   if (record.expires_at != 0) put.expiry = client::Expiry::At(record.expires_at);
+  if (recorder_ != nullptr && recorder_->is_recording() && put.is_whole_key()) {
+    unsaved_.push_back({std::move(put), was_absent});
+  } else {
+    Add(std::move(put), recorder_ != nullptr ? std::nullopt : std::optional<Version>(0));
+  }
+}
+
+void RestoreWriter::SaveAndAdd() {
+  std::vector<Unsaved> round = std::exchange(unsaved_, {});
+  if (round.empty() || failure()) return;
+  std::vector<PlannedChange> changes;
+  changes.reserve(round.size());
+  for (const auto& [put, was_absent] : round)
+    changes.push_back({put.key, ContentOfPut(put), was_absent});
+  const auto conditions = recorder_->Save(changes);
+  if (!conditions.ok()) failure_ = conditions.status();
+  for (size_t at = 0; at < round.size() && !failure_; ++at) {
+    Add(std::move(round[at].put), (*conditions)[at]);
+  }
+}
+
+void RestoreWriter::Add(formats::Record put, std::optional<Version> if_version) {
   // Only single puts check the feature level.
   if (put.is_whole_key() && !collection::HasGroups(put.value)) {
-    AddToBatch({.key = std::move(put.key), .value = std::move(put.value), .expiry = put.expiry});
+    AddToBatch({.key = std::move(put.key),
+                .value = std::move(put.value),
+                .if_version = if_version,
+                .expiry = put.expiry});
   } else if (!failure_) {
-    singles_.Put(std::move(put));
+    singles_.Put(std::move(put), if_version);
   }
 }
 
 void RestoreWriter::AddToBatch(client::BatchItem item) {
-  if (if_absent_) item.if_version = 0;
   const size_t bytes = kBytesPerItem + item.key.size() + item.value->size();
   Batch& batch = filling_[placement_.PartitionOf(item.key)];
   if (batch.bytes + bytes > kRestoreBatchBytes || batch.items.size() == client::kMaxBatchItems) {
@@ -53,6 +77,7 @@ void RestoreWriter::AddToBatch(client::BatchItem item) {
 }
 
 void RestoreWriter::Flush() {
+  SaveAndAdd();
   for (auto& [partition, batch] : std::exchange(filling_, {})) Send(std::move(batch));
 }
 
@@ -76,15 +101,21 @@ void RestoreWriter::AwaitOldest() {
   sent_.pop_front();
   sent_bytes_ -= batch.bytes;
   const auto answer = batch.answer.get();
-  if (answer.ok() && answer->written()) written_ += batch.items.size();
-  if (failure() || (answer.ok() && answer->written())) return;
+  if (answer.ok() && answer->written()) {
+    written_ += batch.items.size();
+    for (const client::BatchItem& item : batch.items) {
+      if (recorder_ != nullptr) recorder_->OnAnswer(item.key, {answer->version, {}, {}});
+    }
+    return;
+  }
+  if (failure()) return;
   if (!answer.ok() && !MaySucceedKeyByKey(answer.error())) {
     failure_ = BulkFailure(session_, answer.error());
     failure_->message = fmt::format("key {}: {}", ShowKey(batch.items[0].key), failure_->message);
     return;
   }
   for (client::BatchItem& item : batch.items) {
-    singles_.Put({std::move(item.key), *std::move(item.value), item.expiry});
+    singles_.Put({std::move(item.key), *std::move(item.value), item.expiry}, item.if_version);
   }
 }
 

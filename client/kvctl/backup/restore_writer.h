@@ -1,5 +1,6 @@
 // Sends the puts of a restore as batches, one partition of the target each, many at a time. A batch
 // fails as a whole, so one that meets an existing key, or is refused, is sent again key by key.
+// A restore that overwrites has its recorder save the keys of each round first.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -21,16 +22,18 @@ namespace kvd::kvctl {
 
 class RestoreWriter {
  public:
+  // Without a `recorder`, keys that exist are kept.
   RestoreWriter(const Session& session, client::Pipeline& pipeline, KeyPlacement placement,
-                bool if_absent)
+                UndoRecorder* recorder)
       : session_(session),
         pipeline_(pipeline),
         placement_(placement),
-        if_absent_(if_absent),
-        singles_(session, pipeline, if_absent, /*first_line=*/0) {}
+        recorder_(recorder),
+        singles_(session, pipeline, /*if_absent=*/recorder == nullptr, /*first_line=*/0, recorder) {
+  }
 
   // May wait for capacity. Sends nothing after a failure. REQUIRES: no key comes twice.
-  void Put(const backup::Record& record);
+  void Put(const backup::Record& record, bool was_absent);
 
   // Sends the batches that are not full yet. Until then they stay in memory.
   void Flush();
@@ -49,6 +52,13 @@ class RestoreWriter {
     std::future<client::Result<client::BatchAnswer>> answer;
   };
 
+  struct Unsaved {
+    formats::Record put;
+    bool was_absent = false;
+  };
+
+  void SaveAndAdd();
+  void Add(formats::Record put, std::optional<Version> if_version);
   void AddToBatch(client::BatchItem item);
   void Send(Batch batch);
   void AwaitOldest();
@@ -56,8 +66,9 @@ class RestoreWriter {
   const Session& session_;
   client::Pipeline& pipeline_;
   const KeyPlacement placement_;
-  const bool if_absent_;
+  UndoRecorder* const recorder_;
   ImportWriter singles_;
+  std::vector<Unsaved> unsaved_;
   std::map<PartitionId, Batch> filling_;
   std::deque<Batch> sent_;
   size_t sent_bytes_ = 0;

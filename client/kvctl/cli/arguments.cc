@@ -160,7 +160,8 @@ Result<> ResolvePaths(CommandLine& line, std::string_view home,
   for (const auto options : {GlobalOptions(), std::span(line.command->options)}) {
     for (const OptionSpec& option : options) {
       const auto given = line.options.find(option.name);
-      if (option.value == "FILE" && given != line.options.end()) paths.push_back(&given->second);
+      const bool is_path = option.value == "FILE" || option.name == "undo-dir";
+      if (is_path && given != line.options.end()) paths.push_back(&given->second);
     }
   }
   const bool ends_in_path = line.command->choices.ends_with("FILE") && !line.command->runs_command;

@@ -128,6 +128,13 @@ Result<uint64_t> CountRange(Session& session, RangeQuery query) {
   return count;
 }
 
+void AnnounceToAuditLog(Session& session, const client::RestoreNotice& notice) {
+  const auto told =
+      client::Admin(session.cluster()).AnnounceRestore(notice, {.timeout = BulkTimeout(session)});
+  if (told.ok() || told.error().reason == Reason::kNodeTooOld) return;
+  session.Warn("NOT_AUDITED", "the audit log may lack this command: " + told.error().message);
+}
+
 Result<> ConfirmCluster(Session& session, const CommandLine& line, std::string_view danger) {
   const std::string_view command = line.command->name;
   const std::string* name = line.Value("confirm");

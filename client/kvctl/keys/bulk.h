@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "client/admin.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/live_line.h"
 #include "client/kvctl/cli/result.h"
@@ -82,6 +83,10 @@ Result<> WalkRange(Session& session, RangeQuery query, std::string_view title,
 
 // REQUIRES: the session is connected.
 Result<uint64_t> CountRange(Session& session, RangeQuery query);
+
+// A node cannot tell the writes of a restore or a mass deletion from others, so it is told for its
+// audit log. A deletion has no `backup`. Warns if that fails.
+void AnnounceToAuditLog(Session& session, const client::RestoreNotice& notice);
 
 // Demands --confirm with the cluster's name before a command destroys all keys. An empty prefix is
 // often an unset variable, so --yes is not enough. `danger` is the reason to show, such as

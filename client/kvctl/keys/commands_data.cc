@@ -16,6 +16,7 @@
 #include "client/kvctl/keys/commands.h"
 #include "client/kvctl/keys/lock_guard.h"
 #include "client/kvctl/term/layout.h"
+#include "client/kvctl/undo/recorder.h"
 #include "common/bytes.h"
 #include "config/units.h"
 
@@ -138,7 +139,9 @@ Result<> Del(Session& session, const CommandLine& line) {
     }
   }
   if (line.Has("prefix")) return DeletePrefix(session, line);
-  if (line.Has("confirm")) return UsageFailure("del: --confirm goes with --prefix");
+  for (const std::string_view option : {"confirm", "dry-run", "undo", "undo-dir"}) {
+    if (line.Has(option)) return UsageFailure(fmt::format("del: --{} goes with --prefix", option));
+  }
   KVD_RETURN_IF_ERROR(session.Connect());
   const auto delete_one = [&](const std::string& key) { return DeleteOne(session, line, key); };
   KVD_RETURN_IF_ERROR(ForEachKey(session, keys, delete_one));
@@ -256,6 +259,9 @@ std::vector<CommandSpec> KeyCommands() {
                    kIfExists,
                    kKeyPrefix,
                    {"confirm", 0, "CLUSTER", "", "its name, if PREFIX is empty: all keys go"},
+                   {"dry-run", 0, "", "", "count the keys of PREFIX, and delete none"},
+                   {"undo", 0, "", "", "save the keys of PREFIX for kvctl undo"},
+                   kUndoDir,
                    kRequestId,
                    kKeyEncoding}},
       {.name = "incr",

@@ -1,123 +1,157 @@
-// del --prefix: deletes each key of a prefix at the version that a scan found, so that a value
-// which is written in between stays.
+// del --prefix: deletes the keys that a scan of the prefix finds.
 
 #include <fmt/format.h>
 
-#include <deque>
-#include <future>
+#include <functional>
 #include <nlohmann/json.hpp>
 #include <string>
+#include <vector>
 
+#include "client/admin.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/result.h"
+#include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/keys/commands.h"
+#include "client/kvctl/keys/key_deleter.h"
+#include "client/kvctl/keys/other_databases.h"
 #include "client/kvctl/term/interrupt.h"
-#include "client/kvctl/term/layout.h"
+#include "client/kvctl/transfer/cluster_clock.h"
+#include "client/kvctl/undo/impact.h"
+#include "common/database_prefix.h"
+#include "common/features.h"
+#include "common/text.h"
 
 namespace kvd::kvctl {
 namespace {
 
-// Fails unless the user consents to the deletion. Returns false if the keys were counted for the
-// prompt and there are none.
-Result<bool> MayDelete(Session& session, const CommandLine& line, const RangeQuery& query) {
-  KVD_ASSIGN_OR_RETURN(const std::string database, DatabasePrefixOf(line));
-  if (query.range.prefix == database || line.Has("confirm")) {
-    KVD_RETURN_IF_ERROR(ConfirmCluster(session, line,
-                                       database.empty()
-                                           ? "an empty prefix deletes all keys"
-                                           : "an empty prefix deletes the whole database"));
-    return true;
-  }
-  if (session.settings().yes) return true;
-  if (!session.settings().may_ask) {
-    return UsageFailure(
-        "del: cannot ask for confirmation without a terminal; add --yes to delete, or see the keys "
-        "with kvctl keys");
-  }
-  KVD_ASSIGN_OR_RETURN(const uint64_t count, CountRange(session, query));
-  if (count == 0) return false;
-  if (!session.Confirm(fmt::format("Delete {} with the prefix {}?", Plural(count, "key"),
-                                   ShowKey(query.range.prefix)))) {
-    return Failure{.reason = "DECLINED", .message = "nothing was deleted"};
-  }
-  session.StartClock();
-  return true;
-}
+// Nodes below this feature level would log the announcement as that of a restore.
+constexpr Feature kAnnouncedDeletions = Feature::kJobTimes;
 
-class PrefixDeleter {
+class PrefixDeletion {
  public:
-  PrefixDeleter(Session& session, client::Pipeline& pipeline)
-      : session_(session), pipeline_(pipeline) {}
+  PrefixDeletion(Session& session, const CommandLine& line, RangeQuery query, std::string database)
+      : session_(session), line_(line), query_(std::move(query)), database_(std::move(database)) {}
 
-  void Delete(const RangeQuery& query) {
-    const LastWords words(InterruptedText(session_, "run it again to delete the rest"));
-    result_ = WalkRange(session_, query, "deleting",
-                        [&](const client::ScanPage& page, const client::PartitionWalk&) {
-                          Send(page);
-                          return result_;
-                        });
-    while (!pending_.empty()) AwaitOldest();
-  }
-
-  Result<> Report(const client::KeyRange& range) {
-    std::string done = "deleted " + Plural(deleted_, "key");
-    if (kept_ > 0) done += fmt::format(", kept {} written meanwhile", kept_);
-    if (!result_.ok()) {
-      if (deleted_ == 0) return result_;
-      return WithSuffix(result_.status(), fmt::format("; {}, run it again for the rest", done));
+  Result<> Run() {
+    const bool is_dry_run = line_.Has("dry-run");
+    KVD_ASSIGN_OR_RETURN(const Consent consent, is_dry_run ? Consent::kRequired : ConsentOfLine());
+    KVD_RETURN_IF_ERROR(session_.PinHere(BulkTimeout(session_)));
+    const auto ping = session_.cluster().Ping({.timeout = BulkTimeout(session_)});
+    if (!ping.ok()) return ping.error();
+    Impact impact{.command = "del",
+                  .target = NamedCluster{ping->cluster, ping->cluster_id.value_or(Uuid{})},
+                  .prefix = prefix(),
+                  .deletes = std::nullopt};
+    WarnIfPrefixBeginsOtherDatabases(session_, prefix());
+    if (consent == Consent::kRequired) KVD_RETURN_IF_ERROR(Count(impact));
+    if (is_dry_run) return PrintDryRun(session_, impact);
+    if (impact.deletes == 0) return Report(Ok());
+    if (line_.Has("undo")) KVD_RETURN_IF_ERROR(BeginRecord(impact));
+    KVD_RETURN_IF_ERROR(AnnounceImpact(session_, impact, consent));
+    if (Includes(ping->feature_level, kAnnouncedDeletions)) {
+      AnnounceToAuditLog(session_, {.prefix = prefix(), .deletes = true});
     }
-    if (deleted_ + kept_ == 0) NoteIfPattern(session_, range);
-    if (!session_.json()) return session_.PrintUnlessQuiet(done + "\n", done);
-    const nlohmann::ordered_json object{{"deleted", deleted_}, {"kept", kept_}};
-    return session_.Print(object.dump() + "\n", done);
+    return recorder_.Conclude(Report(Delete()));
   }
 
  private:
-  void Send(const client::ScanPage& page) {
-    for (const client::ScanEntry& entry : page.entries) {
-      if (pending_.size() == client::PipelineOptions{}.max_underway) AwaitOldest();
-      if (!result_.ok()) return;
-      const client::WriteOptions options{.timeout = BulkTimeout(session_),
-                                         .if_version = entry.version};
-      pending_.push_back(pipeline_.Delete(entry.key, options));
+  using Entries = std::vector<const client::ScanEntry*>;
+
+  [[nodiscard]] const std::string& prefix() const { return query_.range.prefix; }
+
+  Result<Consent> ConsentOfLine() {
+    if (prefix() == database_ || line_.Has("confirm")) {
+      KVD_RETURN_IF_ERROR(ConfirmCluster(session_, line_,
+                                         line_.Has("db")
+                                             ? "an empty prefix deletes the whole database"
+                                             : "an empty prefix deletes all keys"));
+      return Consent::kGiven;
     }
+    if (session_.settings().yes) return Consent::kGiven;
+    if (session_.settings().may_ask) return Consent::kRequired;
+    return UsageFailure(
+        "del: cannot ask for confirmation without a terminal; add --yes to delete, or see the "
+        "effect with --dry-run");
   }
 
-  void AwaitOldest() {
-    const auto answer = pending_.front().get();
-    pending_.pop_front();
-    if (!answer.ok()) {
-      if (result_.ok()) result_ = BulkFailure(session_, answer.error());
-      return;
+  Result<> Walk(client::Want want, std::string_view title,
+                const std::function<Result<>(const Entries&)>& visit) {
+    const bool only_database_zero = line_.Has("db") && database_.empty();
+    const auto select = [&](const client::ScanPage& page, const client::PartitionWalk&) {
+      Entries entries;
+      for (const client::ScanEntry& entry : page.entries) {
+        if (only_database_zero && DatabaseHolding(entry.key) != 0) continue;
+        if (PrefixCovers(prefix(), entry.key)) entries.push_back(&entry);
+      }
+      return visit(entries);
+    };
+    query_.options.want = want;
+    return WalkRange(session_, query_, title, select);
+  }
+
+  Result<> Count(Impact& impact) {
+    impact.deletes = 0;
+    return Walk(client::Want::kKeys, session_.settings().animated ? "counting" : "",
+                [&](const Entries& entries) {
+                  *impact.deletes += entries.size();
+                  if (impact.example.empty() && !entries.empty()) impact.example = entries[0]->key;
+                  return Ok();
+                });
+  }
+
+  // No earlier script has --undo, so what cannot be saved is not deleted.
+  Result<> BeginRecord(Impact& impact) {
+    recorder_.Begin({.command = "del --prefix", .cluster = *impact.target, .prefix = prefix()},
+                    ClusterClock(DiscoverNodes(session_)).Now(), impact);
+    if (impact.surprises.empty()) return Ok();
+    return Failure{.reason = "NOT_UNDOABLE",
+                   .message = "del: " + impact.surprises[0].message + ". Nothing was deleted"};
+  }
+
+  Result<> Delete() {
+    const LastWords words(InterruptedText(session_, "run it again to delete the rest"));
+    const Result<> walked =
+        Walk(recorder_.is_recording() ? client::Want::kValues : client::Want::kHeads, "deleting",
+             std::bind_front(&KeyDeleter::Delete, &deleter_));
+    const Result<> answered = deleter_.AwaitAll();
+    return walked.ok() ? answered : walked;
+  }
+
+  Result<> Report(const Result<>& result) {
+    std::string done = "deleted " + Plural(deleter_.deleted(), "key");
+    if (deleter_.kept() > 0) done += fmt::format(", kept {} written meanwhile", deleter_.kept());
+    if (!result.ok()) {
+      if (deleter_.deleted() == 0) return result;
+      return WithSuffix(result.status(), fmt::format("; {}, run it again for the rest", done));
     }
-    if (answer->version) ++deleted_;
-    if (answer->actual_version.value_or(0) != 0) ++kept_;
+    if (deleter_.deleted() + deleter_.kept() == 0) NoteIfPattern(session_, query_.range);
+    if (!session_.json()) return session_.PrintUnlessQuiet(done + "\n", done);
+    const nlohmann::ordered_json object{{"deleted", deleter_.deleted()}, {"kept", deleter_.kept()}};
+    return session_.Print(recorder_.WithName(object.dump() + "\n"), done);
   }
 
   Session& session_;
-  client::Pipeline& pipeline_;
-  std::deque<std::future<client::Result<client::DeleteAnswer>>> pending_;
-  uint64_t deleted_ = 0;
-  uint64_t kept_ = 0;
-  Result<> result_ = Ok();  // The first failure.
+  const CommandLine& line_;
+  RangeQuery query_;
+  const std::string database_;  // What the keys of --db begin with.
+  UndoRecorder recorder_{session_, line_, BulkKeyReader(session_)};
+  KeyDeleter deleter_{session_, recorder_};
 };
 
 }  // namespace
 
 Result<> DeletePrefix(Session& session, const CommandLine& line) {
   if (!line.arguments.empty()) return UsageFailure("del: give keys or --prefix PREFIX, not both");
-  KVD_ASSIGN_OR_RETURN(const RangeQuery query, RangeQueryOf(line, client::Want::kHeads));
+  if (line.Has("undo-dir") && !line.Has("undo")) {
+    return UsageFailure("del: --undo-dir goes with --undo, without which nothing is saved");
+  }
+  KVD_ASSIGN_OR_RETURN(RangeQuery query, RangeQueryOf(line, client::Want::kHeads));
+  KVD_ASSIGN_OR_RETURN(std::string database, DatabasePrefixOf(line));
   KVD_RETURN_IF_ERROR(session.Connect());
   session.LiftDefaultTimeout();
-  KVD_ASSIGN_OR_RETURN(const bool may, MayDelete(session, line, query));
-  KVD_RETURN_IF_ERROR(session.PinHere(BulkTimeout(session)));
-  KVD_ASSIGN_OR_RETURN(client::Pipeline* const pipeline, session.OpenPipeline());
-
-  PrefixDeleter deleter(session, *pipeline);
-  if (may) deleter.Delete(query);
-  return deleter.Report(query.range);
+  return PrefixDeletion(session, line, std::move(query), std::move(database)).Run();
 }
 
 }  // namespace kvd::kvctl

@@ -51,6 +51,18 @@ void WarnIfDatabaseIsLeftOut(Session& session, const CommandLine& line, const st
   }
 }
 
+void WarnIfPrefixBeginsOtherDatabases(Session& session, const std::string& prefix) {
+  if (prefix.empty() || IsReservedKey(prefix) || CoversOnlyDatabaseZero(prefix)) return;
+  const auto page =
+      session.cluster().List({.prefix = std::string(kReservedPrefix)}, 1,
+                             {.timeout = PollTimeout(session), .want = client::Want::kKeys});
+  if (!page.ok() || page->entries.empty()) return;
+  session.Warn("DATABASE_LEFT_OUT",
+               fmt::format("the stored names of databases 1 to 15 also begin with {}, and they are "
+                           "left out; --db selects one",
+                           ShowKey(prefix)));
+}
+
 bool IsInOtherDatabase(std::string_view key, std::string_view prefix) {
   return DatabaseHolding(key) != 0 && NameInDatabase(key).starts_with(prefix);
 }

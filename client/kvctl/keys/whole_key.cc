@@ -28,10 +28,18 @@ constexpr uint32_t kMostRestartsOfKey = 50;
 
 }  // namespace
 
+Duration WholeKeyReader::CallTimeout() const {
+  return std::clamp(session_.TimeLeft().value_or(kPartsPageTimeout), kLeastPartsPageTimeout,
+                    kPartsPageTimeout);
+}
+
+Result<> WholeKeyReader::Pause(std::string_view key, client::Error error, Duration waited) const {
+  error.message = fmt::format("key {}: {}", ShowKey(key), error.message);
+  return on_error_(error, waited);
+}
+
 client::PartsReader WholeKeyReader::NewReader(const Request& request) const {
-  const Duration timeout = std::clamp(session_.TimeLeft().value_or(kPartsPageTimeout),
-                                      kLeastPartsPageTimeout, kPartsPageTimeout);
-  return {session_.cluster(), request.first, {.since = request.second, .timeout = timeout}};
+  return {session_.cluster(), request.first, {.since = request.second, .timeout = CallTimeout()}};
 }
 
 WholeKeyReader::Begun WholeKeyReader::Begin(client::PartsReader reader) {
@@ -72,8 +80,7 @@ Result<client::KeyRoot> WholeKeyReader::Read(const std::string& key, Version sin
       reader = NewReader(request);
       if (++restarts <= kMostRestartsOfKey) continue;
     }
-    error.message = fmt::format("key {}: {}", ShowKey(key), error.message);
-    KVD_RETURN_IF_ERROR(on_error_(error, waited.Elapsed()));
+    KVD_RETURN_IF_ERROR(Pause(key, std::move(error), waited.Elapsed()));
   }
 }
 

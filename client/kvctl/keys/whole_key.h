@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -49,6 +50,10 @@ class WholeKeyReader {
 
   // Returns the key with a hash of all its parts as its value, or nullopt if it is absent.
   Result<std::optional<client::ScanEntry>> ReadHashed(const std::string& key);
+
+  // The time limit of one read, and what follows its error. For other reads of the same cluster.
+  [[nodiscard]] Duration CallTimeout() const;
+  Result<> Pause(std::string_view key, client::Error error, Duration waited) const;
 
  private:
   struct Begun {

@@ -67,8 +67,9 @@ Result<> CollectionCopier::CopyTogether(const std::vector<WholeKeyReader::Reques
 }
 
 Result<> CollectionCopier::SendAll(std::vector<Transfer>& transfers) {
-  for (const Transfer& transfer : transfers) {
+  for (Transfer& transfer : transfers) {
     KVD_RETURN_IF_ERROR(CheckTargetLevel(monitor_, transfer.key, transfer.root.value));
+    KVD_RETURN_IF_ERROR(Save(transfer));
   }
   KVD_ASSIGN_OR_RETURN(const bool is_confirmed, ConfirmSource());
   KVD_RETURN_IF_ERROR(claim_.AwaitTurn());
@@ -80,9 +81,18 @@ Result<> CollectionCopier::SendAll(std::vector<Transfer>& transfers) {
   return Ok();
 }
 
+// A difference displaces only what this copy has written.
+Result<> CollectionCopier::Save(Transfer& transfer) {
+  if (transfer.is_void || transfer.is_difference || transfer.root.parts == 0) return Ok();
+  KVD_ASSIGN_OR_RETURN(const auto conditions,
+                       recorder_.Save({{transfer.key, KeyContent::Of(transfer.root)}}));
+  transfer.if_version = conditions.front();
+  return Ok();
+}
+
 client::Result<client::PutAnswer> CollectionCopier::Send(Transfer& transfer, Duration timeout) {
   const client::KeyRoot& root = transfer.root;
-  client::WriteOptions options{.timeout = timeout};
+  client::WriteOptions options{.timeout = timeout, .if_version = transfer.if_version};
   if (root.expires_at != 0) options.expiry = client::Expiry::At(root.expires_at);
   if (!transfer.is_difference) return transfer.writer.Replace(root.value, options);
   options.if_version = transfer.base.target;
@@ -96,7 +106,7 @@ Result<bool> CollectionCopier::IsEqual(const EntryPair& pair) {
            known->second.target == pair.target->version;
   }
   KVD_ASSIGN_OR_RETURN(const auto in_source, source_.ReadHashed(key));
-  KVD_ASSIGN_OR_RETURN(const auto in_target, ReaderOf(monitor_.target()).ReadHashed(key));
+  KVD_ASSIGN_OR_RETURN(const auto in_target, monitor_.ReaderOf(monitor_.target()).ReadHashed(key));
   if (!PairOf(in_source, in_target).is_equal()) return false;
   if (in_source && in_target) Remember(key, {in_source->version, in_target->version});
   return true;
@@ -230,6 +240,7 @@ Result<bool> CollectionCopier::ConfirmSource() {
 
 Result<> CollectionCopier::Commit(Transfer& transfer) {
   KVD_RETURN_IF_ERROR(CheckTargetLevel(monitor_, transfer.key, transfer.root.value));
+  if (!transfer.sent.valid()) KVD_RETURN_IF_ERROR(Save(transfer));
   KVD_ASSIGN_OR_RETURN(const bool is_confirmed, ConfirmSource());
   transfer.is_void = !is_confirmed && !transfer.sent.valid();
   if (transfer.is_void) return Ok();
@@ -237,29 +248,19 @@ Result<> CollectionCopier::Commit(Transfer& transfer) {
   if (root.parts == 0) {
     const KeyChange change =
         root.version == 0 ? KeyChange{} : KeyChange{root.value, root.expires_at};
-    return WriteToTarget(monitor_, claim_, {{transfer.key, change}});
+    return WriteToTarget(monitor_, recorder_, claim_, {{transfer.key, change}});
   }
   const auto write = [&] {
     return transfer.sent.valid() ? transfer.sent.get() : Send(transfer, monitor_.CallTimeout());
   };
   KVD_ASSIGN_OR_RETURN(const auto answer, Persist<client::PutAnswer>(transfer.key, write));
+  if (answer) recorder_.OnAnswer(transfer.key, *answer);
   transfer.is_void = !answer || !answer->written();
   if (transfer.is_void) return Ok();
   monitor_.CountWrite(/*is_deletion=*/false);
   Remember(transfer.key, {root.version, answer->version, root.parts});
   if (transfer.writer.has_draft()) drafted_.push_back(transfer.key);
   return Ok();
-}
-
-WholeKeyReader CollectionCopier::ReaderOf(CopySide& side) {
-  const auto on_error = [this, &side](const client::Error& error, Duration /*waited*/) {
-    return monitor_.OnError(side, error);
-  };
-  const auto on_page = [this, &side] {
-    side.outage.OnAnswer();
-    return monitor_.Tick();
-  };
-  return {side.session, on_error, on_page};
 }
 
 void CollectionCopier::Remember(const std::string& key, Versions versions) {

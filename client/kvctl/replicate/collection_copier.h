@@ -34,8 +34,9 @@ namespace kvd::kvctl {
 
 class CollectionCopier {
  public:
-  CollectionCopier(CopyMonitor& monitor, CopyClaimKeeper& claim, SourceWatch& watch)
-      : monitor_(monitor), claim_(claim), watch_(watch) {}
+  CollectionCopier(CopyMonitor& monitor, UndoRecorder& recorder, CopyClaimKeeper& claim,
+                   SourceWatch& watch)
+      : monitor_(monitor), recorder_(recorder), claim_(claim), watch_(watch) {}
 
   // Copies the present state of the keys of `changes` that have parts. Waits through outages.
   Result<> Copy(const KeyChanges& changes);
@@ -59,13 +60,15 @@ class CollectionCopier {
     Versions base;  // Zeros: none is known.
     client::PartsWriter writer;
     client::KeyRoot root{};
-    bool is_difference = false;  // `writer` has only the changes since `base`.
-    bool is_void = false;        // The key must be copied anew, without a base.
+    bool is_difference = false;            // `writer` has only the changes since `base`.
+    bool is_void = false;                  // The key must be copied anew, without a base.
+    UndoRecorder::Condition if_version{};  // Of the target's key, unless it is a difference.
     std::future<client::Result<client::PutAnswer>> sent{};  // A first attempt of the commit.
   };
 
   Result<> CopyTogether(const std::vector<WholeKeyReader::Request>& requests);
   Result<> SendAll(std::vector<Transfer>& transfers);
+  Result<> Save(Transfer& transfer);
   static client::Result<client::PutAnswer> Send(Transfer& transfer, Duration timeout);
 
   // Returns false if the transfer was void.
@@ -84,13 +87,13 @@ class CollectionCopier {
   template <typename Answer, typename Write>
   Result<std::optional<Answer>> Persist(const std::string& key, const Write& write);
 
-  [[nodiscard]] WholeKeyReader ReaderOf(CopySide& side);
   void Remember(const std::string& key, Versions versions);
 
   CopyMonitor& monitor_;
+  UndoRecorder& recorder_;
   CopyClaimKeeper& claim_;
   SourceWatch& watch_;
-  WholeKeyReader source_ = ReaderOf(monitor_.source());
+  WholeKeyReader source_ = monitor_.ReaderOf(monitor_.source());
   std::map<std::string, Versions> equal_at_;
   std::vector<std::string> drafted_;  // The keys that got a draft since the last checkpoint.
   std::optional<Stopwatch> since_confirmed_;

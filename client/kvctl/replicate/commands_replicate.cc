@@ -19,8 +19,10 @@
 #include "client/kvctl/replicate/replicator.h"
 #include "client/kvctl/replicate/second_cluster.h"
 #include "client/kvctl/replicate/standby_copy.h"
+#include "client/kvctl/replicate/takeover.h"
 #include "client/kvctl/replicate/target_history.h"
 #include "client/kvctl/term/interrupt.h"
+#include "client/kvctl/transfer/cluster_clock.h"
 #include "common/hash.h"
 #include "common/text.h"
 
@@ -66,34 +68,46 @@ Result<CopyMonitor::Metrics> CopyMetricsOf(const Session& session, const Command
   return CopyMonitor::Metrics{.file = *file, .labels = CopyLabels(prefix, NameOfTarget(session))};
 }
 
-// Fails unless the target has nothing to lose, or the user consents.
-Result<> MayReplaceTarget(CopyMonitor& monitor, const CommandLine& line,
-                          const std::string& prefix) {
-  Session& session = monitor.source().session;
+// Before the first start. Fails unless the target has nothing to lose, or the user consents.
+Result<> TakeOverTarget(CopyMonitor& monitor, const CommandLine& line, UndoRecorder& recorder,
+                        const RecordedRun& run, UnixMillis now) {
   KVD_ASSIGN_OR_RETURN(const std::string database, DatabasePrefixOf(line));
-  if (prefix == database || line.Has("confirm")) {
-    return ConfirmCluster(monitor.target().session, line,
-                          database.empty()
-                              ? "an empty prefix replaces all keys of the target"
-                              : "an empty prefix replaces the target's whole database");
+  const bool confirms = line.Has("confirm") || (run.prefix == database && !line.Has("failback"));
+  if (confirms) {
+    KVD_RETURN_IF_ERROR(
+        ConfirmCluster(monitor.target().session, line,
+                       database.empty() ? "an empty prefix replaces all keys of the target"
+                                        : "an empty prefix replaces the target's whole database"));
   }
-  if (session.settings().yes) return Ok();
-  KVD_ASSIGN_OR_RETURN(const EntryPage page,
-                       ReadSweepPage(monitor, monitor.target(), prefix, "", client::Want::kKeys));
-  if (page.entries.empty()) return Ok();
-  const std::string found = fmt::format("target has keys with the prefix {}, such as {}",
-                                        ShowKey(prefix), ShowKey(page.entries.front().key));
-  if (!session.settings().may_ask) {
-    return UsageFailure(fmt::format(
-        "replicate: the {}; add --yes to overwrite them, and to delete those that the source lacks",
-        found));
+  KVD_ASSIGN_OR_RETURN(Impact impact, ImpactOfTakeover(monitor, line, run.prefix));
+  Consent consent = Consent::kImplied;
+  if (impact.target_keys) {
+    recorder.Begin(run, now, impact);
+    if (!line.Has("failback")) consent = Consent::kRequired;
   }
   monitor.EraseLine();
-  if (!session.Confirm(
-          fmt::format("The {}. Overwrite them, and delete those that the source lacks?", found))) {
-    return Failure{.reason = "DECLINED", .message = "nothing was copied or deleted"};
+  return AnnounceImpact(monitor.source().session, impact, confirms ? Consent::kGiven : consent);
+}
+
+// Begins or continues the record of what the copy displaces, and writes a new state file.
+Result<> BeginCopy(CopyMonitor& monitor, const CommandLine& line, UndoRecorder& recorder,
+                   StateFile& file, const CopyState& state, bool is_first_start) {
+  if (line.Has("failback")) KVD_RETURN_IF_ERROR(CheckFailback(monitor, state.prefix));
+  KVD_ASSIGN_OR_RETURN(const client::ClusterStatus target, monitor.StatusOf(monitor.target()));
+  std::error_code ignored;
+  const RecordedRun run{
+      .command = "replicate",
+      .cluster = NamedCluster::Of(target),
+      .prefix = state.prefix,
+      .source = state.source,
+      .state_file = std::filesystem::absolute(file.name(), ignored).lexically_normal()};
+  if (!is_first_start) {
+    recorder.Resume(run, ClusterClock(target).Now());
+    return Ok();
   }
-  session.StartClock();
+  KVD_RETURN_IF_ERROR(TakeOverTarget(monitor, line, recorder, run, ClusterClock(target).Now()));
+  KVD_RETURN_IF_ERROR(file.Write(CopyStateText(state)));
+  monitor.source().session.Note("the state of this copy is kept in " + file.name());
   return Ok();
 }
 
@@ -108,7 +122,7 @@ Result<> CheckTargetAlone(CopyMonitor& monitor, StateFile& file, CopyState& stat
   return file.Write(CopyStateText(state));
 }
 
-// Waits for both clusters, and returns the state to go on from, which `file` then holds.
+// Waits for both clusters, and returns the state to go on from.
 Result<CopyState> PrepareCopy(CopyMonitor& monitor, const CommandLine& line, StateFile& file,
                               const std::string& prefix, std::optional<CopyState> saved) {
   if (saved) {
@@ -126,17 +140,19 @@ Result<CopyState> PrepareCopy(CopyMonitor& monitor, const CommandLine& line, Sta
     KVD_RETURN_IF_ERROR(CheckSameCluster("the target", saved->target, target, file.name()));
     return *saved;
   }
-  KVD_RETURN_IF_ERROR(MayReplaceTarget(monitor, line, prefix));
-  const CopyState state{.source = source, .target = target, .prefix = prefix};
-  KVD_RETURN_IF_ERROR(file.Write(CopyStateText(state)));
-  return state;
+  return CopyState{.source = source, .target = target, .prefix = prefix};
 }
 
 // A copy that has had --standby keeps it.
-Result<> RunReplicator(CopyMonitor& monitor, const CommandLine& line, StateFile& file,
-                       CopyState& state) {
+Result<> RunReplicator(CopyMonitor& monitor, const CommandLine& line, UndoRecorder& recorder,
+                       StateFile& file, CopyState& state) {
   const bool once = line.Has("once");
-  if (line.Has("standby") || state.copy_id != 0) return CopyToStandby(monitor, file, state, once);
+  if (!once && recorder.is_recording()) {
+    monitor.source().session.Note("to take this back: " + recorder.UndoCommand());
+  }
+  if (line.Has("standby") || line.Has("failback") || state.copy_id != 0) {
+    return CopyToStandby(monitor, recorder, file, state, once);
+  }
   if (!once) {
     monitor.EraseLine();
     monitor.Warn(
@@ -144,7 +160,7 @@ Result<> RunReplicator(CopyMonitor& monitor, const CommandLine& line, StateFile&
         "clients can write these keys in the target, and this copy may erase their writes; "
         "add --standby to refuse them until kvctl promote");
   }
-  return Replicator(monitor, file, state).Run(once);
+  return Replicator(monitor, recorder, file, state).Run(once);
 }
 
 Result<> CopyPrefix(Session& session, Session& target, const CommandLine& line,
@@ -160,29 +176,41 @@ Result<> CopyPrefix(Session& session, Session& target, const CommandLine& line,
   KVD_ASSIGN_OR_RETURN(const std::optional<CopyState> saved, LoadCopyState(file, name, prefix));
   CopyMonitor monitor(session, target, std::move(metrics));
   KVD_ASSIGN_OR_RETURN(CopyState state, PrepareCopy(monitor, line, file, prefix, saved));
-  if (!saved) {
-    monitor.EraseLine();
-    session.Note("the state of this copy is kept in " + name);
-  }
+  UndoRecorder recorder(target, line, monitor.ReaderOf(monitor.target()));
+  KVD_RETURN_IF_ERROR(BeginCopy(monitor, line, recorder, file, state, !saved));
 
   monitor.EraseLine();
   WarnIfDatabaseIsLeftOut(session, line, prefix);
+  WarnIfPrefixBeginsOtherDatabases(session, prefix);
 
   const LastWords words(InterruptedText(session, "run it again to go on"));
-  const Result<> ended = RunReplicator(monitor, line, file, state);
+  const Result<> ended = RunReplicator(monitor, line, recorder, file, state);
   const CopyReport report = monitor.Finish();
   // The next start must ask again, because the target may get keys of its own until then.
   if (!ended.ok() && !saved && state.copy_id == 0 && report.written == 0 &&
       report.phase != CopyPhase::kFollowing) {
     std::filesystem::remove(name, ignored);
   }
-  if (!ended.ok()) return ExplainStop(ended.status(), state, name);
+  if (!ended.ok()) return recorder.Conclude(ExplainStop(ended.status(), state, name));
   if (report.written == 0) NoteIfPattern(session, {.prefix = prefix});
-  return PrintSummary(session, session.json()
-                                   ? CopyJson(report)
-                                   : fmt::format("the copy is complete: wrote {}, "
-                                                 "deleted {}\n",
-                                                 Plural(report.written, "key"), report.deleted));
+  const std::string summary = session.json()
+                                  ? recorder.WithName(CopyJson(report))
+                                  : fmt::format("the copy is complete: wrote {}, deleted {}\n",
+                                                Plural(report.written, "key"), report.deleted);
+  return recorder.Conclude(PrintSummary(session, summary));
+}
+
+// Shows a first start, whatever a state file says.
+Result<> ShowTakeover(Session& session, Session& target, const CommandLine& line,
+                      const std::string& prefix) {
+  CopyMonitor monitor(session, target, {});
+  monitor.StopReports();
+  StateFile none;
+  KVD_ASSIGN_OR_RETURN(const CopyState state,
+                       PrepareCopy(monitor, line, none, prefix, std::nullopt));
+  if (line.Has("failback")) KVD_RETURN_IF_ERROR(CheckFailback(monitor, state.prefix));
+  KVD_ASSIGN_OR_RETURN(const Impact impact, ImpactOfTakeover(monitor, line, prefix));
+  return PrintDryRun(session, impact);
 }
 
 Result<> Replicate(Session& session, const CommandLine& line) {
@@ -190,7 +218,7 @@ Result<> Replicate(Session& session, const CommandLine& line) {
   if (!line.Has("timeout")) session.LiftTimeout();
   KVD_ASSIGN_OR_RETURN(const std::string prefix, PrefixInDatabaseOf(line.arguments[0], line));
   KVD_ASSIGN_OR_RETURN(const std::unique_ptr<Session> target, ConnectBoth(session, line));
-  return CopyPrefix(session, *target, line, prefix);
+  return (line.Has("dry-run") ? ShowTakeover : CopyPrefix)(session, *target, line, prefix);
 }
 
 }  // namespace
@@ -208,6 +236,10 @@ CommandSpec ReplicateCommand() {
               "With --standby the target refuses them, also after this command has ended, until\n"
               "kvctl promote. That ends the copy with rc 10.\n"
               "\n"
+              "A first start saves the keys of the target; see kvctl help undo. --failback is\n"
+              "--standby without a question, but rc 10 unless the source was promoted from\n"
+              "the target.\n"
+              "\n"
               "The options of all commands name the source, and only the --to options name the\n"
               "target. rc 10 if either is another cluster than at the first start, if the\n"
               "source has lost changes that were copied, or if another copy runs the other way;\n"
@@ -224,6 +256,10 @@ CommandSpec ReplicateCommand() {
                {"standby", 0, "", "", "the target refuses other writers"},
                {"once", 0, "", "", "copy, compare and mend all keys, and end"},
                {"confirm", 0, "CLUSTER", "", "the target's name, for an empty PREFIX"},
+               {"failback", 0, "", "", "copy back to the cluster that has failed"},
+               {"dry-run", 0, "", "", "show the effect of a first start"},
+               kNoUndo,
+               kUndoDir,
                kKeyEncoding})};
 }
 

@@ -18,6 +18,7 @@
 #include "client/kvctl/transfer/cluster_clock.h"
 #include "client/kvctl/watch/outage_notes.h"
 #include "client/scan.h"
+#include "common/database_prefix.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -68,6 +69,8 @@ class ComparedCluster {
           auto next, Retry<std::optional<client::ScanPage>>([&] { return scan_->NextPage(); }));
       page_.is_last = !next;
       if (next) page_.entries = std::move(next->entries);
+      std::erase_if(page_.entries,
+                    [&](const auto& each) { return !PrefixCovers(prefix_, each.key); });
     }
     return Ok();
   }

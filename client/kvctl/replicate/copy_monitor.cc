@@ -72,6 +72,24 @@ Result<Uuid> CopyMonitor::Identify(CopySide& side) {
   return id;
 }
 
+Result<client::ClusterStatus> CopyMonitor::StatusOf(CopySide& side) {
+  auto status = Persist<client::ClusterStatus>(
+      side, [&] { return side.session.cluster().GetStatus({.timeout = AskTimeout()}); });
+  if (status.ok()) side.outage.OnAnswer();
+  return status;
+}
+
+WholeKeyReader CopyMonitor::ReaderOf(CopySide& side) {
+  const auto on_error = [this, &side](const client::Error& error, Duration /*waited*/) {
+    return OnError(side, error);
+  };
+  const auto on_page = [this, &side] {
+    side.outage.OnAnswer();
+    return Tick();
+  };
+  return {side.session, on_error, on_page};
+}
+
 Result<client::WatchUpdate> CopyMonitor::CatchUp(CopySide& side, const std::string& prefix,
                                                  const std::string& token) {
   client::Watcher watcher(side.session.cluster(), {.prefix = prefix},

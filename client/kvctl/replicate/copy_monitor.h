@@ -15,6 +15,7 @@
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/keys/level_check.h"
+#include "client/kvctl/keys/whole_key.h"
 #include "client/kvctl/replicate/copy_report.h"
 #include "client/kvctl/watch/outage_notes.h"
 #include "client/result.h"
@@ -52,6 +53,8 @@ class CopyMonitor {
   // Tick() calls `hook`, unless it is empty, before each report, and fails if that fails.
   void BeforeEachReport(std::function<Result<>()> hook) { before_report_ = std::move(hook); }
 
+  void StopReports() { report_at_ = Duration::max(); }
+
   // Writes the metrics file a last time, erases the line on the terminal, and returns the report.
   CopyReport Finish();
 
@@ -71,6 +74,11 @@ class CopyMonitor {
   // Waits until a node of a founded cluster answers, keeps the session in that cluster from then
   // on, and returns its id.
   Result<Uuid> Identify(CopySide& side);
+
+  Result<client::ClusterStatus> StatusOf(CopySide& side);
+
+  // A reader that waits through the outages of `side`.
+  [[nodiscard]] WholeKeyReader ReaderOf(CopySide& side);
 
   // Follows a strict watch from `token`, or from now if that is empty, and drops its events.
   // Returns the first update that has caught up.

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/kvctl/replicate/target_history.h"
+#include "common/database_prefix.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -58,7 +59,9 @@ Result<EntryPage> ReadSweepPage(CopyMonitor& monitor, CopySide& side, const std:
   while (page.entries.empty() && !page.is_last) {
     KVD_ASSIGN_OR_RETURN(client::ScanPage found, monitor.Persist<client::ScanPage>(side, scan));
     page.entries = std::move(found.entries);
-    std::erase_if(page.entries, [&](const client::ScanEntry& each) { return each.key == behind; });
+    std::erase_if(page.entries, [&](const client::ScanEntry& each) {
+      return each.key == behind || !PrefixCovers(prefix, each.key);
+    });
     page.is_last = found.next.empty();
     options.after = std::move(found.next);
   }
@@ -66,8 +69,10 @@ Result<EntryPage> ReadSweepPage(CopyMonitor& monitor, CopySide& side, const std:
   return page;
 }
 
-Replicator::Replicator(CopyMonitor& monitor, StateFile& file, CopyState state)
+Replicator::Replicator(CopyMonitor& monitor, UndoRecorder& recorder, StateFile& file,
+                       CopyState state)
     : monitor_(monitor),
+      recorder_(recorder),
       file_(file),
       place_{.state = state, .as_of_ms = state.as_of_ms, .repairs = state.needs_repair},
       confirmed_(place_),
@@ -99,6 +104,8 @@ Result<> Replicator::Step() {
   // Before the watch has caught up, a crash can still leave keys behind that no event deletes.
   if (Phase() == CopyPhase::kSweeping) KVD_RETURN_IF_ERROR(SweepOnePage());
   if (IsCheckpointDue()) KVD_RETURN_IF_ERROR(Checkpoint());
+  // A key that the sweep has found in both clusters is replaced only by its event.
+  if (Phase() == CopyPhase::kFollowing && place_.as_of_ms >= swept_at_) recorder_.Finish();
   monitor_.set_phase(Phase());
   return monitor_.Tick();
 }
@@ -116,7 +123,8 @@ Result<Replicator::Arrived> Replicator::Gather(Duration wait) {
       const bool is_restart = event.kind == client::WatchEvent::Kind::kRestart;
       arrived.has_restart |= is_restart;
       arrived.bytes += event.key.size() + event.value.size();
-      if (!is_restart) arrived.changes[event.key] = ChangeOfEvent(event);
+      if (is_restart || !PrefixCovers(saved_.prefix, event.key)) continue;
+      arrived.changes[event.key] = ChangeOfEvent(event);
     }
     arrived.token = std::move(update->token);
     if (update->as_of_ms != 0) arrived.as_of_ms = update->as_of_ms;
@@ -164,6 +172,7 @@ void Replicator::EndSweep() {
   place_.state.needs_sweep = std::exchange(place_.sweeps_again, false);
   place_.state.needs_repair = false;
   place_.repairs = false;
+  swept_at_ = monitor_.SourceTime().value_or(0);
   PublishTime();
 }
 
@@ -178,7 +187,7 @@ Result<> Replicator::Write(const KeyChanges& changes) {
   if (changes.empty()) return Ok();
   if (!since_unconfirmed_) since_unconfirmed_.emplace();
   clocks_.OnWrite(changes);
-  KVD_RETURN_IF_ERROR(WriteToTarget(monitor_, claim_, changes));
+  KVD_RETURN_IF_ERROR(WriteToTarget(monitor_, recorder_, claim_, changes));
   return collections_.Copy(changes);
 }
 

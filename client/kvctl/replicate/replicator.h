@@ -36,8 +36,9 @@ Result<EntryPage> ReadSweepPage(CopyMonitor& monitor, CopySide& side, const std:
 
 class Replicator {
  public:
+  // The recorder saves what the target had, and is finished when the copy is first complete.
   // REQUIRES: `file` holds `state`, and the sessions are pinned to its clusters.
-  Replicator(CopyMonitor& monitor, StateFile& file, CopyState state);
+  Replicator(CopyMonitor& monitor, UndoRecorder& recorder, StateFile& file, CopyState state);
 
   // Copies until it fails. With `once` it returns after a repair, when the target has all that the
   // source had at the start. If --timeout ends it, it succeeds if the copy is complete.
@@ -83,6 +84,7 @@ class Replicator {
   [[nodiscard]] CopyPhase Phase() const;
 
   CopyMonitor& monitor_;
+  UndoRecorder& recorder_;
   StateFile& file_;
   const UnixMillis began_at_ = monitor_.SourceTime().value_or(0);
   Place place_;
@@ -90,8 +92,9 @@ class Replicator {
   CopyState saved_;
   SourceWatch watch_;
   CopyClaimKeeper claim_{monitor_, saved_, file_.name()};
-  CollectionCopier collections_{monitor_, claim_, watch_};
+  CollectionCopier collections_{monitor_, recorder_, claim_, watch_};
   ClockCheck clocks_{monitor_};
+  UnixMillis swept_at_ = 0;  // The source's time at the end of the last sweep.
   bool has_warned_of_target_ = false;
   std::optional<Stopwatch> since_unconfirmed_;  // Since the first write behind the last checkpoint.
   Stopwatch since_checkpoint_;

@@ -20,19 +20,6 @@
 namespace kvd::kvctl {
 namespace {
 
-// Every reader of JSON keeps 53 bits exactly.
-uint64_t DrawCopyId() {
-  std::random_device device;
-  return std::uniform_int_distribution<uint64_t>(1, uint64_t{1} << 53U)(device);
-}
-
-Result<client::ClusterStatus> StatusOfCopySide(CopyMonitor& monitor, CopySide& side) {
-  auto status = monitor.Persist<client::ClusterStatus>(
-      side, [&] { return side.session.cluster().GetStatus({.timeout = monitor.AskTimeout()}); });
-  if (status.ok()) side.outage.OnAnswer();
-  return status;
-}
-
 // A copy in the wrong direction must not make the cluster read-only that the clients use.
 Result<> CheckCopyDirection(CopyMonitor& monitor, const client::ClusterStatus& source,
                             const CopyState& state, const std::string& state_file) {
@@ -49,16 +36,11 @@ Result<> CheckCopyDirection(CopyMonitor& monitor, const client::ClusterStatus& s
   return CopyClaimKeeper(monitor, state, state_file).AwaitTurn();
 }
 
-// Nodes that are down own nothing, and must not keep the copy from starting.
 Result<> AwaitStandbyEnforced(CopyMonitor& monitor, uint32_t revision) {
   constexpr Duration kPause = std::chrono::milliseconds(25);
-  const auto enforces = [revision](const client::NodeStatus& node) {
-    return node.state == client::NodeState::kDown ||
-           (node.load && node.load->standby_revision >= revision);
-  };
   while (true) {
-    KVD_ASSIGN_OR_RETURN(const auto status, StatusOfCopySide(monitor, monitor.target()));
-    if (NodesFailing(status, enforces).empty()) return Ok();
+    KVD_ASSIGN_OR_RETURN(const auto status, monitor.StatusOf(monitor.target()));
+    if (NodesFailing(status, EnforcesStandbys(revision)).empty()) return Ok();
     Rest(monitor.source().session, kPause);
     KVD_RETURN_IF_ERROR(monitor.Tick());
   }
@@ -71,7 +53,7 @@ Result<> SaveCopyId(StateFile& file, CopyState& state, uint64_t copy_id) {
 
 // The id is saved before the target learns it, so that the process may be killed at any moment.
 Result<Standby> BeginStandby(CopyMonitor& monitor, StateFile& file, CopyState& state) {
-  KVD_ASSIGN_OR_RETURN(const auto source, StatusOfCopySide(monitor, monitor.source()));
+  KVD_ASSIGN_OR_RETURN(const auto source, monitor.StatusOf(monitor.source()));
   const bool is_new = state.copy_id == 0;
   if (is_new) {
     KVD_RETURN_IF_ERROR(CheckCopyDirection(monitor, source, state, file.name()));
@@ -145,10 +127,24 @@ class StandbyReporter {
 
 }  // namespace
 
-Result<> CopyToStandby(CopyMonitor& monitor, StateFile& file, CopyState& state, bool once) {
+// Every reader of JSON keeps 53 bits exactly.
+uint64_t DrawCopyId() {
+  std::random_device device;
+  return std::uniform_int_distribution<uint64_t>(1, uint64_t{1} << 53U)(device);
+}
+
+NodePredicate EnforcesStandbys(uint32_t revision) {
+  return [revision](const client::NodeStatus& node) {
+    return node.state == client::NodeState::kDown ||
+           (node.load && node.load->standby_revision >= revision);
+  };
+}
+
+Result<> CopyToStandby(CopyMonitor& monitor, UndoRecorder& recorder, StateFile& file,
+                       CopyState& state, bool once) {
   KVD_ASSIGN_OR_RETURN(Standby standby, BeginStandby(monitor, file, state));
   StandbyReporter reporter(monitor.target().session, std::move(standby));
-  Replicator replicator(monitor, file, state);
+  Replicator replicator(monitor, recorder, file, state);
   monitor.BeforeEachReport([&] { return reporter.Tick(replicator.CompleteAt()); });
   const Result<> ended = replicator.Run(once);
   monitor.BeforeEachReport(nullptr);

@@ -4,15 +4,25 @@
 // Threading: confined to the main thread.
 #pragma once
 
+#include <cstdint>
+
 #include "client/kvctl/cli/result.h"
+#include "client/kvctl/jobs/rollout.h"
 #include "client/kvctl/replicate/copy_monitor.h"
 #include "client/kvctl/replicate/copy_state.h"
+#include "client/kvctl/undo/recorder.h"
 #include "client/kvctl/watch/state_file.h"
 
 namespace kvd::kvctl {
 
 // As Replicator::Run(). A copy without an id gets one, in `state` and `file`, and keeps it unless
 // the target has refused it. REQUIRES: as for a Replicator.
-Result<> CopyToStandby(CopyMonitor& monitor, StateFile& file, CopyState& state, bool once);
+Result<> CopyToStandby(CopyMonitor& monitor, UndoRecorder& recorder, StateFile& file,
+                       CopyState& state, bool once);
+
+[[nodiscard]] uint64_t DrawCopyId();
+
+// Also holds for a node that is down: it owns nothing, and must not keep a copy from starting.
+[[nodiscard]] NodePredicate EnforcesStandbys(uint32_t revision);
 
 }  // namespace kvd::kvctl

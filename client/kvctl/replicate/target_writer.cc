@@ -22,31 +22,24 @@ constexpr Duration kSlowRound = std::chrono::seconds(2);
 
 struct TargetWrite {
   const KeyChanges::value_type* change = nullptr;
-  std::optional<client::RequestId> request_id{};  // Of an earlier attempt that may be applied.
+  std::optional<client::RequestId> request_id{};       // Of an earlier attempt that may be applied.
+  std::optional<UndoRecorder::Condition> condition{};  // nullopt: the key is not saved yet.
 };
 
-using WriteError = std::future<std::optional<client::Error>>;
+using TargetAnswer = client::Result<client::PutAnswer>;
 
-WriteError SendToTarget(client::Pipeline& pipeline, const TargetWrite& write, Duration timeout) {
+std::future<TargetAnswer> SendToTarget(client::Pipeline& pipeline, const TargetWrite& write,
+                                       Duration timeout) {
   const auto& [key, change] = *write.change;
-  std::promise<std::optional<client::Error>> promise;
-  WriteError error = promise.get_future();
-  auto done = [promise = std::move(promise)](const auto& answer) mutable {
-    promise.set_value(answer.ok() ? std::nullopt : std::optional(answer.error()));
-  };
-  client::WriteOptions options{.timeout = timeout, .request_id = write.request_id};
-  if (!change.value) {
-    pipeline.Delete(key, std::move(done), options);
-    return error;
-  }
-  if (change.expires_at_ms != 0) options.expiry = client::Expiry::At(change.expires_at_ms);
-  pipeline.Put(key, *change.value, std::move(done), options);
-  return error;
+  return SendKeyState(
+      pipeline, key, change.value, change.expires_at_ms,
+      {.timeout = timeout, .if_version = *write.condition, .request_id = write.request_id});
 }
 
 class TargetWriter {
  public:
-  TargetWriter(CopyMonitor& monitor, const KeyChanges& changes) : monitor_(monitor) {
+  TargetWriter(CopyMonitor& monitor, UndoRecorder& recorder, const KeyChanges& changes)
+      : monitor_(monitor), recorder_(recorder) {
     for (const auto& change : changes) {
       if (!change.second.has_parts) left_.push_back({.change = &change});
     }
@@ -54,25 +47,47 @@ class TargetWriter {
 
   [[nodiscard]] bool is_done() const { return left_.empty(); }
 
+  // Has the recorder save the keys of the next round.
+  Result<> SaveRound() {
+    std::vector<TargetWrite*> unsaved;
+    std::vector<PlannedChange> changes;
+    size_t taken = 0;
+    for (TargetWrite& write : left_) {
+      if (taken++ == kWritesPerRound) break;
+      if (write.condition) continue;
+      const auto& [key, change] = *write.change;
+      unsaved.push_back(&write);
+      changes.push_back({.key = key});
+      if (change.value && recorder_.is_recording()) {
+        changes.back().after = KeyContent::Of(*change.value, change.expires_at_ms);
+      }
+    }
+    KVD_ASSIGN_OR_RETURN(const auto conditions, recorder_.Save(changes));
+    for (size_t at = 0; at < unsaved.size(); ++at) unsaved[at]->condition.emplace(conditions[at]);
+    return Ok();
+  }
+
   // Sends some of the writes, and waits for their results. Those that fail are left.
   Result<> WriteRound() {
     KVD_ASSIGN_OR_RETURN(client::Pipeline* const pipeline,
                          monitor_.target().session.OpenPipeline());
     const Stopwatch round;
-    std::vector<std::pair<TargetWrite, WriteError>> sent;
+    std::vector<std::pair<TargetWrite, std::future<TargetAnswer>>> sent;
     for (; !left_.empty() && sent.size() < kWritesPerRound; left_.pop_front()) {
       sent.emplace_back(left_.front(),
                         SendToTarget(*pipeline, left_.front(), monitor_.CallTimeout()));
     }
     std::optional<client::Error> worst;
     for (auto& [write, result] : sent) {
-      KVD_ASSIGN_OR_RETURN(const std::optional<client::Error> error, Await(result, round));
-      if (!error) {
-        monitor_.CountWrite(/*is_deletion=*/!write.change->second.value);
+      KVD_ASSIGN_OR_RETURN(const TargetAnswer answer, Await(result, round));
+      if (answer.ok()) {
+        OnAnswer(write, *answer);
         continue;
       }
-      left_.push_front({write.change, client::IdForRetry(*error, write.request_id)});
-      if (!worst || IsFinalRefusal(*error)) worst = WithKeyAndAdvice(*error, write.change->first);
+      const client::Error& error = answer.error();
+      write.request_id = client::IdForRetry(error, write.request_id);
+      left_.push_front(write);
+      if (!worst || IsFinalRefusal(error)) worst = WithKeyAndAdvice(error, write.change->first);
     }
     if (worst) return monitor_.OnError(monitor_.target(), *worst);
     monitor_.target().outage.OnAnswer();
@@ -80,7 +95,13 @@ class TargetWriter {
   }
 
  private:
-  Result<std::optional<client::Error>> Await(WriteError& result, const Stopwatch& round) {
+  void OnAnswer(const TargetWrite& write, const client::PutAnswer& answer) {
+    recorder_.OnAnswer(write.change->first, answer);
+    if (!answer.written()) return left_.push_front({.change = write.change});
+    monitor_.CountWrite(/*is_deletion=*/!write.change->second.value);
+  }
+
+  Result<TargetAnswer> Await(std::future<TargetAnswer>& result, const Stopwatch& round) {
     OutageNotes& outage = monitor_.target().outage;
     while (result.wait_for(kWatchTick) != std::future_status::ready) {
       if (!outage.is_out() && round.Elapsed() > kSlowRound) {
@@ -92,6 +113,7 @@ class TargetWriter {
   }
 
   CopyMonitor& monitor_;
+  UndoRecorder& recorder_;
   std::deque<TargetWrite> left_;
 };
 
@@ -113,12 +135,14 @@ Result<> CheckTargetLevel(CopyMonitor& monitor, const std::string& key, const st
   return Ok();
 }
 
-Result<> WriteToTarget(CopyMonitor& monitor, CopyClaimKeeper& claim, const KeyChanges& changes) {
+Result<> WriteToTarget(CopyMonitor& monitor, UndoRecorder& recorder, CopyClaimKeeper& claim,
+                       const KeyChanges& changes) {
   for (const auto& [key, change] : changes) {
     if (change.value) KVD_RETURN_IF_ERROR(CheckTargetLevel(monitor, key, *change.value));
   }
-  TargetWriter writer(monitor, changes);
+  TargetWriter writer(monitor, recorder, changes);
   while (!writer.is_done()) {
+    KVD_RETURN_IF_ERROR(writer.SaveRound());
     KVD_RETURN_IF_ERROR(claim.AwaitTurn());
     KVD_RETURN_IF_ERROR(writer.WriteRound());
   }

@@ -13,6 +13,7 @@
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/replicate/copy_claim.h"
 #include "client/kvctl/replicate/copy_monitor.h"
+#include "client/kvctl/undo/recorder.h"
 #include "common/clock.h"
 
 namespace kvd::kvctl {
@@ -34,6 +35,7 @@ Result<> CheckTargetLevel(CopyMonitor& monitor, const std::string& key, const st
 
 // Returns when all changes without parts are applied. Fails if a write is refused for good; no key
 // is ever skipped.
-Result<> WriteToTarget(CopyMonitor& monitor, CopyClaimKeeper& claim, const KeyChanges& changes);
+Result<> WriteToTarget(CopyMonitor& monitor, UndoRecorder& recorder, CopyClaimKeeper& claim,
+                       const KeyChanges& changes);
 
 }  // namespace kvd::kvctl

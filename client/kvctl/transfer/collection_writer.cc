@@ -1,5 +1,6 @@
 #include "client/kvctl/transfer/collection_writer.h"
 
+#include <memory>
 #include <utility>
 
 #include "client/kvctl/keys/bulk.h"
@@ -17,7 +18,7 @@ auto AgainIfForgotten(const Write& write) {
 
 }  // namespace
 
-client::Result<std::optional<CollectionWriter::LastWrite>> CollectionWriter::Add(
+client::Result<std::optional<CollectionWriter::Whole>> CollectionWriter::Add(
     formats::Record record) {
   const auto [place, is_new] = incomplete_.try_emplace(record.key);
   auto& [key, collection] = *place;
@@ -29,9 +30,8 @@ client::Result<std::optional<CollectionWriter::LastWrite>> CollectionWriter::Add
   } else {
     collection.root = std::move(record);
   }
-  if (!collection.root || collection.parts < collection.root->parts)
-    return std::optional<LastWrite>();
-  return std::optional(Commit(std::move(incomplete_.extract(place).mapped())));
+  if (!collection.root || collection.parts < collection.root->parts) return std::optional<Whole>();
+  return std::optional(Complete(std::move(incomplete_.extract(place).mapped())));
 }
 
 std::optional<client::Error> CollectionWriter::Spill(const std::string& key,
@@ -51,15 +51,17 @@ std::optional<client::Error> CollectionWriter::Spill(const std::string& key,
   return spilled.ok() ? std::nullopt : std::optional(spilled.error());
 }
 
-CollectionWriter::LastWrite CollectionWriter::Commit(Collection collection) const {
-  const uint64_t line = collection.root->line;
-  client::WriteOptions options{.timeout = BulkTimeout(session_), .expiry = collection.root->expiry};
-  if (if_absent_) options.if_version = 0;
-  const auto write = [options](Collection whole) -> client::Result<client::PutAnswer> {
-    if (!whole.writer) return client::PutAnswer{.actual_version = whole.existing, .served = {}};
-    return AgainIfForgotten([&] { return whole.writer->Replace(whole.root->value, options); });
+CollectionWriter::Whole CollectionWriter::Complete(Collection collection) const {
+  formats::Record root = *collection.root;
+  auto commit = [timeout = BulkTimeout(session_),
+                 whole = std::make_shared<Collection>(std::move(collection))](
+                    std::optional<Version> if_version) -> client::Result<client::PutAnswer> {
+    if (!whole->writer) return client::PutAnswer{.actual_version = whole->existing, .served = {}};
+    const client::WriteOptions options{
+        .timeout = timeout, .if_version = if_version, .expiry = whole->root->expiry};
+    return AgainIfForgotten([&] { return whole->writer->Replace(whole->root->value, options); });
   };
-  return {line, std::async(std::launch::async, write, std::move(collection))};
+  return {std::move(root), std::move(commit)};
 }
 
 }  // namespace kvd::kvctl

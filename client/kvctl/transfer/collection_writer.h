@@ -5,7 +5,7 @@
 #pragma once
 
 #include <cstdint>
-#include <future>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -19,10 +19,13 @@ namespace kvd::kvctl {
 
 class CollectionWriter {
  public:
-  // The write by which a key appears. It runs on a thread of its own.
-  struct LastWrite {
-    uint64_t line = 0;  // Of the root.
-    std::future<client::Result<client::PutAnswer>> answer{};
+  // A key of which all has come.
+  struct Whole {
+    formats::Record root{};
+
+    // Makes the key appear, if it has that version. May run on another thread, and again after a
+    // condition has failed.
+    std::function<client::Result<client::PutAnswer>(std::optional<Version>)> commit{};
   };
 
   CollectionWriter(const Session& session, bool if_absent)
@@ -30,7 +33,7 @@ class CollectionWriter {
 
   // Takes a root or a part, and waits for writes to a draft. Returns nullopt until the key is
   // complete. REQUIRES: none comes twice, and no earlier call has failed.
-  client::Result<std::optional<LastWrite>> Add(formats::Record record);
+  client::Result<std::optional<Whole>> Add(formats::Record record);
 
  private:
   struct Collection {
@@ -42,7 +45,7 @@ class CollectionWriter {
 
   [[nodiscard]] std::optional<client::Error> Spill(const std::string& key,
                                                    Collection& collection) const;
-  [[nodiscard]] LastWrite Commit(Collection collection) const;
+  [[nodiscard]] Whole Complete(Collection collection) const;
 
   const Session& session_;
   const bool if_absent_;

@@ -22,28 +22,44 @@ bool HasForgottenId(const client::Error& error) {
   return error.kind == client::ErrorKind::kOutcomeUnknown && error.metadata.contains("base");
 }
 
-void ImportWriter::Put(formats::Record record) {
+KeyContent ContentOfPut(const formats::Record& record) {
+  return KeyContent::Of(record.value, static_cast<UnixMillis>(record.expiry.milliseconds));
+}
+
+void ImportWriter::Put(formats::Record record, std::optional<Version> if_version) {
   while (!pending_.empty() && (!HasCapacityFor(record.key) || IsOldestAnswered())) AwaitOldest();
   if (failure_) return;
   if (const auto error = level_.Refuse(record.value, session_, BulkTimeout(session_))) {
     return FailAfterPending(*error, record);
   }
   if (!record.is_whole_key()) return AddToCollection(std::move(record));
-  auto answer = Send(record);
   const size_t bytes = record.key.size() + record.value.size();
-  Track({std::move(record), bytes, std::move(answer)});
+  Track({std::move(record), bytes, if_version});
 }
 
 void ImportWriter::Track(Pending put) {
+  if (if_absent_) put.if_version = 0;
+  Send(put);
   pending_bytes_ += put.bytes;
   pending_keys_.insert(put.record.key);
   pending_.push_back(std::move(put));
 }
 
-std::future<client::Result<client::PutAnswer>> ImportWriter::Send(const formats::Record& record) {
-  client::WriteOptions options{.timeout = BulkTimeout(session_), .expiry = record.expiry};
-  if (if_absent_) options.if_version = 0;
-  return pipeline_.Put(record.key, record.value, options);
+void ImportWriter::Send(Pending& put) {
+  const formats::Record& record = put.record;
+  const client::WriteOptions options{
+      .timeout = BulkTimeout(session_), .if_version = put.if_version, .expiry = record.expiry};
+  put.answer = put.commit ? std::async(std::launch::async, put.commit, put.if_version)
+                          : pipeline_.Put(record.key, record.value, options);
+}
+
+// Returns false after a failure.
+bool ImportWriter::Save(Pending& put) {
+  if (recorder_ == nullptr) return true;
+  const auto conditions = recorder_->Save({{put.record.key, ContentOfPut(put.record)}});
+  if (conditions.ok()) put.if_version = conditions->front();
+  if (!conditions.ok() && !failure_) failure_ = conditions.status();
+  return conditions.ok();
 }
 
 void ImportWriter::AwaitAll() {
@@ -69,10 +85,18 @@ void ImportWriter::AwaitOldest() {
   pending_.pop_front();
   pending_keys_.erase(put.record.key);
   pending_bytes_ -= put.bytes;
-  auto first = put.answer.get();
-  const bool sends_again =
-      !failure_ && put.record.is_whole_key() && !first.ok() && HasForgottenId(first.error());
-  const auto answer = sends_again ? Send(put.record).get() : std::move(first);
+  auto answer = put.answer.get();
+  if (!failure_ && !put.commit && !answer.ok() && HasForgottenId(answer.error())) {
+    Send(put);
+    answer = put.answer.get();
+  }
+  while (recorder_ != nullptr && answer.ok()) {
+    recorder_->OnAnswer(put.record.key, *answer);
+    if (answer->written()) break;
+    if (failure_ || !Save(put)) return;
+    Send(put);
+    answer = put.answer.get();
+  }
   if (answer.ok()) ++(answer->written() ? written_ : existing_);
   if (failure_) return;
   next_line_ = answer.ok() ? put.record.next_line : put.record.line;
@@ -80,19 +104,16 @@ void ImportWriter::AwaitOldest() {
 }
 
 void ImportWriter::AddToCollection(formats::Record record) {
-  formats::Record place{.key = record.key,
-                        .line = record.line,
-                        .next_line = record.next_line,
-                        .part = record.part,
-                        .parts = record.parts};
-  auto last = collections_.Add(std::move(record));
-  if (!last.ok()) {
-    FailAfterPending(last.error(), place);
-  } else if (*last) {
-    place.line = (*last)->line;
-    Track(
-        {std::move(place), kMaxPendingBytes / kMaxPendingCollections, std::move((*last)->answer)});
-  }
+  const formats::Record place{
+      .key = record.key, .line = record.line, .next_line = record.next_line};
+  auto whole = collections_.Add(std::move(record));
+  if (!whole.ok()) return FailAfterPending(whole.error(), place);
+  if (!*whole) return;
+  Pending put{.record = std::move((*whole)->root),
+              .bytes = kMaxPendingBytes / kMaxPendingCollections,
+              .commit = std::move((*whole)->commit)};
+  put.record.next_line = place.next_line;
+  if (Save(put)) Track(std::move(put));
 }
 
 void ImportWriter::FailAfterPending(const client::Error& error, const formats::Record& record) {

@@ -16,6 +16,7 @@
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/keys/level_check.h"
 #include "client/kvctl/transfer/collection_writer.h"
+#include "client/kvctl/undo/recorder.h"
 
 namespace kvd::kvctl {
 
@@ -24,14 +25,23 @@ namespace kvd::kvctl {
 // applied, so it may be sent again as a new write.
 [[nodiscard]] bool HasForgottenId(const client::Error& error);
 
+// What a key has after that put. REQUIRES: its expiry, if any, is a point in time.
+[[nodiscard]] KeyContent ContentOfPut(const formats::Record& record);
+
 class ImportWriter {
  public:
+  // With a `recorder`, a put whose condition fails is saved anew and sent again.
   ImportWriter(const Session& session, client::Pipeline& pipeline, bool if_absent,
-               uint64_t first_line)
-      : session_(session), pipeline_(pipeline), if_absent_(if_absent), next_line_(first_line) {}
+               uint64_t first_line, UndoRecorder* recorder = nullptr)
+      : session_(session),
+        pipeline_(pipeline),
+        if_absent_(if_absent),
+        next_line_(first_line),
+        recorder_(recorder) {}
 
-  // Waits for capacity, and sends the put unless an earlier one has failed.
-  void Put(formats::Record record);
+  // Waits for capacity, and sends the put unless an earlier one has failed. The caller has saved a
+  // whole key at `if_version`. A collection is saved here, when it is complete.
+  void Put(formats::Record record, std::optional<Version> if_version = {});
   void AwaitAll();
 
   // The failure of the first line whose put failed.
@@ -47,10 +57,13 @@ class ImportWriter {
   struct Pending {
     formats::Record record;
     size_t bytes = 0;
-    std::future<client::Result<client::PutAnswer>> answer;
+    std::optional<Version> if_version{};
+    decltype(CollectionWriter::Whole::commit) commit{};  // Only of a collection.
+    std::future<client::Result<client::PutAnswer>> answer{};
   };
 
-  [[nodiscard]] std::future<client::Result<client::PutAnswer>> Send(const formats::Record& record);
+  void Send(Pending& put);
+  [[nodiscard]] bool Save(Pending& put);
   [[nodiscard]] bool HasCapacityFor(const std::string& key) const;
   [[nodiscard]] bool IsOldestAnswered() const;
   void Track(Pending put);
@@ -63,6 +76,7 @@ class ImportWriter {
   client::Pipeline& pipeline_;
   const bool if_absent_;
   uint64_t next_line_;
+  UndoRecorder* const recorder_;
   CollectionWriter collections_{session_, if_absent_};
   LevelCheck level_;
   std::deque<Pending> pending_;

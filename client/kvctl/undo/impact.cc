@@ -32,19 +32,27 @@ std::string ImpactTargetText(const Impact& impact) {
   return prefix.empty() ? text : fmt::format("{}, prefix {}", text, ShowKey(prefix));
 }
 
+std::string WithKeyCount(const std::string& place, std::optional<uint64_t> keys) {
+  return keys ? fmt::format("{}: {}", place, Plural(*keys, "key")) : place;
+}
+
 // As in "overwrites 2 keys, deletes 1 key, such as "a"".
 std::string ImpactEffectText(const Impact& impact) {
   const std::string_view noun = impact.target ? "key" : "backup";
   std::vector<std::string> effects;
+  std::vector<std::string_view> uncounted;
   for (const auto& [verb, count] :
        {std::pair("add", impact.adds), std::pair("overwrite", impact.overwrites),
         std::pair("delete", impact.deletes)}) {
-    if (count == 0) continue;
-    effects.push_back(count ? fmt::format("{}s {}", verb, Plural(*count, noun))
-                            : fmt::format("may {} {}s", verb, noun));
+    if (!count) uncounted.emplace_back(verb);
+    if (count > 0U) effects.push_back(fmt::format("{}s {}", verb, Plural(*count, noun)));
   }
-  if (effects.empty()) return fmt::format("changes no {}", noun);
+  if (!uncounted.empty()) {
+    effects.push_back(fmt::format("may {} {}s", fmt::join(uncounted, " or "), noun));
+  }
+  if (effects.empty()) effects.push_back(fmt::format("changes no {}", noun));
   if (!impact.example.empty()) effects.push_back("such as " + ShowKey(impact.example));
+  if (!impact.also.empty()) effects.push_back("and " + impact.also);
   return fmt::format("{}", fmt::join(effects, ", "));
 }
 
@@ -53,6 +61,10 @@ void WarnOfSurprises(Session& session, const Impact& impact) {
 }
 
 }  // namespace
+
+NamedCluster NamedCluster::Of(const client::ClusterStatus& status) {
+  return {status.cluster, status.cluster_id.value_or(Uuid{})};
+}
 
 std::string NamedCluster::ToString() const {
   return fmt::format("{} ({})", Visible(name), id.ToString().substr(0, 8));
@@ -63,10 +75,10 @@ bool HasFarFewerKeys(uint64_t keys, uint64_t reference) {
 }
 
 std::string ImpactText(const Impact& impact) {
-  const std::string source = ImpactSourceText(impact);
-  return fmt::format("{}{:<11}{}\neffect     {}\n",
-                     source.empty() ? "" : fmt::format("from       {}\n", source),
-                     source.empty() ? "in" : "to", ImpactTargetText(impact),
+  const std::string source = WithKeyCount(ImpactSourceText(impact), impact.source_keys);
+  return fmt::format("{}{}\neffect     {}\n",
+                     source.empty() ? "in         " : "from       " + source + "\nto         ",
+                     WithKeyCount(ImpactTargetText(impact), impact.target_keys),
                      ImpactEffectText(impact));
 }
 
@@ -84,6 +96,8 @@ nlohmann::ordered_json ImpactObject(const Impact& impact) {
         std::pair("deletes", impact.deletes)}) {
     object[field] = count ? nlohmann::ordered_json(*count) : nullptr;
   }
+  if (impact.source_keys) object["source_keys"] = *impact.source_keys;
+  if (impact.target_keys) object["target_keys"] = *impact.target_keys;
   object["surprises"] = nlohmann::ordered_json::array();
   for (const Surprise& surprise : impact.surprises) object["surprises"].push_back(surprise.code);
   return object;

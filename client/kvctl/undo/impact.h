@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "client/answers.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
 #include "common/uuid.h"
@@ -22,7 +23,10 @@ struct NamedCluster {
   std::string name{};
   Uuid id{};
 
+  [[nodiscard]] static NamedCluster Of(const client::ClusterStatus& status);
   [[nodiscard]] std::string ToString() const;
+
+  friend bool operator==(const NamedCluster&, const NamedCluster&) = default;
 };
 
 // A fact that suggests a slip, such as the wrong folder or two exchanged addresses.
@@ -37,17 +41,20 @@ struct Impact {
   // Where the data comes from. Each may be absent.
   std::optional<NamedCluster> source{};
   std::string backup{};
+  std::optional<uint64_t> source_keys{};
 
   // What is changed: the keys of `prefix` in `target`, or else the backups in `folder`.
   std::optional<NamedCluster> target{};
   std::string prefix{};
   std::string folder{};
+  std::optional<uint64_t> target_keys{};
 
   // How many keys or backups. nullopt: there may be some, and they were not counted.
   std::optional<uint64_t> adds = 0;
   std::optional<uint64_t> overwrites = 0;
   std::optional<uint64_t> deletes = 0;
   std::string example{};  // One that is deleted or overwritten.
+  std::string also{};     // A further effect, as in "ends the standby".
 
   std::vector<Surprise> surprises{};
 };

@@ -6,6 +6,7 @@
 #include <chrono>
 
 #include "common/bytes.h"
+#include "common/database_prefix.h"
 #include "common/reserved_keys.h"
 #include "server/node/core/operation.h"
 
@@ -41,7 +42,7 @@ std::optional<Refusal> RefuseForStandbys(const partition::Command& command,
   for (const Standby& standby : held.entries) {
     if (standby.is_promoted || standby.copy_id == command.copy_id) continue;
     const auto is_within = [&](const partition::KeyWrite& write) {
-      return write.writes() && write.key.starts_with(standby.prefix) && !IsMessageKey(write.key);
+      return write.writes() && PrefixCovers(standby.prefix, write.key) && !IsMessageKey(write.key);
     };
     if (std::ranges::any_of(command.mutation.writes, is_within)) return StandbyIsReadOnly(standby);
   }

@@ -83,8 +83,9 @@ TEST_F(RunRangeTest, DeletingAPrefixNeedsConsent) {
   console_.terminal = true;
   console_.in = "\ny\n";
   Err(ExitCode::kError, {"del", "--prefix", "b"});
-  EXPECT_EQ(Out({"del", "--prefix", "b"}),
-            "Delete 3 keys with the prefix \"b\"? [y/N] deleted 3 keys\n");
+  EXPECT_THAT(
+      Out({"del", "--prefix", "b"}),
+      ::testing::ContainsRegex("cluster demo .*, prefix \"b\".*deletes 3 keys.*deleted 3 keys"));
   EXPECT_EQ(Out({"keys"}), "a\nc\n");
 }
 

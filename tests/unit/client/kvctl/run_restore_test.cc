@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/backup/folder.h"
+#include "client/client.h"
 #include "client/kvctl/cli/ttl.h"
 #include "tests/support/files.h"
 #include "tests/unit/client/kvctl/run_world.h"
@@ -196,7 +197,7 @@ TEST_F(RunRestoreTest, APrefixThatLeavesOutADatabaseIsWarnedOf) {
     EXPECT_THAT(console_.err, ::testing::Not(HasSubstr("database"))) << words[0];
   }
   Out({"backup", "create", dir_, "--prefix", "other"});
-  EXPECT_EQ(console_.err, "");
+  EXPECT_THAT(console_.err, ::testing::Not(HasSubstr("database")));
   EXPECT_THAT(Out({"backup", "create", dir_, "--db", "3"}), HasSubstr("backed up 1 key "));
   EXPECT_THAT(Err(ExitCode::kUsage, {"replicate", "", "--db", "0", "--to", other.address()}),
               HasSubstr("covers all databases"));

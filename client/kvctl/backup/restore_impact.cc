@@ -1,0 +1,88 @@
+#include "client/kvctl/backup/restore_impact.h"
+
+#include <fmt/format.h>
+
+#include <string>
+
+#include "client/kvctl/cli/ttl.h"
+#include "client/kvctl/keys/bulk.h"
+#include "common/text.h"
+
+namespace kvd::kvctl {
+
+Result<> RestoreImpact::ConfirmEmptyPrefix() {
+  const bool risks_all = request_.has_empty_prefix &&
+                         (request_.is_exact || (request_.overwrites && line_.Has("prefix")));
+  if (!risks_all && !line_.Has("confirm")) return Ok();
+  std::string danger = request_.is_exact ? "--exact without a prefix overwrites or deletes all keys"
+                                         : "an empty prefix overwrites all keys";
+  if (line_.Has("db")) danger += " of the database";
+  if (!source_.is_pipe() && IsOtherCluster()) {
+    danger += ", and the backup is of another cluster, " + Origin().ToString();
+  }
+  return ConfirmCluster(session_, line_, danger);
+}
+
+Impact RestoreImpact::Describe(const RestoreDifference* difference, size_t access_changes) {
+  Impact impact{.command = "restore",
+                .source = Origin(),
+                .backup = source_.is_pipe()
+                              ? "the backup from " + FormatTimestamp(source_.manifest().started_at)
+                              : "backup " + source_.chosen().id.name,
+                .target = NamedCluster::Of(target_),
+                .prefix = source_.CoveredScope().prefix,
+                .adds = std::nullopt,
+                .surprises = source_.Surprises()};
+  if (request_.overwrites) impact.overwrites = std::nullopt;
+  if (difference != nullptr) {
+    impact.adds = difference->missing.count;
+    if (request_.overwrites) impact.overwrites = difference->different.count;
+    if (request_.is_exact) impact.deletes = difference->added.count;
+    if (impact.deletes > 0U) impact.example = *difference->added.named.begin();
+  }
+  if (access_changes > 0)
+    impact.also = "gives the access policy " + Plural(access_changes, "change");
+  // To fill a new cluster is what most backups of another cluster are for.
+  if (IsOtherCluster() && (request_.overwrites || MayHaveKeys(""))) {
+    impact.surprises.push_back(
+        {"OTHER_CLUSTER",
+         fmt::format("the backup is of another cluster, {}, and this is {}; check the folder and "
+                     "the endpoints",
+                     Origin().ToString(), impact.target->ToString())});
+  }
+  return impact;
+}
+
+Consent RestoreImpact::ConsentFor(const Impact& impact) {
+  if (!impact.also.empty()) return Consent::kRequired;
+  if (line_.Has("confirm") || session_.settings().yes) return Consent::kGiven;
+  const bool is_doubtful = request_.overwrites && IsOtherCluster() && MayHaveKeys(impact.prefix);
+  return request_.is_exact || is_doubtful ? Consent::kRequired : Consent::kImplied;
+}
+
+std::optional<RecordedRun> RestoreImpact::RunToRecord(const Impact& impact) {
+  if (!request_.overwrites || line_.Has("no-undo") || !MayHaveKeys("")) return std::nullopt;
+  return RecordedRun{
+      .command = fmt::format("restore {} of {}", request_.is_exact ? "--exact" : "--overwrite",
+                             impact.backup),
+      .cluster = *impact.target,
+      .prefix = impact.prefix,
+      .source = Origin().id};
+}
+
+NamedCluster RestoreImpact::Origin() const {
+  return {source_.manifest().cluster, source_.manifest().series.cluster_id};
+}
+
+bool RestoreImpact::IsOtherCluster() const {
+  return target_.cluster_id != Origin().id;
+}
+
+bool RestoreImpact::MayHaveKeys(const std::string& prefix) {
+  const auto page = session_.cluster().Scan(
+      {.prefix = prefix},
+      {.timeout = BulkTimeout(session_), .want = client::Want::kKeys, .limit = 1});
+  return !page.ok() || !page->entries.empty() || !page->next.empty();
+}
+
+}  // namespace kvd::kvctl

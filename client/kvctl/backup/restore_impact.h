@@ -1,0 +1,50 @@
+// What a restore will change, and whether it needs the user's consent.
+//
+// Threading: confined to the main thread.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+
+#include "client/answers.h"
+#include "client/kvctl/backup/restore_difference.h"
+#include "client/kvctl/backup/restore_request.h"
+#include "client/kvctl/backup/restore_source.h"
+#include "client/kvctl/cli/command_line.h"
+#include "client/kvctl/cli/result.h"
+#include "client/kvctl/cli/session.h"
+#include "client/kvctl/undo/impact.h"
+#include "client/kvctl/undo/record.h"
+
+namespace kvd::kvctl {
+
+class RestoreImpact {
+ public:
+  RestoreImpact(Session& session, const CommandLine& line, const RestoreRequest& request,
+                const RestoreSource& source, const client::ClusterStatus& target)
+      : session_(session), line_(line), request_(request), source_(source), target_(target) {}
+
+  // Demands --confirm where all keys are at stake, and checks its name.
+  Result<> ConfirmEmptyPrefix();
+
+  // `difference` is null if the backup was not compared with the cluster.
+  [[nodiscard]] Impact Describe(const RestoreDifference* difference, size_t access_changes);
+  [[nodiscard]] Consent ConsentFor(const Impact& impact);
+
+  // nullopt if the restore displaces nothing: it keeps the keys that exist, or the cluster is
+  // empty.
+  [[nodiscard]] std::optional<RecordedRun> RunToRecord(const Impact& impact);
+
+ private:
+  [[nodiscard]] NamedCluster Origin() const;
+  [[nodiscard]] bool IsOtherCluster() const;
+  [[nodiscard]] bool MayHaveKeys(const std::string& prefix);
+
+  Session& session_;
+  const CommandLine& line_;
+  const RestoreRequest& request_;
+  const RestoreSource& source_;
+  const client::ClusterStatus& target_;
+};
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,25 @@
+// The first start of a copy overwrites or deletes the keys that the target has. This finds out what
+// is at stake, and whether the two clusters may have been exchanged.
+//
+// Threading: confined to the main thread.
+#pragma once
+
+#include <string>
+
+#include "client/kvctl/cli/command_line.h"
+#include "client/kvctl/cli/result.h"
+#include "client/kvctl/replicate/copy_monitor.h"
+#include "client/kvctl/undo/impact.h"
+
+namespace kvd::kvctl {
+
+// REQUIRES, for both: the monitor has identified the two clusters.
+
+// The keys of both are counted only if the target has some.
+Result<Impact> ImpactOfTakeover(CopyMonitor& monitor, const CommandLine& line,
+                                const std::string& prefix);
+
+// Fails unless the source was promoted from the target, and later than the target from the source.
+Result<> CheckFailback(CopyMonitor& monitor, const std::string& prefix);
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,150 @@
+#include "client/kvctl/undo/record.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <optional>
+#include <system_error>
+#include <tuple>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/time/time.h"
+#include "client/backup/piece.h"
+#include "client/files/file.h"
+#include "client/kvctl/cli/replace_file.h"
+#include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/undo/journal.h"
+#include "common/bytes.h"
+
+namespace kvd::kvctl {
+namespace {
+
+constexpr std::string_view kUndoSuffix = ".undo";
+constexpr const char* kUndoTimeFormat = "%E4Y%m%dT%H%M%SZ";
+constexpr uint8_t kUndoFormat = 1;
+constexpr size_t kMaxUndoHeadBytes = size_t{1} << 20U;
+
+std::optional<UndoRecord> UndoRecordNamed(const std::filesystem::path& path) {
+  UndoRecord record{.folder = path.parent_path(), .name = path.stem()};
+  const size_t dash = record.name.find('-');
+  absl::Time began;
+  if (path.extension() != kUndoSuffix || dash == std::string::npos ||
+      !absl::SimpleAtoi(record.name.substr(0, dash), &record.number) ||
+      !absl::ParseTime(kUndoTimeFormat, record.name.substr(dash + 1), &began, nullptr)) {
+    return std::nullopt;
+  }
+  record.began_at = static_cast<UnixMillis>(absl::ToUnixMillis(began));
+  std::error_code ignored;
+  record.is_partial = std::filesystem::exists(path / "keys.partial", ignored);
+  return record;
+}
+
+Status DecodeUndoHead(std::string_view frame, UndoRecord& record) {
+  KVD_ASSIGN_OR_RETURN(const std::string content, DecodeFrame(frame));
+  ByteReader in(content);
+  if (in.U8() != kUndoFormat) {
+    return MakeStatus(StatusCode::kUnimplemented, "a newer kvctl has written it");
+  }
+  const auto text = [&in] { return std::string(in.String().value_or("")); };
+  const auto id = [&text] { return Uuid::FromBytes(text()).value_or(Uuid{}); };
+  record.run = {text(), {text(), id()}, text(), id(), text(), text()};
+  record.journal_bytes = in.U64().value_or(0);
+  record.is_finished = in.U8() == 1;
+  record.is_undone = in.U8() == 1;
+  return in.exhausted() ? OkStatus() : backup::Damaged("a malformed head");
+}
+
+Status ReadUndoHead(UndoRecord& record) {
+  const std::string file = record.path() + "/head";
+  KVD_ASSIGN_OR_RETURN(const std::string frame, ReadFile(file, kMaxUndoHeadBytes));
+  return Annotate(DecodeUndoHead(frame, record), file);
+}
+
+bool IsUndoRecordInUse(const UndoRecord& record) {
+  files::File journal;
+  return journal.Open(record.journal(), O_RDONLY).ok() && !journal.Lock().ok();
+}
+
+// Has also the records of commands that were killed before they had written a head.
+StatusOr<std::vector<UndoRecord>> FindUndoRecords(const std::string& folder) {
+  std::vector<UndoRecord> records;
+  std::error_code error;
+  for (std::filesystem::directory_iterator at(folder, error), end; !error && at != end;
+       at.increment(error)) {
+    if (auto record = UndoRecordNamed(at->path())) records.push_back(*std::move(record));
+  }
+  if (error && error != std::errc::no_such_file_or_directory) {
+    return Annotate(files::ErrnoStatus(error.value()), "read " + folder);
+  }
+  std::ranges::sort(records, {}, [](const auto& each) { return std::tie(each.number, each.name); });
+  return records;
+}
+
+}  // namespace
+
+std::string UndoRecord::path() const {
+  return fmt::format("{}/{}{}", folder, name, kUndoSuffix);
+}
+
+std::string UndoRecord::journal() const {
+  return path() + (is_partial ? "/keys.partial" : "/keys");
+}
+
+UndoRecord UndoRecord::Next(const std::string& folder, const std::vector<UndoRecord>& earlier,
+                            UnixMillis now) {
+  const uint64_t next = earlier.empty() ? 1 : earlier.back().number + 1;
+  const std::string time = absl::FormatTime(
+      kUndoTimeFormat, absl::FromUnixMillis(static_cast<int64_t>(now)), absl::UTCTimeZone());
+  return {.folder = folder,
+          .name = fmt::format("{:06}-{}", next, time),
+          .number = next,
+          .began_at = now};
+}
+
+Status UndoRecord::WriteHead() const {
+  ByteWriter out;
+  out.U8(kUndoFormat).String(run.command).String(run.cluster.name).String(run.cluster.id.ToBytes());
+  out.String(run.prefix).String(run.source.ToBytes()).String(run.state_file).String(run.undoes);
+  out.U64(journal_bytes).U8(is_finished ? 1 : 0).U8(is_undone ? 1 : 0);
+  KVD_RETURN_IF_ERROR(ReplaceFile(path() + "/head", EncodeFrame(out.bytes()), FileReaders::kOwner));
+  return files::SyncFolder(path());
+}
+
+// What an error leaves is removed by a later command, when its lifetime is over.
+void UndoRecord::Remove() const {
+  std::error_code ignored;
+  std::filesystem::remove(path() + "/head", ignored);
+  std::filesystem::remove_all(path(), ignored);
+}
+
+std::string UndoFolderOf(const Session& session, const CommandLine& line) {
+  if (const std::string* named = line.Value("undo-dir")) return *named;
+  const std::filesystem::path history = session.settings().history_file;
+  return history.empty() ? "" : (history.parent_path() / "undo").string();
+}
+
+StatusOr<std::vector<UndoRecord>> ListUndoRecords(const std::string& folder) {
+  KVD_ASSIGN_OR_RETURN(std::vector<UndoRecord> records, FindUndoRecords(folder));
+  for (UndoRecord& record : records) record.damage = ReadUndoHead(record);
+  std::erase_if(records, [](const UndoRecord& record) {
+    return record.damage.code() == StatusCode::kNotFound &&
+           files::SizeOfFile(record.journal()) == 0;
+  });
+  return records;
+}
+
+StatusOr<std::vector<UndoRecord>> ListLiveUndoRecords(const std::string& folder,
+                                                      UnixMillis cluster_time) {
+  KVD_ASSIGN_OR_RETURN(const std::vector<UndoRecord> records, FindUndoRecords(folder));
+  const UnixMillis now = std::min(cluster_time, WallClockNow());
+  for (const UndoRecord& record : records) {
+    const bool is_over = record.began_at + Milliseconds(kUndoRecordLifetime) < now;
+    if (is_over && !IsUndoRecordInUse(record)) record.Remove();
+  }
+  return ListUndoRecords(folder);
+}
+
+}  // namespace kvd::kvctl

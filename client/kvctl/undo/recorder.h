@@ -1,0 +1,109 @@
+// Saves what a command displaces, so that `kvctl undo` can put it back. For each key the command
+//
+//   1. calls Save(), which reads the key and makes it durable in the record,
+//   2. changes the key on the condition of the version that was saved,
+//   3. calls OnAnswer(), and begins again at 1 if the condition has failed.
+//
+// The process may be killed at any step. A recorder that cannot save warns with NOT_UNDOABLE, asks
+// on a terminal, and from then on does nothing, like one that has not begun.
+//
+// Threading: confined to the main thread.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "client/kvctl/cli/command_line.h"
+#include "client/kvctl/cli/grammar.h"
+#include "client/kvctl/cli/result.h"
+#include "client/kvctl/cli/session.h"
+#include "client/kvctl/undo/impact.h"
+#include "client/kvctl/undo/journal.h"
+#include "client/kvctl/undo/key_states.h"
+#include "client/kvctl/undo/record.h"
+
+namespace kvd::kvctl {
+
+inline constexpr OptionSpec kNoUndo{.name = "no-undo", .text = "save nothing for kvctl undo"};
+inline constexpr OptionSpec kUndoDir{.name = "undo-dir",
+                                     .value = "DIR",
+                                     .text = "of the records; default ~/.local/state/kvctl/undo",
+                                     .choices = "FILE"};
+
+// A change that is about to be sent.
+struct PlannedChange {
+  std::string_view key{};
+  KeyContent after{};
+  bool was_absent = false;  // The caller has seen that, so the key is not read.
+};
+
+class UndoRecorder {
+ public:
+  // nullopt: change the key whatever it has.
+  using Condition = std::optional<Version>;
+
+  // `session` and `reader` are of the cluster that is changed.
+  UndoRecorder(Session& session, const CommandLine& line, WholeKeyReader reader)
+      : session_(session), line_(line), reader_(session, std::move(reader)) {}
+  ~UndoRecorder() { Close(); }
+  UndoRecorder(const UndoRecorder&) = delete;
+  UndoRecorder& operator=(const UndoRecorder&) = delete;
+
+  // Begins a record, or continues that of the same run if it is unfinished. Does nothing with
+  // --no-undo. If it cannot, it adds a surprise to `impact`.
+  void Begin(const RecordedRun& run, UnixMillis cluster_time, Impact& impact);
+
+  // Like Begin(), but only continues.
+  void Resume(const RecordedRun& run, UnixMillis cluster_time);
+
+  [[nodiscard]] bool is_recording() const { return journal_ != nullptr; }
+
+  // Returns the condition of each change.
+  Result<std::vector<Condition>> Save(const std::vector<PlannedChange>& changes);
+
+  // As Save(), for keys that the caller has read. Call Sync() before it changes them.
+  Result<Condition> Add(std::string_view key, client::KeyRoot before, const KeyContent& after);
+  Result<> Sync();
+
+  void OnAnswer(std::string_view key, const client::PutAnswer& answer);
+
+  // Marks the record as finished, and saves no more.
+  void Finish();
+
+  // Adds the record's name to a summary, if that is JSON.
+  [[nodiscard]] std::string WithName(std::string summary) const;
+
+  // Ends the record with the command's result, and tells the command that takes it back.
+  Result<> Conclude(const Result<>& result);
+
+  // That command. Empty if nothing is saved.
+  [[nodiscard]] std::string UndoCommand() const;
+
+ private:
+  [[nodiscard]] Status Open(const RecordedRun& run, UnixMillis cluster_time, bool may_create);
+  [[nodiscard]] Status Continue(const UndoRecord& earlier, UndoRecord next);
+  [[nodiscard]] Status Create(UndoRecord next);
+  Result<Condition> AddCollection(SavedKey saved);
+  Result<> Check(const Status& written);
+  Result<> CheckRead(const Result<>& read);
+  Result<> GiveUp(std::string_view why);
+  void Close();
+
+  Session& session_;
+  const CommandLine& line_;
+  KeyStateReader reader_;
+  Impact impact_;
+  std::optional<UndoRecord> record_;
+  std::unique_ptr<JournalWriter> journal_;  // Null unless it records.
+  uint64_t budget_bytes_ = 0;
+  std::map<std::string, int, std::less<>> refusals_;  // By key, since its last change.
+  bool has_warned_of_busy_key_ = false;
+};
+
+}  // namespace kvd::kvctl

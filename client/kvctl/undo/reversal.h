@@ -1,0 +1,84 @@
+// Puts back the keys of an undo record. Each write is conditional on the version that was judged,
+// and is itself recorded, so that it can be undone.
+//
+// Threading: confined to the main thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/kvctl/backup/restore_difference.h"
+#include "client/kvctl/cli/result.h"
+#include "client/kvctl/cli/session.h"
+#include "client/kvctl/transfer/cluster_clock.h"
+#include "client/kvctl/undo/journal.h"
+#include "client/kvctl/undo/key_states.h"
+#include "client/kvctl/undo/record.h"
+#include "client/kvctl/undo/recorder.h"
+#include "client/kvctl/undo/undo_plan.h"
+
+namespace kvd::kvctl {
+
+struct ReversalTotals {
+  uint64_t added = 0;  // The command had deleted them.
+  uint64_t overwritten = 0;
+  uint64_t deleted = 0;
+  uint64_t unchanged = 0;  // They had what was saved.
+  KeySample left{};        // Others have written them since.
+};
+
+class Reversal {
+ public:
+  struct Options {
+    bool overwrites = false;     // Also puts back the keys that others have written since.
+    bool clears_prefix = false;  // Also deletes the keys of the record's prefix that it lacks.
+    std::function<Result<>(std::string_view key)> on_left{};  // May be empty.
+    UndoRecorder* recorder = nullptr;                         // Null: it only counts.
+  };
+
+  Reversal(Session& session, const UndoRecord& record, const UndoPlan& plan,
+           const ClusterClock& clock, Options options);
+
+  // A key that the cluster refuses for its size fails the run only at its end.
+  Result<> Run();
+
+  [[nodiscard]] const ReversalTotals& totals() const { return totals_; }
+
+ private:
+  // A key that is to be put back.
+  struct Step {
+    const SavedKey* saved = nullptr;
+    Version if_version = 0;
+  };
+
+  Result<> ReverseJournal();
+  Result<> ClearPrefix();
+  Result<> Gather(SavedKey saved);
+  Result<> ReverseGathered();
+  Result<> ReverseCollection(const SavedKey& saved, JournalReader& journal);
+  Result<std::vector<Step>> Judge(const std::vector<SavedKey>& keys);
+  Result<> Count(const Step& step, const client::Result<client::PutAnswer>& answer);
+  Result<> Leave(const std::string& key);
+
+  Session& session_;
+  const UndoRecord& record_;
+  const UndoPlan& plan_;
+  const ClusterClock& clock_;
+  const Options options_;
+  KeyStateReader reader_;
+  std::vector<SavedKey> gathered_;
+  size_t gathered_bytes_ = 0;
+  UnixMillis judged_at_ = 0;
+  ReversalTotals totals_;
+  Result<> refusal_ = Ok();  // The first.
+};
+
+// Gives all entries of a record to `visit`, and returns the damage that it has passed over.
+Result<Status> ReadUndoJournal(const UndoRecord& record,
+                               const std::function<void(const JournalEntry&)>& visit);
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,251 @@
+"""After any command that displaces keys, and `kvctl undo`, the cluster is as it was."""
+
+import json
+import random
+import resource
+import signal
+import subprocess
+import tempfile
+import time
+import unittest
+from base64 import b64decode
+from collections import defaultdict
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from cluster import PATIENCE, await_that
+from fixtures import main, meanwhile, run, with_any_lua
+from wire import KVCTL, Client, Error, RespCluster
+from workload import own_state_folder
+
+SEEDS = range(14)
+DATABASES = (0, 3)
+NAMES = [f"{group}{number}".encode() for group in ("app:", "kv:", "z\xff\n") for number in range(12)]
+FAR_AHEAD_MS = 4_000_000_000_000
+
+
+def write_some_type(chance, name):
+    """The commands that give a key a random type, value and expiry time."""
+    def text(size=8):
+        return chance.randbytes(size)
+
+    many = chance.choice((1, 3, 200))  # 200 make a large collection.
+    commands = [("del", name), chance.choice((
+        ("set", name, text(chance.choice((0, 1, 50, 100_000)))),
+        ("set", name, "the same everywhere"),
+        ("rpush", name, *(text(100) for _ in range(many))),
+        ("hset", name, *(text(50) for _ in range(2 * many))),
+        ("sadd", name, *(text(100) for _ in range(many))),
+        ("zadd", name, *(word for score in range(many) for word in (score, text(100)))),
+        ("xadd", name, "1-1", "field", text()),
+    ))]
+    if commands[1][0] == "xadd":
+        commands.append(("xgroup", "create", name, "group", 0))
+    if chance.random() < 0.3:
+        commands.append(("pexpireat", name, FAR_AHEAD_MS + chance.randrange(3)))
+    return commands
+
+
+class TwoClusters(unittest.TestCase):
+    """The commands change `prod`. Backups and copies are of `other`."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.prod, cls.other = cls.start("prod", 16), cls.start("other", 32)
+
+    @classmethod
+    def start(cls, name, partitions):
+        (cls.folder / name).mkdir()
+        cluster = RespCluster(cls.folder / name, ("n1",), partitions, with_any_lua(""))
+        cls.addClassCleanup(cluster.end)
+        cluster.start_all()
+        return cluster
+
+    def setUp(self):
+        self.records = self.enterContext(own_state_folder())
+        self.place = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.backups = self.place / "backups"
+
+    def line(self, *words, at=None):
+        return (KVCTL, "-e", (at or self.prod).endpoints(), *map(str, words))
+
+    def kvctl(self, *words, at=None, exit_code=0, **options):
+        done = run(*self.line(*words, at=at), **options)
+        self.assertEqual(done.returncode, exit_code, f"{words}: {done.stdout!r} {done.stderr!r}")
+        return done
+
+    def send(self, cluster, *commands):
+        with Client(cluster.resp("n1")) as client:
+            replies = client.pipeline(*commands)
+        self.assertFalse([reply for reply in replies if isinstance(reply, Error)])
+
+    def contents(self):
+        """For each key its value, parts and expiry time."""
+        keys = defaultdict(list)
+        for line in self.kvctl("export", "-").stdout.splitlines():
+            record = json.loads(line)
+            record.pop("version", None)
+            record.pop("expires_in_ms", None)
+            key = record["key"].encode()
+            keys[b64decode(key) if record["encoding"] == "base64" else key].append(record)
+        return keys
+
+    def assert_contents(self, wanted):
+        found = self.contents()
+        self.assertEqual([key for key in {*wanted, *found} if wanted[key] != found[key]], [])
+
+    def await_rest(self):
+        """Until the last writes of a killed process are applied."""
+        run(*self.line("del", "none"))  # It follows them in the log, unless a standby refuses it.
+        await_that("the keys rest", lambda: self.contents() == self.contents())
+
+
+class AnyCommand(TwoClusters):
+    def fill(self, cluster, chance):
+        commands = [("flushall",), ("set", "app:always", chance.randbytes(8))]
+        for database in DATABASES:
+            commands.append(("select", database))
+            for name in chance.sample(NAMES, 20):
+                commands += write_some_type(chance, name)
+        self.send(cluster, *commands)
+
+    def command_of(self, seed):
+        """Its words, the cluster to ask, and its input."""
+        copy = ("replicate", "--to", self.prod.endpoints(), "--once", "--confirm", "demo",
+                "--state", self.place / f"state-{seed}")
+        restore = ("restore", self.backups, "--confirm", "demo")
+        kind = seed % 7
+        if kind == 0:
+            piped = self.kvctl("backup", "create", "-", "--no-cut", "--rate", 0, at=self.other)
+            (self.place / "piped").write_bytes(piped.stdout)
+        return (
+            (("restore", "-", "--overwrite", "--yes"), self.prod),
+            ((*restore, "--exact"), self.prod),
+            ((*restore, "--exact", "--db", 3), self.prod),
+            ((*restore, "--overwrite", "--prefix", "app:"), self.prod),
+            ((*copy, "", "--standby"), self.other),
+            ((*copy, "app:"), self.other),
+            (("del", "--prefix", "", "--confirm", "demo", "--undo"), self.prod),
+        )[kind]
+
+    def run_command(self, words, at):
+        with open(self.place / "piped", "ab+") as piped:
+            piped.seek(0)
+            return self.kvctl(*words, at=at, stdin=piped)
+
+    def journal_bytes(self):
+        try:
+            return sum(file.stat().st_size for file in self.records.glob("*/keys"))
+        except FileNotFoundError:  # A record has just got another name.
+            return 0
+
+    def kill_midway(self, chance, words, at):
+        """Soon after it has saved a random amount, unless it ends before."""
+        enough = self.journal_bytes() + chance.choice((1, 20_000, 100_000))
+        with open(self.place / "piped", "ab+") as piped:
+            piped.seek(0)
+            with subprocess.Popen(self.line(*words, at=at), stdin=piped, stdout=subprocess.DEVNULL,
+                                  stderr=subprocess.DEVNULL) as process:
+                deadline = time.monotonic() + PATIENCE
+                while (process.poll() is None and self.journal_bytes() < enough
+                       and time.monotonic() < deadline):
+                    time.sleep(0.0005)
+                time.sleep(chance.random() / 100)
+                process.kill()
+        self.await_rest()
+        return process.returncode == -signal.SIGKILL
+
+    def write_as_others(self, chance, before):
+        """Changes `before` by what others write, which no undo may touch."""
+        names = chance.sample(NAMES, 4)
+        self.send(self.prod, *(("set", name, chance.randbytes(8)) for name in names))
+        present = self.contents()
+        before.update({name: present[name] for name in names})
+
+    def check(self, seed):
+        chance = random.Random(seed)
+        self.fill(self.prod, chance)
+        self.fill(self.other, chance)
+        self.kvctl("backup", "create", self.backups, "--no-cut", "--rate", 0, at=self.other)
+        before = self.contents()
+        words, at = self.command_of(seed)
+        has_kills = seed // 7 % 2 == 1
+        if not has_kills or self.kill_midway(chance, words, at) and chance.random() < 0.5:
+            self.run_command(words, at)
+            self.assertNotEqual(self.contents(), before)
+        if "--standby" not in words:
+            self.write_as_others(chance, before)
+        displaced = self.contents()
+
+        if has_kills:
+            self.kill_midway(chance, ("undo", "--yes"), self.prod)
+        undone = json.loads(self.kvctl("undo", "--yes", "-o", "json").stdout)
+        self.assert_contents(before)
+        if not has_kills:
+            self.kvctl("undo", undone["undo"], "--yes")
+            self.assert_contents(displaced)
+
+    def test_the_undo_brings_back_all_types_databases_and_expiry_times(self):
+        for seed in SEEDS:
+            with self.subTest(seed=seed):
+                self.check(seed)
+
+
+class BadDay(TwoClusters):
+    KEYS = [f"k{number}" for number in range(2000)]
+
+    def setUp(self):
+        super().setUp()
+        self.chance = random.Random(0)
+        for cluster in (self.other, self.prod):
+            self.send(cluster, ("flushall",), ("set", "kept", 1),
+                      *(("set", key, self.chance.randbytes(200)) for key in self.KEYS))
+        self.kvctl("backup", "create", self.backups, "--no-cut", "--rate", 0, at=self.other)
+        self.before = self.contents()
+        self.restore = ("restore", self.backups, "--overwrite", "--yes")
+
+    def test_a_folder_that_fills_up_stops_no_script_and_the_undo_is_no_success(self):
+        def limit_files():
+            signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
+            resource.setrlimit(resource.RLIMIT_FSIZE, (250_000, 250_000))
+
+        said = self.kvctl(*self.restore, preexec_fn=limit_files).stderr
+        self.assertIn(b"the rest cannot be undone", said)
+        self.assertIn(b"only a part", self.kvctl("undo", "--yes", exit_code=12).stderr)
+        found = self.contents()
+        back = sum(found[key] == value for key, value in self.before.items())
+        self.assertTrue(500 < back < len(self.KEYS), back)
+
+    def test_of_two_undos_at_once_none_brings_the_mistake_back(self):
+        self.kvctl(*self.restore)
+        with ThreadPoolExecutor() as pool:
+            codes = {done.returncode for done in pool.map(
+                lambda _: run(*self.line("undo", "--yes")), range(2))}
+        self.assertIn(codes, ({0}, {0, 6}))
+        self.assert_contents(self.before)
+
+    def test_no_write_that_a_client_makes_during_the_command_is_lost(self):
+        copy = ("replicate", "--to", self.prod.endpoints(), "k", "--once", "--yes")
+        for words, at in ((self.restore, self.prod), (copy, self.other)):
+            written = {}
+
+            def write_each_key_once(stop, written=written):
+                with Client(self.prod.resp("n1")) as client:
+                    for key in self.chance.sample(self.KEYS, len(self.KEYS)):
+                        written[key] = self.chance.randbytes(8)
+                        self.assertEqual(client("set", key, written[key]), "OK")
+                        if stop.is_set():
+                            return
+                stop.wait()
+
+            with meanwhile(write_each_key_once):
+                await_that("the client writes", lambda written=written: written)
+                self.kvctl(*words, at=at)
+            self.kvctl("undo", "--yes")
+            with Client(self.prod.resp("n1")) as client:
+                self.assertEqual(client("mget", *written), list(written.values()))
+
+
+if __name__ == "__main__":
+    main()
