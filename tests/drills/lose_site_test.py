@@ -148,6 +148,15 @@ class Slips(TwoSites):
         (self.folder / "failback.json").unlink()
         self.fail_back(self.east, self.west)
 
+    def test_a_failback_that_was_taken_back_does_not_turn_the_direction(self):
+        for first, second in ((self.east, self.west), (self.west, self.east)):
+            take_back(self.follow(RECIPES["Failback"][0], first, second))
+            (self.folder / "failback.json").unlink()
+            self.follow(RECIPES["Failback"][0], second, first, exit_code=10)
+            self.fail_back(first, second)
+            self.expect(first, "undo --dry-run", 0, "has been promoted")
+            self.work_at(first)
+
     def test_a_standby_that_follows_the_wrong_source_is_taken_back_with_its_later_changes(self):
         copy = self.copy_to(self.west, "--standby", "--yes")
         await_that("the record is finished", lambda: '"finished"' in self.expect(

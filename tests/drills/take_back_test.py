@@ -20,7 +20,7 @@ from workload import own_state_folder
 
 SEEDS = range(14)
 DATABASES = (0, 3)
-NAMES = [f"{group}{number}".encode() for group in ("app:", "kv:", "z\xff\n") for number in range(12)]
+NAMES = [b"%s%d" % (group, each) for group in (b"app:", b"kv:", b"z\xff\n") for each in range(12)]
 FAR_AHEAD_MS = 4_000_000_000_000
 
 
@@ -52,12 +52,13 @@ class TwoClusters(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        cls.prod, cls.other = cls.start("prod", 16), cls.start("other", 32)
+        cls.prod, cls.other = (cls.start("prod", 16, "limits: { max_value_bytes: 128KiB }"),
+                               cls.start("other", 32))
 
     @classmethod
-    def start(cls, name, partitions):
+    def start(cls, name, partitions, settings=""):
         (cls.folder / name).mkdir()
-        cluster = RespCluster(cls.folder / name, ("n1",), partitions, with_any_lua(""))
+        cluster = RespCluster(cls.folder / name, ("n1",), partitions, with_any_lua(settings))
         cls.addClassCleanup(cluster.end)
         cluster.start_all()
         return cluster
@@ -216,6 +217,25 @@ class BadDay(TwoClusters):
         found = self.contents()
         back = sum(found[key] == value for key, value in self.before.items())
         self.assertTrue(500 < back < len(self.KEYS), back)
+
+    def interrupt_copy(self):
+        """A key that the target refuses stops it. Returns its words, and mends the source."""
+        copy = ("replicate", "--to", self.prod.endpoints(), "k", "--once", "--yes", "--state",
+                self.place / "state")
+        self.send(self.other, ("set", "k-large", "v" * 200_000))
+        self.kvctl(*copy, "--undo-dir", self.place, at=self.other, exit_code=9)
+        self.send(self.other, ("del", "k-large"))
+        return copy
+
+    def test_a_copy_that_is_resumed_finds_its_record(self):
+        self.kvctl(*self.interrupt_copy(), at=self.other)
+        self.kvctl("undo", "--yes", "--undo-dir", self.place)
+        self.assert_contents(self.before)
+
+    def test_the_undo_of_a_copy_that_went_on_without_saving_is_no_success(self):
+        self.kvctl(*self.interrupt_copy(), "--no-undo", at=self.other)
+        for _ in range(2):
+            self.kvctl("undo", "--yes", "--undo-dir", self.place, exit_code=12)
 
     def test_of_two_undos_at_once_none_brings_the_mistake_back(self):
         self.kvctl(*self.restore)

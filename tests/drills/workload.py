@@ -51,7 +51,7 @@ def take_back(said: str, **variables: str) -> str:
     """Runs the undo that a command has printed in its last line, and answers its question."""
     printed = re.search(r"kvctl undo .*$", said.rstrip())
     assert printed, said
-    return follow(f"{printed[0]} --yes", {}, **variables)
+    return follow(f"{printed[0]} --yes", {}, 0, **variables)
 
 
 @contextlib.contextmanager

@@ -27,8 +27,8 @@ Impact RestoreImpact::Describe(const RestoreDifference* difference, size_t acces
   Impact impact{.command = "restore",
                 .source = Origin(),
                 .backup = source_.is_pipe()
-                              ? "the backup from " + FormatTimestamp(source_.manifest().started_at)
-                              : "backup " + source_.chosen().id.name,
+                              ? "a pipe from " + FormatTimestamp(source_.manifest().started_at)
+                              : source_.chosen().id.name,
                 .target = NamedCluster::Of(target_),
                 .prefix = source_.CoveredScope().prefix,
                 .adds = std::nullopt,

@@ -89,26 +89,25 @@ Result<> TakeOverTarget(CopyMonitor& monitor, const CommandLine& line, UndoRecor
   return AnnounceImpact(monitor.source().session, impact, confirms ? Consent::kGiven : consent);
 }
 
-// Begins or continues the record of what the copy displaces, and writes a new state file.
+// Begins or continues the record of what the copy displaces. The state file then names it.
 Result<> BeginCopy(CopyMonitor& monitor, const CommandLine& line, UndoRecorder& recorder,
-                   StateFile& file, const CopyState& state, bool is_first_start) {
+                   StateFile& file, CopyState& state, bool is_first_start) {
   if (line.Has("failback")) KVD_RETURN_IF_ERROR(CheckFailback(monitor, state.prefix));
+  if (!is_first_start && state.undo_record.empty()) return Ok();
   KVD_ASSIGN_OR_RETURN(const client::ClusterStatus target, monitor.StatusOf(monitor.target()));
-  std::error_code ignored;
-  const RecordedRun run{
-      .command = "replicate",
-      .cluster = NamedCluster::Of(target),
-      .prefix = state.prefix,
-      .source = state.source,
-      .state_file = std::filesystem::absolute(file.name(), ignored).lexically_normal()};
-  if (!is_first_start) {
-    recorder.Resume(run, ClusterClock(target).Now());
-    return Ok();
+  if (is_first_start) {
+    std::error_code ignored;
+    const RecordedRun run{.command = "replicate",
+                          .cluster = NamedCluster::Of(target),
+                          .prefix = state.prefix,
+                          .source = state.source,
+                          .state_file = std::filesystem::absolute(file.name(), ignored)};
+    KVD_RETURN_IF_ERROR(TakeOverTarget(monitor, line, recorder, run, ClusterClock(target).Now()));
+  } else {
+    recorder.Resume(state.undo_record, ClusterClock(target).Now());
   }
-  KVD_RETURN_IF_ERROR(TakeOverTarget(monitor, line, recorder, run, ClusterClock(target).Now()));
-  KVD_RETURN_IF_ERROR(file.Write(CopyStateText(state)));
-  monitor.source().session.Note("the state of this copy is kept in " + file.name());
-  return Ok();
+  state.undo_record = recorder.path();
+  return file.Write(CopyStateText(state));
 }
 
 // Keeps `file` true while the source is away, because a switch-over goes by it.
@@ -180,6 +179,7 @@ Result<> CopyPrefix(Session& session, Session& target, const CommandLine& line,
   KVD_RETURN_IF_ERROR(BeginCopy(monitor, line, recorder, file, state, !saved));
 
   monitor.EraseLine();
+  if (!saved) session.Note("the state of this copy is kept in " + name);
   WarnIfDatabaseIsLeftOut(session, line, prefix);
   WarnIfPrefixBeginsOtherDatabases(session, prefix);
 

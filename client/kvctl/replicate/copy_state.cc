@@ -50,6 +50,7 @@ std::string CopyStateText(const CopyState& state) {
     object["format"] = kStandbyStateFormat;
     object["copy_id"] = state.copy_id;
   }
+  if (!state.undo_record.empty()) object["undo_record"] = formats::ToBase64(state.undo_record);
   return object.dump() + "\n";
 }
 
@@ -64,13 +65,15 @@ std::optional<CopyState> ParseCopyState(std::string_view text) {
   object.emplace("needs_repair", false);
   object.emplace("was_strict", false);
   object.emplace("target_token", "");
+  object.emplace("undo_record", "");
   const auto source = Uuid::Parse(TextOfField(object, "source"));
   const auto target = Uuid::Parse(TextOfField(object, "target"));
   const auto prefix = formats::FromBase64(TextOfField(object, "prefix"));
   const auto token = formats::FromBase64(TextOfField(object, "token"));
   const auto target_token = formats::FromBase64(TextOfField(object, "target_token"));
   if (!source || !target || !prefix.ok() || !token.ok() || !target_token.ok()) return std::nullopt;
-  if (!object["as_of_ms"].is_number_unsigned()) return std::nullopt;
+  const auto undo_record = formats::FromBase64(TextOfField(object, "undo_record"));
+  if (!undo_record.ok() || !object["as_of_ms"].is_number_unsigned()) return std::nullopt;
   for (const char* flag : {"needs_sweep", "needs_repair", "was_strict"}) {
     if (!object[flag].is_boolean()) return std::nullopt;
   }
@@ -83,7 +86,8 @@ std::optional<CopyState> ParseCopyState(std::string_view text) {
                    .needs_repair = object["needs_repair"].get<bool>(),
                    .was_strict = object["was_strict"].get<bool>(),
                    .target_token = *target_token,
-                   .copy_id = copy_id};
+                   .copy_id = copy_id,
+                   .undo_record = *undo_record};
 }
 
 Result<> CheckSameCluster(std::string_view side, const Uuid& known, const Uuid& found,

@@ -25,6 +25,7 @@ struct CopyState {
   bool was_strict = false;     // The source has served a strict watch.
   std::string target_token{};  // The mark behind the writes up to `token` (target_history.h).
   uint64_t copy_id = 0;        // Of its standby (common/standby.h). 0: the target is none.
+  std::string undo_record{};   // The path of its record, as long as it saves what it displaces.
 
   friend bool operator==(const CopyState&, const CopyState&) = default;
 };

@@ -84,6 +84,7 @@ Result<> Replicator::Run(bool once) {
   RefreshIfDue();
   Result<> result = Checkpoint();
   while (result.ok() && !(once && Phase() == CopyPhase::kFollowing)) result = Step();
+  if (result.ok()) recorder_.Finish();
   KVD_RETURN_IF_ERROR(result.ok() ? Save(confirmed_.state) : End(result.status()));
   return clocks_.CheckNoneLost();
 }
@@ -237,6 +238,7 @@ void Replicator::BeginRepair() {
 Result<> Replicator::Save(CopyState state) {
   // Only the next start repairs this: as long as the target is ahead, a repair would never end.
   state.needs_repair |= clocks_.has_lost();
+  if (!recorder_.is_recording()) state.undo_record.clear();
   if (state == saved_) return Ok();
   KVD_RETURN_IF_ERROR(file_.Write(CopyStateText(state)));
   saved_ = std::move(state);

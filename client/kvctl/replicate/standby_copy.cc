@@ -15,10 +15,17 @@
 #include "client/kvctl/jobs/rollout.h"
 #include "client/kvctl/replicate/copy_claim.h"
 #include "client/kvctl/replicate/replicator.h"
+#include "client/kvctl/replicate/takeover.h"
 #include "common/standby.h"
 
 namespace kvd::kvctl {
 namespace {
+
+// Every reader of JSON keeps 53 bits exactly.
+uint64_t DrawCopyId() {
+  std::random_device device;
+  return std::uniform_int_distribution<uint64_t>(1, uint64_t{1} << 53U)(device);
+}
 
 // A copy in the wrong direction must not make the cluster read-only that the clients use.
 Result<> CheckCopyDirection(CopyMonitor& monitor, const client::ClusterStatus& source,
@@ -52,12 +59,16 @@ Result<> SaveCopyId(StateFile& file, CopyState& state, uint64_t copy_id) {
 }
 
 // The id is saved before the target learns it, so that the process may be killed at any moment.
-Result<Standby> BeginStandby(CopyMonitor& monitor, StateFile& file, CopyState& state) {
+Result<Standby> BeginStandby(CopyMonitor& monitor, UndoRecorder& recorder, StateFile& file,
+                             CopyState& state) {
   KVD_ASSIGN_OR_RETURN(const auto source, monitor.StatusOf(monitor.source()));
   const bool is_new = state.copy_id == 0;
   if (is_new) {
     KVD_RETURN_IF_ERROR(CheckCopyDirection(monitor, source, state, file.name()));
-    KVD_RETURN_IF_ERROR(SaveCopyId(file, state, DrawCopyId()));
+    KVD_ASSIGN_OR_RETURN(const auto promoted_at, PromotionOfTarget(monitor, state.prefix));
+    const uint64_t copy_id = DrawCopyId();
+    KVD_RETURN_IF_ERROR(recorder.OnStandby({copy_id, promoted_at}));
+    KVD_RETURN_IF_ERROR(SaveCopyId(file, state, copy_id));
   }
   Standby standby{.prefix = state.prefix,
                   .copy_id = state.copy_id,
@@ -127,12 +138,6 @@ class StandbyReporter {
 
 }  // namespace
 
-// Every reader of JSON keeps 53 bits exactly.
-uint64_t DrawCopyId() {
-  std::random_device device;
-  return std::uniform_int_distribution<uint64_t>(1, uint64_t{1} << 53U)(device);
-}
-
 NodePredicate EnforcesStandbys(uint32_t revision) {
   return [revision](const client::NodeStatus& node) {
     return node.state == client::NodeState::kDown ||
@@ -142,7 +147,7 @@ NodePredicate EnforcesStandbys(uint32_t revision) {
 
 Result<> CopyToStandby(CopyMonitor& monitor, UndoRecorder& recorder, StateFile& file,
                        CopyState& state, bool once) {
-  KVD_ASSIGN_OR_RETURN(Standby standby, BeginStandby(monitor, file, state));
+  KVD_ASSIGN_OR_RETURN(Standby standby, BeginStandby(monitor, recorder, file, state));
   StandbyReporter reporter(monitor.target().session, std::move(standby));
   Replicator replicator(monitor, recorder, file, state);
   monitor.BeforeEachReport([&] { return reporter.Tick(replicator.CompleteAt()); });

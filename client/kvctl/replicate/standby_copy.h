@@ -20,8 +20,6 @@ namespace kvd::kvctl {
 Result<> CopyToStandby(CopyMonitor& monitor, UndoRecorder& recorder, StateFile& file,
                        CopyState& state, bool once);
 
-[[nodiscard]] uint64_t DrawCopyId();
-
 // Also holds for a node that is down: it owns nothing, and must not keep a copy from starting.
 [[nodiscard]] NodePredicate EnforcesStandbys(uint32_t revision);
 

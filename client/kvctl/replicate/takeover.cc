@@ -116,6 +116,13 @@ Result<Impact> ImpactOfTakeover(CopyMonitor& monitor, const CommandLine& line,
   return impact;
 }
 
+Result<std::optional<UnixMillis>> PromotionOfTarget(CopyMonitor& monitor,
+                                                    const std::string& prefix) {
+  KVD_ASSIGN_OR_RETURN(const CopySite target,
+                       AskCopySite(monitor, monitor.target(), monitor.source(), prefix));
+  return target.promotion ? std::optional(target.promoted_at) : std::nullopt;
+}
+
 Result<> CheckFailback(CopyMonitor& monitor, const std::string& prefix) {
   KVD_ASSIGN_OR_RETURN(const CopySite source,
                        AskCopySite(monitor, monitor.source(), monitor.target(), prefix));

@@ -4,6 +4,7 @@
 // Threading: confined to the main thread.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "client/kvctl/cli/command_line.h"
@@ -13,7 +14,7 @@
 
 namespace kvd::kvctl {
 
-// REQUIRES, for both: the monitor has identified the two clusters.
+// REQUIRES, for all functions: the monitor has identified the two clusters.
 
 // The keys of both are counted only if the target has some.
 Result<Impact> ImpactOfTakeover(CopyMonitor& monitor, const CommandLine& line,
@@ -21,5 +22,9 @@ Result<Impact> ImpactOfTakeover(CopyMonitor& monitor, const CommandLine& line,
 
 // Fails unless the source was promoted from the target, and later than the target from the source.
 Result<> CheckFailback(CopyMonitor& monitor, const std::string& prefix);
+
+// If the target was promoted from the source: when that copy was last complete, or 0 if unknown.
+Result<std::optional<UnixMillis>> PromotionOfTarget(CopyMonitor& monitor,
+                                                    const std::string& prefix);
 
 }  // namespace kvd::kvctl

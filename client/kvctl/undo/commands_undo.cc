@@ -37,7 +37,7 @@ class Undoing {
         clock_(status),
         records_(std::move(records)),
         record_(std::move(record)),
-        copy_(session, record_.run, status) {}
+        copy_(session, record_, status) {}
 
   Result<> Run() {
     KVD_RETURN_IF_ERROR(Lock());
@@ -84,7 +84,8 @@ class Undoing {
 
   [[nodiscard]] Impact KnownImpact() const {
     Impact impact{.command = "undo",
-                  .backup = fmt::format("record {}: {}", record_.name, record_.run.command),
+                  .record = record_.name,
+                  .recorded_command = record_.run.command,
                   .target = record_.run.cluster,
                   .prefix = record_.run.prefix,
                   .adds = std::nullopt,
@@ -99,6 +100,12 @@ class Undoing {
                                      "commands since then have saved nothing here",
                                      record_.run.command, FormatAge(age))});
     }
+    if (copy_.was_promoted()) {
+      impact.surprises.push_back(
+          {"PROMOTED_SINCE",
+           "the standby of this copy has been promoted, so its clients may need "
+           "the copied keys; check that the copy is what you mean to take back"});
+    }
     if (const Result<> whole = CheckRecordIsWhole(); !whole.ok()) {
       impact.surprises.push_back({whole.status().reason, whole.status().message});
     }
@@ -111,7 +118,7 @@ class Undoing {
       return Failure{ExitCode::kDamaged, "DATA_DAMAGED",
                      fmt::format("{}; {}", Message(damage_), kAdvice)};
     }
-    if (!record_.is_partial) return Ok();
+    if (!is_partial_) return Ok();
     return Failure{ExitCode::kDegraded, "PARTIAL_RECORD",
                    fmt::format("the command has saved only a part of its changes; {}", kAdvice)};
   }
@@ -121,7 +128,8 @@ class Undoing {
   Reversal::Options OptionsOfReversal(bool names_keys, UndoRecorder* recorder) {
     const auto name = [this](std::string_view key) {
       if (session_.settings().animated) session_.console().WriteErr("\r\x1b[K");  // The progress.
-      return session_.Print(fmt::format("left       {}\n", ShowKey(key)));
+      // A reader that has gone must not end the undo. The summary reports it.
+      (void)session_.Print(fmt::format("left       {}\n", ShowKey(key))).ok();
     };
     Reversal::Options options{
         .overwrites = line_.Has("overwrite") || copy_.has_standby(),
@@ -166,9 +174,14 @@ class Undoing {
       return WithSuffix(reversed.status(),
                         fmt::format("; {}. Run it again for the rest", ReversalText(totals)));
     }
+    if (totals.left.count > 0 && line_.Has("overwrite")) {
+      return Failure{ExitCode::kStillChanging, "STILL_CHANGING",
+                     ReversalText(totals) + "; stop the clients, and run it again"};
+    }
     KVD_RETURN_IF_ERROR(copy_.EndStandby(clock_.Now()));
     if (totals.left.count > 0) session_.Warn("KEYS_LEFT", KeysLeft(totals.left).message);
     if (const Result<> whole = CheckRecordIsWhole(); !whole.ok()) {
+      if (is_partial_) UndoRecord(record_).MarkPartial();  // The copy's state file may be gone.
       Failure failure = whole.status();
       failure.message = fmt::format("{}, but {}", ReversalText(totals), failure.message);
       return failure;
@@ -201,6 +214,7 @@ class Undoing {
   std::vector<UndoRecord> records_;
   const UndoRecord record_;
   CopyEnding copy_;
+  const bool is_partial_ = record_.is_partial || copy_.WentOnUnsaved();
   files::File lock_;
   UndoPlan plan_;
   Status damage_;  // Of the journal.
@@ -245,7 +259,8 @@ Result<> Undo(Session& session, const CommandLine& line) {
   if (!records.ok()) return LocalFailure(records.status());
   KVD_ASSIGN_OR_RETURN(UndoRecord record,
                        ChooseUndoRecord(*records, folder, NamedCluster::Of(status), name));
-  if (record.is_undone && name.empty()) return ReportUndone(session, record);
+  if (record.is_undone && name.empty() && !line.Has("overwrite"))
+    return ReportUndone(session, record);
   return Undoing(session, line, status, *std::move(records), std::move(record)).Run();
 }
 

@@ -8,10 +8,12 @@
 #pragma once
 
 #include <optional>
+#include <string_view>
 
 #include "client/answers.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
+#include "client/kvctl/replicate/copy_state.h"
 #include "client/kvctl/undo/record.h"
 #include "common/standby.h"
 
@@ -19,8 +21,14 @@ namespace kvd::kvctl {
 
 class CopyEnding {
  public:
-  // Does nothing unless `run` is of a copy.
-  CopyEnding(Session& session, const RecordedRun& run, const client::ClusterStatus& status);
+  // Does nothing unless `record` is of a copy.
+  CopyEnding(Session& session, const UndoRecord& record, const client::ClusterStatus& status);
+
+  // Whether the copy's standby was promoted since, so that clients may have moved to it.
+  [[nodiscard]] bool was_promoted() const { return was_promoted_; }
+
+  // Whether the copy has gone on without its unfinished record, as far as its state file tells.
+  [[nodiscard]] bool WentOnUnsaved() const;
 
   // Whether only the copy can have written its prefix.
   [[nodiscard]] bool has_standby() const { return standby_.has_value(); }
@@ -32,12 +40,14 @@ class CopyEnding {
   Result<> EndStandby(UnixMillis now);
 
  private:
+  [[nodiscard]] std::optional<CopyState> OwnState(std::string_view text) const;
   Result<> RemoveStateFile();
   Result<> SetStandby();
 
   Session& session_;
-  const RecordedRun& run_;
+  const UndoRecord& record_;
   std::optional<Standby> standby_;
+  bool was_promoted_ = false;
 };
 
 }  // namespace kvd::kvctl

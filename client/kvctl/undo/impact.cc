@@ -15,12 +15,6 @@ namespace {
 
 constexpr uint64_t kFewestComparedKeys = 20;
 
-std::string ImpactSourceText(const Impact& impact) {
-  const std::string cluster = impact.source ? "cluster " + impact.source->ToString() : "";
-  if (impact.backup.empty()) return cluster;
-  return fmt::format("{}{}{}", Visible(impact.backup), cluster.empty() ? "" : " of ", cluster);
-}
-
 std::string ImpactTargetText(const Impact& impact) {
   if (!impact.target) return "the folder " + Visible(impact.folder);
   std::string text = "cluster " + impact.target->ToString();
@@ -75,11 +69,19 @@ bool HasFarFewerKeys(uint64_t keys, uint64_t reference) {
 }
 
 std::string ImpactText(const Impact& impact) {
-  const std::string source = WithKeyCount(ImpactSourceText(impact), impact.source_keys);
-  return fmt::format("{}{}\neffect     {}\n",
-                     source.empty() ? "in         " : "from       " + source + "\nto         ",
-                     WithKeyCount(ImpactTargetText(impact), impact.target_keys),
-                     ImpactEffectText(impact));
+  std::string text;
+  const auto add = [&text](std::string_view label, const std::string& value) {
+    if (!value.empty()) text += fmt::format("{:<11}{}\n", label, value);
+  };
+  add("record", Visible(impact.record));
+  add("undoes", Visible(impact.recorded_command));
+  add("backup", Visible(impact.backup));
+  if (impact.source) {
+    add("from", WithKeyCount("cluster " + impact.source->ToString(), impact.source_keys));
+  }
+  add(impact.source ? "to" : "in", WithKeyCount(ImpactTargetText(impact), impact.target_keys));
+  add("effect", ImpactEffectText(impact));
+  return text;
 }
 
 nlohmann::ordered_json ImpactObject(const Impact& impact) {
@@ -89,6 +91,7 @@ nlohmann::ordered_json ImpactObject(const Impact& impact) {
     if (cluster) object[field] = {{"name", Visible(cluster->name)}, {"id", cluster->id.ToString()}};
   }
   if (!impact.backup.empty()) object["backup"] = Visible(impact.backup);
+  if (!impact.record.empty()) object["record"] = Visible(impact.record);
   if (!impact.folder.empty()) object["folder"] = Visible(impact.folder);
   if (!impact.prefix.empty()) object["prefix"] = KeyObject(impact.prefix);
   for (const auto& [field, count] :
@@ -125,7 +128,7 @@ Result<> AnnounceImpact(Session& session, const Impact& impact, Consent consent)
 Result<> PrintDryRun(Session& session, const Impact& impact, std::string_view details,
                      nlohmann::ordered_json fields) {
   WarnOfSurprises(session, impact);
-  if (!session.json()) return session.Print(ImpactText(impact).append(details));
+  if (!session.json()) return session.Print(std::string(details) + ImpactText(impact));
   fields["impact"] = ImpactObject(impact);
   return session.Print(fields.dump() + "\n");
 }

@@ -41,6 +41,8 @@ struct Impact {
   // Where the data comes from. Each may be absent.
   std::optional<NamedCluster> source{};
   std::string backup{};
+  std::string record{};  // That an undo takes back.
+  std::string recorded_command{};
   std::optional<uint64_t> source_keys{};
 
   // What is changed: the keys of `prefix` in `target`, or else the backups in `folder`.
@@ -62,7 +64,7 @@ struct Impact {
 // Whether `keys` is less than half of `reference`, which must be enough for that to be no chance.
 [[nodiscard]] bool HasFarFewerKeys(uint64_t keys, uint64_t reference);
 
-// The lines "from", "to" and "effect".
+// Lines such as "from", "to" and "effect".
 [[nodiscard]] std::string ImpactText(const Impact& impact);
 [[nodiscard]] nlohmann::ordered_json ImpactObject(const Impact& impact);
 

@@ -29,7 +29,9 @@ Result<> KeyStateReader::Read(const std::vector<std::string_view>& keys, const V
   Stopwatch waited;
   for (size_t next = 0; next < keys.size();) {
     const client::ReadOptions options{.timeout = parts_.CallTimeout()};
-    while (underway.size() < std::min(MostUnderway(), keys.size() - next)) {
+    // Reads that are sent together share messages.
+    const size_t wanted = underway.empty() ? std::min(MostUnderway(), keys.size() - next) : 0;
+    while (underway.size() < wanted) {
       underway.push_back(pipeline->Get(keys[next + underway.size()], options));
     }
     auto answer = underway.front().get();

@@ -51,6 +51,8 @@ Status DecodeUndoHead(std::string_view frame, UndoRecord& record) {
   const auto text = [&in] { return std::string(in.String().value_or("")); };
   const auto id = [&text] { return Uuid::FromBytes(text()).value_or(Uuid{}); };
   record.run = {text(), {text(), id()}, text(), id(), text(), text()};
+  record.standby.copy_id = in.U64().value_or(0);
+  if (in.U8() == 1) record.standby.promoted_at = in.U64();
   record.journal_bytes = in.U64().value_or(0);
   record.is_finished = in.U8() == 1;
   record.is_undone = in.U8() == 1;
@@ -93,6 +95,11 @@ std::string UndoRecord::journal() const {
   return path() + (is_partial ? "/keys.partial" : "/keys");
 }
 
+bool UndoRecord::is_empty() const {
+  return damage.ok() && standby.copy_id == 0 && journal_bytes == 0 &&
+         files::SizeOfFile(journal()) == 0;
+}
+
 UndoRecord UndoRecord::Next(const std::string& folder, const std::vector<UndoRecord>& earlier,
                             UnixMillis now) {
   const uint64_t next = earlier.empty() ? 1 : earlier.back().number + 1;
@@ -108,6 +115,8 @@ Status UndoRecord::WriteHead() const {
   ByteWriter out;
   out.U8(kUndoFormat).String(run.command).String(run.cluster.name).String(run.cluster.id.ToBytes());
   out.String(run.prefix).String(run.source.ToBytes()).String(run.state_file).String(run.undoes);
+  out.U64(standby.copy_id).U8(standby.promoted_at ? 1 : 0);
+  if (standby.promoted_at) out.U64(*standby.promoted_at);
   out.U64(journal_bytes).U8(is_finished ? 1 : 0).U8(is_undone ? 1 : 0);
   KVD_RETURN_IF_ERROR(ReplaceFile(path() + "/head", EncodeFrame(out.bytes()), FileReaders::kOwner));
   return files::SyncFolder(path());
@@ -120,10 +129,21 @@ void UndoRecord::Remove() const {
   std::filesystem::remove_all(path(), ignored);
 }
 
-std::string UndoFolderOf(const Session& session, const CommandLine& line) {
-  if (const std::string* named = line.Value("undo-dir")) return *named;
+void UndoRecord::MarkPartial() {
+  const std::string whole = journal();
+  is_partial = true;
+  std::error_code ignored;
+  std::filesystem::rename(whole, journal(), ignored);
+  (void)WriteHead().ok();
+}
+
+std::string DefaultUndoFolder(const Session& session) {
   const std::filesystem::path history = session.settings().history_file;
   return history.empty() ? "" : (history.parent_path() / "undo").string();
+}
+
+std::string UndoFolderOf(const Session& session, const CommandLine& line) {
+  return line.Has("undo-dir") ? *line.Value("undo-dir") : DefaultUndoFolder(session);
 }
 
 StatusOr<std::vector<UndoRecord>> ListUndoRecords(const std::string& folder) {

@@ -12,8 +12,8 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "client/kvctl/cli/command_line.h"
@@ -26,8 +26,7 @@ namespace kvd::kvctl {
 
 inline constexpr std::chrono::days kUndoRecordLifetime{7};
 
-// A run of a command. One that repeats an unfinished run has equal fields, and continues its
-// record.
+// A run of a command. One that repeats the latest run has equal fields.
 struct RecordedRun {
   std::string command{};  // As in "restore --exact of 000007-20300131T020000Z".
   NamedCluster cluster{};
@@ -39,6 +38,14 @@ struct RecordedRun {
   friend bool operator==(const RecordedRun&, const RecordedRun&) = default;
 };
 
+// The standby that a copy has set up.
+struct RecordedStandby {
+  uint64_t copy_id = 0;  // 0: there is none.
+
+  // If the target had been promoted from the same source: when that copy was last complete, or 0.
+  std::optional<UnixMillis> promoted_at{};
+};
+
 struct UndoRecord {
   std::string folder{};
   std::string name{};
@@ -48,6 +55,7 @@ struct UndoRecord {
   Status damage{};  // Why the head cannot be read. The fields below are then unset.
 
   RecordedRun run{};
+  RecordedStandby standby{};
   uint64_t journal_bytes = 0;  // The journal has at least so many.
   bool is_finished = false;    // The command has succeeded.
   bool is_undone = false;
@@ -55,15 +63,24 @@ struct UndoRecord {
   [[nodiscard]] std::string path() const;
   [[nodiscard]] std::string journal() const;
 
+  // Whether its command has changed nothing so far, as one that was interrupted at its question.
+  [[nodiscard]] bool is_empty() const;
+
   // A record that is newer than all of `earlier`. It has no files yet.
   [[nodiscard]] static UndoRecord Next(const std::string& folder,
                                        const std::vector<UndoRecord>& earlier, UnixMillis now);
 
   [[nodiscard]] Status WriteHead() const;
   void Remove() const;
+
+  // If this fails, the record looks like that of a command that was killed.
+  void MarkPartial();
 };
 
-// The folder of --undo-dir, or else the one in kvctl's state folder. Empty if HOME is not set.
+// The folder of records in kvctl's state folder. Empty if HOME is not set.
+[[nodiscard]] std::string DefaultUndoFolder(const Session& session);
+
+// The folder of --undo-dir, or else the default.
 [[nodiscard]] std::string UndoFolderOf(const Session& session, const CommandLine& line);
 
 // Oldest first. A folder that does not exist has none.

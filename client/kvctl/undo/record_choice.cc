@@ -23,7 +23,8 @@ Failure UnreadableUndoRecord(const UndoRecord& record) {
 Result<UndoRecord> LatestUndoRecord(const std::vector<UndoRecord>& records,
                                     const std::string& folder, const NamedCluster& cluster) {
   const auto latest = std::find_if(records.rbegin(), records.rend(), [&](const UndoRecord& each) {
-    return !each.damage.ok() || (each.run.cluster.id == cluster.id && each.run.undoes.empty());
+    if (!each.damage.ok()) return true;
+    return each.run.cluster.id == cluster.id && each.run.undoes.empty() && !each.is_empty();
   });
   if (latest != records.rend()) return *latest;
   return NoUndoRecord(
@@ -34,7 +35,9 @@ Result<UndoRecord> LatestUndoRecord(const std::vector<UndoRecord>& records,
 
 Result<UndoRecord> NamedUndoRecord(const std::vector<UndoRecord>& records,
                                    const std::string& folder, const std::string& name) {
-  const auto found = std::ranges::find(records, name, &UndoRecord::name);
+  const auto found = std::ranges::find_if(records, [&](const UndoRecord& each) {
+    return name == each.name || name == each.name + ".undo";
+  });
   if (found != records.end()) return *found;
   return NoUndoRecord(fmt::format("undo: {} has no record {}; see kvctl undo --list", folder,
                                   config::InQuotes(name)));

@@ -1,6 +1,6 @@
 // Which record `kvctl undo` takes back.
 //
-// Pure. Threading: no shared state.
+// Threading: no shared state.
 #pragma once
 
 #include <string>

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdio>
+#include <chrono>
 #include <filesystem>
 #include <system_error>
 
@@ -19,23 +19,27 @@ namespace {
 
 constexpr uint64_t kMostUndoBytes = uint64_t{1} << 30U;
 
+// A later run begins a record of its own, which then has its full lifetime.
+constexpr std::chrono::days kContinuesRecordWithin{1};
+
 // A key that others write all the time would hold up the command for ever.
 constexpr int kMostRefusalsOfKey = 5;
 
-Status StatusOfUndoCall(int result, const std::string& path) {
-  return result == 0 ? OkStatus() : Annotate(files::ErrnoStatus(errno), "write " + path);
+// All records together take at most half of the space that would be free without them.
+uint64_t UndoBudgetOf(const UndoRecord& own, const std::vector<UndoRecord>& records) {
+  uint64_t others = 0;
+  for (const UndoRecord& record : records) {
+    if (record.name != own.name) others += files::SizeOfFile(record.journal());
+  }
+  std::error_code error;
+  const uint64_t free = std::filesystem::space(own.folder, error).available;
+  if (error) return kMostUndoBytes;
+  const uint64_t half = (free + others + files::SizeOfFile(own.journal())) / 2;
+  return std::min(kMostUndoBytes, half - std::min(half, others));
 }
 
-// All records together take at most half of the space that would be free without them.
-uint64_t UndoBudgetOf(const std::string& folder, const std::vector<UndoRecord>& records,
-                      uint64_t own_bytes) {
-  uint64_t others = 0;
-  for (const UndoRecord& record : records) others += files::SizeOfFile(record.journal());
-  std::error_code error;
-  const uint64_t free = std::filesystem::space(folder, error).available;
-  if (error) return kMostUndoBytes;
-  const uint64_t half = (free + others + own_bytes) / 2;
-  return std::min(kMostUndoBytes, half - std::min(half, others));
+bool IsOpenEnded(const UndoRecord& record) {
+  return record.damage.ok() && !record.is_finished && !record.is_undone && !record.is_partial;
 }
 
 Surprise NotUndoable(std::string_view what, std::string_view why) {
@@ -49,7 +53,7 @@ std::string AsShellWord(const std::string& word) {
   return "'" + absl::StrReplaceAll(word, {{"'", R"('\'')"}}) + "'";
 }
 
-// The options of `line` by which another command reaches the changed cluster, and the record.
+// The options of `line` by which another command reaches the changed cluster.
 std::string OptionsForUndo(const CommandLine& line, bool is_copy) {
   std::string text;
   const auto repeat = [&](const std::string& given, std::string_view as) {
@@ -62,7 +66,6 @@ std::string OptionsForUndo(const CommandLine& line, bool is_copy) {
        {"context", "cluster-file", "cacert", "cert", "key", "insecure"}) {
     repeat(is_copy ? "to-" + option : option, option);
   }
-  repeat("undo-dir", "undo-dir");
   return text;
 }
 
@@ -71,51 +74,66 @@ std::string OptionsForUndo(const CommandLine& line, bool is_copy) {
 void UndoRecorder::Begin(const RecordedRun& run, UnixMillis cluster_time, Impact& impact) {
   if (line_.Has("no-undo")) return;
   impact_ = impact;
-  const Status opened = Open(run, cluster_time, /*may_create=*/true);
+  const Status opened = Open(run, cluster_time);
   if (opened.ok()) return;
   impact.surprises.push_back(
       NotUndoable("this", Message(opened) + "; name a folder for its record with --undo-dir"));
 }
 
-void UndoRecorder::Resume(const RecordedRun& run, UnixMillis cluster_time) {
-  impact_ = {.command = line_.command->name, .target = run.cluster, .prefix = run.prefix};
-  impact_.adds = impact_.overwrites = impact_.deletes = std::nullopt;
-  (void)Open(run, cluster_time, /*may_create=*/false).ok();  // The first start has warned.
+void UndoRecorder::Resume(const std::string& record_path, UnixMillis cluster_time) {
+  if (line_.Has("no-undo")) return;
+  const Status opened = Reopen(record_path, cluster_time);
+  if (opened.ok()) return;
+  const Surprise surprise = NotUndoable("the rest of this copy", Message(opened));
+  session_.Warn(surprise.code, surprise.message);
 }
 
-Status UndoRecorder::Open(const RecordedRun& run, UnixMillis cluster_time, bool may_create) {
+Status UndoRecorder::Open(const RecordedRun& run, UnixMillis cluster_time) {
   const std::string folder = UndoFolderOf(session_, line_);
   if (folder.empty()) return MakeStatus(StatusCode::kNotFound, "there is no state folder");
-  KVD_ASSIGN_OR_RETURN(std::vector<UndoRecord> records, ListLiveUndoRecords(folder, cluster_time));
-  UndoRecord next = UndoRecord::Next(folder, records, std::max(cluster_time, WallClockNow()));
-  next.run = run;
-  const auto unfinished = std::ranges::find_if(records, [&](const UndoRecord& each) {
-    return each.run == run && !each.is_finished && !each.is_undone && !each.is_partial;
+  KVD_ASSIGN_OR_RETURN(const auto records, ListLiveUndoRecords(folder, cluster_time));
+  const UnixMillis now = std::max(cluster_time, WallClockNow());
+  // Across another command, the record would take that one's writes for those of a client.
+  const auto latest = std::find_if(records.rbegin(), records.rend(), [&](const UndoRecord& each) {
+    return each.run.cluster.id == run.cluster.id && !each.is_empty();
   });
-  if (unfinished != records.end() && Continue(*unfinished, next).ok()) {
-    records.erase(unfinished);
-  } else if (may_create) {
+  const bool continues = latest != records.rend() && latest->run == run && IsOpenEnded(*latest) &&
+                         latest->began_at + Milliseconds(kContinuesRecordWithin) > now;
+  if (!continues || !Continue(*latest).ok()) {
+    UndoRecord next = UndoRecord::Next(folder, records, now);
+    next.run = run;
     KVD_RETURN_IF_ERROR(Create(std::move(next)));
   }
-  if (is_recording()) budget_bytes_ = UndoBudgetOf(folder, records, journal_->bytes());
+  budget_bytes_ = UndoBudgetOf(*record_, records);
   return OkStatus();
 }
 
-// The record gets the name of `next`, because it is now that of the latest command.
-Status UndoRecorder::Continue(const UndoRecord& earlier, UndoRecord next) {
+Status UndoRecorder::Reopen(const std::string& record_path, UnixMillis cluster_time) {
+  const std::filesystem::path path = record_path;
+  KVD_ASSIGN_OR_RETURN(const auto records, ListLiveUndoRecords(path.parent_path(), cluster_time));
+  const auto found = std::ranges::find(records, path.stem().string(), &UndoRecord::name);
+  if (found == records.end()) return MakeStatus(StatusCode::kNotFound, record_path + " is gone");
+  if (!IsOpenEnded(*found)) return found->damage;
+  KVD_RETURN_IF_ERROR(Continue(*found));
+  impact_ = {
+      .command = line_.command->name, .target = found->run.cluster, .prefix = found->run.prefix};
+  impact_.adds = impact_.overwrites = impact_.deletes = std::nullopt;
+  budget_bytes_ = UndoBudgetOf(*record_, records);
+  return OkStatus();
+}
+
+Status UndoRecorder::Continue(const UndoRecord& record) {
   auto journal = std::make_unique<JournalWriter>();
-  KVD_RETURN_IF_ERROR(journal->Open(earlier.journal()));
+  KVD_RETURN_IF_ERROR(journal->Open(record.journal()));
   JournalReader reader;
-  KVD_RETURN_IF_ERROR(reader.Open(earlier.journal(), earlier.journal_bytes));
+  KVD_RETURN_IF_ERROR(reader.Open(record.journal(), record.journal_bytes));
   for (bool has_more = true; has_more;) {
     KVD_ASSIGN_OR_RETURN(const auto entry, reader.Next());
     has_more = entry.has_value();
   }
   KVD_RETURN_IF_ERROR(reader.damage());
   KVD_RETURN_IF_ERROR(journal->ContinueAt(reader.bytes()));
-  const std::string path = next.path();
-  KVD_RETURN_IF_ERROR(StatusOfUndoCall(std::rename(earlier.path().c_str(), path.c_str()), path));
-  record_ = std::move(next);
+  record_ = record;
   journal_ = std::move(journal);
   return OkStatus();
 }
@@ -125,7 +143,7 @@ Status UndoRecorder::Create(UndoRecord next) {
   std::filesystem::create_directories(next.folder, error);
   if (error) return Annotate(files::ErrnoStatus(error.value()), "write " + next.folder);
   while (mkdir(next.path().c_str(), 0700) != 0) {
-    if (errno != EEXIST) return StatusOfUndoCall(-1, next.path());
+    if (errno != EEXIST) return Annotate(files::ErrnoStatus(errno), "write " + next.path());
     UndoRecord later = UndoRecord::Next(next.folder, {next}, next.began_at);
     later.run = std::move(next.run);
     next = std::move(later);
@@ -141,6 +159,17 @@ Status UndoRecorder::Create(UndoRecord next) {
   record_ = std::move(next);
   journal_ = std::move(journal);
   return OkStatus();
+}
+
+Result<> UndoRecorder::OnStandby(const RecordedStandby& standby) {
+  if (!is_recording()) return Ok();
+  record_->standby = standby;
+  return Check(record_->WriteHead());
+}
+
+std::string UndoRecorder::path() const {
+  std::error_code ignored;
+  return is_recording() ? std::filesystem::absolute(record_->path(), ignored).string() : "";
 }
 
 Result<std::vector<UndoRecorder::Condition>> UndoRecorder::Save(
@@ -248,15 +277,12 @@ Result<> UndoRecorder::GiveUp(std::string_view why) {
     return Failure{.reason = "NOT_UNDOABLE", .message = fmt::format("--undo: {}", why)};
   }
   impact_.surprises = {NotUndoable(has_saved ? "the rest" : "this", why)};
-  KVD_RETURN_IF_ERROR(AnnounceImpact(session_, impact_,
-                                     line_.Has("confirm") ? Consent::kGiven : Consent::kImplied));
-  if (!has_saved) return Ok();
-  const std::string whole = record_->journal();
-  record_->is_partial = true;
-  // If this fails too, the record looks like that of a command that was killed.
-  std::error_code ignored;
-  std::filesystem::rename(whole, record_->journal(), ignored);
-  (void)record_->WriteHead().ok();
+  const Consent consent = line_.Has("confirm") ? Consent::kGiven : Consent::kImplied;
+  if (!AnnounceImpact(session_, impact_, consent).ok()) {
+    return Failure{.reason = "DECLINED",
+                   .message = "stopped before a change that cannot be undone"};
+  }
+  if (has_saved) record_->MarkPartial();
   return Ok();
 }
 
@@ -290,6 +316,7 @@ std::string UndoRecorder::WithName(std::string summary) const {
   if (!session_.json() || !has_saved) return summary;
   auto object = nlohmann::ordered_json::parse(summary, nullptr, /*allow_exceptions=*/false);
   object["undo"] = record_->name;
+  object["undo_is_partial"] = record_->is_partial;
   return object.dump() + "\n";
 }
 
@@ -310,7 +337,10 @@ Result<> UndoRecorder::Conclude(const Result<>& result) {
 
 std::string UndoRecorder::UndoCommand() const {
   if (!record_) return "";
-  return "kvctl undo " + record_->name + OptionsForUndo(line_, !record_->run.state_file.empty());
+  const bool is_in_default = record_->folder == DefaultUndoFolder(session_);
+  return fmt::format("kvctl undo {}{}{}", record_->name,
+                     OptionsForUndo(line_, /*is_copy=*/!record_->run.state_file.empty()),
+                     is_in_default ? "" : " --undo-dir " + AsShellWord(record_->folder));
 }
 
 }  // namespace kvd::kvctl

@@ -33,7 +33,7 @@ namespace kvd::kvctl {
 inline constexpr OptionSpec kNoUndo{.name = "no-undo", .text = "save nothing for kvctl undo"};
 inline constexpr OptionSpec kUndoDir{.name = "undo-dir",
                                      .value = "DIR",
-                                     .text = "of the records; default ~/.local/state/kvctl/undo",
+                                     .text = "default: ~/.local/state/kvctl/undo",
                                      .choices = "FILE"};
 
 // A change that is about to be sent.
@@ -55,12 +55,18 @@ class UndoRecorder {
   UndoRecorder(const UndoRecorder&) = delete;
   UndoRecorder& operator=(const UndoRecorder&) = delete;
 
-  // Begins a record, or continues that of the same run if it is unfinished. Does nothing with
-  // --no-undo. If it cannot, it adds a surprise to `impact`.
+  // Begins a record, or continues the cluster's latest if that is unfinished and of the same run.
+  // Does nothing with --no-undo. If it cannot, it adds a surprise to `impact`.
   void Begin(const RecordedRun& run, UnixMillis cluster_time, Impact& impact);
 
-  // Like Begin(), but only continues.
-  void Resume(const RecordedRun& run, UnixMillis cluster_time);
+  // Continues the record of an earlier start of a copy, unless it is finished. Warns if it cannot.
+  void Resume(const std::string& record_path, UnixMillis cluster_time);
+
+  // Call it before the cluster learns of the standby.
+  Result<> OnStandby(const RecordedStandby& standby);
+
+  // The absolute path of the record; empty unless it records.
+  [[nodiscard]] std::string path() const;
 
   [[nodiscard]] bool is_recording() const { return journal_ != nullptr; }
 
@@ -86,8 +92,9 @@ class UndoRecorder {
   [[nodiscard]] std::string UndoCommand() const;
 
  private:
-  [[nodiscard]] Status Open(const RecordedRun& run, UnixMillis cluster_time, bool may_create);
-  [[nodiscard]] Status Continue(const UndoRecord& earlier, UndoRecord next);
+  [[nodiscard]] Status Open(const RecordedRun& run, UnixMillis cluster_time);
+  [[nodiscard]] Status Reopen(const std::string& record_path, UnixMillis cluster_time);
+  [[nodiscard]] Status Continue(const UndoRecord& record);
   [[nodiscard]] Status Create(UndoRecord next);
   Result<Condition> AddCollection(SavedKey saved);
   Result<> Check(const Status& written);

@@ -155,8 +155,9 @@ Result<std::vector<Reversal::Step>> Reversal::Judge(const std::vector<SavedKey>&
       ++totals_.unchanged;
       return Ok();
     }
-    if (verdict == UndoVerdict::kWrittenSince && (!options_.overwrites || saved.is_equal)) {
-      return Leave(saved.key);
+    if (verdict == UndoVerdict::kWrittenSince && !options_.overwrites) {
+      Leave(saved.key);
+      return Ok();
     }
     const Step step{&saved, present.version};
     if (options_.recorder == nullptr) return Count(step, client::PutAnswer{});
@@ -183,8 +184,9 @@ Result<> Reversal::Count(const Step& step, const client::Result<client::PutAnswe
     return Ok();
   }
   if (options_.recorder != nullptr) options_.recorder->OnAnswer(key, *answer);
-  if (!answer->written()) return Leave(key);
-  if (IsGoneAt(step.saved->before, judged_at_)) {
+  if (!answer->written()) {
+    Leave(key);
+  } else if (IsGoneAt(step.saved->before, judged_at_)) {
     ++totals_.deleted;
   } else {
     ++(step.if_version == 0 ? totals_.added : totals_.overwritten);
@@ -192,9 +194,9 @@ Result<> Reversal::Count(const Step& step, const client::Result<client::PutAnswe
   return Ok();
 }
 
-Result<> Reversal::Leave(const std::string& key) {
+void Reversal::Leave(const std::string& key) {
   totals_.left.Add(key);
-  return options_.on_left ? options_.on_left(key) : Ok();
+  if (options_.on_left) options_.on_left(key);
 }
 
 }  // namespace kvd::kvctl

@@ -36,8 +36,8 @@ class Reversal {
   struct Options {
     bool overwrites = false;     // Also puts back the keys that others have written since.
     bool clears_prefix = false;  // Also deletes the keys of the record's prefix that it lacks.
-    std::function<Result<>(std::string_view key)> on_left{};  // May be empty.
-    UndoRecorder* recorder = nullptr;                         // Null: it only counts.
+    std::function<void(std::string_view key)> on_left{};  // May be empty.
+    UndoRecorder* recorder = nullptr;                     // Null: it only counts.
   };
 
   Reversal(Session& session, const UndoRecord& record, const UndoPlan& plan,
@@ -62,7 +62,7 @@ class Reversal {
   Result<> ReverseCollection(const SavedKey& saved, JournalReader& journal);
   Result<std::vector<Step>> Judge(const std::vector<SavedKey>& keys);
   Result<> Count(const Step& step, const client::Result<client::PutAnswer>& answer);
-  Result<> Leave(const std::string& key);
+  void Leave(const std::string& key);
 
   Session& session_;
   const UndoRecord& record_;

@@ -75,13 +75,10 @@ UndoVerdict UndoPlan::Judge(const SavedKey& saved, const client::KeyRoot& presen
                             UnixMillis now) const {
   const client::KeyRoot& before = saved.before;
   const bool is_absent = present.version == 0;
-  if (present.version == before.version || (is_absent && IsGoneAt(before, now))) {
+  if (saved.is_equal || present.version == before.version || (is_absent && IsGoneAt(before, now))) {
     return UndoVerdict::kIsBack;
   }
   const uint64_t content = KeyContent::Of(present).fingerprint;
-  if (saved.is_equal) {
-    return content == saved.after.fingerprint ? UndoVerdict::kIsBack : UndoVerdict::kWrittenSince;
-  }
   const auto found = keys_.find(Hash64(saved.key));
   if (found == keys_.end()) return UndoVerdict::kWrittenSince;
   const Key& key = found->second;

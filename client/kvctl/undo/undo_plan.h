@@ -19,7 +19,7 @@
 namespace kvd::kvctl {
 
 enum class UndoVerdict : uint8_t {
-  kIsBack,        // The key has what was saved.
+  kIsBack,        // The key has what was saved, or the command has not changed its content.
   kPutBack,       // It is as the command left it.
   kWrittenSince,  // Somebody else has changed it.
 };

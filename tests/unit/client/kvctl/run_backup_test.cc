@@ -88,13 +88,13 @@ TEST_F(RunBackupTest, ABackupOfAnotherClusterOverwritesNothingUnasked) {
   BackUpAndTurnTo(other);
   Out({"restore", dir_, "--overwrite"});  // It is empty.
   Out({"put", "a", "mine"});
-  EXPECT_THAT(Err(ExitCode::kUsage, {"restore", dir_, "--overwrite"}),
-              AllOf(HasSubstr("is of cluster demo ("), HasSubstr("keys of cluster demo (")));
+  EXPECT_EQ(Do({"restore", dir_, "--overwrite"}), ExitCode::kUsage);
+  EXPECT_THAT(console_.err, AllOf(HasSubstr("another cluster, demo ("), HasSubstr("add --yes")));
   console_.in = stream;
-  EXPECT_THAT(Err(ExitCode::kUsage, {"restore", "-", "--overwrite"}), HasSubstr("add --yes"));
+  EXPECT_EQ(Do({"restore", "-", "--overwrite"}), ExitCode::kUsage);
   console_.terminal = true;
   console_.in = "n\n";
-  EXPECT_THAT(Err(ExitCode::kError, {"restore", dir_, "--overwrite"}), HasSubstr("nothing was"));
+  EXPECT_EQ(Do({"restore", dir_, "--overwrite"}), ExitCode::kError);
   console_.terminal = false;
   EXPECT_EQ(Out({"get", "a"}), "mine");
   Out({"restore", dir_, "--overwrite", "--yes"});

@@ -70,7 +70,7 @@ TEST_F(RunFolderTest, ADryRunOfPruneNamesWhatWouldGo) {
   const std::string first = BackUp();
   BackUp();
   EXPECT_THAT(Out({"backup", "prune", dir_, "--keep", "1", "--dry-run"}),
-              AllOf(HasSubstr("deletes 1 backup"), HasSubstr("\ndelete     " + first)));
+              AllOf(HasSubstr("deletes 1 backup"), HasSubstr("delete     " + first)));
   EXPECT_THAT(Out({"backup", "prune", dir_, "--keep", "1", "--dry-run", "-o", "json"}),
               AllOf(HasSubstr(R"("would_remove":[")" + first), HasSubstr(R"("deletes":1)")));
   EXPECT_THAT(Out({"backup", "prune", dir_, "--keep", "1"}), HasSubstr("removed 1"));

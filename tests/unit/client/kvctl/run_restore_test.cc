@@ -101,7 +101,7 @@ TEST_F(RunRestoreTest, ADryRunNamesWhatDiffersAndWritesNothing) {
 
 TEST_F(RunRestoreTest, ExactAsksAndThenMakesThePrefixEqualToTheBackup) {
   MakeMistakes();
-  EXPECT_THAT(RefusalOf({"--prefix", "u:", "--exact"}), HasSubstr("1 key and deletes 1, such as"));
+  EXPECT_THAT(RefusalOf({"--prefix", "u:", "--exact"}), HasSubstr("1 key, deletes 1 key, such as"));
   console_.terminal = true;
   console_.in = "n\n";
   RefusalOf({"--prefix", "u:", "--exact"}, ExitCode::kError);

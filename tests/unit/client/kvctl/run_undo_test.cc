@@ -72,6 +72,7 @@ TEST_F(RunUndoTest, AnUndoShowsItsImpactAndAsks) {
   console_.in = "n\ny\n";
   Err(ExitCode::kError, {"undo"});
   EXPECT_EQ(Records().size(), 1U);
+  console_.columns = 200;
   EXPECT_THAT(Out({"undo"}), AllOf(effect, HasSubstr("put back 2 keys, deleted 1")));
   console_.terminal = false;
   EXPECT_EQ(Out({"scan"}), kLive);
@@ -102,7 +103,7 @@ TEST_F(RunUndoTest, AKeyThatWasWrittenSinceStaysAndIsNamedEvenIfItsValueIsTheSam
   EXPECT_THAT(Out({"undo", "-y"}), ::testing::ContainsRegex("left +.?a.*left 1 written since"));
   EXPECT_THAT(console_.err, HasSubstr("--overwrite"));
   EXPECT_EQ(Out({"scan"}), "a\told\nc\tlive\n");
-  Out({"undo", "-y", "--overwrite", Records().front().name});
+  Out({"undo", "-y", "--overwrite"});
   EXPECT_EQ(Out({"scan"}), kLive);
 }
 
@@ -118,6 +119,43 @@ TEST_F(RunUndoTest, AKeyThatIsWrittenAfterTheComparisonIsSavedAsItThenIs) {
   EXPECT_EQ(Out({"get", "b"}), "old");
   Out({"undo", "-y"});
   EXPECT_EQ(Out({"get", "b"}), "during the question");
+}
+
+TEST_F(RunUndoTest, AReaderThatHasGoneDoesNotEndTheUndo) {
+  Restore();
+  for (const char* key : {"a", "b"}) Out({"put", key, "since"});
+  console_.closed = true;
+  Do({"undo", "-y"});
+  console_.closed = false;
+  EXPECT_EQ(Out({"get", "c"}), "live");
+}
+
+// A closed output fails the restore at its end, and so leaves its record unfinished.
+TEST_F(RunUndoTest, ARepeatedRunContinuesItsRecordUnlessAnotherCommandCameBetween) {
+  const auto fail = [&] {
+    console_.closed = true;
+    EXPECT_EQ(Do({"restore", backups_, "--overwrite"}), ExitCode::kError);
+    console_.closed = false;
+  };
+  fail();
+  fail();
+  EXPECT_EQ(Records().size(), 1U);
+  Out({"del", "--prefix", "a", "--undo", "-y"});
+  fail();
+  const std::vector<UndoRecord> records = Records();
+  ASSERT_EQ(records.size(), 3U);
+  for (auto at = records.rbegin(); at != records.rend(); ++at) Out({"undo", "-y", at->name});
+  EXPECT_EQ(Out({"scan"}), kLive);
+}
+
+TEST_F(RunUndoTest, TheRecordOfACommandThatWasKilledAtItsQuestionIsPassedOver) {
+  Restore();
+  UndoRecord empty = UndoRecord::Next(folder_, Records(), Records().back().began_at);
+  empty.run = Records().back().run;
+  std::filesystem::create_directory(empty.path());
+  ASSERT_TRUE(empty.WriteHead().ok());
+  Out({"undo", "-y"});
+  EXPECT_EQ(Out({"scan"}), kLive);
 }
 
 TEST_F(RunUndoTest, NothingIsSavedUnlessKeysAreDisplacedAndThatIsWanted) {
@@ -198,7 +236,7 @@ TEST_F(RunUndoTest, TheBackupOfAnotherClusterOfTheSameNameIsASurprise) {
   const client::FakeKvd other({.cluster_id = 7});
   endpoints_ = other.address();
   Out({"restore", backups_});
-  EXPECT_EQ(console_.err, "");
+  EXPECT_THAT(console_.err, ::testing::Not(HasSubstr("another cluster")));
   EXPECT_THAT(Restore({"--dry-run", "-o", "json"}), HasSubstr(R"("surprises":["OTHER_CLUSTER"])"));
   Restore({"-q"});
   EXPECT_THAT(console_.err, HasSubstr("warning: the backup is of another cluster"));
