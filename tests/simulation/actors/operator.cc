@@ -256,12 +256,21 @@ bool Operator::IsFounded() const {
       machines_, [this](const auto& each) { return StandingOf(*each) == Standing::kMember; });
 }
 
+// A decision is not enough: its leader may crash before any node has stored it. If that leader then
+// moves too, the two may never find each other.
 bool Operator::AreAddressesKnown() const {
   const auto& newest = around_.ledger.newest();
-  return newest && std::ranges::all_of(machines_, [&](const auto& machine) {
-           const topology::Member* member = newest->Find(machine->disk().node_uuid());
-           return member == nullptr || member->card.peer_address == machine->peer_address();
-         });
+  const auto has_all_addresses = [this](const topology::Topology& topology) {
+    return std::ranges::all_of(machines_, [&](const auto& machine) {
+      const topology::Member* member = topology.Find(machine->disk().node_uuid());
+      return member == nullptr || member->card.peer_address == machine->peer_address();
+    });
+  };
+  const auto has_stored_them = [&](const auto& machine) {
+    const auto& record = machine->disk().topology();
+    return record && has_all_addresses(*topology::DecodeTopology(*record));
+  };
+  return newest && has_all_addresses(*newest) && std::ranges::any_of(machines_, has_stored_them);
 }
 
 // A spare machine joins. One that was removed has to come back empty; if it does not, it is told.
