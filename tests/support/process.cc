@@ -18,6 +18,7 @@
 
 #include "common/bytes.h"
 #include "common/check.h"
+#include "tests/support/files.h"
 
 namespace kvd::testing {
 namespace {
@@ -67,6 +68,16 @@ std::vector<std::string> Environment(const std::vector<std::string>& more) {
     if (!listened_to && !replaced) variables.emplace_back(variable);
   }
   variables.insert(variables.end(), more.begin(), more.end());
+  // kvctl's undo records stay out of the user's home.
+  static const TempFolder state;
+  const auto names_home = [](const std::string& each) {
+    return each.starts_with("HOME=") || each.starts_with("XDG_STATE_HOME=");
+  };
+  if (std::ranges::none_of(more, names_home)) {
+    std::erase_if(variables,
+                  [](const std::string& each) { return each.starts_with("XDG_STATE_HOME="); });
+    variables.push_back("XDG_STATE_HOME=" + state.path().string());
+  }
   return variables;
 }
 
