@@ -18,6 +18,8 @@ kvd_module(client/kvctl
           keys/commands_scan.cc keys/delete_prefix.cc keys/lock_guard.cc keys/whole_key.cc
           keys/commands_du.cc keys/space_tally.cc
           keys/key_deleter.cc keys/level_check.cc keys/other_databases.cc
+          keys/impact.cc keys/key_states.cc keys/undo_journal.cc keys/undo_record.cc
+          keys/undo_recorder.cc
           lock/commands_lock.cc lock/descendants.cc lock/signal_relay.cc
           lock/supervised_command.cc lock/supervisor.cc
           replicate/clock_check.cc replicate/commands_compare.cc replicate/commands_replicate.cc
@@ -45,9 +47,8 @@ kvd_module(client/kvctl
           backup/render_backup.cc backup/restore_comparer.cc backup/restore_impact.cc
           backup/restore_difference.cc backup/restore_request.cc backup/restore_source.cc
           backup/restore_writer.cc
-          undo/commands_undo.cc undo/copy_ending.cc undo/impact.cc undo/journal.cc
-          undo/key_states.cc undo/record.cc undo/record_choice.cc undo/recorder.cc
-          undo/render_undo.cc undo/reversal.cc undo/undo_plan.cc
+          undo/commands_undo.cc undo/copy_ending.cc undo/record_choice.cc undo/render_undo.cc
+          undo/reversal.cc undo/undo_plan.cc
           watch/commands_watch.cc watch/event_command.cc watch/outage_notes.cc
           watch/patient_watch.cc watch/render_event.cc watch/resume_file.cc watch/state_file.cc
           watch/told_keys.cc watch/wait_for_key.cc

@@ -14,8 +14,8 @@
 #include "client/kvctl/backup/render_backup.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/ttl.h"
+#include "client/kvctl/keys/impact.h"
 #include "client/kvctl/term/interrupt.h"
-#include "client/kvctl/undo/impact.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {

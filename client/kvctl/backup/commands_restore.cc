@@ -26,9 +26,9 @@
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/keys/undo_recorder.h"
 #include "client/kvctl/term/interrupt.h"
 #include "client/kvctl/transfer/cluster_clock.h"
-#include "client/kvctl/undo/recorder.h"
 #include "common/bytes.h"
 #include "common/text.h"
 

@@ -13,8 +13,8 @@
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
-#include "client/kvctl/undo/impact.h"
-#include "client/kvctl/undo/record.h"
+#include "client/kvctl/keys/impact.h"
+#include "client/kvctl/keys/undo_record.h"
 
 namespace kvd::kvctl {
 

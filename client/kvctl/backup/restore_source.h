@@ -15,7 +15,7 @@
 #include "client/kvctl/backup/restore_request.h"
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/session.h"
-#include "client/kvctl/undo/impact.h"
+#include "client/kvctl/keys/impact.h"
 
 namespace kvd::kvctl {
 

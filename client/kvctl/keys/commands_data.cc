@@ -15,8 +15,8 @@
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/keys/commands.h"
 #include "client/kvctl/keys/lock_guard.h"
+#include "client/kvctl/keys/undo_recorder.h"
 #include "client/kvctl/term/layout.h"
-#include "client/kvctl/undo/recorder.h"
 #include "common/bytes.h"
 #include "config/units.h"
 

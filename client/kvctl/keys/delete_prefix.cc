@@ -14,11 +14,10 @@
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/keys/commands.h"
+#include "client/kvctl/keys/impact.h"
 #include "client/kvctl/keys/key_deleter.h"
 #include "client/kvctl/keys/other_databases.h"
 #include "client/kvctl/term/interrupt.h"
-#include "client/kvctl/transfer/cluster_clock.h"
-#include "client/kvctl/undo/impact.h"
 #include "common/database_prefix.h"
 #include "common/features.h"
 #include "common/text.h"
@@ -104,7 +103,7 @@ class PrefixDeletion {
   // No earlier script has --undo, so what cannot be saved is not deleted.
   Result<> BeginRecord(Impact& impact) {
     recorder_.Begin({.command = "del --prefix", .cluster = *impact.target, .prefix = prefix()},
-                    ClusterClock(DiscoverNodes(session_)).Now(), impact);
+                    DiscoverNodes(session_).clock, impact);
     if (impact.surprises.empty()) return Ok();
     return Failure{.reason = "NOT_UNDOABLE",
                    .message = "del: " + impact.surprises[0].message + ". Nothing was deleted"};

@@ -12,7 +12,7 @@
 
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
-#include "client/kvctl/undo/recorder.h"
+#include "client/kvctl/keys/undo_recorder.h"
 
 namespace kvd::kvctl {
 

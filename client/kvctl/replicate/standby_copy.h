@@ -8,9 +8,9 @@
 
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/rollout.h"
+#include "client/kvctl/keys/undo_recorder.h"
 #include "client/kvctl/replicate/copy_monitor.h"
 #include "client/kvctl/replicate/copy_state.h"
-#include "client/kvctl/undo/recorder.h"
 #include "client/kvctl/watch/state_file.h"
 
 namespace kvd::kvctl {

@@ -9,8 +9,8 @@
 
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/result.h"
+#include "client/kvctl/keys/impact.h"
 #include "client/kvctl/replicate/copy_monitor.h"
-#include "client/kvctl/undo/impact.h"
 
 namespace kvd::kvctl {
 

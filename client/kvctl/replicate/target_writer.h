@@ -11,9 +11,9 @@
 #include <string>
 
 #include "client/kvctl/cli/result.h"
+#include "client/kvctl/keys/undo_recorder.h"
 #include "client/kvctl/replicate/copy_claim.h"
 #include "client/kvctl/replicate/copy_monitor.h"
-#include "client/kvctl/undo/recorder.h"
 #include "common/clock.h"
 
 namespace kvd::kvctl {

@@ -15,8 +15,8 @@
 #include "client/formats/record.h"
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/keys/level_check.h"
+#include "client/kvctl/keys/undo_recorder.h"
 #include "client/kvctl/transfer/collection_writer.h"
-#include "client/kvctl/undo/recorder.h"
 
 namespace kvd::kvctl {
 

@@ -283,7 +283,7 @@ CommandSpec UndoCommand() {
               "\n"
               "rc 3 if there is no record. Of a damaged or partial record it puts back what\n"
               "it can, and ends with rc 11 or 12.",
-          .examples = {"kvctl undo --list"},
+          .examples = {"kvctl undo", "kvctl undo --list"},
           .min_arguments = 0,
           .max_arguments = 1,
           .choices = "RECORD",

@@ -13,8 +13,8 @@
 #include "client/answers.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
+#include "client/kvctl/keys/undo_record.h"
 #include "client/kvctl/replicate/copy_state.h"
-#include "client/kvctl/undo/record.h"
 #include "common/standby.h"
 
 namespace kvd::kvctl {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "client/kvctl/cli/result.h"
-#include "client/kvctl/undo/record.h"
+#include "client/kvctl/keys/undo_record.h"
 
 namespace kvd::kvctl {
 

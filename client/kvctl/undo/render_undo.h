@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "client/kvctl/keys/undo_record.h"
 #include "client/kvctl/term/layout.h"
-#include "client/kvctl/undo/record.h"
 #include "client/kvctl/undo/reversal.h"
 
 namespace kvd::kvctl {

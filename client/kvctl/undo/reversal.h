@@ -14,11 +14,11 @@
 #include "client/kvctl/backup/restore_difference.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
+#include "client/kvctl/keys/key_states.h"
+#include "client/kvctl/keys/undo_journal.h"
+#include "client/kvctl/keys/undo_record.h"
+#include "client/kvctl/keys/undo_recorder.h"
 #include "client/kvctl/transfer/cluster_clock.h"
-#include "client/kvctl/undo/journal.h"
-#include "client/kvctl/undo/key_states.h"
-#include "client/kvctl/undo/record.h"
-#include "client/kvctl/undo/recorder.h"
 #include "client/kvctl/undo/undo_plan.h"
 
 namespace kvd::kvctl {

@@ -108,6 +108,8 @@ const std::vector<Step>& ManyKeys() {
       {"kvctl restore backups --plan"},
       {"kvctl restore backups"},
       {"kvctl restore backups --prefix user: --overwrite"},
+      {"kvctl undo --list"},
+      {"kvctl undo"},
       {"kvctl restore backups --prefix user: --dry-run"},
       {"cat all.kvd | kvctl restore -"},
   };
@@ -238,6 +240,7 @@ class ExamplesTest : public ::testing::Test {
         bench) command kvctl "$@" --records 500 --duration 100ms ;;
         join | leave | replace) command kvctl "$@" --yes --wait ;;
         del) [[ $2 != --prefix ]] || set -- "$@" --yes; command kvctl "$@" ;;
+        undo) command kvctl "$@" --yes ;;
         replicate) command kvctl "${@/10.1.0.1:7400/$(<standby)}" --once ;;
         compare | promote) command kvctl "${@/10.1.0.1:7400/$(<standby)}" ;;
         watch) : >said; command kvctl "$@" &>said &

@@ -1,4 +1,4 @@
-#include "client/kvctl/undo/recorder.h"
+#include "client/kvctl/keys/undo_recorder.h"
 
 #include <fmt/format.h>
 #include <sys/stat.h>

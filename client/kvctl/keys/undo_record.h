@@ -1,6 +1,6 @@
 // The undo records in a folder. A record is a subfolder NAME.undo, which only its owner may read:
 //
-//   head           one frame (journal.h) with an UndoRecord; it is replaced atomically
+//   head           one frame (undo_journal.h) with an UndoRecord; it is replaced atomically
 //   keys           the journal. The process that writes or takes back the record locks it
 //   keys.partial   the journal of a command that went on without saving. A new name says so,
 //                  because a full disk takes no new head
@@ -18,7 +18,7 @@
 
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/session.h"
-#include "client/kvctl/undo/impact.h"
+#include "client/kvctl/keys/impact.h"
 #include "common/clock.h"
 #include "common/status.h"
 

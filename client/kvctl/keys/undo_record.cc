@@ -1,4 +1,4 @@
-#include "client/kvctl/undo/record.h"
+#include "client/kvctl/keys/undo_record.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -16,7 +16,7 @@
 #include "client/files/file.h"
 #include "client/kvctl/cli/replace_file.h"
 #include "client/kvctl/keys/bulk.h"
-#include "client/kvctl/undo/journal.h"
+#include "client/kvctl/keys/undo_journal.h"
 #include "common/bytes.h"
 
 namespace kvd::kvctl {

@@ -23,10 +23,10 @@
 #include "client/kvctl/cli/grammar.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
-#include "client/kvctl/undo/impact.h"
-#include "client/kvctl/undo/journal.h"
-#include "client/kvctl/undo/key_states.h"
-#include "client/kvctl/undo/record.h"
+#include "client/kvctl/keys/impact.h"
+#include "client/kvctl/keys/key_states.h"
+#include "client/kvctl/keys/undo_journal.h"
+#include "client/kvctl/keys/undo_record.h"
 
 namespace kvd::kvctl {
 
