@@ -17,7 +17,7 @@ kvd_module(server/resp
           rounds/group_commit.cc rounds/key_reader.cc
           rounds/page_reader.cc rounds/pass.cc rounds/put_backs.cc rounds/recurring_keys.cc
           rounds/round.cc rounds/round_commit.cc rounds/round_execute.cc rounds/rules.cc
-          rounds/round_staging.cc rounds/scheduler.cc rounds/settler.cc
+          rounds/reservation.cc rounds/scheduler.cc rounds/settler.cc rounds/staging.cc
           scripts/bit_library.cc scripts/code_cache.cc scripts/json_decoder.cc
           scripts/json_encoder.cc scripts/json_library.cc scripts/listing.cc scripts/lua_stack.cc
           scripts/msgpack_library.cc scripts/pattern.cc scripts/pattern_library.cc

@@ -11,7 +11,6 @@
 #include <utility>
 #include <vector>
 
-#include "server/resp/rounds/drafts.h"
 #include "server/resp/rounds/pass.h"
 
 namespace kvd::resp {
@@ -30,8 +29,6 @@ struct Attempt {
   size_t committed_reads = 0;
   std::vector<std::pair<std::string_view, Value>> written = {};  // For the cache.
   std::vector<KeyTable::Tree> trees = {};
-  std::unique_ptr<Drafts> drafts = nullptr;
-  std::vector<std::string_view> checked = {};  // The keys that are reserved for the drafts.
 };
 
 }  // namespace kvd::resp

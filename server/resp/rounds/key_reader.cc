@@ -5,8 +5,6 @@
 #include <utility>
 #include <variant>
 
-#include "server/resp/tasks/task.h"
-
 namespace kvd::resp {
 
 void KeyReader::Begin(std::span<const std::string_view> keys, Extent extent) {
@@ -41,16 +39,16 @@ node::Operation KeyReader::Next() {
     copies_.resize(keys.size());
     copies_[i] = std::move(copy);
   }
-  if (keys.size() == 1 && !reserves_) {
+  if (keys.size() == 1 && !reservation_.is_wanted()) {
     node::Get get{.key = std::string(keys.front()),
                   .omit_value = omits_values_,
                   .cached = copies_.empty() ? 0 : copies_.front().version};
     get.accepts_parts = true;
     return get;
   }
-  node::AtomicRead read{{keys.begin(), keys.end()}, omits_values_, reserves_, reservation_};
+  node::AtomicRead read{{keys.begin(), keys.end()}, omits_values_};
   read.accepts_parts = true;
-  read.is_firm = reserves_ && is_firm_;
+  reservation_.Prepare(read);
   for (const ValueCache::Entry& copy : copies_) read.cached.push_back(copy.version);
   return read;
 }
@@ -59,16 +57,11 @@ void KeyReader::Take(node::Result result) {
   const auto keys = part();
   const bool was_small = DataBytesOf(result) < node::kMaxReadBytes / 2;
   if (auto* read = std::get_if<node::Values>(&result)) {
-    reservation_ = read->reservation;
-    has_met_writers_ = has_met_writers_ || read->is_contended;
+    reservation_.OnRead(keys, *read);
     for (size_t i = 0; i < keys.size(); ++i) Load(i, std::move(read->values[i]));
   } else {
     auto* found = std::get_if<node::Found>(&result);
     Load(0, found != nullptr ? std::move(*found) : node::Found());
-  }
-  if (reserves_) {
-    reserved_.insert(reserved_.end(), keys.begin(), keys.end());
-    SortUnique(reserved_);
   }
   ++reads_;
   copies_.clear();
@@ -89,32 +82,6 @@ void KeyReader::Load(size_t place, node::Found found) {
 bool KeyReader::Split() {
   part_size_ = part().size() / 2;
   return part_size_ > 0;
-}
-
-std::optional<node::AtomicRead> KeyReader::Renewal() const {
-  auto read = Release();
-  if (!read) return std::nullopt;
-  read->reserves = true;
-  read->is_firm = is_firm_;
-  return read;
-}
-
-std::optional<node::AtomicRead> KeyReader::Release() const {
-  if (reservation_.stamp == 0) return std::nullopt;
-  return node::AtomicRead{.keys = {reserved_.begin(), reserved_.end()},
-                          .omit_values = true,
-                          .reservation = reservation_};
-}
-
-void KeyReader::OnReleased() {
-  reserves_ = false;
-  reservation_ = {};
-  reserved_.clear();
-}
-
-// A renewal may have come behind the commit, and a firm one would take long to lapse.
-void KeyReader::OnCommitted(size_t keys) {
-  if (keys == reserved_.size() && !is_firm_) reservation_ = {};
 }
 
 }  // namespace kvd::resp

@@ -14,7 +14,7 @@ enum class RoundPhase : uint8_t {
   kReading,        // A read of keys is in flight.
   kOnWorker,       // The worker thread owns the key table and the attempt's pass.
   kFetchingPages,  // The page reader fills the key table.
-  kStaging,        // The write of a draft is in flight. No client can see it.
+  kStaging,        // Pages go ahead into drafts. No client can see them.
   kCommitting,     // The commit is in flight. Only here can the outcome become unknown.
   kBackingOff,     // There is no attempt. The round waits for a timer or for memory.
   kForbidden,      // A task has lost its rights, and the round ends in the port's next turn.

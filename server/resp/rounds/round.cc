@@ -35,9 +35,8 @@ Round::Round(Context& context, Plan plan)
       plan_(std::move(plan)),
       began_(backend_.Now()),
       give_up_at_(began_ + kRetryTimeout),
-      reader_(table_, context.cache),
       most_tasks_(plan_.tasks.size()) {
-  if (plan_.is_hot && backend_.cluster().has_reservations) reader_.Reserve();
+  if (plan_.is_hot) reservation_.Reserve();
 }
 
 // A round asks with all rights. Those of its tasks are judged at their arrival or in the pass, and
@@ -68,9 +67,26 @@ void Round::Leave(RoundPhase phase) {
   phase_ = RoundPhase::kExecuting;
 }
 
-void Round::AskAndForget(std::optional<node::AtomicRead> read) {
-  if (read && read->is_firm) return RenewFirmly(*std::move(read));
-  if (read) backend_.Ask(std::nullopt, *std::move(read), [](const node::Result&) {});
+void Round::AllowTimeFor(uint64_t bytes) {
+  constexpr uint64_t kBytesPerSecond = uint64_t{1} << 20U;
+  const Duration extra = std::chrono::seconds(static_cast<int64_t>(bytes / kBytesPerSecond));
+  if (extra > extra_time_) give_up_at_ += extra - std::exchange(extra_time_, extra);
+}
+
+// A round that waits for memory, or for the end of an outage, lets its reservation lapse.
+void Round::MakeFirm() {
+  reservation_.MakeFirm([this] { return attempt_ && phase_ != RoundPhase::kCommitting; });
+}
+
+// Another node's large write may take longer than kRetryTimeout, so this round's time begins anew.
+// A shared round ends instead, or clients that write other keys would wait too.
+bool Round::WaitForLargeWrite(Duration pause) {
+  constexpr Duration kLongestWait = std::chrono::minutes(2);
+  const Instant now = backend_.Now();
+  if (plan_.is_shared || now >= began_ + kLongestWait) return false;
+  has_met_large_write_ = true;
+  give_up_at_ = now + kRetryTimeout + extra_time_;
+  return TryAgainAfter(pause);
 }
 
 Refusal Round::TimedOut(std::string_view why) const {
@@ -84,9 +100,10 @@ void Round::OnConflict(std::string_view key) {
   ++context_.counts.conflicts;
   report_.is_contended = true;
   // A large write has outlasted an ordinary reservation, so any steady writer would starve it.
-  if (extra_time_ > Duration::zero() && reader_.reservation().stamp != 0) MakeFirm();
-  if (backend_.cluster().has_reservations) reader_.Reserve();
-  const Duration took = reader_.reserves() ? Duration::zero() : backend_.Now() - attempt_->began;
+  if (extra_time_ > Duration::zero() && reservation_.is_held()) MakeFirm();
+  reservation_.Reserve();
+  const Duration took =
+      reservation_.is_wanted() ? Duration::zero() : backend_.Now() - attempt_->began;
   const auto longest = took * std::min(conflicts_++, kLongestPauseInAttempts);
   if (TryAgainAfter(Duration(backend_.Draw() % (longest.count() + 1)))) return;
   OnRefused(TimedOut("other clients kept changing the key " + Cited(NameInDatabase(key))));
@@ -142,7 +159,7 @@ bool Round::TryAgainAfter(Duration pause) {
 
 void Round::DropAttempt() {
   KVD_CHECK_OP(==, phase_, RoundPhase::kExecuting);
-  DiscardDrafts();
+  staging_.Discard();
   attempt_.reset();
   table_.ForgetAll();
 }
@@ -156,9 +173,9 @@ void Round::OnRefused(const Refusal& refusal) {
     const bool is_shut_out = refusal.metadata.contains(node::kLargeWrite);
     if (is_shut_out ? WaitForLargeWrite(pause) : TryAgainAfter(pause)) return;
   }
-  if (refusal.reason != Reason::kOutcomeUnknown) DiscardDrafts();
+  if (refusal.reason != Reason::kOutcomeUnknown) staging_.Discard();
   report_.is_refused = true;
-  AskAndForget(reader_.Release());
+  reservation_.Release();
   if (plan_.is_shared && refusal.reason != Reason::kOutcomeUnknown) return End();
   DeliverRefusal(refusal, plan_.tasks, plan_.lines,
                  attempt_ && attempt_->pass ? &*attempt_->pass : nullptr);
@@ -166,7 +183,7 @@ void Round::OnRefused(const Refusal& refusal) {
 }
 
 void Round::Deliver() {
-  AskAndForget(reader_.Release());
+  reservation_.Release();
   context_.counts.undone_scripts += attempt_->pass->effects.undone_scripts;
   LogEffects(attempt_->pass->effects, backend_);
   for (Task* waiter : attempt_->pass->unserved) waiter->blocking->tried_at = attempt_->began;
@@ -180,6 +197,7 @@ void Round::Deliver() {
 
 void Round::End() {
   Enter(RoundPhase::kDone);
+  reservation_.End();
   context_.memory.Release(share_);
   plan_.ended(report_);
 }

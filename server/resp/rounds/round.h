@@ -27,7 +27,9 @@
 #include "server/resp/rounds/pass.h"
 #include "server/resp/rounds/phase.h"
 #include "server/resp/rounds/recurring_keys.h"
+#include "server/resp/rounds/reservation.h"
 #include "server/resp/rounds/settler.h"
+#include "server/resp/rounds/staging.h"
 #include "server/resp/tasks/backend.h"
 #include "server/resp/tasks/task.h"
 
@@ -101,7 +103,9 @@ class Round : public std::enable_shared_from_this<Round> {
   // round.cc. MayGoOn(), Hold() and MayWrite() return false if the attempt has ended instead.
   void Enter(RoundPhase phase);
   void Leave(RoundPhase phase);
-  void AskAndForget(std::optional<node::AtomicRead> read);
+  void AllowTimeFor(uint64_t bytes);
+  void MakeFirm();
+  [[nodiscard]] bool WaitForLargeWrite(Duration pause);
   [[nodiscard]] Refusal TimedOut(std::string_view why) const;
   void OnConflict(std::string_view key);
   [[nodiscard]] bool MayGoOn();
@@ -120,13 +124,11 @@ class Round : public std::enable_shared_from_this<Round> {
   void RunPass();
   void Offload(Pass::Input input);
   void OnWorkerDone();
-  void KeepReservation(uint32_t during_pass);
   void OnPassed(bool had_all_time);
   void ReadNotedKeys();
   void ReadPages();
   void OnPagesRead(const PageReader::Outcome& outcome);
   void ReleaseEarly();
-  void RenewIfDue();
   [[nodiscard]] bool MayYield() const;
   void Yield();
   [[nodiscard]] bool DropAbandoned();
@@ -139,23 +141,11 @@ class Round : public std::enable_shared_from_this<Round> {
   void OnAdded(node::Result result);
   void Commit();
   [[nodiscard]] uint64_t KeepWritten(std::string_view first_key);
+  void SendOrStage(std::vector<node::KeyWrite> items);
+  void OnStaged(Staging::Outcome outcome);
   void Send(std::vector<node::KeyWrite> items);
   [[nodiscard]] Settler::Stakes TakeStakes();
   void OnCommitted(node::Result result);
-
-  // round_staging.cc
-  void AllowTimeFor(uint64_t bytes);
-  void MakeFirm();
-  [[nodiscard]] bool WaitForLargeWrite(Duration pause);
-  void KeepFirmReservation();
-  void RenewFirmly(node::AtomicRead renewal);
-  void SendOrStage(std::vector<node::KeyWrite> items);
-  void ReserveForDrafts();
-  void OnReservedForDrafts(node::Result result);
-  void BeginDrafts();
-  void WriteDraft();
-  void OnDraftWritten(node::Result result);
-  void DiscardDrafts();
 
   Context& context_;
   Backend& backend_;
@@ -164,7 +154,9 @@ class Round : public std::enable_shared_from_this<Round> {
   Instant give_up_at_;
   Duration extra_time_ = {};  // What `give_up_at_` includes for a large write.
   KeyTable table_;
-  KeyReader reader_;
+  Reservation reservation_{backend_};
+  KeyReader reader_{table_, context_.cache, reservation_};
+  Staging staging_{backend_, table_, reader_, reservation_};
   ChangedPages changed_pages_;  // Only if the round does not write.
   MemoryPool::Share share_;
   size_t most_tasks_;  // That a pass runs.
@@ -172,8 +164,6 @@ class Round : public std::enable_shared_from_this<Round> {
   uint32_t page_reads_ = 0;
   uint32_t conflicts_ = 0;
   uint32_t early_releases_ = 0;
-  uint32_t drafted_attempts_ = 0;
-  Instant renewed_at_;
   bool is_slow_ = false;
   bool has_met_large_write_ = false;  // Whose commit may then lock the keys for long.
   Report report_;

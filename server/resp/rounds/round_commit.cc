@@ -20,7 +20,7 @@ bool Round::MayWrite() {
         attempt_->rules != nullptr ? attempt_->rules->revision() : *revision;
     return true;
   }
-  AskAndForget(reader_.Release());
+  reservation_.Release();
   report_.is_refused = true;
   backend_.After(Duration::zero(), Await(RoundPhase::kForbidden, &Round::End));
   return false;
@@ -55,11 +55,11 @@ void Round::Commit() {
   KVD_CHECK(!items.empty(), "a commit has a write or a message");
   if (!Hold(KeepWritten(items.front().key))) return;
   attempt_->committed_reads = std::ranges::count_if(items, &node::KeyWrite::has_condition);
-  report_.is_contended = conflicts_ > 0 || reader_.has_met_writers();
+  report_.is_contended = conflicts_ > 0 || reservation_.has_met_writers();
   // A next attempt reads the keys that were found at once.
   if ((plan_.flags() & kOpenEnded) != 0) reads_ = table_.UsedKeys(Extent::kValue);
   table_.ForgetAll();
-  attempt_->trees.empty() ? Send(std::move(items)) : SendOrStage(std::move(items));
+  SendOrStage(std::move(items));
 }
 
 // A commit tells its version only for the partition of its first key.
@@ -79,11 +79,29 @@ uint64_t Round::KeepWritten(std::string_view first_key) {
   return bytes;
 }
 
+void Round::SendOrStage(std::vector<node::KeyWrite> items) {
+  const auto plan = staging_.Plan(items, attempt_->trees);
+  if (std::holds_alternative<Staging::Fits>(plan)) return Send(std::move(items));
+  if (const auto* refusal = std::get_if<Refusal>(&plan)) return OnRefused(*refusal);
+  AllowTimeFor(std::get<Staging::NeedsDrafts>(plan).page_bytes);
+  MakeFirm();
+  staging_.Run(attempt_->access_revision, Await(RoundPhase::kStaging, &Round::OnStaged));
+}
+
+void Round::OnStaged(Staging::Outcome outcome) {
+  if (const auto* refusal = std::get_if<Refusal>(&outcome)) return OnRefused(*refusal);
+  if (const auto* conflict = std::get_if<Staging::Conflict>(&outcome))
+    return OnConflict(conflict->key);
+  if (!DropAbandoned()) return Send(std::get<Staging::Items>(std::move(outcome)));
+  DropAttempt();
+  BeginAttempt();
+}
+
 void Round::Send(std::vector<node::KeyWrite> items) {
   Backend::Answered then = Await(RoundPhase::kCommitting, &Round::OnCommitted);
   if (attempt_->pass->effects.message_bytes > 0)
     then = context_.broker.AfterDelivery(items.front().key, std::move(then));
-  node::Command command = CommandOf(std::move(items), reader_.reservation());
+  node::Command command = CommandOf(std::move(items), reservation_.id());
   if (!attempt_->pass->moves_elements) return Write(std::move(command), std::move(then));
   command.access_revision = attempt_->access_revision;
   context_.settler.Commit(std::move(command), {.answered = std::move(then),
@@ -118,7 +136,7 @@ void Round::OnCommitted(node::Result result) {
     for (const PageWrite& page : writes) backend_.page_cache().Put(key, page.number, page.part);
     if (needs_sweep) report_.unswept.push_back(key);
   }
-  reader_.OnCommitted(attempt_->committed_reads);
+  reservation_.OnCommitted(attempt_->committed_reads);
   Deliver();
 }
 

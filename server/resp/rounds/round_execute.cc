@@ -12,9 +12,6 @@
 namespace kvd::resp {
 namespace {
 
-// A reservation lapses after twice this.
-constexpr Duration kRenewEvery = std::chrono::milliseconds(150);
-
 // The oldest waiter of a line is likely to be served, and the others mostly have the same keys.
 void AddFirstReads(const Round::Plan& plan, std::vector<std::string_view>& reads) {
   constexpr size_t kFewKeys = 16;
@@ -103,6 +100,7 @@ Duration TimeOnPortFor(const Round::Plan& plan, const Round::Context& context) {
 void Round::BeginAttempt() {
   KVD_CHECK(!attempt_, "the previous attempt was dropped");
   attempt_ = Attempt{.began = backend_.Now()};
+  reservation_.OnAttempt(attempt_->began);
   AddFirstReads(plan_, reads_);
   reader_.Begin(reads_, (plan_.flags() & kReads) != 0 ? Extent::kValue : Extent::kHead);
   if (reader_.is_done())
@@ -154,7 +152,9 @@ void Round::Offload(Pass::Input input) {
   input.script_time = backend_.settings().resp.script_time;
   input.around.is_on_port = false;
   const Backend::Job job = JobOf(plan_, give_up_at_);
-  KeepReservation(passes_);
+  // A reservation lapses sooner than a long script ends.
+  reservation_.RenewWhile(
+      [this, pass = passes_] { return phase_ == RoundPhase::kOnWorker && passes_ == pass; });
   auto work = [this, input, audience = context_.broker.FrozenAudience()](Sandbox& sandbox) mutable {
     input.around.sandbox = &sandbox;
     input.around.audience = audience.get();
@@ -168,18 +168,6 @@ void Round::OnWorkerDone() {
   if (--context_.offloaded.at(script) == 0) context_.offloaded.erase(script);
   if (!attempt_->pass) return OnRefused(TimedOut("long scripts or commands kept this node busy"));
   OnPassed(/*had_all_time=*/!table_.is_guessing());
-}
-
-// A reservation lapses sooner than a long script ends.
-void Round::KeepReservation(uint32_t during_pass) {
-  if (!reader_.reserves()) return;
-  backend_.After(kRenewEvery, [round = weak_from_this(), during_pass] {
-    const auto self = round.lock();
-    if (self == nullptr || self->phase_ != RoundPhase::kOnWorker || self->passes_ != during_pass)
-      return;
-    self->AskAndForget(self->reader_.Renewal());
-    self->KeepReservation(during_pass);
-  });
 }
 
 void Round::OnPassed(bool had_all_time) {
@@ -216,8 +204,8 @@ void Round::ReadPages() {
   PageTable& pages = *table_.pages();
   if (pages.footprint() > Workspace::kMaxWork / 4) pages.ForgetUnused();
   if (!MayGoOn()) return;
-  RenewIfDue();
-  context_.pages.Read(table_, /*asks_owner=*/reader_.reserves(),
+  reservation_.RenewIfDue();
+  context_.pages.Read(table_, /*asks_owner=*/reservation_.is_wanted(),
                       Await(RoundPhase::kFetchingPages, &Round::OnPagesRead));
 }
 
@@ -237,15 +225,8 @@ void Round::OnPagesRead(const PageReader::Outcome& outcome) {
 // other changed pages, it keeps the reservation, or it would starve.
 void Round::ReleaseEarly() {
   constexpr uint32_t kMostEarlyReleases = 3;
-  if (!reader_.reserves() || ++early_releases_ > kMostEarlyReleases) return;
-  AskAndForget(reader_.Release());
-  reader_.OnReleased();
-}
-
-void Round::RenewIfDue() {
-  if (backend_.Now() < std::max(attempt_->began, renewed_at_) + kRenewEvery / 2) return;
-  renewed_at_ = backend_.Now();
-  AskAndForget(reader_.Renewal());
+  if (!reservation_.is_wanted() || ++early_releases_ > kMostEarlyReleases) return;
+  reservation_.Release();
 }
 
 // A task yields only once, because it may find other keys each time.
@@ -257,7 +238,7 @@ bool Round::MayYield() const {
 
 // Ends without replies. The tasks then wait for the keys that they have found, and share a round.
 void Round::Yield() {
-  AskAndForget(reader_.Release());  // Its keys may be views of `recurring`.
+  reservation_.Release();  // Its keys may be views of `recurring`.
   for (Pass::Outcome& outcome : attempt_->pass->outcomes) {
     std::vector<std::string_view>& found = outcome.found;
     if (found.empty()) continue;
