@@ -8,6 +8,7 @@
 // Any node serves any key. The client uses the first endpoint that responds until that endpoint
 // fails. An endpoint that refuses connections adds almost no delay, and an unresponsive one adds a
 // fraction of a second. A node that is starting or stopping is skipped.
+// Concurrent calls share a stream to the owner of their key, so use one Client in all threads.
 //
 // Reads and writes are retried, also at other endpoints, until they get a response or time out. A
 // failover therefore delays an operation but does not fail it. Retries are safe because every write
@@ -75,7 +76,8 @@ struct LearnedNodes {
 };
 
 struct Options {
-  // host:port, [v6]:port or name:port. Endpoints are tried in this order.
+  // host:port, [v6]:port or name:port. Endpoints are tried in this order. Concurrent calls also
+  // use the addresses that the cluster tells, as far as these lead to it.
   std::vector<std::string> endpoints = {"127.0.0.1:7400"};
 
   // The time limit for one operation, including connecting and all retries. Zero: no limit.

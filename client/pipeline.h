@@ -1,5 +1,5 @@
 // Runs many operations concurrently, from any number of threads, without a thread per operation.
-// Use it for maximum throughput: it is an order of magnitude faster than blocking calls.
+// Use it for maximum throughput: it wakes no thread for an answer.
 //
 //   auto pipeline = kvd::client::Pipeline::Open({.endpoints = {"10.0.0.1:7400"}});
 //   for (const auto& [key, value] : pairs) {

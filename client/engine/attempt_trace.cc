@@ -32,8 +32,12 @@ AttemptInfo AttemptTrace::End(const std::string& endpoint, Duration took,
 void AttemptTrace::Report(AttemptInfo attempt) const {
   (void)Catch([&] {
     attempt.context = context_;
-    options_.on_attempt(attempt);
+    relay_ ? relay_(std::move(attempt)) : options_.on_attempt(attempt);
   });
+}
+
+void AttemptTrace::CallHook(const Options& options, const AttemptInfo& attempt) {
+  (void)Catch([&] { options.on_attempt(attempt); });
 }
 
 }  // namespace kvd::client

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <any>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -33,10 +34,15 @@ class AttemptTrace {
 
   void Report(AttemptInfo attempt) const;
 
+  // Makes Report() pass the attempts to `relay`, which sees to CallHook().
+  void RelayTo(std::function<void(AttemptInfo)> relay) { relay_ = std::move(relay); }
+  static void CallHook(const Options& options, const AttemptInfo& attempt);
+
  private:
   const Options& options_;
   const std::string_view operation_;
   const std::any context_;
+  std::function<void(AttemptInfo)> relay_;
   int attempts_ = 0;
 };
 

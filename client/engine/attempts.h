@@ -16,7 +16,7 @@
 
 namespace kvd::client {
 
-// The state from which a Caller or PipelineCore builds the request ids of its writes. Thread-safe.
+// The state from which a client builds the request ids of its writes. Thread-safe.
 struct WriteNames {
   WriteIds ids{DrawClientNumber};
   Bases bases;
@@ -40,6 +40,11 @@ class Attempts {
   // How long the next attempt may take; zero: no limit.
   [[nodiscard]] Duration TryTimeout() const {
     return retry_ ? retry_->TryTimeout() : options_.try_timeout;
+  }
+
+  // Whether another attempt may begin; see Retry::LeastTime().
+  [[nodiscard]] bool HasTimeAt(Deadline now) const {
+    return now + (retry_ ? retry_->LeastTime() : Duration::zero()) < deadline_;
   }
 
   // Returns the retry state, which is created on first use: most operations succeed at once.

@@ -74,6 +74,7 @@ class Caller {
   void Learn(PartitionId partition, Index index) { names_.bases.Learn(partition, index); }
   void Learn(const Ring& ring) { names_.bases.Learn(ring); }
 
+  [[nodiscard]] WriteNames& names() { return names_; }
   [[nodiscard]] bool has_connected() const { return has_connected_; }
   [[nodiscard]] const std::shared_ptr<Failover>& failover() const { return failover_; }
 

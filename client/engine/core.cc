@@ -86,6 +86,24 @@ std::shared_ptr<Failover> Core::EndpointsForWatch() {
   return discovery_->KeepLearning(of_watches_.back());
 }
 
+// Pages and large requests would hold up the calls behind them. A stale read is meant for the node
+// that the program has chosen, and a read that reserves may wait long at its node.
+bool Core::MayShare(const Op& op) const {
+  const Op::Request& request = *op.request;
+  const Duration timeout = op.options.timeout.value_or(settings_.timeout);
+  if (timeout != Duration::zero() && timeout < PipelineCore::kTick) return false;
+  return !op.scans() && request.get().consistency() != v1::CONSISTENCY_STALE &&
+         !request.read().reserve() && !SendWindow::IsLarge(request.ByteSizeLong());
+}
+
+// A unary write waits for a fresh RequestId::base. A stream would soon send it without one, and its
+// outcome could then not be settled.
+bool Core::AreStreamsReadyFor(const Op& op) {
+  if (!has_connected() || !streams().TakesCalls()) return false;
+  return !op.writes() ||
+         caller_.names().bases.AgeAt(std::chrono::steady_clock::now()) < Bases::kGoodFor;
+}
+
 Result<Caller::Answered> Core::Send(const Op& op, v1::PipelineResponse::Answer& message,
                                     const std::stop_token& stop) {
   const auto trace = AttemptTrace::Of(op, options_);
@@ -119,7 +137,8 @@ Result<Caller::Answered> Core::Send(const Op& op, v1::PipelineResponse::Answer& 
 }
 
 PipelineCore& Core::streams() {
-  std::call_once(streams_started_, [this] { streams_.emplace(access_, *guard_, settings_); });
+  std::call_once(streams_started_,
+                 [this] { streams_.emplace(access_, *guard_, caller_.names(), settings_); });
   return *streams_;
 }
 

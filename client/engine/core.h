@@ -2,6 +2,9 @@
 // blocks, or to Submit(), which does not. Both follow the same rules (attempts.h) and decode the
 // same way (decode.h); they differ only in how bytes travel (caller.h, pipeline_core.h).
 //
+// A lone Execute() is a unary call, which needs no thread and only one connection. Concurrent ones
+// share the streams of Submit() while one of these is open, and so reach the owners in batches.
+//
 // Threading: thread-safe.
 #pragma once
 
@@ -13,7 +16,9 @@
 #include <type_traits>
 #include <utility>
 
+#include <atomic>
 #include <vector>
+#include "absl/cleanup/cleanup.h"
 #include "client/client.h"
 #include "client/codec/decode.h"
 #include "client/codec/op.h"
@@ -23,6 +28,7 @@
 #include "client/engine/hot_keys.h"
 #include "client/engine/lock_queues.h"
 #include "client/engine/pipeline_core.h"
+#include "client/engine/shared_call.h"
 #include "client/net/access.h"
 #include "client/pipeline.h"
 
@@ -49,8 +55,14 @@ class Core {
 
   // Runs the operation and blocks until it has a result. `stop` cancels the operation.
   template <typename Answer>
-  Result<Answer> Execute(const Result<Op>& op, const std::stop_token& stop = {}) {
+  Result<Answer> Execute(Result<Op> op, const std::stop_token& stop = {}) {
     if (!op.ok()) return op.error();
+    const int weight = !stop.stop_possible() && MayShare(*op) ? 1 : 0;
+    const int others = shareable_calls_.fetch_add(weight);
+    const absl::Cleanup ended = [&] { shareable_calls_ -= weight; };
+    if (weight > 0 && others > 0 && AreStreamsReadyFor(*op)) {
+      return ExecuteShared<Answer>(*std::move(op));
+    }
     v1::PipelineResponse::Answer message;
     const auto answered = Send(*op, message, stop);
     if (!answered.ok()) return answered.error();
@@ -130,6 +142,22 @@ class Core {
         });
   }
 
+  [[nodiscard]] bool MayShare(const Op& op) const;
+  [[nodiscard]] bool AreStreamsReadyFor(const Op& op);
+
+  template <typename Answer>
+  Result<Answer> ExecuteShared(Op op) {
+    const auto call = std::make_shared<SharedCall<Answer>>();
+    auto trace = AttemptTrace::Of(op, options_);
+    if (trace) trace->RelayTo([call](AttemptInfo attempt) { call->OnAttempt(std::move(attempt)); });
+    auto finish = [call](const Op& sent, const Result<Response>& response) {
+      call->OnResult(Decode<Answer>(sent, response));
+    };
+    streams().Submit(std::move(op), std::move(trace), std::move(finish),
+                     PipelineCore::IfFull::kExceed);
+    return call->Await(options_);
+  }
+
   Result<Caller::Answered> Send(const Op& op, v1::PipelineResponse::Answer& message,
                                 const std::stop_token& stop);
 
@@ -143,6 +171,7 @@ class Core {
   Caller caller_;
   HotKeys hot_keys_;
   LockQueues lock_queues_;
+  std::atomic<int> shareable_calls_ = 0;  // In flight, on either path.
   std::once_flag streams_started_;
   std::optional<PipelineCore> streams_;
   std::mutex watches_mu_;

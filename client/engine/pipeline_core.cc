@@ -18,16 +18,14 @@ namespace {
 using SteadyClock = std::chrono::steady_clock;
 using Answer = v1::PipelineResponse::Answer;
 
-// The resolution of backoff pauses and timeouts, and the longest wait for a fuller message.
-constexpr Duration kTick = std::chrono::milliseconds(20);
-
 // With fewer operations in flight none waits for a fuller message. Their caller probably waits for
 // all of them, and would pay a second round trip.
 constexpr size_t kHeavyLoad = 512;
 
 // With more unfinished operations, only the background thread writes. A caller that wrote by itself
 // would send each operation in a message of its own, as long as the node keeps up.
-constexpr size_t kManyUnfinished = 64;
+constexpr size_t kManyUnfinished = 2;
+constexpr size_t kMaxAnswersPerFlush = 64;
 constexpr int kMaxEventsPerFlush = 32;
 
 // The background thread's timer keeps running this long after the last operation, so that a caller
@@ -76,8 +74,10 @@ std::shared_ptr<Op::Request> PipelineCore::Operation::Try(uint64_t tag, Deadline
   return op.request;
 }
 
-PipelineCore::PipelineCore(Access access, ClusterGuard& guard, const Settings& settings)
+PipelineCore::PipelineCore(Access access, ClusterGuard& guard, WriteNames& names,
+                           const Settings& settings)
     : settings_(settings),
+      names_(names),
       streams_(std::move(access), guard, queue_, *this),
       thread_([this] { Run(); }) {}
 
@@ -93,7 +93,8 @@ PipelineCore::~PipelineCore() {
   thread_.join();
 }
 
-void PipelineCore::Submit(Op op, std::unique_ptr<AttemptTrace> trace, Finish finish) {
+void PipelineCore::Submit(Op op, std::unique_ptr<AttemptTrace> trace, Finish finish,
+                          IfFull if_full) {
   const bool is_mine = IsMine();
   const Retry::Options options{
       .writes = op.writes(),
@@ -103,7 +104,8 @@ void PipelineCore::Submit(Op op, std::unique_ptr<AttemptTrace> trace, Finish fin
   PipelineStream* stream = nullptr;
   {
     absl::MutexLock lock(&mu_);
-    if (!is_mine) mu_.Await(absl::Condition(this, &PipelineCore::HasCapacity));
+    if (!is_mine && if_full == IfFull::kWait)
+      mu_.Await(absl::Condition(this, &PipelineCore::HasCapacity));
     auto operation = std::make_unique<Operation>(std::move(op), std::move(finish), options, names_,
                                                  SteadyClock::now());
     operation->trace = std::move(trace);
@@ -120,6 +122,13 @@ void PipelineCore::Submit(Op op, std::unique_ptr<AttemptTrace> trace, Finish fin
     }
   }
   stream->Flush();
+}
+
+bool PipelineCore::TakesCalls() {
+  if (open_streams_ > 0) return !IsMine();
+  absl::MutexLock lock(&mu_);
+  (void)streams_.Choose(/*key=*/{}, /*passed_over=*/{}, SteadyClock::now());
+  return false;
 }
 
 void PipelineCore::AwaitAll() {
@@ -146,7 +155,7 @@ bool PipelineCore::HandleEvents() {
     if (next == grpc::CompletionQueue::GOT_EVENT) static_cast<CompletionTag*>(tag)->Done(ok);
     TickIfDue();
     told += TellFinished();  // Before the next event, which may free their answers.
-    if (next == grpc::CompletionQueue::TIMEOUT || told >= kManyUnfinished) break;
+    if (next == grpc::CompletionQueue::TIMEOUT || told >= kMaxAnswersPerFlush) break;
     absl::MutexLock lock(&mu_);
     if (unfinished_ <= kManyUnfinished) break;
     deadline = gpr_inf_past(GPR_CLOCK_MONOTONIC);
@@ -182,12 +191,15 @@ void PipelineCore::Wake() {
 
 void PipelineCore::TickIfDue() {
   absl::MutexLock lock(&mu_);
+  will_flush_ = true;
   const Deadline now = SteadyClock::now();
   if (now < tick_at_) return;
+  const Deadline soonest = now + kTick / 10;
   tick_at_ = now + kTick;
   std::vector<uint64_t> due;
   for (const auto& [tag, operation] : operations_) {
     if (std::min(operation->next_at, operation->attempts.deadline()) <= now) due.push_back(tag);
+    tick_at_ = std::clamp(operation->attempts.deadline(), soonest, tick_at_);
   }
   for (const uint64_t tag : due) OnTick(tag, *operations_.at(tag));
   streams_.HurryAll();
@@ -238,7 +250,7 @@ size_t PipelineCore::TellFinished() {
 PipelineStream* PipelineCore::Send(uint64_t tag, Operation& operation) {
   operation.at = nullptr;
   const Deadline now = SteadyClock::now();
-  if (now < operation.attempts.deadline()) {
+  if (operation.attempts.HasTimeAt(now)) {
     while (PipelineStream* stream =
                streams_.Choose(operation.op.key(), operation.attempts.passed_over(), now)) {
       if (!EnterWindow(tag, operation, *stream)) return nullptr;
@@ -333,7 +345,7 @@ void PipelineCore::OnNobody(uint64_t tag, Operation& operation, Deadline now) {
   const bool may_connect = streams_.has_connected() || streams_.IsAnyOpening();
   const Error why = streams_.WhyNobody();
   if (!operation.attempts.OnUnreachable(why, may_connect || why.reason == Reason::kOverloaded) ||
-      now >= operation.attempts.deadline()) {
+      !operation.attempts.HasTimeAt(now)) {
     return End(tag, operation.attempts.GiveUp());
   }
   operation.next_at = now + operation.attempts.retry().Pause();
@@ -347,6 +359,7 @@ bool PipelineCore::Admits(PipelineStream& stream, const v1::PingResponse& ping) 
 void PipelineCore::OnOpen(PipelineStream& stream) {
   absl::MutexLock lock(&mu_);
   streams_.OnOpen(stream);
+  ++open_streams_;
   if (streams_.routes().empty()) FetchRing(stream);
   SendThoseWithoutBase();
 }
@@ -387,6 +400,7 @@ Deadline PipelineCore::OnAnswer(PipelineStream& stream, Answer& answer) {
 void PipelineCore::OnClosed(PipelineStream& stream, bool was_open, const grpc::Status& status) {
   absl::MutexLock lock(&mu_);
   streams_.OnClosed(stream, was_open, status, SteadyClock::now());
+  if (was_open) --open_streams_;
   std::vector<uint64_t> there;
   for (const auto& [tag, operation] : operations_) {
     if (operation->at == &stream) there.push_back(tag);

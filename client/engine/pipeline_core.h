@@ -9,6 +9,8 @@
 
 #include <grpcpp/completion_queue.h>
 
+#include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -31,14 +33,18 @@ namespace kvd::client {
 
 class PipelineCore final : public PipelineStreamListener {
  public:
+  // The resolution of backoff pauses, the shortest timeout that is kept exactly, and the longest
+  // wait for a fuller message.
+  static constexpr Duration kTick = std::chrono::milliseconds(20);
+
   struct Settings {
     Duration timeout{};      // The time limit of one operation with all retries; zero: none.
     Duration try_timeout{};  // The time limit of an operation's first attempt; zero: none.
     size_t max_underway = 0;
   };
 
-  // `guard` must outlive this object.
-  PipelineCore(Access access, ClusterGuard& guard, const Settings& settings);
+  // `guard` and `names` must outlive this object.
+  PipelineCore(Access access, ClusterGuard& guard, WriteNames& names, const Settings& settings);
 
   ~PipelineCore() override;
   PipelineCore(const PipelineCore&) = delete;
@@ -47,8 +53,14 @@ class PipelineCore final : public PipelineStreamListener {
   // Receives the result of an operation. Called once, on the background thread.
   using Finish = absl::AnyInvocable<void(const Op&, const Result<Response>&)>;
 
-  // Starts `op`. Blocks while too many are in flight, unless called on the background thread.
-  void Submit(Op op, std::unique_ptr<AttemptTrace> trace, Finish finish) ABSL_LOCKS_EXCLUDED(mu_);
+  // Starts `op`. The background thread never waits for `max_underway`.
+  enum class IfFull : bool { kWait, kExceed };
+  void Submit(Op op, std::unique_ptr<AttemptTrace> trace, Finish finish,
+              IfFull if_full = IfFull::kWait) ABSL_LOCKS_EXCLUDED(mu_);
+
+  // Whether a stream is open, and this thread may wait for an operation. Begins to open a stream if
+  // there is none.
+  [[nodiscard]] bool TakesCalls() ABSL_LOCKS_EXCLUDED(mu_);
 
   // Blocks until all submitted operations are finished. Must not run on the background thread.
   void AwaitAll() ABSL_LOCKS_EXCLUDED(mu_);
@@ -144,7 +156,8 @@ class PipelineCore final : public PipelineStreamListener {
 
   const Settings settings_;
   grpc::CompletionQueue queue_;
-  WriteNames names_;
+  WriteNames& names_;
+  std::atomic<int> open_streams_ = 0;
 
   absl::Mutex mu_;
   PipelineStreams streams_ ABSL_GUARDED_BY(mu_);

@@ -250,7 +250,7 @@ CommandSpec BenchCommand() {
                       {"threads", 0, "N[,N..]", "", "at once, default 16; several: a run each"},
                       {"duration", 0, "DUR", "", "of each run, default 10s"},
                       {"rate", 0, "N", "", "operations per second, of all threads together"},
-                      {"pipeline", 0, "", "", "on a stream to each owner; else calls of one node"},
+                      {"pipeline", 0, "", "", "by callbacks; else a thread for each caller"},
                       {"seed", 0, "N", "", "the same seed, the same operations; default 1"},
                       {"prefix", 0, "TEXT", "", "of the keys, bench/ or longer; default bench/"},
                       {"no-load", 0, "", "", "the records are there"},

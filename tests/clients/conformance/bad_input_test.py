@@ -34,7 +34,7 @@ def bad_arguments_are_refused_before_anything_is_sent(stage: Stage) -> None:
         expect_equal(relay.connections, 0)
 
 
-@scenario(without=("cpp", "go"))
+@scenario(without=("cpp", "cpp-shared", "go"))
 def a_key_or_value_of_the_wrong_type_is_refused(stage: Stage) -> None:
     @stage.each
     def _(me: Player) -> None:
@@ -67,7 +67,7 @@ def bad_endpoints_and_certificates_are_refused_at_once(stage: Stage) -> None:
         expect_equal(relay.connections, 0)
 
 
-@step(without=("cpp",))
+@step(without=("cpp", "cpp-shared"))
 def a_closed_client_is_refused(me: Player) -> None:
     me.ok("put", key="k", value="v")
     me.ok("close")

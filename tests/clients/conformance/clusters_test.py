@@ -85,12 +85,12 @@ def a_client_does_not_fail_over_into_another_cluster(stage: Stage) -> None:
         other.expect_no_keys(me)
         first.heal()
         me.ok("put", key="k", value="after")
-        if me.name != "cpp":  # Its Watcher returns the error, at which the driver stops.
+        if not me.is_cpp:  # Its Watcher returns the error, at which the driver stops.
             await_event(watcher, "put k after")
             expect_equal(story_of(watcher), ["put k before", "put k after"])
 
 
-@scenario(without=("cpp",))
+@scenario(without=("cpp", "cpp-shared"))
 def another_cluster_at_one_endpoint_ends_no_wait_for_the_own(stage: Stage) -> None:
     other = Site(stage, "staging")
     pin = json.loads(stage.nodes.kvctl("ping", "-o", "json"))["cluster_id"]
@@ -120,7 +120,7 @@ def a_pinned_client_uses_only_its_cluster(stage: Stage) -> None:
 
     @stage.each
     def _(me: Player) -> None:
-        if me.name != "cpp":  # Its option is no text.
+        if not me.is_cpp:  # Its option is no text.
             me.send("open", client="bad", endpoints=[own.address], cluster_id="prod").error(
                 "bad_input", says="not a UUID")
         me.open([other.address], client="wrong", cluster_id=pin)

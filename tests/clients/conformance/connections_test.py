@@ -15,7 +15,7 @@ from stage import TIMEOUT_MS, Player, Stage, at_most, scenario
 
 def count(me: Player) -> int:
     """In C++ this uses a Pipeline, because a Client learns nodes only for watches and locks."""
-    if me.name == "cpp":
+    if me.is_cpp:
         return int(me.ok("increments", key="n", times=1)["sums"][0])
     return int(me.ok("increment", key="n", by=1)["sum"])
 
@@ -156,7 +156,7 @@ def renewed_certificates_are_used_also_those_of_the_environment(stage: Stage) ->
         if me.name == "node":  # The node only hangs up, which not every gRPC tells from an outage.
             me.send("wait_ready", client="anonymous", timeout_ms=600_000).error("unreachable")
         me.open(nodes.endpoints(), ca_file=ca, cert_file=cert, key_file=key)
-        if me.name == "cpp":  # Its library does not read the environment.
+        if me.is_cpp:  # Its library does not read the environment.
             return [me]
         other = me.with_environment(KVCTL_ENDPOINTS=nodes.endpoints()[0], KVCTL_CACERT=ca,
                                     KVCTL_CERT=cert, KVCTL_KEY=key, KVCTL_TIMEOUT="20s")

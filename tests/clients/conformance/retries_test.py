@@ -116,7 +116,7 @@ def without_a_majority_a_write_is_refused_or_unknown_and_a_new_client_waits(stag
                 expect_fields(increment(me, key, request_id=id_of(error)).ok(), sum=1)
 
 
-@scenario(without=("cpp", "python"))
+@scenario(without=("cpp", "cpp-shared", "python"))
 def a_cancelled_call_ends_at_once_and_the_client_goes_on(stage: Stage) -> None:
     stage.open()
     stage.each(lambda me: increment(me).ok())

@@ -22,6 +22,7 @@ CLIENTS = ROOT / "tests/clients"
 CPP_DRIVER = os.environ.get("KVD_CPP_DRIVER", ROOT / "build/release/tests/clients/cpp/driver")
 DRIVERS: dict[str, list[str | Path]] = {
     "cpp": [CPP_DRIVER],
+    "cpp-shared": [CPP_DRIVER, "--shared"],
     "python": [CLIENTS / "python/driver"],
     "python-aio": [CLIENTS / "python/driver", "--aio"],
     "node": [CLIENTS / "node/driver"],
@@ -37,6 +38,7 @@ class Player:
 
     def __init__(self, name: str, space: str, driver: Driver) -> None:
         self.name = name
+        self.is_cpp = name.startswith("cpp")
         self.space = space
         self.driver = driver
         self.programs: list[Program] = []  # Started for this scenario alone.

@@ -23,7 +23,7 @@ def post(port: int, path: str) -> int:
     return int(body)
 
 
-@scenario(without=("cpp", "python-aio"))
+@scenario(without=("cpp", "cpp-shared", "python-aio"))
 def a_web_application_counts_exactly_through_a_kill_of_each_node(stage: Stage) -> None:
     environment = {"KVCTL_ENDPOINTS": ",".join(stage.nodes.endpoints()), "KVCTL_TIMEOUT": "20s"}
 

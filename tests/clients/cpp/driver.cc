@@ -23,10 +23,9 @@ struct WrongTotal : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-Result<Json> Increments(client::Pipeline& pipeline, const Json& request) {
-  std::vector<std::future<Result<client::IncrementAnswer>>> calls(
-      request.at("times").get<size_t>());
-  for (auto& call : calls) call = pipeline.Increment(BytesOf(request, "key"));
+using IncrementCalls = std::vector<std::future<Result<client::IncrementAnswer>>>;
+
+Result<Json> SumsOf(IncrementCalls calls) {
   Json sums = Json::array();
   for (auto& call : calls) {
     const auto answer = call.get();
@@ -34,6 +33,23 @@ Result<Json> Increments(client::Pipeline& pipeline, const Json& request) {
     sums.push_back(std::to_string(answer->value));
   }
   return Json{{"sums", sums}};
+}
+
+Result<Json> Increments(client::Pipeline& pipeline, const Json& request) {
+  IncrementCalls calls(request.at("times").get<size_t>());
+  for (auto& call : calls) call = pipeline.Increment(BytesOf(request, "key"));
+  return SumsOf(std::move(calls));
+}
+
+Result<Json> Increments(const Client& client, const Json& request) {
+  constexpr size_t kThreads = 32;
+  IncrementCalls calls(request.at("times").get<size_t>());
+  for (size_t i = 0; i < calls.size(); ++i) {
+    if (i >= kThreads) calls[i - kThreads].wait();
+    calls[i] =
+        std::async(std::launch::async, [&] { return client.Increment(BytesOf(request, "key")); });
+  }
+  return SumsOf(std::move(calls));
 }
 
 Result<Json> GetMany(const Client& client, const Json& request) {
@@ -140,6 +156,7 @@ Driver::Answer Driver::Execute(const Json& request) {
     sessions_.erase(request.at("client").get<std::string>());
     return Json::object();
   }
+  if (op == "increments" && shares_) return Increments(session->client, request);
   if (op == "increments") return Increments(session->pipeline, request);
   if (op == "get_many") return GetMany(session->client, request);
   if (op == "delete_many") return DeleteMany(session->client, request);
@@ -163,13 +180,15 @@ Driver::Answer Driver::Open(const Json& request) {
           attempts_[name].push_back(ToJson(attempt));
         };
   }
+  if (shares_) testing::ParkedCall::AddHooks(options);
   auto opened = Client::Open(options);
   if (!opened.ok()) return opened.error();
   auto pipeline = client::Pipeline::Open(options);
   if (!pipeline.ok()) return pipeline.error();
+  const auto session = std::make_shared<Session>(Session{*std::move(opened), *std::move(pipeline)});
+  if (shares_) session->parked = std::make_unique<testing::ParkedCall>(session->client);
   const std::lock_guard lock(mu_);
-  sessions_[request.at("client")] =
-      std::make_shared<Session>(Session{*std::move(opened), *std::move(pipeline)});
+  sessions_[request.at("client")] = session;
   return Json::object();
 }
 

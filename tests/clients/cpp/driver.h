@@ -17,11 +17,15 @@
 #include "client/mirror.h"
 #include "client/pipeline.h"
 #include "tests/clients/cpp/wire.h"
+#include "tests/support/parked_call.h"
 
 namespace kvd::conformance {
 
 class Driver {
  public:
+  // `shares`: every call of a Client has another beside it, and `increments` uses threads.
+  explicit Driver(bool shares) : shares_(shares) {}
+
   // Writes the notes and the answer of `request` to stdout.
   void Serve(const Json& request);
 
@@ -32,6 +36,7 @@ class Driver {
     client::Client client;
     client::Pipeline pipeline;
     std::optional<client::Mirror> mirror{};
+    std::unique_ptr<testing::ParkedCall> parked{};
   };
 
   Answer Execute(const Json& request);
@@ -51,6 +56,7 @@ class Driver {
 
   void Write(const Json& request, const char* field, const Json& content);
 
+  const bool shares_;
   std::mutex output_mu_;
   std::mutex attempts_mu_;
   std::map<std::string, std::vector<Json>> attempts_;  // By client.

@@ -7,10 +7,10 @@
 
 #include "tests/clients/cpp/driver.h"
 
-int main() {
+int main(int argc, char** argv) {
   std::ios::sync_with_stdio(false);
   std::cin.tie(nullptr);  // Otherwise this thread would flush what others write.
-  kvd::conformance::Driver driver;
+  kvd::conformance::Driver driver(argc > 1 && std::string(argv[1]) == "--shared");
   for (std::string line; std::getline(std::cin, line);) {
     std::thread([&driver, line] { driver.Serve(kvd::conformance::Json::parse(line)); }).detach();
   }
