@@ -52,6 +52,9 @@ class RangeReader {
   [[nodiscard]] virtual Status Visit(Generation generation, Direction direction,
                                      const Visitor& visit) const = 0;
 
+  // Later visits leave out the keys that are not in `range`.
+  virtual void Narrow(const KeyRange& range) = 0;
+
   // All transactions of a generation, whatever the range is, in order of index.
   [[nodiscard]] virtual StatusOr<std::vector<StoredTransaction>> Transactions(
       Generation generation) const = 0;

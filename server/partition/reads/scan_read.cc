@@ -1,6 +1,9 @@
 #include "server/partition/reads/scan_read.h"
 
 #include <algorithm>
+#include <limits>
+#include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -73,35 +76,73 @@ ScanEntry ScanEntryOf(const storage::RangeRecord& record, ScanWant want, UnixMil
   return entry;
 }
 
+// How much of a partition is read after one seek.
+struct ReadQuota {
+  // A page's share of each of `partitions`, and a margin for chance.
+  static ReadQuota ShareOf(const ScanQuery& query, size_t partitions) {
+    constexpr size_t kManyPartitions = 16;
+    if (partitions <= 1) return {};
+    return {.records = query.limit * uint64_t{5} / 4 / partitions + 4,
+            .bytes = query.max_bytes * uint64_t{5} / 4 / partitions + 1,
+            .are_records_steps = partitions < kManyPartitions};
+  }
+
+  uint64_t records = std::numeric_limits<uint64_t>::max();
+  uint64_t bytes = std::numeric_limits<uint64_t>::max();
+
+  // A small share costs about as much as its seek. A late read that cut it short would save little,
+  // and lose most of what the other partitions have given.
+  bool are_records_steps = true;
+};
+
+// The read of one partition for a page.
+struct PartitionCursor {
+  const ScanSource& source;
+  std::unique_ptr<storage::RangeReader> reader;
+  ReadQuota quota = {};
+  storage::Generation generation = 0;
+  UnixMillis time = 0;
+  std::unique_ptr<Transactions> locks = nullptr;  // Null if it has none.
+};
+
 class PageReader {
  public:
   PageReader(const ScanQuery& query, const ScanPace& pace)
-      : query_(query), pace_(pace), page_(query) {}
+      : query_(query), pace_(pace), page_(query), paused_(KeyOrder{query.direction}) {}
 
   // The part of the query's range that can still be in the page.
   [[nodiscard]] KeyRange Wanted() const {
     return query_.range.Before(page_.next(), query_.direction);
   }
 
-  Status Read(const storage::RangeReader& reader, const ScanSource& source) {
+  // Reads a partition up to its quota.
+  Status Read(PartitionCursor cursor) {
     pace_.between_steps();
-    KVD_ASSIGN_OR_RETURN(const storage::AppliedRecord applied, reader.Applied());
-    if (applied.index < source.applied) return OkStatus();
-    partitions_.push_back(source.partition);
-    steps_ = 0;
-    if (open_.has_locks()) open_ = {};
+    KVD_ASSIGN_OR_RETURN(const storage::AppliedRecord applied, cursor.reader->Applied());
+    if (applied.index < cursor.source.applied) return OkStatus();
+    partitions_.push_back(cursor.source.partition);
+    cursor.generation = applied.generation;
+    cursor.time = applied.time;
     if (applied.transactions && applied.transactions->intents > 0) {
-      KVD_ASSIGN_OR_RETURN(open_, Transactions::Load(reader, applied));
-      NoteWriters(source);
+      KVD_ASSIGN_OR_RETURN(Transactions open, Transactions::Load(*cursor.reader, applied));
+      NoteWriters(cursor.source, open);
+      cursor.locks = std::make_unique<Transactions>(std::move(open));
     }
-    const auto visit = [&](const storage::RangeRecord& record) {
-      Step(record);
-      if (record.head && page_.Reaches(record.key)) Take(source, applied.time, record);
-      if (!page_.Reaches(record.key)) return false;
-      if (record.head && query_.snapshot) read_.stored.Add(record.key);
-      return true;
-    };
-    return reader.Visit(applied.generation, query_.direction, visit);
+    return Advance(std::move(cursor));
+  }
+
+  // Reads on in the partitions whose quota has ended within the page.
+  Status ReadPaused() {
+    while (!paused_.empty() && page_.Reaches(paused_.begin()->first)) {
+      auto first = paused_.extract(paused_.begin());
+      KeyRange rest = Wanted();
+      rest.origin(query_.direction) = BoundBefore(std::move(first.key()), query_.direction);
+      PartitionCursor& cursor = first.mapped();
+      cursor.reader->Narrow(rest);
+      cursor.quota = {.records = 2 * cursor.quota.records, .bytes = 2 * cursor.quota.bytes};
+      KVD_RETURN_IF_ERROR(Advance(std::move(cursor)));
+    }
+    return OkStatus();
   }
 
   // Returns false if the index has too many entries that lead nowhere. The reader is spoilt then.
@@ -120,7 +161,8 @@ class PageReader {
       if (!value) return --patience > 0;
       const storage::RangeRecord record = storage::RangeRecordOf(entry.key, *value);
       Step(record);
-      if (page_.Reaches(record.key)) Take({entry.partition}, of->time, record, &value->value);
+      if (page_.Reaches(record.key))
+        Take({entry.partition}, of->time, /*locks=*/nullptr, record, &value->value);
       return page_.Reaches(record.key);
     };
     KVD_ASSIGN_OR_RETURN(const bool is_whole,
@@ -155,6 +197,29 @@ class PageReader {
   }
 
  private:
+  Status Advance(PartitionCursor cursor) {
+    steps_ = 0;
+    uint64_t records = 0;
+    uint64_t bytes = 0;
+    std::optional<std::string> paused_at;
+    const auto visit = [&](const storage::RangeRecord& record) {
+      Step(record, cursor.quota.are_records_steps);
+      if (!record.head || !page_.Reaches(record.key)) return page_.Reaches(record.key);
+      if (records++ >= cursor.quota.records || bytes >= cursor.quota.bytes) {
+        paused_at = record.key;
+        return false;
+      }
+      bytes += record.key.size() + (query_.want == ScanWant::kValues ? record.value.size() : 0);
+      Take(cursor.source, cursor.time, cursor.locks.get(), record);
+      if (!page_.Reaches(record.key)) return false;
+      if (query_.snapshot) read_.stored.Add(record.key);
+      return true;
+    };
+    KVD_RETURN_IF_ERROR(cursor.reader->Visit(cursor.generation, query_.direction, visit));
+    if (paused_at) paused_.emplace(*std::move(paused_at), std::move(cursor));
+    return OkStatus();
+  }
+
   Status AddCommitted(const KeyWrite& item, const storage::PartitionSnapshot& cut) {
     KVD_ASSIGN_OR_RETURN(auto stored, cut.Get(cut.applied().generation, item.key));
     const UnixMillis time = cut.applied().time;
@@ -171,9 +236,9 @@ class PageReader {
     return OkStatus();
   }
 
-  void NoteWriters(const ScanSource& source) {
+  void NoteWriters(const ScanSource& source, const Transactions& open) {
     if (!source.heeds_locks) return;
-    open_.ForEachWriterIn(Wanted(), [&](std::string_view key, const Intent& intent) {
+    open.ForEachWriterIn(Wanted(), [&](std::string_view key, const Intent& intent) {
       if (IsMessageKey(key)) return;
       const bool is_new = intent.vote > source.applied;
       if (!is_new || !IsBroken(TransactionRule::kScanSkipsNewIntents)) NoteLocked(key);
@@ -184,22 +249,23 @@ class PageReader {
     if (!first_locked_ || KeyOrder{query_.direction}(key, *first_locked_)) first_locked_ = key;
   }
 
-  void Step(const storage::RangeRecord& record) {
+  void Step(const storage::RangeRecord& record, bool is_record_a_step = true) {
     pace_.between_steps();
     if (steps_ >= pace_.min_steps) {
       steps_ = 0;
       if (pace_.is_late()) page_.CutBefore(record.key);
     }
-    steps_ += 1 + (record.head ? record.head->bytes / kValueBytesPerStep : 0);
+    if (is_record_a_step || !record.head) ++steps_;
+    if (record.head) steps_ += record.head->bytes / kValueBytesPerStep;
   }
 
-  void Take(const ScanSource& source, UnixMillis time, const storage::RangeRecord& record,
-            std::string* value = nullptr) {
+  void Take(const ScanSource& source, UnixMillis time, const Transactions* locks,
+            const storage::RangeRecord& record, std::string* value = nullptr) {
     ++read_.records;
     if (IsMessageKey(record.key)) return;
     const UnixMillis end = record.head->expires_at;
     const bool is_past = storage::HasExpired(end, time);
-    if (is_past && open_.LockOn(record.key) == nullptr) return;
+    if (is_past && (locks == nullptr || locks->LockOn(record.key) == nullptr)) return;
     if (is_past && source.heeds_locks) NoteLocked(record.key);
     if (query_.snapshot) return TakeOfSnapshot(record);
     if (end != 0 && !is_past) {
@@ -238,24 +304,26 @@ class PageReader {
   std::vector<PartitionId> partitions_;
   uint64_t steps_ = 0;  // Steps in this partition since the last call of is_late().
   uint64_t hashed_bytes_ = 0;
-  Transactions open_;  // Of the partition that is being read.
+  std::multimap<std::string, PartitionCursor, KeyOrder> paused_;  // By their next key.
   std::optional<std::string> first_locked_;
   std::set<std::string, std::less<>> replaced_;  // The keys that AddCommitted() has dealt with.
   ScanRead read_;
 };
 
-// Reads the sources that are not among `indexed`, one by one.
-StatusOr<ScanRead> ReadRest(PageReader reader, const storage::Store& store,
+// Reads the sources that are not among `indexed`.
+StatusOr<ScanRead> ReadRest(PageReader reader, const storage::Store& store, const ScanQuery& query,
                             std::span<const ScanSource> sources,
                             std::span<const IndexView::Partition> indexed) {
+  const ReadQuota share = ReadQuota::ShareOf(query, sources.size());
   for (const ScanSource& source : sources) {
     if (!indexed.empty() && indexed.front().id == source.partition) {
       indexed = indexed.subspan(1);
       continue;
     }
-    KVD_ASSIGN_OR_RETURN(const auto range, store.OpenRange(source.partition, reader.Wanted()));
-    KVD_RETURN_IF_ERROR(reader.Read(*range, source));
+    KVD_ASSIGN_OR_RETURN(auto range, store.OpenRange(source.partition, reader.Wanted()));
+    KVD_RETURN_IF_ERROR(reader.Read({source, std::move(range), share}));
   }
+  KVD_RETURN_IF_ERROR(reader.ReadPaused());
   return std::move(reader).Finish();
 }
 
@@ -292,9 +360,9 @@ StatusOr<ScanRead> ReadPage(const storage::Store& store, const IndexView& view,
   if (is_short) {
     PageReader reader(query, pace);
     KVD_ASSIGN_OR_RETURN(const bool has_read, reader.Read(view));
-    if (has_read) return ReadRest(std::move(reader), store, sources, view.partitions);
+    if (has_read) return ReadRest(std::move(reader), store, query, sources, view.partitions);
   }
-  return ReadRest(PageReader(query, pace), store, sources, {});
+  return ReadRest(PageReader(query, pace), store, query, sources, {});
 }
 
 StatusOr<ScanRead> ReadPage(const storage::Store& store, const ScanQuery& query,
@@ -309,7 +377,7 @@ StatusOr<ScanRead> ReadPage(const storage::PartitionSnapshot& snapshot, const Sc
   if (!query.snapshot->committed.empty() && !IsBroken(TransactionRule::kCutOmitsIntents)) {
     KVD_RETURN_IF_ERROR(reader.AddCommitted(snapshot));
   }
-  KVD_RETURN_IF_ERROR(reader.Read(*snapshot.OpenRange(reader.Wanted()), source));
+  KVD_RETURN_IF_ERROR(reader.Read({source, snapshot.OpenRange(reader.Wanted())}));
   ScanRead read = std::move(reader).Finish();
   read.page.index = snapshot.applied().index;
   read.page.has_transactions = snapshot.applied().transactions.has_value();

@@ -3,9 +3,10 @@
 // a transaction has locked it. Messages (common/reserved_keys.h) are always left out.
 //
 // A page with few entries for each partition takes its keys from the key index, and looks up their
-// values. Longer pages, and partitions with locks or without an index, are read one partition after
-// the other, each from its own snapshot, and only up to the current end of the page. For L keys
-// that are spread over P partitions that takes P seeks, and visits about L ln P records.
+// values. Longer pages, and partitions with locks or without an index, are merged from a snapshot
+// of each partition. Each gives a little more than its share of the page. Then the partition that
+// is furthest behind reads on, twice as far each time, until all have reached the end of the page.
+// For L keys that are spread over P partitions that takes about P seeks and 1.3 L records.
 //
 // Pure. Threading: any thread that may wait for the disk.
 #pragma once

@@ -21,6 +21,7 @@ class RocksRange final : public RangeReader {
   [[nodiscard]] StatusOr<AppliedRecord> Applied() const override;
   [[nodiscard]] Status Visit(Generation generation, Direction direction,
                              const Visitor& visit) const override;
+  void Narrow(const KeyRange& range) override { range_ = range_.Intersect(range); }
   [[nodiscard]] StatusOr<std::vector<StoredTransaction>> Transactions(
       Generation generation) const override;
   [[nodiscard]] StatusOr<std::string> Note(Generation generation, uint32_t number) const override;
@@ -29,7 +30,7 @@ class RocksRange final : public RangeReader {
   const Database& db_;
   const std::shared_ptr<const Database::Moment> moment_;
   const PartitionId partition_;
-  const KeyRange range_;
+  KeyRange range_;
 };
 
 }  // namespace kvd::storage

@@ -118,10 +118,12 @@ class MemoryStore::Range final : public RangeReader {
     return snapshot_->Note(generation, number);
   }
 
+  void Narrow(const KeyRange& range) override { range_ = range_.Intersect(range); }
+
  private:
   const std::unique_ptr<Snapshot> snapshot_;
   const Status record_;
-  const KeyRange range_;
+  KeyRange range_;
 };
 
 // Holds the values and applied records of some partitions, copied. Like the index on disk, it has

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "common/random.h"
 #include "tests/support/storage/memory_store.h"
 
 namespace kvd::partition {
@@ -101,7 +102,7 @@ TEST_F(ScanReadTest, AShortPageReadsOnlyItsOwnValuesAndOneMore) {
   query_.max_bytes = 1;
   EXPECT_EQ(Read().records, 2U);
   store_.SetUnindexed({PartitionId{0}, PartitionId{1}});
-  EXPECT_EQ(Read().records, 4U);
+  EXPECT_EQ(Read().records, 3U);
 }
 
 TEST_F(ScanReadTest, ARangeWithFewKeysIsReadThroughTheIndexWhateverTheLimit) {
@@ -153,6 +154,61 @@ TEST_F(ScanReadTest, ADeletedReplicaIsNotTakenForAnEmptyOne) {
   ASSERT_TRUE(store_.Write(batch).ok());
   EXPECT_EQ(Read().page.partitions, std::vector{PartitionId{1}});
 }
+
+class LongPageTest : public ::testing::TestWithParam<int> {
+ protected:
+  static constexpr uint32_t kSources = 32;
+
+  // As many neighbouring keys as the parameter says share a partition, like those with one tag.
+  LongPageTest() {
+    Random random(1);
+    storage::StoreBatch batch;
+    PartitionId partition;
+    for (int i = 0; i < 6000; ++i) {
+      if (i % GetParam() == 0) partition.value = static_cast<uint32_t>(random.Below(kSources));
+      keys_.push_back(std::to_string(10'000 + i));
+      batch.Add(storage::StoreBatch::Put{partition, 1, keys_.back(), {5, "v"}});
+    }
+    for (uint32_t p = 0; p < kSources; ++p) {
+      batch.Add(storage::StoreBatch::SetApplied{PartitionId{p}, {.index = 5}});
+      sources_.push_back({PartitionId{p}, 5});
+    }
+    EXPECT_TRUE(store_.Write(batch).ok());
+  }
+
+  std::vector<std::string> ListAll(ScanQuery query, const ScanPace& pace = {}) {
+    std::vector<std::string> listed;
+    do {
+      const ScanRead read = ReadPage(store_, query, sources_, pace).value();
+      ++pages_;
+      records_ += read.records;
+      for (const ScanEntry& entry : read.page.entries) listed.push_back(entry.key);
+      query.range.origin(query.direction) = read.page.next;
+    } while (!query.range.origin(query.direction).empty());
+    return listed;
+  }
+
+  storage::MemoryStore store_;
+  std::vector<ScanSource> sources_;
+  std::vector<std::string> keys_;
+  int pages_ = 0;
+  uint64_t records_ = 0;
+};
+
+TEST_P(LongPageTest, PagesAreFullAndReadFewRecordsInVain) {
+  EXPECT_EQ(ListAll({.limit = 600, .max_bytes = 100'000}), keys_);
+  EXPECT_EQ(pages_, 10);
+  EXPECT_LT(records_, keys_.size() * (GetParam() == 1 ? 3 : 4) / 2);
+}
+
+TEST_P(LongPageTest, LateReversePagesOfFewBytesMissNoKey) {
+  std::ranges::reverse(keys_);
+  EXPECT_EQ(ListAll({.limit = 2000, .max_bytes = 5000, .direction = Direction::kReverse},
+                    {.is_late = [] { return true; }, .min_steps = 100}),
+            keys_);
+}
+
+INSTANTIATE_TEST_SUITE_P(KeysInARow, LongPageTest, ::testing::Values(1, 50, 6000));
 
 }  // namespace
 }  // namespace kvd::partition
