@@ -10,7 +10,6 @@
 #include "absl/container/inlined_vector.h"
 #include "common/bytes.h"
 #include "common/check.h"
-#include "common/cpu_cache.h"
 #include "server/node/core/validation.h"
 #include "server/observability/metrics_page.h"
 
@@ -281,7 +280,6 @@ void Gateway::Answer(std::vector<node::CallAnswer> answers) {
   std::vector<std::pair<Batch*, uint64_t>> batches;
   absl::InlinedVector<FairQueue::Turn, 64> turns;
   turns.reserve(answers.size());
-  for (const node::CallAnswer& one : answers) LoadIntoCpuCache(*CallOf(one.first));
   for (node::CallAnswer& one : answers) {
     Call* call = CallOf(one.first);
     ResponseBudget::Share share = TakeShare(*call, one.second);

@@ -1,11 +1,9 @@
 #include "server/node/requests/roll_calls.h"
 
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <variant>
 
-#include "common/cpu_cache.h"
 #include "server/node/replicas/group_members.h"
 
 namespace kvd::node {
@@ -13,29 +11,6 @@ namespace {
 
 // How long a call waits for all voters, and how long a late or a differing answer is remembered.
 constexpr Duration kAWhile = std::chrono::milliseconds(100);
-
-// A direct-mapped cache, so that the many reads of a call share the work for each partition.
-class RecentPartitions {
- public:
-  void Add(PartitionId partition) { tags_[partition.value % kSlots] = TagOf(partition); }
-  [[nodiscard]] bool Contains(PartitionId partition) const {
-    return tags_[partition.value % kSlots] == TagOf(partition);
-  }
-
- private:
-  static constexpr uint32_t kSlots = 256;
-
-  static uint32_t TagOf(PartitionId partition) { return partition.value / kSlots + 1; }
-
-  std::array<uint32_t, kSlots> tags_{};  // 0: empty.
-};
-
-// Requests leave the CPU's cache while they wait for an answer.
-void LoadRequests(std::span<const Ticket> reads, RequestTable& requests) {
-  for (const Ticket read : reads) {
-    if (const Request* request = requests.Find(read)) LoadIntoCpuCache(*request);
-  }
-}
 
 }  // namespace
 
@@ -90,11 +65,8 @@ void RollCalls::Begin(std::vector<Verdict>& verdicts) {
 void RollCalls::Ask(uint64_t number, Call& call) {
   call.due =
       context_.now + (call.asks_all ? kAWhile + 2 * replicas_->longest_round_trip() : kLateAfter);
-  RecentPartitions asked;
   for (const Ticket read : call.reads) {
     for (const PartitionId partition : PartitionsOf(read)) {
-      if (asked.Contains(partition)) continue;
-      asked.Add(partition);
       if (const raft::Replica* leader = FindLeader(partition)) AskVoters(number, call, *leader);
     }
     if (call.asks_all && call.asked.size() + 1 == context_.topology->members.size()) return;
@@ -129,20 +101,15 @@ bool RollCalls::Decide(Call& call, std::vector<Verdict>& verdicts) {
       Pause();
     }
   }
-  RecentPartitions confirmed;
   const auto is_confirmed = [&](PartitionId partition) {
-    if (confirmed.Contains(partition)) return true;
     const auto has_answered = [&](const raft::ReplicaDescriptor& voter) {
       return std::ranges::any_of(agreeing, [&](const auto& one) {
         return one.first == voter.node && one.second.shard.Holds(partition);
       });
     };
     const raft::Replica* leader = FindLeader(partition);
-    if (leader != nullptr && !leader->ReadIndexIf(has_answered)) return false;
-    confirmed.Add(partition);
-    return true;
+    return leader == nullptr || leader->ReadIndexIf(has_answered);
   };
-  LoadRequests(call.reads, requests_);
   const bool is_over = is_given_up || IsAnswered(call);
   std::erase_if(call.reads, [&](Ticket read) {
     const Verdict verdict{read, std::ranges::all_of(PartitionsOf(read), is_confirmed)};

@@ -1,6 +1,9 @@
 // Reads and writes some of the port's connections, so that their system calls and encryption take
 // no time from the port's thread. It knows nothing of sessions.
 //
+// Gain on 16 emulated cores (tests/bench/cores), against a port with one thread: about 1.6 times
+// the GETs per second, 1.5 times the SETs, and with TLS 2.3 times the GETs.
+//
 // Owns: one thread. Threading: its methods are for one other thread.
 #pragma once
 

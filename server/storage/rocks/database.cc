@@ -433,13 +433,6 @@ void Database::SetCompactionSpace(uint64_t bytes) {
   files_->SetMaxAllowedSpaceUsage(files_->GetTotalSize() + bytes + kBeyondAnyDisk);
 }
 
-void Database::SetMergeTrigger(int files) {
-  if (!Check().ok()) return;
-  const rocksdb::Status set =
-      db_->SetOptions({{"level0_file_num_compaction_trigger", std::to_string(files)}});
-  if (!set.ok()) Fatal(set, "change an option of").IgnoreError();
-}
-
 uint64_t Database::sequence() const {
   return db_->GetLatestSequenceNumber();
 }

@@ -219,9 +219,6 @@ class Database {
   // more is postponed, because running out of space would make the database fail.
   void SetCompactionSpace(uint64_t bytes);
 
-  // Sets the number of files in level 0 at which they are compacted. An error is fatal.
-  void SetMergeTrigger(int files);
-
   [[nodiscard]] uint64_t sequence() const;
 
   // Whether a snapshot older than sequence number `write` exists. Compactions cannot drop the data

@@ -46,9 +46,8 @@ std::optional<PartitionId> DroppedBy(const StoreBatch::Change& change) {
 
 class RocksIndexReader final : public IndexReader {
  public:
-  RocksIndexReader(const Database& db, std::shared_ptr<const std::set<PartitionId>> unindexed,
-                   const std::function<void()>& on_seek)
-      : db_(db), on_seek_(on_seek), unindexed_(std::move(unindexed)), moment_(db) {}
+  RocksIndexReader(const Database& db, std::shared_ptr<const std::set<PartitionId>> unindexed)
+      : db_(db), unindexed_(std::move(unindexed)), moment_(db) {}
 
   [[nodiscard]] bool Covers(PartitionId partition) const override {
     return unindexed_ && !unindexed_->contains(partition);
@@ -68,7 +67,6 @@ class RocksIndexReader final : public IndexReader {
       if (!entry) return MalformedEntry();
       return visit(*entry);
     };
-    on_seek_();
     const std::string end = range.end.empty() ? EndOfKeyIndex() : KeyIndexBound(range.end);
     KVD_ASSIGN_OR_RETURN(const auto stopped,
                          cursor_.Visit(KeyIndexBound(range.start), end, show, direction));
@@ -82,7 +80,6 @@ class RocksIndexReader final : public IndexReader {
 
  private:
   const Database& db_;
-  const std::function<void()>& on_seek_;
   const std::shared_ptr<const std::set<PartitionId>> unindexed_;  // From before `moment_`.
   const Database::Moment moment_;
   mutable Database::Cursor cursor_{db_, moment_, kMaxSkippedEntries};
@@ -154,7 +151,7 @@ Status KeyIndex::Write(std::span<const StoreBatch::Change* const> changes,
 }
 
 std::unique_ptr<IndexReader> KeyIndex::Open() const {
-  return std::make_unique<RocksIndexReader>(db_, Unindexed(), options_.on_seek);
+  return std::make_unique<RocksIndexReader>(db_, Unindexed());
 }
 
 void KeyIndex::SetHasSpace(bool has_space) {

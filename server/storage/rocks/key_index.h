@@ -41,7 +41,6 @@ class KeyIndex {
     std::function<void(uint64_t entries)> on_deleted;  // Called on any thread.
     // Makes the values of a bulk load visible, whose entries are written first (bulk_loader.h).
     std::function<Status(PartitionId, Generation)> publish = {};
-    std::function<void()> on_seek = [] {};  // Called by readers.
   };
 
   // `db` must outlive this object, and get no key without its entry from Write().

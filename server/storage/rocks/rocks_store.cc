@@ -26,7 +26,6 @@
 #include "server/storage/rocks/insert_hint.h"
 #include "server/storage/rocks/key_filters.h"
 #include "server/storage/rocks/key_index.h"
-#include "server/storage/rocks/merge_trigger.h"
 #include "server/storage/rocks/readable_keys.h"
 #include "server/storage/rocks/reclaimer.h"
 #include "server/storage/rocks/rocks_range.h"
@@ -247,13 +246,11 @@ class RocksStore : public StoreOnDisk {
       : sizing_(options.sizing),
         db_(std::move(db)),
         filters_(*db_, KeyFilterBytes(options)),
-        trigger_(*db_, sizing_),
         reclaimer_(*db_, sizing_.write_buffer_bytes / 4),
         loader_(*db_, sizing_.file_bytes),
         index_(*db_, {.purge_after = options.purge_after,
                       .on_deleted = std::bind_front(&Reclaimer::OnEntriesDeleted, &reclaimer_),
-                      .publish = std::bind_front(&BulkLoader::Publish, &loader_),
-                      .on_seek = [this] { trigger_.OnSeek(); }}),
+                      .publish = std::bind_front(&BulkLoader::Publish, &loader_)}),
         scrubber_(*db_, options.scrub_every, options.verify_other_files) {}
 
   [[nodiscard]] Status StartIndex() {
@@ -294,7 +291,6 @@ class RocksStore : public StoreOnDisk {
   [[nodiscard]] StatusOr<std::optional<StoredValue>> Get(PartitionId partition,
                                                          Generation generation,
                                                          std::string_view key) const override {
-    trigger_.OnGet();
     return db_->GetValue({}, partition, generation, key);
   }
   [[nodiscard]] std::optional<KnownValue> Peek(PartitionId partition, Generation generation,
@@ -325,11 +321,7 @@ class RocksStore : public StoreOnDisk {
   [[nodiscard]] Status Flush() override {
     KVD_RETURN_IF_ERROR(db_->Flush());
     reclaimer_.OnFlushed();
-    if (!has_loaded_.exchange(false)) {
-      trigger_.OnFlushed();
-      return OkStatus();
-    }
-    trigger_.OnSnapshotFlushed();
+    if (!has_loaded_.exchange(false)) return OkStatus();
     // Each received snapshot causes a flush, and with its entries of the key index that file
     // overlaps all of level 1, which would thus be rewritten for every few small snapshots.
     return db_->MergeSmallFiles(sizing_.write_buffer_bytes / 2);
@@ -354,7 +346,6 @@ class RocksStore : public StoreOnDisk {
     const bool has_space = free_bytes > sizing_.needed_bytes();
     index_.SetHasSpace(has_space);
     loader_.SetHasSpace(has_space);
-    trigger_.SetHasSpace(has_space);
   }
   [[nodiscard]] uint64_t passing_bytes() const override { return db_->passing_bytes(); }
   [[nodiscard]] uint64_t unmerged_bytes() const override { return db_->unmerged_bytes(); }
@@ -367,7 +358,6 @@ class RocksStore : public StoreOnDisk {
   const Sizing sizing_;
   const std::unique_ptr<Database> db_;
   mutable KeyFilters filters_;
-  mutable MergeTrigger trigger_;
   Reclaimer reclaimer_;
   BulkLoader loader_;
   std::atomic<bool> has_loaded_ = false;  // Since the last flush.

@@ -7,7 +7,7 @@ kvd_test(storage_test EXCEPTIONS
           memory_log_test.cc memory_store_test.cc merge_test.cc range_reader_test.cc record_test.cc
           reserve_test.cc rocks/reclaimer_test.cc rocks/damage_test.cc rocks/key_index_test.cc
           rocks/key_filters_test.cc rocks/rocks_store_test.cc segments/batch_test.cc
-          rocks/bulk_loader_test.cc rocks/merge_trigger_test.cc segments/long_log_test.cc
+          rocks/bulk_loader_test.cc segments/long_log_test.cc
           segments/segment_log_crash_test.cc segments/segment_log_damage_test.cc
           segments/segment_log_test.cc size_estimate_test.cc sizing_test.cc store_contract_test.cc
           write_back_test.cc
