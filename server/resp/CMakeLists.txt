@@ -14,7 +14,7 @@ kvd_module(server/resp
           port/shared_socket.cc port/socket.cc port/socket_thread.cc port/worker.cc
           pubsub/audience.cc pubsub/broker.cc pubsub/keyspace_events.cc pubsub/roster.cc
           rounds/changed_pages.cc rounds/commit.cc rounds/delivery.cc rounds/drafts.cc
-          rounds/group_commit.cc rounds/key_reader.cc
+          rounds/group_commit.cc rounds/key_reader.cc rounds/recent_commits.cc
           rounds/page_reader.cc rounds/pass.cc rounds/put_backs.cc rounds/recurring_keys.cc
           rounds/round.cc rounds/round_commit.cc rounds/round_execute.cc rounds/rules.cc
           rounds/reservation.cc rounds/scheduler.cc rounds/settler.cc rounds/staging.cc

@@ -123,6 +123,21 @@ void KeyTable::Load(std::string_view key, const node::Found& head, Value value) 
   slot.version = head.version;
   slot.stored = std::move(value);
   slot.stored_expiry = ExpiryIn(head);
+  slot.lacks_expiry = false;
+}
+
+void KeyTable::Load(std::string_view key, const KeyGuess& guess) {
+  Slot& slot = At(key);
+  slot.known = Extent::kValue;
+  slot.has_parts = guess.has_parts;
+  slot.version = guess.version;
+  slot.stored = guess.value;
+  slot.lacks_expiry = guess.has_expiry;
+}
+
+std::vector<std::string_view> KeyTable::GuessFrom(GuessSource* source) {
+  guesses_ = source;
+  return std::exchange(guessed_, {});
 }
 
 void KeyTable::BeginPass() {
@@ -163,6 +178,19 @@ PageSource& KeyTable::PagesOf(const Slot& slot, PageCache& cache) {
 
 void KeyTable::Need(Slot& slot, Extent extent) {
   if (slot.known >= extent || slot.change.value) return;
+  const bool may_guess = guesses_ != nullptr && slot.known == Extent::kNothing && !slot.is_noted;
+  const KeyGuess* guess = may_guess ? guesses_->GuessOf(slot.key) : nullptr;
+  if (guess == nullptr) return Note(slot, extent);
+  Load(slot.key, *guess);
+  guessed_.push_back(slot.key);
+}
+
+Expiry KeyTable::ExpiryOf(Slot& slot) {
+  if (slot.lacks_expiry && !slot.is_changed()) Note(slot, Extent::kValue);
+  return slot.exists() ? slot.expiry() : Expiry();
+}
+
+void KeyTable::Note(Slot& slot, Extent extent) {
   unread_.extent = std::max(unread_.extent, extent);
   if (!std::exchange(slot.is_noted, true)) unread_.keys.push_back(slot.key);
 }

@@ -33,6 +33,22 @@ struct Expiry {
 // How much of a key is read or needed. Its head is all but its value.
 enum class Extent : uint8_t { kNothing, kHead, kValue };
 
+// A key as it probably is.
+struct KeyGuess {
+  Version version = 0;  // 0: the key is absent.
+  Value value = {};
+  bool has_parts = false;
+  bool has_expiry = false;  // Its time is not known.
+};
+
+class GuessSource {
+ public:
+  virtual ~GuessSource() = default;
+
+  // nullptr if there is none. Valid until the next call.
+  [[nodiscard]] virtual const KeyGuess* GuessOf(std::string_view key) = 0;
+};
+
 class KeyTable {
  public:
   // What a pass has done to a key. An unset Value in `value` deletes it.
@@ -56,6 +72,8 @@ class KeyTable {
     Version version = 0;
     Value stored = {};
     Expiry stored_expiry = {};
+    bool lacks_expiry =
+        false;  // The key is guessed, and `stored_expiry` says "never" in its place.
 
     Change change = {};
     bool is_noted = false;
@@ -84,6 +102,13 @@ class KeyTable {
   // Adds a key as it was read. `value` is unset if the key is absent or only its head was read.
   void Load(std::string_view key, const node::Found& head, Value value);
 
+  // Adds a key that was not read. Only a commit or a later read can confirm it.
+  void Load(std::string_view key, const KeyGuess& guess);
+
+  // Makes Need() ask `source`, which may be null, for a key before it notes it. Returns the keys
+  // that it has taken from the previous source.
+  std::vector<std::string_view> GuessFrom(GuessSource* source);
+
   // Drops all changes and notes.
   void BeginPass();
 
@@ -96,6 +121,9 @@ class KeyTable {
 
   // Notes the key unless so much of it is known.
   void Need(Slot& slot, Extent extent);
+
+  // Notes the key if its expiry time is not known.
+  [[nodiscard]] Expiry ExpiryOf(Slot& slot);
   void Write(Slot& slot, Change change);
 
   // Savepoints nest. Each ends with either Keep() or Undo(), which returns whether it had writes.
@@ -135,7 +163,11 @@ class KeyTable {
     uint32_t saved_at;
   };
 
+  void Note(Slot& slot, Extent extent);
+
   std::map<std::string, Slot, std::less<>> slots_;
+  GuessSource* guesses_ = nullptr;
+  std::vector<std::string_view> guessed_;
   absl::InlinedVector<Saved, 1> journal_;
   uint32_t depth_ = 0;  // Of savepoints.
   Unread unread_;

@@ -163,8 +163,8 @@ bool Workspace::Exists(std::string_view key) {
 }
 
 Expiry Workspace::ExpiryOf(std::string_view key) {
-  const Slot* slot = Use(key, Extent::kHead);
-  return slot != nullptr && slot->exists() ? slot->expiry() : Expiry();
+  Slot* slot = Use(key, Extent::kHead);
+  return slot != nullptr ? table_.ExpiryOf(*slot) : Expiry();
 }
 
 std::string_view Workspace::TypeNameOf(std::string_view key) {
@@ -229,7 +229,7 @@ Collection Workspace::FindCollection(std::string_view key, CollectionType type) 
 
 void Workspace::Store(Slot* slot, Value value, std::optional<Expiry> expiry) {
   if (slot == nullptr) return;
-  if (!expiry) expiry = slot->exists() ? slot->expiry() : Expiry();
+  if (!expiry) expiry = table_.ExpiryOf(*slot);
   table_.Write(*slot, {std::move(value), expiry});
 }
 

@@ -8,15 +8,24 @@
 #include <memory>
 #include <optional>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "server/resp/rounds/pass.h"
 
 namespace kvd::resp {
 
+// A key as a commit leaves it, for the caches.
+struct KeptKey {
+  std::string_view key;
+  KeyGuess state;
+  bool is_written = false;    // It gets the version of the commit.
+  bool is_guessable = false;  // The next round may run on it.
+};
+
 struct Attempt {
   Instant began;
+  bool may_speculate = false;
+  bool is_speculative = false;  // Some keys are from RecentCommits, and were not read since.
 
   // The first pass sets these, so all passes have the same time, seed and rules.
   std::optional<Workspace::Surroundings> around = {};
@@ -27,7 +36,7 @@ struct Attempt {
   // Of the commit.
   uint32_t access_revision = 0;  // The oldest by which a task was authorized.
   size_t committed_reads = 0;
-  std::vector<std::pair<std::string_view, Value>> written = {};  // For the cache.
+  std::vector<KeptKey> kept = {};
   std::vector<KeyTable::Tree> trees = {};
 };
 

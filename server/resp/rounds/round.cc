@@ -50,6 +50,7 @@ void Round::Start(Context& context, Plan plan) {
   node::KeyWrite increment{.key = std::string(round->plan_.tasks.front()->keys.front()),
                            .action = node::KeyWrite::Action::kIncrement,
                            .by = *sum};
+  context.recent.Forget(increment.key);
   round->Write(CommandOf({std::move(increment)}),
                round->Await(RoundPhase::kCommitting, &Round::OnAdded));
 }
@@ -97,6 +98,8 @@ Refusal Round::TimedOut(std::string_view why) const {
 
 void Round::OnConflict(std::string_view key) {
   constexpr uint32_t kLongestPauseInAttempts = 8;
+  context_.recent.Distrust(key);
+  if (attempt_->is_speculative && TryAgainAfter(Duration::zero())) return;
   ++context_.counts.conflicts;
   report_.is_contended = true;
   // A large write has outlasted an ordinary reservation, so any steady writer would starve it.
@@ -165,6 +168,11 @@ void Round::DropAttempt() {
 }
 
 void Round::OnRefused(const Refusal& refusal) {
+  // The keys as they are may need no write, or a smaller one.
+  const bool may_be_of_guess = attempt_ && attempt_->is_speculative &&
+                               refusal.reason != Reason::kOutcomeUnknown &&
+                               refusal.reason != Reason::kNoMajority && !refusal.retry_after;
+  if (may_be_of_guess && TryAgainAfter(Duration::zero())) return;
   const bool passes = refusal.reason == Reason::kOverloaded && refusal.retry_after &&
                       (!refusal.metadata.contains(node::kBusy) ||
                        refusal.metadata.contains(node::kQueue) || has_met_large_write_);

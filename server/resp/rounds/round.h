@@ -26,6 +26,7 @@
 #include "server/resp/rounds/page_reader.h"
 #include "server/resp/rounds/pass.h"
 #include "server/resp/rounds/phase.h"
+#include "server/resp/rounds/recent_commits.h"
 #include "server/resp/rounds/recurring_keys.h"
 #include "server/resp/rounds/reservation.h"
 #include "server/resp/rounds/settler.h"
@@ -58,6 +59,7 @@ class Round : public std::enable_shared_from_this<Round> {
     Broker& broker;
     Settler& settler;
     ValueCache cache{backend};
+    RecentCommits recent{backend};
     PageReader pages{backend};
     RecurringKeys recurring = {};
     Counts counts = {};
@@ -119,6 +121,7 @@ class Round : public std::enable_shared_from_this<Round> {
 
   // round_execute.cc
   void BeginAttempt();
+  [[nodiscard]] bool MaySpeculate() const;
   void ReadOn();
   void OnRead(node::Result result);
   void RunPass();
@@ -129,7 +132,7 @@ class Round : public std::enable_shared_from_this<Round> {
   void ReadPages();
   void OnPagesRead(const PageReader::Outcome& outcome);
   void ReleaseEarly();
-  [[nodiscard]] bool MayYield() const;
+  [[nodiscard]] bool MustYieldFor(std::span<const std::string_view> found);
   void Yield();
   [[nodiscard]] bool DropAbandoned();
   void Conclude();
@@ -140,12 +143,13 @@ class Round : public std::enable_shared_from_this<Round> {
   void Write(node::Command&& command, Backend::Answered then);
   void OnAdded(node::Result result);
   void Commit();
-  [[nodiscard]] uint64_t KeepWritten(std::string_view first_key);
+  [[nodiscard]] uint64_t KeepKeys(std::string_view first_key);
   void SendOrStage(std::vector<node::KeyWrite> items);
   void OnStaged(Staging::Outcome outcome);
   void Send(std::vector<node::KeyWrite> items);
   [[nodiscard]] Settler::Stakes TakeStakes();
   void OnCommitted(node::Result result);
+  void UpdateCaches(Version version);
 
   Context& context_;
   Backend& backend_;

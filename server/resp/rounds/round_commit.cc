@@ -12,6 +12,34 @@
 #include "server/resp/rounds/rules.h"
 
 namespace kvd::resp {
+namespace {
+
+bool AreInOnePartition(std::string_view a, std::string_view b, const ClusterFacts& cluster) {
+  const KeyPlacement placement{cluster.partitions, cluster.has_key_tags};
+  return cluster.partitions > 0 && placement.PartitionOf(a) == placement.PartitionOf(b);
+}
+
+// nullopt if no cache wants the key. A key that was only overwritten is worth keeping if a script
+// has done that: most are jobs and locks, which the next script reads. REQUIRES: the table is
+// sealed.
+std::optional<KeptKey> KeptKeyOf(KeyTable::Slot& slot, bool runs_scripts) {
+  Value& value = slot.value();
+  const bool is_known = slot.known == Extent::kValue || (runs_scripts && slot.change.value);
+  KeptKey kept{.key = slot.key,
+               .state = {},
+               .is_written = slot.is_changed() && value.is_set(),
+               .is_guessable = is_known && RecentCommits::Fits(value)};
+  if (!kept.is_guessable && !(kept.is_written && ValueCache::IsWorthKeeping(value)))
+    return std::nullopt;
+  if (!value.is_set()) return kept;
+  kept.state = {.version = slot.version,
+                .value = value.Encoded(),
+                .has_parts = slot.change.value ? value.is_paged() : slot.has_parts,
+                .has_expiry = slot.expiry().at != 0 || (slot.lacks_expiry && !slot.is_changed())};
+  return kept;
+}
+
+}  // namespace
 
 // If some tasks have lost their rights, the others are run again without them.
 bool Round::MayWrite() {
@@ -53,7 +81,7 @@ void Round::Commit() {
   attempt_->trees = std::move(trees);
   if (!messages.empty()) items.insert(items.begin(), ItemOfMessages(messages, backend_));
   KVD_CHECK(!items.empty(), "a commit has a write or a message");
-  if (!Hold(KeepWritten(items.front().key))) return;
+  if (!Hold(KeepKeys(items.front().key))) return;
   attempt_->committed_reads = std::ranges::count_if(items, &node::KeyWrite::has_condition);
   report_.is_contended = conflicts_ > 0 || reservation_.has_met_writers();
   // A next attempt reads the keys that were found at once.
@@ -63,18 +91,19 @@ void Round::Commit() {
 }
 
 // A commit tells its version only for the partition of its first key.
-uint64_t Round::KeepWritten(std::string_view first_key) {
+uint64_t Round::KeepKeys(std::string_view first_key) {
   uint64_t bytes = 0;
   for (const KeyTable::Tree& tree : attempt_->trees) {
     for (const PageWrite& page : tree.writes) bytes += page.part ? page.part->size() : 0;
   }
+  const bool runs_scripts = (plan_.flags() & kRunsScript) != 0;
   for (auto& [key, slot] : table_.slots()) {
-    if (!slot.is_changed() || !ValueCache::IsWorthKeeping(slot.value())) continue;
-    const ClusterFacts cluster = backend_.cluster();
-    if (cluster.partitions == 0) break;
-    const KeyPlacement placement{cluster.partitions, cluster.has_key_tags};
-    if (placement.PartitionOf(key) != placement.PartitionOf(first_key)) continue;
-    bytes += attempt_->written.emplace_back(key, slot.value().Encoded()).second.size();
+    if (slot.is_changed()) context_.recent.Forget(key);
+    std::optional<KeptKey> kept = KeptKeyOf(slot, runs_scripts);
+    if (!kept || (kept->is_written && !AreInOnePartition(key, first_key, backend_.cluster())))
+      continue;
+    if (kept->state.value.is_set()) bytes += kept->state.value.size();
+    attempt_->kept.push_back(*std::move(kept));
   }
   return bytes;
 }
@@ -128,16 +157,22 @@ void Round::OnCommitted(node::Result result) {
     return OnRefused(Drafts::HaveEnded(*refusal) ? Drafts::Interrupted() : *refusal);
   }
   if (const auto* conflict = std::get_if<node::Mismatch>(&result)) return OnConflict(conflict->key);
-  if (const auto* written = std::get_if<node::Written>(&result)) {
-    for (const auto& [key, value] : attempt_->written)
-      context_.cache.Put(key, written->version, value);
-  }
+  if (const auto* written = std::get_if<node::Written>(&result)) UpdateCaches(written->version);
   for (const auto& [key, writes, needs_sweep] : attempt_->trees) {
     for (const PageWrite& page : writes) backend_.page_cache().Put(key, page.number, page.part);
     if (needs_sweep) report_.unswept.push_back(key);
   }
   reservation_.OnCommitted(attempt_->committed_reads);
   Deliver();
+}
+
+void Round::UpdateCaches(Version version) {
+  for (auto& [key, state, is_written, is_guessable] : attempt_->kept) {
+    if (is_written) state.version = version;
+    if (is_written && ValueCache::IsWorthKeeping(state.value))
+      context_.cache.Put(key, version, state.value);
+    if (is_guessable) context_.recent.Put(key, std::move(state));
+  }
 }
 
 }  // namespace kvd::resp

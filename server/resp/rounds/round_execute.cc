@@ -99,13 +99,21 @@ Duration TimeOnPortFor(const Round::Plan& plan, const Round::Context& context) {
 
 void Round::BeginAttempt() {
   KVD_CHECK(!attempt_, "the previous attempt was dropped");
-  attempt_ = Attempt{.began = backend_.Now()};
+  attempt_ = Attempt{.began = backend_.Now(), .may_speculate = MaySpeculate()};
   reservation_.OnAttempt(attempt_->began);
   AddFirstReads(plan_, reads_);
-  reader_.Begin(reads_, (plan_.flags() & kReads) != 0 ? Extent::kValue : Extent::kHead);
+  attempt_->is_speculative = attempt_->may_speculate && context_.recent.Load(reads_, table_);
+  const auto unread = std::span(reads_).first(attempt_->is_speculative ? 0 : reads_.size());
+  reader_.Begin(unread, (plan_.flags() & kReads) != 0 ? Extent::kValue : Extent::kHead);
   if (reader_.is_done())
     return backend_.After(Duration::zero(), Await(RoundPhase::kReading, &Round::RunPass));
   backend_.Ask(std::nullopt, reader_.Next(), Await(RoundPhase::kReading, &Round::OnRead));
+}
+
+// A pass looks at the keys of waiters without using them, so no commit would check those.
+bool Round::MaySpeculate() const {
+  return passes_ == 0 && (plan_.flags() & kWrites) != 0 && plan_.lines.empty() &&
+         !reservation_.is_wanted();
 }
 
 void Round::ReadOn() {
@@ -141,7 +149,11 @@ void Round::RunPass() {
   const auto tasks = std::span(plan_.tasks).first(std::min(plan_.tasks.size(), most_tasks_));
   const Pass::Input input{tasks, plan_.lines, *attempt_->around, TimeOnPortFor(plan_, context_)};
   if (is_slow_) return Offload(input);
+  table_.GuessFrom(attempt_->may_speculate ? &context_.recent : nullptr);
   attempt_->pass = Pass::Run(table_, input);
+  const std::vector<std::string_view> guessed = table_.GuessFrom(nullptr);
+  attempt_->is_speculative = attempt_->is_speculative || !guessed.empty();
+  if (MustYieldFor(guessed)) return Yield();
   OnPassed(/*had_all_time=*/false);
 }
 
@@ -185,8 +197,7 @@ void Round::OnPassed(bool had_all_time) {
     is_slow_ = true;
     attempt_->pass.reset();
   }
-  const std::vector<std::string_view>& found = table_.unread().keys;
-  if (!found.empty() && plan_.on_found && !plan_.on_found(found) && MayYield()) return Yield();
+  if (MustYieldFor(table_.unread().keys)) return Yield();
   table_.lacks_pages() ? ReadPages() : ReadNotedKeys();
 }
 
@@ -229,8 +240,10 @@ void Round::ReleaseEarly() {
   reservation_.Release();
 }
 
-// A task yields only once, because it may find other keys each time.
-bool Round::MayYield() const {
+// Takes the keys that a pass has found, unless another round has them. A task yields only once,
+// because it may find other keys each time.
+bool Round::MustYieldFor(std::span<const std::string_view> found) {
+  if (found.empty() || !plan_.on_found || plan_.on_found(found)) return false;
   const auto has_found = [](const Pass::Outcome& outcome) { return !outcome.found.empty(); };
   return attempt_->pass && std::ranges::any_of(attempt_->pass->outcomes, has_found) &&
          std::ranges::none_of(plan_.tasks, [](const Task* task) { return task->has_yielded; });
@@ -269,13 +282,16 @@ void Round::Conclude() {
   }
   if (table_.HasWrites() || !attempt_->pass->effects.messages.empty()) return Commit();
   report_.is_contended = false;  // Or clients that poll a lock would keep its key hot.
-  reader_.is_of_one_moment() ? Deliver() : Validate();
+  reader_.is_of_one_moment() && !attempt_->is_speculative ? Deliver() : Validate();
 }
 
 // This read also brings the values that have changed, so a further pass needs no other.
 void Round::Validate() {
   reads_ = table_.UsedKeys(Extent::kHead);
-  if (reads_.size() <= 1 || IsBroken(PortRule::kSkipValidation)) return Deliver();
+  attempt_->may_speculate = false;
+  const bool was_speculative = std::exchange(attempt_->is_speculative, false);
+  if (reads_.size() <= (was_speculative ? 0 : 1) || IsBroken(PortRule::kSkipValidation))
+    return Deliver();
   table_.ForgetUnused();
   reader_.Begin(reads_, Extent::kValue);
   ReadOn();
