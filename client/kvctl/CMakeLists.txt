@@ -40,7 +40,7 @@ kvd_module(client/kvctl
           term/console.cc term/escape.cc term/interrupt.cc term/layout.cc term/typed_bytes.cc
           transfer/cluster_clock.cc transfer/collection_writer.cc transfer/commands_export.cc
           transfer/commands_import.cc transfer/export_collections.cc transfer/export_file.cc
-          transfer/export_format.cc transfer/import_writer.cc
+          transfer/export_format.cc transfer/import_writer.cc transfer/put_batcher.cc
           backup/commands_prune.cc
           backup/backup_access.cc backup/backup_cut.cc backup/backup_plan.cc backup/backup_run.cc
           backup/backup_source.cc backup/commands_backup.cc backup/commands_restore.cc

@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <cctype>
+#include <chrono>
 #include <filesystem>
 #include <functional>
+#include <future>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
@@ -29,6 +31,9 @@ namespace kvd::kvctl {
 namespace {
 
 constexpr size_t kMaxBadLines = 10;
+
+// How long the lines of a slow pipe wait for others to fill their batches.
+constexpr Duration kLinger = std::chrono::milliseconds(100);
 
 using InputOptions = formats::ImportInput::Options;
 
@@ -107,6 +112,9 @@ class ImportPass {
         max_failures_(max_failures),
         input_(Counted(OpenInput(session.console(), options.name)), options) {}
 
+  // `on_idle` is called whenever a pipe has kept the reader waiting for kLinger in all.
+  void SetOnIdle(std::function<void()> on_idle) { on_idle_ = std::move(on_idle); }
+
   // Passes each unexpired record to `take`, and stops early if that returns false.
   void ReadAll(std::string_view title, const std::function<bool(formats::Record)>& take) {
     BulkProgress progress(session_, title);
@@ -145,10 +153,22 @@ class ImportPass {
  private:
   formats::Source Counted(formats::Source source) {
     return [this, source = std::move(source)] {
-      auto bytes = source();
+      auto bytes = on_idle_ && !can_be_read_twice() ? ReadPipe(source) : source();
       if (bytes.ok()) bytes_read_ += bytes->size();
       return bytes;
     };
+  }
+
+  StatusOr<std::string> ReadPipe(const formats::Source& source) {
+    const Stopwatch waiting;
+    auto bytes = std::async(std::launch::async, std::cref(source));
+    bytes.wait_for(kLinger - waited_);
+    waited_ += waiting.Elapsed();
+    if (waited_ >= kLinger) {
+      waited_ = {};
+      on_idle_();
+    }
+    return bytes.get();
   }
 
   std::optional<formats::Record> NextRecord() {
@@ -191,6 +211,8 @@ class ImportPass {
   const uint64_t first_line_;
   const size_t max_failures_;
   uint64_t bytes_read_ = 0;
+  std::function<void()> on_idle_;
+  Duration waited_{};
   formats::ImportInput input_;
   std::vector<Failure> failures_;
   uint64_t records_ = 0;
@@ -236,6 +258,7 @@ Result<> WriteRecords(Session& session, ImportPass& reader, ImportWriter& writer
   // If a signal ends the process, it prints the line from which to continue. That can happen while
   // waiting for input, so update the line number after each record.
   LastNumber advice(InterruptedText(session, "to continue: --from-line"), writer.next_line());
+  reader.SetOnIdle([&writer] { writer.Flush(); });
   reader.ReadAll("importing", [&](formats::Record record) {
     writer.Put(std::move(record));
     advice.Set(writer.next_line());
@@ -251,9 +274,11 @@ Result<> WriteRecords(Session& session, ImportPass& reader, ImportWriter& writer
   if (reader.starts_beyond_end()) return failure;
   failure.message += reader.HowItWasRead();
   failure.metadata["from_line"] = std::to_string(writer.next_line());
-  if (writer.written() > 0 || writer.next_line() > 1) {
-    failure.message += fmt::format(". Imported {}; to continue: --from-line {}",
-                                   Plural(writer.written(), "key"), writer.next_line());
+  if (writer.written() > 0 || writer.next_line() > 1 || writer.unknown() > 1) {
+    const std::string more =
+        writer.unknown() > 1 ? fmt::format(", and perhaps {} more", writer.unknown()) : "";
+    failure.message += fmt::format(". Imported {}{}; to continue: --from-line {}",
+                                   Plural(writer.written(), "key"), more, writer.next_line());
   }
   return failure;
 }
@@ -282,7 +307,9 @@ Result<> Import(Session& session, const CommandLine& line) {
   KVD_ASSIGN_OR_RETURN(client::Pipeline* const pipeline, session.OpenPipeline());
   if (!check.can_be_read_twice()) clock.AskEarly();
   ImportPass reader(session, clock, options, /*max_failures=*/1);
-  ImportWriter writer(session, *pipeline, line.Has("if-absent"), options.first_line);
+  const auto ring = session.cluster().GetRing({.timeout = PollTimeout(session)});
+  const auto placement = ring.ok() ? std::optional(ring->key_placement()) : std::nullopt;
+  ImportWriter writer(session, *pipeline, placement, line.Has("if-absent"), options.first_line);
   return WriteRecords(session, reader, writer);
 }
 

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "client/kvctl/cli/render_entry.h"
@@ -10,17 +11,13 @@
 namespace kvd::kvctl {
 namespace {
 
-// Limits on the puts whose results have not been collected yet. Results are collected in input
-// order, so the count exceeds the pipeline's limit. Otherwise one slow partition would stall all.
-constexpr size_t kMaxPendingPuts = 4000;
+// Limits on the puts whose results have not been collected yet. Half of them are in flight while
+// the others fill their batches.
+constexpr size_t kMaxPendingPuts = 32'768;
 constexpr size_t kMaxPendingBytes = size_t{16} << 20U;
 constexpr size_t kMaxPendingCollections = 32;
 
 }  // namespace
-
-bool HasForgottenId(const client::Error& error) {
-  return error.kind == client::ErrorKind::kOutcomeUnknown && error.metadata.contains("base");
-}
 
 KeyContent ContentOfPut(const formats::Record& record) {
   return KeyContent::Of(record.value, static_cast<UnixMillis>(record.expiry.milliseconds));
@@ -42,15 +39,32 @@ void ImportWriter::Track(Pending put) {
   Send(put);
   pending_bytes_ += put.bytes;
   pending_keys_.insert(put.record.key);
+  unflushed_bytes_ += put.bytes;
   pending_.push_back(std::move(put));
+  if (++unflushed_ >= window_ / 2 || unflushed_bytes_ >= kMaxPendingBytes / 2) Flush();
+}
+
+void ImportWriter::Flush() {
+  failure_ ? batcher_.Cancel() : batcher_.Flush();
+  unflushed_ = unflushed_bytes_ = 0;
 }
 
 void ImportWriter::Send(Pending& put) {
   const formats::Record& record = put.record;
-  const client::WriteOptions options{
-      .timeout = BulkTimeout(session_), .if_version = put.if_version, .expiry = record.expiry};
-  put.answer = put.commit ? std::async(std::launch::async, put.commit, put.if_version)
-                          : pipeline_.Put(record.key, record.value, options);
+  if (put.commit) {
+    put.answer = std::async(std::launch::async, put.commit, put.if_version);
+    return;
+  }
+  put.answer = batcher_.Add({.key = record.key,
+                             .value = record.value,
+                             .if_version = put.if_version,
+                             .expiry = record.expiry});
+}
+
+PutBatcher::Answer ImportWriter::SendAgain(Pending& put) {
+  Send(put);
+  Flush();
+  return put.answer.get();
 }
 
 // Returns false after a failure.
@@ -63,16 +77,12 @@ bool ImportWriter::Save(Pending& put) {
 }
 
 void ImportWriter::AwaitAll() {
+  Flush();
   while (!pending_.empty()) AwaitOldest();
 }
 
-// Whether a put of `key` may be sent now. Time spent waiting to enter a full pipeline does not
-// count toward a put's timeout. So if the user gave a timeout, never send more than the pipeline
-// accepts.
 bool ImportWriter::HasCapacityFor(const std::string& key) const {
-  const size_t max_puts =
-      session_.settings().timeout_given ? client::PipelineOptions{}.max_underway : kMaxPendingPuts;
-  return pending_.size() < max_puts && pending_bytes_ < kMaxPendingBytes &&
+  return pending_.size() < window_ && pending_bytes_ < kMaxPendingBytes &&
          !pending_keys_.contains(key);
 }
 
@@ -81,26 +91,38 @@ bool ImportWriter::IsOldestAnswered() const {
 }
 
 void ImportWriter::AwaitOldest() {
+  if (pending_.size() <= unflushed_ && !IsOldestAnswered()) Flush();
   Pending put = std::move(pending_.front());
   pending_.pop_front();
   pending_keys_.erase(put.record.key);
   pending_bytes_ -= put.bytes;
   auto answer = put.answer.get();
   if (!failure_ && !put.commit && !answer.ok() && HasForgottenId(answer.error())) {
-    Send(put);
-    answer = put.answer.get();
+    answer = SendAgain(put);
   }
   while (recorder_ != nullptr && answer.ok()) {
     recorder_->OnAnswer(put.record.key, *answer);
     if (answer->written()) break;
     if (failure_ || !Save(put)) return;
-    Send(put);
-    answer = put.answer.get();
+    answer = SendAgain(put);
   }
-  if (answer.ok()) ++(answer->written() ? written_ : existing_);
+  Count(answer);
   if (failure_) return;
   next_line_ = answer.ok() ? put.record.next_line : put.record.line;
   if (!answer.ok()) Fail(answer.error(), put.record.key, put.record.line);
+}
+
+// The window grows with the keys written, so an import that stops early leaves few lines in doubt.
+// A key that exists shrinks it, because its whole batch was sent again key by key.
+void ImportWriter::Count(const PutBatcher::Answer& answer) {
+  constexpr size_t kUsualBatch = 64;
+  if (!answer.ok()) {
+    if (answer.error().kind == client::ErrorKind::kOutcomeUnknown) ++unknown_;
+    return;
+  }
+  ++(answer->written() ? written_ : existing_);
+  window_ = std::clamp(answer->written() ? window_ + 1 : window_ - kUsualBatch, kFirstWindow,
+                       kMaxPendingPuts);
 }
 
 void ImportWriter::AddToCollection(formats::Record record) {

@@ -1,4 +1,4 @@
-// Sends the puts of an import or a restore, many at a time. A put waits for any earlier put of the
+// Sends the puts of an import or a restore, in batches. A put waits for any earlier put of the
 // same key, so the last input line for a key wins. Results are processed in input order, so a
 // single line number tells where an interrupted import can resume.
 //
@@ -17,13 +17,9 @@
 #include "client/kvctl/keys/level_check.h"
 #include "client/kvctl/keys/undo_recorder.h"
 #include "client/kvctl/transfer/collection_writer.h"
+#include "client/kvctl/transfer/put_batcher.h"
 
 namespace kvd::kvctl {
-
-// Whether a write's outcome is unknown because the cluster no longer remembered its request id when
-// it was retried. This can happen to the first writes of a pipeline. The original can no longer be
-// applied, so it may be sent again as a new write.
-[[nodiscard]] bool HasForgottenId(const client::Error& error);
 
 // What a key has after that put. REQUIRES: its expiry, if any, is a point in time.
 [[nodiscard]] KeyContent ContentOfPut(const formats::Record& record);
@@ -31,17 +27,21 @@ namespace kvd::kvctl {
 class ImportWriter {
  public:
   // With a `recorder`, a put whose condition fails is saved anew and sent again.
-  ImportWriter(const Session& session, client::Pipeline& pipeline, bool if_absent,
-               uint64_t first_line, UndoRecorder* recorder = nullptr)
+  ImportWriter(const Session& session, client::Pipeline& pipeline,
+               std::optional<KeyPlacement> placement, bool if_absent, uint64_t first_line,
+               UndoRecorder* recorder = nullptr)
       : session_(session),
-        pipeline_(pipeline),
+        batcher_(session, pipeline, placement),
         if_absent_(if_absent),
         next_line_(first_line),
         recorder_(recorder) {}
 
-  // Waits for capacity, and sends the put unless an earlier one has failed. The caller has saved a
+  // Waits for capacity, and takes the put unless an earlier one has failed. The caller has saved a
   // whole key at `if_version`. A collection is saved here, when it is complete.
   void Put(formats::Record record, std::optional<Version> if_version = {});
+
+  // Sends the batches that are not full yet. Call it before a pause.
+  void Flush();
   void AwaitAll();
 
   // The failure of the first line whose put failed.
@@ -52,8 +52,11 @@ class ImportWriter {
 
   [[nodiscard]] uint64_t written() const { return written_; }
   [[nodiscard]] uint64_t existing() const { return existing_; }  // Keys that `if_absent` skipped.
+  [[nodiscard]] uint64_t unknown() const { return unknown_; }    // Keys that may have been written.
 
  private:
+  static constexpr size_t kFirstWindow = 2048;
+
   struct Pending {
     formats::Record record;
     size_t bytes = 0;
@@ -63,17 +66,19 @@ class ImportWriter {
   };
 
   void Send(Pending& put);
+  [[nodiscard]] PutBatcher::Answer SendAgain(Pending& put);
   [[nodiscard]] bool Save(Pending& put);
   [[nodiscard]] bool HasCapacityFor(const std::string& key) const;
   [[nodiscard]] bool IsOldestAnswered() const;
   void Track(Pending put);
   void AwaitOldest();
+  void Count(const PutBatcher::Answer& answer);
   void AddToCollection(formats::Record record);
   void FailAfterPending(const client::Error& error, const formats::Record& record);
   void Fail(const client::Error& error, const std::string& key, uint64_t line);
 
   const Session& session_;
-  client::Pipeline& pipeline_;
+  PutBatcher batcher_;
   const bool if_absent_;
   uint64_t next_line_;
   UndoRecorder* const recorder_;
@@ -81,9 +86,13 @@ class ImportWriter {
   LevelCheck level_;
   std::deque<Pending> pending_;
   std::unordered_set<std::string> pending_keys_;
+  size_t window_ = kFirstWindow;  // The most puts in `pending_`.
   size_t pending_bytes_ = 0;
+  size_t unflushed_ = 0;  // So many of the latest puts may not have been sent.
+  size_t unflushed_bytes_ = 0;
   uint64_t written_ = 0;
   uint64_t existing_ = 0;
+  uint64_t unknown_ = 0;
   std::optional<Failure> failure_;
 };
 

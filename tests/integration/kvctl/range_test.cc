@@ -77,6 +77,14 @@ TEST_F(KvctlRangeTest, AnImportNamesTheLineThatTheClusterRefuses) {
   EXPECT_THAT(refused.err, HasSubstr("--from-line 2\n"));
 }
 
+TEST_F(KvctlRangeTest, AnImportWhoseFirstLineIsRefusedWritesFewFurtherLines) {
+  std::string lines = fmt::format("{{\"key\":\"large\",\"value\":\"{:1100000}\"}}\n", 1);
+  for (int i = 0; i < 20'000; ++i) lines += fmt::format("{{\"key\":\"n{}\",\"value\":\"\"}}\n", i);
+  WriteWholeFile(cluster_.folder() / "lines.jsonl", lines);
+  EXPECT_EQ(cluster_.Kvctl({"import", cluster_.folder() / "lines.jsonl"}).code, 9);
+  EXPECT_LT(std::stoi(cluster_.Kvctl({"count", "n"}).out), 2048);
+}
+
 TEST_F(KvctlRangeTest, KeysOfABatchAreListedUntilTheyExpire) {
   EXPECT_EQ(cluster_.Kvctl({"batch", "put {u}a 1 --ttl 100y", "put {u}b 2 --ttl 1h"}).code, 0);
   EXPECT_EQ(cluster_.Kvctl({"batch", "put {u}c 3", "check {u}a --if-value 2"}).code, 4);
@@ -84,6 +92,14 @@ TEST_F(KvctlRangeTest, KeysOfABatchAreListedUntilTheyExpire) {
   EXPECT_EQ(cluster_.Kvctl({"ttl", "{u}b", "--set", "50ms"}).code, 0);
   EXPECT_TRUE(Eventually([&] { return cluster_.Kvctl({"keys", "{u}"}).out == "{u}a\n"; }));
   EXPECT_EQ(cluster_.Kvctl({"get", "{u}b"}).code, 3);
+}
+
+TEST_F(KvctlRangeTest, AnImportWritesTheLinesOfAPipeThatPauses) {
+  const std::string script = R"({ echo '{"key":"early","value":"1"}'
+    "$@" wait --key early --timeout 30s >&2 && echo '{"key":"late","value":"2"}'; } | "$@" import -)";
+  const Finished imported = RunToEnd(
+      {.command = {"/bin/bash", "-c", script, "bash", KvctlBinary(), "-e", cluster_.endpoints()}});
+  EXPECT_EQ(imported.out, "imported 2 keys\n") << imported;
 }
 
 }  // namespace

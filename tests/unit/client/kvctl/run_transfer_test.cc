@@ -220,13 +220,31 @@ TEST_F(RunTransferTest, WithATimeoutPutsWaitInTheWriterAndNotInThePipeline) {
   settings.client.endpoints = {endpoints_};
   settings.client.timeout = std::chrono::seconds(1);
   settings.timeout_given = true;
-  auto pipeline = client::Pipeline::Open(settings.client, {.max_underway = 2 * capacity});
+  auto pipeline = client::Pipeline::Open(settings.client, {.max_underway = 3 * capacity});
   const Session session(settings, console_);
   node_.Hang();
-  ImportWriter writer(session, *pipeline, /*if_absent=*/false, /*first_line=*/1);
-  for (size_t i = 0; i <= capacity; ++i) writer.Put({.key = std::to_string(i), .value = "v"});
+  ImportWriter writer(session, *pipeline, /*placement=*/std::nullopt, /*if_absent=*/false,
+                      /*first_line=*/1);
+  for (size_t i = 0; i <= 2 * capacity; ++i) writer.Put({.key = std::to_string(i), .value = "v"});
   EXPECT_TRUE(writer.failure().has_value());
   writer.AwaitAll();
+}
+
+TEST_F(RunTransferTest, AnImportWritesBatchesInWhichTheLastLineOfAKeyWins) {
+  std::string lines;
+  for (int i = 0; i < 3000; ++i) lines += Record("k" + std::to_string(i), "old");
+  testing::WriteWholeFile(file_, lines + Record("k2999", "newer") + Record("k2999", "newest"));
+  EXPECT_EQ(Out({"import", file_}), "imported 3002 keys\n");
+  EXPECT_LT(node_.calls(), 1000);
+  EXPECT_EQ(Out({"get", "k2999"}), "newest");
+}
+
+TEST_F(RunTransferTest, AKeyThatExistsKeepsNoOtherOfItsBatchFromBeingImported) {
+  Out({"put", "k7", "kept"});
+  for (int i = 0; i < 2000; ++i) console_.in += Record("k" + std::to_string(i), "new");
+  EXPECT_EQ(Out({"import", "-", "--if-absent"}), "imported 1999 keys, kept 1 existing\n");
+  EXPECT_EQ(Out({"get", "k7"}), "kept");
+  EXPECT_EQ(Out({"count"}), "2000\n");
 }
 
 }  // namespace
