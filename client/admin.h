@@ -159,6 +159,15 @@ class Admin {
   Result<std::monostate> SetMaintenance(const std::string& node, Duration duration,
                                         CallOptions options = {}) const;
 
+  // Makes a node, or the nodes of a zone, own all partitions of which they have a replica. An empty
+  // preference spreads the owners evenly. They move in the background. Needs feature level 9.
+  Result<std::monostate> SetPreference(const OwnerPreference& preference,
+                                       CallOptions options = {}) const;
+
+  // Is refused like SetPreference(), but changes nothing.
+  Result<std::monostate> ValidatePreference(const OwnerPreference& preference,
+                                            CallOptions options = {}) const;
+
  private:
   std::shared_ptr<Core> core_;
 };

@@ -14,6 +14,7 @@
 #include "client/expiry.h"
 #include "common/clock.h"
 #include "common/key_placement.h"
+#include "common/owner_preference.h"
 #include "common/standby.h"
 #include "common/types.h"
 #include "common/uuid.h"
@@ -310,6 +311,8 @@ struct ClusterStatus {
 
   // The responding node is no member yet, but has found that its cluster exists.
   bool awaits_admission = false;
+
+  OwnerPreference preference = {};  // See Admin::SetPreference().
 };
 
 struct RingNode {
@@ -337,6 +340,7 @@ struct Ring {
   std::vector<RingPartition> partitions;  // Indexed by partition id; the size is a power of two.
   std::string endpoint;
   bool key_tags = false;
+  OwnerPreference preference = {};
 
   [[nodiscard]] KeyPlacement key_placement() const {
     return {static_cast<uint32_t>(partitions.size()), key_tags};

@@ -68,6 +68,7 @@ enum class Feature : uint32_t {
   kStandby = 8,            // The topology holds standbys, and the system group their progress.
   kMixedShards = 8,        // An echoed heartbeat counts although the nodes differ in their shards.
   kJobTimes = 9,           // The topology records when each job started and ended.
+  kOwnerPreference = 9,    // The topology may name a node or a zone that is to own the partitions.
 };
 
 constexpr bool Includes(uint32_t level, Feature feature) {

@@ -108,6 +108,7 @@ constexpr NeededFeature kNeedsStandby{Feature::kStandby, "cannot be a standby"};
 constexpr NeededFeature kNeedsAccess{Feature::kAccess, "has its access rules only in files"};
 constexpr NeededFeature kNeedsChecks{Feature::kReplicaChecks, "cannot verify its replicas"};
 constexpr NeededFeature kNeedsMaintenance{Feature::kMaintenance, "cannot plan maintenance"};
+constexpr NeededFeature kNeedsPreference{Feature::kOwnerPreference, "cannot prefer owners"};
 constexpr NeededFeature kNeedsReplicas{Feature::kReplicationJobs, "has a fixed number of replicas"};
 
 // Asks for the feature level first, because a call that a node lacks costs the connection to it.
@@ -129,6 +130,22 @@ Result<Reply<Message>> CallWithFeature(Core& core, const NeededFeature& needed,
   }
   plan.persistent = true;
   return core.Call(method, request, plan);
+}
+
+Result<std::monostate> SendPreference(Core& core, const OwnerPreference& preference,
+                                      bool validate_only, CallOptions options) {
+  if (!IsUtf8(preference.node) || !IsUtf8(preference.zone)) {
+    return BadRequest(config::InQuotes(preference.node + preference.zone) +
+                      " is not the name of a node or a zone");
+  }
+  v1::SetPreferenceRequest request;
+  request.set_node(preference.node);
+  request.set_zone(preference.zone);
+  request.set_validate_only(validate_only);
+  const auto reply = CallWithFeature(core, kNeedsPreference, &v1::Admin::Stub::SetPreference,
+                                     request, {.timeout = options.timeout});
+  if (!reply.ok()) return reply.error();
+  return std::monostate();
 }
 
 Result<std::monostate> SendCopyClaim(Core& core, const CopyClaim& claim, bool release,
@@ -393,6 +410,16 @@ Result<std::monostate> Admin::SetMaintenance(const std::string& node, Duration d
                                      request, {.timeout = options.timeout});
   if (!reply.ok()) return reply.error();
   return std::monostate();
+}
+
+Result<std::monostate> Admin::SetPreference(const OwnerPreference& preference,
+                                            CallOptions options) const {
+  return SendPreference(*core_, preference, /*validate_only=*/false, options);
+}
+
+Result<std::monostate> Admin::ValidatePreference(const OwnerPreference& preference,
+                                                 CallOptions options) const {
+  return SendPreference(*core_, preference, /*validate_only=*/true, options);
 }
 
 }  // namespace kvd::client

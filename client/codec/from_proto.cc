@@ -305,6 +305,7 @@ ClusterStatus FromProto(const v1::GetStatusResponse& response) {
       .allows_parts = response.allows_parts(),
       .stalled_partitions = response.stalled_partitions(),
       .awaits_admission = response.awaits_admission(),
+      .preference = {response.preferred_node(), response.preferred_zone()},
   };
   for (const auto& node : response.nodes()) status.nodes.push_back(NodeFromProto(node));
   for (const auto& each : response.standbys()) status.standbys.push_back(StandbyFromMessage(each));
@@ -335,7 +336,8 @@ std::optional<Ring> FromProto(const v1::GetRingResponse& response) {
             .nodes = {},
             .partitions = {},
             .endpoint = {},
-            .key_tags = response.key_tags()};
+            .key_tags = response.key_tags(),
+            .preference = {response.preferred_node(), response.preferred_zone()}};
   for (const auto& node : response.nodes()) {
     ring.nodes.push_back({.name = node.name(),
                           .address = node.address(),

@@ -36,7 +36,7 @@ kvd_module(client/kvctl
           status/commands_verify.cc status/crowding.cc status/diagnosis.cc
           status/render_ring.cc status/render_status.cc
           status/render_top.cc status/verify_report.cc status/reach_findings.cc status/surveyor.cc
-          status/render_findings.cc
+          status/render_findings.cc status/commands_prefer.cc status/preference.cc
           term/console.cc term/escape.cc term/interrupt.cc term/layout.cc term/typed_bytes.cc
           transfer/cluster_clock.cc transfer/collection_writer.cc transfer/commands_export.cc
           transfer/commands_import.cc transfer/export_collections.cc transfer/export_file.cc

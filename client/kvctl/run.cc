@@ -43,7 +43,8 @@ std::vector<CommandSpec> MakeCommands() {
                   CompareCommand(), PromoteCommand()});
   add("State of the cluster", StatusCommands());
   add("Changes of the cluster", ChangeCommands());
-  add("Changes of the cluster", {JobsCommand(), MaintenanceCommand(), AccessCommand()});
+  add("Changes of the cluster",
+      {JobsCommand(), MaintenanceCommand(), PreferCommand(), AccessCommand()});
   add("Tools", {BenchCommand(), ShellCommand(), ContextCommand(), CertCommand()});
   add("Tools", InfoCommands());
   return all;

@@ -46,6 +46,9 @@ struct ActionOf {
     return "maintenance of " + set.node + " for " +
            std::to_string(set.duration / std::chrono::seconds(1)) + " s";
   }
+  Action operator()(const node::SetPreference& set) const {
+    return set.validate_only ? Action() : "prefer " + set.preference.ToString();
+  }
   Action operator()(const node::SetAccess& set) const {
     return set.summary.empty() ? "change access" : "change access: " + set.summary;
   }

@@ -48,6 +48,7 @@ struct AccessRequestOf {
   }
   AccessRequest operator()(const node::PlanChange&) const { return {"plan a change", kAdmin}; }
   AccessRequest operator()(const node::SetAccess&) const { return {"change access", kAdmin}; }
+  AccessRequest operator()(const node::SetPreference&) const { return {"prefer owners", kAdmin}; }
   AccessRequest operator()(const node::SetMaintenance&) const {
     return {"plan maintenance", kAdmin};
   }

@@ -104,6 +104,7 @@ ClusterView NodeParts::ViewCluster(Instant now) const {
   view.first_index = topology->first_index;
   view.standbys = topology->standbys.entries;
   view.standby_revision = topology->standbys.revision;
+  view.preference = topology->preference;
   view.clock = clocks.Of(context.self).value_or(0);
   view.max_key_bytes = admission.limits().max_key_bytes;
   view.max_value_bytes = admission.limits().max_value_bytes;
@@ -161,14 +162,15 @@ std::optional<RingView> Node::ViewRing(Instant now) const {
   RingView view{.cluster = ViewCluster(now), .partitions = {}, .key_tags = topology->key_tags};
   for (uint32_t p = 0; p < topology->partitions(); ++p) {
     PartitionView partition;
-    for (const raft::ReplicaDescriptor& replica : topology->ring[p]) {
-      partition.replicas.push_back(PositionOf(*topology, replica.node));
+    for (const NodeId node : topology->OwnerOrder(PartitionId{p})) {
+      partition.replicas.push_back(PositionOf(*topology, node));
     }
     const RoutingTable::Ownership owner =
         parts.context.shard.Holds(PartitionId{p})
             ? parts.routes.OwnershipOf(PartitionId{p})
             : RoutingTable::Ownership{.node = topology->ring[p].front().node};
-    partition.owner = PositionOf(*topology, owner.node);
+    partition.owner =
+        owner.is_leaderless ? partition.replicas.front() : PositionOf(*topology, owner.node);
     partition.term = owner.term;
     partition.leaderless = owner.is_leaderless;
     partition.base = parts.requests.AppliedOf(PartitionId{p});

@@ -164,9 +164,17 @@ struct ChangeMaintenance {
   friend bool operator==(const ChangeMaintenance&, const ChangeMaintenance&) = default;
 };
 
-using Command = std::variant<AddMembers, StartLeave, StartRemove, StartReplace, ReplaceWiped,
-                             StartRebalance, StartReplication, NoteCard, SetVoters, FinishJoin,
-                             FinishRemoval, FinishJob, StartAbort, RaiseLevel, StartRenewal,
-                             CancelRenewal, ChangeAccess, ChangeMaintenance, ChangeStandbys>;
+// Sets Topology::preference. Moves no replicas.
+struct ChangePreference {
+  OwnerPreference preference;
+
+  friend bool operator==(const ChangePreference&, const ChangePreference&) = default;
+};
+
+using Command =
+    std::variant<AddMembers, StartLeave, StartRemove, StartReplace, ReplaceWiped, StartRebalance,
+                 StartReplication, NoteCard, SetVoters, FinishJoin, FinishRemoval, FinishJob,
+                 StartAbort, RaiseLevel, StartRenewal, CancelRenewal, ChangeAccess,
+                 ChangeMaintenance, ChangeStandbys, ChangePreference>;
 
 }  // namespace kvd::topology

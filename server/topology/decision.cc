@@ -467,6 +467,13 @@ Decision Apply(const Topology& now, Index /*at*/, const ChangeMaintenance& comma
   return next;
 }
 
+Decision Apply(const Topology& now, Index /*at*/, const ChangePreference& command) {
+  if (!now.Permits(Feature::kOwnerPreference)) return Rejection{.why = Rejection::Why::kTooOld};
+  Topology next = NextOf(now);
+  next.preference = command.preference;
+  return next;
+}
+
 }  // namespace
 
 Decision Decide(const Topology& now, Index at, const Command& command) {

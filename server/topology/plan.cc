@@ -13,6 +13,16 @@ Balance BalanceOf(const Topology& topology, const ring::Ring& ring) {
   return {.replicas = ring.FullestByReplicas(members), .owned = ring.FullestByOwned(members)};
 }
 
+std::map<NodeId, ring::RingLoad> LoadsOf(const Topology& topology) {
+  std::map<NodeId, ring::RingLoad> loads;
+  for (uint32_t p = 0; p < topology.partitions(); ++p) {
+    const std::vector<NodeId> nodes = topology.OwnerOrder(PartitionId{p});
+    for (const NodeId node : nodes) ++loads[node].replicas;
+    ++loads[nodes.front()].owned;
+  }
+  return loads;
+}
+
 }  // namespace
 
 Plan MakePlan(const Topology& before, const Topology& after,
@@ -39,8 +49,8 @@ Plan MakePlan(const Topology& before, const Topology& after,
   }
   for (const auto& [nodes, transfer] : transfers) plan.transfers.push_back(transfer);
   plan.minimum_copies = ring::MinimumMoves(from, Placeable(after), after.replication);
-  plan.loads_before = from.loads();
-  plan.loads_after = to.loads();
+  plan.loads_before = LoadsOf(before);
+  plan.loads_after = LoadsOf(after);
   plan.balance_before = BalanceOf(before, from);
   plan.balance_after = BalanceOf(after, to);
   plan.exposures_before = ExposuresOf(before);

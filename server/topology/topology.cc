@@ -10,9 +10,27 @@
 
 namespace kvd::topology {
 
-const raft::ReplicaDescriptor& Topology::PreferredOwner(PartitionId partition) const {
+std::vector<NodeId> Topology::OwnerOrder(PartitionId partition) const {
   KVD_CHECK_OP(<, partition.value, partitions());
-  return ring[partition.value].front();
+  std::vector<NodeId> nodes;
+  for (const raft::ReplicaDescriptor& replica : ring[partition.value])
+    nodes.push_back(replica.node);
+  if (!preference.is_set()) return nodes;
+  const auto others = std::stable_partition(nodes.begin(), nodes.end(),
+                                            [this](NodeId node) { return IsPreferred(node); });
+  // Behind a preferred node all lists have one order, so the owners stay together if it fails.
+  if (!preference.node.empty() && others != nodes.begin()) std::sort(others, nodes.end());
+  return nodes;
+}
+
+const raft::ReplicaDescriptor& Topology::PreferredOwner(PartitionId partition) const {
+  const NodeId first = OwnerOrder(partition).front();
+  return *std::ranges::find(ring[partition.value], first, &raft::ReplicaDescriptor::node);
+}
+
+bool Topology::IsPreferred(NodeId node) const {
+  const Member* member = Find(node);
+  return member != nullptr && preference.Matches(member->card);
 }
 
 const Member* Topology::Find(NodeId id) const {

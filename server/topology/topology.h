@@ -18,6 +18,7 @@
 #include "common/clock.h"
 #include "common/features.h"
 #include "common/key_placement.h"
+#include "common/owner_preference.h"
 #include "common/status.h"
 #include "common/types.h"
 #include "common/uuid.h"
@@ -162,9 +163,9 @@ struct Topology {
 
   std::vector<Member> members;  // The current members, in order of id.
 
-  // The desired replicas of each partition, the preferred owner first. A replica id listed here
-  // applies only if the replica has to be created: a replica that is still on the node from an
-  // earlier placement keeps its own id. Ids are never reused.
+  // The desired replicas of each partition, in an order that spreads the owners evenly. A replica
+  // id listed here applies only if the replica has to be created: a replica that is still on the
+  // node from an earlier placement keeps its own id. Ids are never reused.
   std::vector<std::vector<raft::ReplicaDescriptor>> ring;
 
   // The desired voters of the system group, in order of node id.
@@ -180,6 +181,7 @@ struct Topology {
 
   HeldAccess access = {};
   Standbys standbys = {};
+  OwnerPreference preference = {};
 
   [[nodiscard]] uint32_t partitions() const { return static_cast<uint32_t>(ring.size()); }
   [[nodiscard]] KeyPlacement key_placement() const { return {partitions(), key_tags}; }
@@ -199,8 +201,14 @@ struct Topology {
   // cluster permits Feature::kLevelInCards, every stored card has kFirstFeatureLevel.
   [[nodiscard]] NodeCard AsKept(NodeCard card) const;
 
-  // The replica that should lead `partition`. REQUIRES: partition < partitions().
+  // The nodes of a partition, the best owner first: the ring's order with `preference` applied.
+  // It only says who campaigns first, so nodes may disagree. REQUIRES: partition < partitions().
+  [[nodiscard]] std::vector<NodeId> OwnerOrder(PartitionId partition) const;
+
+  // The replica on the first of these nodes.
   [[nodiscard]] const raft::ReplicaDescriptor& PreferredOwner(PartitionId partition) const;
+
+  [[nodiscard]] bool IsPreferred(NodeId node) const;
 
   // Look up a member; nullptr if there is none. While a wiped node is being replaced, its old and
   // new identity are both members with the same name, and FindName() returns the new one.
@@ -251,7 +259,7 @@ struct Topology {
 // access, once that has changed. Format 8 adds each member's maintenance, while there is any.
 // A job of the kind kReplication has two more fields, and needs at least format 8.
 // Format 9 adds the standbys, once there has been one. Format 10 adds each job's times, while any
-// job has one.
+// job has one. Format 11 adds the preferred node and zone, while there is a preference.
 [[nodiscard]] std::string EncodeTopology(const Topology& topology);
 [[nodiscard]] StatusOr<Topology> DecodeTopology(std::string_view bytes);
 

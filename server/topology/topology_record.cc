@@ -15,7 +15,8 @@
 namespace kvd::topology {
 namespace {
 
-constexpr uint8_t kTopologyFormat = 10;
+constexpr uint8_t kTopologyFormat = 11;
+constexpr uint8_t kFormatWithoutPreference = 10;
 constexpr uint8_t kFormatWithoutJobTimes = 9;
 constexpr uint8_t kFormatWithoutStandbys = 8;
 constexpr uint8_t kFormatWithoutMaintenance = 7;
@@ -133,6 +134,12 @@ bool ReadJobTimes(ByteReader& in, std::vector<Job>& jobs) {
   return in.ok();
 }
 
+bool ReadPreference(ByteReader& in, OwnerPreference& preference) {
+  preference.node = in.String().value_or("");
+  preference.zone = in.String().value_or("");
+  return in.ok() && preference.node.empty() != preference.zone.empty();
+}
+
 bool ReadChanges(ByteReader& in, uint8_t format, Topology& topology) {
   auto voters = ReadCounted(in, [&in] { return ReadReplica(in); });
   auto removed = ReadCounted(in, [&in] { return ReadRemoved(in); });
@@ -192,6 +199,8 @@ std::optional<Topology> ReadFields(ByteReader& in, uint8_t format) {
   if (!standbys) return std::nullopt;
   topology.standbys = *std::move(standbys);
   if (format > kFormatWithoutJobTimes && !ReadJobTimes(in, topology.jobs)) return std::nullopt;
+  if (format > kFormatWithoutPreference && !ReadPreference(in, topology.preference))
+    return std::nullopt;
   return topology;
 }
 
@@ -240,9 +249,12 @@ bool IsConsistent(const Topology& topology) {
 }
 
 uint8_t FormatOf(const Topology& topology) {
+  if (topology.preference.is_set() && topology.Permits(Feature::kOwnerPreference)) {
+    return kTopologyFormat;
+  }
   const bool has_job_times = std::ranges::any_of(
       topology.jobs, [](const Job& job) { return job.started_at != 0 || job.ended_at != 0; });
-  if (has_job_times && topology.Permits(Feature::kJobTimes)) return kTopologyFormat;
+  if (has_job_times && topology.Permits(Feature::kJobTimes)) return kFormatWithoutPreference;
   if (topology.standbys.revision > 0 && topology.Permits(Feature::kStandby))
     return kFormatWithoutJobTimes;
   const bool has_maintenance = std::ranges::any_of(
@@ -296,6 +308,9 @@ std::string EncodeTopology(const Topology& topology) {
   if (format > kFormatWithoutStandbys) WriteStandbys(out, topology.standbys);
   if (format > kFormatWithoutJobTimes) {
     for (const Job& job : topology.jobs) out.U64(job.started_at).U64(job.ended_at);
+  }
+  if (format > kFormatWithoutPreference) {
+    out.String(topology.preference.node).String(topology.preference.zone);
   }
   out.U32(Checksum32(out.bytes()));
   return out.Take();

@@ -17,6 +17,7 @@
 #include "tests/simulation/actors/nemesis.h"
 #include "tests/simulation/actors/operator.h"
 #include "tests/simulation/actors/overload.h"
+#include "tests/simulation/actors/preferences.h"
 #include "tests/simulation/actors/promoter.h"
 #include "tests/simulation/actors/revoker.h"
 #include "tests/simulation/actors/scanner.h"
@@ -234,6 +235,7 @@ class Simulation {
     nemesis_.Start();
     oracle_.Start();
     operator_.Start();
+    preferences_.Start();
     clients_.Start();
     HasRedis(options_) ? redis_.Start() : scanner_.Start();
     watchers_.Start();
@@ -247,6 +249,7 @@ class Simulation {
     editors_.Stop();
     oracle_.Stop();
     operator_.Stop();
+    preferences_.Stop();
     nemesis_.Heal();
   }
 
@@ -403,6 +406,7 @@ class Simulation {
   Scanner scanner_{around_, machines_, options_.seed};
   Watchers watchers_{around_, machines_, options_.seed};
   Transactors transactors_{around_, machines_, options_.seed};
+  Preferences preferences_{around_, machines_, options_.seed};
   Editors editors_{around_, machines_, options_.seed};
   RedisClients redis_{around_, machines_, options_.seed};
   Overload overload_{around_, machines_};

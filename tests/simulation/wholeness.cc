@@ -225,11 +225,11 @@ const std::vector<raft::ReplicaDescriptor>& Wholeness::DesiredReplicasOf(
 
 raft::ReplicaDescriptor Wholeness::FirstOf(
     PartitionId partition, const std::vector<raft::ReplicaDescriptor>& voters) const {
-  const auto& order = DesiredReplicasOf(partition);
+  std::vector<NodeId> order;
+  for (const raft::ReplicaDescriptor& voter : newest_->system_voters) order.push_back(voter.node);
+  if (partition != kSystemPartition) order = newest_->OwnerOrder(partition);
   return std::ranges::min(voters, {}, [&](const raft::ReplicaDescriptor& voter) {
-    return std::pair(
-        std::ranges::find(order, voter.node, &raft::ReplicaDescriptor::node) - order.begin(),
-        voter.id);
+    return std::pair(std::ranges::find(order, voter.node) - order.begin(), voter.id);
   });
 }
 

@@ -132,6 +132,11 @@ void Cluster::AwaitPreferredOwners() const {
   EXPECT_TRUE(Eventually([&] { return AllOwnedAsPreferred(); })) << "some node owns too little";
 }
 
+void Cluster::Prefer(int node) const {
+  const Finished preferred = Kvctl({"prefer", NodeName(node)});
+  EXPECT_EQ(preferred.code, 0) << preferred.err;
+}
+
 client::NodeState Cluster::StateOf(int of, int as_seen_by) const {
   const auto status = ClientOf(as_seen_by).GetStatus();
   if (!status.ok()) return client::NodeState::kUnknown;

@@ -64,6 +64,9 @@ class Cluster {
   // after a node was away. A test failure if that never happens.
   void AwaitPreferredOwners() const;
 
+  // Makes `node` the preferred owner, and waits until the owners have moved.
+  void Prefer(int node) const;
+
   // What `node` says about `of`; kUnknown if it does not answer.
   [[nodiscard]] client::NodeState StateOf(int of, int as_seen_by) const;
 

@@ -48,6 +48,7 @@ client::Result<ClusterActivity> ActivityPoller::Poll(const client::ClusterStatus
   for (const client::Activity& answer : answers) {
     activity.missing.erase(answer.node);
     activity.caches[answer.node] = answer.cache;
+    activity.accesses[answer.node] = answer.total.accesses();
     if (answer.expiring) activity.expiring[answer.node] = *answer.expiring;
   }
   activity.sum = SumOfActivities(answers);

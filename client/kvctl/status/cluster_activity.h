@@ -18,6 +18,7 @@ struct ClusterActivity {
   std::map<std::string, std::string> missing{};  // The nodes that are not in it, and why.
   std::map<std::string, client::Activity::Cache> caches{};                   // By node.
   std::map<std::string, client::Activity::ExpiringCertificates> expiring{};  // Likewise.
+  std::map<std::string, double> accesses{};                                  // Likewise.
 };
 
 // The rows with the most accesses come first.

@@ -15,5 +15,6 @@ namespace kvd::kvctl {
 [[nodiscard]] CommandSpec VerifyCommand();
 [[nodiscard]] CommandSpec PingCommand();
 [[nodiscard]] CommandSpec LogLevelCommand();
+[[nodiscard]] CommandSpec PreferCommand();
 
 }  // namespace kvd::kvctl

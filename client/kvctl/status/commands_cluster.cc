@@ -227,6 +227,7 @@ Examination Examine(Session& session, const client::ClusterStatus& status) {
   if (const auto answer = activity.get(); answer.ok()) {
     found.activity = answer->sum;
     found.caches = answer->caches;
+    found.accesses = answer->accesses;
     found.expiring = answer->expiring;
   } else if (answer.error().reason == Reason::kPermissionDenied) {
     session.Warn("PERMISSION_DENIED",

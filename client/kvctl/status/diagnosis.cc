@@ -17,6 +17,7 @@
 #include "client/kvctl/jobs/render_jobs.h"
 #include "client/kvctl/status/certificate_findings.h"
 #include "client/kvctl/status/cluster_activity.h"
+#include "client/kvctl/status/preference.h"
 #include "client/kvctl/status/reach_findings.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
@@ -65,6 +66,7 @@ class Examiner {
     }
     ExamineCrowding();
     ExamineHotKey();
+    if (auto finding = DiagnosePreference(found_)) Add(*std::move(finding));
     ExamineReplicas();
     ExamineJobs();
     return std::move(findings_);

@@ -27,6 +27,7 @@ struct Examination : Survey {
 
   // By node, and only for an admin.
   std::map<std::string, client::Activity::ExpiringCertificates> expiring{};
+  std::map<std::string, double> accesses{};  // Per second.
 };
 
 struct Finding {

@@ -12,6 +12,7 @@
 #include "client/formats/encoding.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/health/ownership.h"
+#include "client/kvctl/status/preference.h"
 #include "client/kvctl/status/render_status.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
@@ -213,6 +214,7 @@ ordered_json PartitionObject(const Ring& ring, uint32_t number) {
   object["term"] = partition.term;
   object["replicas"] = NamesOf(ring, partition.replicas);
   object["epoch"] = ring.epoch.value;
+  AddPreference(ring.preference, object);
   return object;
 }
 
@@ -233,9 +235,11 @@ std::string NodeLetters(size_t position, size_t nodes) {
 
 std::string RingPicture(const Ring& ring, bool colour, const std::vector<Group>& moving,
                         size_t columns) {
-  const std::string title = fmt::format("cluster {}   {}   {} of each key   epoch {}\n",
-                                        Visible(ring.cluster), Plural(ring.nodes.size(), "node"),
-                                        Plural(ring.replication, "replica"), ring.epoch.value);
+  std::string title = fmt::format("cluster {}   {}   {} of each key   epoch {}\n",
+                                  Visible(ring.cluster), Plural(ring.nodes.size(), "node"),
+                                  Plural(ring.replication, "replica"), ring.epoch.value);
+  if (ring.preference.is_set())
+    title += "preferred owner: " + Visible(ring.preference.ToString()) + "\n";
   return title + "\n" + MemberTable(ring, colour, columns) + "\n" + MapTitle(ring) +
          Strip(ring, colour) + MovingLines(moving, ring.partitions.size());
 }

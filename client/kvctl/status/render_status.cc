@@ -9,6 +9,7 @@
 #include "client/kvctl/health/advice.h"
 #include "client/kvctl/health/catch_up.h"
 #include "client/kvctl/health/partition_list.h"
+#include "client/kvctl/status/preference.h"
 #include "client/kvctl/status/render_standby.h"
 #include "common/bytes.h"
 
@@ -85,6 +86,7 @@ Tint TintOf(NodeState state) {
 std::string RenderStatus(const ClusterStatus& status, const Health& health, JobCount jobs,
                          bool colour, size_t columns) {
   std::string out = Summary(status, health, jobs, colour);
+  if (status.preference.is_set()) out += Line("  ", DescribePreference(status));
   for (const Standby& standby : status.standbys) {
     if (!standby.is_promoted) out += fmt::format("  {}\n", StandbyText(standby));
   }
@@ -129,6 +131,7 @@ std::string StatusJson(const ClusterStatus& status, const Health& health, JobCou
   for (const Standby& standby : status.standbys) {
     if (!standby.is_promoted) object["standbys"].push_back(StandbyObject(standby));
   }
+  AddPreference(status.preference, object);
   if (AwaitsAdmission(status)) object["awaits_admission"] = true;
   object["answered_by"] = Visible(status.answered_by);
   object["problems"] = ordered_json::array();

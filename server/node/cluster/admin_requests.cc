@@ -1,6 +1,7 @@
 #include "server/node/cluster/admin_requests.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>
@@ -155,6 +156,13 @@ Result FindGroups(const ListGroups& list, const AdminRequests::Known& known) {
   return groups;
 }
 
+std::variant<Result, Topology> DecideSetting(const topology::Command& command,
+                                             const Topology& topology) {
+  auto decision = topology::Decide(topology, topology.epoch.value + 1, command);
+  if (auto* next = std::get_if<Topology>(&decision)) return std::move(*next);
+  return topology::Explain(std::get<topology::Rejection>(decision), topology);
+}
+
 // The asked node has checked the policy against that of `access_revision`.
 std::variant<Result, Topology> DecideAccess(const SetAccess& set, uint32_t access_revision,
                                             const Topology& topology) {
@@ -168,10 +176,7 @@ std::variant<Result, Topology> DecideAccess(const SetAccess& set, uint32_t acces
                                           held.revision, set.if_revision)};
   }
   if (access_revision != held.revision) return AccessChanged();
-  auto decision =
-      topology::Decide(topology, topology.epoch.value + 1, topology::ChangeAccess{set.policy});
-  if (auto* next = std::get_if<Topology>(&decision)) return std::move(*next);
-  return topology::Explain(std::get<topology::Rejection>(decision), topology);
+  return DecideSetting(topology::ChangeAccess{set.policy}, topology);
 }
 
 std::variant<Result, Topology> DecideStandby(const SetStandby& set, const Topology& topology) {
@@ -179,10 +184,7 @@ std::variant<Result, Topology> DecideStandby(const SetStandby& set, const Topolo
   if (const auto* refusal = std::get_if<Refusal>(&changed)) return Result(*refusal);
   const auto& standbys = std::get<topology::Standbys>(changed);
   if (standbys == topology.standbys) return Result(Written{.version = standbys.revision});
-  auto decision =
-      topology::Decide(topology, topology.epoch.value + 1, topology::ChangeStandbys{standbys});
-  if (auto* next = std::get_if<Topology>(&decision)) return std::move(*next);
-  return topology::Explain(std::get<topology::Rejection>(decision), topology);
+  return DecideSetting(topology::ChangeStandbys{standbys}, topology);
 }
 
 std::variant<Result, Topology> DecideMaintenance(const SetMaintenance& set,
@@ -199,9 +201,47 @@ std::variant<Result, Topology> DecideMaintenance(const SetMaintenance& set,
   const topology::ChangeMaintenance change{member->id, ms == 0 ? 0 : known.time + ms};
   if (change.until == member->maintenance_until)
     return Result(Written{.version = topology.epoch.value});
-  auto decision = topology::Decide(topology, topology.epoch.value + 1, change);
-  if (auto* next = std::get_if<Topology>(&decision)) return std::move(*next);
-  return topology::Explain(std::get<topology::Rejection>(decision), topology);
+  return DecideSetting(change, topology);
+}
+
+Refusal NoSuchZone(const std::string& zone, const Topology& topology) {
+  std::set<std::string> zones;
+  for (const topology::Member& member : topology.members) {
+    if (!member.card.zone.empty()) zones.insert(Quoted(member.card.zone));
+  }
+  const std::string advice = zones.empty()
+                                 ? "its nodes have no zones, so prefer a node"
+                                 : fmt::format("its zones are {}", fmt::join(zones, ", "));
+  return NotFound(
+      "zone", zone,
+      fmt::format("cluster {} has no zone {}; {}", topology.cluster_name, Quoted(zone), advice));
+}
+
+std::optional<Refusal> RefusePreference(const OwnerPreference& preference,
+                                        const Topology& topology) {
+  if (!preference.is_set()) return std::nullopt;
+  bool is_leaving = false;
+  for (const topology::Member& member : topology.members) {
+    if (!preference.Matches(member.card)) continue;
+    if (member.TakesReplicas()) return std::nullopt;
+    is_leaving = true;
+  }
+  if (is_leaving) {
+    return Refusal{.reason = Reason::kJobConflict,
+                   .message = preference.ToString() +
+                              " is leaving the cluster; prefer another, or see kvctl jobs"};
+  }
+  return preference.zone.empty() ? NoSuchNode(preference.node, topology)
+                                 : NoSuchZone(preference.zone, topology);
+}
+
+std::variant<Result, Topology> DecidePreference(const SetPreference& set,
+                                                const Topology& topology) {
+  if (auto refusal = RefusePreference(set.preference, topology)) return *std::move(refusal);
+  if (set.validate_only || set.preference == topology.preference) {
+    return Result(Written{.version = topology.epoch.value});
+  }
+  return DecideSetting(topology::ChangePreference{set.preference}, topology);
 }
 
 }  // namespace
@@ -246,7 +286,7 @@ void AdminRequests::OnWritten(const Known& known, Instant now) {
     answers_.emplace_back(decided.ask.ticket, Written{.version = known.topology.standbys.revision});
     return;
   }
-  if (std::holds_alternative<SetMaintenance>(decided.ask.asked.request)) {
+  if (decided.ask.asked.is_setting()) {
     answers_.emplace_back(decided.ask.ticket, Written{.version = known.topology.epoch.value});
     return;
   }
@@ -311,6 +351,9 @@ AdminRequests::Outcome AdminRequests::Decide(const Administer& asked, const Know
   }
   if (const auto* set = std::get_if<SetMaintenance>(&asked.request)) {
     return DecideMaintenance(*set, known);
+  }
+  if (const auto* set = std::get_if<SetPreference>(&asked.request)) {
+    return DecidePreference(*set, known.topology);
   }
   if (const auto* abort = std::get_if<AbortJob>(&asked.request)) return Abort(*abort, known, now);
   return Start(std::get<StartChange>(asked.request), known, silent, now);

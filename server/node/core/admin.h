@@ -178,10 +178,19 @@ struct SetMaintenance {
   friend bool operator==(const SetMaintenance&, const SetMaintenance&) = default;
 };
 
+// See kvd.v1.Admin.SetPreference. The response is Written, with the epoch as its version.
+struct SetPreference {
+  OwnerPreference preference;
+  bool validate_only = false;
+
+  friend bool operator==(const SetPreference&, const SetPreference&) = default;
+};
+
 // An operator's request. Idempotent: a change that is finished or in progress is not started again.
 struct Administer {
   std::variant<ListJobs, PlanChange, StartChange, AbortJob, ListGroups, ClaimCopy, ListCopyClaims,
-               VerifyPartition, SetAccess, SetMaintenance, SetStandby, StandbyProgress>
+               VerifyPartition, SetAccess, SetMaintenance, SetStandby, StandbyProgress,
+               SetPreference>
       request;
   uint32_t access_revision = 0;  // As in partition::Command.
 
@@ -189,7 +198,8 @@ struct Administer {
   [[nodiscard]] bool is_setting() const {
     return std::holds_alternative<SetAccess>(request) ||
            std::holds_alternative<SetStandby>(request) ||
-           std::holds_alternative<SetMaintenance>(request);
+           std::holds_alternative<SetMaintenance>(request) ||
+           std::holds_alternative<SetPreference>(request);
   }
 
   [[nodiscard]] bool is_of_copies() const {

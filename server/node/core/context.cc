@@ -15,6 +15,7 @@ const std::vector<raft::ReplicaDescriptor>& Context::DesiredReplicas(PartitionId
 }
 
 std::vector<NodeId> Context::DesiredNodes(PartitionId partition) const {
+  if (partition != topology::kSystemPartition) return topology->OwnerOrder(partition);
   std::vector<NodeId> nodes;
   for (const raft::ReplicaDescriptor& replica : DesiredReplicas(partition)) {
     nodes.push_back(replica.node);

@@ -39,8 +39,8 @@ struct Context {
     return heard_epoch > topology->epoch && now < awaits_topology_until;
   }
 
-  // The replicas that the topology assigns to a partition or to the system group, in order of
-  // preference for leadership. REQUIRES: `topology` is set.
+  // The replicas that the topology assigns to a partition or to the system group, and their nodes
+  // in order of preference for leadership. REQUIRES: `topology` is set.
   [[nodiscard]] const std::vector<raft::ReplicaDescriptor>& DesiredReplicas(
       PartitionId partition) const;
   [[nodiscard]] std::vector<NodeId> DesiredNodes(PartitionId partition) const;

@@ -86,6 +86,7 @@ struct ClusterView {
 
   std::vector<Standby> standbys = {};
   uint32_t standby_revision = 0;
+  OwnerPreference preference = {};
 };
 
 struct PartitionView {

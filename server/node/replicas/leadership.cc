@@ -25,7 +25,7 @@ bool Leadership::IsSettling(Instant now) const {
     const raft::Replica* replica = replicas_->Find(PartitionId{p});
     if (replica == nullptr) continue;
     const auto owner = replica->leader();
-    const NodeId preferred = topology.ring[p].front().node;
+    const NodeId preferred = topology.PreferredOwner(PartitionId{p}).node;
     if (owner && owner->node == preferred) continue;
     if (preferred == context_.self ? IsFit(now) : peers_->MayLead(preferred)) return true;
   }
@@ -49,6 +49,7 @@ IsAlive Leadership::Campaigners(Instant now) const {
 }
 
 void Leadership::HandOver(Instant now) {
+  for (const NodeId peer : peers_->ids()) NoteFitness(peer, peers_->MayLead(peer), now);
   if (!IsFit(now)) {
     const auto is_fitter = [this, own = OwnFitness(now)](NodeId id, const LocalReplica& leader) {
       return peers_->FitnessOf(id, leader.partition()) < FitnessOf(leader.soundness(), own);
@@ -57,8 +58,19 @@ void Leadership::HandOver(Instant now) {
   }
   if (now < hand_back_at_) return;
   hand_back_at_ = now + (now < settles_until_ ? kSettlingStep : options_.hand_back_every);
-  selection_.HandBack(
-      [this, now](NodeId id) { return peers_->MayLead(id) && handback_.MayOwnAt(id) <= now; }, now);
+  selection_.HandBack([this, now](NodeId id) { return MayHandBackTo(id, now); }, now);
+}
+
+bool Leadership::MayHandBackTo(NodeId peer, Instant now) const {
+  return peers_->MayLead(peer) && handback_.MayOwnAt(peer) <= now &&
+         preferred_handback_.MayOwnAt(peer) <= now;
+}
+
+void Leadership::NoteFitness(NodeId peer, bool is_fit, Instant now) {
+  using heartbeat::PeerHealth;
+  if (!context_.topology->IsPreferred(peer)) return preferred_handback_.Forget(peer);
+  preferred_handback_.Observe(
+      {.peer = peer, .to = is_fit ? PeerHealth::kAlive : PeerHealth::kSuspect, .why = {}}, now);
 }
 
 bool Leadership::HasHandedOver() const {
@@ -77,6 +89,7 @@ void Leadership::OnHealth(const heartbeat::HealthChange& change, Instant now) {
 }
 
 void Leadership::OnRestart(NodeId peer, Instant now) {
+  NoteFitness(peer, /*is_fit=*/false, now);
   selection_.OnSuspected(peer, Campaigners(now), now);
 }
 

@@ -48,6 +48,7 @@ class Leadership {
         stalls_(stalls),
         selection_(options.rank_delay, replicas),
         handback_(options.handback),
+        preferred_handback_(options.handback),
         hand_back_at_(now) {}
 
   // Starts a short period after founding, in which the nodes still arrive one by one. In it,
@@ -89,6 +90,8 @@ class Leadership {
   // draining or its disk is full, stalled or damaged. In that case it campaigns after the others.
   [[nodiscard]] IsAlive Campaigners(Instant now) const;
   [[nodiscard]] Fitness OwnFitness(Instant now) const;
+  [[nodiscard]] bool MayHandBackTo(NodeId peer, Instant now) const;
+  void NoteFitness(NodeId peer, bool is_fit, Instant now);
 
   const Options options_;
   const Context& context_;
@@ -99,6 +102,9 @@ class Leadership {
   const StallDetector& stalls_;
   LeaderSelection selection_;
   heartbeat::Handback handback_;
+  // A preferred node takes all partitions with it. It therefore also waits, longer each time, after
+  // it was unfit or has restarted without being suspected.
+  heartbeat::Handback preferred_handback_;
   Instant hand_back_at_;
   Instant settles_until_ = Instant::min();
   bool draining_ = false;

@@ -255,6 +255,10 @@ std::optional<Refusal> RefuseTooNew(const Operation& operation,
       !topology.Permits(Feature::kMaintenance)) {
     return UntilUpgraded("maintenance windows", Feature::kMaintenance);
   }
+  if (asked != nullptr && std::holds_alternative<SetPreference>(asked->request) &&
+      !topology.Permits(Feature::kOwnerPreference)) {
+    return UntilUpgraded("preferred owners", Feature::kOwnerPreference);
+  }
   const std::string_view name = NameIfOfTransactions(operation);
   if (!name.empty() && !topology.Permits(Feature::kTransactions)) {
     return UntilUpgraded(name, Feature::kTransactions);
@@ -316,6 +320,12 @@ struct RefuseNamesOf {
   std::optional<Refusal> operator()(const SetReplicas&) const { return std::nullopt; }
 };
 
+std::optional<Refusal> RefuseMalformedPreference(const OwnerPreference& preference) {
+  if (preference.zone.empty()) return RefuseName("node", preference.node, RefuseNamesOf::kLongest);
+  if (preference.node.empty()) return RefuseName("zone", preference.zone, RefuseNamesOf::kLongest);
+  return BadRequest("zone", "both a node and a zone are preferred; give one of them");
+}
+
 std::optional<Refusal> RefuseNames(const Administer& asked) {
   constexpr size_t kLongestAsker = 128;
   if (const auto* plan = std::get_if<PlanChange>(&asked.request)) {
@@ -329,6 +339,9 @@ std::optional<Refusal> RefuseNames(const Administer& asked) {
       return BadRequest("duration_ms", "maintenance lasts at most 30 days; renew it if needed");
     }
     return RefuseName("node", set->node, RefuseNamesOf::kLongest);
+  }
+  if (const auto* set = std::get_if<SetPreference>(&asked.request)) {
+    return RefuseMalformedPreference(set->preference);
   }
   if (const auto* set = std::get_if<SetStandby>(&asked.request)) {
     return RefuseMalformedStandby(set->standby);

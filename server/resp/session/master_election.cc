@@ -13,7 +13,7 @@ std::set<MasterElection::Address> MasterElection::Observe(const node::ClusterVie
   const bool is_stable = stable_at_ && now >= *stable_at_;
   own_.address = self.is_serving ? self.address : Address();
   former_masters_.insert(master_.address);
-  master_ = self.shares_master ? Elect(view.self.name, is_stable) : Candidate();
+  master_ = self.shares_master ? Elect(view, is_stable) : Candidate();
   const bool has_clients = std::exchange(was_serving_, self.is_serving) && self.is_serving;
   if (!has_clients) {
     former_masters_.clear();
@@ -47,11 +47,13 @@ void MasterElection::NoteLinks(const node::ClusterView& view, Instant now) {
 void MasterElection::NotePeers(const node::ClusterView& view) {
   peers_.clear();
   for (const node::NodeView& each : view.nodes) {
+    if (each.card.name == view.self.name) own_.owned = each.owned;
     if (each.card.name == view.self.name || each.state != node::NodeState::kUp || !each.load)
       continue;
     const node::SentinelReport& told = each.load->sentinel;
     Candidate& peer = peers_[each.card.name];
     peer.epoch = told.epoch;
+    peer.owned = each.owned;
     highest_peer_epoch_ = std::max(highest_peer_epoch_, told.epoch);
     if (told.address.empty()) continue;
     if (const auto parsed = config::HostPort::Parse(told.address); parsed.ok())
@@ -59,13 +61,16 @@ void MasterElection::NotePeers(const node::ClusterView& view) {
   }
 }
 
-MasterElection::Candidate MasterElection::Elect(const std::string& own_name, bool may_claim) {
+MasterElection::Candidate MasterElection::Elect(const node::ClusterView& view, bool may_claim) {
+  const std::string& own_name = view.self.name;
   Candidates all = peers_;
   all[own_name] = own_;
   std::erase_if(all, [](const auto& each) { return !each.second.address; });
-  const auto best =
-      std::ranges::max_element(all, {}, [](const auto& each) { return each.second.epoch; });
+  auto best = std::ranges::max_element(all, {}, [](const auto& each) { return each.second.epoch; });
   if (best == all.end()) return {};
+  const auto owner =
+      std::ranges::max_element(all, {}, [](const auto& each) { return each.second.owned; });
+  if (view.preference.is_set() && owner->second.owned > 2 * best->second.owned) best = owner;
   if (best->first != own_name) return best->second;
   if (may_claim) own_.epoch = std::max(own_.epoch, highest_peer_epoch_ + 1);
   return own_;

@@ -5,6 +5,9 @@
 // one with the highest epoch, and then with the first name. A node that finds itself the master
 // takes an epoch above all that it has seen, so a node that returns does not take over.
 //
+// Under a preference for owners, the master follows them: the node that owns most partitions takes
+// over if it has more than twice the master's. Nodes with similar shares thus do not take turns.
+//
 // Some libraries follow the last announcement of any Sentinel. So a node takes an epoch or
 // announces only while it hears a majority, and has had the time to learn that it is not the one
 // cut off.
@@ -44,6 +47,7 @@ class MasterElection {
   struct Candidate {
     Address address = {};
     uint64_t epoch = 0;
+    uint32_t owned = 0;  // Partitions.
   };
   using Candidates = std::map<std::string, Candidate>;  // By the node's name.
 
@@ -61,7 +65,7 @@ class MasterElection {
  private:
   void NoteLinks(const node::ClusterView& view, Instant now);
   void NotePeers(const node::ClusterView& view);
-  [[nodiscard]] Candidate Elect(const std::string& own_name, bool may_claim);
+  [[nodiscard]] Candidate Elect(const node::ClusterView& view, bool may_claim);
   [[nodiscard]] std::set<Address> TakeAbandoned();
 
   Candidate own_;

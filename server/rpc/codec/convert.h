@@ -100,6 +100,7 @@ using Asked = std::variant<node::Operation, Refusal>;
 [[nodiscard]] Asked FromProto(pb::StandbyProgressRequest& in);
 [[nodiscard]] Asked FromProto(pb::SetAccessRequest& in);
 [[nodiscard]] Asked FromProto(pb::SetMaintenanceRequest& in);
+[[nodiscard]] Asked FromProto(pb::SetPreferenceRequest& in);
 [[nodiscard]] Asked PlanFromProto(pb::ChangeRequest& in);
 [[nodiscard]] Asked StartFromProto(pb::ChangeRequest& in);
 
@@ -127,6 +128,7 @@ void ToProto(node::Answer answer, pb::SetStandbyResponse& out);
 void ToProto(node::Answer answer, pb::StandbyProgressResponse& out);
 void ToProto(node::Answer answer, pb::SetAccessResponse& out);
 void ToProto(node::Answer answer, pb::SetMaintenanceResponse& out);
+void ToProto(node::Answer answer, pb::SetPreferenceResponse& out);
 void ToProto(const security::Rules& rules, pb::GetAccessResponse& out);
 
 // Converts the result or refusal of a pipeline operation of the kind `asked`.

@@ -128,6 +128,11 @@ struct WriteRequest {
     out.mutable_maintenance()->set_node(set.node);
     out.mutable_maintenance()->set_duration_ms(ToMilliseconds(set.duration));
   }
+  void operator()(const node::SetPreference& set) const {
+    out.mutable_preference()->set_node(set.preference.node);
+    out.mutable_preference()->set_zone(set.preference.zone);
+    out.mutable_preference()->set_validate_only(set.validate_only);
+  }
   void operator()(const node::SetStandby& set) const {
     StandbyToMessage(set.standby, *out.mutable_standby());
   }
@@ -162,6 +167,11 @@ node::ListGroups ReadList(const pb::ListGroupsRequest& in) {
 
 node::SetMaintenance ReadMaintenance(const pb::SetMaintenanceRequest& in) {
   return {.node = in.node(), .duration = FromMilliseconds(in.duration_ms())};
+}
+
+node::SetPreference ReadPreference(const pb::SetPreferenceRequest& in) {
+  return {.preference = {.node = in.node(), .zone = in.zone()},
+          .validate_only = in.validate_only()};
 }
 
 node::StandbyProgress ReadStandbyProgress(const pb::StandbyProgressRequest& in) {
@@ -366,6 +376,13 @@ Asked FromProto(pb::SetMaintenanceRequest& in) {
 // NOLINTNEXTLINE(performance-unnecessary-value-param): all overloads have this signature.
 void ToProto(node::Answer /*answer*/, pb::SetMaintenanceResponse& /*out*/) {}
 
+Asked FromProto(pb::SetPreferenceRequest& in) {
+  return node::Administer{.request = ReadPreference(in)};
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): all overloads have this signature.
+void ToProto(node::Answer /*answer*/, pb::SetPreferenceResponse& /*out*/) {}
+
 // NOLINTNEXTLINE(performance-unnecessary-value-param): all overloads have this signature.
 void ToProto(node::Answer /*answer*/, pb::ClaimCopyResponse& /*out*/) {}
 
@@ -423,6 +440,8 @@ std::optional<node::Administer> ReadAdmin(const peer_pb::Forward::Administer& in
           node::VerifyPartition{PartitionId{in.verify().partition()}, in.verify().run()}};
     case Case::kAccess:
       return node::Administer{node::SetAccess{in.access().if_revision(), in.access().policy()}};
+    case Case::kPreference:
+      return node::Administer{ReadPreference(in.preference())};
     case Case::kMaintenance:
       return node::Administer{ReadMaintenance(in.maintenance())};
     case Case::kStandby:

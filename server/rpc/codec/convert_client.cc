@@ -323,6 +323,8 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
   out.set_max_key_bytes(view.max_key_bytes);
   out.set_max_value_bytes(view.max_value_bytes);
   out.set_allows_parts(view.allows_parts);
+  out.set_preferred_node(view.preference.node);
+  out.set_preferred_zone(view.preference.zone);
   for (const Standby& standby : view.standbys) StandbyToMessage(standby, *out.add_standbys());
   out.set_weakened_partitions(view.weakened.partitions);
   out.set_weakened_system_group(view.weakened.system_group);
@@ -390,6 +392,8 @@ void ToProto(const node::RingView& view, pb::GetRingResponse& out) {
   out.set_replication(view.cluster.replication);
   out.set_key_tags(view.key_tags);
   out.set_base(view.cluster.base);
+  out.set_preferred_node(view.cluster.preference.node);
+  out.set_preferred_zone(view.cluster.preference.zone);
   for (const node::NodeView& node : view.cluster.nodes) {
     pb::RingNode& member = *out.add_nodes();
     member.set_name(node.card.name);

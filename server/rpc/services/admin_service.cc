@@ -181,6 +181,8 @@ void AdminService::Start() {
       {service_, service_.IndexOf("SetAccess"), loop_}, &FromProto, port_);
   AdminCall<pb::SetMaintenanceRequest, pb::SetMaintenanceResponse>::New(
       {service_, service_.IndexOf("SetMaintenance"), loop_}, &FromProto, port_);
+  AdminCall<pb::SetPreferenceRequest, pb::SetPreferenceResponse>::New(
+      {service_, service_.IndexOf("SetPreference"), loop_}, &FromProto, port_);
   AdminCall<pb::VerifyPartitionRequest, pb::VerifyPartitionResponse>::New(
       {service_, service_.IndexOf("VerifyPartition"), loop_}, &FromProto, port_);
 }

@@ -155,6 +155,9 @@ const std::vector<Step>& Looks() {
       {"kvctl log-level n2 debug"},
       {"kvctl maintenance n2 --for 2h"},
       {"kvctl maintenance n2 --end"},
+      {"kvctl prefer n1"},
+      {"kvctl prefer --zone east --plan", /*code=*/3},  // These nodes have no zones.
+      {"kvctl prefer --none"},
       {"kvctl version --server"},
       {"kvctl help put"},
       {"source <(kvctl completion bash)"},

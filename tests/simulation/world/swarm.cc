@@ -143,6 +143,10 @@ void DrawReplicationChanges(Draw& draw, Swarm& swarm) {
   if (swarm.replication < 3 || swarm.nodes < 4 || draw.Coin()) swarm.min_replication = 1;
 }
 
+void DrawPreferences(Draw& draw, Swarm& swarm) {
+  swarm.preference_changes_every = draw.Between(milliseconds(300), swarm.safety_phase / 4);
+}
+
 void DrawTags(Draw& /*draw*/, Swarm& swarm) {
   swarm.tagged_keys = true;
 }
@@ -201,7 +205,7 @@ void DrawHangs(Draw& draw, Swarm& swarm) {
 struct Fault {
   std::string_view name;
   void (*draw)(Draw& draw, Swarm& swarm);
-  bool is_of_data = false;
+  bool is_left_out_of_sabotage = false;
 };
 constexpr std::array kFaults = {
     Fault{"pair-cuts", DrawPairCuts},
@@ -217,6 +221,7 @@ constexpr std::array kFaults = {
     Fault{"damage", DrawDamage, true},
     Fault{"slow-disks", DrawSlowDisks, true},
     Fault{"hangs", DrawHangs, true},
+    Fault{"preferences", DrawPreferences, true},
 };
 
 void DrawFaults(const SwarmOptions& options, Swarm& swarm) {
@@ -224,7 +229,8 @@ void DrawFaults(const SwarmOptions& options, Swarm& swarm) {
   for (const Fault& fault : kFaults) {
     Random random(options.seed ^ Hash64(fault.name));
     Draw draw(random);
-    const bool is_drawn = draw.Between(1, 4) == 1 && !(fault.is_of_data && options.spares_data);
+    const bool is_drawn =
+        draw.Between(1, 4) == 1 && !(fault.is_left_out_of_sabotage && options.spares_data);
     if (is_drawn || named.contains(std::string(fault.name))) fault.draw(draw, swarm);
   }
 }

@@ -120,6 +120,7 @@ struct Swarm {
   // asks for. Below three he loses no disk, because a change in flight may come to depend on it.
   Duration replication_changes_every{};
   uint32_t min_replication = 3;
+  Duration preference_changes_every{};  // Zero: never.
 
   // The clients.
   Duration think_max{};
@@ -163,7 +164,7 @@ struct SwarmOptions {
 
 // Faults that are drawn for themselves, so that one more changes no seed that is without it:
 // "pair-cuts", "overload", "distance", "disk-changes", "tags", "expiry", "wrong-clocks",
-// "aged", "readiness", "damage", "slow-disks", "hangs", "replication".
+// "aged", "readiness", "damage", "slow-disks", "hangs", "replication", "preferences".
 [[nodiscard]] std::vector<std::string> FaultNames();
 
 // A rule that is broken on purpose: by the driver, or in a room itself. A rig that does not

@@ -308,8 +308,11 @@ type GetStatusResponse struct {
 	// The answering node is no member yet, but has found that its cluster exists. `waiting_for` says
 	// why it is not taken in. Releases before 0.12.0 leave this false.
 	AwaitsAdmission bool `protobuf:"varint,23,opt,name=awaits_admission,json=awaitsAdmission,proto3" json:"awaits_admission,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// See Admin.SetPreference. At most one is set.
+	PreferredNode string `protobuf:"bytes,24,opt,name=preferred_node,json=preferredNode,proto3" json:"preferred_node,omitempty"`
+	PreferredZone string `protobuf:"bytes,25,opt,name=preferred_zone,json=preferredZone,proto3" json:"preferred_zone,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GetStatusResponse) Reset() {
@@ -508,6 +511,20 @@ func (x *GetStatusResponse) GetAwaitsAdmission() bool {
 		return x.AwaitsAdmission
 	}
 	return false
+}
+
+func (x *GetStatusResponse) GetPreferredNode() string {
+	if x != nil {
+		return x.PreferredNode
+	}
+	return ""
+}
+
+func (x *GetStatusResponse) GetPreferredZone() string {
+	if x != nil {
+		return x.PreferredZone
+	}
+	return ""
 }
 
 // The names of two nodes, sorted.
@@ -1310,7 +1327,10 @@ type GetRingResponse struct {
 	// bytes are hashed. Fixed when the cluster is founded.
 	KeyTags bool `protobuf:"varint,7,opt,name=key_tags,json=keyTags,proto3" json:"key_tags,omitempty"`
 	// As PingResponse.base.
-	Base          uint64 `protobuf:"varint,8,opt,name=base,proto3" json:"base,omitempty"`
+	Base uint64 `protobuf:"varint,8,opt,name=base,proto3" json:"base,omitempty"`
+	// As in GetStatusResponse.
+	PreferredNode string `protobuf:"bytes,9,opt,name=preferred_node,json=preferredNode,proto3" json:"preferred_node,omitempty"`
+	PreferredZone string `protobuf:"bytes,10,opt,name=preferred_zone,json=preferredZone,proto3" json:"preferred_zone,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1399,6 +1419,20 @@ func (x *GetRingResponse) GetBase() uint64 {
 		return x.Base
 	}
 	return 0
+}
+
+func (x *GetRingResponse) GetPreferredNode() string {
+	if x != nil {
+		return x.PreferredNode
+	}
+	return ""
+}
+
+func (x *GetRingResponse) GetPreferredZone() string {
+	if x != nil {
+		return x.PreferredZone
+	}
+	return ""
 }
 
 type RingNode struct {
@@ -1582,7 +1616,7 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\aversion\x18\x05 \x01(\tR\aversion\x12#\n" +
 	"\rfeature_level\x18\x06 \x01(\rR\ffeatureLevel\x12\x12\n" +
 	"\x04base\x18\a \x01(\x04R\x04base\"\x12\n" +
-	"\x10GetStatusRequest\"\x9b\a\n" +
+	"\x10GetStatusRequest\"\xe9\a\n" +
 	"\x11GetStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x1d\n" +
 	"\n" +
@@ -1616,7 +1650,9 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\fallows_parts\x18\x15 \x01(\bR\vallowsParts\x121\n" +
 	"\bstandbys\x18( \x03(\v2\x15.kvd.goclient.StandbyR\bstandbys\x12-\n" +
 	"\x12stalled_partitions\x18\x16 \x01(\rR\x11stalledPartitions\x12)\n" +
-	"\x10awaits_admission\x18\x17 \x01(\bR\x0fawaitsAdmission\"7\n" +
+	"\x10awaits_admission\x18\x17 \x01(\bR\x0fawaitsAdmission\x12%\n" +
+	"\x0epreferred_node\x18\x18 \x01(\tR\rpreferredNode\x12%\n" +
+	"\x0epreferred_zone\x18\x19 \x01(\tR\rpreferredZone\"7\n" +
 	"\aCutLink\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\tR\x05first\x12\x16\n" +
 	"\x06second\x18\x02 \x01(\tR\x06second\"\x8f\x01\n" +
@@ -1692,7 +1728,7 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\tpartition\x18\x04 \x01(\rR\tpartition\x12\x12\n" +
 	"\x04home\x18\x05 \x01(\rR\x04home\x12)\n" +
 	"\x10has_transactions\x18\x06 \x01(\bR\x0fhasTransactions\"\x10\n" +
-	"\x0eGetRingRequest\"\x9c\x02\n" +
+	"\x0eGetRingRequest\"\xea\x02\n" +
 	"\x0fGetRingResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x1d\n" +
 	"\n" +
@@ -1704,7 +1740,10 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"partitions\x18\x06 \x03(\v2\x1b.kvd.goclient.RingPartitionR\n" +
 	"partitions\x12\x19\n" +
 	"\bkey_tags\x18\a \x01(\bR\akeyTags\x12\x12\n" +
-	"\x04base\x18\b \x01(\x04R\x04base\"\xac\x01\n" +
+	"\x04base\x18\b \x01(\x04R\x04base\x12%\n" +
+	"\x0epreferred_node\x18\t \x01(\tR\rpreferredNode\x12%\n" +
+	"\x0epreferred_zone\x18\n" +
+	" \x01(\tR\rpreferredZone\"\xac\x01\n" +
 	"\bRingNode\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04uuid\x18\x02 \x01(\fR\x04uuid\x12\x18\n" +

@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "client/kvctl/status/render_findings.h"
+#include "common/features.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -265,6 +266,30 @@ TEST_F(DiagnosisTest, WithACutLinkNoFailureIsPromisedToBeSurvived) {
   found_.status.cut_links = {{"n1", "n2"}};
   EXPECT_EQ(On("majority").meaning, "one more failure may stop keys");
   EXPECT_THAT(RenderFindings(Diagnose(found_), false), HasSubstr("n1 and n2 cannot reach"));
+}
+
+TEST_F(DiagnosisTest, APreferenceIsSuggestedWhereMostOperationsArrive) {
+  for (client::NodeStatus& node : found_.status.nodes) {
+    node.feature_level = kFeatureLevel;
+    node.replicas = 4;
+    node.owned = 1;
+  }
+  found_.accesses = {{"n1", 10}, {"n2", 900}, {"n3", 10}};
+  EXPECT_THAT(On("owners").next, HasSubstr("kvctl prefer n2"));
+  found_.accesses["n3"] = 900;
+  EXPECT_EQ(std::ranges::count(Diagnose(found_), "owners", &Finding::subject), 0);
+  found_.status.nodes[2].zone = found_.ring->nodes[2].zone = "rack-2";
+  EXPECT_THAT(On("owners").next, HasSubstr("kvctl prefer --zone rack-2"));
+  found_.status.preference = {.zone = "rack-2"};
+  EXPECT_EQ(On("owners").grade, Grade::kFine);
+  found_.status.nodes[1].owned = found_.status.nodes[2].owned = 0;
+  EXPECT_THAT(On("owners").what, HasSubstr("owns nothing yet"));
+}
+
+TEST_F(DiagnosisTest, APreferredNodeThatIsGoneIsNamed) {
+  found_.status.preference = {.node = "n9"};
+  EXPECT_THAT(On("owners").what, HasSubstr("the cluster has no node n9"));
+  EXPECT_THAT(On("owners").next, HasSubstr("kvctl prefer --none"));
 }
 
 }  // namespace

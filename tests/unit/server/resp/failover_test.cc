@@ -78,9 +78,11 @@ class SentinelTest : public Talking {
     node::ClusterView view;
     view.self.name = HostOf(number);
     view.replication = 3;
+    view.preference = preference_;
     for (int other = 0; other < 3; ++other) {
       node::NodeView& seen = view.nodes.emplace_back();
       seen.card.name = HostOf(other);
+      seen.owned = owned_.at(other);
       const bool is_cut = cut_.contains(HostOf(number) + HostOf(other)) ||
                           cut_.contains(HostOf(other) + HostOf(number));
       seen.state = is_cut ? node::NodeState::kSuspect : node::NodeState::kUp;
@@ -126,6 +128,8 @@ class SentinelTest : public Talking {
   std::string announcers_;
   bool shares_master_ = true;
   int first_with_address_ = 0;
+  OwnerPreference preference_;
+  std::array<uint32_t, 3> owned_{};
 };
 
 TEST_F(SentinelTest, LostMasterIsReplacedAndDoesNotTakeOverWhenItReturnsOrRestarts) {
@@ -136,6 +140,18 @@ TEST_F(SentinelTest, LostMasterIsReplacedAndDoesNotTakeOverWhenItReturnsOrRestar
   ElectionAt(0) = MasterElection();
   EXPECT_EQ(MastersWithout({}), "bbb");
   EXPECT_EQ(announcers_, "");
+}
+
+TEST_F(SentinelTest, UnderAPreferenceTheMasterFollowsTheOwners) {
+  owned_ = {0, 0, 256};
+  EXPECT_EQ(MastersWithout({}), "aaa");
+  preference_ = {.zone = "east"};
+  EXPECT_EQ(MastersWithout({}), "ccc");
+  EXPECT_EQ(announcers_, "abc");
+  owned_ = {0, 140, 116};
+  EXPECT_EQ(MastersWithout({}), "ccc");
+  preference_ = {};
+  EXPECT_EQ(MastersWithout({}), "ccc");
 }
 
 TEST_F(SentinelTest, NodeWhoseLinksFailAndReturnOneByOneAttractsNobody) {

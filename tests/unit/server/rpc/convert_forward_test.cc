@@ -139,6 +139,8 @@ std::vector<node::Operation> Operations() {
       AdministerOf(node::StandbyProgress{"a", 7, UnixMillis{0}}),
       node::Administer{node::SetAccess{3, "\xff"}, /*access_revision=*/4},
       node::Administer{node::SetMaintenance{"n2", std::chrono::hours(2)}},
+      node::Administer{node::SetPreference{.preference = {.node = "n2"}}},
+      node::Administer{node::SetPreference{.preference = {.zone = "east"}, .validate_only = true}},
       AdministerOf(node::VerifyPartition{PartitionId{0}, 7}),
       AdministerOf(node::VerifyPartition{topology::kSystemPartition, 7}),
       AdministerOf(node::ListGroups{.partition = PartitionId{0}}),

@@ -25,7 +25,7 @@ class GetRingRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class GetRingResponse(_message.Message):
-    __slots__ = ["base", "cluster", "cluster_id", "epoch", "key_tags", "nodes", "partitions", "replication"]
+    __slots__ = ["base", "cluster", "cluster_id", "epoch", "key_tags", "nodes", "partitions", "preferred_node", "preferred_zone", "replication"]
     BASE_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
@@ -33,6 +33,8 @@ class GetRingResponse(_message.Message):
     KEY_TAGS_FIELD_NUMBER: _ClassVar[int]
     NODES_FIELD_NUMBER: _ClassVar[int]
     PARTITIONS_FIELD_NUMBER: _ClassVar[int]
+    PREFERRED_NODE_FIELD_NUMBER: _ClassVar[int]
+    PREFERRED_ZONE_FIELD_NUMBER: _ClassVar[int]
     REPLICATION_FIELD_NUMBER: _ClassVar[int]
     base: int
     cluster: str
@@ -41,15 +43,17 @@ class GetRingResponse(_message.Message):
     key_tags: bool
     nodes: _containers.RepeatedCompositeFieldContainer[RingNode]
     partitions: _containers.RepeatedCompositeFieldContainer[RingPartition]
+    preferred_node: str
+    preferred_zone: str
     replication: int
-    def __init__(self, cluster: _Optional[str] = ..., cluster_id: _Optional[bytes] = ..., epoch: _Optional[int] = ..., replication: _Optional[int] = ..., nodes: _Optional[_Iterable[_Union[RingNode, _Mapping]]] = ..., partitions: _Optional[_Iterable[_Union[RingPartition, _Mapping]]] = ..., key_tags: bool = ..., base: _Optional[int] = ...) -> None: ...
+    def __init__(self, cluster: _Optional[str] = ..., cluster_id: _Optional[bytes] = ..., epoch: _Optional[int] = ..., replication: _Optional[int] = ..., nodes: _Optional[_Iterable[_Union[RingNode, _Mapping]]] = ..., partitions: _Optional[_Iterable[_Union[RingPartition, _Mapping]]] = ..., key_tags: bool = ..., base: _Optional[int] = ..., preferred_node: _Optional[str] = ..., preferred_zone: _Optional[str] = ...) -> None: ...
 
 class GetStatusRequest(_message.Message):
     __slots__ = []
     def __init__(self) -> None: ...
 
 class GetStatusResponse(_message.Message):
-    __slots__ = ["allows_parts", "answered_by", "awaits_admission", "clock_ms", "cluster", "cluster_id", "cut_links", "epoch", "first_index", "halted", "leaderless", "max_key_bytes", "max_value_bytes", "nodes", "partitions", "replication", "replication_wished", "settling", "stalled_partitions", "standbys", "traffic", "waiting_for", "weakened_partitions", "weakened_system_group"]
+    __slots__ = ["allows_parts", "answered_by", "awaits_admission", "clock_ms", "cluster", "cluster_id", "cut_links", "epoch", "first_index", "halted", "leaderless", "max_key_bytes", "max_value_bytes", "nodes", "partitions", "preferred_node", "preferred_zone", "replication", "replication_wished", "settling", "stalled_partitions", "standbys", "traffic", "waiting_for", "weakened_partitions", "weakened_system_group"]
     ALLOWS_PARTS_FIELD_NUMBER: _ClassVar[int]
     ANSWERED_BY_FIELD_NUMBER: _ClassVar[int]
     AWAITS_ADMISSION_FIELD_NUMBER: _ClassVar[int]
@@ -65,6 +69,8 @@ class GetStatusResponse(_message.Message):
     MAX_VALUE_BYTES_FIELD_NUMBER: _ClassVar[int]
     NODES_FIELD_NUMBER: _ClassVar[int]
     PARTITIONS_FIELD_NUMBER: _ClassVar[int]
+    PREFERRED_NODE_FIELD_NUMBER: _ClassVar[int]
+    PREFERRED_ZONE_FIELD_NUMBER: _ClassVar[int]
     REPLICATION_FIELD_NUMBER: _ClassVar[int]
     REPLICATION_WISHED_FIELD_NUMBER: _ClassVar[int]
     SETTLING_FIELD_NUMBER: _ClassVar[int]
@@ -89,6 +95,8 @@ class GetStatusResponse(_message.Message):
     max_value_bytes: int
     nodes: _containers.RepeatedCompositeFieldContainer[NodeStatus]
     partitions: int
+    preferred_node: str
+    preferred_zone: str
     replication: int
     replication_wished: int
     settling: bool
@@ -98,7 +106,7 @@ class GetStatusResponse(_message.Message):
     waiting_for: str
     weakened_partitions: int
     weakened_system_group: bool
-    def __init__(self, cluster: _Optional[str] = ..., cluster_id: _Optional[bytes] = ..., epoch: _Optional[int] = ..., partitions: _Optional[int] = ..., replication: _Optional[int] = ..., replication_wished: _Optional[int] = ..., answered_by: _Optional[str] = ..., nodes: _Optional[_Iterable[_Union[NodeStatus, _Mapping]]] = ..., waiting_for: _Optional[str] = ..., leaderless: _Optional[int] = ..., halted: _Optional[str] = ..., weakened_partitions: _Optional[int] = ..., weakened_system_group: bool = ..., traffic: _Optional[_Union[Traffic, _Mapping]] = ..., settling: bool = ..., first_index: _Optional[int] = ..., clock_ms: _Optional[int] = ..., max_key_bytes: _Optional[int] = ..., max_value_bytes: _Optional[int] = ..., cut_links: _Optional[_Iterable[_Union[CutLink, _Mapping]]] = ..., allows_parts: bool = ..., standbys: _Optional[_Iterable[_Union[Standby, _Mapping]]] = ..., stalled_partitions: _Optional[int] = ..., awaits_admission: bool = ...) -> None: ...
+    def __init__(self, cluster: _Optional[str] = ..., cluster_id: _Optional[bytes] = ..., epoch: _Optional[int] = ..., partitions: _Optional[int] = ..., replication: _Optional[int] = ..., replication_wished: _Optional[int] = ..., answered_by: _Optional[str] = ..., nodes: _Optional[_Iterable[_Union[NodeStatus, _Mapping]]] = ..., waiting_for: _Optional[str] = ..., leaderless: _Optional[int] = ..., halted: _Optional[str] = ..., weakened_partitions: _Optional[int] = ..., weakened_system_group: bool = ..., traffic: _Optional[_Union[Traffic, _Mapping]] = ..., settling: bool = ..., first_index: _Optional[int] = ..., clock_ms: _Optional[int] = ..., max_key_bytes: _Optional[int] = ..., max_value_bytes: _Optional[int] = ..., cut_links: _Optional[_Iterable[_Union[CutLink, _Mapping]]] = ..., allows_parts: bool = ..., standbys: _Optional[_Iterable[_Union[Standby, _Mapping]]] = ..., stalled_partitions: _Optional[int] = ..., awaits_admission: bool = ..., preferred_node: _Optional[str] = ..., preferred_zone: _Optional[str] = ...) -> None: ...
 
 class Locks(_message.Message):
     __slots__ = ["has_transactions", "home", "intents", "oldest_ms", "partition", "waiters"]

@@ -54,6 +54,8 @@ export interface GetStatusResponse {
   standbys: Standby[];
   stalledPartitions: number;
   awaitsAdmission: boolean;
+  preferredNode: string;
+  preferredZone: string;
 }
 
 export interface CutLink {
@@ -146,6 +148,8 @@ export interface GetRingResponse {
   partitions: RingPartition[];
   keyTags: boolean;
   base: bigint;
+  preferredNode: string;
+  preferredZone: string;
 }
 
 export interface RingNode {
@@ -384,6 +388,8 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     standbys: [],
     stalledPartitions: 0,
     awaitsAdmission: false,
+    preferredNode: "",
+    preferredZone: "",
   };
 }
 
@@ -475,6 +481,12 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.awaitsAdmission !== false) {
       writer.uint32(184).bool(message.awaitsAdmission);
+    }
+    if (message.preferredNode !== "") {
+      writer.uint32(194).string(message.preferredNode);
+    }
+    if (message.preferredZone !== "") {
+      writer.uint32(202).string(message.preferredZone);
     }
     return writer;
   },
@@ -682,6 +694,22 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             }
 
             message.awaitsAdmission = reader.bool();
+            continue;
+          }
+          case 24: {
+            if (tag !== 194) {
+              break;
+            }
+
+            message.preferredNode = reader.string();
+            continue;
+          }
+          case 25: {
+            if (tag !== 202) {
+              break;
+            }
+
+            message.preferredZone = reader.string();
             continue;
           }
         }
@@ -1772,6 +1800,8 @@ function createBaseGetRingResponse(): GetRingResponse {
     partitions: [],
     keyTags: false,
     base: 0n,
+    preferredNode: "",
+    preferredZone: "",
   };
 }
 
@@ -1806,6 +1836,12 @@ export const GetRingResponse: MessageFns<GetRingResponse> = {
         throw new globalThis.Error("value provided for field message.base of type uint64 too large");
       }
       writer.uint32(64).uint64(message.base);
+    }
+    if (message.preferredNode !== "") {
+      writer.uint32(74).string(message.preferredNode);
+    }
+    if (message.preferredZone !== "") {
+      writer.uint32(82).string(message.preferredZone);
     }
     return writer;
   },
@@ -1885,6 +1921,22 @@ export const GetRingResponse: MessageFns<GetRingResponse> = {
             }
 
             message.base = reader.uint64() as bigint;
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.preferredNode = reader.string();
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.preferredZone = reader.string();
             continue;
           }
         }
