@@ -87,8 +87,8 @@ def measure(load: Load, seconds: float) -> tuple[float, float]:
 
 
 def bullmq_cycle(queue: str, valkey: Store, nodes: list[str]) -> Cycle:
-    """BullMQ itself sets the queue up in both stores."""
-    for address in (valkey.address, nodes[0]):
+    """BullMQ itself sets the queue up in Valkey, and at the first and the last node."""
+    for address in (valkey.address, nodes[0], nodes[-1]):
         recorded = output_of("node", libraries.MADE / "node/queues/record.js", address, queue)
     cycle = []
     for source, *words in (map(b64decode, script) for script in json.loads(recorded)):
@@ -193,17 +193,21 @@ class Bench(contextlib.ExitStack):
         (nodes, one), size = self._start_kvd(), self._options.elements
         addresses, valkey = list(map(nodes.resp, nodes.nodes)), start_valkey(self, self._folder())
         three = one._replace(address=",".join(addresses))
-        stores = {"kvd, at one node": one, "kvd, at three": three, "Valkey": valkey}
+        preferring, preferred = self._start_kvd()
+        preferring.prefer("n1")
+        addresses.append(preferred.address)
+        stores = {"kvd, at one node": one, "kvd, at three": three, "kvd, preferred": preferred,
+                  "Valkey": valkey}
 
         def compare(name: str, cycle: Cycle, **more: int) -> None:
             self._compare(name, [Load(at, store, cycle, **more) for at, store in stores.items()])
 
-        (key,) = {filled(store, "list", 1000) for store in (one, valkey)}
+        (key,) = {filled(store, "list", 1000) for store in (one, preferred, valkey)}
         compare("push and pop", cycle_of(PUSH_AND_POP, key))
         compare("Celery", cycle_of(CELERY), text_bytes=1000)
         compare("BullMQ, a tag", bullmq_cycle("{jobs}", valkey, addresses))
         compare("BullMQ, no tag", bullmq_cycle("jobs", valkey, addresses))
-        (key,) = {filled(store, "zset", size) for store in (one, valkey)}
+        (key,) = {filled(store, "zset", size) for store in (one, preferred, valkey)}
         compare("ZADD", cycle_of(ZADD, key), numbers=size)
 
     def puts(self) -> None:

@@ -46,7 +46,7 @@ class Case(NamedTuple):
     name: str
     command: str
     pipeline: int = 1
-    orders: tuple[str, ...] = ("strict",)
+    clusters: tuple[str, ...] = ("strict", "preferred")
 
 
 class Figure(NamedTuple):
@@ -58,7 +58,7 @@ class Figure(NamedTuple):
 
 
 CASES = (Case("GET", "get"), Case("SET", "set"),
-         Case("SET, pipelines of 16", "set", 16, ("per_key", "strict")),
+         Case("SET, pipelines of 16", "set", 16, ("per_key", "strict", "preferred")),
          Case("INCR of one key", "incr"))
 
 
@@ -66,13 +66,19 @@ class KvdNodes(RespCluster):
     def pids(self) -> list[int]:
         return [process.pid for process in self._running.values()]
 
+    def prefer(self, node: str) -> None:
+        output_of(KVD.with_name("kvctl"), "-e", self.endpoints(), "prefer", node)
 
-def start_kvd(stack: contextlib.ExitStack, folder: Path, order: str, program: Path = KVD) -> Store:
+
+def start_kvd(stack: contextlib.ExitStack, folder: Path, order: str, program: Path = KVD,
+              prefer: bool = False) -> Store:
     folder.mkdir()
     nodes = KvdNodes(folder, partitions=256, settings=f"resp: {{ order: {order} }}")
     stack.callback(nodes.end)
     nodes.start_all(program)
-    return Store(f"kvd, {order}", nodes.resp("n1"), nodes.pids())
+    if prefer:
+        nodes.prefer("n1")
+    return Store("kvd, prefer" if prefer else f"kvd, {order}", nodes.resp("n1"), nodes.pids())
 
 
 def start_valkey(stack: contextlib.ExitStack, folder: Path) -> Store:
@@ -213,12 +219,13 @@ def main() -> None:
         else:
             other = start_valkey(stack, folder / "valkey")
         kvd = {order: start_kvd(stack, folder / order, order) for order in ("strict", "per_key")}
+        kvd["preferred"] = start_kvd(stack, folder / "preferred", "strict", prefer=True)
         for store in (other, *kvd.values()):
             fill(store, options.keys)
             await_idle(store)
         print(f"{'':35}   ops/s  ratio  p50/ms  p99/ms  CPU/us  load/us", flush=True)
         for case in CASES:
-            compare(case, [kvd[order] for order in case.orders] + [other], options)
+            compare(case, [kvd[name] for name in case.clusters] + [other], options)
 
 
 if __name__ == "__main__":

@@ -32,6 +32,7 @@ struct Options {
   int trials = 10;
   int writers = 16;
   int try_ms = 100;
+  bool prefer = false;
   std::string log_folder;
   std::string settings = kvd::testing::Cluster::kQuickStop;
 };
@@ -77,6 +78,7 @@ void Measure(const Options& options, const std::string& fault) {
   for (int trial = 0; trial < options.trials; ++trial) {
     TrialOptions one{.fault = kFaults.at(fault),
                      .victim = trial % 3 + 1,
+                     .is_preferred = options.prefer,
                      .writers = options.writers,
                      .try_timeout = std::chrono::milliseconds(options.try_ms),
                      .settings = options.settings};
@@ -100,6 +102,7 @@ int main(int argc, char** argv) {
   app.add_option("--trials", options.trials)->check(CLI::Range(1, 1000));
   app.add_option("--writers", options.writers)->check(CLI::Range(1, 256));
   app.add_option("--try-ms", options.try_ms, "For each try of a write");
+  app.add_flag("--prefer", options.prefer, "The failing node is the preferred owner");
   app.add_option("--logs", options.log_folder, "Where to keep the nodes' logs, by trial");
   app.add_option("--settings", options.settings, "More of the cluster file");
   CLI11_PARSE(app, argc, argv);

@@ -79,6 +79,7 @@ std::vector<std::string> Endpoints(const Cluster& cluster) {
 
 TrialResult RunTrial(const TrialOptions& options) {
   Cluster cluster({.settings = options.settings});
+  if (options.is_preferred) cluster.Prefer(options.victim);
   Writers writers({.endpoints = Endpoints(cluster),
                    .keys = KeysOwnedBy(RingOf(cluster), options.victim, options.writers),
                    .try_timeout = options.try_timeout});

@@ -21,6 +21,7 @@ enum class Fault : uint8_t {
 struct TrialOptions {
   Fault fault = Fault::kKill;
   int victim = 1;
+  bool is_preferred = false;  // The victim owns all partitions.
   int writers = 16;
   Duration try_timeout = std::chrono::milliseconds(100);
   std::string settings{};    // Of the cluster file.

@@ -22,7 +22,7 @@ pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
 add_executable(versus
   backup.cc comparison.cc contestants.cc echo.cc expiry.cc figure.cc findings.cc growth.cc
   itself.cc main.cc plot.cc scans.cc transactions.cc windows.cc ycsb.cc
-  load/channel.cc load/cpu.cc load/load.cc load/memory.cc load/routes.cc
+  load/channel.cc load/cpu.cc load/library_load.cc load/load.cc load/memory.cc load/routes.cc
   load/transfer_load.cc load/turn.cc load/unary_load.cc
   stores/etcd.cc stores/filled_stores.cc stores/kvd_nodes.cc stores/redis.cc
   stores/redis_cluster.cc stores/redis_load.cc stores/redis_server.cc

@@ -25,6 +25,8 @@ class LoadedKvd {
   // `shards` of each node; 0: the default.
   LoadedKvd(uint64_t records, double seconds, int shards = 0);
 
+  void PreferFirst() const { nodes_.PreferFirst(); }
+
   [[nodiscard]] Contestant Under(const std::string& name, Api api, const load::Workload& workload,
                                  int callers);
 

@@ -87,9 +87,13 @@ const Standing* Figure::Fastest(std::string_view prefix) const {
 }
 
 double Figure::RatioTo(std::string_view prefix) const {
+  return Ratio(standings.front().name, prefix);
+}
+
+double Figure::Ratio(const std::string& contestant, std::string_view prefix) const {
   const Standing* const other = Fastest(prefix);
   KVD_CHECK(other != nullptr, std::string(prefix));
-  return standings.front().typical.per_second / other->typical.per_second;
+  return Of(contestant).typical.per_second / other->typical.per_second;
 }
 
 Figure Measure(const std::string& name, const std::vector<Contestant>& contestants, int rounds) {

@@ -41,6 +41,9 @@ struct Figure {
 
   // The first contestant's throughput by that of Fastest(). REQUIRES: there is one.
   [[nodiscard]] double RatioTo(std::string_view prefix) const;
+
+  // Likewise for any contestant.
+  [[nodiscard]] double Ratio(const std::string& contestant, std::string_view prefix) const;
 };
 
 // All servers of this program come to rest between two turns. A contestant's CPU counts until then.

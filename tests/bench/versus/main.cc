@@ -38,7 +38,7 @@ struct Options {
   bool quick = false;
   bool shards = false;
   bool keys = false;
-  bool ycsb = false;
+  std::string ycsb;  // The letters of workloads.
   bool growth = false;
   bool transactions = false;
   std::string watch;  // "all", or one part.
@@ -66,7 +66,13 @@ void AddTo(CLI::App& app, Options& options) {
       ->check(CLI::Range(100, 10'000'000));
   app.add_flag("--shards", options.shards, "Only kvd of two shards beside kvd of one");
   app.add_flag("--keys", options.keys, "Only kvd with --records keys beside kvd with a tenth");
-  app.add_flag("--ycsb", options.ycsb, "Only YCSB's workloads A to F, beside etcd and Valkey");
+  app.add_flag("--ycsb{ABCDEF}", options.ycsb,
+               "Only YCSB, beside etcd and Valkey; --ycsb=AC for some")
+      ->check([](const std::string& letters) {
+        return letters.find_first_not_of("ABCDEF") == std::string::npos
+                   ? ""
+                   : "the workloads are A to F";
+      });
   app.add_flag("--growth", options.growth, "Only CPU of 1 to 12 nodes at one rate, and of 16 idle");
   app.add_flag("--transactions", options.transactions, "Only transfers beside etcd, and cuts");
   app.add_flag("--watch{all}", options.watch, "Only watches; --watch=PART for one part")
@@ -113,7 +119,7 @@ void MeasureWatches(const Options& options, Findings& findings) {
 
 Findings MeasureAll(const Options& options) {
   Findings findings{.seconds = options.plan.seconds, .rounds = options.plan.rounds};
-  if (options.ycsb) findings = CompareYcsb(options.plan);
+  if (!options.ycsb.empty()) findings = CompareYcsb(options.plan, options.ycsb);
   if (options.growth) MeasureGrowth(options.plan, findings);
   for (const uint64_t keys : options.ttl) CompareTtl(options.plan, keys, findings);
   for (const uint64_t keys : options.expiring) MeasureMassExpiry(options.plan, keys, findings);
@@ -123,7 +129,8 @@ Findings MeasureAll(const Options& options) {
   for (const uint64_t keys : options.backup) CompareBackups(options.plan, keys, findings);
   MeasureWatches(options, findings);
   if (options.transactions) CompareTransactions(options.plan, findings);
-  const bool all = !options.ycsb && !options.shards && !options.keys && findings.itself.empty();
+  const bool all =
+      options.ycsb.empty() && !options.shards && !options.keys && findings.itself.empty();
   if (all) findings = Compare(options.plan);
   if (options.shards || (all && !options.quick)) CompareShards(options.plan, findings);
   if (options.keys || (all && !options.quick)) CompareKeys(options.plan, findings);

@@ -24,6 +24,8 @@ class Banks {
  public:
   explicit Banks(const Plan& plan) : seconds_(plan.seconds) {
     kvd_.Write(kAccounts, EmptyAccount);
+    preferring_.Write(kAccounts, EmptyAccount);
+    preferring_.PreferFirst();
     etcd_.Fill(kAccounts, EmptyAccount);
   }
 
@@ -35,9 +37,16 @@ class Banks {
       load.endpoints = std::move(endpoints);
       return Contestant{name, [load] { return RunTransfers(load); }, std::move(pids)};
     };
-    return {contestant("kvd", Api::kKvd, kvd_.access().endpoints, kvd_.pids()),
-            contestant("etcd", Api::kEtcd, etcd_.endpoints(), etcd_.pids()),
-            contestant("etcd, leader", Api::kEtcd, {etcd_.AwaitLeader()}, etcd_.pids())};
+    std::vector<Contestant> all = {
+        contestant("kvd", Api::kKvd, kvd_.access().endpoints, kvd_.pids()),
+        contestant("preferred", Api::kKvd, preferring_.access().endpoints, preferring_.pids()),
+        contestant("etcd", Api::kEtcd, etcd_.endpoints(), etcd_.pids()),
+        contestant("etcd, leader", Api::kEtcd, {etcd_.AwaitLeader()}, etcd_.pids())};
+    if (load.accounts == kAccounts && !load.only_writes) {
+      all.push_back(contestant("preferred, callbacks", Api::kKvdPipeline,
+                               preferring_.access().endpoints, preferring_.pids()));
+    }
+    return all;
   }
 
   // Its values are no numbers, so no transfer may follow.
@@ -80,6 +89,7 @@ class Banks {
  private:
   const double seconds_;
   const KvdNodes kvd_;
+  const KvdNodes preferring_;
   const EtcdCluster etcd_;
   load::RecordCount records_{kAccounts};
 };
@@ -92,12 +102,15 @@ void CompareTransactions(const Plan& plan, Findings& findings) {
   const auto measure = [&](const std::string& name, const std::vector<Contestant>& contestants) {
     return AddFigure(findings, Measure(name, contestants, plan.rounds));
   };
-  findings.ratios["etcd_transfer_64"] =
-      measure("transfer, 64", banks.Under({.accounts = kAccounts, .callers = 64})).RatioTo("etcd");
-  findings.ratios["etcd_transfer_64_of_10"] =
-      measure("of ten, 64", banks.Under({.accounts = 10, .callers = 64})).RatioTo("etcd");
-  findings.ratios["etcd_transfer_1"] =
-      measure("transfer, 1", banks.Under({.accounts = kAccounts})).RatioTo("etcd");
+  const auto compare = [&](const std::string& ratio, const std::string& name,
+                           const TransferOptions& load) {
+    const Figure figure = measure(name, banks.Under(load));
+    findings.ratios[ratio] = figure.RatioTo("etcd");
+    findings.ratios[ratio + ", preferred"] = figure.Ratio("preferred", "etcd");
+  };
+  compare("etcd_transfer_64", "transfer, 64", {.accounts = kAccounts, .callers = 64});
+  compare("etcd_transfer_64_of_10", "of ten, 64", {.accounts = 10, .callers = 64});
+  compare("etcd_transfer_1", "transfer, 1", {.accounts = kAccounts});
 
   std::vector<Contestant> writers = banks.Under({.accounts = kAccounts, .only_writes = true});
   writers.push_back(banks.PutOfKvd(plan.seconds));

@@ -12,8 +12,10 @@
 
 namespace kvd::bench {
 
-Findings CompareYcsb(const Plan& plan) {
+Findings CompareYcsb(const Plan& plan, std::string_view workloads) {
   LoadedKvd ours(plan.records, plan.seconds);
+  LoadedKvd preferring(plan.records, plan.seconds);
+  preferring.PreferFirst();
   LoadedEtcd etcd(plan);
   LoadedRedis redis(plan, RedisTrio::Indexed::kYes);
   Findings findings{
@@ -22,9 +24,14 @@ Findings CompareYcsb(const Plan& plan) {
   // D and E come last, because a faster store inserts more records in them.
   for (const std::string name : {"A, update heavy", "B, read mostly", "C, read only",
                                  "F, read-modify", "D, read latest", "E, short scans"}) {
+    if (workloads.find(name.front()) == std::string_view::npos) continue;
     const load::Workload workload = *load::ParseWorkload(name.substr(0, 1));
     const std::vector<Contestant> all = {
         ours.Under("kvd", Api::kKvd, workload, kYcsbCallers),
+        ours.Under("threads", Api::kKvdThreads, workload, kYcsbCallers),
+        ours.Under("callbacks", Api::kKvdPipeline, workload, kYcsbCallers),
+        preferring.Under("preferred, threads", Api::kKvdThreads, workload, kYcsbCallers),
+        preferring.Under("preferred, callbacks", Api::kKvdPipeline, workload, kYcsbCallers),
         etcd.Under(workload, kYcsbCallers, LoadedEtcd::Route::kInTurn),
         etcd.Under(workload, kYcsbCallers, LoadedEtcd::Route::kLeader),
         redis.Under("Valkey, WAIT 1", workload, kYcsbCallers, /*pipeline=*/1)};
@@ -32,6 +39,10 @@ Findings CompareYcsb(const Plan& plan) {
     Print(figure);
     findings.ratios[fmt::format("etcd_ycsb_{}", workload.name)] = figure.RatioTo("etcd");
     findings.ratios[fmt::format("redis_wait_ycsb_{}", workload.name)] = figure.RatioTo("Valkey");
+    for (const char* way : {"threads", "callbacks", "preferred, threads", "preferred, callbacks"}) {
+      findings.ratios[fmt::format("etcd_ycsb_{}, {}", workload.name, way)] =
+          figure.Ratio(way, "etcd");
+    }
   }
   std::ranges::sort(findings.figures, {}, &Figure::name);
   return findings;

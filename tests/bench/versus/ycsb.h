@@ -1,6 +1,8 @@
 // YCSB's workloads A to F on three nodes each of kvd, etcd and Redis.
 #pragma once
 
+#include <string_view>
+
 #include "tests/bench/versus/comparison.h"
 #include "tests/bench/versus/findings.h"
 
@@ -10,6 +12,6 @@ namespace kvd::bench {
 inline constexpr int kYcsbCallers = 64;
 
 // Starts and loads the stores, measures and stops them. Prints each figure once it is there.
-[[nodiscard]] Findings CompareYcsb(const Plan& plan);
+[[nodiscard]] Findings CompareYcsb(const Plan& plan, std::string_view workloads);
 
 }  // namespace kvd::bench

@@ -4,67 +4,13 @@
 
 #include <algorithm>
 #include <chrono>
-#include <optional>
 
 #include "client/client.h"
-#include "client/pipeline.h"
-#include "common/check.h"
-#include "tests/bench/versus/load/turn.h"
+#include "tests/bench/versus/load/library_load.h"
 #include "tests/bench/versus/load/unary_load.h"
 
 namespace kvd::bench {
 namespace {
-
-// Callers of the library. They all run on the pipeline's thread, so they need no lock.
-class PipelineLoad {
- public:
-  explicit PipelineLoad(const LoadOptions& options)
-      : options_(options),
-        pipeline_(
-            *client::Pipeline::Open({.endpoints = options.endpoints},
-                                    {.max_underway = static_cast<size_t>(options.outstanding)})) {}
-
-  LoadResult Run() {
-    // Connects to all nodes before anything is measured.
-    for (int i = 0; i < 100; ++i) pipeline_.Exists(KeyOf(i), [](const auto&) {});
-    pipeline_.AwaitAll();
-    pipeline_.Exists(KeyOf(0), [this](const auto&) {
-      turn_.emplace(options_.work);
-      for (int i = 0; i < options_.outstanding; ++i) Ask(turn_->Tick());
-    });
-    pipeline_.AwaitAll();
-    return turn_->Result();
-  }
-
- private:
-  // The callbacks are small enough to need no allocation.
-  void Ask(Turn::Time now) {
-    const load::LoadOperation operation = turn_->Next();
-    const std::string key = KeyAt(PositionOf(operation.record));
-    if (operation.kind == load::Kind::kRead) {
-      return pipeline_.Get(key, [this, now](const client::Result<client::GetAnswer>& get) {
-        if (!get.ok()) return Answered(now, get.error().message);
-        Answered(now, get->entry ? "" : kMissingRecord);
-      });
-    }
-    KVD_CHECK(operation.kind == load::Kind::kUpdate, "the pipelined load reads and updates");
-    pipeline_.Put(key, RandomValue(turn_->random()),
-                  [this, now](const client::Result<client::PutAnswer>& put) {
-                    if (!put.ok()) return Answered(now, put.error().message);
-                    Answered(now, "");
-                  });
-  }
-
-  void Answered(Turn::Time asked_at, std::string_view failure) {
-    const Turn::Time now = turn_->Tick();
-    turn_->Ended({}, asked_at, failure);
-    if (!turn_->is_over()) Ask(now);
-  }
-
-  const LoadOptions& options_;
-  std::optional<Turn> turn_;
-  client::Pipeline pipeline_;
-};
 
 double Percentile(const std::vector<double>& sorted, double share) {
   if (sorted.empty()) return 0;
@@ -128,7 +74,8 @@ LoadResult Summarise(const load::LatencyHistogram& latencies, double seconds) {
 }
 
 LoadResult RunLoad(const LoadOptions& options) {
-  return options.api == Api::kKvdPipeline ? PipelineLoad(options).Run() : RunUnaryLoad(options);
+  if (options.api == Api::kKvdThreads) return RunThreadLoad(options);
+  return options.api == Api::kKvdPipeline ? RunCallbackLoad(options) : RunUnaryLoad(options);
 }
 
 }  // namespace kvd::bench

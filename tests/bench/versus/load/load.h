@@ -1,8 +1,8 @@
-// The load that all contestants get: a fixed number of operations outstanding (a closed loop) from
-// one thread. Keys of 24 bytes, values of 100.
+// The load that all contestants get: a fixed number of operations outstanding (a closed loop).
+// Keys of 24 bytes, values of 100.
 //
 // Unary: one connection to each endpoint; kvd's calls go to the key's owner, which its ring names,
-// etcd's to the endpoints in turn. Pipelined: the client library's pipeline.
+// etcd's to the endpoints in turn. library_load.h has the callers of kvd's library.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@
 
 namespace kvd::bench {
 
-enum class Api : uint8_t { kKvd, kKvdPipeline, kEtcd };
+enum class Api : uint8_t { kKvd, kKvdPipeline, kKvdThreads, kEtcd };
 enum class Operation : uint8_t { kPut, kGet };
 
 inline constexpr size_t kValueBytes = 100;
@@ -48,11 +48,11 @@ struct Work {
 };
 
 struct LoadOptions {
-  Api api = Api::kKvd;  // kKvdPipeline only reads and updates.
+  Api api = Api::kKvd;
   Work work;
   std::vector<std::string> endpoints{};
   int outstanding = 1;
-  bool stamps_values = false;  // See stamp.h. Not with kKvdPipeline.
+  bool stamps_values = false;  // See stamp.h. Only for unary calls.
 };
 
 struct LoadResult {

@@ -12,6 +12,7 @@
 #include <string>
 #include <utility>
 
+#include "client/pipeline.h"
 #include "common/check.h"
 #include "common/random.h"
 #include "etcd.grpc.pb.h"
@@ -111,6 +112,61 @@ struct EtcdTransfers {
   static bool IsWritten(const WriteResponse& response) { return response.succeeded(); }
 };
 
+Pair DrawAccounts(Random& random, uint64_t accounts) {
+  const uint64_t from = random.Below(accounts);
+  const uint64_t to = (from + random.Between(1, accounts - 1)) % accounts;
+  return {Account{EmptyAccount(from).key}, Account{EmptyAccount(to).key}};
+}
+
+// The same by the callbacks of a client::Pipeline, which reserves nothing. All run on its thread.
+class CallbackTransfers {
+ public:
+  explicit CallbackTransfers(const TransferOptions& options)
+      : options_(options), pipeline_(*client::Pipeline::Open({.endpoints = options.endpoints})) {}
+
+  LoadResult Run() {
+    pipeline_.Exists(KeyOf(0), [this](const auto&) {
+      began_ = std::chrono::steady_clock::now();
+      for (int i = 0; i < options_.callers; ++i) Begin();
+    });
+    pipeline_.AwaitAll();
+    return Summarise(std::move(latencies_ms_), options_.seconds);
+  }
+
+ private:
+  using Time = std::chrono::steady_clock::time_point;
+
+  void Begin() { Read(DrawAccounts(random_, options_.accounts), std::chrono::steady_clock::now()); }
+
+  void Read(const Pair& pair, Time began) {
+    pipeline_.Read({pair[0].key, pair[1].key},
+                   [=, this](const client::Result<std::vector<client::GetAnswer>>& read) {
+                     Write(pair, *read, began);
+                   });
+  }
+
+  void Write(const Pair& pair, const std::vector<client::GetAnswer>& read, Time began) {
+    const auto item = [&](size_t i, int by) {
+      return client::BatchItem{.key = pair.at(i).key,
+                               .value = std::to_string(std::stoll(read[i].entry->value) + by),
+                               .if_version = read[i].entry->version};
+    };
+    pipeline_.Transact({item(0, -1), item(1, 1)},
+                       [=, this](const client::Result<client::TransactAnswer>& answer) {
+                         if (SecondsSince(began_) >= options_.seconds) return;
+                         if (!answer->written()) return Read(pair, began);
+                         latencies_ms_.push_back(1000 * SecondsSince(began));
+                         Begin();
+                       });
+  }
+
+  const TransferOptions& options_;
+  Time began_;
+  Random random_{std::random_device()()};
+  std::vector<double> latencies_ms_;
+  client::Pipeline pipeline_;
+};
+
 template <typename Store>
 class TransferLoad {
  public:
@@ -161,9 +217,7 @@ class TransferLoad {
   };
 
   void Begin(Teller& teller) {
-    const uint64_t from = random_.Below(options_.accounts);
-    const uint64_t to = (from + random_.Between(1, options_.accounts - 1)) % options_.accounts;
-    teller.pair = {Account{EmptyAccount(from).key}, Account{EmptyAccount(to).key}};
+    teller.pair = DrawAccounts(random_, options_.accounts);
     teller.began = std::chrono::steady_clock::now();
     teller.read.Clear();
     options_.only_writes ? Write(teller) : Read(teller);
@@ -211,6 +265,7 @@ client::BatchItem EmptyAccount(uint64_t number) {
 }
 
 LoadResult RunTransfers(const TransferOptions& options) {
+  if (options.api == Api::kKvdPipeline) return CallbackTransfers(options).Run();
   if (options.api == Api::kEtcd) return TransferLoad<EtcdTransfers>(options).Run();
   return TransferLoad<KvdTransfers>(options).Run();
 }

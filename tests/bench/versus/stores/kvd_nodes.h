@@ -23,6 +23,8 @@ class KvdNodes {
   // Writes the items 0 to `count` - 1, in batches by partition. Aborts if one fails.
   void Write(uint64_t count, const std::function<client::BatchItem(uint64_t)>& item_of) const;
 
+  void PreferFirst() const { cluster_.Prefer(1); }
+
   // Of a metric without labels, over the nodes.
   [[nodiscard]] double SumOf(const std::string& metric) const;
 

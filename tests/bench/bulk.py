@@ -1,0 +1,97 @@
+#!/usr/bin/env python3
+"""Compares builds in imports, listings and calls of the C++ Client; README.md has the method."""
+
+import argparse
+import contextlib
+import json
+import os
+import random
+import statistics
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from typing import Callable
+
+from redis_port import KvdNodes, Store, await_idle, cpu_seconds
+
+LISTINGS = ("export -", "keys", "du --rate 10000000", "scan")
+CALLS = ((64, "read=100"), (64, "read=50,update=50"), (4, "read=50,update=50"),
+         (1, "read=100"), (1, "update=100"))
+
+
+class Build:
+    """A fresh cluster of the programs in one folder."""
+
+    def __init__(self, stack: contextlib.ExitStack, programs: Path, nodes: int) -> None:
+        self._kvctl = programs / "kvctl"
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        cluster = KvdNodes(folder, tuple(f"n{number + 1}" for number in range(nodes)), 256)
+        stack.callback(cluster.end)
+        cluster.start_all(programs / "kvd")
+        self._store = Store(str(programs), cluster.endpoints(), cluster.pids())
+        self.kvctl("wait", "--ready", "--timeout", "60s")
+
+    def kvctl(self, *words: str) -> bytes:
+        """Returns when the nodes are idle again."""
+        output = subprocess.check_output([self._kvctl, "-q", "-e", self._store.address, *words])
+        await_idle(self._store)
+        return output
+
+    def cost_of(self, *words: str) -> float:
+        before = cpu_seconds(self._store)
+        self.kvctl(*words)
+        return cpu_seconds(self._store) - before
+
+    def rate_of(self, bench: str) -> float:
+        seconds = 2
+        words = f"{bench} --no-load --duration {seconds}s --seed {random.getrandbits(30)} -o json"
+        kinds = json.loads(self.kvctl(*words.split()))["operations"].values()
+        return float(sum(kind["answered"] for kind in kinds)) / seconds
+
+
+def compare(name: str, builds: list[Build], rounds: int, measure: Callable[[Build], float]) -> None:
+    turns = [[measure(build) for build in builds] for _ in range(rounds)]
+    print(f"{name:44}" + "".join(f"{statistics.median(each):10.2f}" for each in zip(*turns)),
+          flush=True)
+
+
+def listings(builds: list[Build], options: argparse.Namespace) -> None:
+    with tempfile.NamedTemporaryFile("w", suffix=".jsonl") as file:
+        for number in range(options.keys):
+            print(json.dumps({"key": f"user:{number:09}", "value": os.urandom(20).hex()}),
+                  file=file)
+        file.flush()
+        compare("import, CPU/s", builds, 1, lambda build: build.cost_of("import", file.name))
+    for words in LISTINGS:
+        compare(f"{words.split()[0]}, CPU/s", builds, options.rounds,
+                lambda build: build.cost_of(*words.split()))
+
+
+def calls(builds: list[Build], options: argparse.Namespace) -> None:
+    bench = f"bench --records {options.keys} --value-size 100 --keys uniform"
+    for each in builds:
+        each.kvctl(*bench.split(), "--no-run")
+    for threads, mix in CALLS:
+        compare(f"{mix}, threads: {threads}, per s", builds, options.rounds,
+                lambda build: build.rate_of(f"{bench} --mix {mix} --threads {threads}"))
+
+
+def main() -> None:
+    parts = {part.__name__: part for part in (listings, calls)}
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("part", choices=parts)
+    parser.add_argument("folders", nargs="+", type=Path, help="each with kvd and kvctl")
+    parser.add_argument("--keys", type=int, default=200_000, help="(%(default)s)")
+    parser.add_argument("--nodes", type=int, default=3, help="(%(default)s)")
+    parser.add_argument("--rounds", type=int, default=3, help="(%(default)s)")
+    options = parser.parse_args()
+    if min(options.keys, options.nodes, options.rounds) < 1:
+        sys.exit("keys, nodes and rounds must be above 0")
+    with contextlib.ExitStack() as stack:
+        builds = [Build(stack, folder.resolve(), options.nodes) for folder in options.folders]
+        parts[options.part](builds, options)
+
+
+if __name__ == "__main__":
+    main()
