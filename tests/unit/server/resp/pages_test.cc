@@ -193,7 +193,7 @@ TEST_F(PagesTest, ANodeReadsNoPageThatItHasWritten) {
   Say("RPUSH l" + Numbered("e", 500));
   backend_.served.clear();
   EXPECT_EQ(Say("LPOP l\nRPUSH l x"), "$2 e0 :500");
-  EXPECT_THAT(backend_.served, ElementsAre("get", "write"));
+  EXPECT_THAT(backend_.served, ElementsAre("write"));
 }
 
 TEST_F(PagesTest, ChangedPagesAreSentAsPatches) {
@@ -379,6 +379,7 @@ TEST_F(StagingTest, PagesGoAheadUnderAReservationThatIsRenewedAndThenReleased) {
 }
 
 TEST_F(StagingTest, AConflictBeforeTheReservationCostsNoDraft) {
+  backend_.Pass(RecentCommits::kKeptFor);  // A wrong guess would not count as a conflict.
   constexpr Version kOfAnotherNode = 1'000'000;
   backend_.before = [&](const node::Operation& operation) {
     if (ReservesFirmly(operation)) backend_.keys["l"].version = kOfAnotherNode;

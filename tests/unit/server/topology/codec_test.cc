@@ -177,10 +177,22 @@ TEST(TopologyCodecTest, FieldsThatAreMissingOrTooManyAreRefused) {
 
 TEST(TopologyCodecTest, NewerFormatIsRefusedNamingBoth) {
   std::string body = BodyOf(Small());
-  body[0] = 11;
+  body[0] = 12;
   const Status status = DecodeTopology(Sealed(body)).status();
   EXPECT_EQ(status.code(), StatusCode::kFailedPrecondition);
-  EXPECT_EQ(Message(status), "topology record has format 11, this kvd reads 10; run a newer kvd");
+  EXPECT_EQ(Message(status), "topology record has format 12, this kvd reads 11; run a newer kvd");
+}
+
+TEST(TopologyCodecTest, OnlyAPreferenceMakesARecordOfFormatEleven) {
+  Topology topology = SmallAtLevelTwo();
+  topology.feature_level = kFeatureLevel;
+  for (Member& member : topology.members) member.card.feature_level = kFeatureLevel;
+  EXPECT_LT(EncodeTopology(topology)[0], 11);
+  topology.preference = {.zone = "east"};
+  EXPECT_EQ(EncodeTopology(topology)[0], 11);
+  EXPECT_EQ(DecodeTopology(EncodeTopology(topology)).value(), topology);
+  topology.preference.node = "n1";
+  EXPECT_EQ(DecodeTopology(EncodeTopology(topology)).status().code(), StatusCode::kDataLoss);
 }
 
 // Its directory may hold anything that this build cannot read.
