@@ -37,8 +37,9 @@ bool Followers::IsInLog(const Progress& progress) const {
   return progress.needs_after() + 1 >= log_.entries().first();
 }
 
+// The leader counts too: after a crash it lacks what was committed without its own disk.
 Index Followers::NeededAfter() const {
-  Index after = log_.commit();
+  Index after = std::min(log_.commit(), log_.durability().durable());
   for (const auto& [member, one] : followers_) {
     if (IsInLog(one.progress)) after = std::min(after, one.progress.needs_after());
   }

@@ -189,6 +189,22 @@ TEST_F(ReplicaTest, StrangersAnswerChangesNothing) {
   ExpectUntouched();
 }
 
+TEST_F(ReplicaTest, WhatTheLeadersOwnDiskLacksIsRetained) {
+  const auto sync = [&] {
+    if (const auto write = replica_.TakeEffects().write)
+      replica_.OnDurable(write->number, Instant{});
+  };
+  Step(TimeoutNow{});
+  sync();
+  Step(VoteReply{.granted = true}, 6);
+  for (const NodeId from : {kNode2, kNode3})
+    Step(AppendReply{.accepted = true, .index = 4}, 6, from);
+  ASSERT_EQ(replica_.commit(), 4U);
+  EXPECT_EQ(replica_.NeededAfter(), 3U);
+  sync();
+  EXPECT_EQ(replica_.NeededAfter(), 4U);
+}
+
 TEST_F(ReplicaTest, SnapshotThatIsNoneIsIgnored) {
   Step(InstallRequest{{.index = 0, .term = 5, .configuration = Start().configuration}});
   Step(InstallRequest{{.index = 9, .term = 6, .configuration = Start().configuration}});
