@@ -154,7 +154,7 @@ class Core {
       call->OnResult(Decode<Answer>(sent, response));
     };
     streams().Submit(std::move(op), std::move(trace), std::move(finish),
-                     PipelineCore::IfFull::kExceed);
+                     PipelineCore::Origin::kBlockingCall);
     return call->Await(options_);
   }
 

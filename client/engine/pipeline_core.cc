@@ -94,7 +94,7 @@ PipelineCore::~PipelineCore() {
 }
 
 void PipelineCore::Submit(Op op, std::unique_ptr<AttemptTrace> trace, Finish finish,
-                          IfFull if_full) {
+                          Origin origin) {
   const bool is_mine = IsMine();
   const Retry::Options options{
       .writes = op.writes(),
@@ -104,11 +104,12 @@ void PipelineCore::Submit(Op op, std::unique_ptr<AttemptTrace> trace, Finish fin
   PipelineStream* stream = nullptr;
   {
     absl::MutexLock lock(&mu_);
-    if (!is_mine && if_full == IfFull::kWait)
+    if (!is_mine && origin == Origin::kPipeline)
       mu_.Await(absl::Condition(this, &PipelineCore::HasCapacity));
     auto operation = std::make_unique<Operation>(std::move(op), std::move(finish), options, names_,
                                                  SteadyClock::now());
     operation->trace = std::move(trace);
+    operation->prefers_near_node = origin == Origin::kBlockingCall && !options.writes;
     const uint64_t tag = ++last_tag_;
     Operation& added = *operations_.emplace(tag, std::move(operation)).first->second;
     ++unfinished_;
@@ -253,6 +254,8 @@ PipelineStream* PipelineCore::Send(uint64_t tag, Operation& operation) {
   if (operation.attempts.HasTimeAt(now)) {
     while (PipelineStream* stream =
                streams_.Choose(operation.op.key(), operation.attempts.passed_over(), now)) {
+      if (operation.prefers_near_node)
+        stream = streams_.NearerThan(*stream, operation.attempts.passed_over());
       if (!EnterWindow(tag, operation, *stream)) return nullptr;
       operation.delay = windows_[stream->number()].delay();
       if (!ChooseBase(operation, *stream, now)) return AwaitBase(tag, operation, *stream, now);
@@ -358,7 +361,7 @@ bool PipelineCore::Admits(PipelineStream& stream, const v1::PingResponse& ping) 
 
 void PipelineCore::OnOpen(PipelineStream& stream) {
   absl::MutexLock lock(&mu_);
-  streams_.OnOpen(stream);
+  streams_.OnOpen(stream, SteadyClock::now());
   ++open_streams_;
   if (streams_.routes().empty()) FetchRing(stream);
   SendThoseWithoutBase();

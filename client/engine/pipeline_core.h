@@ -53,10 +53,10 @@ class PipelineCore final : public PipelineStreamListener {
   // Receives the result of an operation. Called once, on the background thread.
   using Finish = absl::AnyInvocable<void(const Op&, const Result<Response>&)>;
 
-  // Starts `op`. The background thread never waits for `max_underway`.
-  enum class IfFull : bool { kWait, kExceed };
+  // Starts `op`. Neither the background thread nor a blocking call waits for `max_underway`.
+  enum class Origin : bool { kPipeline, kBlockingCall };
   void Submit(Op op, std::unique_ptr<AttemptTrace> trace, Finish finish,
-              IfFull if_full = IfFull::kWait) ABSL_LOCKS_EXCLUDED(mu_);
+              Origin origin = Origin::kPipeline) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Whether a stream is open, and this thread may wait for an operation. Begins to open a stream if
   // there is none.
@@ -88,6 +88,7 @@ class PipelineCore final : public PipelineStreamListener {
     const size_t write_bytes = op.WriteBytes();
     PipelineStream* in_window_of = nullptr;  // Where a large write waits or is admitted.
     bool is_waiting = false;
+    bool prefers_near_node = false;
     Duration delay{};  // SendWindow::delay() at `sent_at`.
     Deadline sent_at;
     Deadline next_at;  // When the current attempt may time out, or the next one begins.

@@ -58,11 +58,7 @@ PipelineStream* PipelineStreams::Choose(std::string_view key, const std::set<siz
     if (stream != nullptr && stream->was_open()) return stream;
   }
   for (auto& [address, place] : places_) {
-    const bool is_open =
-        place.stream->state() == PipelineStream::State::kOpen && place.admitted_in == generation_;
-    if (is_open && !place.silent_since && !passed_over.contains(place.stream->number())) {
-      return place.stream.get();
-    }
+    if (IsUsable(place, passed_over)) return place.stream.get();
   }
   std::vector<std::string> addresses;
   for (const Endpoint& endpoint : access_.endpoints) addresses.push_back(endpoint.at.ToString());
@@ -73,6 +69,29 @@ PipelineStream* PipelineStreams::Choose(std::string_view key, const std::set<siz
     }
   }
   return nullptr;
+}
+
+PipelineStream* PipelineStreams::NearerThan(PipelineStream& chosen,
+                                            const std::set<size_t>& passed_over) {
+  // A busy node must not pass for a distant one.
+  constexpr Duration kMuchFarther = std::chrono::milliseconds(20);
+  constexpr uint64_t kMinSamples = 4;
+  const Place& far = Find(chosen);
+  if (far.rtt_samples < kMinSamples) return &chosen;
+  PipelineStream* nearest = &chosen;
+  Duration limit = std::min(far.min_rtt - kMuchFarther, far.min_rtt / 2);
+  for (const auto& [address, place] : places_) {
+    if (place.min_rtt >= limit || !IsUsable(place, passed_over)) continue;
+    nearest = place.stream.get();
+    limit = place.min_rtt;
+  }
+  return nearest;
+}
+
+bool PipelineStreams::IsUsable(const Place& place, const std::set<size_t>& passed_over) const {
+  return place.stream->state() == PipelineStream::State::kOpen &&
+         place.admitted_in == generation_ && !place.silent_since &&
+         !passed_over.contains(place.stream->number());
 }
 
 // After a change of the client's cluster, forgets its routes and the refusals so far.
@@ -126,6 +145,7 @@ bool PipelineStreams::Open(Place& place, Deadline now) {
                       .authority = place.endpoint.at.ToString(),
                       .credentials = access_.credentials},
                      access_.copy_id);
+  place.dialled_at = now;
   place.open_by = now + place.open_timeout;
   return true;
 }
@@ -162,11 +182,13 @@ bool PipelineStreams::Admits(const PipelineStream& stream, const v1::PingRespons
   return admitted.ok();
 }
 
-void PipelineStreams::OnOpen(const PipelineStream& stream) {
+void PipelineStreams::OnOpen(const PipelineStream& stream, Deadline now) {
   has_connected_ = true;
   Place& place = Find(stream);
   place.silent_since.reset();
   place.open_timeout = kBrokenAfter;
+  place.min_rtt = now - place.dialled_at;
+  place.rtt_samples = 1;
 }
 
 void PipelineStreams::OnSilence(PipelineStream& stream, Deadline now) {
@@ -179,7 +201,10 @@ void PipelineStreams::OnAnswers(const PipelineStream& stream, Deadline sent_at, 
   Place& place = Find(stream);
   place.silent_since.reset();
   place.hearing.OnAnswer(sent_at, now);
-  if (sent_at != Deadline()) place.answer_time.Note(now - sent_at);
+  if (sent_at == Deadline()) return;
+  place.answer_time.Note(now - sent_at);
+  place.min_rtt = std::min<Duration>(place.min_rtt, now - sent_at);
+  ++place.rtt_samples;
 }
 
 void PipelineStreams::OnClosed(const PipelineStream& stream, bool was_open,

@@ -44,9 +44,14 @@ class PipelineStreams {
   [[nodiscard]] PipelineStream* Choose(std::string_view key, const std::set<size_t>& passed_over,
                                        Deadline now);
 
+  // Returns the nearest open stream if `chosen` is much farther away, and otherwise `chosen`. A get
+  // that a replica forwards takes one long round trip. Sent straight to the owner, it takes two.
+  [[nodiscard]] PipelineStream* NearerThan(PipelineStream& chosen,
+                                           const std::set<size_t>& passed_over);
+
   [[nodiscard]] bool Admits(const PipelineStream& stream, const v1::PingResponse& ping,
                             Deadline now);
-  void OnOpen(const PipelineStream& stream);
+  void OnOpen(const PipelineStream& stream, Deadline now);
   void OnClosed(const PipelineStream& stream, bool was_open, const grpc::Status& status,
                 Deadline now);
 
@@ -97,7 +102,10 @@ class PipelineStreams {
     std::unique_ptr<PipelineStream> stream;
     Deadline left_alone_until = Deadline::min();
     Duration open_timeout = kBrokenAfter;  // Time allowed for opening; grows after a timeout.
+    Deadline dialled_at = {};
     Deadline open_by = {};
+    Duration min_rtt{};  // Of the stream's opening and its answers.
+    uint64_t rtt_samples = 0;
     bool is_redialled = false;  // The stream was cancelled before it opened: slow, or shed.
     std::optional<Deadline> silent_since = {};
     Hearing hearing = {};
@@ -112,6 +120,7 @@ class PipelineStreams {
   [[nodiscard]] PipelineStream* Take(const std::string& address,
                                      const std::set<size_t>& passed_over, bool silent_too,
                                      Deadline now);
+  [[nodiscard]] bool IsUsable(const Place& place, const std::set<size_t>& passed_over) const;
   void FollowGuard();
   [[nodiscard]] Place* PlaceAt(const std::string& address);
   [[nodiscard]] bool Open(Place& place, Deadline now);

@@ -224,6 +224,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
 
   grpc::Status Ping(grpc::ServerContext* /*context*/, const v1::PingRequest* /*request*/,
                     v1::PingResponse* response) override {
+    std::this_thread::sleep_for(PauseNow());
     response->set_cluster(options_.cluster);
     ++pings_;
     response->set_node(options_.node);

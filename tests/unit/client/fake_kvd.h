@@ -83,7 +83,7 @@ class FakeKvd {
   void Hang();
   void Resume();
 
-  // From now on every operation of a pipeline takes so long, one after the other.
+  // From now on a ping takes so long, and every operation of a pipeline, one after the other.
   void SlowDown(Duration pause);
 
   // From now on a pipeline gets no answer until so many operations have arrived.

@@ -91,6 +91,24 @@ TEST_F(SharedCallTest, BehindATunnelAllCallsStayInTheirCluster) {
   EXPECT_EQ(other.calls(), 0);
 }
 
+TEST_F(SharedCallTest, OnlyWritesGoStraightToADistantOwner) {
+  FakeKvd distant({.node = "n2", .nodes = {"n1", "n2", "n3"}, .base = 1});
+  distant.SlowDown(100ms);
+  node_.SetAddress("n2", distant.address());
+  Share();
+  std::string key;
+  const auto put_goes_there = [&] {
+    return client_->Put(key, "v")->served.endpoint == distant.address();
+  };
+  ASSERT_TRUE(testing::Eventually([&] {
+    key += 'k';
+    return put_goes_there();
+  }));
+  EXPECT_TRUE(
+      testing::Eventually([&] { return client_->Get(key)->served.endpoint == node_.address(); }));
+  EXPECT_TRUE(testing::Eventually(put_goes_there));
+}
+
 TEST_F(SharedCallTest, AWriteWithoutAnAnswerEndsWithItsRequestId) {
   Share();
   ASSERT_TRUE(client_->Put("k", "v").ok());
