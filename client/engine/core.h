@@ -9,15 +9,15 @@
 #pragma once
 
 #include <any>
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <stop_token>
 #include <type_traits>
 #include <utility>
-
-#include <atomic>
 #include <vector>
+
 #include "absl/cleanup/cleanup.h"
 #include "client/client.h"
 #include "client/codec/decode.h"

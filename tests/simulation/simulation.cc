@@ -11,6 +11,7 @@
 
 #include "common/check.h"
 #include "common/hash.h"
+#include "server/resp/codec/message.h"
 #include "tests/simulation/actors/clients.h"
 #include "tests/simulation/actors/editors.h"
 #include "tests/simulation/actors/fewer_replicas.h"
@@ -256,14 +257,18 @@ class Simulation {
   // Whole once is not enough: what was under way when the faults ended may still disturb.
   void Recover() {
     constexpr Duration kLookEvery = std::chrono::milliseconds(250);
-    const Duration within = swarm_.operations.strikes() || swarm_.damage.strikes()
-                                ? kMembersMustRecoverWithin
-                                : kMustRecoverWithin;
+    Duration within = swarm_.operations.strikes() || swarm_.damage.strikes()
+                          ? kMembersMustRecoverWithin
+                          : kMustRecoverWithin;
+    if (HasRedis(options_)) within += resp::kMessagesLastFor;  // Their expiry is waited for.
     const Duration deadline = world_.now() + within;
     Duration whole_since = world_.now();
+    std::string missing;
     while (!world_.failure()) {
-      const std::string missing = WhatIsMissing();
-      if (!missing.empty()) whole_since = world_.now();
+      if (std::string found = WhatIsMissing(); !found.empty()) {
+        missing = std::move(found);
+        whole_since = world_.now();
+      }
       if (world_.now() - whole_since >= kMustStayWholeFor) return;
       if (world_.now() >= deadline) {
         wholeness_.TraceAll();
