@@ -150,7 +150,7 @@ class Core {
     const auto call = std::make_shared<SharedCall<Answer>>();
     auto trace = AttemptTrace::Of(op, options_);
     if (trace) trace->RelayTo([call](AttemptInfo attempt) { call->OnAttempt(std::move(attempt)); });
-    auto finish = [call](const Op& sent, const Result<Response>& response) {
+    PipelineCore::Finish finish = [call](const Op& sent, const Result<Response>& response) {
       call->OnResult(Decode<Answer>(sent, response));
     };
     streams().Submit(std::move(op), std::move(trace), std::move(finish),
