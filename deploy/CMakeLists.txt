@@ -2,6 +2,8 @@
 include(GNUInstallDirs)
 
 install(TARGETS kvd kvctl RUNTIME COMPONENT programs)
+install(PROGRAMS kvd-redis-copy TYPE BIN COMPONENT programs)
+install(FILES kvd-redis-copy.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 COMPONENT programs)
 # Made by the target `man`, where there is one.
 install(FILES ${PROJECT_BINARY_DIR}/completion/kvctl.bash RENAME kvctl
   DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions COMPONENT programs OPTIONAL)
@@ -64,6 +66,7 @@ set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_DEPENDS "systemd | systemd-standalone-sysusers")
+set(CPACK_DEBIAN_PACKAGE_RECOMMENDS python3)  # For kvd-redis-copy.
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 foreach(file conffiles postinst prerm postrm)
   list(APPEND CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/debian/${file})
