@@ -114,7 +114,8 @@ class RedisCase(NodeCase):
 
     def setUp(self):
         super().setUp()
-        (self.folder / "deploy").symlink_to(ROOT / "deploy")
+        self.enterContext(mock.patch.dict(os.environ, HOME=str(self.folder),
+                                          PATH=f"{ROOT}/deploy:{os.environ['PATH']}"))
         self.redis_ports = []
         self.redis = self.serve_redis()
         self.kvd = ("redis-cli", "-u", f"redis://{self.resp.address}")
@@ -129,6 +130,7 @@ class RedisCase(NodeCase):
         return cli
 
     def follow(self, heading):
+        self.call(ROOT / "deploy/copy-manual", "kvd", self.folder)
         blocks = "".join(procedures("deploy/moving.md")[heading])
         self.assertIsNone(readme.run(readme.commands_of(f"```sh\n{blocks}```"), self.folder))
 
@@ -166,7 +168,8 @@ class MovingTest(RedisCase):
         many = {b"many:%d" % i: b"v" for i in range(1000)}  # Several pages.
         self.call(*self.redis, "mset", *(word for pair in many.items() for word in pair))
 
-        self.follow("From Redis")
+        self.follow("From Redis through a file")
+        self.call(self.folder / "to-redis", "--compare", self.redis[2], self.kvd[2])
         self.follow("From etcd")
 
         lines = self.call("kvctl", "scan", "-o", "base64").splitlines()
@@ -302,6 +305,27 @@ class MovingTest(RedisCase):
         self.assertCountEqual(re.findall(r'(left out|warning):? the key "(.*)"', moved.stderr),
                               [("left out", "jobs"), ("warning", "log"), ("warning", "counts")])
         self.assertIn("Redis was written to", moved.stderr)
+
+    def test_a_cursor_never_passes_to_another_server(self):
+        other, wrapper = self.serve_redis(), self.folder / "redis-cli"
+        for cli in (self.redis, other):
+            self.call(*cli, "debug", "populate", "2000")
+        balanced, failed_over = "% 2", "> 2"
+        for rights, is_other, code in (("+info", balanced, 0), ("-info", balanced, 0),
+                                       ("+info", failed_over, 1)):
+            for cli in (self.redis, other):
+                self.call(*cli, "acl", "setuser", "default", rights)
+            (self.folder / "calls").write_text("")
+            wrapper.write_text(f"""#!/bin/sh
+                url=$2; shift 2; echo >>~/calls
+                [ $(($(wc -l <~/calls) / 2 {is_other})) = 0 ] || url={other[2]}
+                exec {shutil.which("redis-cli")} -u $url "$@"
+                """)
+            wrapper.chmod(0o755)
+            with mock.patch.dict(os.environ, PATH=f"{self.folder}:{os.environ['PATH']}"):
+                moved = self.from_redis()
+            self.assertEqual(moved.returncode, code, moved.stderr)
+            self.assertEqual(len(set(moved.stdout.splitlines())) == 2000, code == 0)
 
     def test_the_password_is_asked_for_once(self):
         self.call(*self.redis, "set", "k", "v")

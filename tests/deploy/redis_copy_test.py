@@ -1,0 +1,277 @@
+"""kvd-redis-copy as it is installed, between a node and real servers.
+
+Usage: redis_copy_test.py ARCHIVE|BUILD_FOLDER [TEST...]
+OLD_REDIS_BIN replaces Redis 6.2, and MEMORY_KEYS the number of keys of the test of memory.
+"""
+
+import contextlib
+import os
+import re
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+import threading
+import unittest
+from pathlib import Path
+from unittest import mock
+
+from cluster import PATIENCE, Cluster, Port, await_that
+from reference import find_valkey
+from wire import ROOT, Client, Error, answers, encode
+
+
+def install(origin, folder):
+    """Returns the prefix."""
+    if origin.is_file():
+        subprocess.run(["tar", "-xf", origin, "-C", folder], check=True)
+        return next(folder.iterdir())
+    subprocess.run(["cmake", "--install", origin, "--component", "programs", "--prefix", folder],
+                   check=True, stdout=subprocess.DEVNULL)
+    subprocess.run([ROOT / "deploy/copy-manual", "kvd", folder / "share/doc/kvd"], check=True)
+    return folder
+
+
+def find_old_redis():
+    if "OLD_REDIS_BIN" in os.environ:
+        return os.environ["OLD_REDIS_BIN"]
+    program = ROOT / "build/contestants/redis-6.2/bin/redis-server"
+    if not program.exists():
+        if not shutil.which("micromamba"):
+            raise unittest.SkipTest("Redis 6.2 needs micromamba, or OLD_REDIS_BIN")
+        subprocess.run(["micromamba", "create", "--yes", "--quiet", "--prefix", program.parents[1],
+                        "--channel", "conda-forge", "redis-server=6.2"], check=True)
+    return program
+
+
+def setUpModule():
+    folder = Path(unittest.enterModuleContext(tempfile.TemporaryDirectory()))
+    Case.prefix, Case.valkey = install(Path(sys.argv[1]), folder), find_valkey()
+    os.environ["PATH"] = f"{Case.prefix}/bin:{os.environ['PATH']}"
+    cluster, Case.port = Cluster(folder, ("n1",), "demo", 16), Port()
+    unittest.addModuleCleanup(cluster.end)
+    with mock.patch.dict(os.environ, KVD_RESP_LISTEN=Case.port.address):
+        cluster.start("n1", Case.prefix / "bin/kvd")
+    await_that("the node is ready", lambda: subprocess.call(
+        ["kvctl", "--endpoints", cluster.endpoints(), "wait", "--ready"]) == 0)
+
+
+class Store(Client):
+    def __init__(self, port):
+        await_that("the server answers", lambda: answers(port.address))
+        super().__init__(port.address)
+        self.port, self.url = port, f"redis://{port.address}"
+
+    def must(self, *commands):
+        replies = self.pipeline(*(c.split() if isinstance(c, str) else c for c in commands))
+        assert not (errors := [reply for reply in replies if isinstance(reply, Error)]), errors
+        return replies
+
+    def add_strings(self, count):
+        self.must(("eval", f"for i = 1, {count} do redis.call('set', 'key:' .. i, i) end", 0))
+
+    def add_every_type(self, tag):
+        """Each collection is larger than a value may be."""
+        words = [b"\xff\r\n%0900d" % i for i in range(1300)]
+        pairs = [each for pair in enumerate(words) for each in pair]
+        self.must(("rpush", f"{tag}list", *words), ("sadd", f"{tag}set", *words),
+                  ("hset", f"{tag}hash", *pairs), ("zadd", f"{tag}zset", *pairs, "-inf", ""),
+                  *(("xadd", f"{tag}log", f"1-{i}", "f", word) for i, word in enumerate(words)),
+                  f"xgroup create {tag}log g 0",
+                  f"xreadgroup group g c count 50 streams {tag}log >",
+                  f"xdel {tag}log 1-7", f"xadd {tag}empty maxlen 0 7-7 f v", f"pfadd {tag}hll a b",
+                  f"pexpireat {tag}hash 4102444800000", f"set {tag}far 1 ex 9000000000")
+
+    def contents(self, tag):
+        *ordered, members, fields = self.must(
+            f"lrange {tag}list 0 -1", f"zrange {tag}zset 0 -1 withscores", f"xrange {tag}log - +",
+            f"xpending {tag}log g", f"type {tag}empty", f"get {tag}hll", f"get {tag}far",
+            f"smembers {tag}set", f"hgetall {tag}hash")
+        return ordered, set(members), dict(zip(fields[0::2], fields[1::2]))
+
+
+def as_resp(reply):
+    if isinstance(reply, list):
+        return b"*%d\r\n" % len(reply) + b"".join(map(as_resp, reply))
+    if isinstance(reply, Error):
+        return f"-{reply.line}\r\n".encode()
+    if isinstance(reply, int):
+        return b":%d\r\n" % reply
+    return b"$-1\r\n" if reply is None else encode(reply).removeprefix(b"*1\r\n")
+
+
+class Proxy:
+    """Passes the commands of one client to `store`, but the nth `command` to `divert`."""
+
+    def __init__(self, store, command, nth, divert):
+        self.store, self.command, self.left, self.divert = Store(store.port), command, nth, divert
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.url = f"redis://127.0.0.1:{self.listener.getsockname()[1]}"
+        threading.Thread(target=self.serve, daemon=True).start()
+
+    def serve(self):
+        with self.listener, self.listener.accept()[0] as peer, contextlib.suppress(OSError):
+            peer.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            lines = peer.makefile("rb")
+            for head in lines:
+                words = [lines.read(int(next(lines)[1:]) + 2)[:-2] for _ in range(int(head[1:]))]
+                self.left -= words[0] == self.command
+                is_due = words[0] == self.command and self.left == 0
+                peer.sendall(as_resp(is_due and self.divert(self) or self.store(*words)))
+
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        self.kvd = self.enterContext(Store(self.port))
+        self.kvd.must("flushall")
+
+    def serve(self, *options, program=None):
+        port, folder = Port(), self.enterContext(tempfile.TemporaryDirectory())
+        server = self.enterContext(subprocess.Popen(
+            [program or self.valkey, "--bind", "127.0.0.1", "--port", str(port.number),
+             "--save", "", *options], cwd=folder, stdout=subprocess.DEVNULL))
+        self.addCleanup(server.kill)
+        return self.enterContext(Store(port))
+
+    def copy(self, code, source, target, *options, program="kvd-redis-copy"):
+        ended = subprocess.run([program, *options, source.url, target.url], capture_output=True,
+                               text=True, timeout=PATIENCE)
+        self.assertEqual(ended.returncode, code, ended)
+        self.assertNotIn("Traceback", ended.stderr)
+        return ended.stdout + ended.stderr
+
+
+class RecipeTest(Case):
+    def follow_first_recipe(self, source, *tags_at):
+        for tag, store in tags_at:
+            store.add_every_type(tag)
+        page = (self.prefix / "share/doc/kvd/moving.md").read_text(encoding="utf-8")
+        subprocess.run(["sh", "-ec", re.search("```sh\n([^`]*)", page)[1]], check=True, cwd="/",
+                       env=os.environ | {"REDIS_URL": source.url, "KVD_URL": self.kvd.url})
+        for tag, store in tags_at:
+            self.assertTrue(self.kvd.contents(tag) == store.contents(tag), tag)
+            self.assertAlmostEqual(self.kvd("pexpiretime", f"{tag}hash"), 4102444800000, delta=2000)
+
+    def go_there_and_back(self, program):
+        source, back = self.serve(program=program), self.serve(program=program)
+        source.must("select 15", ("set", "", "last"), "select 0")
+        self.follow_first_recipe(source, ("", source))
+        self.copy(0, self.kvd, back)
+        self.assertTrue(back.contents("") == source.contents(""))
+        source.must("pfcount hll")
+        self.copy(0, source, back, "--compare")
+        source.must("pfadd hll c")
+        self.assertIn("different: 1", self.copy(3, source, back, "--compare"))
+
+    def test_redis_6_moves_in_and_back(self):
+        self.go_there_and_back(find_old_redis())
+
+    def test_valkey_moves_in_and_back(self):
+        self.go_there_and_back(self.valkey)
+
+    def test_all_shards_move_unless_slots_are_missing_or_moving(self):
+        buses = [Port() for _ in range(3)]
+        shards = [self.serve("--cluster-enabled", "yes", "--cluster-port", str(bus.number))
+                  for bus in buses]
+        for shard, slots in zip(shards, ("0 5000", "5001 10000", "10001 16383")):
+            shard.must(f"cluster addslotsrange {slots}")
+        self.assertIn("no shard for 11383", self.copy(1, shards[0], self.kvd))
+        for at, (shard, bus) in enumerate(zip(shards, buses)):
+            shards[at - 1].must(f"cluster meet 127.0.0.1 {shard.port.number} {bus.number}")
+        await_that("the cluster is up",
+                   lambda: all(b"state:ok" in shard("cluster", "info") for shard in shards))
+        for shard in shards:  # Each refuses the keys of the others.
+            shard.pipeline(*(("set", name % i, i) for i in range(20)
+                             for name in ("%d", "{}{%d}", "a{%d", "}{{%d}}")))
+        self.follow_first_recipe(shards[1], *zip(("{b}", "{c}", "{a}"), shards))
+        self.assertEqual(self.kvd("dbsize"), sum(shard("dbsize") for shard in shards))
+
+        self.kvd.must("flushall", "set extra 1")
+        self.assertIn('"extra" of database 0 is only in the target',
+                      self.copy(3, shards[0], self.kvd, "--compare"))
+        move = "cluster", "setslot", 16000, "migrating", shards[0]("cluster", "myid")
+        late = Proxy(self.kvd, b"TYPE", 1, lambda _: shards[2].must(move).clear())
+        for target in (late, self.kvd):
+            self.assertIn("slots are moving", self.copy(1, shards[0], target, "--compare"))
+
+
+class MemoryTest(Case):
+    def peak_kib(self, keys):
+        source = self.serve()
+        source.add_strings(keys)
+        self.kvd.must("flushall")
+        # A child of this process would begin with this process's peak.
+        measure = ("import resource, subprocess, sys; subprocess.run(sys.argv[1:], check=True); "
+                   "print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)")
+        peak = int(subprocess.check_output([sys.executable, "-c", measure, "kvd-redis-copy",
+                                            source.url, self.kvd.url]).split()[-1])
+        print(f"{keys} keys: {peak} KiB at the peak")
+        return peak
+
+    def test_memory_does_not_grow_with_the_keys(self):
+        keys = int(os.environ.get("MEMORY_KEYS", 50_000))
+        self.assertGreater(self.peak_kib(keys // 10) + 1024, self.peak_kib(keys))
+
+
+class FaultTest(Case):
+    def test_what_kvd_cannot_take_is_named_and_leaves_nothing(self):
+        source, large = self.serve(), b"x" * 2_000_000
+        bad = [("set", "k" * 5000, 1), ("set", "kvd-025eb52877d4:1:k", 1), ("set", "large", large),
+               ("set", "larger", large * 3), ("set", "huge", large * 5),
+               ("set", "marked", b"\xff\0kvd:resp:hash\1"), ("rpush", "half", *range(99), large, 1)]
+        source.must(*bad, ("sadd", "wide", *(b"%0900000d" % i for i in range(10))), "hset h f v")
+        expiring = source("hexpire", "h", 9000, "fields", 1, "f") == [1]
+        source.add_strings(100)
+        said = self.copy(3, source, self.kvd)
+        self.assertCountEqual(re.findall('left out the key "(.*?)"', said),
+                              [command[1][:100] for command in bad] + ["h"] * expiring)
+        self.assertEqual(self.kvd.must("dbsize", "scard wide"), [102 - expiring, 10])
+
+    def test_keys_that_rules_deny_are_named(self):
+        source, target = self.serve(), self.serve()
+        source.must("mset a 1 b 2 c 3",
+                    "acl setuser default resetkeys ~a ~b -@all +@read +@connection +time +info")
+        target.must("acl setuser default resetkeys ~a ~c")
+        self.assertIn("keys left out: 2", self.copy(3, source, target))
+        self.assertEqual(target("keys", "*"), [b"a"])
+
+    def test_a_refused_write_is_neither_lost_nor_doubled(self):
+        source = self.serve()
+        source.must(("rpush", "jobs", *range(100)))  # Three pages.
+        for nth, error in ((2, "TRYAGAIN later"), (3, "CLUSTERDOWN later")):
+            self.copy(0, source, proxy := Proxy(self.kvd, b"RPUSH", nth, lambda _: Error(error)))
+            self.assertLess(proxy.left, 0)
+            self.assertEqual(*(store("lrange", "jobs", 0, -1) for store in (source, self.kvd)))
+            self.kvd.must("flushall")
+        unknown = Proxy(self.kvd, b"RPUSH", 2, lambda _: Error("UNKNOWN outcome"))
+        self.assertIn("The copy is incomplete", self.copy(1, source, unknown))
+
+    def test_another_server_within_one_connection_is_noticed(self):
+        first, second = self.serve(), self.serve()
+        for rights in ("+info", "-info"):
+            for store in (first, second):
+                store.must("set k v", f"acl setuser default {rights}")
+            for source in (first, self.kvd):
+                proxy = Proxy(source, b"SCAN", 1, lambda it: setattr(it, "store", second))
+                self.assertIn("is another server now", self.copy(1, proxy, self.serve()))
+
+    def test_a_replica_without_its_master_is_refused(self):
+        source, nobody = self.serve(), Port()
+        demote = f"replicaof 127.0.0.1 {nobody.number}"
+        proxy = Proxy(source, b"SCAN", 1, lambda _: source.must(demote).clear())
+        self.assertIn("changed its role", self.copy(1, proxy, self.kvd))
+        self.assertIn("not in sync", self.copy(1, source, self.kvd))
+        self.assertIn("warning", self.copy(0, source, self.kvd, program=ROOT / "deploy/to-redis"))
+
+    def test_exchanged_or_equal_addresses_destroy_nothing(self):
+        source = self.serve()
+        source.must("set k v")
+        self.assertIn("The source comes first", self.copy(1, self.kvd, source))
+        for store in (source, self.kvd):
+            self.assertIn("the same server", self.copy(1, store, store, "--compare"))
+        self.assertEqual(source("get", "k"), b"v")
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1] + sys.argv[2:])
