@@ -44,11 +44,10 @@ void CheckNameInGroup(std::string_view what, std::string_view name, Workspace& k
       Cited(name), FormatBytesBeside(name.size(), kMaxNameBytes), FormatBytes(kMaxNameBytes)));
 }
 
-// Whether XDEL may have left a gap among the remaining entries, at `id` or behind it.
+// Whether XDEL may have left a gap at `id` or behind it.
 bool HasGapFrom(StreamId id, const Collection& stream) {
   const StreamId deleted = StreamAttributes::In(stream.attributes).max_deleted_id;
-  return stream.size() > 0 && deleted != StreamId() && id <= deleted &&
-         FirstIdOf(stream) <= deleted;
+  return stream.size() > 0 && deleted != StreamId() && id <= deleted;
 }
 
 // How many entries were ever added up to `id`. That is known only at the ends of a stream.
@@ -57,6 +56,7 @@ std::optional<uint64_t> EntriesAddedThrough(StreamId id, const Collection& strea
   const uint64_t added = attributes.entries_added;
   if (added > 0 && id > attributes.last_id) return std::nullopt;
   if (id == attributes.last_id || stream.size() == 0) return added;
+  if (id != StreamId() && id < attributes.max_deleted_id) return std::nullopt;
   const StreamId first = FirstIdOf(stream);
   if (id > first || HasGapFrom(first, stream)) return std::nullopt;
   return added - stream.size() + (id == first ? 1 : 0);
@@ -64,13 +64,14 @@ std::optional<uint64_t> EntriesAddedThrough(StreamId id, const Collection& strea
 
 }  // namespace
 
+// The count goes on unless entries were trimmed or deleted before the group has read them. At the
+// newest entry it is known anyway, which also mends a wrong count.
 void GroupPosition::Advance(StreamId id, const Collection& stream) {
+  const bool counts_on = entries_read && last_id >= FirstIdOf(stream) &&
+                         !HasGapFrom(last_id, stream) &&
+                         id != StreamAttributes::In(stream.attributes).last_id;
+  entries_read = counts_on ? *entries_read + 1 : EntriesAddedThrough(id, stream);
   last_id = id;
-  if (entries_read && !HasGapFrom(id, stream)) {
-    ++*entries_read;
-  } else {
-    entries_read = EntriesAddedThrough(id, stream);
-  }
 }
 
 std::optional<uint64_t> GroupPosition::LagIn(const Collection& stream) const {

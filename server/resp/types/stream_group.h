@@ -20,7 +20,7 @@
 
 namespace kvd::resp {
 
-// How far a group has read. Its counts follow the rules of Redis 7.0, also where those give up.
+// How far a group has read. Its counts follow the rules of Valkey 9, also where those give up.
 struct GroupPosition {
   // Passes the entry `id`, which is the next one.
   void Advance(StreamId id, const Collection& stream);

@@ -70,13 +70,24 @@ TEST_F(GroupsTest, OnlyAnIdleEntryIsClaimedAndOnlyForceMakesOnePending) {
   EXPECT_THAT(Say("XINFO STREAM s FULL"), HasSubstr("*4 $3 2-0 $3 bob :1234 :7"));
 }
 
+TEST_F(GroupsTest, EntriesThatWereTrimmedUnreadLeaveTheLagAtTheNextRead) {
+  AddEntries(5);
+  Say("XREADGROUP GROUP g c COUNT 1 STREAMS s >\nXTRIM s MAXLEN 3");
+  Say("XREADGROUP GROUP g c COUNT 1 STREAMS s >");
+  EXPECT_THAT(Say("XINFO GROUPS s"), EndsWith("entries-read :6 $3 lag :2"));
+}
+
+TEST_F(GroupsTest, AWrongCountIsMendedAtTheNewestEntry) {
+  Say("XGROUP SETID s g 2 ENTRIESREAD 0\nXREADGROUP GROUP g c STREAMS s >");
+  EXPECT_THAT(Say("XINFO GROUPS s"), EndsWith("entries-read :3 $3 lag :0"));
+}
+
 TEST_F(GroupsTest, TheLagIsUnknownWhileAGapLiesAhead) {
   EXPECT_THAT(Say("XINFO GROUPS s"), EndsWith("entries-read $-1 $3 lag :3"));
   ReadNew("ann COUNT 1");
   EXPECT_THAT(Say("XDEL s 2\nXINFO GROUPS s"), EndsWith("entries-read :1 $3 lag $-1"));
   ReadNew("ann");
-  // Redis 7.0 also counts the deleted entry as unread.
-  EXPECT_THAT(Say("XINFO GROUPS s"), EndsWith("entries-read :2 $3 lag :1"));
+  EXPECT_THAT(Say("XINFO GROUPS s"), EndsWith("entries-read :3 $3 lag :0"));
   EXPECT_THAT(Say("XGROUP SETID s g 2-5 ENTRIESREAD 2\nXINFO GROUPS s"), EndsWith("lag :1"));
 }
 
