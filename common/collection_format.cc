@@ -122,6 +122,33 @@ uint64_t ReadBytesBeforeGroups(const PagedHead& head, ByteReader& in) {
   return bytes;
 }
 
+struct StoredEntries {
+  bool is_paged = false;
+  uint64_t count = 0;
+  std::string_view attributes = {};
+  std::string_view bytes = {};  // Their records, or the links to their pages.
+};
+
+// nullopt unless `value` is a stream.
+std::optional<StoredEntries> StoredEntriesOf(std::string_view value) {
+  if (TypeOf(value) != Type::kStream) return std::nullopt;
+  if (const auto head = PagedHeadOf(value)) {
+    ByteReader in(value.substr(PagedHead::kBytes));
+    in.U32();  // The size of a leaf.
+    in.U64();  // The next page number.
+    return StoredEntries{true, head->elements, in.String().value_or(""), in.String().value_or("")};
+  }
+  ByteReader in(value.substr(kFormatAt));
+  in.U8();  // The format.
+  StoredEntries entries{.attributes = in.String().value_or("")};
+  entries.count = in.U32().value_or(0);
+  entries.bytes = in.rest();
+  for (uint64_t i = 0; i < 2 * entries.count && in.ok(); ++i) in.String();
+  if (!in.ok()) return std::nullopt;
+  entries.bytes.remove_suffix(in.rest().size());
+  return entries;
+}
+
 bool FitsType(const Root& root) {
   if (root.type == Type::kStream) return AreEntries(root) && AreGroups(root.records_of_groups);
   if (root.records.empty()) return false;
@@ -259,6 +286,14 @@ bool HasGroups(std::string_view value) {
     return in.ok() && !in.exhausted();
   }
   return ByteReader(value.substr(kFormatAt)).U8() == kFormatWithGroups;
+}
+
+// Where only one has pages, the attributes and the count decide: XADD, XDEL and XTRIM change them.
+bool HaveSameEntries(std::string_view before, std::string_view after) {
+  const auto old = StoredEntriesOf(before);
+  const auto now = old ? StoredEntriesOf(after) : std::nullopt;
+  return old && now && old->count == now->count && old->attributes == now->attributes &&
+         (old->is_paged != now->is_paged || old->bytes == now->bytes);
 }
 
 StatusOr<Root> DecodeRoot(std::string_view value) {

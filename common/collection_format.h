@@ -106,6 +106,9 @@ struct PagedHead {
 // Whether `value` is a stream with consumer groups, or its root. See Feature::kConsumerGroups.
 [[nodiscard]] bool HasGroups(std::string_view value);
 
+// Whether both values are streams that differ at most in their groups, or in how they are stored.
+[[nodiscard]] bool HaveSameEntries(std::string_view before, std::string_view after);
+
 // A collection that is one value. Its views point into that value.
 struct Root {
   Type type = Type::kHash;

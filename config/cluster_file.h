@@ -80,6 +80,7 @@ struct NodeOptions {
   std::optional<HttpListen> http_listen;
   std::optional<RespListen> resp_listen;
   std::optional<HostPort> resp_advertise;
+  std::optional<RespListen> sentinel_listen;
   std::optional<std::string> data_dir;
   std::optional<std::string> zone;
   std::optional<uint32_t> shards;

@@ -182,6 +182,7 @@ std::vector<Fact> FactsOf(const NodeOptions& options) {
   AddGiven(out, "http_listen", options.http_listen);
   AddGiven(out, "resp_listen", options.resp_listen);
   AddGiven(out, "resp_advertise", options.resp_advertise);
+  AddGiven(out, "sentinel_listen", options.sentinel_listen);
   AddGiven(out, "data_dir", options.data_dir);
   AddGiven(out, "zone", options.zone);
   AddGiven(out, "shards", options.shards);

@@ -31,14 +31,15 @@ struct Overrides {
 
 struct NodeSettings {
   std::string name;
-  HostPort address;                        // The address that clients dial.
-  HostPort peer_address;                   // Dialled by other nodes. Default: address, port + 1.
-  HostPort listen;                         // Bind address for clients. Default: address.
-  HostPort peer_listen;                    // Bind address for other nodes. Default: peer_address.
-  std::optional<HostPort> http_listen;     // Unset: no HTTP. Default: 127.0.0.1, client port + 80.
-  std::optional<HostPort> resp_listen;     // Bind address for Redis clients. Default: none.
-  std::optional<HostPort> resp_advertise;  // What it names as a Sentinel.
-  std::string data_dir;                    // Default: /var/lib/kvd/NAME.
+  HostPort address;                         // The address that clients dial.
+  HostPort peer_address;                    // Dialled by other nodes. Default: address, port + 1.
+  HostPort listen;                          // Bind address for clients. Default: address.
+  HostPort peer_listen;                     // Bind address for other nodes. Default: peer_address.
+  std::optional<HostPort> http_listen;      // Unset: no HTTP. Default: 127.0.0.1, client port + 80.
+  std::optional<HostPort> resp_listen;      // Bind address for Redis clients. Default: none.
+  std::optional<HostPort> resp_advertise;   // What it names as a Sentinel.
+  std::optional<HostPort> sentinel_listen;  // Bind address of a pure Sentinel. Default: none.
+  std::string data_dir;                     // Default: /var/lib/kvd/NAME.
   // The node's failure domain, such as a rack. If empty, the node is a failure domain by itself.
   std::string zone;
   uint32_t shards = 0;  // Threads that run partitions. 0: derived from the CPUs.

@@ -170,6 +170,8 @@ void ReadNodeOptions(Section& in, NodeOptions& out) {
   Set(out.http_listen, in.Parsed<HttpListen>("http_listen", KeyKind::kAddress, HttpListen::Parse));
   Set(out.resp_listen, in.Parsed<RespListen>("resp_listen", KeyKind::kAddress, RespListen::Parse));
   Set(out.resp_advertise, in.Address("resp_advertise", AddressUse::kDial));
+  Set(out.sentinel_listen,
+      in.Parsed<RespListen>("sentinel_listen", KeyKind::kAddress, RespListen::Parse));
   Set(out.data_dir, in.Text("data_dir", kPath));
   Set(out.zone, in.Text("zone", kLabel));
   Set(out.shards, in.Number("shards", {0, 64}));

@@ -58,6 +58,9 @@ NodeSettings Resolve(const ClusterFile& file, size_t node_index, const Overrides
   out.resp_listen =
       FirstOf(overrides.resp_listen, own.resp_listen, all.resp_listen, RespListen()).at;
   out.resp_advertise = own.resp_advertise ? own.resp_advertise : all.resp_advertise;
+  out.sentinel_listen =
+      FirstOf<RespListen>(kNotOverridden, own.sentinel_listen, all.sentinel_listen, RespListen())
+          .at;
   out.data_dir = Substituted(
       FirstOf<std::string>(overrides.data_dir, own.data_dir, all.data_dir, "/var/lib/kvd/${node}"),
       entry.name);
@@ -80,6 +83,7 @@ std::vector<Listener> Listeners(const NodeSettings& settings) {
   std::vector<Listener> out = {{"listen", settings.listen}, {"peer_listen", settings.peer_listen}};
   if (settings.http_listen) out.push_back({"http_listen", *settings.http_listen});
   if (settings.resp_listen) out.push_back({"resp_listen", *settings.resp_listen});
+  if (settings.sentinel_listen) out.push_back({"sentinel_listen", *settings.sentinel_listen});
   return out;
 }
 
@@ -89,7 +93,8 @@ bool Clash(const HostPort& a, const HostPort& b) {
 }
 
 std::optional<std::string> WhyRespIsExposed(const ClusterFile& file, const NodeSettings& settings) {
-  const auto& at = settings.resp_listen;
+  const bool is_local = settings.resp_listen && settings.resp_listen->is_loopback();
+  const auto& at = is_local ? settings.sentinel_listen : settings.resp_listen;
   const TlsMode mode = file.tls.mode;
   if (!at || at->is_loopback() || file.tls.allow_insecure || mode == TlsMode::kMutual) return {};
   if (mode == TlsMode::kServer && !file.resp.users.empty()) return std::nullopt;

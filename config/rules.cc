@@ -223,13 +223,31 @@ void CheckPlaintext(const ClusterFile& file, Reading& reading) {
   reading.Hint(kHowToUseTls);
 }
 
+Place PlaceOfNodeKey(size_t node, const std::string& key, Reading& reading) {
+  const std::string own = PathOf(node, key);
+  return reading.PlaceOf(reading.Given(own) ? own : "defaults." + key);
+}
+
 void CheckResp(const ClusterFile& file, Reading& reading) {
   if (!reading.Sound("tls.mode") || !reading.Sound("tls.allow_insecure")) return;
   for (size_t i = 0; i < file.nodes.size(); ++i) {
-    const auto why = WhyRespIsExposed(file, Resolve(file, i));
+    const NodeSettings node = Resolve(file, i);
+    const auto why = WhyRespIsExposed(file, node);
     if (!why) continue;
-    const std::string own = PathOf(i, "resp_listen");
-    return reading.Error(reading.PlaceOf(reading.Given(own) ? own : "defaults.resp_listen"), *why);
+    const bool is_local = node.resp_listen && node.resp_listen->is_loopback();
+    return reading.Error(PlaceOfNodeKey(i, is_local ? "sentinel_listen" : "resp_listen", reading),
+                         *why);
+  }
+}
+
+void CheckSentinels(const ClusterFile& file, Reading& reading) {
+  if (!reading.Sound("resp.sentinel_name")) return;
+  for (size_t i = 0; i < file.nodes.size(); ++i) {
+    const NodeSettings node = Resolve(file, i);
+    if (!node.sentinel_listen || (node.resp_listen && !file.resp.sentinel_name.empty())) continue;
+    return reading.Error(PlaceOfNodeKey(i, "sentinel_listen", reading),
+                         fmt::format("the Sentinel of {} has no master to name; set {}", node.name,
+                                     node.resp_listen ? "resp.sentinel_name" : "its resp_listen"));
   }
 }
 
@@ -368,6 +386,7 @@ void CheckRules(const ClusterFile& file, bool cluster_exists, Reading& reading) 
   CheckDataDirs(file, reading);
   CheckPlaintext(file, reading);
   CheckResp(file, reading);
+  CheckSentinels(file, reading);
   CheckTls(file, reading);
   CheckAuth(file, reading);
   CheckNamedIdentities(file, reading);

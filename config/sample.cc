@@ -68,6 +68,9 @@ defaults:                        # These keys apply to all nodes. Any key of a n
                                  # off. The default is loopback, at the port of address plus 80.
   # resp_listen: 127.0.0.1:6379  # The node listens here for Redis clients. By default, or with "",
                                  # it does not.
+  # sentinel_listen: 127.0.0.1:26379
+                                 # The node is only a Sentinel here, as some Redis libraries demand.
+                                 # It needs resp_listen and resp.sentinel_name.
   shards: 0                      # The node divides its partitions among this many threads. 0 means
                                  # 1 up to 4 usable CPUs, and then 3 for every 8 CPUs, at most 8.
 

@@ -251,9 +251,10 @@ std::optional<ExitError> Instance::OpenRespPort(const MaybeCertificates& certifi
     server_->refusals().Tell("resp " + same, std::move(line));
   };
   auto opened = resp::Port::Open(
-      *at,
-      {.settings = std::move(settings),
+      {.redis = *at,
        .advertised = setup_.node.resp_advertise,
+       .sentinel = setup_.node.sentinel_listen},
+      {.settings = std::move(settings),
        .certificates = certificates,
        .asks_clients = credentials_->asks_clients(),
        .seed = SystemRandom().Next(),
@@ -264,7 +265,7 @@ std::optional<ExitError> Instance::OpenRespPort(const MaybeCertificates& certifi
            },
        .log = log},
       server_->gateway(), *runtime_);
-  if (!opened.ok()) return ExitError{kPortInUse, "resp_listen: " + Message(opened.status())};
+  if (!opened.ok()) return ExitError{kPortInUse, Message(opened.status())};
   resp_ = *std::move(opened);
   return std::nullopt;
 }

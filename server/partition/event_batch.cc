@@ -5,8 +5,8 @@ namespace kvd::partition {
 void EventBatch::Builder::Add(const EventView& event) {
   packed_
       .Integers(static_cast<uint8_t>(event.kind), static_cast<uint8_t>(event.has_parts),
-                event.version, event.expires_at, static_cast<uint32_t>(event.key.size()),
-                static_cast<uint32_t>(event.value.size()))
+                static_cast<uint8_t>(event.change), event.version, event.expires_at,
+                static_cast<uint32_t>(event.key.size()), static_cast<uint32_t>(event.value.size()))
       .Raw(event.key)
       .Raw(event.value);
 }
@@ -22,6 +22,7 @@ std::optional<EventView> EventBatch::Reader::Next() {
   if (!kind) return std::nullopt;
   EventView event{.kind = static_cast<WatchEvent::Kind>(*kind)};
   event.has_parts = rest_.U8() == 1;
+  event.change = static_cast<WatchEvent::Change>(rest_.U8().value_or(0));
   event.version = rest_.U64().value_or(0);
   event.expires_at = rest_.U64().value_or(0);
   const uint32_t key_bytes = rest_.U32().value_or(0);

@@ -24,6 +24,7 @@ struct EventView {
   std::string_view value = {};
   UnixMillis expires_at = 0;
   bool has_parts = false;
+  WatchEvent::Change change = WatchEvent::Change::kValue;
 };
 
 class EventBatch {

@@ -2,7 +2,20 @@
 
 #include <utility>
 
+#include "common/collection_format.h"
+
 namespace kvd::partition {
+namespace {
+
+WatchEvent::Change ChangeBetween(const KeySpace::Before& before,
+                                 const storage::StoredValue& after) {
+  using Change = WatchEvent::Change;
+  if (!before.exists || !collection::HaveSameEntries(before.value, after.value))
+    return Change::kValue;
+  return after.expires_at == before.end() ? Change::kGroups : Change::kExpiry;
+}
+
+}  // namespace
 
 StatusOr<KeySpace::Before> KeySpace::Find(const std::string& key, Need need) const {
   if (need == Need::kNothing && !applied_.size_estimate.Counts(key) &&
@@ -25,7 +38,8 @@ StatusOr<KeySpace::Before> KeySpace::Find(const std::string& key, Need need) con
   return before;
 }
 
-void KeySpace::Write(std::string&& key, const Before& before, storage::StoredValue&& value) {
+void KeySpace::Write(std::string&& key, const Before& before, storage::StoredValue&& value,
+                     bool is_touch) {
   if (storage::HasExpired(value.expires_at, applied_.time)) {
     if (value.has_parts() && value.parts != before.parts()) parts_.Discard(value.parts);
     return Erase(key, before);
@@ -39,7 +53,8 @@ void KeySpace::Write(std::string&& key, const Before& before, storage::StoredVal
                   .key = key,
                   .value = value.value,
                   .expires_at = value.expires_at,
-                  .has_parts = value.has_parts()});
+                  .has_parts = value.has_parts(),
+                  .change = is_touch ? WatchEvent::Change::kExpiry : ChangeBetween(before, value)});
   }
   const auto [change, is_first] = changed_.try_emplace(std::move(key));
   if (is_first) change->second.is_overwrite = before.stored.has_value();

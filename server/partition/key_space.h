@@ -66,7 +66,8 @@ class KeySpace {
 
   // Stores `value`, or erases the key if `value` has already expired. The parts of `before` become
   // trash, unless they are stored again.
-  void Write(std::string&& key, const Before& before, storage::StoredValue&& value);
+  void Write(std::string&& key, const Before& before, storage::StoredValue&& value,
+             bool is_touch = false);
   void Erase(const std::string& key, const Before& before);
 
   void Expire(const std::string& key, const Before& before);

@@ -149,7 +149,8 @@ Decision Perform(KeyWrite& write, Before& before, Index index, KeySpace& keys) {
   const auto store = [&](std::string&& value, PartsId parts = 0) {
     const UnixMillis end = ExpiryAfter(write, before, keys.time());
     keys.Write(std::move(write.key), before,
-               {.version = index, .value = std::move(value), .expires_at = end, .parts = parts});
+               {.version = index, .value = std::move(value), .expires_at = end, .parts = parts},
+               /*is_touch=*/write.action == Action::kTouch);
   };
   switch (write.action) {
     case Action::kPut:

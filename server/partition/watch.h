@@ -43,6 +43,13 @@ struct WatchQuery {
 struct WatchEvent {
   enum class Kind : uint8_t { kPut, kDeleted, kExpired, kRestart };
 
+  // What a put has changed, for the keyspace events of the Redis port. Peers get these numbers.
+  enum class Change : uint8_t {
+    kValue = 0,   // Or it is not known, as for an event that is read from the disk.
+    kExpiry = 1,  // Only the expiry time.
+    kGroups = 2,  // Of a stream, but neither its entries nor its expiry time.
+  };
+
   Kind kind = Kind::kPut;
   bool catching_up = false;
   PartitionId partition = {};
@@ -51,6 +58,7 @@ struct WatchEvent {
   SharedBytes value = {};  // For kRestart: the end of the range that begins at `key`.
   UnixMillis expires_at = 0;
   bool has_parts = false;
+  Change change = Change::kValue;
 
   // Approximate size in memory, which is more than in a message.
   [[nodiscard]] uint64_t bytes() const { return sizeof(WatchEvent) + key.size() + value.size(); }

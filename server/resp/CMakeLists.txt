@@ -10,8 +10,8 @@ kvd_module(server/resp
           commands/key_table.cc commands/keys.cc commands/numbers.cc commands/page_table.cc
           commands/scan_options.cc commands/strings.cc commands/workspace.cc
           info/census.cc info/statistics.cc
-          port/availability.cc port/node_backend.cc port/polled_socket.cc port/port.cc
-          port/shared_socket.cc port/socket.cc port/socket_thread.cc port/worker.cc
+          port/availability.cc port/listeners.cc port/node_backend.cc port/polled_socket.cc
+          port/port.cc port/shared_socket.cc port/socket.cc port/socket_thread.cc port/worker.cc
           pubsub/audience.cc pubsub/broker.cc pubsub/keyspace_events.cc pubsub/roster.cc
           rounds/changed_pages.cc rounds/commit.cc rounds/delivery.cc rounds/drafts.cc
           rounds/group_commit.cc rounds/key_reader.cc rounds/recent_commits.cc
@@ -31,6 +31,7 @@ kvd_module(server/resp
           session/script_store.cc session/master_election.cc session/slow_commands.cc
           tasks/backend.cc tasks/memory_pool.cc tasks/task.cc
           types/any_members.cc types/elements.cc types/hashes.cc types/lists.cc types/pops.cc
+          types/hyperloglog.cc types/hyperloglog_commands.cc
           types/set_algebra.cc types/sets.cc types/sort.cc types/sorted_ranges.cc
           types/sorted_sets.cc types/stream_admin.cc types/stream_group.cc types/stream_ids.cc
           types/stream_pending.cc types/stream_replies.cc types/stream_reads.cc types/stream_writes.cc

@@ -269,14 +269,14 @@ class MovingTest(RedisCase):
         self.follow("From a dump.rdb")
         self.assertEqual(self.call("kvctl", "get", "k"), b"dumped")
 
-    def test_hyperloglogs_and_functions_are_named(self):
+    def test_functions_are_named_and_hyperloglogs_are_moved(self):
         self.call(*self.redis, given=b"""pfadd visitors ann
             set text "HYLL is how this text begins"
             function load "#!lua name=billing\\nredis.register_function('f', function() end)"
             """)
         moved = self.from_redis()
         self.assertEqual((moved.returncode, len(moved.stdout.splitlines())), (3, 2))
-        self.assertEqual(re.findall(r'"(.*)"', moved.stderr), ["billing", "visitors"])
+        self.assertEqual(re.findall(r'"(.*)"', moved.stderr), ["billing"])
         self.assertEqual(self.from_redis("-n", "1").returncode, 0)
 
     def test_one_shard_is_not_taken_for_a_whole_cluster(self):

@@ -86,7 +86,7 @@ def meanwhile(*works):
 class ClusterCase(unittest.TestCase):
     NODES: tuple[str, ...] = ("n1",)
     SETTINGS = ""
-    CLUSTER = RespCluster
+    CLUSTER: type[RespCluster] = RespCluster
     folder: Path
     cluster: RespCluster
 

@@ -17,14 +17,32 @@ class KeyspaceTest(ClusterCase):
                    lambda: client(command, name) == [command.encode(), name.encode(), 1])
         return client
 
-    def test_strings_and_large_collections_give_set_del_and_expired(self):
+    def test_strings_and_large_collections_give_an_event_for_each_kind_of_change(self):
         subscriber, writer = self.subscribe("psubscribe", "__keyspace@2__:k*"), self.connect("n2")
         writer.pipeline(("set", "k", "in database 0"), ("select", 2), ("del", "k"))
         for words, event in ((("set", "k", 1), b"set"), (("del", "k"), b"del"),
                              (("rpush", "k", *range(500)), b"set"), (("lpop", "k"), b"set"),
-                             (("pexpire", "k", 2000), b"set"), (("ping",), b"expired")):
+                             (("expire", "k", 999), b"expire"), (("persist", "k"), b"persist"),
+                             (("pexpire", "k", 2000), b"expire"), (("ping",), b"expired")):
             writer(*words)
             self.assertEqual(subscriber.read()[2:], [b"__keyspace@2__:k", event], words)
+
+    def test_a_change_of_only_a_consumer_group_gives_no_event(self):
+        subscriber, writer = self.subscribe("psubscribe", "__keyspace@4__:*"), self.connect("n2")
+        writer("select", 4)
+        for entries in (1, 2, 3, 4, 5, 30):  # In one value, in pages, and on the way there.
+            key = f"s{entries}"
+            for number in range(1, entries + 1):
+                writer("xadd", key, number, "f", "v")
+                self.assertEqual(subscriber.read()[3], b"set")
+            writer("xgroup", "create", key, "g", 0)
+            writer("xreadgroup", "group", "g", "ann", "streams", key, ">")
+            writer("xclaim", key, "g", "bob", 0, 1)
+            writer.pipeline(("multi",), ("xack", key, "g", 1), ("expire", key, 999), ("exec",))
+            writer("xgroup", "destroy", key, "g")
+            writer("xdel", key, 1)
+            writer("del", key)
+            self.assertEqual([subscriber.read()[3] for _ in range(3)], [b"expire", b"set", b"del"])
 
     def test_a_write_of_kvctl_gives_an_event(self):
         subscriber = self.subscribe("subscribe", "__keyspace@0__:route")

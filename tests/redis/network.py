@@ -11,6 +11,7 @@ import threading
 from pathlib import Path
 from typing import Any, Iterator
 
+from cluster import Port
 from wire import RespCluster
 
 
@@ -89,3 +90,18 @@ class RelayedCluster(RespCluster):
     def _await_link(self, ends: tuple[str, str]) -> None:
         for node in ends:
             self._is_linked[node].wait()
+
+
+class SentinelCluster(RelayedCluster):
+    """Its nodes have a sentinel_listen too."""
+
+    def __init__(self, *arguments: Any, settings: str, **options: Any) -> None:
+        super().__init__(*arguments, **options)
+        self._sentinels = {node: Port() for node in self.nodes}
+        for node in self.nodes:
+            entry, address = f"name: {node}, ", self.sentinel(node)
+            self._base = self._base.replace(entry, f'{entry}sentinel_listen: "{address}", ')
+        self.reload(settings)
+
+    def sentinel(self, node: str) -> str:
+        return self._sentinels[node].address

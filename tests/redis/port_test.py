@@ -246,10 +246,10 @@ class OneNodeTest(ClusterCase):
 
     def test_a_refused_command_shows_in_the_log_the_metrics_and_info(self):
         client, counted = self.connect(), 'errors_total{code="NOSCRIPT"}'
-        client.pipeline(("pfadd", "visitors", "a"), *[("evalsha", "0" * 40, 0)] * 3)
+        client.pipeline(("geopos", "visitors", "a"), *[("evalsha", "0" * 40, 0)] * 3)
         self.assertEqual(client.info()["errorstat_NOSCRIPT"], "count=3")
         self.await_metric(counted, 3)
-        await_that("it is logged", lambda: "pfadd" in self.cluster.log("n1").lower())
+        await_that("it is logged", lambda: "geopos" in self.cluster.log("n1").lower())
 
     def test_a_reload_turns_scripts_off_also_those_in_the_cache(self):
         client = self.connect()

@@ -3,8 +3,8 @@
 
 from cluster import await_that
 from fixtures import ClusterCase, main
-from network import RelayedCluster
-from wire import Client, answers
+from network import SentinelCluster
+from wire import Client, Error, answers
 
 
 def address_in(fields):
@@ -14,7 +14,7 @@ def address_in(fields):
 
 class SentinelCase(ClusterCase):
     NODES = ("n1", "n2", "n3")
-    CLUSTER = RelayedCluster
+    CLUSTER = SentinelCluster
 
     def setUp(self):
         self.names = {self.cluster.resp(node): node for node in self.NODES}
@@ -66,6 +66,44 @@ class SharedMasterTest(SentinelCase):
                     self.assertIn(self.successor(listener, lost), others)
                 master = self.agreed_master(others)
             self.assertEqual(self.agreed_master(nodes), master)
+
+    def greet_as_dotnet(self, address, mode):
+        """What StackExchange.Redis sends first, with its check of the server's kind."""
+        client = self.enterContext(Client(address))
+        client.pipeline(("client", "setname", "web"), ("client", "setinfo", "lib-name", "SE.Redis"),
+                        ("client", "id"), ("config", "get", "databases"), ("sentinel", "masters"),
+                        ("cluster", "nodes"), ("get", "__Booksleeve_TieBreak"))
+        self.assertIn(b"redis_mode:%b\r\n" % mode, client("info", "server"))
+        self.assertNotIn(b"role:slave", client("info", "replication"))
+        self.assertIn(mode, client("hello", 2))
+        self.assertEqual(client.pipeline(("ping",), ("echo", "tracer")), ["PONG", b"tracer"])
+        return client
+
+    def write_as_dotnet(self, sentinel, nodes):
+        """It connects to all that a Sentinel names, and gives up if one is of the other kind."""
+        self.agreed_master(nodes)
+        others, replicas = (sentinel("sentinel", what, "kvd") for what in ("sentinels", "replicas"))
+        self.assertEqual((len(others), len(replicas)), (len(nodes) - 1,) * 2)
+        for named, mode in ((others, b"sentinel"), (replicas, b"standalone")):
+            for each in named:
+                self.greet_as_dotnet(address_in(each), mode)
+        address = b":".join(sentinel("sentinel", "get-master-addr-by-name", "kvd")).decode()
+        master = self.greet_as_dotnet(address, b"standalone")
+        await_that("it is the master", lambda: master("role")[0] == b"master")
+        await_that("it writes", lambda: not isinstance(master("set", "k", "v"), Error))
+        return self.names[address]
+
+    def test_the_dialogue_of_stackexchange_redis_leaves_a_killed_master(self):
+        nodes = set(self.NODES)
+        lost = self.agreed_master(nodes)
+        address = self.cluster.sentinel(min(nodes - {lost}))
+        sentinel, listener = (self.greet_as_dotnet(address, b"sentinel") for _ in range(2))
+        for channel in ("__Booksleeve_MasterChanged", "+switch-master", "+sentinel"):
+            self.assertEqual(listener("subscribe", channel)[1], channel.encode())
+        self.write_as_dotnet(sentinel, nodes)
+        with self.cluster.killed(lost):
+            self.assertNotEqual(self.successor(listener, lost), lost)
+            self.assertNotEqual(self.write_as_dotnet(sentinel, nodes - {lost}), lost)
 
 
 class OwnMasterTest(SentinelCase):

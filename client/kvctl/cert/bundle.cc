@@ -29,7 +29,8 @@ std::vector<std::string> HostsForClients(const config::NodeSettings& node,
                                          const std::vector<std::string>& more) {
   std::set<std::string> hosts(more.begin(), more.end());
   hosts.insert(node.address.host);
-  for (const auto& at : {std::optional(node.listen), node.resp_listen, node.resp_advertise}) {
+  for (const auto& at :
+       {std::optional(node.listen), node.resp_listen, node.resp_advertise, node.sentinel_listen}) {
     if (at && !at->is_wildcard()) hosts.insert(at->host);
   }
   return {hosts.begin(), hosts.end()};

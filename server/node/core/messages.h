@@ -102,6 +102,8 @@ struct Configured {
 struct SentinelReport {
   std::string address = {};  // Empty: the port takes no clients, or does not know its address.
   uint64_t epoch = 0;        // In which it last became the master; 0: never.
+  std::string sentinel_only_address = {};  // Of its sentinel_listen, or empty.
+  std::string master = {};                 // The address that it names, or empty.
 
   friend bool operator==(const SentinelReport&, const SentinelReport&) = default;
 };

@@ -29,7 +29,8 @@ bool AddEvents(const EventBatch& batch, const WatchPoll& poll, WatchCursor& curs
                         .key = std::string(event->key),
                         .value = poll.query.omit_values ? SharedBytes() : batch.ValueOf(*event),
                         .expires_at = event->expires_at,
-                        .has_parts = event->has_parts});
+                        .has_parts = event->has_parts,
+                        .change = event->change});
       after += events.back().bytes();
       const bool is_full = poll.catch_up ? bytes >= poll.max_bytes : after > poll.max_bytes;
       const bool fits_no_page = after - bytes > partition::kMaxEntryEventBytes;

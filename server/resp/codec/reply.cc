@@ -76,6 +76,10 @@ bool IsOutage(const Reply& reply) {
                               reply.text.starts_with(CodeOf(Reason::kOverloaded)));
 }
 
+bool InvitesRetry(const Reply& reply) {
+  return reply.is_error() && (IsOutage(reply) || reply.text.starts_with("READONLY "));
+}
+
 size_t FootprintOf(const Reply& reply) {
   size_t bytes = sizeof reply + reply.text.size();
   for (const Reply& item : reply.items) bytes += FootprintOf(item);

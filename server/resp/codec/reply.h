@@ -94,6 +94,9 @@ struct Reply {
 // Whether `reply` is such an error.
 [[nodiscard]] bool IsOutage(const Reply& reply);
 
+// Whether libraries send a command again after `reply`: at an outage, and at READONLY.
+[[nodiscard]] bool InvitesRetry(const Reply& reply);
+
 // The memory that `reply` takes. Its encoding is smaller.
 [[nodiscard]] size_t FootprintOf(const Reply& reply);
 

@@ -40,6 +40,9 @@ class RequestParser {
 
   // The memory of the request that is not complete.
   [[nodiscard]] size_t bytes() const;
+  [[nodiscard]] bool is_within_request() const {
+    return !line_.empty() || words_left_ > 0 || bulk_left_ > 0;
+  }
 
  private:
   [[nodiscard]] Parsed OnLine(std::string_view line, size_t max_bytes);

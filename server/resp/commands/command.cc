@@ -76,7 +76,7 @@ std::span<const Command> AllCommands() {
                             StreamReadCommands(),  StreamPendingCommands(), StreamAdminCommands(),
                             SortCommands(),        ScriptCommands(),        WalkCommands(),
                             ServerCommands(),      InfoCommands(),          PubSubCommands(),
-                            DialogueCommands()}) {
+                            DialogueCommands(),    HyperLogLogCommands()}) {
       all->insert(all->end(), part.begin(), part.end());
     }
     return all;

@@ -112,6 +112,7 @@ struct Call {
 [[nodiscard]] std::span<const Command> StringCommands();
 [[nodiscard]] std::span<const Command> NumberCommands();
 [[nodiscard]] std::span<const Command> BitCommands();
+[[nodiscard]] std::span<const Command> HyperLogLogCommands();
 [[nodiscard]] std::span<const Command> KeyCommands();
 [[nodiscard]] std::span<const Command> ExpiryCommands();
 [[nodiscard]] std::span<const Command> HashCommands();

@@ -13,9 +13,8 @@ namespace kvd::resp {
 namespace {
 
 // What kvd lacks, and its commands between spaces.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 4> kLacking = {{
+constexpr std::array<std::pair<std::string_view, std::string_view>, 3> kLacking = {{
     {"geospatial indexes", " geoadd geodist geohash geopos georadius geosearch geosearchstore "},
-    {"HyperLogLog", " pfadd pfcount pfmerge "},
     {"expiry of single fields", " hexpire hexpireat hgetex hpersist hpexpire hpttl hsetex httl "},
     {"cluster mode: connect to any node as to a single server", " asking cluster "},
 }};

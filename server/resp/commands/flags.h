@@ -33,6 +33,7 @@ enum Flag : Flags {
   kPings = 1U << 21U,            // The same, but its reply then has the form of a message.
   kTellsTime = 1U << 22U,        // Outside of a script, each call gets a microsecond of its own.
   kNeedsItsKeys = 1U << 23U,     // It stops waiting when one of its keys is deleted.
+  kOfSentinel = 1U << 24U,       // The port at sentinel_listen has it too.
 };
 inline constexpr Flags kOverwrites = kWrites;
 inline constexpr Flags kWritesByHeads = kReadsHeads | kWrites;

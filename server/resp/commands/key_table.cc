@@ -27,12 +27,14 @@ bool NeedsWrite(const KeyTable::Slot& slot) {
   return slot.is_changed() && !(was_absent && IsDeleted(slot));
 }
 
-// A full disk takes a patch that does not grow its value, but no put.
+// A full disk takes a patch that does not grow its value, but no put. And only at a patch do
+// replicas see that a stream has kept its entries.
 std::optional<std::string> PatchFor(KeyTable::Slot& slot) {
   Value& value = slot.value();
   if (!slot.stored.is_set() || value.is_string()) return std::nullopt;
   std::string patch = partition::MakePatch(slot.stored.Bytes(), value.Bytes());
-  if (patch.size() >= value.size() && value.size() > slot.stored.size()) return std::nullopt;
+  const bool is_useless = patch.size() >= value.size() && value.size() > slot.stored.size();
+  if (is_useless && slot.stored.type() != CollectionType::kStream) return std::nullopt;
   return patch;
 }
 

@@ -13,7 +13,6 @@
 
 #include "common/bytes.h"
 #include "common/check.h"
-#include "common/machine/listen.h"
 #include "server/observability/metrics_page.h"
 #include "server/resp/scripts/sandbox.h"
 #include "server/resp/session/sentinel.h"
@@ -31,10 +30,6 @@ constexpr Duration kTickEvery = std::chrono::milliseconds(250);
 constexpr uint32_t kTicksUntilReadOn = 3;
 constexpr Duration kLingerFor = std::chrono::milliseconds(20);
 constexpr Duration kTimeToAuthenticate = std::chrono::seconds(10);
-
-std::vector<int> ListenAt(const config::HostPort& at) {
-  return machine::ListenOn(at.is_wildcard() ? "" : at.host, at.port);
-}
 
 bool IsSentinel(const Settings& settings) {
   return !settings.resp.sentinel_name.empty();
@@ -85,25 +80,21 @@ Socket::Moved Port::Connection::WriteUnsent() {
   return session->has_unsent_pops() ? socket.Write(unsent) : socket.WriteSoon(unsent);
 }
 
-StatusOr<std::unique_ptr<Port>> Port::Open(const config::HostPort& at, Options options,
+StatusOr<std::unique_ptr<Port>> Port::Open(Listeners::Addresses at, Options options,
                                            gateway::Gateway& gateway, runtime::Runtime& runtime) {
-  std::vector<int> listeners = ListenAt(at);
-  if (listeners.empty()) {
-    return MakeStatus(StatusCode::kUnavailable, "cannot listen on " + at.ToString());
-  }
-  std::unique_ptr<Port> port(new Port(std::move(options), std::move(listeners), gateway, runtime));
-  port->address_ = {at.host, machine::PortOf(port->listeners_.front())};
-  if (port->availability_.state() != Availability::State::kServing) port->CloseListeners();
+  std::unique_ptr<Port> port(new Port(std::move(at), std::move(options), gateway, runtime));
+  KVD_RETURN_IF_ERROR(port->Listen());
+  if (port->availability_.state() != Availability::State::kServing) port->listeners_.Close();
   return port;
 }
 
-Port::Port(Options options, std::vector<int> listeners, gateway::Gateway& gateway,
+Port::Port(Listeners::Addresses at, Options options, gateway::Gateway& gateway,
            runtime::Runtime& runtime)
     : options_(std::move(options)),
       runtime_(runtime),
       client_certificates_(gateway.client_certificates()),
       availability_(IsSentinel(options_.settings)),
-      listeners_(std::move(listeners)),
+      listeners_(std::move(at)),
       epoll_(epoll_create1(EPOLL_CLOEXEC)),
       backend_(gateway, runtime, options_.settings, options_.seed, options_.log),
       last_id_(kListenersId),
@@ -114,12 +105,10 @@ Port::Port(Options options, std::vector<int> listeners, gateway::Gateway& gatewa
   commons_.server.measure = [this] { return Measure(); };
   if (options_.certificates) tls_.emplace(*options_.certificates, options_.asks_clients);
   Watch(backend_.wake_fd(), EPOLLIN | EPOLLET, kWakeId);
-  for (const int fd : listeners_) Watch(fd, EPOLLIN, kListenersId);
 }
 
 Port::~Port() {
   Stop(Duration::zero());
-  CloseListeners();
   close(epoll_);
 }
 
@@ -210,7 +199,7 @@ void Port::Watch(int fd, uint32_t events, uint64_t id) const {
 
 void Port::OnEvent(uint64_t id, uint32_t events) {
   if (id == kListenersId) {
-    for (const int fd : listeners_) Accept(fd);
+    for (const Listeners::Listener& listener : listeners_.all()) Accept(listener);
   }
   const auto found = connections_.find(id);
   if (found == connections_.end()) return;
@@ -229,12 +218,12 @@ void Port::OnEvent(uint64_t id, uint32_t events) {
   if ((events & (EPOLLERR | EPOLLHUP)) != 0) Close(id);
 }
 
-void Port::Accept(int listener) {
+void Port::Accept(Listeners::Listener listener) {
   constexpr std::string_view kFull = "-ERR max number of clients reached\r\n";
   sockaddr_storage from{};
   socklen_t size = sizeof from;
   const int fd =
-      accept4(listener, reinterpret_cast<sockaddr*>(&from), &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
+      accept4(listener.fd, reinterpret_cast<sockaddr*>(&from), &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
   // Without a free file the listener stays readable.
   if (fd < 0 && (errno == EMFILE || errno == ENFILE)) usleep(10'000);
   if (fd < 0) return;
@@ -242,6 +231,7 @@ void Port::Accept(int listener) {
   auto& connection = connections_[id] =
       std::make_unique<Connection>(fd, tls_ ? &*tls_ : nullptr, epoll_, id);
   connection->from = AddressOf(from, size);
+  connection->is_sentinel_only = listener.is_sentinel_only;
   connection->welcome_at = backend_.Now();
   open_connections_.Add(1);
   const auto why_not = WhyNotOneMore();
@@ -303,10 +293,12 @@ void Port::Read(uint64_t id, Connection& connection) {
 
 void Port::OpenSession(uint64_t id, Connection& connection) {
   const Socket& socket = connection.socket.unshared();
-  Client client{.address = connection.from,
-                .node_address = options_.advertised.value_or(socket.local_address()),
-                .needs_identity = options_.asks_clients,
-                .fd = socket.fd()};
+  Client client{
+      .address = connection.from,
+      .node_address = listeners_.AddressFor(socket.local_address(), connection.is_sentinel_only),
+      .needs_identity = options_.asks_clients,
+      .fd = socket.fd()};
+  if (connection.is_sentinel_only) client.sentinel_port = socket.local_address().port;
   if (const auto* tls = socket.tls()) {
     if (const auto shown = security::ClientCertificateOf(*tls, backend_.settings().uri_prefix)) {
       client.certified = shown->identity;
@@ -336,7 +328,7 @@ void Port::Serve(uint64_t id) {
   connection.is_due = false;
   std::optional<uint32_t> events = EventsToRead(connection.socket);
   if (connection.session != nullptr) events = ServeSession(id, connection);
-  if (!events || (connection.session == nullptr && listeners_.empty())) return Close(id);
+  if (!events || (connection.session == nullptr && !listeners_.is_open())) return Close(id);
   if (!connection.socket.Await(*events)) return Close(id);
   if (connection.socket.has_input() && connection.wants_input()) MarkDue(id);
   if (connection.session != nullptr) KeepBudget(connection);
@@ -402,7 +394,7 @@ void Port::KeepBudget(Connection& changed) {
 }
 
 void Port::Tick() {
-  const bool is_waiting = !backend_.has_seen_cluster() || listeners_.empty();
+  const bool is_waiting = !backend_.has_seen_cluster() || !listeners_.is_open();
   backend_.After(is_waiting ? kTickEvery / 10 : kTickEvery, [this] { Tick(); });
   backend_.LookAtCluster();
   runtime::CollectView(runtime_, /*with_ring=*/false,
@@ -476,7 +468,7 @@ void Port::OnView(const node::ClusterView& view) {
   const State before = availability_.state();
   availability_.Observe(view, IsSentinel(backend_.settings()), backend_.Now());
   const State state = availability_.state();
-  if (state == State::kServing && listeners_.empty()) ListenAgain();
+  if (state == State::kServing && !listeners_.is_open()) ListenAgain();
   ElectMaster(view);
   if (state == State::kServing || state == before) return;
   SendClientsAway();
@@ -491,12 +483,11 @@ void Port::OnView(const node::ClusterView& view) {
 
 void Port::ElectMaster(const node::ClusterView& view) {
   const Settings& settings = backend_.settings();
-  MasterElection::Self self{.address = options_.advertised,
-                            .is_serving = IsSentinel(settings) && !listeners_.empty() &&
-                                          availability_.state() == Availability::State::kServing,
-                            .shares_master = settings.resp.shared_master.value_or(
-                                backend_.cluster().was_founded_with_shared_master)};
-  if (!self.address && CanAdvertise(address_, view.self)) self.address = address_;
+  MasterElection::Self self = listeners_.Advertised(view.self);
+  self.is_serving = IsSentinel(settings) && listeners_.is_open() &&
+                    availability_.state() == Availability::State::kServing;
+  self.shares_master =
+      settings.resp.shared_master.value_or(backend_.cluster().was_founded_with_shared_master);
   if (self.is_serving && self.shares_master && !self.address && view.nodes.size() > 1 &&
       !std::exchange(has_warned_of_address_, true)) {
     options_.log("advertise", {LogLevel::kWarn,
@@ -520,30 +511,31 @@ void Port::ElectMaster(const node::ClusterView& view) {
   }
 }
 
+Status Port::Listen() {
+  KVD_RETURN_IF_ERROR(listeners_.Open());
+  for (const Listeners::Listener& each : listeners_.all()) Watch(each.fd, EPOLLIN, kListenersId);
+  return OkStatus();
+}
+
 void Port::ListenAgain() {
-  listeners_ = ListenAt(address_);
-  for (const int fd : listeners_) Watch(fd, EPOLLIN, kListenersId);
   LogLine line{LogLevel::kInfo,
                "resp",
                "listening for Redis clients, an owner is within reach",
-               {{"address", address_.ToString()}}};
-  if (listeners_.empty()) {
+               {{"address", address().ToString()}}};
+  if (const Status listening = Listen(); !listening.ok()) {
     line.level = LogLevel::kError;
-    line.message = "cannot listen for Redis clients; has another program taken resp_listen?";
+    line.message = "cannot listen for Redis clients; has another program taken the port?";
+    line.fields.emplace_back("error", kvd::Message(listening));
   }
   options_.log(line.message, line);
 }
 
 void Port::SendClientsAway() {
-  CloseListeners();
+  listeners_.Close();
   for (const auto& [id, connection] : connections_) {
     if (connection->session != nullptr) connection->session->EndInput();
     MarkDue(id);
   }
-}
-
-void Port::CloseListeners() {
-  for (const int fd : std::exchange(listeners_, {})) close(fd);
 }
 
 void Port::AddTo(observability::MetricsPage& page) const {

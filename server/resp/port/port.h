@@ -28,6 +28,7 @@
 #include "config/host_port.h"
 #include "server/observability/metrics.h"
 #include "server/resp/port/availability.h"
+#include "server/resp/port/listeners.h"
 #include "server/resp/port/node_backend.h"
 #include "server/resp/port/polled_socket.h"
 #include "server/resp/port/socket_thread.h"
@@ -43,7 +44,6 @@ class Port {
  public:
   struct Options {
     Settings settings;
-    std::optional<config::HostPort> advertised;          // resp_advertise.
     std::optional<security::Certificates> certificates;  // nullopt: plaintext.
     bool asks_clients = false;                           // For their certificates.
     uint64_t seed = 0;
@@ -58,7 +58,7 @@ class Port {
 
   // Binds `at`. Fails with UNAVAILABLE if that is not possible. See NodeBackend for how long the
   // port must live.
-  [[nodiscard]] static StatusOr<std::unique_ptr<Port>> Open(const config::HostPort& at,
+  [[nodiscard]] static StatusOr<std::unique_ptr<Port>> Open(Listeners::Addresses at,
                                                             Options options,
                                                             gateway::Gateway& gateway,
                                                             runtime::Runtime& runtime);
@@ -84,7 +84,7 @@ class Port {
   void OnTopology(const topology::Topology& topology) { backend_.OnTopology(topology); }
 
   // With the actual port, if port 0 was asked for.
-  [[nodiscard]] const config::HostPort& address() const { return address_; }
+  [[nodiscard]] const config::HostPort& address() const { return listeners_.address(); }
 
  private:
   struct Connection {
@@ -97,6 +97,7 @@ class Port {
 
     PolledSocket socket;
     config::HostPort from;
+    bool is_sentinel_only = false;
     std::deque<std::string> backlog;  // Input that the session has had no room for.
     size_t backlog_bytes = 0;
     uint32_t stalled_ticks =
@@ -109,13 +110,13 @@ class Port {
     bool is_reported = false;  // As one that wants a database that does not exist.
   };
 
-  Port(Options options, std::vector<int> listeners, gateway::Gateway& gateway,
+  Port(Listeners::Addresses at, Options options, gateway::Gateway& gateway,
        runtime::Runtime& runtime);
 
   void Run();
   void Watch(int fd, uint32_t events, uint64_t id) const;
   void OnEvent(uint64_t id, uint32_t events);
-  void Accept(int listener);
+  void Accept(Listeners::Listener listener);
   void Read(uint64_t id, Connection& connection);
   void OpenSession(uint64_t id, Connection& connection);
   void MarkDue(uint64_t id);
@@ -132,16 +133,15 @@ class Port {
   void Close(uint64_t id, std::string_view why_dropped = "");
   void OnView(const node::ClusterView& view);
   void ElectMaster(const node::ClusterView& view);
+  [[nodiscard]] Status Listen();
   void ListenAgain();
   void SendClientsAway();
-  void CloseListeners();
 
   const Options options_;
   runtime::Runtime& runtime_;
   gateway::ClientCertificates& client_certificates_;
   Availability availability_;
-  std::vector<int> listeners_;  // Empty while clients are sent away.
-  config::HostPort address_;
+  Listeners listeners_;  // Closed while clients are sent away.
   bool has_warned_of_address_ = false;
   const int epoll_;
   NodeBackend backend_;

@@ -47,9 +47,13 @@ bool HasChannelsUnder(const Topic& topic, std::string_view prefix) {
                                   : topic.name.starts_with(prefix);
 }
 
-std::string_view KeyspaceEventOf(node::WatchEvent::Kind kind) {
-  if (kind == node::WatchEvent::Kind::kPut) return "set";
-  return kind == node::WatchEvent::Kind::kExpired ? "expired" : "del";
+// Empty if there is none.
+std::string_view KeyspaceEventOf(const node::WatchEvent& event) {
+  using Event = node::WatchEvent;
+  if (event.kind != Event::Kind::kPut)
+    return event.kind == Event::Kind::kExpired ? "expired" : "del";
+  if (event.change == Event::Change::kExpiry) return event.expires_at != 0 ? "expire" : "persist";
+  return event.change == Event::Change::kValue ? "set" : "";
 }
 
 }  // namespace
@@ -65,7 +69,7 @@ KeyspaceEvents::KeyspaceEvents(std::string_view flags, uint32_t databases)
       by_event_(HasAnyLetter(flags, "E")) {
   if (!by_key_ && !by_event_) return;
   if (HasAnyLetter(flags, "A$lshzt")) events_.emplace_back("set");
-  if (HasAnyLetter(flags, "Ag")) events_.emplace_back("del");
+  if (HasAnyLetter(flags, "Ag")) events_.insert(events_.end(), {"del", "expire", "persist"});
   if (HasAnyLetter(flags, "Ax")) events_.emplace_back("expired");
 }
 
@@ -111,7 +115,7 @@ std::optional<WatchScope> KeyspaceEvents::ScopeIn(uint32_t database, const Topic
 
 void KeyspaceEvents::AddMessages(const node::WatchEvent& event,
                                  std::deque<Message>& messages) const {
-  const std::string what(KeyspaceEventOf(event.kind));
+  const std::string what(KeyspaceEventOf(event));
   if (!Sends(what)) return;
   for (uint32_t database = 0; database < databases_; ++database) {
     const auto found = NameIn(database, event.key);

@@ -1,5 +1,5 @@
 // Keyspace events: which keys a topic asks about, and which messages the change of a key gives. A
-// watch knows neither the command nor the type, so every write is a `set`.
+// watch knows neither the command nor the type, so every change of a value is a `set`.
 //
 // Pure. Threading: a value.
 #pragma once

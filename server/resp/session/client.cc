@@ -79,8 +79,9 @@ Reply Hello(const Words& words, const ServerContext& context) {
   const auto text = Reply::Bulk;
   return Reply::Map({text("server"), text("redis"), text("version"), text(kRedisVersion),
                      text("proto"), Reply::Integer(client.protocol), text("id"),
-                     Reply::Integer(client.id), text("mode"), text("standalone"), text("role"),
-                     text("master"), text("modules"), Reply::Array()});
+                     Reply::Integer(client.id), text("mode"), text(ModeFor(client)), text("role"),
+                     text(client.sentinel_port ? "sentinel" : "master"), text("modules"),
+                     Reply::Array()});
 }
 
 // What CLIENT LIST cannot show is ignored.
@@ -109,10 +110,6 @@ Reply ClientCommand(const Words& words, const ServerContext& context) {
 // There are no functions, so there is nothing to flush.
 Reply Function(const Words& words, const ServerContext& /*context*/) {
   return Is(words[1], "flush") ? Reply::Ok() : Reply::Error("ERR kvd has no functions; use EVAL");
-}
-
-Reply Role(const Words& /*words*/, const ServerContext& /*context*/) {
-  return Reply::Array({Reply::Bulk("master"), Reply::Integer(0), Reply::Array()});
 }
 
 // A write that was answered is on a majority: its owner, and this many others.
@@ -161,14 +158,14 @@ Reply CommandCommand(const Words& words, const ServerContext& /*context*/) {
 constexpr Flags kAtOnce = kNoMulti | kNoScript;
 
 constexpr std::array kServerCommands = {
-    Command{"auth", -2, kNoKey, kAtOnce | kNoAuth, Auth},
-    Command{"hello", -1, kNoKey, kAtOnce | kNoAuth, Hello},
-    Command{"client", -2, kNoKey, kAtOnce, ClientCommand},
-    Command{"command", -1, kNoKey, kAtOnce, CommandCommand},
+    Command{"auth", -2, kNoKey, kAtOnce | kNoAuth | kOfSentinel, Auth},
+    Command{"hello", -1, kNoKey, kAtOnce | kNoAuth | kOfSentinel, Hello},
+    Command{"client", -2, kNoKey, kAtOnce | kOfSentinel, ClientCommand},
+    Command{"command", -1, kNoKey, kAtOnce | kOfSentinel, CommandCommand},
     Command{"script", -2, kNoKey, kRunsInTurn | kScripting, ScriptCommand},
     Command{"function", -2, kNoKey, kAtOnce, Function},
-    Command{"role", 1, kNoKey, kAtOnce, Role},
-    Command{"sentinel", -2, kNoKey, kAtOnce, Sentinel},
+    Command{"role", 1, kNoKey, kAtOnce | kOfSentinel, Role},
+    Command{"sentinel", -2, kNoKey, kAtOnce | kOfSentinel, Sentinel},
     Command{"wait", 3, kNoKey, kAtOnce | kBarrier, Wait},
 };
 

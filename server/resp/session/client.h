@@ -26,9 +26,10 @@ struct Client {
 
   uint64_t id = 0;  // Its dialogue sets this.
   config::HostPort address = {};
-  config::HostPort node_address = {};                // Where it reaches this node.
+  config::HostPort node_address = {};                // Where it finds this node's Redis port.
   std::optional<security::Identity> certified = {};  // By its certificate.
   bool needs_identity = false;                       // The cluster asks for certificates.
+  std::optional<uint16_t> sentinel_port = {};        // Set if it has come to sentinel_listen.
 
   std::optional<config::RespUser> user = {};  // By its password, as the settings had it then.
   uint32_t wrong_passwords = 0;

@@ -13,6 +13,7 @@
 #include "server/resp/commands/errors.h"
 #include "server/resp/commands/key_names.h"
 #include "server/resp/scripts/script.h"
+#include "server/resp/session/sentinel.h"
 #include "server/resp/session/subscriber.h"
 
 namespace kvd::resp {
@@ -60,8 +61,10 @@ std::span<const Command> DialogueCommands() {
       Command{"unwatch", 1, kNoKey, kNoScript | kUnwatches, QueuedUnwatch},
       Command{"evalsha", -3, kDeclaredKeys, kRewrites | kNoScript, &Dialogue::EvalSha<true>},
       Command{"evalsha_ro", -3, kDeclaredKeys, kReads | kNoScript, &Dialogue::EvalSha<false>},
-      Command{"reset", 1, kNoKey, kNoScript | kNoAuth | kWhileSubscribed, &Dialogue::Reset},
-      Command{"quit", -1, kNoKey, kNoScript | kNoAuth | kWhileSubscribed, &Dialogue::Quit},
+      Command{"reset", 1, kNoKey, kNoScript | kNoAuth | kWhileSubscribed | kOfSentinel,
+              &Dialogue::Reset},
+      Command{"quit", -1, kNoKey, kNoScript | kNoAuth | kWhileSubscribed | kOfSentinel,
+              &Dialogue::Quit},
   };
   return kCommands;
 }
@@ -89,6 +92,8 @@ absl::InlinedVector<Task, 1> Dialogue::Interpret(Words words) {
   if (!caller_ && !has(kNoAuth)) {
     wants_other_database_ |= has(kSelects) && ToInteger(words.back()) != client_.database;
     tasks.push_back(Refuse(NotAuthenticated()));
+  } else if (client_.sentinel_port && !has(kOfSentinel)) {
+    tasks.push_back(Refuse(UnknownToSentinel(words[0], client_)));
   } else if (command == nullptr) {
     tasks.push_back(Refuse(UnknownCommand(words[0], multi_.has_value())));
   } else if (only_listens() && !has(kWhileSubscribed)) {

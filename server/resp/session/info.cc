@@ -13,6 +13,7 @@
 #include "server/resp/commands/command.h"
 #include "server/resp/commands/glob.h"
 #include "server/resp/pubsub/keyspace_events.h"
+#include "server/resp/session/sentinel.h"
 #include "server/resp/session/server_state.h"
 
 namespace kvd::resp {
@@ -53,9 +54,9 @@ void AddProcessInfo(InfoText& info, const ServerContext& context, const PortFigu
   info.Begin("Server");
   info.Add("redis_version", kRedisVersion);
   info.Add("kvd_version", ReleaseVersion());
-  info.Add("redis_mode", "standalone");
+  info.Add("redis_mode", ModeFor(context.client));
   info.Add("arch_bits", 8 * sizeof(void*));
-  info.Add("tcp_port", context.client.node_address.port);
+  info.Add("tcp_port", context.client.sentinel_port.value_or(context.client.node_address.port));
   info.Add("uptime_in_seconds", uptime / std::chrono::seconds(1));
   info.Add("uptime_in_days", uptime / std::chrono::days(1));
   info.Begin("Clients");
@@ -75,13 +76,29 @@ void AddProcessInfo(InfoText& info, const ServerContext& context, const PortFigu
   info.Add("used_cpu_user", port.process.user_seconds);
 }
 
-void AddFixedInfo(InfoText& info) {
+void AddSentinelInfo(InfoText& info, const ServerContext& context) {
+  info.Begin("Sentinel");
+  info.Add("sentinel_masters", 1);
+  info.Add("sentinel_tilt", 0);
+  info.Add("master0", MasterSummary(context));
+}
+
+// sentinel.h explains the role.
+void AddStoreInfo(InfoText& info, const ServerContext& context, bool has_sections) {
+  const bool is_replica = !has_sections && context.server.election.is_replica();
   info.Begin("Persistence");
   info.Add("loading", 0);
   info.Add("rdb_bgsave_in_progress", 0);
   info.Add("aof_rewrite_in_progress", 0);
   info.Begin("Replication");
-  info.Add("role", "master");
+  info.Add("role", is_replica ? "slave" : "master");
+  if (is_replica) {
+    const config::HostPort master = MasterFor(context.client, context.server);
+    info.Add("master_host", master.host);
+    info.Add("master_port", master.port);
+    info.Add("master_link_status", "up");
+    info.Add("slave_read_only", 0);
+  }
   info.Add("connected_slaves", 0);
   info.Begin("Cluster");
   info.Add("cluster_enabled", 0);
@@ -132,13 +149,14 @@ void AddKeyspaceInfo(InfoText& info, const Census::Counts& counts) {
 }
 
 void Info(const Words& words, const ServerContext& context, Respond respond) {
-  const bool counts_keys =
-      InfoText(words).Wants("Keyspace") && context.client.May({"count keys", {}}, context.backend);
+  const bool counts_keys = !context.client.sentinel_port && InfoText(words).Wants("Keyspace") &&
+                           context.client.May({"count keys", {}}, context.backend);
   auto answer = [&words, context, counts_keys, respond = std::move(respond)]() mutable {
     const PortFigures port = context.server.measure();
     InfoText info(words);
     AddProcessInfo(info, context, port);
-    AddFixedInfo(info);
+    context.client.sentinel_port ? AddSentinelInfo(info, context)
+                                 : AddStoreInfo(info, context, /*has_sections=*/words.size() > 1);
     AddTrafficInfo(info, context.server, port);
     if (counts_keys) AddKeyspaceInfo(info, context.server.census.counts());
     respond(Reply::Bulk(info.Take()));
@@ -235,7 +253,7 @@ Reply Latency(const Words& words, const ServerContext& /*context*/) {
 
 std::span<const Command> InfoCommands() {
   static constexpr std::array kCommands = {
-      Command{"info", -1, kNoKey, kRunsInTurn, Info},
+      Command{"info", -1, kNoKey, kRunsInTurn | kOfSentinel, Info},
       Command{"config", -2, kNoKey, kNoMulti | kNoScript, Config},
       Command{"slowlog", -2, kNoKey, kNoMulti | kNoScript, SlowLog},
       Command{"latency", -2, kNoKey, kNoMulti | kNoScript, Latency},

@@ -4,6 +4,19 @@
 #include <utility>
 
 namespace kvd::resp {
+namespace {
+
+std::string TextOfAddress(const MasterElection::Address& address) {
+  return address ? address->ToString() : "";
+}
+
+MasterElection::Address AddressInText(const std::string& text) {
+  if (text.empty()) return std::nullopt;
+  const auto parsed = config::HostPort::Parse(text);
+  return parsed.ok() ? MasterElection::Address(*parsed) : std::nullopt;
+}
+
+}  // namespace
 
 std::set<MasterElection::Address> MasterElection::Observe(const node::ClusterView& view,
                                                           const Self& self, Instant now) {
@@ -12,6 +25,7 @@ std::set<MasterElection::Address> MasterElection::Observe(const node::ClusterVie
   is_isolated_ = self.shares_master && heard_ == 1 && view.nodes.size() > 1 && view.replication > 1;
   const bool is_stable = stable_at_ && now >= *stable_at_;
   own_.address = self.is_serving ? self.address : Address();
+  own_.sentinel_only_address = self.is_serving ? self.sentinel_only_address : Address();
   former_masters_.insert(master_.address);
   master_ = self.shares_master ? Elect(view, is_stable) : Candidate();
   const bool has_clients = std::exchange(was_serving_, self.is_serving) && self.is_serving;
@@ -23,7 +37,20 @@ std::set<MasterElection::Address> MasterElection::Observe(const node::ClusterVie
 }
 
 node::SentinelReport MasterElection::report() const {
-  return {.address = own_.address ? own_.address->ToString() : "", .epoch = own_.epoch};
+  return {.address = TextOfAddress(own_.address),
+          .epoch = own_.epoch,
+          .sentinel_only_address = TextOfAddress(own_.sentinel_only_address),
+          .master = TextOfAddress(master_.address)};
+}
+
+// A Sentinel that does not tell whom it names, as one of an earlier release, may name this node.
+bool MasterElection::is_replica() const {
+  const auto may_name_it = [this](const auto& peer) {
+    return peer.second.master ? peer.second.master == own_.address
+                              : peer.second.address.has_value();
+  };
+  return own_.address && master_.address && master_.address != own_.address &&
+         std::ranges::none_of(peers_, may_name_it);
 }
 
 void MasterElection::NoteLinks(const node::ClusterView& view, Instant now) {
@@ -31,6 +58,7 @@ void MasterElection::NoteLinks(const node::ClusterView& view, Instant now) {
     return each.load &&
            (each.state == node::NodeState::kUp || each.state == node::NodeState::kDraining);
   };
+  members_ = view.nodes.size();
   const size_t before = heard_;
   heard_ = static_cast<size_t>(std::ranges::count_if(view.nodes, is_heard));
   if (2 * heard_ <= view.nodes.size()) {
@@ -55,9 +83,9 @@ void MasterElection::NotePeers(const node::ClusterView& view) {
     peer.epoch = told.epoch;
     peer.owned = each.owned;
     highest_peer_epoch_ = std::max(highest_peer_epoch_, told.epoch);
-    if (told.address.empty()) continue;
-    if (const auto parsed = config::HostPort::Parse(told.address); parsed.ok())
-      peer.address = *parsed;
+    peer.address = AddressInText(told.address);
+    peer.sentinel_only_address = AddressInText(told.sentinel_only_address);
+    peer.master = AddressInText(told.master);
   }
 }
 

@@ -40,6 +40,7 @@ class MasterElection {
 
   struct Self {
     Address address = {};
+    Address sentinel_only_address = {};
     bool is_serving = false;  // As a Sentinel.
     bool shares_master = false;
   };
@@ -48,6 +49,8 @@ class MasterElection {
     Address address = {};
     uint64_t epoch = 0;
     uint32_t owned = 0;  // Partitions.
+    Address sentinel_only_address = {};
+    Address master = {};  // Whom it names.
   };
   using Candidates = std::map<std::string, Candidate>;  // By the node's name.
 
@@ -62,6 +65,14 @@ class MasterElection {
   // Whether this node shares a master with others and hears none, so clients should ask elsewhere.
   [[nodiscard]] bool is_isolated() const { return is_isolated_; }
 
+  // Whether Sentinels name this node as a replica, and none that it hears names it as the master.
+  [[nodiscard]] bool is_replica() const;
+
+  // Both counts include this node.
+  [[nodiscard]] size_t heard() const { return heard_; }
+  [[nodiscard]] size_t members() const { return members_; }
+  [[nodiscard]] const Candidate& own() const { return own_; }
+
  private:
   void NoteLinks(const node::ClusterView& view, Instant now);
   void NotePeers(const node::ClusterView& view);
@@ -72,6 +83,7 @@ class MasterElection {
   Candidate master_;
   Candidates peers_;
   uint64_t highest_peer_epoch_ = 0;
+  size_t members_ = 0;
   size_t heard_ = 0;  // Members, with this one.
   bool is_isolated_ = false;
   bool was_serving_ = false;

@@ -61,44 +61,108 @@ constexpr auto kBareSentinelEvents = std::to_array<std::string_view>(
     {"failover-end", "failover-end-for-timeout", "failover-state-send-slaveof-noone",
      "fix-slave-config", "no-good-slave", "selected-slave", "switch-master"});
 
-config::HostPort MasterFor(const Client& client, const ServerState& server) {
-  return server.election.master().address.value_or(client.node_address);
-}
+using InstanceFields = std::initializer_list<std::pair<const char*, std::string>>;
 
-Reply DescribeInstance(const std::string& name, const config::HostPort& at, std::string flags) {
+Reply DescribeInstance(const std::string& name, const config::HostPort& at, InstanceFields more) {
   const auto text = Reply::Bulk;
-  return Reply::Map({text("name"), text(name), text("ip"), text(at.host), text("port"),
-                     text(std::to_string(at.port)), text("flags"), text(std::move(flags))});
+  Reply instance = Reply::Map({text("name"), text(name), text("ip"), text(at.host), text("port"),
+                               text(std::to_string(at.port))});
+  for (const auto& [field, value] : more) {
+    instance.items.push_back(text(field));
+    instance.items.push_back(text(value));
+  }
+  return instance;
 }
 
-// Nodes behind one load balancer have the same address.
+// Each port names the ports of its own kind. Nodes behind one load balancer have the same address.
 Reply DescribeSentinels(const ServerContext& context) {
-  std::set<config::HostPort> named = {context.client.node_address};
+  const MasterElection& election = context.server.election;
+  std::set<MasterElection::Address> named = {context.client.node_address,
+                                             election.own().sentinel_only_address};
   Reply sentinels = Reply::Array();
-  for (const auto& [name, peer] : context.server.election.peers()) {
-    if (!peer.address || !named.insert(*peer.address).second) continue;
-    sentinels.items.push_back(DescribeInstance(name, *peer.address, "sentinel"));
+  for (const auto& [name, peer] : election.peers()) {
+    const auto& at = context.client.sentinel_port ? peer.sentinel_only_address : peer.address;
+    if (!at || !named.insert(at).second) continue;
+    sentinels.items.push_back(DescribeInstance(name, *at, {{"flags", "sentinel"}}));
   }
   return sentinels;
 }
 
+Reply DescribeReplicas(const ServerContext& context) {
+  const MasterElection& election = context.server.election;
+  const config::HostPort master = MasterFor(context.client, context.server);
+  std::set<MasterElection::Address> addresses;
+  if (election.master().address) addresses.insert(election.own().address);
+  for (const auto& [name, peer] : election.peers()) addresses.insert(peer.address);
+  Reply replicas = Reply::Array();
+  for (const auto& at : addresses) {
+    if (!at || at == master) continue;
+    replicas.items.push_back(DescribeInstance(at->ToString(), *at,
+                                              {{"flags", "slave"},
+                                               {"role-reported", "slave"},
+                                               {"master-link-down-time", "0"},
+                                               {"master-link-status", "ok"},
+                                               {"master-host", master.host},
+                                               {"master-port", std::to_string(master.port)},
+                                               {"slave-priority", "100"},
+                                               {"slave-repl-offset", "0"}}));
+  }
+  return replicas;
+}
+
 Reply DescribeMaster(const std::string& name, const ServerContext& context) {
   const MasterElection& election = context.server.election;
-  Reply master = DescribeInstance(name, MasterFor(context.client, context.server),
-                                  election.is_isolated() ? "s_down,master" : "master");
-  const auto add = [&master](const char* field, std::string value) {
-    master.items.push_back(Reply::Bulk(field));
-    master.items.push_back(Reply::Bulk(std::move(value)));
-  };
-  add("role-reported", "master");
-  add("config-epoch", std::to_string(election.master().epoch));
-  add("num-slaves", "0");
-  add("num-other-sentinels", std::to_string(DescribeSentinels(context).items.size()));
-  add("quorum", "1");
-  return master;
+  return DescribeInstance(
+      name, MasterFor(context.client, context.server),
+      {{"flags", election.is_isolated() ? "s_down,master" : "master"},
+       {"role-reported", "master"},
+       {"config-epoch", std::to_string(election.master().epoch)},
+       {"num-slaves", std::to_string(DescribeReplicas(context).items.size())},
+       {"num-other-sentinels", std::to_string(DescribeSentinels(context).items.size())},
+       {"quorum", "1"}});
+}
+
+Reply CheckQuorum(const MasterElection& election) {
+  const std::string usable = fmt::format("{} usable Sentinels. The cluster has {} nodes",
+                                         election.heard(), election.members());
+  if (2 * election.heard() > election.members()) return Reply::Status("OK " + usable);
+  return Reply::Error("NOQUORUM " + usable + "; kvctl status names the missing ones");
 }
 
 }  // namespace
+
+config::HostPort MasterFor(const Client& client, const ServerState& server) {
+  return server.election.master().address.value_or(client.node_address);
+}
+
+std::string MasterSummary(const ServerContext& context) {
+  return fmt::format("name={},status={},address={},slaves={},sentinels={}",
+                     context.backend.settings().resp.sentinel_name,
+                     context.server.election.is_isolated() ? "sdown" : "ok",
+                     MasterFor(context.client, context.server).ToString(),
+                     DescribeReplicas(context).items.size(),
+                     DescribeSentinels(context).items.size() + 1);
+}
+
+Reply UnknownToSentinel(std::string_view command, const Client& client) {
+  return Reply::Error(
+      fmt::format("ERR unknown command {}: this port is only a Sentinel; keys are served at {}",
+                  Cited(command), client.node_address.ToString()));
+}
+
+Reply Role(const Words& /*words*/, const ServerContext& context) {
+  const auto text = Reply::Bulk;
+  if (context.client.sentinel_port) {
+    return Reply::Tuple(text("sentinel"),
+                        Reply::Array({text(context.backend.settings().resp.sentinel_name)}));
+  }
+  if (!context.server.election.is_replica()) {
+    return Reply::Array({text("master"), Reply::Integer(0), Reply::Array()});
+  }
+  const config::HostPort master = MasterFor(context.client, context.server);
+  return Reply::Array({text("slave"), text(master.host), Reply::Integer(master.port),
+                       text("connected"), Reply::Integer(0)});
+}
 
 Reply Sentinel(const Words& words, const ServerContext& context) {
   const std::string& name = context.backend.settings().resp.sentinel_name;
@@ -114,7 +178,8 @@ Reply Sentinel(const Words& words, const ServerContext& context) {
     const config::HostPort at = MasterFor(context.client, context.server);
     return Reply::Array({Reply::Bulk(at.host), Reply::Bulk(std::to_string(at.port))});
   }
-  if (!asks("master") && !asks("sentinels") && !asks("replicas") && !asks("slaves")) {
+  if (!asks("master") && !asks("sentinels") && !asks("replicas") && !asks("slaves") &&
+      !asks("ckquorum")) {
     return UnknownSubcommand(words);
   }
   if (words[2] != name) {
@@ -122,10 +187,12 @@ Reply Sentinel(const Words& words, const ServerContext& context) {
         fmt::format("ERR No such master with that name; resp.sentinel_name is {}", Cited(name)));
   }
   if (asks("sentinels")) return DescribeSentinels(context);
-  return asks("master") ? DescribeMaster(name, context) : Reply::Array();
+  if (asks("ckquorum")) return CheckQuorum(context.server.election);
+  return asks("master") ? DescribeMaster(name, context) : DescribeReplicas(context);
 }
 
-// Those who subscribe to the event by its name are not in the audience, which an outage may drop.
+// Those who subscribe to the event by its name, or at sentinel_listen, are not in the audience,
+// which an outage may drop.
 void AnnounceSwitch(const MasterElection::Address& from, ServerState& server) {
   const std::string channel = "+switch-master";
   const auto tell = [&](Session& session, const Topic& topic) {
@@ -141,6 +208,12 @@ void AnnounceSwitch(const MasterElection::Address& from, ServerState& server) {
   for (const auto& [id, session] : server.sessions) {
     tell(*session, Topic{TopicKind::kChannel, channel});
     tell(*session, Topic{TopicKind::kPattern, channel});
+    const Client& client = session->dialogue().client();
+    if (!client.sentinel_port) continue;
+    for (const std::string& name : client.subscriptions.names[TopicKind::kPattern]) {
+      const auto pattern = name != channel ? Glob::Compile(name) : std::nullopt;
+      if (pattern && pattern->Matches(channel)) tell(*session, Topic{TopicKind::kPattern, name});
+    }
   }
   const Audience::Matches matches = server.broker.audience().Match({channel, ""});
   for (const Audience::Group* group : matches.groups) {

@@ -1,6 +1,11 @@
 // SENTINEL and its event +switch-master, by which a library that knows several nodes finds one that
 // works. MasterElection decides which.
 //
+// Every node takes writes, but libraries that ask a Sentinel for a replica refuse a server that
+// calls itself a master. They check by ROLE or by INFO without a section, so these two tell the
+// role that the Sentinels give the node. HELLO and INFO REPLICATION say `master` at every node:
+// there other libraries and balancers look whether they may write.
+//
 // Pure. Threading: confined to the port's thread.
 #pragma once
 
@@ -14,6 +19,18 @@
 namespace kvd::resp {
 
 [[nodiscard]] Reply Sentinel(const Words& words, const ServerContext& context);
+[[nodiscard]] Reply Role(const Words& words, const ServerContext& context);
+
+[[nodiscard]] inline const char* ModeFor(const Client& client) {
+  return client.sentinel_port ? "sentinel" : "standalone";
+}
+
+[[nodiscard]] config::HostPort MasterFor(const Client& client, const ServerState& server);
+
+// The value of `master0` in a Sentinel's INFO.
+[[nodiscard]] std::string MasterSummary(const ServerContext& context);
+
+[[nodiscard]] Reply UnknownToSentinel(std::string_view command, const Client& client);
 
 // Tells this node's subscribers to leave `from` for the master.
 void AnnounceSwitch(const MasterElection::Address& from, ServerState& server);

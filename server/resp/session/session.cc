@@ -50,8 +50,13 @@ void Free(T& value) {
 
 }  // namespace
 
-// A short request can take much memory, as EVALSHA does, so the rest of a read may have to wait.
 void Session::OnInput(std::string_view bytes) {
+  refusal_.OnInput(bytes.size(), parser_.is_within_request(), commons_.backend);
+  Parse(bytes);
+}
+
+// A short request can take much memory, as EVALSHA does, so the rest of a read may have to wait.
+void Session::Parse(std::string_view bytes) {
   while (!bytes.empty() && has_room()) {
     auto parsed = parser_.Next(
         bytes, dialogue_.is_authenticated() ? Dialogue::kMaxRequestBytes : kMaxStrangersBytes);
@@ -71,6 +76,7 @@ void Session::OnInput(std::string_view bytes) {
 void Session::OnRequest(Words words) {
   for (Task& task : dialogue_.Interpret(std::move(words))) {
     if (task.has(kBlocks)) task.blocking = NewBlocking();
+    refusal_.ApplyTo(task);
     const size_t bytes = FootprintOf(task);
     queue_.push_back({std::move(task), dialogue_.client().protocol, bytes});
     queued_bytes_ += bytes;
@@ -116,7 +122,7 @@ bool Session::Unblock(std::optional<Reply> reply) {
 void Session::Advance() {
   WriteReplies();
   while (!unparsed_.empty() && has_room()) {
-    OnInput(std::exchange(unparsed_, {}));
+    Parse(std::exchange(unparsed_, {}));
     WriteReplies();
   }
   if (running_ == 0 && !queue_.empty() && queue_.front().task.is_abandoned()) Halt();
@@ -142,6 +148,7 @@ void Session::WriteReplies() {
     if (entry.is_running) return;  // A round may refuse a task, and use it until it ends.
     // WAIT must not vouch for a write whose outcome is unknown.
     if (is_halted_ && entry.task.has(kBarrier) && entry.task.kind == Task::Kind::kAnswered) return;
+    if (InvitesRetry(*entry.task.reply) && !entry.is_safe_to_retry && !MakeRetrySafe()) return;
     if (HasPoppedForNobody(entry.task)) return Halt();
     if (const auto pop = std::move(entry.task.pop))
       unsent_pops_.Add(std::move(*pop), unsent_bytes());
@@ -156,6 +163,30 @@ void Session::WriteReplies() {
       NoteDuration(entry.task, now);
     }
   }
+}
+
+// Some libraries repeat a whole pipeline if one reply invites a retry. So the commands behind such
+// a reply are refused too. If a write has overtaken it, the reply becomes an ordinary error.
+// Returns false while a running write leaves that open.
+bool Session::MakeRetrySafe() {
+  refusal_.Begin(*queue_.front().task.reply, commons_.backend.Now());
+  bool is_writing = false;
+  for (Entry& entry : queue_) {
+    if (!entry.is_running) refusal_.ApplyTo(entry.task);
+    is_writing |= entry.is_running && entry.task.has(kWrites) && &entry.task != parked_;
+  }
+  if (is_writing) return false;
+  bool is_overtaken = false;
+  for (size_t at = queue_.size(); at-- > 0;) {
+    Task& task = queue_[at].task;
+    const bool has_failed = task.reply && task.reply->is_error() && !task.is_unknown;
+    if (has_failed && InvitesRetry(*task.reply)) {
+      if (is_overtaken) task.reply->text.insert(0, "ERR not applied, unlike later writes: ");
+      queue_[at].is_safe_to_retry = true;
+    }
+    is_overtaken |= task.has(kWrites) && !has_failed;
+  }
+  return true;
 }
 
 // The wait behind a blocking command is the client's own choice, and does not count.
@@ -314,12 +345,6 @@ void Session::OnEnded(const std::vector<Entry*>& entries) {
   if (is_closed_) return Close();
   const Task& last = entries.back()->task;
   if (last.blocking && last.blocking->must_park && !last.is_abandoned()) Park(*entries.back());
-  // Some libraries repeat a whole pipeline if its first reply says so.
-  if (const auto& reply = entries.front()->task.reply; reply && IsOutage(*reply)) {
-    for (Entry& entry : queue_) {
-      if (!entry.is_running && !entry.task.reply) entry.task.reply = reply;
-    }
-  }
   if (is_halted_) EndInput();
   on_change_();
 }

@@ -29,6 +29,7 @@
 #include "server/resp/session/cursors.h"
 #include "server/resp/session/dialogue.h"
 #include "server/resp/session/key_counter.h"
+#include "server/resp/session/pipeline_refusal.h"
 #include "server/resp/waiting/unsent_pops.h"
 
 namespace kvd::resp {
@@ -120,13 +121,16 @@ class Session : public std::enable_shared_from_this<Session> {
     size_t bytes = 0;
     bool is_running = false;
     bool is_recorded = false;
+    bool is_safe_to_retry = false;              // MakeRetrySafe() has seen its reply.
     std::optional<Accounting::Turn> turn = {};  // Of the running group that it is the first of.
   };
 
   [[nodiscard]] bool has_room() const;
+  void Parse(std::string_view bytes);
   void OnRequest(Words words);
   [[nodiscard]] bool HasPoppedForNobody(const Task& task) const;
   void WriteReplies();
+  [[nodiscard]] bool MakeRetrySafe();
   [[nodiscard]] std::optional<Reply> Join(Task& task);
   void BeginInStrictOrder();
   void BeginByKey();
@@ -153,6 +157,7 @@ class Session : public std::enable_shared_from_this<Session> {
   std::optional<Reply> parts_;  // What the parts of a command have answered so far.
   OutputBuffer output_;
   UnsentPops unsent_pops_;
+  PipelineRefusal refusal_;
   const Task* parked_ = nullptr;
   Instant unparked_at_ = Instant::min();
   HangUp hang_up_ = HangUp::kNone;

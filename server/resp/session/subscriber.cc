@@ -56,6 +56,7 @@ security::AccessRequest AccessToChannels(const KeyRange& range) {
 
 // Such a subscription gets nothing that clients publish, so it needs no right and no watch.
 bool IsSentinelOnly(TopicKind kind, std::string_view name, const ServerContext& context) {
+  if (context.client.sentinel_port) return true;
   const Settings& settings = context.backend.settings();
   if (kind == TopicKind::kShardChannel || !IsSentinelChannel(name, settings)) return false;
   if (IsReservedChannel(name, settings)) return true;
@@ -121,7 +122,8 @@ void WarnIfWithoutEvents(const Topic& topic, const ServerContext& context) {
   context.backend.Log("keyspace " + host,
                       {LogLevel::kWarn,
                        "resp",
-                       "a subscription can never get a keyspace event: there are only set, del and "
+                       "a subscription can never get a keyspace event: there are only set, del, "
+                       "expire, persist and "
                        "expired, for names that begin with __key; also check resp.keyspace_events, "
                        "the database and the client's rights",
                        {{"from", host}, LogField::StoredKey("channel", topic.name)}});
@@ -340,11 +342,15 @@ void EndSubscriptions(Client& client, Audience& audience) {
 std::span<const Command> PubSubCommands() {
   constexpr Flags kOfSubscriber = kRunsInTurn | kWhileSubscribed;
   static constexpr std::array kCommands = {
-      Command{"subscribe", -2, kNoKey, kOfSubscriber, &Subscribe<TopicKind::kChannel>},
-      Command{"psubscribe", -2, kNoKey, kOfSubscriber, &Subscribe<TopicKind::kPattern>},
+      Command{"subscribe", -2, kNoKey, kOfSubscriber | kOfSentinel,
+              &Subscribe<TopicKind::kChannel>},
+      Command{"psubscribe", -2, kNoKey, kOfSubscriber | kOfSentinel,
+              &Subscribe<TopicKind::kPattern>},
       Command{"ssubscribe", -2, kNoKey, kOfSubscriber, &Subscribe<TopicKind::kShardChannel>},
-      Command{"unsubscribe", -1, kNoKey, kOfSubscriber, &Unsubscribe<TopicKind::kChannel>},
-      Command{"punsubscribe", -1, kNoKey, kOfSubscriber, &Unsubscribe<TopicKind::kPattern>},
+      Command{"unsubscribe", -1, kNoKey, kOfSubscriber | kOfSentinel,
+              &Unsubscribe<TopicKind::kChannel>},
+      Command{"punsubscribe", -1, kNoKey, kOfSubscriber | kOfSentinel,
+              &Unsubscribe<TopicKind::kPattern>},
       Command{"sunsubscribe", -1, kNoKey, kOfSubscriber, &Unsubscribe<TopicKind::kShardChannel>},
       Command{"publish", 3, kNoKey, kWrites | kPublishes, &PublishMessage<false>},
       Command{"spublish", 3, kNoKey, kWrites | kPublishes, &PublishMessage<true>},

@@ -189,7 +189,10 @@ std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
                          .started_by = in.started_by()};
   out.load.stall_cause = in.stall_cause();
   out.load.damage = ReadDamage(in);
-  out.load.sentinel = {.address = in.sentinel_address(), .epoch = in.sentinel_epoch()};
+  out.load.sentinel = {.address = in.sentinel_address(),
+                       .epoch = in.sentinel_epoch(),
+                       .sentinel_only_address = in.sentinel_only_address(),
+                       .master = in.sentinel_master()};
   out.disk_delay = FromMilliseconds(in.disk_delay_ms());
   out.data_delay = FromMilliseconds(in.data_delay_ms());
   if (in.has_owned()) out.owned = Read(in.owned());
@@ -251,7 +254,12 @@ void Write(const node::Heartbeat& in, peer_pb::Heartbeat& out) {
   out.set_held_feature_level(in.load.configured.held_feature_level);
   out.set_memory_limit_bytes(in.load.configured.memory_limit_bytes);
   WriteDamage(in.load.damage, out);
-  if (!in.load.sentinel.address.empty()) out.set_sentinel_address(in.load.sentinel.address);
+  if (const node::SentinelReport& sentinel = in.load.sentinel;
+      !sentinel.address.empty() || !sentinel.master.empty()) {
+    out.set_sentinel_address(sentinel.address);
+    out.set_sentinel_only_address(sentinel.sentinel_only_address);
+    out.set_sentinel_master(sentinel.master);
+  }
   out.set_sentinel_epoch(in.load.sentinel.epoch);
   out.set_disk_delay_ms(ToMilliseconds(in.disk_delay));
   out.set_data_delay_ms(ToMilliseconds(in.data_delay));

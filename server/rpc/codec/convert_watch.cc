@@ -42,6 +42,12 @@ std::optional<node::WatchEvent> ReadEvent(ProtoEvent& in) {
       .has_parts = in.has_parts()};
 }
 
+node::WatchEvent::Change ReadChange(const std::string& changes, size_t event) {
+  using Change = node::WatchEvent::Change;
+  const auto change = static_cast<Change>(event < changes.size() ? changes[event] : 0);
+  return change <= Change::kGroups ? change : Change::kValue;
+}
+
 template <typename PollOrPage>
 std::optional<std::vector<node::WatchCursor>> ReadCursors(const PollOrPage& message) {
   ByteReader in(message.cursors());
@@ -133,13 +139,17 @@ std::optional<node::WatchPage> ReadWatch(peer_pb::WatchPage& in) {
   for (ProtoEvent& each : *in.mutable_events()) {
     auto event = ReadEvent(each);
     if (!event) return std::nullopt;
+    event->change = ReadChange(in.changes(), page.events.size());
     page.events.push_back(*std::move(event));
   }
   return page;
 }
 
 void WriteWatch(const node::WatchPage& in, peer_pb::WatchPage& out) {
-  for (const node::WatchEvent& event : in.events) WriteEvent(event, *out.add_events());
+  for (const node::WatchEvent& event : in.events) {
+    WriteEvent(event, *out.add_events());
+    out.mutable_changes()->push_back(static_cast<char>(event.change));
+  }
   out.set_cursors(partition::EncodeCursors(in.cursors));
   out.set_reigns(partition::EncodeReigns(in.cursors));
   out.set_behind(in.behind);

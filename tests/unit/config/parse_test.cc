@@ -311,6 +311,7 @@ TEST(ParseTest, EachBoundIsEnforcedAndNamed) {
       {"resp: { keyspace_events: all }", "must be letters of notify-keyspace-events"},
       {"resp: { script_time: 1m }", "must be 20ms..5s"},
       {"resp: { sentinel_name: 'my master' }", "must be 1 to 63 of letters"},
+      {"defaults: { sentinel_listen: '127.0.0.1:26379' }", "set its resp_listen"},
       {"defaults: { shards: 65 }", "defaults.shards is 65, must be 0..64"},
       {"timeouts: { request: 5 }", "request: '5' is not a duration"},
       {"tls: { uri_prefix: demo }", "must be a URI that ends in '/'"},

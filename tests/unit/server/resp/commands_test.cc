@@ -72,8 +72,9 @@ TEST_F(CommandsTest, ACommandThatFailsHalfWayChangesNothing) {
 }
 
 TEST_F(CommandsTest, WhatIsLackingIsNamedAndAbortsATransaction) {
-  EXPECT_EQ(Say("PFCOUNT p"), "-ERR unknown command 'PFCOUNT': kvd has no HyperLogLog");
-  EXPECT_THAT(Say("MULTI\nSET k v\npfadd p a\nEXEC"), HasSubstr("no HyperLogLog -EXECABORT"));
+  EXPECT_EQ(Say("GEOPOS p"), "-ERR unknown command 'GEOPOS': kvd has no geospatial indexes");
+  EXPECT_THAT(Say("MULTI\nSET k v\ngeopos p a\nEXEC"),
+              HasSubstr("no geospatial indexes -EXECABORT"));
   EXPECT_TRUE(backend_.keys.empty());
 }
 

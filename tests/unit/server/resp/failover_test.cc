@@ -4,6 +4,7 @@
 #include <set>
 
 #include "server/resp/port/availability.h"
+#include "server/resp/port/listeners.h"
 #include "server/resp/session/sentinel.h"
 #include "tests/unit/server/resp/talking.h"
 
@@ -65,6 +66,22 @@ TEST(AdvertiseTest, NoNodeIsNamedByAWildcardOrByTheLoopbackOfAnotherMachine) {
   EXPECT_TRUE(CanAdvertise({"127.0.0.1", 6379}, self));
 }
 
+TEST(AdvertiseTest, ASentinelHasTheHostOfItsRedisPortUnlessPortsAreMapped) {
+  const auto named = [](config::HostPort advertised) {
+    const Listeners listeners({.redis = {"0.0.0.0", 6379},
+                               .advertised = std::move(advertised),
+                               .sentinel = config::HostPort{"0.0.0.0", 26379}});
+    return listeners.Advertised({}).sentinel_only_address;
+  };
+  EXPECT_EQ(named({"n1", 6379}), (config::HostPort{"n1", 26379}));
+  EXPECT_FALSE(named({"n1", 31000}).has_value());
+}
+
+TEST(AdvertiseTest, ASentinelThatKnowsNoAddressNamesItsRedisPortWhereTheClientHasArrived) {
+  EXPECT_EQ(Listeners({.redis = {"0.0.0.0", 6379}}).AddressFor({"10.0.0.1", 26379}, true),
+            (config::HostPort{"10.0.0.1", 6379}));
+}
+
 // The nodes a, b and c, with the numbers 0 to 2. Sessions are at c.
 class SentinelTest : public Talking {
  protected:
@@ -94,6 +111,7 @@ class SentinelTest : public Talking {
   void ObserveAt(int number) {
     MasterElection::Self self{.is_serving = true, .shares_master = shares_master_};
     if (number >= first_with_address_) self.address = config::HostPort{HostOf(number), 1};
+    if (number > 0) self.sentinel_only_address = config::HostPort{HostOf(number), 2};
     for (const auto& from : ElectionAt(number).Observe(ViewAt(number), self, backend_.Now())) {
       announcers_ += HostOf(number);
       if (number == 2) AnnounceSwitch(from, commons_.server);
@@ -183,6 +201,47 @@ TEST_F(SentinelTest, NodeNamesOnlyThoseThatItHearsAndWhoseAddressItKnows) {
   MastersWithout({"ac", "bc"}, 1);
   EXPECT_EQ(Say(client, "SENTINEL GET-MASTER-ADDR-BY-NAME kvd"), "*-1");
   EXPECT_THAT(Say(client, "SENTINEL MASTERS"), HasSubstr("s_down"));
+}
+
+TEST_F(SentinelTest, NodesBesideTheMasterAreReplicasThatStillTakeWrites) {
+  Session& client = Listener("PING");
+  MastersWithout({});
+  EXPECT_THAT(Say(client, "SENTINEL REPLICAS kvd"), ::testing::MatchesRegex(".2 .* b:1 .* c:1 .*"));
+  EXPECT_EQ(Say(client, "ROLE"), "*5 $5 slave $1 a :1 $9 connected :0");
+  EXPECT_THAT(Say(client, "INFO"), HasSubstr("role:slave master_host:a"));
+  EXPECT_THAT(Say(client, "INFO replication"), HasSubstr("role:master"));
+  EXPECT_EQ(Say(client, "SET k v"), "+OK");
+}
+
+TEST_F(SentinelTest, ANodeIsNoReplicaWhileAnySentinelNamesItAsTheMaster) {
+  MastersWithout({});
+  EXPECT_TRUE(ElectionAt(1).is_replica());
+  EXPECT_EQ(MastersWithout({"ac"}), "aab");
+  EXPECT_FALSE(ElectionAt(1).is_replica());
+}
+
+TEST_F(SentinelTest, TheQuorumIsAMajorityOfTheNodes) {
+  Session& client = Listener("PING");
+  MastersWithout({"ac"});
+  EXPECT_THAT(Say(client, "SENTINEL CKQUORUM kvd"), StartsWith("+OK 2 usable Sentinels."));
+  MastersWithout({"ac", "bc"});
+  EXPECT_THAT(Say(client, "SENTINEL CKQUORUM kvd"), StartsWith("-NOQUORUM 1 usable"));
+}
+
+TEST_F(SentinelTest, APortThatIsOnlyASentinelHasNoKeysNoMessagesAndNamesItsOwnKind) {
+  Session& publisher = Listener("PING");
+  MastersWithout({});
+  Session& client = Connect({.node_address = {"c", 1}, .sentinel_port = 2});
+  EXPECT_THAT(Say(client, "GET k"), HasSubstr("only a Sentinel; keys are served at c:1"));
+  EXPECT_EQ(Say(client, "ROLE"), "*2 $8 sentinel *1 $3 kvd");
+  EXPECT_THAT(Say(client, "INFO"),
+              HasSubstr("name=kvd,status=ok,address=a:1,slaves=2,sentinels=2"));
+  EXPECT_EQ(Say(client, "SENTINEL SENTINELS kvd"),
+            "*1 *8 $4 name $1 b $2 ip $1 b $4 port $1 2 $5 flags $8 sentinel");
+  Say(client, "PSUBSCRIBE * __key*");
+  Say(publisher, "PUBLISH news 1\nSET k v");
+  MastersWithout({"ab", "ac"});
+  EXPECT_EQ(Heard(client), "*4 $8 pmessage $1 * $14 +switch-master $11 kvd a 1 b 1");
 }
 
 TEST_F(SentinelTest, SwitchReachesItsChannelAndPatterns) {

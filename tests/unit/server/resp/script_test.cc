@@ -53,7 +53,7 @@ TEST_F(ScriptTest, ValuesCrossInBothDirections) {
 
 TEST_F(ScriptTest, AScriptThatFailsWritesNothing) {
   const std::string set = "redis.call('set', 'k', 'v') ";
-  EXPECT_THAT(Eval(set + "redis.call('pfadd', 'k', 'v')"), HasSubstr("no HyperLogLog"));
+  EXPECT_THAT(Eval(set + "redis.call('geopos', 'k', 'v')"), HasSubstr("no geospatial"));
   EXPECT_THAT(Eval(set + "redis.call('set', 'other', 1) return {err = 'NO'}"), StartsWith("-NO"));
   EXPECT_THAT(Eval(set + "error('no')"), StartsWith("-ERR user_script:1: no"));
   EXPECT_THAT(Say("EVAL_RO \"" + set + "\" 1 k"), HasSubstr("read-only"));

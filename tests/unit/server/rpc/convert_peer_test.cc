@@ -58,7 +58,7 @@ node::Frame SomeFrame() {
                                .damaged = true,
                                .wall_clock_ahead = -8s,
                                .configured = {9, 10, true},
-                               .sentinel = {"n1:6379", 11}},
+                               .sentinel = {"n1:6379", 11, "n1:26379", "n2:6379"}},
                       .lag = {.entries = 5, .snapshots = 6, .probed = 7, .bytes = 70},
                       .seen_ago = 30ms,
                       .draining = true,
@@ -171,7 +171,8 @@ TEST(ConvertPeerTest, FrameComesBackAsItWas) {
   EXPECT_EQ(back->heartbeat->weakened.stalled, 2U);
   EXPECT_TRUE(back->heartbeat->load.damaged);
   EXPECT_EQ(back->heartbeat->load.configured, (node::Configured{9, 10, true}));
-  EXPECT_EQ(back->heartbeat->load.sentinel, (node::SentinelReport{"n1:6379", 11}));
+  EXPECT_EQ(back->heartbeat->load.sentinel,
+            (node::SentinelReport{"n1:6379", 11, "n1:26379", "n2:6379"}));
   EXPECT_EQ(back->heartbeat->load.wall_clock_ahead, -8s);
   EXPECT_EQ(back->heartbeat->seen_ago, Duration(30ms));
   EXPECT_TRUE(back->heartbeat->draining);

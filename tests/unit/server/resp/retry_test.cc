@@ -1,0 +1,62 @@
+// Some libraries repeat a whole pipeline if a reply invites that. No write behind it may be
+// applied.
+
+#include <algorithm>
+#include <string>
+
+#include "common/standby.h"
+#include "tests/unit/server/resp/talking.h"
+
+namespace kvd::resp {
+namespace {
+
+class RetryTest : public Talking {
+ protected:
+  RetryTest() {
+    backend_.before = [this](const node::Operation& operation) -> std::optional<Refusal> {
+      const auto is_it = [](const node::KeyWrite& write) { return write.key == "refused"; };
+      return std::ranges::any_of(WritesOf(operation), is_it) ? std::optional(why_) : std::nullopt;
+    };
+  }
+
+  std::string SayPiece(std::string_view bytes) {
+    session_.OnInput(bytes);
+    Settle();
+    return Heard(session_);
+  }
+
+  Refusal why_{
+      .reason = Reason::kPermissionDenied, .message = "no", .metadata = {{kStandbyOf, "east"}}};
+};
+
+TEST_F(RetryTest, ReadonlyRefusesTheWritesBehindItAndNotTheReads) {
+  EXPECT_EQ(Say("INCR n\nSET refused 1\nINCR n\nGET n\nMULTI\nINCR n\nEXEC"),
+            ":1 -READONLY no -READONLY no $1 1 +OK +QUEUED -READONLY no");
+  EXPECT_EQ(Say("INCR n"), ":2");
+}
+
+TEST_F(RetryTest, TheRefusalReachesThePiecesOfAPipelineThatArriveLater) {
+  EXPECT_EQ(SayPiece("SET refused 1\nIN"), "-READONLY no");
+  EXPECT_EQ(SayPiece("CR n" + std::string(4091, ' ') + "\n"), "-READONLY no");
+  EXPECT_EQ(SayPiece("INCR n\n"), "-READONLY no");
+  EXPECT_EQ(SayPiece("INCR n\n"), ":1");
+}
+
+TEST_F(RetryTest, AnEndlessPipelineIsServedAgain) {
+  EXPECT_EQ(SayPiece("SET refused 1\nIN"), "-READONLY no");
+  backend_.Pass(PipelineRefusal::kLongest / 2);
+  EXPECT_EQ(SayPiece("CR n\nIN"), "-READONLY no");
+  backend_.Pass(PipelineRefusal::kLongest / 2);
+  EXPECT_EQ(SayPiece("CR n\nIN"), ":1");
+}
+
+TEST_F(RetryTest, ARefusalThatAWriteHasOvertakenInvitesNoRetry) {
+  backend_.in_effect.resp.order = config::RespOrder::kPerKey;
+  why_ = {Reason::kNoMajority, "no"};
+  EXPECT_EQ(Say("SET refused 1\nAPPEND n 1"),
+            "-ERR not applied, unlike later writes: CLUSTERDOWN no (NO_MAJORITY) :1");
+  EXPECT_EQ(Say("SET refused 1\nGET n"), "-CLUSTERDOWN no (NO_MAJORITY) $1 1");
+}
+
+}  // namespace
+}  // namespace kvd::resp
