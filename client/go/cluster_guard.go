@@ -75,7 +75,9 @@ func (g *clusterGuard) admit(c *connection, pong *pb.PingResponse) error {
 	default:
 		return g.reject(c, id, pong.Cluster)
 	}
-	g.haveLedToIt[c.address] = true
+	if g.endpoints[c.address] {
+		g.haveLedToIt[c.address] = true
+	}
 	delete(g.leadElsewhere, c.address)
 	if g.admitted[c] {
 		return nil

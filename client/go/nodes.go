@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -172,11 +173,20 @@ func (p *pool) dial(to node) *connection {
 	c := p.connections[to]
 	if c == nil ||
 		c.hasEnded() && (time.Since(c.dialledAt) >= leftAlone || !p.nodes.reached.Load()) {
+		p.forgetFormerMembersLocked()
 		c = newConnection(p.life, to, c)
 		go c.connect(p.nodes)
 		p.connections[to] = c
 	}
 	return c
+}
+
+// forgetFormerMembersLocked drops the ended connections to nodes that have left.
+func (p *pool) forgetFormerMembersLocked() {
+	all := *p.nodes.all.Load()
+	maps.DeleteFunc(p.connections, func(to node, c *connection) bool {
+		return c.hasEnded() && !slices.Contains(all, to)
+	})
 }
 
 // insteadOf returns this pool's connection to the node of other, or other until that is usable.

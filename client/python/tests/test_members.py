@@ -8,6 +8,7 @@ from conftest import eventually
 import kvd
 from kvd._core import discovery
 from kvd._core.members import Members
+from kvd._core.nodes import Connection
 from kvd.v1.cluster_pb2 import GetRingResponse, RingNode
 
 
@@ -37,3 +38,21 @@ def test_an_older_ring_of_the_same_cluster_is_ignored(client: kvd.Client) -> Non
     assert port_after(b"own", epoch=9, port=1) == 1
     assert port_after(b"own", epoch=8, port=2) == 1
     assert port_after(b"recovered", epoch=1, port=3) == 3
+
+
+def test_nodes_that_have_left_are_forgotten(client: kvd.Client) -> None:
+    """A client kept a window, its failures and an idle channel for every address it had used."""
+    nodes, endpoints = client._caller.nodes, client._caller.settings.endpoints
+    used: list[Connection] = []
+    for port in range(1, 61):  # A channel dials only at its first call.
+        address = f"127.0.0.1:{port}"
+        nodes._members.learn(GetRingResponse(nodes=[RingNode(address=address)]))
+        connection = nodes.acquire([*endpoints, *(each.address for each in used)])
+        assert connection
+        nodes._failed_at[address] = nodes._silent_greetings[address] = 1
+        if used:  # The first stays in use.
+            nodes.release(connection)
+        used.append(connection)
+    assert [each for each in used if not each.link.is_closed] == [used[0], used[-1]]
+    for kept in nodes._open, nodes._windows, nodes._failed_at, nodes._silent_greetings:
+        assert set(kept) == {used[0].address, used[-1].address}

@@ -188,7 +188,20 @@ class Nodes:
             for connection in [*self._open.values(), *self._retired]:
                 connection.link.close()
 
+    def _forget_former_members(self) -> None:
+        """A node that has left keeps its connection for as long as that is in use."""
+        wanted = {self._current, *self._settings.endpoints, *self._members.addresses()}
+        for connection in self._open.copy().values():
+            if connection.users:
+                wanted.add(connection.address)
+            elif connection.address not in wanted:
+                self._retire(connection)
+        for by_address in self._windows, self._failed_at, self._silent_greetings:
+            for address in by_address.copy().keys() - wanted:
+                by_address.pop(address, None)
+
     def _connect(self, address: str) -> Connection:
+        self._forget_former_members()
         link = self._runtime.link(address, self._settings.credentials())
         window = self._windows.setdefault(address, SendWindow())
         return Connection(address, link, window, self._mutex)
