@@ -75,8 +75,7 @@ export class Acquisition {
   }
 
   async #run(): Promise<Lock> {
-    const { released } = this.#queue;
-    if (released && (await this.#wait.atMost(LOCAL_WAIT).race(released))) await this.#giveWay();
+    if (await this.#queue.awaitRelease(this.#wait.atMost(LOCAL_WAIT))) await this.#giveWay();
     let mayBeFree = true;
     do {
       try {
@@ -146,7 +145,7 @@ export class Acquisition {
 
   /** Whether a put is worth trying. Waiters that have lost races spread out, so that few put. */
   async #awaitChance(): Promise<boolean> {
-    if (!this.#queue.released) this.#queue.endStreak(); // Another client has the lock.
+    if (!this.#queue.hasHolder) this.#queue.endStreak(); // Another client has the lock.
     while (!this.#wait.isOver && (await this.#awaitAbsence())) {
       await this.#giveWay();
       const lost = this.#lostRaces++ % MOST_LOST_RACES;

@@ -8,13 +8,17 @@ const STREAK_HOLDERS = 4;
 const STREAK_TIME = 1000;
 
 export class LockQueue {
-  /** Resolves to true when this client's holder has released or lost the lock. */
-  released: Promise<boolean> | undefined;
+  /** Whom this client's holder wakes at its end. A promise would keep those that gave up. */
+  #onRelease: Set<(isReleased: boolean) => void> | undefined;
   readonly #waiters: (() => void)[] = [];
   #streak = 0;
   #streakBegun = 0;
 
   constructor(private readonly onIdle: () => void) {}
+
+  get hasHolder(): boolean {
+    return this.#onRelease !== undefined;
+  }
 
   get isStreakTooLong(): boolean {
     return this.#streak >= STREAK_HOLDERS && now() - this.#streakBegun >= STREAK_TIME;
@@ -37,15 +41,25 @@ export class LockQueue {
     }
   }
 
+  /** Whether this client has a holder that releases or loses the lock within `wait`. */
+  async awaitRelease(wait: Budget): Promise<boolean> {
+    const onRelease = this.#onRelease;
+    if (!onRelease) return false;
+    let wake: (isReleased: boolean) => void = () => undefined;
+    const released = new Promise<boolean>((resolve) => onRelease.add((wake = resolve)));
+    const isReleased = await wait.race(released);
+    onRelease.delete(wake);
+    return isReleased ?? false;
+  }
+
   /** Notes a new holder, which calls the result once, at its end. */
   hold(): () => void {
     if (this.#streak++ === 0) this.#streakBegun = now();
-    let end: (isReleased: boolean) => void;
-    const released = (this.released = new Promise((resolve) => (end = resolve)));
+    const onRelease = (this.#onRelease = new Set<(isReleased: boolean) => void>());
     return () => {
-      end(true);
-      if (this.released !== released) return;
-      this.released = undefined;
+      for (const wake of onRelease) wake(true);
+      if (this.#onRelease !== onRelease) return;
+      this.#onRelease = undefined;
       this.#advance();
     };
   }
@@ -53,7 +67,7 @@ export class LockQueue {
   #advance(): void {
     const [front] = this.#waiters;
     if (front) front();
-    else if (!this.released) this.onIdle();
+    else if (!this.hasHolder) this.onIdle();
   }
 }
 

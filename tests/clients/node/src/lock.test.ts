@@ -42,6 +42,30 @@ describe("a client", { timeout: 5 * support.PATIENCE }, () => {
     assert.equal(held, false);
   });
 
+  // Each try stayed in memory for as long as the same client held the lock.
+  test("keeps nothing of a failed try for a lock that it holds", async () => {
+    const source = `
+      import { setTimeout as sleep } from "node:timers/promises";
+      import { setFlagsFromString } from "node:v8";
+      import { runInNewContext } from "node:vm";
+      import { Client } from "kvd-client";
+      const client = new Client();
+      const lock = await client.lock("tried", { ttl: 600_000 });
+      const tries = [];
+      while (tries.length < 10) {
+        const { signal } = new AbortController();
+        tries.push(new WeakRef(signal));
+        await client.lock("tried", { wait: 0, signal }).catch(() => undefined);
+      }
+      await sleep(0);
+      setFlagsFromString("--expose-gc");
+      runInNewContext("gc")();
+      console.log(tries.filter((signal) => signal.deref()).length);
+      await lock.release();`;
+    const kept = Number(await support.runScript(source, node.address));
+    assert.ok(kept < 5, `${kept} of 10 tries are kept`);
+  });
+
   test("counts all of a suspend against a lock", async (t) => {
     const uptime = t.mock.method(os, "uptime", () => 100.25);
     const lock = await clientAt(t, node.address).lock("suspended", { ttl: 600_000 });
