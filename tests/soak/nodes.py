@@ -1,36 +1,63 @@
 """The cluster of a soak test, and what happens to it."""
 
-import itertools
-import random
+import contextlib
 import re
 import signal
 import ssl
-import threading
+from functools import partial
 from pathlib import Path
+from typing import Callable, ContextManager, Iterator, NamedTuple
 
 from cluster import PATIENCE
 from fixtures import TLS_FILES, issue
 from harness import Harness
 from wire import KVD, Client
 
-STEADY = "n1"  # It has no faults, so its leaks add up. All clients talk to it.
+STEADY = "n1"  # It runs throughout, so its leaks add up. All clients talk to it.
 FOUNDERS = (STEADY, "n2", "n3", "n4", "n5")
 JOINER = "n6"
+EVERYONE = (*FOUNDERS, JOINER)
+PARTITIONS = 256
+STORAGE = "storage: { block_cache: 16MiB, write_buffer: 8MiB }"
+
+
+class Identity(NamedTuple):
+    """The files of the clients, relative to the cluster's folder."""
+
+    ca: str
+    cert: str
+    key: str
+
+
+class Effect(NamedTuple):
+    """What a fault has been seen to do so far."""
+
+    what: str
+    measure: Callable[[], int]
+
+
+class Fault(NamedTuple):
+    name: str
+    at: Callable[[str], ContextManager[Effect]]  # The node has the fault within the context.
+    stretch: int = 1  # It lasts so many times as long as others.
 
 
 class Nodes(Harness):
     def __init__(self, folder: Path) -> None:
-        everyone = (*FOUNDERS, JOINER)
-        issue(folder, "admin", "soak")
-        for node in everyone:
-            issue(folder, "node", node)
-        super().__init__(folder, everyone, 256,
-                         f"tls: {{ mode: mutual, {TLS_FILES.format(folder)} }}\n"
-                         "storage: { block_cache: 16MiB, write_buffer: 8MiB }")
+        super().__init__(folder, EVERYONE, PARTITIONS,
+                         f"tls: {{ mode: mutual, {TLS_FILES.format(folder)} }}\n{STORAGE}")
+        self._identity = self._set_up()
         self._with_everyone = self._file.read_text(encoding="utf-8")
         self._list(FOUNDERS)
-        self._tls = ssl.create_default_context(cafile=folder / "ca.pem")
-        self._tls.load_cert_chain(folder / "soak.pem", folder / "soak.key")
+        self._tls = ssl.create_default_context(cafile=folder / self._identity.ca)
+        self._tls.load_cert_chain(folder / self._identity.cert, folder / self._identity.key)
+
+    def _set_up(self) -> Identity:
+        """Completes the files that the nodes and the clients start with."""
+        issue(self._folder, "admin", "soak")
+        for node in EVERYONE:
+            issue(self._folder, "node", node)
+        return Identity("ca.pem", "soak.pem", "soak.key")
 
     def _list(self, nodes: tuple[str, ...]) -> None:
         self.nodes = nodes
@@ -42,7 +69,8 @@ class Nodes(Harness):
         return Client(self.resp(STEADY), self._tls)
 
     def _kvctl_options(self) -> str:
-        return f"-e {self.endpoints(STEADY)} --cacert ca.pem --cert soak.pem --key soak.key"
+        ca, cert, key = self._identity
+        return f"-e {self.endpoints(STEADY)} --cacert {ca} --cert {cert} --key {key}"
 
     def replace_a_founder(self) -> None:
         self._list((*FOUNDERS, JOINER))
@@ -56,20 +84,21 @@ class Nodes(Harness):
         self._list((*staying, JOINER))
         self.await_health(f"{JOINER} has joined, and {leaving} has left")
 
-    def disturb(self, every: float, stop: threading.Event) -> None:
-        """The members change first, so that the later quarters of a run can be compared."""
-        self.replace_a_founder()
-        for node, fault in zip(itertools.cycle(self.nodes[1:]),
-                               itertools.cycle(("kill", "freeze", "stop"))):
-            if stop.wait(every):
-                return
-            outage = random.uniform(0, every / 3)
-            if fault == "freeze":
-                self.send_signal(node, signal.SIGSTOP)
-                stop.wait(outage)
-                self.send_signal(node, signal.SIGCONT)
-            else:
-                (self.kill if fault == "kill" else self.stop)(node)
-                stop.wait(outage)
-                self.start(node, KVD)
-            self.await_health(f"{node} is back from a {fault} of {outage:.1f} s")
+    def faults(self) -> list[Fault]:
+        return [Fault("kill", partial(self._ended, self.kill)), Fault("freeze", self._frozen),
+                Fault("stop", partial(self._ended, self.stop))]
+
+    @contextlib.contextmanager
+    def _ended(self, end: Callable[[str], None], node: str) -> Iterator[Effect]:
+        process = self._running[node]
+        assert process.poll() is None, f"{node} has ended by itself, with {process.returncode}"
+        end(node)
+        yield Effect("processes ended", lambda: int(process.returncode is not None))
+        self.start(node, KVD)
+
+    @contextlib.contextmanager
+    def _frozen(self, node: str) -> Iterator[Effect]:
+        status = Path(f"/proc/{self.pid(node)}/status")
+        self.send_signal(node, signal.SIGSTOP)
+        yield Effect("processes frozen", lambda: status.read_bytes().count(b"State:\tT"))
+        self.send_signal(node, signal.SIGCONT)

@@ -2,13 +2,17 @@
 
 import contextlib
 import os
+import socket
 import statistics
+import struct
 from pathlib import Path
 from typing import NamedTuple
 
+from cluster import PATIENCE
 from units import MIB
 
 TOLERANCE = 0.1
+TCP_INFO_RTT = struct.Struct("68xI")  # tcpi_rtt, in microseconds.
 
 
 class Sample(NamedTuple):
@@ -18,6 +22,7 @@ class Sample(NamedTuple):
     disk_mib: float
     get_p99_ms: float
     put_p99_ms: float
+    round_trip_ms: float
 
 
 def disk_bytes(folder: Path, without: str = "") -> int:
@@ -39,6 +44,20 @@ def usage(pid: int, data: Path) -> tuple[float, int, float]:
     pages = int(Path(f"/proc/{pid}/statm").read_text().split()[1])
     return (pages * os.sysconf("SC_PAGESIZE") / MIB, open_files(pid),
             disk_bytes(data, without="RESERVE") / MIB)
+
+
+def round_trip_ms(address: str) -> float:
+    """Of one handshake, as the kernel has timed it."""
+    host, port = address.rsplit(":", 1)
+    with socket.create_connection((host, int(port)), PATIENCE) as connection:
+        info = connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, TCP_INFO_RTT.size)
+    return TCP_INFO_RTT.unpack(info)[0] / 1000
+
+
+def describe_round_trips(samples: list[Sample]) -> str:
+    times = [sample.round_trip_ms for sample in samples]
+    return (f"round trip: {statistics.median(times):.2f} ms in the median of {len(times)}, "
+            f"from {min(times):.2f} to {max(times):.2f} ms")
 
 
 def plot(samples: list[Sample]) -> str:
