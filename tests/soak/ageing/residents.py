@@ -1,0 +1,81 @@
+"""One long-lived client of each language, in the drivers of the conformance suite."""
+
+import contextlib
+import random
+import signal
+from pathlib import Path
+from typing import Any, Iterator
+
+from cluster import await_that
+from driver import Driver, Request
+from fleet import Fleet
+from loads import ACCOUNTS
+from progress import Tally
+
+# V8's young generation and glibc's arenas grow with use. That would hide a leak, or look like one.
+TIGHT_HEAPS = {
+    "MALLOC_ARENA_MAX": "1",
+    "NODE_OPTIONS": f'--max-semi-space-size=1 --require "{Path(__file__).parent}/collect.cjs"'}
+
+
+class Resident:
+    """No call may fail: the timeout outlasts every fault of the drill."""
+
+    def __init__(self, language: str, driver: Driver, options: dict[str, Any]) -> None:
+        self.language, self._driver = language, driver
+        self.pid: int = driver.process.pid
+        self._counter = f"resident/{language}"
+        self._send("open", **options).ok()
+        self._send("mirror", prefix="account/").ok()
+        self._transfers = self._counted()
+
+    def _send(self, op: str, **fields: Any) -> Request:
+        return self._driver.send({"op": op, "client": self.language, **fields}, "")
+
+    def _counted(self) -> int:
+        return int(self._send("get", key=self._counter).ok().get("value", 0))
+
+    def begin_round(self) -> list[Request]:
+        payer, payee = random.sample(ACCOUNTS, 2)
+        self._transfers += 1
+        return [self._send("transfer", **{"from": payer}, to=payee, amount=random.randint(1, 100),
+                           count=self._counter),
+                self._send("put", key=f"{self._counter}/last", value=payer),
+                self._send("get", key=payee),
+                self._send("scan", prefix="bench/", limit=3)]
+
+    def collect_garbage(self) -> None:
+        if self.language == "Node":
+            self._driver.send_signal(signal.SIGUSR2)
+
+    def check(self, balances: dict[str, int]) -> None:
+        counted = self._counted()
+        assert counted == self._transfers, \
+            f"{self.language} has made {self._transfers} transfers, but {counted} have counted"
+        await_that(f"{self.language} mirrors all balances", lambda: balances == {
+            entry["key"]: int(entry["value"]) for entry in self._send("mirrored").ok()["entries"]})
+
+
+@contextlib.contextmanager
+def living_in(fleet: Fleet) -> Iterator[list[Resident]]:
+    drivers = {}
+    try:
+        for language, program in fleet.workshop.drivers.items():
+            drivers[language] = Driver([program],
+                                       fleet.workshop.client_environment() | TIGHT_HEAPS)
+        fleet.state.clients_since = fleet.state.age()
+        yield [Resident(*entry, fleet.client_options()) for entry in drivers.items()]
+    finally:
+        for driver in drivers.values():
+            print(driver.end(), end="")
+
+
+def play_round(residents: list[Resident]) -> None:
+    for request in [each for resident in residents for each in resident.begin_round()]:
+        request.ok()
+
+
+def play_rounds(residents: list[Resident], tally: Tally) -> None:
+    while tally.owed("rounds of long-lived clients"):
+        play_round(residents)
+        tally.add("rounds of long-lived clients")
