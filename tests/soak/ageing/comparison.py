@@ -127,7 +127,9 @@ def _measure(lives: list[Life]) -> list[Figures]:
             take(row, gauge)
         _at_once(partial(_rewrite, turn * RECORDS_IN_A_TURN, RECORDS_IN_A_TURN), fleets)
     take("CPU of a put (us)", partial(gauges.operation, "update"), 20)
-    take("CPU of a start (ms)", gauges.start, 10)
+    for turn in range(TURNS):  # A start reads the log, whose length has a cycle too.
+        take("CPU of a start (ms)", gauges.start)
+        _at_once(partial(_rewrite, turn * RECORDS_IN_A_TURN, RECORDS_IN_A_TURN), fleets)
     take("CPU of a join (ms)", gauges.join, 10)
     return both
 
