@@ -196,8 +196,7 @@ class Mistakes(TwoSites):
             self.assertEqual(code(client(*write)), "READONLY", write)
         replies = client.pipeline(("set", "own", "v"), ("set", "app:k", "v"), ("llen", "app:jobs"),
                                   ("publish", "app:news", "v"))
-        self.assertEqual([code(reply) for reply in replies], ["OK", "READONLY", 5000, "READONLY"])
-        self.assertEqual(client("publish", "app:news", "v"), 0)
+        self.assertEqual([code(reply) for reply in replies], ["OK", "ERR", 5000, 0])
 
     def test_a_wrong_prefix_cluster_or_direction_changes_nothing(self):
         east, west = self.east, self.start("west")

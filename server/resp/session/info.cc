@@ -85,7 +85,7 @@ void AddSentinelInfo(InfoText& info, const ServerContext& context) {
 
 // sentinel.h explains the role.
 void AddStoreInfo(InfoText& info, const ServerContext& context, bool has_sections) {
-  const bool is_replica = !has_sections && context.server.election.is_replica();
+  const bool is_replica = !has_sections && PosesAsReplica(context);
   info.Begin("Persistence");
   info.Add("loading", 0);
   info.Add("rdb_bgsave_in_progress", 0);
@@ -105,7 +105,7 @@ void AddStoreInfo(InfoText& info, const ServerContext& context, bool has_section
 }
 
 std::string FormatCommandCounts(const Statistics::OfCommand& counts) {
-  const auto usec = counts.time / std::chrono::microseconds(1);
+  const auto usec = static_cast<uint64_t>(counts.time / std::chrono::microseconds(1));
   const double mean = static_cast<double>(usec) / std::max(static_cast<double>(counts.calls), 1.0);
   return fmt::format("calls={},usec={},usec_per_call={:.2f},rejected_calls={},failed_calls={}",
                      counts.calls, usec, mean, counts.rejected, counts.failed);

@@ -123,13 +123,21 @@ Reply DescribeMaster(const std::string& name, const ServerContext& context) {
 }
 
 Reply CheckQuorum(const MasterElection& election) {
-  const std::string usable = fmt::format("{} usable Sentinels. The cluster has {} nodes",
+  const std::string usable = fmt::format("{} usable Sentinels. Nodes of the cluster: {}",
                                          election.heard(), election.members());
   if (2 * election.heard() > election.members()) return Reply::Status("OK " + usable);
   return Reply::Error("NOQUORUM " + usable + "; kvctl status names the missing ones");
 }
 
 }  // namespace
+
+// Without sentinel_listen, a health check by redis-cli still finds a master at every node.
+bool PosesAsReplica(const ServerContext& context) {
+  const MasterElection& election = context.server.election;
+  const bool is_library =
+      !context.client.library.empty() || context.client.protocol == Protocol::kResp3;
+  return election.is_replica() && (is_library || election.own().sentinel_only_address);
+}
 
 config::HostPort MasterFor(const Client& client, const ServerState& server) {
   return server.election.master().address.value_or(client.node_address);
@@ -156,7 +164,7 @@ Reply Role(const Words& /*words*/, const ServerContext& context) {
     return Reply::Tuple(text("sentinel"),
                         Reply::Array({text(context.backend.settings().resp.sentinel_name)}));
   }
-  if (!context.server.election.is_replica()) {
+  if (!PosesAsReplica(context)) {
     return Reply::Array({text("master"), Reply::Integer(0), Reply::Array()});
   }
   const config::HostPort master = MasterFor(context.client, context.server);

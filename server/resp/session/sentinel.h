@@ -25,6 +25,7 @@ namespace kvd::resp {
   return client.sentinel_port ? "sentinel" : "standalone";
 }
 
+[[nodiscard]] bool PosesAsReplica(const ServerContext& context);
 [[nodiscard]] config::HostPort MasterFor(const Client& client, const ServerState& server);
 
 // The value of `master0` in a Sentinel's INFO.

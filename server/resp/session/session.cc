@@ -165,28 +165,38 @@ void Session::WriteReplies() {
   }
 }
 
-// Some libraries repeat a whole pipeline if one reply invites a retry. So the commands behind such
-// a reply are refused too. If a write has overtaken it, the reply becomes an ordinary error.
-// Returns false while a running write leaves that open.
+// Some libraries repeat a whole pipeline if one reply invites a retry. So an outage refuses the
+// commands behind it too. READONLY does not, because they may be for keys outside of the standby.
+// Returns false while a running write leaves open whether the reply may stay as it is.
 bool Session::MakeRetrySafe() {
-  refusal_.Begin(*queue_.front().task.reply, commons_.backend.Now());
+  const Reply& reply = *queue_.front().task.reply;
+  if (!IsOutage(reply)) {
+    RewordBeforeWrites(!unparsed_.empty() || refusal_.GoesOn(parser_.is_within_request()));
+    return true;
+  }
+  refusal_.Begin(reply, commons_.backend.Now());
   bool is_writing = false;
   for (Entry& entry : queue_) {
     if (!entry.is_running) refusal_.ApplyTo(entry.task);
     is_writing |= entry.is_running && entry.task.has(kWrites) && &entry.task != parked_;
   }
-  if (is_writing) return false;
-  bool is_overtaken = false;
+  if (!is_writing) RewordBeforeWrites(/*may_write_later=*/false);
+  return !is_writing;
+}
+
+// Makes an ordinary error of each reply that invites a retry, if a write behind it can be applied.
+void Session::RewordBeforeWrites(bool may_write_later) {
   for (size_t at = queue_.size(); at-- > 0;) {
-    Task& task = queue_[at].task;
-    const bool has_failed = task.reply && task.reply->is_error() && !task.is_unknown;
-    if (has_failed && InvitesRetry(*task.reply)) {
-      if (is_overtaken) task.reply->text.insert(0, "ERR not applied, unlike later writes: ");
-      queue_[at].is_safe_to_retry = true;
+    Entry& entry = queue_[at];
+    Task& task = entry.task;
+    if (entry.is_running || !task.reply || !task.reply->is_error() || task.is_unknown) {
+      // An EVALSHA that has to fetch its script does not have its flags yet.
+      may_write_later |= task.has(kInTurn) ? task.command->has(kWrites) : task.has(kWrites);
+    } else if (InvitesRetry(*task.reply)) {
+      if (may_write_later) task.reply->text.insert(0, "ERR not applied, but later writes may be: ");
+      entry.is_safe_to_retry = true;
     }
-    is_overtaken |= task.has(kWrites) && !has_failed;
   }
-  return true;
 }
 
 // The wait behind a blocking command is the client's own choice, and does not count.

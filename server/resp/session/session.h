@@ -131,6 +131,7 @@ class Session : public std::enable_shared_from_this<Session> {
   [[nodiscard]] bool HasPoppedForNobody(const Task& task) const;
   void WriteReplies();
   [[nodiscard]] bool MakeRetrySafe();
+  void RewordBeforeWrites(bool may_write_later);
   [[nodiscard]] std::optional<Reply> Join(Task& task);
   void BeginInStrictOrder();
   void BeginByKey();

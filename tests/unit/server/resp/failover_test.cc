@@ -111,7 +111,8 @@ class SentinelTest : public Talking {
   void ObserveAt(int number) {
     MasterElection::Self self{.is_serving = true, .shares_master = shares_master_};
     if (number >= first_with_address_) self.address = config::HostPort{HostOf(number), 1};
-    if (number > 0) self.sentinel_only_address = config::HostPort{HostOf(number), 2};
+    if (number > 0 && has_sentinel_ports_)
+      self.sentinel_only_address = config::HostPort{HostOf(number), 2};
     for (const auto& from : ElectionAt(number).Observe(ViewAt(number), self, backend_.Now())) {
       announcers_ += HostOf(number);
       if (number == 2) AnnounceSwitch(from, commons_.server);
@@ -144,6 +145,7 @@ class SentinelTest : public Talking {
   std::array<MasterElection, 2> elections_;
   std::set<std::string> cut_;
   std::string announcers_;
+  bool has_sentinel_ports_ = true;
   bool shares_master_ = true;
   int first_with_address_ = 0;
   OwnerPreference preference_;
@@ -211,6 +213,14 @@ TEST_F(SentinelTest, NodesBesideTheMasterAreReplicasThatStillTakeWrites) {
   EXPECT_THAT(Say(client, "INFO"), HasSubstr("role:slave master_host:a"));
   EXPECT_THAT(Say(client, "INFO replication"), HasSubstr("role:master"));
   EXPECT_EQ(Say(client, "SET k v"), "+OK");
+}
+
+TEST_F(SentinelTest, WithoutSentinelPortsOnlyLibrariesSeeAReplica) {
+  has_sentinel_ports_ = false;
+  Session& client = Listener("PING");
+  MastersWithout({});
+  EXPECT_THAT(Say(client, "INFO"), HasSubstr("role:master"));
+  EXPECT_THAT(Say(client, "CLIENT SETINFO LIB-NAME ioredis\nINFO"), HasSubstr("role:slave"));
 }
 
 TEST_F(SentinelTest, ANodeIsNoReplicaWhileAnySentinelNamesItAsTheMaster) {

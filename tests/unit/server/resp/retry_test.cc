@@ -25,36 +25,38 @@ class RetryTest : public Talking {
     return Heard(session_);
   }
 
-  Refusal why_{
-      .reason = Reason::kPermissionDenied, .message = "no", .metadata = {{kStandbyOf, "east"}}};
+  Refusal why_{Reason::kNoMajority, "no"};
+  const std::string outage_ = "-CLUSTERDOWN no (NO_MAJORITY)";
 };
 
-TEST_F(RetryTest, ReadonlyRefusesTheWritesBehindItAndNotTheReads) {
-  EXPECT_EQ(Say("INCR n\nSET refused 1\nINCR n\nGET n\nMULTI\nINCR n\nEXEC"),
-            ":1 -READONLY no -READONLY no $1 1 +OK +QUEUED -READONLY no");
-  EXPECT_EQ(Say("INCR n"), ":2");
+TEST_F(RetryTest, AStandbySaysREADONLYOnlyIfNoWriteCanFollow) {
+  why_ = {.reason = Reason::kPermissionDenied, .message = "no", .metadata = {{kStandbyOf, "east"}}};
+  const std::string reworded = "-ERR not applied, but later writes may be: READONLY no";
+  EXPECT_EQ(Say("INCR n\nSET refused 1\nGET n"), ":1 -READONLY no $1 1");
+  EXPECT_EQ(Say("SET refused 1\nINCR n"), reworded + " :2");
+  EXPECT_EQ(SayPiece("SET refused 1\nIN"), reworded);
+  EXPECT_EQ(SayPiece("CR n\n"), ":3");
 }
 
 TEST_F(RetryTest, TheRefusalReachesThePiecesOfAPipelineThatArriveLater) {
-  EXPECT_EQ(SayPiece("SET refused 1\nIN"), "-READONLY no");
-  EXPECT_EQ(SayPiece("CR n" + std::string(4091, ' ') + "\n"), "-READONLY no");
-  EXPECT_EQ(SayPiece("INCR n\n"), "-READONLY no");
+  EXPECT_EQ(SayPiece("SET refused 1\nIN"), outage_);
+  EXPECT_EQ(SayPiece("CR n" + std::string(4091, ' ') + "\n"), outage_);
+  EXPECT_EQ(SayPiece("INCR n\n"), outage_);
   EXPECT_EQ(SayPiece("INCR n\n"), ":1");
 }
 
 TEST_F(RetryTest, AnEndlessPipelineIsServedAgain) {
-  EXPECT_EQ(SayPiece("SET refused 1\nIN"), "-READONLY no");
+  EXPECT_EQ(SayPiece("SET refused 1\nIN"), outage_);
   backend_.Pass(PipelineRefusal::kLongest / 2);
-  EXPECT_EQ(SayPiece("CR n\nIN"), "-READONLY no");
+  EXPECT_EQ(SayPiece("CR n\nIN"), outage_);
   backend_.Pass(PipelineRefusal::kLongest / 2);
   EXPECT_EQ(SayPiece("CR n\nIN"), ":1");
 }
 
 TEST_F(RetryTest, ARefusalThatAWriteHasOvertakenInvitesNoRetry) {
   backend_.in_effect.resp.order = config::RespOrder::kPerKey;
-  why_ = {Reason::kNoMajority, "no"};
   EXPECT_EQ(Say("SET refused 1\nAPPEND n 1"),
-            "-ERR not applied, unlike later writes: CLUSTERDOWN no (NO_MAJORITY) :1");
+            "-ERR not applied, but later writes may be: CLUSTERDOWN no (NO_MAJORITY) :1");
   EXPECT_EQ(Say("SET refused 1\nGET n"), "-CLUSTERDOWN no (NO_MAJORITY) $1 1");
 }
 
