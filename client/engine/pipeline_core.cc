@@ -101,7 +101,7 @@ void PipelineCore::Submit(Op op, std::unique_ptr<AttemptTrace> trace, Finish fin
       .persistent = true,
       .timeout = op.options.timeout.value_or(settings_.timeout),
       .try_timeout = settings_.try_timeout * (op.scans() ? Retry::kPageTimeFactor : 1)};
-  PipelineStream* stream = nullptr;
+  std::shared_ptr<PipelineStream> to_flush;  // It may be dropped once the lock is free.
   {
     absl::MutexLock lock(&mu_);
     if (!is_mine && origin == Origin::kPipeline)
@@ -113,7 +113,7 @@ void PipelineCore::Submit(Op op, std::unique_ptr<AttemptTrace> trace, Finish fin
     const uint64_t tag = ++last_tag_;
     Operation& added = *operations_.emplace(tag, std::move(operation)).first->second;
     ++unfinished_;
-    stream = Send(tag, added);
+    PipelineStream* stream = Send(tag, added);
     if (asleep_) Wake();
     // The core's own thread flushes all streams at the end of its loop iteration.
     if (is_mine || stream == nullptr) return;
@@ -121,8 +121,9 @@ void PipelineCore::Submit(Op op, std::unique_ptr<AttemptTrace> trace, Finish fin
       if (!will_flush_ && stream->IsFlushDue()) Wake();
       return;
     }
+    to_flush = stream->shared_from_this();
   }
-  stream->Flush();
+  to_flush->Flush();
 }
 
 bool PipelineCore::TakesCalls() {
@@ -482,6 +483,9 @@ void PipelineCore::OnRing() {
   if (ring) {
     names_.bases.Learn(*ring);
     streams_.routes().Learn(*ring);
+    std::set<const PipelineStream*> in_use;
+    for (const auto& [tag, each] : operations_) in_use.insert({each->at, each->in_window_of});
+    for (const size_t number : streams_.DropDeparted(in_use)) windows_.erase(number);
   }
   const grpc::StatusCode code = call->status.error_code();
   if (code == grpc::StatusCode::UNAVAILABLE || code == grpc::StatusCode::DEADLINE_EXCEEDED) return;

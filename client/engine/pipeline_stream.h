@@ -54,7 +54,7 @@ class PipelineStreamListener {
   virtual void OnClosed(PipelineStream& stream, bool was_open, const grpc::Status& status) = 0;
 };
 
-class PipelineStream {
+class PipelineStream : public std::enable_shared_from_this<PipelineStream> {
  public:
   using Operation = v1::PipelineRequest::Operation;
 

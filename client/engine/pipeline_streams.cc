@@ -167,7 +167,7 @@ PipelineStreams::Place* PipelineStreams::PlaceAt(const std::string& address) {
                                         [](const Endpoint& each) { return each.at.ToString(); });
   const Endpoint endpoint =
       listed != access_.endpoints.end() ? *listed : Endpoint{address, *at, /*is_learned=*/true};
-  auto stream = std::make_unique<PipelineStream>(address, places_.size(), queue_, listener_);
+  auto stream = std::make_shared<PipelineStream>(address, next_number_++, queue_, listener_);
   return &places_.try_emplace(address, endpoint, std::move(stream)).first->second;
 }
 
@@ -275,6 +275,22 @@ std::vector<PipelineStream*> PipelineStreams::DueForFlush() {
 
 void PipelineStreams::HurryAll() {
   for (auto& [address, place] : places_) place.stream->Hurry();
+}
+
+std::vector<size_t> PipelineStreams::DropDeparted(const std::set<const PipelineStream*>& in_use) {
+  const std::vector<std::string> members = routes_.Addresses();
+  std::vector<size_t> dropped;
+  std::erase_if(places_, [&](const auto& each) {
+    const Place& place = each.second;
+    const bool is_busy = place.stream->state() != PipelineStream::State::kClosed ||
+                         in_use.contains(place.stream.get()) ||
+                         (place.trouble.valid() && !IsKnown(place.trouble));
+    if (is_busy || !place.endpoint.is_learned || std::ranges::count(members, each.first) > 0)
+      return false;
+    dropped.push_back(place.stream->number());
+    return true;
+  });
+  return dropped;
 }
 
 void PipelineStreams::CancelAll() {

@@ -82,16 +82,20 @@ class PipelineStreams {
   // given endpoint was not admitted and no stream is open, returns that refusal instead.
   [[nodiscard]] Error WhyNobody() const;
 
-  // The streams that have something to send now. They live as long as this object.
+  // The streams that have something to send now. They live until DropDeparted().
   [[nodiscard]] std::vector<PipelineStream*> DueForFlush();
   void HurryAll();
+
+  // Drops the closed streams of nodes that have left the ring, with their channels, unless they are
+  // `in_use`. Returns their numbers.
+  [[nodiscard]] std::vector<size_t> DropDeparted(const std::set<const PipelineStream*>& in_use);
 
   void CancelAll();
   [[nodiscard]] bool AreClosed() const;
 
  private:
   struct Place {
-    Place(Endpoint where, std::unique_ptr<PipelineStream> to)
+    Place(Endpoint where, std::shared_ptr<PipelineStream> to)
         : endpoint(std::move(where)),
           host(endpoint.at.host, endpoint.at.port),
           stream(std::move(to)) {}
@@ -99,7 +103,7 @@ class PipelineStreams {
     const Endpoint endpoint;
     machine::Host host;
     bool is_sought = false;  // The lookup of the host name is pending.
-    std::unique_ptr<PipelineStream> stream;
+    std::shared_ptr<PipelineStream> stream;
     Deadline left_alone_until = Deadline::min();
     Duration open_timeout = kBrokenAfter;  // Time allowed for opening; grows after a timeout.
     Deadline dialled_at = {};
@@ -136,6 +140,7 @@ class PipelineStreams {
   grpc::CompletionQueue& queue_;
   PipelineStreamListener& listener_;
   std::map<std::string, Place> places_;
+  size_t next_number_ = 0;
   Routes routes_;
   bool has_connected_ = false;
 };

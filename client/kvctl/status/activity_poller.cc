@@ -25,6 +25,9 @@ client::Result<client::Activity> AskForActivity(Kept<client::Client>& kept,
 // the name in them, because that endpoint may also be a balancer.
 client::Result<ClusterActivity> ActivityPoller::Poll(const client::ClusterStatus& status) {
   const Duration timeout = PollTimeout(session_);
+  std::erase_if(clients_, [&](const auto& each) {
+    return std::ranges::count(status.nodes, each.first, &client::NodeStatus::name) == 0;
+  });
   ClusterActivity activity;
   std::map<std::string, std::future<client::Result<client::Activity>>> asked;
   for (const client::NodeStatus& node : status.nodes) {

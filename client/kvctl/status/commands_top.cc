@@ -68,7 +68,17 @@ class Sampler {
                                 [](const auto& partition) { return partition.base == 0; });
   }
 
+  void ForgetDeparted(const std::vector<client::NodeStatus>& nodes) {
+    std::erase_if(clients_, [&](const auto& each) {
+      return std::ranges::count(nodes, each.first.first, &client::NodeStatus::address) == 0;
+    });
+    std::erase_if(silent_since_, [&](const auto& each) {
+      return std::ranges::count(nodes, each.first, &client::NodeStatus::name) == 0;
+    });
+  }
+
   void AskOthers(Sample& sample, Duration limit) {
+    ForgetDeparted(sample.status.nodes);
     const bool with_ring = !IsComplete(sample.ring);
     std::map<std::string, std::future<NodeReport>> asked;
     for (const client::NodeStatus& node : sample.status.nodes) {
