@@ -15,6 +15,9 @@
 
 namespace kvd {
 
+// A Duration ends at 292 years, which a thousand concurrent requests add up to in 107 days.
+using DurationSum = std::chrono::duration<double, std::nano>;
+
 struct Durations {
   // Inclusive upper bounds of the buckets. One more bucket counts all longer durations.
   static constexpr std::array<Duration, 18> kBounds = {
@@ -49,7 +52,7 @@ struct Durations {
   }
 
   std::array<uint64_t, kBounds.size() + 1> counts{};  // Samples per bucket, not cumulative.
-  Duration sum{};
+  DurationSum sum{};
 
   friend bool operator==(const Durations&, const Durations&) = default;
 };

@@ -69,6 +69,7 @@ enum class Feature : uint32_t {
   kMixedShards = 8,        // An echoed heartbeat counts although the nodes differ in their shards.
   kJobTimes = 9,           // The topology records when each job started and ended.
   kOwnerPreference = 9,    // The topology may name a node or a zone that is to own the partitions.
+  kClientAgeing = 9,       // A partition forgets the request ids of a client after a silent week.
 };
 
 constexpr bool Includes(uint32_t level, Feature feature) {

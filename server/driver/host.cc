@@ -27,7 +27,7 @@ void CarryOut(uint32_t shard, node::Effects& effects, Host& host, Transport& tra
   for (const LogLine& line : effects.log) host.Log(line);
   if (effects.condemned) return host.OnCondemned(*effects.condemned);
   CarryOutOnDisk(shard, effects, host);
-  for (auto& [to, message] : effects.shard_messages) host.SendToShard(to, std::move(message));
+  for (auto& [to, message] : effects.shard_mail.by_shard) host.SendToShard(to, std::move(message));
   if (effects.links) transport.SetLinks(*std::move(effects.links));
   for (auto& hello : effects.founding.hellos) transport.SendHello(std::move(hello));
   for (auto& [id, response] : effects.founding.answers) {

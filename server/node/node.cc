@@ -53,7 +53,7 @@ void Node::Advance(Instant now) {
   for (LogLine& line : changes.log) parts.outbox.LogOnce(std::move(line));
   for (const heartbeat::HealthChange& change : changes.health) parts.OnHealth(change, now);
   parts.replicas->Advance(now);
-  parts.snapshot_receiver.Advance();
+  parts.turns.Advance();
   parts.expiry.Advance();
   parts.watches.Advance();
   parts.transactions.Advance();
@@ -79,10 +79,10 @@ Instant Node::NextWakeAt() const {
   if (!parts.peers) return wake;
   if (!parts.backlog.empty()) wake = std::min(wake, parts.peers->beat_at());
   return std::min({wake, parts.peers->NextWakeAt(), parts.replicas->NextWakeAt(),
-                   parts.snapshot_receiver.NextWakeAt(), parts.system.NextWakeAt(),
-                   parts.expiry.NextWakeAt(), parts.watches.NextWakeAt(),
-                   parts.transactions.NextWakeAt(), parts.cuts.NextWakeAt(),
-                   parts.scans.rounds.NextWakeAt(), parts.verifier.NextWakeAt()});
+                   parts.turns.NextWakeAt(), parts.system.NextWakeAt(), parts.expiry.NextWakeAt(),
+                   parts.watches.NextWakeAt(), parts.transactions.NextWakeAt(),
+                   parts.cuts.NextWakeAt(), parts.scans.rounds.NextWakeAt(),
+                   parts.verifier.NextWakeAt()});
 }
 
 Effects Node::TakeEffects(const std::function<void(Reads&)>& answer_at_once) {
@@ -137,49 +137,22 @@ void Node::OnTopologyStored(Instant now) {
 }
 
 void Node::OnShardMessage(ShardMessage message, Instant now) {
-  NodeParts& parts = At(now);
-  if (message.topology) {
-    parts.founding.TakeOver(*std::move(message.topology));
-    parts.OnTopology(now);
-  }
-  parts.damage.OnShardMessage(message);
-  parts.stalls.OnShardMessage(message);
-  parts.renewal.OnShardMessage(message);
-  parts.retention.OnShardMessage(message);
-  parts.scans.OnShardMessage(message);
-  for (PollOrder& order : message.poll_orders) parts.requests.AskForWatch(std::move(order));
-  for (PollResult& result : message.poll_results) parts.watches.clients.OnResult(std::move(result));
-  for (ErrandOrder& order : message.errand_orders) parts.requests.AskForErrand(std::move(order));
-  for (ErrandResult& result : message.errand_results)
-    parts.transactions.OnResult(std::move(result));
-  parts.cuts.Renew(message.cuts);
-  for (const ChunkWritten& chunk : message.paced_chunks) parts.snapshot_receiver.Pace(chunk);
-  for (const SnapshotTurn& turn : message.snapshot_turns) parts.snapshots.OnTurn(turn);
-  // These come from any shard, and may overtake the topology that the first one sends.
-  const bool may_be_early = !message.errand_orders.empty() || message.damaged ||
-                            !message.outvoted.empty() || message.stored_outvoted ||
-                            message.retained || message.stall || !message.scan_orders.empty() ||
-                            !message.confirm_orders.empty();
-  if (parts.membership.has_left() || (!parts.peers && may_be_early)) return;
-  KVD_CHECK(parts.peers.has_value(), "the topology comes before what depends on it");
-  if (message.incarnations) {
-    parts.incarnations.TakeOver(*std::move(message.incarnations));
-    parts.HearAgain(now);
-  }
-  parts.OnMembership(parts.context.self, parts.outbox.EnvelopeTo(parts.context.self),
-                     message.membership, now);
+  At(now).OnShardMessage(std::move(message));
 }
 
-void Node::SetMemoryOfOtherShards(const MemoryUse& others) {
-  parts_->requests.SetBytesOfOtherShards(others.request_bytes);
+void Node::SetUsageOfOtherShards(const ShardUsage& others) {
+  parts_->context.other_shards = others;
   parts_->watches.recent.SetRecordedByOtherShards(others.recorded_event_bytes);
-  parts_->unapplied_of_other_shards = others.unapplied_bytes;
 }
 
-MemoryUse Node::memory_use() const {
+ShardUsage Node::usage() const {
   return {.request_bytes = parts_->table.bytes(),
           .recorded_event_bytes = parts_->watches.recent.recorded_bytes(),
-          .unapplied_bytes = parts_->backlog.unapplied_bytes()};
+          .unapplied_bytes = parts_->backlog.unapplied_bytes(),
+          .retained_log_bytes = parts_->retention.retained_bytes(),
+          .catch_up_bytes = parts_->log_sender.fullest_window_bytes(),
+          .scan_bytes = parts_->scans.gatherer.accepted().bytes,
+          .scan_entries = parts_->scans.gatherer.accepted().entries};
 }
 
 void Node::OnIncarnationsStored(Instant now) {

@@ -22,8 +22,8 @@
 #include "server/node/core/counts.h"
 #include "server/node/core/effects.h"
 #include "server/node/core/messages.h"
+#include "server/node/core/shard_usage.h"
 #include "server/node/core/view.h"
-#include "server/node/memory_use.h"
 #include "server/node/options.h"
 #include "server/partition/state_machines.h"
 #include "server/topology/founding.h"
@@ -63,10 +63,10 @@ class Node {
 
   void OnShardMessage(ShardMessage message, Instant now);
 
-  // With several shards, report the sum of the others' memory_use() before each event. The node can
+  // With several shards, report the sum of the others' usage() before each event. The node can
   // exceed its limits by what that sum lacks.
-  void SetMemoryOfOtherShards(const MemoryUse& others);
-  [[nodiscard]] MemoryUse memory_use() const;
+  void SetUsageOfOtherShards(const ShardUsage& others);
+  [[nodiscard]] ShardUsage usage() const;
 
   // Events of founding or joining a cluster. Only the first shard gets these.
   void OnHello(topology::HelloId id, const topology::HelloRequest& request, Instant now);

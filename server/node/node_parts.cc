@@ -18,9 +18,10 @@ uint64_t ClientId(const Context& context) {
   return (Hash64(context.card.uuid.ToBytes()) ^ context.incarnation.nonce) + context.shard.index;
 }
 
-// An upper bound on the request tickets and snapshot stream ids of all earlier runs of this node.
+// Request tickets and stream ids begin above it, so that no late answer to an earlier run counts. A
+// run has numbers for 35 years at a million a second. The two highest bits are left to mark kinds.
 uint64_t LastNumber(const Context& context) {
-  return context.incarnation.counter << 40U;
+  return (context.incarnation.counter % 4096) << 50U;
 }
 
 }  // namespace
@@ -84,8 +85,8 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
                         transactions.coordinator());
   if (founding.topology() != nullptr) Adopt(now);
   membership.TakeFoundingEffects();
-  effects.shard_messages.clear();  // The other shards load the topology from disk.
-  if (damage.is_found()) outbox.TellShards([](ShardMessage& message) { message.damaged = true; });
+  effects.shard_mail = {};  // The other shards load the topology from disk.
+  if (damage.is_found()) outbox.TellShards(DamageFound());
   damage.SetRemembered(options.was_damaged);
 }
 
@@ -123,6 +124,9 @@ void NodeParts::AdoptNext(Instant now) {
   if (!membership.AdoptNext(now)) return admission.Close();
   const topology::Topology& topology = *context.topology;
   incarnations.KeepOnly(topology);
+  for (const NodeId peer : peers->ids()) {
+    if (topology.Find(peer) == nullptr) ForgetPeer(peer);
+  }
   peers->SetMembers(topology, context.self, now);
   LogReignsIfPermitted();
   for (uint32_t p = 0; p < topology.partitions(); ++p) {
@@ -131,6 +135,14 @@ void NodeParts::AdoptNext(Instant now) {
   replicas->SetOrder(topology::kSystemPartition, context.DesiredNodes(topology::kSystemPartition));
   membership.Publish();
   requests.RouteWaiting(now);
+}
+
+void NodeParts::ForgetPeer(NodeId peer) {
+  clocks.ForgetPeer(peer);
+  cut_links.ForgetPeer(peer);
+  leadership.ForgetPeer(peer);
+  replicas->ForgetPeer(peer);
+  routes.ForgetPeer(peer);
 }
 
 void NodeParts::LogReignsIfPermitted() {
@@ -209,7 +221,8 @@ void NodeParts::OnRaftMessages(NodeId peer, const Frame& frame, Instant now) {
 // A shard whose applier is idle takes entries in any case, so that a stalled one stops no other.
 bool NodeParts::IsBacklogFull() const {
   const uint64_t own = backlog.unapplied_bytes();
-  return own > 0 && own + unapplied_of_other_shards > admission.limits().max_unapplied_bytes;
+  return own > 0 &&
+         own + context.other_shards.unapplied_bytes > admission.limits().max_unapplied_bytes;
 }
 
 void NodeParts::OnChunk(NodeId peer, SnapshotChunk chunk) {

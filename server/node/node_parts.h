@@ -26,6 +26,7 @@
 #include "server/node/catch_up/log_sender.h"
 #include "server/node/catch_up/snapshot_receiver.h"
 #include "server/node/catch_up/snapshot_sender.h"
+#include "server/node/catch_up/turns.h"
 #include "server/node/cluster/cluster_membership.h"
 #include "server/node/cluster/system_group.h"
 #include "server/node/cluster/system_group_client.h"
@@ -75,8 +76,10 @@ struct NodeParts {
   void OnTopology(Instant now);
   void Adopt(Instant now);
   void AdoptNext(Instant now);
+  void ForgetPeer(NodeId peer);  // It is no member any more.
   void LogReignsIfPermitted();
 
+  void OnShardMessage(ShardMessage message);  // In shard_notes.cc.
   void OnFrame(NodeId peer, Frame&& frame, Instant now);
   void OnRaftMessages(NodeId peer, const Frame& frame, Instant now);
   void OnChunk(NodeId peer, SnapshotChunk chunk);
@@ -105,15 +108,16 @@ struct NodeParts {
   topology::Founding founding;
   std::optional<Peers> peers;        // nullopt until the node has a topology.
   std::optional<Replicas> replicas;  // nullopt until the node has a topology.
-  LogRetention retention{options.replicas.small_log_bytes, context, effects, outbox, replicas};
+  ShardMessage early_notes;          // They wait for the topology.
+  LogRetention retention{options.replicas.small_log_bytes, context, effects, replicas};
   LogSender log_sender{options.replicas.catch_up_window_bytes, context, effects, replicas};
+  Turns turns{context, effects.shard_mail};
   SnapshotSender snapshots;
   SnapshotReceiver snapshot_receiver{options.system.bytes_per_second, context, effects, outbox,
                                      replicas};
   SystemGroup system;
   PeerIncarnations incarnations;
   DiskBacklog backlog;
-  uint64_t unapplied_of_other_shards = 0;
   StallDetector stalls;
   RoutingTable routes;
   DiskSpace disk;

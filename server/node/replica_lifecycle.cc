@@ -136,7 +136,7 @@ void ReplicaLifecycle::SendStep(NodeId leader, const Step& step, Instant now) {
   if (leader != context_.self) return outbox_.FrameTo(leader).membership.steps.push_back(step);
   if (!context_.shard.Holds(step.partition)) {
     const uint32_t shard = ShardOf(step.partition, context_.shard.count);
-    return effects_.shard_messages[shard].membership.steps.push_back(step);
+    return outbox_.MembershipTo(context_.self, shard).steps.push_back(step);
   }
   effects_.step_answers.push_back({.partition = step.partition,
                                    .term = step.term,

@@ -46,7 +46,7 @@ class Histogram {
 
  private:
   std::array<Counter, Durations::kBounds.size() + 1> counts_;
-  Counter sum_ns_;
+  std::atomic<double> sum_ns_ = 0;
 };
 
 }  // namespace kvd::observability

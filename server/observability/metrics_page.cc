@@ -37,7 +37,7 @@ void MetricsPage::AddHistogram(std::string_view name, std::string_view help,
                                                  : Seconds(Durations::kBounds[i])});
   }
   out.sample_count = total;
-  out.sample_sum = Seconds(durations.sum);
+  out.sample_sum = durations.sum / std::chrono::seconds(1);
 }
 
 prometheus::ClientMetric& MetricsPage::Add(std::string_view name, std::string_view help,

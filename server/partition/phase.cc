@@ -38,6 +38,7 @@ struct PhaseWriter {
   void operator()(const Mark& mark) const { out.U64(mark.cut); }
   void operator()(const BeginReign& reign) const { out.U64(reign.nonce); }
   void operator()(const Check& check) const { out.U64(check.id); }
+  void operator()(AgeClients /*step*/) const {}
 };
 
 Attempt TakeAttempt(ByteReader& in) {
@@ -98,6 +99,8 @@ std::optional<Phase> DecodePhase(ByteReader& in) {
       return BeginReign{in.U64().value_or(0)};
     case 6:
       return Check{in.U64().value_or(0)};
+    case 7:
+      return AgeClients();
     default:
       return std::nullopt;
   }

@@ -1,5 +1,5 @@
 // The log entries of transactions, which are committed in two phases. server/node/transactions/
-// README.md explains the protocol. Mark, BeginReign and Check write no key either.
+// README.md explains the protocol. Mark, BeginReign, Check and AgeClients write no key either.
 //
 // Pure values.
 #pragma once
@@ -99,8 +99,13 @@ struct Check {
   friend bool operator==(const Check&, const Check&) = default;
 };
 
+// Follows the first entry of each day; see Sessions::Age().
+struct AgeClients {
+  friend bool operator==(const AgeClients&, const AgeClients&) = default;
+};
+
 // The log stores the position of the alternative, so new ones go to the end.
-using Phase = std::variant<Prepare, Decide, Finish, Forget, Mark, BeginReign, Check>;
+using Phase = std::variant<Prepare, Decide, Finish, Forget, Mark, BeginReign, Check, AgeClients>;
 
 void EncodePhase(const Phase& phase, ByteWriter& out);
 

@@ -15,6 +15,7 @@ namespace {
 constexpr uint8_t kFormatWithoutPurposes = 1;
 constexpr uint8_t kFormatWithPurposes = 2;
 constexpr uint8_t kFormatWithBytes = 3;
+constexpr uint8_t kFormatWithSilence = 4;
 constexpr size_t kLoadedAtOnce = 256;
 
 Status Malformed(uint64_t client) {
@@ -34,6 +35,7 @@ std::string Sessions::Encode(const Client& client) {
     if (past.purpose.what != 0) format = std::max(format, kFormatWithPurposes);
     if (!past.decision.bytes.empty()) format = kFormatWithBytes;
   }
+  if (client.silent_since != 0) format = kFormatWithSilence;
   ByteWriter out;
   out.Reserve(kHeadBytes + client.past.size() * kPastBytes);
   out.Integers(format, client.done_below, client.touched,
@@ -44,6 +46,7 @@ std::string Sessions::Encode(const Client& client) {
     if (format >= kFormatWithPurposes) out.Integers(past.purpose.what, past.purpose.who);
     if (format >= kFormatWithBytes) out.String(past.decision.bytes);
   }
+  if (format >= kFormatWithSilence) out.U64(client.silent_since);
   return out.Take();
 }
 
@@ -51,11 +54,11 @@ StatusOr<Sessions::Client> Sessions::Decode(std::string_view state) {
   const Status damaged = MakeStatus(StatusCode::kDataLoss, "no session");
   ByteReader in(state);
   const uint8_t format = in.U8().value_or(0);
-  if (format > kFormatWithBytes) {
+  if (format > kFormatWithSilence) {
     return MakeStatus(StatusCode::kFailedPrecondition,
                       fmt::format("written in format {}, this kvd reads up to format {}; start the "
                                   "newer kvd that wrote it",
-                                  format, kFormatWithBytes));
+                                  format, kFormatWithSilence));
   }
   Client client;
   client.done_below = in.U64().value_or(0);
@@ -80,6 +83,7 @@ StatusOr<Sessions::Client> Sessions::Decode(std::string_view state) {
     previous = past.index;
     client.past.push_back(std::move(past));
   }
+  if (format >= kFormatWithSilence) client.silent_since = in.U64().value_or(0);
   if (!in.exhausted()) return damaged;
   return client;
 }
@@ -101,6 +105,18 @@ Status Sessions::Restore(const storage::StoredSession& stored, Index applied) {
 
 void Sessions::Expire(Index now) {
   while (!by_touched_.empty() && by_touched_.begin()->first + forget_after_ <= now) {
+    ForgetOldestClient();
+  }
+}
+
+void Sessions::Age(UnixMillis now) {
+  for (auto& [id, client] : clients_) {
+    if (client.silent_since != 0) continue;
+    client.silent_since = now;
+    if (!std::exchange(client.changed, true)) changed_.push_back(id);
+  }
+  while (!by_touched_.empty() &&
+         clients_.at(by_touched_.begin()->second).silent_since + kForgetAfterMs <= now) {
     ForgetOldestClient();
   }
 }
@@ -134,6 +150,7 @@ void Sessions::Touch(uint64_t id, Client& client, Index now) {
   if (client.touched == now) return;
   auto place = by_touched_.extract(client.touched);
   client.touched = now;
+  client.silent_since = 0;
   if (place) {
     place.key() = now;
     by_touched_.insert(std::move(place));

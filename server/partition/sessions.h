@@ -7,7 +7,8 @@
 //   late copy of a request whose client was told "absent" or "condition failed" could still find
 //   its condition true, and write.
 // - A client's `done_below` frees its records. Requests below it are never executed.
-// - A client that writes nothing for kForgetAfter entries is forgotten. If kMaxClients or
+// - A client that writes nothing for kForgetAfter entries, or for kForgetAfterMs, is forgotten. If
+// kMaxClients or
 //   kMaxResultBytes is exceeded, the client that has been silent longest is forgotten. A client
 //   with more than kMaxRecords records loses the oldest.
 // - The floor is the highest log index whose record may have been forgotten. A request's `base` is
@@ -28,6 +29,7 @@
 #include <variant>
 #include <vector>
 
+#include "common/clock.h"
 #include "common/status.h"
 #include "common/types.h"
 #include "server/partition/outcome.h"
@@ -39,6 +41,8 @@ namespace kvd::partition {
 class Sessions {
  public:
   static constexpr Index kForgetAfter = 100'000;
+  static constexpr UnixMillis kDayMs = 86'400'000;
+  static constexpr UnixMillis kForgetAfterMs = 7 * kDayMs;
   static constexpr size_t kMaxRecords = 1024;  // The most recorded decisions per client.
   static constexpr size_t kMaxClients = 4096;
   // Limits the total size of Decision::bytes over all records.
@@ -52,6 +56,10 @@ class Sessions {
 
   // Forgets the clients that have been silent too long at entry `now`. Call first, for every entry.
   void Expire(Index now);
+
+  // Forgets the clients that have been silent since a call at least kForgetAfterMs ago. Otherwise a
+  // quiet partition would keep each short-lived client for years. `now` is the partition's time.
+  void Age(UnixMillis now);
 
   // Lets the simulator forget clients sooner. All replicas must use the same value.
   void set_forget_after(Index entries) { forget_after_ = entries; }
@@ -92,8 +100,9 @@ class Sessions {
   struct Client {
     uint64_t done_below = 0;
     Index touched = 0;
-    bool changed = false;    // The client is listed in changed_.
-    std::vector<Past> past;  // The client's decided requests, ordered by log index.
+    UnixMillis silent_since = 0;  // The first Age() after `touched`; 0: there was none.
+    bool changed = false;         // The client is listed in changed_.
+    std::vector<Past> past;       // The client's decided requests, ordered by log index.
   };
 
   static std::string Encode(const Client& client);

@@ -210,16 +210,16 @@ void Runtime::Round(Shard& shard) {
   shard.mailbox.Finish(fatal_ ? Instant::max() : shard.node->NextWakeAt());
 }
 
-void Runtime::ExchangeMemoryUse(node::Node& node) {
-  node.SetMemoryOfOtherShards(memory_.Exchange(node.shard().index, node.memory_use()));
+void Runtime::ExchangeUsage(node::Node& node) {
+  node.SetUsageOfOtherShards(ledger_.Exchange(node.shard().index, node.usage()));
 }
 
 void Runtime::Run(Shard& shard, std::span<Event> events, Instant now) {
   node::Node& node = *shard.node;
   node.OnWallClock(WallClock(), now);
-  const bool shares_memory = shards() > 1;
+  const bool has_siblings = shards() > 1;
   for (Event& event : events) {
-    if (shares_memory) ExchangeMemoryUse(node);
+    if (has_siblings) ExchangeUsage(node);
     event(node, now);
   }
   node.Advance(now);
@@ -228,7 +228,7 @@ void Runtime::Run(Shard& shard, std::span<Event> events, Instant now) {
     AnswerFromMemory(node, reads.values, now);
   };
   node::Effects effects = node.TakeEffects(std::cref(answer));
-  if (shares_memory) ExchangeMemoryUse(node);
+  if (has_siblings) ExchangeUsage(node);
   driver::CarryOut(node.shard().index, effects, *this, *transport_);
 }
 

@@ -37,10 +37,10 @@
 #include "server/runtime/appliers.h"
 #include "server/runtime/log_writer.h"
 #include "server/runtime/mailbox.h"
-#include "server/runtime/memory_ledger.h"
 #include "server/runtime/reader_pool.h"
 #include "server/runtime/round_runner.h"
 #include "server/runtime/scan_thread.h"
+#include "server/runtime/usage_ledger.h"
 #include "server/storage/data_dir.h"
 #include "server/storage/log.h"
 
@@ -155,7 +155,7 @@ class Runtime final : public RoundRunner, private driver::Host {
   void RunShard(Shard& shard);
   void AwaitPosted();
   void Round(Shard& shard);
-  void ExchangeMemoryUse(node::Node& node);
+  void ExchangeUsage(node::Node& node);
   void Run(Shard& shard, std::span<Event> events, Instant now);
   void AnswerFromMemory(node::Node& node, std::vector<node::ReadJob>& reads, Instant now);
   void AnswerFromMemory(node::Node& node, std::vector<node::PartsJob>& reads, Instant now);
@@ -194,7 +194,7 @@ class Runtime final : public RoundRunner, private driver::Host {
   driver::Transport* transport_ = nullptr;
 
   std::vector<std::unique_ptr<Shard>> shards_;
-  MemoryLedger memory_;
+  UsageLedger ledger_;
   std::atomic<bool> fatal_ = false;
   std::function<void()> wake_loop_;
   std::atomic<Instant> busy_until_ = Instant::min();  // Set by the event loop, after `wake_loop_`.

@@ -348,6 +348,7 @@ Decision Apply(const Topology& now, Index /*at*/, const FinishRemoval& command) 
   }
   Topology next = NextOf(now);
   next.removed.push_back({member->id, member->card.uuid, member->card.name, next.epoch});
+  while (next.removed.size() > Removed::kMaxKept) next.removed.erase(next.removed.begin());
   std::erase_if(next.members, [&](const Member& one) { return one.id == command.node; });
   return next;
 }

@@ -67,8 +67,11 @@ struct Member {
   friend bool operator==(const Member&, const Member&) = default;
 };
 
-// A former member. Kept forever, so that the node learns of its removal and cannot reuse its UUID.
+// A former member. It is kept so that the node learns of its removal and cannot reuse its UUID.
+// One that is forgotten is refused as a stranger, because ids are never reused.
 struct Removed {
+  static constexpr size_t kMaxKept = 1024;
+
   NodeId id;
   Uuid uuid;
   std::string name;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "common/check.h"
+
 namespace kvd::node {
 namespace {
 
@@ -17,16 +19,6 @@ uint64_t RetainedBytesOf(const LocalReplica& replica) {
 void LogRetention::SetBudget(uint64_t bytes) {
   budget_ = bytes;
   has_work_ = has_work_ || retained_bytes_ > 0;
-}
-
-void LogRetention::OnShardMessage(const ShardMessage& message) {
-  if (message.retained) retained_by_others_[message.retained->first] = message.retained->second;
-}
-
-uint64_t LogRetention::OwnBudget() const {
-  uint64_t left = budget_;
-  for (const auto& [shard, bytes] : retained_by_others_) left -= std::min(left, bytes);
-  return std::max(left, budget_ / context_.shard.count);
 }
 
 // A log is judged only when its beginning is needed. Until then its size includes entries that
@@ -57,11 +49,12 @@ uint64_t LogRetention::ReleaseOverBudget() {
   const std::vector<const LocalReplica*> retaining = CheapestFirst();
   retained_bytes_ = 0;
   for (const LocalReplica* replica : retaining) retained_bytes_ += RetainedBytesOf(*replica);
-  const uint64_t budget = OwnBudget();
+  const uint64_t budget = context_.ShareOf(budget_, &ShardUsage::retained_log_bytes);
   uint64_t released = 0;
   for (const Pins pins : {Pins::kKeep, Pins::kBreak}) {
     for (const LocalReplica* replica : retaining) {
       while (retained_bytes_ > budget) {
+        KVD_CHECK_OP(>=, retained_bytes_, RetainedBytesOf(*replica));
         const uint64_t of_others = retained_bytes_ - RetainedBytesOf(*replica);
         if (!Release(*replica, replica->releasable(), pins)) break;
         retained_bytes_ = of_others + RetainedBytesOf(*replica);
@@ -74,13 +67,7 @@ uint64_t LogRetention::ReleaseOverBudget() {
 
 void LogRetention::Settle() {
   has_work_ = false;
-  const uint64_t before = retained_bytes_;
   const uint64_t released = ReleaseOverBudget();
-  if (retained_bytes_ != before) {
-    outbox_.TellShards([this](ShardMessage& message) {
-      message.retained = {context_.shard.index, retained_bytes_};
-    });
-  }
   if (released == 0) return;
   effects_.log.push_back({LogLevel::kWarn,
                           "node",
@@ -110,6 +97,7 @@ bool LogRetention::Release(const LocalReplica& replica, Index limit, Pins pins) 
 
 bool LogRetention::Truncate(const LocalReplica& replica, Index through) {
   if (through < replica.raft().first()) return false;
+  KVD_CHECK_OP(<=, through, replica.flushed());  // A restart needs the entries behind that.
   replicas_->Truncate(replica.partition(), through);
   effects_.truncations.push_back({GroupOf(replica.partition()), through});
   return true;

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <vector>
 
@@ -14,7 +13,6 @@
 #include "server/node/core/context.h"
 #include "server/node/core/counts.h"
 #include "server/node/core/effects.h"
-#include "server/node/peers/peer_outbox.h"
 #include "server/node/replicas/replicas.h"
 
 namespace kvd::node {
@@ -22,17 +20,14 @@ namespace kvd::node {
 class LogRetention {
  public:
   LogRetention(uint64_t small_log_bytes, const Context& context, Effects& effects,
-               PeerOutbox& outbox, std::optional<Replicas>& replicas)
+               std::optional<Replicas>& replicas)
       : small_log_bytes_(small_log_bytes),
         context_(context),
         effects_(effects),
-        outbox_(outbox),
         replicas_(replicas) {}
 
-  // Sets the budget of the whole node. A shard may use its equal part, or all that the others
-  // leave.
+  // Sets the budget of the whole node.
   void SetBudget(uint64_t bytes);
-  void OnShardMessage(const ShardMessage& message);
 
   void OnFlushed(const Flushed& flushed);
 
@@ -43,12 +38,12 @@ class LogRetention {
   [[nodiscard]] bool HasWork() const { return has_work_; }
   void Settle();
 
+  [[nodiscard]] uint64_t retained_bytes() const { return retained_bytes_; }
   void AddTo(Counts& counts) const { counts.retained_log_bytes = retained_bytes_; }
 
  private:
   enum class Pins : uint8_t { kKeep, kBreak };
 
-  [[nodiscard]] uint64_t OwnBudget() const;
   [[nodiscard]] uint64_t ReleaseOverBudget();
   [[nodiscard]] bool IsWorthRetaining(const LocalReplica& replica) const;
   [[nodiscard]] std::vector<const LocalReplica*> CheapestFirst() const;
@@ -60,11 +55,9 @@ class LogRetention {
   const uint64_t small_log_bytes_;
   const Context& context_;
   Effects& effects_;
-  PeerOutbox& outbox_;
   std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
   uint64_t budget_ = 0;
-  uint64_t retained_bytes_ = 0;                      // As of the last Settle().
-  std::map<uint32_t, uint64_t> retained_by_others_;  // By shard.
+  uint64_t retained_bytes_ = 0;  // As of the last Settle().
   bool has_work_ = false;
 };
 

@@ -1,8 +1,10 @@
 #include "server/node/catch_up/log_sender.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
+#include "common/check.h"
 #include "server/raft/entry_log.h"
 
 namespace kvd::node {
@@ -59,22 +61,28 @@ bool LogSender::IsInFlight(const Batch& batch) const {
 }
 
 void LogSender::Settle() {
-  for (auto& [node, peer] : peers_) FillWindow(peer);
+  fullest_window_bytes_ = 0;
+  for (auto& [node, peer] : peers_) {
+    fullest_window_bytes_ = std::max(fullest_window_bytes_, FillWindow(peer));
+    KVD_CHECK(peer.waiting.empty() || !peer.batches.empty(), "a read waits only behind another");
+  }
   std::erase_if(peers_, [](const auto& each) { return each.second.batches.empty(); });
 }
 
-void LogSender::FillWindow(Peer& peer) {
+uint64_t LogSender::FillWindow(Peer& peer) {
+  const uint64_t window = context_.ShareOf(window_bytes_, &ShardUsage::catch_up_bytes);
   std::erase_if(peer.batches, [this](const Batch& batch) { return !IsInFlight(batch); });
   uint64_t bytes = 0;
   for (const Batch& batch : peer.batches) bytes += batch.bytes;
   for (; !peer.waiting.empty(); peer.waiting.pop_front()) {
     const FetchJob& job = peer.waiting.front();
     const uint64_t expected = std::max(job.fetch.max_bytes, last_batch_bytes_);
+    if (bytes + expected > window && !peer.batches.empty()) break;
     bytes += expected;
-    if (bytes > window_bytes_ && !peer.batches.empty()) return;
     peer.batches.push_back({job.partition, job.fetch.follower, expected});
     effects_.fetches.push_back(job);
   }
+  return bytes;
 }
 
 }  // namespace kvd::node

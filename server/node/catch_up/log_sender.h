@@ -4,7 +4,6 @@
 // Pure. Threading: confined to the node.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -21,14 +20,10 @@ namespace kvd::node {
 
 class LogSender {
  public:
-  // `window_bytes` is for the whole node. Each shard gets a part, but enough to keep one group at
-  // full speed.
+  // `window_bytes` is for the whole node.
   LogSender(uint64_t window_bytes, const Context& context, Effects& effects,
             std::optional<Replicas>& replicas)
-      : window_bytes_(window_bytes / std::min(context.shard.count, 2U)),
-        context_(context),
-        effects_(effects),
-        replicas_(replicas) {}
+      : window_bytes_(window_bytes), context_(context), effects_(effects), replicas_(replicas) {}
 
   // REQUIRES: the job's partition has a local replica.
   void Want(const FetchJob& job);
@@ -41,6 +36,7 @@ class LogSender {
   [[nodiscard]] bool is_idle() const { return peers_.empty(); }
   void Settle();
 
+  [[nodiscard]] uint64_t fullest_window_bytes() const { return fullest_window_bytes_; }
   void AddTo(Counts& counts) const { counts.catch_up_sent_bytes = sent_bytes_; }
 
  private:
@@ -59,14 +55,15 @@ class LogSender {
   [[nodiscard]] Batch* FindUnread(PartitionId partition, ReplicaId follower);
   [[nodiscard]] bool IsInFlight(const Batch& batch) const;
   void LogFailure(PartitionId partition, const Status& status);
-  void FillWindow(Peer& peer);
+  [[nodiscard]] uint64_t FillWindow(Peer& peer);  // Returns the bytes in flight.
 
   const uint64_t window_bytes_;
   const Context& context_;
   Effects& effects_;
   std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
   std::map<NodeId, Peer> peers_;
-  uint64_t last_batch_bytes_ = 0;  // A batch exceeds its limit if a single entry does.
+  uint64_t last_batch_bytes_ = 0;      // A batch exceeds its limit if a single entry does.
+  uint64_t fullest_window_bytes_ = 0;  // As of the last Settle().
   uint64_t sent_bytes_ = 0;
   Instant quiet_until_ = Instant::min();  // No further failure is logged until then.
 };

@@ -1,21 +1,12 @@
 #include "server/node/catch_up/snapshot_receiver.h"
 
-#include <algorithm>
 #include <chrono>
+#include <utility>
 
-#include "server/node/core/shard.h"
+#include "common/check.h"
 #include "server/topology/reports.h"
 
 namespace kvd::node {
-namespace {
-
-// So much unused time is credited to the next chunks.
-constexpr Duration kChunkBurst = std::chrono::milliseconds(250);
-
-// No acknowledgement waits longer, whatever the rate is, because its sender would time out.
-constexpr Duration kLongestAckDelay = SnapshotOptions().timeout / 2;
-
-}  // namespace
 
 void SnapshotReceiver::OnChunk(NodeId peer, SnapshotChunk chunk) {
   effects_.chunk_writes.push_back({.stream = partition::StreamId{chunk.stream},
@@ -32,8 +23,10 @@ void SnapshotReceiver::Refuse(NodeId peer, const SnapshotChunk& chunk) {
 void SnapshotReceiver::OnWritten(const ChunkWritten& chunk) {
   if (chunk.is_early) return;
   if (!chunk.ok || !IsPaced(chunk.partition)) return Acknowledge(chunk);
-  if (context_.shard.is_first()) return Pace(chunk);
-  effects_.shard_messages[kFirstShard].paced_chunks.push_back(chunk);
+  delayed_.push_back(chunk);
+  const std::chrono::microseconds cost(chunk.bytes * 1'000'000 / bytes_per_second_);
+  effects_.shard_mail.SendToFirst(
+      TurnRequest{{TurnKey::Kind::kChunkAck}, context_.shard.index, cost});
 }
 
 bool SnapshotReceiver::IsPaced(PartitionId partition) const {
@@ -42,16 +35,10 @@ bool SnapshotReceiver::IsPaced(PartitionId partition) const {
          !replica->configuration().IsVoter(replica->self().id);
 }
 
-void SnapshotReceiver::Pace(const ChunkWritten& chunk) {
-  const Instant now = context_.now;
-  const std::chrono::microseconds cost(chunk.bytes * 1'000'000 / bytes_per_second_);
-  paid_until_ = std::min(std::max(paid_until_, now - kChunkBurst) + cost, now + kLongestAckDelay);
-  delayed_.emplace_back(paid_until_, chunk);
-  Advance();
-}
-
-void SnapshotReceiver::Advance() {
-  for (; NextWakeAt() <= context_.now; delayed_.pop_front()) Acknowledge(delayed_.front().second);
+void SnapshotReceiver::OnTurn() {
+  KVD_CHECK(!delayed_.empty(), "a turn is granted once for each chunk");
+  Acknowledge(delayed_.front());
+  delayed_.pop_front();
 }
 
 void SnapshotReceiver::Acknowledge(const ChunkWritten& chunk) {

@@ -1,6 +1,6 @@
 // Stores the chunks of snapshots, and acknowledges them. It paces the transfers to learners by
-// delaying their acknowledgements. The first shard does that for all shards, so one rate holds for
-// the node, however many peers send. Voters are not paced, because their groups lack a replica.
+// delaying their acknowledgements until their turn (turns.h). Voters are not paced, because their
+// groups lack a replica.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
-#include <utility>
 
 #include "common/types.h"
 #include "server/node/core/context.h"
@@ -34,13 +33,8 @@ class SnapshotReceiver {
   // Rejects a chunk that cannot be stored, so that the sender can start its next stream.
   void Refuse(NodeId peer, const SnapshotChunk& chunk);
 
-  // Acknowledges the chunk when the rate allows it. REQUIRES: this is the first shard.
-  void Pace(const ChunkWritten& chunk);
-
-  void Advance();
-  [[nodiscard]] Instant NextWakeAt() const {
-    return delayed_.empty() ? Instant::max() : delayed_.front().first;
-  }
+  // Acknowledges the oldest chunk that waits.
+  void OnTurn();
 
  private:
   [[nodiscard]] bool IsPaced(PartitionId partition) const;
@@ -51,8 +45,7 @@ class SnapshotReceiver {
   Effects& effects_;
   PeerOutbox& outbox_;
   const std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
-  Instant paid_until_ = Instant::min();  // When all chunks so far would have arrived at the rate.
-  std::deque<std::pair<Instant, ChunkWritten>> delayed_;  // With their times, ascending.
+  std::deque<ChunkWritten> delayed_;         // A turn was requested for each.
 };
 
 }  // namespace kvd::node

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/node/core/shard.h"
+#include "common/check.h"
 #include "server/raft/follower_progress.h"
 #include "server/topology/reports.h"
 
@@ -14,13 +14,14 @@ void SnapshotSender::Want(PartitionId partition, const raft::ReplicaDescriptor& 
   const raft::Replica& leader = *replicas_->Find(partition);
   const bool is_learner =
       !leader.configuration().IsVoter(to.id) && partition != topology::kSystemPartition;
-  channels_[{to.node, is_learner}].waiting.push_back(
-      {partition, leader.self().id, leader.term(), to});
+  const auto kind =
+      is_learner ? TurnKey::Kind::kSnapshotToLearner : TurnKey::Kind::kSnapshotToVoter;
+  channels_[{kind, to.node}].waiting.push_back({partition, leader.self().id, leader.term(), to});
 }
 
 void SnapshotSender::Remove(PartitionId partition, NodeId peer) {
   for (auto& [key, channel] : channels_) {
-    if (key.first != peer) continue;
+    if (key.peer != peer) continue;
     std::erase_if(channel.waiting, [&](const Order& each) { return each.partition == partition; });
     if (channel.stream && channel.stream->order.partition == partition) Close(channel);
   }
@@ -45,6 +46,7 @@ void SnapshotSender::OnChunkRead(partition::StreamId id,
   if (channel == nullptr) return effects_.chunk_closes.push_back(id);
   if (!chunk.ok()) return End(*channel);
   Stream& stream = *channel->stream;
+  KVD_CHECK(stream.is_reading && !stream.complete, "one chunk is read at a time, up to the last");
   stream.is_reading = false;
   stream.complete = std::move(chunk->complete);
   stream.chunks.push_back({std::move(chunk->bytes)});
@@ -75,6 +77,7 @@ void SnapshotSender::DropAcknowledged(Channel& channel) {
       channel.window.OnAck(chunk.bytes.size(), stream.in_flight_bytes,
                            context_.now - chunk.sent_at);
     }
+    KVD_CHECK_OP(>=, stream.in_flight_bytes, chunk.bytes.size());
     --stream.in_flight;
     stream.in_flight_bytes -= chunk.bytes.size();
   }
@@ -86,7 +89,7 @@ void SnapshotSender::DropAcknowledged(Channel& channel) {
 // Raft asks for the waiting snapshots again when the peer is back.
 void SnapshotSender::OnLinkDown(NodeId peer) {
   for (auto& [key, channel] : channels_) {
-    if (key.first != peer) continue;
+    if (key.peer != peer) continue;
     for (const Order& order : std::exchange(channel.waiting, {})) Report(order);
     if (channel.stream && !channel.is_resumable) End(channel);
   }
@@ -94,7 +97,7 @@ void SnapshotSender::OnLinkDown(NodeId peer) {
 
 void SnapshotSender::OnLinkUp(NodeId peer) {
   for (auto& [key, channel] : channels_) {
-    if (key.first == peer && channel.stream && channel.is_resumable) Rewind(channel);
+    if (key.peer == peer && channel.stream && channel.is_resumable) Rewind(channel);
   }
 }
 
@@ -116,41 +119,25 @@ void SnapshotSender::Settle() {
   });
 }
 
-void SnapshotSender::StartInTurn(const ChannelKey& key, Channel& channel) {
-  const bool is_alone = context_.shard.count == 1;
-  if (is_alone || channel.turn == Turn::kGranted) {
+void SnapshotSender::StartInTurn(const TurnKey& key, Channel& channel) {
+  if (channel.turn == Turn::kGranted) {
     while (!channel.stream && !channel.waiting.empty()) StartNext(channel);
-    if (is_alone) return;
     channel.turn = Turn::kUsed;
   }
   if (channel.turn == Turn::kUsed && !channel.stream) {
-    Tell(kFirstShard, SnapshotTurn::Kind::kRelease, key);
+    effects_.shard_mail.SendToFirst(TurnRelease{key, context_.shard.index});
     channel.turn = Turn::kNone;
   }
   if (channel.turn == Turn::kNone && !channel.waiting.empty()) {
-    Tell(kFirstShard, SnapshotTurn::Kind::kRequest, key);
+    effects_.shard_mail.SendToFirst(TurnRequest{key, context_.shard.index});
     channel.turn = Turn::kRequested;
   }
 }
 
-void SnapshotSender::OnTurn(const SnapshotTurn& turn) {
-  if (turn.kind == SnapshotTurn::Kind::kGrant) {
-    channels_.at(turn.channel).turn = Turn::kGranted;
-    return;
-  }
-  std::deque<uint32_t>& shards = turns_[turn.channel];
-  if (turn.kind == SnapshotTurn::Kind::kRequest) {
-    shards.push_back(turn.from_shard);
-    if (shards.size() > 1) return;
-  } else {
-    shards.pop_front();
-  }
-  if (!shards.empty()) return Tell(shards.front(), SnapshotTurn::Kind::kGrant, turn.channel);
-  turns_.erase(turn.channel);
-}
-
-void SnapshotSender::Tell(uint32_t shard, SnapshotTurn::Kind kind, const ChannelKey& key) {
-  effects_.shard_messages[shard].snapshot_turns.push_back({kind, key, context_.shard.index});
+void SnapshotSender::OnTurn(const TurnKey& key) {
+  Turn& turn = channels_[key].turn;
+  KVD_CHECK(turn == Turn::kRequested, "only a requested turn is granted");
+  turn = Turn::kGranted;
 }
 
 // Whether the leader that asked for the snapshot still waits for it.
@@ -193,6 +180,10 @@ void SnapshotSender::StartNext(Channel& channel) {
 void SnapshotSender::Pump(Channel& channel) {
   Stream& stream = *channel.stream;
   const Order& order = stream.order;
+  KVD_CHECK(channel.turn == Turn::kUsed, "a transfer holds the node's turn");
+  KVD_CHECK_OP(<=, stream.in_flight, stream.chunks.size());
+  KVD_CHECK(stream.in_flight > 0 || stream.in_flight_bytes == 0,
+            "only sent chunks fill the window");
   for (; stream.in_flight < stream.chunks.size(); ++stream.in_flight) {
     Chunk& chunk = stream.chunks[stream.in_flight];
     if (stream.in_flight > 0 && !channel.is_resumable) return;

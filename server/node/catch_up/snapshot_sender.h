@@ -2,7 +2,7 @@
 // for its voters and one for its learners, so that no voter waits for a transfer that is paced.
 // Chunks are kept until they are acknowledged, and sent again after a broken link.
 //
-// That limit holds for the node. Its shards take turns, one transfer each, which the first grants.
+// That limit holds for the node. Its shards take turns, one transfer each (turns.h).
 //
 // Timeouts need no timer, because heartbeats wake the node often enough.
 //
@@ -15,7 +15,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
 
 #include "common/types.h"
 #include "server/node/catch_up/congestion_window.h"
@@ -48,7 +47,7 @@ class SnapshotSender {
   void OnAck(NodeId peer, const SnapshotAck& ack);
   void OnLinkDown(NodeId peer);
   void OnLinkUp(NodeId peer);
-  void OnTurn(const SnapshotTurn& turn);
+  void OnTurn(const TurnKey& key);
 
   // nullopt if the stream has ended.
   [[nodiscard]] std::optional<PartitionId> PartitionOf(partition::StreamId id);
@@ -84,22 +83,25 @@ class SnapshotSender {
     bool is_reading = false;
     std::optional<raft::SnapshotPoint> complete = {};  // Set once the last chunk is read.
   };
-  enum class Turn : uint8_t { kNone, kRequested, kGranted, kUsed };
-  using ChannelKey = std::pair<NodeId, bool>;  // The peer, and whether it is for learners.
+  enum class Turn : uint8_t {
+    kNone,       // This shard has not asked to send.
+    kRequested,  // It waits for the first shard.
+    kGranted,    // It may start one transfer.
+    kUsed,       // It gives the turn back when that transfer ends.
+  };
   // The transfers to the voters, or to the learners, of one peer.
   struct Channel {
     std::optional<Stream> stream;
     std::deque<Order> waiting;
     CongestionWindow window;
     bool is_resumable = false;
-    Turn turn = Turn::kNone;  // Stays kNone if the node has one shard.
+    Turn turn = Turn::kNone;  // kUsed while there is a stream.
   };
 
   [[nodiscard]] Channel* Find(partition::StreamId id);
   [[nodiscard]] bool IsAwaited(const Order& order) const;
   void Review(Channel& channel);
-  void StartInTurn(const ChannelKey& key, Channel& channel);
-  void Tell(uint32_t shard, SnapshotTurn::Kind kind, const ChannelKey& key);
+  void StartInTurn(const TurnKey& key, Channel& channel);
   void StartNext(Channel& channel);
   void Pump(Channel& channel);
   void DropAcknowledged(Channel& channel);
@@ -116,9 +118,7 @@ class SnapshotSender {
   PeerOutbox& outbox_;
   std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
   uint64_t last_stream_;
-  std::map<ChannelKey, Channel> channels_;
-  // In the first shard: the shard that has the turn, followed by those that wait for it.
-  std::map<ChannelKey, std::deque<uint32_t>> turns_;
+  std::map<TurnKey, Channel> channels_;
   uint64_t sent_ = 0;
   uint64_t sent_bytes_ = 0;
 };

@@ -79,6 +79,7 @@ bool ClusterMembership::AdoptNext(Instant now) {
   }
   for (const topology::Member& member : members_) {
     if (topology.Find(member.id) != nullptr || member.id == context_.self) continue;
+    said_to_be_at_.erase(member.id);
     context_.departed.insert_or_assign(member.id, Context::Departed{member, now + kFarewell});
     outbox_.FrameTo(member.id).membership.topology = topology::EncodeTopology(topology);
   }
@@ -98,7 +99,7 @@ bool ClusterMembership::IsRemovalSpreading() const {
 void ClusterMembership::Leave() {
   if (std::exchange(has_left_, true)) return;
   if (!context_.shard.is_first()) return;
-  outbox_.TellShards([&](ShardMessage& message) { message.topology = *context_.topology; });
+  outbox_.TellShards(*context_.topology);
   effects_.log.push_back({LogLevel::kWarn,
                           "topology",
                           fmt::format("{} is no member of cluster {} any more and stops; to join "
@@ -110,7 +111,7 @@ void ClusterMembership::Leave() {
 
 void ClusterMembership::Publish() {
   if (!context_.shard.is_first()) return;
-  outbox_.TellShards([&](ShardMessage& message) { message.topology = *context_.topology; });
+  outbox_.TellShards(*context_.topology);
   effects_.links = MakeLinkSet();
 }
 

@@ -268,6 +268,7 @@ bool SystemGroup::DecideWhatIsDue(Instant now) {
     Say(LogLevel::kInfo, fmt::format("the maintenance of {} has expired", member.card.name));
     return Decide(topology::ChangeMaintenance{.node = member.id});
   }
+  liveness_reports_.KeepOnly(*topology_);
   if (const auto rise = topology::RiseDue(*topology_, liveness_reports_.feature_levels())) {
     Say(LogLevel::kInfo, fmt::format("every node knows feature level {}: the cluster begins to use "
                                      "it, and nodes of older releases are not let in any more",

@@ -85,7 +85,9 @@ void SystemGroupClient::Poll(Term term) {
     outbox_.FrameTo(peer).membership.halted = system_.halted();
   }
   halted_ = system_.halted();
-  outbox_.TellShards([&](ShardMessage& message) { message.membership.poll = term; });
+  for (uint32_t shard = kFirstShard + 1; shard < context_.shard.count; ++shard) {
+    outbox_.MembershipTo(context_.self, shard).poll = term;
+  }
   system_.OnLivenessReport(context_.self, ReportLiveness(term), replicas_->Reports(), context_.now);
 }
 

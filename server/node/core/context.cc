@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include "common/check.h"
 #include "server/topology/reports.h"
 
@@ -41,6 +42,10 @@ bool Context::HasGroup(GroupId group) const {
 std::string Context::NameOf(NodeId node) const {
   const topology::Member* member = topology != nullptr ? topology->Find(node) : nullptr;
   return member != nullptr ? member->card.name : fmt::format("node {}", node.value);
+}
+
+uint64_t Context::ShareOf(uint64_t limit, ShardUsage::Amount amount) const {
+  return std::max(limit - std::min(limit, other_shards.*amount), limit / shard.count);
 }
 
 }  // namespace kvd::node

@@ -11,6 +11,7 @@
 #include "common/clock.h"
 #include "common/types.h"
 #include "server/node/core/messages.h"
+#include "server/node/core/shard_usage.h"
 #include "server/topology/topology.h"
 
 namespace kvd::node {
@@ -33,6 +34,13 @@ struct Context {
   // The highest epoch that a peer has shown, and until when its topology is expected to arrive.
   Epoch heard_epoch = {};
   Instant awaits_topology_until = {};
+
+  ShardUsage other_shards = {};
+
+  // How much of the node's `limit` this shard may use, for work that waits and is not refused: all
+  // that the others leave, and at least an equal part. So no shard waits for another, and the node
+  // exceeds the limit only until those above their part have finished what they began.
+  [[nodiscard]] uint64_t ShareOf(uint64_t limit, ShardUsage::Amount amount) const;
 
   // REQUIRES: `topology` is set.
   [[nodiscard]] bool AwaitsTopology() const {

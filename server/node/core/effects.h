@@ -4,7 +4,6 @@
 // Pure values.
 #pragma once
 
-#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -12,19 +11,16 @@
 
 #include "common/log.h"
 #include "common/types.h"
-#include "server/node/core/errand_work.h"
 #include "server/node/core/messages.h"
-#include "server/node/core/outvoted.h"
 #include "server/node/core/request_table.h"
 #include "server/node/core/scan_work.h"
-#include "server/node/core/stall.h"
+#include "server/node/core/shard_message.h"
 #include "server/node/core/watch_work.h"
 #include "server/partition/state_machines.h"
 #include "server/partition/transfers.h"
 #include "server/raft/replica.h"
 #include "server/storage/log.h"
 #include "server/topology/founding.h"
-#include "server/topology/incarnation_table.h"
 
 namespace kvd::node {
 
@@ -112,38 +108,6 @@ struct LinkSet {
   std::vector<topology::Removed> removed = {};  // Former members; refused if they dial.
 };
 
-// Shards take turns at sending snapshots to a peer (catch_up/snapshot_sender.h).
-struct SnapshotTurn {
-  enum class Kind : uint8_t { kRequest, kGrant, kRelease };
-
-  Kind kind = Kind::kRequest;
-  std::pair<NodeId, bool> channel;  // The peer, and whether the snapshots are for its learners.
-  uint32_t from_shard = 0;
-};
-
-struct ShardMessage {
-  std::optional<topology::Topology> topology;              // A new, already durable topology.
-  std::optional<topology::IncarnationTable> incarnations;  // The peers' stored incarnations.
-  Membership membership;
-  bool damaged = false;         // The node's data is corrupt; see the class Damage.
-  OutvotedMarks outvoted = {};  // New marks. A mark without a replica ends the earlier one.
-  std::optional<OutvotedMarks> stored_outvoted = {};  // All marks, once they are durable.
-  std::vector<ScanOrder> scan_orders = {};
-  std::vector<ScanResult> scan_results = {};
-  std::vector<ConfirmOrder> confirm_orders = {};
-  std::vector<Confirmation> confirmations = {};
-  std::vector<PollOrder> poll_orders = {};
-  std::vector<PollResult> poll_results = {};
-  std::vector<ErrandOrder> errand_orders = {};
-  std::vector<ErrandResult> errand_results = {};
-  std::vector<uint64_t> cuts = {};                             // As in Frame.
-  std::optional<std::pair<uint32_t, uint64_t>> retained = {};  // A shard, and its retained bytes.
-  std::vector<ChunkWritten> paced_chunks = {};                 // For SnapshotReceiver::Pace().
-  std::vector<SnapshotTurn> snapshot_turns = {};
-  std::map<PartitionId, std::optional<NodeId>> leaders = {};  // For the RenewalPlanner.
-  std::optional<Stall> stall = {};                            // For the StallDetector.
-};
-
 using CallAnswer = std::pair<CallId, Answer>;
 
 // The work on the store and on stored entries of the log.
@@ -203,11 +167,11 @@ struct Effects : DiskJobs {
   bool renew = false;
 
   // Set if the members changed: keep links with exactly these nodes. Apply this after delivering
-  // `shard_messages`.
+  // `shard_mail`.
   std::optional<LinkSet> links;
 
   // Messages for the other shards of this node, to be delivered in order to OnShardMessage().
-  std::map<uint32_t, ShardMessage> shard_messages;
+  ShardMail shard_mail;
 
   std::vector<LogLine> log;
 };

@@ -27,6 +27,9 @@ struct LivenessReport {
 class LivenessReports {
  public:
   void Take(NodeId from, LivenessReport report, Instant now);
+  void KeepOnly(const topology::Topology& topology) {
+    std::erase_if(told_, [&](const auto& each) { return topology.Find(each.first) == nullptr; });
+  }
 
   [[nodiscard]] bool HasReported(NodeId node) const { return told_.contains(node); }
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "server/partition/command.h"
+#include "server/partition/sessions.h"
 #include "server/topology/reports.h"
 
 namespace kvd::node {
@@ -158,7 +159,7 @@ bool Expiry::OnApplied(const partition::Applied& applied) {
   const auto found = partitions_.find(applied.partition);
   if (found == partitions_.end() || applied.outcomes.empty()) return false;
   State& state = found->second;
-  state.time = applied.time;
+  AgeClientsOnNewDay(applied, std::exchange(state.time, applied.time));
   // ExtrapolatedTime() is the log timestamp `anchor` plus the time since it was applied. Take a new
   // anchor only in a new term, or if the log is ahead of that sum. A timestamp is as old as its
   // commit took when it is applied, so taking each one as the anchor would keep losing that time.
@@ -177,6 +178,18 @@ bool Expiry::OnApplied(const partition::Applied& applied) {
   };
   if (ends(state.clearing)) GoOn(applied.partition, state);
   return ends(state.catching_up);
+}
+
+// A day that is missed, as in a failover, only keeps the clients longer.
+void Expiry::AgeClientsOnNewDay(const partition::Applied& applied, UnixMillis before) {
+  constexpr UnixMillis kDayMs = partition::Sessions::kDayMs;
+  if (before == 0 || before / kDayMs == applied.time / kDayMs) return;
+  if (!context_.topology->Permits(Feature::kClientAgeing) || !replicas_->Owns(applied.partition))
+    return;
+  const partition::Command command{
+      .mutation = {}, .now = applied.time, .phase = partition::AgeClients()};
+  (void)replicas_->Change(applied.partition)
+      ->Propose(partition::EncodeCommand(command), context_.now);
 }
 
 void Expiry::OnInstalled(PartitionId partition) {

@@ -1,4 +1,5 @@
-// The node's part in expiry: which time an owner proposes, and when expired keys are deleted.
+// The node's part in expiry: which time an owner proposes, and when expired keys and old
+// request ids are deleted.
 // Whether a key has expired is decided only by the time in the partition's log, see
 // server/partition/README.md.
 //
@@ -98,6 +99,7 @@ class Expiry {
   [[nodiscard]] UnixMillis MajorityTime(PartitionId partition, UnixMillis if_unknown) const;
   [[nodiscard]] bool IsInFlight(PartitionId partition, const Proposal& proposal) const;
   [[nodiscard]] Proposal Propose(PartitionId partition, std::vector<std::string> expired);
+  void AgeClientsOnNewDay(const partition::Applied& applied, UnixMillis before);
   void SetDue(State& state, UnixMillis due);
   void FindDue();
   void GoOn(PartitionId partition, const State& state);

@@ -31,6 +31,7 @@ class Clocks {
   // estimates for silent members, into an outgoing heartbeat. REQUIRES: the node has a topology.
   void OnHeartbeat(NodeId peer, const Incarnation& incarnation, const Heartbeat& heartbeat);
   void AddTo(Heartbeat& heartbeat) const;
+  void ForgetPeer(NodeId peer) { peers_.erase(peer); }
 
   // The estimated time on `member`'s clock. nullopt if unknown, as in the next two methods.
   [[nodiscard]] std::optional<UnixMillis> Of(NodeId member) const;

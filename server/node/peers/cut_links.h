@@ -34,6 +34,7 @@ class CutLinks {
   // Find() returns the pairs that cannot reach each other. REQUIRES: the node has a topology.
   void OnHeartbeat(NodeId peer, const Heartbeat& heartbeat);
   [[nodiscard]] std::vector<CutLink> Find() const;
+  void ForgetPeer(NodeId peer) { disagreements_.erase(peer); }
 
  private:
   struct Disagreement {

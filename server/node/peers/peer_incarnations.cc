@@ -82,7 +82,7 @@ void PeerIncarnations::Store() {
 void PeerIncarnations::OnStored() {
   incarnations_->OnStored();
   Store();
-  outbox_.TellShards([&](ShardMessage& message) { message.incarnations = incarnations_; });
+  outbox_.TellShards(*incarnations_);
 }
 
 std::vector<std::pair<NodeId, Frame>> PeerIncarnations::TakeHeldBack() {

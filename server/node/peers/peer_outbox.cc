@@ -9,15 +9,8 @@
 
 namespace kvd::node {
 
-Membership& PeerOutbox::MembershipTo(NodeId node) {
-  return node == context_.self ? effects_.shard_messages[kFirstShard].membership
-                               : FrameTo(node).membership;
-}
-
-void PeerOutbox::TellShards(const std::function<void(ShardMessage&)>& fill) {
-  for (uint32_t shard = 0; shard < context_.shard.count; ++shard) {
-    if (shard != context_.shard.index) fill(effects_.shard_messages[shard]);
-  }
+Membership& PeerOutbox::MembershipTo(NodeId node, uint32_t shard) {
+  return node == context_.self ? effects_.shard_mail.MembershipTo(shard) : FrameTo(node).membership;
 }
 
 void PeerOutbox::LogOnce(LogLine line) {

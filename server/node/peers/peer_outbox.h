@@ -24,11 +24,11 @@ class PeerOutbox {
 
   [[nodiscard]] Frame& FrameTo(NodeId peer) { return frames_[peer]; }
 
-  // The pending membership messages for `node`. Those for this node go to its shard 0.
-  [[nodiscard]] Membership& MembershipTo(NodeId node);
+  // The pending membership messages for `node`. Those for this node go to its `shard`.
+  [[nodiscard]] Membership& MembershipTo(NodeId node, uint32_t shard = kFirstShard);
 
-  // Calls `fill` on the pending message for each other shard of this node.
-  void TellShards(const std::function<void(ShardMessage&)>& fill);
+  // Sends `note` to each other shard of this node.
+  void TellShards(const auto& note) { effects_.shard_mail.SendToOthers(context_.shard, note); }
 
   // Logs an event that all shards observe. Only shard 0 writes the line.
   void LogOnce(LogLine line);

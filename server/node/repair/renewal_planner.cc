@@ -45,16 +45,16 @@ void RenewalPlanner::ReportLeaders(const Replicas& replicas) {
   if (!damage_.is_found() || !context_.topology->AwaitsRenewalOf(context_.self)) {
     return leaders_.clear();
   }
-  auto& leaders =
-      context_.shard.is_first() ? leaders_ : effects_.shard_messages[kFirstShard].leaders;
+  KnownLeaders known;
   for (const auto& [partition, replica] : replicas.all()) {
     const auto leader = replica.raft().leader();
-    leaders[partition] = leader ? std::optional(leader->node) : std::nullopt;
+    known.of_partition[partition] = leader ? std::optional(leader->node) : std::nullopt;
   }
+  context_.shard.is_first() ? OnLeaders(known) : effects_.shard_mail.SendToFirst(std::move(known));
 }
 
-void RenewalPlanner::OnShardMessage(const ShardMessage& message) {
-  for (const auto& [partition, leader] : message.leaders) leaders_[partition] = leader;
+void RenewalPlanner::OnLeaders(const KnownLeaders& known) {
+  for (const auto& [partition, leader] : known.of_partition) leaders_[partition] = leader;
 }
 
 bool RenewalPlanner::HasWork() const {

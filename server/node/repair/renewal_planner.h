@@ -38,7 +38,7 @@ class RenewalPlanner {
   // During the node's turn, tells the first shard who leads the groups of this one. Call it at each
   // heartbeat.
   void ReportLeaders(const Replicas& replicas);
-  void OnShardMessage(const ShardMessage& message);
+  void OnLeaders(const KnownLeaders& known);
 
   // Call Tend() if HasWork(), at each heartbeat. REQUIRES: the cluster is founded.
   [[nodiscard]] bool HasWork() const;

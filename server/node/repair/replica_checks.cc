@@ -17,9 +17,7 @@ bool IsConclusive(const Status& check) {
 
 void ReplicaChecks::Send(NodeId to, const CheckOrder& order) {
   const uint32_t shard = ShardOf(order.partition, context_.shard.count);
-  Membership& message = to == context_.self ? effects_.shard_messages[shard].membership
-                                            : outbox_.FrameTo(to).membership;
-  message.check_orders.push_back(order);
+  outbox_.MembershipTo(to, shard).check_orders.push_back(order);
 }
 
 ReplicaChecks::Entry& ReplicaChecks::EntryOf(PartitionId partition, uint64_t id) {

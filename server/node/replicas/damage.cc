@@ -11,7 +11,7 @@ Status DiffersFromMajority() {
 
 void Damage::Note(const Status& status) {
   if (status.code() != StatusCode::kDataLoss || std::exchange(is_found_, true)) return;
-  outbox_.TellShards([](ShardMessage& message) { message.damaged = true; });
+  outbox_.TellShards(DamageFound());
   effects_.log.push_back(
       {LogLevel::kError,
        "node",
@@ -54,16 +54,14 @@ void Damage::OnInstalled(PartitionId partition) {
 }
 
 void Damage::SetMark(PartitionId partition, const OutvotedMark& mark) {
-  UpdateMarks({{partition, mark}});
-  outbox_.TellShards([&](ShardMessage& message) { message.outvoted[partition] = mark; });
+  OnNote(MarkChanged{partition, mark});
+  outbox_.TellShards(MarkChanged{partition, mark});
 }
 
-void Damage::UpdateMarks(const OutvotedMarks& marks) {
-  for (const auto& [partition, mark] : marks) {
-    stored_marks_.erase(partition);
-    marks_.erase(partition);
-    if (mark.replica != ReplicaId{}) marks_.emplace(partition, mark);
-  }
+void Damage::OnNote(const MarkChanged& note) {
+  stored_marks_.erase(note.partition);
+  marks_.erase(note.partition);
+  if (note.mark.replica != ReplicaId{}) marks_.emplace(note.partition, note.mark);
   if (!stores_marks_) return;
   if (!effects_.outvoted) ++writes_in_flight_;
   effects_.outvoted = EncodeOutvoted(marks_);
@@ -72,18 +70,12 @@ void Damage::UpdateMarks(const OutvotedMarks& marks) {
 void Damage::OnMarksStored() {
   if (--writes_in_flight_ > 0) return;
   stored_marks_ = marks_;
-  outbox_.TellShards([this](ShardMessage& message) { message.stored_outvoted = marks_; });
+  outbox_.TellShards(MarksStored{marks_});
 }
 
 bool Damage::HasStoredMark(PartitionId partition) const {
   const LocalReplica* replica = replicas_->Get(partition);
   return replica != nullptr && !replica->MayServe() && stored_marks_.contains(partition);
-}
-
-void Damage::OnShardMessage(const ShardMessage& message) {
-  is_found_ = is_found_ || message.damaged;
-  if (!message.outvoted.empty()) UpdateMarks(message.outvoted);
-  if (message.stored_outvoted) stored_marks_ = *message.stored_outvoted;
 }
 
 DamageReport Damage::Report() const {

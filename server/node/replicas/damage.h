@@ -40,7 +40,9 @@ class Damage {
   // Takes the marks that the start of the node has found.
   void Restore(OutvotedMarks marks);
 
-  void OnShardMessage(const ShardMessage& message);
+  void OnNote(DamageFound /*note*/) { is_found_ = true; }
+  void OnNote(const MarkChanged& note);
+  void OnNote(const MarksStored& note) { stored_marks_ = note.all; }
 
   // Whether an earlier process has found damage that the store has yet to rule out.
   void SetRemembered(bool is_remembered) { is_remembered_ = is_remembered; }
@@ -55,7 +57,6 @@ class Damage {
 
  private:
   void SetMark(PartitionId partition, const OutvotedMark& mark);
-  void UpdateMarks(const OutvotedMarks& marks);
 
   const bool stores_marks_;
   Effects& effects_;

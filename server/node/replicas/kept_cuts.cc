@@ -41,7 +41,7 @@ void KeptCuts::OnRead(uint64_t cut) {
   std::erase_if(told_, [this](const auto& one) { return one.second <= context_.now; });
   if (!told_.try_emplace(cut, context_.now + kTellEvery).second) return;
   for (const NodeId peer : peers_->ids()) outbox_.FrameTo(peer).cuts.push_back(cut);
-  outbox_.TellShards([cut](ShardMessage& message) { message.cuts.push_back(cut); });
+  outbox_.TellShards(CutInUse{cut});
 }
 
 void KeptCuts::Renew(std::span<const uint64_t> cuts) {

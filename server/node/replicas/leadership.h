@@ -84,6 +84,10 @@ class Leadership {
   void OnHealth(const heartbeat::HealthChange& change, Instant now);
   void OnRestart(NodeId peer, Instant now);
   void OnLinkUp(Instant now);
+  void ForgetPeer(NodeId peer) {
+    handback_.Forget(peer);
+    preferred_handback_.Forget(peer);
+  }
 
  private:
   // Selects the nodes that take turns to campaign: reachable peers, and this node unless it is

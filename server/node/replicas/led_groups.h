@@ -21,6 +21,7 @@ class LedGroups {
   // Call when the replica's leader changes, which includes its own election or deposition.
   void OnLeaderChanged(LocalReplica& replica);
   void Remove(const LocalReplica& replica);
+  void ForgetPeer(NodeId peer) { beats_.erase(peer); }
 
   [[nodiscard]] const std::vector<LocalReplica*>& all() const { return leaders_; }
 

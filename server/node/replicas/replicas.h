@@ -51,6 +51,8 @@ class Replicas {
   // Updates the partition's desired nodes, in ring order. No-op without a local replica.
   void SetOrder(PartitionId partition, std::vector<NodeId> order);
 
+  void ForgetPeer(NodeId peer) { led_.ForgetPeer(peer); }
+
   // From now on, the owners of partitions begin their terms with a partition::BeginReign of
   // `nonce`. Present owners log one too. Calling it again is a no-op.
   void LogReigns(uint64_t nonce);

@@ -58,7 +58,7 @@ void StallDetector::Examine(Queue& queue, const DiskBacklog::Oldest& oldest, Dur
   if (!queue.is_stalled) return;
   Note(cause);
   // All shards use the same files, but some may have no work at present.
-  outbox_.TellShards([cause](ShardMessage& message) { message.stall = cause; });
+  outbox_.TellShards(cause);
 }
 
 // The quickest other replica of the partition sets the pace, because it would take over.
@@ -93,10 +93,6 @@ void StallDetector::Prolong(Stall cause) {
   cause_ = cause;
   is_reported_ = is_reported_ || cause != Stall::kLog || now - stalled_since_ >= kLastingStall;
   stalled_until_ = now + options_.pause;
-}
-
-void StallDetector::OnShardMessage(const ShardMessage& message) {
-  if (message.stall) Prolong(*message.stall);
 }
 
 std::string_view StallDetector::ReportedCause(Instant now) const {

@@ -46,7 +46,7 @@ class StallDetector {
   // Call once per heartbeat interval while work is pending. REQUIRES: the cluster is founded.
   void Examine();
 
-  void OnShardMessage(const ShardMessage& message);
+  void OnStallOfOtherShard(Stall cause) { Prolong(cause); }
 
   // Whether a part is stalled, or was within the pause.
   [[nodiscard]] bool IsStalled(Instant now) const { return now < stalled_until_; }

@@ -29,15 +29,14 @@ void RequestAnswers::Give(const Request& request, Result result) {
     return scans_.results.push_back({origin->scan, std::move(result), asked});
   }
   if (const auto* origin = std::get_if<PollOrigin>(&request.origin)) {
-    auto& results =
-        context_.shard.is_first() ? polls_ : effects_.shard_messages[kFirstShard].poll_results;
-    return results.push_back({origin->number, std::move(result)});
+    PollResult poll{origin->number, std::move(result)};
+    if (context_.shard.is_first()) return polls_.push_back(std::move(poll));
+    return effects_.shard_mail.SendToFirst(std::move(poll));
   }
   if (const auto* origin = std::get_if<ErrandOrigin>(&request.origin)) {
-    auto& results = origin->shard == context_.shard.index
-                        ? errands_
-                        : effects_.shard_messages[origin->shard].errand_results;
-    return results.push_back({origin->number, std::move(result)});
+    ErrandResult errand{origin->number, std::move(result)};
+    if (origin->shard == context_.shard.index) return errands_.push_back(std::move(errand));
+    return effects_.shard_mail.SendTo(origin->shard, std::move(errand));
   }
   if (admission_.limits().slow != Duration::zero()) NoteSlow(request, result);
   if (const auto* origin = std::get_if<ForwardOrigin>(&request.origin)) {

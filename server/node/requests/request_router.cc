@@ -75,7 +75,8 @@ void RequestRouter::OnCall(CallId call, Operation operation, std::optional<Durat
                   .accepted = now,
                   .deadline = now + allowed - margin};
   if (request.deadline <= now) return answers_.Give(request, TooLate(context_));
-  if (auto refusal = admission_.Refuse(operation, requests_.bytes() + bytes_of_other_shards_)) {
+  if (auto refusal =
+          admission_.Refuse(operation, requests_.bytes() + context_.other_shards.request_bytes)) {
     return answers_.Give(request, *std::move(refusal));
   }
   request.partition = context_.PartitionFor(operation);
@@ -107,7 +108,8 @@ void RequestRouter::OnForward(NodeId peer, Forward forward, Instant now) {
                   .accepted = now,
                   .deadline = now + std::min(forward.remaining, admission_.limits().request_max)};
   if (request.deadline <= now) return answers_.Give(request, TooLate(context_));
-  if (auto refusal = admission_.Refuse(peer, forward, requests_.bytes() + bytes_of_other_shards_)) {
+  if (auto refusal = admission_.Refuse(peer, forward,
+                                       requests_.bytes() + context_.other_shards.request_bytes)) {
     return answers_.Give(request, *std::move(refusal));
   }
   // Check the replica id only if the sender named one and did not ask this node to relay.

@@ -120,9 +120,6 @@ class RequestRouter {
   void Retry(Instant now);
   [[nodiscard]] Instant NextWakeAt() const;
 
-  // The requests in flight at other shards count toward the same limit.
-  void SetBytesOfOtherShards(uint64_t bytes) { bytes_of_other_shards_ = bytes; }
-
   // Answers all requests as if they had timed out.
   void GiveUp() { Expire(Instant::max()); }
 
@@ -171,7 +168,6 @@ class RequestRouter {
   Executor* coordinator_ = nullptr;
   Instant retry_at_ = Instant::max();
   Counts counts_;
-  uint64_t bytes_of_other_shards_ = 0;
 };
 
 }  // namespace kvd::node

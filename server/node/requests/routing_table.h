@@ -51,6 +51,7 @@ class RoutingTable {
   void OnReply(PartitionId partition, NodeId peer, const ForwardReply& reply);
   void OnHeartbeat(NodeId peer, const Heartbeat& heartbeat);
   void OnLinkUp(NodeId peer) { announced_.OnLinkUp(peer); }
+  void ForgetPeer(NodeId peer) { announced_.OnLinkUp(peer); }
 
   // Who owns a partition, as operators and clients are told. No node that is known to be gone.
   struct Ownership {

@@ -34,7 +34,7 @@ uint64_t NodeConfirmer::Confirm(const std::vector<Commit>& commits) {
 void NodeConfirmer::Order(uint32_t shard, ConfirmOrder order) {
   ++pending_[order.number].shards;
   if (shard == context_.shard.index) return own_.OnOrder(order);
-  effects_.shard_messages[shard].confirm_orders.push_back(std::move(order));
+  effects_.shard_mail.SendTo(shard, std::move(order));
 }
 
 void NodeConfirmer::OnAnswer(Confirmation answer) {

@@ -54,9 +54,11 @@ void ScanGatherer::OnScan(Ticket ticket) {
   StartWaiting();
 }
 
-// Scans reserve at most half of the memory for requests, to leave space for gets and puts.
+// Scans share half of the memory for requests, to leave space for gets and puts. A shard may always
+// run one, so that it waits for no other shard.
 void ScanGatherer::StartWaiting() {
-  const uint64_t headroom = admission_.limits().max_inflight_bytes / context_.shard.count / 2;
+  const uint64_t headroom = admission_.limits().max_inflight_bytes / 2;
+  const ShardUsage& others = context_.other_shards;
   RequestTable& requests = router_.table();
   for (; !waiting_.empty(); waiting_.pop_front()) {
     const Ticket ticket = waiting_.front();
@@ -66,19 +68,12 @@ void ScanGatherer::StartWaiting() {
       continue;
     }
     const Scan& scan = std::get<Scan>(request.operation);
-    const uint64_t bytes = std::min(MemoryOfScan(scan), headroom);
-    uint64_t reserved = 0;
-    uint64_t entries = EntriesOf(scan);
-    size_t running = 0;
-    for (const auto& [other, gathering] : running_) {
-      if (!IsAcceptedHere(other)) continue;
-      ++running;
-      reserved += MemoryOfScan(gathering.order.scan);
-      entries += EntriesOf(gathering.order.scan);
-    }
+    const uint64_t bytes =
+        std::min(MemoryOfScan(scan), context_.ShareOf(headroom, &ShardUsage::scan_bytes));
     const size_t always = context_.shard.is_first() ? kMaxRunning : 1;
-    if (running >= always && entries > kMaxGatheredEntries / context_.shard.count) return;
-    if (reserved + bytes > headroom) return;
+    const uint64_t entries = others.scan_entries + accepted_.entries + EntriesOf(scan);
+    if (accepted_.scans >= always && entries > kMaxGatheredEntries) return;
+    if (accepted_.scans > 0 && others.scan_bytes + accepted_.bytes + bytes > headroom) return;
     requests.Reserve(ticket, bytes);
     // The requests to the owners time out instead, and their error names the late partition.
     requests.ClearDeadline(ticket);
@@ -98,6 +93,8 @@ void ScanGatherer::Start(ScanOrder order) {
   }
   Gathering& gathering = Begin(std::move(order));
   const auto& [ticket, scan, deadline] = gathering.order;
+  accepted_ = {accepted_.scans + 1, accepted_.bytes + MemoryOfScan(scan),
+               accepted_.entries + EntriesOf(scan)};
   if (!rounds_.MayServe(scan)) return AskOwners(gathering);
   rounds_.Add(ticket, scan.query, deadline);
   ++gathering.in_flight;
@@ -122,7 +119,7 @@ void ScanGatherer::AskOwners(Gathering& gathering) {
   for (uint32_t shard = 0; shard < context_.shard.count; ++shard) {
     if (shard == context_.shard.index) continue;
     if (only && ShardOf(*only, context_.shard.count) != shard) continue;
-    effects_.shard_messages[shard].scan_orders.push_back(gathering.order);
+    effects_.shard_mail.SendTo(shard, gathering.order);
     ++gathering.in_flight;
   }
   gathering.unasked = GroupByServer(gathering.order.scan);
@@ -190,10 +187,15 @@ void ScanGatherer::GoOn(Gathering& gathering) {
 }
 
 void ScanGatherer::End(Ticket ticket, Result result) {
-  running_.erase(ticket);
-  if (IsAcceptedHere(ticket)) return router_.Finish(ticket, std::move(result));
+  const auto ended = running_.extract(ticket);
+  if (IsAcceptedHere(ticket)) {
+    const Scan& scan = ended.mapped().order.scan;
+    accepted_ = {accepted_.scans - 1, accepted_.bytes - MemoryOfScan(scan),
+                 accepted_.entries - EntriesOf(scan)};
+    return router_.Finish(ticket, std::move(result));
+  }
   const uint32_t shard = ShardOfNumber(ticket.value, context_.shard.count);
-  effects_.shard_messages[shard].scan_results.push_back({ticket, std::move(result)});
+  effects_.shard_mail.SendTo(shard, ScanResult{ticket, std::move(result)});
 }
 
 }  // namespace kvd::node

@@ -56,6 +56,14 @@ class ScanGatherer final : public Executor {
   // The number of scans that are queued because too many are running, or too little memory is free.
   [[nodiscard]] size_t waiting() const { return waiting_.size(); }
 
+  // The running scans whose clients this shard answers.
+  struct Accepted {
+    size_t scans = 0;
+    uint64_t bytes = 0;
+    uint64_t entries = 0;
+  };
+  [[nodiscard]] const Accepted& accepted() const { return accepted_; }
+
  private:
   struct Gathering {
     ScanOrder order;
@@ -86,6 +94,7 @@ class ScanGatherer final : public Executor {
   ScanInbox& inbox_;
   std::deque<Ticket> waiting_;
   std::map<Ticket, Gathering> running_;
+  Accepted accepted_;
 };
 
 }  // namespace kvd::node

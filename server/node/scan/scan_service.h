@@ -17,13 +17,6 @@
 namespace kvd::node {
 
 struct ScanService {
-  void OnShardMessage(ShardMessage& message) {
-    for (const ConfirmOrder& order : message.confirm_orders) shard_confirmer.OnOrder(order);
-    for (Confirmation& answer : message.confirmations) confirmer.OnAnswer(std::move(answer));
-    for (ScanOrder& order : message.scan_orders) gatherer.OnOrder(std::move(order));
-    for (ScanResult& result : message.scan_results) gatherer.OnResult(std::move(result));
-  }
-
   void OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read) {
     if (ScanRounds::IsOfRound(ticket.value)) return reader.OnScanned(ticket, std::move(read));
     executor.OnScanned(ticket, std::move(read));

@@ -109,7 +109,7 @@ void ShardConfirmer::Reply(const Orders& orders, Confirmation answer) {
   for (const uint64_t number : orders) {
     answer.number = number;
     const uint32_t asker = ShardOfNumber(number, shard.count);
-    (asker == shard.index ? own_ : effects_.shard_messages[asker].confirmations).push_back(answer);
+    asker == shard.index ? own_.push_back(answer) : effects_.shard_mail.SendTo(asker, answer);
   }
 }
 

@@ -9,11 +9,11 @@ namespace kvd::node {
 void Errands::Send(Errand errand, Instant deadline, Done done) {
   const Shard& here = shard_.context.shard;
   const uint32_t holder = ShardOf(errand.partition, here.count);
-  auto& orders =
-      holder == here.index ? unsent_ : shard_.effects.shard_messages[holder].errand_orders;
   ++last_number_;
   if (done) awaited_[last_number_] = {errand.step, std::move(done)};
-  orders.push_back({{here.index, last_number_}, std::move(errand), deadline});
+  ErrandOrder order{{here.index, last_number_}, std::move(errand), deadline};
+  if (holder == here.index) return unsent_.push_back(std::move(order));
+  shard_.effects.shard_mail.SendTo(holder, std::move(order));
 }
 
 void Errands::Send(Errand errand, Done done) {

@@ -50,7 +50,7 @@ void SharedPolls::Send(uint64_t number, uint32_t max_bytes) {
   if (order.poll.catch_up || poll.was_refused) order.poll.wait = {};
   const uint32_t shard = ShardOf(order.poll.cursors.front().partition, context_.shard.count);
   if (shard == kFirstShard) return router_.AskForWatch(std::move(order));
-  effects_.shard_messages[shard].poll_orders.push_back(std::move(order));
+  effects_.shard_mail.SendTo(shard, std::move(order));
 }
 
 SharedPolls::Poll SharedPolls::Take(uint64_t number) {

@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "absl/container/flat_hash_map.h"
+#include "common/durations.h"
 #include "server/observability/metrics.h"
 #include "server/resp/tasks/backend.h"
 #include "server/resp/tasks/task.h"
@@ -29,7 +30,7 @@ class Statistics {
     uint64_t calls = 0;     // Without the rejected ones.
     uint64_t rejected = 0;  // Refused at their arrival.
     uint64_t failed = 0;
-    Duration time = {};  // From arrival to reply, unless the command can block.
+    DurationSum time = {};  // From arrival to reply, unless the command can block.
   };
 
   // What INFO shows, and CONFIG RESETSTAT resets.

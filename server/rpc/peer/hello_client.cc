@@ -153,6 +153,8 @@ void HelloClient::SendHello(const topology::FoundingEffects::Hello& hello) {
     std::shared_ptr<Call>& last = calls_[hello.name];
     if (last != nullptr && last->is_in_flight) return;
     previous = std::exchange(last, call);
+    constexpr size_t kMaxTimeouts = 4096;  // Most are then of nodes that are gone.
+    if (timeouts_.size() >= kMaxTimeouts) timeouts_.clear();
     timeout = timeouts_.try_emplace(hello.name, timeout_).first->second.current();
   }
   call->context.set_deadline(std::chrono::system_clock::now() + timeout);
@@ -176,7 +178,8 @@ void HelloClient::End(Call& call) {
       if (call.status.ok()) {
         timeouts_.erase(call.name);
       } else {
-        timeouts_.at(call.name).OnFailed(std::chrono::steady_clock::now() - call.begun);
+        timeouts_.try_emplace(call.name, timeout_)
+            .first->second.OnFailed(std::chrono::steady_clock::now() - call.begun);
       }
       ended = calls_.at(call.name);
       if (is_member_) calls_.erase(call.name);

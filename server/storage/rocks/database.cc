@@ -160,6 +160,7 @@ rocksdb::Options SafeOptions(bool must_exist) {
   options.max_bgerror_resume_count = 0;
   options.keep_log_file_num = 10;
   options.max_log_file_size = size_t{1} << 20U;
+  options.max_manifest_file_size = uint64_t{32} << 20U;  // A start replays all of it.
   options.bytes_per_sync = uint64_t{1} << 20U;
   options.recycle_log_file_num = 0;
   options.wal_compression = rocksdb::kNoCompression;

@@ -408,6 +408,10 @@ StatusOr<Segment> SegmentLog::SegmentFor(uint64_t body_bytes) {
   // Leave space for the batch header, the trailing zeros and a clean stop.
   const uint64_t bytes = body_bytes + uint64_t{4} * kBatchHeaderBytes;
   if (last.end + bytes <= CapacityOf(*last.file)) return last;
+  if (last.file->number() == UINT32_MAX - 1) {
+    return MakeStatus(StatusCode::kFailedPrecondition,
+                      "the log has used all numbers for its segments; replace this node");
+  }
   KVD_ASSIGN_OR_RETURN(auto next, supply_.Take(last.file->number() + 1));
   return Segment{.file = std::move(next), .end = kSegmentHeaderBytes};
 }

@@ -372,14 +372,13 @@ void Process::Run(uint32_t shard) {
   node::Node& node = *shards_[shard].node;
   const Instant now = Now();
   if (!options_.is_old) node.OnWallClock(around_.clocks.Of(name_), now);
-  node::MemoryUse others;
+  node::ShardUsage others;
   for (const Shard& other : shards_) {
     if (other.node.get() == &node) continue;
-    others.request_bytes += other.node->memory_use().request_bytes;
-    others.recorded_event_bytes += other.node->memory_use().recorded_event_bytes;
-    others.unapplied_bytes += other.node->memory_use().unapplied_bytes;
+    const node::ShardUsage usage = other.node->usage();
+    for (const auto amount : node::kAmounts) others.*amount += usage.*amount;
   }
-  node.SetMemoryOfOtherShards(others);
+  node.SetUsageOfOtherShards(others);
   for (const Event& event : std::exchange(shards_[shard].mailbox, {})) event(node, now);
   node.Advance(now);
   around_.clocks.NoteVoters(node);

@@ -24,7 +24,8 @@ void WallClocks::Jump(Duration off) {
 }
 
 UnixMillis WallClocks::TrueTime() const {
-  constexpr UnixMillis kBeginning = 1'800'000'000'000;
+  // Five seconds before midnight, when owners age the request ids.
+  constexpr UnixMillis kBeginning = 1'800'057'595'000;
   return kBeginning + static_cast<UnixMillis>(Milliseconds(world_.now()));
 }
 

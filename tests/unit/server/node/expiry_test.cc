@@ -57,6 +57,20 @@ class NodeExpiryTest : public ::testing::Test {
   const std::string key_ = world_.KeyOf(kN1);
 };
 
+TEST_F(NodeExpiryTest, ARepetitionAfterWeeksIsRefusedAndNotAppliedAgain) {
+  const Command once{.id = partition::RequestId{.client = 7, .sequence = 1},
+                     .mutation = partition::KeyWrite{.key = key_, .value = "v"}};
+  const auto write_on_day = [this](int day) {
+    for (const NodeId node : world_.nodes()) StartWithClock(node, day * 24h);
+    ASSERT_THAT(world_.InTime(world_.Put(kN1, key_, "other")), StartsWith("written"));
+  };
+  const std::string first = world_.InTime(world_.Call(kN1, once));
+  for (const int day : {1, 7}) write_on_day(day);
+  EXPECT_EQ(world_.InTime(world_.Call(kN1, once)), first);
+  for (const int day : {8, 16}) write_on_day(day);
+  EXPECT_THAT(world_.InTime(world_.Call(kN1, once)), StartsWith("BASE_TOO_OLD"));
+}
+
 TEST_F(NodeExpiryTest, AReadTellsHowLongAKeyHasLeftAndWritesNothing) {
   Set(1s);
   world_.Pass(300ms);

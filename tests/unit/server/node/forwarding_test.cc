@@ -262,7 +262,7 @@ TEST_F(ForwardingTest, ReplyOfANodeThatWasNotAskedIsIgnored) {
 TEST_F(ForwardingTest, ReplyToWhatWasNeverForwardedIsIgnored) {
   world_.HoldDisk(kN1);
   const CallId local = world_.Put(kN1, world_.KeyOf(kN1), "1");
-  const uint64_t first = uint64_t{2} << 40U;  // Of the second incarnation.
+  const uint64_t first = uint64_t{2} << 50U;  // Of the second incarnation.
   for (uint64_t id = first; id < first + 5; ++id) {
     Frame frame;
     frame.replies.push_back({.id = id, .result = Written{1}});

@@ -64,7 +64,17 @@ class MixedShardsTest : public ::testing::Test {
     }
   }
 
+  void TellUsageOfOthers(NodeId id, Node& shard) {
+    ShardUsage others;
+    for (const Machine& other : nodes_.at(id)) {
+      if (other.node.get() == &shard) continue;
+      for (const auto amount : kAmounts) others.*amount += other.node->usage().*amount;
+    }
+    shard.SetUsageOfOtherShards(others);
+  }
+
   bool Work(NodeId id, Machine& shard) {
+    TellUsageOfOthers(id, *shard.node);
     const bool moved = shard.Work(now_) || !shard.frames.empty() || !shard.to_shards.empty();
     for (auto& [call, answer] : std::exchange(shard.answers, {})) answers_.push_back(answer);
     for (auto& [to, message] : std::exchange(shard.to_shards, {})) {
@@ -187,7 +197,8 @@ TEST_F(MixedShardsTest, ShardsTakeTurnsAndShareTheLimitOfTheNode) {
     EXPECT_LT(ShardOfScan(scan, i, 4, /*partitions=*/2), 2U);
   }
   Settle();
-  EXPECT_EQ(Sum(&Counts::scans_waiting), 256 - kMaxGatheredEntries / 100);
+  // The first shard has taken all, and each of the others may still run one.
+  EXPECT_EQ(Sum(&Counts::scans_waiting), 256 - kMaxGatheredEntries / 100 - 3);
 }
 
 TEST_F(MixedShardsTest, AKeyOfAnotherShardExpiresByItsOwner) {

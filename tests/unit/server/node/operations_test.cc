@@ -208,11 +208,11 @@ TEST(OverloadTest, OneOfEightShardsGetsAllMemoryThatTheOthersLeave) {
   for (const uint64_t of_others : {uint64_t{0}, kLimit / 2, kLimit}) {
     // It has no links, so all gets that it accepts wait.
     Node shard(std::move(Divide(world.OptionsOf(kN1), 8).front()), world.now());
-    shard.SetMemoryOfOtherShards({.request_bytes = of_others});
+    shard.SetUsageOfOtherShards({.request_bytes = of_others});
     for (uint64_t call = 1; call < 2 * kLimit / SizeOf(get); ++call) {
       shard.OnCall(CallId{call}, get, std::nullopt, world.now());
     }
-    EXPECT_EQ(shard.memory_use().request_bytes / SizeOf(get), (kLimit - of_others) / SizeOf(get));
+    EXPECT_EQ(shard.usage().request_bytes / SizeOf(get), (kLimit - of_others) / SizeOf(get));
   }
 }
 

@@ -98,7 +98,7 @@ TEST_F(StallTest, AFollowerTakesNoMoreEntriesThanItsLimitAndCatchesUpLater) {
   const Index last = world_.at(kN1).replicas()->Find(partition)->last();
   (void)world_.PassUntil([&] { return follower.applied() >= last; });
   EXPECT_EQ(world_.DigestOf(kN2, partition), world_.DigestOf(kN1, partition));
-  EXPECT_EQ(world_.at(kN2).memory_use().unapplied_bytes, 0U);
+  EXPECT_EQ(world_.at(kN2).usage().unapplied_bytes, 0U);
 }
 
 TEST_F(StallTest, AppliersThatAreAllSlowAreNotStalledUntilNoClientWouldWait) {

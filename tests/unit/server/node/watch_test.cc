@@ -446,11 +446,11 @@ TEST_F(WatchLimitsTest, AWatcherThatDoesNotReadFillsNoMemoryAndGetsTheNewestLate
 TEST_F(WatchLimitsTest, TheOldestEventsOfAllShardsAreDroppedFirst) {
   WatchClient watch = Open("{t}");
   (void)watch.Read();
-  world_.at(owner_).SetMemoryOfOtherShards({.recorded_event_bytes = 50'000});
+  world_.at(owner_).SetUsageOfOtherShards({.recorded_event_bytes = 50'000});
   for (int i = 0; i < 30; ++i) Set("{t}", std::string(400, 'v'));
-  EXPECT_GT(world_.at(owner_).memory_use().recorded_event_bytes, 12'000U);
+  EXPECT_GT(world_.at(owner_).usage().recorded_event_bytes, 12'000U);
   EXPECT_GT(CountsOf(owner_).watch_recent_bytes, 9000U);
-  world_.at(owner_).SetMemoryOfOtherShards({.recorded_event_bytes = 57'000});
+  world_.at(owner_).SetUsageOfOtherShards({.recorded_event_bytes = 57'000});
   EXPECT_GT(CountsOf(owner_).watch_recent_bytes, 2000U);
   EXPECT_LE(CountsOf(owner_).watch_recent_bytes, 3000U);
 }

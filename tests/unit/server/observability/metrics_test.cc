@@ -45,5 +45,11 @@ TEST(MetricsTest, NothingIsLostBetweenThreads) {
   EXPECT_EQ(histogram.value().counts[4], 4U * kTimes);
 }
 
+TEST(HistogramTest, TheSumGoesOnBeyondTheLongestDuration) {
+  Histogram histogram;
+  for (int i = 0; i < 3; ++i) histogram.Observe(Duration::max());
+  EXPECT_DOUBLE_EQ(histogram.value().sum / Duration::max(), 3);
+}
+
 }  // namespace
 }  // namespace kvd::observability

@@ -278,13 +278,28 @@ TEST_F(SessionsTest, DamageIsRefused) {
   }
   EXPECT_EQ(Sessions().Restore({1, state + "x"}, 10).code(), StatusCode::kDataLoss);
   std::string newer = state;
-  newer[0] = 4;
+  newer[0] = 5;
   EXPECT_EQ(Sessions().Restore({1, newer}, 10).code(), StatusCode::kFailedPrecondition);
   EXPECT_EQ(Sessions().Restore({1, state}, 9).code(), StatusCode::kDataLoss) << "of a later entry";
   Sessions twice;
   EXPECT_TRUE(twice.Restore({1, state}, 10).ok());
   EXPECT_EQ(twice.Restore({1, state}, 10).code(), StatusCode::kDataLoss);
   EXPECT_EQ(twice.Restore({2, state}, 10).code(), StatusCode::kDataLoss) << "touched by one entry";
+}
+
+TEST_F(SessionsTest, AClientIsForgottenAfterASilentWeekAlsoAcrossARestart) {
+  Ask(Request(1, 1), 10);
+  Ask(Request(2, 1), 11);
+  sessions_ = Reloaded();
+  sessions_.Age(1000);
+  Ask(Request(2, 2), 12);
+  sessions_ = Reloaded();
+  sessions_.Age(999 + Sessions::kForgetAfterMs);
+  EXPECT_EQ(sessions_.clients(), 2U);
+  sessions_.Age(1000 + Sessions::kForgetAfterMs);
+  sessions_ = Reloaded();
+  EXPECT_EQ(Ask(Request(1, 1), 13), "too old for 10");
+  EXPECT_EQ(Ask(Request(2, 1), 14), "known from 11");
 }
 
 }  // namespace

@@ -123,6 +123,22 @@ TEST(DecisionTest, RemovedOnlyWhenNothingIsDesiredThere) {
   EXPECT_THAT(next.removed, ElementsAre(Removed{NodeId{2}, UuidOf(2), "n2", next.epoch}));
 }
 
+TEST(DecisionTest, OnlyTheLatestRemovedNodesAreKept) {
+  Decided cluster(FoundedBy(3));
+  NodeCard card = CardOf(4);
+  for (uint32_t id = 4; id <= 4 + Removed::kMaxKept + 1; ++id) {
+    card.uuid = Uuid{{0xee, static_cast<uint8_t>(id), static_cast<uint8_t>(id / 256)}};
+    if (id == 4) {
+      cluster.Accept(AddMembers{{card}, "ops"});
+    } else {
+      cluster.Accept(ReplaceWiped{NodeId{id - 1}, card});
+      cluster.Accept(FinishRemoval{NodeId{id - 1}});
+    }
+  }
+  EXPECT_EQ(cluster.now().removed.size(), Removed::kMaxKept);
+  EXPECT_EQ(cluster.now().removed.front().id, NodeId{5});
+}
+
 TEST(DecisionTest, RemovedNodeIsToldAndItsNameIsFree) {
   Decided cluster(FoundedBy(4));
   cluster.Accept(StartLeave{NodeId{4}, false, "ops"});

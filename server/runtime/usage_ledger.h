@@ -1,24 +1,27 @@
-// Adds up the memory that the shards of a node use (node/memory_use.h).
+// Adds up what the shards of a node use (node/core/shard_usage.h).
 //
 // Threading: thread-safe without a lock, if one thread at a time calls it for each shard.
 #pragma once
 
 #include <array>
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 
 #include "server/node/core/shard.h"
-#include "server/node/memory_use.h"
+#include "server/node/core/shard_usage.h"
 
 namespace kvd::runtime {
 
-class MemoryLedger {
+class UsageLedger {
  public:
   // Records what `shard` uses now. Returns the sum of all other shards.
-  [[nodiscard]] node::MemoryUse Exchange(uint32_t shard, const node::MemoryUse& own) {
-    return {.request_bytes = requests_.Exchange(shard, own.request_bytes),
-            .recorded_event_bytes = events_.Exchange(shard, own.recorded_event_bytes),
-            .unapplied_bytes = unapplied_.Exchange(shard, own.unapplied_bytes)};
+  [[nodiscard]] node::ShardUsage Exchange(uint32_t shard, const node::ShardUsage& own) {
+    node::ShardUsage others;
+    for (size_t i = 0; i < node::kAmounts.size(); ++i) {
+      others.*node::kAmounts[i] = sums_[i].Exchange(shard, own.*node::kAmounts[i]);
+    }
+    return others;
   }
 
  private:
@@ -35,9 +38,7 @@ class MemoryLedger {
     std::array<uint64_t, node::kMaxShards> of_shard{};
   };
 
-  Sum requests_;
-  Sum events_;
-  Sum unapplied_;
+  std::array<Sum, node::kAmounts.size()> sums_;
 };
 
 }  // namespace kvd::runtime
