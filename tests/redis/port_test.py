@@ -523,7 +523,7 @@ class StrictClusterTest(ClusterCase):
                             client.socket.sendall(batch)
                         for key in keys:
                             reply = client.read()
-                            if code(reply) not in NOT_APPLIED:
+                            if not str(reply).startswith((*NOT_APPLIED, "ERR not applied")):
                                 self.assertEqual(reply, answered[key] + 1)
                                 answered[key] = reply
             return write

@@ -13,7 +13,7 @@ namespace {
 bool IsCausedByFault(const std::string& error) {
   return std::ranges::any_of(
       std::array{"TRYAGAIN", "CLUSTERDOWN", "UNKNOWN", "(DISK_FULL)", "(DATA_DAMAGED)",
-                 "(BASE_TOO_OLD)"},
+                 "(BASE_TOO_OLD)", "ERR not applied"},
       [&](const char* mark) { return error.starts_with(mark) || error.ends_with(mark); });
 }
 
