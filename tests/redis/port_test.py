@@ -523,7 +523,7 @@ class StrictClusterTest(ClusterCase):
                             client.socket.sendall(batch)
                         for key in keys:
                             reply = client.read()
-                            if not str(reply).startswith((*NOT_APPLIED, "ERR not applied")):
+                            if code(reply) not in NOT_APPLIED and "ERR not app" not in str(reply):
                                 self.assertEqual(reply, answered[key] + 1)
                                 answered[key] = reply
             return write
