@@ -259,7 +259,7 @@ bool LocalReplica::HasAllVoters() const {
   if (!busy_) return true;
   return std::ranges::none_of(voters, [&](const raft::ReplicaDescriptor& voter) {
     const auto progress = raft_.ProgressOf(voter.id);
-    if (!progress) return false;
+    if (!progress || (progress->match == raft_.last() && !progress->snapshot)) return false;
     // A new leader does not know the follower's match index yet.
     if (progress->match == first_index_) return progress->snapshot;
     if (progress->snapshot || BytesBehind(voter.id) > kInFlightBytes) return true;
