@@ -34,6 +34,18 @@ TEST(ParseTest, MinimalFileIsAcceptedWithTheDefaults) {
   EXPECT_EQ(file.nodes[1].address.ToString(), "127.0.0.1:7410");
 }
 
+TEST(ParseTest, ASentinelNeedsARedisPortANameAndTheSameProtection) {
+  const auto said = [](const std::string& defaults, const std::string& more) {
+    return Said(MinimalAnd("defaults: { " + defaults + " }\n" + more + "\n"));
+  };
+  const std::string named = "resp: { sentinel_name: kvd }";
+  const std::string both = "resp_listen: '127.0.0.1:6379', sentinel_listen: '0.0.0.0:26379'";
+  EXPECT_THAT(said("sentinel_listen: '127.0.0.1:26379'", named),
+              Contains(HasSubstr("set its resp_listen")));
+  EXPECT_THAT(said(both, ""), Contains(HasSubstr("set resp.sentinel_name")));
+  EXPECT_THAT(said(both, named), Contains(HasSubstr("on 0.0.0.0:26379 without TLS")));
+}
+
 TEST(ParseTest, EveryKeyOfTheReferenceIsRead) {
   constexpr std::string_view kReference = R"(version: 1                       # required
 cluster:
@@ -311,7 +323,6 @@ TEST(ParseTest, EachBoundIsEnforcedAndNamed) {
       {"resp: { keyspace_events: all }", "must be letters of notify-keyspace-events"},
       {"resp: { script_time: 1m }", "must be 20ms..5s"},
       {"resp: { sentinel_name: 'my master' }", "must be 1 to 63 of letters"},
-      {"defaults: { sentinel_listen: '127.0.0.1:26379' }", "set its resp_listen"},
       {"defaults: { shards: 65 }", "defaults.shards is 65, must be 0..64"},
       {"timeouts: { request: 5 }", "request: '5' is not a duration"},
       {"tls: { uri_prefix: demo }", "must be a URI that ends in '/'"},
