@@ -66,7 +66,7 @@ std::optional<LogLine> CheckDiskSpeed(const Durations& syncs) {
       "daemon",
       "the disk is slow to make writes durable, and every put waits for a majority of such "
       "disks; is it a network's, or do others write to it? (iostat -x 1)",
-      {{"average_ms", static_cast<int64_t>(syncs.sum / 1ms) / static_cast<int64_t>(all)},
+      {{"average_ms", static_cast<int64_t>(syncs.sum / 1ms / static_cast<double>(all))},
        {"writes", all}}};
 }
 
