@@ -42,7 +42,7 @@ struct Error {
   // One sentence: what failed, why, and what to do. May contain escaped keys.
   std::string message{};
 
-  // Details such as "limit", "partition" and "owner", listed per reason in deploy/errors.md. With
+  // Details such as "limit", "partition" and "owner", listed per reason in errors.md. With
   // kOutcomeUnknown also "request_id", for RequestId::Parse().
   std::map<std::string, std::string> metadata{};
 

@@ -1,5 +1,5 @@
 // Who may do what: rules, users for Redis clients, and revocations. They come from the cluster file
-// or are held by the cluster, as deploy/access.md explains.
+// or are held by the cluster, as manual/access.md explains.
 //
 // Pure values.
 #pragma once

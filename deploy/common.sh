@@ -75,7 +75,7 @@ configure() {
   fi
   cat "$folder/configure.log" >&2
   echo "configuring build/${folder##*/} failed; see above. If a tool or a library is missing or too" \
-    "old, install it (deploy/packages.txt has Debian's names), or see deploy/systems.md" >&2
+    "old, install it (deploy/packages.txt has Debian's names), or see deploy/manual/reference/systems.md" >&2
   return 1
 }
 

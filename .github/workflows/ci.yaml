@@ -48,7 +48,7 @@ jobs:
         with: { name: release }
       - run: |
           gh release view "$GITHUB_REF_NAME" ||
-            gh release create "$GITHUB_REF_NAME" --notes "See deploy/releases.md."
+            gh release create "$GITHUB_REF_NAME" --notes "See deploy/manual/reference/releases.md."
           gh release upload --clobber "$GITHUB_REF_NAME" archive/* packages/*
         env:
           GH_REPO: ${{ github.repository }}

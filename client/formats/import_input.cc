@@ -41,7 +41,7 @@ constexpr auto kOtherFiles = std::to_array<std::pair<std::string_view, std::stri
      "this is packed with zstd; unpack it, as in zstdcat FILE | kvctl import -"},
     {"\xFD\x37zXZ", "this is packed with xz; unpack it, as in xzcat FILE | kvctl import -"},
     {"BZh91AY", "this is packed with bzip2; unpack it, as in bzcat FILE | kvctl import -"},
-    {"REDIS00", "this is a dump of Redis; deploy/moving.md says how to move its keys"},
+    {"REDIS00", "this is a dump of Redis; manual/moving.md says how to move its keys"},
 });
 
 std::optional<std::string_view> WhyNoText(Cursor& in) {

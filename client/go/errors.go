@@ -35,7 +35,7 @@ var (
 	ErrLockLost = errors.New("kvd: lock lost")
 )
 
-// A Reason says why a node refused a call. deploy/errors.md explains them all.
+// A Reason says why a node refused a call. errors.md explains them all.
 type Reason string
 
 // The reasons that calls of this package can meet. Later releases may add others.

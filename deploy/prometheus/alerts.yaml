@@ -21,7 +21,7 @@ groups:
             all: a majority of their replicas is down or unreachable.
           next: >-
             kvctl status says which nodes are missing. Start them, or mend the network between them. If a
-            majority is lost for good: kvd recover, as deploy/recovery.md says.
+            majority is lost for good: kvd recover, as manual/recovery.md says.
       - alert: KvdNodeStuck
         expr: kvd_runtime_shard_answering == 0
         for: 1m
@@ -81,7 +81,7 @@ groups:
             Each time the others take over, and it has to catch up before it counts again.
           next: >-
             journalctl -u kvd@NODE: the last line before each end says why, and
-            deploy/errors.md what the exit code means.
+            manual/reference/errors.md what the exit code means.
       - alert: KvdUnderReplicated
         expr: max by (cluster) (kvd_topology_partitions_under_replicated) > 0
         for: 15m
@@ -166,7 +166,7 @@ groups:
             it could. It falls behind, so one more failure may stop them.
           next: >-
             kvctl status names the cause. Look at its disk (dmesg, iostat), and at "A disk that hangs" in
-            deploy/recovery.md.
+            manual/recovery.md.
 
       - alert: KvdDataDamaged
         expr: >-
@@ -180,7 +180,7 @@ groups:
             everything, and the node copies its data anew. With fewer, some keys may be unreadable.
           next: >-
             kvctl status says whether it is mended. Look at its disk (dmesg, smartctl) in any case, and at
-            "Replace a disk, or damaged data" in deploy/recovery.md.
+            "Replace a disk, or damaged data" in manual/recovery.md.
       - alert: KvdClockAdrift
         expr: abs(kvd_node_wall_clock_ahead_seconds) > 5
         for: 10m
@@ -288,7 +288,7 @@ groups:
             No backup has ever succeeded, or Prometheus is not told of it. Without a backup, deleted keys
             cannot be brought back.
           next: >-
-            Set up the nightly backup of deploy/backup.md, or look why it fails: journalctl -u kvd-backup.
+            Set up the nightly backup of manual/backup.md, or look why it fails: journalctl -u kvd-backup.
             If it succeeds, give node_exporter or kube-state-metrics the same label "cluster" as the nodes.
       - alert: KvdReplicateBehind
         expr: kvd_replicate_lag_seconds > 60
@@ -310,7 +310,7 @@ groups:
           description: >-
             The copy gets no changes, and its lag is not known.
           next: >-
-            journalctl -u kvd-replicate says why it has ended, and deploy/replication.md what to do. If the
+            journalctl -u kvd-replicate says why it has ended, and manual/replication.md what to do. If the
             copy is no longer wanted, remove its file of metrics.
 
       # Slower than it should be.

@@ -1,5 +1,5 @@
-"""The commands of deploy/moving.md, against a real etcd and a real Redis, and those of
-deploy/backup.md that need restic."""
+"""The commands of deploy/manual/moving.md, against a real etcd and a real Redis, and those of
+deploy/manual/backup.md that need restic."""
 
 import base64
 import json
@@ -82,11 +82,11 @@ class EncryptedCopyTest(NodeCase):
         self.assertEqual(ended.returncode == 0, succeeds, ended)
 
     def test_a_backup_comes_back_from_the_repository_which_shows_no_key(self):
-        create, upload, download = procedures("deploy/backup.md")[
+        create, upload, download = procedures("deploy/manual/backup.md")[
             "An encrypted copy in object storage"]
         repository = self.folder / "bucket"
         (self.folder / "etc/kvd").mkdir(parents=True)
-        page = (ROOT / "deploy/backup.md").read_text(encoding="utf-8")
+        page = (ROOT / "deploy/manual/backup.md").read_text(encoding="utf-8")
         password = re.search("^RESTIC_PASSWORD=.*", page, re.MULTILINE)[0].replace("...", "a$b c")
         (self.folder / "etc/kvd/restic.env").write_text(
             f"RESTIC_REPOSITORY={repository}\n{password}\nRESTIC_CACHE_DIR={self.folder}/cache\n")
@@ -131,7 +131,7 @@ class RedisCase(NodeCase):
 
     def follow(self, heading):
         self.call(ROOT / "deploy/copy-manual", "kvd", self.folder)
-        blocks = "".join(procedures("deploy/moving.md")[heading])
+        blocks = "".join(procedures("deploy/manual/moving.md")[heading])
         self.assertIsNone(readme.run(readme.commands_of(f"```sh\n{blocks}```"), self.folder))
 
     def serve_etcd(self):

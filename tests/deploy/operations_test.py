@@ -156,7 +156,7 @@ class OperationsTest(unittest.TestCase):
         (file,) = (self.root / TEXTFILES).glob("*.prom")
         self.assertTrue(file.stat().st_mode & 0o004, "node_exporter is another user")
         reported = dict(re.findall(r"^(\w+) (\S+)$", file.read_text(), re.MULTILINE))
-        explained = re.findall(r"\| `(kvd_backup_\w+)`", (DEPLOY / "metrics.md").read_text())
+        explained = re.findall(r"\| `(kvd_backup_\w+)`", (DEPLOY / "manual/reference/metrics.md").read_text())
         self.assertCountEqual(reported, explained)
         self.assertEqual(float(reported["kvd_backup_keys"]), keys)
         self.assertAlmostEqual(float(reported["kvd_backup_last_success_timestamp_seconds"]),

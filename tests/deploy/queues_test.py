@@ -1,4 +1,4 @@
-"""Starts the cluster file of deploy/queues.md on loopback, and runs the page's commands:
+"""Starts the cluster file of deploy/manual/queues.md on loopback, and runs the page's commands:
 
     PYTHONPATH=tests/support python3 tests/deploy/queues_test.py KVD KVCTL
 """
@@ -14,7 +14,7 @@ from pathlib import Path
 from cluster import Port
 from manual import procedures
 
-PAGE = "deploy/queues.md"
+PAGE = "deploy/manual/queues.md"
 ROOT = Path(__file__).resolve().parents[2]
 KVD, KVCTL = (Path(argument).resolve() for argument in sys.argv[1:3])
 

@@ -146,7 +146,7 @@ class RecipeTest(Case):
     def follow_first_recipe(self, source, *tags_at):
         for tag, store in tags_at:
             store.add_every_type(tag)
-        page = (self.prefix / "share/doc/kvd/moving.md").read_text(encoding="utf-8")
+        page = (self.prefix / "share/doc/kvd/manual/moving.md").read_text(encoding="utf-8")
         subprocess.run(["sh", "-ec", re.search("```sh\n([^`]*)", page)[1]], check=True, cwd="/",
                        env=os.environ | {"REDIS_URL": source.url, "KVD_URL": self.kvd.url})
         for tag, store in tags_at:

@@ -81,7 +81,7 @@ class DemoArchiveTest(ScriptTest):
 
 class ManualTest(unittest.TestCase):
     def test_a_package_has_its_pages_and_all_their_links_work(self):
-        wanted = {"kvd": {"operations.md", "config/README.md", "client/kvctl/README.md"},
+        wanted = {"kvd": {"manual/README.md", "config/README.md", "client/kvctl/README.md"},
                   "libkvd-dev": {"README.md", "guide.md"}}
         for package, pages in wanted.items():
             folder = Path(self.enterContext(tempfile.TemporaryDirectory()))

@@ -17,7 +17,7 @@ from manual import procedures
 from wire import KVCTL, Client, RespCluster, encode
 from workload import Workload, follow, own_state_folder, take_back
 
-RECIPES = procedures("deploy/replication.md")
+RECIPES = procedures("deploy/manual/replication.md")
 
 
 class TwoSites(unittest.TestCase):

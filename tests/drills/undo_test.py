@@ -1,4 +1,4 @@
-"""The drill "Undo a mistake" of deploy/backup.md."""
+"""The drill "Undo a mistake" of deploy/manual/backup.md."""
 
 import json
 import re
@@ -10,7 +10,7 @@ from manual import procedures
 from wire import Client, RespCluster
 from workload import WAITING, Workload, follow, own_state_folder, take_back
 
-PAGE = procedures("deploy/backup.md")
+PAGE = procedures("deploy/manual/backup.md")
 UNDO, BESIDE = PAGE["Undo a mistake"]
 (FREQUENT_DIR,) = re.findall(r"/var/backups/\S+", PAGE["Back up every five minutes"][0])
 

@@ -245,7 +245,8 @@ std::set<std::string> NamesIn(const std::string& text) {
 }
 
 TEST_F(ObservationTest, EveryMetricIsExplainedAndEveryExplainedOneIsThere) {
-  const std::string text = ReadWholeFile(std::string(KVD_SOURCE_DIR) + "/deploy/metrics.md");
+  const std::string text =
+      ReadWholeFile(std::string(KVD_SOURCE_DIR) + "/deploy/manual/reference/metrics.md");
   EXPECT_EQ(cluster_.Stop(1), 0);
   cluster_.Start(1, {"KVD_RESP_LISTEN=127.0.0.1:0"});
   cluster_.AwaitReady();

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The port for Redis clients on real processes: what deploy/redis.md promises beyond commands."""
+"""The port for Redis clients on real processes: what deploy/manual/redis.md promises beyond commands."""
 
 import contextlib
 import itertools
@@ -294,7 +294,7 @@ class OneNodeTest(ClusterCase):
         self.assertEqual(client("get", "watched"), b"theirs")
 
     def test_the_page_lists_exactly_the_commands_of_the_port(self):
-        page = (ROOT / "deploy/redis-commands.md").read_text().split("\n## ")[0]
+        page = (ROOT / "deploy/manual/reference/redis-commands.md").read_text().split("\n## ")[0]
         rows = re.findall(r"^\| [a-z ]+ \| (.*) \|$", re.sub(r" \(.*?\)", "", page), re.MULTILINE)
         self.assertCountEqual(", ".join(rows).split(", "),
                               [name.decode().upper() for name in self.connect()("command", "list")])

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What deploy/redis-scripts.md promises about several nodes and several users."""
+"""What deploy/manual/reference/redis-scripts.md promises about several nodes and several users."""
 
 import itertools
 import select

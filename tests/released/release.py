@@ -29,12 +29,12 @@ PARTITIONS = 32
 
 def all_releases() -> list[Path]:
     """The oldest first."""
-    table = (ROOT / "deploy/releases.md").read_text(encoding="utf-8")
+    table = (ROOT / "deploy/manual/reference/releases.md").read_text(encoding="utf-8")
     return [HERE / commit for commit in re.findall(r"\| ([0-9a-f]{7}) \|", table)]
 
 
 def last_of_each_level() -> list[Path]:
-    table = (ROOT / "deploy/releases.md").read_text(encoding="utf-8")
+    table = (ROOT / "deploy/manual/reference/releases.md").read_text(encoding="utf-8")
     rows = re.findall(r"\| ([0-9a-f]{7}) \| (\d+) \|", table)
     return list({level: HERE / commit for commit, level in rows}.values())
 

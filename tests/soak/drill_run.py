@@ -15,7 +15,7 @@ from fixtures import meanwhile
 from units import GIB, MIB
 from wire import KVD, answers
 
-# The rules of "Capacity planning" in deploy/operations.md.
+# The rules of "Capacity planning" in deploy/manual/operations.md.
 MAX_MEMORY = 1.2 * GIB
 MAX_LOG_BEYOND_RETENTION = GIB
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 _ROOT = Path(__file__).resolve().parents[2]
 
-OPERATOR_PAGES = ("deploy/operations.md", "deploy/backup.md", "deploy/recovery.md")
+OPERATOR_PAGES = ("deploy/manual/operations.md", "deploy/manual/backup.md", "deploy/manual/recovery.md")
 
 
 def procedures(*pages: str) -> dict[str, list[str]]:

@@ -11,9 +11,9 @@
   scripts   shell scripts pass shellcheck
   recipes   the lists of files in CONTRIBUTING.md are complete
   config    config/README.md is what config_page.py makes of the sample; the schema has its defaults
-  errors    deploy/errors.md lists what the code says, and tests meet it
+  errors    deploy/manual/reference/errors.md lists what the code says, and tests meet it
   metrics   alerts and the dashboard go by metrics that there are, and each alert is tested
-  releases  deploy/releases.md has every release, and the version has risen since the last one
+  releases  deploy/manual/reference/releases.md has every release, and the version has risen since the last one
   manuals   mandoc has nothing to say about the manual pages of the build
   python    flake8 and mypy have nothing to say about Python
   sizes     reports long files; never fails

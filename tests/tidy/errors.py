@@ -1,4 +1,4 @@
-"""deploy/errors.md and the code agree: every reason with its gRPC code, every exit code, and no
+"""deploy/manual/reference/errors.md and the code agree: every reason with its gRPC code, every exit code, and no
 others; and some test, unless it says why not, meets each reason where it is made.
 """
 
@@ -7,7 +7,7 @@ from typing import Iterator
 
 from tree import Finding, line_of
 
-CATALOGUE = "deploy/errors.md"
+CATALOGUE = "deploy/manual/reference/errors.md"
 REASONS = "common/refusal.cc"
 CODES = "server/rpc/codec/errors.cc"
 EXIT_CODES = {"kvctl": "client/kvctl/cli/exit_code.h", "kvd": "server/daemon/process/exit_code.h"}

@@ -1,13 +1,13 @@
 """What operators are shown and told goes by metrics that there are.
 
-deploy/metrics.md has their names, and an integration test sees to it that a node exports just them.
+deploy/manual/reference/metrics.md has their names, and an integration test sees to it that a node exports just them.
 """
 
 import re
 
 from tree import Finding, line_of
 
-EXPLAINED = "deploy/metrics.md"
+EXPLAINED = "deploy/manual/reference/metrics.md"
 ALERTS = "deploy/prometheus/alerts.yaml"
 DASHBOARD = "deploy/grafana/kvd.json"
 TESTS = "tests/monitoring/alerts.test.yaml"

@@ -1,11 +1,11 @@
-"""deploy/releases.md has every release that is kept, and ends with the version being built."""
+"""deploy/manual/reference/releases.md has every release that is kept, and ends with the version being built."""
 
 import re
 from typing import NamedTuple
 
 from tree import Finding
 
-PAGE = "deploy/releases.md"
+PAGE = "deploy/manual/reference/releases.md"
 SAME_VERSION = ("0ea310a", "71f818f", "78b7dc5")  # As the first release.
 
 

@@ -147,7 +147,8 @@ Result<> CheckIsLocal(const std::string& path, bool is_main_file,
   }
   return UsageFailure(fmt::format(
       "{} names another machine or a bucket, but kvctl uses only local files; name a local one, "
-      "and copy it with rsync, rclone or restic (see deploy/backup.md). For a local name, write {}",
+      "and copy it with rsync, rclone or restic (see manual/offsite.md). For a local name, write "
+      "{}",
       config::InQuotes(path), config::InQuotes("./" + path)));
 }
 

@@ -125,7 +125,7 @@ std::vector<std::string> VerifyReport::NextSteps() const {
     if (node.is_outvoted) {
       steps.push_back(fmt::format(
           "keep a copy of the data directory of {}, then give it an empty one: see \"Replace a "
-          "disk, or damaged data\" in deploy/recovery.md",
+          "disk, or damaged data\" in manual/recovery.md",
           name));
     } else if (node.damaged_files || !node.damaged.empty()) {
       steps.push_back(AdviceOnDamage(name, replication_));

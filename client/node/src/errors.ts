@@ -13,7 +13,7 @@ export class RefusedError extends KvdError {
 
   constructor(
     message: string,
-    /** A reason of deploy/errors.md, such as "NO_MAJORITY". */
+    /** A reason of errors.md, such as "NO_MAJORITY". */
     readonly reason: string,
     readonly metadata: Metadata = {},
     /** The milliseconds that the node suggests to wait. */

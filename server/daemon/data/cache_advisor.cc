@@ -18,7 +18,7 @@ void CacheAdvisor::Note(const Sample& sample, absl::FunctionRef<uint64_t()> for_
 void CacheAdvisor::JudgeReads(const Sample& sample) {
   constexpr Duration kWindow = std::chrono::seconds(10);
   constexpr uint64_t kManyMisses = 1000;
-  constexpr uint64_t kDataPerCacheByte = 10;  // The rule of deploy/operations.md.
+  constexpr uint64_t kDataPerCacheByte = 10;  // The rule of capacity.md.
   if (!window_start_) window_start_ = sample;
   if (sample.at - window_start_->at < kWindow) return;
   const uint64_t hits = sample.hits - window_start_->hits;

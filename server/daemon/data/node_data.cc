@@ -164,7 +164,7 @@ std::string NodeData::WhyNotRenew(const OrFailure<Setup>& next) const {
   if (const Status records = VerifyRecords(*dir_, *log_); !records.ok()) {
     if (records.code() == StatusCode::kUnavailable) return "it lacks memory or file descriptors";
     return "a file that a restart needs is damaged; keep it running until kvctl verify finds all "
-           "other nodes healthy, then replace its data as deploy/recovery.md says";
+           "other nodes healthy, then replace its data as manual/recovery.md says";
   }
   const auto* setup = std::get_if<Setup>(&next);
   if (setup == nullptr || std::holds_alternative<ExitError>(CertificatesOf(*setup))) {

@@ -1,4 +1,4 @@
-// Fits a node's memory to the limit of its cgroup, by the rule of deploy/operations.md.
+// Fits a node's memory to the limit of its cgroup, by the rule of capacity.md.
 //
 // Pure. Threading: no shared state.
 #pragma once

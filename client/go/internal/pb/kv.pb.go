@@ -8,7 +8,7 @@
 // new cluster without cluster.first_index.
 //
 // Errors. A failed call carries google.rpc.ErrorInfo with domain "kvd" and a reason from
-// deploy/errors.md. Every reason but OUTCOME_UNKNOWN guarantees that this call applied nothing; an
+// errors.md. Every reason but OUTCOME_UNKNOWN guarantees that this call applied nothing; an
 // earlier, unanswered attempt may still be applied. An error without this ErrorInfo comes from
 // gRPC. If that is UNAVAILABLE, CANCELLED or DEADLINE_EXCEEDED, the outcome of a write is unknown.
 //

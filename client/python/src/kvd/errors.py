@@ -19,9 +19,9 @@ class Error(Exception):
     ) -> None:
         super().__init__(message)
         self.reason = reason
-        """A reason of deploy/errors.md, such as "NO_MAJORITY", if a node gave one."""
+        """A reason of errors.md, such as "NO_MAJORITY", if a node gave one."""
         self.metadata = dict(metadata or {})
-        """The details that deploy/errors.md lists for the reason."""
+        """The details that errors.md lists for the reason."""
         self.retry_after = retry_after
         """The seconds that the node asks to wait before a retry."""
 
