@@ -5,6 +5,8 @@
 // list is read from at most nine pieces, and half of all differences hold the changes of only one
 // backup.
 //
+// A list is stored in full once about a quarter of it has changed.
+//
 // Pure. Threading: no shared state.
 #pragma once
 

@@ -36,7 +36,7 @@ using KeyHistory = std::span<const KeyCount>;
 
 // Pins until `end`, and returns, the marks that the latest backup is the first to halve, or all if
 // it halves its predecessor. A loss that repeats within a day, as of a queue, moves the last one's
-// pin.
+// pin, unless that loss was the day's first, or less than 90 % of its keys came back.
 [[nodiscard]] StatusOr<std::vector<KeyCount>> PinIfKeysAreLost(Folder& folder, KeyHistory history,
                                                                std::vector<KeyCount> marks,
                                                                UnixMillis end);

@@ -4,6 +4,20 @@
 // settings (settings.h). The function of the command prints its output and returns a Result
 // (result.h). A failure in that result becomes a message and an exit code.
 //
+// A folder includes only those before it in this list:
+//   term      the terminal: escaping, tables, signals
+//   cli       grammar, help, settings, failures, and the session that commands share
+//   cert      certificates, with OpenSSL
+//   jobs      changes of the cluster, progress, and displays that refresh
+//   keys      keys, scans and batches; the impact of a command, and the keys that it displaces
+//   lock      lock and its supervisor
+//   watch     watch, wait --key, and waiting through outages
+//   health    what is wrong with a cluster, and what to do; tests/advice follows that advice
+//   status    status, ring, doctor, prefer, verify, top and the like
+//   access    editing the policy, and waiting for all nodes
+//   transfer  export and import
+//   backup, undo, replicate, bench and shell: these commands, and those that go with them
+//
 // Threading: confined to the main thread.
 #pragma once
 
