@@ -1,5 +1,4 @@
-"""The commands of deploy/manual/moving.md, against a real etcd and a real Redis, and those of
-deploy/manual/backup.md that need restic."""
+"""The commands of moving.md and import.md in deploy/manual, against a real etcd and Redis."""
 
 import base64
 import json
@@ -15,7 +14,6 @@ from unittest import mock
 
 import readme
 from cluster import Cluster, Port, await_that
-from manual import procedures
 from reference import find_valkey
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -75,40 +73,6 @@ class NodeCase(unittest.TestCase):
         return subprocess.run(command, input=given, stdout=subprocess.PIPE, check=True).stdout
 
 
-class EncryptedCopyTest(NodeCase):
-    def type(self, commands, succeeds=True):
-        below_folder = re.sub(r"(?<= )/(?=etc/|var/|restore/)", f"{self.folder}/", commands)
-        ended = subprocess.run(("sh", "-c", below_folder), capture_output=True, text=True)
-        self.assertEqual(ended.returncode == 0, succeeds, ended)
-
-    def test_a_backup_comes_back_from_the_repository_which_shows_no_key(self):
-        create, upload, download = procedures("deploy/manual/backup.md")[
-            "An encrypted copy in object storage"]
-        repository = self.folder / "bucket"
-        (self.folder / "etc/kvd").mkdir(parents=True)
-        page = (ROOT / "deploy/manual/backup.md").read_text(encoding="utf-8")
-        password = re.search("^RESTIC_PASSWORD=.*", page, re.MULTILINE)[0].replace("...", "a$b c")
-        (self.folder / "etc/kvd/restic.env").write_text(
-            f"RESTIC_REPOSITORY={repository}\n{password}\nRESTIC_CACHE_DIR={self.folder}/cache\n")
-        self.type('. /etc/kvd/restic.env; test "$RESTIC_PASSWORD" = \'a$b c\'')
-        self.type(create)
-        self.type(upload, succeeds=False)
-        self.type("mkdir -p /var/backups/kvd")
-        self.type(upload, succeeds=False)
-        for value in ("first night", "second night"):
-            self.type(f"kvctl put customer:7 '{value}'; kvctl backup create /var/backups/kvd")
-            self.type(upload)
-        for file in repository.rglob("*"):
-            self.assertFalse(file.is_file() and b"customer:7" in file.read_bytes(), file)
-
-        shutil.rmtree(self.folder / "var")
-        shutil.rmtree(self.folder / "cache")
-        self.type("kvctl del customer:7")
-        self.type(download)
-        self.type("kvctl restore /restore/kvd")
-        self.assertEqual(self.call("kvctl", "get", "customer:7"), b"second night")
-
-
 class RedisCase(NodeCase):
     program = "redis-server"
 
@@ -129,10 +93,12 @@ class RedisCase(NodeCase):
         self.await_answer(*cli, "ping")
         return cli
 
-    def follow(self, heading):
+    def follow(self, heading, page="moving.md"):
         self.call(ROOT / "deploy/copy-manual", "kvd", self.folder)
-        blocks = "".join(procedures("deploy/manual/moving.md")[heading])
-        self.assertIsNone(readme.run(readme.commands_of(f"```sh\n{blocks}```"), self.folder))
+        text = (self.folder / "manual" / page).read_text(encoding="utf-8")
+        commands = readme.commands_of(text.split(f"\n## {heading}\n")[1].split("\n## ")[0])
+        self.assertTrue(commands)
+        self.assertIsNone(readme.run(commands, self.folder))
 
     def serve_etcd(self):
         self.ports = etcd, peer = Port(), Port()
@@ -170,7 +136,7 @@ class MovingTest(RedisCase):
 
         self.follow("From Redis through a file")
         self.call(self.folder / "to-redis", "--compare", self.redis[2], self.kvd[2])
-        self.follow("From etcd")
+        self.follow("From etcd", "import.md")
 
         lines = self.call("kvctl", "scan", "-o", "base64").splitlines()
         stored = dict(map(base64.b64decode, line.split(b"\t")) for line in lines)
@@ -263,6 +229,9 @@ class MovingTest(RedisCase):
 
         self.call(*self.redis, "config", "set", "requirepass", "secret")
         self.assertEqual(self.from_redis().returncode, 1)
+
+    def test_a_table_is_imported_and_exported(self):
+        self.follow("From and to files", "import.md")
 
     def test_a_dump_arrives(self):
         self.call(*self.redis, given=b"set k dumped\nsave\nset k later\n")

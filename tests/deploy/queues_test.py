@@ -1,8 +1,9 @@
-"""Starts the cluster file of deploy/manual/queues.md on loopback, and runs the page's commands:
+"""Runs the commands of deploy/manual/redis.md on loopback. queues.md builds on its cluster.
 
-    PYTHONPATH=tests/support python3 tests/deploy/queues_test.py KVD KVCTL
+    PYTHONPATH=tests/support:tests/tidy python3 tests/deploy/queues_test.py KVD KVCTL
 """
 
+import contextlib
 import os
 import re
 import subprocess
@@ -10,16 +11,26 @@ import sys
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 
+import readme
 from cluster import Port
 from manual import procedures
 
-PAGE = "deploy/manual/queues.md"
+PAGE = "deploy/manual/redis.md"
 ROOT = Path(__file__).resolve().parents[2]
 KVD, KVCTL = (Path(argument).resolve() for argument in sys.argv[1:3])
 
 
-class QueuesPageTest(unittest.TestCase):
+def adjacent_ports():
+    """`kvd --dev` listens for peers one port above that for clients."""
+    while True:
+        first = Port()
+        with contextlib.suppress(OSError):
+            return first, Port(first.number + 1)
+
+
+class RedisGuideTest(unittest.TestCase):
     def setUp(self):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
@@ -44,7 +55,7 @@ class QueuesPageTest(unittest.TestCase):
         return ended.stdout.split()
 
     def start_cluster(self):
-        """As SECURITY.md says. Each node's folder of `cert init` stands for its /etc/kvd."""
+        """As cluster.md says. Each node's folder of `cert init` stands for its /etc/kvd."""
         (text,) = re.findall(r"```yaml\n(.*?)```", (ROOT / PAGE).read_text(), re.DOTALL)
         (self.folder / "cluster.yaml").write_text(text)
         # Loopback needs no TLS or password, so check the file with its own addresses first.
@@ -65,6 +76,17 @@ class QueuesPageTest(unittest.TestCase):
 
     def redis(self, host, command):
         return self.type(f"redis-cli --tls --cacert ca.pem -h {host} -p 6379 {command}")
+
+    def test_a_temporary_node_serves_both_kinds_of_clients(self):
+        resp, ports = Port(), adjacent_ports()
+        self.environment.update(KVD_LISTEN=ports[0].address, KVCTL_ENDPOINTS=ports[0].address,
+                                TMPDIR=str(self.folder))
+        self.addCleanup(self.type, "kvd --dev --stop || true")
+        text = (ROOT / PAGE).read_text().split("\n## Set up the cluster\n")[0]
+        commands = readme.commands_of(text.replace("6379", str(resp.number)))
+        self.assertTrue(commands)
+        with mock.patch.dict(os.environ, self.environment, clear=True):
+            self.assertIsNone(readme.run(commands, self.folder))
 
     def test_a_client_with_the_password_finds_a_master_and_passes_a_job(self):
         self.start_cluster()

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""Lose a site, promote, let the source return, and hand back, as replication.md says."""
+"""Keep a standby, lose a site, promote, and hand back, as replication.md and failover.md say."""
 
 import fcntl
 import json
+import re
 import signal
 import ssl
 import subprocess
@@ -14,10 +15,10 @@ from pathlib import Path
 from cluster import PATIENCE, await_that
 from fixtures import TLS_FILES, code, issue, main, run, with_any_lua
 from manual import procedures
-from wire import KVCTL, Client, RespCluster, encode
+from wire import KVCTL, ROOT, Client, RespCluster, encode
 from workload import Workload, follow, own_state_folder, take_back
 
-RECIPES = procedures("deploy/manual/replication.md")
+RECIPES = procedures("deploy/manual/failover.md")
 
 
 class TwoSites(unittest.TestCase):
@@ -60,6 +61,50 @@ class TwoSites(unittest.TestCase):
 
     def said(self):
         return (self.folder / "said").read_text()
+
+
+class Service(TwoSites):
+    def test_the_settings_of_the_guide_make_a_standby(self):
+        page, west = "deploy/manual/replication.md", self.start("west")
+        text, recipes = (ROOT / page).read_text(), procedures(page)
+        places = {"/var/lib": self.folder, "/etc/kvd": self.folder / "west",
+                  "10.0.0.1:7400": self.east.endpoints(), "10.1.0.1:7400": west.endpoints(),
+                  "/usr/bin/kvctl": KVCTL}
+        exporter = self.folder / "prometheus/node-exporter"
+        exporter.mkdir(parents=True)
+        (self.folder / "kvd-replicate").mkdir()
+        self.expect(self.east, "put app:k v")
+
+        # Stands in for systemd. With --once, the unit's command ends when the copy is complete.
+        settings = re.search("```ini\n([^`]*)", text)[1]
+        systemctl = f"""set -a; {settings}
+            systemctl() {{
+              test "$1 $2" = "enable --now"
+              REPLICATE_OPTIONS="$REPLICATE_OPTIONS --once"
+              case $3 in kvd-replicate) {self.command_of_the_unit()} ;; *) false ;; esac
+            }}
+            """
+        follow(systemctl + "".join(recipes["Set up the copy"] + recipes["Watch the lag"]), places)
+        self.assertIn("kvd_replicate_lag_seconds", (exporter / "kvd-replicate.prom").read_text())
+        ((compare, result),) = re.findall(r"^\$ (.*)\n(.*)", text, re.MULTILINE)
+        self.assertRegex(follow(compare, places), "^" + result.replace("...", ".*"))
+        self.expect(west, "get app:k", 0, "v")
+        self.expect(west, "put app:k w", 8, "read-only standby")
+
+    def command_of_the_unit(self):
+        unit = (ROOT / "deploy/systemd/kvd-replicate.service").read_text()
+        return re.search("^ExecStart=(.*)", unit, re.MULTILINE)[1]
+
+    def test_a_standby_is_copied_back_to_a_source_that_lacks_its_keys(self):
+        west = self.start("west")
+        self.expect(self.east, "put app:k v")
+        self.expect(self.east, f"replicate --to {west.endpoints()} app: --standby --once")
+        self.expect(self.east, "del app:k")
+        (copy_back,) = procedures("deploy/manual/reference/replication.md")[
+            "When a cluster goes back in time"]
+        follow(copy_back,
+               {"10.0.0.1:7400": self.east.endpoints(), "10.1.0.1:7400": west.endpoints()})
+        self.expect(self.east, "get app:k", 0, "v")
 
 
 class Drill(TwoSites):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The port for Redis clients on real processes: what deploy/manual/redis.md promises beyond commands."""
+"""The Redis port on real processes: what deploy/manual/reference/redis.md promises."""
 
 import contextlib
 import itertools
