@@ -226,8 +226,9 @@ TEST_F(RunTransferTest, WithATimeoutPutsWaitInTheWriterAndNotInThePipeline) {
   ImportWriter writer(session, *pipeline, /*placement=*/std::nullopt, /*if_absent=*/false,
                       /*first_line=*/1);
   for (size_t i = 0; i <= 2 * capacity; ++i) writer.Put({.key = std::to_string(i), .value = "v"});
-  EXPECT_TRUE(writer.failure().has_value());
+  EXPECT_TRUE(session.IsOutOfTime());
   writer.AwaitAll();
+  EXPECT_TRUE(writer.failure().has_value());
 }
 
 TEST_F(RunTransferTest, AnImportWritesBatchesInWhichTheLastLineOfAKeyWins) {
