@@ -1,5 +1,10 @@
 #!/usr/bin/env python3
-"""Compares builds in imports, listings and calls of the C++ Client; README.md has the method."""
+"""Compares builds in imports, listings and calls of the C++ Client.
+
+Each folder has the kvd and kvctl of one build, and gets three nodes. The builds run in turns.
+`listings` counts the CPU time of all nodes until they are idle. The export comes right after the
+import, so its caches are cold. `calls` runs kvctl bench, whose threads block in one Client.
+"""
 
 import argparse
 import contextlib

@@ -182,7 +182,7 @@ def parse_options() -> argparse.Namespace:
     if min(options.seconds, options.rounds, options.keys) <= 0:
         parser.error("--seconds, --rounds and --keys are above 0")
     if not KVD.exists():
-        parser.error(f"{KVD} is missing; tests/bench/README.md says how to build it")
+        parser.error(f"{KVD} is missing; ./tests/run builds it")
     return options
 
 

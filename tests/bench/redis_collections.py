@@ -1,5 +1,10 @@
 #!/usr/bin/env python3
-"""Measures large collections and job queues at the Redis port; README.md has the method.
+"""Measures large collections and job queues at the Redis port.
+
+  sizes    a million elements beside fewer; then DEL, until the parts and their space are gone
+  backlog  each node's peak memory while 2 GiB of jobs are pushed, and a quarter is popped
+  due      the time of Laravel's script to move due jobs into a long queue, beside a producer
+  valkey   cycles of commands beside Valkey; README.md has the method
 
 Needs Go, and for `valkey` also Node, and micromamba unless VALKEY_BIN names a valkey-server. kvd is
 KVD_BIN, by default build/release/bin/kvd. The stores keep their data in TMPDIR.

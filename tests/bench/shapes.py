@@ -1,4 +1,8 @@
-"""Loads two clusters that differ in one thing, in turns; README.md has the method."""
+"""Loads two clusters that differ in one thing, in turns.
+
+The usual shape has three nodes, 256 partitions, and 100,000 values of 100 bytes, which fit the
+cache. After a warm-up, each other shape is measured as a share of the usual one's rate.
+"""
 
 import argparse
 import contextlib

@@ -38,7 +38,7 @@ namespace {
 
 using FolderAccess = backup::Folder::Access;
 
-// The default of --rate, per second. tests/bench/README.md shows the effect on other clients.
+// The default of --rate, per second. It is low, so that a backup leaves room for other clients.
 constexpr std::string_view kDefaultBackupRate = "4MiB";
 constexpr uint64_t kMinBackupRate = config::kKiB;
 constexpr Duration kReachTimeout = std::chrono::seconds(5);

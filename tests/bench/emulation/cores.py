@@ -1,4 +1,4 @@
-"""Loads clusters on emulated machines in turns; tests/bench/README.md explains the figures."""
+"""Loads clusters on emulated machines in turns; README.md explains the figures."""
 
 import argparse
 import contextlib
