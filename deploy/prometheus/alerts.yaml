@@ -21,7 +21,7 @@ groups:
             all: a majority of their replicas is down or unreachable.
           next: >-
             kvctl status says which nodes are missing. Start them, or mend the network between them. If a
-            majority is lost for good: kvd recover, as manual/recovery.md says.
+            majority is lost for good: kvd recover, as manual/restore.md says.
       - alert: KvdNodeStuck
         expr: kvd_runtime_shard_answering == 0
         for: 1m

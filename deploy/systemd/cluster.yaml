@@ -19,7 +19,7 @@ nodes:
 defaults:
   data_dir: /var/lib/kvd/${node}
 
-# Needed as soon as an address is not loopback: /usr/share/doc/kvd/SECURITY.md has the commands that
+# Needed as soon as an address is not loopback: /usr/share/doc/kvd/manual/cluster.md has commands that
 # make the files. A key must be readable by kvd (chgrp kvd, chmod 640) and not by others.
 # tls:
 #   mode: mutual

@@ -7,10 +7,10 @@
 //   late copy of a request whose client was told "absent" or "condition failed" could still find
 //   its condition true, and write.
 // - A client's `done_below` frees its records. Requests below it are never executed.
-// - A client that writes nothing for kForgetAfter entries, or for kForgetAfterMs, is forgotten. If
-// kMaxClients or
-//   kMaxResultBytes is exceeded, the client that has been silent longest is forgotten. A client
-//   with more than kMaxRecords records loses the oldest.
+// - A client that writes nothing for kForgetAfter entries, or for kForgetAfterMs, is forgotten.
+// - If kMaxClients or kMaxResultBytes is exceeded, the client that has been silent longest is
+//   forgotten.
+// - A client with more than kMaxRecords records loses the oldest.
 // - The floor is the highest log index whose record may have been forgotten. A request's `base` is
 //   below the index at which it was executed. So if a request has no record and its base is below
 //   the floor, it is unknown whether the request ran.

@@ -1,12 +1,14 @@
 """The set-up scripts, in a copy of the checkout and with a stand-in for apt; the copied manual."""
 
 import os
+import re
 import shutil
 import subprocess
 import tempfile
 import unittest
 from pathlib import Path
 
+import manual_pages
 import text
 import tree
 
@@ -90,6 +92,13 @@ class ManualTest(unittest.TestCase):
             self.assertLessEqual(pages, set(texts))
             self.assertRegex(texts["README.md"], r"\]\((client/)?guide\.md")
             self.assertEqual(text.check_links(texts, set(tree.walk(folder))), [])
+
+    def test_the_package_has_the_pages_that_messages_units_and_alerts_name(self):
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        subprocess.run([ROOT / "deploy/copy-manual", "kvd", folder], check=True)
+        shown = {path: re.sub("//.*", "", source) for path, source in text.texts_of(ROOT).items()
+                 if re.match(r".*\.cc$|deploy/(systemd|debian|prometheus|kvd-redis-copy)", path)}
+        self.assertEqual(manual_pages.check_names(shown, set(tree.walk(folder))), [])
 
 
 if __name__ == "__main__":

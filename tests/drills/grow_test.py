@@ -13,7 +13,8 @@ from workload import Workload
 
 class GrowTest(unittest.TestCase):
     def test_the_first_node_can_be_lost_afterwards(self):
-        start, grow = procedures("deploy/manual/operations.md")["Change the number of replicas"]
+        start = "systemctl enable --now kvd@n1\n"
+        (grow,) = procedures("deploy/manual/scale.md")["Change the number of replicas"]
         cluster = Machines(Path(self.enterContext(tempfile.TemporaryDirectory())))
         self.addCleanup(cluster.end)
         of_three = cluster.file.read_text().replace("name: demo,", "name: demo, replication: 1,")

@@ -5,6 +5,7 @@ import re
 from pathlib import Path
 from unittest import mock
 
+from manual import on_one_machine
 from wire import KVD, RespCluster
 from workload import follow
 
@@ -25,7 +26,7 @@ class Machines(RespCluster):
     def follow(self, recipe: str, node: str) -> str:
         """Types it on the machine of `node`, whichever service it names. Returns the output."""
         printed = ""
-        for line in recipe.splitlines():
+        for line in on_one_machine(recipe).splitlines():
             if line.startswith("apt install "):
                 self._installed[node] = self._packages[line.split()[-1]]
             elif re.fullmatch(r"systemctl (restart|enable --now) kvd@\w+", line):

@@ -1,4 +1,4 @@
-"""The drill "Undo a mistake" of deploy/manual/backup.md."""
+"""The guide deploy/manual/undo.md, while a job queue and a bank run."""
 
 import json
 import re
@@ -10,8 +10,9 @@ from manual import procedures
 from wire import Client, RespCluster
 from workload import WAITING, Workload, follow, own_state_folder, take_back
 
-PAGE = procedures("deploy/manual/backup.md")
-UNDO, BESIDE = PAGE["Undo a mistake"]
+PAGE = procedures("deploy/manual/backup.md", "deploy/manual/undo.md")
+(UNDO,) = PAGE["Go back in time"]
+BESIDE = PAGE["Keep the later writes"][1].replace("billing/", "app:jobs:")
 (FREQUENT_DIR,) = re.findall(r"/var/backups/\S+", PAGE["Back up every five minutes"][0])
 
 

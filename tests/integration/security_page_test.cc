@@ -1,4 +1,4 @@
-// SECURITY.md, followed by somebody who copies what it shows.
+// The pages on security, followed by somebody who copies what they show.
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -27,9 +27,14 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Not;
 
+constexpr std::string_view kSecurity = "SECURITY.md";
+constexpr std::string_view kFounding = "deploy/manual/cluster.md";
+constexpr std::string_view kGranting = "deploy/manual/access.md";
+constexpr std::string_view kRules = "deploy/manual/reference/access.md";
+
 // What stands between "```LANGUAGE" and "```", one after the other.
-std::vector<std::string> BlocksOf(const std::string& language) {
-  std::istringstream page(ReadWholeFile(KVD_SOURCE_DIR "/SECURITY.md"));
+std::vector<std::string> BlocksOf(std::string_view path, const std::string& language) {
+  std::istringstream page(ReadWholeFile(std::filesystem::path(KVD_SOURCE_DIR) / path));
   std::vector<std::string> blocks;
   std::optional<std::string> within;  // The language of the block that the line is in.
   for (std::string line; std::getline(page, line);) {
@@ -121,25 +126,25 @@ TEST(SecurityPageTest, ThreeHostsTakeOneFileAndTenCommandsAGrantTwoAndARevocatio
   constexpr int kNotPermitted = 8;
   const std::string billing =
       "--cert kvd-certs/client/billing/cert.pem --key kvd-certs/client/billing/key.pem ";
-  Operator alice(BlocksOf("yaml").at(0));
-  EXPECT_LE(alice.Follow(BlocksOf("bash").at(0)), 10);
+  Operator alice(BlocksOf(kFounding, "yaml").at(0));
+  EXPECT_LE(alice.Follow(BlocksOf(kFounding, "sh").at(0)), 10);
   ASSERT_EQ(alice.Kvctl("get greeting").out, "hello") << alice.log();
 
-  EXPECT_EQ(alice.Follow(BlocksOf("bash").at(1)), 2);
+  EXPECT_EQ(alice.Follow(BlocksOf(kGranting, "sh").at(0)), 2);
   const Finished misspelt = alice.Kvctl("access grant client/biling read --all-keys");
   EXPECT_NE(misspelt.err.find("did you mean 'client/billing'"), std::string::npos) << misspelt;
   EXPECT_EQ(alice.Kvctl(billing + "put billing/1 v").code, 0);
   EXPECT_EQ(alice.Kvctl(billing + "get greeting").code, kNotPermitted);
 
-  EXPECT_EQ(alice.Follow(BlocksOf("bash").at(2)), 1);
+  EXPECT_EQ(alice.Follow(BlocksOf(kGranting, "sh").at(1)), 1);
   for (int host = 1; host <= 3; ++host) {
-    const Finished put = alice.Kvctl(fmt::format("{} --context demo -e {}:7400 put billing/1 w",
+    const Finished put = alice.Kvctl(fmt::format("{} --context prod -e {}:7400 put billing/1 w",
                                                  billing, Hosts::AddressOf(host)));
     EXPECT_EQ(put.code, kNotPermitted) << put;
   }
   EXPECT_TRUE(Eventually([&] {
     return alice.log().find(
-               "identity=kvd://demo/admin/alice from=10.93.0.254 "
+               "identity=kvd://prod/admin/alice from=10.93.0.254 "
                "action=\"change access: revoke") != std::string::npos;
   })) << alice.log();
 }
@@ -147,7 +152,7 @@ TEST(SecurityPageTest, ThreeHostsTakeOneFileAndTenCommandsAGrantTwoAndARevocatio
 TEST(SecurityPageTest, WhatItShowsMakesAClusterWhereItsRulesHold) {
   const TempFolder temporary;
   const std::filesystem::path& folder = temporary.path();
-  const std::string commands = BlocksOf("sh").at(0) + BlocksOf("sh").at(1);
+  const std::string commands = BlocksOf(kSecurity, "sh").at(0) + BlocksOf(kSecurity, "sh").at(1);
   EXPECT_EQ(Typed(folder, commands).code, 0);
   const std::string authority = ReadWholeFile(folder / "ca.key");
   const Finished again = Typed(
@@ -160,15 +165,15 @@ TEST(SecurityPageTest, WhatItShowsMakesAClusterWhereItsRulesHold) {
                        .cert_file = folder / (who + ".pem"),
                        .key_file = folder / (who + ".key")};
   };
-  const std::string file = BlocksOf("yaml").at(0);
+  const std::string file = BlocksOf(kFounding, "yaml").at(0);
   const std::string tls = Replaced(file.substr(file.find("tls:")), "/etc/kvd/tls", folder.string());
   Cluster cluster({.nodes = 1,
                    .partitions = 16,
-                   .settings = Cluster::kQuickStop + tls + BlocksOf("yaml").at(1),
+                   .settings = Cluster::kQuickStop + tls + BlocksOf(kRules, "yaml").at(0),
                    .tls = files("alice"),
                    .http = true});
   const std::string at = cluster.address(1);
-  const Finished status = Typed(folder, BlocksOf("").at(0), at);
+  const Finished status = Typed(folder, BlocksOf(kSecurity, "").at(0), at);
   EXPECT_EQ(status.code, 0) << status;
 
   const auto billing = ClientAt(at, files("billing"));
@@ -191,7 +196,7 @@ TEST(SecurityPageTest, WhatItShowsMakesAClusterWhereItsRulesHold) {
   }
 
   // What --check-access is shown to print is what it prints.
-  const std::string console = BlocksOf("console").at(0);
+  const std::string console = BlocksOf(kRules, "console").at(0);
   const size_t output = console.find('\n') + 1;
   std::filesystem::copy(cluster.file(), folder / "cluster.yaml");
   EXPECT_EQ(Typed(folder, console.substr(2, output - 2)).out, console.substr(output));

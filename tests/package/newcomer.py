@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """The first minutes of somebody who has a Debian 12 and the package, and nothing else:
 
-  PYTHONPATH=tests/support tests/package/newcomer.py PACKAGE.deb LIBRARY.deb [--tls]
+  PYTHONPATH=tests/support tests/package/newcomer.py PACKAGE.deb LIBRARY.deb
 
-By the commands of the operator's pages: installs it, tries one node, founds a cluster of three,
+By the commands of the guides: installs it, tries one node, founds a secure cluster of three,
 lets a fourth node join and leave, restarts one, and sets up the nightly backup. Then removes and
 purges the package. Then, on another fresh Debian, installs the library, and builds and runs the
 program of client/README.md.
@@ -23,25 +23,14 @@ import time
 from pathlib import Path
 
 from debian_root import make_debian
-from manual import OPERATOR_PAGES, procedures
+from manual import on_one_machine, procedures
 
 CHECKOUT = Path(__file__).resolve().parents[2]
 FOLDER = CHECKOUT / "build/newcomer"
 ROOT = FOLDER / "root"
 
-CLUSTER_FILE = """\
-version: 1
-cluster: {{ name: main }}
-nodes:
-{nodes}
-{tls}"""
-TLS = """\
-tls:
-  mode: mutual
-  ca_file: /etc/kvd/tls/ca.pem
-  cert_file: /etc/kvd/tls/${node}.pem
-  key_file: /etc/kvd/tls/${node}.key
-"""
+GUIDES = [f"deploy/manual/{name}.md" for name in
+          ("install", "cluster", "scale", "maintain", "backup")]
 
 
 def run(*command: str | Path, **options) -> str:
@@ -89,13 +78,16 @@ def install(package: Path, command: str) -> None:
 # ---- The machine
 
 
+def on_loopback(text: str) -> str:
+    return re.sub(r"10\.0\.0\.(\d):7400", r"127.0.0.1:74\g<1>0", text)
+
+
 class Machine:
     """The Debian, booted."""
 
     def __init__(self):
         # Without a systemd outside there is nobody who would give it a scope.
         alone = [] if Path("/run/systemd/system").exists() else ["--keep-unit"]
-        self.environment = []
         self.log = FOLDER / "console.log"
         self.nspawn = subprocess.Popen(
             ["setpriv", "--pdeathsig", "TERM", "systemd-nspawn", "--quiet", "--register=no", *alone,
@@ -117,8 +109,9 @@ class Machine:
 
     def type(self, line: str) -> str:
         """What a person would see; it is shown here too. A failure ends the script."""
+        line = on_loopback(on_one_machine(line))
         print(f"\n$ {line}", flush=True)
-        variables = ["PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", *self.environment]
+        variables = ["PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "USER=root"]
         ran = subprocess.run(["nsenter", "-at", self.init, "env", "-i", *variables, "sh", "-euc",
                               line], check=False, text=True, stdin=subprocess.DEVNULL,
                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
@@ -137,45 +130,22 @@ class Machine:
 # ---- The minutes
 
 
-def write_cluster_file(nodes: int, tls: bool) -> None:
-    listed = "\n".join(f'  - {{ name: n{i + 1}, address: "127.0.0.1:{7400 + 10 * i}" }}'
-                       for i in range(nodes))
-    text = CLUSTER_FILE.format(nodes=listed, tls=TLS if tls else "")
-    (ROOT / "etc/kvd/cluster.yaml").write_text(text)
-
-
-def make_certificates(machine: Machine) -> None:
-    """By the commands of SECURITY.md, for the cluster of the package's file."""
-    commands = procedures("SECURITY.md")["Certificates"][0].replace("//demo/", "//main/")
-    nodes = "".join(f"issue node n{i} IP:127.0.0.1\n" for i in range(1, 5))
-    folder = ROOT / "etc/kvd/tls"
-    folder.mkdir()
-    run("sh", "-euc", f"{commands}\n{nodes}issue admin alice\nissue client backup", cwd=folder,
-        stderr=subprocess.STDOUT)
-    machine.type("chgrp kvd /etc/kvd/tls/*.key && chmod 640 /etc/kvd/tls/*.key")
-    machine.environment = [f"KVCTL_{name}=/etc/kvd/tls/{file}" for name, file in
-                           (("CACERT", "ca.pem"), ("CERT", "alice.pem"), ("KEY", "alice.key"))]
-
-
-def use(machine: Machine, page: dict[str, list[str]], tls: bool) -> None:
+def use(machine: Machine, page: dict[str, list[str]]) -> None:
     say = machine.type
     say("kvctl --version && kvd --config /etc/kvd/cluster.yaml --check-config")
-    say(page["Install"][1])
+    trial, end_trial = page["Try one node"]
+    say(trial)
     check(say("kvctl get greeting") == "hello", "what was put is there")
-
-    if tls:
-        make_certificates(machine)
-    write_cluster_file(3, tls)
-    end_trial, start, save_addresses, await_cluster = page["Found a cluster"]
     say(end_trial)
-    for node in ("n1", "n2", "n3"):
-        say(start.replace("n1", node))
-    say(re.sub(r"(?<=-e )\S+", "127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420", save_addresses))
-    say(await_cluster)
-    say("kvctl put greeting hello")
+
+    files = procedures(*GUIDES, language="yaml")
+    of_three = files["Write the cluster file"][0]
+    (ROOT / "cluster.yaml").write_text(on_loopback(of_three))
+    say(page["Start the nodes"][0])
     check("3 nodes" in say("kvctl ring"), "three nodes share the ring")
 
-    write_cluster_file(4, tls)
+    of_four = of_three.replace("tls:", files["Add a node"][0] + "tls:")
+    (ROOT / "cluster.yaml").write_text(on_loopback(of_four))
     say(page["Add a node"][0])
     say("systemctl reload kvd@n1")
     say(page["Restart"][0])
@@ -187,19 +157,19 @@ def use(machine: Machine, page: dict[str, list[str]], tls: bool) -> None:
     say("kvctl status")
 
 
-def back_up(machine: Machine, page: dict[str, list[str]], tls: bool) -> None:
+def back_up(machine: Machine, page: dict[str, list[str]]) -> None:
     say = machine.type
     check(say("systemctl show -P UnitFileState kvd-backup.timer") == "disabled\n",
           "the package enables no backup")
-    if tls:
-        say("sed -i 's/^# KVCTL_/KVCTL_/' /etc/default/kvd-backup")
+    say(page["Give the service a certificate"][0])
     textfiles = "/var/lib/prometheus/node-exporter"
     say(f"mkdir -p {textfiles} && kvctl put user:7 alice")
-    say(page["Back up"][0])
+    say(page["Back up every night"][0])
+    say(f"ln -s /var/lib/kvd-backup/kvd-backup.prom {textfiles}")
     check("kvd_backup_keys 2" in say(f"setpriv --reuid nobody cat {textfiles}/*.prom"),
           "another user reads the metrics of the backup")
     say("kvctl del user:7")
-    say(page["Restore"][2])
+    say("kvctl restore /var/backups/kvd")
     check(say("kvctl get user:7") == "alice", "what was deleted is back")
 
 
@@ -243,7 +213,6 @@ def main() -> None:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("package", type=Path)
     parser.add_argument("library", type=Path)
-    parser.add_argument("--tls", action="store_true", help="with SECURITY.md's certificates")
     arguments = parser.parse_args()
     if os.geteuid() != 0:
         sys.exit("newcomer: making another Debian takes root")
@@ -252,12 +221,12 @@ def main() -> None:
     fresh_debian()
     print(f"a fresh Debian after {time.monotonic() - began:.0f} s")
     began = time.monotonic()
-    page = procedures(*OPERATOR_PAGES)
-    install(arguments.package, page["Install"][0])
+    page = procedures(*GUIDES)
+    install(arguments.package, page["Install the package"][0])
     machine = Machine()
     try:
-        use(machine, page, arguments.tls)
-        back_up(machine, page, arguments.tls)
+        use(machine, page)
+        back_up(machine, page)
         remove(machine)
     finally:
         machine.stop()

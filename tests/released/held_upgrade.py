@@ -25,7 +25,7 @@ def write_while_held(cluster: Machines) -> None:
 
 
 def drill(cluster: Machines) -> None:
-    hold, go_back, finish = procedures("deploy/manual/operations.md")["Hold an upgrade open"]
+    (hold,), (go_back,), (finish,) = procedures("deploy/manual/upgrade.md").values()
     level = level_of(cluster)
     workload = Workload()
 

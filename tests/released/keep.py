@@ -98,7 +98,7 @@ def main() -> None:
         subprocess.check_output([built / "kvd", "--print-config=sample"]))
     with tempfile.TemporaryDirectory(prefix="kvd-release-") as name:
         store(built, Path(name), out)
-    print(f"{out}: all but program.cc. Add {out.name} to deploy/manual/reference/releases.md, and raise the version")
+    print(f"{out}: all but program.cc. Add {out.name} to the changelog, and raise the version")
 
 
 if __name__ == "__main__":

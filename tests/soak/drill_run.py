@@ -15,7 +15,7 @@ from fixtures import meanwhile
 from units import GIB, MIB
 from wire import KVD, answers
 
-# The rules of "Capacity planning" in deploy/manual/operations.md.
+# The rules of deploy/manual/reference/capacity.md.
 MAX_MEMORY = 1.2 * GIB
 MAX_LOG_BEYOND_RETENTION = GIB
 

@@ -1,5 +1,5 @@
 foreach(check arrows walls headers text recipes config errors metrics releases scripts manuals python
-              format)
+              format manual)
   add_test(NAME tidy.${check}
     COMMAND ${KVD_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/check.py ${check}
             --build ${PROJECT_BINARY_DIR})

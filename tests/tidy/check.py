@@ -11,9 +11,10 @@
   scripts   shell scripts pass shellcheck
   recipes   the lists of files in CONTRIBUTING.md are complete
   config    config/README.md is what config_page.py makes of the sample; the schema has its defaults
-  errors    deploy/manual/reference/errors.md lists what the code says, and tests meet it
+  errors    errors.md lists what the code says, and tests meet it
   metrics   alerts and the dashboard go by metrics that there are, and each alert is tested
-  releases  deploy/manual/reference/releases.md has every release, and the version has risen since the last one
+  releases  releases.md has every release, and the version has risen since the last one
+  manual    pages keep their limits of words, guides are tested, and named pages exist
   manuals   mandoc has nothing to say about the manual pages of the build
   python    flake8 and mypy have nothing to say about Python
   sizes     reports long files; never fails
@@ -40,6 +41,7 @@ import config_page
 import errors
 import headers
 import lint
+import manual_pages
 import manuals
 import metrics
 import python_files
@@ -132,6 +134,10 @@ def check_releases(_options: Options) -> list[tree.Finding]:
     return releases.check(text.texts_of(ROOT))
 
 
+def check_manual(_options: Options) -> list[tree.Finding]:
+    return manual_pages.check(text.texts_of(ROOT))
+
+
 def check_manuals(options: Options) -> list[tree.Finding]:
     return manuals.check(options.build / "man")
 
@@ -173,6 +179,7 @@ CHECKS = {
     "errors": check_errors,
     "metrics": check_metrics,
     "releases": check_releases,
+    "manual": check_manual,
     "manuals": check_manuals,
     "python": check_python,
     "sizes": report_sizes,

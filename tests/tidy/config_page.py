@@ -24,7 +24,7 @@ INTRODUCTION = f"""\
 This page lists every key of the YAML file that describes a cluster. `kvd --print-config=sample`
 prints the same as a file to start from, and `kvd --check-config` checks a file.
 [examples](examples) has more files, and [cluster.schema.json](cluster.schema.json) is for editors.
-[deploy/manual/operations.md](../deploy/manual/operations.md#change-a-setting) says how to apply a change.
+[The manual](../deploy/manual/maintain.md#change-a-setting) says how to apply a change.
 
 A value in parentheses is commented out in the sample. It shows the form, and need not be a default.
 """

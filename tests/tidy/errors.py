@@ -1,4 +1,4 @@
-"""deploy/manual/reference/errors.md and the code agree: every reason with its gRPC code, every exit code, and no
+"""errors.md and the code agree: every reason with its gRPC code, every exit code, and no
 others; and some test, unless it says why not, meets each reason where it is made.
 """
 

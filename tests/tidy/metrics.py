@@ -1,6 +1,6 @@
 """What operators are shown and told goes by metrics that there are.
 
-deploy/manual/reference/metrics.md has their names, and an integration test sees to it that a node exports just them.
+metrics.md has their names, and an integration test sees to it that a node exports just them.
 """
 
 import re

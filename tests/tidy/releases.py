@@ -1,4 +1,4 @@
-"""deploy/manual/reference/releases.md has every release that is kept, and ends with the version being built."""
+"""The changelog has every release that is kept, and ends with the version being built."""
 
 import re
 from typing import NamedTuple

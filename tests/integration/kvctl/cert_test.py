@@ -128,7 +128,8 @@ class CertTest(unittest.TestCase):
         said = self.kvctl("cert issue node/n1 --config cluster.yaml --renew 2>&1")
         command = said.split("next: ")[1].splitlines()[0]
         self.assertIn("--exclude=cluster.yaml", command)
-        self.assertIn(command, (Path(__file__).resolve().parents[3] / "SECURITY.md").read_text())
+        guide = Path(__file__).resolve().parents[3] / "deploy/manual/access.md"
+        self.assertIn(command, guide.read_text())
 
     def test_a_second_authority_neither_replaces_a_context_nor_becomes_the_current(self) -> None:
         before = self.kvctl("context list -o json")

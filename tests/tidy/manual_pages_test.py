@@ -1,0 +1,33 @@
+import unittest
+
+import manual_pages
+from manual_pages import BENCHMARKS, INDEX
+
+GUIDE = "deploy/manual/a.md"
+SOUND = {"README.md": "kvd", INDEX: "1. [A](a.md)\n", GUIDE: "```sh\nkvctl ring\n```\n",
+         "tests/a_test.py": f'procedures("{GUIDE}")',
+         "server/a.cc": '"see manual/a.md, or /usr/share/doc/kvd/manual/a.md"'}
+
+
+def breaches(changes):
+    return " ".join(finding.message for finding in manual_pages.check(SOUND | changes))
+
+
+class ManualPagesTest(unittest.TestCase):
+    def test_each_limit_is_exact(self):
+        for path, most, what in ((GUIDE, 900, "a guide"), (BENCHMARKS, 2500, "this page"),
+                                 ("README.md", 12_000 - 6, "the main path"),
+                                 ("deploy/manual/reference/b.md", 80_000 - 7, "all pages")):
+            self.assertEqual(breaches({path: "word " * most}), "")
+            self.assertIn(what, breaches({path: "word " * (most + 1)}))
+
+    def test_a_guide_is_listed_and_its_commands_are_tested(self):
+        self.assertIn("does not list", breaches({INDEX: ""}))
+        self.assertIn("language", breaches({GUIDE: "```\nkvctl ring\n```\n"}))
+        self.assertIn("no test", breaches({"tests/a_test.py": ""}))
+        excused = "<!-- not run: it needs a pod -->\n" + SOUND[GUIDE]
+        self.assertEqual(breaches({"tests/a_test.py": "", GUIDE: excused}), "")
+
+    def test_a_message_names_only_pages_that_exist(self):
+        for name in ("deploy/a.md", "b.md", "file:/usr/share/doc/kvd/manual/b.md"):
+            self.assertIn("there is no page", breaches({"server/a.cc": f'"see {name}"'}))
