@@ -1,4 +1,4 @@
-# Where the nightly backup finds its certificate.
+# Rendered by deploy/helm/render. Edit your own copy; in kvd's sources, edit the chart.
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -12,10 +12,16 @@ spec:
           containers:
             - name: kvctl
               env:
-                - { name: KVCTL_CERT, value: /etc/kvd-tls/tls.crt }
-                - { name: KVCTL_KEY, value: /etc/kvd-tls/tls.key }
+                - name: KVCTL_CERT
+                  value: /etc/kvd-tls/tls.crt
+                - name: KVCTL_KEY
+                  value: /etc/kvd-tls/tls.key
               volumeMounts:
-                - { name: tls, mountPath: /etc/kvd-tls, readOnly: true }
+                - name: tls
+                  mountPath: /etc/kvd-tls
+                  readOnly: true
           volumes:
             - name: tls
-              secret: { secretName: kvd-backup, defaultMode: 288 }
+              secret:
+                secretName: kvd-backup
+                defaultMode: 288

@@ -1,11 +1,4 @@
-# An authority of the kvd cluster's own, and whom it names. SECURITY.md says what a name may do.
-apiVersion: cert-manager.io/v1
-kind: Issuer
-metadata:
-  name: kvd-authority
-spec:
-  selfSigned: {}
----
+# Rendered by deploy/helm/render. Edit your own copy; in kvd's sources, edit the chart.
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
@@ -18,13 +11,6 @@ spec:
   # With a new key, a renewed authority would not vouch for the certificates that are in use.
   privateKey: { algorithm: ECDSA, rotationPolicy: Never }
   issuerRef: { name: kvd-authority }
----
-apiVersion: cert-manager.io/v1
-kind: Issuer
-metadata:
-  name: kvd
-spec:
-  ca: { secretName: kvd-authority }
 ---
 # All nodes share one, since the pods of a StatefulSet share their secrets.
 apiVersion: cert-manager.io/v1
@@ -69,3 +55,18 @@ spec:
   usages: [digital signature, client auth]
   privateKey: { algorithm: ECDSA }
   issuerRef: { name: kvd }
+---
+# An authority of the kvd cluster's own, and whom it names. SECURITY.md says what a name may do.
+apiVersion: cert-manager.io/v1
+kind: Issuer
+metadata:
+  name: kvd-authority
+spec:
+  selfSigned: {}
+---
+apiVersion: cert-manager.io/v1
+kind: Issuer
+metadata:
+  name: kvd
+spec:
+  ca: { secretName: kvd-authority }

@@ -1,10 +1,9 @@
-# ../kubernetes/cluster.yaml with TLS. A node that is added here is named in certificates.yaml, too.
+# Rendered by deploy/helm/render. Edit your own copy; in kvd's sources, edit the chart.
 version: 1
 cluster:
-  name: main
-  partitions: 1024               # about 100 for each node that there will ever be
-nodes:
-  # Found from every namespace, whatever the cluster's domain is.
+  name: "main"
+  partitions: 1024  # About 100 for each node that there will ever be.
+nodes:  # Each is named like its pod. A node that the cluster does not know yet joins by itself.
   - { name: kvd-0, address: "kvd-0.kvd-nodes.kvd.svc:7400" }
   - { name: kvd-1, address: "kvd-1.kvd-nodes.kvd.svc:7400" }
   - { name: kvd-2, address: "kvd-2.kvd-nodes.kvd.svc:7400" }
@@ -13,6 +12,8 @@ defaults:
   peer_listen: "0.0.0.0:7401"
   http_listen: "0.0.0.0:7480"
   data_dir: /var/lib/kvd/${node}
+  # 0 goes by the pod's CPU limit, or without a limit by all CPUs of the machine.
+  shards: 1
 tls:
   mode: mutual
   ca_file: /etc/kvd-tls/ca.crt

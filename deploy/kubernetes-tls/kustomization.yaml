@@ -16,6 +16,7 @@ replacements:
 patches:
   - path: statefulset.yaml
   - path: backup.yaml
+  - path: restore.yaml
 configMapGenerator:
   - name: kvd
     namespace: kvd

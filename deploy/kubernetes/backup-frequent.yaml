@@ -1,10 +1,10 @@
-# Makes the nightly backup one of every five minutes. Enable it in kustomization.yaml.
+# Rendered by deploy/helm/render. Edit your own copy; in kvd's sources, edit the chart.
 apiVersion: batch/v1
 kind: CronJob
 metadata:
   name: kvd-backup
 spec:
-  schedule: "*/5 * * * *"
+  schedule: '*/5 * * * *'
   jobTemplate:
     spec:
       template:

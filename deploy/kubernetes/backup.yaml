@@ -1,4 +1,5 @@
-# A backup of the whole cluster every night. Give the volume a storage class that outlives the nodes' disks.
+# Rendered by deploy/helm/render. Edit your own copy; in kvd's sources, edit the chart.
+# Give this volume a storage class that outlives the nodes' disks.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -18,6 +19,7 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 3
+      activeDeadlineSeconds: 82800  # A Job that hangs would hold up all later ones.
       template:
         metadata:
           labels: { app.kubernetes.io/name: kvd-backup }
@@ -34,6 +36,10 @@ spec:
           containers:
             - name: kvctl
               image: kvd
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities: { drop: [ALL] }
               command: [sh, -ec]
               args:
                 - |
@@ -41,17 +47,16 @@ spec:
                   kvctl backup prune /backup/kvd --keep 7  # It verifies them, too.
               env:
                 - { name: KVCTL_CLUSTER_FILE, value: /etc/kvd/cluster.yaml }
+                - { name: RELEASE, value: kvd/kvd }
               resources:
-                requests: { cpu: 250m, memory: 256Mi }
-              securityContext:
-                allowPrivilegeEscalation: false
-                readOnlyRootFilesystem: true
-                capabilities: { drop: [ALL] }
+                requests:
+                  cpu: 250m
+                  memory: 256Mi
               volumeMounts:
                 - { name: backup, mountPath: /backup }
                 - { name: cluster, mountPath: /etc/kvd }
+                - { name: tmp, mountPath: /tmp }
           volumes:
-            - name: backup
-              persistentVolumeClaim: { claimName: kvd-backup }
-            - name: cluster
-              configMap: { name: kvd }
+            - { name: backup, persistentVolumeClaim: { claimName: kvd-backup } }
+            - { name: cluster, configMap: { name: kvd } }
+            - { name: tmp, emptyDir: {} }

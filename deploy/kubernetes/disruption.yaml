@@ -1,4 +1,5 @@
-# Of three replicas one may be away.
+# Rendered by deploy/helm/render. Edit your own copy; in kvd's sources, edit the chart.
+# One node at a time may be away.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

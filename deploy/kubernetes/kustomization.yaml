@@ -9,6 +9,7 @@ resources:
   - statefulset.yaml
   - disruption.yaml
   - backup.yaml
+  - restore.yaml
 # For a backup every five minutes:
 # patches: [{ path: backup-frequent.yaml }]
 images:

@@ -1,4 +1,5 @@
-# How nodes find each other, also before any of them is ready: none would be, else.
+# Rendered by deploy/helm/render. Edit your own copy; in kvd's sources, edit the chart.
+# How nodes find each other, also before any of them is ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -12,7 +13,7 @@ spec:
     - { name: peers, port: 7401 }
     - { name: http, port: 7480 }
 ---
-# Where clients ask first: kvctl --insecure -e kvd.kvd:7400
+# Where clients ask first.
 apiVersion: v1
 kind: Service
 metadata:

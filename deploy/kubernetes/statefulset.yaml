@@ -1,3 +1,4 @@
+# Rendered by deploy/helm/render. Edit your own copy; in kvd's sources, edit the chart.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -19,6 +20,7 @@ spec:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: { app.kubernetes.io/name: kvd }
+      automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -29,6 +31,10 @@ spec:
       containers:
         - name: kvd
           image: kvd
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
           args: [--stay]         # After `kvctl leave`, until its pod is taken away.
           env:
             - name: KVD_NODE
@@ -47,23 +53,23 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 3
             failureThreshold: 3
-          readinessProbe:        # From then on the Service kvd sends clients here while it serves.
+          readinessProbe:        # From then on the Service sends clients here while it serves.
             httpGet: { path: /servez, port: http }
             periodSeconds: 5
             timeoutSeconds: 3
           resources:
-            requests: { cpu: 500m, memory: 1Gi }
-            limits: { memory: 2Gi }
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: 500m
+              memory: 1Gi
           volumeMounts:
             - { name: data, mountPath: /var/lib/kvd }
             - { name: cluster, mountPath: /etc/kvd }
+            - { name: tmp, mountPath: /tmp }
       volumes:
-        - name: cluster
-          configMap: { name: kvd }
+        - { name: cluster, configMap: { name: kvd } }
+        - { name: tmp, emptyDir: {} }
   volumeClaimTemplates:
     - metadata:
         name: data

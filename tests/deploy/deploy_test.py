@@ -15,6 +15,7 @@ from pathlib import Path
 import yaml
 
 DEPLOY = Path(__file__).resolve().parents[2] / "deploy"
+TEMPLATES = DEPLOY / "helm/templates"  # No YAML until Helm renders them: see tests/helm.
 KVD = sys.argv.pop(1)
 
 
@@ -132,7 +133,7 @@ class UserTest(DeployTest):
 
 class ClusterFilesTest(DeployTest):
     def test_kvd_takes_each_of_them_without_a_warning(self):
-        files = sorted(DEPLOY.rglob("cluster.yaml"))
+        files = sorted(f for f in DEPLOY.rglob("cluster.yaml") if f.parent != TEMPLATES)
         self.assertEqual([str(f.parent.relative_to(DEPLOY)) for f in files],
                          ["container", "container/tls", "kubernetes", "kubernetes-tls", "systemd"])
         for file in files:
@@ -142,7 +143,8 @@ class ClusterFilesTest(DeployTest):
     def test_yaml_is_as_it_should_be(self):
         rules = "{extends: default, rules: {line-length: {max: 120}, document-start: disable, " \
                 "comments: {min-spaces-from-content: 1}, braces: {max-spaces-inside: 1}}}"
-        self.succeeds("yamllint", "--strict", "-d", rules, DEPLOY)
+        files = [file for file in DEPLOY.rglob("*.yaml") if file.parent != TEMPLATES]
+        self.succeeds("yamllint", "--strict", "-d", rules, *files)
 
 
 def nodes_of(folder: str) -> dict[str, str]:
@@ -208,6 +210,14 @@ class KubernetesTest(DeployTest):
         self.objects = objects_of("kubernetes")
         self.set = self.objects["StatefulSet", "kvd"]["spec"]
 
+    def test_the_files_were_rendered_from_this_chart(self):
+        self.succeeds(sys.executable, DEPLOY / "helm/render", "--check")
+
+    def test_a_backup_ends_and_a_restore_never_begins_by_itself(self):
+        backup = self.objects["CronJob", "kvd-backup"]["spec"]["jobTemplate"]["spec"]
+        self.assertLess(backup["activeDeadlineSeconds"], 24 * 3600)
+        self.assertTrue(self.objects["CronJob", "kvd-restore"]["spec"]["suspend"])
+
     def test_every_pod_finds_itself_and_the_others_in_the_file(self):
         service, space = self.set["serviceName"], self.kustomization["namespace"]
         pods = [f"kvd-{i}" for i in range(self.set["replicas"])]
@@ -253,8 +263,8 @@ class SecuredKubernetesTest(SecuredTest):
 
     def certificate_of(self, pod: dict) -> dict:
         """Of the secret that the pod has at /etc/kvd-tls, whose key others may not read."""
-        ((volume,), (container,)) = pod["volumes"], pod["containers"]
-        self.assertEqual(container["volumeMounts"],
+        ((volume, *_), (container,)) = pod["volumes"], pod["containers"]
+        self.assertEqual(container["volumeMounts"][:1],
                          [{"name": volume["name"], "mountPath": "/etc/kvd-tls", "readOnly": True}])
         self.assertEqual(volume["secret"]["defaultMode"], 0o440)
         (found,) = (each["spec"] for (kind, _), each in self.objects.items() if

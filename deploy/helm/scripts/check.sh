@@ -1,0 +1,49 @@
+# shellcheck shell=sh disable=SC2153  # templates/check.yaml sets the variables.
+# Runs before an install, upgrade or rollback. The variables have the new values, and /etc/kvd the present
+# ones. It asks the cluster only if it must, so that an upgrade can mend a cluster that is down.
+refuse() {
+  [ ! -e /etc/kvd/founded ] || set -- "$@" "If this was a rollback, Helm takes it to be in progress until:" "  $UNBLOCK"
+  printf ' %s \n' "$@" "Nothing has changed." >&2  # The blanks are for Helm 4, which shows this as one line.
+  exit 1
+}
+
+printf '%s\n' "$FILE" >/tmp/cluster.yaml
+kvd --config /tmp/cluster.yaml --check-config || refuse "Correct the values, usually those below settings."
+if [ -n "$OWN_SECRET" ]; then
+  for i in $(seq 0 $((NODES - 1))); do
+    kvd --config /tmp/cluster.yaml --check-config --node "$NAME-$i" --data-dir /tmp/data >/dev/null ||
+      refuse "$NAME-$i cannot start with the Secret $OWN_SECRET. Give it what values.yaml lists for tls.secrets."
+  done
+  [ -e /etc/kvd-admin/tls.key ] || refuse "The Secret of tls.secrets.admin is missing, or has no tls.key. Create it."
+fi
+[ -n "${ZONE-not asked for}" ] ||
+  refuse "Pods get no label topology.kubernetes.io/zone here. See zones in values.yaml, or add --set zones=false"
+
+[ -e /etc/kvd/founded ] || exit 0
+founded=$(cat /etc/kvd/founded) nodes=$(cat /etc/kvd/nodes) replicas=$(cat /etc/kvd/replicas)
+[ "$FOUNDED" = "$founded" ] || refuse "The cluster cannot change to $FOUNDED. Add --set $founded"
+[ "$NODES" -lt "$nodes" ] || [ "$REPLICAS" != "$replicas" ] || exit 0
+
+# A node that is cut off may have an old list of members.
+if ! kvctl status -t 20s -o json | tee /tmp/status | grep -q '"partitions_unavailable":0[,}]' ||
+  grep -q '"state":"founding"\|"awaits_admission":true' /tmp/status ||
+  ! kvctl nodes -t 20s -o json >/tmp/members; then
+  refuse "The cluster does not serve, so its members are unknown. Add --set nodes=$nodes,replicas=$replicas" \
+    "and see: $KVCTL status" \
+    "If it was never founded, or its volumes are gone, see manual/kubernetes.md#uninstall"
+fi
+grep -q "\"replication_wished\":${REPLICAS}[,}]" /tmp/status || [ "$REPLICAS" = "$replicas" ] ||
+  refuse "Helm does not change the replicas. Upgrade with --set replicas=$replicas, or first run:" \
+    "  $KVCTL replicas $REPLICAS --yes --wait"
+
+set --
+for i in $(seq $((nodes - 1)) -1 "$NODES"); do
+  case $(grep "\"name\":\"$NAME-$i\"" /tmp/members) in
+    "") continue ;;
+    *'"state":"down"'*) set -- "$@" "$NAME-$i is down, but has not left. If it is lost for good:" \
+      "  $KVCTL remove $NAME-$i --confirm $NAME-$i --wait" "Otherwise start it, and run:" ;;
+    *) set -- "$@" "$NAME-$i has not left the cluster. Run:" ;;
+  esac
+  set -- "$@" "  $KVCTL leave $NAME-$i --yes --wait"
+done
+[ $# = 0 ] || refuse "$@" "To keep all nodes instead, upgrade with --set nodes=$nodes"

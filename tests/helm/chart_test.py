@@ -1,0 +1,251 @@
+"""The chart, its pages and the files for kustomize. Run by tests/helm/check."""
+
+import json
+import re
+import socket
+import tempfile
+import unittest
+from pathlib import Path
+
+import yaml
+
+from control_plane import ROOT, ControlPlane, eventually
+from kubelet import IMAGE, Kubelet, issue
+from manual import procedures
+
+PAGES = ("deploy/manual/kubernetes.md", "deploy/manual/reference/kubernetes.md")
+BEFORE_THE_CHART = "67ba7c9b"
+SMALL = "partitions: 16\nsettings: { timeouts: { drain_delay: 0s } }\n"
+
+
+class Case(unittest.TestCase):
+    """Has a namespace of its own, in which pods must meet the standard `restricted`."""
+
+    def setUp(self):
+        self.space = f"test-{id(self)}"
+        self.kubectl, self.helm = f"kubectl -n {self.space}", f"helm -n {self.space}"
+        sh(f"kubectl create namespace {self.space}\n"
+           f"kubectl label namespace {self.space} pod-security.kubernetes.io/enforce=restricted")
+        self.addCleanup(sh, "kubectl delete statefulset,job --all -A --cascade=foreground")
+        self.addCleanup(kubelet.down.clear)
+        self.values = "tls.plaintext=true"
+
+    def upgrade(self, values="", release="kvd"):
+        return (f"{self.helm} upgrade --install {release} deploy/helm -f small.yaml --wait "
+                f"--timeout 2m --set image={IMAGE},{self.values},{values}")
+
+    def kvctl(self, words, pod="kvd-0"):
+        return sh(f"{self.kubectl} exec {pod} -- kvctl -t 60s {words}")
+
+    def pods(self):
+        return sh(f"{self.kubectl} get pod -l app.kubernetes.io/name=kvd "
+                  "-o jsonpath={..metadata.uid}{..deletionTimestamp}")
+
+    def refused(self, command, advice):
+        """Returns the part of the message that matches `advice`."""
+        before = self.pods()
+        ran = plane.run(command)
+        self.assertNotEqual(ran.returncode, 0, ran.stdout)
+        self.assertRegex(ran.stdout, advice)
+        self.assertEqual(self.pods(), before)
+        return re.search(advice, ran.stdout.replace("\\n", "\n"))[0]
+
+    def job(self, cron_job, variables="", succeeds=True):
+        log = sh(f"""{self.kubectl} delete job once --ignore-not-found
+            {self.kubectl} create job once --from=cronjob/{cron_job} --dry-run=client -o yaml |
+              sed 's/backoffLimit: 3/backoffLimit: 0/' |
+              kubectl set env --local -f - -o yaml A=a {variables} | {self.kubectl} create -f -
+            {self.kubectl} wait job/once --timeout=2m \
+              --for=jsonpath='{{.status.conditions[0].status}}'=True
+            {self.kubectl} logs job/once""")
+        self.assertEqual("type: Fail" not in sh(f"{self.kubectl} get job once -o yaml"), succeeds,
+                         log)
+        return log
+
+
+class ValuesTest(Case):
+    def rendered(self, values):
+        text = sh(f"helm template kvd deploy/helm --set image=kvd,{self.values},{values}")
+        return {each["kind"]: each for each in yaml.safe_load_all(text) if each}
+
+    def test_mistakes_are_named(self):
+        for values, advice in {
+                "node=5": "node", "backup.restic.keep=1": "keep", "nodes=2": "nodes.*3",
+                "nodes=4,replicas=5": "nodes.*5", "partitions=100": "partitions",
+                "storage.size=20m": "size", "settings.tls.mode=disabled": "tls",
+                "tls.plaintext=false": "exactly one", "tls.certManager=true": "exactly one",
+                "tls.plaintext=false,tls.secrets.nodes=a": "incomplete", "image=": "--set image",
+                "redis.sentinelName=a": "redis.enabled", "backup.restic.secret=a": "Set both",
+                "settings.limits.max_watchs=1": "did you mean 'max_watches'"}.items():
+            with self.subTest(values):
+                self.refused(self.upgrade(values), advice)
+        self.refused(self.upgrade(release="kvd-backup"), "cannot name a cluster")
+
+    def test_zones_need_pods_that_know_theirs(self):
+        kubelet.has_zones = False
+        self.addCleanup(setattr, kubelet, "has_zones", True)
+        sh(self.upgrade("zones=true ") + self.refused(self.upgrade("zones=true"), r"--set \S+"))
+
+    def test_shards_follow_the_request_unless_there_is_a_limit(self):
+        for values, shards in {"": 1, "resources=null": 1, "resources.requests.cpu=8": 3,
+                               "resources.requests.cpu=15500m": 6, "resources.limits.cpu=8": 0,
+                               "settings.defaults.shards=2": 2}.items():
+            file = yaml.safe_load(self.rendered(values)["ConfigMap"]["data"]["cluster.yaml"])
+            self.assertEqual(file["defaults"]["shards"], shards, values)
+
+    def test_monitoring_has_the_alerts(self):
+        file = "deploy/prometheus/alerts.yaml"
+        objects = self.rendered(f"monitoring.enabled=true --set-file monitoring.alerts={file}")
+        self.assertEqual(objects["PrometheusRule"]["spec"]["groups"][1:],
+                         yaml.safe_load((plane.home / file).read_text())["groups"])
+
+
+class GuideTest(Case):
+    def test_every_command_of_the_pages(self):
+        blocks = procedures(*PAGES)
+        (values,) = procedures(*PAGES, language="yaml")["Install"]
+        (plane.home / "kvd.yaml").write_text(values + SMALL)
+        for heading, result in {"Install": "OK\n$", "Upgrade and scale": "REVISION: 3",
+                                "Back up": "no errors were found\n$", "Restore": "restored 1 key",
+                                "The restore Job": "equal", "Uninstall": '"data-kvd-3" deleted'
+                                }.items():
+            said = sh("".join(blocks.pop(heading)))
+            self.assertRegex(said, result)
+            self.assertNotIn("first_index", said)
+        self.assertFalse(any(blocks.values()))
+        sh("helm -n kvd2 upgrade kvd deploy/helm -f kvd.yaml --set firstIndex=now\n"
+           "helm -n kvd2 upgrade kvd deploy/helm -f kvd.yaml")
+        self.assertEqual(sh("kubectl -n kvd2 exec kvd-0 -- kvctl get greeting"), "hello")
+        self.assertNotIn("kvd-restore", sh("kubectl -n kvd2 get jobs"))
+
+
+class UpgradeTest(Case):
+    def test_a_node_is_dropped_only_when_it_is_no_member(self):
+        sh(self.upgrade())
+        self.kvctl("put a 1")
+        founders = self.pods()
+        sh(self.upgrade("nodes=5"))
+        self.assertIn(founders, self.pods())
+        self.kvctl("jobs --watch")
+        sh(self.refused(f"{self.helm} rollback kvd 1", r"kubectl -n \S+ delete secret .*"))
+        sh(self.refused(self.upgrade("nodes=4"), "kubectl .* leave kvd-4 .*"))
+        sh(self.upgrade("nodes=4"))
+        kubelet.down.add("kvd-3")
+        eventually(lambda: '"down"' in self.kvctl("nodes -o json"))
+        advice = self.refused(self.upgrade(), "kubectl .* remove kvd-3 .*")
+        kubelet.down.update(("kvd-1", "kvd-2"))
+        self.refused(self.upgrade(), "--set nodes=4")
+        sh(self.upgrade("nodes=4").replace("--wait", ""))  # An outage blocks no other upgrade.
+        kubelet.down -= {"kvd-1", "kvd-2"}
+        eventually(lambda: plane.run(advice).returncode == 0)
+        sh(f"{self.helm} rollback kvd 1 --wait")
+        self.assertEqual(self.kvctl("get a"), "1")
+
+    def test_what_cannot_change_is_refused_also_over_kept_volumes(self):
+        self.values += ",replicas=1,nodes=2"
+        sh(self.upgrade())
+        self.kvctl("put a 1")
+        for values in ("partitions=32", "clusterName=other", "firstIndex=now", "storage.size=1Ti"):
+            advice = self.refused(self.upgrade(values), "--set .*")
+            sh(f"{self.upgrade(values)} {advice} --dry-run=server")
+        self.values += ",storage.size=1Ti"
+        sh(self.refused(self.upgrade(), "kubectl .* --cascade=orphan"))
+        self.values += ",replicas=2"
+        sh(self.refused(self.upgrade(), "kubectl .* replicas 2 .*"))
+        sh(self.upgrade("settings.limits.max_value_bytes=2000000"))
+        self.kvctl("put large - < <(head -c 1500000 /dev/zero)")
+        self.values += ",tls.plaintext=false,tls.certManager=true"
+        sh(self.refused(self.upgrade(), "helm .* uninstall kvd"))
+        eventually(lambda: not self.pods())
+        sh(f"{self.kubectl} get pvc data-kvd-0 data-kvd-1 kvd-backup")
+        self.refused(self.upgrade("partitions=32"), "--set .*partitions=16")
+        self.refused(self.upgrade("nodes=1,replicas=1"), "--set nodes=2,replicas=2")
+        sh(self.upgrade())
+        self.assertEqual(self.kvctl("get a"), "1")
+
+
+class FeaturesTest(Case):
+    def test_zones_and_sentinels(self):
+        sh(self.upgrade("zones=true,redis.enabled=true,redis.sentinelName=m,"
+                        "monitoring.enabled=true,backup.enabled=false"))
+        zones = [json.loads(line)["zone"] for line in self.kvctl("nodes -o json").splitlines()]
+        self.assertEqual(zones, ["zone-0", "zone-1", "zone-2"])
+        with socket.create_connection((f"kvd-1.kvd-nodes.{self.space}.svc", 26379)) as sentinel:
+            sentinel.sendall(b"SENTINEL get-master-addr-by-name m\r\n")
+            host, port = sentinel.recv(999).decode().split()[2::2]
+        self.assertRegex(host, r"\.svc$")
+        with socket.create_connection((host, port)) as master:
+            master.sendall(b"SET a 1\r\n")
+            self.assertEqual(master.recv(99), b"+OK\r\n")
+
+    def test_own_secrets_must_name_every_node(self):
+        self.values = ("nodes=1,replicas=1,tls.secrets.nodes=own,tls.secrets.admin=boss,"
+                       "tls.secrets.backup=copy")
+        self.refused(self.upgrade(), "kvd-0 cannot start with the Secret own")
+        issue(plane, self.space, "own", ["kvd://kvd/node/kvd-0"],
+              [f"kvd-0.kvd-nodes.{self.space}.svc"])
+        self.refused(self.upgrade(), "tls.secrets.admin")
+        issue(plane, self.space, "boss", ["kvd://kvd/admin/kubernetes"])
+        issue(plane, self.space, "copy", ["kvd://kvd/client/backup"])
+        sh(self.upgrade())
+        self.kvctl("put a 1")
+        self.job("kvd-backup")
+        self.kvctl("del a")
+        self.assertIn("restored 1 key", self.job("kvd-restore"))
+        self.refused(self.upgrade("nodes=2"), "kvd-1 cannot start")
+
+
+class BackupTest(Case):
+    def test_two_releases_share_a_namespace_and_a_repository(self):
+        self.values += (",nodes=1,replicas=1,backup.restic.secret=restic,backup.restic.keepDays=1,"
+                        "backup.restic.repository=s3:https://s3.example.net/shared")
+        sh(self.upgrade())
+        sh(self.upgrade("backup.frequent=true", release="new"))
+        self.assertIn("add it to the Secret", self.job("kvd-backup", succeeds=False))
+        sh(f"{self.kubectl} create secret generic restic --from-env-file restic.env")
+        self.kvctl("put --db 2 a old")
+        self.job("kvd-backup", 'SSL_CERT_FILE=/none CA_CERT="$(cat cert.pem)"')
+        log = self.job("kvd-backup")
+        self.assertIn("remove 1 snapshots", log)
+        snapshot = re.search(r"snapshot (\w+) saved", log)[1]
+        self.assertIn("wrong password", self.job("kvd-backup", "RESTIC_PASSWORD=x", succeeds=False))
+        self.assertIn("nothing is uploaded", self.job("new-kvd-backup"))
+        self.kvctl("put b new", "new-kvd-0")
+        self.assertIn("no errors were found", self.job("new-kvd-backup"))
+
+        confirm = re.search(r"CONFIRM=\S+", self.job("new-kvd-restore", succeeds=False))[0]
+        self.assertIn("has keys", self.job("kvd-restore", confirm, succeeds=False))
+        self.assertIn(snapshot, self.job("new-kvd-restore", confirm, succeeds=False))
+        self.job("new-kvd-restore",
+                 f"{confirm} SNAPSHOT={snapshot} OPTIONS='--exact --confirm new-kvd'")
+        self.assertEqual(self.kvctl("get --db 2 a", "new-kvd-0"), "old")
+        self.assertEqual(self.kvctl("count", "new-kvd-0"), "1\n")
+        self.job("new-kvd-restore", "UNDO=yes")
+        self.assertEqual(self.kvctl("get b", "new-kvd-0"), "new")
+
+
+class KustomizeTest(Case):
+    def test_the_files_are_what_the_chart_renders(self):
+        sh(f"deploy/helm/render; cmp {{.,{ROOT}}}/deploy/helm/rendered.sha256")
+
+    def test_the_files_apply_over_those_from_before_the_chart(self):
+        sh(f"""mkdir old new; cp -r deploy new
+            git -C {ROOT} archive {BEFORE_THE_CHART} deploy | tar -xC old
+            sed -i 's/^# patches/patches/' new/deploy/kubernetes/kustomization.yaml""")
+        for folder in ("kubernetes", "kubernetes-tls"):
+            sh(f"for tree in old . new; do kubectl apply -k $tree/deploy/{folder}; done")
+            job = sh("kubectl -n kvd get cronjob kvd-backup -o yaml")
+            self.assertIn("--frequent", job)
+            self.assertEqual("secretName: kvd-backup" in job, folder == "kubernetes-tls")
+
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as home:
+        plane = ControlPlane(Path(home))
+        kubelet, sh = Kubelet(plane), plane.sh
+        Path(home, "small.yaml").write_text(SMALL)
+        Path(home, "restic.env").write_text(*procedures(*PAGES, language="text")["Install"])
+        Path(home, "s3").mkdir()
+        plane.start("rclone", "serve", "s3", "s3", "--addr=127.0.0.1:443", "--cert=cert.pem",
+                    "--key=key.pem", "--auth-key=your-key,your-secret")
+        unittest.main()
