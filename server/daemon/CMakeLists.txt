@@ -4,7 +4,7 @@ kvd_module(server/daemon EXCEPTIONS
           data/cache_advisor.cc data/renewal.cc data/verify_records.cc
           observation/checks.cc observation/node_metrics.cc observation/node_probe.cc
           observation/observation.cc
-          process/help.cc process/lock_holder.cc
+          process/heap_trimmer.cc process/help.cc process/lock_holder.cc
           process/manual.cc process/options.cc process/pid_file.cc
           process/service_manager.cc process/stack.cc process/timeout_extender.cc
           process/started_by.cc process/watchdog.cc

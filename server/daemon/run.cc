@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <cerrno>
 #include <chrono>
 #include <csignal>
 #include <cstdio>
@@ -21,6 +22,7 @@
 #include "common/text.h"
 #include "server/daemon/background.h"
 #include "server/daemon/instance.h"
+#include "server/daemon/process/heap_trimmer.h"
 #include "server/daemon/process/manual.h"
 #include "server/daemon/process/options.h"
 #include "server/daemon/process/pid_file.h"
@@ -133,12 +135,15 @@ void Reload(const NodeCommandLine& line, Instance& instance, Logger& logger,
   (void)manager.Say({{"READY", "1"}});
 }
 
-// Handles signals until SIGTERM or SIGINT arrives.
+// Handles signals, and trims the heap between them, until SIGTERM or SIGINT arrives.
 void AwaitStop(const NodeCommandLine& line, Instance& instance, observability::LineLogger& logger,
                const ServiceManager& manager) {
   const sigset_t signals = HandledSignals();
-  int signal = 0;
-  while (sigwait(&signals, &signal) == 0) {
+  const timespec interval{.tv_sec = HeapTrimmer::kInterval.count(), .tv_nsec = 0};
+  HeapTrimmer trimmer;
+  while (true) {
+    const int signal = sigtimedwait(&signals, /*info=*/nullptr, &interval);
+    if (signal < 0 && errno == EAGAIN) trimmer.Trim();
     if (signal == SIGTERM || signal == SIGINT) return;
     if (signal == SIGHUP) Reload(line, instance, logger, manager);
     if (signal == SIGUSR2) instance.LogState();

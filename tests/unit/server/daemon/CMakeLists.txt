@@ -6,7 +6,8 @@ kvd_test(daemon_test EXCEPTIONS
           timeout_extender_test.cc watchdog_test.cc ../node/machine.cc ../node/world.cc
   DEPS kvd::daemon kvd_memory_storage kvd_test_support)
 
-# A program of its own, because it runs on tcmalloc.
+# Programs of their own, because they run on tcmalloc.
 if(NOT KVD_SANITIZE)
   kvd_test(huge_pages_test SOURCES huge_pages_test.cc DEPS kvd_allocator)
+  kvd_test(heap_trimmer_test SOURCES heap_trimmer_test.cc DEPS kvd::daemon kvd_allocator)
 endif()

@@ -1,4 +1,4 @@
-// The rules of SECURITY.md's example, and what they come to for each of those it names.
+// The rules of the manual's example, and what they come to for each of those it names.
 
 #include "server/daemon/setup/access.h"
 
