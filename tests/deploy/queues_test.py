@@ -81,7 +81,7 @@ class RedisGuideTest(unittest.TestCase):
         resp, ports = Port(), adjacent_ports()
         self.environment.update(KVD_LISTEN=ports[0].address, KVCTL_ENDPOINTS=ports[0].address,
                                 TMPDIR=str(self.folder))
-        self.addCleanup(self.type, "kvd --dev --stop || true")
+        self.addCleanup(self.type, "kvd --dev --stop")
         text = (ROOT / PAGE).read_text().split("\n## Set up the cluster\n")[0]
         commands = readme.commands_of(text.replace("6379", str(resp.number)))
         self.assertTrue(commands)
