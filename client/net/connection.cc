@@ -67,14 +67,18 @@ Deadline FromNow(Duration time) {
 // Like AwaitHandshakes(), but races `first` against a new channel. A failure of the new channel is
 // ignored, because it may only have hit a node's limit of connections per address.
 std::optional<OpenedChannel> RaceAFreshChannel(const std::shared_ptr<grpc::Channel>& first,
-                                               const ConnectionOptions& options, const Seal& seal,
-                                               Deadline until, Deadline deadline) {
+                                               const ConnectionOptions& options, Deadline until,
+                                               Deadline deadline) {
   // gRPC only works on a handshake while a thread waits for that channel, so wait for each in turn.
   constexpr Duration kTurn = std::chrono::milliseconds(20);
+  const Seal seal;
   const auto fresh = MakeChannel(options, seal);
   while (std::chrono::steady_clock::now() < std::min(until, deadline)) {
     if (auto opened = AwaitHandshakes(first, options, FromNow(kTurn), deadline)) return opened;
-    if (fresh->GetState(/*try_to_connect=*/true) == GRPC_CHANNEL_READY) return OpenedChannel{fresh};
+    if (fresh->GetState(/*try_to_connect=*/true) == GRPC_CHANNEL_READY) {
+      seal.Close();
+      return OpenedChannel{fresh};
+    }
     fresh->WaitForStateChange(GRPC_CHANNEL_CONNECTING, ToGrpc(std::min(FromNow(kTurn), deadline)));
   }
   return std::nullopt;
@@ -86,9 +90,9 @@ OpenedChannel TryToOpen(const ConnectionOptions& options, Duration redial_after,
   const auto first = MakeChannel(options, seal);
   auto opened = AwaitHandshakes(first, options, FromNow(redial_after), deadline);
   while (!opened && std::chrono::steady_clock::now() < deadline) {
-    opened = RaceAFreshChannel(first, options, seal, FromNow(redial_after), deadline);
+    opened = RaceAFreshChannel(first, options, FromNow(redial_after), deadline);
   }
-  seal.Close();
+  if (opened && opened->channel == first) seal.Close();
   if (opened) return *std::move(opened);
   return {.why = "connected, but no answer: frozen, or not kvd", .timed_out = true};
 }

@@ -1,10 +1,53 @@
 #include "client/net/seal.h"
 
+#include <fcntl.h>
 #include <grpc/support/sync.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <functional>
+#include <utility>
+
+#include "absl/synchronization/mutex.h"
 
 namespace kvd::client {
+
+class Seal::State {
+ public:
+  bool Admit(int socket) {
+    const absl::MutexLock lock(&mu_);
+    socket_ = socket;
+    return !is_closed_ && fstat(socket, &identity_) == 0;
+  }
+
+  void Close() {
+    const absl::MutexLock lock(&mu_);
+    is_closed_ = true;
+  }
+
+  // gRPC may close the socket at any time, and its number may then belong to another file.
+  void HangUpUnlessClosed() {
+    const absl::MutexLock lock(&mu_);
+    if (std::exchange(is_closed_, true) || !IsAdmitted(socket_)) return;
+    const int copy = fcntl(socket_, F_DUPFD_CLOEXEC, 0);
+    if (copy < 0) return;
+    if (IsAdmitted(copy)) shutdown(copy, SHUT_RDWR);
+    close(copy);
+  }
+
+ private:
+  [[nodiscard]] bool IsAdmitted(int fd) const ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    struct stat now = {};
+    return fstat(fd, &now) == 0 && now.st_dev == identity_.st_dev && now.st_ino == identity_.st_ino;
+  }
+
+  absl::Mutex mu_;
+  bool is_closed_ ABSL_GUARDED_BY(mu_) = false;
+  int socket_ ABSL_GUARDED_BY(mu_) = -1;  // The latest one.
+  struct stat identity_ ABSL_GUARDED_BY(mu_) = {};
+};
+
 namespace {
 
 // gRPC shows each new socket to the channel's "socket mutator", and does not connect if that
@@ -20,11 +63,11 @@ struct SocketVetoFunctions {
 struct SocketVeto {
   const SocketVetoFunctions* functions;
   gpr_refcount references;
-  std::shared_ptr<std::atomic<bool>> is_closed;
+  std::shared_ptr<Seal::State> seal;
 };
 
 constexpr SocketVetoFunctions kSocketVetoFunctions = {
-    .allows = [](int /*fd*/, SocketVeto* veto) { return !*veto->is_closed; },
+    .allows = [](int fd, SocketVeto* veto) { return veto->seal->Admit(fd); },
     .compare = [](SocketVeto* a,
                   SocketVeto* b) { return std::less()(a, b) ? -1 : static_cast<int>(a != b); },
     .destroy = [](SocketVeto* veto) { delete veto; },
@@ -32,8 +75,18 @@ constexpr SocketVetoFunctions kSocketVetoFunctions = {
 
 }  // namespace
 
+Seal::Seal() : state_(std::make_shared<State>()) {}
+
+Seal::~Seal() {
+  state_->HangUpUnlessClosed();
+}
+
+void Seal::Close() const {
+  state_->Close();
+}
+
 void Seal::AddTo(grpc::ChannelArguments& arguments) const {
-  auto* veto = new SocketVeto{&kSocketVetoFunctions, {}, is_closed_};
+  auto* veto = new SocketVeto{&kSocketVetoFunctions, {}, state_};
   gpr_ref_init(&veto->references, 1);
   arguments.SetSocketMutator(reinterpret_cast<grpc_socket_mutator*>(veto));  // Takes ownership.
 }

@@ -53,7 +53,10 @@ RawServer::RawServer(Behaviour behaviour) : behaviour_(behaviour) {
     KVD_CHECK(connect(filler_, reinterpret_cast<sockaddr*>(&address), size) == 0, "a queue of one");
     return;
   }
-  if (behaviour_ == Behaviour::kNeverAnswers) return;
+  if (behaviour_ != Behaviour::kNeverAnswers && behaviour_ != Behaviour::kAnswersLate) Wake();
+}
+
+void RawServer::Wake() {
   thread_ = std::thread([this] { Serve(); });
 }
 
@@ -68,9 +71,11 @@ void RawServer::Serve() {
   while (BecomesReadable(listener_, stopping_)) {
     const int connection = accept4(listener_, nullptr, nullptr, SOCK_CLOEXEC);
     if (connection < 0) continue;
-    if (behaviour_ == Behaviour::kBreaksRequests) BreakOneRequest(connection);
+    if (behaviour_ == Behaviour::kBreaksRequests || behaviour_ == Behaviour::kAnswersLate)
+      BreakOneRequest(connection);
     if (behaviour_ == Behaviour::kSpeaksHttp) AnswerInHttp(connection);
     close(connection);
+    ++ended_connections_;
   }
 }
 

@@ -16,6 +16,7 @@ class RawServer {
     kRefuses,         // Nobody listens.
     kNeverConnects,   // Connecting hangs: the queue of connections is full.
     kNeverAnswers,    // Connects, and then says nothing.
+    kAnswersLate,     // Says nothing until Wake(). Then it speaks HTTP/2, to one client at a time.
     kHangsUp,         // Connects, and closes.
     kSpeaksHttp,      // Answers the end of a request's head in HTTP/1.1, and closes.
     kBreaksRequests,  // Speaks HTTP/2, and closes the connection when a request has arrived.
@@ -28,6 +29,10 @@ class RawServer {
   RawServer& operator=(const RawServer&) = delete;
 
   [[nodiscard]] std::string address() const { return "127.0.0.1:" + std::to_string(port_); }
+
+  void Wake();
+
+  [[nodiscard]] int ended_connections() const { return ended_connections_; }
 
   // How many requests have been broken off.
   [[nodiscard]] int requests() const { return requests_; }
@@ -43,6 +48,7 @@ class RawServer {
   int port_ = 0;
   std::atomic<bool> stopping_ = false;
   std::atomic<int> requests_ = 0;
+  std::atomic<int> ended_connections_ = 0;
   std::thread thread_;
 };
 

@@ -10,6 +10,7 @@
 #include "tests/support/eventually.h"
 #include "tests/unit/client/balancer.h"
 #include "tests/unit/client/fake_kvd.h"
+#include "tests/unit/client/raw_server.h"
 
 namespace kvd::client {
 namespace {
@@ -34,7 +35,8 @@ class SealTest : public ::testing::Test {
 };
 
 TEST_F(SealTest, AChannelReconnectsByItselfUntilItIsSealed) {
-  const auto channel = MakeChannel(options_, Seal());
+  const Seal seal;
+  const auto channel = MakeChannel(options_, seal);
   ASSERT_TRUE(kvd::testing::Eventually([&] { return Pings(channel); }));
   tunnel_.Repoint(second_.address());
   EXPECT_TRUE(kvd::testing::Eventually([&] { return Pings(channel) && second_.pings() > 0; }));
@@ -48,6 +50,19 @@ TEST_F(SealTest, AnOpenedChannelKeepsItsConnectionAndGetsNoOther) {
   ASSERT_TRUE(kvd::testing::Eventually([&] { return !Pings(channel) || second_.pings() > 0; }));
   for (int i = 0; i < 3; ++i) EXPECT_FALSE(Pings(channel));
   EXPECT_EQ(second_.pings(), 0);
+}
+
+TEST_F(SealTest, AHandshakeThatWasGivenUpLeavesNoConnectionWhenTheNodeAnswersLater) {
+  RawServer frozen(RawServer::Behaviour::kAnswersLate);
+  const auto healthy = OpenChannel(options_, kvd::testing::kTimeout, Soon()).channel;
+  ConnectionOptions options = options_;
+  options.target = "ipv4:" + frozen.address();
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(500);
+  ASSERT_TRUE(OpenChannel(options, kvd::testing::kTimeout, deadline).timed_out);
+  frozen.Wake();
+  // gRPC works on its sockets only during calls.
+  EXPECT_TRUE(
+      kvd::testing::Eventually([&] { return Pings(healthy) && frozen.ended_connections() == 1; }));
 }
 
 }  // namespace
