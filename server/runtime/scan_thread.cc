@@ -9,10 +9,14 @@
 namespace kvd::runtime {
 namespace {
 
-// Only these pages need no snapshot that a certain thread holds.
+// Any thread can read these, because they need no snapshot that a certain one holds. While a node
+// is down or slow, owners get them outside of rounds.
 bool IsShortPage(const ScanThread::Job& job) {
   const auto* scan = std::get_if<node::ScanJob>(&job);
-  return scan != nullptr && scan->round != 0;
+  if (scan == nullptr || scan->query.snapshot) return false;
+  constexpr uint64_t kAlwaysFew = 16;
+  const uint64_t few = partition::kLookupsPerSeek * scan->sources.size();
+  return scan->round != 0 || scan->query.limit <= std::max(few, kAlwaysFew);
 }
 
 }  // namespace
@@ -113,8 +117,12 @@ ScanThreads::ScanThreads(const storage::Store& store, const storage::Log& log, c
 }
 
 void ScanThreads::Do(ScanThread::Job job) {
-  const uint64_t round = IsShortPage(job) ? std::get<node::ScanJob>(job).round : 0;
-  const uint32_t shard = node::ShardOfNumber(round, static_cast<uint32_t>(threads_.size()));
+  uint32_t shard = node::kFirstShard;
+  if (IsShortPage(job)) {
+    const auto& scan = std::get<node::ScanJob>(job);
+    shard = node::ShardOfNumber(scan.round != 0 ? scan.round : scan.ticket.value,
+                                static_cast<uint32_t>(threads_.size()));
+  }
   threads_[shard]->Do(std::move(job));
 }
 

@@ -75,7 +75,7 @@ TEST(ScanThreadTest, AHelperTakesOnlyTheShortPagesOfABacklog) {
   ScanThread thread(store, log, clock, disk_full, note, /*helpers=*/1);
   for (uint64_t page = 0; page < kPages; ++page) {
     const uint64_t round = page == kLongPage ? 0 : 1;
-    thread.Do(node::ScanJob{node::Ticket{page}, {.limit = 1}, {}, Instant::max(), round});
+    thread.Do(node::ScanJob{node::Ticket{page}, {.limit = 100}, {}, Instant::max(), round});
     busy.wait();
   }
   queued.count_down();
@@ -85,7 +85,8 @@ TEST(ScanThreadTest, AHelperTakesOnlyTheShortPagesOfABacklog) {
 }
 
 TEST(ScanThreadTest, TheShortPagesOfEachShardHaveAThreadAndLongPagesShareTheFirst) {
-  const std::vector<uint64_t> rounds = {2, 0, 3};
+  const std::vector<uint64_t> rounds = {2, 0, 3, 0};
+  const std::vector<uint32_t> limits = {100, 100, 100, 10};
   const storage::MemoryStore store;
   const storage::MemoryLog log;
   const SteppingClock clock(Duration::zero());
@@ -93,16 +94,20 @@ TEST(ScanThreadTest, TheShortPagesOfEachShardHaveAThreadAndLongPagesShareTheFirs
   std::vector<std::thread::id> readers(rounds.size());
   std::latch read(std::ssize(rounds));
   const auto note = [&](const driver::Reports& done) {
-    readers.at(std::get<driver::ScanResult>(done.at(0)).ticket.value) = std::this_thread::get_id();
+    for (const driver::Report& each : done) {
+      readers.at(std::get<driver::ScanResult>(each).ticket.value) = std::this_thread::get_id();
+    }
     read.count_down(std::ssize(done));
   };
   ScanThreads threads(store, log, clock, disk_full, note, /*shards=*/2);
   for (uint64_t page = 0; page < rounds.size(); ++page) {
-    threads.Do(node::ScanJob{node::Ticket{page}, {.limit = 1}, {}, Instant::max(), rounds[page]});
+    threads.Do(node::ScanJob{
+        node::Ticket{page}, {.limit = limits[page]}, {}, Instant::max(), rounds[page]});
   }
   read.wait();
   EXPECT_EQ(readers[0], readers[1]);
   EXPECT_NE(readers[0], readers[2]);
+  EXPECT_EQ(readers[3], readers[2]) << "a short page outside of a round";
 }
 
 TEST(ScanThreadTest, ALongYieldIsFollowedByManySmallJobsWithoutOne) {
