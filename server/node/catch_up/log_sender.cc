@@ -70,7 +70,9 @@ void LogSender::Settle() {
 }
 
 uint64_t LogSender::FillWindow(Peer& peer) {
-  const uint64_t window = context_.ShareOf(window_bytes_, &ShardUsage::catch_up_bytes);
+  // The other shards may be sending to another peer. Half a window keeps one group at full speed.
+  const uint64_t window =
+      std::max(context_.ShareOf(window_bytes_, &ShardUsage::catch_up_bytes), window_bytes_ / 2);
   std::erase_if(peer.batches, [this](const Batch& batch) { return !IsInFlight(batch); });
   uint64_t bytes = 0;
   for (const Batch& batch : peer.batches) bytes += batch.bytes;

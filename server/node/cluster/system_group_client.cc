@@ -9,6 +9,7 @@ namespace kvd::node {
 void SystemGroupClient::OnLeaderChanged() {
   const LocalReplica* replica = replicas_->Get(topology::kSystemPartition);
   if (replica == nullptr || !replica->raft().IsServing() || !replica->is_sound()) {
+    announcers_.clear();  // Joining nodes repeat their calls.
     return system_.OnDeposed();
   }
   if (system_.term() != replica->raft().term()) system_.OnLeading(replica->raft().term());

@@ -58,7 +58,9 @@ void ScanGatherer::OnScan(Ticket ticket) {
 // run one, so that it waits for no other shard.
 void ScanGatherer::StartWaiting() {
   const uint64_t headroom = admission_.limits().max_inflight_bytes / 2;
-  const ShardUsage& others = context_.other_shards;
+  const uint64_t other_bytes = context_.other_shards.scan_bytes;
+  const uint64_t max_bytes = context_.ShareOf(headroom, &ShardUsage::scan_bytes);
+  const uint64_t max_entries = context_.ShareOf(kMaxGatheredEntries, &ShardUsage::scan_entries);
   RequestTable& requests = router_.table();
   for (; !waiting_.empty(); waiting_.pop_front()) {
     const Ticket ticket = waiting_.front();
@@ -68,12 +70,10 @@ void ScanGatherer::StartWaiting() {
       continue;
     }
     const Scan& scan = std::get<Scan>(request.operation);
-    const uint64_t bytes =
-        std::min(MemoryOfScan(scan), context_.ShareOf(headroom, &ShardUsage::scan_bytes));
+    const uint64_t bytes = std::min(MemoryOfScan(scan), max_bytes);
     const size_t always = context_.shard.is_first() ? kMaxRunning : 1;
-    const uint64_t entries = others.scan_entries + accepted_.entries + EntriesOf(scan);
-    if (accepted_.scans >= always && entries > kMaxGatheredEntries) return;
-    if (accepted_.scans > 0 && others.scan_bytes + accepted_.bytes + bytes > headroom) return;
+    if (accepted_.scans >= always && accepted_.entries + EntriesOf(scan) > max_entries) return;
+    if (accepted_.scans > 0 && other_bytes + accepted_.bytes + bytes > headroom) return;
     requests.Reserve(ticket, bytes);
     // The requests to the owners time out instead, and their error names the late partition.
     requests.ClearDeadline(ticket);

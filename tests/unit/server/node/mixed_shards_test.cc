@@ -190,15 +190,16 @@ TEST_F(MixedShardsTest, PagesAreReadOnceAndShareOneMessageToEachShardAndBack) {
 TEST_F(MixedShardsTest, ShardsTakeTurnsAndShareTheLimitOfTheNode) {
   Start({4, 1, 1});
   for (Machine& shard : nodes_.at(kN1)) shard.applier_held = true;
-  const Scan scan = PageOfUpTo(100);
+  Scan scan = PageOfUpTo(100);
+  scan.query.max_bytes = 1000;
   for (uint64_t i = 0; i < 256; ++i) {
     Post(kN1, ShardOfScan(scan, i, 4, placement_.partitions), scan);
     EXPECT_EQ(ShardOfScan(PageOfUpTo(1001), i, 4, placement_.partitions), kFirstShard);
     EXPECT_LT(ShardOfScan(scan, i, 4, /*partitions=*/2), 2U);
   }
   Settle();
-  // The first shard has taken all, and each of the others may still run one.
-  EXPECT_EQ(Sum(&Counts::scans_waiting), 256 - kMaxGatheredEntries / 100 - 3);
+  // The first shard has taken all, and each of the others still gets its quarter.
+  EXPECT_EQ(Sum(&Counts::scans_waiting), 256 - kMaxGatheredEntries / 100 * (4 + 3) / 4);
 }
 
 TEST_F(MixedShardsTest, AKeyOfAnotherShardExpiresByItsOwner) {
