@@ -2,6 +2,7 @@
 
 #include <gperftools/malloc_extension.h>
 #include <gtest/gtest.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include <fstream>
@@ -29,6 +30,7 @@ TEST(HeapTrimmerTest, TheMemoryOfABurstIsReturnedWhenItHasStayedFreeForAnInterva
   EXPECT_GE(ResidentMebibytes(), peak - 8);
   trimmer.Trim();
   EXPECT_LE(ResidentMebibytes(), peak - 48);
+  EXPECT_NE(prctl(PR_GET_THP_DISABLE, 0UL, 0UL, 0UL, 0UL), 0) << "huge pages would refill the gaps";
 }
 
 }  // namespace
