@@ -69,6 +69,8 @@ REMEDIES: list[tuple[str, Callable[..., None]]] = [
     (r"^(?:see the finding|bring the missing nodes back|look again in a second|try again in a few"
      r"|kvctl jobs shows how far|mend what it waits for|nothing for n\d: job"
      r"|n\d restarts with empty data)", lambda lab: None),
+    # On a fast machine, the doctor still sees the load of the import.
+    (r"^if the clients stay there", lambda lab: None),
 ]
 
 
