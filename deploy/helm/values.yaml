@@ -37,6 +37,7 @@ resources:
 # Spreads the pods over the zones of the machines, and the replicas of each key too. It needs Kubernetes
 # 1.35, which gives a pod the zone of its machine, and a storage class with WaitForFirstConsumer.
 # Choose it at the install, because a volume holds its pod in a zone.
+# The pods then have an emptyDir without data, so kubectl drain needs --delete-emptydir-data.
 zones: false
 oneNodePerMachine: true          # false is for trials on fewer machines than nodes.
 nodeSelector: {}
@@ -60,8 +61,8 @@ env: {}                          # Variables of the nodes, such as { KVD_MAX_FEA
 
 backup:
   enabled: true
-  # false keeps the last seven backups. true keeps all of two hours, one an hour for a day and one a day
-  # for a week, and uploads them once an hour.
+  # false keeps the last seven backups, and with restic also one a day for a week. true keeps all of two
+  # hours, one an hour for a day and one a day for a week, and uploads them once an hour.
   frequent: false
   schedule: ""                   # In UTC. By default at 04:15, or every five minutes if frequent.
   rate: ""                       # Bytes per second, by default 4MiB.

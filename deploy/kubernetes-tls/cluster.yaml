@@ -13,7 +13,7 @@ defaults:
   http_listen: "0.0.0.0:7480"
   data_dir: /var/lib/kvd/${node}
   # 0 goes by the pod's CPU limit, or without a limit by all CPUs of the machine.
-  shards: 1
+  shards: 0
 tls:
   mode: mutual
   ca_file: /etc/kvd-tls/ca.crt

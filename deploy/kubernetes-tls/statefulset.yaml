@@ -9,26 +9,12 @@ spec:
     spec:
       containers:
         - name: kvd
-          env:
-            - name: KVCTL_CLUSTER_FILE
-              value: /etc/kvd/cluster.yaml
-            - name: KVCTL_CERT
-              value: /etc/kvd-admin/tls.crt
-            - name: KVCTL_KEY
-              value: /etc/kvd-admin/tls.key
           volumeMounts:
             - name: tls
               mountPath: /etc/kvd-tls
-              readOnly: true
-            - name: admin
-              mountPath: /etc/kvd-admin
               readOnly: true
       volumes:
         - name: tls
           secret:
             secretName: kvd-nodes
-            defaultMode: 288
-        - name: admin
-          secret:
-            secretName: kvd-admin
             defaultMode: 288

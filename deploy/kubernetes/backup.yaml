@@ -55,8 +55,6 @@ spec:
               volumeMounts:
                 - { name: backup, mountPath: /backup }
                 - { name: cluster, mountPath: /etc/kvd }
-                - { name: tmp, mountPath: /tmp }
           volumes:
             - { name: backup, persistentVolumeClaim: { claimName: kvd-backup } }
             - { name: cluster, configMap: { name: kvd } }
-            - { name: tmp, emptyDir: {} }

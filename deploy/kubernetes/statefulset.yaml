@@ -20,7 +20,6 @@ spec:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: { app.kubernetes.io/name: kvd }
-      automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -66,10 +65,8 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/kvd }
             - { name: cluster, mountPath: /etc/kvd }
-            - { name: tmp, mountPath: /tmp }
       volumes:
         - { name: cluster, configMap: { name: kvd } }
-        - { name: tmp, emptyDir: {} }
   volumeClaimTemplates:
     - metadata:
         name: data

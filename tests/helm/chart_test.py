@@ -14,7 +14,7 @@ from kubelet import IMAGE, Kubelet, issue
 from manual import procedures
 
 PAGES = ("deploy/manual/kubernetes.md", "deploy/manual/reference/kubernetes.md")
-BEFORE_THE_CHART = "67ba7c9b"
+BEFORE_THE_CHART = "d5626d4"
 SMALL = "partitions: 16\nsettings: { timeouts: { drain_delay: 0s } }\n"
 
 
@@ -76,6 +76,7 @@ class ValuesTest(Case):
                 "tls.plaintext=false": "exactly one", "tls.certManager=true": "exactly one",
                 "tls.plaintext=false,tls.secrets.nodes=a": "incomplete", "image=": "--set image",
                 "redis.sentinelName=a": "redis.enabled", "backup.restic.secret=a": "Set both",
+                "env.KVD_MAX_FEATURE_LEVEL=eight": "no feature level",
                 "settings.limits.max_watchs=1": "did you mean 'max_watches'"}.items():
             with self.subTest(values):
                 self.refused(self.upgrade(values), advice)
@@ -93,6 +94,11 @@ class ValuesTest(Case):
             file = yaml.safe_load(self.rendered(values)["ConfigMap"]["data"]["cluster.yaml"])
             self.assertEqual(file["defaults"]["shards"], shards, values)
 
+    def test_retries_of_an_upload_keep_the_backups_of_earlier_days(self):
+        job = self.rendered("backup.restic.repository=s3:a,backup.restic.secret=a "
+                            "--show-only templates/backup.yaml")["CronJob"]
+        self.assertIn("prune /backup/kvd --keep 7 --keep-daily 7", str(job))
+
     def test_monitoring_has_the_alerts(self):
         file = "deploy/prometheus/alerts.yaml"
         objects = self.rendered(f"monitoring.enabled=true --set-file monitoring.alerts={file}")
@@ -107,8 +113,8 @@ class GuideTest(Case):
         (plane.home / "kvd.yaml").write_text(values + SMALL)
         for heading, result in {"Install": "OK\n$", "Upgrade and scale": "REVISION: 3",
                                 "Back up": "no errors were found\n$", "Restore": "restored 1 key",
-                                "The restore Job": "equal", "Uninstall": '"data-kvd-3" deleted'
-                                }.items():
+                                "The restore Job": "equal", "Replace a volume": "3/3 nodes up",
+                                "Uninstall": '"data-kvd-3" deleted'}.items():
             said = sh("".join(blocks.pop(heading)))
             self.assertRegex(said, result)
             self.assertNotIn("first_index", said)
@@ -123,6 +129,7 @@ class UpgradeTest(Case):
     def test_a_node_is_dropped_only_when_it_is_no_member(self):
         sh(self.upgrade())
         self.kvctl("put a 1")
+        sh("kubectl drain machine --dry-run=client --pod-selector app.kubernetes.io/name=kvd")
         founders = self.pods()
         sh(self.upgrade("nodes=5"))
         self.assertIn(founders, self.pods())
@@ -170,6 +177,7 @@ class FeaturesTest(Case):
                         "monitoring.enabled=true,backup.enabled=false"))
         zones = [json.loads(line)["zone"] for line in self.kvctl("nodes -o json").splitlines()]
         self.assertEqual(zones, ["zone-0", "zone-1", "zone-2"])
+        self.assertNotIn("share zone", sh(f"{self.kubectl} logs kvd-0"))
         with socket.create_connection((f"kvd-1.kvd-nodes.{self.space}.svc", 26379)) as sentinel:
             sentinel.sendall(b"SENTINEL get-master-addr-by-name m\r\n")
             host, port = sentinel.recv(999).decode().split()[2::2]
@@ -233,9 +241,19 @@ class KustomizeTest(Case):
             git -C {ROOT} archive {BEFORE_THE_CHART} deploy | tar -xC old
             sed -i 's/^# patches/patches/' new/deploy/kubernetes/kustomization.yaml""")
         for folder in ("kubernetes", "kubernetes-tls"):
-            sh(f"for tree in old . new; do kubectl apply -k $tree/deploy/{folder}; done")
+            nodes = []
+            for tree in ("old", ".", "new"):
+                sh(f"kubectl apply -k {tree}/deploy/{folder}")
+                spec = sh("kubectl -n kvd get statefulset kvd -o jsonpath={.spec}")
+                nodes.append(json.loads(re.sub(r'"kvd-\w{10}"', '"the ConfigMap"', spec)))
+            self.assertEqual(nodes[0], nodes[1])
+            old, new = (yaml.safe_load(sh(f"cat {tree}/deploy/{folder}/cluster.yaml"))
+                        for tree in ("old", "."))
+            old["defaults"]["shards"] = 0  # The default.
+            self.assertEqual(old, new)
             job = sh("kubectl -n kvd get cronjob kvd-backup -o yaml")
             self.assertIn("--frequent", job)
+            self.assertNotIn("emptyDir", job)
             self.assertEqual("secretName: kvd-backup" in job, folder == "kubernetes-tls")
 
 

@@ -8,7 +8,7 @@ refuse() {
 }
 
 printf '%s\n' "$FILE" >/tmp/cluster.yaml
-kvd --config /tmp/cluster.yaml --check-config || refuse "Correct the values, usually those below settings."
+kvd --config /tmp/cluster.yaml --check-config || refuse "Correct the values, usually those below settings or env."
 if [ -n "$OWN_SECRET" ]; then
   for i in $(seq 0 $((NODES - 1))); do
     kvd --config /tmp/cluster.yaml --check-config --node "$NAME-$i" --data-dir /tmp/data >/dev/null ||

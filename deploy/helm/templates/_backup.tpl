@@ -5,6 +5,9 @@ kvctl backup create /backup/kvd{{ if $backup.frequent }} --frequent{{ end }}{{ w
 # prune reads all backups that it keeps, so it runs once an hour.
 find /backup/ -maxdepth 1 -name pruned -mmin -60 | grep -q . && exit
 kvctl backup prune /backup/kvd --keep-within 2h --keep-hourly 24 --keep-daily 7
+{{- else if $backup.restic.repository }}
+# Each retry of a failed upload adds a backup. Those must not displace the backups of earlier days.
+kvctl backup prune /backup/kvd --keep 7 --keep-daily 7
 {{- else }}
 kvctl backup prune /backup/kvd --keep 7  # It verifies them, too.
 {{- end }}
@@ -58,7 +61,9 @@ spec:
       volumeMounts:
         - { name: backup, mountPath: /backup }
         - { name: cluster, mountPath: /etc/kvd }
+        {{- if $restic.repository }}
         - { name: tmp, mountPath: /tmp }
+        {{- end }}
         {{- if not $.Values.tls.plaintext }}
         - { name: tls, mountPath: /etc/kvd-tls, readOnly: true }
         {{- end }}
@@ -68,7 +73,9 @@ spec:
   volumes:
     - { name: backup, persistentVolumeClaim: { claimName: {{ $name }}-backup } }
     - { name: cluster, configMap: { name: {{ $name }} } }
+    {{- if $restic.repository }}
     - { name: tmp, emptyDir: {} }
+    {{- end }}
     {{- if not $.Values.tls.plaintext }}
     - { name: tls, secret: { {{ include "kvd.secret" (list $ (eq $task "backup" | ternary "backup" "admin")) }} } }
     {{- end }}

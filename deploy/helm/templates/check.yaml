@@ -22,6 +22,9 @@ spec:
           {{- include "kvd.container" . | nindent 10 }}
           command: [sh, -ec, {{ .Files.Get "scripts/check.sh" | quote }}]
           env:
+            {{- range $key, $value := .Values.env }}
+            - { name: {{ $key }}, value: {{ quote $value }} }
+            {{- end }}
             - { name: NAME, value: {{ $name }} }
             - { name: KVCTL, value: {{ include "kvd.kvctl" . }} }
             - name: UNBLOCK

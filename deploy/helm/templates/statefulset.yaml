@@ -44,7 +44,7 @@ spec:
             - sh
             - -ec
             - |
-              sed "s/^defaults:/&\n  zone: '$ZONE'/" /etc/kvd/cluster.yaml >/tmp/cluster.yaml
+              sed "s/{ name: $KVD_NODE,/& zone: '$ZONE',/" /etc/kvd/cluster.yaml >/tmp/cluster.yaml
               exec kvd --config /tmp/cluster.yaml "$@"
             - kvd
           {{- end }}
@@ -86,14 +86,18 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/kvd }
             - { name: cluster, mountPath: /etc/kvd }
+            {{- if .Values.zones }}
             - { name: tmp, mountPath: /tmp }
+            {{- end }}
             {{- if not .Values.tls.plaintext }}
             - { name: tls, mountPath: /etc/kvd-tls, readOnly: true }
             - { name: admin, mountPath: /etc/kvd-admin, readOnly: true }
             {{- end }}
       volumes:
         - { name: cluster, configMap: { name: {{ $name }} } }
-        - { name: tmp, emptyDir: {} }
+        {{- if .Values.zones }}
+        - { name: tmp, emptyDir: {} }  # Only if needed, because kubectl drain stops at an emptyDir.
+        {{- end }}
         {{- if not .Values.tls.plaintext }}
         - { name: tls, secret: { {{ include "kvd.secret" (list . "nodes") }} } }
         - { name: admin, secret: { {{ include "kvd.secret" (list . "admin") }} } }
