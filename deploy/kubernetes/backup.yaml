@@ -19,7 +19,6 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 3
-      activeDeadlineSeconds: 82800  # A Job that hangs would hold up all later ones.
       template:
         metadata:
           labels: { app.kubernetes.io/name: kvd-backup }

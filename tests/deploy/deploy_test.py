@@ -213,9 +213,9 @@ class KubernetesTest(DeployTest):
     def test_the_files_were_rendered_from_this_chart(self):
         self.succeeds(sys.executable, DEPLOY / "helm/render", "--check")
 
-    def test_a_backup_ends_and_a_restore_never_begins_by_itself(self):
+    def test_a_backup_may_take_long_and_a_restore_never_begins_by_itself(self):
         backup = self.objects["CronJob", "kvd-backup"]["spec"]["jobTemplate"]["spec"]
-        self.assertLess(backup["activeDeadlineSeconds"], 24 * 3600)
+        self.assertNotIn("activeDeadlineSeconds", backup)
         self.assertTrue(self.objects["CronJob", "kvd-restore"]["spec"]["suspend"])
 
     def test_every_pod_finds_itself_and_the_others_in_the_file(self):
