@@ -2,9 +2,12 @@
 
 import gc
 import inspect
+import itertools
+import mmap
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
@@ -110,6 +113,23 @@ def test_another_thread_can_end_a_watch(client: kvd.Client, key: str) -> None:
         eventually(events.running)
         watch.close()
         assert events.result(PATIENCE) == []
+
+
+def test_a_watch_keeps_only_its_latest_position(
+    client: kvd.Client, key: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    mebibyte = 2**20
+
+    async def read(*_: object) -> kvd.Update:
+        return kvd.Update([], b"x" * mebibyte, True, 1)
+
+    def resident_bytes() -> int:
+        return int(Path("/proc/self/statm").read_text().split()[1]) * mmap.PAGESIZE
+
+    monkeypatch.setattr("kvd._core.watch._Call.read", read)
+    with client.watch(key) as watch:
+        sizes = [resident_bytes() for _ in itertools.islice(watch.updates(), 200)]
+    assert sizes[199] - sizes[0] < 50 * mebibyte
 
 
 def test_a_watch_reports_an_outage_that_lasts(dead: str) -> None:

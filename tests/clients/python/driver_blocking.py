@@ -46,6 +46,7 @@ class Request:
             wire.send(self._request, error=wire.error(error))
         else:
             wire.send(self._request, ok=answer)
+        del gates[self._id]
 
     @property
     def _client(self) -> kvd.Client:

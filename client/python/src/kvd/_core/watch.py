@@ -94,6 +94,7 @@ class Session:
         self.closed = caller.runtime.signal()
         self._caller = caller
         self._request = request
+        self._resume = request.resume  # A message keeps the memory of every value that it had.
         self._timeout = timeout
         self._calls: list[_Call] = []  # At most one. Whoever pops it ends it.
         self._call_at = 0.0
@@ -154,6 +155,12 @@ class Session:
         if self._cause and self._timeout > _REPORT_WITHIN:
             self._caller.warn_if_never_connected("a watch", self._cause)
 
+    def _encode_request(self) -> bytes:
+        request = pb.WatchRequest()
+        request.CopyFrom(self._request)
+        request.resume = self._resume
+        return request.SerializeToString()
+
     async def _connect(self, until: float) -> None:
         nodes = self._caller.watch_nodes
         connection = nodes.acquire(self._passed_over)
@@ -163,7 +170,7 @@ class Session:
             if not connection.is_greeted:
                 seconds = _HANDSHAKE * nodes.patience_with(connection.address)
                 await nodes.greet(connection, max(min(seconds, until - now()), _HANDSHAKE))
-            stream = connection.link.stream("/kvd.v1.KV/Watch", self._request.SerializeToString())
+            stream = connection.link.stream("/kvd.v1.KV/Watch", self._encode_request())
         except BaseException as why:
             is_lost = isinstance(why, DisconnectedError)
             nodes.release(connection, is_broken=is_lost or connection.failure is not None)
@@ -192,7 +199,7 @@ class Session:
                 self.hang_up()
                 raise _ignores_strict(call.connection.address)
             if update:
-                self._request.resume, self._most_silence = update.resume, _SILENCE
+                self._resume, self._most_silence = update.resume, _SILENCE
                 if update.caught_up or now() - call.began > _STEADY_AFTER:
                     self._end_outage()
             return update
