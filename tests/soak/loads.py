@@ -153,7 +153,8 @@ def keep_up(nodes: Harness, words: str, seconds: float, stop: threading.Event) -
             load.kill()
             raise
     assert load.returncode == 0, f"bench {words}: rc {load.returncode}\n{output}{errors}"
-    print(*(f"{name}: {kind['answered']} done" for name, kind in _figures(output).items()),
+    print(*(f"{name}: {kind['answered']} done; p50 {kind['p50_ms']:.0f} ms, "
+            f"p95 {kind['p95_ms']:.0f} ms" for name, kind in _figures(output).items()),
           sep="\n", flush=True)
 
 

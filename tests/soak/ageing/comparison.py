@@ -95,7 +95,7 @@ def _rest(fleet: Fleet) -> None:
 def _keep_evidence(fleet: Fleet, name: str) -> None:
     """The steady node's metrics and files, for whoever has to explain a figure."""
     data = fleet.data_dir(STEADY)
-    lines = [fetch(fleet.http(STEADY), "/metrics") or ""]
+    lines = [fetch(fleet.http(STEADY), "/metrics") or "", fleet.heap_statistics(STEADY)]
     for path in sorted(data.rglob("*")):
         with contextlib.suppress(FileNotFoundError):
             lines.append(f"# {path.relative_to(data)} {path.stat().st_blocks * 512}\n")

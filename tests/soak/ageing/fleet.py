@@ -20,7 +20,7 @@ from workshop import Workshop
 STEADY = "n1"  # Only upgrades restart it, so its leaks add up.
 VETERAN = "n2"  # It is restarted but never replaced, so it starts from an old directory.
 USERS = ("admin", "client")
-PARTITIONS = 16
+PARTITIONS = 256
 
 # Small caches fill early, and hide little.
 SETTINGS = """\
@@ -109,7 +109,11 @@ class Fleet(Harness):
         return super().log(node)[-5000:]
 
     def heap_bytes(self, node: str) -> int:
-        return struct.unpack("N", (self.folder / f"{node}.heap").read_bytes())[0]
+        return struct.unpack_from("N", (self.folder / f"{node}.heap").read_bytes())[0]
+
+    def heap_statistics(self, node: str) -> str:
+        text = (self.folder / f"{node}.heap").read_bytes()[struct.calcsize("N"):]
+        return text.partition(b"\0")[0].decode()
 
     def connect(self) -> Client:
         return Client(self.resp(STEADY), self._tls)

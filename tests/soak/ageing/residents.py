@@ -12,9 +12,11 @@ from fleet import Fleet
 from loads import ACCOUNTS
 from progress import Tally
 
-# V8's young generation and glibc's arenas grow with use. That would hide a leak, or look like one.
+# V8's young generation and glibc's arenas and thread caches grow with use, up to a bound. That
+# would hide a leak, or look like one.
 TIGHT_HEAPS = {
     "MALLOC_ARENA_MAX": "1",
+    "GLIBC_TUNABLES": "glibc.malloc.tcache_count=0",
     "NODE_OPTIONS": f'--max-semi-space-size=1 --require "{Path(__file__).parent}/collect.cjs"'}
 
 
