@@ -62,7 +62,8 @@ Result<UnixMillis> RestoreTimeOf(const std::string& text, UnixMillis now) {
   const auto time = ParsePastTime(text, now);
   if (!time.ok()) {
     return UsageFailure(
-        fmt::format("--before: {}; give the date, the time and the zone", Message(time.status())));
+        fmt::format("--before: {}; give the date, the time and the zone, or '10min ago'",
+                    Message(time.status())));
   }
   if (*time <= now) return *time;
   return UsageFailure(fmt::format("--before: {} is in the future, as it is now {}; check the zone",

@@ -60,6 +60,7 @@ void NoteHowToCopy(Session& session, const std::filesystem::path& folder,
   const std::string address = settings.address.ToString();
   session.Note(fmt::format("next: rsync -a --chown=root:kvd{} {}/ root@{}:/etc/kvd", excluded, from,
                            address.substr(0, address.rfind(':'))));
+  if (is_renewal) session.Note("a new host needs all files: leave out --exclude");
 }
 
 class CertInit {
@@ -252,7 +253,9 @@ Result<> IssueBundle(Session& session, const CommandLine& line, const CertOption
   KVD_RETURN_IF_ERROR(PrintCertificate(session, folder, bundle.certificate));
   if (node) NoteHowToCopy(session, options.folder, cluster->file, *node, line.Has("renew"));
   if (identity.starts_with("client/") && !line.Has("renew")) {
-    session.Note("by default a client may use all keys; kvctl access grant sets its rights");
+    session.Note(
+        "kvctl access grant sets its rights; in a cluster that still has the default rule, it may "
+        "use all keys");
   }
   return Ok();
 }

@@ -133,6 +133,7 @@ class Editor {
                                 AsTyped(kept)));
     }
     contexts_.saved[name] = std::move(options);
+    if (contexts_.current == name) return Save("saved; it is the current one");
     return Save(fmt::format("saved; kvctl context use {} makes it the current one", name));
   }
 

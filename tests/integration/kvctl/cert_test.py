@@ -128,6 +128,7 @@ class CertTest(unittest.TestCase):
         said = self.kvctl("cert issue node/n1 --config cluster.yaml --renew 2>&1")
         command = said.split("next: ")[1].splitlines()[0]
         self.assertIn("--exclude=cluster.yaml", command)
+        self.assertIn("a new host needs all files", said)
         guide = Path(__file__).resolve().parents[3] / "deploy/manual/access.md"
         self.assertIn(command, guide.read_text())
 
