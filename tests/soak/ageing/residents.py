@@ -20,8 +20,18 @@ TIGHT_HEAPS = {
     "NODE_OPTIONS": f'--max-semi-space-size=1 --require "{Path(__file__).parent}/collect.cjs"'}
 
 
+def is_confirmed(request: Request) -> bool:
+    """Raises if it has failed, unless the drill's clocks made a retry look weeks old."""
+    error = request.answer().get("error", {})
+    if error.get("kind") == "unknown" and "has forgotten requests" in error["message"]:
+        print(f"a {request.op} has an unknown outcome: {error['message']}", flush=True)
+        return False
+    request.ok()
+    return True
+
+
 class Resident:
-    """No call may fail: the timeout outlasts every fault of the drill."""
+    """Its timeout outlasts every fault of the drill."""
 
     def __init__(self, language: str, driver: Driver, options: dict[str, Any]) -> None:
         self.language, self._driver = language, driver
@@ -30,6 +40,7 @@ class Resident:
         self._send("open", **options).ok()
         self._send("mirror", prefix="account/").ok()
         self._transfers = self._counted()
+        self._unknown_transfers = 0
 
     def _send(self, op: str, **fields: Any) -> Request:
         return self._driver.send({"op": op, "client": self.language, **fields}, "")
@@ -39,12 +50,16 @@ class Resident:
 
     def begin_round(self) -> list[Request]:
         payer, payee = random.sample(ACCOUNTS, 2)
-        self._transfers += 1
         return [self._send("transfer", **{"from": payer}, to=payee, amount=random.randint(1, 100),
                            count=self._counter),
                 self._send("put", key=f"{self._counter}/last", value=payer),
                 self._send("get", key=payee),
                 self._send("scan", prefix="bench/", limit=3)]
+
+    def end_round(self, requests: list[Request]) -> None:
+        has_transferred, *_ = map(is_confirmed, requests)
+        self._transfers += has_transferred
+        self._unknown_transfers += not has_transferred
 
     def collect_garbage(self) -> None:
         if self.language == "Node":
@@ -52,8 +67,9 @@ class Resident:
 
     def check(self, balances: dict[str, int]) -> None:
         counted = self._counted()
-        assert counted == self._transfers, \
+        assert 0 <= counted - self._transfers <= self._unknown_transfers, \
             f"{self.language} has made {self._transfers} transfers, but {counted} have counted"
+        self._transfers, self._unknown_transfers = counted, 0
         await_that(f"{self.language} mirrors all balances", lambda: balances == {
             entry["key"]: int(entry["value"]) for entry in self._send("mirrored").ok()["entries"]})
 
@@ -73,8 +89,8 @@ def living_in(fleet: Fleet) -> Iterator[list[Resident]]:
 
 
 def play_round(residents: list[Resident]) -> None:
-    for request in [each for resident in residents for each in resident.begin_round()]:
-        request.ok()
+    for resident, requests in [(each, each.begin_round()) for each in residents]:
+        resident.end_round(requests)
 
 
 def play_rounds(residents: list[Resident], tally: Tally) -> None:

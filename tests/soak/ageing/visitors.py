@@ -9,6 +9,7 @@ from driver import Driver
 from fleet import STEADY, Fleet
 from loads import ACCOUNTS, Outage, ask
 from progress import Tally
+from residents import is_confirmed
 from wire import Client, encode
 
 
@@ -39,7 +40,7 @@ def connect_to_redis(fleet: Fleet, tally: Tally) -> None:
 def open_clients(fleet: Fleet, tally: Tally) -> None:
     """Each writes once, and so leaves a request id behind."""
     def call(op: str, **fields: Any) -> None:
-        driver.send({"op": op, "client": "visitor", **fields}, "").ok()
+        is_confirmed(driver.send({"op": op, "client": "visitor", **fields}, ""))
 
     options = fleet.client_options() | {"endpoints": [fleet.endpoints(STEADY)]}
     driver = Driver([fleet.workshop.drivers["C++"]], fleet.workshop.client_environment())
