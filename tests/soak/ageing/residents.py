@@ -2,6 +2,7 @@
 
 import contextlib
 import random
+import re
 import signal
 from pathlib import Path
 from typing import Any, Iterator
@@ -19,11 +20,14 @@ TIGHT_HEAPS = {
     "GLIBC_TUNABLES": "glibc.malloc.tcache_count=0",
     "NODE_OPTIONS": f'--max-semi-space-size=1 --require "{Path(__file__).parent}/collect.cjs"'}
 
+# The nodes' clocks differ by weeks or years, so the id of a retry can look too old or too new.
+REFUSED_BY_CLOCKS = re.compile("has forgotten requests|is ahead of the clocks")
+
 
 def is_confirmed(request: Request) -> bool:
-    """Raises if it has failed, unless the drill's clocks made a retry look weeks old."""
+    """Raises if it has failed, unless the drill's clocks left the outcome of a retry unknown."""
     error = request.answer().get("error", {})
-    if error.get("kind") == "unknown" and "has forgotten requests" in error["message"]:
+    if error.get("kind") == "unknown" and REFUSED_BY_CLOCKS.search(error["message"]):
         print(f"a {request.op} has an unknown outcome: {error['message']}", flush=True)
         return False
     request.ok()
