@@ -1,4 +1,5 @@
-// A map that drops its least recently used entries to stay within a number of bytes.
+// A map that drops its least recently used entries to stay within a number of bytes. An ordered
+// one is slower, and has RemovePrefix().
 //
 // Pure. Threading: confined to its owner.
 #pragma once
@@ -7,13 +8,15 @@
 #include <list>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 
+#include "absl/container/btree_map.h"
 #include "common/lookup_map.h"
 
 namespace kvd::resp {
 
-template <typename T>
+template <typename T, bool kIsOrdered = false>
 class LruMap {
  public:
   // nullptr if there is no such entry. Valid until the next Put().
@@ -39,6 +42,14 @@ class LruMap {
     if (const auto old = by_key_.find(key); old != by_key_.end()) Erase(old->second);
   }
 
+  void RemovePrefix(std::string_view prefix) {
+    while (true) {
+      const auto first = by_key_.lower_bound(prefix);
+      if (first == by_key_.end() || !first->first.starts_with(prefix)) return;
+      Erase(first->second);
+    }
+  }
+
  private:
   struct Entry {
     std::string key;
@@ -54,7 +65,9 @@ class LruMap {
   }
 
   std::list<Entry> entries_;  // The least recently used is first.
-  LookupMap<std::string_view, Place> by_key_;
+  std::conditional_t<kIsOrdered, absl::btree_map<std::string_view, Place>,
+                     LookupMap<std::string_view, Place>>
+      by_key_;
   size_t bytes_ = 0;
 };
 

@@ -3,15 +3,18 @@
 #include <string>
 #include <utility>
 
-#include "common/collection_format.h"
+#include "common/bytes.h"
 
 namespace kvd::resp {
 namespace {
 
+// It begins with the key's length, so it is no prefix of another key's pages.
+std::string PrefixOfPages(std::string_view key) {
+  return ByteWriter().String(key).Take();
+}
+
 std::string NameOfPage(std::string_view key, PartNumber number) {
-  std::string name = collection::NumberKey(number);
-  name += key;
-  return name;
+  return ByteWriter(PrefixOfPages(key)).U64(number).Take();
 }
 
 }  // namespace
@@ -36,6 +39,10 @@ bool PageCache::Has(std::string_view key, const PageLink& link) {
 
 void PageCache::Put(std::string_view key, PartNumber number, PartBytes part) {
   Store(NameOfPage(key, number), {{}, nullptr, std::move(part)});
+}
+
+void PageCache::Forget(std::string_view key) {
+  entries_.RemovePrefix(PrefixOfPages(key));
 }
 
 StoredPage PageCache::Load(std::string_view name) {

@@ -23,6 +23,9 @@ class PageCache {
   // Replaces any other version of that page. nullptr removes it.
   void Put(std::string_view key, PartNumber number, PartBytes part);
 
+  // Frees all pages of a key that has lost them. Otherwise they stay until the cache is full.
+  virtual void Forget(std::string_view key);
+
   // Takes effect with the next Put().
   virtual void SetCapacity(size_t bytes) { capacity_ = bytes; }
 
@@ -32,7 +35,7 @@ class PageCache {
   virtual void Store(std::string_view name, StoredPage entry);
 
  private:
-  LruMap<StoredPage> entries_;
+  LruMap<StoredPage, /*kIsOrdered=*/true> entries_;
   size_t capacity_ = 0;
 };
 

@@ -14,6 +14,11 @@ namespace kvd::resp {
 
 class SharedPageCache final : public PageCache {
  public:
+  void Forget(std::string_view key) override {
+    const absl::MutexLock lock(&mu_);
+    PageCache::Forget(key);
+  }
+
   void SetCapacity(size_t bytes) override {
     const absl::MutexLock lock(&mu_);
     PageCache::SetCapacity(bytes);

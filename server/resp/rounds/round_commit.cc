@@ -39,6 +39,15 @@ std::optional<KeptKey> KeptKeyOf(KeyTable::Slot& slot, bool runs_scripts) {
   return kept;
 }
 
+// Frees what the caches have of a collection that the commit deletes or replaces. A conflict then
+// costs one more read. REQUIRES: the table is sealed.
+void ForgetReplaced(const KeyTable::Slot& slot, ValueCache& values, PageCache& pages) {
+  if (!slot.change.value) return;
+  const Value& value = *slot.change.value;
+  if (!ValueCache::IsWorthKeeping(value)) values.Forget(slot.key);
+  if (slot.has_parts && !(value.is_set() && value.is_paged())) pages.Forget(slot.key);
+}
+
 }  // namespace
 
 // If some tasks have lost their rights, the others are run again without them.
@@ -99,6 +108,7 @@ uint64_t Round::KeepKeys(std::string_view first_key) {
   const bool runs_scripts = (plan_.flags() & kRunsScript) != 0;
   for (auto& [key, slot] : table_.slots()) {
     if (slot.is_changed()) context_.recent.Forget(key);
+    ForgetReplaced(slot, context_.cache, backend_.page_cache());
     std::optional<KeptKey> kept = KeptKeyOf(slot, runs_scripts);
     if (!kept || (kept->is_written && !AreInOnePartition(key, first_key, backend_.cluster())))
       continue;

@@ -41,6 +41,8 @@ class ValueCache {
                  backend_.settings().limits.max_inflight_bytes / 8);
   }
 
+  void Forget(std::string_view key) { entries_.Remove(key); }
+
  private:
   Backend& backend_;
   LruMap<Entry> entries_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <memory>
 #include <optional>
 #include <string>
 #include <variant>
@@ -194,6 +195,41 @@ TEST_F(PagesTest, ANodeReadsNoPageThatItHasWritten) {
   backend_.served.clear();
   EXPECT_EQ(Say("LPOP l\nRPUSH l x"), "$2 e0 :500");
   EXPECT_THAT(backend_.served, ElementsAre("write"));
+}
+
+TEST_F(PagesTest, ANodeFreesTheCachedPagesOfACollectionThatItRemovesAndNoOthers) {
+  backend_.page_cache().SetCapacity(1'000'000);
+  const auto cached_pages = [this](const std::string& key, const auto& parts) {
+    return std::ranges::count_if(parts, [&](const auto& part) {
+      const auto page = DecodePage(std::make_shared<const std::string>(part.second));
+      return backend_.page_cache().Has(key, page.value().link);
+    });
+  };
+  Say("RPUSH l2" + Numbered("e", 500));
+  for (const char* removal : {"DEL l", "LPOP l 500", "RENAME l m", "COPY short l REPLACE"}) {
+    Say("DEL l\nRPUSH short e\nRPUSH l" + Numbered("e", 500));
+    const auto parts = backend_.parts.at("l");
+    ASSERT_EQ(cached_pages("l", parts), std::ssize(parts));
+    Say(removal);
+    EXPECT_EQ(cached_pages("l", parts), 0) << removal;
+  }
+  EXPECT_EQ(cached_pages("l2", backend_.parts.at("l2")), std::ssize(backend_.parts.at("l2")));
+}
+
+TEST_F(PagesTest, ANodeFreesTheCachedValueOfACollectionThatItDeletes) {
+  backend_.in_effect.resp.hash_pages_above = 100'000;
+  Say("HSET h" + Numbered("f", 1000));
+  Version cached = 0;
+  backend_.before = [&](const node::Operation& operation) {
+    if (const auto* get = std::get_if<node::Get>(&operation)) cached = get->cached;
+    return std::nullopt;
+  };
+  EXPECT_EQ(Say("HLEN h"), ":500");
+  EXPECT_NE(cached, 0U);
+  Say("DEL h");
+  cached = 1;
+  EXPECT_EQ(Say("HLEN h"), ":0");
+  EXPECT_EQ(cached, 0U);
 }
 
 TEST_F(PagesTest, ChangedPagesAreSentAsPatches) {
