@@ -58,7 +58,7 @@ bool CodeCache::Load(lua_State* lua, const std::string& source) {
 
 void CodeCache::Keep(lua_State* lua, const std::string& source) {
   constexpr size_t kBytesPerEntry = 128;
-  if (bytes_ > kMaxBytes) *this = {};
+  if (bytes_ > kMaxBytes || by_source_.size() == kMaxScripts) *this = {};
   std::string& code = by_source_[source];
   lua_dump(lua, AppendBytecode, &code);
   bytes_ += kBytesPerEntry + source.size() + code.capacity();

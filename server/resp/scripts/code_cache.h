@@ -18,6 +18,8 @@ namespace kvd::resp {
 class CodeCache {
  public:
   static constexpr size_t kMaxBytes = size_t{16} << 20U;
+  // A program that writes its arguments into its scripts makes a new one with each call.
+  static constexpr size_t kMaxScripts = 1024;
 
   // Pushes the script as a function. Otherwise pushes the compiler's message, and returns false.
   // A first line that begins with #! is left out. REQUIRES: `lua` runs in a Sandbox.

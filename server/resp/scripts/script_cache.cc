@@ -9,12 +9,13 @@
 #include <memory>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 
 namespace kvd::resp {
 namespace {
 
-constexpr size_t kBytesPerScript = 256;
+constexpr size_t kBytesPerScript = 256;  // About what a script takes beside its source.
 
 }  // namespace
 
@@ -35,9 +36,10 @@ std::string ScriptCache::Add(const std::string& owner, std::string_view source) 
 void ScriptCache::Add(const std::string& owner, const SharedScript& script) {
   Entry& entry = scripts_[script->sha1];
   if (entry.owners.empty()) entry.script = script;
-  if (!entry.owners.insert(owner).second) return;
   Share& share = shares_[owner];
-  share.oldest_first.push_back(script->sha1);
+  if (absl::c_linear_search(entry.owners, &share)) return;
+  entry.owners.push_back(&share);
+  share.oldest_first.push_back(entry.script);
   share.bytes += kBytesPerScript + script->source.size();
   bytes_ += kBytesPerScript + script->source.size();
   while (share.bytes > kMaxBytesPerOwner) DropOldest(shares_.find(owner));
@@ -52,20 +54,20 @@ void ScriptCache::Flush(const std::string& owner) {
 void ScriptCache::Drop(const std::set<std::string>& sha1s) {
   ScriptCache rest;
   for (const auto& [owner, share] : shares_) {
-    for (const std::string& sha1 : share.oldest_first) {
-      if (!sha1s.contains(sha1)) rest.Add(owner, scripts_.at(sha1).script);
+    for (const SharedScript& script : share.oldest_first) {
+      if (!sha1s.contains(script->sha1)) rest.Add(owner, script);
     }
   }
   *this = std::move(rest);
 }
 
 void ScriptCache::DropOldest(Shares::iterator of) {
-  auto& [owner, share] = *of;
-  Entry& entry = scripts_.at(share.oldest_first.front());
+  Share& share = of->second;
+  Entry& entry = scripts_.at(share.oldest_first.front()->sha1);
   share.bytes -= kBytesPerScript + entry.script->source.size();
   bytes_ -= kBytesPerScript + entry.script->source.size();
-  entry.owners.erase(owner);
-  if (entry.owners.empty()) scripts_.erase(share.oldest_first.front());
+  entry.owners.erase(std::ranges::find(entry.owners, &share));
+  if (entry.owners.empty()) scripts_.erase(share.oldest_first.front()->sha1);
   share.oldest_first.pop_front();
   if (share.oldest_first.empty()) shares_.erase(of);
 }

@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/container/inlined_vector.h"
 #include "common/lookup_map.h"
 #include "server/resp/commands/command.h"
 
@@ -28,6 +29,10 @@ class ScriptCache {
  public:
   static constexpr size_t kMaxBytesPerOwner = size_t{16} << 20U;
   static constexpr size_t kMaxBytes = 4 * kMaxBytesPerOwner;
+
+  ScriptCache() = default;
+  ScriptCache(ScriptCache&&) = default;
+  ScriptCache& operator=(ScriptCache&&) = default;
 
   // Returns the script's SHA-1. REQUIRES: it is far smaller than a share.
   std::string Add(const std::string& owner, std::string_view source);
@@ -45,19 +50,20 @@ class ScriptCache {
   [[nodiscard]] size_t size() const { return scripts_.size(); }
 
  private:
-  struct Entry {
-    SharedScript script;
-    std::set<std::string> owners;
-  };
   struct Share {
-    std::deque<std::string> oldest_first;  // Never empty.
+    std::deque<SharedScript> oldest_first;  // Never empty.
     size_t bytes = 0;
   };
   using Shares = std::map<std::string, Share>;
 
+  struct Entry {
+    SharedScript script;
+    absl::InlinedVector<const Share*, 1> owners;
+  };
+
   void DropOldest(Shares::iterator of);
 
-  LookupMap<std::string, Entry> scripts_;
+  LookupMap<std::string_view, Entry> scripts_;  // The key points into the entry's script.
   Shares shares_;
   size_t bytes_ = 0;  // A script counts once for each owner.
 };

@@ -67,6 +67,26 @@ TEST_F(SandboxTest, AShortScriptSeldomReadsTheClocks) {
   EXPECT_LT(Milliseconds(steady), 2);
 }
 
+TEST_F(SandboxTest, OnlyTheLatestOfManySmallScriptsStayCompiled) {
+  struct Compiling {
+    CodeCache cache;
+    std::string source;
+  } compiling;
+  const auto compile = [](lua_State* lua) {
+    auto& [cache, source] = *static_cast<Compiling*>(Sandbox::Of(lua).context());
+    EXPECT_TRUE(cache.Load(lua, source));
+    return 0;
+  };
+  for (size_t i = 0; i <= CodeCache::kMaxScripts; ++i) {
+    EXPECT_EQ(compiling.cache.Find("return 0") != nullptr, i > 0);
+    compiling.source = "return " + std::to_string(i);
+    sandbox_.Allow(std::chrono::seconds(1));
+    ASSERT_EQ(sandbox_.Run(compile, &compiling), std::nullopt);
+  }
+  EXPECT_EQ(compiling.cache.Find("return 0"), nullptr);
+  EXPECT_NE(compiling.cache.Find(compiling.source), nullptr);
+}
+
 TEST_F(SandboxTest, OnlyTheTimeOnACpuCounts) {
   EXPECT_THAT(Eval("while true do end"), ::testing::HasSubstr("more than 20 ms"));
   EXPECT_EQ(Milliseconds(steady), 20);
