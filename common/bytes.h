@@ -134,7 +134,16 @@ class ByteReader {
   bool ok_ = true;
 };
 
-// Reads seven bits from each byte, the lowest first. Check `in.ok()` afterwards.
+// Appends seven bits in each byte, the lowest first.
+inline void WriteVarint(uint64_t number, ByteWriter& out) {
+  std::array<char, 10> bytes{};
+  size_t size = 0;
+  for (; number >= 0x80; number >>= 7U) bytes[size++] = static_cast<char>(number | 0x80U);
+  bytes[size++] = static_cast<char>(number);
+  out.Raw({bytes.data(), size});
+}
+
+// Check `in.ok()` afterwards.
 inline uint64_t ReadVarint(ByteReader& in) {
   uint64_t number = 0;
   for (unsigned shift = 0; shift < 64; shift += 7) {

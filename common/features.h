@@ -70,6 +70,7 @@ enum class Feature : uint32_t {
   kJobTimes = 9,           // The topology records when each job started and ended.
   kOwnerPreference = 9,    // The topology may name a node or a zone that is to own the partitions.
   kClientAgeing = 9,       // A partition forgets the request ids of a client after a silent week.
+  kCompactRemovals = 9,    // The topology records its removed members with varints.
 };
 
 constexpr bool Includes(uint32_t level, Feature feature) {

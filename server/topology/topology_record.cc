@@ -5,6 +5,7 @@
 #include <bit>
 #include <functional>
 #include <set>
+#include <utility>
 
 #include "common/check.h"
 #include "common/hash.h"
@@ -15,7 +16,8 @@
 namespace kvd::topology {
 namespace {
 
-constexpr uint8_t kTopologyFormat = 11;
+constexpr uint8_t kTopologyFormat = 12;
+constexpr uint8_t kFormatWithoutVarints = 11;
 constexpr uint8_t kFormatWithoutPreference = 10;
 constexpr uint8_t kFormatWithoutJobTimes = 9;
 constexpr uint8_t kFormatWithoutStandbys = 8;
@@ -74,11 +76,30 @@ std::optional<Member> ReadMember(ByteReader& in, uint8_t format) {
   return Member{NodeId{*id}, *std::move(card), *state};
 }
 
+// The removed members are the only part of the record that grows with the cluster's age.
 void WriteRemoved(ByteWriter& out, const Removed& removed) {
-  out.U32(removed.id.value).Raw(removed.uuid.ToBytes()).String(removed.name).U64(removed.at.value);
+  out.Raw(removed.uuid.ToBytes());
+  WriteVarint(removed.id.value, out);
+  WriteVarint(removed.at.value, out);
+  WriteVarint(removed.name.size(), out);
+  out.Raw(removed.name);
 }
 
 std::optional<Removed> ReadRemoved(ByteReader& in) {
+  const auto uuid = in.Raw(16);
+  const uint64_t id = ReadVarint(in);
+  const uint64_t at = ReadVarint(in);
+  const auto name = in.Raw(ReadVarint(in));
+  if (!in.ok() || !std::in_range<uint32_t>(id)) return std::nullopt;
+  return Removed{NodeId{static_cast<uint32_t>(id)}, *Uuid::FromBytes(*uuid), std::string(*name),
+                 Epoch{at}};
+}
+
+void WriteFixedRemoved(ByteWriter& out, const Removed& removed) {
+  out.U32(removed.id.value).Raw(removed.uuid.ToBytes()).String(removed.name).U64(removed.at.value);
+}
+
+std::optional<Removed> ReadFixedRemoved(ByteReader& in) {
   const auto id = in.U32();
   const auto uuid = in.Raw(16);
   const auto name = in.String();
@@ -137,12 +158,13 @@ bool ReadJobTimes(ByteReader& in, std::vector<Job>& jobs) {
 bool ReadPreference(ByteReader& in, OwnerPreference& preference) {
   preference.node = in.String().value_or("");
   preference.zone = in.String().value_or("");
-  return in.ok() && preference.node.empty() != preference.zone.empty();
+  return in.ok() && (preference.node.empty() || preference.zone.empty());
 }
 
 bool ReadChanges(ByteReader& in, uint8_t format, Topology& topology) {
   auto voters = ReadCounted(in, [&in] { return ReadReplica(in); });
-  auto removed = ReadCounted(in, [&in] { return ReadRemoved(in); });
+  const auto read_removed = format > kFormatWithoutVarints ? ReadRemoved : ReadFixedRemoved;
+  auto removed = ReadCounted(in, [&] { return read_removed(in); });
   auto jobs = ReadCounted(in, [&] { return ReadJob(in, format); });
   const auto next_node = in.U32();
   const auto next_replica = in.U64();
@@ -249,8 +271,11 @@ bool IsConsistent(const Topology& topology) {
 }
 
 uint8_t FormatOf(const Topology& topology) {
-  if (topology.preference.is_set() && topology.Permits(Feature::kOwnerPreference)) {
+  if (!topology.removed.empty() && topology.Permits(Feature::kCompactRemovals)) {
     return kTopologyFormat;
+  }
+  if (topology.preference.is_set() && topology.Permits(Feature::kOwnerPreference)) {
+    return kFormatWithoutVarints;
   }
   const bool has_job_times = std::ranges::any_of(
       topology.jobs, [](const Job& job) { return job.started_at != 0 || job.ended_at != 0; });
@@ -294,7 +319,7 @@ std::string EncodeTopology(const Topology& topology) {
              [format](ByteWriter& to, const Member& member) { WriteMember(to, member, format); });
   WriteRing(out, topology);
   write_each(topology.system_voters, WriteReplica);
-  write_each(topology.removed, WriteRemoved);
+  write_each(topology.removed, format > kFormatWithoutVarints ? WriteRemoved : WriteFixedRemoved);
   write_each(topology.jobs, WriteJob);
   out.U32(topology.next_node.value).U64(topology.next_replica.value).U64(topology.next_job.value);
   if (format > kFormatWithoutFirstIndex) out.U64(topology.first_index);

@@ -1,6 +1,5 @@
 #include "server/resp/collections/page_format.h"
 
-#include <array>
 #include <cmath>
 #include <utility>
 
@@ -14,14 +13,6 @@ constexpr uint8_t kPageFormat = 1;
 // No tree reaches these. They bound recursion and sums for a forged one.
 constexpr uint8_t kMaxPageLevel = 64;
 constexpr uint64_t kMaxTreeBytes = uint64_t{1} << 44U;
-
-void WriteVarint(uint64_t number, ByteWriter& out) {
-  std::array<char, 10> bytes{};
-  size_t size = 0;
-  for (; number >= 0x80; number >>= 7U) bytes[size++] = static_cast<char>(number | 0x80U);
-  bytes[size++] = static_cast<char>(number);
-  out.Raw({bytes.data(), size});
-}
 
 void WriteLink(const PageLink& link, ByteWriter& out) {
   WriteVarint(link.number, out);

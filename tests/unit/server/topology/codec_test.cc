@@ -177,14 +177,15 @@ TEST(TopologyCodecTest, FieldsThatAreMissingOrTooManyAreRefused) {
 
 TEST(TopologyCodecTest, NewerFormatIsRefusedNamingBoth) {
   std::string body = BodyOf(Small());
-  body[0] = 12;
+  body[0] = 13;
   const Status status = DecodeTopology(Sealed(body)).status();
   EXPECT_EQ(status.code(), StatusCode::kFailedPrecondition);
-  EXPECT_EQ(Message(status), "topology record has format 12, this kvd reads 11; run a newer kvd");
+  EXPECT_EQ(Message(status), "topology record has format 13, this kvd reads 12; run a newer kvd");
 }
 
 TEST(TopologyCodecTest, OnlyAPreferenceMakesARecordOfFormatEleven) {
   Topology topology = SmallAtLevelTwo();
+  topology.removed.clear();
   topology.feature_level = kFeatureLevel;
   for (Member& member : topology.members) member.card.feature_level = kFeatureLevel;
   EXPECT_LT(EncodeTopology(topology)[0], 11);
@@ -193,6 +194,34 @@ TEST(TopologyCodecTest, OnlyAPreferenceMakesARecordOfFormatEleven) {
   EXPECT_EQ(DecodeTopology(EncodeTopology(topology)).value(), topology);
   topology.preference.node = "n1";
   EXPECT_EQ(DecodeTopology(EncodeTopology(topology)).status().code(), StatusCode::kDataLoss);
+}
+
+TEST(TopologyCodecTest, RemovedMembersAreCompactInFormatTwelveWhichNeedsLevelNine) {
+  Topology topology = SmallAtLevelTwo();
+  for (Member& member : topology.members) member.card.feature_level = 9;
+  topology.removed = {{NodeId{3}, UuidOf(3), "n3", Epoch{300}}};
+  topology.feature_level = 8;
+  EXPECT_LT(BodyOf(topology)[0], 10);
+  topology.feature_level = 9;
+  EXPECT_EQ(BodyOf(topology)[0], 12);
+  EXPECT_THAT(Hex(BodyOf(topology)),
+              HasSubstr("01000000" + Hex(UuidOf(3).ToBytes()) + "03ac0202" + Hex("n3")));
+  EXPECT_EQ(DecodeTopology(EncodeTopology(topology)).value(), topology);
+}
+
+TEST(TopologyCodecTest, FormatTwelveKeepsTheLargestNumbersAndAPreference) {
+  Topology topology = SmallAtLevelTwo();
+  topology.feature_level = 9;
+  for (Member& member : topology.members) member.card.feature_level = 9;
+  topology.removed.push_back(
+      {NodeId{UINT32_MAX}, UuidOf(4), std::string(200, 'n'), Epoch{UINT64_MAX}});
+  topology.preference = {.node = "n1"};
+  EXPECT_EQ(DecodeTopology(EncodeTopology(topology)).value(), topology);
+
+  std::string body = BodyOf(topology);
+  const size_t last_byte_of_id = body.find("\xff\xff\xff\xff\x0f") + 4;
+  body.at(last_byte_of_id) = '\x1f';
+  EXPECT_EQ(CodeOf(Sealed(body)), StatusCode::kDataLoss) << "an id of 33 bits";
 }
 
 // Its directory may hold anything that this build cannot read.
@@ -309,6 +338,7 @@ TEST(HeldAccessTest, ItsFormatKeepsWhatAClusterOfAnyAgeWasFoundedWith) {
 
 TEST(TopologyCodecTest, JobTimesEndARecordOfFormatTenAndNeedLevelNine) {
   Topology topology = SmallAtLevelTwo();
+  topology.removed.clear();
   for (Member& member : topology.members) member.card.feature_level = 9;
   topology.jobs.at(0).started_at = 0x1234;
   topology.jobs.at(0).ended_at = 0x5678;
