@@ -35,7 +35,9 @@ func (c *call) transfer(ctx context.Context, client *kvd.Client) error {
 		}
 		return nil
 	})
-	failures.set(c.ID, err)
+	if err != nil {
+		failures.set(c.ID, err)
+	}
 	return err
 }
 
