@@ -263,6 +263,7 @@ struct Topology {
 // A job of the kind kReplication has two more fields, and needs at least format 8.
 // Format 9 adds the standbys, once there has been one. Format 10 adds each job's times, while any
 // job has one. Format 11 adds the preferred node and zone, while there is a preference.
+// Format 12 has the removed members with varints, once there is one. Its preference may be empty.
 [[nodiscard]] std::string EncodeTopology(const Topology& topology);
 [[nodiscard]] StatusOr<Topology> DecodeTopology(std::string_view bytes);
 
