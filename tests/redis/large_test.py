@@ -153,28 +153,31 @@ class BusyQueueTest(LargeCase):
 
     @contextlib.contextmanager
     def producer(self):
-        """Pushes at another node, and gives the list of its successes."""
-        other, pushed = self.connect("n2"), []
+        """Pushes at another node, and gives the lists of its successes and unknown outcomes."""
+        other, pushed, unknown = self.connect("n2"), [], []
 
         def produce(stop):
             while not stop.wait(0.005):
-                if code(reply := due_jobs.push(other)) != "TRYAGAIN":
+                if code(reply := due_jobs.push(other)) == "UNKNOWN":
+                    unknown.append(reply)
+                elif code(reply) != "TRYAGAIN":
                     self.assertIsInstance(reply, int)
                     pushed.append(reply)
 
         with meanwhile(produce):
             await_that("the queue has pages", lambda: len(pushed) > 12)
-            yield pushed
+            yield pushed, unknown
 
     def test_due_jobs_move_and_their_queue_is_renamed_beside_a_producer(self):
         jobs = due_jobs.new_jobs(1000, size=6000)
         due_jobs.delay(self.client, jobs)
-        with self.producer() as pushed:
+        with self.producer() as (pushed, unknown):
             self.assertNotIsInstance(due_jobs.move_due(self.client), Error)
             self.assertEqual(self.say("rename queue taken"), "OK")
         taken = self.connect("n3")("lrange", "taken", 0, -1)
         self.assertTrue([job for job in taken if len(job) == 6000] == jobs)
-        self.assertEqual(len(taken) + self.say("llen queue"), len(jobs) + len(pushed))
+        surplus = len(taken) + self.say("llen queue") - len(jobs) - len(pushed)
+        self.assertIn(surplus, range(len(unknown) + 1))
         self.assertEqual(self.say("exists delayed"), 0)
         self.await_no_stray_part()
 

@@ -6,6 +6,7 @@ import itertools
 import math
 import os
 import re
+import select
 import socket
 import subprocess
 import tempfile
@@ -264,9 +265,16 @@ class OneNodeTest(ClusterCase):
         for at in range(0, len(old), 1000):
             self.assertEqual(client("mset", *(word for key in old[at:at + 1000]
                                               for word in (key, "old"))), "OK")
-        with Client(self.cluster.resp("n1")) as leaving:
-            leaving.socket.sendall(encode("flushdb") + rest)
-            await_that("the flush has begun", lambda: client("exists", old[0]) == 0)
+
+        def begin_and_leave():
+            """A slow node can refuse the flush, above all if its client has quit."""
+            with Client(self.cluster.resp("n1")) as leaving:
+                leaving.socket.sendall(encode("flushdb") + rest)
+                await_that("the flush has begun, or is answered", lambda: client(
+                    "exists", old[0]) == 0 or select.select([leaving.socket], [], [], 0)[0])
+            return client("exists", old[0]) == 0
+
+        await_that("a flush has begun", begin_and_leave)
         self.assertEqual(client("set", old[-1], "newer"), "OK")
         await_that("it has ended", lambda: client("exists", *old[-900:-1]) == 0)
         self.assertEqual(client("get", old[-1]), b"newer")
