@@ -137,8 +137,8 @@ def _figures(output: str) -> dict[str, Any]:
     return kinds
 
 
-def p99_ms(nodes: Harness, kind: str, records: int, seconds: float) -> float:
-    words = f"--records {records} --mix {kind}=100 --rate 100"
+def p99_ms(nodes: Harness, kind: str, records: int, rate: int, seconds: float) -> float:
+    words = f"--records {records} --mix {kind}=100 --rate {rate}"
     return _figures(nodes.kvctl(_bench(words, seconds)))[kind]["p99_ms"]
 
 

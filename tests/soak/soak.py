@@ -3,6 +3,7 @@
 import argparse
 import contextlib
 import csv
+import math
 import os
 import shutil
 import signal
@@ -28,18 +29,19 @@ from wire import ROOT
 # In the second quarter of a shorter run, caches and logs are still filling.
 JUDGED_FROM_SECONDS = 1800
 
-WITH_EXPIRY = ("--prefix bench/ttl/ --records 10000000 --mix update=100 --value-size 100 "
-               "--ttl 20s --rate 50 --pipeline")
+# The rates of the other loads, as shares of --rate.
+PROBES, EXPIRING_PUTS, TRANSFERS, JOBS = 0.4, 0.2, 0.08, 0.04
 
 
 def measure(nodes: Nodes, options: argparse.Namespace, stop: threading.Event) -> list[Sample]:
     """The files show the run so far."""
     seconds = min(max(options.duration / 40, 0.5), 5)
+    rate = math.ceil(PROBES * options.rate)
     samples = []
     began = time.monotonic()
     while time.monotonic() - began < options.duration and not stop.is_set():
-        gets = loads.p99_ms(nodes, "read", options.records, seconds)
-        puts = loads.p99_ms(nodes, "update", min(options.records, 16), seconds)
+        gets = loads.p99_ms(nodes, "read", options.records, rate, seconds)
+        puts = loads.p99_ms(nodes, "update", min(options.records, 16), rate, seconds)
         samples.append(Sample(time.monotonic() - began,
                               *usage(nodes.pid(STEADY), nodes.data_dir(STEADY)), gets, puts,
                               round_trip_ms(nodes.http(STEADY))))
@@ -68,14 +70,16 @@ def soak(nodes: Nodes, schedule: Schedule, options: argparse.Namespace) -> list[
     nodes.start_all()
     say(f"{STEADY} has {len(os.listdir(f'/proc/{nodes.pid(STEADY)}/task'))} threads")
     nodes.kvctl(f"bench --records {options.records} --no-run -t 60s")
-    transfers = loads.Repeated(nodes, loads.transfer, 0.05)
-    clients = [transfers, loads.Repeated(nodes, loads.produce, 0.1),
+    transfers = loads.Repeated(nodes, loads.transfer, 1 / (TRANSFERS * options.rate))
+    clients = [transfers, loads.Repeated(nodes, loads.produce, 1 / (JOBS * options.rate)),
                loads.Repeated(nodes, loads.consume, 0), loads.Repeated(nodes, loads.audit, 1)]
     on_records = (f"--records {options.records} --rate {options.rate} --threads 64 "
                   "--mix read=38,update=60,scan=2")
+    with_expiry = ("--prefix bench/ttl/ --records 10000000 --mix update=100 --value-size 100 "
+                   f"--ttl 20s --rate {math.ceil(EXPIRING_PUTS * options.rate)} --pipeline")
     works = [*clients, partial(loads.back_up, nodes, min(options.duration / 3, 180)), schedule,
              *(partial(loads.keep_up, nodes, words, options.duration)
-               for words in (on_records, WITH_EXPIRY))]
+               for words in (on_records, with_expiry))]
     with loads.watched_balances(nodes) as watched:
         with meanwhile(*(partial(announced, work) for work in works)) as stop:
             samples = measure(nodes, options, stop)
@@ -139,14 +143,18 @@ def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("duration", type=duration, help="such as 90s, 10m or 1h")
     parser.add_argument("--records", type=int, default=200_000, help="of 1 KiB; default 200000")
-    parser.add_argument("--rate", type=int, default=250, help="operations on them; default 250/s")
+    parser.add_argument("--rate", type=int, default=250,
+                        help="operations on them, with all other loads in step; default 250/s")
     parser.add_argument("--hosts", action="store_true",
                         help="a host for each node, with cut links and hung files; needs root")
     parser.add_argument("--outage", type=duration,
                         help="the longest that a fault lasts; default 15s, less in a short run")
     parser.add_argument("--out", type=Path, default=ROOT / "build/soak",
                         help="for the plot, its table, the logs and the data; default build/soak")
-    return parser.parse_args()
+    options = parser.parse_args()
+    if options.rate < 1:
+        parser.error(f"--rate is {options.rate}; give 1 or more operations a second")
+    return options
 
 
 def main() -> None:
