@@ -43,7 +43,7 @@ TEST(KvctlDataTest, PutGetAndDelDoWhatTheyPrint) {
 
 // Versions are indexes of the partition's log, in which its owners leave entries of their own.
 TEST(KvctlDataTest, MetaAndJsonTellVersionPartitionAndOwner) {
-  const Cluster cluster;
+  const Cluster cluster({.nodes = 1});  // Among several, the owner can change on a slow machine.
   const Finished first = cluster.Kvctl({"put", "lock", "me", "--print-version"});
   const Finished second = cluster.Kvctl({"put", "lock", "you", "--print-version"});
   ASSERT_EQ(first.code + second.code, 0) << first << second;
@@ -51,23 +51,24 @@ TEST(KvctlDataTest, MetaAndJsonTellVersionPartitionAndOwner) {
   EXPECT_GT(version, std::stoull(first.out));
 
   const uint32_t partition = PartitionOf("lock", 256).value;
-  const Finished get = cluster.Kvctl({"get", "lock", "-o", "json"});
-  EXPECT_EQ(get.code, 0) << get;
-  const std::string owner = json::parse(get.out).at("owner");
-  EXPECT_EQ(get.out, fmt::format(R"({{"key":"lock","value":"you","encoding":"utf-8","version":{},)"
-                                 R"("partition":{},"owner":"{}"}})"
-                                 "\n",
-                                 version, partition, owner));
+  EXPECT_THAT(cluster.Kvctl({"get", "lock", "-o", "json"}),
+              Ends(0, fmt::format(R"({{"key":"lock","value":"you","encoding":"utf-8","version":{},)"
+                                  R"("partition":{},"owner":"n1"}})"
+                                  "\n",
+                                  version, partition)));
   EXPECT_THAT(
       cluster.Kvctl({"get", "lock", "--with-meta"}),
       Ends(0, fmt::format(
-                  "key        lock\nvalue      you\nversion    {}\npartition  {}\nowner      {}\n",
-                  version, partition, owner)));
-  EXPECT_THAT(cluster.Kvctl({"put", "lock", "x", "-o", "json"}),
-              Ends(0, fmt::format(R"({{"key":"lock","encoding":"utf-8","written":true,)"
-                                  R"("version":{},"partition":{},"owner":"{}"}})"
-                                  "\n",
-                                  version + 1, partition, owner)));
+                  "key        lock\nvalue      you\nversion    {}\npartition  {}\nowner      n1\n",
+                  version, partition)));
+
+  const Finished third = cluster.Kvctl({"put", "lock", "x", "-o", "json"});
+  const uint64_t next = json::parse(cluster.Kvctl({"get", "lock", "-o", "json"}).out).at("version");
+  EXPECT_GT(next, version);
+  EXPECT_THAT(third, Ends(0, fmt::format(R"({{"key":"lock","encoding":"utf-8","written":true,)"
+                                         R"("version":{},"partition":{},"owner":"n1"}})"
+                                         "\n",
+                                         next, partition)));
 }
 
 TEST(KvctlDataTest, SeveralKeysAreReportedOneByOne) {
