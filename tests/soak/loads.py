@@ -153,9 +153,11 @@ def keep_up(nodes: Harness, words: str, seconds: float, stop: threading.Event) -
             load.kill()
             raise
     assert load.returncode == 0, f"bench {words}: rc {load.returncode}\n{output}{errors}"
-    print(*(f"{name}: {kind['answered']} done; p50 {kind['p50_ms']:.0f} ms, "
-            f"p95 {kind['p95_ms']:.0f} ms" for name, kind in _figures(output).items()),
-          sep="\n", flush=True)
+    for name, kind in _figures(output).items():
+        line = f"{name}: {kind['answered']} done"
+        if kind["answered"]:  # At a low rate, a rare kind may never be drawn.
+            line += f"; p50 {kind['p50_ms']:.0f} ms, p95 {kind['p95_ms']:.0f} ms"
+        print(line, flush=True)
 
 
 def back_up(nodes: Harness, every: float, stop: threading.Event) -> None:
