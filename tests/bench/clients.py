@@ -172,6 +172,8 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--seconds", type=float, default=3, help="of one turn; default 3")
     parser.add_argument("--rounds", type=int, default=3, help="default 3")
     parser.add_argument("--keys", type=int, default=1_000_000, help="to scan; default a million")
+    parser.add_argument("--no-check", action="store_true",
+                        help="exit with 0 even if a figure misses what is required of it")
     options = parser.parse_args()
     if not set(options.languages) <= set(LANGUAGES):
         parser.error(f"the languages are {', '.join(LANGUAGES)}")
@@ -203,7 +205,7 @@ def main() -> int:
                     results += measure_locks(stores, options)
         if options.only in (None, "memory"):
             results += measure_memory(kvd, options)
-    return 0 if all(results) else 1
+    return 0 if options.no_check or all(results) else 1
 
 
 if __name__ == "__main__":
