@@ -20,6 +20,7 @@
 #include "server/daemon/recover/recover_report.h"
 #include "server/daemon/recover/survivor.h"
 #include "server/storage/files.h"
+#include "server/topology/reports.h"
 #include "server/topology/salvage.h"
 
 namespace kvd::daemon {

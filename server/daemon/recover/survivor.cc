@@ -12,6 +12,7 @@
 #include "server/daemon/setup/rights.h"
 #include "server/node/core/settings.h"
 #include "server/partition/command.h"
+#include "server/partition/operation.h"
 #include "server/raft/configuration.h"
 #include "server/storage/files.h"
 #include "server/storage/rocks/rocks_store.h"
@@ -285,9 +286,9 @@ Status Survivor::Apply(const GroupSalvage& group, const std::string& record) {
   if (group.best) job.entries = Find(group.group)->restored.tail;
   if (group.group == kSystemGroup) {
     const Index last = group.best ? group.best->last_index : 0;
-    const partition::Command put{.mutation = node::KeyWrite{.key = std::string(node::kTopologyKey),
-                                                            .value = record,
-                                                            .is_plain = true}};
+    const partition::Command put{
+        .mutation = partition::KeyWrite{
+            .key = std::string(node::kTopologyKey), .value = record, .is_plain = true}};
     job.entries.push_back(
         {.index = last + 1, .term = group.term, .payload = partition::EncodeCommand(put)});
   }
