@@ -2,17 +2,39 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <nlohmann/json.hpp>
+#include <string>
 
 #include "client/admin.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/jobs/commands.h"
+#include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/term/escape.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
 namespace {
+
+// The maintenance holds once it is stored, but the asked node learns of it a moment later. Waits
+// for that, so that the next `kvctl status` agrees. A node that stays behind is no failure.
+// The answer has no epoch, so an equal maintenance of the last second passes for this one.
+void AwaitInStatus(Session& session, const std::string& name, Duration duration) {
+  constexpr Duration kLongestWait = std::chrono::seconds(5);
+  constexpr Duration kInterval = std::chrono::milliseconds(20);
+  constexpr Duration kClockTolerance = std::chrono::seconds(1);
+  const Stopwatch waited;
+  const auto shows_it = [&](const client::NodeStatus& node) {
+    return node.name == name &&
+           std::chrono::abs(node.maintenance_left - duration) <= waited.Elapsed() + kClockTolerance;
+  };
+  while (waited.Elapsed() < kLongestWait && !session.IsOutOfTime()) {
+    const auto status = session.cluster().GetStatus({.timeout = PollTimeout(session)});
+    if (!status.ok() || std::ranges::any_of(status->nodes, shows_it)) return;
+    Rest(session, kInterval);
+  }
+}
 
 Result<> PlanMaintenance(Session& session, const CommandLine& line) {
   Duration duration = std::chrono::hours(line.Has("end") ? 0 : 1);
@@ -28,6 +50,7 @@ Result<> PlanMaintenance(Session& session, const CommandLine& line) {
       client::Admin(session.cluster())
           .SetMaintenance(line.arguments[0], duration, {.timeout = session.TimeLeft()});
   if (!set.ok()) return set.error();
+  AwaitInStatus(session, line.arguments[0], duration);
   const std::string node = Visible(line.arguments[0]);
   if (session.json()) {
     const nlohmann::ordered_json object{{"node", node}, {"left_ms", Milliseconds(duration)}};
