@@ -22,7 +22,7 @@
 namespace kvd {
 
 // The highest feature level that this build supports. Each release raises it by at most one.
-inline constexpr uint32_t kFeatureLevel = 9;
+inline constexpr uint32_t kFeatureLevel = 10;
 
 // The feature level of the first release. Its nodes report their level, but do not check others'.
 inline constexpr uint32_t kFirstFeatureLevel = 1;
@@ -71,6 +71,7 @@ enum class Feature : uint32_t {
   kOwnerPreference = 9,    // The topology may name a node or a zone that is to own the partitions.
   kClientAgeing = 9,       // A partition forgets the request ids of a client after a silent week.
   kCompactRemovals = 9,    // The topology records its removed members with varints.
+  kReplicaCounts = 10,     // A node may ask how many replicas hold a write, for WAIT of Redis.
 };
 
 constexpr bool Includes(uint32_t level, Feature feature) {
