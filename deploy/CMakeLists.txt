@@ -31,10 +31,11 @@ install(FILES systemd/kvd@.service systemd/kvd-backup.service systemd/kvd-backup
   DESTINATION /usr/lib/systemd/system ${service})
 install(FILES systemd/kvd.sysusers RENAME kvd.conf DESTINATION /usr/lib/sysusers.d ${service})
 install(FILES systemd/kvd.tmpfiles RENAME kvd.conf DESTINATION /usr/lib/tmpfiles.d ${service})
-install(FILES systemd/kvd.default RENAME kvd DESTINATION /etc/default ${service})
-install(FILES systemd/kvd-backup.default RENAME kvd-backup DESTINATION /etc/default ${service})
-install(FILES systemd/kvd-replicate.default RENAME kvd-replicate DESTINATION /etc/default ${service})
-install(FILES systemd/cluster.yaml DESTINATION /etc/kvd ${service})
+# The package owns no file in /etc: debian/postinst copies these there, and says why.
+install(FILES systemd/cluster.yaml systemd/kvd.default systemd/kvd-backup.default
+  systemd/kvd-replicate.default DESTINATION /usr/share/kvd ${service})
+install(DIRECTORY DESTINATION /etc/default ${service})
+install(DIRECTORY DESTINATION /etc/kvd ${service})
 install(FILES debian/copyright DESTINATION /usr/share/doc/kvd ${service})
 kvd_install_manual(kvd ${service})
 foreach(package libabsl-dev libc-ares-dev libgrpc-dev libprotobuf-dev libre2-dev)
@@ -68,7 +69,7 @@ set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_DEPENDS "systemd | systemd-standalone-sysusers")
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS python3)  # For kvd-redis-copy.
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
-foreach(file conffiles postinst prerm postrm)
+foreach(file postinst prerm postrm)
   list(APPEND CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/debian/${file})
 endforeach()
 # What a debugger needs goes into a package of its own.

@@ -5,6 +5,7 @@ but for program.cc: write one that uses what the C++ library has gained since th
 """
 
 import json
+import lzma
 import shutil
 import subprocess
 import tarfile
@@ -53,6 +54,12 @@ def pack_backups(archive: Path, kvctl: Path, cluster: Cluster) -> None:
         packed.add(folder, ".")
 
 
+def pack_package(commit: str, out: Path) -> None:
+    sources = subprocess.check_output(
+        ["git", "archive", commit, "deploy/debian", "deploy/systemd"], cwd=ROOT)
+    (out / "package.tar.xz").write_bytes(lzma.compress(sources))
+
+
 def store(binaries: Path, folder: Path, out: Path) -> None:
     kvctl = binaries / "kvctl"
     lines = []
@@ -93,6 +100,7 @@ def main() -> None:
     (out / "files").mkdir(parents=True)
     for file in (ROOT / "config/examples").glob("*.yaml"):
         shutil.copy(file, out / "files")
+    pack_package("HEAD", out)
     built = ROOT / "build/release/bin"
     (out / "files/sample.yaml").write_bytes(
         subprocess.check_output([built / "kvd", "--print-config=sample"]))

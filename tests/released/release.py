@@ -6,6 +6,7 @@
                    backup "piped", and "export.jsonl"
   expected.jsonl   what each cluster answers: "cluster", "key" (base64), "sha256" of the value,
                    "version" and, if the release has expiry, "expires_at_ms"; null: there is none
+  package.tar.xz   its deploy/debian and deploy/systemd, for tests/package/upgrade_test.py
   files/           cluster files: its sample and its examples
   program.cc       a program over what the release added to the C++ library, as users write them;
                    absent if it added nothing
