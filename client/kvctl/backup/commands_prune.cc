@@ -126,19 +126,18 @@ Result<> PruneBackups(Session& session, const CommandLine& line) {
   if (!opened.ok()) return BackupFailure(opened);
   const LastWords words(InterruptedText(session, "the backups that stay are unharmed"));
   BulkProgress shown(session, "pruning");
-  Result<> asked = Ok();
+  Result<> announced = Ok();
   const auto approves = [&](const backup::Pruned& plan) {
     shown.Erase();
     const Impact impact = ImpactOfPrune(line, keep, plan);
-    const Consent consent = plan.removed > 0 ? Consent::kImplied : Consent::kGiven;
-    asked = line.Has("dry-run") ? ShowPrunePlan(session, impact, plan)
-                                : AnnounceImpact(session, impact, consent);
-    return asked.ok() && !line.Has("dry-run");
+    announced = line.Has("dry-run") ? ShowPrunePlan(session, impact, plan)
+                                    : AnnounceImpact(session, impact, Consent::kGiven);
+    return announced.ok() && !line.Has("dry-run");
   };
   const auto pruned = backup::Prune(folder, keep, ShownBy(session, shown), approves);
   shown.Erase();
   if (!pruned.ok()) return BackupFailure(pruned.status());
-  if (!asked.ok() || line.Has("dry-run")) return asked;
+  if (!announced.ok() || line.Has("dry-run")) return announced;
   return PrintSummary(session, RenderPruned(*pruned, session.json()));
 }
 

@@ -57,7 +57,7 @@ Consent RestoreImpact::ConsentFor(const Impact& impact) {
   if (!impact.also.empty()) return Consent::kRequired;
   if (line_.Has("confirm") || session_.settings().yes) return Consent::kGiven;
   const bool is_doubtful = request_.overwrites && IsOtherCluster() && MayHaveKeys(impact.prefix);
-  return request_.is_exact || is_doubtful ? Consent::kRequired : Consent::kImplied;
+  return request_.is_exact || is_doubtful ? Consent::kRequired : Consent::kGiven;
 }
 
 std::optional<RecordedRun> RestoreImpact::RunToRecord(const Impact& impact) {

@@ -110,10 +110,6 @@ Result<> AnnounceImpact(Session& session, const Impact& impact, Consent consent)
   WarnOfSurprises(session, impact);
   const Settings& settings = session.settings();
   if (settings.yes || consent == Consent::kGiven) return Ok();
-  if (consent == Consent::kImplied &&
-      (impact.surprises.empty() || settings.quiet || !settings.may_ask)) {
-    return Ok();
-  }
   if (!settings.may_ask) {
     return UsageFailure(fmt::format("{}: in {}, this {}; add --yes to go on", impact.command,
                                     ImpactTargetText(impact), ImpactEffectText(impact)));

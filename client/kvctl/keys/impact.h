@@ -68,10 +68,11 @@ struct Impact {
 [[nodiscard]] std::string ImpactText(const Impact& impact);
 [[nodiscard]] nlohmann::ordered_json ImpactObject(const Impact& impact);
 
+// A script may have a terminal that nobody watches. A command line that a release has run without
+// a question therefore stays kGiven, whatever surprises a later release finds.
 enum class Consent : uint8_t {
-  kImplied,   // Only a surprise is a question, and only on a terminal without --quiet.
-  kRequired,  // Without a terminal the command needs --yes.
-  kGiven,     // By --confirm.
+  kGiven,     // By the command line. Surprises are only warnings.
+  kRequired,  // A question on a terminal. Without a terminal the command needs --yes.
 };
 
 // Warns of the surprises. Then shows the impact and asks, if `consent` calls for that and --yes is

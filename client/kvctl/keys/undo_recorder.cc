@@ -73,7 +73,6 @@ std::string OptionsForUndo(const CommandLine& line, bool is_copy) {
 
 void UndoRecorder::Begin(const RecordedRun& run, UnixMillis cluster_time, Impact& impact) {
   if (line_.Has("no-undo")) return;
-  impact_ = impact;
   const Status opened = Open(run, cluster_time);
   if (opened.ok()) return;
   impact.surprises.push_back(
@@ -115,9 +114,6 @@ Status UndoRecorder::Reopen(const std::string& record_path, UnixMillis cluster_t
   if (found == records.end()) return MakeStatus(StatusCode::kNotFound, record_path + " is gone");
   if (!IsOpenEnded(*found)) return found->damage;
   KVD_RETURN_IF_ERROR(Continue(*found));
-  impact_ = {
-      .command = line_.command->name, .target = found->run.cluster, .prefix = found->run.prefix};
-  impact_.adds = impact_.overwrites = impact_.deletes = std::nullopt;
   budget_bytes_ = UndoBudgetOf(*record_, records);
   return OkStatus();
 }
@@ -276,12 +272,8 @@ Result<> UndoRecorder::GiveUp(std::string_view why) {
   if (line_.Has("undo")) {
     return Failure{.reason = "NOT_UNDOABLE", .message = fmt::format("--undo: {}", why)};
   }
-  impact_.surprises = {NotUndoable(has_saved ? "the rest" : "this", why)};
-  const Consent consent = line_.Has("confirm") ? Consent::kGiven : Consent::kImplied;
-  if (!AnnounceImpact(session_, impact_, consent).ok()) {
-    return Failure{.reason = "DECLINED",
-                   .message = "stopped before a change that cannot be undone"};
-  }
+  const Surprise surprise = NotUndoable(has_saved ? "the rest" : "this", why);
+  session_.Warn(surprise.code, surprise.message);
   if (has_saved) record_->MarkPartial();
   return Ok();
 }

@@ -4,8 +4,8 @@
 //   2. changes the key on the condition of the version that was saved,
 //   3. calls OnAnswer(), and begins again at 1 if the condition has failed.
 //
-// The process may be killed at any step. A recorder that cannot save warns with NOT_UNDOABLE, asks
-// on a terminal, and from then on does nothing, like one that has not begun.
+// The process may be killed at any step. A recorder that cannot save warns with NOT_UNDOABLE, and
+// from then on does nothing, like one that has not begun.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -105,7 +105,6 @@ class UndoRecorder {
   Session& session_;
   const CommandLine& line_;
   KeyStateReader reader_;
-  Impact impact_;
   std::optional<UndoRecord> record_;
   std::unique_ptr<JournalWriter> journal_;  // Null unless it records.
   uint64_t budget_bytes_ = 0;

@@ -80,13 +80,15 @@ Result<> TakeOverTarget(CopyMonitor& monitor, const CommandLine& line, UndoRecor
                                         : "an empty prefix replaces the target's whole database"));
   }
   KVD_ASSIGN_OR_RETURN(Impact impact, ImpactOfTakeover(monitor, line, run.prefix));
-  Consent consent = Consent::kImplied;
-  if (impact.target_keys) {
-    recorder.Begin(run, now, impact);
-    if (!line.Has("failback")) consent = Consent::kRequired;
-  }
+  if (impact.target_keys) recorder.Begin(run, now, impact);
+  Session& session = monitor.source().session;
+  // A failback has checked its direction, so it asks only after a warning, and only a person.
+  const bool is_doubtful =
+      !line.Has("failback") ||
+      (!impact.surprises.empty() && session.settings().may_ask && !session.settings().quiet);
+  const bool asks = impact.target_keys && is_doubtful && !confirms;
   monitor.EraseLine();
-  return AnnounceImpact(monitor.source().session, impact, confirms ? Consent::kGiven : consent);
+  return AnnounceImpact(session, impact, asks ? Consent::kRequired : Consent::kGiven);
 }
 
 // Begins or continues the record of what the copy displaces. The state file then names it.

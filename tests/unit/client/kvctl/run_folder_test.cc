@@ -88,10 +88,8 @@ TEST_F(RunFolderTest, ABareMKeepsTheOlderBackupsThatMonthsWouldKeep) {
   }
   EXPECT_THAT(plan("6mo"), HasSubstr("deletes 1"));
   EXPECT_THAT(plan("1y6m"), HasSubstr("changes no backup"));
-  console_.terminal = true;
-  console_.in = "n\n";
-  EXPECT_EQ(Do({"backup", "prune", dir_, "--keep-within", "6m"}), ExitCode::kError);
-  console_.terminal = false;
+  console_.terminal = true;  // Nobody answers there.
+  console_.columns = 200;
   EXPECT_THAT(Out({"backup", "prune", dir_, "--keep-within", "6m"}), HasSubstr("removed 2"));
   EXPECT_THAT(console_.err, HasSubstr("write min or mo"));
 }

@@ -19,6 +19,7 @@ namespace {
 
 using ::testing::AllOf;
 using ::testing::HasSubstr;
+using ::testing::Not;
 
 class RunUndoTest : public RunWorld {
  protected:
@@ -169,12 +170,8 @@ TEST_F(RunUndoTest, NothingIsSavedUnlessKeysAreDisplacedAndThatIsWanted) {
   EXPECT_THAT(Err(ExitCode::kNotFound, {"undo", "-y"}), HasSubstr(folder_));
 }
 
-TEST_F(RunUndoTest, WithoutAFolderAScriptIsWarnedAndAPersonIsAsked) {
+TEST_F(RunUndoTest, WithoutAFolderARestoreWarnsAndADeletionStops) {
   variables_.erase("HOME");
-  console_.terminal = true;
-  console_.in = "n\n";
-  EXPECT_EQ(Do({"restore", backups_, "--overwrite"}), ExitCode::kError);
-  console_.terminal = false;
   EXPECT_THAT(Err(ExitCode::kError, {"del", "--prefix", "a", "--undo", "-y"}),
               HasSubstr("Nothing was deleted"));
   EXPECT_EQ(Out({"scan"}), kLive);
@@ -182,6 +179,9 @@ TEST_F(RunUndoTest, WithoutAFolderAScriptIsWarnedAndAPersonIsAsked) {
   Restore({"-q", "--undo-dir", temp_.path() / "file/undo"});
   EXPECT_THAT(console_.err, HasSubstr("warning: this cannot be undone"));
   EXPECT_EQ(Out({"scan"}), kRestored);
+  console_.terminal = true;
+  EXPECT_THAT(Out({"restore", backups_, "--overwrite"}), Not(HasSubstr("Go on?")));
+  EXPECT_THAT(console_.err, HasSubstr("this cannot be undone"));
 }
 
 TEST_F(RunUndoTest, TheRecordOfAnotherClusterIsNotTakenBack) {
@@ -236,13 +236,16 @@ TEST_F(RunUndoTest, TheBackupOfAnotherClusterOfTheSameNameIsASurprise) {
   const client::FakeKvd other({.cluster_id = 7});
   endpoints_ = other.address();
   Out({"restore", backups_});
-  EXPECT_THAT(console_.err, ::testing::Not(HasSubstr("another cluster")));
+  EXPECT_THAT(console_.err, Not(HasSubstr("another cluster")));
   EXPECT_THAT(Restore({"--dry-run", "-o", "json"}), HasSubstr(R"("surprises":["OTHER_CLUSTER"])"));
   Restore({"-q"});
   EXPECT_THAT(console_.err, HasSubstr("warning: the backup is of another cluster"));
   console_.terminal = true;
+  EXPECT_THAT(Out({"restore", backups_}), Not(HasSubstr("Go on?")));
+  EXPECT_THAT(console_.err, HasSubstr("the backup is of another cluster"));
+  Out({"restore", backups_, "--yes"});
   console_.in = "n\n";
-  EXPECT_EQ(Do({"restore", backups_}), ExitCode::kError);
+  EXPECT_EQ(Do({"restore", backups_, "--overwrite"}), ExitCode::kError);
 }
 
 TEST_F(RunUndoTest, APrefixStaysInItsDatabaseWhateverItsLetters) {
