@@ -3,6 +3,7 @@
 #include <chrono>
 #include <future>
 #include <iostream>
+#include <optional>
 #include <stdexcept>
 #include <utility>
 #include <vector>
@@ -96,31 +97,59 @@ Json EntriesOf(const client::Mirror& mirror) {
   return {{"entries", entries}};
 }
 
-// The operations that are one call of a Client.
-Result<Json> Call(const Client& client, const std::string& op, const Json& request) {
+template <typename T>
+Result<Json> Await(const Result<T>& result) {
+  return ToJson(result);
+}
+
+template <typename T>
+Result<Json> Await(std::future<Result<T>> result) {
+  return ToJson(result.get());
+}
+
+// The operations that a Client and a Pipeline both have; nullopt for others.
+template <typename Caller>
+std::optional<Result<Json>> CallOnKeys(Caller& caller, const std::string& op, const Json& request) {
   const std::string key = BytesOf(request, "key");
   const client::WriteOptions options = WriteOptionsOf(request);
   if (op == "get") {
     using client::Consistency;
     const bool stale = request.value("stale", false);
-    return ToJson(client.Get(
-        key, {options.timeout, stale ? Consistency::kStale : Consistency::kLinearizable}));
+    const client::ReadOptions read{options.timeout,
+                                   stale ? Consistency::kStale : Consistency::kLinearizable};
+    return Await(caller.Get(key, read));
   }
-  if (op == "put") return ToJson(client.Put(key, BytesOf(request, "value"), options));
-  if (op == "delete") return ToJson(client.Delete(key, options));
-  if (op == "touch") return ToJson(client.Touch(key, options));
+  if (op == "put") return Await(caller.Put(key, BytesOf(request, "value"), options));
+  if (op == "delete") return Await(caller.Delete(key, options));
+  if (op == "touch") return Await(caller.Touch(key, options));
   if (op == "increment") {
-    return ToJson(client.Increment(key, std::stoll(request.at("by").get<std::string>()), options));
+    return Await(caller.Increment(key, std::stoll(request.at("by").get<std::string>()), options));
   }
-  if (op == "read") return ToJson(client.Read(KeysOf(request), {options.timeout}));
+  if (op == "read") {
+    return Await(caller.Read(KeysOf(request), client::CallOptions{options.timeout}));
+  }
+  return std::nullopt;
+}
+
+template <typename Caller>
+Result<Json> WriteItems(Caller& caller, const std::vector<client::BatchItem>& items,
+                        const Json& request) {
+  const client::RepeatOptions repeat{TimeoutOf(request), WriteOptionsOf(request).request_id};
+  if (request.at("op") == "batch") return Await(caller.Batch(items, repeat));
+  return Await(caller.Transact(items, repeat));
+}
+
+// The other operations that are one call of a Client.
+Result<Json> Call(const Client& client, const std::string& op, const Json& request) {
+  const std::optional<Duration> timeout = TimeoutOf(request);
   if (op == "scan_page") {
     return ToJson(client.List(RangeOf(request), request.at("limit"), ScanOptionsOf(request)));
   }
   if (op == "delete_prefix") {
-    return AsField("deleted", client.DeletePrefix(BytesOf(request, "prefix"), {options.timeout}));
+    return AsField("deleted", client.DeletePrefix(BytesOf(request, "prefix"), {timeout}));
   }
   KVD_CHECK(op == "wait_ready", "the driver knows the operation " + op);
-  const auto ready = client.WaitReady({options.timeout});
+  const auto ready = client.WaitReady({timeout});
   if (!ready.ok()) return ready.error();
   return Json::object();
 }
@@ -156,7 +185,7 @@ Driver::Answer Driver::Execute(const Json& request) {
     sessions_.erase(request.at("client").get<std::string>());
     return Json::object();
   }
-  if (op == "increments" && shares_) return Increments(session->client, request);
+  if (op == "increments" && mode_ == Mode::kShared) return Increments(session->client, request);
   if (op == "increments") return Increments(session->pipeline, request);
   if (op == "get_many") return GetMany(session->client, request);
   if (op == "delete_many") return DeleteMany(session->client, request);
@@ -165,10 +194,12 @@ Driver::Answer Driver::Execute(const Json& request) {
   if (op == "mirrored") return EntriesOf(session->mirror.value());
   if (op == "transfer") return Transfer(session->client, request);
   if (op == "settle") return Settle(session->client, request);
-  if (op == "batch" || op == "transact") return WriteItems(session->client, request);
+  if (op == "batch" || op == "transact") return WriteGuarded(*session, request);
   if (op == "watch") return Watch(session->client, request);
   if (op == "lock") return Hold(session->client, request);
-  return Call(session->client, op, request);
+  const auto answer = mode_ == Mode::kPipeline ? CallOnKeys(session->pipeline, op, request)
+                                               : CallOnKeys(session->client, op, request);
+  return answer ? *answer : Call(session->client, op, request);
 }
 
 Driver::Answer Driver::Open(const Json& request) {
@@ -180,24 +211,24 @@ Driver::Answer Driver::Open(const Json& request) {
           attempts_[name].push_back(ToJson(attempt));
         };
   }
-  if (shares_) testing::ParkedCall::AddHooks(options);
+  if (mode_ == Mode::kShared) testing::ParkedCall::AddHooks(options);
   auto opened = Client::Open(options);
   if (!opened.ok()) return opened.error();
   auto pipeline = client::Pipeline::Open(options);
   if (!pipeline.ok()) return pipeline.error();
   const auto session = std::make_shared<Session>(Session{*std::move(opened), *std::move(pipeline)});
-  if (shares_) session->parked = std::make_unique<testing::ParkedCall>(session->client);
+  if (mode_ == Mode::kShared)
+    session->parked = std::make_unique<testing::ParkedCall>(session->client);
   const std::lock_guard lock(mu_);
   sessions_[request.at("client")] = session;
   return Json::object();
 }
 
-Driver::Answer Driver::WriteItems(const Client& client, const Json& request) {
+Driver::Answer Driver::WriteGuarded(Session& session, const Json& request) {
   std::vector<client::BatchItem> items = ItemsOf(request);
   if (request.contains("guard")) items.push_back(LockOf(request["guard"]).guard());
-  const client::RepeatOptions repeat{TimeoutOf(request), WriteOptionsOf(request).request_id};
-  if (request.at("op") == "batch") return ToJson(client.Batch(items, repeat));
-  return ToJson(client.Transact(items, repeat));
+  if (mode_ == Mode::kPipeline) return WriteItems(session.pipeline, items, request);
+  return WriteItems(session.client, items, request);
 }
 
 Driver::Answer Driver::Transfer(const Client& client, const Json& request) {

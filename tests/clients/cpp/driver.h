@@ -23,8 +23,13 @@ namespace kvd::conformance {
 
 class Driver {
  public:
-  // `shares`: every call of a Client has another beside it, and `increments` uses threads.
-  explicit Driver(bool shares) : shares_(shares) {}
+  enum class Mode : uint8_t {
+    kPlain,
+    kShared,    // Every call of a Client has another beside it, and `increments` uses threads.
+    kPipeline,  // A Pipeline does the operations on single keys, reads, batches and transactions.
+  };
+
+  explicit Driver(Mode mode) : mode_(mode) {}
 
   // Writes the notes and the answer of `request` to stdout.
   void Serve(const Json& request);
@@ -44,7 +49,7 @@ class Driver {
   Answer Transfer(const client::Client& client, const Json& request);
   void RunTransfer(client::Transaction& transaction, const Json& request, int run);
   Answer Settle(const client::Client& client, const Json& request);
-  Answer WriteItems(const client::Client& client, const Json& request);
+  Answer WriteGuarded(Session& session, const Json& request);
   Answer Watch(const client::Client& client, const Json& request);
   Answer Hold(const client::Client& client, const Json& request);
   const client::Lock& LockOf(const Json& id);
@@ -56,7 +61,7 @@ class Driver {
 
   void Write(const Json& request, const char* field, const Json& content);
 
-  const bool shares_;
+  const Mode mode_;
   std::mutex output_mu_;
   std::mutex attempts_mu_;
   std::map<std::string, std::vector<Json>> attempts_;  // By client.

@@ -46,6 +46,7 @@ class Request:
             wire.send(self._request, error=wire.error(error))
         else:
             wire.send(self._request, ok=answer)
+        del tasks[self._id]
 
     @property
     def _client(self) -> kvd.aio.Client:
@@ -131,7 +132,7 @@ class Request:
             watches.pop(target).close()
         elif target in locks:
             gates[target].set()
-        else:
+        elif target in tasks:
             tasks[target].cancel()
 
     async def proceed(self, target: int) -> None:

@@ -16,6 +16,7 @@ interface Request {
   ca_file?: string;
   cert_file?: string;
   key_file?: string;
+  insecure?: boolean;
   record_attempts?: boolean;
   action: kvd.Item["action"];
   key?: string;
@@ -264,7 +265,8 @@ function open(request: Request): kvd.Client {
   const onAttempt = request.record_attempts ? recorder(request.client) : undefined;
   const hasTls = (ca_file ?? cert_file ?? key_file) !== undefined;
   const tls = hasTls ? { caFile: ca_file, certFile: cert_file, keyFile: key_file } : undefined;
-  return new kvd.Client({ endpoints, timeout: timeout_ms, tls, clusterId, onAttempt });
+  const { insecure } = request;
+  return new kvd.Client({ endpoints, timeout: timeout_ms, tls, insecure, clusterId, onAttempt });
 }
 
 async function handle(request: Request, call: Call): Promise<object> {

@@ -15,7 +15,7 @@ type request struct {
 	TimeoutMs          *int64 `json:"timeout_ms"`
 	WaitMs             int64  `json:"wait_ms"`
 	ClusterID          string `json:"cluster_id"`
-	Strict             bool
+	Strict, Insecure   bool
 	CAFile             string `json:"ca_file"`
 	CertFile           string `json:"cert_file"`
 	KeyFile            string `json:"key_file"`

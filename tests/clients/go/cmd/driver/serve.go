@@ -92,7 +92,7 @@ func (c *call) serve() (object, error) {
 }
 
 func (c *call) open() error {
-	options := kvd.Options{Endpoints: c.Endpoints, ClusterID: c.ClusterID}
+	options := kvd.Options{Endpoints: c.Endpoints, ClusterID: c.ClusterID, Insecure: c.Insecure}
 	if c.TimeoutMs != nil {
 		options.Timeout = cmp.Or(milliseconds(*c.TimeoutMs), -1)
 	}
