@@ -1,0 +1,75 @@
+"""Three nodes, each on a host of its own. kvctl is the referee, and no cut affects its host."""
+
+import json
+import os
+import subprocess
+from pathlib import Path
+
+from cluster import Cluster
+from expect import PATIENCE, eventually, expect
+from history import Entry, Final
+from network import host_name, on_host
+from nodes import FIRST_INDEX, KVCTL, KVD
+
+NODES = ("n1", "n2", "n3")
+_CLUSTER_FILE = f"""version: 1
+cluster: {{ name: histories, partitions: 16, first_index: {FIRST_INDEX} }}
+defaults: {{ data_dir: 'FOLDER/${{node}}', http_listen: "0.0.0.0:7480" }}
+storage: {{ write_buffer: 1MiB, min_free: 64MiB }}
+topology: {{ handback_after: 500ms }}
+tls: {{ allow_insecure: true }}
+nodes:
+"""
+
+
+def address_of(node: str) -> str:
+    return f"{host_name(node)}:7400"
+
+
+class Hosts(Cluster):
+    """Needs a Network with the hosts NODES."""
+
+    def __init__(self, folder: Path) -> None:
+        super().__init__(folder, NODES, "histories", 16)
+
+    def write_file(self, listed: dict[str, str]) -> None:
+        entries = "".join(f'  - {{ name: {node}, address: "{address_of(node)}" }}\n'
+                          for node in listed)
+        self._file.write_text(_CLUSTER_FILE.replace("FOLDER", str(self._folder)) + entries,
+                              encoding="utf-8")
+
+    def http(self, node: str) -> str:
+        return f"{host_name(node)}:7480"
+
+    def start(self, node: str, kvd: Path = KVD) -> None:
+        with open(self._folder / f"{node}.log", "ab") as log:
+            self._running[node] = subprocess.Popen(
+                [*on_host(node), kvd, "--config", self._file, "--node", node],
+                stdout=log, stderr=log)
+
+    def await_health(self) -> None:
+        """Starts the nodes that were killed, and waits until any one node may fail."""
+        for node in NODES:
+            if not self.is_running(node):
+                self.start(node)
+            code = self._running[node].poll()
+            expect(code is None, f"that {node} runs", f"the exit code {code}")
+        eventually("all nodes are ready", self.is_ready, 2 * PATIENCE)
+
+    def await_service(self, nodes: list[str]) -> None:
+        """Returns when each of these nodes has read all partitions linearizably."""
+        for node in nodes:
+            self.kvctl([node], "keys", "none/")
+
+    def final(self, prefix: str) -> Final:
+        entries = map(json.loads, self.kvctl(list(NODES), "scan", prefix).splitlines())
+        return {entry["key"].removeprefix(prefix): Entry(entry["value"], int(entry["version"]))
+                for entry in entries if "key" in entry}
+
+    def kvctl(self, nodes: list[str], *words: str) -> str:
+        environment = {"KVCTL_ENDPOINTS": ",".join(map(address_of, nodes)), "KVCTL_OUTPUT": "json",
+                       "KVCTL_TIMEOUT": f"{PATIENCE}s", "PATH": os.environ["PATH"]}
+        ran = subprocess.run([KVCTL, "--insecure", *words], env=environment, text=True,
+                             stdin=subprocess.DEVNULL, capture_output=True, check=False)
+        expect(ran.returncode in (0, 3), f"success of kvctl {' '.join(words)}", ran.stderr)
+        return ran.stdout

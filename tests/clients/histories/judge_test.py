@@ -1,0 +1,196 @@
+"""The judge accepts what the guarantees allow, and finds each fault in a hand-made history."""
+
+import dataclasses
+import unittest
+from typing import Any
+
+import linearizable
+from history import Call, Entry, Json
+from judge import Judge
+
+UNKNOWN, REFUSED = {"kind": "unknown"}, {"kind": "refused"}
+WRITTEN, NOT_WRITTEN = {"written": True}, {"written": False}
+BANK = ["0/from", "0/to", "0/count"]
+
+
+def call(op: str, begin: int, answer: Json, **fields: Any) -> Call:
+    """It lasts for 5 units of time."""
+    ok, error = (None, answer) if "kind" in answer else (answer, None)
+    return Call("", "go/a", op, fields, begin, begin + 5, ok, error)
+
+
+def put(begin: int, value: str, answer: Json = WRITTEN, **fields: Any) -> Call:
+    return call("put", begin, answer, key="k", value=value, **fields)
+
+
+def get(begin: int, value: str) -> Call:
+    return call("get", begin, {"found": True, "value": value} if value else {"found": False},
+                key="k")
+
+
+def increment(begin: int, by: int, answer: Json | int) -> Call:
+    told = WRITTEN | {"sum": answer} if isinstance(answer, int) else answer
+    return call("increment", begin, told, key="k", by=by)
+
+
+def transfer(begin: int, amount: int, answer: Json) -> Call:
+    return call("transfer", begin, answer, amount=amount, **{"from": BANK[0]})
+
+
+def read(begin: int, *values: str) -> Call:
+    return call("read", begin, {"entries": [{"value": value} for value in values]}, keys=BANK)
+
+
+def bank(*values: str) -> Json:
+    return dict(zip(BANK, values))
+
+
+def lock(begin: int, token: int) -> Call:
+    return call("lock", begin, {"token": token, "id": begin + 1})
+
+
+def guarded(begin: int, holder: Call, answer: Json) -> Call:
+    return call("transact", begin, answer, guard=holder.answer["id"],
+                items=[{"key": "near"}, {"key": "far"}])
+
+
+class WorkloadTest(unittest.TestCase):
+    workload = ""
+
+    def expect(self, kind: str, calls: list[Call], final: Json, version: int = 7) -> None:
+        """`kind` is that of the only finding; "" for none."""
+        findings = Judge().judge_round(
+            [dataclasses.replace(each, workload=self.workload) for each in calls],
+            {f"{self.workload}/{key}": Entry(value, version) for key, value in final.items()})
+        self.assertEqual([finding.kind for finding in findings], [kind] if kind else [])
+
+
+class ReceiptsTest(WorkloadTest):
+    workload = "receipts"
+
+    def test_an_unknown_write_may_happen_or_not(self) -> None:
+        self.expect("", [put(0, "x", UNKNOWN)], {"k": "x"})
+        self.expect("", [put(0, "x", UNKNOWN)], {})
+
+    def test_a_write_that_failed_for_certain_never_happens(self) -> None:
+        for kind in ("refused", "unreachable", "timed_out"):
+            self.expect("", [put(0, "x", {"kind": kind})], {})
+            self.expect("late write", [put(0, "x", {"kind": kind})], {"k": "x"})
+
+    def test_an_answered_write_counts_once(self) -> None:
+        self.expect("", [put(0, "x", WRITTEN | {"version": 7})], {"k": "x"})
+        self.expect("lost write", [put(0, "x")], {})
+        self.expect("applied twice", [put(0, "x", WRITTEN | {"version": 6})], {"k": "x"})
+
+    def test_a_transaction_is_atomic(self) -> None:
+        both = call("transact", 0, UNKNOWN, items=[{"key": "a"}, {"key": "b"}])
+        self.expect("not atomic", [both], {"a": "x"})
+
+    def test_no_fault_excuses_other_errors(self) -> None:
+        for kind in ("fault", "bad_input", "function", "hang"):
+            self.expect("broken call", [put(0, "x", {"kind": kind})], {})
+
+
+class RegistersTest(WorkloadTest):
+    workload = "registers"
+
+    def test_a_read_is_not_stale(self) -> None:
+        self.expect("", [put(0, "a"), put(10, "b"), get(12, "a")], {"k": "b"})
+        self.expect("not linearizable", [put(0, "a"), put(10, "b"), get(20, "a")], {"k": "b"})
+
+    def test_only_an_unknown_put_may_overwrite_a_later_one(self) -> None:
+        self.expect("", [put(0, "a", UNKNOWN), put(10, "b")], {"k": "a"})
+        self.expect("late write", [put(0, "a", REFUSED), put(10, "b")], {"k": "a"})
+        self.expect("not linearizable", [put(0, "a"), put(10, "b")], {"k": "a"})
+
+    def test_an_unknown_put_counts_at_most_once(self) -> None:
+        self.expect("not linearizable", [put(0, "a", UNKNOWN), get(10, "a"), put(20, "b")],
+                    {"k": "a"})
+
+    def test_no_value_is_seen_before_its_put(self) -> None:
+        self.expect("not linearizable", [get(0, "a"), put(10, "a", UNKNOWN)], {"k": "a"})
+
+    def test_conditions_are_decided_rightly(self) -> None:
+        failed = put(20, "c", NOT_WRITTEN, if_value="a")
+        self.expect("not linearizable", [put(0, "a"), put(10, "b", if_exists=False)], {"k": "b"})
+        self.expect("not linearizable", [put(0, "a"), failed], {"k": "a"})
+        self.expect("", [put(0, "a"), put(10, "b", UNKNOWN), failed, put(30, "d")], {"k": "d"})
+
+    def test_only_a_delete_that_may_happen_removes_the_key(self) -> None:
+        self.expect("", [call("delete", 0, UNKNOWN, key="k"), put(10, "a")], {})
+        self.expect("not linearizable", [call("delete", 0, REFUSED, key="k"), put(10, "a")], {})
+
+    def test_many_unknown_puts_do_not_hide_a_fault(self) -> None:
+        unknown = [put(time, f"u{time}", UNKNOWN) for time in range(200)]
+        self.expect("not linearizable", [*unknown, put(300, "a"), get(310, "")], {"k": "a"})
+
+
+class CountersTest(WorkloadTest):
+    workload = "counters"
+
+    def test_each_increment_is_counted(self) -> None:
+        calls = [increment(0, 1, 1), increment(10, 4, UNKNOWN), increment(20, 16, REFUSED)]
+        for kind, total in (("", 1), ("", 5), ("applied twice", 9), ("applied twice", 2),
+                            ("late write", 17), ("lost write", 4)):
+            self.expect(kind, calls, {"k": str(total)})
+
+    def test_sums_have_an_order(self) -> None:
+        self.expect("", [increment(0, 1, 5), increment(2, 4, 4)], {"k": "5"})
+        self.expect("not linearizable", [increment(0, 1, 5), increment(10, 4, 4)], {"k": "5"})
+
+
+class TransfersTest(WorkloadTest):
+    workload = "transfers"
+
+    def test_a_read_sees_all_of_a_transfer_or_nothing(self) -> None:
+        unknown, final = transfer(0, 4, UNKNOWN), bank("-4", "4", "1")
+        self.expect("", [unknown, read(10, "", "", ""), read(20, "-4", "4", "1")], final)
+        self.expect("not linearizable", [unknown, read(10, "-4", "", "")], final)
+        self.expect("not linearizable", [unknown, read(10, "-4", "4", "1"), read(20, "", "", "")],
+                    final)
+
+    def test_each_transfer_is_counted(self) -> None:
+        self.expect("late write", [transfer(0, 1, REFUSED)], bank("-1", "1", "1"))
+        self.expect("applied twice", [transfer(0, 1, UNKNOWN)], bank("-2", "2", "2"))
+        self.expect("lost write", [transfer(0, 1, {}), transfer(1, 4, {})], bank("-4", "4", "2"))
+        self.expect("not linearizable", [transfer(0, 1, {})], bank("-1", "1", "2"))
+
+
+class LocksTest(WorkloadTest):
+    workload = "locks"
+
+    def test_tokens_rise(self) -> None:
+        self.expect("", [lock(0, 6), lock(2, 5)], {})
+        self.expect("two holders", [lock(0, 6), lock(10, 5)], {})
+        self.expect("two holders", [lock(0, 5), lock(2, 5)], {})
+
+    def test_a_lock_is_not_held_after_the_next_is_taken(self) -> None:
+        for kind, begin in (("", 12), ("two holders", 20)):
+            held = call("held", begin, {"held": True}, target=1)
+            self.expect(kind, [lock(0, 5), lock(10, 6), held], {})
+
+    def test_a_guard_stops_a_former_holder(self) -> None:
+        first, final = lock(0, 5), {"near": "x", "far": "x"}
+        calls = [first, guarded(10, first, UNKNOWN), lock(20, 8)]
+        self.expect("", calls, final, version=7)
+        self.expect("unguarded write", calls, final, version=9)
+        self.expect("late write", [first, guarded(10, first, NOT_WRITTEN)], final)
+
+
+class VerdictTest(unittest.TestCase):
+    def test_a_run_that_did_too_little_fails(self) -> None:
+        judge = Judge()
+        answered = dataclasses.replace(put(0, "x"), workload="receipts")
+        self.assertFalse(list(judge.judge_round([answered], {"receipts/k": Entry("x", 7)})))
+        texts = "\n".join(finding.text for finding in judge.judge_extent(["go", "node"]))
+        self.assertRegex(texts, "'unknown'\n.*'failed'\ngo .*locks, reg.*\nnode .*receipts")
+
+    def test_a_search_that_runs_out_of_time_is_no_pass(self) -> None:
+        steps: list[Json] = [{"begin": 0, "end": 1, "adds": {"k": 2**bit}} for bit in range(50)]
+        steps.append({"begin": 2, "end": 3, "sees": {"k": "none"}})
+        findings = linearizable.check("k", steps, [], timeout="50ms")
+        self.assertEqual([finding.kind for finding in findings], ["not judged"])
+
+
+if __name__ == "__main__":
+    unittest.main(warnings="ignore")

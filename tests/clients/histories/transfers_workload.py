@@ -1,0 +1,59 @@
+"""Transaction functions and transactions move amounts between two accounts, and count themselves.
+
+Atomic reads look at all three keys, which are mostly in different partitions.
+"""
+
+from typing import Iterator
+
+import linearizable
+import sums
+from history import ANSWERED, Call, Final, Finding, Json, grouped
+from linearizable import last_read, step
+from workload import Caller, Workload
+
+
+def _changes(bank: str, amount: int) -> Json:
+    return {f"{bank}/from": -amount, f"{bank}/to": amount, f"{bank}/count": 1}
+
+
+def turn(caller: Caller) -> None:
+    number, amount = sums.place_of(caller.ticket())
+    changes = _changes(str(number), amount)
+    op = caller.random.choice(("transfer", "transfer", "transact", "read", "read"))
+    if op == "transfer":
+        caller.call(op, amount=amount, total=0, **dict(zip(("from", "to", "count"), changes)))
+    elif op == "transact":
+        caller.call(op, items=[{"action": "increment", "key": key, "by": by}
+                               for key, by in changes.items()])
+    else:
+        caller.call(op, keys=list(changes))
+
+
+def _bank_of(call: Call) -> str:
+    fields = call.fields
+    key: str = fields.get("from") or fields.get("keys", [""])[0] or fields["items"][0]["key"]
+    return key.partition("/")[0]
+
+
+def _judge_bank(bank: str, calls: list[Call], final: Final) -> Iterator[Finding]:
+    keys = list(_changes(bank, 0))
+    total = int(final[keys[1]].value) if keys[1] in final else 0
+    reads = [([entry.get("value", "") for entry in call.answer["entries"]], call)
+             for call in calls if call.op == "read" and call.outcome == ANSWERED]
+    writes = [(call.fields.get("amount") or call.fields["items"][1]["by"], call)
+              for call in calls if call.op != "read"]
+    seen = [(int(values[1] or 0), call) for values, call in reads]
+    steps = [step(call, sees=dict(zip(keys, values))) for values, call in reads]
+    steps += [step(call, sums.latest_end(call, amount, seen), adds=_changes(bank, amount))
+              for amount, call in writes if sums.times(amount, total)]
+    end = last_read(final, keys)
+    miscounts = list(sums.check_counts(writes, total))
+    yield from miscounts or linearizable.check(f"{end['sees']}", [*steps, end], calls)
+
+
+def judge(calls: list[Call], final: Final) -> Iterator[Finding]:
+    for bank, of_bank in grouped((_bank_of(call), call) for call in calls).items():
+        yield from _judge_bank(bank, of_bank, final)
+
+
+WORKLOAD = Workload(3, turn, judge)

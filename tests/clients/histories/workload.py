@@ -1,0 +1,41 @@
+"""What a workload is, and what it may use. Each file `*_workload.py` has one, as WORKLOAD."""
+
+import importlib
+import random
+from pathlib import Path
+from typing import Any, Callable, Iterable, NamedTuple, Protocol
+
+from history import Call, Final, Finding, Json
+
+
+class Caller(Protocol):
+    """One client, for one turn. Keys get the prefix of the round and the workload."""
+
+    random: random.Random
+    round: int
+
+    def ticket(self) -> int:
+        """0, 1, 2 and so on, among all turns of this workload and round."""
+
+    def call(self, op: str, **fields: Any) -> Call:
+        """Makes and records a call of the driver protocol, with a random timeout."""
+
+    def begin(self, op: str, note: str, **fields: Any) -> tuple[Call, int]:
+        """For a request that lasts. Records its first note with this field as its answer.
+
+        Returns the call and the request's id. If no such note comes, the call has the real answer.
+        """
+
+    def end(self, request_id: int) -> Json:
+        """Cancels a request that begin() has made, and returns its last message."""
+
+
+class Workload(NamedTuple):
+    weight: int
+    turn: Callable[[Caller], None]
+    judge: Callable[[list[Call], Final], Iterable[Finding]]  # The calls are ordered by begin.
+
+
+def all_workloads() -> dict[str, Workload]:
+    return {file.stem.removesuffix("_workload"): importlib.import_module(file.stem).WORKLOAD
+            for file in sorted(Path(__file__).parent.glob("*_workload.py"))}
