@@ -84,7 +84,7 @@ func (c *Client) run(ctx context.Context, op operation) (*answer, error) {
 			a.onError(ctx, at, err)
 		} else {
 			a.unanswered = false
-			c.nodes.routes.Load().learn(answer)
+			c.nodes.onAnswer(at, op.request, answer)
 			return answer, nil
 		}
 	}
@@ -156,11 +156,7 @@ func (a *attempts) try(ctx context.Context, at *connection) (_ *answer, err erro
 	}
 	limit := at.pipeline.extend(a.limit)
 	if a.ownsID() && a.id.Base == 0 && !a.unanswered {
-		left := time.Until(a.deadline)
-		if a.id.Base, err = at.base(ctx, min(limit, left)); err != nil {
-			if ctx.Err() == nil && limit < left {
-				at.pipeline.retire()
-			}
+		if a.id.Base, err = at.base(ctx, limit, a.deadline); err != nil {
 			return nil, err
 		}
 	}

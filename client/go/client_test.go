@@ -284,6 +284,36 @@ func TestCallsWithShortDeadlinesLeaveASilentNode(t *testing.T) {
 	}
 }
 
+func TestWritesWithShortDeadlinesLeaveASilentNodeThatOwesThemABase(t *testing.T) {
+	t.Parallel()
+	address, fallSilent := relay(t)
+	c, key := open(t, address)
+	must(c.Put(ctx, key, nil))
+	fallSilent()
+	c.calls.current.Load().issued.Store(nil)
+	began := time.Now()
+	eventually(t, "a put is answered", func() bool {
+		short, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
+		defer cancel()
+		return errorOf(c.Put(short, key, nil)) == nil
+	})
+	if took := time.Since(began); took > 10*time.Second {
+		t.Errorf("it took %v, as long as gRPC's keepalive", took)
+	}
+}
+
+func TestOnlyAnAnswerThatNeededAMajorityEndsTheAvoidingOfANode(t *testing.T) {
+	c, key := open(t)
+	must(c.Put(ctx, key, nil))
+	at := c.calls.current.Load()
+	at.avoid()
+	at.learnMembers(ctx, c.nodes)
+	must(c.Get(ctx, key, Stale))
+	equal(t, at.isAvoided(), true)
+	must(c.Get(ctx, key))
+	equal(t, at.isAvoided(), false)
+}
+
 func TestCloseEndsEverythingAndLeavesNoGoroutine(t *testing.T) {
 	c, key := open(t)
 	lock := must(c.TryLock(ctx, key, LockTTL(time.Hour)))

@@ -41,6 +41,7 @@ var (
 // TLS files and resolves the name again, and lets a balancer choose another target.
 type connection struct {
 	node
+	nodes          *nodes // Set by connect.
 	life           context.Context
 	close          context.CancelCauseFunc
 	dialledAt      time.Time
@@ -81,6 +82,7 @@ func newConnection(life context.Context, to node, previous *connection) *connect
 }
 
 func (c *connection) connect(nodes *nodes) {
+	c.nodes = nodes
 	if err := c.open(nodes); err != nil {
 		c.close(err)
 		err = context.Cause(c.life)
@@ -100,6 +102,20 @@ func (c *connection) learnMembers(ctx context.Context, nodes *nodes) {
 		nodes.learn(ring)
 	}
 }
+
+// name is that of the node. The connection must be opened.
+func (c *connection) name() string { return cmp.Or(c.pong.Node, c.address) }
+
+func (c *connection) avoid() { c.nodes.avoided.Store(c.name(), time.Now()) }
+
+// failedAt is zero unless the node is avoided.
+func (c *connection) failedAt() time.Time {
+	found, _ := c.nodes.avoided.Load(c.name())
+	at, _ := found.(time.Time)
+	return at
+}
+
+func (c *connection) isAvoided() bool { return !c.failedAt().IsZero() }
 
 func (c *connection) isOpened() bool { return isClosed(c.opened) }
 
@@ -272,26 +288,52 @@ func (c *connection) freshBase() (base uint64, ok bool) {
 }
 
 // base returns the RequestId.base for a new write, or 0 if the node gives none.
-func (c *connection) base(ctx context.Context, limit time.Duration) (uint64, error) {
+func (c *connection) base(ctx context.Context, limit time.Duration, deadline time.Time) (
+	uint64, error) {
 	if base, ok := c.freshBase(); ok {
 		return base, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	select {
 	case c.pinging <- struct{}{}:
-		defer func() { <-c.pinging }()
 	case <-ctx.Done():
 		return 0, silence(c.address)
 	}
-	if base, ok := c.freshBase(); ok {
-		return base, nil
+	done := make(chan error, 1)
+	go func() {
+		done <- c.renewBase(limit)
+		<-c.pinging
+	}()
+	select {
+	case err := <-done:
+		base, _ := c.freshBase()
+		return base, err
+	case <-ctx.Done():
+		return 0, silence(c.address)
 	}
-	pong, err := c.ping(ctx)
-	if err != nil {
-		if err := translate(status.Convert(err), c.address); isOutage(err) {
-			return 0, err
-		}
+}
+
+// renewBase outlasts a write with less time than limit, which could not tell a silent node.
+func (c *connection) renewBase(limit time.Duration) error {
+	if _, ok := c.freshBase(); ok {
+		return nil
 	}
-	return pong.Base, nil
+	if c.hasEnded() {
+		return brokeOff(c.address, "the write was not sent yet")
+	}
+	ctx, cancel := context.WithTimeout(c.life, limit)
+	defer cancel()
+	_, err := c.ping(ctx)
+	if err == nil {
+		return nil
+	}
+	if err = translate(status.Convert(err), c.address); errors.Is(err, errSilent) {
+		c.avoid()
+		c.pipeline.retire()
+	}
+	if !isOutage(err) {
+		return nil
+	}
+	return err
 }

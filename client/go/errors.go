@@ -161,6 +161,10 @@ func hasReason(err error, reasons ...Reason) bool {
 // isOutage says whether the same call may succeed at another node, or later.
 func isOutage(err error) bool {
 	return errors.Is(err, ErrUnreachable) || errors.Is(err, context.DeadlineExceeded) ||
-		hasReason(err, ReasonNoMajority, ReasonNodeDraining, ReasonNodeJoining, ReasonNotOwner,
-			ReasonOverloaded)
+		cannotServe(err) || hasReason(err, ReasonOverloaded)
+}
+
+// cannotServe says whether later calls should avoid the node that has refused.
+func cannotServe(err error) bool {
+	return hasReason(err, ReasonNoMajority, ReasonNodeDraining, ReasonNodeJoining, ReasonNotOwner)
 }

@@ -18,6 +18,8 @@ import (
 const (
 	headStart = 200 * time.Millisecond // How long a call waits for a node before it tries the next.
 	leftAlone = 50 * time.Millisecond  // How long a failure to connect is taken as it is.
+
+	dialSparesEvery = time.Second
 )
 
 const warnAfter = 3 * time.Second
@@ -39,6 +41,10 @@ type nodes struct {
 	reached      atomic.Bool            // A node has answered before.
 	failure      atomic.Pointer[error]  // Why the last connection could not be opened.
 	warning      sync.Once
+
+	// When each avoided node has failed, by its name. proto/README.md has the rule, under "Avoiding
+	// a node".
+	avoided sync.Map
 
 	mu      sync.Mutex
 	cluster string // The id and the epoch of the ring that was learned last.
@@ -93,6 +99,13 @@ func (n *nodes) learn(ring *pb.GetRingResponse) {
 	}
 	n.all.Store(&all)
 	n.routes.Store(newRoutes(ring))
+	n.avoided.Range(func(name, _ any) bool {
+		isIt := func(member *pb.RingNode) bool { return member.Name == name }
+		if !slices.ContainsFunc(ring.Nodes, isIt) {
+			n.avoided.Delete(name)
+		}
+		return true
+	})
 }
 
 // warnIfUnreached is for a call that waits through outages, and would thus hide a wrong endpoint.
@@ -133,7 +146,8 @@ func newPool(life context.Context, nodes *nodes) *pool {
 // only. A slower node goes on connecting, and a later call finds its connection.
 func (p *pool) connect(ctx context.Context, deadline time.Time, passedOver []node) (
 	*connection, error) {
-	if c := p.current.Load(); c != nil && c.isUsable() && !slices.Contains(passedOver, c.node) {
+	c := p.current.Load()
+	if c != nil && c.isUsable() && !c.isAvoided() && !slices.Contains(passedOver, c.node) {
 		return c, nil
 	}
 	candidates := slices.DeleteFunc(slices.Clone(*p.nodes.all.Load()), func(n node) bool {
@@ -152,17 +166,38 @@ func (p *pool) connect(ctx context.Context, deadline time.Time, passedOver []nod
 	return nil, p.nobodyAnswered(failures)
 }
 
-// choose makes the first usable connection to one of the candidates the current one.
-func (p *pool) choose(candidates []node) *connection {
+// choose makes the first usable connection to one of the candidates the current one. If all are
+// avoided, it takes the one that has failed first, and connects to the others for later calls.
+func (p *pool) choose(candidates []node) (best *connection) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, candidate := range candidates {
-		if c := p.connections[candidate]; c != nil && c.isUsable() {
-			p.current.Store(c)
-			return c
+		c := p.connections[candidate]
+		if c != nil && c.isUsable() && (best == nil || c.failedAt().Before(best.failedAt())) {
+			best = c
 		}
 	}
-	return nil
+	if best == nil {
+		return nil
+	}
+	p.current.Store(best)
+	if best.isAvoided() {
+		for _, candidate := range candidates {
+			p.spareLocked(candidate)
+		}
+	}
+	return best
+}
+
+// spareLocked returns the connection to a node, which no call is going to wait for.
+func (p *pool) spareLocked(to node) *connection {
+	c := p.connections[to]
+	if c == nil || c.hasEnded() && time.Since(c.dialledAt) >= dialSparesEvery {
+		c = newConnection(p.life, to, c)
+		c.isSpare, p.connections[to] = true, c
+		go c.connect(p.nodes)
+	}
+	return c
 }
 
 // dial returns the connection to a node, which is a new one if the last has failed. A client

@@ -147,9 +147,15 @@ func (p *pipeline) patience(f *flight, limit time.Duration) time.Duration {
 	}
 	left := limit - min(time.Since(f.queuedAt), time.Since(p.heardAt))
 	if left <= 0 {
-		p.isRetired.Store(true)
+		p.onSilence()
 	}
 	return left
+}
+
+func (p *pipeline) onSilence() {
+	if !p.isRetired.Swap(true) {
+		p.on.avoid()
+	}
 }
 
 // withdraw returns false if the flight was answered meanwhile. The silence adds up over flights, so
@@ -158,7 +164,7 @@ func (p *pipeline) withdraw(f *flight, limit time.Duration) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.owedAt.IsZero() && time.Since(p.owedAt) >= limit {
-		p.isRetired.Store(true)
+		p.onSilence()
 	}
 	_, isOpen := p.open[f.tag]
 	delete(p.open, f.tag)
@@ -257,6 +263,10 @@ func (p *pipeline) deliver(answers []*answer) {
 	defer p.mu.Unlock()
 	p.heardAt, p.owedAt = time.Now(), time.Time{}
 	for _, a := range answers {
+		// This also learns from an answer that comes after its caller has given up.
+		if _, _, err := p.unpack(a); err != nil && cannotServe(err) {
+			p.on.avoid()
+		}
 		f := p.open[a.Tag]
 		if f == nil {
 			continue

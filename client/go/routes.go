@@ -5,14 +5,11 @@ import (
 	"math/bits"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/zeebo/xxh3"
 
 	"git.example.org/kvd.git/client/go/internal/pb"
 )
-
-const lookForOwnersEvery = time.Second
 
 // routes guesses the owner of a key. A wrong guess costs only the hop that a right one saves.
 type routes struct {
@@ -45,17 +42,34 @@ func (r *routes) ownerOf(key string) *string {
 	return r.owners[partition].Load()
 }
 
-// learn notes the owner to which an operation was forwarded.
-func (r *routes) learn(a *answer) {
-	served := cmp.Or(a.GetGet().GetServed(), a.GetPut().GetServed(), a.GetDelete().GetServed(),
-		a.GetIncrement().GetServed(), a.GetWrite().GetServed())
-	if r != nil && served.GetHops() > 0 && int(served.Partition) < len(r.owners) {
-		r.owners[served.Partition].Store(&served.Owner)
+func (r *routes) learn(served *pb.Served) {
+	if r == nil || int(served.Partition) >= len(r.owners) {
+		return
+	}
+	owner := &r.owners[served.Partition]
+	if known := owner.Load(); known == nil || *known != served.Owner {
+		owner.Store(&served.Owner)
 	}
 }
 
-// toOwner returns the connection to the owner of a key, if that is one of the endpoints. Otherwise
-// it returns nil. It never waits, but connects to the other endpoints for later calls.
+// onAnswer learns which nodes serve. Any replica answers a stale read, and names itself.
+func (n *nodes) onAnswer(at *connection, r *request, a *answer) {
+	const stale = pb.Consistency_CONSISTENCY_STALE
+	if r.GetGet().GetConsistency() == stale || r.GetScan().GetConsistency() == stale {
+		return
+	}
+	n.avoided.Delete(at.name())
+	served := cmp.Or(a.GetGet().GetServed(), a.GetPut().GetServed(), a.GetDelete().GetServed(),
+		a.GetIncrement().GetServed(), a.GetWrite().GetServed(), a.GetBatch().GetServed(),
+		a.GetTransact().GetServed())
+	if served != nil {
+		n.avoided.Delete(served.Owner)
+		n.routes.Load().learn(served)
+	}
+}
+
+// toOwner returns the connection to the owner of a key, if that is one of the endpoints and not
+// avoided. Otherwise it returns nil. It never waits, but connects to the endpoints for later calls.
 func (p *pool) toOwner(key string) *connection {
 	routes := p.nodes.routes.Load()
 	owner := routes.ownerOf(key)
@@ -65,13 +79,9 @@ func (p *pool) toOwner(key string) *connection {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, endpoint := range p.nodes.endpoints {
-		c := p.connections[endpoint]
-		if c == nil || c.hasEnded() && time.Since(c.dialledAt) >= lookForOwnersEvery {
-			c = newConnection(p.life, endpoint, c)
-			c.isSpare, p.connections[endpoint] = true, c
-			go c.connect(p.nodes)
-		} else if c.isUsable() && c.pong.Node == *owner &&
-			string(c.pong.ClusterId) == routes.cluster {
+		c := p.spareLocked(endpoint)
+		if c.isUsable() && c.pong.Node == *owner && string(c.pong.ClusterId) == routes.cluster &&
+			!c.isAvoided() {
 			return c
 		}
 	}
