@@ -2,12 +2,11 @@
 // "Keeping to one cluster".
 
 import { Budget } from "./budget";
-import { Connection } from "./connection";
+import { Connection, newNodeState } from "./connection";
 import { type KvdError, RefusedError, isOutage, quote, refusedWith } from "./errors";
 import { probe } from "./probe";
 import type { Endpoint, Settings } from "./settings";
 import type { Trouble } from "./status";
-import { SendWindow } from "./window";
 
 const SURVEY_TIMEOUT = 1500;
 
@@ -95,7 +94,7 @@ export class ClusterGuard {
     let connection;
     try {
       const target = await probe(endpoint, context, SURVEY_TIMEOUT, budget);
-      connection = new Connection(endpoint, target, context, new SendWindow());
+      connection = new Connection(endpoint, target, context, newNodeState());
       await connection.greet(budget.left);
       return connection.clusterId;
     } catch {

@@ -15,7 +15,7 @@ import {
 import { EMPTY } from "./input";
 import { Pipeline } from "./pipeline";
 import type { Endpoint } from "./settings";
-import type { SendWindow } from "./window";
+import { SendWindow } from "./window";
 
 const BASE_LIFETIME = 9000;
 const LEVEL_WITH_BASES = 5;
@@ -62,6 +62,17 @@ function openChannel(
   return new grpc.Client(target, credentials, { ...options, ...name });
 }
 
+/** What all connections to one node share. */
+export interface NodeState {
+  readonly window: SendWindow;
+  /** 0 unless the node is avoided. proto/README.md has the rule, under "Avoiding a node". */
+  failedAt: number;
+}
+
+export function newNodeState(): NodeState {
+  return { window: new SendWindow(), failedAt: 0 };
+}
+
 export class Connection {
   readonly address: string;
   readonly pipeline: Pipeline;
@@ -83,7 +94,7 @@ export class Connection {
     endpoint: Endpoint,
     target: string,
     context: tls.SecureContext | undefined,
-    readonly window: SendWindow,
+    readonly node: NodeState,
   ) {
     this.address = endpoint.address;
     this.#channel = openChannel(endpoint, target, context);
@@ -119,6 +130,10 @@ export class Connection {
     return this.#channel.makeServerStreamRequest("/kvd.v1.KV/Watch", encode, decode, request);
   }
 
+  avoid(): void {
+    this.node.failedAt = now();
+  }
+
   /** Lets the calls in flight end, and then closes the socket. */
   retire(): void {
     if (!this.isOpen) return;
@@ -130,11 +145,9 @@ export class Connection {
     const [encode, decode] = [encoder(PipelineRequest), decoder(PipelineResponse)];
     return new Pipeline(
       this.address,
-      this.window,
+      this.node.window,
       () => this.#channel.makeBidiStreamRequest("/kvd.v1.KV/Pipeline", encode, decode),
-      () => {
-        this.retire();
-      },
+      { onBroken: this.retire.bind(this), onFailed: this.avoid.bind(this) },
     );
   }
 

@@ -4,7 +4,7 @@ import { Budget, now } from "./budget";
 import { ClusterGuard } from "./cluster-guard";
 import type { Connection } from "./connection";
 import { ClosedError, KvdError, RefusedError, refusedWith } from "./errors";
-import type { PipelineResponse_Answer as Answer } from "./generated/kvd/v1/kv";
+import { Consistency, type PipelineResponse_Answer as Answer } from "./generated/kvd/v1/kv";
 import { toTimeout } from "./input";
 import { Nodes } from "./nodes";
 import type { Operation } from "./operations";
@@ -28,6 +28,10 @@ function isLarge({ write, bytes }: Operation): boolean {
 function needsTurn(operation: Operation): boolean {
   const { read, transact } = operation.request;
   return !operation.isUrgent && !isLarge(operation) && !(read ?? transact)?.reservation.length;
+}
+
+function isStaleRead({ request: { get, scan } }: Operation): boolean {
+  return (get ?? scan)?.consistency === Consistency.CONSISTENCY_STALE;
 }
 
 function feedbackOf(error: KvdError, budget: Budget): Feedback {
@@ -134,6 +138,7 @@ export class Engine {
       const pipeline = operation.isUrgent ? connection.urgentPipeline : connection.pipeline;
       const answer = await pipeline.send(operation, retry.limit, budget);
       this.#report(operation, connection, retry, sentAt);
+      if (!isStaleRead(operation)) connection.node.failedAt = 0;
       feedback = "answered";
       return answer;
     } catch (error) {
@@ -143,7 +148,7 @@ export class Engine {
       pause = retry.onError(error, connection.address, now() - sentAt);
       this.#report(operation, connection, retry, sentAt, error);
     } finally {
-      if (slot) connection.window.leave(slot, feedback, now());
+      if (slot) connection.node.window.leave(slot, feedback, now());
     }
     await budget.sleep(pause);
     return undefined;
@@ -172,7 +177,7 @@ export class Engine {
     budget: Budget,
   ): Promise<Slot> {
     const slot: Slot = { bytes, deadline: budget.deadline };
-    connection.window.enter(slot, retry.isUnanswered, now());
+    connection.node.window.enter(slot, retry.isUnanswered, now());
     if (!slot.admitted) {
       await budget.race(new Promise<void>((resolve) => (slot.onAdmitted = resolve)));
       if (budget.isOver) retry.notSentTo = connection.address;

@@ -62,7 +62,8 @@ export class LockLostError extends KvdError {
   override name = "LockLostError";
 }
 
-const PASSING = ["NO_MAJORITY", "NODE_DRAINING", "NODE_JOINING", "NOT_OWNER", "OVERLOADED"];
+/** After these refusals, later calls avoid the node. */
+export const CANNOT_SERVE = ["NO_MAJORITY", "NODE_DRAINING", "NODE_JOINING", "NOT_OWNER"];
 
 export function refusedWith(error: unknown, ...reasons: string[]): error is RefusedError {
   return error instanceof RefusedError && reasons.includes(error.reason);
@@ -71,7 +72,7 @@ export function refusedWith(error: unknown, ...reasons: string[]): error is Refu
 /** Whether the cluster or the way to it is out of service, so that a later call may succeed. */
 export function isOutage(error: unknown): error is KvdError {
   return (
-    refusedWith(error, ...PASSING) ||
+    refusedWith(error, ...CANNOT_SERVE, "OVERLOADED") ||
     error instanceof UnreachableError ||
     error instanceof TimeoutError ||
     error instanceof OutcomeUnknownError

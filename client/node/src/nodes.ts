@@ -2,13 +2,12 @@
 
 import { Budget, now } from "./budget";
 import type { ClusterGuard } from "./cluster-guard";
-import { Connection } from "./connection";
+import { Connection, type NodeState, newNodeState } from "./connection";
 import { RefusedError, UnreachableError } from "./errors";
 import type { GetRingResponse } from "./generated/kvd/v1/cluster";
 import { probe } from "./probe";
 import type { Endpoint, Settings } from "./settings";
 import { NO_ANSWER, type Trouble, troubleOf } from "./status";
-import { SendWindow } from "./window";
 
 /** How long an endpoint may take before the next one is dialled too. */
 const HEAD_START = 250;
@@ -29,13 +28,18 @@ interface Place {
   endpoint: Endpoint;
   connection?: Connection | undefined;
   dialling?: Promise<void> | undefined;
-  window?: SendWindow;
+  node?: NodeState;
   /**
    * What the probe of a failed dial has found. The next dial goes without a probe, because a
    * balancer with two targets would give each probe the live one, and gRPC the dead one.
    */
   probed?: string | undefined;
   failure?: (Trouble & { at: number; limit: number; hangUps: number }) | undefined;
+}
+
+/** The places in the order in which to try them: those that have failed last come last. */
+function ranked(places: Map<string, Place>): [string, Place][] {
+  return [...places].sort(([, a], [, b]) => (a.node?.failedAt ?? 0) - (b.node?.failedAt ?? 0));
 }
 
 export class Nodes {
@@ -63,23 +67,29 @@ export class Nodes {
     return (this.#current ?? this.#ring) !== undefined;
   }
 
-  /** An open connection that is not in `passedOver`. The last one is preferred. */
+  /** An open connection that is not in `passedOver`. The last one is preferred until it fails. */
   pick(passedOver?: ReadonlySet<string>): Connection | undefined {
-    if (this.#current?.isOpen && !passedOver?.has(this.#current.address)) return this.#current;
-    for (const [address, { connection }] of this.#places) {
-      if (connection?.isOpen && !passedOver?.has(address)) return (this.#current = connection);
+    const last = this.#current;
+    if (last?.isOpen && !last.node.failedAt && !passedOver?.has(last.address)) return last;
+    for (const [address, { connection }] of ranked(this.#places)) {
+      if (!connection?.isOpen || passedOver?.has(address)) continue;
+      if (connection.node.failedAt) this.#dialSpares();
+      return (this.#current = connection);
     }
     return undefined;
   }
 
-  /** Dials in order, and returns the first connection. Undefined: see unreachable(). */
+  /**
+   * Dials in order, and returns the first connection. Undefined: see unreachable(). If the time
+   * runs out, all remaining places are dialled for later calls.
+   */
   async connect(passedOver: ReadonlySet<string>, whole: Budget): Promise<Connection | undefined> {
     const isSpare = [...this.#places.values()].some((at) => at.connection?.isOpen);
     const budget = isSpare ? whole.atMost(SPARE_SEARCH_LIMIT) : whole;
     const failedBefore = now() - (isSpare ? SPARE_REDIAL_AFTER : REDIAL_AFTER);
     const dials = new Set<Promise<unknown>>();
-    for (const [address, place] of [...this.#places]) {
-      if (budget.isOver || this.pick(passedOver)) break;
+    for (const [address, place] of ranked(this.#places)) {
+      if (budget.aborted || this.pick(passedOver)) break;
       if (passedOver.has(address) || (place.failure && place.failure.at > failedBefore)) continue;
       place.dialling ??= this.#dial(place);
       const dial: Promise<unknown> = place.dialling.then(() => dials.delete(dial));
@@ -162,6 +172,13 @@ export class Nodes {
     for (const { connection } of this.#places.values()) connection?.retire();
   }
 
+  #dialSpares(): void {
+    for (const place of this.#places.values()) {
+      const isLeftAlone = place.failure && place.failure.at > now() - SPARE_REDIAL_AFTER;
+      if (!place.connection?.isOpen && !isLeftAlone) place.dialling ??= this.#dial(place);
+    }
+  }
+
   #askLater(): void {
     this.#isLearning = true;
     setTimeout(() => {
@@ -200,8 +217,8 @@ export class Nodes {
       let target = isRecent ? place.probed : undefined;
       place.probed = undefined;
       target ??= place.probed = await probe(place.endpoint, context, limit, budget);
-      place.window ??= new SendWindow();
-      connection = new Connection(place.endpoint, target, context, place.window);
+      place.node ??= newNodeState();
+      connection = new Connection(place.endpoint, target, context, place.node);
       await budget.race(connection.open(limit));
       trouble = this.closing.aborted ? NO_ANSWER : this.guard.troubleWith(connection);
     } catch (error) {

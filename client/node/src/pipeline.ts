@@ -3,7 +3,7 @@
 
 import type { ClientDuplexStream, StatusObject } from "@grpc/grpc-js";
 import { type Budget, now } from "./budget";
-import { type KvdError, TimeoutError, refusedWith } from "./errors";
+import { CANNOT_SERVE, type KvdError, TimeoutError, refusedWith } from "./errors";
 import type {
   PipelineRequest,
   PipelineRequest_Operation,
@@ -24,6 +24,13 @@ const MESSAGE_BYTES = 256 << 10;
 /** The node's own timeout is this much earlier, so that a refusal arrives before it is too late. */
 const GRACE = 2 * TICK;
 
+/** What a pipeline finds out about its node. */
+export interface Observer {
+  onBroken(): void;
+  /** The node is silent, or has refused in a way that later calls would meet too. */
+  onFailed(): void;
+}
+
 interface Attempt {
   budget: Budget;
   patience: number;
@@ -42,8 +49,10 @@ export class Pipeline {
   #stream: Stream | undefined;
   #hasAnswered = false;
   #tag = 0n;
-  #queue: PipelineRequest_Operation[] = [];
-  #queuedBytes = 0;
+  /** The attempts that gRPC does not have yet, by tag. */
+  readonly #queue = new Map<bigint, { operation: PipelineRequest_Operation; bytes: number }>();
+  #isSending = false;
+  #closedAt = 0;
   #ticker: NodeJS.Timeout | undefined;
 
   // These count milliseconds in ticks, so that a blocked event loop does not look like silence.
@@ -56,7 +65,7 @@ export class Pipeline {
     private readonly address: string,
     private readonly window: SendWindow,
     private readonly openStream: () => Stream,
-    private readonly onBroken: () => void,
+    private readonly observer: Observer,
   ) {}
 
   /** Adapts a time limit to the distance of the node, and to the large writes in flight. */
@@ -85,18 +94,26 @@ export class Pipeline {
   }
 
   #enqueue(operation: PipelineRequest_Operation, bytes: number): void {
-    const isFull =
-      this.#queue.length === MESSAGE_OPERATIONS || this.#queuedBytes + bytes > MESSAGE_BYTES;
-    if (isFull) this.#flush();
-    if (this.#queue.push(operation) === 1) setImmediate(this.#flush);
-    this.#queuedBytes += bytes;
+    this.#queue.set(operation.tag, { operation, bytes });
     this.#usedAt = this.#clock;
+    if (!this.#isSending) setImmediate(this.#flush, this.#stream);
+    this.#isSending = true;
   }
 
-  readonly #flush = (): void => {
-    if (this.#queue.length > 0) this.#stream?.write({ operations: this.#queue });
-    this.#queue = [];
-    this.#queuedBytes = 0;
+  /** gRPC gets one message at a time, because nothing can be taken back from its buffer. */
+  readonly #flush = (stream: Stream | undefined): void => {
+    if (stream !== this.#stream) return;
+    const operations = [];
+    let size = 0;
+    for (const [tag, { operation, bytes }] of this.#queue) {
+      size += bytes;
+      const isFull = operations.length === MESSAGE_OPERATIONS || size > MESSAGE_BYTES;
+      if (isFull && operations.length > 0) break;
+      operations.push(operation);
+      this.#queue.delete(tag);
+    }
+    this.#isSending = operations.length > 0;
+    if (this.#isSending) stream?.write({ operations }, this.#flush.bind(this, stream));
   };
 
   #open(): Stream {
@@ -109,6 +126,7 @@ export class Pipeline {
       if (stream === this.#stream) this.#onEnd(status);
     });
     this.#hasAnswered = false;
+    if (this.#silence > 0) this.#silence += now() - this.#closedAt;
     // setImmediate() lets the answers that have arrived be read first.
     this.#ticker = setInterval(() => setImmediate(this.#tick), TICK);
     return stream;
@@ -119,12 +137,15 @@ export class Pipeline {
     this.#hasAnswered = true;
     this.#silence = 0;
     for (const answer of answers) {
+      const refusal = answer.refusal && fromStatus(answer.refusal, this.address);
+      // This also learns from an answer that comes after its caller has given up.
+      if (refusedWith(refusal, ...CANNOT_SERVE)) this.observer.onFailed();
       const attempt = this.#attempts.get(answer.tag);
       if (!attempt) continue;
       this.#attempts.delete(answer.tag);
       this.#newestAnswered = Math.max(this.#newestAnswered, attempt.sentAtTick);
-      if (answer.refusal) {
-        attempt.reject(fromStatus(answer.refusal, this.address));
+      if (refusal) {
+        attempt.reject(refusal);
       } else {
         const longer = time - attempt.sentAt - this.#usualTime;
         if (!attempt.reserves) this.#usualTime += longer < 0 ? longer : longer / 16;
@@ -145,8 +166,8 @@ export class Pipeline {
 
   readonly #tick = (): void => {
     this.#clock += TICK;
-    if (this.#attempts.size > 0) this.#silence += TICK;
-    else if (this.#clock - this.#usedAt >= IDLE_AFTER) this.#close();
+    if (this.#attempts.size > 0 || this.#silence > 0) this.#silence += TICK;
+    if (this.#attempts.size === 0 && this.#clock - this.#usedAt >= IDLE_AFTER) this.#close();
 
     for (const [tag, { budget, patience, sentAtTick, reject }] of this.#attempts) {
       const limit = patience + GRACE;
@@ -154,9 +175,11 @@ export class Pipeline {
       if (!isOverdue && !budget.isOver) continue;
       // The silence adds up over attempts, so that calls with short timeouts leave a dead node too.
       if (this.#silence >= limit) {
+        this.observer.onFailed();
         this.#break(this.#noAnswer());
       } else if (budget.isOver || this.#newestAnswered - sentAtTick >= limit) {
         this.#attempts.delete(tag);
+        this.#queue.delete(tag);
         reject(this.#noAnswer());
       }
     }
@@ -168,7 +191,7 @@ export class Pipeline {
 
   #break(error: KvdError): void {
     this.#close();
-    this.onBroken();
+    this.observer.onBroken();
     for (const { reject } of this.#attempts.values()) reject(error);
     this.#attempts.clear();
   }
@@ -176,6 +199,9 @@ export class Pipeline {
   #close(): void {
     const stream = this.#stream;
     this.#stream = undefined;
+    this.#queue.clear();
+    this.#isSending = false;
+    this.#closedAt = now();
     stream?.cancel();
     clearInterval(this.#ticker);
   }
