@@ -129,3 +129,24 @@ def test_a_fork_gives_up_waiting_before_a_lock_is_lost(
     with client.lock(key, ttl=PATIENCE):
         assert not _fork._within(2 * PATIENCE, lambda: False)
     assert next(clock) < PATIENCE / 2
+
+
+@pytest.mark.parametrize(("has_called", "says"), [(False, "2"), (True, "refused")])
+def test_a_fork_that_runs_no_hooks_is_noticed(key: str, has_called: bool, says: str) -> None:
+    """Two children with one client number would count once, and a shared connection hangs."""
+    program = f"""
+        import ctypes, kvd, os, signal
+        client = kvd.Client()
+        {has_called} and client.get("{key}")
+        for _ in range(2):
+            if child := ctypes.PyDLL(None).fork():
+                os.waitpid(child, 0)
+                continue
+            signal.alarm(10)
+            try:
+                print(client.increment("{key}").value, flush=True)
+            except RuntimeError:
+                print("refused", flush=True)
+            os._exit(0)
+    """
+    assert run_program(program).split()[1:] == [says]

@@ -6,9 +6,11 @@ from collections.abc import Callable, Iterator
 from unittest.mock import Mock
 
 import pytest
+from grpc import StatusCode
 
 from kvd import _threads
 from kvd._core.pipeline import Pipeline
+from kvd._core.runtime import CallError
 from kvd.v1 import kv_pb2 as pb
 
 Begin = Callable[[int], Pipeline]
@@ -47,3 +49,13 @@ def test_only_a_busy_pipeline_waits_for_further_calls(
 def test_calls_that_are_stuck_do_not_keep_another_from_being_sent(begin: Begin) -> None:
     assert send(begin(20)) == 20
     assert send(begin(1)) == 1
+
+
+@pytest.mark.parametrize("has_answered", [False, True])
+def test_only_a_stream_that_never_answered_is_refused_as_a_whole(has_answered: bool) -> None:
+    pipeline = Pipeline(Mock())
+    if has_answered:
+        pipeline.on_response(b"")
+    pipeline.on_end(CallError(StatusCode.UNIMPLEMENTED, ""))
+    assert pipeline.end
+    assert (pipeline.end.code == StatusCode.UNAVAILABLE) == has_answered

@@ -49,6 +49,7 @@ gate = threading.RLock()  # Keeps a fork out while channels are opened or closed
 _has_used_grpc = False
 _grpc_was_running = False
 _is_unsafe = False
+_process = os.getpid()
 
 
 def survive(survivor: Survivor) -> None:
@@ -63,7 +64,7 @@ def connecting() -> Iterator[None]:
     global _has_used_grpc
     if _is_unsafe:
         raise RuntimeError(
-            "this process was forked while gRPC was in use, by an open kvd.aio.Client or another "
+            "this process was forked while gRPC was in use, by an open client of kvd or another "
             "library, so it cannot connect; fork before their first call, close them first, or use "
             "multiprocessing's start method 'spawn'"
         )
@@ -156,13 +157,29 @@ def _before() -> None:
         _has_used_grpc &= _grpc_was_running
 
 
+def notice() -> None:
+    """Catches up with a fork by C code, which runs no hooks of Python."""
+    global _grpc_was_running
+    if _process != os.getpid():
+        with gate:
+            if _process != os.getpid():
+                _grpc_was_running = bool(blocking_links or asyncio_links)
+                _begin_anew()
+
+
 def _in_child() -> None:
-    global _is_unsafe
     gate.release()
+    with gate:  # Threads that survivors start wait in `notice`.
+        _begin_anew()
+
+
+def _begin_anew() -> None:
+    global _is_unsafe, _process
     is_left_to_grpc = os.getenv("GRPC_ENABLE_FORK_SUPPORT", "").lower() in ("1", "true")
     _is_unsafe |= _grpc_was_running and (bool(asyncio_links) or not is_left_to_grpc)
     for survivor in list(_survivors.values()):
         survivor.after_fork()
+    _process = os.getpid()
 
 
 if hasattr(os, "register_at_fork"):

@@ -202,6 +202,7 @@ async def _send(call: Any, carried: Carried, has_more: asyncio.Event) -> None:
 
 class Tasks:
     mutex = _fork.gate
+    notice_fork = staticmethod(_fork.notice)
     signal = Signal
 
     def __init__(self) -> None:

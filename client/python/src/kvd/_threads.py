@@ -218,6 +218,7 @@ def _await_any(waits: dict[int, tuple[Signal, float]]) -> list[int]:
 
 class Threads:
     mutex = _fork.gate
+    notice_fork = staticmethod(_fork.notice)
     link = Link
     signal = Signal
 

@@ -18,18 +18,17 @@ from .discovery import Discovery
 from .hot_keys import HotKeys
 from .lock_queues import LockQueues
 from .members import Members
-from .nodes import Connection, Nodes, NoGreetingError
+from .nodes import HANDSHAKE, Connection, Nodes, NoGreetingError
 from .request_ids import RequestId, RequestIds
 from .retry import Retry
-from .runtime import CallError, DisconnectedError, Runtime, now
+from .runtime import CallError, DisconnectedError, Runtime, Steps, now
 from .settings import Settings
-from .status import translate
+from .status import CANNOT_SERVE, translate
 from .window import SMALL_WRITE_BYTES, Feedback, Slot
 
 OnAttempt = Callable[[Attempt], object]
 
 _SILENCE = 0.3
-_HANDSHAKE = 0.5
 _PAGE_FACTOR = 5
 _RESERVATION_FACTOR = 10
 _BASE_GOOD_FOR = 10.0
@@ -92,6 +91,11 @@ class Operation:
             return _RESERVATION_FACTOR
         return _PAGE_FACTOR if self.kind == "scan" else 1
 
+    def needs_majority(self) -> bool:
+        if self.kind in ("get", "scan"):
+            return bool(self.request.consistency != pb.CONSISTENCY_STALE)
+        return self.kind != "get_ring"
+
     def needs_base(self) -> bool:
         if self.write is None or self.write.base or self.is_repeated:
             return False
@@ -141,6 +145,7 @@ class Caller:
         self, kind: str, request: Any, timeout: Seconds | None, *, shared: bool = False
     ) -> Any:
         """`shared` says that more operations follow, so that even the first takes the pipeline."""
+        self.runtime.notice_fork()
         return await self._run(Operation(kind, request, self.timeout(timeout), shared))
 
     async def write(
@@ -154,6 +159,7 @@ class Caller:
         alone: bool = False,
     ) -> Any:
         """A write that goes `alone` takes no pipeline."""
+        self.runtime.notice_fork()
         operation = Operation(kind, request, self.timeout(timeout), shared)
         operation.write_bytes, operation.alone = request.ByteSize(), alone
         if request_id is not None:
@@ -197,8 +203,8 @@ class Caller:
             else:
                 response, pause = await self._try_at(nodes, connection, operation)
                 if response is not None:
-                    if key:
-                        nodes.routes.learn(response.served)
+                    if operation.needs_majority():
+                        nodes.on_served(connection, response.served if key else None)
                     return response
             await self._pause_or_give_up(operation, pause)
 
@@ -253,7 +259,7 @@ class Caller:
 
     async def _greet(self, operation: Operation, connection: Connection) -> None:
         patience = operation.retry.patience if operation.retry else 1
-        await self.nodes.greet(connection, min(_HANDSHAKE * patience, operation.deadline - now()))
+        await self.nodes.greet(connection, HANDSHAKE * patience, operation.deadline)
 
     async def _attempt(self, operation: Operation, connection: Connection) -> Any:
         patience = operation.retry.patience if operation.retry else 1
@@ -273,16 +279,23 @@ class Caller:
         usual = max(self._answer_time, connection.window.delay())
         slowness = operation.slowness()
         began, limit = now(), _SILENCE * slowness * patience + 2 * usual
-        if operation.alone or (len(connection.users) == 1 and not operation.shared):
-            response = await _call_alone(operation, connection, limit)
-        else:
-            response = await connection.pipeline().call(
-                operation.kind, operation.request, self.runtime.signal(), limit, operation.deadline
-            )
+        try:
+            response = await self._send(operation, connection, limit)
+        except CallError as status:
+            if status.code == StatusCode.DEADLINE_EXCEEDED and not status.details:
+                connection.on_timeout(began, limit, operation.deadline)
+            raise
         if slowness == 1:
             took, known = now() - began, self._answer_time
             self._answer_time = min(took, known + (took - known) / 16)
         return response
+
+    def _send(self, operation: Operation, connection: Connection, limit: float) -> Steps[Any]:
+        if operation.alone or (len(connection.users) == 1 and not operation.shared):
+            return _call_alone(operation, connection, limit)
+        return connection.pipeline().call(
+            operation.kind, operation.request, self.runtime.signal(), limit, operation.deadline
+        )
 
     def _on_status(
         self, operation: Operation, connection: Connection, status: CallError, error: Error
@@ -294,8 +307,11 @@ class Caller:
         pause = operation.failed().on_error(error, connection.address, timed_out=timed_out)
         if status.was_shed():
             return operation.failed().back_off(), False, "congested"
+        if connection.is_silent or error.reason in CANNOT_SERVE:
+            self.nodes.avoid(connection.address)
+        is_broken = connection.is_silent if timed_out else error.reason is None
         is_congested = isinstance(error, OutcomeUnknownError) or error.reason == "OVERLOADED"
-        return pause, error.reason is None, "congested" if is_congested else "none"
+        return pause, is_broken, "congested" if is_congested else "none"
 
     async def _pause_or_give_up(self, operation: Operation, pause: float) -> None:
         retry = operation.failed()

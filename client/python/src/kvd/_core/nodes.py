@@ -14,6 +14,7 @@ from google.protobuf.message import DecodeError
 
 from ..errors import RefusedError
 from ..v1 import cluster_pb2
+from ..v1 import kv_pb2 as pb
 from .cluster_guard import ClusterGuard, ping
 from .members import Members
 from .pipeline import Pipeline
@@ -23,10 +24,13 @@ from .settings import Settings
 from .status import why_no_greeting
 from .window import SendWindow
 
+HANDSHAKE = 0.5
+
 _LEFT_ALONE = 1.0  # How long an address that made no connection is skipped while another works.
 _RING_GOOD_FOR = 60.0
 _LOOK_EVERY = 5.0  # At an endpoint without a connection, which may be the owner of keys.
 _LOOK_FOR = 1.0
+_MOST_UNATTENDED_PATIENCE = 4  # A fork waits for a Ping.
 _LEVEL_OF_BASES = 5
 _BUSY_USERS = 4
 _BUSY_SILENCE = 0.03  # Calls also pile up at a node that hangs.
@@ -57,6 +61,9 @@ class Connection:
         self.failure: RefusedError | str | None = None
         self.base = 0
         self.base_at = -math.inf
+        self.owes_since = math.inf
+        """When the oldest attempt began that has timed out since the node last served one."""
+        self.is_silent = False
         self._pipeline: Pipeline | None = None
         self._mutex = mutex
         weakref.finalize(self, link.abandon).atexit = False
@@ -65,6 +72,11 @@ class Connection:
         if len(self.users) < _BUSY_USERS or self._pipeline is None:
             return False
         return now() - self._pipeline.heard_at < _BUSY_SILENCE
+
+    def on_timeout(self, began: float, limit: float, deadline: float) -> None:
+        """The silence adds up over attempts that have less time than `limit`."""
+        self.owes_since = min(self.owes_since, began)
+        self.is_silent |= began + limit < deadline or self.owes_since + limit <= now()
 
     def pipeline(self) -> Pipeline:
         if (running := self._pipeline) and not running.end:
@@ -97,9 +109,10 @@ class Nodes:
         self._windows: dict[str, SendWindow] = {}
         self._retired: set[Connection] = set()
         self._failed_at: dict[str, float] = {}
+        self._avoided: dict[str, float] = {}  # proto/README.md has the rule: "Avoiding a node".
         self._silent_greetings: dict[str, int] = {}
         self._learned_at = -math.inf
-        self._look_at = -math.inf
+        self._looked_at = -math.inf
         self._is_closed = False
 
     def is_busy(self) -> bool:
@@ -113,7 +126,7 @@ class Nodes:
         It leads to the owner of `key`, if that is an endpoint that is connected.
         """
         usual = (key and self._find_owner(key)) or self._open.get(self._current)
-        if usual and usual.address not in passed_over and self._join(usual):
+        if usual and usual.address not in passed_over and self._serves(usual) and self._join(usual):
             return usual
         with self._mutex:
             while not self._is_closed:
@@ -125,6 +138,19 @@ class Nodes:
                 if self._join(connection := self._open[address]):
                     return connection
             raise ValueError("the client is closed; open a new one")
+
+    def avoid(self, address: str) -> None:
+        self._avoided[address] = self._failed_at[address] = now()
+
+    def on_served(self, connection: Connection, served: pb.Served | None) -> None:
+        """Not for a stale read, which any replica answers in its own name."""
+        connection.owes_since = math.inf
+        if served:
+            self.routes.learn(served)
+        if self._avoided:
+            self._avoided.pop(connection.address, None)
+            if served and (owner := self._connection_to(served.owner)):
+                self._avoided.pop(owner.address, None)
 
     def patience_with(self, address: str) -> int:
         """Doubles with each greeting in a row that timed out. A name may be slow to resolve."""
@@ -144,31 +170,27 @@ class Nodes:
             with self._mutex:
                 self._retire(connection)
 
-    async def greet(self, connection: Connection, seconds: float) -> None:
+    async def greet(self, connection: Connection, seconds: float, until: float = math.inf) -> None:
         """Makes sure that a node is there, and fetches a base. Concurrent callers share one Ping.
 
         A failure proves that nothing else was sent, which the failure of a write could not.
+        The Ping goes on after `until`, or callers with short timeouts could never connect.
         """
+        left = until - now()
         with self._mutex:
             greeting, is_mine = connection.greeting, connection.greeting is None
             if greeting is None:
                 greeting = connection.greeting = self._runtime.signal()
-        if is_mine:
-            try:
-                connection.failure = connection.failure or await self._ping(connection, seconds)
-                before = self._silent_greetings.pop(connection.address, 0)
-                if connection.failure == "no answer":
-                    self._silent_greetings[connection.address] = before + 1
-            finally:
-                connection.greeting = None
-                greeting.set()
-        elif not await greeting.wait(seconds):
-            raise NoGreetingError("no answer")
-        if connection.failure:
+        if is_mine and seconds <= left:
+            await self._greet(connection, seconds, greeting)
+        elif is_mine:
+            connection.users.append(None)
+            self._runtime.spawn(self._greet_unattended(connection, seconds, greeting))
+        if not (greeting.is_set or await greeting.wait(min(seconds, left))) or connection.failure:
             self._failed_at[connection.address] = now()
-            raise NoGreetingError(connection.failure)
+            raise NoGreetingError(connection.failure or "no answer")
         if not connection.is_greeted:  # The caller that sent the Ping was cancelled.
-            await self.greet(connection, seconds)
+            await self.greet(connection, seconds, until)
 
     async def learn(self, link: Link, seconds: float) -> None:
         """Asks for the ring. Raises only `DisconnectedError`."""
@@ -188,6 +210,31 @@ class Nodes:
             for connection in [*self._open.values(), *self._retired]:
                 connection.link.close()
 
+    async def _greet(self, connection: Connection, seconds: float, greeting: Signal) -> None:
+        try:
+            connection.failure = connection.failure or await self._ping(connection, seconds)
+            before = self._silent_greetings.pop(connection.address, 0)
+            if connection.failure == "no answer":
+                self._silent_greetings[connection.address] = before + 1
+        finally:
+            connection.greeting = None
+            greeting.set()
+
+    async def _greet_unattended(
+        self, connection: Connection, seconds: float, greeting: Signal
+    ) -> None:
+        patience = min(self.patience_with(connection.address), _MOST_UNATTENDED_PATIENCE)
+        is_broken = True
+        try:
+            with contextlib.suppress(DisconnectedError):
+                await self._greet(connection, max(seconds, patience * HANDSHAKE), greeting)
+                is_broken = connection.failure is not None
+        finally:
+            self.release(connection, is_broken=is_broken)
+
+    def _serves(self, connection: Connection) -> bool:
+        return connection.is_greeted and connection.address not in self._avoided
+
     def _forget_former_members(self) -> None:
         """A node that has left keeps its connection for as long as that is in use."""
         wanted = {self._current, *self._settings.endpoints, *self._members.addresses()}
@@ -196,7 +243,7 @@ class Nodes:
                 wanted.add(connection.address)
             elif connection.address not in wanted:
                 self._retire(connection)
-        for by_address in self._windows, self._failed_at, self._silent_greetings:
+        for by_address in self._windows, self._failed_at, self._avoided, self._silent_greetings:
             for address in by_address.copy().keys() - wanted:
                 by_address.pop(address, None)
 
@@ -215,22 +262,30 @@ class Nodes:
         if is_open and len(connection.users) <= self._most_users:
             return True
         self.release(connection, is_broken=True)
-        self._look_at = -math.inf
+        self._looked_at = -math.inf
         return False
 
     def _find_owner(self, key: bytes) -> Connection | None:
         """Never waits, but connects to the other endpoints for later calls."""
         if len(self._settings.endpoints) == 1 or not (owner := self.routes.owner_of(key)):
             return None
+        if connection := self._connection_to(owner):
+            return connection
+        self._look_at(self._settings.endpoints, _LOOK_EVERY)
+        return None
+
+    def _connection_to(self, name: str) -> Connection | None:
         for connection in self._open.copy().values():
-            if connection.node == (self.routes.cluster_id, owner):
+            if connection.node == (self.routes.cluster_id, name):
                 return connection
-        if now() >= self._look_at and not self._is_closed:
-            self._look_at = now() + _LOOK_EVERY
-            for address in self._settings.endpoints:
+        return None
+
+    def _look_at(self, addresses: list[str], every: float) -> None:
+        if now() >= self._looked_at + every and not self._is_closed:
+            self._looked_at = now()
+            for address in dict.fromkeys(addresses):
                 if address not in self._open:
                     self._runtime.spawn(self._look(address))
-        return None
 
     async def _look(self, address: str) -> None:
         """Callers get the connection only after a node of this cluster has answered on it."""
@@ -250,12 +305,14 @@ class Nodes:
                 self.release(connection)
 
     def _choose(self, passed_over: Container[str]) -> str | None:
-        if self._current in self._open and self._current not in passed_over:
-            return self._current
+        """If all connected nodes are avoided, it connects to the others for later calls."""
         working = [address for address, each in self._open.items() if each.is_greeted]
+        working.sort(key=lambda each: (self._avoided.get(each, -math.inf), each != self._current))
         others = [*self._settings.endpoints, *self._members.addresses()]
         others.sort(key=lambda address: self._failed_at.get(address, -math.inf))
         if working:
+            if working[0] in self._avoided:
+                self._look_at(others, _LOOK_FOR)
             others = [a for a in others if now() - self._failed_at.get(a, -math.inf) > _LEFT_ALONE]
         for address in working + others:
             if address not in passed_over:

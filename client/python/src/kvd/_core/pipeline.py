@@ -19,6 +19,7 @@ _FEW_OPERATIONS = 8
 _MOST_OPERATIONS = 1000
 _MOST_BYTES = 1 << 20  # A larger operation gets a message of its own.
 _CODES = {code.value[0]: code for code in StatusCode}
+_NOT_ADMITTED = StatusCode.UNAUTHENTICATED, StatusCode.PERMISSION_DENIED, StatusCode.UNIMPLEMENTED
 
 
 class _Pending:
@@ -99,8 +100,7 @@ class Pipeline:
 
     def on_end(self, status: CallError) -> None:
         # A refusal of the stream says nothing about the operations that the node has read.
-        is_final = status.code in (StatusCode.UNAUTHENTICATED, StatusCode.PERMISSION_DENIED)
-        is_final &= self.heard_at == 0
+        is_final = status.code in _NOT_ADMITTED and self.heard_at == 0
         is_kept = is_final or status.was_shed()
         self.end = status if is_kept else CallError(StatusCode.UNAVAILABLE, status.message)
         for pending in self._pending.copy().values():

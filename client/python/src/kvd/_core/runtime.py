@@ -136,6 +136,9 @@ class Runtime(Protocol):
     def mutex(self) -> AbstractContextManager[object]:
         """Guards the connections of all clients. Reentrant, since finalizers take it too."""
 
+    def notice_fork(self) -> None:
+        """Call it before using a connection or a request id."""
+
     def link(self, address: str, credentials: grpc.ChannelCredentials | None) -> Link:
         """The caller holds the mutex."""
 

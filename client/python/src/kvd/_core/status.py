@@ -9,7 +9,8 @@ from grpc import StatusCode
 from ..errors import Error, OutcomeUnknownError, RefusedError, TimedOutError, UnreachableError
 from .runtime import CallError
 
-MOVE_ON = frozenset({"NO_MAJORITY", "NODE_DRAINING", "NODE_JOINING", "NOT_OWNER", "OVERLOADED"})
+CANNOT_SERVE = frozenset({"NO_MAJORITY", "NODE_DRAINING", "NODE_JOINING", "NOT_OWNER"})
+MOVE_ON = CANNOT_SERVE | {"OVERLOADED"}
 _RELEASED_ENDINGS = (
     " this node knows",
     " later version than this node",

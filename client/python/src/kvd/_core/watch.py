@@ -162,6 +162,7 @@ class Session:
         return request.SerializeToString()
 
     async def _connect(self, until: float) -> None:
+        self._caller.runtime.notice_fork()
         nodes = self._caller.watch_nodes
         connection = nodes.acquire(self._passed_over)
         if connection is None:
