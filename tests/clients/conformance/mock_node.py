@@ -9,13 +9,16 @@
   mock_node.py majority    see DegradedNode
   mock_node.py reserving   see ReservingNode
   mock_node.py shedding    see SheddingNode
+  mock_node.py breaking    see SheddingNode
   mock_node.py stalling    see StallingNode
+  mock_node.py refusing    see NodeOfTwo, as for `holding` and `stuck`
 
 It stores nothing. Every key has VERSION, and a condition on the version N finds N + 2. It prints
-its address, and ends with its input. Messages are dicts by the field numbers of proto/kvd/v1.
+its addresses, and ends with its input. Messages are dicts by the field numbers of proto/kvd/v1.
 """
 
 import io
+import itertools
 import sys
 import threading
 import time
@@ -29,6 +32,9 @@ IN_PIPELINE = {3: "Get", 4: "Put", 8: "Write", 9: "Scan", 10: "Transact", 11: "R
 SERVED = {2: "n1"}
 IDENTITY = b"0123456789abcdef"
 SHED = grpc.StatusCode.RESOURCE_EXHAUSTED, "Received RST_STREAM with error code 11"
+BREAKS = [(grpc.StatusCode.INTERNAL, "Received RST_STREAM with error code 2"),
+          (grpc.StatusCode.UNKNOWN, "Received http2 header with status: 413"),
+          (grpc.StatusCode.CANCELLED, "Received RST_STREAM with error code 8")]
 
 Message = dict[int, Any]
 
@@ -75,6 +81,7 @@ REFUSALS = {
                        field="action"),
     **dict.fromkeys(("reserving", "minority", "majority"),
                     status(7, "PERMISSION_DENIED", "the client has no such right")),
+    **dict.fromkeys(("refusing", "holding"), status(14, "NO_MAJORITY", "n1 is cut off")),
     "marked": status(3, "BAD_REQUEST", "in any words", unknown_to_node="true")}
 CODES = {code.value[0]: code for code in grpc.StatusCode}
 
@@ -141,7 +148,7 @@ class Node(grpc.GenericRpcHandler):
 
 
 class SheddingNode(Node):
-    """Ends calls as gRPC does when it is short of memory.
+    """Ends calls as gRPC does when it is short of memory, or if `breaking` as a proxy does.
 
     It sheds a watch without a token after its first update, a get or put until it has come twice
     with the same key and request id, and everything whose key ends with "always".
@@ -150,6 +157,7 @@ class SheddingNode(Node):
     def __init__(self, kind: str, address: str) -> None:
         super().__init__(kind, address)
         self._seen: list[object] = []
+        self._ends = itertools.cycle(BREAKS if kind == "breaking" else [SHED])
 
     def service(self, details: Any) -> Any:
         if details.method.endswith("/Watch"):
@@ -160,7 +168,7 @@ class SheddingNode(Node):
         if method in ("Get", "Put"):
             self._seen.append(request)
             if self._seen.count(request) <= 2 or request[1].endswith(b"always"):
-                context.abort(*SHED)
+                context.abort(*next(self._ends))
         return False
 
     def _watch(self, data: bytes, context: Any) -> Iterator[bytes]:
@@ -168,7 +176,7 @@ class SheddingNode(Node):
         events = [{1: 1, 2: request[4], 3: "resumed", 4: 1}] if request.get(3) == b"token" else []
         yield encode({1: events, 3: "token", 4: True, 6: IDENTITY})
         if not events:
-            context.abort(*SHED)
+            context.abort(*next(self._ends))
         await_end(context)
 
 
@@ -257,17 +265,54 @@ class DegradedNode(Node):
         return instead.get(method, answer)
 
 
-def main() -> None:
-    server = grpc.server(ThreadPoolExecutor(64))
-    address = f"127.0.0.1:{server.add_insecure_port('127.0.0.1:0')}"
+class NodeOfTwo(Node):
+    """n2 has taken over from n1, which the rings of both still name as the owner of all keys.
+
+    n1 serves stale gets. It refuses other gets and puts with NO_MAJORITY, at once if `refusing` and
+    after 0.1 s if `holding`. If `stuck`, it answers no get or put. A Ping takes 60 ms at both.
+    """
+
+    def __init__(self, kind: str, name: str, addresses: list[str]) -> None:
+        super().__init__(kind, "")
+        self._kind = kind
+        self._name = name
+        self._members = [{1: f"n{number}", 2: IDENTITY, 3: address, 5: 1}
+                         for number, address in enumerate(addresses, 1)]
+
+    def _ignores(self, method: str, request: Message, context: Any) -> bool:
+        return self._kind == "stuck" and self._name == "n1" and method in ("Get", "Put")
+
+    def _answer(self, method: str, data: bytes) -> Message | None:
+        is_stale = method == "Get" and dict(fields(data)).get(3) == 2
+        if self._name == "n1" and method in ("Get", "Put") and not is_stale:
+            time.sleep(0.1 if self._kind == "holding" else 0)
+            return None
+        time.sleep(0.06 if method == "Ping" else 0)
+        own: dict[str, Message] = {"Ping": {2: self._name}, "GetRing": {5: self._members}}
+        answer = super()._answer(method, data)
+        return answer and answer | own.get(method, {15: {2: self._name}})
+
+
+def make_nodes(kind: str, addresses: list[str]) -> list[Node]:
+    if len(addresses) == 2:
+        return [NodeOfTwo(kind, name, addresses) for name in ("n1", "n2")]
     kinds = {"shedding": SheddingNode, "stalling": StallingNode, "reserving": ReservingNode,
-             "minority": DegradedNode, "majority": DegradedNode}
-    make = kinds.get(sys.argv[1], Node)
-    server.add_generic_rpc_handlers([make(sys.argv[1], address)])
-    server.start()
-    print(address, flush=True)
+             "minority": DegradedNode, "majority": DegradedNode, "breaking": SheddingNode}
+    return [kinds.get(kind, Node)(kind, addresses[0])]
+
+
+def main() -> None:
+    kind = sys.argv[1]
+    count = 2 if kind in ("refusing", "holding", "stuck") else 1
+    servers = [grpc.server(ThreadPoolExecutor(64)) for _ in range(count)]
+    addresses = [f"127.0.0.1:{server.add_insecure_port('127.0.0.1:0')}" for server in servers]
+    for server, node in zip(servers, make_nodes(kind, addresses)):
+        server.add_generic_rpc_handlers([node])
+        server.start()
+    print(*addresses, flush=True)
     sys.stdin.read()
-    server.stop(None)
+    for server in servers:
+        server.stop(None)
 
 
 if __name__ == "__main__":

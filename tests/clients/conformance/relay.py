@@ -34,6 +34,7 @@ EVERYTHING = Loss(requests=True, answers=True)
 @dataclass(eq=False)
 class _Link:
     loss: Loss
+    flows: threading.Event
     ends: list[socket.socket] = field(default_factory=list)
 
 
@@ -44,6 +45,8 @@ class Relay:
         self._port = Port()
         self.address = self._port.address
         self.connections = 0
+        self.flows = threading.Event()  # While it is clear, bytes wait in the relay.
+        self.flows.set()
         self._target = target
         self._dead_connections = dead_connections
         self._lock = threading.Lock()
@@ -91,7 +94,7 @@ class Relay:
                 with self._lock:
                     self.connections += 1
                     is_dead = self.connections <= self._dead_connections
-                    link = _Link(EVERYTHING if is_dead else self._loss, [client])
+                    link = _Link(EVERYTHING if is_dead else self._loss, self.flows, [client])
                     self._links.add(link)
                     if self._listener is not listener:
                         _shut(client)
@@ -116,6 +119,7 @@ class Relay:
 def _pump(link: _Link, source: socket.socket, sink: socket.socket, direction: str) -> None:
     with contextlib.suppress(OSError):
         while data := source.recv(1 << 16):
+            link.flows.wait()
             if not getattr(link.loss, direction):
                 sink.sendall(data)
     if not getattr(link.loss, direction):

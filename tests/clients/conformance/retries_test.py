@@ -2,10 +2,14 @@
 
 import re
 
+from connections_test import start_mock
 from driver import Json, Request
 from expect import eventually, expect, expect_each_once, expect_equal, expect_fields
 from relay import ANSWERS, EVERYTHING
-from stage import Player, Stage, at_most, scenario
+from stage import TIMEOUT_MS, Player, Stage, at_most, scenario
+from watches_test import await_event
+
+SHORT_MS = 40  # Too short for a second attempt of a write, and for a Ping of NodeOfTwo.
 
 
 def increment(me: Player, key: str = "n", **options: object) -> Request:
@@ -133,3 +137,73 @@ def a_cancelled_call_ends_at_once_and_the_client_goes_on(stage: Stage) -> None:
     stage.nodes.heal()
     stage.each(lambda me: expect_fields(increment(me).ok(), sum=2))
     stage.each(lambda me: expect_equal(me.value_of("other"), None))
+
+
+@scenario()
+def a_write_that_failed_for_certain_does_not_come_after_the_outage(stage: Stage) -> None:
+    stage.nodes.hide()
+
+    @stage.each
+    def _(me: Player) -> None:
+        relay = stage.relay(stage.nodes.cluster.endpoints("n1"))
+        for client in ("main", "new"):
+            me.open([relay.address], client=client)
+        me.ok("put", key="k", value="v")
+        relay.flows.clear()
+        puts = {f"{client}/{ms}": me.send("put", client, key=f"{client}/{ms}", value="v",
+                                          timeout_ms=ms)
+                for client in ("main", "new") for ms in (5, 50, 200, 400)}
+        errors = {key: put.error("unknown", "timed_out", "unreachable")
+                  for key, put in puts.items()}
+        relay.flows.set()
+        for client in ("main", "new"):
+            me.ok("increments", client=client, key="n", times=4)
+        for key, error in errors.items():
+            expect(error["kind"] == "unknown" or not me.value_of(key), f"no key {key}", error)
+
+
+@scenario()
+def calls_and_watches_go_on_when_a_proxy_breaks_their_streams(stage: Stage) -> None:
+    address = start_mock(stage, "breaking")
+
+    @stage.each
+    def _(me: Player) -> None:
+        me.open([address])
+        for keys in ("a", "bcd"):  # Alone, and in a pipeline.
+            for call in ({"op": "get"}, {"op": "put", "value": "v"}):
+                for request in [me.send(key=key, **call) for key in keys]:
+                    request.ok()
+        await_event(me.send("watch", key="k"), "put k resumed")
+
+
+def await_move(me: Player, endpoints: list[str], timeout_ms: int, **call: str) -> None:
+    """Waits until a new client's calls succeed, and none of them fails at the first endpoint."""
+    client = str(len(me.clients))
+    me.open(endpoints, client=client, record_attempts=True, timeout_ms=timeout_ms)
+
+    def failures() -> int:
+        return sum(each["failed"] and each["endpoint"] == endpoints[0]
+                   for each in me.ok("attempts", client=client)["attempts"])
+
+    def has_moved() -> bool:
+        me.send("get", client, key="0", stale=True).answer()  # It says nothing about the owner.
+        before = failures()
+        answers = [me.send(client=client, key=str(key), **call).answer() for key in range(4)]
+        return all("ok" in answer for answer in answers) and failures() == before
+
+    eventually(f"{call} in {timeout_ms} ms avoids the first endpoint", has_moved, within=15)
+
+
+@scenario()
+def a_client_leaves_a_lost_owner_even_if_no_call_has_time_for_a_retry(stage: Stage) -> None:
+    mocks = {kind: start_mock(stage, kind).split() for kind in ("refusing", "holding", "stuck")}
+    silent = stage.relay(mocks["stuck"][0])
+    silent.lose(EVERYTHING)
+
+    @stage.each
+    def _(me: Player) -> None:
+        await_move(me, mocks["holding"], TIMEOUT_MS, op="get")
+        await_move(me, mocks["holding"], SHORT_MS, op="get")
+        await_move(me, mocks["refusing"], SHORT_MS, op="put", value="v")
+        await_move(me, mocks["stuck"], SHORT_MS, op="put", value="v")
+        await_move(me, [silent.address, mocks["stuck"][1]], SHORT_MS, op="get")
