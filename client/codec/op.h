@@ -44,6 +44,11 @@ struct Op {
     return !request->has_get() && !request->has_read() && !scans();
   }
 
+  [[nodiscard]] bool is_stale() const {
+    return request->get().consistency() == v1::CONSISTENCY_STALE ||
+           request->scan().consistency() == v1::CONSISTENCY_STALE;
+  }
+
   // As AttemptInfo::operation.
   [[nodiscard]] std::string_view name() const;
 

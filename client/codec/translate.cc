@@ -77,6 +77,21 @@ Error FromInfo(const grpc::Status& status, const Details& details) {
   return error;
 }
 
+// gRPC reports a reset of the HTTP/2 stream with the codes that it has for invalid responses.
+bool IsBrokenConnection(const grpc::Status& status) {
+  const std::string message = status.error_message();
+  switch (status.error_code()) {
+    case grpc::StatusCode::UNAVAILABLE:
+    case grpc::StatusCode::CANCELLED:
+      return true;
+    case grpc::StatusCode::INTERNAL:
+    case grpc::StatusCode::UNKNOWN:
+      return message.find("RST_STREAM") != std::string::npos || message == "Stream removed";
+    default:
+      return false;
+  }
+}
+
 // Builds the Error for a status without kvd's ErrorInfo: from gRPC, a proxy or a broken node.
 Error FromTransport(const grpc::Status& status, const SentCall& call) {
   switch (status.error_code()) {
@@ -117,8 +132,7 @@ Error FromTransport(const grpc::Status& status, const SentCall& call) {
     error.metadata[kShed] = "true";
   }
   if (call.writes) return error;
-  const bool gone = shed || status.error_code() == grpc::StatusCode::UNAVAILABLE ||
-                    status.error_code() == grpc::StatusCode::CANCELLED;
+  const bool gone = shed || IsBrokenConnection(status);
   error.kind = gone ? ErrorKind::kUnreachable : ErrorKind::kFault;
   if (gone) error.message = "no endpoint answered: " + error.message;
   return error;
@@ -146,6 +160,16 @@ Error TranslateRefusal(const google::rpc::Status& refusal, const SentCall& call)
   const auto code =
       is_code ? static_cast<grpc::StatusCode>(refusal.code()) : grpc::StatusCode::UNKNOWN;
   return Translate(grpc::Status(code, refusal.message(), refusal.SerializeAsString()), call);
+}
+
+grpc::Status StatusOfAttempts(const grpc::Status& status, bool has_answered) {
+  if (status.ok()) return {grpc::StatusCode::UNAVAILABLE, "the node ended the stream"};
+  const grpc::StatusCode code = status.error_code();
+  const bool is_turned_away = !has_answered && (code == grpc::StatusCode::UNIMPLEMENTED ||
+                                                code == grpc::StatusCode::UNAUTHENTICATED ||
+                                                code == grpc::StatusCode::PERMISSION_DENIED);
+  const bool keeps_code = is_turned_away || code == grpc::StatusCode::RESOURCE_EXHAUSTED;
+  return {keeps_code ? code : grpc::StatusCode::UNAVAILABLE, status.error_message()};
 }
 
 std::optional<RequestId> IdToRepeat(const Error& error) {

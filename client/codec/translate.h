@@ -32,6 +32,10 @@ struct SentCall {
 // the status code is OK or invalid, it is treated as UNKNOWN.
 [[nodiscard]] Error TranslateRefusal(const google::rpc::Status& refusal, const SentCall& call);
 
+// What the end of a pipeline stream with `status` means for its unanswered operations: a broken
+// connection, unless the stream was shed, or was turned away before it `has_answered` anything.
+[[nodiscard]] grpc::Status StatusOfAttempts(const grpc::Status& status, bool has_answered);
+
 // The id under which a write of unknown outcome may be sent again; nullopt after other errors.
 [[nodiscard]] std::optional<RequestId> IdToRepeat(const Error& error);
 

@@ -5,12 +5,14 @@
 #include <algorithm>
 #include <chrono>
 #include <limits>
+#include <set>
 #include <utility>
 
 #include "client/codec/from_proto.h"
 #include "client/codec/translate.h"
 #include "client/engine/retry.h"
 #include "client/net/grpc_time.h"
+#include "common/check.h"
 
 namespace kvd::client {
 namespace {
@@ -209,8 +211,7 @@ void PipelineCore::TickIfDue() {
 
 void PipelineCore::OnTick(uint64_t tag, Operation& operation) {
   PipelineStream* at = operation.at;
-  if (at == nullptr || !at->was_open()) {  // The operation was never sent.
-    if (at != nullptr) operation.attempts.passed_over().insert(at->number());
+  if (at == nullptr) {
     Send(tag, operation);
     return;
   }
@@ -223,9 +224,10 @@ void PipelineCore::OnTick(uint64_t tag, Operation& operation) {
     return;
   }
   if (hearing.IsSilent(operation.sent_at, limit, now)) streams_.OnSilence(*at, now);
-  OnError(tag, operation,
+  const bool may_be_applied = EndAttempt(operation) && operation.op.writes();
+  OnError(tag, operation, *at,
           Translate(grpc::Status(grpc::StatusCode::DEADLINE_EXCEEDED, "no answer"),
-                    {.writes = operation.op.writes(), .endpoint = at->address()}));
+                    {.writes = may_be_applied, .endpoint = at->address()}));
 }
 
 size_t PipelineCore::TellFinished() {
@@ -250,22 +252,33 @@ size_t PipelineCore::TellFinished() {
 
 // Queues the operation on a stream. If that stream has closed meanwhile, another one is tried.
 PipelineStream* PipelineCore::Send(uint64_t tag, Operation& operation) {
-  operation.at = nullptr;
+  KVD_CHECK(operation.at == nullptr, "an operation has one attempt at a time");
   const Deadline now = SteadyClock::now();
+  std::set<size_t>& passed_over = operation.attempts.passed_over();
+  operation.awaits_stream = false;
+  operation.opening = nullptr;
   if (operation.attempts.HasTimeAt(now)) {
-    while (PipelineStream* stream =
-               streams_.Choose(operation.op.key(), operation.attempts.passed_over(), now)) {
-      if (operation.prefers_near_node)
-        stream = streams_.NearerThan(*stream, operation.attempts.passed_over());
+    while (PipelineStream* stream = streams_.Choose(operation.op.key(), passed_over, now)) {
+      if (operation.prefers_near_node) stream = streams_.NearerThan(*stream, passed_over, now);
       if (!EnterWindow(tag, operation, *stream)) return nullptr;
+      if (stream->state() == PipelineStream::State::kOpening) {
+        operation.awaits_stream = true;
+        operation.opening = stream;
+        operation.next_at = now;
+        return nullptr;
+      }
       operation.delay = windows_[stream->number()].delay();
-      if (!ChooseBase(operation, *stream, now)) return AwaitBase(tag, operation, *stream, now);
+      if (!ChooseBase(operation, *stream, now)) return nullptr;
       const bool may_wait = unfinished_ > kHeavyLoad && operation.in_window_of == nullptr &&
                             now + 10 * kTick < operation.attempts.deadline();
-      if (stream->Send(operation.Try(tag, now), may_wait)) return operation.at = stream;
-      operation.attempts.passed_over().insert(stream->number());
+      if (const auto position = stream->Send(operation.Try(tag, now), may_wait)) {
+        operation.position = *position;
+        return operation.at = stream;
+      }
+      passed_over.insert(stream->number());
     }
-  } else if (operation.in_window_of != nullptr && operation.in_window_of->was_open()) {
+  } else if (operation.in_window_of != nullptr &&
+             operation.in_window_of->state() == PipelineStream::State::kOpen) {
     operation.attempts.retry().OnNotSent(operation.in_window_of->address());
   }
   LeaveWindow(tag, operation, SendWindow::Feedback::kNone);
@@ -308,40 +321,36 @@ void PipelineCore::SendAdmitted() {
   }
 }
 
-// The base arrives with the ring, which is fetched again when the base is halfway to expiring. So a
-// write has to wait for a base only if the pipeline is new or has been idle.
+// The base arrives when a stream opens, and with the ring, which is fetched again when the base is
+// halfway to expiring. So a write has to wait for a base only if the pipeline has been idle.
 bool PipelineCore::ChooseBase(Operation& operation, PipelineStream& stream, Deadline now) {
   if (!operation.lacks_base) return true;
   const Duration age = names_.bases.AgeAt(now);
-  if (age >= Bases::kGoodFor / 2 && stream.was_open()) FetchRing(stream);
-  if (age >= Bases::kGoodFor && now < operation.awaits_base_until) return false;
+  if (age >= Bases::kGoodFor / 2) FetchRing(stream);
+  if (age >= Bases::kGoodFor && now < operation.awaits_base_until) {
+    const Duration wait = std::min<Duration>(kAwaitBase, (operation.attempts.deadline() - now) / 4);
+    operation.awaits_base_until = std::min(operation.awaits_base_until, now + wait);
+    operation.next_at = now;
+    return false;
+  }
   operation.attempts.ChooseId(operation.op.key());
   operation.lacks_base = false;
   return true;
 }
 
-// Holds back a write that has no RequestId::base yet. Send() is called again when the stream opens,
-// when the ring arrives with a base, or when the wait times out.
-PipelineStream* PipelineCore::AwaitBase(uint64_t tag, Operation& operation, PipelineStream& stream,
-                                        Deadline now) {
-  if (!stream.was_open()) {
-    (void)operation.Try(tag, now);
-    return operation.at = &stream;
-  }
-  const Duration patience =
-      std::min<Duration>(kAwaitBase, (operation.attempts.deadline() - now) / 4);
-  operation.awaits_base_until = std::min(operation.awaits_base_until, now + patience);
-  operation.next_at = now;
-  return nullptr;
-}
-
-void PipelineCore::SendThoseWithoutBase() {
+// Of the operations that wait for a stream or a base.
+void PipelineCore::SendWaiting() {
   std::vector<uint64_t> waiting;
   for (const auto& [tag, operation] : operations_) {
-    if (operation->lacks_base) waiting.push_back(tag);
+    if (operation->lacks_base || operation->awaits_stream) waiting.push_back(tag);
   }
   std::ranges::sort(waiting);
   for (const uint64_t tag : waiting) Send(tag, *operations_.at(tag));
+}
+
+bool PipelineCore::EndAttempt(Operation& operation) {
+  PipelineStream* at = std::exchange(operation.at, nullptr);
+  return at != nullptr && !at->Withdraw(operation.position);
 }
 
 // Called when every node has been tried or is unreachable. Gives up or schedules a retry.
@@ -352,12 +361,16 @@ void PipelineCore::OnNobody(uint64_t tag, Operation& operation, Deadline now) {
       !operation.attempts.HasTimeAt(now)) {
     return End(tag, operation.attempts.GiveUp());
   }
+  operation.awaits_stream = true;
   operation.next_at = now + operation.attempts.retry().Pause();
 }
 
 bool PipelineCore::Admits(PipelineStream& stream, const v1::PingResponse& ping) {
   absl::MutexLock lock(&mu_);
-  return streams_.Admits(stream, ping, SteadyClock::now());
+  const Deadline now = SteadyClock::now();
+  if (!streams_.Admits(stream, ping, now)) return false;
+  if (ping.base() != 0) names_.bases.LearnIssued(ping.base(), now);
+  return true;
 }
 
 void PipelineCore::OnOpen(PipelineStream& stream) {
@@ -365,7 +378,7 @@ void PipelineCore::OnOpen(PipelineStream& stream) {
   streams_.OnOpen(stream, SteadyClock::now());
   ++open_streams_;
   if (streams_.routes().empty()) FetchRing(stream);
-  SendThoseWithoutBase();
+  SendWaiting();
 }
 
 void PipelineCore::OnAnswers(PipelineStream& stream, v1::PipelineResponse& response) {
@@ -386,12 +399,14 @@ Deadline PipelineCore::OnAnswer(PipelineStream& stream, Answer& answer) {
   if (answer.has_refusal()) {
     if (operation.at != &stream) return sent_at;  // The refusal is for an earlier attempt.
     const SentCall call{.writes = operation.op.writes(), .endpoint = stream.address()};
-    OnError(answer.tag(), operation, TranslateRefusal(answer.refusal(), call));
+    EndAttempt(operation);
+    OnError(answer.tag(), operation, stream, TranslateRefusal(answer.refusal(), call));
     return sent_at;
   }
-  Learn(stream, SummaryOf(answer));
+  Learn(stream, operation.op, SummaryOf(answer));
   operation.attempts.OnAnswered();
-  Trace(operation, stream, /*error=*/nullptr);
+  // A late answer that comes between two attempts ends none: its attempt was reported as failed.
+  if (operation.at != nullptr) Trace(operation, stream, /*error=*/nullptr);
   const uint64_t tag = answer.tag();
   LeaveWindow(
       tag, operation,
@@ -407,7 +422,7 @@ void PipelineCore::OnClosed(PipelineStream& stream, bool was_open, const grpc::S
   if (was_open) --open_streams_;
   std::vector<uint64_t> there;
   for (const auto& [tag, operation] : operations_) {
-    if (operation->at == &stream) there.push_back(tag);
+    if ((was_open ? operation->at : operation->opening) == &stream) there.push_back(tag);
   }
   for (const uint64_t tag : there) {
     Operation& operation = *operations_.at(tag);
@@ -416,36 +431,36 @@ void PipelineCore::OnClosed(PipelineStream& stream, bool was_open, const grpc::S
       Send(tag, operation);
       continue;
     }
-    const grpc::Status why =
-        status.ok() ? grpc::Status(grpc::StatusCode::UNAVAILABLE, "the node ended the stream")
-                    : grpc::Status(status.error_code(), status.error_message());
-    OnError(tag, operation,
-            Translate(why, {.writes = operation.op.writes(), .endpoint = stream.address()}));
+    EndAttempt(operation);
+    OnError(tag, operation, stream,
+            Translate(status, {.writes = operation.op.writes(), .endpoint = stream.address()}));
   }
 }
 
-void PipelineCore::OnError(uint64_t tag, Operation& operation, const Error& error) {
+// The attempt at `stream` has ended.
+void PipelineCore::OnError(uint64_t tag, Operation& operation, PipelineStream& stream,
+                           const Error& error) {
   const Deadline now = SteadyClock::now();
   LeaveWindow(tag, operation, SendWindow::FeedbackOf(error));
-  Trace(operation, *operation.at, &error);
+  Trace(operation, stream, &error);
+  if (IsOutOfService(error) || error.reason == Reason::kOutcomeUnknown)
+    streams_.OnOutOfService(stream, now);
   Attempts& attempts = operation.attempts;
-  const Retry::Step step = attempts.OnError(error, operation.at->number(), now);
+  const Retry::Step step = attempts.OnError(error, stream.number(), now);
   if (step == Retry::Step::kStop) return End(tag, attempts.GiveUp());
   if ((step == Retry::Step::kElsewhere && !WasShed(error)) || step == Retry::Step::kNeverHere) {
     Send(tag, operation);
     return;
   }
   if (step == Retry::Step::kNewBase && attempts.id().base == 0) {
-    FetchRing(*operation.at);
+    FetchRing(stream);
     operation.lacks_base = true;
   }
-  operation.at = nullptr;
   operation.next_at = now + attempts.retry().Pause();
 }
 
-// A late answer that comes between two attempts ends none: its attempt was reported as failed.
 void PipelineCore::Trace(Operation& operation, const PipelineStream& stream, const Error* error) {
-  if (!operation.trace || operation.at == nullptr) return;
+  if (!operation.trace) return;
   AttemptInfo attempt =
       operation.trace->End(stream.address(), SteadyClock::now() - operation.sent_at,
                            error != nullptr ? std::optional(*error) : std::nullopt);
@@ -454,21 +469,23 @@ void PipelineCore::Trace(Operation& operation, const PipelineStream& stream, con
 
 void PipelineCore::End(uint64_t tag, Result<Response> result) {
   const auto found = operations_.find(tag);
+  EndAttempt(*found->second);
   finished_.push_back({std::move(found->second), std::move(result)});
   operations_.erase(found);
 }
 
-void PipelineCore::Learn(PipelineStream& stream, const Summary& summary) {
+void PipelineCore::Learn(PipelineStream& stream, const Op& op, const Summary& summary) {
   const v1::Served& served = *summary.served;
-  const PartitionId partition{served.partition()};
-  if (summary.version > 0) names_.bases.Learn(partition, summary.version);
-  if (served.hops() == 0) return;
-  if (!streams_.routes().Learn(partition, served.owner())) FetchRing(stream);
+  if (summary.version > 0) names_.bases.Learn(PartitionId{served.partition()}, summary.version);
+  if (op.is_stale()) return;  // Any replica answers it, also one that is cut off.
+  if (!streams_.OnServed(stream, served)) FetchRing(stream);
 }
 
 void PipelineCore::FetchRing(PipelineStream& stream) {
   const Deadline now = SteadyClock::now();
   if (closing_ || ring_call_ || now < ring_asked_at_ + kRingAtMostEvery) return;
+  // After a GOAWAY the stream would go on, but would never get a ring or a base again.
+  if (!stream.IsChannelReady()) return stream.Cancel();
   ring_asked_at_ = now;
   ring_call_ = std::make_unique<RingCall>(*this);
   ring_call_->context.set_deadline(ToGrpc(now + std::chrono::seconds(2)));
@@ -490,7 +507,7 @@ void PipelineCore::OnRing() {
   const grpc::StatusCode code = call->status.error_code();
   if (code == grpc::StatusCode::UNAVAILABLE || code == grpc::StatusCode::DEADLINE_EXCEEDED) return;
   names_.bases.LearnIssued(call->response.base(), SteadyClock::now());
-  SendThoseWithoutBase();
+  SendWaiting();
 }
 
 }  // namespace kvd::client

@@ -4,6 +4,9 @@
 // An operation goes to the owner of its key if that is known, else to any node that answers. The
 // first definite answer counts, whichever attempt it belongs to.
 //
+// An attempt begins when the operation is queued on an open stream, and ends in EndAttempt(), which
+// withdraws it unless it has left. An operation that has ended is thus in no queue.
+//
 // Threading: thread-safe.
 #pragma once
 
@@ -83,8 +86,11 @@ class PipelineCore final : public PipelineStreamListener {
     Attempts attempts;
     std::unique_ptr<AttemptTrace> trace;  // May be null.
     bool lacks_base = attempts.owns_id();
-    Deadline awaits_base_until = Deadline::max();
+    Deadline awaits_base_until = Deadline::max();  // Once it has had to wait for a base.
     PipelineStream* at = nullptr;  // The stream of the current attempt; nullptr: there is none.
+    uint64_t position = 0;         // In the queue of `at`.
+    bool awaits_stream = false;    // It is sent as soon as any stream opens.
+    const PipelineStream* opening = nullptr;  // The stream that it expects to open.
     const size_t write_bytes = op.WriteBytes();
     PipelineStream* in_window_of = nullptr;  // Where a large write waits or is admitted.
     bool is_waiting = false;
@@ -132,22 +138,23 @@ class PipelineCore final : public PipelineStreamListener {
   // Sets a write's RequestId::base. Returns false if the write must wait until one is fetched.
   [[nodiscard]] bool ChooseBase(Operation& operation, PipelineStream& stream, Deadline now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  PipelineStream* AwaitBase(uint64_t tag, Operation& operation, PipelineStream& stream,
-                            Deadline now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void SendThoseWithoutBase() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void SendWaiting() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // Returns whether the attempt, if there was one, may have reached the node.
+  static bool EndAttempt(Operation& operation);
   void OnNobody(uint64_t tag, Operation& operation, Deadline now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // Handles the answer to one operation. Returns the time at which the answered attempt was sent,
   // or Deadline() if that time is unknown.
   Deadline OnAnswer(PipelineStream& stream, v1::PipelineResponse::Answer& answer)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void OnError(uint64_t tag, Operation& operation, const Error& error)
+  void OnError(uint64_t tag, Operation& operation, PipelineStream& stream, const Error& error)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Trace(Operation& operation, const PipelineStream& stream, const Error* error)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void OnTick(uint64_t tag, Operation& operation) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void End(uint64_t tag, Result<Response> result) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void Learn(PipelineStream& stream, const Summary& summary) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void Learn(PipelineStream& stream, const Op& op, const Summary& summary)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void FetchRing(PipelineStream& stream) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void OnRing() ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] bool HasCapacity() const ABSL_SHARED_LOCKS_REQUIRED(mu_) {

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "client/codec/translate.h"
 #include "common/standby.h"
 
 namespace kvd::client {
@@ -15,12 +16,20 @@ PipelineStream::PipelineStream(std::string address, size_t number, grpc::Complet
 
 PipelineStream::State PipelineStream::state() const {
   absl::MutexLock lock(&mu_);
-  return state_;
+  return StateLocked();
 }
 
-bool PipelineStream::was_open() const {
+PipelineStream::State PipelineStream::StateLocked() const {
+  return is_cancelled_ ? State::kClosing : state_;
+}
+
+bool PipelineStream::IsChannelReady() const {
+  return channel_->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_READY;
+}
+
+bool PipelineStream::IsDialling() const {
   absl::MutexLock lock(&mu_);
-  return was_open_;
+  return state_ == State::kOpening && !call_->seal.IsConnected();
 }
 
 void PipelineStream::Open(const ConnectionOptions& options, uint64_t copy_id) {
@@ -32,21 +41,36 @@ void PipelineStream::Open(const ConnectionOptions& options, uint64_t copy_id) {
     call_ = std::make_unique<Call>();
     ++using_;
   }
-  const auto channel = MakeChannel(options, call_->seal);
-  kv_ = v1::KV::NewStub(channel);
-  cluster_ = v1::Cluster::NewStub(channel);
+  channel_ = MakeChannel(options, call_->seal);
+  kv_ = v1::KV::NewStub(channel_);
+  cluster_ = v1::Cluster::NewStub(channel_);
   if (copy_id != 0) call_->context.AddMetadata(kCopyIdHeader, std::to_string(copy_id));
   call_->stream = kv_->PrepareAsyncPipeline(&call_->context, &queue_);
   call_->stream->StartCall(&started_);
   End();
 }
 
-bool PipelineStream::Send(std::shared_ptr<Operation> operation, bool may_wait) {
+std::optional<uint64_t> PipelineStream::Send(std::shared_ptr<Operation> operation, bool may_wait) {
   absl::MutexLock lock(&mu_);
-  if (state_ != State::kOpening && state_ != State::kOpen) return false;
+  if (StateLocked() != State::kOpen) return std::nullopt;
   is_urgent_ = !may_wait || (is_urgent_ && !queued_.empty());
   queued_.push_back(std::move(operation));
+  return front_position_ + queued_.size() - 1;
+}
+
+bool PipelineStream::Withdraw(uint64_t position) {
+  absl::MutexLock lock(&mu_);
+  if (position < front_position_) return false;
+  queued_.at(position - front_position_) = nullptr;
+  if (position == front_position_) PopFront();
   return true;
+}
+
+void PipelineStream::PopFront() {
+  do {
+    queued_.pop_front();
+    ++front_position_;
+  } while (!queued_.empty() && queued_.front() == nullptr);
 }
 
 void PipelineStream::Hurry() {
@@ -60,7 +84,7 @@ bool PipelineStream::IsFlushDue() const {
 }
 
 bool PipelineStream::IsFlushDueLocked() const {
-  if (state_ != State::kOpen || writing_ || queued_.empty()) return false;
+  if (StateLocked() != State::kOpen || writing_ || queued_.empty()) return false;
   return is_urgent_ || !coalescing_.MayWait(queued_.size());
 }
 
@@ -92,7 +116,7 @@ std::vector<std::shared_ptr<PipelineStream::Operation>> PipelineStream::TakeMess
     message.bytes += queued_.front()->ByteSizeLong();
     message.highest_tag = std::max(message.highest_tag, queued_.front()->tag());
     operations.push_back(std::move(queued_.front()));
-    queued_.pop_front();
+    PopFront();
   }
   coalescing_.OnSent(message);
   return operations;
@@ -102,6 +126,7 @@ void PipelineStream::Cancel() {
   {
     absl::MutexLock lock(&mu_);
     if (state_ != State::kOpening && state_ != State::kOpen) return;
+    is_cancelled_ = true;
     ++using_;
   }
   call_->context.TryCancel();
@@ -139,6 +164,7 @@ void PipelineStream::ReadNext() {
 
 void PipelineStream::Read(bool ok) {
   if (ok) {
+    call_->has_answered = true;
     {
       absl::MutexLock lock(&mu_);
       for (const auto& answer : call_->response->answers()) coalescing_.OnAnswered(answer.tag());
@@ -178,11 +204,15 @@ void PipelineStream::Finished() {
   {
     absl::MutexLock lock(&mu_);
     was_open = was_open_;
+    front_position_ += queued_.size();
     queued_.clear();
     coalescing_ = {};
+    is_cancelled_ = false;
     state_ = State::kClosed;
   }
-  listener_.OnClosed(*this, was_open, call->ping_status.ok() ? call->status : call->ping_status);
+  const grpc::Status& failure = call->ping_status.ok() ? call->status : call->ping_status;
+  listener_.OnClosed(*this, was_open,
+                     was_open ? StatusOfAttempts(call->status, call->has_answered) : failure);
 }
 
 }  // namespace kvd::client

@@ -1,6 +1,9 @@
 // One gRPC stream of KV.Pipeline to one node. If it breaks, it can be opened again. Operations that
 // are queued while a gRPC write is outstanding, or the node is busy, share the next message. The
-// stream is open, and sends them, only after its listener has admitted the node's answer to a Ping.
+// stream is open, and takes them, only after its listener has admitted the node's answer to a Ping.
+//
+// A queued operation is either handed to gRPC or withdrawn, under one lock. So an operation that
+// was withdrawn never reaches the node.
 //
 // Threading: thread-safe; completions are reported to the thread that polls the queue. Calls
 // neither gRPC nor its listener with its lock held.
@@ -15,6 +18,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -50,7 +54,8 @@ class PipelineStreamListener {
   virtual void OnOpen(PipelineStream& stream) = 0;
   virtual void OnAnswers(PipelineStream& stream, v1::PipelineResponse& response) = 0;
 
-  // The stream has closed. If `was_open`, unanswered operations may have reached the node.
+  // The stream has closed. If `was_open`, unanswered operations may have reached the node, and
+  // `status` is what ended their attempts.
   virtual void OnClosed(PipelineStream& stream, bool was_open, const grpc::Status& status) = 0;
 };
 
@@ -72,17 +77,23 @@ class PipelineStream : public std::enable_shared_from_this<PipelineStream> {
   enum class State { kClosed, kOpening, kOpen, kClosing };
   [[nodiscard]] State state() const ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Whether the current call has ever been open, so that queued operations may have been sent.
-  [[nodiscard]] bool was_open() const ABSL_LOCKS_EXCLUDED(mu_);
+  // False once the connection takes no further calls, as after a GOAWAY. REQUIRES: as cluster().
+  [[nodiscard]] bool IsChannelReady() const;
+
+  // Whether the stream is opening, and TCP has not connected yet.
+  [[nodiscard]] bool IsDialling() const ABSL_LOCKS_EXCLUDED(mu_);
 
   // Starts a new call on a new channel, which uses the current certificate and lets a load
   // balancer pick a new target. A no-op unless the stream is closed.
   void Open(const ConnectionOptions& options, uint64_t copy_id) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Queues an operation, which must not be modified afterwards. Returns false if the stream is
-  // neither open nor opening.
-  [[nodiscard]] bool Send(std::shared_ptr<Operation> operation, bool may_wait)
+  // Queues an operation, which must not be modified afterwards. Returns its position in the queue,
+  // or nullopt if the stream is not open.
+  [[nodiscard]] std::optional<uint64_t> Send(std::shared_ptr<Operation> operation, bool may_wait)
       ABSL_LOCKS_EXCLUDED(mu_);
+
+  // Takes an operation out of the queue. Returns false if it may have been sent already.
+  bool Withdraw(uint64_t position) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Sends what is queued, unless all of it may wait for a fuller message. Hurry() ends that wait.
   void Flush() ABSL_LOCKS_EXCLUDED(mu_);
@@ -91,7 +102,7 @@ class PipelineStream : public std::enable_shared_from_this<PipelineStream> {
   // Whether Flush() would send something now.
   [[nodiscard]] bool IsFlushDue() const ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Cancels the call. The listener still gets OnClosed().
+  // Cancels the call, so the stream is closing. The listener still gets OnClosed().
   void Cancel() ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
@@ -103,6 +114,7 @@ class PipelineStream : public std::enable_shared_from_this<PipelineStream> {
     // being read, until the stream's next event.
     std::array<google::protobuf::Arena, 2> arenas;
     size_t reads = 0;
+    bool has_answered = false;
     v1::PipelineResponse* response = nullptr;  // The target of the pending read.
     grpc::Status status;
     Seal seal;
@@ -112,6 +124,7 @@ class PipelineStream : public std::enable_shared_from_this<PipelineStream> {
     grpc::Status ping_status;
   };
 
+  [[nodiscard]] State StateLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   [[nodiscard]] bool IsFlushDueLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Started(bool ok);
   void Pinged();
@@ -122,11 +135,14 @@ class PipelineStream : public std::enable_shared_from_this<PipelineStream> {
   void Finished();
   [[nodiscard]] std::vector<std::shared_ptr<Operation>> TakeMessage()
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // Removes the front of the queue, and the withdrawn operations behind it.
+  void PopFront() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const std::string address_;
   const size_t number_;
   grpc::CompletionQueue& queue_;
   PipelineStreamListener& listener_;
+  std::shared_ptr<grpc::Channel> channel_;
   std::unique_ptr<v1::KV::Stub> kv_;
   std::unique_ptr<v1::Cluster::Stub> cluster_;
   CompletionTag started_{[this](bool ok) { Started(ok); }};
@@ -140,9 +156,11 @@ class PipelineStream : public std::enable_shared_from_this<PipelineStream> {
   mutable absl::Mutex mu_;
   State state_ ABSL_GUARDED_BY(mu_) = State::kClosed;
   bool was_open_ ABSL_GUARDED_BY(mu_) = false;
+  bool is_cancelled_ ABSL_GUARDED_BY(mu_) = false;
   int using_ ABSL_GUARDED_BY(mu_) = 0;  // Pending writes, plus threads that are using call_.
   bool writing_ ABSL_GUARDED_BY(mu_) = false;
-  std::deque<std::shared_ptr<Operation>> queued_ ABSL_GUARDED_BY(mu_);
+  std::deque<std::shared_ptr<Operation>> queued_ ABSL_GUARDED_BY(mu_);  // Null: withdrawn.
+  uint64_t front_position_ ABSL_GUARDED_BY(mu_) = 0;
   bool is_urgent_ ABSL_GUARDED_BY(mu_) = false;  // Something in `queued_` may not wait.
   Coalescing coalescing_ ABSL_GUARDED_BY(mu_);
 };

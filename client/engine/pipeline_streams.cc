@@ -8,6 +8,7 @@
 
 #include "client/codec/translate.h"
 #include "client/net/connection.h"
+#include "client/net/dial.h"
 #include "config/host_port.h"
 
 namespace kvd::client {
@@ -53,26 +54,42 @@ bool IsKnown(const std::shared_future<Trouble>& trouble) {
 PipelineStream* PipelineStreams::Choose(std::string_view key, const std::set<size_t>& passed_over,
                                         Deadline now) {
   FollowGuard();
-  if (const std::string* owner = routes_.AddressOf(key)) {
-    PipelineStream* stream = Take(*owner, passed_over, /*silent_too=*/false, now);
-    if (stream != nullptr && stream->was_open()) return stream;
+  const std::string* address = routes_.AddressOf(key);
+  Place* best = address != nullptr ? PlaceAt(*address) : nullptr;
+  const auto rank = [&](const Place* place) {
+    return place != nullptr ? RankOf(*place, passed_over, now) : Rank::kUnusable;
+  };
+  if (rank(best) == Rank::kServing) return best->stream.get();
+  if (best != nullptr) Dial(*best, now);
+  for (auto& [at, place] : places_) {
+    if (rank(&place) == Rank::kServing) return place.stream.get();
   }
-  for (auto& [address, place] : places_) {
-    if (IsUsable(place, passed_over)) return place.stream.get();
+  DialNext(passed_over, now);
+  for (auto& [at, place] : places_) {
+    // Nodes that are out of service take turns, so one that serves again is found.
+    if (best == nullptr ||
+        std::pair(rank(&place), place.refused_at) < std::pair(rank(best), best->refused_at))
+      best = &place;
   }
+  return rank(best) != Rank::kUnusable ? best->stream.get() : nullptr;
+}
+
+// An address has a head start before the next one is dialled too, whichever operation began it. So
+// a lost endpoint does not stop a program whose operations all end sooner.
+void PipelineStreams::DialNext(const std::set<size_t>& passed_over, Deadline now) {
   std::vector<std::string> addresses;
   for (const Endpoint& endpoint : access_.endpoints) addresses.push_back(endpoint.at.ToString());
   for (std::string& address : routes_.Addresses()) addresses.push_back(std::move(address));
-  for (const bool silent_too : {false, true}) {
-    for (const std::string& address : addresses) {
-      if (PipelineStream* stream = Take(address, passed_over, silent_too, now)) return stream;
-    }
+  for (const std::string& address : addresses) {
+    Place* place = PlaceAt(address);
+    if (place == nullptr || passed_over.contains(place->stream->number())) continue;
+    Dial(*place, now);
+    if (RankOf(*place, passed_over, now) == Rank::kOpening) return;
   }
-  return nullptr;
 }
 
 PipelineStream* PipelineStreams::NearerThan(PipelineStream& chosen,
-                                            const std::set<size_t>& passed_over) {
+                                            const std::set<size_t>& passed_over, Deadline now) {
   // A busy node must not pass for a distant one.
   constexpr Duration kMuchFarther = std::chrono::milliseconds(20);
   constexpr uint64_t kMinSamples = 4;
@@ -81,17 +98,26 @@ PipelineStream* PipelineStreams::NearerThan(PipelineStream& chosen,
   PipelineStream* nearest = &chosen;
   Duration limit = std::min(far.min_rtt - kMuchFarther, far.min_rtt / 2);
   for (const auto& [address, place] : places_) {
-    if (place.min_rtt >= limit || !IsUsable(place, passed_over)) continue;
+    if (place.min_rtt >= limit || RankOf(place, passed_over, now) != Rank::kServing) continue;
     nearest = place.stream.get();
     limit = place.min_rtt;
   }
   return nearest;
 }
 
-bool PipelineStreams::IsUsable(const Place& place, const std::set<size_t>& passed_over) const {
-  return place.stream->state() == PipelineStream::State::kOpen &&
-         place.admitted_in == generation_ && !place.silent_since &&
-         !passed_over.contains(place.stream->number());
+PipelineStreams::Rank PipelineStreams::RankOf(const Place& place,
+                                              const std::set<size_t>& passed_over,
+                                              Deadline now) const {
+  if (passed_over.contains(place.stream->number())) return Rank::kUnusable;
+  const PipelineStream::State state = place.stream->state();
+  if (state == PipelineStream::State::kOpening) {
+    const bool has_head_start = !place.has_failed && now < place.dialled_at + kRedialAfter;
+    return has_head_start ? Rank::kOpening : Rank::kUnusable;
+  }
+  if (state != PipelineStream::State::kOpen || place.admitted_in != generation_)
+    return Rank::kUnusable;
+  if (place.silent_since) return Rank::kSilent;
+  return place.refused_at ? Rank::kOutOfService : Rank::kServing;
 }
 
 // After a change of the client's cluster, forgets its routes and the refusals so far.
@@ -105,40 +131,35 @@ void PipelineStreams::FollowGuard() {
   }
 }
 
-PipelineStream* PipelineStreams::Take(const std::string& address,
-                                      const std::set<size_t>& passed_over, bool silent_too,
-                                      Deadline now) {
-  Place* place = PlaceAt(address);
-  if (place == nullptr || passed_over.contains(place->stream->number())) return nullptr;
-  if (place->silent_since && !silent_too) return nullptr;
-  switch (place->stream->state()) {
+void PipelineStreams::Dial(Place& place, Deadline now) {
+  switch (place.stream->state()) {
     case PipelineStream::State::kOpen:
-      if (place->admitted_in == generation_) return place->stream.get();
-      place->stream->Cancel();
-      return nullptr;
+      if (place.admitted_in != generation_ || place.silent_since.value_or(now) + kBrokenAfter < now)
+        place.stream->Cancel();
+      break;
     case PipelineStream::State::kOpening:
-      if (now < place->open_by) return place->stream.get();
-      Redial(*place);
-      return nullptr;
+      if (now >= place.open_by ||
+          (now >= place.dialled_at + kConnectedWithin && place.stream->IsDialling()))
+        Redial(place);
+      break;
     case PipelineStream::State::kClosing:
-      return nullptr;
+      break;
     case PipelineStream::State::kClosed:
+      if (now >= place.left_alone_until) Open(place, now);
       break;
   }
-  if (now < place->left_alone_until) return nullptr;
-  return Open(*place, now) ? place->stream.get() : nullptr;
 }
 
-// Opens the stream. Looks up the host name each time, because a node's IP address may change.
-// Returns false if the lookup has failed or is still pending.
-bool PipelineStreams::Open(Place& place, Deadline now) {
+// Opens the stream, unless the lookup of its host name has failed or is still pending. Looks up the
+// name each time, because a node's IP address may change.
+void PipelineStreams::Open(Place& place, Deadline now) {
   place.is_redialled = false;
   const auto found = place.host.Find(now);
   place.is_sought = found.status().code() == StatusCode::kDeadlineExceeded;
   if (!found.ok()) {
     place.why_closed = Message(found.status());
     if (!place.is_sought) place.left_alone_until = now + kLeftAlone;
-    return false;
+    return;
   }
   place.is_judged = false;
   place.stream->Open({.target = machine::GrpcTarget(*found),
@@ -147,7 +168,6 @@ bool PipelineStreams::Open(Place& place, Deadline now) {
                      access_.copy_id);
   place.dialled_at = now;
   place.open_by = now + place.open_timeout;
-  return true;
 }
 
 void PipelineStreams::Redial(Place& place) {
@@ -186,6 +206,7 @@ void PipelineStreams::OnOpen(const PipelineStream& stream, Deadline now) {
   has_connected_ = true;
   Place& place = Find(stream);
   place.silent_since.reset();
+  place.has_failed = false;
   place.open_timeout = kBrokenAfter;
   place.min_rtt = now - place.dialled_at;
   place.rtt_samples = 1;
@@ -195,6 +216,17 @@ void PipelineStreams::OnSilence(PipelineStream& stream, Deadline now) {
   std::optional<Deadline>& since = Find(stream).silent_since;
   if (!since) since = now;
   if (now - *since > kBrokenAfter) stream.Cancel();
+}
+
+bool PipelineStreams::OnServed(const PipelineStream& stream, const v1::Served& served) {
+  Find(stream).refused_at.reset();
+  if (served.owner().empty()) return true;
+  const std::string* owner = routes_.Learn(PartitionId{served.partition()}, served.owner());
+  if (served.hops() == 0) return true;
+  if (owner == nullptr) return false;
+  if (const auto place = places_.find(*owner); place != places_.end())
+    place->second.refused_at.reset();
+  return true;
 }
 
 void PipelineStreams::OnAnswers(const PipelineStream& stream, Deadline sent_at, Deadline now) {
@@ -212,6 +244,7 @@ void PipelineStreams::OnClosed(const PipelineStream& stream, bool was_open,
   Place& place = Find(stream);
   place.silent_since.reset();
   if (was_open) return;
+  place.has_failed = true;
   if (!place.is_judged) place.refusal = RefusalOfPing(status, stream.address());
   if (place.is_judged || place.refusal) {
     place.why_closed = place.is_judged ? "is not in this cluster" : "does not tell its cluster";
@@ -244,7 +277,8 @@ bool PipelineStreams::IsAnyOpening() const {
 }
 
 Trouble PipelineStreams::WhyNot(const Place& place) {
-  if (place.stream->state() == PipelineStream::State::kOpening) return {"no answer"};
+  if (place.is_redialled || place.stream->state() == PipelineStream::State::kOpening)
+    return {"no answer"};
   if (!place.why_closed.empty() || !place.trouble.valid()) return {place.why_closed};
   return IsKnown(place.trouble) ? place.trouble.get() : Trouble{"no answer"};
 }

@@ -1,6 +1,7 @@
 // Keeps a pipeline's gRPC streams, one per address, and chooses the stream for each operation: the
 // stream to the owner of its key if that is open, else any open stream, else a stream that can be
-// opened. An owner's address that is silent or leads to another cluster thus delays nothing.
+// opened. An owner's address that is silent or leads to another cluster thus delays nothing. A node
+// that is out of service is avoided until an answer shows that it serves again.
 //
 // Threading: confined to its owner; the streams themselves are thread-safe.
 #pragma once
@@ -35,19 +36,23 @@ class PipelineStreams {
   // How long a node may leave a stream without an answer before the stream is cancelled.
   static constexpr Duration kBrokenAfter = std::chrono::seconds(1);
 
+  // How long TCP may take to connect. Its own retries soon become rare.
+  static constexpr Duration kConnectedWithin = std::chrono::seconds(2);
+
   // `guard`, `queue` and `listener` must outlive this object.
   PipelineStreams(Access access, ClusterGuard& guard, grpc::CompletionQueue& queue,
                   PipelineStreamListener& listener)
       : access_(std::move(access)), guard_(guard), queue_(queue), listener_(listener) {}
 
-  // Returns an open or opening stream that is not in `passed_over`; nullptr if there is none.
+  // Returns a stream that is not in `passed_over`, and is open or has just begun to open; nullptr
+  // if there is none.
   [[nodiscard]] PipelineStream* Choose(std::string_view key, const std::set<size_t>& passed_over,
                                        Deadline now);
 
   // Returns the nearest open stream if `chosen` is much farther away, and otherwise `chosen`. A get
   // that a replica forwards takes one long round trip. Sent straight to the owner, it takes two.
   [[nodiscard]] PipelineStream* NearerThan(PipelineStream& chosen,
-                                           const std::set<size_t>& passed_over);
+                                           const std::set<size_t>& passed_over, Deadline now);
 
   [[nodiscard]] bool Admits(const PipelineStream& stream, const v1::PingResponse& ping,
                             Deadline now);
@@ -58,6 +63,12 @@ class PipelineStreams {
   // Marks the stream as unresponsive. It is then used only as a last resort, and is cancelled after
   // kBrokenAfter.
   void OnSilence(PipelineStream& stream, Deadline now);
+  void OnOutOfService(const PipelineStream& stream, Deadline now) { Find(stream).refused_at = now; }
+
+  // Records that the node of `stream` has served an operation. Returns false if it was forwarded
+  // to an owner that the ring lacks.
+  bool OnServed(const PipelineStream& stream, const v1::Served& served);
+
   // Records that responses arrived. `sent_at`: when the newest answered operation was sent.
   void OnAnswers(const PipelineStream& stream, Deadline sent_at, Deadline now);
 
@@ -110,8 +121,10 @@ class PipelineStreams {
     Deadline open_by = {};
     Duration min_rtt{};  // Of the stream's opening and its answers.
     uint64_t rtt_samples = 0;
+    bool has_failed = false;    // The stream did not open at the last attempt.
     bool is_redialled = false;  // The stream was cancelled before it opened: slow, or shed.
     std::optional<Deadline> silent_since = {};
+    std::optional<Deadline> refused_at = {};  // The last time, while the node is out of service.
     Hearing hearing = {};
     AnswerTime answer_time = {};
     std::string why_closed;  // Why connecting failed. If empty, see `trouble`.
@@ -121,13 +134,17 @@ class PipelineStreams {
     std::optional<Error> refusal = {};  // Why the node was not admitted at the last attempt.
   };
 
-  [[nodiscard]] PipelineStream* Take(const std::string& address,
-                                     const std::set<size_t>& passed_over, bool silent_too,
-                                     Deadline now);
-  [[nodiscard]] bool IsUsable(const Place& place, const std::set<size_t>& passed_over) const;
+  // From best to worst.
+  enum class Rank : uint8_t { kServing, kOutOfService, kOpening, kSilent, kUnusable };
+
+  [[nodiscard]] Rank RankOf(const Place& place, const std::set<size_t>& passed_over,
+                            Deadline now) const;
+  void DialNext(const std::set<size_t>& passed_over, Deadline now);
+  // Opens the stream if it is closed, and gives up one that is slow to open, silent or outdated.
+  void Dial(Place& place, Deadline now);
   void FollowGuard();
   [[nodiscard]] Place* PlaceAt(const std::string& address);
-  [[nodiscard]] bool Open(Place& place, Deadline now);
+  void Open(Place& place, Deadline now);
   static void Redial(Place& place);
   [[nodiscard]] static Trouble WhyNot(const Place& place);
   [[nodiscard]] Place& Find(const PipelineStream& stream) {

@@ -25,6 +25,11 @@ std::string NoAnswer(Duration timeout) {
 
 }  // namespace
 
+bool IsOutOfService(const Error& error) {
+  return error.reason == Reason::kNoMajority || error.reason == Reason::kNodeDraining ||
+         error.reason == Reason::kNodeJoining || error.reason == Reason::kNotOwner;
+}
+
 Retry::Retry(const Options& options, uint64_t seed) : options_(options), random_(seed) {}
 
 Retry::Step Retry::OnError(const Error& error) {
@@ -46,12 +51,8 @@ Retry::Step Retry::OnError(const Error& error) {
 
 Retry::Step Retry::OnRefusal(const Error& error) {
   last_refusal_ = error;
+  if (IsOutOfService(error)) return Step::kElsewhere;
   switch (error.reason.value_or(Reason::kInternal)) {
-    case Reason::kNoMajority:
-    case Reason::kNodeDraining:
-    case Reason::kNodeJoining:
-    case Reason::kNotOwner:
-      return Step::kElsewhere;
     case Reason::kOverloaded:
       return error.retry_after && options_.persistent ? Step::kHere : Step::kElsewhere;
     case Reason::kBaseTooOld:

@@ -14,11 +14,15 @@ void Routes::Learn(const Ring& ring) {
   for (const RingPartition& partition : ring.partitions) owners_.push_back(partition.owner);
 }
 
-bool Routes::Learn(PartitionId partition, std::string_view owner) {
-  const auto node = std::ranges::find(nodes_, owner, &Node::name);
-  if (node == nodes_.end() || partition.value >= owners_.size()) return false;
-  owners_[partition.value] = static_cast<uint32_t>(node - nodes_.begin());
-  return true;
+const std::string* Routes::Learn(PartitionId partition, std::string_view owner) {
+  if (partition.value >= owners_.size()) return nullptr;
+  uint32_t& known = owners_[partition.value];
+  if (nodes_[known].name != owner) {
+    const auto node = std::ranges::find(nodes_, owner, &Node::name);
+    if (node == nodes_.end()) return nullptr;
+    known = static_cast<uint32_t>(node - nodes_.begin());
+  }
+  return &nodes_[known].address;
 }
 
 const std::string* Routes::AddressOf(std::string_view key) const {

@@ -21,8 +21,9 @@ class Routes {
  public:
   void Learn(const Ring& ring);
 
-  // Records that `owner` owns the partition. Returns false if the last ring lists no such node.
-  bool Learn(PartitionId partition, std::string_view owner);
+  // Records that `owner` owns the partition. Returns its address, or nullptr if the last ring
+  // lists no such node.
+  const std::string* Learn(PartitionId partition, std::string_view owner);
 
   // The address of the node that owns the key's partition, or nullptr if unknown. Valid until the
   // next Learn().

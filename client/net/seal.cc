@@ -26,6 +26,14 @@ class Seal::State {
     is_closed_ = true;
   }
 
+  bool IsConnected() {
+    const absl::MutexLock lock(&mu_);
+    sockaddr_storage peer = {};
+    socklen_t length = sizeof(peer);
+    return IsAdmitted(socket_) &&
+           getpeername(socket_, reinterpret_cast<sockaddr*>(&peer), &length) == 0;
+  }
+
   // gRPC may close the socket at any time, and its number may then belong to another file.
   void HangUpUnlessClosed() {
     const absl::MutexLock lock(&mu_);
@@ -83,6 +91,10 @@ Seal::~Seal() {
 
 void Seal::Close() const {
   state_->Close();
+}
+
+bool Seal::IsConnected() const {
+  return state_->IsConnected();
 }
 
 void Seal::AddTo(grpc::ChannelArguments& arguments) const {

@@ -29,6 +29,9 @@ class Seal {
   // The channel keeps the connection that it has, and gets no further socket.
   void Close() const;
 
+  // Whether TCP has connected the channel's latest socket.
+  [[nodiscard]] bool IsConnected() const;
+
  private:
   const std::shared_ptr<State> state_;
 };

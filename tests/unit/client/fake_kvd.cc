@@ -49,6 +49,8 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
     grpc::ServerBuilder builder;
     int port = 0;
     builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
+    if (options_.goaway_after_ms > 0)
+      builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_AGE_MS, options_.goaway_after_ms);
     builder.SetMaxReceiveMessageSize(5 * 1024 * 1024);
     builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
     builder.RegisterService(static_cast<v1::KV::Service*>(this));
@@ -222,9 +224,11 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
     return {grpc::StatusCode::UNIMPLEMENTED, ""};
   }
 
-  grpc::Status Ping(grpc::ServerContext* /*context*/, const v1::PingRequest* /*request*/,
+  grpc::Status Ping(grpc::ServerContext* context, const v1::PingRequest* /*request*/,
                     v1::PingResponse* response) override {
     std::this_thread::sleep_for(PauseNow());
+    while (holds_pings_ && !context->IsCancelled())
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
     response->set_cluster(options_.cluster);
     ++pings_;
     response->set_node(options_.node);
@@ -303,6 +307,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
   }
 
   std::atomic<int> pings_ = 0;
+  std::atomic<bool> holds_pings_ = false;
   std::atomic<int> watches_ = 0;
   std::atomic<int> pipeline_messages_ = 0;
   std::atomic<Reserving> reserving_ = Reserving::kContended;
@@ -531,6 +536,10 @@ void FakeKvd::FailWith(int code, std::string message) {
 
 void FakeKvd::SlowDown(Duration pause) {
   services_->Script([&](Services& services) { services.pause_ = pause; });
+}
+
+void FakeKvd::HoldPings(bool hold) {
+  services_->holds_pings_ = hold;
 }
 
 void FakeKvd::AnswerTogether(int operations) {

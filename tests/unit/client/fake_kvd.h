@@ -39,6 +39,8 @@ class FakeKvd {
     uint64_t clock_ahead_ms = 0;  // Of the other nodes' clocks, by which keys expire.
     uint64_t base = 0;            // That Ping and GetRing issue.
     std::string cluster = "demo";
+
+    int goaway_after_ms = 0;  // Each connection then takes no further calls. 0: never.
   };
 
   // A request id as it arrived.
@@ -85,6 +87,9 @@ class FakeKvd {
 
   // From now on a ping takes so long, and every operation of a pipeline, one after the other.
   void SlowDown(Duration pause);
+
+  // While pings are held, no stream opens.
+  void HoldPings(bool hold);
 
   // From now on a pipeline gets no answer until so many operations have arrived.
   void AnswerTogether(int operations);

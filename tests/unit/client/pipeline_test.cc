@@ -399,6 +399,36 @@ TEST(PipelineTest, ANodeThatShedsItsStreamsIsAskedAgain) {
   EXPECT_TRUE(get.get().ok());
 }
 
+TEST(PipelineTest, AStreamThatAProxyResetsIsABrokenConnection) {
+  FakeKvd node;
+  Pipeline pipeline = PipelineAt({node.address()});
+  Warm(pipeline, node);
+  node.FailWith(grpc::StatusCode::INTERNAL, "whatever a proxy says");
+  const int before = node.calls();
+  auto get = pipeline.Get("warm");
+  ASSERT_TRUE(Eventually([&] { return node.calls() >= before + 3; }));
+  node.RefuseNext(0, {.reason = Reason::kOverloaded, .message = "ends the script"});
+  EXPECT_TRUE(get.get().ok());
+}
+
+TEST(PipelineTest, AStreamThatHasAnsweredRefusesNoWriteByItsEnd) {
+  FakeKvd node;
+  Pipeline pipeline = PipelineAt({node.address()});
+  Warm(pipeline, node);
+  node.FailWith(grpc::StatusCode::PERMISSION_DENIED, "the proxy's token has expired");
+  EXPECT_EQ(pipeline.Put("k", "v").get().error().kind, ErrorKind::kOutcomeUnknown);
+  EXPECT_EQ(pipeline.Put("k", "v").get().error().reason, Reason::kPermissionDenied);
+}
+
+TEST(PipelineTest, ABaseIsFetchedAfterAGoaway) {
+  FakeKvd node({.goaway_after_ms = 500});
+  Pipeline pipeline = PipelineAt({node.address()});
+  Warm(pipeline, node);
+  node.SetFloor(40);  // The next ring is due a second after the first.
+  const auto put = pipeline.Put("k", "v").get();
+  EXPECT_TRUE(put.ok()) << put.error().message;
+}
+
 TEST(PipelineTest, WritesAreNumberedAndSayWhatIsDone) {
   const FakeKvd node;
   Pipeline pipeline = PipelineAt({node.address()});

@@ -70,6 +70,13 @@ TEST(TranslateTest, WhateverElseEndsAWriteLeavesItUnknown) {
   }
 }
 
+TEST(TranslateTest, AReadWhoseStreamIsResetMayBeRepeated) {
+  const auto code = grpc::StatusCode::INTERNAL;
+  EXPECT_EQ(Translate({code, "Received RST_STREAM with error code 2"}, kSentRead).kind,
+            ErrorKind::kUnreachable);
+  EXPECT_EQ(Translate({code, "Failed to parse the response"}, kSentRead).kind, ErrorKind::kFault);
+}
+
 TEST(TranslateTest, AShedReadMayBeRepeatedButNotOneThatIsTooLarge) {
   const auto code = grpc::StatusCode::RESOURCE_EXHAUSTED;
   const Error shed = Translate({code, "Received RST_STREAM with error code 11"}, kSentRead);
