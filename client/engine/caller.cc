@@ -39,6 +39,7 @@ class Caller::Operation {
                   plan.request_id, caller.names_, SteadyClock::now()) {}
 
   Result<Answered> Run() {
+    if (!HasTime(Failover::kHandshakeLimit)) caller_.failover_->SearchInBackground();
     while (HasTime(retry_.LeastTime())) {
       auto connected = caller_.failover_->Connect(passed_over_, ConnectDeadline());
       if (connected.ok()) {
@@ -73,7 +74,7 @@ class Caller::Operation {
 
   // Makes one attempt. Returns the final result, or nullopt to retry.
   std::optional<Result<Answered>> Try(const std::shared_ptr<Connection>& at) {
-    if (plan_.trace != nullptr) tried_at_ = SteadyClock::now();
+    tried_at_ = SteadyClock::now();
     if (!caller_.guard_.IsChecked(*at)) {
       v1::PingResponse ping;
       const grpc::Status status = Ping(*at, ping);
@@ -124,6 +125,7 @@ class Caller::Operation {
       attempts_.OnAnswered();
       const Duration took = SteadyClock::now() - sent_at;
       if (plan_.persistent && TimeFactorOf(plan_) == 1) caller_.answer_time_.Note(took);
+      NoteSuccess(*at);
       Trace(*at, std::nullopt);
       Answered answered{.endpoint = at->name, .took = took};
       if (!plan_.is_unfounded || !plan_.is_unfounded(answered)) return answered;
@@ -133,6 +135,25 @@ class Caller::Operation {
       return std::nullopt;
     }
     return OnError(at, Translate(status, {plan_.writes, at->name}));
+  }
+
+  void NoteSuccess(const Connection& at) const {
+    if (at.failing_since.load() == Deadline::max() || plan_.is_stale || !plan_.persistent) return;
+    at.failing_since = Deadline::max();
+    at.is_avoided = false;
+  }
+
+  // An operation with a short timeout ends before it could try another node. So the failures of all
+  // operations add up, until the node has failed for as long as one attempt may take.
+  void NoteFailure(const std::shared_ptr<Connection>& at, const Error& error) const {
+    if (!IsOutOfService(error) && !error.timed_out && error.reason != Reason::kOutcomeUnknown)
+      return;
+    Deadline since = Deadline::max();
+    if (at->failing_since.compare_exchange_strong(since, tried_at_)) return;
+    const Duration limit = caller_.answer_time_.Extend(caller_.try_timeout_);
+    if (limit == Duration::zero() || SteadyClock::now() - since < limit) return;
+    caller_.failover_->Avoid(at);
+    if (!error.reason) caller_.failover_->Forget(at);
   }
 
   void Trace(const Connection& at, std::optional<Error> error) const {
@@ -174,6 +195,7 @@ class Caller::Operation {
     const bool stops = step == Retry::Step::kStop || plan_.stop.stop_requested();
     // A connection that broke or is silent is not used again while there is another.
     if (!stops && !error.reason && !WasShed(error)) caller_.failover_->Forget(at);
+    NoteFailure(at, error);
     LeaveWindow(*at, SendWindow::FeedbackOf(error));
     Trace(*at, error);
     const bool pauses = step == Retry::Step::kHere || WasShed(error);
@@ -217,7 +239,7 @@ class Caller::Operation {
   Retry& retry_ = attempts_.retry();
   std::set<size_t>& passed_over_ = attempts_.passed_over();
   const Deadline deadline_ = attempts_.deadline();
-  Deadline tried_at_;  // When the current attempt began, if it is traced.
+  Deadline tried_at_;  // When the current attempt began.
   std::set<size_t> broke_once_;
   std::optional<uint64_t> window_tag_;  // Set while the attempt counts in a window.
 };

@@ -54,6 +54,7 @@ class Caller {
     size_t write_bytes = 0;                 // The size of a write, for the SendWindow.
     bool scans = false;                     // True for a scan, whose attempts get more time.
     bool reserves = false;                  // Likewise for a read that reserves its keys.
+    bool is_stale = false;                  // An answer does not show that the node is in service.
     AttemptTrace* trace = nullptr;
     std::stop_token stop{};  // Cancels the current attempt and prevents further ones.
 

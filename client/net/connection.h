@@ -31,6 +31,10 @@ struct Connection {
   std::unique_ptr<v1::Admin::Stub> admin;
   mutable std::atomic<uint64_t> checked_in = 0;  // See ClusterGuard::generation().
 
+  // When the first of the attempts began that have failed since the node last served one.
+  mutable std::atomic<Deadline> failing_since = Deadline::max();
+  mutable std::atomic<bool> is_avoided = false;  // See Failover::Avoid().
+
   template <typename Stub>
   [[nodiscard]] Stub& stub() const {
     return *std::get<const std::unique_ptr<Stub>&>(std::tie(kv, cluster, admin));

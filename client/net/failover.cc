@@ -14,6 +14,7 @@ namespace {
 
 using SteadyClock = std::chrono::steady_clock;
 
+constexpr Duration kBackgroundSearchLimit = std::chrono::seconds(1);
 constexpr int kRoundTripsOfHandshake = 4;  // TCP, TLS, HTTP/2, and one for a lost packet.
 
 absl::Duration Left(Deadline deadline) {
@@ -49,11 +50,26 @@ Result<std::shared_ptr<Connection>> Failover::Connect(const std::set<size_t>& pa
     connecting_ = true;
     break;
   }
+  return Adopt(Search(std::move(candidates), is_spare, deadline));
+}
 
-  const Found found = Search(std::move(candidates), is_spare, deadline);
+void Failover::SearchInBackground() {
+  const absl::MutexLock lock(&mu_);
+  if (connecting_ || !(open_.empty() ? has_searched_ : open_.front()->is_avoided.load())) return;
+  std::set<size_t> connected;
+  for (const auto& connection : open_) connected.insert(connection->endpoint);
+  std::vector<DialCandidate> candidates = CandidatesLocked(connected);
+  if (candidates.empty()) return;
+  connecting_ = true;
+  background_ = std::jthread([this, candidates = std::move(candidates), is_spare = !open_.empty()] {
+    (void)Adopt(Search(candidates, is_spare, SteadyClock::now() + kBackgroundSearchLimit));
+  });
+}
 
+Result<std::shared_ptr<Connection>> Failover::Adopt(const Found& found) {
   const absl::MutexLock lock(&mu_);
   connecting_ = false;
+  has_searched_ = true;
   for (const auto& [endpoint, why] : found.failures) {
     left_alone_until_[endpoint] = SteadyClock::now() + kLeftAlone;
   }
@@ -89,14 +105,14 @@ std::shared_ptr<Connection> Failover::FindOpen(const std::set<size_t>& passed_ov
 
 std::vector<DialCandidate> Failover::CandidatesLocked(const std::set<size_t>& passed_over) const {
   std::vector<DialCandidate> candidates;
-  // A slow tunnel is not waited for again before each learned address that leads elsewhere.
+  // A frozen node or a slow tunnel does not use up the time of each search.
   std::vector<DialCandidate> last;
   for (const DialCandidate& each : endpoints_->Except(passed_over)) {
     const auto left_alone = left_alone_until_.find(each.endpoint);
     const bool leave_alone =
         left_alone != left_alone_until_.end() && SteadyClock::now() < left_alone->second;
     if (leave_alone && !open_.empty()) continue;
-    (leave_alone && endpoints_->has_learned() ? last : candidates).push_back(each);
+    (leave_alone ? last : candidates).push_back(each);
   }
   candidates.insert(candidates.end(), last.begin(), last.end());
   return candidates;
@@ -106,6 +122,14 @@ void Failover::Forget(const std::shared_ptr<Connection>& broken) {
   const absl::MutexLock lock(&mu_);
   // The caller still holds a reference, so this does not destroy the connection under the lock.
   std::erase(open_, broken);
+}
+
+void Failover::Avoid(const std::shared_ptr<Connection>& failing) {
+  failing->is_avoided = true;
+  const absl::MutexLock lock(&mu_);
+  left_alone_until_[failing->endpoint] = SteadyClock::now() + kLeftAlone;
+  const auto at = std::ranges::find(open_, failing);
+  if (at != open_.end()) std::rotate(at, at + 1, open_.end());
 }
 
 bool Failover::IsOpen(const std::shared_ptr<Connection>& connection) const {

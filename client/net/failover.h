@@ -2,7 +2,8 @@
 // fails. One connection per endpoint stays open, so that a refused call can go elsewhere at once.
 //
 // Threading: thread-safe. One caller at a time connects, without holding a lock. Other callers that
-// need a new connection wait for its result.
+// need a new connection wait for its result. The destructor may wait a second for a search in the
+// background.
 #pragma once
 
 #include <atomic>
@@ -11,6 +12,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -49,6 +51,13 @@ class Failover {
 
   void Forget(const std::shared_ptr<Connection>& broken) ABSL_LOCKS_EXCLUDED(mu_);
 
+  // Makes the endpoint the last choice. The connection stays open, and may serve stale reads.
+  void Avoid(const std::shared_ptr<Connection>& failing) ABSL_LOCKS_EXCLUDED(mu_);
+
+  // For callers that have too little time to connect by themselves. Searches on another thread if
+  // the last search has left no connection, or if the current connection is avoided.
+  void SearchInBackground() ABSL_LOCKS_EXCLUDED(mu_);
+
   // Whether the connection is neither broken nor forgotten.
   [[nodiscard]] bool IsOpen(const std::shared_ptr<Connection>& connection) const
       ABSL_LOCKS_EXCLUDED(mu_);
@@ -68,6 +77,8 @@ class Failover {
       ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] std::vector<DialCandidate> CandidatesLocked(
       const std::set<size_t>& passed_over) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  // Ends the search that `connecting_` stands for.
+  Result<std::shared_ptr<Connection>> Adopt(const Found& found) ABSL_LOCKS_EXCLUDED(mu_);
   // Connects to one of `candidates`. `is_spare`: another endpoint is already connected.
   [[nodiscard]] Found Search(std::vector<DialCandidate> candidates, bool is_spare,
                              Deadline deadline) const;
@@ -89,9 +100,11 @@ class Failover {
   bool connecting_ ABSL_GUARDED_BY(mu_) = false;  // A thread is in Search().
   // The open connections. The first one is the connection that calls currently use.
   std::vector<std::shared_ptr<Connection>> open_ ABSL_GUARDED_BY(mu_);
-  // For each endpoint that failed to connect, the time until which it is skipped. Endpoints are
-  // only skipped while some connection is open.
+  // For each endpoint that failed to connect, the time until which it is skipped. While no
+  // connection is open, it is tried last instead.
   std::map<size_t, Deadline> left_alone_until_ ABSL_GUARDED_BY(mu_);
+  bool has_searched_ ABSL_GUARDED_BY(mu_) = false;
+  std::jthread background_ ABSL_GUARDED_BY(mu_);  // Last: its destructor waits.
 };
 
 }  // namespace kvd::client
