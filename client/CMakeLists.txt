@@ -13,7 +13,7 @@ kvd_module(client EXCEPTIONS
           engine/retry.cc engine/routes.cc engine/watch_session.cc engine/watch_stream.cc
           engine/send_window.cc engine/write_ids.cc
           net/connection.cc net/credentials.cc net/dial.cc net/endpoint_list.cc net/failover.cc
-          net/handshake.cc net/seal.cc
+          net/fork.cc net/handshake.cc net/seal.cc
   DEPS kvd::common kvd::config kvd::machine absl::any_invocable
   PRIVATE fmt::fmt absl::flat_hash_map absl::strings absl::synchronization kvd_proto
           OpenSSL::Crypto OpenSSL::SSL)

@@ -10,6 +10,7 @@
 #include "client/engine/core.h"
 #include "client/engine/warning.h"
 #include "client/engine/write_ids.h"
+#include "client/net/fork.h"
 #include "common/bytes.h"
 
 namespace kvd::client {
@@ -30,10 +31,13 @@ auto WarnOnceIfNeverReached(const Core& core) {
 Lock::Lock(std::unique_ptr<LockKeeper> keeper) : keeper_(std::move(keeper)) {}
 Lock::Lock(Lock&&) noexcept = default;
 Lock& Lock::operator=(Lock&&) noexcept = default;
-Lock::~Lock() = default;
+Lock::~Lock() {
+  LeakInForkedChild(keeper_);
+}
 
 Result<std::optional<Lock>> Lock::Acquire(const Client& client, std::string_view key,
                                           LockOptions options) {
+  if (IsForkedChild()) return ForkError();
   if (options.holder.size() > kMaxHolderBytes) {
     return BadRequest(fmt::format("the name of the holder is {}, the limit is {}",
                                   FormatBytesBeside(options.holder.size(), kMaxHolderBytes),

@@ -8,6 +8,7 @@
 #include "absl/time/time.h"
 #include "client/codec/translate.h"
 #include "client/engine/core.h"
+#include "client/net/fork.h"
 #include "common/bytes.h"
 
 namespace kvd::client {
@@ -35,11 +36,13 @@ LockKeeper::~LockKeeper() {
 }
 
 Duration LockKeeper::time_left() const {
+  if (IsForkedChild()) return Duration::zero();  // The parent holds the lock.
   const absl::MutexLock lock(&mu_);
   return ended_ ? Duration::zero() : std::max(valid_until_ - TimeSinceBoot(), Duration::zero());
 }
 
 bool LockKeeper::AwaitLoss(Duration timeout) const {
+  if (IsForkedChild()) return true;
   const Duration began = TimeSinceBoot();
   const absl::MutexLock lock(&mu_);
   while (true) {
@@ -52,6 +55,7 @@ bool LockKeeper::AwaitLoss(Duration timeout) const {
 }
 
 Result<bool> LockKeeper::Release() {
+  if (IsForkedChild()) return ForkError();
   if (!thread_.joinable()) return false;
   bool was_held = false;
   {

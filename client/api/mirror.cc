@@ -10,6 +10,7 @@
 #include "client/api/boot_time.h"
 #include "client/api/mirror_table.h"
 #include "client/engine/core.h"
+#include "client/net/fork.h"
 #include "client/watch.h"
 
 namespace kvd::client {
@@ -106,7 +107,9 @@ class MirrorCore {
 Mirror::Mirror(std::unique_ptr<MirrorCore> core) : core_(std::move(core)) {}
 Mirror::Mirror(Mirror&&) noexcept = default;
 Mirror& Mirror::operator=(Mirror&&) noexcept = default;
-Mirror::~Mirror() = default;
+Mirror::~Mirror() {
+  LeakInForkedChild(core_);
+}
 
 Result<Mirror> Mirror::Open(const Client& client, std::string prefix, MirrorOptions options) {
   auto core =

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/engine/core.h"
+#include "client/net/fork.h"
 
 namespace kvd::client {
 
@@ -31,6 +32,7 @@ void PageFetcher::Add(Cursor cursor) {
 }
 
 std::optional<PageFetcher::Fetched> PageFetcher::Take() {
+  if (IsForkedChild()) return Fetched{{}, ForkError()};
   const absl::MutexLock lock(&mu_);
   for (Cursor& cursor : std::exchange(added_, {})) Request(std::move(cursor));
   if (underway_ == 0) return std::nullopt;

@@ -6,6 +6,7 @@
 #include "client/codec/op.h"
 #include "client/codec/own_errors.h"
 #include "client/codec/walk_position.h"
+#include "client/net/fork.h"
 #include "common/key_placement.h"
 
 namespace kvd::client {
@@ -19,7 +20,9 @@ ScanIterator::ScanIterator(const Client& client, KeyRange range, ScanOptions opt
 
 ScanIterator::ScanIterator(ScanIterator&&) noexcept = default;
 ScanIterator& ScanIterator::operator=(ScanIterator&&) noexcept = default;
-ScanIterator::~ScanIterator() = default;
+ScanIterator::~ScanIterator() {
+  LeakInForkedChild(fetcher_);
+}
 
 Result<std::optional<ScanEntry>> ScanIterator::Next() {
   while (taken_ == page_.entries.size()) {
@@ -54,7 +57,9 @@ PartitionWalk::PartitionWalk(std::unique_ptr<PageFetcher> fetcher,
 
 PartitionWalk::PartitionWalk(PartitionWalk&&) noexcept = default;
 PartitionWalk& PartitionWalk::operator=(PartitionWalk&&) noexcept = default;
-PartitionWalk::~PartitionWalk() = default;
+PartitionWalk::~PartitionWalk() {
+  LeakInForkedChild(fetcher_);
+}
 
 Result<PartitionWalk> PartitionWalk::Open(const Client& client, KeyRange range,
                                           ScanOptions options) {

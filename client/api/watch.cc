@@ -5,6 +5,7 @@
 
 #include "client/engine/core.h"
 #include "client/engine/watch_session.h"
+#include "client/net/fork.h"
 
 namespace kvd::client {
 
@@ -14,7 +15,9 @@ Watcher::Watcher(const Client& client, WatchedKeys keys, WatchOptions options)
                                               std::move(options), client.core_->timeout())) {}
 Watcher::Watcher(Watcher&&) noexcept = default;
 Watcher& Watcher::operator=(Watcher&&) noexcept = default;
-Watcher::~Watcher() = default;
+Watcher::~Watcher() {
+  LeakInForkedChild(session_);
+}
 
 Result<WatchUpdate> Watcher::Next() {
   auto next = session_->Next(Deadline::max());

@@ -11,6 +11,7 @@
 
 #include "client/codec/from_proto.h"
 #include "client/codec/translate.h"
+#include "client/net/fork.h"
 #include "client/net/grpc_time.h"
 #include "common/features.h"
 
@@ -253,6 +254,7 @@ Caller::Caller(Options options, ClusterGuard& guard)
       has_connected_(failover_->endpoints().has_learned()) {}
 
 Result<Caller::Answered> Caller::Run(const Plan& plan, const Send& send) {
+  if (IsForkedChild()) return ForkError();
   return Operation(*this, plan, send).Run();
 }
 

@@ -42,15 +42,24 @@ grpc::Status CallUnary(v1::KV::Stub& kv, grpc::ClientContext* context, const Op:
   return kv.Scan(context, in.scan(), out.mutable_scan());
 }
 
+std::shared_ptr<Core> MakeCore(Access access, const Options& options,
+                               const PipelineOptions& pipeline) {
+  return {new Core(std::move(access), options, pipeline), [](const Core* core) {
+            if (!IsForkedChild()) delete core;
+          }};
+}
+
 }  // namespace
 
 Result<std::shared_ptr<Core>> Core::Open(const Options& options, const PipelineOptions& pipeline) {
+  WatchForks();
+  if (IsForkedChild()) return ForkError();
   if (pipeline.max_underway == 0) return BadRequest("max_underway is 0; it is 1 or more");
   auto endpoints = ParseEndpoints(options);
   if (!endpoints.ok()) return endpoints.error();
   auto credentials = Credentials::Open(options.tls);
   if (!credentials.ok()) return credentials.error();
-  return std::make_shared<Core>(
+  return MakeCore(
       Access{*std::move(endpoints), *std::move(credentials), options.insecure, options.copy_id},
       options, pipeline);
 }
@@ -71,7 +80,7 @@ std::shared_ptr<Core> Core::With(const std::optional<Uuid>& cluster_id,
   Options options = options_;
   options.cluster_id = cluster_id;
   options.learned = learned;
-  return std::make_shared<Core>(std::move(given), options, PipelineOptions{settings_.max_underway});
+  return MakeCore(std::move(given), options, PipelineOptions{settings_.max_underway});
 }
 
 // A node takes 1024 calls at a time on one connection. Watches never end, so they have connections
@@ -92,8 +101,8 @@ bool Core::MayShare(const Op& op) const {
   const Op::Request& request = *op.request;
   const Duration timeout = op.options.timeout.value_or(settings_.timeout);
   if (timeout != Duration::zero() && timeout < PipelineCore::kTick) return false;
-  return !op.scans() && request.get().consistency() != v1::CONSISTENCY_STALE &&
-         !request.read().reserve() && !SendWindow::IsLarge(request.ByteSizeLong());
+  return !op.scans() && !op.is_stale() && !request.read().reserve() &&
+         !SendWindow::IsLarge(request.ByteSizeLong());
 }
 
 // A unary write waits for a fresh RequestId::base. A stream would soon send it without one, and its
@@ -116,6 +125,7 @@ Result<Caller::Answered> Core::Send(const Op& op, v1::PipelineResponse::Answer& 
                    .write_bytes = op.WriteBytes(),
                    .scans = op.scans(),
                    .reserves = op.request->read().reserve(),
+                   .is_stale = op.is_stale(),
                    .trace = trace.get(),
                    .stop = stop},
                   [&](const Connection& at, grpc::ClientContext& context, const RequestId& id) {

@@ -30,6 +30,7 @@
 #include "client/engine/pipeline_core.h"
 #include "client/engine/shared_call.h"
 #include "client/net/access.h"
+#include "client/net/fork.h"
 #include "client/pipeline.h"
 
 namespace kvd::client {
@@ -57,6 +58,7 @@ class Core {
   template <typename Answer>
   Result<Answer> Execute(Result<Op> op, const std::stop_token& stop = {}) {
     if (!op.ok()) return op.error();
+    if (IsForkedChild()) return ForkError();
     const int weight = !stop.stop_possible() && MayShare(*op) ? 1 : 0;
     const int others = shareable_calls_.fetch_add(weight);
     const absl::Cleanup ended = [&] { shareable_calls_ -= weight; };
@@ -73,6 +75,7 @@ class Core {
   template <typename Answer>
   void Submit(Result<Op> op, Pipeline::Done<Answer> done) {
     if (!op.ok()) return done(op.error());
+    if (IsForkedChild()) return done(ForkError());
     auto trace = AttemptTrace::Of(*op, options_);
     streams().Submit(
         *std::move(op), std::move(trace),
@@ -81,7 +84,9 @@ class Core {
         });
   }
 
-  void AwaitSubmitted() { streams().AwaitAll(); }
+  void AwaitSubmitted() {
+    if (!IsForkedChild()) streams().AwaitAll();
+  }
 
   template <typename Stub, typename Request, typename Message>
   using Method = grpc::Status (Stub::*)(grpc::ClientContext*, const Request&, Message*);

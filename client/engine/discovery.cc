@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/net/fork.h"
 #include "client/net/grpc_time.h"
 
 namespace kvd::client {
@@ -24,6 +25,7 @@ Discovery::Discovery(Access access, std::shared_ptr<ClusterGuard> guard)
       endpoints_(std::make_shared<EndpointList>(access_.endpoints)) {}
 
 std::shared_ptr<Failover> Discovery::KeepLearning(const std::shared_ptr<Failover>& pool) {
+  if (IsForkedChild()) return pool;
   guard_->CheckLoneEndpoint();
   {
     const std::lock_guard lock(mu_);

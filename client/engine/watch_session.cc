@@ -9,6 +9,7 @@
 #include "client/codec/translate.h"
 #include "client/engine/warning.h"
 #include "client/engine/write_ids.h"
+#include "client/net/fork.h"
 
 namespace kvd::client {
 namespace {
@@ -64,6 +65,7 @@ WatchSession::WatchSession(std::shared_ptr<Failover> endpoints, std::shared_ptr<
 
 Result<std::optional<WatchUpdate>> WatchSession::Next(Deadline until) {
   if (invalid_) return *invalid_;
+  if (IsForkedChild()) return ForkError();
   do {
     std::optional<Error> failure;
     if (called_in_ != guard_->generation()) stream_.reset();

@@ -10,13 +10,14 @@ uint64_t DrawClientNumber() {
   return uint64_t{device()} << 32U | device();
 }
 
-WriteIds::WriteIds(std::function<uint64_t()> draw) : draw_(std::move(draw)), client_(draw_()) {}
+WriteIds::WriteIds(std::function<uint64_t()> draw) : draw_(std::move(draw)) {}
 
 RequestId WriteIds::Begin() {
   const absl::MutexLock lock(&mu_);
+  if (!client_) client_ = draw_();
   const uint64_t sequence = first_ + is_finished_.size();
   is_finished_.push_back(false);
-  return {.client = client_, .sequence = sequence, .done_below = first_};
+  return {.client = *client_, .sequence = sequence, .done_below = first_};
 }
 
 void WriteIds::Finish(const RequestId& id) {
@@ -32,7 +33,7 @@ void WriteIds::Finish(const RequestId& id) {
 void WriteIds::Abandon(const RequestId& id) {
   const absl::MutexLock lock(&mu_);
   if (id.client != client_) return;
-  client_ = draw_();
+  client_.reset();
   first_ = 1;
   is_finished_.clear();
 }

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <optional>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
@@ -36,7 +37,8 @@ class WriteIds {
  private:
   const std::function<uint64_t()> draw_;
   absl::Mutex mu_;
-  uint64_t client_ ABSL_GUARDED_BY(mu_);
+  // Drawn by the first write, so that the children of an earlier fork() get different numbers.
+  std::optional<uint64_t> client_ ABSL_GUARDED_BY(mu_);
 
   // The lowest sequence number whose write is unfinished or not yet begun. is_finished_[i] tells
   // whether the write with the sequence number first_ + i is finished.

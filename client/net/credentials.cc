@@ -50,8 +50,8 @@ bool CanBeReadAgain(const std::string& file) {
   return file.empty() || std::filesystem::is_regular_file(file, ignored);
 }
 
-Result<Credentials::Grpc> ReadCredentials(const std::optional<Tls>& tls) {
-  if (!tls) return grpc::InsecureChannelCredentials();
+Result<grpc::SslCredentialsOptions> ReadCredentials(const std::optional<Tls>& tls) {
+  if (!tls) return grpc::SslCredentialsOptions();
   if (tls->cert_file.empty() != tls->key_file.empty()) {
     return BadFile("a client certificate needs both its certificate and its key file");
   }
@@ -65,7 +65,7 @@ Result<Credentials::Grpc> ReadCredentials(const std::optional<Tls>& tls) {
     if (!text.ok()) return text.error();
     *pem = *std::move(text);
   }
-  return grpc::SslCredentials(options);
+  return options;
 }
 
 }  // namespace
@@ -77,14 +77,15 @@ Result<std::shared_ptr<Credentials>> Credentials::Open(const std::optional<Tls>&
 }
 
 Credentials::Grpc Credentials::Current() {
-  Grpc fresh;
-  if (tls_ && CanBeReadAgain(tls_->ca_file) && CanBeReadAgain(tls_->cert_file) &&
+  if (!tls_) return grpc::InsecureChannelCredentials();
+  std::optional<grpc::SslCredentialsOptions> fresh;
+  if (CanBeReadAgain(tls_->ca_file) && CanBeReadAgain(tls_->cert_file) &&
       CanBeReadAgain(tls_->key_file)) {
     if (auto read = ReadCredentials(tls_); read.ok()) fresh = *std::move(read);
   }
   const absl::MutexLock lock(&mu_);
-  if (fresh != nullptr) last_.swap(fresh);
-  return last_;
+  if (fresh) last_ = *std::move(fresh);
+  return grpc::SslCredentials(last_);
 }
 
 }  // namespace kvd::client

@@ -1,8 +1,11 @@
 // gRPC credentials from PEM files. The files are read for each new connection, so a running client
-// picks up renewed certificates.
+// picks up renewed certificates. gRPC does not start before Current() is called, so a process may
+// fork until then.
 //
 // Threading: thread-safe.
 #pragma once
+
+#include <grpcpp/security/credentials.h>
 
 #include <memory>
 #include <optional>
@@ -12,10 +15,6 @@
 #include "absl/synchronization/mutex.h"
 #include "client/client.h"
 #include "client/result.h"
-
-namespace grpc {
-class ChannelCredentials;
-}
 
 namespace kvd::client {
 
@@ -27,7 +26,8 @@ class Credentials {
   // unreadable or not PEM, or if only one of certificate and key is given.
   static Result<std::shared_ptr<Credentials>> Open(const std::optional<Tls>& tls);
 
-  Credentials(std::optional<Tls> tls, Grpc first) : tls_(std::move(tls)), last_(std::move(first)) {}
+  Credentials(std::optional<Tls> tls, grpc::SslCredentialsOptions first)
+      : tls_(std::move(tls)), last_(std::move(first)) {}
 
   // Reads the files again. Returns the previous credentials if a file is unreadable or is a pipe.
   [[nodiscard]] Grpc Current() ABSL_LOCKS_EXCLUDED(mu_);
@@ -38,7 +38,7 @@ class Credentials {
  private:
   const std::optional<Tls> tls_;
   absl::Mutex mu_;
-  Grpc last_ ABSL_GUARDED_BY(mu_);
+  grpc::SslCredentialsOptions last_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace kvd::client
