@@ -22,7 +22,7 @@ class Fault(NamedTuple):
     seconds: tuple[float, float] = (0.6, 1.6)
     spares_two: bool = False  # The last two nodes serve all clients meanwhile.
     stops_all: bool = False  # No majority serves, and every driver starts a client meanwhile.
-    always_compares: bool = False  # The speed of old and new clients.
+    cuts_off_owner: bool = False  # Old and new clients are then always compared.
     is_of_proxy: bool = False
     prepare: Callable[[Scene], object] = lambda scene: None
     restore: Callable[[Scene], object] = lambda scene: None
@@ -56,6 +56,14 @@ def _cut(scene: Scene, hosts: list[str], others: list[str]) -> Iterator[str]:
 
 def _names(apps: list[App]) -> list[str]:
     return [app.name for app in apps]
+
+
+def _make_owner(scene: Scene) -> None:
+    """A node that has failed often gets no partitions for minutes, unless all forget it."""
+    for node in scene.nodes:
+        scene.hosts.kill(node)
+    scene.hosts.await_health()
+    scene.hosts.kvctl(scene.nodes, "prefer", scene.nodes[0])
 
 
 @contextlib.contextmanager
@@ -103,8 +111,7 @@ DECK = (
     Fault(lambda scene: _frozen(scene, scene.nodes), _LONG, stops_all=True),
     Fault(lambda scene: _cut(scene, scene.nodes[:1], scene.nodes[1:2])),
     Fault(lambda scene: _cut(scene, scene.nodes, scene.nodes), stops_all=True),
-    Fault(_owner_cut_off, spares_two=True, always_compares=True,
-          prepare=lambda scene: scene.hosts.kvctl(scene.nodes, "prefer", scene.nodes[0]),
+    Fault(_owner_cut_off, spares_two=True, cuts_off_owner=True, prepare=_make_owner,
           restore=lambda scene: scene.hosts.kvctl(scene.nodes, "prefer", "--none")),
     Fault(lambda scene: _cut(scene, _names(scene.apps), scene.nodes[:1]), spares_two=True),
     Fault(lambda scene: _cut(scene, _names(scene.apps[:4]), scene.nodes), _LONG),

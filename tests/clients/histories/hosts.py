@@ -16,7 +16,7 @@ _CLUSTER_FILE = f"""version: 1
 cluster: {{ name: histories, partitions: 16, first_index: {FIRST_INDEX} }}
 defaults: {{ data_dir: 'FOLDER/${{node}}', http_listen: "0.0.0.0:7480" }}
 storage: {{ write_buffer: 1MiB, min_free: 64MiB }}
-topology: {{ handback_after: 500ms }}
+topology: {{ handback_after: 0s }}
 tls: {{ allow_insecure: true }}
 nodes:
 """

@@ -79,8 +79,8 @@ def play(trial: Trial, options: argparse.Namespace, report: Report) -> dict[int,
 
 def judge_extent(trial: Trial, judge: Judge, drivers: list[str]) -> list[Finding]:
     findings = list(judge.judge_extent(drivers))
-    if not trial.comparisons:
-        findings.append(Finding("too little", "no old client was compared with a new one"))
+    if not trial.conclusive:
+        findings.append(Finding("too little", "no new client was fast enough for a comparison"))
     if not any(app.proxy.resets() for app in trial.apps):
         findings.append(Finding("too little", "no proxy has reset a stream"))
     return findings

@@ -60,7 +60,7 @@ class Comparison:
     """
 
     def __init__(self, app: App, nodes: list[str], is_proxied: bool) -> None:
-        self.is_conclusive = False  # The new client was so fast that a slow one would have shown.
+        self.is_conclusive = False  # The new client was mostly answered in time.
         self._app = app
         self._is_proxied = is_proxied
         self._veteran = app.proxied if is_proxied else app.direct
@@ -86,7 +86,7 @@ class Comparison:
         suspects = [*self._readers, self._veteran]
         for _ in range(TRIES):
             speeds = self._measure([new, *suspects], op)
-            self.is_conclusive |= Speed(TIMEOUT_MS, None).is_behind(speeds[new])
+            self.is_conclusive |= speeds[new].median_ms < TIMEOUT_MS
             suspects = [old for old in suspects if speeds[old].is_behind(speeds[new])]
             if not suspects:
                 return

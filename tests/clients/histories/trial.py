@@ -14,8 +14,9 @@ from hosts import NODES, Hosts
 from load import Load, Round
 from network import Network
 from pace import Comparison
+from refusal import check_refusal
 
-COMPARED_SHARE = 1 / 8  # Of the faults that do not always compare. A comparison takes 4 s.
+COMPARED_SHARE = 1 / 8  # Of the faults that do not cut off the owner. A comparison takes 4 s.
 
 
 class Trial:
@@ -37,7 +38,7 @@ class Trial:
         self._load = Load(self.history, veterans, Round(first))
 
     def play(self, number: int) -> tuple[str, list[Finding]]:
-        """Returns the description of the fault, and the old clients that were slow."""
+        """Returns the description of the fault, and what was too slow."""
         chance = random.Random(f"{self._seed} fault {number}")
         fault = fault_of(self._seed, number)
         scene = Scene(self._network, self.hosts, chance.sample(self.apps, len(self.apps)),
@@ -45,7 +46,7 @@ class Trial:
         if self._load.round.number != number:
             self._load.round = Round(number)
         fault.prepare(scene)
-        is_compared = chance.random() < COMPARED_SHARE or fault.always_compares
+        is_compared = chance.random() < COMPARED_SHARE or fault.cuts_off_owner
         comparisons = [Comparison(app, scene.nodes, fault.is_of_proxy)
                        for app in self.apps if is_compared]
         began, findings = now(), []
@@ -56,6 +57,8 @@ class Trial:
                 findings = self._compare(comparisons, scene.nodes[1:])
             else:
                 self._load.press(self._pressed(fault), chance.uniform(*fault.seconds))
+            if fault.cuts_off_owner:
+                findings += check_refusal(self.apps[0], scene.nodes)
         self.hosts.await_health()
         if is_compared and not fault.spares_two:
             findings = self._compare(comparisons, scene.nodes)
