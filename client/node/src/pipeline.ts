@@ -32,6 +32,9 @@ export interface Observer {
 }
 
 interface Attempt {
+  /** Undefined once gRPC has it, or the attempt is given up. */
+  unsent: PipelineRequest_Operation | undefined;
+  bytes: number;
   budget: Budget;
   patience: number;
   /** It waits in a queue of the node, so its time says nothing about the distance. */
@@ -49,8 +52,7 @@ export class Pipeline {
   #stream: Stream | undefined;
   #hasAnswered = false;
   #tag = 0n;
-  /** The attempts that gRPC does not have yet, by tag. */
-  readonly #queue = new Map<bigint, { operation: PipelineRequest_Operation; bytes: number }>();
+  #queue: Attempt[] = [];
   #isSending = false;
   #closedAt = 0;
   #ticker: NodeJS.Timeout | undefined;
@@ -79,9 +81,10 @@ export class Pipeline {
     const [tag, sentAt] = [++this.#tag, now()];
     const timeoutMs = Math.ceil(Math.max(1, Math.min(patience, budget.deadline - sentAt)));
     this.#stream ??= this.#open();
-    this.#enqueue({ tag, timeoutMs, ...operation.request }, operation.bytes);
     return new Promise((resolve, reject) => {
-      this.#attempts.set(tag, {
+      this.#enqueue(tag, {
+        unsent: { tag, timeoutMs, ...operation.request },
+        bytes: operation.bytes,
         budget,
         patience,
         reserves: operation.request.read?.reserve ?? false,
@@ -93,8 +96,9 @@ export class Pipeline {
     });
   }
 
-  #enqueue(operation: PipelineRequest_Operation, bytes: number): void {
-    this.#queue.set(operation.tag, { operation, bytes });
+  #enqueue(tag: bigint, attempt: Attempt): void {
+    this.#attempts.set(tag, attempt);
+    this.#queue.push(attempt);
     this.#usedAt = this.#clock;
     if (!this.#isSending) setImmediate(this.#flush, this.#stream);
     this.#isSending = true;
@@ -103,18 +107,27 @@ export class Pipeline {
   /** gRPC gets one message at a time, because nothing can be taken back from its buffer. */
   readonly #flush = (stream: Stream | undefined): void => {
     if (stream !== this.#stream) return;
-    const operations = [];
-    let size = 0;
-    for (const [tag, { operation, bytes }] of this.#queue) {
-      size += bytes;
-      const isFull = operations.length === MESSAGE_OPERATIONS || size > MESSAGE_BYTES;
-      if (isFull && operations.length > 0) break;
-      operations.push(operation);
-      this.#queue.delete(tag);
-    }
+    const operations = this.#takeMessage();
     this.#isSending = operations.length > 0;
     if (this.#isSending) stream?.write({ operations }, this.#flush.bind(this, stream));
   };
+
+  #takeMessage(): PipelineRequest_Operation[] {
+    const operations = [];
+    let [taken, size] = [0, 0];
+    for (const attempt of this.#queue) {
+      if (attempt.unsent) {
+        size += attempt.bytes;
+        const isFull = operations.length === MESSAGE_OPERATIONS || size > MESSAGE_BYTES;
+        if (isFull && operations.length > 0) break;
+        operations.push(attempt.unsent);
+        attempt.unsent = undefined;
+      }
+      taken++;
+    }
+    this.#queue.splice(0, taken);
+    return operations;
+  }
 
   #open(): Stream {
     const stream = this.openStream();
@@ -169,7 +182,8 @@ export class Pipeline {
     if (this.#attempts.size > 0 || this.#silence > 0) this.#silence += TICK;
     if (this.#attempts.size === 0 && this.#clock - this.#usedAt >= IDLE_AFTER) this.#close();
 
-    for (const [tag, { budget, patience, sentAtTick, reject }] of this.#attempts) {
+    for (const [tag, attempt] of this.#attempts) {
+      const { budget, patience, sentAtTick, reject } = attempt;
       const limit = patience + GRACE;
       const isOverdue = this.#clock - sentAtTick >= limit;
       if (!isOverdue && !budget.isOver) continue;
@@ -179,7 +193,7 @@ export class Pipeline {
         this.#break(this.#noAnswer());
       } else if (budget.isOver || this.#newestAnswered - sentAtTick >= limit) {
         this.#attempts.delete(tag);
-        this.#queue.delete(tag);
+        attempt.unsent = undefined;
         reject(this.#noAnswer());
       }
     }
@@ -199,7 +213,7 @@ export class Pipeline {
   #close(): void {
     const stream = this.#stream;
     this.#stream = undefined;
-    this.#queue.clear();
+    this.#queue = [];
     this.#isSending = false;
     this.#closedAt = now();
     stream?.cancel();
