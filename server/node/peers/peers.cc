@@ -298,6 +298,12 @@ bool Peers::IsDown(NodeId peer, Instant now) const {
   return state->why == Suspicion::kRefused || now - state->since >= options_.down_after;
 }
 
+bool Peers::IsLongLost(NodeId peer, Instant now) const {
+  const auto state = detector_.Describe(peer);
+  return state && state->health == PeerHealth::kSuspect &&
+         now - state->since >= options_.down_after;
+}
+
 raft::Lag Peers::OwnLag() const {
   raft::Lag lag;
   for (const auto& [id, peer] : peers_) {

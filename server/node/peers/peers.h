@@ -100,6 +100,9 @@ class Peers {
   // Whether `peer` refuses connections, or has been suspected for `down_after`.
   [[nodiscard]] bool IsDown(NodeId peer, Instant now) const;
 
+  // Whether `peer` has been suspected for `down_after`, for whatever reason.
+  [[nodiscard]] bool IsLongLost(NodeId peer, Instant now) const;
+
   // The lag of this node's replicas, according to the peers' latest heartbeats.
   [[nodiscard]] raft::Lag OwnLag() const;
 

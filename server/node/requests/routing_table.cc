@@ -183,8 +183,20 @@ std::optional<raft::ReplicaDescriptor> RoutingTable::AnyReplica(const Request& r
 }
 
 bool RoutingTable::IsHopeless(const Request& request, Instant now) const {
-  if (request.maybe_applied || now - request.accepted < majority_timeout_) return false;
+  if (request.maybe_applied || MayAwaitMajority(request, request.partition, now)) return false;
   return LacksMajority(request.partition, !request.is_relay(), now);
+}
+
+// The wait paces a node's own requests, such as polls, which it repeats when they are refused.
+bool RoutingTable::MayAwaitMajority(const Request& request, PartitionId partition,
+                                    Instant now) const {
+  if (now - request.accepted >= majority_timeout_) return false;
+  if (!std::holds_alternative<CallId>(request.origin) && !request.is_scan_part()) return true;
+  const auto& ring = context_.DesiredReplicas(partition);
+  const auto lost = std::ranges::count_if(ring, [&](const raft::ReplicaDescriptor& replica) {
+    return peers_->IsLongLost(replica.node, now);
+  });
+  return static_cast<size_t>(lost) * 2 < ring.size();
 }
 
 // If the local replica is in contact with its group, a majority of its voters must be reachable.

@@ -75,8 +75,14 @@ class RoutingTable {
   // Whether a follower on this node answers stale reads of the partition.
   [[nodiscard]] bool ServesStaleReads(PartitionId partition) const;
 
-  // Whether to refuse the request: it has waited `majority_timeout`, and no majority is reachable.
+  // Whether to refuse the request: no majority is reachable, and it may wait no longer.
   [[nodiscard]] bool IsHopeless(const Request& request, Instant now) const;
+
+  // Whether the request may still wait for a majority of `partition`. It may for
+  // `majority_timeout`, but a client's request not at all if that majority was lost long ago: the
+  // client then has its time for other nodes.
+  [[nodiscard]] bool MayAwaitMajority(const Request& request, PartitionId partition,
+                                      Instant now) const;
 
   // Whether no majority of the partition is reachable; with `may_relay`, not by a relay either.
   [[nodiscard]] bool LacksMajority(PartitionId partition, bool may_relay, Instant now) const;

@@ -61,7 +61,7 @@ void Coordinator::Execute(Ticket ticket, Request& request) {
   for (const auto& [partition, items] : parts) {
     // Locks in the other partitions would be taken in vain.
     if (refusal || !shard_.routes.LacksMajority(partition, /*may_relay=*/true, now)) continue;
-    if (partition == home || now - request.accepted < shard_.routes.majority_timeout()) {
+    if (partition == home || shard_.routes.MayAwaitMajority(request, partition, now)) {
       return shard_.router.Wait(ticket, now);
     }
     refusal = OfParticipant(shard_.routes.NoMajority(partition, /*is_write=*/true), partition);

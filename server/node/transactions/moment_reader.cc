@@ -53,7 +53,7 @@ void MomentReader::Execute(Ticket ticket, Request& request) {
   // The other partitions would hold still in vain.
   for (const auto& [partition, part] : planned.parts) {
     if (!shard_.routes.LacksMajority(partition, /*may_relay=*/true, now)) continue;
-    if (now - request.accepted < shard_.routes.majority_timeout())
+    if (shard_.routes.MayAwaitMajority(request, partition, now))
       return shard_.router.Wait(ticket, now);
     return shard_.router.Finish(ticket, shard_.routes.NoMajority(partition, /*is_write=*/false));
   }

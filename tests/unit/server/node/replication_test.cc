@@ -255,8 +255,20 @@ TEST_F(MinorityTest, OldOwnerRefusesReadsAndCannotKnowOfWrites) {
   EXPECT_EQ(world_.RefusalOf(put).reason, Reason::kOutcomeUnknown);
 }
 
-TEST_F(MinorityTest, MajorityThatComesInTimeIsWaitedFor) {
+TEST_F(MinorityTest, NodeThatHasLongBeenAloneRefusesAtOnce) {
   world_.Pass(5s);
+  for (const NodeId owner : world_.nodes()) {
+    const std::string key = world_.KeyOf(owner);
+    for (const CallId call : {world_.Put(kN1, key, "1"), world_.Get(kN1, key),
+                              world_.Call(kN1, AtomicRead{.keys = {key, key_ + "2"}})}) {
+      EXPECT_LT(world_.Await(call), timeout_ / 10);
+      EXPECT_EQ(world_.RefusalOf(call).reason, Reason::kNoMajority);
+    }
+  }
+}
+
+TEST_F(MinorityTest, MajorityThatComesInTimeIsWaitedFor) {
+  world_.Pass(500ms);
   const CallId put = world_.Put(kN1, key_, "1");
   world_.Restart(kN2);
   EXPECT_LE(world_.Await(put), Duration(1s));
