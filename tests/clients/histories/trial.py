@@ -46,6 +46,8 @@ class Trial:
         if self._load.round.number != number:
             self._load.round = Round(number)
         fault.prepare(scene)
+        if fault.is_of_proxy:  # A client queues a write only if it has a recent base for its id.
+            self._load.press(self._pressed(fault), 0.4)
         is_compared = chance.random() < COMPARED_SHARE or fault.cuts_off_owner
         comparisons = [Comparison(app, scene.nodes, fault.is_of_proxy)
                        for app in self.apps if is_compared]
