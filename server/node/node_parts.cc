@@ -80,9 +80,10 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
               .clients = {context, effects, admission, requests}},
       heartbeats(now, context, outbox, peers, replicas, disk, damage, stalls, leadership, clocks,
                  watches.recent, locks) {
-  requests.SetExecutors({&gets, &writes, &admin, &scans.gatherer, &scans.executor, &watches.polls,
-                         &transactions.reader(), &transactions.reader(), &transactions, &gets},
-                        transactions.coordinator());
+  requests.SetExecutors(
+      {&gets, &writes, &admin, &scans.gatherer, &scans.executor, &watches.polls,
+       &transactions.reader(), &transactions.reader(), &transactions, &gets, &gets},
+      transactions.coordinator());
   if (founding.topology() != nullptr) Adopt(now);
   membership.TakeFoundingEffects();
   effects.shard_mail = {};  // The other shards load the topology from disk.

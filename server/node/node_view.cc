@@ -33,7 +33,7 @@ uint32_t PositionOf(const topology::Topology& topology, NodeId id) {
   return static_cast<uint32_t>(topology.Find(id) - topology.members.data());
 }
 
-void CountReplicas(const topology::Topology& topology, std::vector<NodeView>& nodes) {
+void NoteReplicaCounts(const topology::Topology& topology, std::vector<NodeView>& nodes) {
   for (uint32_t p = 0; p < topology.partitions(); ++p) {
     for (const raft::ReplicaDescriptor& replica : topology.ring[p]) {
       nodes[PositionOf(topology, replica.node)].replicas += 1;
@@ -124,7 +124,7 @@ ClusterView NodeParts::ViewCluster(Instant now) const {
     view.nodes.push_back(std::move(node));
   }
   NumberVariants(view.nodes);
-  CountReplicas(*topology, view.nodes);
+  NoteReplicaCounts(*topology, view.nodes);
   CountReplicasHere(context, *replicas, view);
   CountOwners(*this, now, view);
   view.weakened = heartbeats.FindWeakened();

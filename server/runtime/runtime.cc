@@ -100,6 +100,9 @@ uint32_t Runtime::ShardFor(const node::Operation& operation) const {
   if (const auto* scan = std::get_if<node::Scan>(&operation)) {
     return node::ShardOfScan(*scan, scans_++, shards(), partitions_);
   }
+  if (const auto* count = std::get_if<node::CountReplicas>(&operation)) {
+    return node::ShardOf(count->partition, shards());
+  }
   const KeyPlacement placement{.partitions = partitions_, .tags = key_tags_};
   return node::ShardOf(placement.PartitionOf(KeyOf(operation)), shards());
 }

@@ -32,6 +32,7 @@ PartitionId Context::PartitionFor(const Operation& operation) const {
   if (const auto* part = std::get_if<ScanPart>(&operation)) return part->partitions.front();
   if (const auto* poll = std::get_if<WatchPoll>(&operation)) return poll->cursors.front().partition;
   if (const auto* errand = std::get_if<Errand>(&operation)) return errand->partition;
+  if (const auto* count = std::get_if<CountReplicas>(&operation)) return count->partition;
   return topology->key_placement().PartitionOf(KeyOf(operation));
 }
 

@@ -19,6 +19,11 @@ struct FitsTo {
            found->parts.end();
   }
 
+  bool operator()(const CountReplicas&) const {
+    const auto* counted = std::get_if<Written>(&result);
+    return counted != nullptr && counted->number.has_value();
+  }
+
   bool operator()(const Command& command) const {
     const KeyWrite* single = command.mutation.is_batch ? nullptr : &command.mutation.writes.front();
     const bool computes = single != nullptr && single->traits().computes;
@@ -90,6 +95,7 @@ Kind KindOf(const Operation& operation) {
   const auto* command = std::get_if<Command>(&operation);
   if (command == nullptr) {
     if (std::holds_alternative<GetParts>(operation)) return Kind::kGet;
+    if (std::holds_alternative<CountReplicas>(operation)) return Kind::kGet;
     if (std::holds_alternative<AtomicRead>(operation)) return Kind::kRead;
     if (std::holds_alternative<Errand>(operation)) return Kind::kTransact;
     return std::holds_alternative<WatchPoll>(operation) ? Kind::kWatch : Kind::kScan;

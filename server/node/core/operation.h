@@ -43,8 +43,17 @@ struct Get {
   friend bool operator==(const Get&, const Get&) = default;
 };
 
+// Asks how many voters have a partition's log on disk up to `index`, and are in touch with its
+// owner. The result is Written, with that index as its version and the count as its number.
+struct CountReplicas {
+  PartitionId partition;
+  Index index = 0;  // From an earlier result. 0: the last entry that is committed now.
+
+  friend bool operator==(const CountReplicas&, const CountReplicas&) = default;
+};
+
 using Operation = std::variant<Get, Command, Administer, Scan, ScanPart, WatchPoll, AtomicRead, Cut,
-                               Errand, GetParts>;
+                               Errand, GetParts, CountReplicas>;
 
 // How metrics and the slow log name an operation. The names are a stable interface.
 enum class Kind : uint8_t {

@@ -209,6 +209,10 @@ std::optional<Refusal> RefuseTooNewOfPort(const Operation& operation,
                                              std::ranges::any_of(writes, &KeyWrite::has_edit))) {
     return UntilUpgraded("large collections", Feature::kParts);
   }
+  if (!topology.Permits(Feature::kReplicaCounts) &&
+      std::holds_alternative<CountReplicas>(operation)) {
+    return UntilUpgraded("counts of replicas", Feature::kReplicaCounts);
+  }
   const auto is_staged = [](const KeyWrite& write) {
     return write.has_edit() && ValidEditOf(write).is_staged();
   };
@@ -459,6 +463,11 @@ std::optional<Refusal> Admission::RefuseSizes(const Operation& operation, bool i
       return RefuseItems(operation);
     }
     if (const auto* get = std::get_if<GetParts>(&operation)) return RefuseGetParts(*get, limits_);
+    const auto* count = std::get_if<CountReplicas>(&operation);
+    if (count != nullptr && count->partition.value >= context_.topology->partitions()) {
+      return BadRequest("partition",
+                        fmt::format("there is no partition {}", count->partition.value));
+    }
     const auto* errand = std::get_if<Errand>(&operation);
     return errand != nullptr ? RefuseErrand(*errand, *context_.topology) : std::nullopt;
   }

@@ -71,8 +71,23 @@ void GetExecutor::OnConfirmed(Ticket ticket, Request& request, Index index) {
     const bool is_owner = replica != nullptr && replica->term() == errand->term;
     return router_.Finish(ticket, is_owner ? std::move(errand->result) : EncodeReply(Broken{}));
   }
+  if (const auto* count = std::get_if<CountReplicas>(&request.operation)) {
+    return Count(ticket, partition, count->index != 0 ? count->index : index);
+  }
   if (router_.AppliedOf(partition) >= index) return ReadOrWait(ticket, index);
   confirmed_[partition].emplace(index, ticket);
+}
+
+// A committed entry is the same for all owners, so a question may be repeated at the next one.
+void GetExecutor::Count(Ticket ticket, PartitionId partition, Index index) {
+  if (!replicas_->Owns(partition)) return router_.RouteElsewhere(ticket, context_.now);
+  const raft::Replica& replica = *replicas_->Find(partition);
+  const auto has_it = [&](const raft::ReplicaDescriptor& voter) {
+    const auto progress = replica.ProgressOf(voter.id);
+    return progress && progress->active && progress->match >= index;
+  };
+  router_.Finish(ticket,
+                 Written{index, std::ranges::count_if(replica.configuration().voters, has_it)});
 }
 
 void GetExecutor::OnReadLost(raft::ReadId read) {

@@ -1,5 +1,6 @@
 // Serves gets. An owner has its leadership confirmed, waits until the confirmed index is applied,
 // and then reads the store. A stale get on a follower reads at once. GetParts is served alike.
+// CountReplicas needs only the confirmation.
 //
 // The first of these confirms: the Voucher of a forwarded get, RollCalls, ReadConfirmations.
 //
@@ -66,6 +67,7 @@ class GetExecutor final : public Executor {
  private:
   void Confirm(Ticket ticket, Request& request);
   void OnConfirmed(Ticket ticket, Request& request, Index index);
+  void Count(Ticket ticket, PartitionId partition, Index index);
   void ReadOrWait(Ticket ticket, Index confirmed);
   void ReadUnlocked(PartitionId partition);
   void ReadHere(Ticket ticket);

@@ -273,7 +273,8 @@ void RequestRouter::SendForward(Ticket ticket, const RoutingTable::Way& way, Ins
 
 Voucher RequestRouter::VoucherFor(const Request& request) const {
   const bool reads = request.is_errand() || std::holds_alternative<Get>(request.operation) ||
-                     std::holds_alternative<GetParts>(request.operation);
+                     std::holds_alternative<GetParts>(request.operation) ||
+                     std::holds_alternative<CountReplicas>(request.operation);
   const raft::Replica* replica = reads ? replicas_->Find(request.partition) : nullptr;
   return replica != nullptr ? Voucher{replica->self().id, replica->term()} : Voucher();
 }

@@ -32,6 +32,9 @@ std::optional<node::Operation> ReadOperation(peer_pb::Forward& in) {
   if (in.has_errand()) return ReadErrand(PartitionId{in.partition()}, *in.mutable_errand());
   if (in.has_patching()) return ReadPatching(in.patching());
   if (in.has_get_parts()) return ReadParts(in.get_parts());
+  if (in.operation_case() == peer_pb::Forward::kCountReplicasAt) {
+    return node::CountReplicas{PartitionId{in.partition()}, in.count_replicas_at()};
+  }
   if (!in.has_request()) return ReadReleased(in);
   if (in.request().has_scan() || in.request().has_read()) return std::nullopt;  // Only their parts.
   Asked asked = FromProto(*in.mutable_request());
@@ -51,6 +54,7 @@ struct WriteOperation {
   void operator()(node::ScanPart& part) const { WriteScan(part, *out.mutable_scan()); }
   void operator()(node::WatchPoll& poll) const { WriteWatch(poll, *out.mutable_watch()); }
   void operator()(node::GetParts& get) const { WriteParts(get, *out.mutable_get_parts()); }
+  void operator()(node::CountReplicas& count) const { out.set_count_replicas_at(count.index); }
   void operator()(node::Errand& errand) const {
     WriteErrand(std::move(errand), *out.mutable_errand());
   }

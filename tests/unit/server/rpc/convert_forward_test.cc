@@ -342,7 +342,8 @@ TEST(ConvertForwardTest, PatchesAndCachedVersionsComeBack) {
   const node::KeyWrite cached{.key = "c", .action = held.action, .if_version = 5};
   const partition::Mutation items(std::vector{patch, cached});
   for (const node::Operation& operation : std::vector<node::Operation>{
-           node::Get{.key = "a", .cached = 9},
+           node::Get{.key = "a", .cached = 9}, node::CountReplicas{PartitionId{7}},
+           node::CountReplicas{PartitionId{7}, 9},
            node::Command{
                .id = node::RequestId{1, 3, 2, 4}, .mutation = patch, .purpose = {.who = 5}},
            node::Command{.mutation = items, .is_transaction = true, .reservation = {6, 7}},

@@ -103,6 +103,26 @@ TEST_F(ForPortTest, AReadGetsOnlyTheValuesThatDifferFromItsCache) {
   EXPECT_EQ(Do(AtomicRead{.keys = {b_, a_}, .cached = {b, old}}), "values  new");
 }
 
+TEST_F(ForPortTest, OnlyReplicasThatHaveTheEntryOnDiskAreCounted) {
+  const auto count = [this](Index index) {
+    const CallId call = world_.Call(kN3, CountReplicas{home_, index});
+    world_.Await(call);
+    return std::get<Written>(world_.ResultOf(call));
+  };
+  const Version early = Store(a_, "early");
+  world_.HoldLog(kN2);
+  const Version late = Store(a_, "late");
+  EXPECT_EQ(count(0), (Written{late, 2}));
+  EXPECT_EQ(count(early), (Written{early, 3}));
+  world_.ReleaseLog(kN2);
+  world_.Pass(100ms);
+  EXPECT_EQ(count(late), (Written{late, 3}));
+  world_.Kill(kN1);
+  world_.Pass(3s);
+  EXPECT_EQ(count(late), (Written{late, 2}));
+  EXPECT_THAT(Do(CountReplicas{PartitionId{1U << 20U}}), StartsWith("BAD_REQUEST"));
+}
+
 TEST_F(ForPortTest, SixteenThousandKeysAreWrittenAndReadAtOnce) {
   const AtomicRead read = ReadOfMany(kMaxPortItems);
   std::vector<KeyWrite> items;
