@@ -39,6 +39,7 @@ Node::Node(Options options, Instant now)
 Node::~Node() = default;
 
 NodeParts& Node::At(Instant now) {
+  if (now >= parts_->context.now + Context::kPause) parts_->context.woke_at = now;
   parts_->context.now = now;
   return *parts_;
 }

@@ -170,8 +170,11 @@ void NodeParts::OnFrame(NodeId peer, Frame&& frame, Instant now) {
     return;
   }
   if (!incarnations.Accept(peer, frame)) return;
+  const bool was_paused = peers->HeardAgo(peer, now) >= Context::kPause;
   if (peers->OnFrame(peer, envelope.from_incarnation, frame.heartbeat, now)) {
     leadership.OnRestart(peer, now);
+  } else if (was_paused) {
+    requests.OnPeerWoke(peer, now);
   }
   if (frame.heartbeat) {
     clocks.OnHeartbeat(peer, envelope.from_incarnation, *frame.heartbeat);

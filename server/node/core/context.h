@@ -4,6 +4,7 @@
 // Pure. Threading: confined to the node.
 #pragma once
 
+#include <chrono>
 #include <map>
 #include <string>
 #include <vector>
@@ -17,6 +18,9 @@
 namespace kvd::node {
 
 struct Context {
+  // After so long without an event, or without a frame of a peer, that node counts as paused.
+  static constexpr Duration kPause = std::chrono::seconds(1);
+
   // A recently removed member. It still gets frames, so that it learns of its removal.
   struct Departed {
     topology::Member member;
@@ -27,6 +31,7 @@ struct Context {
   topology::NodeCard card = {};  // Its level is Founding::feature_level() once `topology` is set.
   const Incarnation incarnation = {};
   Instant now = {};                              // The time of the latest event.
+  Instant woke_at = Instant::min();              // When the latest pause ended.
   NodeId self = {};                              // This node's id; 0 while `topology` is null.
   const topology::Topology* topology = nullptr;  // The current one; null until founded or joined.
   std::map<NodeId, Departed> departed = {};

@@ -88,6 +88,7 @@ struct Request {
   bool maybe_applied = false;                // An earlier attempt may have been applied.
   bool relayed = false;                      // The last forward went through a relay node.
   bool own_id = false;                       // This node, not the client, chose the request id.
+  bool has_own_timeout = true;               // Otherwise its caller may give up at any time.
   bool met_damage = false;                   // The local replica's part of a cut is unreadable.
   uint16_t probed = 0;                       // How many keys of a write were found readable.
   bool answered = false;                     // Timed out and answered; disk work is still pending.

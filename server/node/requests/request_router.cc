@@ -54,6 +54,13 @@ Duration DefaultBudget(const Operation& operation, const RequestLimits& limits) 
   return limits.request_default * static_cast<int64_t>(1 + CountItems(operation) / kKeysPerBudget);
 }
 
+// During a pause of this node the caller may have given up, and written newer values at another.
+// The Redis port knows that, and asks again if its client still waits.
+bool MayBeAbandoned(const Request& request, const Context& context) {
+  return !request.has_own_timeout && request.is_write() &&
+         request.accepted - request.waited + Context::kPause <= context.woke_at;
+}
+
 // How long the leader of the system group waits for reads and writes of its own group.
 constexpr Duration kSystemBudget = std::chrono::seconds(5);
 
@@ -74,6 +81,7 @@ void RequestRouter::OnCall(CallId call, Operation operation, std::optional<Durat
                   .waited = waited,
                   .accepted = now,
                   .deadline = now + allowed - margin};
+  request.has_own_timeout = budget.has_value();
   if (request.deadline <= now) return answers_.Give(request, TooLate(context_));
   if (auto refusal =
           admission_.Refuse(operation, requests_.bytes() + context_.other_shards.request_bytes)) {
@@ -117,13 +125,26 @@ void RequestRouter::OnForward(NodeId peer, Forward forward, Instant now) {
   if (!is_for_any && !replicas_->Holds(GroupOf(forward.partition), forward.replica)) {
     return answers_.Give(request, routes_.NotOwner(forward.partition));
   }
+  std::erase_if(doubted_until_, [now](const auto& each) { return each.second <= now; });
+  if (doubted_until_.contains(peer) && std::holds_alternative<Command>(forward.operation)) {
+    return answers_.Give(request, routes_.NotOwner(forward.partition));
+  }
   DemoteToBatch(forward.operation, *context_.topology, request.partition);
   request.operation = std::move(forward.operation);
   Route(requests_.Add(std::move(request)), now);
 }
 
+void RequestRouter::OnPeerWoke(NodeId peer, Instant now) {
+  doubted_until_[peer] = now + std::chrono::milliseconds(100);
+}
+
 void RequestRouter::Route(Ticket ticket, Instant now) {
   Request& request = *requests_.Find(ticket);
+  if (MayBeAbandoned(request, context_)) {
+    return Finish(ticket, request.maybe_applied
+                              ? OutcomeUnknown(context_, request, "the node was paused meanwhile")
+                              : TooLate(context_));
+  }
   const auto* command = std::get_if<Command>(&request.operation);
   const bool may_be_fenced =
       command != nullptr &&

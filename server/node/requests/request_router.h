@@ -11,6 +11,7 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -75,6 +76,10 @@ class RequestRouter {
   // Handle a request that `peer` forwards, and its reply to ours. REQUIRES: the cluster is founded.
   void OnForward(NodeId peer, Forward forward, Instant now);
   void OnForwardReply(NodeId peer, ForwardReply reply, Instant now);
+
+  // The first frames after a peer's pause may be from before it. Their writes are sent back, and
+  // the peer repeats those that are still wanted.
+  void OnPeerWoke(NodeId peer, Instant now);
 
   // Schedules a retry of the forwarded requests `forward_ids`, which never left this node.
   void OnNotSent(const std::vector<uint64_t>& forward_ids, Instant now);
@@ -167,6 +172,7 @@ class RequestRouter {
   Executors executors_ = {};
   Executor* coordinator_ = nullptr;
   Instant retry_at_ = Instant::max();
+  std::map<NodeId, Instant> doubted_until_;  // See OnPeerWoke().
   Counts counts_;
 };
 

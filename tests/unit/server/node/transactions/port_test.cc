@@ -4,7 +4,9 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <optional>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -121,6 +123,38 @@ TEST_F(ForPortTest, OnlyReplicasThatHaveTheEntryOnDiskAreCounted) {
   world_.Pass(3s);
   EXPECT_EQ(count(late), (Written{late, 2}));
   EXPECT_THAT(Do(CountReplicas{PartitionId{1U << 20U}}), StartsWith("BAD_REQUEST"));
+}
+
+// The frames of a frozen node left it when it woke, and their writes replaced newer values.
+class LateWriteTest : public ForPortTest {
+ protected:
+  CallId WriteBeforePause(NodeId node, std::optional<Duration> timeout = std::nullopt) {
+    world_.HoldNetwork();
+    const CallId call = world_.Call(node, Command{.mutation = Set(a_, "late")}, timeout);
+    const std::vector<World::Sent> unsent = std::exchange(world_.sent(), {});
+    world_.Freeze(node);
+    world_.ReleaseNetwork();
+    world_.Pass(1200ms);
+    ExpectWritten(world_.Put(kN2, a_, "new"));
+    for (const World::Sent& sent : unsent) world_.Deliver(sent.from, sent.to, sent.frame);
+    world_.Thaw(node);
+    world_.Pass(500ms);
+    return call;
+  }
+};
+
+TEST_F(LateWriteTest, AForwardFromBeforeAPauseIsNotApplied) {
+  EXPECT_THAT(world_.InTime(WriteBeforePause(kN3)), StartsWith("OVERLOADED"));
+  EXPECT_EQ(world_.InTime(ReadBoth()), "values new -");
+}
+
+TEST_F(LateWriteTest, AProposalThatWasLostInAPauseIsNotRepeated) {
+  EXPECT_THAT(world_.InTime(WriteBeforePause(kN1)), StartsWith("OVERLOADED"));
+  EXPECT_EQ(world_.InTime(ReadBoth()), "values new -");
+}
+
+TEST_F(LateWriteTest, ACallerWhoseOwnTimeoutHasNotPassedIsServed) {
+  ExpectWritten(WriteBeforePause(kN3, 10s));
 }
 
 TEST_F(ForPortTest, SixteenThousandKeysAreWrittenAndReadAtOnce) {
