@@ -19,6 +19,18 @@ bool AreInOnePartition(std::string_view a, std::string_view b, const ClusterFact
   return cluster.partitions > 0 && placement.PartitionOf(a) == placement.PartitionOf(b);
 }
 
+void NotePartitions(std::span<const node::KeyWrite> items, std::span<Task* const> tasks,
+                    const ClusterFacts& cluster) {
+  const KeyPlacement placement{cluster.partitions, cluster.has_key_tags};
+  std::vector<PartitionId> partitions;
+  for (const node::KeyWrite& item : items) partitions.push_back(placement.PartitionOf(item.key));
+  std::ranges::sort(partitions);
+  partitions.erase(std::unique(partitions.begin(), partitions.end()), partitions.end());
+  for (Task* task : tasks) {
+    if (task->has(kOpenEnded) && task->has(kWrites)) task->committed_in = partitions;
+  }
+}
+
 // nullopt if no cache wants the key. A key that was only overwritten is worth keeping if a script
 // has done that: most are jobs and locks, which the next script reads. REQUIRES: the table is
 // sealed.
@@ -137,6 +149,9 @@ void Round::OnStaged(Staging::Outcome outcome) {
 }
 
 void Round::Send(std::vector<node::KeyWrite> items) {
+  if ((plan_.flags() & kOpenEnded) != 0 && backend_.cluster().partitions > 0) {
+    NotePartitions(items, plan_.tasks, backend_.cluster());
+  }
   Backend::Answered then = Await(RoundPhase::kCommitting, &Round::OnCommitted);
   if (attempt_->pass->effects.message_bytes > 0)
     then = context_.broker.AfterDelivery(items.front().key, std::move(then));

@@ -15,6 +15,7 @@
 #include "server/resp/session/script_command.h"
 #include "server/resp/session/sentinel.h"
 #include "server/resp/session/server_state.h"
+#include "server/resp/session/wait.h"
 
 namespace kvd::resp {
 namespace {
@@ -112,12 +113,6 @@ Reply Function(const Words& words, const ServerContext& /*context*/) {
   return Is(words[1], "flush") ? Reply::Ok() : Reply::Error("ERR kvd has no functions; use EVAL");
 }
 
-// A write that was answered is on a majority: its owner, and this many others.
-Reply Wait(const Words& words, const ServerContext& context) {
-  if (!ToInteger(words[1]) || !ToInteger(words[2])) return NotAnInteger();
-  return Reply::Integer(context.backend.cluster().replicas / 2);
-}
-
 Reply Describe(const Command& command) {
   const KeyPlaces keys = command.keys.are_counted ? kNoKey : command.keys;
   Reply flags = Reply::Array();
@@ -166,7 +161,7 @@ constexpr std::array kServerCommands = {
     Command{"function", -2, kNoKey, kAtOnce, Function},
     Command{"role", 1, kNoKey, kAtOnce | kOfSentinel, Role},
     Command{"sentinel", -2, kNoKey, kAtOnce | kOfSentinel, Sentinel},
-    Command{"wait", 3, kNoKey, kAtOnce | kBarrier, Wait},
+    Command{"wait", 3, kNoKey, kRunsInTurn, WaitForReplicas},
 };
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "server/resp/codec/words.h"
 #include "server/resp/pubsub/audience.h"
@@ -36,6 +37,7 @@ struct Client {
   Protocol protocol = Protocol::kResp2;
   uint32_t database = 0;
   Subscriptions subscriptions = {};
+  std::vector<bool> written = {};  // By partition: a replica may lack one of its writes.
 
   // For CLIENT LIST.
   int fd = -1;

@@ -15,6 +15,7 @@
 #include "server/resp/scripts/script.h"
 #include "server/resp/session/sentinel.h"
 #include "server/resp/session/subscriber.h"
+#include "server/resp/session/wait.h"
 
 namespace kvd::resp {
 namespace {
@@ -125,6 +126,10 @@ void Dialogue::RunInTurn(Task& task, absl::AnyInvocable<void()> ended) {
     const Call& call = task.calls.front();
     std::get<Command::InTurn>(call.command->run)(call.words, context(), std::move(respond));
   });
+}
+
+void Dialogue::OnEnded(const Task& task) {
+  if (task.has(kWrites)) NoteWritten(task, backend_.cluster(), client_);
 }
 
 void Dialogue::Close() {

@@ -37,6 +37,9 @@ class Dialogue {
   // that has waited for its script may instead become a task that is still to run.
   void RunInTurn(Task& task, absl::AnyInvocable<void()> ended);
 
+  // Notes what an ended task has written, for WAIT.
+  void OnEnded(const Task& task);
+
   // Drops an open MULTI, what is watched and the subscriptions, and unlists the session.
   void Close();
 

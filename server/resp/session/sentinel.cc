@@ -12,6 +12,7 @@
 
 #include "server/resp/session/session.h"
 #include "server/resp/session/subscriber.h"
+#include "server/resp/session/wait.h"
 
 namespace kvd::resp {
 namespace {
@@ -88,6 +89,7 @@ Reply DescribeSentinels(const ServerContext& context) {
   return sentinels;
 }
 
+// Some libraries WAIT for all replicas that are named.
 Reply DescribeReplicas(const ServerContext& context) {
   const MasterElection& election = context.server.election;
   const config::HostPort master = MasterFor(context.client, context.server);
@@ -95,8 +97,9 @@ Reply DescribeReplicas(const ServerContext& context) {
   if (election.master().address) addresses.insert(election.own().address);
   for (const auto& [name, peer] : election.peers()) addresses.insert(peer.address);
   Reply replicas = Reply::Array();
+  const size_t most = ReachableReplicas(context);
   for (const auto& at : addresses) {
-    if (!at || at == master) continue;
+    if (!at || at == master || replicas.items.size() == most) continue;
     replicas.items.push_back(DescribeInstance(at->ToString(), *at,
                                               {{"flags", "slave"},
                                                {"role-reported", "slave"},

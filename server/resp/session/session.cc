@@ -146,8 +146,6 @@ void Session::WriteReplies() {
   for (; !queue_.empty() && queue_.front().task.reply; queue_.pop_front()) {
     Entry& entry = queue_.front();
     if (entry.is_running) return;  // A round may refuse a task, and use it until it ends.
-    // WAIT must not vouch for a write whose outcome is unknown.
-    if (is_halted_ && entry.task.has(kBarrier) && entry.task.kind == Task::Kind::kAnswered) return;
     if (InvitesRetry(*entry.task.reply) && !entry.is_safe_to_retry && !MakeRetrySafe()) return;
     if (HasPoppedForNobody(entry.task)) return Halt();
     if (const auto pop = std::move(entry.task.pop))
@@ -340,6 +338,7 @@ void Session::OnEnded(const std::vector<Entry*>& entries) {
     KVD_CHECK(entry->is_running, "only a running task ends");
     KVD_CHECK_OP(>=, running_bytes_, entry->bytes);
     Record(*entry);
+    dialogue_.OnEnded(entry->task);
     if (is_closed_ && entry->task.reply) NoteDuration(entry->task, commons_.backend.Now());
     running_bytes_ -= entry->bytes;
     commons_.running_bytes -= entry->bytes;

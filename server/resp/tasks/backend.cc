@@ -13,7 +13,8 @@ ClusterFacts FactsOf(const topology::Topology& topology, std::optional<bool> lar
           .has_staging = topology.Permits(Feature::kStaging),
           .shares_scripts = topology.Permits(Feature::kSharedScripts),
           .has_consumer_groups = topology.Permits(Feature::kConsumerGroups),
-          .was_founded_with_shared_master = topology.WasFoundedWith(Feature::kSharedMaster)};
+          .was_founded_with_shared_master = topology.WasFoundedWith(Feature::kSharedMaster),
+          .counts_replicas = topology.Permits(Feature::kReplicaCounts)};
 }
 
 }  // namespace kvd::resp

@@ -46,6 +46,7 @@ struct ClusterFacts {
   bool shares_scripts = false;
   bool has_consumer_groups = false;
   bool was_founded_with_shared_master = false;
+  bool counts_replicas = false;
 };
 
 [[nodiscard]] ClusterFacts FactsOf(const topology::Topology& topology,

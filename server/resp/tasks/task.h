@@ -90,6 +90,7 @@ struct Task {
   std::optional<Reply> reply = {};
   bool is_unknown = false;                     // Its writes may or may not have been applied.
   std::optional<Reason> refused_for = {};      // Set if the reply is the refusal of its round.
+  std::vector<PartitionId> committed_in = {};  // Only set if `keys` may lack some that it writes.
   std::unique_ptr<Pop> pop = nullptr;          // What is lost unless the reply is sent.
   std::unique_ptr<Pop> undoes = nullptr;       // What the task puts back.
   std::vector<std::string> mass_deleted = {};  // What its scripts have deleted, if that is audited.

@@ -215,6 +215,19 @@ TEST_F(SentinelTest, NodesBesideTheMasterAreReplicasThatStillTakeWrites) {
   EXPECT_EQ(Say(client, "SET k v"), "+OK");
 }
 
+TEST_F(SentinelTest, NamesNoMoreReplicasThanWaitCanReach) {
+  Session& client = Listener("PING");
+  MastersWithout({});
+  backend_.counts_replicas = false;
+  EXPECT_THAT(Say(client, "SENTINEL REPLICAS kvd"), StartsWith("*1 "));
+  backend_.counts_replicas = true;
+  backend_.replicas = 1;
+  EXPECT_EQ(Say(client, "SENTINEL REPLICAS kvd"), "*0");
+  backend_.replicas = 3;
+  MastersWithout({"ab", "bc"});
+  EXPECT_EQ(Say(client, "WAIT 2 0"), ":1");
+}
+
 TEST_F(SentinelTest, WithoutSentinelPortsOnlyLibrariesSeeAReplica) {
   has_sentinel_ports_ = false;
   Session& client = Listener("PING");

@@ -152,6 +152,10 @@ node::Result FakeBackend::Serve(const node::Operation& operation) {
   }
   if (const auto* read = std::get_if<node::AtomicRead>(&operation)) return Read(*read);
   if (const auto* read = std::get_if<node::GetParts>(&operation)) return ReadParts(*read);
+  if (const auto* count = std::get_if<node::CountReplicas>(&operation)) {
+    return node::Written{count->index != 0 ? count->index : version_,
+                         replicas - lagging[count->partition]};
+  }
   node::Result result = CommitOnce(std::get<node::Command>(operation));
   if (answers_to_lose == 0) return result;
   --answers_to_lose;

@@ -76,7 +76,7 @@ class FakeBackend final : public Backend {
   const Settings& settings() override { return in_effect; }
   ClusterFacts cluster() override {
     return {kPartitions,
-            3,
+            replicas,
             false,
             has_reservations,
             has_collections,
@@ -84,7 +84,9 @@ class FakeBackend final : public Backend {
             has_collections && allows_parts,
             has_collections && has_staging,
             shares_scripts,
-            has_collections && has_consumer_groups};
+            has_collections && has_consumer_groups,
+            false,
+            counts_replicas};
   }
 
   Settings in_effect{.resp = {}, .limits = {}, .uri_prefix = "kvd://test/"};
@@ -94,8 +96,11 @@ class FakeBackend final : public Backend {
   bool has_staging = true;
   bool shares_scripts = true;
   bool has_consumer_groups = true;
-  bool holds_updates = false;  // Watches report nothing meanwhile.
-  int answers_to_lose = 0;     // So many writes are carried out, and get OUTCOME_UNKNOWN.
+  bool counts_replicas = true;
+  uint32_t replicas = 3;
+  std::map<PartitionId, int64_t> lagging;  // How many of its replicas lack the last write.
+  bool holds_updates = false;              // Watches report nothing meanwhile.
+  int answers_to_lose = 0;  // So many writes are carried out, and get OUTCOME_UNKNOWN.
   uint32_t access_revision = 0;
   Duration worker_delay = {};  // How long offloaded work waits for its turn.
   std::vector<LogLine> logged;
