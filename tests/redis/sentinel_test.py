@@ -105,6 +105,18 @@ class SharedMasterTest(SentinelCase):
             self.assertNotEqual(self.successor(listener, lost), lost)
             self.assertNotEqual(self.write_as_dotnet(sentinel, nodes - {lost}), lost)
 
+    def test_stackexchange_redis_gets_a_sign_to_leave_a_frozen_master(self):
+        nodes = set(self.NODES)
+        lost = self.agreed_master(nodes)
+        node = min(nodes - {lost})
+        resp2, resp3, other = self.connect(node), self.connect(node), self.connect(node)
+        resp2("subscribe", "__Booksleeve_MasterChanged")
+        resp3.pipeline(("hello", 3), ("client", "setinfo", "lib-name", "SE.Redis"), ("ping",))
+        with self.frozen(lost):
+            self.assertEqual(resp2.read(), [b"message", b"__Booksleeve_MasterChanged", b"*"])
+            self.assertEqual(resp3.read_to_end(), [])
+        self.assertEqual(other("ping"), "PONG")
+
 
 class OwnMasterTest(SentinelCase):
     SETTINGS = "resp: { sentinel_name: kvd, shared_master: false }"

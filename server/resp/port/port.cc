@@ -500,6 +500,7 @@ void Port::ElectMaster(const node::ClusterView& view) {
   for (const auto& from : election.Observe(view, self, backend_.Now())) {
     AnnounceSwitch(from, commons_.server);
   }
+  if (election.has_lost_peer()) AnnounceLoss(commons_.server);
   const node::SentinelReport report = election.report();
   if (report == before) return;
   if (report.epoch != before.epoch) {

@@ -22,6 +22,7 @@ std::set<MasterElection::Address> MasterElection::Observe(const node::ClusterVie
                                                           const Self& self, Instant now) {
   NoteLinks(view, now);
   NotePeers(view);
+  has_lost_peer_ = false;
   is_isolated_ = self.shares_master && heard_ == 1 && view.nodes.size() > 1 && view.replication > 1;
   const bool is_stable = stable_at_ && now >= *stable_at_;
   own_.address = self.is_serving ? self.address : Address();
@@ -112,6 +113,7 @@ std::set<MasterElection::Address> MasterElection::TakeAbandoned() {
   for (const auto& [name, former] : former_peers_) {
     const auto peer = peers_.find(name);
     const bool is_lost = peer == peers_.end() || (former.address && !peer->second.address);
+    has_lost_peer_ = has_lost_peer_ || is_lost;
     if (is_lost && (!master_.address || !former.address)) abandoned.insert(former.address);
   }
   former_peers_ = peers_;

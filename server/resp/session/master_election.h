@@ -62,6 +62,9 @@ class MasterElection {
   [[nodiscard]] const Candidates& peers() const { return peers_; }  // The other nodes that are up.
   [[nodiscard]] node::SentinelReport report() const;
 
+  // Whether the last Observe() has given up on another node, master or not.
+  [[nodiscard]] bool has_lost_peer() const { return has_lost_peer_; }
+
   // Whether this node shares a master with others and hears none, so clients should ask elsewhere.
   [[nodiscard]] bool is_isolated() const { return is_isolated_; }
 
@@ -86,6 +89,7 @@ class MasterElection {
   size_t members_ = 0;
   size_t heard_ = 0;  // Members, with this one.
   bool is_isolated_ = false;
+  bool has_lost_peer_ = false;
   bool was_serving_ = false;
   std::optional<Instant> stable_at_;  // nullopt without a majority.
 

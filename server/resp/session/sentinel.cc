@@ -62,6 +62,9 @@ constexpr auto kBareSentinelEvents = std::to_array<std::string_view>(
     {"failover-end", "failover-end-for-timeout", "failover-state-send-slaveof-noone",
      "fix-slave-config", "no-good-slave", "selected-slave", "switch-master"});
 
+// The option `channelPrefix` of StackExchange.Redis puts something before it.
+constexpr std::string_view kLibraryChannel = "__Booksleeve_MasterChanged";
+
 using InstanceFields = std::initializer_list<std::pair<const char*, std::string>>;
 
 Reply DescribeInstance(const std::string& name, const config::HostPort& at, InstanceFields more) {
@@ -130,6 +133,17 @@ Reply CheckQuorum(const MasterElection& election) {
                                          election.heard(), election.members());
   if (2 * election.heard() > election.members()) return Reply::Status("OK " + usable);
   return Reply::Error("NOQUORUM " + usable + "; kvctl status names the missing ones");
+}
+
+// In RESP3 the library does not subscribe to its channel. It only checks on the nodes that it does
+// not use, so closing such a connection fails no command of the program.
+bool IsSpareOfLibrary(const Session& session, Instant now) {
+  const Client& client = session.dialogue().client();
+  if (client.protocol != Protocol::kResp3 || !client.library.starts_with("SE.Redis")) return false;
+  const std::string_view last = client.last_command;
+  const bool is_idle = now - client.heard_at >= MasterElection::kWaitAfterLoss || last == "ping" ||
+                       last == "echo" || last == "info";
+  return is_idle && session.queued_bytes() == 0 && client.subscriptions.empty();
 }
 
 }  // namespace
@@ -233,8 +247,21 @@ void AnnounceSwitch(const MasterElection::Address& from, ServerState& server) {
   }
 }
 
+void AnnounceLoss(ServerState& server) {
+  for (const auto& [id, session] : server.sessions) {
+    const Client& client = session->dialogue().client();
+    if (client.sentinel_port) continue;
+    if (IsSpareOfLibrary(*session, server.backend.Now())) session->SendAway();
+    for (const std::string& name : client.subscriptions.names[TopicKind::kChannel]) {
+      if (!name.ends_with(kLibraryChannel)) continue;
+      PushMessage(*session, Topic{TopicKind::kChannel, name}, {name, "*"});
+    }
+  }
+}
+
 bool IsSentinelChannel(std::string_view name, const Settings& settings) {
   if (settings.resp.sentinel_name.empty()) return false;
+  if (name.ends_with(kLibraryChannel)) return true;
   for (const std::string_view sign : {"+", "-", "[-+]", "[+-]"}) {
     if (!name.starts_with(sign)) continue;
     const std::string_view event = name.substr(sign.size());

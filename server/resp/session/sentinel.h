@@ -36,6 +36,12 @@ namespace kvd::resp {
 // Tells this node's subscribers to leave `from` for the master.
 void AnnounceSwitch(const MasterElection::Address& from, ServerState& server);
 
+// Makes StackExchange.Redis choose among the nodes again. It keeps a connection to each, takes all
+// for masters, and uses the first that answers, whomever the Sentinels name. It leaves a silent one
+// only if another closes its connection, as a promoted Redis does, or sends the library's own
+// notice. Other clients are left alone, because this node goes on serving them.
+void AnnounceLoss(ServerState& server);
+
 // Whether libraries await a Sentinel's events on this channel or pattern.
 [[nodiscard]] bool IsSentinelChannel(std::string_view name, const Settings& settings);
 

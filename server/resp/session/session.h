@@ -66,6 +66,12 @@ class Session : public std::enable_shared_from_this<Session> {
   // command that is not in a commit yet.
   void EndInput();
 
+  // As EndInput(), for a connection that the port is not serving at the moment.
+  void SendAway() {
+    EndInput();
+    on_change_();
+  }
+
   // The client has closed the connection, or its own direction of it.
   void OnClientLeft() {
     OnClientHungUp();

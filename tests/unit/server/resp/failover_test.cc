@@ -117,6 +117,7 @@ class SentinelTest : public Talking {
       announcers_ += HostOf(number);
       if (number == 2) AnnounceSwitch(from, commons_.server);
     }
+    if (number == 2 && ElectionAt(2).has_lost_peer()) AnnounceLoss(commons_.server);
   }
 
   // The master of each node, after some ticks without the links in `cut`.
@@ -274,6 +275,42 @@ TEST_F(SentinelTest, SwitchReachesItsChannelAndPatterns) {
   MastersWithout({"ab", "ac"});
   EXPECT_EQ(Heard(by_name), "*3 $7 message $14 +switch-master $11 kvd a 1 b 1");
   EXPECT_EQ(Heard(by_pattern), "*4 $8 pmessage $1 * $14 +switch-master $11 kvd a 1 b 1");
+}
+
+// StackExchange.Redis stayed with a silent master for minutes, because no node told it anything.
+TEST_F(SentinelTest, EachLostNodeIsAnnouncedOnceOnTheChannelOfStackExchangeRedis) {
+  Session& plain = Listener("SUBSCRIBE __Booksleeve_MasterChanged");
+  Session& prefixed = Listener("SUBSCRIBE app:__Booksleeve_MasterChanged");
+  Session& other = Listener("PSUBSCRIBE _*");
+  MastersWithout({});
+  EXPECT_EQ(Heard(plain), "");
+  for (const char* which : {"the master", "another node"}) {
+    EXPECT_EQ(MastersWithout({"ab", "ac"}), "abb");
+    MastersWithout({});
+    EXPECT_EQ(Heard(plain), "*3 $7 message $26 __Booksleeve_MasterChanged $1 *") << which;
+    EXPECT_THAT(Heard(prefixed), HasSubstr("app:__Booksleeve_MasterChanged")) << which;
+  }
+  EXPECT_EQ(Heard(other), "");
+}
+
+TEST_F(SentinelTest, OnlyALossClosesConnectionsAndOnlySpareOnesOfStackExchangeRedisInResp3) {
+  const std::string greeting = "HELLO 3\nCLIENT SETINFO LIB-NAME SE.Redis\nGET tie-break";
+  Session& spare = Listener(greeting);
+  Session& in_use = Listener(greeting);
+  const std::array others = {&in_use, &Listener(greeting + "\nSUBSCRIBE news"),
+                             &Listener(greeting + "\nBLPOP jobs 0"), &Listener("HELLO 3"),
+                             &Listener("CLIENT SETINFO LIB-NAME SE.Redis")};
+  MastersWithout({});
+  owned_ = {0, 0, 256};
+  preference_ = {.zone = "east"};
+  EXPECT_EQ(MastersWithout({}), "ccc");
+  EXPECT_FALSE(spare.is_over());
+  for (int tick = 0; tick < 10; ++tick) {
+    Say(in_use, "GET k");
+    MastersWithout({"ab", "ac"}, 1);
+  }
+  EXPECT_TRUE(spare.is_over());
+  for (const Session* other : others) EXPECT_TRUE(other->wants_input());
 }
 
 TEST_F(SentinelTest, WithoutASharedMasterEachNodeOffersItselfForALostOne) {
