@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <ctime>
+#include <variant>
 
 #include "common/check.h"
 #include "server/runtime/effect_lock.h"
@@ -138,6 +139,16 @@ void NodeBackend::Flush() {
   if (asking_.empty()) return;
   for (gateway::Gateway::Call* refused : gateway_.Post(std::exchange(asking_, {}))) {
     refused->Answer({.result = gateway::Gateway::Overloaded(), .partition = {}}, {})->Send(1);
+  }
+}
+
+void NodeBackend::RefuseUnsent(const Refusal& refusal) {
+  for (gateway::Gateway::Asking& asked : std::exchange(asking_, {})) {
+    if (std::holds_alternative<node::Command>(asked.operation)) {
+      asked.call->Answer({.result = refusal, .partition = {}}, {})->Send(1);
+    } else {
+      asking_.push_back(std::move(asked));
+    }
   }
 }
 

@@ -52,6 +52,9 @@ class NodeBackend final : public Backend, private gateway::Gateway::Batch {
   // Passes the operations that were asked for to the node.
   void Flush();
 
+  // Answers the writes among them with `refusal` instead.
+  void RefuseUnsent(const Refusal& refusal);
+
   // When there is something to do even if nothing wakes the port.
   [[nodiscard]] Instant NextWakeAt() const;
 

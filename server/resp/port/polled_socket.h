@@ -52,6 +52,7 @@ class PolledSocket {
     return shared_ != nullptr ? shared_->read_awaits_output() : socket_.read_awaits_output();
   }
   void ProbeOften() const { socket_.ProbeOften(); }
+  [[nodiscard]] bool HasHungUp() const { return socket_.HasHungUp(); }
 
   // As Write(), but the bytes that it counts may reach the kernel only after SocketThread::Flush(),
   // or never if the connection breaks.

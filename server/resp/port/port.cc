@@ -9,6 +9,7 @@
 #include <array>
 #include <cerrno>
 #include <chrono>
+#include <ctime>
 #include <utility>
 
 #include "common/bytes.h"
@@ -30,6 +31,13 @@ constexpr Duration kTickEvery = std::chrono::milliseconds(250);
 constexpr uint32_t kTicksUntilReadOn = 3;
 constexpr Duration kLingerFor = std::chrono::milliseconds(20);
 constexpr Duration kTimeToAuthenticate = std::chrono::seconds(10);
+
+// Unlike the monotonic clock, this one counts a suspend. Nobody can set it.
+Duration TimeSinceBoot() {
+  timespec time{};
+  clock_gettime(CLOCK_BOOTTIME, &time);
+  return std::chrono::seconds(time.tv_sec) + Duration(time.tv_nsec);
+}
 
 bool IsSentinel(const Settings& settings) {
   return !settings.resp.sentinel_name.empty();
@@ -64,7 +72,7 @@ uint64_t KeysOfCluster(const node::ClusterView& view) {
 
 bool Port::Connection::wants_input() const {
   if (session == nullptr || (session->wants_input() && backlog.empty())) return true;
-  return stalled_ticks >= kTicksUntilReadOn && !has_hung_up;
+  return (stalled_ticks >= kTicksUntilReadOn || probation.wants_input()) && !has_hung_up;
 }
 
 void Port::Connection::FeedFromBacklog() {
@@ -165,12 +173,14 @@ void Port::Run() {
     return !connections_.empty() || commons_.scheduler.has_open_pops();
   };
   Tick();
+  awake_at_ = TimeSinceBoot();
   std::array<epoll_event, 256> events{};
   while (!stop_at_ || (is_busy() && backend_.Now() < *stop_at_)) {
     const Instant now = backend_.Now();
     const Duration wait = due_.empty() ? std::max(backend_.NextWakeAt(), now) - now : Duration();
     const auto ms = std::chrono::ceil<std::chrono::milliseconds>(wait).count();
     const int ready = epoll_wait(epoll_, events.data(), events.size(), static_cast<int>(ms));
+    NoticePause();
     for (int i = 0; i < ready; ++i) OnEvent(events[i].data.u64, events[i].events);
     backend_.Collect();
     backend_.RunDue();
@@ -178,6 +188,7 @@ void Port::Run() {
     for (const auto& thread : socket_threads_) thread->Flush();
     backend_.RunDue();
     commons_.server.roster.Update();
+    NoticePause();
     backend_.Flush();
     UpdateMetrics();
   }
@@ -197,7 +208,53 @@ void Port::Watch(int fd, uint32_t events, uint64_t id) const {
   epoll_ctl(epoll_, EPOLL_CTL_ADD, fd, &event);
 }
 
+// It is called between all steps of the loop, so that many steps do not look like a pause.
+void Port::NoticePause() {
+  const Duration now = TimeSinceBoot();
+  const Duration pause = now - std::exchange(awake_at_, now);
+  if (pause < Probation::kShortestPause) return;
+  OnPause(pause);
+  awake_at_ = TimeSinceBoot();
+}
+
+void Port::OnPause(Duration pause) {
+  // With TLS a client sends no command before the handshake.
+  for (const Listeners::Listener& listener : listeners_.all()) {
+    if (tls_ || listener.is_sentinel_only) continue;
+    for (int left = SOMAXCONN; left >= 0 && Accept(listener);) --left;
+  }
+  for (const auto& [id, connection] : connections_) {
+    if (connection->is_sentinel_only) continue;
+    connection->probation.Begin(pause, backend_.Now());
+    if (connection->session != nullptr) CheckProbation(id, *connection);
+    MarkDue(id);
+  }
+  backend_.RefuseUnsent({.reason = Reason::kOverloaded,
+                         .message = "this node was paused; not done",
+                         .retry_after = Probation::kHoldFor});
+  options_.log("pause", {LogLevel::kWarn,
+                         "resp",
+                         "this node was paused, and drops the commands of Redis clients that have "
+                         "closed their connections",
+                         {{"paused_ms", fmt::to_string(Milliseconds(pause))}}});
+}
+
+void Port::CheckProbation(uint64_t id, Connection& connection) {
+  if (!connection.probation.is_holding()) return;
+  if (connection.has_hung_up || connection.socket.HasHungUp()) {
+    connection.probation = {};
+    connection.backlog.clear();
+    connection.backlog_bytes = 0;
+    return connection.session->Withdraw();
+  }
+  connection.probation.OnStillOpen(backend_.Now());
+  if (connection.probation.is_holding()) {
+    backend_.After(Probation::kHoldFor, [this, id] { MarkDue(id); });
+  }
+}
+
 void Port::OnEvent(uint64_t id, uint32_t events) {
+  NoticePause();
   if (id == kListenersId) {
     for (const Listeners::Listener& listener : listeners_.all()) Accept(listener);
   }
@@ -218,7 +275,8 @@ void Port::OnEvent(uint64_t id, uint32_t events) {
   if ((events & (EPOLLERR | EPOLLHUP)) != 0) Close(id);
 }
 
-void Port::Accept(Listeners::Listener listener) {
+// Returns false if no connection was waiting.
+bool Port::Accept(Listeners::Listener listener) {
   constexpr std::string_view kFull = "-ERR max number of clients reached\r\n";
   sockaddr_storage from{};
   socklen_t size = sizeof from;
@@ -226,7 +284,7 @@ void Port::Accept(Listeners::Listener listener) {
       accept4(listener.fd, reinterpret_cast<sockaddr*>(&from), &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
   // Without a free file the listener stays readable.
   if (fd < 0 && (errno == EMFILE || errno == ENFILE)) usleep(10'000);
-  if (fd < 0) return;
+  if (fd < 0) return false;
   const uint64_t id = ++last_id_;
   auto& connection = connections_[id] =
       std::make_unique<Connection>(fd, tls_ ? &*tls_ : nullptr, epoll_, id);
@@ -235,10 +293,11 @@ void Port::Accept(Listeners::Listener listener) {
   connection->welcome_at = backend_.Now();
   open_connections_.Add(1);
   const auto why_not = WhyNotOneMore();
-  if (!why_not) return;
+  if (!why_not) return true;
   ++figures_.rejected_connections;
   if (!tls_) (void)connection->socket.Write(kFull);
   Close(id, *why_not);
+  return true;
 }
 
 uint32_t Port::max_connections() {
@@ -280,7 +339,8 @@ void Port::Read(uint64_t id, Connection& connection) {
   if (read.is_broken) return Close(id);
   figures_.received_bytes += read.bytes;
   Session& session = *connection.session;
-  if (session.wants_input() && connection.backlog.empty()) {
+  connection.probation.OnInput(read.bytes, backend_.Now());
+  if (session.wants_input() && connection.backlog.empty() && !connection.probation.is_holding()) {
     read.has_ended ? session.OnClientLeft() : session.OnInput({buffer_.data(), read.bytes});
   } else if (read.has_ended) {
     connection.has_hung_up = true;  // The end is read again after the backlog.
@@ -307,6 +367,7 @@ void Port::OpenSession(uint64_t id, Connection& connection) {
   }
   connection.session =
       std::make_shared<Session>(std::move(client), commons_, [this, id] { MarkDue(id); });
+  connection.probation.OnStillOpen(backend_.Now());
   const auto least_used = std::ranges::min_element(socket_threads_, {}, &SocketThread::sockets);
   if (least_used != socket_threads_.end()) connection.socket.ShareWith(**least_used);
 }
@@ -318,6 +379,7 @@ void Port::MarkDue(uint64_t id) {
 }
 
 void Port::Serve(uint64_t id) {
+  NoticePause();
   const auto found = connections_.find(id);
   if (found == connections_.end()) return;
   Connection& connection = *found->second;
@@ -337,11 +399,13 @@ void Port::Serve(uint64_t id) {
 // Returns the events to wait for, or nullopt if the connection is to be closed.
 std::optional<uint32_t> Port::ServeSession(uint64_t id, Connection& connection) {
   Session& session = *connection.session;
-  connection.FeedFromBacklog();
+  CheckProbation(id, connection);
+  const bool may_run = !connection.probation.is_holding();
+  if (may_run) connection.FeedFromBacklog();
   if (session.spoke_http()) session.Drop("it speaks HTTP or gRPC, and this is resp_listen");
   if (!session.why_dropped().empty()) return std::nullopt;
   if (connection.has_hung_up) session.OnClientHungUp();
-  session.Advance();
+  if (may_run) session.Advance();
   ReportWrongDatabase(connection);
   const size_t unsent = session.unsent_bytes();
   const auto written = unsent > 0 ? connection.WriteUnsent() : Socket::Moved();
@@ -353,7 +417,7 @@ std::optional<uint32_t> Port::ServeSession(uint64_t id, Connection& connection) 
     connection.stalled_ticks = 0;
     if (unsent >= Session::kMaxUnsentBytes || !session.wants_input()) MarkDue(id);
   }
-  if (session.wants_input() && !connection.backlog.empty()) MarkDue(id);
+  if (may_run && session.wants_input() && !connection.backlog.empty()) MarkDue(id);
   const uint32_t output = written.bytes < unsent ? uint32_t{EPOLLOUT} : 0;
   // Flushes and waiters have to learn that their client has left. EPOLLRDHUP stays set, so it is
   // awaited once.
@@ -443,6 +507,7 @@ void Port::Close(uint64_t id, std::string_view why_dropped) {
   const std::shared_ptr<Session>& session = connection->session;
   bytes_ -= connection->bytes;
   open_connections_.Subtract(1);
+  if (session != nullptr && connection->probation.is_holding()) session->Withdraw();
   if (session != nullptr) session->Close();
   if (why_dropped.empty() && session != nullptr) why_dropped = session->why_dropped();
   if (why_dropped.empty() && session != nullptr &&

@@ -8,6 +8,9 @@
 // Many libraries send a whole pipeline before they read. A client that has stopped reading its
 // replies is therefore read on, into a backlog that counts toward the same limit.
 //
+// When the port's thread has not run for a second, the node was paused. All connections of that
+// time are then put on Probation, before any more of their commands leave the port.
+//
 // Owns: one thread, which does all of this, and the socket threads that read and write for it.
 // Threading: its methods are for one other thread.
 #pragma once
@@ -31,6 +34,7 @@
 #include "server/resp/port/listeners.h"
 #include "server/resp/port/node_backend.h"
 #include "server/resp/port/polled_socket.h"
+#include "server/resp/port/probation.h"
 #include "server/resp/port/socket_thread.h"
 #include "server/resp/session/session.h"
 
@@ -100,6 +104,7 @@ class Port {
     bool is_sentinel_only = false;
     std::deque<std::string> backlog;  // Input that the session has had no room for.
     size_t backlog_bytes = 0;
+    Probation probation;
     uint32_t stalled_ticks =
         0;  // For so long the session has had too much to send, and sent nothing.
     std::shared_ptr<Session> session = nullptr;  // nullptr during the handshake of TLS.
@@ -116,7 +121,10 @@ class Port {
   void Run();
   void Watch(int fd, uint32_t events, uint64_t id) const;
   void OnEvent(uint64_t id, uint32_t events);
-  void Accept(Listeners::Listener listener);
+  bool Accept(Listeners::Listener listener);
+  void NoticePause();
+  void OnPause(Duration pause);
+  void CheckProbation(uint64_t id, Connection& connection);
   void Read(uint64_t id, Connection& connection);
   void OpenSession(uint64_t id, Connection& connection);
   void MarkDue(uint64_t id);
@@ -154,6 +162,7 @@ class Port {
   std::vector<char> buffer_;
   uint64_t bytes_ = 0;  // Of all sessions, without their running tasks.
   std::optional<Instant> stop_at_;
+  Duration awake_at_ = {};  // Since the machine has booted.
   PortFigures figures_;
   std::thread thread_;
 

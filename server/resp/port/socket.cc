@@ -4,6 +4,7 @@
 #include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -61,6 +62,11 @@ void Socket::ProbeOften() const {
   for (const int option : {TCP_KEEPINTVL, TCP_KEEPIDLE}) {
     setsockopt(fd_, IPPROTO_TCP, option, &seconds, sizeof seconds);
   }
+}
+
+bool Socket::HasHungUp() const {
+  pollfd end{.fd = fd_, .events = POLLRDHUP, .revents = 0};
+  return poll(&end, 1, 0) > 0;
 }
 
 config::HostPort Socket::local_address() const {

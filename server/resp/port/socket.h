@@ -1,7 +1,7 @@
 // A client's non-blocking connection, with or without TLS. The handshake happens within the first
 // reads.
 //
-// Threading: for one thread at a time. fd() and ProbeOften() are thread-safe.
+// Threading: for one thread at a time. fd(), ProbeOften() and HasHungUp() are thread-safe.
 #pragma once
 
 #include <sys/socket.h>
@@ -46,6 +46,9 @@ class Socket {
   // Call when the other side has ended its sending. Only a keepalive probe tells whether it has
   // closed the connection or still reads, so probes are sent often from now on.
   void ProbeOften() const;
+
+  // Whether the other side sends no more, even if input is unread.
+  [[nodiscard]] bool HasHungUp() const;
 
   [[nodiscard]] int fd() const { return fd_; }
   [[nodiscard]] config::HostPort local_address() const;

@@ -138,6 +138,11 @@ std::optional<uint32_t> JudgeAgain(std::span<Task* const> tasks, Backend& backen
   std::shared_ptr<const security::Rules> rules;
   bool all_may = true;
   for (Task* task : tasks) {
+    if (task->is_withdrawn) {
+      task->reply =
+          Reply::Error("ERR not applied: the connection ended while this node was paused");
+      all_may = false;
+    }
     if (!task->caller) continue;
     if (rules == nullptr) rules = backend.access_rules();
     if (const auto refusal = WhyForbidden(*task, *rules)) {

@@ -25,7 +25,7 @@ void DeliverRefusal(Refusal refusal, std::span<Task* const> tasks,
 
 // Judges the declared keys of the tasks again, since rights may have changed while they waited.
 // Returns the revision of the rules, or 0 if no task needs rights. nullopt: some tasks have got an
-// error as their reply.
+// error as their reply, as those do that are withdrawn.
 [[nodiscard]] std::optional<uint32_t> JudgeAgain(std::span<Task* const> tasks, Backend& backend);
 
 }  // namespace kvd::resp

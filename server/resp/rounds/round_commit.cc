@@ -62,7 +62,7 @@ void ForgetReplaced(const KeyTable::Slot& slot, ValueCache& values, PageCache& p
 
 }  // namespace
 
-// If some tasks have lost their rights, the others are run again without them.
+// If some tasks are withdrawn or have lost their rights, the others are run again without them.
 bool Round::MayWrite() {
   if (const auto revision = JudgeAgain(plan_.tasks, backend_)) {
     attempt_->access_revision =
@@ -143,7 +143,9 @@ void Round::OnStaged(Staging::Outcome outcome) {
   if (const auto* refusal = std::get_if<Refusal>(&outcome)) return OnRefused(*refusal);
   if (const auto* conflict = std::get_if<Staging::Conflict>(&outcome))
     return OnConflict(conflict->key);
-  if (!DropAbandoned()) return Send(std::get<Staging::Items>(std::move(outcome)));
+  if (!DropAbandoned() && std::ranges::none_of(plan_.tasks, &Task::is_withdrawn)) {
+    return Send(std::get<Staging::Items>(std::move(outcome)));
+  }
   DropAttempt();
   BeginAttempt();
 }

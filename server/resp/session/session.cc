@@ -109,6 +109,12 @@ void Session::OnClientHungUp() {
   Unblock(std::nullopt);
 }
 
+void Session::Withdraw() {
+  for (Entry& entry : queue_) entry.task.is_withdrawn = true;
+  OnClientHungUp();
+  Halt();
+}
+
 void Session::Halt() {
   is_halted_ = true;
   EndInput();

@@ -82,6 +82,10 @@ class Session : public std::enable_shared_from_this<Session> {
   // that were taken, so call it before each Advance().
   void OnClientHungUp();
 
+  // As OnClientLeft(), but the client has given up: no further task begins, and a running one
+  // writes only if its commit is sent already.
+  void Withdraw();
+
   // Answers a parked command with `reply`, unless a round serves it first. False if there is none.
   bool Unblock(std::optional<Reply> reply);
   [[nodiscard]] bool is_blocked() const { return parked_ != nullptr; }

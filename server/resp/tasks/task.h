@@ -73,7 +73,8 @@ struct Task {
   Instant arrived_at = {};
   bool client_has_left = false;  // It sends no more, but may still read.
   bool is_disconnected = false;
-  bool is_delayed = false;  // It has waited for a commit that had to be repeated.
+  bool is_withdrawn = false;  // See Session::Withdraw().
+  bool is_delayed = false;    // It has waited for a commit that had to be repeated.
   std::unique_ptr<Blocking> blocking = nullptr;  // Of a single call with kBlocks.
 
   std::vector<std::string_view> keys = {};   // Stored names, without repetitions.
