@@ -77,21 +77,6 @@ Error FromInfo(const grpc::Status& status, const Details& details) {
   return error;
 }
 
-// gRPC reports a reset of the HTTP/2 stream with the codes that it has for invalid responses.
-bool IsBrokenConnection(const grpc::Status& status) {
-  const std::string message = status.error_message();
-  switch (status.error_code()) {
-    case grpc::StatusCode::UNAVAILABLE:
-    case grpc::StatusCode::CANCELLED:
-      return true;
-    case grpc::StatusCode::INTERNAL:
-    case grpc::StatusCode::UNKNOWN:
-      return message.find("RST_STREAM") != std::string::npos || message == "Stream removed";
-    default:
-      return false;
-  }
-}
-
 // Builds the Error for a status without kvd's ErrorInfo: from gRPC, a proxy or a broken node.
 Error FromTransport(const grpc::Status& status, const SentCall& call) {
   switch (status.error_code()) {
@@ -132,7 +117,7 @@ Error FromTransport(const grpc::Status& status, const SentCall& call) {
     error.metadata[kShed] = "true";
   }
   if (call.writes) return error;
-  const bool gone = shed || IsBrokenConnection(status);
+  const bool gone = shed || status.error_code() != grpc::StatusCode::RESOURCE_EXHAUSTED;
   error.kind = gone ? ErrorKind::kUnreachable : ErrorKind::kFault;
   if (gone) error.message = "no endpoint answered: " + error.message;
   return error;

@@ -39,10 +39,13 @@ class Caller::Operation {
                    .try_timeout = caller.try_timeout_ * TimeFactorOf(plan)},
                   plan.request_id, caller.names_, SteadyClock::now()) {}
 
+  void PassOver(std::set<size_t> endpoints) { passed_over_ = std::move(endpoints); }
+
   Result<Answered> Run() {
-    if (!HasTime(Failover::kHandshakeLimit)) caller_.failover_->SearchInBackground();
+    if (is_brief_) caller_.ConnectInBackground();
     while (HasTime(retry_.LeastTime())) {
       auto connected = caller_.failover_->Connect(passed_over_, ConnectDeadline());
+      if (!connected.ok() && is_brief_) caller_.has_failed_to_connect_ = true;
       if (connected.ok()) {
         if (auto result = Try(*connected)) return *std::move(result);
       } else if (!attempts_.OnUnreachable(connected.error(), caller_.has_connected_) ||
@@ -166,7 +169,9 @@ class Caller::Operation {
   grpc::Status Ping(const Connection& at, v1::PingResponse& ping) const {
     grpc::ClientContext context;
     const std::stop_callback cancel(plan_.stop, [&context] { context.TryCancel(); });
-    return Identify(at, context, TryDeadline(at), ping);
+    grpc::Status status = Identify(at, context, TryDeadline(at), ping);
+    if (!status.ok() && is_brief_) caller_.has_failed_to_connect_ = true;
+    return status;
   }
 
   // Sets the RequestId::base (see bases.h) of a write that has none, unless an earlier attempt may
@@ -240,6 +245,7 @@ class Caller::Operation {
   Retry& retry_ = attempts_.retry();
   std::set<size_t>& passed_over_ = attempts_.passed_over();
   const Deadline deadline_ = attempts_.deadline();
+  const bool is_brief_ = !HasTime(Failover::kHandshakeLimit);
   Deadline tried_at_;  // When the current attempt began.
   std::set<size_t> broke_once_;
   std::optional<uint64_t> window_tag_;  // Set while the attempt counts in a window.
@@ -256,6 +262,27 @@ Caller::Caller(Options options, ClusterGuard& guard)
 Result<Caller::Answered> Caller::Run(const Plan& plan, const Send& send) {
   if (IsForkedChild()) return ForkError();
   return Operation(*this, plan, send).Run();
+}
+
+// A Ping with more time leaves a connection that is checked, and a base.
+void Caller::ConnectInBackground() {
+  if (SteadyClock::now() < background_from_.load()) return;
+  std::set<size_t> avoided = failover_->Avoided();
+  if (avoided.empty() && !has_failed_to_connect_) return;
+  const std::lock_guard lock(background_mu_);
+  if (background_from_.exchange(Deadline::max()) == Deadline::max()) return;
+  background_ = std::jthread([this, avoided = std::move(avoided)](const std::stop_token& stop) {
+    v1::PingResponse ping;
+    const Plan plan{.timeout = std::chrono::seconds(1), .stop = stop};
+    const Send send = [&](const Connection& at, grpc::ClientContext& context, const RequestId&) {
+      return at.cluster->Ping(&context, {}, &ping);
+    };
+    Operation operation(*this, plan, send);
+    operation.PassOver(avoided);
+    if (operation.Run().ok()) LearnIssued(ping);
+    has_failed_to_connect_ = false;
+    background_from_ = SteadyClock::now() + Retry::kLongestPause;
+  });
 }
 
 BlockingWindow& Caller::WindowOf(const Connection& at) {

@@ -2,7 +2,8 @@
 // class Attempts. It does not look for other nodes than those of its EndpointList, so a short-lived
 // client needs neither a background thread nor the ring (the map of partitions to nodes).
 //
-// Threading: thread-safe. Run() blocks, and holds no lock while it waits for a node.
+// Threading: thread-safe. Run() blocks, and holds no lock while it waits for a node. For calls that
+// have too little time to connect, a thread does that, and the destructor may wait a second for it.
 #pragma once
 
 #include <atomic>
@@ -14,6 +15,7 @@
 #include <stop_token>
 #include <string>
 #include <string_view>
+#include <thread>
 
 #include "client/engine/attempt_trace.h"
 #include "client/engine/attempts.h"
@@ -84,6 +86,7 @@ class Caller {
 
   [[nodiscard]] BlockingWindow& WindowOf(const Connection& at);
   void LearnIssued(const v1::PingResponse& response);
+  void ConnectInBackground();
 
   // Fetches the ring from `at` to learn the partitions' log indexes. Returns true on success.
   bool FetchBases(const Connection& at, Deadline deadline);
@@ -97,6 +100,10 @@ class Caller {
   std::map<size_t, BlockingWindow> windows_;  // By endpoint.
   std::atomic<bool> has_connected_;           // To a node that the guard has admitted.
   WriteNames names_;
+  std::atomic<bool> has_failed_to_connect_ = false;  // Since the last ConnectInBackground().
+  std::mutex background_mu_;
+  std::atomic<Deadline> background_from_ = Deadline::min();  // max() while the thread runs.
+  std::jthread background_;                                  // Last: its destructor waits.
 };
 
 }  // namespace kvd::client

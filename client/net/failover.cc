@@ -14,7 +14,6 @@ namespace {
 
 using SteadyClock = std::chrono::steady_clock;
 
-constexpr Duration kBackgroundSearchLimit = std::chrono::seconds(1);
 constexpr int kRoundTripsOfHandshake = 4;  // TCP, TLS, HTTP/2, and one for a lost packet.
 
 absl::Duration Left(Deadline deadline) {
@@ -50,26 +49,11 @@ Result<std::shared_ptr<Connection>> Failover::Connect(const std::set<size_t>& pa
     connecting_ = true;
     break;
   }
-  return Adopt(Search(std::move(candidates), is_spare, deadline));
-}
 
-void Failover::SearchInBackground() {
-  const absl::MutexLock lock(&mu_);
-  if (connecting_ || !(open_.empty() ? has_searched_ : open_.front()->is_avoided.load())) return;
-  std::set<size_t> connected;
-  for (const auto& connection : open_) connected.insert(connection->endpoint);
-  std::vector<DialCandidate> candidates = CandidatesLocked(connected);
-  if (candidates.empty()) return;
-  connecting_ = true;
-  background_ = std::jthread([this, candidates = std::move(candidates), is_spare = !open_.empty()] {
-    (void)Adopt(Search(candidates, is_spare, SteadyClock::now() + kBackgroundSearchLimit));
-  });
-}
+  const Found found = Search(std::move(candidates), is_spare, deadline);
 
-Result<std::shared_ptr<Connection>> Failover::Adopt(const Found& found) {
   const absl::MutexLock lock(&mu_);
   connecting_ = false;
-  has_searched_ = true;
   for (const auto& [endpoint, why] : found.failures) {
     left_alone_until_[endpoint] = SteadyClock::now() + kLeftAlone;
   }
@@ -130,6 +114,14 @@ void Failover::Avoid(const std::shared_ptr<Connection>& failing) {
   left_alone_until_[failing->endpoint] = SteadyClock::now() + kLeftAlone;
   const auto at = std::ranges::find(open_, failing);
   if (at != open_.end()) std::rotate(at, at + 1, open_.end());
+}
+
+std::set<size_t> Failover::Avoided() const {
+  std::set<size_t> avoided;
+  const absl::MutexLock lock(&mu_);
+  if (open_.empty() || !open_.front()->is_avoided) return avoided;
+  for (const auto& connection : open_) avoided.insert(connection->endpoint);
+  return avoided;
 }
 
 bool Failover::IsOpen(const std::shared_ptr<Connection>& connection) const {

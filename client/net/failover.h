@@ -2,8 +2,7 @@
 // fails. One connection per endpoint stays open, so that a refused call can go elsewhere at once.
 //
 // Threading: thread-safe. One caller at a time connects, without holding a lock. Other callers that
-// need a new connection wait for its result. The destructor may wait a second for a search in the
-// background.
+// need a new connection wait for its result.
 #pragma once
 
 #include <atomic>
@@ -12,7 +11,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -54,9 +52,8 @@ class Failover {
   // Makes the endpoint the last choice. The connection stays open, and may serve stale reads.
   void Avoid(const std::shared_ptr<Connection>& failing) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // For callers that have too little time to connect by themselves. Searches on another thread if
-  // the last search has left no connection, or if the current connection is avoided.
-  void SearchInBackground() ABSL_LOCKS_EXCLUDED(mu_);
+  // The endpoints of all open connections if the current one is avoided, and otherwise none.
+  [[nodiscard]] std::set<size_t> Avoided() const ABSL_LOCKS_EXCLUDED(mu_);
 
   // Whether the connection is neither broken nor forgotten.
   [[nodiscard]] bool IsOpen(const std::shared_ptr<Connection>& connection) const
@@ -77,8 +74,6 @@ class Failover {
       ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] std::vector<DialCandidate> CandidatesLocked(
       const std::set<size_t>& passed_over) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
-  // Ends the search that `connecting_` stands for.
-  Result<std::shared_ptr<Connection>> Adopt(const Found& found) ABSL_LOCKS_EXCLUDED(mu_);
   // Connects to one of `candidates`. `is_spare`: another endpoint is already connected.
   [[nodiscard]] Found Search(std::vector<DialCandidate> candidates, bool is_spare,
                              Deadline deadline) const;
@@ -103,8 +98,6 @@ class Failover {
   // For each endpoint that failed to connect, the time until which it is skipped. While no
   // connection is open, it is tried last instead.
   std::map<size_t, Deadline> left_alone_until_ ABSL_GUARDED_BY(mu_);
-  bool has_searched_ ABSL_GUARDED_BY(mu_) = false;
-  std::jthread background_ ABSL_GUARDED_BY(mu_);  // Last: its destructor waits.
 };
 
 }  // namespace kvd::client

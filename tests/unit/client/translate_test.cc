@@ -71,10 +71,8 @@ TEST(TranslateTest, WhateverElseEndsAWriteLeavesItUnknown) {
 }
 
 TEST(TranslateTest, AReadWhoseStreamIsResetMayBeRepeated) {
-  const auto code = grpc::StatusCode::INTERNAL;
-  EXPECT_EQ(Translate({code, "Received RST_STREAM with error code 2"}, kSentRead).kind,
-            ErrorKind::kUnreachable);
-  EXPECT_EQ(Translate({code, "Failed to parse the response"}, kSentRead).kind, ErrorKind::kFault);
+  for (const auto code : {grpc::StatusCode::INTERNAL, grpc::StatusCode::UNKNOWN})
+    EXPECT_EQ(Translate({code, "whatever a proxy says"}, kSentRead).kind, ErrorKind::kUnreachable);
 }
 
 TEST(TranslateTest, AShedReadMayBeRepeatedButNotOneThatIsTooLarge) {
