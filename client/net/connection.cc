@@ -26,6 +26,9 @@ grpc::ChannelArguments Arguments(const ConnectionOptions& options, const Seal& s
   // Do not share subchannels, or a new channel would inherit an earlier one's reconnect back-off.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+  // The client repeats attempts by itself. With its own retries, gRPC 1.51 never ends a stream that
+  // gets a proxy's HTTP error during a write.
+  arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 100);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 1000);
   // Keepalives detect a node that vanished silently. Nodes allow one ping every 5 s.

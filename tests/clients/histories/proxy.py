@@ -25,6 +25,11 @@ def proxy_address_of(node: str) -> str:
     return f"127.0.0.1:{7000 + NODES.index(node)}"
 
 
+def temp_paths(folder: Path) -> str:
+    return "".join(f"{kind}_temp_path '{folder}/nginx';\n"
+                   for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+
+
 class Proxy:
     def __init__(self, host: str, folder: Path) -> None:
         self._host = host
@@ -55,8 +60,7 @@ class Proxy:
             return sum(_RESET in line for line in log)
 
     def _write_file(self, limits: str) -> None:
-        paths = "".join(f"{kind}_temp_path '{self._folder}/nginx';\n"
-                        for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        paths = temp_paths(self._folder)
         servers = "".join(
             f"upstream {node} {{ server {address_of(node)}; keepalive 8; }}\n"
             f"server {{ listen {proxy_address_of(node)} http2;"
