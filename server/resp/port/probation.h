@@ -22,6 +22,7 @@ class Probation {
   // Peers give a node up within this time. After a shorter pause it counts as merely busy.
   static constexpr Duration kShortestPause = std::chrono::seconds(1);
   static constexpr Duration kHoldFor = std::chrono::milliseconds(50);
+  static constexpr Duration kLongestHold = std::chrono::milliseconds(500);
 
   // More than the socket buffers of both sides take by default.
   static constexpr size_t kMostHeldBytes = size_t{16} << 20U;
@@ -33,11 +34,14 @@ class Probation {
     held_bytes_ = 0;
   }
 
-  // Call it before the input is used. More may be waiting behind a large piece.
+  // Call it before the input is used. More may be waiting behind a large piece, but a client that
+  // is still there may never stop sending.
   void OnInput(size_t bytes, Instant now) {
     constexpr size_t kLargeBytes = 1024;
     if (bytes == 0 || (now >= ends_at_ && !is_holding())) return;
-    if (held_bytes_ == 0 || bytes >= kLargeBytes) held_until_ = now + kHoldFor;
+    if (held_bytes_ == 0) first_input_at_ = now;
+    if (held_bytes_ == 0 || bytes >= kLargeBytes)
+      held_until_ = std::min(now + kHoldFor, first_input_at_ + kLongestHold);
     held_bytes_ += bytes;
   }
 
@@ -54,6 +58,7 @@ class Probation {
 
  private:
   Instant ends_at_ = Instant::min();
+  Instant first_input_at_;
   std::optional<Instant> held_until_;
   size_t held_bytes_ = 0;
 };

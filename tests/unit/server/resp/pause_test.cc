@@ -43,9 +43,15 @@ TEST_F(ProbationTest, LaterInputIsNotHeld) {
 
 TEST_F(ProbationTest, ALongPipelineIsReadAheadUpToALimit) {
   int ms = 0;
-  for (; probation_.wants_input(); ms += 40) EXPECT_TRUE(HoldsAt(ms, size_t{1} << 20U));
-  EXPECT_EQ(ms, 16 * 40);
-  EXPECT_FALSE(HoldsAt(ms + 10));
+  for (; probation_.wants_input(); ms += 20) EXPECT_TRUE(HoldsAt(ms, size_t{1} << 20U));
+  EXPECT_EQ(ms, 16 * 20);
+  EXPECT_FALSE(HoldsAt(ms + 30));
+}
+
+TEST_F(ProbationTest, AClientThatKeepsSendingIsServedAfterHalfASecond) {
+  for (int ms = 0; ms < 500; ms += 10) EXPECT_TRUE(HoldsAt(ms, 2000));
+  EXPECT_FALSE(HoldsAt(500, 2000));
+  EXPECT_FALSE(HoldsAt(510, 2000));
 }
 
 using WithdrawalTest = Talking;
