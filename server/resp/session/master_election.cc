@@ -16,13 +16,17 @@ MasterElection::Address AddressInText(const std::string& text) {
   return parsed.ok() ? MasterElection::Address(*parsed) : std::nullopt;
 }
 
+bool IsHeard(const node::NodeView& each) {
+  return each.load &&
+         (each.state == node::NodeState::kUp || each.state == node::NodeState::kDraining);
+}
+
 }  // namespace
 
 std::set<MasterElection::Address> MasterElection::Observe(const node::ClusterView& view,
                                                           const Self& self, Instant now) {
   NoteLinks(view, now);
   NotePeers(view);
-  has_lost_peer_ = false;
   is_isolated_ = self.shares_master && heard_ == 1 && view.nodes.size() > 1 && view.replication > 1;
   const bool is_stable = stable_at_ && now >= *stable_at_;
   own_.address = self.is_serving ? self.address : Address();
@@ -34,6 +38,9 @@ std::set<MasterElection::Address> MasterElection::Observe(const node::ClusterVie
     former_masters_.clear();
     former_peers_ = peers_;
   }
+  has_lost_peer_ = is_stable && std::ranges::any_of(view.nodes, [this](const auto& each) {
+                     return !IsHeard(each) && former_peers_.contains(each.card.name);
+                   });
   return is_stable ? TakeAbandoned() : std::set<Address>();
 }
 
@@ -55,13 +62,9 @@ bool MasterElection::is_replica() const {
 }
 
 void MasterElection::NoteLinks(const node::ClusterView& view, Instant now) {
-  const auto is_heard = [](const node::NodeView& each) {
-    return each.load &&
-           (each.state == node::NodeState::kUp || each.state == node::NodeState::kDraining);
-  };
   members_ = view.nodes.size();
   const size_t before = heard_;
-  heard_ = static_cast<size_t>(std::ranges::count_if(view.nodes, is_heard));
+  heard_ = static_cast<size_t>(std::ranges::count_if(view.nodes, IsHeard));
   if (2 * heard_ <= view.nodes.size()) {
     stable_at_.reset();
   } else if (heard_ == view.nodes.size()) {
@@ -113,7 +116,6 @@ std::set<MasterElection::Address> MasterElection::TakeAbandoned() {
   for (const auto& [name, former] : former_peers_) {
     const auto peer = peers_.find(name);
     const bool is_lost = peer == peers_.end() || (former.address && !peer->second.address);
-    has_lost_peer_ = has_lost_peer_ || is_lost;
     if (is_lost && (!master_.address || !former.address)) abandoned.insert(former.address);
   }
   former_peers_ = peers_;

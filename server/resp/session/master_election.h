@@ -62,7 +62,8 @@ class MasterElection {
   [[nodiscard]] const Candidates& peers() const { return peers_; }  // The other nodes that are up.
   [[nodiscard]] node::SentinelReport report() const;
 
-  // Whether the last Observe() has given up on another node, master or not.
+  // Whether the last Observe() has given up on a silent node, master or not. A node that drains
+  // closes its connections by itself.
   [[nodiscard]] bool has_lost_peer() const { return has_lost_peer_; }
 
   // Whether this node shares a master with others and hears none, so clients should ask elsewhere.

@@ -136,7 +136,7 @@ Reply CheckQuorum(const MasterElection& election) {
 }
 
 // In RESP3 the library does not subscribe to its channel. It only checks on the nodes that it does
-// not use, so closing such a connection fails no command of the program.
+// not use, so a connection with recent commands of the program is not one of those.
 bool IsSpareOfLibrary(const Session& session, Instant now) {
   const Client& client = session.dialogue().client();
   if (client.protocol != Protocol::kResp3 || !client.library.starts_with("SE.Redis")) return false;

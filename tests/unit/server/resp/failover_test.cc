@@ -103,6 +103,7 @@ class SentinelTest : public Talking {
       const bool is_cut = cut_.contains(HostOf(number) + HostOf(other)) ||
                           cut_.contains(HostOf(other) + HostOf(number));
       seen.state = is_cut ? node::NodeState::kSuspect : node::NodeState::kUp;
+      if (draining_ == seen.card.name) seen.state = node::NodeState::kDraining;
       seen.load.emplace().sentinel = ElectionAt(other).report();
     }
     return view;
@@ -144,6 +145,7 @@ class SentinelTest : public Talking {
   }
 
   std::array<MasterElection, 2> elections_;
+  std::string draining_;
   std::set<std::string> cut_;
   std::string announcers_;
   bool has_sentinel_ports_ = true;
@@ -291,6 +293,16 @@ TEST_F(SentinelTest, EachLostNodeIsAnnouncedOnceOnTheChannelOfStackExchangeRedis
     EXPECT_THAT(Heard(prefixed), HasSubstr("app:__Booksleeve_MasterChanged")) << which;
   }
   EXPECT_EQ(Heard(other), "");
+}
+
+TEST_F(SentinelTest, ANodeThatStopsInOrderIsNotAnnouncedAsLost) {
+  Session& listener = Listener("SUBSCRIBE __Booksleeve_MasterChanged");
+  MastersWithout({});
+  draining_ = "b";
+  MastersWithout({});
+  draining_.clear();
+  MastersWithout({"ab", "bc"});
+  EXPECT_EQ(Heard(listener), "");
 }
 
 TEST_F(SentinelTest, OnlyALossClosesConnectionsAndOnlySpareOnesOfStackExchangeRedisInResp3) {
