@@ -341,7 +341,8 @@ bool RequestRouter::TryAgain(Ticket ticket, const ForwardReply& reply, Instant n
   const NodeId before = request.owner;
   requests_.Move(ticket, Stage::kWaiting, now);
   const auto next = routes_.FindWay(request);
-  if (next && next->to.node != before && !routes_.IsHopeless(request, now)) {
+  if (next && next->to.node != before && !routes_.IsHopeless(request, now) &&
+      !MayBeAbandoned(request, context_)) {
     SendForward(ticket, *next, now);
   } else {
     Wait(ticket, now);
