@@ -98,6 +98,10 @@ std::optional<Refusal> CheckAccess(const node::Operation& operation, const WhyNo
     const KeyRange all_keys;
     return why_not({.what = "take a cut", .needs = kRead, .range = &all_keys});
   }
+  for (const node::RangeCheck& check : RangesOf(operation)) {
+    if (auto refusal = why_not({.what = "scan", .needs = kRead, .range = &check.range}))
+      return refusal;
+  }
   const node::Kind kind = KindOf(operation);
   const bool has_items = kind == node::Kind::kBatch || kind == node::Kind::kTransact;
   const std::string_view verb = NameOf(has_items ? node::Kind::kWrite : kind);

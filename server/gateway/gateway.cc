@@ -99,7 +99,8 @@ bool Gateway::Begin(const Asking& asking, Instant now) {
   Call& call = *asking.call;
   call.begun_ = metrics_.Begin(asking.operation, now);
   const bool may_be_large = std::holds_alternative<node::Command>(asking.operation) ||
-                            std::holds_alternative<node::AtomicRead>(asking.operation);
+                            std::holds_alternative<node::AtomicRead>(asking.operation) ||
+                            std::holds_alternative<node::RangeRead>(asking.operation);
   call.request_bytes_ = may_be_large ? call.begun_.bytes : 0;
   if (request_budget_.Take(call.request_bytes_)) return true;
   call.request_bytes_ = 0;

@@ -9,7 +9,7 @@ kvd_module(server/node
           cluster/system_group.cc cluster/system_group_client.cc cluster/transfer_budget.cc
           core/context.cc core/errand_reply.cc core/liveness_reports.cc core/operation.cc
           core/outvoted.cc core/progress_meter.cc core/request_table.cc core/unaccepted_parts.cc
-          core/scan.cc core/shard.cc core/validation.cc core/view.cc core/watch.cc
+          core/ranges.cc core/scan.cc core/shard.cc core/validation.cc core/view.cc core/watch.cc
           expiry/expiry.cc expiry/sweep_pace.cc
           locks/claim.cc locks/lock_table.cc
           peers/clocks.cc peers/cut_links.cc peers/heard_logs.cc peers/peer_incarnations.cc
@@ -28,7 +28,8 @@ kvd_module(server/node
           scan/node_confirmer.cc scan/scan_rounds.cc scan/scan_shares.cc scan/shard_confirmer.cc
           transactions/coordinator.cc transactions/errands.cc transactions/finisher.cc
           transactions/holds.cc transactions/moment_reader.cc transactions/participant.cc
-          transactions/pauses.cc transactions/shard_parts.cc transactions/transaction_service.cc
+          transactions/pauses.cc transactions/range_gatherer.cc transactions/range_holds.cc
+          transactions/range_reader.cc transactions/shard_parts.cc transactions/transaction_service.cc
           watch/applied_through.cc watch/lane.cc watch/poll_executor.cc watch/recent_events.cc watch/shared_polls.cc
           watch/watch_token.cc watch/watcher.cc watch/watches.cc
   DEPS kvd::common kvd::heartbeat kvd::partition kvd::raft kvd::storage kvd::topology

@@ -271,6 +271,8 @@ void Node::OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read, Instant 
   NodeParts& parts = At(now);
   parts.backlog.OnDone(DiskBacklog::Kind::kRead, ticket.value);
   parts.damage.Note(read.status());
+  RangeHolds& holds = parts.transactions.range_holds();
+  if (holds.IsReading(ticket)) return holds.OnScanned(ticket, std::move(read));
   parts.scans.OnScanned(ticket, std::move(read));
 }
 

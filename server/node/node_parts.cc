@@ -80,10 +80,10 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
               .clients = {context, effects, admission, requests}},
       heartbeats(now, context, outbox, peers, replicas, disk, damage, stalls, leadership, clocks,
                  watches.recent, locks) {
-  requests.SetExecutors(
-      {&gets, &writes, &admin, &scans.gatherer, &scans.executor, &watches.polls,
-       &transactions.reader(), &transactions.reader(), &transactions, &gets, &gets},
-      transactions.coordinator());
+  requests.SetExecutors({&gets, &writes, &admin, &scans.gatherer, &scans.executor, &watches.polls,
+                         &transactions.reader(), &transactions.reader(), &transactions, &gets,
+                         &gets, &transactions.range_reader()},
+                        transactions.coordinator());
   if (founding.topology() != nullptr) Adopt(now);
   membership.TakeFoundingEffects();
   effects.shard_mail = {};  // The other shards load the topology from disk.
@@ -198,6 +198,7 @@ void NodeParts::OnFrame(NodeId peer, Frame&& frame, Instant now) {
                       : roll_calls.OnMessage(peer, message);
   }
   cuts.Renew(frame.cuts);
+  cuts.Drop(frame.released_snapshots);
   for (const SnapshotAck& ack : frame.chunk_acks) snapshots.OnAck(peer, ack);
   for (SnapshotChunk& chunk : frame.chunks) OnChunk(peer, std::move(chunk));
   if (frame.heartbeat && peers->IsTimeToBeat(now, /*awake=*/true)) Beat(now);

@@ -149,7 +149,9 @@ struct NodeParts {
   WatchService watches;
   Heartbeats heartbeats;
   TransactionService transactions{
-      {context, effects, replicas, peers, routes, expiry, locks, requests, gets}, answers, writes};
+      {context, effects, replicas, peers, routes, expiry, locks, cuts, requests, gets},
+      answers,
+      writes};
 };
 
 }  // namespace kvd::node

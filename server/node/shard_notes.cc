@@ -28,6 +28,7 @@ struct NoteVisitor {
   void operator()(const MarksStored& note) const { parts.damage.OnNote(note); }
   void operator()(Stall cause) const { parts.stalls.OnStallOfOtherShard(cause); }
   void operator()(CutInUse note) const { parts.cuts.Renew({&note.cut, 1}); }
+  void operator()(SnapshotReleased note) const { parts.cuts.Drop({&note.id, 1}); }
   void operator()(const KnownLeaders& known) const { parts.renewal.OnLeaders(known); }
   void operator()(ScanOrder& order) const { parts.scans.gatherer.OnOrder(std::move(order)); }
   void operator()(ScanResult& result) const { parts.scans.gatherer.OnResult(std::move(result)); }

@@ -9,11 +9,13 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/status.h"
 #include "common/types.h"
 #include "server/partition/operation.h"
 #include "server/partition/phase.h"
+#include "server/partition/range_check.h"
 #include "server/partition/request_id.h"
 
 namespace kvd::partition {
@@ -42,6 +44,9 @@ struct Command {
 
   // In a request, never in the log: the age of the reservation whose turn this batch takes.
   Age reservation = {};
+
+  // In a request, never in the log: the conditions of a transaction on ranges.
+  std::vector<RangeCheck> ranges = {};
 
   // In the log, never in a request: the entry is a step of a transaction, or another of phase.h.
   // `mutation` then holds the items of a Prepare or a Decide, or the Intent::Names() of the intent

@@ -38,6 +38,24 @@ enum class ReadRule : uint8_t {
   kAnyCacheCounts,       // A read that names a cached version never gets the value.
 };
 
+enum class RangeRule : uint8_t {
+  kNewKeyPassesHold,    // A hold of a range keeps no writer waiting, and none breaks it.
+  kHoldFiles,           // A Release keeps the state of any hold of its age, also a late copy's.
+  kHoldSkipsDrain,      // A hold of a range does not wait for earlier entries.
+  kRoundsShareAName,    // A snapshot that begins again keeps its id, and the states filed under it.
+  kReleaseUnconfirmed,  // An owner that may be deposed vouches for its hold.
+  kHoldIgnoresIntents,  // A hold of a range does not wait for transactions.
+  kCheckBeforeVotes,    // Ranges are checked while the keys are not locked yet.
+  kHomeDoesNotPrepare,  // The home's keys are not locked during the check.
+  kCheckWithoutMoment,  // Each partition is checked on its own.
+  kStampWithoutCount,   // A check misses a deletion.
+  kStampWithoutVersion,  // A check misses a put over an existing key.
+  kHoldSkipsCatchUp,     // A snapshot has keys that expired before it was asked for.
+  kCheckIgnoresExpiry,   // A key may expire under a check.
+  kDecideIgnoresMark,    // A cut may fall between a check and its Decide.
+  kUpdateIgnoresMoment,  // An atomic watch ends its updates anywhere.
+};
+
 enum class DamageRule : uint8_t {
   kRenewUnverified,     // A damaged node starts empty without having the others verified.
   kRenewOutOfTurn,      // It does so without asking the system group.
@@ -57,6 +75,7 @@ enum class PartsRule : uint8_t {
 
 [[nodiscard]] bool IsBroken(TransactionRule rule);
 [[nodiscard]] bool IsBroken(ReadRule rule);
+[[nodiscard]] bool IsBroken(RangeRule rule);
 [[nodiscard]] bool IsBroken(DamageRule rule);
 [[nodiscard]] bool IsBroken(PartsRule rule);
 

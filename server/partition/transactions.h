@@ -89,12 +89,14 @@ class Transactions {
     }
   }
 
-  // Calls `visit(key, intent)` for each key of `range` that an intent writes, in order.
+  // Calls `visit(key, intent)` for each key of `range` that an intent writes, in order. With
+  // `or_expiring` also for those that an intent may keep from expiring.
   template <typename Visit>
-  void ForEachWriterIn(const KeyRange& range, const Visit& visit) const {
+  void ForEachWriterIn(const KeyRange& range, const Visit& visit, bool or_expiring = false) const {
     for (auto at = locks_.lower_bound(range.start); at != locks_.end(); ++at) {
       if (!range.Contains(at->first)) return;
-      if (at->second.writes) visit(at->first, *at->second.intent);
+      const auto& [intent, writes] = at->second;
+      if (writes || (or_expiring && intent->locks_expiring)) visit(at->first, *intent);
     }
   }
 

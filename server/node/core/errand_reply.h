@@ -4,7 +4,7 @@
 //   Prepare          Prepared, Mismatch or Impossible
 //   Finish           Finished
 //   Ask              TxnStatus
-//   Hold, Mark       Held or Broken
+//   Hold, Mark       Held or Broken. Likewise RangeHold
 //   Release, Resume  Unbroken or Broken
 //
 // Between nodes a reply travels as the Result of a write, and does not name its step. Only the

@@ -339,7 +339,8 @@ struct Frame {
   std::vector<SnapshotAck> chunk_acks;
   std::vector<SnapshotChunk> chunks;
   Membership membership;
-  std::vector<uint64_t> cuts = {};  // The ids of cuts that are being read, and must be kept.
+  std::vector<uint64_t> cuts = {};  // The ids of cuts and snapshots that are being read.
+  std::vector<uint64_t> released_snapshots = {};
   std::vector<RollCall> roll_calls = {};
   std::vector<ScanBatch> scan_batches = {};
 
@@ -348,7 +349,7 @@ struct Frame {
   [[nodiscard]] bool HasOnlyRaft() const {
     return !heartbeat && forwards.empty() && replies.empty() && chunk_acks.empty() &&
            chunks.empty() && membership.empty() && cuts.empty() && roll_calls.empty() &&
-           scan_batches.empty();
+           scan_batches.empty() && released_snapshots.empty();
   }
 };
 

@@ -51,6 +51,8 @@ struct FitsTo {
   bool operator()(const AtomicRead&) const { return std::holds_alternative<Values>(result); }
   bool operator()(const Cut&) const { return std::holds_alternative<CutTokens>(result); }
 
+  bool operator()(const RangeRead&) const { return std::holds_alternative<RangesRead>(result); }
+
   bool operator()(const Errand& errand) const {
     const bool is_absent = std::holds_alternative<Absent>(result);
     const auto* held = std::get_if<Held>(&result);
@@ -58,6 +60,10 @@ struct FitsTo {
       if (held == nullptr) return is_absent;
       return held->values.size() ==
              (held->bytes > hold->max_bytes ? 0 : errand.items.writes.size());
+    }
+    if (const auto* hold = std::get_if<RangeHold>(&errand.step)) {
+      if (held == nullptr) return is_absent;
+      return hold->purpose != HoldPurpose::kCheck || held->digests.size() == hold->ranges.size();
     }
     if (std::holds_alternative<partition::Mark>(errand.step)) return held != nullptr || is_absent;
     if (std::holds_alternative<Written>(result)) return true;
@@ -97,6 +103,7 @@ Kind KindOf(const Operation& operation) {
     if (std::holds_alternative<GetParts>(operation)) return Kind::kGet;
     if (std::holds_alternative<CountReplicas>(operation)) return Kind::kGet;
     if (std::holds_alternative<AtomicRead>(operation)) return Kind::kRead;
+    if (std::holds_alternative<RangeRead>(operation)) return Kind::kRead;
     if (std::holds_alternative<Errand>(operation)) return Kind::kTransact;
     return std::holds_alternative<WatchPoll>(operation) ? Kind::kWatch : Kind::kScan;
   }
@@ -113,11 +120,18 @@ std::span<const KeyWrite> WritesOf(const Operation& operation) {
   return {};
 }
 
+std::span<const RangeCheck> RangesOf(const Operation& operation) {
+  if (const auto* command = std::get_if<Command>(&operation)) return command->ranges;
+  if (const auto* read = std::get_if<RangeRead>(&operation)) return read->ranges;
+  return {};
+}
+
 std::string_view KeyOf(const Operation& operation) {
   if (const auto* get = std::get_if<Get>(&operation)) return get->key;
   const auto writes = WritesOf(operation);
   if (!writes.empty()) return writes.front().key;
   if (const auto* get = std::get_if<GetParts>(&operation)) return get->key;
+  if (const auto ranges = RangesOf(operation); !ranges.empty()) return ranges.front().range.start;
   const auto* read = std::get_if<AtomicRead>(&operation);
   return read == nullptr || read->keys.empty() ? std::string_view() : read->keys.front();
 }
@@ -142,6 +156,10 @@ uint64_t SizeOf(const Operation& operation) {
     for (const std::string& key : read->keys) bytes += kOverheadPerKey + key.size();
   }
   for (const KeyWrite& write : WritesOf(operation)) bytes += kOverheadPerKey + write.bytes();
+  constexpr uint64_t kUsualPartitions = 256;  // Each may get a copy of the range.
+  for (const RangeCheck& check : RangesOf(operation)) {
+    bytes += kUsualPartitions * (sizeof(check) + check.range.start.size() + check.range.end.size());
+  }
   return std::max(bytes, kOverheadPerKey);
 }
 

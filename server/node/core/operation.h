@@ -53,7 +53,7 @@ struct CountReplicas {
 };
 
 using Operation = std::variant<Get, Command, Administer, Scan, ScanPart, WatchPoll, AtomicRead, Cut,
-                               Errand, GetParts, CountReplicas>;
+                               Errand, GetParts, CountReplicas, RangeRead>;
 
 // How metrics and the slow log name an operation. The names are a stable interface.
 enum class Kind : uint8_t {
@@ -81,6 +81,9 @@ inline constexpr std::array<std::string_view, 11> kKindNames = {
 // The writes of `operation`; empty unless it is a Command or an Errand.
 [[nodiscard]] std::span<const KeyWrite> WritesOf(const Operation& operation);
 
+// The ranges of a RangeRead or of a transaction; empty for all others.
+[[nodiscard]] std::span<const RangeCheck> RangesOf(const Operation& operation);
+
 // The first key, which decides the partition. Empty if the operation names no key.
 [[nodiscard]] std::string_view KeyOf(const Operation& operation);
 
@@ -90,9 +93,9 @@ inline constexpr uint64_t kOverheadPerKey = 512;
 
 // PlanChange is answered with a PlanView, ListGroups with Groups, the requests of copies with
 // CopyClaims, VerifyPartition with a Verification, and other admin requests with Jobs.
-using Result =
-    std::variant<Found, Written, Absent, Refusal, Mismatch, PlanView, Jobs, Groups, ScanPage,
-                 WatchPage, Values, CutTokens, Held, CopyClaims, Verification, FoundParts>;
+using Result = std::variant<Found, Written, Absent, Refusal, Mismatch, PlanView, Jobs, Groups,
+                            ScanPage, WatchPage, Values, CutTokens, Held, CopyClaims, Verification,
+                            FoundParts, RangesRead>;
 
 [[nodiscard]] uint64_t DataBytesOf(std::span<const Found> values);
 [[nodiscard]] uint64_t DataBytesOf(std::span<const Part> parts);

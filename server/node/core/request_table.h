@@ -121,14 +121,16 @@ struct Request {
   // Whether any node serves it, by asking the owners of several partitions.
   [[nodiscard]] bool is_gathered() const {
     return is_scan() || std::holds_alternative<AtomicRead>(operation) ||
-           std::holds_alternative<Cut>(operation);
+           std::holds_alternative<Cut>(operation) || std::holds_alternative<RangeRead>(operation);
   }
 
   // Whether a refusal says that nothing was written, rather than read.
   [[nodiscard]] bool would_write() const {
     const auto* errand = std::get_if<Errand>(&operation);
-    return errand != nullptr ? std::holds_alternative<partition::Prepare>(errand->step)
-                             : is_write();
+    if (errand == nullptr) return is_write();
+    const auto* hold = std::get_if<RangeHold>(&errand->step);
+    return hold != nullptr ? hold->attempt.number != 0
+                           : std::holds_alternative<partition::Prepare>(errand->step);
   }
 
   // The snapshot that a part of a scan reads, if that belongs to a cut; otherwise nullptr.

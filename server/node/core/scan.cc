@@ -17,9 +17,6 @@ namespace {
 constexpr uint32_t kDefaultScanLimit = 1000;
 constexpr uint32_t kDefaultScanBytes = 1U << 20U;
 
-// The longest range bound: the longest key of any cluster, plus one byte to point just after it.
-constexpr size_t kMaxBoundBytes = 4096 + 1;
-
 // Resume token layout: format u8 | checksum u64 | log index u64 (snapshot scans only) | bound.
 constexpr uint8_t kTokenFormat = 1;
 constexpr uint8_t kSnapshotTokenFormat = 2;
@@ -40,13 +37,10 @@ std::optional<Refusal> RefuseBound(std::string_view field, std::string_view boun
 }
 
 std::optional<Refusal> RefuseScanRequest(const ScanRequest& request) {
-  if (auto refusal = RefuseBound("prefix", request.prefix)) return refusal;
-  if (auto refusal = RefuseBound("start", request.start)) return refusal;
-  if (auto refusal = RefuseBound("end", request.end)) return refusal;
-  if (!request.end.empty() && request.end < request.start) {
-    return BadRequest("end",
-                      fmt::format("the range is upside down: start {} is after end {}; swap them",
-                                  Quoted(request.start), Quoted(request.end)));
+  if (request.wants_stamp && (request.partition || request.want == ScanWant::kCount)) {
+    return BadRequest("want_stamp",
+                      "a stamp is of keys in all partitions; scan these, not a count "
+                      "or one partition");
   }
   if (request.limit > kMaxScanLimit) {
     return BadRequest("limit", fmt::format("limit is {}, a page has at most {} entries; ask for "
@@ -58,6 +52,21 @@ std::optional<Refusal> RefuseScanRequest(const ScanRequest& request) {
       "max_bytes",
       fmt::format("max_bytes is {}, a page has at most {}; ask for several pages",
                   FormatBytesBeside(request.max_bytes, kMaxScanBytes), FormatBytes(kMaxScanBytes)));
+}
+
+std::optional<Refusal> UseSnapshot(Scan& scan, std::string_view bytes) {
+  if (bytes.empty()) return std::nullopt;
+  const auto token = DecodeSnapshotToken(bytes);
+  if (!token) return WrongSnapshotToken("snapshot");
+  if (scan.stale) return BadRequest("snapshot", "a scan of a snapshot cannot be stale; drop one");
+  if (!token->Covers(scan.query.range)) {
+    return BadRequest("snapshot", fmt::format("the scan from {} leaves the ranges of its snapshot; "
+                                              "scan less, or take a snapshot of more",
+                                              Quoted(scan.query.range.start)));
+  }
+  scan.query.of_snapshot = token->id;
+  scan.cluster = token->cluster;
+  return std::nullopt;
 }
 
 uint64_t FingerprintOf(const Scan& scan) {
@@ -126,7 +135,10 @@ bool ReadCutToken(std::string_view token, PartitionId partition, ScanSnapshot& s
 
 // The feature that `query` needs, and what a client calls such scans. Earlier releases would ignore
 // a snapshot or a direction, and return wrong pages.
-std::pair<Feature, std::string_view> FeatureOfScan(const ScanQuery& query) {
+std::pair<Feature, std::string_view> FeatureOfScan(const Scan& scan) {
+  const ScanQuery& query = scan.query;
+  if (query.of_snapshot != 0) return {Feature::kRanges, "snapshots"};
+  if (scan.wants_stamp) return {Feature::kRanges, "ranges in transactions"};
   if (query.direction == Direction::kReverse) return {Feature::kReverseScan, "reverse scans"};
   if (!query.snapshot) return {Feature::kScan, "scans"};
   if (IsOfParts(query)) return {Feature::kParts, "large collections"};
@@ -144,18 +156,34 @@ uint64_t EntriesOf(const Scan& scan) {
   return std::max(scan.query.limit, kLeast);
 }
 
+std::variant<KeyRange, Refusal> MakeRange(const std::string& prefix, const std::string& start,
+                                          const std::string& end) {
+  if (auto refusal = RefuseBound("prefix", prefix)) return *std::move(refusal);
+  if (auto refusal = RefuseBound("start", start)) return *std::move(refusal);
+  if (auto refusal = RefuseBound("end", end)) return *std::move(refusal);
+  if (end.empty() || start <= end) return KeyRange::OfPrefix(prefix).Intersect({start, end});
+  return BadRequest("end",
+                    fmt::format("the range is upside down: start {} is after end {}; swap them",
+                                Quoted(start), Quoted(end)));
+}
+
 std::variant<Scan, Refusal> MakeScan(const ScanRequest& request) {
+  auto range = MakeRange(request.prefix, request.start, request.end);
+  if (auto* refusal = std::get_if<Refusal>(&range)) return std::move(*refusal);
   if (auto refusal = RefuseScanRequest(request)) return *std::move(refusal);
-  Scan scan{
-      .query = {.range = KeyRange::OfPrefix(request.prefix).Intersect({request.start, request.end}),
-                .limit = request.limit != 0 ? request.limit : kDefaultScanLimit,
-                .max_bytes = request.max_bytes != 0 ? request.max_bytes : kDefaultScanBytes,
-                .want = request.want,
-                .direction = request.direction,
-                .snapshot = request.snapshot},
-      .stale = request.stale,
-      .partition = request.partition,
-      .accepts_parts = request.accepts_parts};
+  Scan scan{.query = {.range = std::get<KeyRange>(std::move(range)),
+                      .limit = request.limit != 0 ? request.limit : kDefaultScanLimit,
+                      .max_bytes = request.max_bytes != 0 ? request.max_bytes : kDefaultScanBytes,
+                      .want = request.want,
+                      .direction = request.direction,
+                      .snapshot = request.snapshot},
+            .stale = request.stale,
+            .partition = request.partition,
+            .accepts_parts = request.accepts_parts,
+            .wants_stamp = request.wants_stamp,
+            .wants_only_keys = request.wants_stamp && request.want == ScanWant::kKeys};
+  if (scan.wants_only_keys) scan.query.want = ScanWant::kHeads;
+  if (auto refusal = UseSnapshot(scan, request.snapshot_token)) return *std::move(refusal);
   if (request.want == ScanWant::kCount) {
     scan.query.limit = kMaxScanLimit;
     scan.query.max_bytes = kDefaultScanBytes;
@@ -222,7 +250,7 @@ std::string CutToken(PartitionId partition, const ScanSnapshot& cut) {
 }
 
 std::optional<Refusal> RefuseScan(const Scan& scan, const topology::Topology& cluster) {
-  const auto [needed, name] = FeatureOfScan(scan.query);
+  const auto [needed, name] = FeatureOfScan(scan);
   if (!cluster.Permits(needed)) {
     return Refusal{
         .reason = Reason::kNodeTooOld,
@@ -230,6 +258,8 @@ std::optional<Refusal> RefuseScan(const Scan& scan, const topology::Topology& cl
             "{} are refused until every node runs a release that has them; finish the upgrade",
             name)};
   }
+  if (scan.cluster != 0 && scan.cluster != ClusterHash(cluster.cluster_id))
+    return WrongSnapshotToken("snapshot");
   if (IsOfParts(scan.query)) {
     const PartitionId of_key = cluster.key_placement().PartitionOf(scan.query.range.start);
     if (scan.partition.value_or(of_key) != of_key) return WrongCutToken(of_key);
@@ -248,7 +278,8 @@ std::optional<Refusal> RefuseScan(const ScanPart& part, const topology::Topology
   const bool needs_one = query.want == ScanWant::kCount || query.snapshot;
   const bool can_be_cut = !needs_one || part.partitions.size() == 1;
   const bool can_be_read =
-      !query.range.empty() && (!query.snapshot || query.direction == Direction::kForward);
+      !query.range.empty() &&
+      (!query.snapshot || (query.direction == Direction::kForward && query.of_snapshot == 0));
   if (has_partitions && is_bounded && can_be_cut && can_be_read) return std::nullopt;
   return BadRequest("scan", "a node asked for a malformed part of a scan; not read");
 }

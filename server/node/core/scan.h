@@ -27,6 +27,9 @@ using partition::ScanWant;
 inline constexpr uint32_t kMaxScanLimit = 10'000;
 inline constexpr uint32_t kMaxScanBytes = 3U << 20U;
 
+// The longest range bound: the longest key of any cluster, plus one byte to point just after it.
+inline constexpr size_t kMaxBoundBytes = 4096 + 1;
+
 // Metadata key that marks a refusal for too many open scan snapshots. Its value is their number.
 inline constexpr const char* kHeldSnapshots = "snapshots";
 
@@ -46,6 +49,8 @@ struct ScanRequest {
   std::optional<ScanSnapshot> snapshot = {};
   std::string cut = {};  // Requires `snapshot`: a CutToken() of `partition`.
   bool accepts_parts = false;
+  std::string snapshot_token = {};  // Of a snapshot of ranges.
+  bool wants_stamp = false;
 };
 
 // The fields of kvd.v1.ReadPartsRequest, not validated yet.
@@ -65,6 +70,9 @@ struct Scan {
   std::optional<PartitionId> partition = {};
   uint64_t fingerprint = 0;    // A hash of the original range and `partition`.
   bool accepts_parts = false;  // As in Get.
+  uint64_t cluster = 0;        // As in the SnapshotToken, if the query names one.
+  bool wants_stamp = false;
+  bool wants_only_keys = false;  // The query asks for more only to make the stamp.
 
   friend bool operator==(const Scan&, const Scan&) = default;
 };
@@ -87,6 +95,11 @@ struct ScanPart {
 [[nodiscard]] inline bool IsOfParts(const ScanQuery& query) {
   return query.snapshot && query.snapshot->parts;
 }
+
+// Returns BAD_REQUEST if the range is upside down, or a bound is longer than any key.
+[[nodiscard]] std::variant<KeyRange, Refusal> MakeRange(const std::string& prefix,
+                                                        const std::string& start,
+                                                        const std::string& end);
 
 // Builds a Scan from `request`. Returns BAD_REQUEST if no cluster could accept the request.
 [[nodiscard]] std::variant<Scan, Refusal> MakeScan(const ScanRequest& request);

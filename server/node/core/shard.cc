@@ -107,6 +107,9 @@ std::map<uint32_t, Frame> Split(Frame frame, uint32_t count) {
   for (uint32_t shard = 0; !frame.cuts.empty() && shard < count; ++shard) {
     parts[shard].cuts = frame.cuts;
   }
+  for (uint32_t shard = 0; !frame.released_snapshots.empty() && shard < count; ++shard) {
+    parts[shard].released_snapshots = frame.released_snapshots;
+  }
   for (auto& [shard, part] : parts) {
     part.envelope = frame.envelope;
     part.log = frame.log;

@@ -35,6 +35,9 @@ struct MarksStored {
 struct CutInUse {
   uint64_t cut = 0;
 };
+struct SnapshotReleased {
+  uint64_t id = 0;
+};
 struct KnownLeaders {
   std::map<PartitionId, std::optional<NodeId>> of_partition;
 };
@@ -97,6 +100,7 @@ using ShardRoutes = NoteRoutes<
     NoteRoute<MarksStored, Receiver::kAllOthers, Delivery::kAtOnce>,
     NoteRoute<Stall, Receiver::kAllOthers, Delivery::kAtOnce>,
     NoteRoute<CutInUse, Receiver::kAllOthers, Delivery::kAfterTopology>,
+    NoteRoute<SnapshotReleased, Receiver::kAllOthers, Delivery::kAfterTopology>,
     NoteRoute<KnownLeaders, Receiver::kFirst, Delivery::kAfterTopology>,
     NoteRoute<ScanOrder, Receiver::kNamed, Delivery::kAtOnce>,
     NoteRoute<ScanResult, Receiver::kNamed, Delivery::kAfterTopology>,

@@ -13,6 +13,7 @@
 #include "common/clock.h"
 #include "common/types.h"
 #include "server/node/core/found.h"
+#include "server/node/core/ranges.h"
 #include "server/partition/operation.h"
 #include "server/partition/phase.h"
 
@@ -113,11 +114,30 @@ struct Hold {
   friend bool operator==(const Hold&, const Hold&) = default;
 };
 
+// Keeps younger writers from all keys of the ranges, also from new ones, for a moment.
+struct RangeHold {
+  struct Range {
+    KeyRange keys;
+    uint32_t max_keys = 0;  // A check stops at so many, which are more than it expects anywhere.
+
+    friend bool operator==(const Range&, const Range&) = default;
+  };
+
+  Age age;
+  HoldPurpose purpose = HoldPurpose::kSnapshot;
+  std::vector<Range> ranges = {};  // None is empty.
+  Attempt attempt = {};            // Its intents are not in the way. Number 0: there is none.
+  bool is_alone = false;           // As in Hold.
+
+  friend bool operator==(const RangeHold&, const RangeHold&) = default;
+};
+
 // End a hold, or the pause behind a Mark. Without a grant they cancel it.
 struct Release {
   Age age;
   Grant grant = {};
-  bool keeps = false;  // Only asks whether a reservation is unbroken, and renews it.
+  bool keeps = false;     // Only asks whether a reservation is unbroken, and renews it.
+  uint64_t snapshot = 0;  // Not 0: keeps the state that an unbroken hold has opened, under this id.
 
   friend bool operator==(const Release&, const Release&) = default;
 };
@@ -132,7 +152,7 @@ struct Resume {
 // errand_reply.h has the replies.
 struct Errand {
   using Step = std::variant<partition::Prepare, partition::Finish, Ask, Hold, Release,
-                            partition::Mark, Resume>;
+                            partition::Mark, Resume, RangeHold>;
 
   PartitionId partition;
   Step step;
@@ -150,6 +170,12 @@ struct Held {
   std::vector<partition::Vote> votes = {};  // For a Mark: all that the partition's records name.
   bool is_contended = false;                // As in Values.
   uint64_t stamp = 0;                       // For a Mark: as in CutTokens.
+
+  // For a RangeHold.
+  Index index = 0;                        // The last applied entry when it was granted.
+  UnixMillis time = 0;                    // The partition's time at that entry.
+  std::vector<RangeDigest> digests = {};  // Of each range, for a check.
+  uint64_t snapshot = 0;                  // If it was alone, the id under which its state is kept.
 
   friend bool operator==(const Held&, const Held&) = default;
 };

@@ -155,6 +155,11 @@ void Expiry::CatchUp(PartitionId partition, UnixMillis time) {
   if (!IsInFlight(partition, last)) last = Propose(partition, {});
 }
 
+bool Expiry::IsBehind(PartitionId partition, UnixMillis time) const {
+  const auto found = partitions_.find(partition);
+  return found != partitions_.end() && found->second.next_due <= time && found->second.time < time;
+}
+
 bool Expiry::OnApplied(const partition::Applied& applied) {
   const auto found = partitions_.find(applied.partition);
   if (found == partitions_.end() || applied.outcomes.empty()) return false;

@@ -61,6 +61,9 @@ class Expiry {
   // while such an entry is in flight or this node cannot propose, so waiting callers must retry.
   void CatchUp(PartitionId partition, UnixMillis time);
 
+  // Whether a key of the partition may expire by `time`, although the log's time is earlier.
+  [[nodiscard]] bool IsBehind(PartitionId partition, UnixMillis time) const;
+
   // Tracks newly applied entries. Returns true if reads that wait for CatchUp() should retry.
   [[nodiscard]] bool OnApplied(const partition::Applied& applied);
   void OnInstalled(PartitionId partition);

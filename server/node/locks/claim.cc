@@ -2,14 +2,22 @@
 
 #include <algorithm>
 
+#include "common/reserved_keys.h"
+#include "server/partition/rules.h"
+
 namespace kvd::node {
 namespace {
 
-bool PreparesIn(const Claim& claim, const KeyRange& range) {
-  const auto writes_in_range = [&](const Claim::Key& one) {
-    return one.writes && range.Contains(one.key);
-  };
-  return claim.kind == Claim::Kind::kPrepare && std::ranges::any_of(claim.keys, writes_in_range);
+// Whether `writer` changes a key in the ranges of `reader`, a scan or a range hold.
+bool WritesIn(const Claim& writer, const Claim& reader) {
+  const bool is_scan = reader.kind == Claim::Kind::kScan;
+  if (is_scan ? writer.kind != Claim::Kind::kPrepare : writer.is_draft) return false;
+  if (!is_scan && partition::IsBroken(partition::RangeRule::kNewKeyPassesHold)) return false;
+  return std::ranges::any_of(writer.keys, [&](const Claim::Key& one) {
+    const auto has_key = [&](const KeyRange& range) { return range.Contains(one.key); };
+    return one.writes && (is_scan || !IsMessageKey(one.key)) &&
+           std::ranges::any_of(reader.ranges, has_key);
+  });
 }
 
 }  // namespace
@@ -29,8 +37,8 @@ Claim Claim::Of(Kind kind, std::span<const KeyWrite> items) {
 bool Claim::ConflictsWith(const Claim& other) const {
   if ((only_reads() && !other.proposes()) || (other.only_reads() && !proposes())) return false;
   if ((is_draft && other.reserves()) || (other.is_draft && reserves())) return false;
-  if (kind == Kind::kScan) return PreparesIn(other, range);
-  if (other.kind == Kind::kScan) return PreparesIn(*this, other.range);
+  if (!ranges.empty()) return WritesIn(other, *this);
+  if (!other.ranges.empty()) return WritesIn(*this, other);
   const bool is_smaller = keys.size() <= other.keys.size();
   const std::vector<Key>& many = is_smaller ? other.keys : keys;
   return std::ranges::any_of(is_smaller ? keys : other.keys, [&](const Key& one) {

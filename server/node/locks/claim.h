@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "common/key_range.h"
 #include "common/types.h"
 #include "server/node/core/operation.h"
+#include "server/storage/store.h"
 
 namespace kvd::node {
 
@@ -22,6 +24,7 @@ struct Claim {
     kHold,     // The part of an atomic read.
     kScan,     // A page. It conflicts only with transactions, which could keep it from being read.
     kReservation,  // A hold for a write to come. It conflicts like that write, but not with reads.
+    kRangeHold,    // It conflicts with every write in its ranges, also of a new key.
   };
   enum class State : uint8_t {
     kWaiting,
@@ -36,18 +39,19 @@ struct Claim {
 
   [[nodiscard]] static Claim Of(Kind kind, std::span<const KeyWrite> items);
 
-  [[nodiscard]] bool only_reads() const { return kind == Kind::kHold || kind == Kind::kScan; }
+  [[nodiscard]] bool only_reads() const { return holds() || kind == Kind::kScan; }
+  [[nodiscard]] bool holds() const { return kind == Kind::kHold || kind == Kind::kRangeHold; }
   [[nodiscard]] bool proposes() const { return kind == Kind::kWrite || kind == Kind::kPrepare; }
   [[nodiscard]] bool reserves() const { return kind == Kind::kReservation; }
   [[nodiscard]] bool ConflictsWith(const Claim& other) const;
 
   Kind kind = Kind::kWrite;
-  std::vector<Key> keys = {};  // Ascending.
-  KeyRange range = {};         // Of a scan.
-  Attempt attempt = {};        // Of a Prepare.
-  uint64_t bytes = 0;          // Of its items.
-  Index blocked_by = 0;        // The vote of an intent that it waits for, conflicting or not.
-  bool is_firm = false;        // Of a reservation, see Hold.
+  std::vector<Key> keys = {};         // Ascending.
+  std::vector<KeyRange> ranges = {};  // Of a scan or a range hold.
+  Attempt attempt = {};   // Of a Prepare, or of the transaction that a range hold checks.
+  uint64_t bytes = 0;     // Of its items.
+  Index blocked_by = 0;   // The vote of an intent that it waits for, conflicting or not.
+  bool is_firm = false;   // Of a reservation, see Hold.
   bool is_draft = false;  // Of a write. It leaves its key as it is, so it ignores reservations.
 
   State state = State::kWaiting;
@@ -62,6 +66,7 @@ struct Claim {
   // Until then a lapsed hold stays. It keeps nobody waiting, and any writer of its keys breaks it.
   Instant kept_until = Instant::min();
   UnixMillis first_expiry = 0;  // Of the values that a hold has returned; 0: none expires.
+  std::shared_ptr<const storage::PartitionSnapshot> opened = {};  // By the hold of a snapshot.
 };
 
 }  // namespace kvd::node

@@ -6,6 +6,7 @@
 #include <iterator>
 
 #include "common/check.h"
+#include "common/reserved_keys.h"
 #include "server/node/core/shard.h"
 #include "server/partition/rules.h"
 
@@ -367,7 +368,9 @@ bool LockTable::MeetsIntent(PartitionId id, Partition& partition, const Place& p
                             const Claim& claim) {
   bool meets = false;
   const auto meet = [&](const partition::Intent& intent) {
-    if (claim.kind == Claim::Kind::kPrepare && claim.attempt == intent.attempt) return;
+    const bool has_attempt =
+        claim.kind == Claim::Kind::kPrepare || claim.kind == Claim::Kind::kRangeHold;
+    if (has_attempt && claim.attempt == intent.attempt) return;
     meets = true;
     requests_.Find(place.second)->awaited_home = intent.attempt.home;
     if (claim.kind == Claim::Kind::kWrite &&
@@ -383,8 +386,13 @@ bool LockTable::MeetsIntent(PartitionId id, Partition& partition, const Place& p
   };
   const partition::Transactions& open = partition.open;
   for (const auto& [key, writes] : claim.keys) open.ForEachInTheWay(key, writes, meet);
-  if (claim.kind == Claim::Kind::kScan) {
-    open.ForEachWriterIn(claim.range, [&](std::string_view, const auto& intent) { meet(intent); });
+  const bool holds_ranges = claim.kind == Claim::Kind::kRangeHold;
+  if (holds_ranges && partition::IsBroken(partition::RangeRule::kHoldIgnoresIntents)) return false;
+  const auto meet_key = [&](std::string_view key, const partition::Intent& intent) {
+    if (!holds_ranges || !IsMessageKey(key)) meet(intent);
+  };
+  for (const KeyRange& range : claim.ranges) {
+    open.ForEachWriterIn(range, meet_key, /*or_expiring=*/holds_ranges);
   }
   const auto named = open.list().intents.find(claim.blocked_by);
   if (named != open.list().intents.end()) meet(*named->second);
@@ -397,6 +405,10 @@ bool LockTable::Grant(PartitionId id, Partition& partition, const Age& age, Clai
   const LocalReplica& replica = *replicas_->Get(id);
   if (claim.state == Claim::State::kWaiting) claim.barrier = replica.raft().last();
   claim.state = Claim::State::kDraining;
+  if (claim.kind == Claim::Kind::kRangeHold &&
+      partition::IsBroken(partition::RangeRule::kHoldSkipsDrain)) {
+    claim.barrier = 0;
+  }
   if (replica.applied() < claim.barrier) return false;
   claim.state = Claim::State::kGranted;
   if (claim.kind == Claim::Kind::kScan) Renew(claim);

@@ -237,6 +237,9 @@ std::optional<Refusal> RefuseTooNew(const Operation& operation,
                                     const topology::Topology& topology) {
   if (topology.feature_level == kFeatureLevel) return std::nullopt;
   if (auto refusal = RefuseTooNewOfPort(operation, topology)) return refusal;
+  if (!RangesOf(operation).empty() && !topology.Permits(Feature::kRanges)) {
+    return UntilUpgraded("snapshots and ranges in transactions", Feature::kRanges);
+  }
   const auto* asked = std::get_if<Administer>(&operation);
   if (asked != nullptr && SetsReplicas(*asked) && !topology.Permits(Feature::kReplicationJobs)) {
     return UntilUpgraded("changes of the number of replicas", Feature::kReplicationJobs);
@@ -468,6 +471,8 @@ std::optional<Refusal> Admission::RefuseSizes(const Operation& operation, bool i
       return BadRequest("partition",
                         fmt::format("there is no partition {}", count->partition.value));
     }
+    if (const auto* read = std::get_if<RangeRead>(&operation))
+      return RefuseRanges(read->ranges, read->purpose, context_.topology->cluster_id);
     const auto* errand = std::get_if<Errand>(&operation);
     return errand != nullptr ? RefuseErrand(*errand, *context_.topology) : std::nullopt;
   }
@@ -481,7 +486,9 @@ std::optional<Refusal> Admission::RefuseSizes(const Operation& operation, bool i
   }
   if (!mutation.is_batch) return std::nullopt;
   if (auto refusal = RefuseItems(operation)) return refusal;
-  return RefuseBatch(*command, context_.topology->key_placement());
+  auto refusal = RefuseBatch(*command, context_.topology->key_placement());
+  if (refusal || command->ranges.empty()) return refusal;
+  return RefuseRanges(command->ranges, HoldPurpose::kCheck, context_.topology->cluster_id);
 }
 
 std::optional<Refusal> Admission::Refuse(NodeId peer, const Forward& forward,

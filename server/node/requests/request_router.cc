@@ -38,10 +38,10 @@ bool IsFinal(const Refusal& refusal) {
                              [&](const char* mark) { return refusal.metadata.contains(mark); });
 }
 
-// A transaction within one partition is a batch.
+// A transaction within one partition is a batch, unless it checks ranges.
 void DemoteToBatch(Operation& operation, const topology::Topology& topology, PartitionId first) {
   auto* command = std::get_if<Command>(&operation);
-  if (command == nullptr || !command->is_transaction) return;
+  if (command == nullptr || !command->is_transaction || !command->ranges.empty()) return;
   command->is_transaction =
       std::ranges::any_of(command->mutation.writes, [&](const KeyWrite& write) {
         return topology.key_placement().PartitionOf(write.key) != first;

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/hash.h"
 #include "server/node/cluster/standby_fence.h"
 #include "server/node/requests/refusals.h"
 #include "server/node/requests/request_base.h"
@@ -30,6 +31,13 @@ std::vector<partition::PartChange> ChangesOfStoredParts(const KeyWrite& write) {
   auto edit = partition::DecodeEdit(write.value);
   if (!edit || edit->base != partition::Edit::Base::kKey) return {};
   return std::move(edit->parts);
+}
+
+uint32_t DigestWithRanges(const Command& command) {
+  uint32_t digest = partition::DigestOf(command.mutation);
+  for (const RangeCheck& check : command.ranges)
+    digest = static_cast<uint32_t>(Hash64(EncodeStamp(check)) + uint64_t{31} * digest) | 1U;
+  return digest;
 }
 
 struct ToResult {
@@ -198,7 +206,7 @@ bool WriteExecutor::Stamp(Ticket ticket, Request& request) {
     }
   }
   const bool has_purpose = command.id && context_.topology->Permits(Feature::kRequestPurpose);
-  command.purpose.what = has_purpose ? partition::DigestOf(command.mutation) : 0;
+  command.purpose.what = has_purpose ? DigestWithRanges(command) : 0;
   return true;
 }
 

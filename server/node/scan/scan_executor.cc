@@ -33,12 +33,32 @@ Refusal SnapshotRefusal(partition::ScanRead::Obstacle obstacle, PartitionId of,
           .retry_after = std::chrono::milliseconds(500)};
 }
 
+Refusal SnapshotLost(PartitionId of, const std::string& self) {
+  return {
+      .reason = Reason::kNotFound,
+      .message = fmt::format("the snapshot is lost: it was released or has timed out, or {} has "
+                             "taken partition {} over; take a new one, and read from the start",
+                             self, of.value),
+      .metadata = {{"node", self}, {"partition", fmt::to_string(of.value)}}};
+}
+
 }  // namespace
 
 void ScanExecutor::Execute(Ticket ticket, Request& request) {
   request.owner = context_.self;
-  roll_calls_.Add(ticket);
   router_.table().Move(ticket, Stage::kReading, context_.now);
+  const auto& asked = std::get<ScanPart>(request.operation);
+  if (asked.query.of_snapshot == 0) return roll_calls_.Add(ticket);
+  // The states of a snapshot never change, so they need no confirmation and no lock.
+  Part part{.ticket = ticket};
+  for (const PartitionId partition : asked.partitions) {
+    if (cuts_.FindOfSnapshot(asked.query.of_snapshot, partition)) {
+      part.sources.push_back({.partition = partition, .applied = 0});
+    } else if (part.sources.empty()) {
+      return router_.Finish(ticket, SnapshotLost(partition, context_.card.name));
+    }
+  }
+  Wait(std::move(part));
 }
 
 void ScanExecutor::OnRollCall(const RollCalls::Verdict& verdict, const Request& request) {
@@ -165,6 +185,12 @@ ScanJob ScanExecutor::JobFor(const Part& part, const Request& request) const {
   const bool heeds_locks = !asked.stale && !(asked.query.snapshot && asked.query.snapshot->index);
   for (const Source& source : part.sources) {
     const PartitionId partition = source.partition;
+    if (asked.query.of_snapshot != 0) {
+      // One that is dropped meanwhile is left out, and is refused when it is asked for again.
+      if (auto state = cuts_.FindOfSnapshot(asked.query.of_snapshot, partition))
+        job.sources.push_back({.partition = partition, .cut = std::move(state)});
+      continue;
+    }
     job.sources.push_back(
         request.cut() != nullptr
             ? partition::ScanSource{.partition = partition,
@@ -179,9 +205,9 @@ void ScanExecutor::ClaimRange(Part& part) {
   const Request& request = *router_.table().Find(part.ticket);
   std::erase_if(part.sources, [this](const Source& source) { return IsLost(source); });
   for (const Source& source : part.sources) {
-    locks_.Enqueue(
-        source.partition, part.ticket,
-        {.kind = Claim::Kind::kScan, .range = std::get<ScanPart>(request.operation).query.range});
+    locks_.Enqueue(source.partition, part.ticket,
+                   {.kind = Claim::Kind::kScan,
+                    .ranges = {std::get<ScanPart>(request.operation).query.range}});
   }
   router_.table().Hurry(part.ticket, replicas_->longest_round_trip(), context_.now);
   part.age = request.age;

@@ -16,20 +16,25 @@ namespace {
 
 constexpr size_t kMaxPartsInFlight = 128;  // Limit on unanswered ScanParts per scan and shard.
 
-// Keys with the same {tag} in their name are in the same partition. If all keys of the range begin
-// with a prefix that contains a whole {tag}, returns that partition. Parts are with their key.
+// Parts are with their key.
 std::optional<PartitionId> OnlyPartitionOf(const ScanQuery& query, const KeyPlacement& placement) {
-  const KeyRange& range = query.range;
-  if (IsOfParts(query)) return placement.PartitionOf(range.start);
-  const std::string_view start = range.start;
-  const size_t close = start.find('}', start.find('{'));
-  if (close == std::string_view::npos) return std::nullopt;
-  const std::string_view prefix = start.substr(0, close + 1);
-  if (!KeyRange::OfPrefix(prefix).Covers(range)) return std::nullopt;
-  return placement.PartitionOfPrefix(prefix);
+  if (IsOfParts(query)) return placement.PartitionOf(query.range.start);
+  return node::OnlyPartitionOf(query.range, placement);
 }
 
-void PrepareForClient(Scan scan, ScanPage& page) {
+void AddStamp(const Scan& scan, const topology::Topology& cluster, ScanPage& page) {
+  RangeCheck check{.range = scan.query.range.Before(page.next, scan.query.direction),
+                   .cluster = ClusterHash(cluster.cluster_id)};
+  for (ScanEntry& entry : page.entries) {
+    check.expected[cluster.key_placement().PartitionOf(entry.key)].Add(entry.version);
+    if (scan.wants_only_keys) entry = {.key = std::move(entry.key)};
+  }
+  page.stamp = EncodeStamp(check);
+}
+
+void PrepareForClient(Scan scan, const topology::Topology& cluster, ScanPage& page) {
+  if (scan.wants_stamp) AddStamp(scan, cluster, page);
+  page.is_of_snapshot = scan.query.of_snapshot != 0;
   page.direction = scan.query.direction;
   if (scan.query.snapshot) scan.query.snapshot->index = page.index;
   if (!page.next.empty()) page.next = ScanToken(scan, page.next);
@@ -82,14 +87,17 @@ void ScanGatherer::StartWaiting() {
 }
 
 void ScanGatherer::Start(ScanOrder order) {
-  const KeyRange& range = order.scan.query.range;
-  const auto& snapshot = order.scan.query.snapshot;
-  if (snapshot && snapshot->cut != 0) cuts_.OnRead(snapshot->cut);
-  if (range.empty()) {
-    return router_.Finish(order.ticket, ScanPage{.direction = order.scan.query.direction});
-  }
-  if (!order.scan.partition) {
-    order.scan.partition = OnlyPartitionOf(order.scan.query, context_.topology->key_placement());
+  const ScanQuery& query = order.scan.query;
+  if (query.snapshot && query.snapshot->cut != 0) cuts_.OnRead(query.snapshot->cut);
+  if (query.of_snapshot != 0) cuts_.OnRead(query.of_snapshot);
+  const auto only = OnlyPartitionOf(query, context_.topology->key_placement());
+  if (!order.scan.partition) order.scan.partition = only;
+  // The snapshot of a tag has no other partition.
+  const bool is_elsewhere = query.of_snapshot != 0 && only && only != order.scan.partition;
+  if (query.range.empty() || is_elsewhere) {
+    ScanPage page;
+    if (!query.snapshot) PrepareForClient(order.scan, *context_.topology, page);
+    return router_.Finish(order.ticket, std::move(page));
   }
   Gathering& gathering = Begin(std::move(order));
   const auto& [ticket, scan, deadline] = gathering.order;
@@ -182,7 +190,7 @@ void ScanGatherer::GoOn(Gathering& gathering) {
   }
   if (gathering.in_flight > 0) return;
   ScanPage page = std::move(gathering.page).Build();
-  if (IsAcceptedHere(ticket)) PrepareForClient(scan, page);
+  if (IsAcceptedHere(ticket)) PrepareForClient(scan, *context_.topology, page);
   End(ticket, std::move(page));
 }
 

@@ -10,7 +10,7 @@ namespace kvd::node {
 bool ScanRounds::MayServe(const Scan& scan) const {
   const topology::Topology& topology = *context_.topology;
   const bool needs_no_peer = topology.members.size() <= std::min<size_t>(topology.replication, 3);
-  return !scan.partition && !scan.stale &&
+  return !scan.partition && !scan.stale && scan.query.of_snapshot == 0 &&
          scan.query.limit <= partition::kLookupsPerSeek * topology.partitions() &&
          topology.Permits(needs_no_peer ? Feature::kRollCalls : Feature::kScanRounds) &&
          context_.now >= paused_until_ && stalls_.ReportedCause(context_.now).empty();

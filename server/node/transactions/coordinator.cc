@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <iterator>
 #include <utility>
@@ -34,6 +35,11 @@ std::optional<partition::Decision> RejectionIn(ErrandReply& vote) {
   return partition::Decision::Blaming(impossible->field, impossible->key);
 }
 
+bool ChecksRanges(const Request& request) {
+  return std::ranges::any_of(RangesOf(request.operation),
+                             [](const RangeCheck& check) { return !check.range.empty(); });
+}
+
 // Marks a participant's refusal, so that the asked node does not take it for one of the home.
 Refusal OfParticipant(Refusal refusal, PartitionId partition) {
   refusal.metadata[kParticipant] = fmt::to_string(partition.value);
@@ -56,9 +62,12 @@ void Coordinator::Execute(Ticket ticket, Request& request) {
     if (shard_.router.Queue(ticket)) running->next.push_back(ticket);
     return;
   }
-  auto parts = PartsOf(command, shard_.context.topology->key_placement());
+  const KeyPlacement placement = shard_.context.topology->key_placement();
+  auto parts = PartsOf(command, placement);
+  std::vector<PartitionId> needed = PartitionsOf(command.ranges, placement);
+  for (const auto& [partition, items] : parts) needed.push_back(partition);
   std::optional<Refusal> refusal = RefuseMore(home);
-  for (const auto& [partition, items] : parts) {
+  for (const PartitionId partition : needed) {
     // Locks in the other partitions would be taken in vain.
     if (refusal || !shard_.routes.LacksMajority(partition, /*may_relay=*/true, now)) continue;
     if (partition == home || shard_.routes.MayAwaitMajority(request, partition, now)) {
@@ -93,19 +102,25 @@ std::optional<Refusal> Coordinator::RefuseMore(PartitionId home) const {
 }
 
 // A home whose keys are free need not prepare, which spares an entry. Only a first attempt tries
-// that: an intent keeps a request's place among others that want the same keys.
+// that: an intent keeps a request's place among others that want the same keys. While ranges are
+// checked, all keys must be locked.
 void Coordinator::Begin(Ticket ticket, Request& request,
                         std::map<PartitionId, partition::Mutation> parts) {
   const PartitionId home = request.partition;
   const bool is_first = request.age.stamp == 0;
   shard_.locks.GiveAge(request);
   Running running{.ticket = ticket, .id = *request.id(), .term = shard_.TermOf(home)};
-  if (is_first && writes_.IsUnhindered(request, parts.at(home))) {
+  const bool must_lock =
+      !RangesOf(request.operation).empty() &&
+      (parts.size() == 1 || !partition::IsBroken(partition::RangeRule::kHomeDoesNotPrepare));
+  if (is_first && !must_lock && writes_.IsUnhindered(request, parts.at(home))) {
     running.unprepared = std::move(parts.extract(home).mapped());
   }
   const Attempt attempt{home, shard_.router.AppliedOf(home), ++last_number_};
   const auto at = attempts_.emplace(attempt, std::move(running)).first;
   for (auto& [partition, items] : parts) Prepare(at, partition, std::move(items));
+  if (partition::IsBroken(partition::RangeRule::kCheckBeforeVotes) && ChecksRanges(request))
+    CheckRanges(at, request);
 }
 
 void Coordinator::Prepare(Attempts::iterator running, PartitionId partition,
@@ -146,12 +161,51 @@ void Coordinator::OnVote(const Attempt& attempt, PartitionId partition, ErrandRe
 }
 
 void Coordinator::OnAllVotes(Attempts::iterator running, const Request& request) {
+  if (ChecksRanges(request) && !running->second.is_checked) return CheckRanges(running, request);
   std::optional<partition::Mutation>& items = running->second.unprepared;
   if (!items || partition::IsBroken(partition::TransactionRule::kDecideIgnoresHolds) ||
       writes_.IsUnhindered(request, *items)) {
     return Decide(running, {});
   }
   Prepare(running, running->first.home, *std::exchange(items, std::nullopt));
+}
+
+// The moment of the transaction is that of this check: its keys are locked, so their conditions
+// hold, and nobody sees their old values from then on.
+void Coordinator::CheckRanges(Attempts::iterator running, const Request& request) {
+  const Attempt attempt = running->first;
+  if (running->second.check != 0) return;
+  running->second.check = ranges_.Begin(
+      {HoldPurpose::kCheck, std::get<Command>(request.operation).ranges,
+       shard_.DeadlineOfErrands(request), request.age, attempt},
+      [this, attempt](RangeGatherer::Outcome outcome) { OnChecked(attempt, std::move(outcome)); });
+}
+
+void Coordinator::OnChecked(const Attempt& attempt, RangeGatherer::Outcome outcome) {
+  const auto at = attempts_.find(attempt);
+  KVD_CHECK(at != attempts_.end(), "an attempt that ends cancels its check");
+  Running& running = at->second;
+  const Request* request = shard_.Find(running.ticket);
+  if (request == nullptr) return Abort(at);
+  if (auto* refusal = std::get_if<Refusal>(&outcome)) {
+    writes_.Refuse(running.ticket, *request, OfParticipant(std::move(*refusal), attempt.home));
+    return Abort(at);
+  }
+  if (auto& start = std::get<RangeGatherer::Moment>(outcome).failed_start) {
+    return Decide(at, {.kind = partition::Decision::Kind::kMismatch,
+                       .value = partition::kRangeChanged,
+                       .bytes = *std::move(start)});
+  }
+  running.is_checked = true;
+  if (running.votes.size() < running.partitions.size()) return;  // Only with kCheckBeforeVotes.
+  // A cut goes by Decide, so it could have a later write of the ranges, and lack this transaction.
+  const partition::Intent* own = shard_.locks.Of(attempt.home).IntentOf(attempt);
+  if (own == nullptr || pauses_.LastMark(attempt.home) < own->vote ||
+      partition::IsBroken(partition::RangeRule::kDecideIgnoresMark)) {
+    return Decide(at, {});
+  }
+  running.next.push_back(running.ticket);
+  Abort(at);
 }
 
 void Coordinator::Decide(Attempts::iterator running, partition::Decision decision) {
@@ -209,6 +263,7 @@ void Coordinator::Abort(Attempts::iterator running) {
             fmt::format("attempt {} of partition {} has not committed", attempt.number,
                         attempt.home.value));
   running->second.state = State::kAborting;
+  ranges_.Cancel(running->second.check);
   if (running->second.partitions.empty()) return End(running);
   for (const PartitionId partition : running->second.partitions) {
     errands_.Send(
@@ -227,6 +282,7 @@ void Coordinator::OnAborted(const Attempt& attempt, PartitionId partition) {
 
 void Coordinator::End(Attempts::iterator running) {
   const std::vector<Ticket> next = std::move(running->second.next);
+  ranges_.Cancel(running->second.check);
   attempts_.erase(running);
   for (const Ticket ticket : next) shard_.router.RouteElsewhere(ticket, shard_.context.now);
 }

@@ -17,6 +17,8 @@
 #include "server/node/requests/write_executor.h"
 #include "server/node/transactions/errands.h"
 #include "server/node/transactions/finisher.h"
+#include "server/node/transactions/pauses.h"
+#include "server/node/transactions/range_gatherer.h"
 #include "server/node/transactions/shard_parts.h"
 
 namespace kvd::node {
@@ -25,8 +27,14 @@ class Coordinator final : public Executor {
  public:
   static constexpr size_t kMaxOpen = 1024;  // The attempts and records of one home.
 
-  Coordinator(const ShardParts& shard, Errands& errands, Finisher& finisher, WriteExecutor& writes)
-      : shard_(shard), errands_(errands), finisher_(finisher), writes_(writes) {}
+  Coordinator(const ShardParts& shard, Errands& errands, Finisher& finisher, WriteExecutor& writes,
+              RangeGatherer& ranges, const Pauses& pauses)
+      : shard_(shard),
+        errands_(errands),
+        finisher_(finisher),
+        writes_(writes),
+        ranges_(ranges),
+        pauses_(pauses) {}
 
   void Execute(Ticket ticket, Request& request) override;
   void OnReplicaRemoved(PartitionId partition) override { OnOwnershipLost(partition); }
@@ -42,7 +50,7 @@ class Coordinator final : public Executor {
 
  private:
   enum class State : uint8_t {
-    kPreparing,  // Votes are missing. Either of the other states may follow.
+    kPreparing,  // Votes are missing, or ranges are being checked. Either other state may follow.
     kDeciding,   // The commit is proposed. kAborting follows if its entry does not commit it.
     kAborting,   // The intents are being removed.
   };
@@ -56,6 +64,8 @@ class Coordinator final : public Executor {
     std::vector<partition::Vote> votes = {};
     std::optional<partition::Mutation> unprepared = {};  // The home's items, kept for the Decide.
     Index decide = 0;                                    // The entry that proposes the commit.
+    uint64_t check = 0;  // Its number at the RangeGatherer, once the ranges are being checked.
+    bool is_checked = false;
     std::vector<Ticket> next = {};  // Requests with the same id, which go on when this has ended.
 
     void CheckState(State expected) const;
@@ -68,6 +78,8 @@ class Coordinator final : public Executor {
   void Prepare(Attempts::iterator running, PartitionId partition, partition::Mutation items);
   void OnVote(const Attempt& attempt, PartitionId partition, ErrandReply&& reply);
   void OnAllVotes(Attempts::iterator running, const Request& request);
+  void CheckRanges(Attempts::iterator running, const Request& request);
+  void OnChecked(const Attempt& attempt, RangeGatherer::Outcome outcome);
   void Decide(Attempts::iterator running, partition::Decision decision);
   void Abort(Attempts::iterator running);
   void OnAborted(const Attempt& attempt, PartitionId partition);
@@ -77,6 +89,8 @@ class Coordinator final : public Executor {
   Errands& errands_;
   Finisher& finisher_;
   WriteExecutor& writes_;
+  RangeGatherer& ranges_;
+  const Pauses& pauses_;
   Attempts attempts_;
   uint64_t last_number_ = 0;
   uint64_t committed_ = 0;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/check.h"
+#include "server/node/transactions/range_holds.h"
 #include "server/partition/rules.h"
 
 namespace kvd::node {
@@ -166,7 +167,7 @@ bool Holds::JudgeExpiry(Ticket ticket, Held& held, Claim& claim) {
 void Holds::OnRelease(Ticket ticket, const Request& request) {
   shard_.CheckReigns(request.partition);
   const PartitionId partition = request.partition;
-  const auto [age, grant, keeps] = std::get<Release>(ErrandOf(request).step);
+  const auto [age, grant, keeps, snapshot] = std::get<Release>(ErrandOf(request).step);
   Claim* claim = shard_.locks.Find(partition, {age, Ticket{grant.number}});
   bool is_unbroken = grant.term == shard_.TermOf(partition) && claim != nullptr &&
                      IsIntact(*claim) &&
@@ -175,12 +176,25 @@ void Holds::OnRelease(Ticket ticket, const Request& request) {
     const auto other = shard_.locks.QueueOf(partition).lower_bound({age, Ticket{}});
     is_unbroken = other != shard_.locks.QueueOf(partition).end() && other->first.first == age;
   }
+  if (partition::IsBroken(partition::RangeRule::kHoldFiles)) {
+    for (const auto& [place, other] : shard_.locks.QueueOf(partition)) {
+      if (place.first != age || !other.opened || snapshot == 0) continue;
+      claim = shard_.locks.Find(partition, place);
+      is_unbroken = true;
+    }
+  }
+  const bool files = is_unbroken && snapshot != 0 && claim != nullptr && claim->opened;
+  const bool has_room = !files || shard_.cuts.KeepOfSnapshot(snapshot, partition, claim->opened);
+  const bool skips_confirmation = claim != nullptr && claim->kind == Claim::Kind::kRangeHold &&
+                                  partition::IsBroken(partition::RangeRule::kReleaseUnconfirmed);
   if (!keeps) {
     Cancel(partition, age);
   } else if (claim != nullptr) {
     shard_.locks.Renew(*claim);
   }
   if (!is_unbroken) return shard_.Reply(ticket, Broken{});
+  if (!has_room) return shard_.Reply(ticket, TooManySnapshots(shard_.context));
+  if (skips_confirmation) return shard_.Reply(ticket, Unbroken{});
   shard_.gets.AnswerIfOwner(ticket, Unbroken{});
 }
 
@@ -190,8 +204,7 @@ void Holds::Cancel(PartitionId partition, const Age& age) {
   const LockTable::Queue& queue = shard_.locks.QueueOf(partition);
   for (auto at = queue.lower_bound({age, Ticket{}}); at != queue.end() && at->first.first == age;
        ++at) {
-    if (at->second.kind == Claim::Kind::kHold || at->second.reserves())
-      tickets.push_back(at->first.second);
+    if (at->second.holds() || at->second.reserves()) tickets.push_back(at->first.second);
   }
   for (const Ticket ticket : tickets) {
     shard_.locks.Remove(partition, {age, ticket});

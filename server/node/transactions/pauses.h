@@ -28,6 +28,12 @@ class Pauses {
   void OnMark(Ticket ticket, const Request& request);
   void OnResume(Ticket ticket, const Request& request);
 
+  // The index of the last Mark that was proposed here in this term; 0 if none was.
+  [[nodiscard]] Index LastMark(PartitionId partition) const {
+    const auto pause = last_.find(partition);
+    return pause != last_.end() ? pause->second.grant.number : 0;
+  }
+
   // Call when a Mark was applied, and the LockTable has followed.
   void OnMarkApplied(PartitionId partition, const partition::CutState& state);
   void OnOwnershipLost(PartitionId partition);

@@ -11,6 +11,7 @@
 #include "server/node/core/errand_reply.h"
 #include "server/node/expiry/expiry.h"
 #include "server/node/locks/lock_table.h"
+#include "server/node/replicas/kept_cuts.h"
 #include "server/node/replicas/replicas.h"
 #include "server/node/requests/get_executor.h"
 #include "server/node/requests/request_router.h"
@@ -26,6 +27,7 @@ struct ShardParts {
   const RoutingTable& routes;
   Expiry& expiry;
   LockTable& locks;
+  KeptCuts& cuts;
   RequestRouter& router;
   GetExecutor& gets;
 

@@ -26,6 +26,7 @@ void TransactionService::Execute(Ticket ticket, Request& request) {
   if (std::holds_alternative<partition::Finish>(step))
     return participant_.OnFinish(ticket, request);
   if (std::holds_alternative<Hold>(step)) return holds_.OnHold(ticket, request);
+  if (std::holds_alternative<RangeHold>(step)) return range_holds_.OnHold(ticket, request);
   if (std::holds_alternative<Release>(step)) return holds_.OnRelease(ticket, request);
   if (std::holds_alternative<partition::Mark>(step)) return pauses_.OnMark(ticket, request);
   pauses_.OnResume(ticket, request);
@@ -57,7 +58,9 @@ void TransactionService::Settle() {
     if (kind == Claim::Kind::kWrite) writes_.OnTurn(ticket);
     if (kind == Claim::Kind::kPrepare) participant_.OnTurn(ticket);
     if (kind == Claim::Kind::kHold || kind == Claim::Kind::kReservation) holds_.OnTurn(ticket);
+    if (kind == Claim::Kind::kRangeHold) range_holds_.OnTurn(ticket);
   }
+  range_holds_.StartReads();
   for (const Ask& question : shard_.locks.TakeQuestions()) participant_.AskHome(question);
 }
 

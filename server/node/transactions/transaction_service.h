@@ -15,6 +15,9 @@
 #include "server/node/transactions/moment_reader.h"
 #include "server/node/transactions/participant.h"
 #include "server/node/transactions/pauses.h"
+#include "server/node/transactions/range_gatherer.h"
+#include "server/node/transactions/range_holds.h"
+#include "server/node/transactions/range_reader.h"
 #include "server/node/transactions/shard_parts.h"
 
 namespace kvd::node {
@@ -44,6 +47,9 @@ class TransactionService final : public Executor {
   [[nodiscard]] Coordinator& coordinator() { return coordinator_; }
   [[nodiscard]] MomentReader& reader() { return reader_; }
   [[nodiscard]] Holds& holds() { return holds_; }
+  [[nodiscard]] RangeHolds& range_holds() { return range_holds_; }
+  [[nodiscard]] RangeGatherer& range_gatherer() { return range_gatherer_; }
+  [[nodiscard]] RangeReader& range_reader() { return range_reader_; }
 
  private:
   void RefuseHopeless();
@@ -55,9 +61,12 @@ class TransactionService final : public Executor {
   Errands errands_;
   Participant participant_{shard_, errands_, writes_};
   Finisher finisher_{shard_, errands_};
-  Coordinator coordinator_{shard_, errands_, finisher_, writes_};
   Holds holds_{shard_};
   Pauses pauses_{shard_};
+  RangeHolds range_holds_{shard_};
+  RangeGatherer range_gatherer_{shard_, errands_};
+  RangeReader range_reader_{shard_, range_gatherer_};
+  Coordinator coordinator_{shard_, errands_, finisher_, writes_, range_gatherer_, pauses_};
   MomentReader reader_{shard_, errands_};
   Instant tick_at_ = shard_.context.now;
 };

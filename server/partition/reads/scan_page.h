@@ -61,6 +61,7 @@ struct ScanQuery {
   ScanWant want = ScanWant::kValues;
   Direction direction = Direction::kForward;
   std::optional<ScanSnapshot> snapshot = {};  // The snapshot to read; only with kValues, forward.
+  uint64_t of_snapshot = 0;  // Not 0: the id of a snapshot of ranges. Each source has its state.
 
   friend bool operator==(const ScanQuery&, const ScanQuery&) = default;
 };
@@ -89,6 +90,8 @@ struct ScanPage {
   bool has_transactions = false;              // That snapshot's partition has taken part in one.
   Direction direction = Direction::kForward;  // Set only in the answer to the client.
   std::optional<PartsPage> parts = {};        // Set if the query asks for parts.
+  bool is_of_snapshot = false;                // This and `stamp` are set only for the client too.
+  std::string stamp = {};
 
   // Approximate size in memory or in a message.
   [[nodiscard]] uint64_t bytes() const;

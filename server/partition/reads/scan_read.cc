@@ -268,7 +268,7 @@ class PageReader {
     if (is_past && (locks == nullptr || locks->LockOn(record.key) == nullptr)) return;
     if (is_past && source.heeds_locks) NoteLocked(record.key);
     if (query_.snapshot) return TakeOfSnapshot(record);
-    if (end != 0 && !is_past) {
+    if (end != 0 && !is_past && query_.of_snapshot == 0) {
       auto& earliest = read_.earliest_expiries.try_emplace(source.partition, end).first->second;
       earliest = std::min(earliest, end);
     }
@@ -310,6 +310,24 @@ class PageReader {
   ScanRead read_;
 };
 
+StatusOr<std::unique_ptr<storage::RangeReader>> OpenRangeOf(const storage::Store& store,
+                                                            const ScanSource& source,
+                                                            const KeyRange& range) {
+  if (source.cut) return source.cut->OpenRange(range);
+  return store.OpenRange(source.partition, range);
+}
+
+StatusOr<ScanRead> OpenStates(const storage::Store& store, std::span<const ScanSource> sources) {
+  ScanRead read;
+  for (const ScanSource& source : sources) {
+    KVD_ASSIGN_OR_RETURN(auto state, store.OpenSnapshot(source.partition));
+    if (state->applied().index < source.applied) continue;
+    read.page.partitions.push_back(source.partition);
+    read.states.push_back(std::move(state));
+  }
+  return read;
+}
+
 // Reads the sources that are not among `indexed`.
 StatusOr<ScanRead> ReadRest(PageReader reader, const storage::Store& store, const ScanQuery& query,
                             std::span<const ScanSource> sources,
@@ -320,7 +338,7 @@ StatusOr<ScanRead> ReadRest(PageReader reader, const storage::Store& store, cons
       indexed = indexed.subspan(1);
       continue;
     }
-    KVD_ASSIGN_OR_RETURN(auto range, store.OpenRange(source.partition, reader.Wanted()));
+    KVD_ASSIGN_OR_RETURN(auto range, OpenRangeOf(store, source, reader.Wanted()));
     KVD_RETURN_IF_ERROR(reader.Read({source, std::move(range), share}));
   }
   KVD_RETURN_IF_ERROR(reader.ReadPaused());
@@ -367,6 +385,8 @@ StatusOr<ScanRead> ReadPage(const storage::Store& store, const IndexView& view,
 
 StatusOr<ScanRead> ReadPage(const storage::Store& store, const ScanQuery& query,
                             std::span<const ScanSource> sources, const ScanPace& pace) {
+  if (!sources.empty() && sources.front().opens) return OpenStates(store, sources);
+  if (query.of_snapshot != 0) return ReadRest(PageReader(query, pace), store, query, sources, {});
   KVD_ASSIGN_OR_RETURN(const IndexView view, IndexView::Open(store, query, sources));
   return ReadPage(store, view, query, sources, pace);
 }

@@ -37,8 +37,11 @@ struct ScanSource {
   // Whether the read fails with Obstacle::kLocked, if a transaction may change a key of the page.
   bool heeds_locks = false;
 
-  // The state to read, if the query names a cut.
+  // The state to read, if the query names a cut or a snapshot of ranges.
   std::shared_ptr<const storage::PartitionSnapshot> cut = {};
+
+  // Nothing is read, but the partition's state is opened. All sources of a read agree in this.
+  bool opens = false;
 };
 
 // Lets a read end its page early once is_late() returns true. So that each page makes progress, the
@@ -62,6 +65,9 @@ struct ScanRead {
 
   // Only for a snapshot scan: the stored keys in the page's range, including expired keys.
   storage::KeyCount stored = {};
+
+  // Only with ScanSource::opens: the state of each of the page's partitions.
+  std::vector<std::shared_ptr<const storage::PartitionSnapshot>> states = {};
 };
 
 // Seeking in a partition costs as much as looking up so many values that are not cached.

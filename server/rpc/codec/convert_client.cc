@@ -150,6 +150,11 @@ Asked FromProto(pb::BatchRequest& in) {
       return UnknownToNode(
           "items", fmt::format("item {} of the batch has no action this node knows", number));
     }
+    if (item.has_range()) {
+      return BadRequest("items", fmt::format("item {} checks a range, which only a transaction "
+                                             "can, behind all its keys; move it there",
+                                             number));
+    }
     const auto action = item.has_delete_() ? KeyWrite::Action::kDelete : KeyWrite::Action::kPut;
     KeyWrite& write =
         batch.writes.emplace_back(PlainWrite(action, *item.mutable_key(), IfVersion(item)));

@@ -40,6 +40,7 @@ std::optional<node::Operation> ReadOperation(peer_pb::Forward& in) {
   Asked asked = FromProto(*in.mutable_request());
   auto* operation = std::get_if<node::Operation>(&asked);
   if (operation == nullptr || node::Validate(*operation)) return std::nullopt;
+  if (!RangesOf(*operation).empty()) return std::nullopt;  // They travel beside the request.
   return std::move(*operation);
 }
 
@@ -61,6 +62,7 @@ struct WriteOperation {
   void operator()(node::Scan&) const { KVD_UNREACHABLE("only the parts of a scan are forwarded"); }
   void operator()(node::AtomicRead&) const { KVD_UNREACHABLE("only its errands are forwarded"); }
   void operator()(node::Cut&) const { KVD_UNREACHABLE("only its errands are forwarded"); }
+  void operator()(node::RangeRead&) const { KVD_UNREACHABLE("only its errands are forwarded"); }
   void operator()(node::Get& get) const {
     out.set_cached_version(get.cached);
     WriteRequest(get);
@@ -68,6 +70,8 @@ struct WriteOperation {
   void operator()(node::Command& command) const {
     out.set_access_revision(command.access_revision);
     out.set_copy_id(command.copy_id);
+    for (const node::RangeCheck& check : command.ranges)
+      out.add_range_checks(node::EncodeStamp(check));
     if (!HasPatchOrEdit(command.mutation)) return WriteRequest(command);
     WritePatching(std::move(command), *out.mutable_patching());
   }
@@ -115,6 +119,7 @@ struct WriteResult {
   }
   void operator()(const node::Values&) const { KVD_UNREACHABLE("a read is not forwarded"); }
   void operator()(const node::CutTokens&) const { KVD_UNREACHABLE("a cut is not forwarded"); }
+  void operator()(const node::RangesRead&) const { KVD_UNREACHABLE("ranges are not forwarded"); }
 };
 
 std::optional<node::Result> ReadResult(peer_pb::ForwardReply& in) {
@@ -187,6 +192,11 @@ std::optional<node::Forward> Read(peer_pb::Forward& in) {
   if (command != nullptr) {
     command->access_revision = in.access_revision();
     command->copy_id = in.copy_id();
+    for (const std::string& stamp : in.range_checks()) {
+      auto check = node::DecodeStamp(stamp);
+      if (!check || !command->is_transaction) return std::nullopt;
+      command->ranges.push_back(*std::move(check));
+    }
   }
   if (auto* get = std::get_if<node::Get>(&*operation)) get->cached = in.cached_version();
   return node::Forward{.id = in.id(),

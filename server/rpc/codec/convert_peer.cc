@@ -352,6 +352,7 @@ bool ReadFrame(peer_pb::Frame& in, node::Frame& out) {
     out.membership = *std::move(membership);
   }
   out.cuts.assign(in.cuts().begin(), in.cuts().end());
+  out.released_snapshots.assign(in.released_snapshots().begin(), in.released_snapshots().end());
   for (const peer_pb::RollCall& message : in.roll_calls()) {
     auto read = Read(message);
     if (!read) return false;
@@ -462,6 +463,7 @@ void Write(node::Frame&& frame, peer_pb::Frame& out, Appends appends) {
   for (const node::SnapshotAck& ack : frame.chunk_acks) Write(ack, *out.add_chunk_acks());
   for (node::SnapshotChunk& chunk : frame.chunks) Write(std::move(chunk), *out.add_chunks());
   for (const uint64_t cut : frame.cuts) out.add_cuts(cut);
+  for (const uint64_t id : frame.released_snapshots) out.add_released_snapshots(id);
   for (const node::RollCall& message : frame.roll_calls) Write(message, *out.add_roll_calls());
   for (node::ScanBatch& one : frame.scan_batches) Write(std::move(one), *out.add_scan_batches());
   if (!frame.membership.empty()) Write(frame.membership, *out.mutable_membership());

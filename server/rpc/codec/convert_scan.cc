@@ -84,7 +84,9 @@ Asked FromProto(pb::ScanRequest& in) {
                             .want = *want,
                             .direction = DirectionFromProto(in.reverse()),
                             .stale = in.consistency() == pb::CONSISTENCY_STALE,
-                            .accepts_parts = in.accepts_parts()};
+                            .accepts_parts = in.accepts_parts(),
+                            .snapshot_token = std::move(*in.mutable_snapshot()),
+                            .wants_stamp = in.want_stamp()};
   if (in.has_partition()) request.partition = PartitionId{in.partition()};
   return AskedScan(node::MakeScan(request));
 }
@@ -94,6 +96,8 @@ void ToProto(node::Answer answer, pb::ScanResponse& out) {
   MoveScanEntries(page, *out.mutable_entries());
   out.set_count(page.count + page.entries.size());
   out.set_reverse(page.direction == Direction::kReverse);
+  out.set_of_snapshot(page.is_of_snapshot);
+  if (!page.stamp.empty()) out.set_stamp(std::move(page.stamp));
   out.set_next(std::move(page.next));
 }
 
@@ -139,7 +143,8 @@ std::optional<node::ScanPart> ReadScan(const peer_pb::ScanPart& in) {
                                 .limit = in.limit(),
                                 .max_bytes = in.max_bytes(),
                                 .want = *want,
-                                .direction = DirectionFromProto(in.reverse())},
+                                .direction = DirectionFromProto(in.reverse()),
+                                .of_snapshot = in.of_snapshot()},
                       .stale = in.stale()};
   for (const uint32_t number : in.partitions()) part.partitions.push_back(PartitionId{number});
   if (!in.has_snapshot()) return part;
@@ -163,6 +168,7 @@ void WriteScan(const node::ScanPart& in, peer_pb::ScanPart& out) {
   out.set_want(WantToProto(in.query.want));
   out.set_reverse(in.query.direction == Direction::kReverse);
   out.set_stale(in.stale);
+  out.set_of_snapshot(in.query.of_snapshot);
   for (const PartitionId each : in.partitions) out.add_partitions(each.value);
   const auto& snapshot = in.query.snapshot;
   if (!snapshot) return;

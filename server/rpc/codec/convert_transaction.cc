@@ -75,6 +75,24 @@ node::Errand ReadHold(PartitionId partition, ErrandProto::Hold& in) {
   return errand;
 }
 
+std::optional<node::Errand> ReadRangeHold(PartitionId partition, ErrandProto::RangeHold& in) {
+  if (!ErrandProto::RangeHold::Purpose_IsValid(in.purpose()) || in.purpose() == 0 ||
+      in.ranges().empty() || static_cast<size_t>(in.ranges_size()) > node::kMaxRanges) {
+    return std::nullopt;
+  }
+  node::RangeHold hold{ReadField(in.age()),
+                       static_cast<node::HoldPurpose>(in.purpose() - 1),
+                       {},
+                       ReadField(in.attempt()),
+                       in.is_alone()};
+  for (ErrandProto::RangeHold::Range& range : *in.mutable_ranges()) {
+    KeyRange keys{std::move(*range.mutable_start()), std::move(*range.mutable_end())};
+    if (keys.empty() || range.max_keys() - 1 > node::kMaxCheckedKeys) return std::nullopt;
+    hold.ranges.push_back({std::move(keys), range.max_keys()});
+  }
+  return node::Errand{partition, std::move(hold)};
+}
+
 struct StepWriter {
   partition::Mutation& items;
   ErrandProto& out;
@@ -111,7 +129,22 @@ struct StepWriter {
     hold.set_reserves(in.reserves);
     hold.set_is_firm(in.is_firm);
   }
+  void operator()(const node::RangeHold& in) const {
+    ErrandProto::RangeHold& hold = *out.mutable_range_hold();
+    WriteField(in.age, hold.mutable_age());
+    hold.set_purpose(
+        static_cast<ErrandProto::RangeHold::Purpose>(static_cast<int>(in.purpose) + 1));
+    for (const auto& [keys, max_keys] : in.ranges) {
+      ErrandProto::RangeHold::Range& range = *hold.add_ranges();
+      range.set_start(keys.start);
+      range.set_end(keys.end);
+      range.set_max_keys(max_keys);
+    }
+    if (in.attempt.number != 0) WriteField(in.attempt, hold.mutable_attempt());
+    hold.set_is_alone(in.is_alone);
+  }
   void operator()(const node::Release& in) const {
+    out.mutable_release()->set_snapshot(in.snapshot);
     WriteField(in.age, out.mutable_release()->mutable_age());
     WriteField(in.grant, out.mutable_release()->mutable_grant());
     out.mutable_release()->set_keeps(in.keeps);
@@ -134,6 +167,42 @@ Refusal NoReservation() {
                           "reservation is not one that a read has returned; leave it empty");
 }
 
+void SetFailedRange(std::string start, pb::TransactResponse& out) {
+  out.set_range_failed(true);
+  out.set_failed_key(std::move(start));
+  out.set_actual_version(0);
+}
+
+using AskedRange = std::variant<node::RangeCheck, Refusal>;
+
+AskedRange ReadRange(const pb::KeyRange& in) {
+  auto range = node::MakeRange(in.prefix(), in.start(), in.end());
+  if (auto* refusal = std::get_if<Refusal>(&range)) return std::move(*refusal);
+  return node::RangeCheck{std::get<KeyRange>(std::move(range))};
+}
+
+AskedRange ReadRange(const pb::BatchItem& in) {
+  if (!in.key().empty() || in.has_if_version())
+    return node::BadRequest("items", "a range check has no key and no version; leave them unset");
+  if (in.range().has_empty()) return ReadRange(in.range().empty());
+  if (!in.range().has_unchanged())
+    return UnknownToNode("items", "a range check has no condition that this node knows");
+  if (auto check = node::DecodeStamp(in.range().unchanged())) return *std::move(check);
+  return node::BadRequest("items", "a stamp is damaged; not written: scan the range again");
+}
+
+// Reads no more than it takes to refuse too many.
+template <typename Iterator>
+std::optional<Refusal> ReadRanges(Iterator begin, Iterator end,
+                                  std::vector<node::RangeCheck>& out) {
+  for (; begin != end && out.size() <= node::kMaxRanges; ++begin) {
+    AskedRange range = ReadRange(*begin);
+    if (auto* refusal = std::get_if<Refusal>(&range)) return std::move(*refusal);
+    out.push_back(std::get<node::RangeCheck>(std::move(range)));
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::string ReservationToken(const node::Age& age) {
@@ -145,15 +214,43 @@ std::string ReservationToken(const node::Age& age) {
 Asked FromProto(pb::TransactRequest& in) {
   const auto reservation = ReadReservation(in.reservation());
   if (!reservation) return NoReservation();
+  auto& items = *in.mutable_items();
+  const auto is_of_key = [](const pb::BatchItem& item) { return !item.has_range(); };
+  const auto first_range = std::find_if(items.rbegin(), items.rend(), is_of_key).base();
+  std::vector<node::RangeCheck> ranges;
+  if (auto refusal = ReadRanges(first_range, items.end(), ranges)) return *std::move(refusal);
+  items.erase(first_range, items.end());
+  if (items.empty() && !ranges.empty())
+    return node::RangeRead{node::HoldPurpose::kCheck, std::move(ranges)};
   pb::BatchRequest batch;
-  batch.mutable_items()->Swap(in.mutable_items());
+  batch.mutable_items()->Swap(&items);
   if (in.has_request_id()) *batch.mutable_request_id() = in.request_id();
   Asked asked = FromProto(batch);
   if (auto* operation = std::get_if<node::Operation>(&asked)) {
     std::get<node::Command>(*operation).is_transaction = true;
     std::get<node::Command>(*operation).reservation = *reservation;
+    std::get<node::Command>(*operation).ranges = std::move(ranges);
   }
   return asked;
+}
+
+Asked FromProto(pb::SnapshotRequest& in) {
+  node::RangeRead read;
+  if (auto refusal = ReadRanges(in.ranges().begin(), in.ranges().end(), read.ranges))
+    return *std::move(refusal);
+  if (in.release().empty()) return read;
+  if (!read.ranges.empty())
+    return node::BadRequest("release", "a call takes a snapshot or releases one; make two calls");
+  auto token = node::DecodeSnapshotToken(in.release());
+  if (!token) return node::WrongSnapshotToken("release");
+  read.release = token->id;
+  for (KeyRange& range : token->ranges)
+    read.ranges.push_back({std::move(range), {}, token->cluster});
+  return read;
+}
+
+void ToProto(node::Answer answer, pb::SnapshotResponse& out) {
+  out.set_token(std::move(std::get<node::RangesRead>(answer.result).token));
 }
 
 Asked FromProto(pb::ReadRequest& in) {
@@ -173,12 +270,18 @@ Asked FromProto(pb::CutRequest& /*in*/) {
 }
 
 void ToProto(node::Answer answer, pb::TransactResponse& out) {
+  if (auto* read = std::get_if<node::RangesRead>(&answer.result)) {
+    out.set_written(!read->failed_start);
+    if (read->failed_start) SetFailedRange(*std::move(read->failed_start), out);
+    return;
+  }
   pb::BatchResponse batch;
   ToProto(std::move(answer), batch);
   out.set_written(batch.written());
   if (batch.has_actual_version()) out.set_actual_version(batch.actual_version());
   out.set_failed_key(batch.failed_key());
   *out.mutable_served() = batch.served();
+  if (batch.actual_version() == partition::kRangeChanged) SetFailedRange(batch.failed_key(), out);
 }
 
 void ToProto(node::Answer answer, pb::ReadResponse& out) {
@@ -236,7 +339,9 @@ std::optional<node::Errand> ReadErrand(PartitionId partition, ErrandProto& in) {
       return ReadHold(partition, *in.mutable_hold());
     case ErrandProto::kRelease:
       return errand(node::Release{ReadField(in.release().age()), ReadField(in.release().grant()),
-                                  in.release().keeps()});
+                                  in.release().keeps(), in.release().snapshot()});
+    case ErrandProto::kRangeHold:
+      return ReadRangeHold(partition, *in.mutable_range_hold());
     case ErrandProto::kMark:
       return errand(partition::Mark{in.mark()});
     case ErrandProto::kResume:
@@ -256,7 +361,12 @@ node::Held ReadHeld(peer_pb::Held& in) {
                   .bytes = in.bytes(),
                   .owner = NodeId{in.owner()},
                   .is_contended = in.is_contended(),
-                  .stamp = in.stamp()};
+                  .stamp = in.stamp(),
+                  .index = in.index(),
+                  .time = in.time_ms(),
+                  .snapshot = in.snapshot()};
+  for (const auto& digest : in.digests())
+    held.digests.push_back({digest.keys(), digest.highest_version()});
   for (auto& value : *in.mutable_values()) held.values.push_back(ReadFound(value));
   for (const auto& vote : in.votes())
     held.votes.push_back({PartitionId{vote.partition()}, vote.index()});
@@ -270,6 +380,14 @@ void WriteHeld(node::Held in, peer_pb::Held& out) {
   out.set_owner(in.owner.value);
   out.set_is_contended(in.is_contended);
   out.set_stamp(in.stamp);
+  out.set_index(in.index);
+  out.set_time_ms(in.time);
+  out.set_snapshot(in.snapshot);
+  for (const node::RangeDigest& digest : in.digests) {
+    peer_pb::Held::Digest& written = *out.add_digests();
+    written.set_keys(digest.keys);
+    written.set_highest_version(digest.highest);
+  }
   for (const partition::Vote& vote : in.votes) {
     peer_pb::Held::Vote& written = *out.add_votes();
     written.set_partition(vote.partition.value);

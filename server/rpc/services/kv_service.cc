@@ -41,6 +41,7 @@ void KvService::StartUnaryCalls(ClientPort& port) {
   StartKvCall<pb::ReadRequest, pb::ReadResponse>(service_, "Read", port);
   StartKvCall<pb::ReadPartsRequest, pb::ReadPartsResponse>(service_, "ReadParts", port);
   StartKvCall<pb::CutRequest, pb::CutResponse>(service_, "Cut", port);
+  StartKvCall<pb::SnapshotRequest, pb::SnapshotResponse>(service_, "Snapshot", port);
 }
 
 void KvService::Stop() {

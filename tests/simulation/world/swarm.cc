@@ -536,6 +536,10 @@ bool kvd::partition::IsBroken(ReadRule rule) {
   return simulation::broken_rule == simulation::Rule(rule);
 }
 
+bool kvd::partition::IsBroken(RangeRule /*rule*/) {
+  return false;
+}
+
 bool kvd::partition::IsBroken(PartsRule rule) {
   return simulation::broken_rule == simulation::Rule(rule);
 }
