@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "common/clock.h"
@@ -40,6 +41,7 @@ struct WatchRequest {
   Duration progress = std::chrono::minutes(1);
   bool strict = false;
   bool accepts_parts = false;
+  bool atomic = false;
 };
 
 // What a watcher is sent next. The node sends no further update until Node::OnWatchSent(), except
@@ -52,6 +54,13 @@ struct WatchUpdate {
   UnixMillis as_of = 0;
   Uuid cluster_id = {};
   bool strict = false;
+  bool atomic = false;
+
+  // Only if it is atomic. `times` is as kvd.v1.WatchResponse.times_ms. With `more` the update is
+  // only the beginning of one: it has events, but no token, and the next update continues it.
+  std::vector<std::pair<PartitionId, UnixMillis>> times = {};
+  bool more = false;
+
   std::optional<Refusal> end = {};  // If set, the watch is over, and the other fields are empty.
 };
 
