@@ -21,7 +21,8 @@ from expect import PATIENCE, Failure, Hang, expect, short
 
 Json = dict[str, Any]
 
-_KEYS = {"key", "keys", "failed_key", "prefix", "start", "end", "from", "to", "count"}
+_KEYS = {"key", "keys", "failed_key", "prefix", "start", "end", "from", "to", "count", "dropped",
+         "restored"}
 _BYTES = _KEYS | {"value", "if_value", "resume", "cursor"}
 _WIDE = {"version", "if_version", "actual_version", "token", "by", "sum", "sums", "total"}
 
@@ -45,7 +46,7 @@ def _decode(value: Any, space: str, name: str = "") -> Any:
                 if each is not None}
     if isinstance(value, list):
         return [_decode(each, space, name) for each in value]
-    if name in _BYTES:
+    if name in _BYTES and not isinstance(value, int):  # In an answer, `count` is a number.
         return b64decode(value).decode("latin-1").removeprefix(space if name in _KEYS else "")
     if name in _WIDE:
         expect(isinstance(value, str), f"{name} as a decimal string", value)

@@ -126,7 +126,8 @@ def interrupt(_number: int, _frame: object) -> None:
 
 def main() -> int:
     for topic in ("operations", "scans", "bad_input", "retries", "transactions", "watches", "locks",
-                  "collections", "connections", "clusters", "members", "overload", "web"):
+                  "collections", "connections", "snapshots", "ranges", "whole_changes", "sessions",
+                  "clusters", "members", "overload", "web"):
         importlib.import_module(f"{topic}_test")
     names, scenarios = parse_arguments()
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))  # A driver that hangs gets SIGABRT.

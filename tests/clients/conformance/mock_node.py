@@ -5,6 +5,7 @@
   mock_node.py unmarked    refuses them as release 0.9.0 refuses an unknown action
   mock_node.py marked      refuses them with the metadata key unknown_to_node
   mock_node.py previous    ignores `reverse`, and refuses increments as items, as release 0.9.0
+  mock_node.py ignoring    see IgnoringNode
   mock_node.py minority    see DegradedNode
   mock_node.py majority    see DegradedNode
   mock_node.py reserving   see ReservingNode
@@ -180,6 +181,26 @@ class SheddingNode(Node):
         await_end(context)
 
 
+class IgnoringNode(Node):
+    """Gives out snapshots, and ignores the fields `snapshot`, `want_stamp` and `atomic`.
+
+    So does a balancer before nodes of two releases.
+    """
+
+    def service(self, details: Any) -> Any:
+        if details.method.endswith("/Watch"):
+            return grpc.unary_stream_rpc_method_handler(self._watch)
+        return super().service(details)
+
+    def _answer(self, method: str, data: bytes) -> Message | None:
+        own: dict[str, Message] = {"Snapshot": {1: "token"}, "Transact": {2: True}}
+        return own.get(method) or super()._answer(method, data)
+
+    def _watch(self, _data: bytes, context: Any) -> Iterator[bytes]:
+        yield encode({3: "token", 4: True, 6: IDENTITY})
+        await_end(context)
+
+
 class StallingNode(Node):
     """Answers no large put before a get of "go on". Every get returns the keys of such puts."""
 
@@ -297,7 +318,8 @@ def make_nodes(kind: str, addresses: list[str]) -> list[Node]:
     if len(addresses) == 2:
         return [NodeOfTwo(kind, name, addresses) for name in ("n1", "n2")]
     kinds = {"shedding": SheddingNode, "stalling": StallingNode, "reserving": ReservingNode,
-             "minority": DegradedNode, "majority": DegradedNode, "breaking": SheddingNode}
+             "minority": DegradedNode, "majority": DegradedNode, "breaking": SheddingNode,
+             "ignoring": IgnoringNode}
     return [kinds.get(kind, Node)(kind, addresses[0])]
 
 
