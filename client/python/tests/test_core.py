@@ -4,9 +4,9 @@ import pickle
 from typing import Any
 
 import kvd
-from kvd._core.mirror import Table
 from kvd._core.request_ids import RequestId, RequestIds
 from kvd._core.retry import Retry
+from kvd._core.table import Table
 
 TOO_OLD = kvd.RefusedError("too old", reason="BASE_TOO_OLD", metadata={"base": "9"})
 NO_MAJORITY = kvd.RefusedError("no majority", reason="NO_MAJORITY")
@@ -91,3 +91,24 @@ def test_the_time_of_the_cluster_hides_an_expired_key() -> None:
     apply(table, as_of=10)
     assert not table.get(b"a")
     assert table.count() == 0
+
+
+def test_an_atomic_map_that_begins_anew_shows_nothing_new_until_it_has_caught_up() -> None:
+    table = Table(atomic=True)
+    apply(table, event("put", b"a"))
+    table.begin_anew()
+    assert apply(table, event("put", b"b"), caught_up=False) == []
+    assert [entry.key for entry in table.entries()] == [b"a"]
+    assert apply(table) == [(b"b", b"v"), (b"a", None)]
+
+
+def test_only_the_time_of_its_partition_hides_a_key_of_an_atomic_map() -> None:
+    def differences(*events: kvd.Event, times: dict[int, float]) -> object:
+        return table.differences(table.apply(kvd.Update(list(events), b"token", True, 99, times)))
+
+    table = Table(atomic=True)
+    assert differences(event("put", b"a", 1, until=10), times={1: 9}) == {b"a": b"v"}
+    assert differences(times={0: 50}) == {}
+    assert differences(times={1: 10}) == {b"a": None}
+    assert table.count() == 0
+    assert differences(event("expired", b"a", 1), times={}) == {}

@@ -4,6 +4,7 @@ import asyncio
 import collections
 import itertools
 import json
+import math
 import sys
 from typing import Any
 
@@ -17,6 +18,9 @@ mirrors: dict[str, kvd.aio.Mirror] = {}
 locks: dict[int, kvd.aio.Lock] = {}
 watches: dict[int, kvd.aio.Watch] = {}
 tasks: dict[int, asyncio.Task[None]] = {}
+snapshots: dict[int, kvd.aio.Snapshot] = {}
+sessions: dict[int, kvd.aio.Session] = {}
+updates: dict[str, list[Json]] = collections.defaultdict(list)
 attempts: dict[str, list[kvd.Attempt]] = {}
 unsettled: dict[int, kvd.OutcomeUnknownError] = {}
 gates: dict[int, asyncio.Event] = collections.defaultdict(asyncio.Event)
@@ -35,9 +39,11 @@ class Request:
             op, arguments = self._request["op"], wire.arguments(self._request)
             if "items" in arguments and "guard" in arguments:
                 arguments["items"].append(locks[arguments.pop("guard")].guard())
+            if arguments.pop("snapshot", None):
+                arguments.pop("timeout", None)  # A snapshot has one timeout for all its pages.
             if op in wire.CALLS:
                 method, convert = wire.CALLS[op]
-                answer = convert(await getattr(self._client, method)(**arguments))
+                answer = convert(await getattr(self._reader, method)(**arguments))
             else:
                 answer = await getattr(self, op)(**arguments) or {}
         except asyncio.CancelledError:
@@ -51,6 +57,10 @@ class Request:
     @property
     def _client(self) -> kvd.aio.Client:
         return clients[self._name]
+
+    @property
+    def _reader(self) -> kvd.aio.Client | kvd.aio.Snapshot:
+        return snapshots[self._request["snapshot"]] if "snapshot" in self._request else self._client
 
     async def open(self, record_attempts: bool = False, **arguments: Any) -> None:
         attempts[self._name] = []
@@ -89,6 +99,44 @@ class Request:
             unsettled[self._id] = error
             raise
 
+    async def function(
+        self, steps: list[tuple[str, Json]], gated: bool = False, timeout: Any = None
+    ) -> Json:
+        runs = itertools.count(1)
+
+        async def perform(transaction: kvd.aio.Transaction) -> Json:
+            scans, stopped, run = [], False, next(runs)
+            for action, given in steps:
+                fields = {name: each for name, each in given.items() if name != "stop_at"}
+                found = getattr(transaction, action)(**fields)
+                if action in ("scan", "delete_prefix"):
+                    found = await found
+                if action == "scan":
+                    scans.append(wire.entries(found)["entries"])
+                    if stopped := len(found) >= given.get("stop_at", math.inf):
+                        break
+            await self._note_run(run, gated)
+            return {"scans": scans, "stopped": stopped}
+
+        return await self._client.transact(perform, timeout=timeout)
+
+    async def snapshot(self, ranges: list[kvd.Range], timeout: Any = None) -> None:
+        async with self._client.snapshot(*ranges, timeout=timeout) as snapshots[self._id]:
+            wire.send(self._request, note={"open": True})
+            await gates[self._id].wait()
+
+    async def session(self, ttl: float, timeout: Any = None) -> None:
+        callbacks = wire.session_callbacks(self._request)
+        async with self._client.session(ttl, **callbacks) as sessions[self._id]:
+            wire.send(self._request, note={"open": True})
+            await gates[self._id].wait()
+
+    async def session_put(self, target: int, **arguments: Any) -> None:
+        await sessions[target].put(**arguments)
+
+    async def session_delete(self, target: int, **arguments: Any) -> None:
+        await sessions[target].delete(**arguments)
+
     async def _note_run(self, run: int, gated: bool) -> None:
         wire.send(self._request, note={"run": run})
         if gated:
@@ -99,15 +147,24 @@ class Request:
         return {"committed": settlement.committed}
 
     async def scan(self, **arguments: Any) -> Json:
-        return wire.entries([entry async for entry in self._client.scan(**arguments)])
+        return wire.entries([entry async for entry in self._reader.scan(**arguments)])
 
     async def watch(self, timeout: Any = None, **arguments: Any) -> None:
         watch = watches[self._id] = self._client.watch(**arguments)
         async for update in watch.updates():
             wire.send(self._request, note=wire.update(update))
 
-    async def mirror(self, prefix: bytes, timeout: Any = None) -> None:
-        mirrors[self._name] = await self._client.mirror(prefix)
+    async def mirror(
+        self, prefix: bytes, atomic: bool = False, record_updates: bool = False, timeout: Any = None
+    ) -> None:
+        def record(changes: dict[bytes, bytes | None]) -> None:
+            updates[self._name].append(wire.mirror_update(changes, mirrors.get(self._name)))
+
+        on_update = record if record_updates else None
+        mirrors[self._name] = await self._client.mirror(prefix, atomic=atomic, on_update=on_update)
+
+    async def mirror_updates(self) -> Json:
+        return wire.take_all(updates[self._name])
 
     async def mirrored(self) -> Json:
         return wire.entries(list(mirrors[self._name].entries()))
@@ -130,7 +187,7 @@ class Request:
     async def cancel(self, target: int) -> None:
         if target in watches:
             watches.pop(target).close()
-        elif target in locks:
+        elif target in locks or target in snapshots or target in sessions:
             gates[target].set()
         elif target in tasks:
             tasks[target].cancel()

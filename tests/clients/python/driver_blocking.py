@@ -3,6 +3,7 @@
 import collections
 import itertools
 import json
+import math
 import os
 import sys
 import threading
@@ -18,6 +19,9 @@ clients: dict[str, kvd.Client] = {}
 mirrors: dict[str, kvd.Mirror] = {}
 locks: dict[int, kvd.Lock] = {}
 watches: dict[int, kvd.Watch] = {}
+snapshots: dict[int, kvd.Snapshot] = {}
+sessions: dict[int, kvd.Session] = {}
+updates: dict[str, list[Json]] = collections.defaultdict(list)
 attempts: dict[str, list[kvd.Attempt]] = {}
 unsettled: dict[int, kvd.OutcomeUnknownError] = {}
 gates: dict[int, threading.Event] = collections.defaultdict(threading.Event)
@@ -37,9 +41,11 @@ class Request:
             op, arguments = self._request["op"], wire.arguments(self._request)
             if "items" in arguments and "guard" in arguments:
                 arguments["items"].append(locks[arguments.pop("guard")].guard())
+            if arguments.pop("snapshot", None):
+                arguments.pop("timeout", None)  # A snapshot has one timeout for all its pages.
             if op in wire.CALLS:
                 method, convert = wire.CALLS[op]
-                answer = convert(getattr(self._client, method)(**arguments))
+                answer = convert(getattr(self._reader, method)(**arguments))
             else:
                 answer = getattr(self, op)(**arguments) or {}
         except Exception as error:
@@ -51,6 +57,10 @@ class Request:
     @property
     def _client(self) -> kvd.Client:
         return clients[self._name]
+
+    @property
+    def _reader(self) -> kvd.Client | kvd.Snapshot:
+        return snapshots[self._request["snapshot"]] if "snapshot" in self._request else self._client
 
     def open(self, record_attempts: bool = False, **arguments: Any) -> None:
         attempts[self._name] = []
@@ -90,6 +100,42 @@ class Request:
             unsettled[self._id] = error
             raise
 
+    def function(
+        self, steps: list[tuple[str, Json]], gated: bool = False, timeout: Any = None
+    ) -> Json:
+        runs = itertools.count(1)
+
+        def perform(transaction: kvd.Transaction) -> Json:
+            scans, stopped, run = [], False, next(runs)
+            for action, given in steps:
+                fields = {name: each for name, each in given.items() if name != "stop_at"}
+                found = getattr(transaction, action)(**fields)
+                if action == "scan":
+                    scans.append(wire.entries(found)["entries"])
+                    if stopped := len(found) >= given.get("stop_at", math.inf):
+                        break
+            self._note_run(run, gated)
+            return {"scans": scans, "stopped": stopped}
+
+        return self._client.transact(perform, timeout=timeout)
+
+    def snapshot(self, ranges: list[kvd.Range], timeout: Any = None) -> None:
+        with self._client.snapshot(*ranges, timeout=timeout) as snapshots[self._id]:
+            wire.send(self._request, note={"open": True})
+            self._gate.wait()
+
+    def session(self, ttl: float, timeout: Any = None) -> None:
+        callbacks = wire.session_callbacks(self._request)
+        with self._client.session(ttl, **callbacks) as sessions[self._id]:
+            wire.send(self._request, note={"open": True})
+            self._gate.wait()
+
+    def session_put(self, target: int, **arguments: Any) -> None:
+        sessions[target].put(**arguments)
+
+    def session_delete(self, target: int, **arguments: Any) -> None:
+        sessions[target].delete(**arguments)
+
     def _note_run(self, run: int, gated: bool) -> None:
         wire.send(self._request, note={"run": run})
         if gated:
@@ -100,7 +146,7 @@ class Request:
         return {"committed": settlement.committed}
 
     def scan(self, **arguments: Any) -> Json:
-        return wire.entries(list(self._client.scan(**arguments)))
+        return wire.entries(list(self._reader.scan(**arguments)))
 
     def watch(self, timeout: Any = None, **arguments: Any) -> None:
         watch = watches[self._id] = self._client.watch(**arguments)
@@ -108,8 +154,17 @@ class Request:
             for update in watch.updates():
                 wire.send(self._request, note=wire.update(update))
 
-    def mirror(self, prefix: bytes, timeout: Any = None) -> None:
-        mirrors[self._name] = self._client.mirror(prefix)
+    def mirror(
+        self, prefix: bytes, atomic: bool = False, record_updates: bool = False, timeout: Any = None
+    ) -> None:
+        def record(changes: dict[bytes, bytes | None]) -> None:
+            updates[self._name].append(wire.mirror_update(changes, mirrors.get(self._name)))
+
+        on_update = record if record_updates else None
+        mirrors[self._name] = self._client.mirror(prefix, atomic=atomic, on_update=on_update)
+
+    def mirror_updates(self) -> Json:
+        return wire.take_all(updates[self._name])
 
     def mirrored(self) -> Json:
         return wire.entries(list(mirrors[self._name].entries()))

@@ -47,6 +47,7 @@ _ITEMS = {
     "increment": kvd.Increment,
     "touch": kvd.Touch,
     "check": kvd.Check,
+    "empty": kvd.CheckEmpty,
 }
 
 
@@ -64,6 +65,10 @@ def arguments(request: Json) -> Json:
             converted[name] = [base64.b64decode(key) for key in given]
         elif name == "items":
             converted[name] = [_ITEMS[item["action"]](**arguments(item)) for item in given]
+        elif name == "ranges":
+            converted[name] = [kvd.Range(**arguments(each)) for each in given]
+        elif name == "steps":
+            converted[name] = [(step["action"], arguments(step)) for step in given]
         elif name not in ("id", "op", "client", "action"):
             converted[name] = given
     return converted
@@ -121,7 +126,7 @@ def finish_transfer(
 def outcome(answer: kvd.Outcome) -> Json:
     if answer:
         return {"written": True, "version": str(answer.version), "sum": str(answer.value)}
-    refusal: Json = {"written": False}
+    refusal: Json = {"written": False, "range_failed": answer.range_failed}
     if answer.actual_version is not None:
         refusal["actual_version"] = str(answer.actual_version)
     if answer.failed_key:
@@ -130,8 +135,32 @@ def outcome(answer: kvd.Outcome) -> Json:
 
 
 def update(news: kvd.Update) -> Json:
-    events = [{"kind": event.kind} | _versioned(event) for event in news.events]
+    events = [
+        {"kind": each.kind, "renewal": each.renewal} | _versioned(each) for each in news.events
+    ]
     return {"events": events, "caught_up": news.caught_up, "resume": text(news.resume)}
+
+
+def mirror_update(
+    changes: dict[bytes, bytes | None], mirror: kvd.Mirror | kvd.aio.Mirror | None
+) -> Json:
+    """`mirror` is None while it opens."""
+    listed = [
+        {"key": text(key), "value": None if value is None else text(value)}
+        for key, value in changes.items()
+    ]
+    return {"changes": listed} | entries(list(mirror.entries()) if mirror else [])
+
+
+def session_callbacks(request: Json) -> Json:
+    return {
+        "on_dropped": lambda key: send(request, note={"dropped": text(key)}),
+        "on_restored": lambda key: send(request, note={"restored": text(key)}),
+    }
+
+
+def take_all(updates: list[Json]) -> Json:
+    return {"updates": [updates.pop(0) for _ in range(len(updates))]}
 
 
 def wrong_put(what: str) -> Json:
@@ -151,6 +180,7 @@ CALLS: dict[str, tuple[str, Callable[[Any], Json]]] = {
     "delete_many": ("delete_many", lambda count: {"deleted": count}),
     "delete_prefix": ("delete_prefix", lambda count: {"deleted": count}),
     "scan_page": ("scan_page", page),
+    "count": ("count", lambda count: {"count": count}),
     "wait_ready": ("wait_ready", lambda _: {}),
     "transact": ("transact_items", outcome),
     "close": ("close", lambda _: {}),

@@ -1,8 +1,9 @@
 """The client of kvd, a replicated key-value store: `kvd.Client`, and `kvd.aio.Client`."""
 
 from . import aio
-from ._core.writes import Check, Delete, Increment, Item, Put, Touch
-from .client import Client, Lock, Mirror, Transaction, Watch
+from ._core.arguments import Range
+from ._core.writes import Check, CheckEmpty, Delete, Increment, Item, Put, Touch
+from .client import Client, Lock, Mirror, Session, Snapshot, Transaction, Watch
 from .errors import (
     Error,
     LockHeldError,
@@ -19,6 +20,7 @@ __version__ = "0.13.0"
 __all__ = [
     "Attempt",
     "Check",
+    "CheckEmpty",
     "Client",
     "Delete",
     "Entry",
@@ -34,8 +36,11 @@ __all__ = [
     "OutcomeUnknownError",
     "Page",
     "Put",
+    "Range",
     "RefusedError",
+    "Session",
     "Settlement",
+    "Snapshot",
     "TimedOutError",
     "Touch",
     "Transaction",

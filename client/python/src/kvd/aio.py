@@ -5,32 +5,112 @@ from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, 
 from typing import Any, Self, TypeVar
 
 from . import _fork
-from ._core.arguments import Data, Seconds
+from ._core.arguments import Data, Range, Seconds
 from ._core.caller import Caller, OnAttempt
 from ._core.lease import OnLost
 from ._core.lock import BaseLock
-from ._core.mirror import BaseMirror, OnChange, OnError
+from ._core.mirror import BaseMirror, OnChange, OnError, OnUpdate
 from ._core.operations import Operations
 from ._core.scan import Scan
+from ._core.session import BaseSession, OnKey
 from ._core.settings import File, Settings
+from ._core.snapshot import BaseSnapshot
 from ._core.transaction import BaseTransaction, transact
 from ._core.watch import BaseWatch, watch_request
 from ._tasks import Tasks
-from .results import Entry, Event, Update
+from .results import Entry, Event, Page, Update
 
-__all__ = ["Client", "Lock", "Mirror", "Transaction", "Watch"]
+__all__ = ["Client", "Lock", "Mirror", "Session", "Snapshot", "Transaction", "Watch"]
 
 T = TypeVar("T")
 
 
 class Transaction(BaseTransaction):
-    """See `kvd.Transaction`. Writes are buffered, so they are not awaited."""
+    """See `kvd.Transaction`. Writes are buffered, so only `delete_prefix` is awaited."""
 
     async def get(self, key: Data) -> bytes | None:
         return (await self._get_many([key]))[0]
 
     async def get_many(self, keys: Iterable[Data]) -> list[bytes | None]:
         return await self._get_many(keys)
+
+    async def scan(
+        self,
+        prefix: Data = b"",
+        *,
+        start: Data = b"",
+        end: Data = b"",
+        reverse: bool = False,
+        limit: int | None = None,
+    ) -> list[Entry]:
+        return await self._scan(Range(prefix, start, end), reverse, limit)
+
+    async def delete_prefix(self, prefix: Data) -> int:
+        return await self._delete_prefix(prefix)
+
+
+class Snapshot(BaseSnapshot):
+    """See `kvd.Snapshot`. `await` or `async with` takes it."""
+
+    def scan(
+        self,
+        prefix: Data = b"",
+        *,
+        start: Data = b"",
+        end: Data = b"",
+        reverse: bool = False,
+        limit: int | None = None,
+        values: bool = True,
+    ) -> AsyncIterator[Entry]:
+        return _entries(self._scan(Range(prefix, start, end), values, reverse, limit))
+
+    async def scan_page(
+        self,
+        prefix: Data = b"",
+        *,
+        limit: int,
+        cursor: bytes | None = None,
+        start: Data = b"",
+        end: Data = b"",
+        reverse: bool = False,
+        values: bool = True,
+    ) -> Page:
+        return await self._scan(Range(prefix, start, end), values, reverse, limit).collect(cursor)
+
+    async def count(self, prefix: Data = b"", *, start: Data = b"", end: Data = b"") -> int:
+        return await self._scan(Range(prefix, start, end)).count()
+
+    async def close(self) -> None:
+        await self._close()
+
+    def __await__(self) -> Generator[Any, None, Self]:
+        return self.__aenter__().__await__()
+
+    async def __aenter__(self) -> Self:
+        await self._open()
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        await self.close()
+
+
+class Session(BaseSession):
+    """See `kvd.Session`. Tasks renew its keys, so the loop must not be blocked for long."""
+
+    async def put(self, key: Data, value: Data, *, timeout: Seconds | None = None) -> None:
+        await self._put(key, value, timeout)
+
+    async def delete(self, key: Data, *, timeout: Seconds | None = None) -> None:
+        await self._delete(key, timeout)
+
+    async def close(self) -> None:
+        await self._close()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        await self._exit()
 
 
 class _Iteration(AsyncIterator[T]):
@@ -172,6 +252,20 @@ class Client(Operations):
         scan = Scan(self._caller, prefix, start, end, values, stale, timeout, reverse, limit)
         return _entries(scan)
 
+    def snapshot(
+        self, *ranges: Data | Range, token: bytes | None = None, timeout: Seconds | None = None
+    ) -> Snapshot:
+        return Snapshot(self._caller, ranges, token, timeout)
+
+    def session(
+        self,
+        ttl: Seconds = 10,
+        *,
+        on_dropped: OnKey | None = None,
+        on_restored: OnKey | None = None,
+    ) -> Session:
+        return Session(self, ttl, on_dropped, on_restored)
+
     def watch(
         self,
         prefix: Data = b"",
@@ -181,15 +275,22 @@ class Client(Operations):
         resume: bytes | None = None,
         values: bool = True,
         strict: bool = False,
+        atomic: bool = False,
         on_outage: OnError | None = None,
     ) -> Watch:
-        request = watch_request(prefix, key, from_now, resume, values, strict)
+        request = watch_request(prefix, key, from_now, resume, values, strict, atomic)
         return Watch(self._caller, request, on_outage)
 
     def mirror(
-        self, prefix: Data, *, on_change: OnChange | None = None, on_error: OnError | None = None
+        self,
+        prefix: Data,
+        *,
+        atomic: bool = False,
+        on_change: OnChange | None = None,
+        on_update: OnUpdate | None = None,
+        on_error: OnError | None = None,
     ) -> Mirror:
-        return Mirror(self._caller, prefix, on_change, on_error)
+        return Mirror(self._caller, prefix, atomic, on_change, on_update, on_error)
 
     def lock(
         self,

@@ -6,20 +6,22 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Concatenate, ParamSpec, Self, TypeVar
 
 from . import _fork
-from ._core.arguments import Data, Seconds
+from ._core.arguments import Data, Range, Seconds
 from ._core.callbacks import refuse_async
 from ._core.caller import Caller, OnAttempt
 from ._core.lease import OnLost
 from ._core.lock import BaseLock
-from ._core.mirror import BaseMirror, OnChange, OnError
+from ._core.mirror import BaseMirror, OnChange, OnError, OnUpdate
 from ._core.operations import Operations
 from ._core.runtime import Steps
 from ._core.scan import Scan
+from ._core.session import BaseSession, OnKey
 from ._core.settings import File, Settings
+from ._core.snapshot import BaseSnapshot
 from ._core.transaction import BaseTransaction, transact
 from ._core.watch import BaseWatch, watch_request
 from ._threads import Threads, finish
-from .results import Entry, Event, Update
+from .results import Entry, Event, Page, Update
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -37,6 +39,86 @@ class Transaction(BaseTransaction):
     def get_many(self, keys: Iterable[Data]) -> list[bytes | None]:
         """Like `get`, with one call for all keys."""
         return finish(self._get_many(keys))
+
+    def scan(
+        self,
+        prefix: Data = b"",
+        *,
+        start: Data = b"",
+        end: Data = b"",
+        reverse: bool = False,
+        limit: int | None = None,
+    ) -> list[Entry]:
+        """Reads a range, which the commit checks. The run's own writes have the version 0."""
+        return finish(self._scan(Range(prefix, start, end), reverse, limit))
+
+    def delete_prefix(self, prefix: Data) -> int:
+        """Deletes all keys of a prefix, at most 1000, and counts them. The commit checks it."""
+        return finish(self._delete_prefix(prefix))
+
+
+class Snapshot(BaseSnapshot):
+    """Reads as the client does, but at one moment. Without a range it reads its only one."""
+
+    def scan(
+        self,
+        prefix: Data = b"",
+        *,
+        start: Data = b"",
+        end: Data = b"",
+        reverse: bool = False,
+        limit: int | None = None,
+        values: bool = True,
+    ) -> Iterator[Entry]:
+        return _entries(self._scan(Range(prefix, start, end), values, reverse, limit))
+
+    def scan_page(
+        self,
+        prefix: Data = b"",
+        *,
+        limit: int,
+        cursor: bytes | None = None,
+        start: Data = b"",
+        end: Data = b"",
+        reverse: bool = False,
+        values: bool = True,
+    ) -> Page:
+        return finish(self._scan(Range(prefix, start, end), values, reverse, limit).collect(cursor))
+
+    def count(self, prefix: Data = b"", *, start: Data = b"", end: Data = b"") -> int:
+        return finish(self._scan(Range(prefix, start, end)).count())
+
+    def close(self) -> None:
+        """Releases the snapshot, unless it was opened by a token or is detached. Never fails."""
+        finish(self._close())
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+
+class Session(BaseSession):
+    """Keys that are renewed in the background, and deleted at the end of `with`."""
+
+    def put(self, key: Data, value: Data, *, timeout: Seconds | None = None) -> None:
+        """Writes a key and keeps it. After `OutcomeUnknownError` the session repeats the write."""
+        finish(self._put(key, value, timeout))
+
+    def delete(self, key: Data, *, timeout: Seconds | None = None) -> None:
+        """Deletes a key, if it is still the session's."""
+        finish(self._delete(key, timeout))
+
+    def close(self) -> None:
+        """Deletes the keys. After an error, which `with` only logs, they expire."""
+        finish(self._close())
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        finish(self._exit())
 
 
 class Watch(BaseWatch):
@@ -163,9 +245,10 @@ class Client:
     ) -> T:
         """Runs `function`, commits its writes, and returns its result.
 
-        If a key that it read has changed, it runs again, so it must have no other effects. That
-        includes a run that raises an exception after reads from several moments. It does not run
-        again after any other exception. Give an `OutcomeUnknownError` to `settle`.
+        If a key or range that it read through the transaction has changed, it runs again, so it
+        must have no other effects. That includes a run that raises an exception after reads from
+        several moments. It does not run again after any other exception. Give an
+        `OutcomeUnknownError` to `settle`.
         """
         _refuse_async(function=function)
 
@@ -193,6 +276,32 @@ class Client:
         scan = Scan(self._caller, prefix, start, end, values, stale, timeout, reverse, limit)
         return _entries(scan)
 
+    def snapshot(
+        self, *ranges: Data | Range, token: bytes | None = None, timeout: Seconds | None = None
+    ) -> Snapshot:
+        """Keeps 1 to 16 prefixes or ranges as they are now. The timeout is also for each page.
+
+        With `token`, it opens an existing snapshot. One that is lost is refused with NOT_FOUND.
+        """
+        snapshot = Snapshot(self._caller, ranges, token, timeout)
+        finish(snapshot._open())
+        return snapshot
+
+    def session(
+        self,
+        ttl: Seconds = 10,
+        *,
+        on_dropped: OnKey | None = None,
+        on_restored: OnKey | None = None,
+    ) -> Session:
+        """Returns a session, whose keys outlive a dead process by `ttl`.
+
+        `on_dropped(key)` is called if somebody else has written or deleted a key, and
+        `on_restored(key)` if the session has put it again after an outage.
+        """
+        _refuse_async(on_dropped=on_dropped, on_restored=on_restored)
+        return Session(self._operations, ttl, on_dropped, on_restored)
+
     def watch(
         self,
         prefix: Data = b"",
@@ -202,6 +311,7 @@ class Client:
         resume: bytes | None = None,
         values: bool = True,
         strict: bool = False,
+        atomic: bool = False,
         on_outage: OnError | None = None,
     ) -> Watch:
         """Follows a prefix or a key: first what exists, unless `from_now`, and then the changes.
@@ -210,22 +320,32 @@ class Client:
         raise to end the loop, or else to the logger "kvd".
 
         If the cluster may lack changes that the watch has seen, a `strict` watch is refused with
-        HISTORY_LOST instead of restarting.
+        HISTORY_LOST instead of restarting. An `atomic` watch ends each of its `updates` at a state
+        that the keys have had.
         """
         _refuse_async(on_outage=on_outage)
-        request = watch_request(prefix, key, from_now, resume, values, strict)
+        request = watch_request(prefix, key, from_now, resume, values, strict, atomic)
         return Watch(self._caller, request, on_outage)
 
     def mirror(
-        self, prefix: Data, *, on_change: OnChange | None = None, on_error: OnError | None = None
+        self,
+        prefix: Data,
+        *,
+        atomic: bool = False,
+        on_change: OnChange | None = None,
+        on_update: OnUpdate | None = None,
+        on_error: OnError | None = None,
     ) -> Mirror:
         """Returns a map of a prefix, once it has every write that was acknowledged before.
 
         `on_change(key, value)` is called for each key at the start, and then for each change, with
-        None if the key is gone. `on_error` is called while the map cannot follow.
+        None if the key is gone. `on_update(changes)` is called once for each update, with a dict of
+        the keys that differ, so not for renewals. `on_error` is called while the map cannot follow.
+
+        An `atomic` map shows only states that the prefix has had. `copy` reads one of them.
         """
-        _refuse_async(on_change=on_change, on_error=on_error)
-        mirror = Mirror(self._caller, prefix, on_change, on_error)
+        _refuse_async(on_change=on_change, on_update=on_update, on_error=on_error)
+        mirror = Mirror(self._caller, prefix, atomic, on_change, on_update, on_error)
         finish(mirror._open())
         _fork.survive(mirror)
         return mirror

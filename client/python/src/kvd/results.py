@@ -1,6 +1,6 @@
 """What operations return."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Literal
 
 from .errors import Error
@@ -32,6 +32,8 @@ class Outcome:
     """If a condition of a batch or a transaction failed: its key."""
     value: int = 0
     """The sum after an increment that was applied."""
+    range_failed: bool = False
+    """A `CheckEmpty` failed, and `failed_key` is the start of its range."""
 
     def __bool__(self) -> bool:
         return self.written
@@ -58,6 +60,8 @@ class Event:
     """Only for "restart". Exclusive; empty: no bound."""
     has_parts: bool = False
     """The key is a large collection of the Redis port, and `value` is empty."""
+    renewal: bool = False
+    """The put has changed only the expiry time. False may also mean that this is not known."""
 
 
 @dataclass(slots=True)
@@ -71,6 +75,8 @@ class Update:
     """Every write that was acknowledged before the watch last connected has been reported."""
     as_of: float
     """The cluster's Unix time up to which changes are reported. 0: not known yet."""
+    times: dict[int, float] = field(default_factory=dict)
+    """If atomic: the Unix time of each partition whose time has changed. It decides on expiry."""
 
 
 @dataclass(slots=True)

@@ -1,16 +1,28 @@
 """Checks and converts the arguments of the public interface."""
 
 from collections.abc import Iterable
+from dataclasses import dataclass
 from datetime import timedelta
 
 from ..errors import RefusedError
+from ..v1 import kv_pb2 as pb
 
 Data = bytes | bytearray | memoryview | str
 Seconds = float | timedelta
 
 MAX_KEY_BYTES = 4096
 MAX_VALUE_BYTES = 4 << 20
+NO_LIMIT = 2**63 - 1
 _MAX_TTL_MS = 36_525 * 86_400_000
+
+
+@dataclass(frozen=True, slots=True)
+class Range:
+    """The keys of a prefix, from `start` to before `end`. An empty field sets no bound."""
+
+    prefix: Data = b""
+    start: Data = b""
+    end: Data = b""
 
 
 def wrong_type(what: str, given: object, wanted: str) -> TypeError:
@@ -48,6 +60,27 @@ def to_keys(given: Iterable[Data]) -> list[bytes]:
     if isinstance(given, Data):  # Each of its characters would be taken for a key.
         raise wrong_type("the list of keys", given, "a list")
     return [to_key(key) for key in given]
+
+
+def to_range(given: Data | Range) -> pb.KeyRange:
+    given = given if isinstance(given, Range) else Range(given)
+    start, end = to_bytes(given.start, "the start"), to_bytes(given.end, "the end")
+    if end and start > end:
+        raise ValueError(
+            f"the range is upside down: its start {quoted(start)} comes after its end "
+            f"{quoted(end)}; swap them"
+        )
+    return pb.KeyRange(prefix=to_bytes(given.prefix, "the prefix"), start=start, end=end)
+
+
+def to_deleted_prefix(given: Data) -> bytes:
+    if prefix := to_bytes(given, "the prefix"):
+        return prefix
+    raise ValueError("the prefix is empty, which would delete all keys; give 1 byte or more")
+
+
+def to_limit(given: int | None) -> int:
+    return NO_LIMIT if given is None else to_integer(given, "the limit", 1, NO_LIMIT)
 
 
 def to_value(given: Data) -> bytes:

@@ -38,8 +38,9 @@ _CALLS: dict[str, tuple[str, Callable[[bytes], Any]]] = {
     name.lower(): (f"/kvd.v1.KV/{name}", getattr(pb, f"{name}Response").FromString)
     for name in ("Get", "Put", "Delete", "Increment", "Write", "Batch", "Transact", "Read", "Scan")
 }
+_CALLS["snapshot"] = "/kvd.v1.KV/Snapshot", pb.SnapshotResponse.FromString
 _CALLS["get_ring"] = "/kvd.v1.Cluster/GetRing", cluster_pb2.GetRingResponse.FromString
-_NEVER_PIPELINED = frozenset({"scan", "get_ring"})  # A page would hold up the other answers.
+_NEVER_PIPELINED = frozenset({"scan", "snapshot", "get_ring"})  # A page would hold up others.
 _OF_ONE_KEY = frozenset({"get", "put", "delete", "increment", "write"})
 _NO_ID_YET = RequestId(0, 0)  # Of a write until its first attempt.
 
@@ -89,7 +90,7 @@ class Operation:
         """The factor on the silence that ends an attempt."""
         if self.kind == "read" and self.request.reserve:
             return _RESERVATION_FACTOR
-        return _PAGE_FACTOR if self.kind == "scan" else 1
+        return _PAGE_FACTOR if self.kind in ("scan", "snapshot") else 1
 
     def needs_majority(self) -> bool:
         if self.kind in ("get", "scan"):

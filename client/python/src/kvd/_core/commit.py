@@ -17,14 +17,13 @@ class Commit:
     result: object
     """What the function returned."""
 
-    async def send(self, caller: Caller, reservation: bytes, timeout: float) -> bytes | None:
-        """Returns a key whose condition has failed, or None if the items are written."""
+    async def send(self, caller: Caller, reservation: bytes, timeout: float) -> pb.TransactResponse:
         request = pb.TransactRequest(items=self.items, reservation=reservation)
         try:
-            response = await caller.write("transact", request, timeout)
+            response: pb.TransactResponse = await caller.write("transact", request, timeout)
         except OutcomeUnknownError as error:
             raise self.unsettled(str(error), error.metadata) from None
-        return None if response.written else response.failed_key or self.items[0].key
+        return response
 
     def unsettled(self, message: str, metadata: dict[str, str]) -> OutcomeUnknownError:
         """Returns an error that `settle` takes."""

@@ -21,7 +21,7 @@ OnLost = Callable[[str], object]
 
 NO_HOLDER = b"lost"  # No lock has this value.
 
-_VALID_PART = 0.9  # The rest of the TTL covers an early expiry.
+VALID_PART = 0.9  # The rest of the TTL covers an early expiry.
 _LONGEST_NAP = 0.25  # Timers stand still during a suspend, and the lease does not.
 
 _kept: set["Lease"] = set()
@@ -62,7 +62,7 @@ class Lease:
         if self._ended.is_set or self._caller.closed.is_set or self.is_inherited():
             return 0
         with self._mutex:
-            return max(0, self._sent_at + _VALID_PART * self._ttl - now())
+            return max(0, self._sent_at + VALID_PART * self._ttl - now())
 
     async def wait_lost(self, seconds: float) -> bool:
         until = now() + seconds
@@ -144,5 +144,5 @@ class Lease:
             return self._ended.set()
         self._version, self._why_lost = touched.version, "it was not renewed in time"
         with self._mutex:
-            if now() < self._sent_at + _VALID_PART * self._ttl:  # A lost lock stays lost.
+            if now() < self._sent_at + VALID_PART * self._ttl:  # A lost lock stays lost.
                 self._sent_at = sent_at

@@ -1,100 +1,44 @@
 """A map in memory that follows a prefix."""
 
 import asyncio
-import math
 import threading
-from collections import defaultdict
 from collections.abc import Callable, ItemsView, Iterator, Mapping, ValuesView
 from typing import Any
 
 from ..errors import Error
-from ..results import Entry, Event, Update
+from ..results import Entry, Update
 from .arguments import Data, quoted, to_bytes
 from .callbacks import log, tell
 from .caller import Caller
 from .runtime import now
 from .status import is_outage
+from .table import Table
 from .watch import Session, log_error, watch_request
 
 OnChange = Callable[[bytes, bytes | None], object]
+OnUpdate = Callable[[dict[bytes, bytes | None]], object]
 OnError = Callable[[Error], object]
-Changes = list[tuple[bytes, bytes | None]]
-
-
-class Table:
-    """The keys as the updates of a watch leave them."""
-
-    def __init__(self) -> None:
-        self.as_of = 0.0
-        self._puts: dict[bytes, Event] = {}
-        self._expiry_times: dict[bytes, float] = {}
-        self._keys_of: defaultdict[int, set[bytes]] = defaultdict(set)
-        self._unconfirmed: set[bytes] = set()
-
-    def apply(self, update: Update) -> Changes:
-        changes: Changes = []
-        gone: set[bytes] = set()  # Unless a put follows.
-        for event in update.events:
-            if event.kind == "restart":
-                keys = self._keys_of[event.partition]
-                gone |= {k for k in keys if event.key <= k and (not event.end or k < event.end)}
-            elif event.kind == "put":
-                gone.discard(event.key)
-                self._put(event, changes)
-            elif self._remove(event.key):
-                changes.append((event.key, None))
-        if update.caught_up:
-            gone |= self._unconfirmed
-        changes += [(key, None) for key in sorted(gone) if self._remove(key)]
-        self.as_of = update.as_of or self.as_of
-        return changes
-
-    def begin_anew(self) -> None:
-        """Expects the whole state again. Keys that have not come at `caught_up` are dropped."""
-        self._unconfirmed = set(self._puts)
-
-    def get(self, key: bytes) -> Entry | None:
-        put = self._puts.get(key)
-        if put is None or (put.expires_at or math.inf) <= self.as_of:
-            return None
-        expires_in = put.expires_at and put.expires_at - self.as_of
-        return Entry(key, put.value, put.version, expires_in, put.has_parts)
-
-    def count(self) -> int:
-        return len(self._puts) - sum(time <= self.as_of for time in self._expiry_times.values())
-
-    def entries(self) -> list[Entry]:
-        return [entry for key in sorted(self._puts) if (entry := self.get(key))]
-
-    def _put(self, event: Event, changes: Changes) -> None:
-        old = self._remove(event.key)
-        self._puts[event.key] = event
-        if event.expires_at:
-            self._expiry_times[event.key] = event.expires_at
-        self._keys_of[event.partition].add(event.key)
-        if not old or (old.version, old.value) != (event.version, event.value):
-            changes.append((event.key, event.value))
-
-    def _remove(self, key: bytes) -> Event | None:
-        self._unconfirmed.discard(key)
-        self._expiry_times.pop(key, None)
-        if old := self._puts.pop(key, None):
-            self._keys_of[old.partition].discard(key)
-        return old
 
 
 class BaseMirror(Mapping[Any, bytes]):
     """Keys are looked up by bytes or str, and are listed as bytes."""
 
     def __init__(
-        self, caller: Caller, prefix: Data, on_change: OnChange | None, on_error: OnError | None
+        self,
+        caller: Caller,
+        prefix: Data,
+        atomic: bool,
+        on_change: OnChange | None,
+        on_update: OnUpdate | None,
+        on_error: OnError | None,
     ) -> None:
         self._caller = caller
         self._prefix = to_bytes(prefix, "the prefix")
-        self._on_change = on_change
+        self._request = watch_request(self._prefix, atomic=atomic)
+        self._on_change, self._on_update = on_change, on_update
         self._on_error = on_error or log_error
         self._mutex = threading.RLock()  # A signal handler may read during a read.
-        self._table = Table()
+        self._table = Table(atomic)
         self._current_at = now()
         self._is_open = False
         self._has_lost_loop = False
@@ -177,7 +121,7 @@ class BaseMirror(Mapping[Any, bytes]):
             self._caller.runtime.spawn(self._follow())
 
     def _new_session(self) -> Session:
-        return Session(self._caller, watch_request(self._prefix), self._caller.settings.timeout)
+        return Session(self._caller, self._request, self._caller.settings.timeout)
 
     def _begin_anew(self) -> None:
         old, self._session = self._session, self._new_session()
@@ -215,7 +159,10 @@ class BaseMirror(Mapping[Any, bytes]):
             if update.caught_up and update.as_of != self._table.as_of:
                 self._current_at = now()
             changes = self._table.apply(update)
+            differences = self._table.differences(changes) if self._on_update else {}
         if self._on_change:
             for key, value in changes:
                 if not self._is_closed():
                     await tell(self._on_change, key, value)
+        if self._on_update and differences and not self._is_closed():
+            await tell(self._on_update, differences)

@@ -7,7 +7,7 @@ from ..errors import Error, OutcomeUnknownError
 from ..results import Entry, Outcome, Page, Settlement
 from ..v1 import kv_pb2 as pb
 from . import commit, readiness, writes
-from .arguments import Data, Seconds, to_amount, to_bytes, to_key, to_keys, to_value
+from .arguments import Data, Seconds, to_amount, to_deleted_prefix, to_key, to_keys, to_value
 from .caller import Caller
 from .reader import read_request
 from .scan import Scan, entry_of
@@ -136,9 +136,11 @@ class Operations:
         request_id: str | None = None,
         timeout: Seconds | None = None,
     ) -> Outcome:
-        """Like `batch`, but the keys may be in any partitions."""
+        """Like `batch`, but the keys may be in any partitions, and `CheckEmpty` is allowed."""
         request = pb.TransactRequest(items=writes.item_messages("transaction", items))
         response = await self._caller.write("transact", request, timeout, request_id)
+        if response.range_failed:
+            return Outcome(False, failed_key=response.failed_key, range_failed=True)
         return Outcome(response.written, 0, _actual_version(response), response.failed_key or None)
 
     async def settle(
@@ -202,10 +204,7 @@ class Operations:
 
         A key that is created meanwhile may stay. The timeout is for each page and each deletion.
         """
-        if not to_bytes(prefix, "the prefix"):
-            raise ValueError(
-                "the prefix is empty, which would delete all keys; give 1 byte or more"
-            )
+        prefix = to_deleted_prefix(prefix)
         scan, deleted = Scan(self._caller, prefix, b"", b"", False, False, timeout), 0
         try:
             while not scan.is_done:

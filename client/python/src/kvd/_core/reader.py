@@ -54,6 +54,11 @@ class Reader:
             found |= await self.peek(part, omit_values=True, reservation=self.reservation)
         return found
 
+    async def check(self, items: list[pb.BatchItem]) -> Any:
+        """A transaction that writes nothing has no outcome that could be unknown."""
+        request = pb.TransactRequest(items=items, reservation=self.reservation)
+        return await self.caller.read("transact", request, self.time_left())
+
     async def _reserve(self, keys: list[bytes]) -> Found:
         # Concurrent reads share the token of the first, or the commit would wait for the others.
         if self._first_answer is None:

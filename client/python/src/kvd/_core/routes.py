@@ -15,10 +15,13 @@ class Routes:
 
     def owner_of(self, key: bytes) -> str:
         """Returns the name of a node, which is empty if the owner is not known."""
+        return self._owners[self.partition_of(key)]
+
+    def partition_of(self, key: bytes) -> int:
         if self._has_tags and b"{" in key:
             tag, is_closed, _ = key.partition(b"{")[2].partition(b"}")
             key = tag if tag and is_closed else key
-        return self._owners[xxh3_64_intdigest(key) * len(self._owners) >> 64]  # Its top bits.
+        return xxh3_64_intdigest(key) * len(self._owners) >> 64  # Its top bits.
 
     def learn(self, served: pb.Served) -> None:
         if served.partition < len(self._owners):

@@ -1,15 +1,15 @@
 """Reads a range of keys, page by page."""
 
-from typing import Any
+from typing import Any, Self
 
 from ..errors import RefusedError
 from ..results import Entry, Page
 from ..v1 import kv_pb2 as pb
-from .arguments import Data, Seconds, quoted, to_bytes, to_integer
+from .arguments import Data, Range, Seconds, to_bytes, to_limit, to_range
 from .caller import Caller
 
 _PAGE_ENTRIES = 1000
-_NO_LIMIT = 2**63 - 1
+MAX_STAMPED_KEYS = 10_000
 
 
 def entry_of(key: bytes, found: Any) -> Entry:
@@ -31,25 +31,34 @@ class Scan:
         reverse: bool = False,
         limit: int | None = None,
     ) -> None:
-        start, end = to_bytes(start, "the start"), to_bytes(end, "the end")
-        if end and start > end:
-            raise ValueError(
-                f"the range is upside down: its start {quoted(start)} comes after its end "
-                f"{quoted(end)}; swap them"
-            )
+        keys = to_range(Range(prefix, start, end))
         self.is_done = False
+        self.stamps: list[bytes] = []
         self._caller = caller
-        self._left = _NO_LIMIT if limit is None else to_integer(limit, "the limit", 1, _NO_LIMIT)
+        self._left = to_limit(limit)
         self._timeout = caller.timeout(timeout)
         self._request = pb.ScanRequest(
-            prefix=to_bytes(prefix, "the prefix"),
-            start=start,
-            end=end,
+            prefix=keys.prefix,
+            start=keys.start,
+            end=keys.end,
             want=pb.ScanRequest.WANT_VALUES if values else pb.ScanRequest.WANT_HEADS,
             consistency=pb.CONSISTENCY_STALE if stale else None,
             reverse=reverse,
             accepts_parts=True,
         )
+
+    def of_snapshot(self, token: bytes) -> Self:
+        self._request.snapshot = token
+        return self
+
+    def stamped(self) -> Self:
+        """For a transaction, which checks only a few pages, and computes with the values."""
+        self._request.want_stamp, self._request.max_bytes = True, 3 << 20
+        self._request.accepts_parts = self._request.want != pb.ScanRequest.WANT_VALUES
+        return self
+
+    def has_more(self) -> bool:
+        return bool(self._request.after)
 
     async def next_page(self) -> list[Entry]:
         """A page may be empty before the scan `is_done`."""
@@ -71,13 +80,20 @@ class Scan:
         return count
 
     async def _fetch(self) -> Any:
-        self._request.limit = min(self._left, _PAGE_ENTRIES)
-        page = await self._caller.read("scan", self._request, self._timeout)
-        if self._request.reverse and not page.reverse:
-            raise RefusedError(
-                "a node runs a release that cannot scan in reverse; upgrade kvd on every node",
-                reason="NODE_TOO_OLD",
-            )
+        request = self._request
+        request.limit = min(self._left, MAX_STAMPED_KEYS if request.want_stamp else _PAGE_ENTRIES)
+        page = await self._caller.read("scan", request, self._timeout)
+        for is_asked, is_confirmed, what in (
+            (request.reverse, page.reverse, "in reverse"),
+            (request.snapshot, page.of_snapshot, "a snapshot"),
+            (request.want_stamp, page.stamp, "in a transaction"),
+        ):
+            if is_asked and not is_confirmed:
+                raise RefusedError(
+                    f"a node runs a release that cannot scan {what}; upgrade kvd on every node",
+                    reason="NODE_TOO_OLD",
+                )
+        self.stamps += [page.stamp] if page.stamp else []
         self._request.after = page.next
         self._left -= len(page.entries)
         self.is_done = not page.next or self._left <= 0

@@ -8,17 +8,31 @@ from datetime import datetime
 from typing import Self, TypeVar
 
 from ..errors import Error, LockLostError, RefusedError, TimedOutError
-from .arguments import Data, Seconds, quoted, to_amount, to_key, to_keys, to_value, wrong_type
+from ..results import Entry
+from .arguments import (
+    Data,
+    Range,
+    Seconds,
+    quoted,
+    to_amount,
+    to_deleted_prefix,
+    to_key,
+    to_keys,
+    to_limit,
+    to_value,
+    wrong_type,
+)
 from .caller import Caller
 from .commit import Commit
 from .lease import NO_HOLDER
 from .lock import BaseLock
+from .range_reads import read_range
 from .reader import LEAST_TIME, Reader
 from .retry import jitter
 from .runtime import now
 from .status import is_outage
 from .workspace import Workspace
-from .writes import MAX_ITEMS, PutTerms, item_messages
+from .writes import MAX_ITEMS, Check, PutTerms, item_messages
 
 T = TypeVar("T")
 Run = TypeVar("Run", bound="BaseTransaction")
@@ -28,6 +42,7 @@ Run = TypeVar("Run", bound="BaseTransaction")
 class _Conflict:
     key: bytes
     at_commit: bool = False
+    of_range: bool = False
 
 
 class BaseTransaction:
@@ -76,6 +91,18 @@ class BaseTransaction:
                 found = await self._reader.read(unknown)
                 self._running().learn(found)
             return [workspace.get(key) for key in wanted]
+
+    async def _scan(self, keys: Range, reverse: bool, limit: int | None) -> list[Entry]:
+        with self._fatal_errors():
+            return await read_range(self._reader, self._running, keys, reverse, to_limit(limit))
+
+    async def _delete_prefix(self, prefix: Data) -> int:
+        keys = Range(to_deleted_prefix(prefix))
+        with self._fatal_errors():
+            entries = await read_range(self._reader, self._running, keys, to_delete=True)
+        for entry in entries:
+            self.delete(entry.key)
+        return len(entries)
 
     def _running(self) -> Workspace:
         if self._has_ended:
@@ -136,21 +163,22 @@ class BaseTransaction:
                 "allow it more time"
             )
         try:
-            key = await commit.send(reader.caller, reader.reservation, reader.time_left())
+            answer = await commit.send(reader.caller, reader.reservation, reader.time_left())
         except RefusedError as error:
             if is_outage(error):
                 raise
             return await self._fail(error)
-        if key is None:
+        if answer.written:
             return None
+        key, guards = answer.failed_key, self._workspace.guards
         try:
-            if key in self._workspace.guards and key not in self._workspace.versions:
+            if key in guards and key not in self._workspace.versions and not answer.range_failed:
                 raise _lock_lost(key)
             await self._check_guards()  # The answer names only one of the conditions that failed.
         except LockLostError:
             await self._release()
             raise
-        return _Conflict(key, at_commit=True)
+        return _Conflict(key, at_commit=True, of_range=answer.range_failed)
 
     async def _fail(self, error: Exception) -> _Conflict:
         """Raises the error, unless it may come from a state that never existed."""
@@ -167,9 +195,24 @@ class BaseTransaction:
 
     async def _confirm(self) -> _Conflict | None:
         """Ends a run without a commit. Its reads must show one moment."""
+        if self._workspace.stamps:
+            return await self._confirm_ranges()
         if self._workspace.moments <= 1:
             await self._release()
             return None
+        return await self._confirm_keys()
+
+    async def _confirm_ranges(self) -> _Conflict | None:
+        """Keys that do not fit into the check are confirmed after it."""
+        fetched = self._workspace.fetched
+        checks = [Check(key, if_version=found.version) for key, found in fetched.items()]
+        items = [*checks[:MAX_ITEMS], *self._workspace.range_checks()]
+        answer = await self._reader.check(item_messages("transaction", items))
+        if not answer.written:
+            return _Conflict(answer.failed_key, at_commit=True, of_range=answer.range_failed)
+        return await self._confirm_keys() if len(checks) > MAX_ITEMS else None
+
+    async def _confirm_keys(self) -> _Conflict | None:
         latest = await self._reader.release(list(self._workspace.fetched))
         for key, version in self._workspace.versions.items():
             if latest[key].version != version:
@@ -215,13 +258,16 @@ async def transact(
         # Reads that could not be confirmed are repeated as one read, which needs no confirmation.
         # If that does not help, the function chooses keys by what it reads, and has to reserve.
         only_rereads = not end.at_commit and runs == 1
-        reserves = not only_rereads and reader.may_reserve
+        reserves = not only_rereads and reader.may_reserve and not end.of_range
+        if end.of_range:  # A range cannot be reserved, and its keys must not be during the pause.
+            await run._release()
         to_prefetch = list(run._workspace.versions) if reserves or not end.at_commit else []
         if reserves:
             caller.hot_keys.add(to_prefetch, now())
         if only_rereads and now() + LEAST_TIME < reader.deadline:
             continue
-        changed, took = end.key, now() - began
+        changed = f"{'the range from' if end.of_range else 'key'} {quoted(end.key)}"
+        took = now() - began
         pause = 0 if reserves else jitter(0, min(took * 2 ** min(runs - 1, 3), 0.5))
         if now() + pause + 2 * took + LEAST_TIME >= reader.deadline:
             if end.at_commit:
@@ -229,8 +275,8 @@ async def transact(
             break  # A commit that is cut short would have an unknown outcome.
         await caller.closed.wait(pause)
     raise RefusedError(
-        f"the transaction ran {runs} times, and each time another write came first, last of key "
-        f"{quoted(changed)}; not written; allow it more time",
+        f"the transaction ran {runs} times, and each time another write came first, last of "
+        f"{changed}; not written; allow it more time",
         reason="OVERLOADED",
         metadata={"conflicts": str(runs)},
     )

@@ -34,6 +34,7 @@ def watch_request(
     resume: bytes | None = None,
     values: bool = True,
     strict: bool = False,
+    atomic: bool = False,
 ) -> pb.WatchRequest:
     if key is not None and prefix:
         raise ValueError("watch a prefix or a key, not both")
@@ -45,6 +46,7 @@ def watch_request(
         progress_ms=1000,
         accepts_parts=True,
         strict=strict,
+        atomic=atomic,
     )
     setattr(request, "from", request.FROM_NOW if from_now else request.FROM_STATE)
     return request
@@ -62,7 +64,7 @@ class _Call:
         self.connection = connection
         self.stream = stream
         self.began = now()
-        self.is_strict = False  # As the node has confirmed.
+        self.is_strict = self.is_atomic = False  # As the node has confirmed.
         self.silence = 0.0  # Only time spent waiting counts, since the consumer may be slow.
         self._events: list[Event] = []
 
@@ -82,9 +84,10 @@ class _Call:
             raise CallError(StatusCode.INTERNAL, "its update cannot be read") from None
         if response.more:
             return None
-        self.is_strict = response.strict
+        self.is_strict, self.is_atomic = response.strict, response.atomic
         events, self._events = self._events, []
-        return Update(events, response.resume, response.caught_up, response.as_of_ms / 1000)
+        times = {partition: ms / 1000 for partition, ms in response.times_ms.items()}
+        return Update(events, response.resume, response.caught_up, response.as_of_ms / 1000, times)
 
 
 class Session:
@@ -196,9 +199,10 @@ class Session:
         except CallError as status:
             error = translate(status, call.connection.address, writes=False)
         else:
-            if update and self._request.strict and not call.is_strict:
-                self.hang_up()
-                raise _ignores_strict(call.connection.address)
+            for option, is_confirmed in ("strict", call.is_strict), ("atomic", call.is_atomic):
+                if update and getattr(self._request, option) and not is_confirmed:
+                    self.hang_up()
+                    raise _ignores(option, call.connection.address)
             if update:
                 self._resume, self._most_silence = update.resume, _SILENCE
                 if update.caught_up or now() - call.began > _STEADY_AFTER:
@@ -269,9 +273,9 @@ class BaseWatch:
                 await callbacks.call(self._on_outage, error)
 
 
-def _ignores_strict(address: str) -> RefusedError:
+def _ignores(option: str, address: str) -> RefusedError:
     return RefusedError(
-        f"the release of {address} has no strict watches; upgrade the cluster",
+        f"the release of {address} has no {option} watches; upgrade the cluster",
         reason="NODE_TOO_OLD",
     )
 
@@ -287,4 +291,5 @@ def _event_of(event: Any) -> Event:
         event.catching_up,
         event.end,
         event.has_parts,
+        event.renewal,
     )

@@ -1,13 +1,28 @@
 """What one run of a transaction function has read and wants to write. Does no I/O."""
 
 import re
+from collections.abc import Callable
 
 from ..errors import RefusedError
+from ..results import Entry
 from .arguments import MAX_VALUE_BYTES, quoted
 from .reader import Found
-from .writes import MAX_ITEMS, Check, Conditions, Delete, Increment, Item, Put, PutTerms, size_of
+from .writes import (
+    MAX_ITEMS,
+    Check,
+    Conditions,
+    Delete,
+    Increment,
+    Item,
+    Put,
+    PutTerms,
+    RangeCheck,
+    size_of,
+)
 
 _NUMBER = re.compile(rb"(-?)0*([0-9]{1,19})")
+
+Contains = Callable[[bytes], bool]  # A range of keys.
 
 
 class Workspace:
@@ -19,6 +34,9 @@ class Workspace:
         """Of the fetched keys that the function has seen."""
         self.guards: dict[bytes, bytes] = {}
         """The value that the key of each required lock must have."""
+        self.stamps: dict[bytes, None] = {}
+        self.stamped_keys = 0
+        self._scans: list[tuple[Contains, dict[bytes, bytes]]] = []
         self._values: dict[bytes, tuple[bytes | None, PutTerms]] = {}
         self._increments: dict[bytes, int] = {}
 
@@ -26,7 +44,7 @@ class Workspace:
         return bool(self._values or self._increments)
 
     def knows(self, key: bytes) -> bool:
-        return key in self._values or key in self.fetched
+        return key in self._values or key in self.fetched or self._scan_of(key) is not None
 
     def learn(self, found: Found) -> None:
         self.moments += 1
@@ -37,10 +55,31 @@ class Workspace:
         """The workspace `knows` the key."""
         if key in self._values:
             return self._values[key][0]
-        answer = self.fetched[key]
-        self.versions[key] = answer.version
-        value = answer.value if answer.found else None
+        if (scanned := self._scan_of(key)) is not None:
+            value = scanned.get(key)
+        else:
+            answer = self.fetched[key]
+            self.versions[key] = answer.version
+            value = answer.value if answer.found else None
         return _incremented(key, value, self._increments[key]) if key in self._increments else value
+
+    def deletions_in(self, contains: Contains) -> int:
+        return sum(value is None and contains(key) for key, (value, _) in self._values.items())
+
+    def learn_range(
+        self, contains: Contains, entries: list[Entry], stamps: list[bytes]
+    ) -> list[Entry]:
+        """Takes all stored keys of a range. Returns them in order, with the run's writes."""
+        if not self.stamps.keys() >= set(stamps):
+            self.stamped_keys += len(entries)
+            self.stamps |= dict.fromkeys(stamps)
+        found = {entry.key: entry for entry in entries}
+        self._scans.insert(0, (contains, {key: entry.value for key, entry in found.items()}))
+        for key in filter(contains, [*self._values, *self._increments]):
+            found.pop(key, None)
+            if (value := self.get(key)) is not None:
+                found[key] = Entry(key, value, 0)
+        return [found[key] for key in sorted(found)]
 
     def write(self, key: bytes, value: bytes | None, terms: PutTerms) -> None:
         """None deletes the key."""
@@ -60,7 +99,14 @@ class Workspace:
         needed = [self._item(key) for key in keys]
         unused = [key for key in self.fetched if key not in keys]
         items = [*needed, *(Check(key, if_version=self.fetched[key].version) for key in unused)]
-        return items if len(items) <= MAX_ITEMS and size_of(items) <= MAX_VALUE_BYTES else needed
+        fit = len(items) <= MAX_ITEMS and size_of(items) <= MAX_VALUE_BYTES
+        return [*(items if fit else needed), *self.range_checks()]
+
+    def range_checks(self) -> list[Item]:
+        return [RangeCheck(unchanged=stamp) for stamp in self.stamps]
+
+    def _scan_of(self, key: bytes) -> dict[bytes, bytes] | None:
+        return next((values for contains, values in self._scans if contains(key)), None)
 
     def _item(self, key: bytes) -> Item:
         conditions: Conditions = {"if_version": self.versions.get(key)}

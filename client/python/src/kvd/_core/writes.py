@@ -8,11 +8,12 @@ from typing import Any, Literal, TypedDict, TypeVar, Unpack, get_args
 
 from ..v1 import kv_pb2 as pb
 from . import arguments
-from .arguments import Data, Seconds, to_amount, to_integer, to_key, to_ttl_ms, to_value
+from .arguments import Data, Range, Seconds, to_amount, to_integer, to_key, to_ttl_ms, to_value
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 
 MAX_ITEMS = 1000
+MAX_RANGES = 16
 
 
 class Conditions(TypedDict, total=False):
@@ -117,6 +118,19 @@ class Check(Item):
         super().__init__("check", key, conditions)
 
 
+class RangeCheck(Item):
+    def __init__(self, **condition: Any) -> None:
+        self.key, self._bytes = b"", 0
+        self._message = pb.BatchItem(range=pb.RangeCheck(**condition))
+
+
+class CheckEmpty(RangeCheck):
+    """Only in a transaction: the range must have no key, before the transaction's own writes."""
+
+    def __init__(self, prefix: Data = b"", *, start: Data = b"", end: Data = b"") -> None:
+        super().__init__(empty=arguments.to_range(Range(prefix, start, end)))
+
+
 def request(action: str, key: Data, terms: Mapping[str, Any], **fields: Any) -> tuple[str, Any]:
     """Returns the kind of operation that writes one key, and its message."""
     key = to_key(key)
@@ -127,11 +141,14 @@ def request(action: str, key: Data, terms: Mapping[str, Any], **fields: Any) -> 
 
 def item_messages(whole: str, given: Iterable[Item]) -> list[pb.BatchItem]:
     """`whole` is "batch" or "transaction"."""
-    items = list(given)
+    items = sorted(given, key=lambda item: isinstance(item, RangeCheck))
+    ranges = sum(isinstance(item, RangeCheck) for item in items)
+    if ranges and whole == "batch":
+        raise ValueError("a batch cannot check a range; use transact_items")
     if not items:
         raise ValueError(f"the {whole} is empty; it has 1 operation to {MAX_ITEMS}")
-    if len(items) > MAX_ITEMS:
-        raise ValueError(f"the {whole} has {len(items)} operations, the limit is {MAX_ITEMS}")
+    if (keys := len(items) - ranges) > MAX_ITEMS:
+        raise ValueError(f"the {whole} has {keys} operations, the limit is {MAX_ITEMS}")
     for item in items:
         if not isinstance(item, Item):
             raise arguments.wrong_type(

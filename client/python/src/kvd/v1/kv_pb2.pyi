@@ -11,7 +11,7 @@ CONSISTENCY_UNSPECIFIED: Consistency
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class BatchItem(_message.Message):
-    __slots__ = ["delete", "if_version", "key", "put", "write"]
+    __slots__ = ["delete", "if_version", "key", "put", "range", "write"]
     class Delete(_message.Message):
         __slots__ = []
         def __init__(self) -> None: ...
@@ -24,13 +24,15 @@ class BatchItem(_message.Message):
     IF_VERSION_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     PUT_FIELD_NUMBER: _ClassVar[int]
+    RANGE_FIELD_NUMBER: _ClassVar[int]
     WRITE_FIELD_NUMBER: _ClassVar[int]
     delete: BatchItem.Delete
     if_version: int
     key: bytes
     put: BatchItem.Put
+    range: RangeCheck
     write: KeyWrite
-    def __init__(self, key: _Optional[bytes] = ..., put: _Optional[_Union[BatchItem.Put, _Mapping]] = ..., delete: _Optional[_Union[BatchItem.Delete, _Mapping]] = ..., write: _Optional[_Union[KeyWrite, _Mapping]] = ..., if_version: _Optional[int] = ...) -> None: ...
+    def __init__(self, key: _Optional[bytes] = ..., put: _Optional[_Union[BatchItem.Put, _Mapping]] = ..., delete: _Optional[_Union[BatchItem.Delete, _Mapping]] = ..., write: _Optional[_Union[KeyWrite, _Mapping]] = ..., range: _Optional[_Union[RangeCheck, _Mapping]] = ..., if_version: _Optional[int] = ...) -> None: ...
 
 class BatchRequest(_message.Message):
     __slots__ = ["items", "request_id"]
@@ -148,6 +150,16 @@ class IncrementResponse(_message.Message):
     value: int
     version: int
     def __init__(self, value: _Optional[int] = ..., version: _Optional[int] = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
+
+class KeyRange(_message.Message):
+    __slots__ = ["end", "prefix", "start"]
+    END_FIELD_NUMBER: _ClassVar[int]
+    PREFIX_FIELD_NUMBER: _ClassVar[int]
+    START_FIELD_NUMBER: _ClassVar[int]
+    end: bytes
+    prefix: bytes
+    start: bytes
+    def __init__(self, prefix: _Optional[bytes] = ..., start: _Optional[bytes] = ..., end: _Optional[bytes] = ...) -> None: ...
 
 class KeyWrite(_message.Message):
     __slots__ = ["check", "delete", "draft", "edit", "expires_at_ms", "if_exists", "if_value", "if_version", "increment", "keep_ttl", "put", "touch", "ttl_if_new_ms", "ttl_ms"]
@@ -321,6 +333,14 @@ class PutResponse(_message.Message):
     written: bool
     def __init__(self, version: _Optional[int] = ..., written: bool = ..., actual_version: _Optional[int] = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
 
+class RangeCheck(_message.Message):
+    __slots__ = ["empty", "unchanged"]
+    EMPTY_FIELD_NUMBER: _ClassVar[int]
+    UNCHANGED_FIELD_NUMBER: _ClassVar[int]
+    empty: KeyRange
+    unchanged: bytes
+    def __init__(self, unchanged: _Optional[bytes] = ..., empty: _Optional[_Union[KeyRange, _Mapping]] = ...) -> None: ...
+
 class ReadPartitionRequest(_message.Message):
     __slots__ = ["accepts_parts", "after", "cut", "known", "max_bytes", "partition", "prefix"]
     ACCEPTS_PARTS_FIELD_NUMBER: _ClassVar[int]
@@ -420,7 +440,7 @@ class RequestId(_message.Message):
     def __init__(self, client: _Optional[int] = ..., sequence: _Optional[int] = ..., done_below: _Optional[int] = ..., base: _Optional[int] = ...) -> None: ...
 
 class ScanRequest(_message.Message):
-    __slots__ = ["accepts_parts", "after", "consistency", "end", "limit", "max_bytes", "partition", "prefix", "reverse", "start", "want"]
+    __slots__ = ["accepts_parts", "after", "consistency", "end", "limit", "max_bytes", "partition", "prefix", "reverse", "snapshot", "start", "want", "want_stamp"]
     class Want(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
         __slots__ = []
     ACCEPTS_PARTS_FIELD_NUMBER: _ClassVar[int]
@@ -432,11 +452,13 @@ class ScanRequest(_message.Message):
     PARTITION_FIELD_NUMBER: _ClassVar[int]
     PREFIX_FIELD_NUMBER: _ClassVar[int]
     REVERSE_FIELD_NUMBER: _ClassVar[int]
+    SNAPSHOT_FIELD_NUMBER: _ClassVar[int]
     START_FIELD_NUMBER: _ClassVar[int]
     WANT_COUNT: ScanRequest.Want
     WANT_FIELD_NUMBER: _ClassVar[int]
     WANT_HEADS: ScanRequest.Want
     WANT_KEYS: ScanRequest.Want
+    WANT_STAMP_FIELD_NUMBER: _ClassVar[int]
     WANT_UNSPECIFIED: ScanRequest.Want
     WANT_VALUES: ScanRequest.Want
     accepts_parts: bool
@@ -448,12 +470,14 @@ class ScanRequest(_message.Message):
     partition: int
     prefix: bytes
     reverse: bool
+    snapshot: bytes
     start: bytes
     want: ScanRequest.Want
-    def __init__(self, prefix: _Optional[bytes] = ..., start: _Optional[bytes] = ..., end: _Optional[bytes] = ..., after: _Optional[bytes] = ..., limit: _Optional[int] = ..., max_bytes: _Optional[int] = ..., want: _Optional[_Union[ScanRequest.Want, str]] = ..., consistency: _Optional[_Union[Consistency, str]] = ..., partition: _Optional[int] = ..., reverse: bool = ..., accepts_parts: bool = ...) -> None: ...
+    want_stamp: bool
+    def __init__(self, prefix: _Optional[bytes] = ..., start: _Optional[bytes] = ..., end: _Optional[bytes] = ..., after: _Optional[bytes] = ..., limit: _Optional[int] = ..., max_bytes: _Optional[int] = ..., want: _Optional[_Union[ScanRequest.Want, str]] = ..., consistency: _Optional[_Union[Consistency, str]] = ..., partition: _Optional[int] = ..., reverse: bool = ..., accepts_parts: bool = ..., snapshot: _Optional[bytes] = ..., want_stamp: bool = ...) -> None: ...
 
 class ScanResponse(_message.Message):
-    __slots__ = ["count", "entries", "next", "reverse"]
+    __slots__ = ["count", "entries", "next", "of_snapshot", "reverse", "stamp"]
     class Entry(_message.Message):
         __slots__ = ["expires_at_ms", "expires_in_ms", "has_parts", "key", "value", "value_bytes", "value_hash", "version"]
         EXPIRES_AT_MS_FIELD_NUMBER: _ClassVar[int]
@@ -476,12 +500,16 @@ class ScanResponse(_message.Message):
     COUNT_FIELD_NUMBER: _ClassVar[int]
     ENTRIES_FIELD_NUMBER: _ClassVar[int]
     NEXT_FIELD_NUMBER: _ClassVar[int]
+    OF_SNAPSHOT_FIELD_NUMBER: _ClassVar[int]
     REVERSE_FIELD_NUMBER: _ClassVar[int]
+    STAMP_FIELD_NUMBER: _ClassVar[int]
     count: int
     entries: _containers.RepeatedCompositeFieldContainer[ScanResponse.Entry]
     next: bytes
+    of_snapshot: bool
     reverse: bool
-    def __init__(self, entries: _Optional[_Iterable[_Union[ScanResponse.Entry, _Mapping]]] = ..., count: _Optional[int] = ..., next: _Optional[bytes] = ..., reverse: bool = ...) -> None: ...
+    stamp: bytes
+    def __init__(self, entries: _Optional[_Iterable[_Union[ScanResponse.Entry, _Mapping]]] = ..., count: _Optional[int] = ..., next: _Optional[bytes] = ..., reverse: bool = ..., stamp: _Optional[bytes] = ..., of_snapshot: bool = ...) -> None: ...
 
 class Served(_message.Message):
     __slots__ = ["hops", "owner", "partition"]
@@ -492,6 +520,20 @@ class Served(_message.Message):
     owner: str
     partition: int
     def __init__(self, partition: _Optional[int] = ..., owner: _Optional[str] = ..., hops: _Optional[int] = ...) -> None: ...
+
+class SnapshotRequest(_message.Message):
+    __slots__ = ["ranges", "release"]
+    RANGES_FIELD_NUMBER: _ClassVar[int]
+    RELEASE_FIELD_NUMBER: _ClassVar[int]
+    ranges: _containers.RepeatedCompositeFieldContainer[KeyRange]
+    release: bytes
+    def __init__(self, ranges: _Optional[_Iterable[_Union[KeyRange, _Mapping]]] = ..., release: _Optional[bytes] = ...) -> None: ...
+
+class SnapshotResponse(_message.Message):
+    __slots__ = ["token"]
+    TOKEN_FIELD_NUMBER: _ClassVar[int]
+    token: bytes
+    def __init__(self, token: _Optional[bytes] = ...) -> None: ...
 
 class TransactRequest(_message.Message):
     __slots__ = ["items", "request_id", "reservation"]
@@ -504,22 +546,25 @@ class TransactRequest(_message.Message):
     def __init__(self, items: _Optional[_Iterable[_Union[BatchItem, _Mapping]]] = ..., request_id: _Optional[_Union[RequestId, _Mapping]] = ..., reservation: _Optional[bytes] = ...) -> None: ...
 
 class TransactResponse(_message.Message):
-    __slots__ = ["actual_version", "failed_key", "served", "written"]
+    __slots__ = ["actual_version", "failed_key", "range_failed", "served", "written"]
     ACTUAL_VERSION_FIELD_NUMBER: _ClassVar[int]
     FAILED_KEY_FIELD_NUMBER: _ClassVar[int]
+    RANGE_FAILED_FIELD_NUMBER: _ClassVar[int]
     SERVED_FIELD_NUMBER: _ClassVar[int]
     WRITTEN_FIELD_NUMBER: _ClassVar[int]
     actual_version: int
     failed_key: bytes
+    range_failed: bool
     served: Served
     written: bool
-    def __init__(self, written: bool = ..., actual_version: _Optional[int] = ..., failed_key: _Optional[bytes] = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
+    def __init__(self, written: bool = ..., actual_version: _Optional[int] = ..., failed_key: _Optional[bytes] = ..., range_failed: bool = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
 
 class WatchRequest(_message.Message):
-    __slots__ = ["accepts_parts", "key", "omit_values", "prefix", "progress_ms", "resume", "strict"]
+    __slots__ = ["accepts_parts", "atomic", "key", "omit_values", "prefix", "progress_ms", "resume", "strict"]
     class From(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
         __slots__ = []
     ACCEPTS_PARTS_FIELD_NUMBER: _ClassVar[int]
+    ATOMIC_FIELD_NUMBER: _ClassVar[int]
     FROM_FIELD_NUMBER: _ClassVar[int]
     FROM_NOW: WatchRequest.From
     FROM_STATE: WatchRequest.From
@@ -531,18 +576,19 @@ class WatchRequest(_message.Message):
     RESUME_FIELD_NUMBER: _ClassVar[int]
     STRICT_FIELD_NUMBER: _ClassVar[int]
     accepts_parts: bool
+    atomic: bool
     key: bytes
     omit_values: bool
     prefix: bytes
     progress_ms: int
     resume: bytes
     strict: bool
-    def __init__(self, prefix: _Optional[bytes] = ..., resume: _Optional[bytes] = ..., key: _Optional[bytes] = ..., omit_values: bool = ..., progress_ms: _Optional[int] = ..., strict: bool = ..., accepts_parts: bool = ..., **kwargs) -> None: ...
+    def __init__(self, prefix: _Optional[bytes] = ..., resume: _Optional[bytes] = ..., key: _Optional[bytes] = ..., omit_values: bool = ..., progress_ms: _Optional[int] = ..., strict: bool = ..., accepts_parts: bool = ..., atomic: bool = ..., **kwargs) -> None: ...
 
 class WatchResponse(_message.Message):
-    __slots__ = ["as_of_ms", "caught_up", "cluster_id", "events", "more", "resume", "strict"]
+    __slots__ = ["as_of_ms", "atomic", "caught_up", "cluster_id", "events", "more", "resume", "strict", "times_ms"]
     class Event(_message.Message):
-        __slots__ = ["catching_up", "end", "expires_at_ms", "has_parts", "key", "kind", "partition", "value", "version"]
+        __slots__ = ["catching_up", "end", "expires_at_ms", "has_parts", "key", "kind", "partition", "renewal", "value", "version"]
         class Kind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
             __slots__ = []
         CATCHING_UP_FIELD_NUMBER: _ClassVar[int]
@@ -557,6 +603,7 @@ class WatchResponse(_message.Message):
         KIND_RESTART: WatchResponse.Event.Kind
         KIND_UNSPECIFIED: WatchResponse.Event.Kind
         PARTITION_FIELD_NUMBER: _ClassVar[int]
+        RENEWAL_FIELD_NUMBER: _ClassVar[int]
         VALUE_FIELD_NUMBER: _ClassVar[int]
         VERSION_FIELD_NUMBER: _ClassVar[int]
         catching_up: bool
@@ -566,24 +613,36 @@ class WatchResponse(_message.Message):
         key: bytes
         kind: WatchResponse.Event.Kind
         partition: int
+        renewal: bool
         value: bytes
         version: int
-        def __init__(self, kind: _Optional[_Union[WatchResponse.Event.Kind, str]] = ..., key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., version: _Optional[int] = ..., expires_at_ms: _Optional[int] = ..., partition: _Optional[int] = ..., catching_up: bool = ..., end: _Optional[bytes] = ..., has_parts: bool = ...) -> None: ...
+        def __init__(self, kind: _Optional[_Union[WatchResponse.Event.Kind, str]] = ..., key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., version: _Optional[int] = ..., expires_at_ms: _Optional[int] = ..., partition: _Optional[int] = ..., catching_up: bool = ..., end: _Optional[bytes] = ..., has_parts: bool = ..., renewal: bool = ...) -> None: ...
+    class TimesMsEntry(_message.Message):
+        __slots__ = ["key", "value"]
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: int
+        value: int
+        def __init__(self, key: _Optional[int] = ..., value: _Optional[int] = ...) -> None: ...
     AS_OF_MS_FIELD_NUMBER: _ClassVar[int]
+    ATOMIC_FIELD_NUMBER: _ClassVar[int]
     CAUGHT_UP_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     EVENTS_FIELD_NUMBER: _ClassVar[int]
     MORE_FIELD_NUMBER: _ClassVar[int]
     RESUME_FIELD_NUMBER: _ClassVar[int]
     STRICT_FIELD_NUMBER: _ClassVar[int]
+    TIMES_MS_FIELD_NUMBER: _ClassVar[int]
     as_of_ms: int
+    atomic: bool
     caught_up: bool
     cluster_id: bytes
     events: _containers.RepeatedCompositeFieldContainer[WatchResponse.Event]
     more: bool
     resume: bytes
     strict: bool
-    def __init__(self, events: _Optional[_Iterable[_Union[WatchResponse.Event, _Mapping]]] = ..., more: bool = ..., resume: _Optional[bytes] = ..., caught_up: bool = ..., as_of_ms: _Optional[int] = ..., cluster_id: _Optional[bytes] = ..., strict: bool = ...) -> None: ...
+    times_ms: _containers.ScalarMap[int, int]
+    def __init__(self, events: _Optional[_Iterable[_Union[WatchResponse.Event, _Mapping]]] = ..., more: bool = ..., resume: _Optional[bytes] = ..., caught_up: bool = ..., as_of_ms: _Optional[int] = ..., cluster_id: _Optional[bytes] = ..., strict: bool = ..., atomic: bool = ..., times_ms: _Optional[_Mapping[int, int]] = ...) -> None: ...
 
 class WriteRequest(_message.Message):
     __slots__ = ["key", "request_id", "write"]

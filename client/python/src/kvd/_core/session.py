@@ -1,0 +1,142 @@
+"""Keys that live as long as their process. Each partition is renewed independently."""
+
+import asyncio
+import contextlib
+import os
+from collections.abc import Callable
+
+from ..errors import Error, OutcomeUnknownError
+from ..v1 import cluster_pb2
+from .arguments import MAX_VALUE_BYTES, Data, Seconds, to_key, to_ttl_ms, to_value
+from .callbacks import log, tell
+from .operations import Operations
+from .routes import Routes
+from .runtime import Signal, now
+from .session_keys import News
+from .session_writer import SessionWriter
+from .writes import MAX_ITEMS
+
+OnKey = Callable[[bytes], object]
+
+_LONGEST_NAP = 1.0  # Timers stand still during a suspend, and the TTL does not.
+
+
+class BaseSession:
+    def __init__(
+        self,
+        operations: Operations,
+        ttl: Seconds,
+        on_dropped: OnKey | None,
+        on_restored: OnKey | None,
+    ) -> None:
+        self._operations, self._caller = operations, operations._caller
+        self._ttl = to_ttl_ms(ttl) / 1000
+        self._callbacks = {"dropped": on_dropped or _log_dropped, "restored": on_restored}
+        self._process = os.getpid()
+        self._routes: Routes | None = None
+        self._writers: dict[int, SessionWriter] = {}
+        self._sizes: dict[bytes, int] = {}  # Of the keys that it has or may have.
+        self._closed = self._caller.runtime.signal()
+        self._ends: list[Signal] = []
+        self._errors: list[Error] = []
+
+    async def _put(self, key: Data, value: Data, timeout: Seconds | None) -> None:
+        key, value = to_key(key), to_value(value)
+        sizes = self._sizes | {key: len(key) + len(value)}
+        if len(sizes) > MAX_ITEMS or sum(sizes.values()) > MAX_VALUE_BYTES:
+            raise ValueError(f"a session has at most {MAX_ITEMS} keys and 4 MiB; open another")
+        is_new, self._sizes[key] = key not in self._sizes, sizes[key]
+        try:
+            await self._change(key, value, timeout)
+        except Error as error:
+            if is_new and not isinstance(error, OutcomeUnknownError):
+                self._sizes.pop(key, None)
+            raise
+
+    async def _delete(self, key: Data, timeout: Seconds | None) -> None:
+        await self._change(to_key(key), None, timeout)
+        self._sizes.pop(to_key(key), None)
+
+    async def _close(self) -> None:
+        self._closed.set()
+        if self._process == os.getpid():
+            for end in self._ends.copy():
+                await end.wait(2 * self._patience())
+        if self._errors:
+            error, self._errors = self._errors[0], []
+            raise error
+
+    async def _exit(self) -> None:
+        try:
+            await self._close()
+        except Error as error:
+            log.warning("keys of a session stay until they expire: %s", error)
+
+    def _patience(self) -> float:
+        return min(self._caller.settings.timeout, self._ttl, 3600)
+
+    def _check_open(self) -> None:
+        if self._closed.is_set or self._process != os.getpid():
+            raise ValueError("the session is closed, or is of the parent process; open a new one")
+
+    async def _change(self, key: bytes, value: bytes | None, timeout: Seconds | None) -> None:
+        self._check_open()
+        deadline = now() + self._caller.timeout(timeout)
+        if self._routes is None:
+            ring = await self._caller.read("get_ring", cluster_pb2.GetRingRequest(), timeout)
+            self._routes = Routes(ring)
+        new = SessionWriter(self._operations, self._ttl)
+        writer = self._writers.setdefault(self._routes.partition_of(key), new)
+        if writer is new:
+            self._ends.append(end := self._caller.runtime.signal())
+            self._caller.runtime.spawn(self._keep(writer, end))
+        async with writer.turn(deadline):
+            self._check_open()
+            await writer.write({key: value}, deadline)
+
+    async def _keep(self, writer: SessionWriter, end: Signal) -> None:
+        try:
+            # ValueError: the client is closed.
+            with self._caller.discovery.used_by(writer), contextlib.suppress(ValueError):
+                await self._renew_until_closed(writer)
+                if self._process == os.getpid():  # A greenlet outlives a fork.
+                    async with writer.turn(deadline := now() + self._patience()):
+                        await writer.write(dict.fromkeys(writer.keys.own), deadline)
+        except Error as error:
+            self._errors.append(error)
+        except asyncio.CancelledError:
+            log.warning("the keys of a session expire, because its event loop has ended")
+            raise
+        finally:
+            self._closed.set()
+            end.set()
+
+    async def _renew_until_closed(self, writer: SessionWriter) -> None:
+        keys, period, nap, has_warned = writer.keys, self._ttl / 3, 0.0, False
+        while not await self._closed.wait(min(nap, period, _LONGEST_NAP)):
+            if self._caller.closed.is_set or self._process != os.getpid():
+                return
+            try:
+                if writer.unsettled or now() >= keys.renewed_at + period:
+                    async with writer.turn(deadline := now() + self._patience()):
+                        if now() >= keys.renewed_at + period:
+                            await writer.write({}, deadline)
+                nap, has_warned = keys.renewed_at + period - now() if keys.own else period, False
+            except Error as error:
+                nap = 0.05
+                if not has_warned and now() >= keys.renewed_at + 2 * period:
+                    log.warning("a session cannot renew its keys, and goes on trying: %s", error)
+                    has_warned = True
+            if news := [keys.news.pop(0) for _ in range(len(keys.news))]:
+                for key in {key for _, key in news} - keys.own.keys():
+                    self._sizes.pop(key, None)
+                self._caller.runtime.spawn(self._tell(news))  # A callback may be slow, or put.
+
+    async def _tell(self, news: News) -> None:
+        for what, key in news:
+            if (callback := self._callbacks[what]) and not self._closed.is_set:
+                await tell(callback, key)
+
+
+def _log_dropped(key: bytes) -> None:
+    log.warning("a session drops the key %r, which somebody else has written or deleted", key)
