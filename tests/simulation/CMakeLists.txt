@@ -17,12 +17,12 @@ add_library(kvd_simulation STATIC
   actors/clients.cc actors/editors.cc actors/expiring_keys.cc actors/nemesis.cc actors/operator.cc actors/revoker.cc
   actors/overload.cc actors/promoter.cc actors/scanner.cc actors/transaction_calls.cc actors/transactors.cc
   actors/bit_rot.cc actors/time_travel.cc actors/trials.cc actors/value_cache.cc actors/watchers.cc
-  actors/silent_corruption.cc actors/fewer_replicas.cc
+  actors/silent_corruption.cc actors/fewer_replicas.cc actors/bankers.cc actors/snapshot_readers.cc
   machine/applier.cc machine/log_writer.cc machine/machine.cc machine/process.cc machine/process_faults.cc
   redis/backend.cc redis/checker.cc redis/clients.cc redis/consumers.cc
   redis/port.cc redis/workload.cc
   rules/consensus.cc rules/electorate.cc rules/history.cc rules/key_rules.cc rules/ledger.cc rules/sound_copies.cc
-  rules/catch_up.cc rules/intents.cc rules/truth.cc
+  rules/catch_up.cc rules/intents.cc rules/moments.cc rules/range_checks.cc rules/truth.cc rules/whole_updates.cc
   world/disk.cc world/links.cc world/network.cc world/recovery.cc world/release.cc world/swarm.cc
   world/wall_clocks.cc world/world.cc)
 add_library(kvd::simulation ALIAS kvd_simulation)

@@ -12,6 +12,7 @@
 #include "common/check.h"
 #include "common/hash.h"
 #include "server/resp/codec/message.h"
+#include "tests/simulation/actors/bankers.h"
 #include "tests/simulation/actors/clients.h"
 #include "tests/simulation/actors/editors.h"
 #include "tests/simulation/actors/fewer_replicas.h"
@@ -60,6 +61,8 @@ std::string_view FaultFor(const RunOptions& options) {
     case Sabotage::kAssumeNeighbours:
       return "distance";
     case Sabotage::kLockedKeyExpires:
+    case Sabotage::kHoldSkipsCatchUp:
+    case Sabotage::kCheckIgnoresExpiry:
       return "expiry";
     case Sabotage::kRenewBase:
       return "aged";
@@ -99,7 +102,7 @@ Swarm SwarmFor(const RunOptions& options, Random& random) {
       (draws_all && options.seed % 11 >= 9) || options.sabotage == Sabotage::kReadPastSnapshot;
   swarm.pauses_heartbeats = draws_all && options.seed % 7 == 0;
   swarm.watches =
-      (draws_all && options.seed % 3 != 2) ||
+      (draws_all && options.seed % 3 != 2) || options.sabotage == Sabotage::kUpdateIgnoresMoment ||
       (options.sabotage >= Sabotage::kLoseChange && options.sabotage <= Sabotage::kCatchUpTooSoon);
   if (swarm.watches && options.seed % 9 < 3) swarm.recent_event_bytes = 2000;
   const bool breaks_transactions = options.sabotage >= Sabotage::kFinishIgnoresVote &&
@@ -110,16 +113,22 @@ Swarm SwarmFor(const RunOptions& options, Random& random) {
   swarm.has_parts = (draws_all && options.seed % 13 >= 6) || breaks_parts;
   swarm.stages_parts = draws_all && options.seed % 3 == 1;
   swarm.draft_ms = 100U << (options.seed % 17 % 7);
-  if ((draws_all && options.seed % 2 == 1) || breaks_transactions || breaks_parts) {
+  const bool breaks_ranges = options.sabotage >= Sabotage::kNewKeyPassesHold &&
+                             options.sabotage <= Sabotage::kUpdateIgnoresMoment;
+  if (draws_all && options.has_bank) swarm.bank_operations = options.is_long ? 600 : 60;
+  if (breaks_ranges) swarm.bank_operations = 300;
+  if ((draws_all && options.seed % 2 == 1) || breaks_transactions || breaks_parts ||
+      breaks_ranges) {
     swarm.late_errand_ppm = options.seed % 4 == 3 ? 200'000 : 500'000;
     swarm.stalls_transactions = options.seed % 8 < 4;
   }
-  swarm.begins_old = (options.seed % 5 == 1 && !breaks_transactions) || forgets;
+  swarm.begins_old = (options.seed % 5 == 1 && !breaks_transactions && !breaks_ranges) || forgets;
   if (!swarm.begins_old || forgets) swarm.reused_ppm = 100'000;
   if (swarm.is_aged()) swarm.reused_ppm = 0;  // A forgotten id may be used again.
   if (HasRedis(options)) {
     // These actors expect only their own keys, and the first release has no Redis port.
     swarm.watches = swarm.transacts = swarm.has_parts = swarm.begins_old = false;
+    swarm.bank_operations = 0;
     // A put-back is tried until it succeeds, so its draft must outlast a slow write.
     if (swarm.stages_parts) swarm.draft_ms = std::max<uint64_t>(swarm.draft_ms, 1600);
     // Some outages have to last longer than a round waits for its commit.
@@ -157,6 +166,7 @@ class Simulation {
     }
     ReadEverything();
     if (transactors_.Finish()) Recover();
+    if (bankers_.Finish()) Recover();
     editors_.Finish();
     scanner_.Mirror();
     watchers_.Finish();
@@ -241,12 +251,14 @@ class Simulation {
     HasRedis(options_) ? redis_.Start() : scanner_.Start();
     watchers_.Start();
     transactors_.Start();
+    bankers_.Start();
     editors_.Start();
     world_.RunFor(swarm_.safety_phase);
     clients_.Stop();
     redis_.Stop();
     scanner_.Stop();
     transactors_.Stop();
+    bankers_.Stop();
     editors_.Stop();
     oracle_.Stop();
     operator_.Stop();
@@ -282,7 +294,8 @@ class Simulation {
   // Until the cluster is whole; empty if it is.
   std::string WhatIsMissing() {
     if (clients_.waiting() > 0) return "a client waits for an answer: " + clients_.last_refusal();
-    if (transactors_.is_waiting()) return "a transaction waits for an answer";
+    if (transactors_.is_waiting() || bankers_.is_waiting())
+      return "a transaction waits for an answer";
     if (editors_.is_waiting()) return "an editor of parts waits for an answer";
     std::string missing = wholeness_.WhatIsMissing();
     for (const auto& machine : machines_) {
@@ -355,6 +368,8 @@ class Simulation {
       report.refused += op.state == OpState::kRefused ? 1 : 0;
     }
     report.transactions = transactors_.done();
+    report.ranges = bankers_.done();
+    report.states = watchers_.states();
     report.parts = editors_.parts_read();
     report.events = watchers_.events();
     report.jobs = redis_.popped();
@@ -411,6 +426,7 @@ class Simulation {
   Scanner scanner_{around_, machines_, options_.seed};
   Watchers watchers_{around_, machines_, options_.seed};
   Transactors transactors_{around_, machines_, options_.seed};
+  Bankers bankers_{around_, machines_, options_.seed};
   Preferences preferences_{around_, machines_, options_.seed};
   Editors editors_{around_, machines_, options_.seed};
   RedisClients redis_{around_, machines_, options_.seed};

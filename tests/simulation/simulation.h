@@ -19,6 +19,7 @@ struct RunOptions {
   std::string_view fault = {};  // See SwarmOptions,
   bool is_long = false;         // for both.
   bool has_redis = false;       // Clients of the Redis port. Its sabotages imply them.
+  bool has_bank = true;         // False replays the seeds that were kept before there was one.
   uint32_t max_shards = 0;      // 0: the seed decides.
   Sabotage sabotage = Sabotage::kNone;
   bool prints_trace = false;
@@ -37,6 +38,8 @@ struct RunReport {
   uint32_t refused = 0;
 
   uint32_t transactions = 0;  // Committed, with atomic reads and complete backups.
+  uint32_t ranges = 0;        // Range checks and pages of snapshots that were judged.
+  uint32_t states = 0;        // That atomic watches have shown.
   uint32_t parts = 0;         // That were read and judged.
   uint32_t events = 0;        // That watchers have received.
   uint32_t jobs = 0;          // That Redis clients have popped.

@@ -28,6 +28,7 @@ SweepReport SweepCleanly(const SweepOptions& options) {
   EXPECT_EQ(report.runs, options.to - options.from + 1);
   EXPECT_GT(report.done, report.runs * 20);
   EXPECT_GT(report.transactions, report.runs * 20);
+  EXPECT_GT(report.ranges, report.runs * 5);
   EXPECT_GT(report.events, report.runs * 20);
   return report;
 }
@@ -37,6 +38,7 @@ class SeedsTest : public ::testing::TestWithParam<Seeds> {};
 TEST_P(SeedsTest, AreClean) {
   const SweepReport report = SweepCleanly({.from = GetParam().from, .to = GetParam().to});
   EXPECT_EQ(report.too_hard, 0U);
+  EXPECT_GT(report.states, report.runs * 2);
   EXPECT_GT(report.parts, report.runs * 3);
 }
 
@@ -73,7 +75,7 @@ INSTANTIATE_TEST_SUITE_P(First, SeedsTest, ::testing::Values(Seeds{1, 30}));
 INSTANTIATE_TEST_SUITE_P(Further, SeedsTest, ::testing::Values(Seeds{31, 120}));
 
 TEST(SimulationTest, ANodeIsNotReadyWhileOnlyOneShardHasHeardOfItsLag) {
-  const SweepOptions options{.from = 5204, .to = 5204};
+  const SweepOptions options{.from = 5204, .to = 5204, .has_bank = false};
   for (const SeedFailure& failure : Sweep(options).failures)
     ADD_FAILURE() << Line(failure, options);
 }
@@ -82,8 +84,11 @@ TEST(SimulationTest, ANodeIsNotReadyWhileOnlyOneShardHasHeardOfItsLag) {
 // shard that leads the system group is stuck.
 TEST(SimulationTest, WhatANodeLedBeforeItHungGoesOn) {
   for (const uint64_t seed : {504, 540}) {
-    const SweepOptions options{
-        .from = seed, .to = seed, .nemesis = NemesisKind::kMembers, .fault = "hangs,replication"};
+    const SweepOptions options{.from = seed,
+                               .to = seed,
+                               .nemesis = NemesisKind::kMembers,
+                               .fault = "hangs,replication",
+                               .has_bank = false};
     for (const SeedFailure& failure : Sweep(options).failures) {
       ADD_FAILURE() << Line(failure, options);
     }

@@ -26,6 +26,8 @@ struct SeedMessage {
   uint32_t steps = 0;
   uint32_t replication_changes = 0;
   uint32_t transactions = 0;
+  uint32_t ranges = 0;
+  uint32_t states = 0;
   uint32_t parts = 0;
   uint32_t events = 0;
   uint32_t jobs = 0;
@@ -55,6 +57,7 @@ RunReport RunSeed(uint64_t seed, const SweepOptions& options, Progress& progress
                        .fault = options.fault,
                        .is_long = options.is_long,
                        .has_redis = options.has_redis,
+                       .has_bank = options.has_bank,
                        .max_shards = options.max_shards,
                        .sabotage = options.sabotage,
                        .prints_trace = options.prints_trace,
@@ -76,6 +79,8 @@ SeedMessage MessageOf(uint64_t seed, const RunReport& report) {
                       .steps = report.steps,
                       .replication_changes = report.replication_changes,
                       .transactions = report.transactions,
+                      .ranges = report.ranges,
+                      .states = report.states,
                       .parts = report.parts,
                       .events = report.events,
                       .jobs = report.jobs,
@@ -108,6 +113,8 @@ void Add(const SeedMessage& message, SweepReport& report) {
   report.steps += message.steps;
   report.replication_changes += message.replication_changes;
   report.transactions += message.transactions;
+  report.ranges += message.ranges;
+  report.states += message.states;
   report.parts += message.parts;
   report.events += message.events;
   report.jobs += message.jobs;
@@ -181,6 +188,7 @@ std::string Line(const SeedFailure& failure, const SweepOptions& options) {
   if (!options.fault.empty()) how += " --fault=" + options.fault;
   if (options.is_long) how += " --long";
   if (options.has_redis) how += " --redis";
+  if (!options.has_bank) how += " --no-bank";
   if (options.max_shards != 0) how += fmt::format(" --shards={}", options.max_shards);
   if (options.sabotage != Sabotage::kNone) {
     how += fmt::format(" --sabotage={}", SabotageName(options.sabotage));

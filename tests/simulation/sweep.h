@@ -19,6 +19,7 @@ struct SweepOptions {
   std::string fault = {};
   bool is_long = false;
   bool has_redis = false;
+  bool has_bank = true;
   uint32_t max_shards = 0;
   Sabotage sabotage = Sabotage::kNone;
   bool prints_trace = false;
@@ -38,6 +39,8 @@ struct SweepReport {
   uint64_t steps = 0;
   uint64_t replication_changes = 0;
   uint64_t transactions = 0;
+  uint64_t ranges = 0;
+  uint64_t states = 0;
   uint64_t parts = 0;
   uint64_t events = 0;
   uint64_t jobs = 0;

@@ -1,5 +1,8 @@
 #include "tests/simulation/actors/transaction_calls.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <chrono>
 #include <utility>
 #include <variant>
@@ -94,12 +97,14 @@ void TransactionCalls::Judge(const Refusal& refusal) {
   }
 }
 
+node::RequestId TransactionCalls::DrawId() {
+  const Process* process = around_.swarm.is_aged() ? AnyProcess() : nullptr;
+  const uint64_t base = process != nullptr ? process->node().ViewCluster(process->Now()).base : 0;
+  return {.client = random_.Next(), .sequence = 1, .base = base};
+}
+
 void TransactionCalls::Write(node::Command command, std::function<void(Outcome)> done) {
-  if (random_.Below(4) != 0) {
-    const Process* process = around_.swarm.is_aged() ? AnyProcess() : nullptr;
-    const uint64_t base = process != nullptr ? process->node().ViewCluster(process->Now()).base : 0;
-    command.id = node::RequestId{.client = random_.Next(), .sequence = 1, .base = base};
-  }
+  if (!command.id && random_.Below(4) != 0) command.id = DrawId();
   cache_.Patch(command.mutation);
   Repeat(command, 1, std::move(done));
 }
@@ -117,6 +122,30 @@ void TransactionCalls::Repeat(const node::Command& command, uint32_t tries,
     if (!command.id || tries == kMostTries) return then(Outcome::kUnknown);
     Repeat(command, tries + 1, then);
   });
+}
+
+// Some founders may never have been upgraded.
+void TransactionCalls::Persist(const std::function<void(const Then&)>& ask) {
+  ++persisting_;
+  ask([this, ask](bool has_worked) {
+    const Duration pause = around_.world.Between(Duration::zero(), std::chrono::milliseconds(200));
+    around_.world.After(pause, [this, ask, has_worked] {
+      --persisting_;
+      if (!has_worked && last_refusal_.reason != Reason::kNodeTooOld) Persist(ask);
+    });
+  });
+}
+
+void TransactionCalls::AwaitAll() {
+  World& world = around_.world;
+  const Duration deadline = world.now() + std::chrono::minutes(3);
+  const auto is_busy = [this] { return persisting_ > 0 || is_waiting(); };
+  while (is_busy() && !world.failure() && world.now() < deadline && world.Step()) {
+  }
+  if (!is_busy()) return;
+  world.Fail(FailureKind::kNoProgress,
+             fmt::format("after healing {} transactions do not finish: {}",
+                         std::max(persisting_, waiting_), last_refusal_.message));
 }
 
 }  // namespace kvd::simulation

@@ -22,6 +22,7 @@ class TransactionCalls {
  public:
   using Machines = std::vector<std::unique_ptr<Machine>>;
   using Outcome = testing::AppendTransaction::Outcome;
+  using Then = std::function<void(bool has_worked)>;
 
   TransactionCalls(const Surroundings& around, Machines& machines, Random& random, uint64_t seed)
       : around_(around), machines_(machines), random_(random), cache_(seed) {}
@@ -31,6 +32,13 @@ class TransactionCalls {
 
   // Most writes get a request id, and are repeated a few times while their outcome is unknown.
   void Write(node::Command command, std::function<void(Outcome)> done);
+
+  [[nodiscard]] node::RequestId DrawId();
+
+  // Repeats `ask` until it has worked. AwaitAll() runs the world until that, and until all calls
+  // are answered, and fails it if that takes minutes.
+  void Persist(const std::function<void(const Then&)>& ask);
+  void AwaitAll();
 
   // From now on calls have time enough to wait for all others, so a busy key is a deadlock.
   void BePatient() { is_patient_ = true; }
@@ -53,6 +61,7 @@ class TransactionCalls {
   Random& random_;
   ValueCache cache_;
   uint32_t waiting_ = 0;
+  uint32_t persisting_ = 0;
   bool is_patient_ = false;
   Refusal last_refusal_;
 };

@@ -10,6 +10,7 @@
 #include <variant>
 
 #include "common/hash.h"
+#include "tests/simulation/actors/bankers.h"
 
 namespace kvd::simulation {
 namespace {
@@ -138,9 +139,7 @@ void Transactors::TransferBlindly(const Then& then) {
 // few requests would admit no others.
 void Transactors::KeepAccountsBusy() {
   if (unfinished_transfers_ == 0 || around_.swarm.max_inflight_bytes < 100'000) return;
-  ++persisting_;
   TransferBlindly([this](bool has_worked) {
-    --persisting_;
     if (has_worked) KeepAccountsBusy();
   });
 }
@@ -294,6 +293,11 @@ void Transactors::BackUp(const Then& then) {
 
 void Transactors::ReadOn(const std::shared_ptr<Backup>& backup) {
   if (backup->partition == backup->tokens.size()) {
+    int64_t sum = 0;
+    for (const auto& [key, found] : backup->state)
+      sum += key.starts_with(Bankers::kPrefix) ? BalanceIn(found) : 0;
+    if (sum != 0)
+      around_.world.Fail(FailureKind::kWrong, fmt::format("a backup of the bank sums to {}", sum));
     Observe(backup->state, backup->began, backup->ended);
     return backup->then(true);
   }
@@ -350,39 +354,16 @@ Transactors::Keys Transactors::AllKeys() const {
   return keys;
 }
 
-// Some founders may never have been upgraded.
-void Transactors::Persist(const std::function<void(const Then&)>& ask) {
-  ++persisting_;
-  ask([this, ask](bool has_worked) {
-    const Duration pause = around_.world.Between(Duration::zero(), std::chrono::milliseconds(200));
-    around_.world.After(pause, [this, ask, has_worked] {
-      --persisting_;
-      if (!has_worked && calls_.last_refusal().reason != Reason::kNodeTooOld) Persist(ask);
-    });
-  });
-}
-
-void Transactors::AwaitAll() {
-  World& world = around_.world;
-  const Duration deadline = world.now() + std::chrono::minutes(3);
-  while (persisting_ > 0 && !world.failure() && world.now() < deadline && world.Step()) {
-  }
-  if (persisting_ == 0) return;
-  world.Fail(FailureKind::kNoProgress,
-             fmt::format("after healing {} transactions do not finish: {}", persisting_,
-                         calls_.last_refusal().message));
-}
-
 bool Transactors::Finish() {
   if (!around_.swarm.transacts || around_.world.failure()) return false;
   calls_.BePatient();
-  Persist([this](const Then& then) { Look(accounts_, /*reserves=*/true, then); });
+  calls_.Persist([this](const Then& then) { Look(accounts_, /*reserves=*/true, then); });
   for (int client = 0; client < 12; ++client)
-    Persist([this](const Then& then) { WriteTwins(then); });
+    calls_.Persist([this](const Then& then) { WriteTwins(then); });
   for (int client = 0; client < 4; ++client) {
     ++unfinished_transfers_;
     KeepAccountsBusy();
-    Persist([this](const Then& then) {
+    calls_.Persist([this](const Then& then) {
       Transfer(/*reserves=*/true, [this, then](bool has_worked) {
         const bool is_over = has_worked || calls_.last_refusal().reason == Reason::kNodeTooOld;
         if (is_over) --unfinished_transfers_;
@@ -390,10 +371,10 @@ bool Transactors::Finish() {
       });
     });
   }
-  Persist([this](const Then& then) { BackUp(then); });
-  AwaitAll();
-  Persist([this](const Then& then) { Look(AllKeys(), /*reserves=*/false, then); });
-  AwaitAll();
+  calls_.Persist([this](const Then& then) { BackUp(then); });
+  calls_.AwaitAll();
+  calls_.Persist([this](const Then& then) { Look(AllKeys(), /*reserves=*/false, then); });
+  calls_.AwaitAll();
   const std::string wrong = testing::JudgeAppends(history_);
   if (!wrong.empty()) around_.world.Fail(FailureKind::kWrong, "the lists: " + wrong);
   return true;

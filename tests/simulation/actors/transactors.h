@@ -39,7 +39,7 @@ class Transactors {
  private:
   using Keys = std::vector<std::string>;
   using State = std::map<std::string, node::Found>;  // An absent key has version 0.
-  using Then = std::function<void(bool has_worked)>;
+  using Then = TransactionCalls::Then;
   struct Backup;
 
   // Some seeds ask only for two kinds of operations, which then meet far more often.
@@ -62,8 +62,6 @@ class Transactors {
   void BackUp(const Then& then);
   void ReadOn(const std::shared_ptr<Backup>& backup);
   void Write(std::vector<node::KeyWrite> items, const Then& then, node::Age reservation = {});
-  void Persist(const std::function<void(const Then&)>& ask);
-  void AwaitAll();
 
   // Judges keys that were read at one moment between `began` and `ended`.
   void Observe(const State& state, Duration began, Duration ended);
@@ -81,7 +79,6 @@ class Transactors {
   uint64_t last_number_ = 0;
   uint32_t asked_ = 0;
   uint32_t done_ = 0;
-  uint32_t persisting_ = 0;
   uint32_t unfinished_transfers_ = 0;
   bool stopped_ = false;
 };

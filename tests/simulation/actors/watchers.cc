@@ -8,6 +8,7 @@
 
 #include "common/bytes.h"
 #include "common/hash.h"
+#include "tests/simulation/actors/bankers.h"
 
 namespace kvd::simulation {
 
@@ -20,7 +21,10 @@ void Watchers::Start() {
     const Duration delay =
         around_.swarm.safety_phase / 200 * static_cast<int64_t>(random_.Below(100));
     around_.world.After(delay, [this] {
-      Call(clients_.emplace_back(Client{DrawRequest(), /*is_slow=*/random_.Below(2) == 0}));
+      Client& client =
+          clients_.emplace_back(Client{DrawRequest(), /*is_slow=*/random_.Below(2) == 0});
+      if (around_.swarm.bank_operations != 0 && random_.Below(3) == 0) MakeAtomic(client.request);
+      Call(client);
     });
   }
 }
@@ -36,6 +40,14 @@ node::WatchRequest Watchers::DrawRequest() {
   request.query.is_prefix = random_.Below(2) == 0;
   request.query.key = request.query.is_prefix ? key.substr(0, random_.Between(1, key.size())) : key;
   return request;
+}
+
+// Mostly of the bank, or of its branch that has a tag. Without the state, none could be judged.
+void Watchers::MakeAtomic(node::WatchRequest& request) {
+  request.atomic = true;
+  request.from_now = false;
+  const uint64_t dice = random_.Below(6);
+  if (dice < 4) request.query = {.key = std::string(Bankers::kPrefix) + (dice == 0 ? "{t}" : "")};
 }
 
 // A slow client now and then sleeps past the end of the log.
@@ -55,6 +67,7 @@ void Watchers::Call(Client& client) {
     client.committed[PartitionId{p}] = around_.truth.committed(PartitionId{p});
   }
   if (around_.sabotage == Sabotage::kResumeTooEarly) client.request.resume = client.token_before;
+  client.began = around_.truth.step();
   client.at = &machine;
   client.id = machine.process()->Watch(
       client.request, [this, &client](const auto& update) { OnUpdate(client, update); });
@@ -70,6 +83,7 @@ void Watchers::CallLater(Client& client) {
 void Watchers::Close(Client& client) {
   ++client.calls;
   client.has_caught_up = false;
+  client.unfinished = {};
   if (Machine* at = std::exchange(client.at, nullptr)) at->process()->CloseWatch(client.id);
 }
 
@@ -88,7 +102,7 @@ void Watchers::OnUpdate(Client& client, const std::optional<node::WatchUpdate>& 
     Close(client);
     return CallLater(client);
   }
-  Record(client, *update);
+  client.request.atomic ? RecordPart(client, *update) : Record(client, *update);
   around_.world.After(DrawPause(client), [&client, call = client.calls] {
     if (client.calls == call) client.at->process()->OnWatchSent(client.id);
   });
@@ -125,6 +139,23 @@ void Watchers::Record(Client& client, const node::WatchUpdate& update) {
     client.seen.back().must_know = client.committed;
 }
 
+void Watchers::RecordPart(Client& client, const node::WatchUpdate& part) {
+  if (!part.atomic) around_.world.Fail(FailureKind::kWrong, "an atomic watch does not say so");
+  node::WatchUpdate update = part;
+  const auto before = std::exchange(client.unfinished, {});
+  update.pages.insert(update.pages.begin(), before.begin(), before.end());
+  if (update.more) {
+    client.unfinished = std::move(update.pages);
+    return;
+  }
+  around_.world.Trace("watcher",
+                      fmt::format("state {} of {} at step {}", client.states.size(),
+                                  Quoted(client.request.query.key), around_.truth.step()));
+  const bool catches_up = update.caught_up && !client.has_caught_up;
+  client.states.Add(update, catches_up ? client.began : 0, around_.truth.step());
+  Record(client, update);
+}
+
 void Watchers::Finish() {
   World& world = around_.world;
   is_finishing_ = true;
@@ -154,8 +185,15 @@ void Watchers::Finish() {
 
 void Watchers::Judge(const Client& client) {
   const node::WatchQuery& query = client.request.query;
-  const std::string wrong = testing::JudgeWatch(
-      around_.truth.History(query, around_.swarm.partitions), client.seen, client.request.from_now);
+  std::string wrong = testing::JudgeWatch(around_.truth.History(query, around_.swarm.partitions),
+                                          client.seen, client.request.from_now);
+  if (wrong.empty() && client.request.atomic) {
+    const KeyPlacement placement = around_.ledger.key_placement();
+    const bool is_in_one_partition = placement.partitions == 1 || !query.is_prefix ||
+                                     placement.PartitionOfPrefix(query.key).has_value();
+    wrong = client.states.Judge({around_.truth, query, placement.partitions}, is_in_one_partition);
+    states_ += static_cast<uint32_t>(client.states.size());
+  }
   if (wrong.empty()) return;
   around_.world.Fail(FailureKind::kWrong,
                      fmt::format("the watch of {}: {}", Quoted(query.key), wrong));

@@ -6,6 +6,7 @@
 
 #include <limits>
 #include <map>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -29,6 +30,12 @@ class Intents {
   };
 
   void Add(PartitionId partition, Intent intent) { all_[partition].push_back(std::move(intent)); }
+
+  // Also those that have ended.
+  [[nodiscard]] std::span<const Intent> Of(PartitionId partition) const {
+    const auto found = all_.find(partition);
+    return found != all_.end() ? std::span(found->second) : std::span<const Intent>();
+  }
 
   // nullptr if the attempt has no open intent there.
   [[nodiscard]] Intent* Find(PartitionId partition, const partition::Attempt& attempt);

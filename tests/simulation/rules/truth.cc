@@ -10,9 +10,6 @@
 namespace kvd::simulation {
 namespace {
 
-// How far the time of a partition may be behind the true time, beside the drift.
-constexpr uint64_t kMaxLagMs = 1000;
-
 bool HasTtl(const partition::KeyWrite& write) {
   return write.lifetime.kind == partition::Lifetime::Kind::kTtl ||
          write.lifetime.kind == partition::Lifetime::Kind::kTtlIfNew;
@@ -73,7 +70,7 @@ void Truth::Applied(const std::string& who, const partition::ApplyJob& job,
 void Truth::Append(PartitionId partition, const storage::LogEntry& entry,
                    const partition::Outcome& outcome) {
   Partition& known = partitions_[partition];
-  Entry next{entry, outcome, std::nullopt};
+  Entry next{entry, outcome, std::nullopt, ++step_};
   if (entry.kind == storage::EntryKind::kCommand && !entry.payload.empty()) {
     auto command = partition::DecodeCommand(entry.payload);
     if (!command.ok()) {

@@ -30,6 +30,20 @@ namespace kvd::simulation {
 
 class Truth {
  public:
+  // How far the time of a partition may be behind the true time, beside the drift.
+  static constexpr uint64_t kMaxLagMs = 1000;
+
+  // Counts the entries of all partitions, in the order in which anybody first applies them.
+  using Step = uint64_t;
+
+  struct Entry {
+    storage::LogEntry entry;
+    partition::Outcome outcome;
+    std::optional<partition::Command> command;
+    Step step = 0;
+    UnixMillis time = 0;  // Of the partition behind it.
+  };
+
   // When an operation first reached a node: what was committed, and the true time.
   struct Arrival {
     Index index = 0;
@@ -64,6 +78,16 @@ class Truth {
     return At(partition).drafts;
   }
 
+  [[nodiscard]] const std::vector<Entry>& entries(PartitionId partition) const {
+    return At(partition).entries;
+  }
+
+  // The last step so far, and that of an entry: the greatest of all if nobody has applied it.
+  [[nodiscard]] Step step() const { return step_; }
+  [[nodiscard]] Step StepOf(PartitionId partition, Index index) const {
+    return index <= applied(partition) ? entries(partition)[index - 1].step : ~Step{0};
+  }
+
   // All keys that were ever written, in order.
   [[nodiscard]] std::vector<std::string> Keys(PartitionId partition) const;
 
@@ -80,12 +104,6 @@ class Truth {
   [[nodiscard]] int64_t NumberAt(PartitionId partition, const std::string& key) const;
 
  private:
-  struct Entry {
-    storage::LogEntry entry;
-    partition::Outcome outcome;
-    std::optional<partition::Command> command;
-    UnixMillis time = 0;  // Of the partition behind it.
-  };
   using What = decltype(partition::Outcome::what);
   struct Partition {
     Index committed = 0;
@@ -129,6 +147,7 @@ class Truth {
   const uint64_t draft_ms_;
   std::map<PartitionId, Partition> partitions_;
   Intents intents_;
+  Step step_ = 0;
 };
 
 }  // namespace kvd::simulation

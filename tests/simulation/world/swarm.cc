@@ -300,7 +300,8 @@ struct Named {
   std::string_view name;
   NemesisKind nemesis = NemesisKind::kFaults;  // Under which it is to be noticed.
   std::variant<std::monostate, raft::RaftRule, topology::TopologyRule, partition::TransactionRule,
-               partition::ReadRule, partition::DamageRule, partition::PartsRule, resp::PortRule>
+               partition::ReadRule, partition::DamageRule, partition::PartsRule,
+               partition::RangeRule, resp::PortRule>
       rule = {};
 };
 
@@ -449,6 +450,35 @@ constexpr std::array kNames = {
           partition::PartsRule::kCutOmitsParts},
     Named{Sabotage::kDifferenceOmitsRemovals, "difference-omits-removals", kFaultsAlone,
           partition::PartsRule::kDifferenceOmitsRemovals},
+    Named{Sabotage::kNewKeyPassesHold, "new-key-passes-hold", kFaultsAlone,
+          partition::RangeRule::kNewKeyPassesHold},
+    Named{Sabotage::kHoldFiles, "hold-files", kFaultsAlone, partition::RangeRule::kHoldFiles},
+    Named{Sabotage::kHoldSkipsDrain, "hold-skips-drain", kFaultsAlone,
+          partition::RangeRule::kHoldSkipsDrain},
+    Named{Sabotage::kRoundsShareAName, "rounds-share-a-name", kFaultsAlone,
+          partition::RangeRule::kRoundsShareAName},
+    Named{Sabotage::kReleaseUnconfirmed, "release-unconfirmed", kFaultsAlone,
+          partition::RangeRule::kReleaseUnconfirmed},
+    Named{Sabotage::kHoldIgnoresIntents, "hold-ignores-intents", kFaultsAlone,
+          partition::RangeRule::kHoldIgnoresIntents},
+    Named{Sabotage::kCheckBeforeVotes, "check-before-votes", kFaultsAlone,
+          partition::RangeRule::kCheckBeforeVotes},
+    Named{Sabotage::kHomeDoesNotPrepare, "home-does-not-prepare", kFaultsAlone,
+          partition::RangeRule::kHomeDoesNotPrepare},
+    Named{Sabotage::kCheckWithoutMoment, "check-without-moment", kFaultsAlone,
+          partition::RangeRule::kCheckWithoutMoment},
+    Named{Sabotage::kStampWithoutCount, "stamp-without-count", kFaultsAlone,
+          partition::RangeRule::kStampWithoutCount},
+    Named{Sabotage::kStampWithoutVersion, "stamp-without-version", kFaultsAlone,
+          partition::RangeRule::kStampWithoutVersion},
+    Named{Sabotage::kHoldSkipsCatchUp, "hold-skips-catch-up", kFaultsAlone,
+          partition::RangeRule::kHoldSkipsCatchUp},
+    Named{Sabotage::kCheckIgnoresExpiry, "check-ignores-expiry", kFaultsAlone,
+          partition::RangeRule::kCheckIgnoresExpiry},
+    Named{Sabotage::kDecideIgnoresMark, "decide-ignores-mark", kFaultsAlone,
+          partition::RangeRule::kDecideIgnoresMark},
+    Named{Sabotage::kUpdateIgnoresMoment, "update-ignores-moment", kFaultsAlone,
+          partition::RangeRule::kUpdateIgnoresMoment},
     Named{Sabotage::kTopologyRemoveWhoCounts, "topology-remove-who-counts", kMembers,
           topology::TopologyRule::kRemoveWhoCounts},
     Named{Sabotage::kTopologyTrustWhoLives, "topology-trust-who-lives", kFaultsAlone,
@@ -536,8 +566,8 @@ bool kvd::partition::IsBroken(ReadRule rule) {
   return simulation::broken_rule == simulation::Rule(rule);
 }
 
-bool kvd::partition::IsBroken(RangeRule /*rule*/) {
-  return false;
+bool kvd::partition::IsBroken(RangeRule rule) {
+  return simulation::broken_rule == simulation::Rule(rule);
 }
 
 bool kvd::partition::IsBroken(PartsRule rule) {

@@ -81,6 +81,7 @@ struct Swarm {
   bool scans_snapshots = false;    // Every scan reads a snapshot of a partition.
   bool watches = false;
   bool transacts = false;
+  uint32_t bank_operations = 0;  // See Bankers. With any, some watches are atomic.
   bool has_parts = false;
   bool stages_parts = false;     // Editors stage changes, and the Redis port also small commits.
   uint64_t draft_ms = 0;         // How long a draft lasts.
@@ -271,6 +272,21 @@ enum class Sabotage : uint8_t {
   kLockedDraftExpires,
   kCutOmitsParts,
   kDifferenceOmitsRemovals,
+  kNewKeyPassesHold,
+  kHoldFiles,
+  kHoldSkipsDrain,
+  kRoundsShareAName,
+  kReleaseUnconfirmed,
+  kHoldIgnoresIntents,
+  kCheckBeforeVotes,
+  kHomeDoesNotPrepare,
+  kCheckWithoutMoment,
+  kStampWithoutCount,
+  kStampWithoutVersion,
+  kHoldSkipsCatchUp,
+  kCheckIgnoresExpiry,
+  kDecideIgnoresMark,
+  kUpdateIgnoresMoment,
 
   // Rules of server/topology/rules.h.
   kTopologyRemoveWhoCounts,

@@ -1,0 +1,90 @@
+// A bank whose accounts open and close, through all faults. The balances sum to 0. No write names
+// a version, so only range checks protect them. Beside the accounts are *passes*: keys with the
+// balance 0 that come and go by plain writes, and may expire. Some branches have a {tag}.
+//
+// Threading: one world, one thread.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "common/random.h"
+#include "tests/simulation/actors/snapshot_readers.h"
+#include "tests/simulation/actors/transaction_calls.h"
+#include "tests/simulation/rules/range_checks.h"
+
+namespace kvd::simulation {
+
+class Bankers {
+ public:
+  static constexpr const char* kPrefix = "b/";
+
+  Bankers(const Surroundings& around, TransactionCalls::Machines& machines, uint64_t seed);
+
+  // They ask until Stop(), or until Swarm::bank_operations have been answered.
+  void Start();
+  void Stop();
+
+  // Reads the bank, in some seeds after sixteen clients have each added a key to one range, and
+  // judges all decisions. Returns whether it may have written. REQUIRES: the cluster is whole.
+  [[nodiscard]] bool Finish();
+
+  [[nodiscard]] bool is_waiting() const { return calls_.is_waiting(); }
+
+  // The range checks and pages of snapshots that were judged.
+  [[nodiscard]] uint32_t done() const { return checked_ + snapshots_.pages(); }
+
+ private:
+  using Then = TransactionCalls::Then;
+  using Items = std::vector<node::KeyWrite>;
+
+  // What a client has scanned, page by page.
+  struct Books {
+    std::vector<node::RangeCheck> checks = {};
+    std::vector<Moments::Sight> sights = {};
+    std::map<std::string, int64_t> balances = {};
+  };
+  using Use = std::function<void(const Books&)>;
+
+  void ThinkAndAsk();
+  void Rebook(const Then& then);
+  void CloseBranch(const Then& then);
+  void Report(const Then& then);
+  void Audit(const Then& then);
+  void OpenIfEmpty(const Then& then);
+  void TransferBlindly(const Then& then);
+  void WritePass(const Then& then);
+  void Browse(const Then& then);
+  void TakeCut(const Then& then);
+  void Enlist(const std::string& branch, int client, const Then& then);
+  void CrowdOneRange();
+  void LetAPassExpire();
+
+  void Scan(const std::string& prefix, const Then& failed, const Use& use);
+  void ScanOn(const node::ScanRequest& request, const Books& books, const Then& failed,
+              const Use& use);
+  void Commit(const Books& books, Items items, const Then& then);
+  void Write(Items items, const Then& then);
+  void Judge(const std::string& wrong);
+
+  [[nodiscard]] std::string DrawBranch();
+  [[nodiscard]] std::string DrawPrefix();  // A branch, or the whole bank.
+  [[nodiscard]] std::string DrawAccount(const std::string& prefix);
+  [[nodiscard]] Moments AllMoments() const;
+
+  const Surroundings& around_;
+  Random random_;
+  TransactionCalls calls_;
+  SnapshotReaders snapshots_;
+  std::vector<void (Bankers::*)(const Then&)> habits_;  // To draw from; each seed has its own.
+  std::deque<RangeTransaction> transactions_;
+  uint32_t answered_ = 0;
+  uint32_t checked_ = 0;
+  bool stopped_ = false;
+};
+
+}  // namespace kvd::simulation

@@ -1,0 +1,39 @@
+// Judges the decisions of transactions that check ranges, by the committed logs.
+//
+//   commit    it had a moment (moments.h) at which all its keys were locked, and no cut can fall
+//             between that and its Decide
+//   mismatch  the range that it names was otherwise at some step of the call
+//
+// Pure. Threading: values.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tests/simulation/rules/moments.h"
+#include "tests/simulation/rules/truth.h"
+#include "tests/support/append_history.h"
+
+namespace kvd::simulation {
+
+struct RangeTransaction {
+  using Outcome = testing::AppendTransaction::Outcome;
+
+  std::vector<Moments::Sight> sights;  // What it expects.
+  Truth::Step began = 0;
+  node::Command command = {};  // With a request id.
+  PartitionId home = {};
+  Outcome outcome = Outcome::kUnknown;  // As its client was told.
+};
+
+// Both return what is wrong; empty if nothing is.
+[[nodiscard]] std::string JudgeDecision(const Truth& truth, const Moments& moments,
+                                        const RangeTransaction& asked);
+
+// For a transaction that has only checks, and was answered at the step `ended`.
+[[nodiscard]] std::string JudgeChecks(const Moments& moments, const RangeTransaction& asked,
+                                      Truth::Step ended,
+                                      const std::optional<std::string>& failed_start);
+
+}  // namespace kvd::simulation
