@@ -30,7 +30,8 @@ kvd_module(server/node
           transactions/holds.cc transactions/moment_reader.cc transactions/participant.cc
           transactions/pauses.cc transactions/range_gatherer.cc transactions/range_holds.cc
           transactions/range_reader.cc transactions/shard_parts.cc transactions/transaction_service.cc
-          watch/applied_through.cc watch/lane.cc watch/poll_executor.cc watch/recent_events.cc watch/shared_polls.cc
+          watch/aligner.cc watch/applied_through.cc watch/lane.cc watch/poll_executor.cc
+          watch/recent_events.cc watch/shared_moments.cc watch/shared_polls.cc
           watch/watch_token.cc watch/watcher.cc watch/watches.cc
   DEPS kvd::common kvd::heartbeat kvd::partition kvd::raft kvd::storage kvd::topology
        absl::btree absl::inlined_vector

@@ -77,7 +77,8 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
       watches{.answers = answers,
               .recent = {context, options.recent_event_bytes},
               .polls = {context, effects, replicas, expiry, locks, watches.recent, requests},
-              .clients = {context, effects, admission, requests}},
+              .moments = {context, admission, routes, clocks, transactions.range_gatherer()},
+              .clients = {context, effects, admission, requests, watches.moments}},
       heartbeats(now, context, outbox, peers, replicas, disk, damage, stalls, leadership, clocks,
                  watches.recent, locks) {
   requests.SetExecutors({&gets, &writes, &admin, &scans.gatherer, &scans.executor, &watches.polls,

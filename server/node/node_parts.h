@@ -146,12 +146,12 @@ struct NodeParts {
   RenewalPlanner renewal{context, effects, peers, damage, checks, system_client};
   AdminExecutor admin{context, system, claims, verifier, requests};
   ScanService scans;
-  WatchService watches;
-  Heartbeats heartbeats;
   TransactionService transactions{
       {context, effects, replicas, peers, routes, expiry, locks, cuts, requests, gets},
       answers,
       writes};
+  WatchService watches;
+  Heartbeats heartbeats;
 };
 
 }  // namespace kvd::node

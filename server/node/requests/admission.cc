@@ -390,6 +390,8 @@ std::optional<Refusal> Admission::RefuseAll() const {
 
 std::optional<Refusal> Admission::Refuse(const WatchRequest& watch) const {
   if (auto refusal = RefuseAll()) return refusal;
+  if (watch.atomic && !context_.topology->Permits(Feature::kRanges))
+    return UntilUpgraded("atomic watches", Feature::kRanges);
   if (!context_.topology->Permits(watch.strict ? Feature::kReigns : Feature::kWatch)) {
     return Refusal{.reason = Reason::kNodeTooOld,
                    .message = fmt::format(

@@ -50,7 +50,9 @@ uint64_t RangeGatherer::Begin(Order order, Done done) {
   std::erase_if(order.ranges, [](const RangeCheck& check) { return check.range.empty(); });
   KVD_CHECK(!order.ranges.empty(), "a moment is of some keys");
   if (order.age.stamp == 0) order.age = shard_.locks.NewAge();
-  auto partitions = PartitionsOf(order.ranges, shard_.context.topology->key_placement());
+  std::vector<PartitionId> partitions = std::move(order.partitions);
+  if (partitions.empty())
+    partitions = PartitionsOf(order.ranges, shard_.context.topology->key_placement());
   const uint64_t number = ++last_number_;
   Gathering gathering{std::move(order), std::move(done), std::move(partitions)};
   HoldAll(number, gatherings_.emplace(number, std::move(gathering)).first->second);

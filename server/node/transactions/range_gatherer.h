@@ -27,6 +27,7 @@ class RangeGatherer {
     Instant deadline;
     Age age = {};          // Unset: a new one.
     Attempt attempt = {};  // As in RangeHold.
+    std::vector<PartitionId> partitions = {};  // Empty: all that may have keys in the ranges.
   };
   struct Moment {
     std::map<PartitionId, Held> partitions = {};

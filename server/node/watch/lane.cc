@@ -44,6 +44,27 @@ WatchPoll PollLike(const Lane& lane, std::vector<WatchCursor> cursors) {
           .strict = lane.poll.strict};
 }
 
+bool IsAtItsIndex(const WatchCursor& cursor) {
+  return cursor.phase == WatchCursor::Phase::kFollow && cursor.view <= cursor.index;
+}
+
+// Events from the disk come last in a page.
+bool IsExact(const WatchPoll& poll, const WatchPage& page) {
+  if (!page.behind) return true;
+  const bool is_of_memory =
+      !poll.catch_up || (!page.events.empty() && !page.events.back().catching_up);
+  return is_of_memory && std::ranges::all_of(page.cursors, IsAtItsIndex);
+}
+
+// REQUIRES: one of `cursors` is of the partition.
+auto& CursorIn(auto& cursors, PartitionId partition) {
+  return *std::ranges::lower_bound(cursors, partition, {}, &WatchCursor::partition);
+}
+
+bool IsBeyond(const Moment& moment, const WatchEvent& event) {
+  return event.version > moment.IndexOf(event.partition);
+}
+
 }  // namespace
 
 std::vector<LanePtr> FirstLanes(WatchId watch, const WatchRequest& request,
@@ -72,9 +93,9 @@ LaneStep StepOf(const Lane& lane, WatchPage page) {
   std::ranges::set_difference(lane.poll.cursors, page.cursors, std::back_inserter(left_out), {},
                               &WatchCursor::partition, &WatchCursor::partition);
   const bool has_moved = !std::ranges::all_of(page.cursors, [&](const WatchCursor& cursor) {
-    return cursor == *std::ranges::lower_bound(lane.poll.cursors, cursor.partition, {},
-                                               &WatchCursor::partition);
+    return cursor == CursorIn(lane.poll.cursors, cursor.partition);
   });
+  const bool is_exact = IsExact(lane.poll, page);
   WatchPoll next = PollLike(lane, std::exchange(page.cursors, {}));
   next.confirm = next.confirm && page.behind;
   next.catch_up = page.behind;
@@ -82,7 +103,8 @@ LaneStep StepOf(const Lane& lane, WatchPage page) {
                 .bytes = page.bytes(),
                 .served = MakeLane(std::move(next), lane.only_for),
                 .left_out = nullptr,
-                .has_moved = has_moved};
+                .has_moved = has_moved,
+                .is_exact = is_exact};
   step.page = std::make_shared<const WatchPage>(std::move(page));
   if (!left_out.empty())
     step.left_out = MakeLane(PollLike(lane, std::move(left_out)), lane.only_for);
@@ -98,6 +120,60 @@ LanePtr Join(const Lane& one, const Lane& other) {
   KVD_CHECK(std::ranges::adjacent_find(cursors, {}, &WatchCursor::partition) == cursors.end(),
             "a partition is in one lane of a watch");
   return MakeLane(PollLike(one, std::move(cursors)), WatchId{});
+}
+
+// Without the other cursors, events beyond the moment cannot fill every page. The poll waits a
+// little, or it would be repeated without a pause at an owner that has not applied so far.
+LanePtr Toward(const Moment& moment, const Lane& lane) {
+  std::vector<WatchCursor> behind;
+  for (const WatchCursor& cursor : lane.poll.cursors) {
+    if (cursor.index < moment.IndexOf(cursor.partition)) behind.push_back(cursor);
+  }
+  if (behind.empty()) return nullptr;
+  WatchPoll poll = PollLike(lane, std::move(behind));
+  poll.confirm = false;
+  poll.wait = std::chrono::milliseconds(1);
+  return MakeLane(std::move(poll), WatchId{});
+}
+
+// An event from the disk may stand for earlier ones too. A cursor that is taken back needs the
+// reign of its index, which is known only if the reigns before and behind it are the same.
+bool CanStopAt(const Moment& moment, const Lane& lane, const LaneStep& step) {
+  const auto can_stop = [&](const WatchCursor& cursor) {
+    return IsAtItsIndex(cursor) &&
+           (cursor.index <= moment.IndexOf(cursor.partition) ||
+            cursor.reign == CursorIn(lane.poll.cursors, cursor.partition).reign);
+  };
+  const auto passes = [&](const WatchEvent& event) {
+    return event.kind == WatchEvent::Kind::kRestart ||
+           (event.catching_up && IsBeyond(moment, event));
+  };
+  return std::ranges::all_of(step.served->poll.cursors, can_stop) &&
+         std::ranges::none_of(step.page->events, passes);
+}
+
+LaneStep StepOfWhole(const Lane& lane, const LaneStep& step, const Moment* stop) {
+  WatchPoll next = PollLike(lane, lane.poll.cursors);
+  next.confirm = next.catch_up = false;
+  for (const WatchCursor& moved : step.served->poll.cursors) {
+    WatchCursor& cursor = CursorIn(next.cursors, moved.partition) = moved;
+    if (stop != nullptr && cursor.index >= stop->IndexOf(cursor.partition)) {
+      cursor.index = stop->IndexOf(cursor.partition);
+    } else {
+      next.catch_up = step.page->behind;
+    }
+  }
+  LaneStep whole{.page = step.page,
+                 .served = MakeLane(std::move(next), WatchId{}),
+                 .left_out = nullptr,
+                 .is_exact = stop != nullptr || step.is_exact};
+  const auto is_beyond = [&](const WatchEvent& event) { return IsBeyond(*stop, event); };
+  if (stop != nullptr && std::ranges::any_of(step.page->events, is_beyond)) {
+    WatchPage page;
+    std::ranges::remove_copy_if(step.page->events, std::back_inserter(page.events), is_beyond);
+    whole.page = std::make_shared<const WatchPage>(std::move(page));
+  }
+  return whole;
 }
 
 }  // namespace kvd::node

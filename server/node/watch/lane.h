@@ -15,6 +15,7 @@
 
 #include "common/clock.h"
 #include "server/node/core/watch.h"
+#include "server/node/watch/moment.h"
 
 namespace kvd::node {
 
@@ -39,6 +40,10 @@ struct LaneStep {
   LanePtr served;
   LanePtr left_out;  // Null if the owner served all partitions.
   bool has_moved = false;
+
+  // The watcher knows each partition of `served` as of its cursor's index, and is not in the middle
+  // of catching up from the disk.
+  bool is_exact = false;
 };
 
 // Divides the cursors of a watch that begins among `shards` shards.
@@ -50,5 +55,17 @@ struct LaneStep {
 
 // REQUIRES: both follow, and are of one watch and one shard.
 [[nodiscard]] LanePtr Join(const Lane& one, const Lane& other);
+
+// The part of `lane` that is behind `moment`, with a poll that does not wait; null if there is
+// none.
+[[nodiscard]] LanePtr Toward(const Moment& moment, const Lane& lane);
+
+// Whether the events of `step` up to `moment` give the state of that moment. `step` is of `lane`
+// Toward() it.
+[[nodiscard]] bool CanStopAt(const Moment& moment, const Lane& lane, const LaneStep& step);
+
+// What such a step makes of the whole lane, without all that lies beyond `stop`, unless that is
+// null.
+[[nodiscard]] LaneStep StepOfWhole(const Lane& lane, const LaneStep& step, const Moment* stop);
 
 }  // namespace kvd::node

@@ -10,12 +10,15 @@
 #include "server/node/requests/request_answers.h"
 #include "server/node/watch/poll_executor.h"
 #include "server/node/watch/recent_events.h"
+#include "server/node/watch/shared_moments.h"
 #include "server/node/watch/watches.h"
 
 namespace kvd::node {
 
 struct WatchService {
-  [[nodiscard]] bool HasWork() const { return polls.HasWork() || answers.has_poll_results(); }
+  [[nodiscard]] bool HasWork() const {
+    return polls.HasWork() || answers.has_poll_results() || moments.HasWork();
+  }
 
   void Settle() {
     polls.Settle();
@@ -42,6 +45,7 @@ struct WatchService {
   RequestAnswers& answers;
   RecentEvents recent;
   PollExecutor polls;  // Serves as an owner.
+  SharedMoments moments;
   Watches clients;
 };
 

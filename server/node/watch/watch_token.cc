@@ -28,12 +28,10 @@ uint64_t HashOf(const topology::Topology& cluster) {
 
 std::vector<WatchCursor> AllCursors(const WatchQuery& query, const KeyPlacement& placement,
                                     WatchCursor::Phase phase) {
-  const std::optional<PartitionId> only =
-      query.is_prefix ? placement.PartitionOfPrefix(query.key) : placement.PartitionOf(query.key);
-  if (only) return {{*only, phase}};
+  const std::vector<PartitionId> partitions = WatchedPartitions(query, placement);
   std::vector<WatchCursor> cursors;
-  cursors.reserve(placement.partitions);
-  for (uint32_t p = 0; p < placement.partitions; ++p) cursors.push_back({PartitionId{p}, phase});
+  cursors.reserve(partitions.size());
+  for (const PartitionId partition : partitions) cursors.push_back({partition, phase});
   return cursors;
 }
 
@@ -69,6 +67,15 @@ std::optional<std::vector<WatchCursor>> ReadCursors(ByteReader& in, uint8_t form
 }
 
 }  // namespace
+
+std::vector<PartitionId> WatchedPartitions(const WatchQuery& query, const KeyPlacement& placement) {
+  const std::optional<PartitionId> only =
+      query.is_prefix ? placement.PartitionOfPrefix(query.key) : placement.PartitionOf(query.key);
+  if (only) return {*only};
+  std::vector<PartitionId> all(placement.partitions);
+  for (uint32_t p = 0; p < placement.partitions; ++p) all[p] = PartitionId{p};
+  return all;
+}
 
 std::string TokenHead(const WatchQuery& query, const topology::Topology& cluster) {
   ByteWriter head;

@@ -21,6 +21,10 @@
 
 namespace kvd::node {
 
+// The partitions that can have keys of the watch, ascending.
+[[nodiscard]] std::vector<PartitionId> WatchedPartitions(const WatchQuery& query,
+                                                         const KeyPlacement& placement);
+
 // The part of a watch's tokens that never changes.
 [[nodiscard]] std::string TokenHead(const WatchQuery& query, const topology::Topology& cluster);
 

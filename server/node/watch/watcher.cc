@@ -13,24 +13,36 @@ Watcher::Watcher(const std::vector<LanePtr>& lanes, std::string token_head, uint
   for (const LanePtr& lane : lanes) slots_.push_back({lane});
 }
 
-std::optional<size_t> Watcher::FindAsked(const Lane& lane) const {
+std::optional<Watcher::Asked> Watcher::EndWait(const Lane& lane) {
+  const auto ends = [&](LanePtr& asked) {
+    return asked && (asked.get() == &lane || asked->name == lane.name) &&
+           std::exchange(asked, nullptr);
+  };
   for (size_t place = 0; place < slots_.size(); ++place) {
-    const Slot& slot = slots_[place];
-    if (slot.is_asked && (slot.lane.get() == &lane || slot.lane->name == lane.name)) return place;
+    if (ends(slots_[place].asked)) return Asked{place, false};
+    if (ends(slots_[place].asked_toward)) return Asked{place, true};
   }
   return std::nullopt;
 }
 
 void Watcher::Take(size_t place, const LaneStep& step) {
-  KVD_CHECK(!slots_.at(place).is_asked, "a lane does not move while it waits for its poll");
+  KVD_CHECK(!slots_.at(place).asked, "a lane does not move while it waits for its poll");
   const WatchPage& page = *step.page;
-  if (!page.events.empty()) pages_.push_back(step.page);
-  if (step.left_out) slots_.push_back({.lane = step.left_out, .as_of = slots_[place].as_of});
+  if (step.left_out) {
+    slots_.push_back(
+        {.lane = step.left_out, .is_exact = slots_[place].is_exact, .as_of = slots_[place].as_of});
+  }
+  TakePart(place, step);
   Slot& slot = slots_[place];
-  slot.lane = step.served;
   slot.owner = {page.node, page.shard};
   if (!page.behind) slot.as_of = std::max(slot.as_of, page.as_of);
   JoinSameOwner(place);
+}
+
+void Watcher::TakePart(size_t place, const LaneStep& step) {
+  if (!step.page->events.empty()) pages_.push_back(step.page);
+  slots_[place].lane = step.served;
+  slots_[place].is_exact = step.is_exact;
 }
 
 // Owners hand over their partitions one by one, and each would otherwise keep a lane of its own.
@@ -62,14 +74,18 @@ WatchUpdate Watcher::TakeUpdate() {
   const bool is_caught_up = IsCaughtUp();
   KVD_CHECK(is_caught_up || !was_caught_up_, "a watch that has caught up stays so");
   was_caught_up_ = is_caught_up;
-  // The next update begins with another lane, so that a busy one cannot fill them all.
-  std::rotate(slots_.begin(), slots_.begin() + 1, slots_.end());
   return {.id = {},
-          .pages = std::exchange(pages_, {}),
+          .pages = TakePages(),
           .token = MakeToken(token_head_, lanes),
           .caught_up = was_caught_up_,
           .as_of = std::ranges::min_element(slots_, {}, &Slot::as_of)->as_of,
           .strict = lanes.front()->poll.strict};
+}
+
+// The next update begins with another lane, so that a busy one cannot fill them all.
+std::vector<std::shared_ptr<const WatchPage>> Watcher::TakePages() {
+  std::rotate(slots_.begin(), slots_.begin() + 1, slots_.end());
+  return std::exchange(pages_, {});
 }
 
 }  // namespace kvd::node

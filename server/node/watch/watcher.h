@@ -19,7 +19,11 @@ class Watcher {
  public:
   struct Slot {
     LanePtr lane;
-    bool is_asked = false;                   // A poll is being made for the lane.
+    // The lanes whose polls it waits for: its own, and its part Toward() a moment. The first goes
+    // on waiting while the second moves `lane`, because polls cannot be cancelled.
+    LanePtr asked = nullptr;
+    LanePtr asked_toward = nullptr;
+    bool is_exact = false;                   // As in LaneStep.
     UnixMillis as_of = 0;                    // When the lane last had all events.
     std::pair<NodeId, uint32_t> owner = {};  // The node and shard that served it last; 0: none.
   };
@@ -28,13 +32,23 @@ class Watcher {
   Watcher(const std::vector<LanePtr>& lanes, std::string token_head, uint32_t shards);
 
   [[nodiscard]] std::vector<Slot>& slots() { return slots_; }
+  [[nodiscard]] const std::vector<Slot>& slots() const { return slots_; }
+  [[nodiscard]] const WatchQuery& query() const { return slots_.front().lane->poll.query; }
 
-  // The place in slots() that waits for the poll of `lane`; nullopt if the lane was joined since.
-  [[nodiscard]] std::optional<size_t> FindAsked(const Lane& lane) const;
+  // Ends the wait for the poll of `lane`, and returns the place in slots() that waited; nullopt if
+  // the lane was joined since.
+  struct Asked {
+    size_t place = 0;
+    bool is_toward = false;
+  };
+  [[nodiscard]] std::optional<Asked> EndWait(const Lane& lane);
 
   // Moves the slot at `place` on, and adds the events to the next update. May add a slot at the
   // end, or remove one.
   void Take(size_t place, const LaneStep& step);
+
+  // Likewise for a StepOfWhole(), which leaves the other slots as they are.
+  void TakePart(size_t place, const LaneStep& step);
 
   // Whether the client should be sent an update at once.
   [[nodiscard]] bool HasNews() const {
@@ -43,6 +57,9 @@ class Watcher {
 
   // Returns the next update, without its id and its cluster's.
   [[nodiscard]] WatchUpdate TakeUpdate();
+
+  // Returns only its events.
+  [[nodiscard]] std::vector<std::shared_ptr<const WatchPage>> TakePages();
 
  private:
   [[nodiscard]] bool IsCaughtUp() const;

@@ -53,6 +53,7 @@ void Watches::Open(WatchId id, const WatchRequest& request) {
                   TokenHead(request.query, *context_.topology), shards);
   Watch& watch = watches_[id] = {std::move(watcher), request.progress, context_.now};
   watch.refuses_parts = !request.accepts_parts && !request.query.omit_values;
+  if (request.atomic) watch.aligner.emplace(moments_.last_number());
   if (id >= kFirstPortWatch) ++port_watches_;
   SetTimer(id, watch, context_.now);
   MarkReady(id, watch);
@@ -97,20 +98,44 @@ void Watches::OnResult(PollResult result) {
   const auto* step = std::get_if<LaneStep>(&ended->result);
   for (const WatchId id : ended->watches) {
     Watch* watch = FindOpen(id);
-    const auto place = watch != nullptr ? watch->watcher->FindAsked(*ended->lane) : std::nullopt;
-    if (!place) continue;
+    const auto asked = watch != nullptr ? watch->watcher->EndWait(*ended->lane) : std::nullopt;
+    if (!asked) continue;
     if (step == nullptr) {
       End(id, *watch, std::get<Refusal>(ended->result));
       continue;
     }
-    watch->watcher->slots()[*place].is_asked = false;
-    if (!step->has_moved) watch->watcher->Take(*place, *step);  // Serve() finds the others.
+    Watcher::Slot& slot = watch->watcher->slots()[asked->place];
+    const bool is_next = !watch->aligner || asked->is_toward ||
+                         (!watch->asked_after && watch->aligner->target() == nullptr &&
+                          slot.lane->name == ended->lane->name);
+    if (is_next && !step->has_moved) watch->Take(asked->place, *step);  // Serve() finds the others.
+    if (!is_next && step->page->events.empty() && !step->page->behind && !step->left_out)
+      slot.as_of = std::max(slot.as_of, step->page->as_of);
     MarkReady(id, *watch);
   }
 }
 
+// The lanes have stood still since the watch asked. They are beyond a moment whose hold began later
+// only if the cluster has lost changes, and the poll of a resumed watch finds that out.
+void Watches::OnMoment(WatchId id, Watch& watch, const SharedMoments::Ended& ended) {
+  const uint64_t asked_after = *std::exchange(watch.asked_after, std::nullopt);
+  const auto* moment = std::get_if<MomentPtr>(&ended.result);
+  if (moment == nullptr) return End(id, watch, std::get<Refusal>(ended.result));
+  if (!watch.aligner->AimAt(*moment, *watch.watcher) && (*moment)->number > asked_after) {
+    return End(
+        id, watch,
+        Busy(context_, "the watch is ahead of a partition's log; resume with the last token"));
+  }
+  MarkReady(id, watch);
+}
+
 void Watches::Settle() {
-  if (ready_.empty() && held_.empty() && polls_.bytes() == 0) return;
+  if (ready_.empty() && held_.empty() && polls_.bytes() == 0 && !moments_.HasWork()) return;
+  for (const SharedMoments::Ended& ended : moments_.TakeEnded()) {
+    for (const WatchId id : ended.watches) {
+      if (Watch* watch = FindOpen(id)) OnMoment(id, *watch, ended);
+    }
+  }
   for (const WatchId id : ready_) {
     Watch* watch = FindOpen(id);
     if (watch == nullptr) continue;
@@ -126,7 +151,9 @@ void Watches::Settle() {
     watch->is_held = false;
     Serve(id, *watch);
   }
-  polls_.SendQueued(PageBytes(), [this](WatchId id) { return FindOpen(id) != nullptr; });
+  const auto is_open = [this](WatchId id) { return FindOpen(id) != nullptr; };
+  if (moments_.HasWork()) moments_.BeginDue(is_open);
+  polls_.SendQueued(PageBytes(), is_open);
   polls_.Trim();
 }
 
@@ -139,9 +166,8 @@ void Watches::Serve(WatchId id, Watch& watch) {
   if (watch.is_sending) return;
   std::vector<Watcher::Slot>& slots = watch.watcher->slots();
   for (size_t place = 0; place < slots.size();) {
-    Watcher::Slot& slot = slots[place];
-    const LaneStep* step = slot.is_asked ? nullptr : polls_.Find(*slot.lane);
-    if (step == nullptr && !std::exchange(slot.is_asked, true)) polls_.Ask(slot.lane, id);
+    if (watch.aligner && AwaitsMoment(id, watch)) break;
+    const LaneStep* step = FindOrAsk(id, watch, slots[place]);
     if (step == nullptr || !MayTake(id, watch, *step)) {
       ++place;
       continue;
@@ -149,10 +175,56 @@ void Watches::Serve(WatchId id, Watch& watch) {
     watch.unread += step->bytes;
     unread_ += step->bytes;
     const size_t before = slots.size();
-    watch.watcher->Take(place, *step);
-    if (step->left_out || slots.size() != before) place = 0;
+    watch.Take(place, *step);
+    // A step of an atomic watch may set or end its target, which concerns all lanes.
+    if (step->left_out || slots.size() != before || watch.aligner) place = 0;
   }
+  if (watch.aligner) return ServeAligned(id, watch);
   if (watch.watcher->HasNews()) Send(id, watch);
+}
+
+bool Watches::AwaitsMoment(WatchId id, Watch& watch) {
+  if (watch.asked_after) return true;
+  const Watcher& watcher = *watch.watcher;
+  if (!watch.aligner->NeedsMoment(watcher)) return false;
+  if (watch.aligner->AimAt(moments_.Find(watcher.query()), watcher)) return false;
+  watch.asked_after = moments_.last_number();
+  moments_.Ask(watcher.query(), id);
+  return true;
+}
+
+// Returns the slot's next step, if it is kept. Otherwise it is asked for, unless none is needed.
+const LaneStep* Watches::FindOrAsk(WatchId id, const Watch& watch, Watcher::Slot& slot) {
+  const Moment* target = watch.aligner ? watch.aligner->target() : nullptr;
+  LanePtr& asked = target != nullptr ? slot.asked_toward : slot.asked;
+  if (asked) return nullptr;
+  LanePtr lane = target != nullptr ? Toward(*target, *slot.lane) : slot.lane;
+  if (!lane) return nullptr;
+  if (const LaneStep* step = polls_.Find(*lane)) return step;
+  polls_.Ask(lane, id);
+  asked = std::move(lane);
+  return nullptr;
+}
+
+// An update that may take no further page is sent in parts.
+void Watches::ServeAligned(WatchId id, Watch& watch) {
+  if (watch.aligner->has_only_renewals() && !std::exchange(watch.is_renewed, true)) {
+    renewed_.push_back(id);
+    renewals_due_at_ = std::min(renewals_due_at_, context_.now + kRenewalsWait);
+  }
+  const bool is_full = watch.unread >= PageBytes() || (watch.is_held && watch.unread > 0);
+  if (is_full || watch.aligner->HasArrived(*watch.watcher)) Send(id, watch);
+}
+
+void Watches::EndRenewalsWait() {
+  renewals_due_at_ = Instant::max();
+  for (const WatchId id : std::exchange(renewed_, {})) {
+    Watch* watch = FindOpen(id);
+    if (watch == nullptr) continue;
+    watch->is_renewed = false;
+    watch->aligner->MakeDue();
+    MarkReady(id, *watch);
+  }
 }
 
 bool Watches::MayTake(WatchId id, Watch& watch, const LaneStep& step) {
@@ -165,7 +237,8 @@ bool Watches::MayTake(WatchId id, Watch& watch, const LaneStep& step) {
 
 void Watches::Send(WatchId id, Watch& watch) {
   KVD_CHECK(!watch.is_sending, fmt::format("watch {} has one update in flight", id.value));
-  WatchUpdate update = watch.watcher->TakeUpdate();
+  WatchUpdate update =
+      watch.aligner ? watch.aligner->TakeUpdate(*watch.watcher) : watch.watcher->TakeUpdate();
   if (watch.refuses_parts) {
     if (auto refusal = RefuseIfHasParts(update)) return End(id, watch, *std::move(refusal));
   }
@@ -196,6 +269,7 @@ void Watches::Advance() {
     SetTimer(id, *watch, watch->is_sending ? context_.now : watch->sent_at);
   }
   if (context_.now >= end_unread_at_) EndUnread();
+  if (context_.now >= renewals_due_at_) EndRenewalsWait();
 }
 
 void Watches::EndUnread() {
@@ -216,7 +290,8 @@ void Watches::EndUnread() {
 
 Instant Watches::NextWakeAt() const {
   const Instant timer = timers_.empty() ? Instant::max() : timers_.begin()->first;
-  return std::min({timer, end_unread_at_, polls_.NextWakeAt()});
+  return std::min(
+      {timer, end_unread_at_, renewals_due_at_, polls_.NextWakeAt(), moments_.NextWakeAt()});
 }
 
 void Watches::AddTo(Counts& counts) const {

@@ -22,7 +22,9 @@
 #include "server/node/core/effects.h"
 #include "server/node/requests/admission.h"
 #include "server/node/requests/request_router.h"
+#include "server/node/watch/aligner.h"
 #include "server/node/watch/coarse_time.h"
+#include "server/node/watch/shared_moments.h"
 #include "server/node/watch/shared_polls.h"
 #include "server/node/watch/watcher.h"
 
@@ -31,12 +33,14 @@ namespace kvd::node {
 class Watches {
  public:
   static constexpr Duration kUnreadFor = std::chrono::seconds(2);
+  static constexpr Duration kRenewalsWait = std::chrono::seconds(1);  // In an atomic watch.
 
   Watches(const Context& context, Effects& effects, const Admission& admission,
-          RequestRouter& router)
+          RequestRouter& router, SharedMoments& moments)
       : context_(context),
         effects_(effects),
         admission_(admission),
+        moments_(moments),
         polls_(context, effects, router) {}
 
   // See the methods of Node that call these.
@@ -66,13 +70,26 @@ class Watches {
     bool is_ready = false;  // It is in `ready_`.
     bool is_held = false;   // It is in `held_`.
 
+    // Only of an atomic watch.
+    std::optional<Aligner> aligner = {};
+    std::optional<uint64_t> asked_after = {};  // It waits for a moment, and this one had begun.
+    bool is_renewed = false;                   // It is in `renewed_`.
+
+    void Take(size_t place, const LaneStep& step) {
+      aligner ? aligner->Take(*watcher, place, step) : watcher->Take(place, step);
+    }
     [[nodiscard]] Instant DueAfter(Instant from) const { return Coarse(from + progress, progress); }
   };
 
   [[nodiscard]] std::optional<Refusal> RefuseOneMore(WatchId id) const;
   [[nodiscard]] Watch* FindOpen(WatchId id);
   void MarkReady(WatchId id, Watch& watch);
+  void OnMoment(WatchId id, Watch& watch, const SharedMoments::Ended& ended);
   void Serve(WatchId id, Watch& watch);
+  [[nodiscard]] bool AwaitsMoment(WatchId id, Watch& watch);
+  [[nodiscard]] const LaneStep* FindOrAsk(WatchId id, const Watch& watch, Watcher::Slot& slot);
+  void ServeAligned(WatchId id, Watch& watch);
+  void EndRenewalsWait();
   [[nodiscard]] bool MayTake(WatchId id, Watch& watch, const LaneStep& step);
   void Send(WatchId id, Watch& watch);
   void End(WatchId id, Watch& watch, Refusal why);
@@ -85,12 +102,15 @@ class Watches {
   const Context& context_;
   Effects& effects_;
   const Admission& admission_;
+  SharedMoments& moments_;
   SharedPolls polls_;
   LookupMap<WatchId, Watch> watches_;
   size_t port_watches_ = 0;     // How many of them are the Redis port's.
   std::vector<WatchId> ready_;  // Watches that may be able to take events.
   std::deque<WatchId> held_;    // Watches with a large page, for which the budget has no room.
   Instant end_unread_at_ = Instant::max();
+  std::vector<WatchId> renewed_;  // Atomic watches whose renewals wait, to share their holds.
+  Instant renewals_due_at_ = Instant::max();
 
   // When to see whether a watch is due an update without events. Sending does not move the timer.
   std::set<std::pair<Instant, WatchId>> timers_;

@@ -22,6 +22,7 @@ void WriteEvent(const node::WatchEvent& in, ProtoEvent& out) {
   out.set_partition(in.partition.value);
   out.set_catching_up(in.catching_up);
   out.set_has_parts(in.has_parts);
+  out.set_renewal(in.change == node::WatchEvent::Change::kExpiry);
   if (in.expires_at != 0) out.set_expires_at_ms(in.expires_at);
   if (in.value.empty()) return;
   const bool restarts = in.kind == node::WatchEvent::Kind::kRestart;
@@ -80,7 +81,8 @@ std::variant<node::WatchRequest, Refusal> WatchFromProto(pb::WatchRequest& in) {
       .from_now = in.from() == pb::WatchRequest::FROM_NOW,
       .resume = std::move(*in.mutable_resume()),
       .strict = in.strict(),
-      .accepts_parts = in.accepts_parts()};
+      .accepts_parts = in.accepts_parts(),
+      .atomic = in.atomic()};
   if (in.progress_ms() != 0) request.progress = std::chrono::milliseconds(in.progress_ms());
   return request;
 }
@@ -95,11 +97,15 @@ void UpdateWriter::WriteNext(pb::WatchResponse& out) {
       WriteEvent(events[event_], *out.add_events());
     }
   }
+  if (update_.more) return out.set_more(true);
   out.set_resume(std::move(update_.token));
   out.set_caught_up(update_.caught_up);
   out.set_as_of_ms(update_.as_of);
   out.set_cluster_id(update_.cluster_id.ToBytes());
   out.set_strict(update_.strict);
+  out.set_atomic(update_.atomic);
+  for (const auto& [partition, time] : update_.times)
+    (*out.mutable_times_ms())[partition.value] = time;
 }
 
 std::optional<node::WatchPoll> ReadWatch(const peer_pb::WatchPoll& in) {

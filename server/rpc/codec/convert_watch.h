@@ -23,8 +23,11 @@ class UpdateWriter {
 
   explicit UpdateWriter(node::WatchUpdate update) : update_(std::move(update)) {}
 
-  // Fills the empty `out` with the next response. The last one is without `more`.
+  // Fills the empty `out` with the next response. The last one has `more` only if the update has.
   void WriteNext(pb::WatchResponse& out);
+
+  // Whether the response that was written is the last one.
+  [[nodiscard]] bool is_done() const { return page_ == update_.pages.size(); }
 
  private:
   node::WatchUpdate update_;

@@ -47,7 +47,7 @@ void WatchCall::WriteNext() {
   google::protobuf::Arena arena;
   auto& response = *compat::NewMessage<pb::WatchResponse>(arena);
   rest_->WriteNext(response);
-  if (!response.more()) rest_.reset();
+  if (rest_->is_done()) rest_.reset();
   is_busy_ = true;
   stream_.Write(response, &written_);
 }
