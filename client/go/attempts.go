@@ -35,7 +35,8 @@ type operation struct {
 	id        *pb.RequestId // Within request. Nil for a read.
 	isRepeat  bool          // The caller gave the id, so the write may have been applied before.
 
-	commit *pb.TransactRequest // Set if Settle is to repeat the write.
+	commit   *pb.TransactRequest // Set if Settle is to repeat the write.
+	snapshot *snapshotCall       // Instead of request.
 }
 
 // attempts decides whether, where and when an operation is sent again, and how it fails.
@@ -63,7 +64,7 @@ func (c *Client) run(ctx context.Context, op operation) (*answer, error) {
 	}
 	a := attempts{operation: op, client: c, began: time.Now(), deadline: c.deadline(ctx),
 		limit: firstLimit, pause: firstPause}
-	if op.request.GetScan() != nil {
+	if op.request.GetScan() != nil || op.snapshot != nil || hasRanges(op.request.GetTransact()) {
 		a.limit *= pageFactor
 	} else if op.request.GetRead().GetReserve() {
 		a.limit *= reserveFactor
@@ -155,6 +156,9 @@ func (a *attempts) try(ctx context.Context, at *connection) (_ *answer, err erro
 		defer func(began time.Time) { a.report(ctx, at.node, began, err) }(time.Now())
 	}
 	limit := at.pipeline.extend(a.limit)
+	if a.snapshot != nil {
+		return nil, a.snapshot.try(ctx, at, limit, a.deadline)
+	}
 	if a.ownsID() && a.id.Base == 0 && !a.unanswered {
 		if a.id.Base, err = at.base(ctx, limit, a.deadline); err != nil {
 			return nil, err
@@ -175,16 +179,25 @@ func (a *attempts) try(ctx context.Context, at *connection) (_ *answer, err erro
 }
 
 // checkAnswer keeps a faulty answer from being read as an absent key or a failed condition. It also
-// notices a node that has ignored the direction of a scan.
+// notices a node that has ignored an option of a scan.
 func checkAnswer(r *request, a *answer, endpoint string) error {
 	if a.Result == nil || len(r.GetRead().GetKeys()) != len(a.GetRead().GetValues()) {
 		return errorf(ErrUnreachable, "%s answered something that does not fit", endpoint)
 	}
-	if r.GetScan().GetReverse() && !a.GetScan().GetReverse() {
-		return &RefusedError{Reason: ReasonNodeTooOld, Endpoint: endpoint, Message: endpoint +
-			" runs a release that cannot scan in reverse; upgrade kvd on every node"}
+	switch scan, page := r.GetScan(), a.GetScan(); {
+	case len(scan.GetSnapshot()) > 0 && !page.GetOfSnapshot():
+		return tooOld(endpoint, "scan a snapshot")
+	case scan.GetWantStamp() && len(page.GetStamp()) == 0:
+		return tooOld(endpoint, "scan in a transaction")
+	case scan.GetReverse() && !page.GetReverse():
+		return tooOld(endpoint, "scan in reverse")
 	}
 	return nil
+}
+
+func tooOld(endpoint, what string) error {
+	return &RefusedError{Reason: ReasonNodeTooOld, Endpoint: endpoint,
+		Message: endpoint + " runs a release that cannot " + what + "; upgrade kvd on every node"}
 }
 
 func (a *attempts) onError(ctx context.Context, at *connection, err error) {

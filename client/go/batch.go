@@ -12,8 +12,13 @@ import (
 // must be in one partition, so give them one {tag}. Its only option is [WithRequestID].
 func (c *Client) Batch(ctx context.Context, items []Item, options ...WriteOption) (
 	version uint64, err error) {
+	return c.batch(ctx, "batch", items, options)
+}
+
+func (c *Client) batch(ctx context.Context, name string, items []Item, options []WriteOption) (
+	version uint64, err error) {
 	op, encoded, err := newBatch("batch", items, options)
-	if err != nil {
+	if op.name = name; err != nil {
 		return 0, op.failed(err)
 	}
 	op.request = &request{Request: &pb.PipelineRequest_Operation_Batch{
@@ -38,10 +43,17 @@ func (c *Client) Commit(ctx context.Context, items []Item, options ...WriteOptio
 func (c *Client) commit(ctx context.Context, op operation, commit *pb.TransactRequest) error {
 	op.request = &request{Request: &pb.PipelineRequest_Operation_Transact{Transact: commit}}
 	answer, err := c.run(ctx, op)
-	if result := answer.GetTransact(); err == nil && !result.GetWritten() {
+	if result := answer.GetTransact(); result.GetRangeFailed() {
+		err = &RangeError{string(result.GetFailedKey())}
+	} else if err == nil && !result.GetWritten() {
 		err = &ConditionError{string(result.GetFailedKey()), result.GetActualVersion()}
 	}
 	return err
+}
+
+func hasRanges(commit *pb.TransactRequest) bool {
+	items := commit.GetItems()
+	return len(items) > 0 && items[len(items)-1].GetRange() != nil
 }
 
 func newBatch(name string, items []Item, options []WriteOption) (
@@ -59,12 +71,18 @@ func encodeItems(name string, items []Item) (encoded []*pb.BatchItem, _ error) {
 	if len(items) == 0 {
 		return nil, invalid("the %s is empty; it has 1 operation to %d", name, mostItems)
 	}
-	if len(items) > mostItems {
-		return nil, invalid("the %s has %d operations, the limit is %d",
-			name, len(items), mostItems)
-	}
+	var ranges []*pb.BatchItem
 	size := 0
 	for _, item := range items {
+		if item.ofRange != nil {
+			if name == "batch" {
+				return nil, invalid("a batch takes no condition on a range; use Commit")
+			} else if item.err != nil {
+				return nil, item.err
+			}
+			ranges = append(ranges, &pb.BatchItem{Action: &pb.BatchItem_Range{Range: item.ofRange}})
+			continue
+		}
 		err := item.check()
 		if item.requestID != nil {
 			err = invalid("an item takes no request id; give it to the %s", name)
@@ -75,10 +93,14 @@ func encodeItems(name string, items []Item) (encoded []*pb.BatchItem, _ error) {
 		size += len(item.key) + len(item.write.GetPut().GetValue()) + len(item.write.IfValue)
 		encoded = append(encoded, item.encode())
 	}
+	if len(encoded) > mostItems {
+		return nil, invalid("the %s has %d operations, the limit is %d",
+			name, len(encoded), mostItems)
+	}
 	if size > mostValueBytes {
 		return nil, tooLarge(name, size, mostValueBytes)
 	}
-	return encoded, nil
+	return append(encoded, ranges...), nil
 }
 
 func (i Item) encode() *pb.BatchItem {

@@ -54,8 +54,8 @@ func Open(ctx context.Context, options Options) (*Client, error) {
 	return c, nil
 }
 
-// Close ends all calls, watches and mirrors. Locks count as lost, and their keys stay until they
-// expire. Closing twice is a no-op. The error is always nil.
+// Close ends all calls, watches and mirrors. Locks count as lost. Their keys, and those of
+// sessions, stay until they expire. Closing twice is a no-op. The error is always nil.
 func (c *Client) Close() error {
 	c.end()
 	return nil

@@ -318,12 +318,17 @@ func TestCloseEndsEverythingAndLeavesNoGoroutine(t *testing.T) {
 	c, key := open(t)
 	lock := must(c.TryLock(ctx, key, LockTTL(time.Hour)))
 	mirror := must(c.Mirror(ctx, key, MirrorOptions{}))
+	session := must(c.Session(time.Hour, SessionOptions{}))
+	snapshot := must(c.Snapshot(ctx, Range{Prefix: key}))
+	equal(t, session.Put(ctx, key+"s", nil), nil)
 	var last error
 	for _, last = range c.Watch(ctx, WatchOptions{Key: key}) {
 		c.Close()
 	}
 	fails(t, last, ErrClosed, "watch")
 	fails(t, errorOf(c.Get(ctx, key)), ErrClosed, "get")
+	fails(t, session.Put(ctx, key, nil), ErrClosed, "session")
+	equal(t, snapshot.Close(), nil)
 	<-lock.Context().Done()
 	fails(t, context.Cause(lock.Context()), ErrLockLost, "the client is closed")
 	equal(t, mirror.All()[key].Version, lock.Token())

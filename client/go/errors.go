@@ -16,7 +16,7 @@ var (
 	// ErrNotFound says that the key is absent.
 	ErrNotFound = errors.New("kvd: key not found")
 
-	// ErrConditionFailed matches every [ConditionError].
+	// ErrConditionFailed matches every [ConditionError] and [RangeError].
 	ErrConditionFailed = errors.New("kvd: condition failed")
 
 	// ErrInvalid says that an argument or an option is wrong. Nothing was sent.
@@ -51,6 +51,7 @@ const (
 	ReasonNodeJoining      Reason = "NODE_JOINING"
 	ReasonNodeTooOld       Reason = "NODE_TOO_OLD"
 	ReasonNoMajority       Reason = "NO_MAJORITY"
+	ReasonNotFound         Reason = "NOT_FOUND"
 	ReasonNotOwner         Reason = "NOT_OWNER"
 	ReasonOverloaded       Reason = "OVERLOADED"
 	ReasonPermissionDenied Reason = "PERMISSION_DENIED"
@@ -111,6 +112,17 @@ func (e *ConditionError) Error() string {
 }
 
 func (e *ConditionError) Unwrap() error { return ErrConditionFailed }
+
+// A RangeError says that the range of a [CheckEmpty] has a key. Nothing was written.
+type RangeError struct {
+	Start string // Of the range.
+}
+
+func (e *RangeError) Error() string {
+	return fmt.Sprintf("kvd: not written: the range from %s is not empty", quote(e.Start))
+}
+
+func (e *RangeError) Unwrap() error { return ErrConditionFailed }
 
 // A kindError matches its kind without having the kind's text.
 type kindError struct{ kind, text error }

@@ -9,7 +9,7 @@ import (
 
 // An Attempt is one try of a call at one node, for [Options].OnAttempt. It has no keys or values.
 type Attempt struct {
-	// Operation is get, put, delete, increment, touch, batch, transact, read or scan.
+	// Operation is get, put, delete, increment, touch, batch, transact, read, scan or snapshot.
 	Operation string
 
 	Endpoint string // If no node could be reached, the first endpoint.

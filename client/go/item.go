@@ -19,6 +19,7 @@ const (
 type Item struct {
 	key       string
 	write     *pb.KeyWrite
+	ofRange   *pb.RangeCheck // Instead of key and write.
 	requestID *string
 	err       error // The first mistake in the options.
 }
@@ -56,6 +57,13 @@ func Touch(key string, options ...WriteOption) Item {
 func Check(key string, conditions ...WriteOption) Item {
 	check := &pb.KeyWrite_Check_{Check: &pb.KeyWrite_Check{}}
 	return newItem(key, &pb.KeyWrite{Action: check}, conditions)
+}
+
+// CheckEmpty returns an item for [Client.Commit] whose condition is that a range has no key before
+// the commit's own writes. If it has one, the commit fails with a [RangeError].
+func CheckEmpty(r Range) Item {
+	empty := &pb.RangeCheck_Empty{Empty: r.encode()}
+	return Item{ofRange: &pb.RangeCheck{Is: empty}, err: r.check()}
 }
 
 func newItem(key string, write *pb.KeyWrite, options []WriteOption) Item {

@@ -20,11 +20,28 @@ type MirrorOptions struct {
 	OnChange func(entry Entry, exists bool)
 
 	// OnUpdate is called when the first state is complete, and then after each update that has
-	// changed a key. Use it instead of OnChange to read the mirror.
+	// changed a key. Use it instead of OnChange to read the mirror. [OnChanges] leaves out
+	// renewals.
 	OnUpdate func(*Mirror)
 
 	// OnError is called every few seconds while the mirror cannot follow the cluster.
 	OnError func(error)
+}
+
+// A Change is a key whose value or existence has changed. If it is gone, it has only its Key.
+type Change struct {
+	Entry
+	Exists bool
+}
+
+// OnChanges returns a function for [MirrorOptions].OnUpdate. It calls handle once for each update,
+// with its changes in key order. It leaves out an update without any, such as a renewal.
+func OnChanges(handle func(*Mirror, []Change)) func(*Mirror) {
+	return func(m *Mirror) {
+		if len(m.changes) > 0 {
+			handle(m, m.changes)
+		}
+	}
 }
 
 // A Mirror is a map in memory that follows a prefix. Reading it never waits for a node. It keeps
@@ -39,6 +56,8 @@ type Mirror struct {
 	awaitsCluster bool                  // An outage does not fail the opening.
 	outage        atomic.Pointer[error] // The last one before the mirror was open.
 
+	changes []Change // Only during OnUpdate.
+
 	mu        sync.RWMutex
 	table     mirrorTable
 	currentAt time.Duration // By uptime.
@@ -49,9 +68,22 @@ type Mirror struct {
 // mirror outlives ctx.
 func (c *Client) Mirror(ctx context.Context, prefix string, options MirrorOptions) (
 	*Mirror, error) {
+	return c.mirror(ctx, prefix, options, false)
+}
+
+// AtomicMirror is like [Client.Mirror], but shows only states that the prefix has had, and so never
+// a part of a transaction. [Mirror.All] returns one such state.
+func (c *Client) AtomicMirror(ctx context.Context, prefix string, options MirrorOptions) (
+	*Mirror, error) {
+	return c.mirror(ctx, prefix, options, true)
+}
+
+func (c *Client) mirror(ctx context.Context, prefix string, options MirrorOptions, isAtomic bool) (
+	*Mirror, error) {
 	life, stop := context.WithCancelCause(c.life)
 	m := &Mirror{options: options, life: life, stop: stop, table: newMirrorTable(),
 		isOpen: make(chan struct{}), done: make(chan struct{})}
+	m.table.isAtomic = isAtomic
 	_, hasDeadline := ctx.Deadline()
 	m.awaitsCluster = hasDeadline || c.timeout < 0
 	go m.follow(c, prefix)
@@ -133,7 +165,7 @@ func (m *Mirror) follow(c *Client, prefix string) {
 	defer close(m.done)
 	watch := WatchOptions{Prefix: prefix, OnOutage: m.onOutage}
 	for m.life.Err() == nil {
-		for update, err := range c.Watch(m.life, watch) {
+		for update, err := range c.watch(m.life, watch, m.table.isAtomic) {
 			switch refusal := as[*RefusedError](err); {
 			case c.interrupted(m.life) != nil:
 				return
@@ -183,7 +215,11 @@ func (m *Mirror) apply(update Update) {
 	opens := update.CaughtUp && !isClosed(m.isOpen)
 	isNews := opens || isClosed(m.isOpen) && len(changes) > 0
 	if isNews && m.options.OnUpdate != nil && m.life.Err() == nil {
+		m.changes = m.table.netChanges()
 		m.options.OnUpdate(m)
+	}
+	if isNews || m.options.OnUpdate == nil {
+		m.changes, m.table.before = nil, map[string]Entry{}
 	}
 	if opens {
 		close(m.isOpen)

@@ -3,6 +3,7 @@ package kvd
 import (
 	"bytes"
 	"maps"
+	"slices"
 	"time"
 )
 
@@ -12,25 +13,37 @@ type mirrorTable struct {
 	partitions  map[uint32]map[string]bool // Lets a restart visit only its own keys.
 	unconfirmed map[string]bool            // These are gone unless they come before CaughtUp.
 	asOf        time.Time
+	before      map[string]Entry // Of the keys that were written since the last OnUpdate.
+
+	isAtomic bool
+	heldBack []Event              // Until CaughtUp.
+	times    map[uint32]time.Time // By partition.
+	soonest  time.Time            // No key expires earlier. Zero: none expires.
 }
 
 func newMirrorTable() mirrorTable {
 	return mirrorTable{keys: map[string]Event{}, partitions: map[uint32]map[string]bool{},
-		unconfirmed: map[string]bool{}}
+		unconfirmed: map[string]bool{}, before: map[string]Entry{}, times: map[uint32]time.Time{}}
 }
 
 // get hides a key whose time is up, because its event may come later.
 func (t *mirrorTable) get(key string) (Entry, bool) {
 	held, exists := t.keys[key]
-	if !exists || !held.ExpiresAt.IsZero() && !held.ExpiresAt.After(t.asOf) {
+	if !exists || !t.isAtomic && held.isExpiredAt(t.asOf) {
 		return Entry{}, false
 	}
 	held.Value = bytes.Clone(held.Value)
 	return held.Entry, true
 }
 
+func (e Event) isExpiredAt(now time.Time) bool {
+	return !e.ExpiresAt.IsZero() && !e.ExpiresAt.After(now)
+}
+
 // beginAnew prepares for a watch from the state.
 func (t *mirrorTable) beginAnew() {
+	t.heldBack = nil
+	clear(t.times)
 	for key := range t.keys {
 		t.unconfirmed[key] = true
 	}
@@ -38,6 +51,13 @@ func (t *mirrorTable) beginAnew() {
 
 // apply returns what has changed. A key that is gone has version 0.
 func (t *mirrorTable) apply(update Update) (changes []Entry) {
+	if t.isAtomic {
+		maps.Copy(t.times, update.Times)
+		if t.heldBack = append(t.heldBack, update.Events...); !update.CaughtUp {
+			return nil
+		}
+		update.Events, t.heldBack = t.heldBack, nil
+	}
 	doomed := map[string]bool{} // These are gone unless a put follows.
 	for _, event := range update.Events {
 		switch event.Kind {
@@ -65,11 +85,60 @@ func (t *mirrorTable) apply(update Update) (changes []Entry) {
 	if !update.AsOf.IsZero() {
 		t.asOf = update.AsOf
 	}
+	if t.isAtomic {
+		return t.expire(changes)
+	}
+	return changes
+}
+
+// expire erases the keys whose time is up in their partition.
+func (t *mirrorTable) expire(changes []Entry) []Entry {
+	isDue := func(now time.Time) bool { return !now.Before(t.soonest) }
+	if t.soonest.IsZero() || !slices.ContainsFunc(slices.Collect(maps.Values(t.times)), isDue) {
+		return changes
+	}
+	t.soonest = time.Time{}
+	for key, held := range t.keys {
+		if held.isExpiredAt(t.times[held.Partition]) {
+			changes = t.erase(key, changes)
+		} else {
+			t.expect(held.ExpiresAt)
+		}
+	}
+	return changes
+}
+
+func (t *mirrorTable) expect(end time.Time) {
+	if t.soonest.IsZero() || !end.IsZero() && end.Before(t.soonest) {
+		t.soonest = end
+	}
+}
+
+func (t *mirrorTable) remember(key string) {
+	if _, isKnown := t.before[key]; !isKnown {
+		t.before[key] = t.keys[key].Entry
+	}
+}
+
+// netChanges compares the keys with before. Only the version tells that parts have changed.
+func (t *mirrorTable) netChanges() (changes []Change) {
+	for _, key := range slices.Sorted(maps.Keys(t.before)) {
+		old, now := t.before[key], t.keys[key].Entry
+		if (old.Version == 0) != (now.Version == 0) || !bytes.Equal(old.Value, now.Value) ||
+			(old.HasParts || now.HasParts) && old.Version != now.Version {
+			now.Key, now.Value = key, bytes.Clone(now.Value)
+			changes = append(changes, Change{now, now.Version != 0})
+		}
+	}
 	return changes
 }
 
 func (t *mirrorTable) put(event Event, changes []Entry) []Entry {
-	old := t.keys[event.Key]
+	old, exists := t.keys[event.Key]
+	if !exists || !event.Renewal {
+		t.remember(event.Key)
+	}
+	t.expect(event.ExpiresAt)
 	delete(t.partitions[old.Partition], event.Key)
 	if t.partitions[event.Partition] == nil {
 		t.partitions[event.Partition] = map[string]bool{}
@@ -86,6 +155,7 @@ func (t *mirrorTable) erase(key string, changes []Entry) []Entry {
 	if !exists {
 		return changes
 	}
+	t.remember(key)
 	delete(t.keys, key)
 	delete(t.partitions[old.Partition], key)
 	return append(changes, Entry{Key: key})

@@ -37,3 +37,24 @@ func TestOnlyTheClustersTimeHidesAKey(t *testing.T) {
 	_, after := table.get("a")
 	equal(t, []bool{before, after}, []bool{true, false})
 }
+
+func TestAnAtomicMirrorHidesAKeyOnlyByTheTimeOfItsPartition(t *testing.T) {
+	table, event := newMirrorTable(), put("a", 1)
+	table.isAtomic, event.ExpiresAt = true, time.UnixMilli(2000)
+	table.apply(Update{Events: []Event{event}, CaughtUp: true, AsOf: time.UnixMilli(3000),
+		Times: newTimes(map[uint32]uint64{1: 1999, 2: 3000})})
+	_, exists := table.get("a")
+	equal(t, exists, true)
+	clear(table.before)
+	table.apply(Update{CaughtUp: true, Times: newTimes(map[uint32]uint64{1: 2000})})
+	equal(t, table.netChanges(), []Change{{Entry: Entry{Key: "a"}}})
+}
+
+func TestAnAtomicMirrorThatBeginsAnewKeepsItsStateUntilItHasCaughtUp(t *testing.T) {
+	table := newMirrorTable()
+	table.isAtomic = true
+	table.apply(Update{Events: []Event{put("a", 1)}, CaughtUp: true})
+	table.beginAnew()
+	equal(t, table.apply(Update{Events: []Event{put("b", 1)}}), nil)
+	equal(t, table.apply(Update{CaughtUp: true}), []Entry{{Key: "b", Version: 1}, {Key: "a"}})
+}

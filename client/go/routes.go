@@ -34,12 +34,17 @@ func (r *routes) ownerOf(key string) *string {
 	if r == nil || len(r.owners) == 0 || key == "" {
 		return nil
 	}
-	_, rest, _ := strings.Cut(key, "{")
-	if tag, _, isClosed := strings.Cut(rest, "}"); r.hasTags && isClosed && tag != "" {
-		key = tag
-	}
-	partition, _ := bits.Mul64(xxh3.HashString(key), uint64(len(r.owners))) // Its top bits.
+	partition, _ := bits.Mul64(xxh3.HashString(r.hashed(key)), uint64(len(r.owners))) // Top bits.
 	return r.owners[partition].Load()
+}
+
+// hashed returns the part of a key that decides its partition, or else the whole key.
+func (r *routes) hashed(key string) string {
+	_, rest, _ := strings.Cut(key, "{")
+	if tag, _, isClosed := strings.Cut(rest, "}"); r != nil && r.hasTags && isClosed && tag != "" {
+		return tag
+	}
+	return key
 }
 
 func (r *routes) learn(served *pb.Served) {

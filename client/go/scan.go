@@ -5,6 +5,7 @@ import (
 	"iter"
 	"math"
 	"slices"
+	"strings"
 
 	"git.example.org/kvd.git/client/go/internal/pb"
 )
@@ -21,11 +22,40 @@ type Range struct {
 	End    string // Exclusive.
 }
 
+func (r Range) check() error {
+	if r.End != "" && r.Start > r.End {
+		return invalid("the range is upside down: its start %s comes after its end %s; swap them",
+			quote(r.Start), quote(r.End))
+	}
+	return nil
+}
+
+func (r Range) contains(key string) bool {
+	return strings.HasPrefix(key, r.Prefix) && key >= r.Start && (r.End == "" || key < r.End)
+}
+
+// through returns the part of the range that a scan has passed with this key.
+func (r Range) through(key string, isReverse bool) Range {
+	if isReverse {
+		return Range{r.Prefix, key, r.End}
+	}
+	return Range{r.Prefix, r.Start, key + "\x00"}
+}
+
+func (r Range) encode() *pb.KeyRange {
+	return &pb.KeyRange{Prefix: []byte(r.Prefix), Start: []byte(r.Start), End: []byte(r.End)}
+}
+
 // Scan yields the keys of a range in byte order. It holds one page at a time, and
 // [Options].Timeout applies to each page. An error is the last thing that it yields.
 func (c *Client) Scan(ctx context.Context, r Range, options ...ReadOption) iter.Seq2[Entry, error] {
+	return c.scan(ctx, nil, r, options)
+}
+
+func (c *Client) scan(ctx context.Context, snapshot []byte, r Range,
+	options []ReadOption) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
-		for page, err := range c.pages(ctx, r.request(options), limitOf(options)) {
+		for page, err := range c.pages(ctx, r.request(snapshot, options), limitOf(options)) {
 			if err != nil {
 				yield(Entry{}, err)
 			}
@@ -51,7 +81,12 @@ type Page struct {
 // cursor for the first page is nil.
 func (c *Client) ScanPage(ctx context.Context, r Range, limit int, cursor []byte,
 	options ...ReadOption) (Page, error) {
-	scan := r.request(options)
+	return c.scanPage(ctx, nil, r, limit, cursor, options)
+}
+
+func (c *Client) scanPage(ctx context.Context, snapshot []byte, r Range, limit int, cursor []byte,
+	options []ReadOption) (Page, error) {
+	scan := r.request(snapshot, options)
 	scan.After = cursor
 	var result Page
 	for page, err := range c.pages(ctx, scan, min(int64(limit), limitOf(options))) {
@@ -68,7 +103,12 @@ func (c *Client) ScanPage(ctx context.Context, r Range, limit int, cursor []byte
 
 // Count returns the number of keys in a range.
 func (c *Client) Count(ctx context.Context, r Range, options ...ReadOption) (int64, error) {
-	scan, limit := r.request(options), limitOf(options)
+	return c.count(ctx, nil, r, options)
+}
+
+func (c *Client) count(ctx context.Context, snapshot []byte, r Range, options []ReadOption) (
+	int64, error) {
+	scan, limit := r.request(snapshot, options), limitOf(options)
 	scan.Want, scan.Reverse = pb.ScanRequest_WANT_COUNT, false
 	var count int64
 	for page, err := range c.pages(ctx, scan, limit) {
@@ -105,10 +145,11 @@ func (c *Client) DeletePrefix(ctx context.Context, prefix string) (deleted int, 
 	return deleted, nil
 }
 
-func (r Range) request(options []ReadOption) *pb.ScanRequest {
+// request takes the token of a snapshot, or nil.
+func (r Range) request(snapshot []byte, options []ReadOption) *pb.ScanRequest {
 	scan := &pb.ScanRequest{Prefix: []byte(r.Prefix), Start: []byte(r.Start), End: []byte(r.End),
 		Want: pb.ScanRequest_WANT_VALUES, Consistency: consistency(options),
-		Reverse: slices.Contains(options, Reverse), AcceptsParts: true}
+		Reverse: slices.Contains(options, Reverse), AcceptsParts: true, Snapshot: snapshot}
 	if slices.Contains(options, OmitValues) {
 		scan.Want = pb.ScanRequest_WANT_HEADS
 	}
@@ -133,14 +174,18 @@ func (c *Client) page(ctx context.Context, scan *pb.ScanRequest, limit int64) (
 	*pb.ScanResponse, error) {
 	op := operation{name: "scan", key: string(scan.Prefix),
 		request: &request{Request: &pb.PipelineRequest_Operation_Scan{Scan: scan}}}
-	if start, end := string(scan.Start), string(scan.End); end != "" && start > end {
-		return nil, op.failed(invalid("the range is upside down: its start %s comes after "+
-			"its end %s; swap them", quote(start), quote(end)))
+	if err := (Range{Start: string(scan.Start), End: string(scan.End)}).check(); err != nil {
+		return nil, op.failed(err)
+	}
+	if scan.Snapshot != nil && len(scan.Snapshot) == 0 {
+		return nil, op.failed(invalid("the token of the snapshot is empty; give Snapshot.Token"))
 	}
 	if limit < 1 {
 		return nil, op.failed(invalid("the limit is not positive; give at least 1"))
 	}
-	scan.Limit = uint32(min(limit, pageEntries))
+	if scan.Limit = uint32(min(limit, pageEntries)); scan.WantStamp {
+		scan.Limit = uint32(min(limit, mostScannedKeys))
+	}
 	answer, err := c.run(ctx, op)
 	return answer.GetScan(), err
 }

@@ -13,10 +13,10 @@ import (
 
 const longestConflictPause = 500 * time.Millisecond
 
-// Transact runs a function, and commits its writes if no key that it read has changed. Otherwise it
-// runs the function again, so the function must have no other effects. After a conflict, the
-// transactions of a key take turns. If conflicts last until the deadline, it fails with
-// [ReasonOverloaded].
+// Transact runs a function, and commits its writes if no key or range that it read has changed.
+// Otherwise it runs the function again, so the function must have no other effects. After a
+// conflict, the transactions of a key take turns. If conflicts last until the deadline, it fails
+// with [ReasonOverloaded].
 //
 // An error or a panic of the function drops its writes, and is passed on. But separate reads may
 // see different moments, so Transact confirms them first. A changed key is a conflict. If they
@@ -40,7 +40,7 @@ func (c *Client) Transact(ctx context.Context, function func(*Tx) error) error {
 		}
 		// Reads that could not be confirmed are repeated as one read, which needs no confirmation.
 		// If that does not help, the function chooses keys by what it reads, and has to reserve.
-		if !conflict.isAtCommit {
+		if !conflict.isAtCommit && !conflict.isOfRange {
 			reservation.expected = keysOf(tx.read)
 			if runs == 1 && time.Until(deadline) > leastTime {
 				continue
@@ -48,13 +48,13 @@ func (c *Client) Transact(ctx context.Context, function func(*Tx) error) error {
 		}
 		took := time.Since(began) - reservation.waited
 		pause := rand.N(min(took<<min(runs-1, 3), longestConflictPause) + 1)
-		if reservation.expect(keysOf(tx.read)) {
+		if !conflict.isOfRange && reservation.expect(keysOf(tx.read)) {
 			pause = 0
 		}
 		// A commit that is cut short would have an unknown outcome.
 		if pause+2*took+leastTime >= time.Until(deadline) {
 			tx.release()
-			return during("transaction", tooManyConflicts(conflict.key, runs))
+			return during("transaction", tooManyConflicts(conflict, runs))
 		}
 		c.sleep(ctx, pause)
 	}
@@ -64,13 +64,18 @@ func (c *Client) Transact(ctx context.Context, function func(*Tx) error) error {
 type conflictError struct {
 	key        string
 	isAtCommit bool
+	isOfRange  bool // Then key is its start. Ranges have no reservations.
 }
 
 func (e conflictError) Error() string { return "key " + quote(e.key) + " has changed" }
 
-func tooManyConflicts(key string, runs int) error {
+func tooManyConflicts(last conflictError, runs int) error {
+	what := "of key"
+	if last.isOfRange {
+		what = "in the range from"
+	}
 	message := fmt.Sprintf("the transaction ran %d times, and each time another write came first, "+
-		"last of key %s; not written; allow it more time", runs, quote(key))
+		"last %s %s; not written; allow it more time", runs, what, quote(last.key))
 	return &RefusedError{Reason: ReasonOverloaded, Message: message,
 		Metadata: map[string]string{"conflicts": strconv.Itoa(runs)}}
 }

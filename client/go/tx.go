@@ -16,7 +16,7 @@ var errTxOver = during("transaction",
 	invalid("the Tx is used after its function has returned; finish all work before returning"))
 
 // A Tx is one run of the function of [Client.Transact]. It is not safe for concurrent use. Once the
-// function has returned, its gets fail with [ErrInvalid], and its other methods panic.
+// function has returned, its reads fail with [ErrInvalid], and its other methods panic.
 type Tx struct {
 	client      *Client
 	ctx         context.Context
@@ -25,8 +25,10 @@ type Tx struct {
 	read        map[string]*pb.GetResponse // The part of fetched that the function has seen.
 	written     map[string]Item
 	required    map[string]*Lock
-	moments     int   // How many calls have filled fetched.
-	err         error // The first failure. It fails the run, even if the function ignores it.
+	scans       []scanned
+	stamps      map[string]int // Of all scans, with the number of keys of each.
+	moments     int            // How many calls have filled fetched.
+	err         error          // The first failure, which the function cannot ignore.
 	isOver      atomic.Bool
 }
 
@@ -69,7 +71,7 @@ func (tx *Tx) GetMany(keys []string) (map[string][]byte, error) {
 
 func (tx *Tx) fetch(keys []string) {
 	keys = slices.DeleteFunc(distinct(keys), func(key string) bool {
-		return tx.fetched[key] != nil || tx.isReplaced(key)
+		return tx.fetched[key] != nil || tx.isReplaced(key) || tx.fromScans(key) != nil
 	})
 	if tx.err != nil || len(keys) == 0 {
 		return
@@ -90,13 +92,21 @@ func (tx *Tx) isReplaced(key string) bool {
 	return own != nil && own.GetIncrement() == nil
 }
 
-// see returns a fetched or replaced key as the writes of this run leave it.
+// see returns a fetched, scanned or replaced key as the writes of this run leave it.
 func (tx *Tx) see(key string) (value []byte, exists bool) {
-	own, stored := tx.written[key].write, tx.fetched[key]
+	stored := tx.fromScans(key)
+	if stored == nil && !tx.isReplaced(key) {
+		stored = tx.fetched[key]
+		tx.read[key] = stored
+	}
+	return tx.overlay(key, stored)
+}
+
+func (tx *Tx) overlay(key string, stored *pb.GetResponse) (value []byte, exists bool) {
+	own := tx.written[key].write
 	if tx.isReplaced(key) {
 		return own.GetPut().GetValue(), own.GetPut() != nil
 	}
-	tx.read[key] = stored
 	if own == nil {
 		return stored.Value, stored.Found
 	}

@@ -60,6 +60,9 @@ func unconfirmed(err, failure error) error {
 // confirm ends a run that does not commit. It checks that the reads show one moment, and releases
 // their keys.
 func (tx *Tx) confirm() error {
+	if len(tx.stamps) > 0 {
+		return tx.confirmWithRanges()
+	}
 	if tx.moments <= 1 {
 		tx.release()
 		return nil
@@ -72,6 +75,36 @@ func (tx *Tx) confirm() error {
 		}
 	}
 	return err
+}
+
+// confirmWithRanges commits only checks. That writes nothing, so it needs no request id.
+func (tx *Tx) confirmWithRanges() error {
+	defer tx.release()
+	items := tx.rangeChecks()
+	for key, seen := range tx.read {
+		items = append(items, Check(key, IfVersion(seen.Version)))
+	}
+	op := operation{name: "transaction"}
+	checks, err := encodeItems(op.name, items)
+	if err != nil {
+		return op.failed(err)
+	}
+	err = tx.client.commit(tx.ctx, op,
+		&pb.TransactRequest{Items: checks, Reservation: tx.reservation.token})
+	if failed := as[*RangeError](err); failed != nil {
+		return conflictError{key: failed.Start, isOfRange: true}
+	} else if failed := as[*ConditionError](err); failed != nil {
+		return conflictError{key: failed.Key}
+	}
+	return err
+}
+
+func (tx *Tx) rangeChecks() (items []Item) {
+	for stamp := range tx.stamps {
+		unchanged := &pb.RangeCheck_Unchanged{Unchanged: []byte(stamp)}
+		items = append(items, Item{ofRange: &pb.RangeCheck{Is: unchanged}})
+	}
+	return items
 }
 
 // release ends the reservation of this run, if it still has one. If that fails, it lapses.
@@ -101,6 +134,10 @@ func (tx *Tx) commit() error {
 	op.commit = &pb.TransactRequest{Items: items, RequestId: op.id,
 		Reservation: tx.reservation.token}
 	err = tx.client.commit(tx.ctx, op, op.commit)
+	if failed := as[*RangeError](err); failed != nil {
+		tx.release() // The next run begins only after a pause.
+		return conflictError{key: failed.Start, isAtCommit: true, isOfRange: true}
+	}
 	if failed := as[*ConditionError](err); failed != nil {
 		if err = tx.explain(failed); errors.Is(err, ErrLockLost) {
 			tx.release()
@@ -133,7 +170,7 @@ func (tx *Tx) items(withUnused bool) (items []Item) {
 			items = append(items, item)
 		}
 	}
-	return items
+	return append(items, tx.rangeChecks()...)
 }
 
 // explain tells a lost lock from a conflict. If the run has read the key of its lock, a renewal is

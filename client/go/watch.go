@@ -44,6 +44,11 @@ type Update struct {
 
 	// AsOf is the cluster's time up to which changes have been reported. Zero: not known yet.
 	AsOf time.Time
+
+	// Times is only set in an atomic watch. A key whose ExpiresAt is not after the time of its
+	// partition is absent, although its event may come later. A partition that is left out has the
+	// time of an earlier update.
+	Times map[uint32]time.Time
 }
 
 // An EventKind says what has happened to a key.
@@ -73,12 +78,24 @@ type Event struct {
 	Partition  uint32
 	CatchingUp bool   // It is from the stored state, so earlier changes of the key may be left out.
 	End        string // Only for EventRestart. Exclusive. Empty: no bound.
+	Renewal    bool   // The put has changed only the expiry time. False also if that is not known.
 }
 
 // Watch yields the keys that exist and then their changes, without a gap, through any outage. It
 // ends with an error when ctx ends, the client is closed, or a node refuses it for good. A slow
 // loop costs no memory: it gets the newest state of each key instead of every change.
 func (c *Client) Watch(ctx context.Context, options WatchOptions) iter.Seq2[Update, error] {
+	return c.watch(ctx, options, false)
+}
+
+// AtomicWatch is like [Client.Watch], but each update ends at a state that the keys have had. The
+// events of a transaction are never in two updates.
+func (c *Client) AtomicWatch(ctx context.Context, options WatchOptions) iter.Seq2[Update, error] {
+	return c.watch(ctx, options, true)
+}
+
+func (c *Client) watch(ctx context.Context, options WatchOptions,
+	isAtomic bool) iter.Seq2[Update, error] {
 	options.Resume = bytes.Clone(options.Resume)
 	return func(yield func(Update, error) bool) {
 		op := operation{name: "watch", key: options.Prefix + options.Key}
@@ -86,7 +103,7 @@ func (c *Client) Watch(ctx context.Context, options WatchOptions) iter.Seq2[Upda
 			yield(Update{}, op.failed(invalid("watch a prefix or a key, not both")))
 			return
 		}
-		w := newWatcher(c, options.request(), func(err error) {
+		w := newWatcher(c, options.request(isAtomic), func(err error) {
 			if options.OnOutage != nil && c.interrupted(ctx) == nil {
 				options.OnOutage(op.failed(err))
 			}
@@ -102,10 +119,10 @@ func (c *Client) Watch(ctx context.Context, options WatchOptions) iter.Seq2[Upda
 	}
 }
 
-func (o WatchOptions) request() *pb.WatchRequest {
+func (o WatchOptions) request(isAtomic bool) *pb.WatchRequest {
 	r := &pb.WatchRequest{Prefix: []byte(o.Prefix), Key: []byte(o.Key), Resume: o.Resume,
 		OmitValues: o.OmitValues, ProgressMs: uint32(progress.Milliseconds()), AcceptsParts: true,
-		Strict: o.Strict}
+		Strict: o.Strict, Atomic: isAtomic}
 	if o.FromNow {
 		r.From = pb.WatchRequest_FROM_NOW
 	}
@@ -116,5 +133,15 @@ func newEvent(e *pb.WatchResponse_Event) Event {
 	entry := Entry{Key: string(e.Key), Value: valueOf(e), Version: e.Version, HasParts: e.HasParts,
 		ExpiresAt: unixTime(e.GetExpiresAtMs())}
 	return Event{Kind: EventKind(e.Kind), Entry: entry, Partition: e.Partition,
-		CatchingUp: e.CatchingUp, End: string(e.End)}
+		CatchingUp: e.CatchingUp, End: string(e.End), Renewal: e.Renewal}
+}
+
+func newTimes(timesMs map[uint32]uint64) (times map[uint32]time.Time) {
+	if len(timesMs) > 0 {
+		times = make(map[uint32]time.Time, len(timesMs))
+	}
+	for partition, ms := range timesMs {
+		times[partition] = unixTime(ms)
+	}
+	return times
 }

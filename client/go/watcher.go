@@ -153,8 +153,11 @@ func (w *watcher) receive(ctx context.Context) (update Update, err error) {
 			if w.request.Strict && !response.Strict {
 				return Update{}, ignoresStrict(at.address)
 			}
+			if w.request.Atomic && !response.Atomic {
+				return Update{}, tooOld(at.address, "watch atomically")
+			}
 			update.Resume, update.CaughtUp = response.Resume, response.CaughtUp
-			update.AsOf = unixTime(response.AsOfMs)
+			update.AsOf, update.Times = unixTime(response.AsOfMs), newTimes(response.TimesMs)
 			return update, nil
 		}
 		watchdog.Reset(w.silence)

@@ -209,7 +209,7 @@ func (x ScanRequest_Want) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ScanRequest_Want.Descriptor instead.
 func (ScanRequest_Want) EnumDescriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{23, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{27, 0}
 }
 
 type WatchRequest_From int32
@@ -261,7 +261,7 @@ func (x WatchRequest_From) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WatchRequest_From.Descriptor instead.
 func (WatchRequest_From) EnumDescriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{29, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{33, 0}
 }
 
 type WatchResponse_Event_Kind int32
@@ -321,7 +321,7 @@ func (x WatchResponse_Event_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WatchResponse_Event_Kind.Descriptor instead.
 func (WatchResponse_Event_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{30, 0, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{34, 0, 0}
 }
 
 // Makes a retry safe. `client` and `sequence` identify one operation, which is applied at most once
@@ -1518,6 +1518,155 @@ func (x *WriteResponse) GetServed() *Served {
 	return nil
 }
 
+// The keys that satisfy each field that is not empty, as in ScanRequest.
+type KeyRange struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Prefix        []byte                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	Start         []byte                 `protobuf:"bytes,2,opt,name=start,proto3" json:"start,omitempty"`
+	End           []byte                 `protobuf:"bytes,3,opt,name=end,proto3" json:"end,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyRange) Reset() {
+	*x = KeyRange{}
+	mi := &file_kvd_goclient_kv_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyRange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyRange) ProtoMessage() {}
+
+func (x *KeyRange) ProtoReflect() protoreflect.Message {
+	mi := &file_kvd_goclient_kv_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyRange.ProtoReflect.Descriptor instead.
+func (*KeyRange) Descriptor() ([]byte, []int) {
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *KeyRange) GetPrefix() []byte {
+	if x != nil {
+		return x.Prefix
+	}
+	return nil
+}
+
+func (x *KeyRange) GetStart() []byte {
+	if x != nil {
+		return x.Start
+	}
+	return nil
+}
+
+func (x *KeyRange) GetEnd() []byte {
+	if x != nil {
+		return x.End
+	}
+	return nil
+}
+
+// A condition on all keys of a range, as they are before the transaction's own writes. It needs the
+// right to scan the range. NODE_TOO_OLD below feature level 10.
+type RangeCheck struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Required.
+	//
+	// Types that are valid to be assigned to Is:
+	//
+	//	*RangeCheck_Unchanged
+	//	*RangeCheck_Empty
+	Is            isRangeCheck_Is `protobuf_oneof:"is"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RangeCheck) Reset() {
+	*x = RangeCheck{}
+	mi := &file_kvd_goclient_kv_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RangeCheck) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RangeCheck) ProtoMessage() {}
+
+func (x *RangeCheck) ProtoReflect() protoreflect.Message {
+	mi := &file_kvd_goclient_kv_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RangeCheck.ProtoReflect.Descriptor instead.
+func (*RangeCheck) Descriptor() ([]byte, []int) {
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *RangeCheck) GetIs() isRangeCheck_Is {
+	if x != nil {
+		return x.Is
+	}
+	return nil
+}
+
+func (x *RangeCheck) GetUnchanged() []byte {
+	if x != nil {
+		if x, ok := x.Is.(*RangeCheck_Unchanged); ok {
+			return x.Unchanged
+		}
+	}
+	return nil
+}
+
+func (x *RangeCheck) GetEmpty() *KeyRange {
+	if x != nil {
+		if x, ok := x.Is.(*RangeCheck_Empty); ok {
+			return x.Empty
+		}
+	}
+	return nil
+}
+
+type isRangeCheck_Is interface {
+	isRangeCheck_Is()
+}
+
+type RangeCheck_Unchanged struct {
+	// ScanResponse.stamp: the range of that page has the same keys, with the same versions.
+	Unchanged []byte `protobuf:"bytes,1,opt,name=unchanged,proto3,oneof"`
+}
+
+type RangeCheck_Empty struct {
+	// The range has no key.
+	Empty *KeyRange `protobuf:"bytes,2,opt,name=empty,proto3,oneof"`
+}
+
+func (*RangeCheck_Unchanged) isRangeCheck_Is() {}
+
+func (*RangeCheck_Empty) isRangeCheck_Is() {}
+
 // One write of a batch.
 type BatchItem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1529,6 +1678,7 @@ type BatchItem struct {
 	//	*BatchItem_Put_
 	//	*BatchItem_Delete_
 	//	*BatchItem_Write
+	//	*BatchItem_Range
 	Action isBatchItem_Action `protobuf_oneof:"action"`
 	// The version that this key must have. Unset: unconditional. Not allowed with `write`.
 	IfVersion     *uint64 `protobuf:"varint,4,opt,name=if_version,json=ifVersion,proto3,oneof" json:"if_version,omitempty"`
@@ -1538,7 +1688,7 @@ type BatchItem struct {
 
 func (x *BatchItem) Reset() {
 	*x = BatchItem{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[14]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1550,7 +1700,7 @@ func (x *BatchItem) String() string {
 func (*BatchItem) ProtoMessage() {}
 
 func (x *BatchItem) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[14]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1563,7 +1713,7 @@ func (x *BatchItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchItem.ProtoReflect.Descriptor instead.
 func (*BatchItem) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{14}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *BatchItem) GetKey() []byte {
@@ -1607,6 +1757,15 @@ func (x *BatchItem) GetWrite() *KeyWrite {
 	return nil
 }
 
+func (x *BatchItem) GetRange() *RangeCheck {
+	if x != nil {
+		if x, ok := x.Action.(*BatchItem_Range); ok {
+			return x.Range
+		}
+	}
+	return nil
+}
+
 func (x *BatchItem) GetIfVersion() uint64 {
 	if x != nil && x.IfVersion != nil {
 		return *x.IfVersion
@@ -1630,11 +1789,19 @@ type BatchItem_Write struct {
 	Write *KeyWrite `protobuf:"bytes,5,opt,name=write,proto3,oneof"`
 }
 
+type BatchItem_Range struct {
+	// Only in Transact, without `key`, and behind all items that have one. A transaction has at
+	// most 16, whose stamps have at most 10,000 keys together.
+	Range *RangeCheck `protobuf:"bytes,6,opt,name=range,proto3,oneof"`
+}
+
 func (*BatchItem_Put_) isBatchItem_Action() {}
 
 func (*BatchItem_Delete_) isBatchItem_Action() {}
 
 func (*BatchItem_Write) isBatchItem_Action() {}
+
+func (*BatchItem_Range) isBatchItem_Action() {}
 
 type BatchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1648,7 +1815,7 @@ type BatchRequest struct {
 
 func (x *BatchRequest) Reset() {
 	*x = BatchRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[15]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1660,7 +1827,7 @@ func (x *BatchRequest) String() string {
 func (*BatchRequest) ProtoMessage() {}
 
 func (x *BatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[15]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1673,7 +1840,7 @@ func (x *BatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchRequest.ProtoReflect.Descriptor instead.
 func (*BatchRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{15}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *BatchRequest) GetItems() []*BatchItem {
@@ -1707,7 +1874,7 @@ type BatchResponse struct {
 
 func (x *BatchResponse) Reset() {
 	*x = BatchResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[16]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1719,7 +1886,7 @@ func (x *BatchResponse) String() string {
 func (*BatchResponse) ProtoMessage() {}
 
 func (x *BatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[16]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1732,7 +1899,7 @@ func (x *BatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchResponse.ProtoReflect.Descriptor instead.
 func (*BatchResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{16}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *BatchResponse) GetVersion() uint64 {
@@ -1785,7 +1952,7 @@ type TransactRequest struct {
 
 func (x *TransactRequest) Reset() {
 	*x = TransactRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[17]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1797,7 +1964,7 @@ func (x *TransactRequest) String() string {
 func (*TransactRequest) ProtoMessage() {}
 
 func (x *TransactRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[17]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1810,7 +1977,7 @@ func (x *TransactRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactRequest.ProtoReflect.Descriptor instead.
 func (*TransactRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{17}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *TransactRequest) GetItems() []*BatchItem {
@@ -1842,7 +2009,9 @@ type TransactResponse struct {
 	// The version found for one key whose condition did not hold (0: absent), and that key.
 	ActualVersion *uint64 `protobuf:"varint,3,opt,name=actual_version,json=actualVersion,proto3,oneof" json:"actual_version,omitempty"`
 	FailedKey     []byte  `protobuf:"bytes,4,opt,name=failed_key,json=failedKey,proto3" json:"failed_key,omitempty"`
-	// The partition of the first key, which decided.
+	// It was a RangeCheck that did not hold. `failed_key` is the start of its range.
+	RangeFailed bool `protobuf:"varint,5,opt,name=range_failed,json=rangeFailed,proto3" json:"range_failed,omitempty"`
+	// The partition of the first key, which decided. Unset if all items are range checks.
 	Served        *Served `protobuf:"bytes,15,opt,name=served,proto3" json:"served,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1850,7 +2019,7 @@ type TransactResponse struct {
 
 func (x *TransactResponse) Reset() {
 	*x = TransactResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[18]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1862,7 +2031,7 @@ func (x *TransactResponse) String() string {
 func (*TransactResponse) ProtoMessage() {}
 
 func (x *TransactResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[18]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1875,7 +2044,7 @@ func (x *TransactResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactResponse.ProtoReflect.Descriptor instead.
 func (*TransactResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{18}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *TransactResponse) GetWritten() bool {
@@ -1897,6 +2066,13 @@ func (x *TransactResponse) GetFailedKey() []byte {
 		return x.FailedKey
 	}
 	return nil
+}
+
+func (x *TransactResponse) GetRangeFailed() bool {
+	if x != nil {
+		return x.RangeFailed
+	}
+	return false
 }
 
 func (x *TransactResponse) GetServed() *Served {
@@ -1927,7 +2103,7 @@ type ReadRequest struct {
 
 func (x *ReadRequest) Reset() {
 	*x = ReadRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[19]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1939,7 +2115,7 @@ func (x *ReadRequest) String() string {
 func (*ReadRequest) ProtoMessage() {}
 
 func (x *ReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[19]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1952,7 +2128,7 @@ func (x *ReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRequest.ProtoReflect.Descriptor instead.
 func (*ReadRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{19}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ReadRequest) GetKeys() [][]byte {
@@ -2004,7 +2180,7 @@ type ReadResponse struct {
 
 func (x *ReadResponse) Reset() {
 	*x = ReadResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[20]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2016,7 +2192,7 @@ func (x *ReadResponse) String() string {
 func (*ReadResponse) ProtoMessage() {}
 
 func (x *ReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[20]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2029,7 +2205,7 @@ func (x *ReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResponse.ProtoReflect.Descriptor instead.
 func (*ReadResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{20}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ReadResponse) GetValues() []*GetResponse {
@@ -2061,7 +2237,7 @@ type CutRequest struct {
 
 func (x *CutRequest) Reset() {
 	*x = CutRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[21]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2073,7 +2249,7 @@ func (x *CutRequest) String() string {
 func (*CutRequest) ProtoMessage() {}
 
 func (x *CutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[21]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2086,7 +2262,7 @@ func (x *CutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CutRequest.ProtoReflect.Descriptor instead.
 func (*CutRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{21}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{23}
 }
 
 type CutResponse struct {
@@ -2101,7 +2277,7 @@ type CutResponse struct {
 
 func (x *CutResponse) Reset() {
 	*x = CutResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[22]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2113,7 +2289,7 @@ func (x *CutResponse) String() string {
 func (*CutResponse) ProtoMessage() {}
 
 func (x *CutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[22]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2126,7 +2302,7 @@ func (x *CutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CutResponse.ProtoReflect.Descriptor instead.
 func (*CutResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{22}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *CutResponse) GetTokens() [][]byte {
@@ -2139,6 +2315,106 @@ func (x *CutResponse) GetTokens() [][]byte {
 func (x *CutResponse) GetStates() []*CutResponse_State {
 	if x != nil {
 		return x.States
+	}
+	return nil
+}
+
+// Has one of its two fields.
+type SnapshotRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// 1 to 16.
+	Ranges []*KeyRange `protobuf:"bytes,1,rep,name=ranges,proto3" json:"ranges,omitempty"`
+	// The token of a snapshot that is no longer needed. It is no error if that is lost already.
+	Release       []byte `protobuf:"bytes,2,opt,name=release,proto3" json:"release,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SnapshotRequest) Reset() {
+	*x = SnapshotRequest{}
+	mi := &file_kvd_goclient_kv_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SnapshotRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SnapshotRequest) ProtoMessage() {}
+
+func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kvd_goclient_kv_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
+func (*SnapshotRequest) Descriptor() ([]byte, []int) {
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *SnapshotRequest) GetRanges() []*KeyRange {
+	if x != nil {
+		return x.Ranges
+	}
+	return nil
+}
+
+func (x *SnapshotRequest) GetRelease() []byte {
+	if x != nil {
+		return x.Release
+	}
+	return nil
+}
+
+type SnapshotResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Opaque, for ScanRequest.snapshot. Empty after `release`.
+	Token         []byte `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SnapshotResponse) Reset() {
+	*x = SnapshotResponse{}
+	mi := &file_kvd_goclient_kv_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SnapshotResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SnapshotResponse) ProtoMessage() {}
+
+func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kvd_goclient_kv_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
+func (*SnapshotResponse) Descriptor() ([]byte, []int) {
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *SnapshotResponse) GetToken() []byte {
+	if x != nil {
+		return x.Token
 	}
 	return nil
 }
@@ -2163,14 +2439,22 @@ type ScanRequest struct {
 	// below feature level 7. Earlier releases ignore this field, so check ScanResponse.reverse.
 	Reverse bool `protobuf:"varint,10,opt,name=reverse,proto3" json:"reverse,omitempty"`
 	// See "Parts" above.
-	AcceptsParts  bool `protobuf:"varint,11,opt,name=accepts_parts,json=acceptsParts,proto3" json:"accepts_parts,omitempty"`
+	AcceptsParts bool `protobuf:"varint,11,opt,name=accepts_parts,json=acceptsParts,proto3" json:"accepts_parts,omitempty"`
+	// Read from this snapshot. The range must lie within its ranges, and the scan may not be stale.
+	// NOT_FOUND means that the snapshot is lost: it was released, is a minute idle or ten minutes old
+	// (one on a full disk), or an owner has changed. Earlier releases ignore this field, so check
+	// ScanResponse.of_snapshot.
+	Snapshot []byte `protobuf:"bytes,12,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
+	// Return ScanResponse.stamp. Not allowed with `partition` or WANT_COUNT. NODE_TOO_OLD below feature
+	// level 10. Earlier releases ignore this field, and return no stamp.
+	WantStamp     bool `protobuf:"varint,13,opt,name=want_stamp,json=wantStamp,proto3" json:"want_stamp,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ScanRequest) Reset() {
 	*x = ScanRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[23]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2182,7 +2466,7 @@ func (x *ScanRequest) String() string {
 func (*ScanRequest) ProtoMessage() {}
 
 func (x *ScanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[23]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2195,7 +2479,7 @@ func (x *ScanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanRequest.ProtoReflect.Descriptor instead.
 func (*ScanRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{23}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ScanRequest) GetPrefix() []byte {
@@ -2275,6 +2559,20 @@ func (x *ScanRequest) GetAcceptsParts() bool {
 	return false
 }
 
+func (x *ScanRequest) GetSnapshot() []byte {
+	if x != nil {
+		return x.Snapshot
+	}
+	return nil
+}
+
+func (x *ScanRequest) GetWantStamp() bool {
+	if x != nil {
+		return x.WantStamp
+	}
+	return false
+}
+
 type ScanResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Entries []*ScanResponse_Entry  `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
@@ -2283,14 +2581,19 @@ type ScanResponse struct {
 	// An opaque cursor for `after`. Only an empty `next` ends the scan: a page may be short or empty.
 	Next []byte `protobuf:"bytes,3,opt,name=next,proto3" json:"next,omitempty"`
 	// The scan is in descending order.
-	Reverse       bool `protobuf:"varint,4,opt,name=reverse,proto3" json:"reverse,omitempty"`
+	Reverse bool `protobuf:"varint,4,opt,name=reverse,proto3" json:"reverse,omitempty"`
+	// Opaque, for RangeCheck.unchanged. It covers the range from where this page begins to where the
+	// next one begins.
+	Stamp []byte `protobuf:"bytes,5,opt,name=stamp,proto3" json:"stamp,omitempty"`
+	// The page is of ScanRequest.snapshot.
+	OfSnapshot    bool `protobuf:"varint,6,opt,name=of_snapshot,json=ofSnapshot,proto3" json:"of_snapshot,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ScanResponse) Reset() {
 	*x = ScanResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[24]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2302,7 +2605,7 @@ func (x *ScanResponse) String() string {
 func (*ScanResponse) ProtoMessage() {}
 
 func (x *ScanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[24]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2315,7 +2618,7 @@ func (x *ScanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanResponse.ProtoReflect.Descriptor instead.
 func (*ScanResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{24}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ScanResponse) GetEntries() []*ScanResponse_Entry {
@@ -2346,6 +2649,20 @@ func (x *ScanResponse) GetReverse() bool {
 	return false
 }
 
+func (x *ScanResponse) GetStamp() []byte {
+	if x != nil {
+		return x.Stamp
+	}
+	return nil
+}
+
+func (x *ScanResponse) GetOfSnapshot() bool {
+	if x != nil {
+		return x.OfSnapshot
+	}
+	return false
+}
+
 type ReadPartitionRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Partition uint32                 `protobuf:"varint,1,opt,name=partition,proto3" json:"partition,omitempty"`
@@ -2369,7 +2686,7 @@ type ReadPartitionRequest struct {
 
 func (x *ReadPartitionRequest) Reset() {
 	*x = ReadPartitionRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[25]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2381,7 +2698,7 @@ func (x *ReadPartitionRequest) String() string {
 func (*ReadPartitionRequest) ProtoMessage() {}
 
 func (x *ReadPartitionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[25]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2394,7 +2711,7 @@ func (x *ReadPartitionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPartitionRequest.ProtoReflect.Descriptor instead.
 func (*ReadPartitionRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{25}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ReadPartitionRequest) GetPartition() uint32 {
@@ -2463,7 +2780,7 @@ type ReadPartitionResponse struct {
 
 func (x *ReadPartitionResponse) Reset() {
 	*x = ReadPartitionResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[26]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2475,7 +2792,7 @@ func (x *ReadPartitionResponse) String() string {
 func (*ReadPartitionResponse) ProtoMessage() {}
 
 func (x *ReadPartitionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[26]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2488,7 +2805,7 @@ func (x *ReadPartitionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPartitionResponse.ProtoReflect.Descriptor instead.
 func (*ReadPartitionResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{26}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ReadPartitionResponse) GetEntries() []*ScanResponse_Entry {
@@ -2540,7 +2857,7 @@ type ReadPartsRequest struct {
 
 func (x *ReadPartsRequest) Reset() {
 	*x = ReadPartsRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[27]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2552,7 +2869,7 @@ func (x *ReadPartsRequest) String() string {
 func (*ReadPartsRequest) ProtoMessage() {}
 
 func (x *ReadPartsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[27]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2565,7 +2882,7 @@ func (x *ReadPartsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPartsRequest.ProtoReflect.Descriptor instead.
 func (*ReadPartsRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{27}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ReadPartsRequest) GetKey() []byte {
@@ -2629,7 +2946,7 @@ type ReadPartsResponse struct {
 
 func (x *ReadPartsResponse) Reset() {
 	*x = ReadPartsResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[28]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2641,7 +2958,7 @@ func (x *ReadPartsResponse) String() string {
 func (*ReadPartsResponse) ProtoMessage() {}
 
 func (x *ReadPartsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[28]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2654,7 +2971,7 @@ func (x *ReadPartsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPartsResponse.ProtoReflect.Descriptor instead.
 func (*ReadPartsResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{28}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ReadPartsResponse) GetEntry() *ScanResponse_Entry {
@@ -2720,14 +3037,18 @@ type WatchRequest struct {
 	// feature level 7. Earlier releases ignore this field, so check WatchResponse.strict.
 	Strict bool `protobuf:"varint,7,opt,name=strict,proto3" json:"strict,omitempty"`
 	// See "Parts" above.
-	AcceptsParts  bool `protobuf:"varint,8,opt,name=accepts_parts,json=acceptsParts,proto3" json:"accepts_parts,omitempty"`
+	AcceptsParts bool `protobuf:"varint,8,opt,name=accepts_parts,json=acceptsParts,proto3" json:"accepts_parts,omitempty"`
+	// End a response only at a state that the watched keys have had, each later than the one before.
+	// The events of a transaction are then never in two responses. NODE_TOO_OLD below feature level 10.
+	// Earlier releases ignore this field, so check WatchResponse.atomic.
+	Atomic        bool `protobuf:"varint,9,opt,name=atomic,proto3" json:"atomic,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[29]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2739,7 +3060,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[29]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2752,7 +3073,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{29}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *WatchRequest) GetPrefix() []byte {
@@ -2811,6 +3132,13 @@ func (x *WatchRequest) GetAcceptsParts() bool {
 	return false
 }
 
+func (x *WatchRequest) GetAtomic() bool {
+	if x != nil {
+		return x.Atomic
+	}
+	return false
+}
+
 type WatchResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Events []*WatchResponse_Event `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
@@ -2829,14 +3157,20 @@ type WatchResponse struct {
 	// As in PingResponse.
 	ClusterId []byte `protobuf:"bytes,6,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	// The watch is strict.
-	Strict        bool `protobuf:"varint,7,opt,name=strict,proto3" json:"strict,omitempty"`
+	Strict bool `protobuf:"varint,7,opt,name=strict,proto3" json:"strict,omitempty"`
+	// The watch is atomic.
+	Atomic bool `protobuf:"varint,8,opt,name=atomic,proto3" json:"atomic,omitempty"`
+	// Only if it is: the Unix time that each partition's log had in this state, by partition. A key
+	// whose `expires_at_ms` is not after its partition's time is absent from the state, although its
+	// KIND_EXPIRED may come later. A partition that is left out has the time that was last sent.
+	TimesMs       map[uint32]uint64 `protobuf:"bytes,9,rep,name=times_ms,json=timesMs,proto3" json:"times_ms,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[30]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2848,7 +3182,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[30]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2861,7 +3195,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{30}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *WatchResponse) GetEvents() []*WatchResponse_Event {
@@ -2913,6 +3247,20 @@ func (x *WatchResponse) GetStrict() bool {
 	return false
 }
 
+func (x *WatchResponse) GetAtomic() bool {
+	if x != nil {
+		return x.Atomic
+	}
+	return false
+}
+
+func (x *WatchResponse) GetTimesMs() map[uint32]uint64 {
+	if x != nil {
+		return x.TimesMs
+	}
+	return nil
+}
+
 type PipelineRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Up to 1000.
@@ -2923,7 +3271,7 @@ type PipelineRequest struct {
 
 func (x *PipelineRequest) Reset() {
 	*x = PipelineRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[31]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2935,7 +3283,7 @@ func (x *PipelineRequest) String() string {
 func (*PipelineRequest) ProtoMessage() {}
 
 func (x *PipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[31]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2948,7 +3296,7 @@ func (x *PipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineRequest.ProtoReflect.Descriptor instead.
 func (*PipelineRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{31}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *PipelineRequest) GetOperations() []*PipelineRequest_Operation {
@@ -2967,7 +3315,7 @@ type PipelineResponse struct {
 
 func (x *PipelineResponse) Reset() {
 	*x = PipelineResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[32]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2979,7 +3327,7 @@ func (x *PipelineResponse) String() string {
 func (*PipelineResponse) ProtoMessage() {}
 
 func (x *PipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[32]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2992,7 +3340,7 @@ func (x *PipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineResponse.ProtoReflect.Descriptor instead.
 func (*PipelineResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{32}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *PipelineResponse) GetAnswers() []*PipelineResponse_Answer {
@@ -3012,7 +3360,7 @@ type KeyWrite_Put struct {
 
 func (x *KeyWrite_Put) Reset() {
 	*x = KeyWrite_Put{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[33]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3024,7 +3372,7 @@ func (x *KeyWrite_Put) String() string {
 func (*KeyWrite_Put) ProtoMessage() {}
 
 func (x *KeyWrite_Put) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[33]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3055,7 +3403,7 @@ type KeyWrite_Delete struct {
 
 func (x *KeyWrite_Delete) Reset() {
 	*x = KeyWrite_Delete{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[34]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3067,7 +3415,7 @@ func (x *KeyWrite_Delete) String() string {
 func (*KeyWrite_Delete) ProtoMessage() {}
 
 func (x *KeyWrite_Delete) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[34]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3095,7 +3443,7 @@ type KeyWrite_Increment struct {
 
 func (x *KeyWrite_Increment) Reset() {
 	*x = KeyWrite_Increment{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[35]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3107,7 +3455,7 @@ func (x *KeyWrite_Increment) String() string {
 func (*KeyWrite_Increment) ProtoMessage() {}
 
 func (x *KeyWrite_Increment) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[35]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3141,7 +3489,7 @@ type KeyWrite_Touch struct {
 
 func (x *KeyWrite_Touch) Reset() {
 	*x = KeyWrite_Touch{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[36]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3153,7 +3501,7 @@ func (x *KeyWrite_Touch) String() string {
 func (*KeyWrite_Touch) ProtoMessage() {}
 
 func (x *KeyWrite_Touch) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[36]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3185,7 +3533,7 @@ type KeyWrite_Check struct {
 
 func (x *KeyWrite_Check) Reset() {
 	*x = KeyWrite_Check{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[37]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3197,7 +3545,7 @@ func (x *KeyWrite_Check) String() string {
 func (*KeyWrite_Check) ProtoMessage() {}
 
 func (x *KeyWrite_Check) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[37]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3234,7 +3582,7 @@ type KeyWrite_Edit struct {
 
 func (x *KeyWrite_Edit) Reset() {
 	*x = KeyWrite_Edit{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[38]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3246,7 +3594,7 @@ func (x *KeyWrite_Edit) String() string {
 func (*KeyWrite_Edit) ProtoMessage() {}
 
 func (x *KeyWrite_Edit) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[38]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3335,7 +3683,7 @@ type KeyWrite_Draft struct {
 
 func (x *KeyWrite_Draft) Reset() {
 	*x = KeyWrite_Draft{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[39]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3347,7 +3695,7 @@ func (x *KeyWrite_Draft) String() string {
 func (*KeyWrite_Draft) ProtoMessage() {}
 
 func (x *KeyWrite_Draft) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[39]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3386,7 +3734,7 @@ type BatchItem_Put struct {
 
 func (x *BatchItem_Put) Reset() {
 	*x = BatchItem_Put{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[40]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3398,7 +3746,7 @@ func (x *BatchItem_Put) String() string {
 func (*BatchItem_Put) ProtoMessage() {}
 
 func (x *BatchItem_Put) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[40]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3411,7 +3759,7 @@ func (x *BatchItem_Put) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchItem_Put.ProtoReflect.Descriptor instead.
 func (*BatchItem_Put) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{14, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{16, 0}
 }
 
 func (x *BatchItem_Put) GetValue() []byte {
@@ -3429,7 +3777,7 @@ type BatchItem_Delete struct {
 
 func (x *BatchItem_Delete) Reset() {
 	*x = BatchItem_Delete{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[41]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3441,7 +3789,7 @@ func (x *BatchItem_Delete) String() string {
 func (*BatchItem_Delete) ProtoMessage() {}
 
 func (x *BatchItem_Delete) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[41]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3454,7 +3802,7 @@ func (x *BatchItem_Delete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchItem_Delete.ProtoReflect.Descriptor instead.
 func (*BatchItem_Delete) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{14, 1}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{16, 1}
 }
 
 type CutResponse_State struct {
@@ -3470,7 +3818,7 @@ type CutResponse_State struct {
 
 func (x *CutResponse_State) Reset() {
 	*x = CutResponse_State{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[42]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3482,7 +3830,7 @@ func (x *CutResponse_State) String() string {
 func (*CutResponse_State) ProtoMessage() {}
 
 func (x *CutResponse_State) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[42]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3495,7 +3843,7 @@ func (x *CutResponse_State) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CutResponse_State.ProtoReflect.Descriptor instead.
 func (*CutResponse_State) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{22, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{24, 0}
 }
 
 func (x *CutResponse_State) GetIndex() uint64 {
@@ -3532,7 +3880,7 @@ type ScanResponse_Entry struct {
 
 func (x *ScanResponse_Entry) Reset() {
 	*x = ScanResponse_Entry{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[43]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3544,7 +3892,7 @@ func (x *ScanResponse_Entry) String() string {
 func (*ScanResponse_Entry) ProtoMessage() {}
 
 func (x *ScanResponse_Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[43]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3557,7 +3905,7 @@ func (x *ScanResponse_Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanResponse_Entry.ProtoReflect.Descriptor instead.
 func (*ScanResponse_Entry) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{24, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{28, 0}
 }
 
 func (x *ScanResponse_Entry) GetKey() []byte {
@@ -3632,14 +3980,17 @@ type WatchResponse_Event struct {
 	// Only with KIND_RESTART. Exclusive; empty: no bound.
 	End []byte `protobuf:"bytes,8,opt,name=end,proto3" json:"end,omitempty"`
 	// As in GetResponse.
-	HasParts      bool `protobuf:"varint,9,opt,name=has_parts,json=hasParts,proto3" json:"has_parts,omitempty"`
+	HasParts bool `protobuf:"varint,9,opt,name=has_parts,json=hasParts,proto3" json:"has_parts,omitempty"`
+	// The put has changed only the expiry time. False may also mean that this is not known, as with
+	// `catching_up`.
+	Renewal       bool `protobuf:"varint,10,opt,name=renewal,proto3" json:"renewal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WatchResponse_Event) Reset() {
 	*x = WatchResponse_Event{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[44]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3651,7 +4002,7 @@ func (x *WatchResponse_Event) String() string {
 func (*WatchResponse_Event) ProtoMessage() {}
 
 func (x *WatchResponse_Event) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[44]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3664,7 +4015,7 @@ func (x *WatchResponse_Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse_Event.ProtoReflect.Descriptor instead.
 func (*WatchResponse_Event) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{30, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{34, 0}
 }
 
 func (x *WatchResponse_Event) GetKind() WatchResponse_Event_Kind {
@@ -3730,6 +4081,13 @@ func (x *WatchResponse_Event) GetHasParts() bool {
 	return false
 }
 
+func (x *WatchResponse_Event) GetRenewal() bool {
+	if x != nil {
+		return x.Renewal
+	}
+	return false
+}
+
 type PipelineRequest_Operation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Chosen by the client, and repeated in the answer.
@@ -3756,7 +4114,7 @@ type PipelineRequest_Operation struct {
 
 func (x *PipelineRequest_Operation) Reset() {
 	*x = PipelineRequest_Operation{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[45]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3768,7 +4126,7 @@ func (x *PipelineRequest_Operation) String() string {
 func (*PipelineRequest_Operation) ProtoMessage() {}
 
 func (x *PipelineRequest_Operation) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[45]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3781,7 +4139,7 @@ func (x *PipelineRequest_Operation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineRequest_Operation.ProtoReflect.Descriptor instead.
 func (*PipelineRequest_Operation) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{31, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{35, 0}
 }
 
 func (x *PipelineRequest_Operation) GetTag() uint64 {
@@ -3966,7 +4324,7 @@ type PipelineResponse_Answer struct {
 
 func (x *PipelineResponse_Answer) Reset() {
 	*x = PipelineResponse_Answer{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[46]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3978,7 +4336,7 @@ func (x *PipelineResponse_Answer) String() string {
 func (*PipelineResponse_Answer) ProtoMessage() {}
 
 func (x *PipelineResponse_Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[46]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3991,7 +4349,7 @@ func (x *PipelineResponse_Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineResponse_Answer.ProtoReflect.Descriptor instead.
 func (*PipelineResponse_Answer) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{32, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{36, 0}
 }
 
 func (x *PipelineResponse_Answer) GetTag() uint64 {
@@ -4302,12 +4660,22 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\x03sum\x18\x04 \x01(\x12H\x01R\x03sum\x88\x01\x01\x12,\n" +
 	"\x06served\x18\x0f \x01(\v2\x14.kvd.goclient.ServedR\x06servedB\x11\n" +
 	"\x0f_actual_versionB\x06\n" +
-	"\x04_sum\"\x9c\x02\n" +
+	"\x04_sum\"J\n" +
+	"\bKeyRange\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x12\x14\n" +
+	"\x05start\x18\x02 \x01(\fR\x05start\x12\x10\n" +
+	"\x03end\x18\x03 \x01(\fR\x03end\"b\n" +
+	"\n" +
+	"RangeCheck\x12\x1e\n" +
+	"\tunchanged\x18\x01 \x01(\fH\x00R\tunchanged\x12.\n" +
+	"\x05empty\x18\x02 \x01(\v2\x16.kvd.goclient.KeyRangeH\x00R\x05emptyB\x04\n" +
+	"\x02is\"\xce\x02\n" +
 	"\tBatchItem\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12/\n" +
 	"\x03put\x18\x02 \x01(\v2\x1b.kvd.goclient.BatchItem.PutH\x00R\x03put\x128\n" +
 	"\x06delete\x18\x03 \x01(\v2\x1e.kvd.goclient.BatchItem.DeleteH\x00R\x06delete\x12.\n" +
-	"\x05write\x18\x05 \x01(\v2\x16.kvd.goclient.KeyWriteH\x00R\x05write\x12\"\n" +
+	"\x05write\x18\x05 \x01(\v2\x16.kvd.goclient.KeyWriteH\x00R\x05write\x120\n" +
+	"\x05range\x18\x06 \x01(\v2\x18.kvd.goclient.RangeCheckH\x00R\x05range\x12\"\n" +
 	"\n" +
 	"if_version\x18\x04 \x01(\x04H\x01R\tifVersion\x88\x01\x01\x1a\x1b\n" +
 	"\x03Put\x12\x14\n" +
@@ -4331,12 +4699,13 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\x05items\x18\x01 \x03(\v2\x17.kvd.goclient.BatchItemR\x05items\x126\n" +
 	"\n" +
 	"request_id\x18\x03 \x01(\v2\x17.kvd.goclient.RequestIdR\trequestId\x12 \n" +
-	"\vreservation\x18\x04 \x01(\fR\vreservation\"\xb8\x01\n" +
+	"\vreservation\x18\x04 \x01(\fR\vreservation\"\xdb\x01\n" +
 	"\x10TransactResponse\x12\x18\n" +
 	"\awritten\x18\x02 \x01(\bR\awritten\x12*\n" +
 	"\x0eactual_version\x18\x03 \x01(\x04H\x00R\ractualVersion\x88\x01\x01\x12\x1d\n" +
 	"\n" +
-	"failed_key\x18\x04 \x01(\fR\tfailedKey\x12,\n" +
+	"failed_key\x18\x04 \x01(\fR\tfailedKey\x12!\n" +
+	"\frange_failed\x18\x05 \x01(\bR\vrangeFailed\x12,\n" +
 	"\x06served\x18\x0f \x01(\v2\x14.kvd.goclient.ServedR\x06servedB\x11\n" +
 	"\x0f_actual_version\"\xa3\x01\n" +
 	"\vReadRequest\x12\x12\n" +
@@ -4357,7 +4726,12 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\x06states\x18\x02 \x03(\v2\x1f.kvd.goclient.CutResponse.StateR\x06states\x1a3\n" +
 	"\x05State\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x14\n" +
-	"\x05stamp\x18\x02 \x01(\x06R\x05stamp\"\xd5\x03\n" +
+	"\x05stamp\x18\x02 \x01(\x06R\x05stamp\"[\n" +
+	"\x0fSnapshotRequest\x12.\n" +
+	"\x06ranges\x18\x01 \x03(\v2\x16.kvd.goclient.KeyRangeR\x06ranges\x12\x18\n" +
+	"\arelease\x18\x02 \x01(\fR\arelease\"(\n" +
+	"\x10SnapshotResponse\x12\x14\n" +
+	"\x05token\x18\x01 \x01(\fR\x05token\"\x90\x04\n" +
 	"\vScanRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x12\x14\n" +
 	"\x05start\x18\x02 \x01(\fR\x05start\x12\x10\n" +
@@ -4370,7 +4744,10 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\tpartition\x18\t \x01(\rH\x00R\tpartition\x88\x01\x01\x12\x18\n" +
 	"\areverse\x18\n" +
 	" \x01(\bR\areverse\x12#\n" +
-	"\raccepts_parts\x18\v \x01(\bR\facceptsParts\"\\\n" +
+	"\raccepts_parts\x18\v \x01(\bR\facceptsParts\x12\x1a\n" +
+	"\bsnapshot\x18\f \x01(\fR\bsnapshot\x12\x1d\n" +
+	"\n" +
+	"want_stamp\x18\r \x01(\bR\twantStamp\"\\\n" +
 	"\x04Want\x12\x14\n" +
 	"\x10WANT_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tWANT_KEYS\x10\x01\x12\x0e\n" +
@@ -4380,12 +4757,15 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\n" +
 	"WANT_COUNT\x10\x04B\f\n" +
 	"\n" +
-	"_partition\"\xc1\x03\n" +
+	"_partition\"\xf8\x03\n" +
 	"\fScanResponse\x12:\n" +
 	"\aentries\x18\x01 \x03(\v2 .kvd.goclient.ScanResponse.EntryR\aentries\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\x12\x12\n" +
 	"\x04next\x18\x03 \x01(\fR\x04next\x12\x18\n" +
-	"\areverse\x18\x04 \x01(\bR\areverse\x1a\xb0\x02\n" +
+	"\areverse\x18\x04 \x01(\bR\areverse\x12\x14\n" +
+	"\x05stamp\x18\x05 \x01(\fR\x05stamp\x12\x1f\n" +
+	"\vof_snapshot\x18\x06 \x01(\bR\n" +
+	"ofSnapshot\x1a\xb0\x02\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +
@@ -4428,7 +4808,7 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"totalParts\x12\x1f\n" +
 	"\vtotal_bytes\x18\x05 \x01(\x04R\n" +
 	"totalBytes\x12\x12\n" +
-	"\x04next\x18\x06 \x01(\fR\x04next\"\xc0\x02\n" +
+	"\x04next\x18\x06 \x01(\fR\x04next\"\xd8\x02\n" +
 	"\fWatchRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x123\n" +
 	"\x04from\x18\x02 \x01(\x0e2\x1f.kvd.goclient.WatchRequest.FromR\x04from\x12\x16\n" +
@@ -4439,12 +4819,13 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\vprogress_ms\x18\x06 \x01(\rR\n" +
 	"progressMs\x12\x16\n" +
 	"\x06strict\x18\a \x01(\bR\x06strict\x12#\n" +
-	"\raccepts_parts\x18\b \x01(\bR\facceptsParts\":\n" +
+	"\raccepts_parts\x18\b \x01(\bR\facceptsParts\x12\x16\n" +
+	"\x06atomic\x18\t \x01(\bR\x06atomic\":\n" +
 	"\x04From\x12\x14\n" +
 	"\x10FROM_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
 	"FROM_STATE\x10\x01\x12\f\n" +
-	"\bFROM_NOW\x10\x02\"\xf7\x04\n" +
+	"\bFROM_NOW\x10\x02\"\xaa\x06\n" +
 	"\rWatchResponse\x129\n" +
 	"\x06events\x18\x01 \x03(\v2!.kvd.goclient.WatchResponse.EventR\x06events\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x16\n" +
@@ -4453,7 +4834,9 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\bas_of_ms\x18\x05 \x01(\x04R\x06asOfMs\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x06 \x01(\fR\tclusterId\x12\x16\n" +
-	"\x06strict\x18\a \x01(\bR\x06strict\x1a\x90\x03\n" +
+	"\x06strict\x18\a \x01(\bR\x06strict\x12\x16\n" +
+	"\x06atomic\x18\b \x01(\bR\x06atomic\x12C\n" +
+	"\btimes_ms\x18\t \x03(\v2(.kvd.goclient.WatchResponse.TimesMsEntryR\atimesMs\x1a\xaa\x03\n" +
 	"\x05Event\x12:\n" +
 	"\x04kind\x18\x01 \x01(\x0e2&.kvd.goclient.WatchResponse.Event.KindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +
@@ -4464,14 +4847,19 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\vcatching_up\x18\a \x01(\bR\n" +
 	"catchingUp\x12\x10\n" +
 	"\x03end\x18\b \x01(\fR\x03end\x12\x1b\n" +
-	"\thas_parts\x18\t \x01(\bR\bhasParts\"`\n" +
+	"\thas_parts\x18\t \x01(\bR\bhasParts\x12\x18\n" +
+	"\arenewal\x18\n" +
+	" \x01(\bR\arenewal\"`\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\f\n" +
 	"\bKIND_PUT\x10\x01\x12\x10\n" +
 	"\fKIND_DELETED\x10\x02\x12\x10\n" +
 	"\fKIND_EXPIRED\x10\x03\x12\x10\n" +
 	"\fKIND_RESTART\x10\x04B\x10\n" +
-	"\x0e_expires_at_ms\"\xfe\x04\n" +
+	"\x0e_expires_at_ms\x1a:\n" +
+	"\fTimesMsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\xfe\x04\n" +
 	"\x0fPipelineRequest\x12G\n" +
 	"\n" +
 	"operations\x18\x01 \x03(\v2'.kvd.goclient.PipelineRequest.OperationR\n" +
@@ -4510,7 +4898,7 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\vConsistency\x12\x1b\n" +
 	"\x17CONSISTENCY_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18CONSISTENCY_LINEARIZABLE\x10\x01\x12\x15\n" +
-	"\x11CONSISTENCY_STALE\x10\x022\xd3\a\n" +
+	"\x11CONSISTENCY_STALE\x10\x022\x9e\b\n" +
 	"\x02KV\x12:\n" +
 	"\x03Get\x12\x18.kvd.goclient.GetRequest\x1a\x19.kvd.goclient.GetResponse\x12:\n" +
 	"\x03Put\x12\x18.kvd.goclient.PutRequest\x1a\x19.kvd.goclient.PutResponse\x12C\n" +
@@ -4521,7 +4909,8 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\x04Read\x12\x19.kvd.goclient.ReadRequest\x1a\x1a.kvd.goclient.ReadResponse\x12M\n" +
 	"\bPipeline\x12\x1d.kvd.goclient.PipelineRequest\x1a\x1e.kvd.goclient.PipelineResponse(\x010\x01\x12@\n" +
 	"\x05Write\x12\x1a.kvd.goclient.WriteRequest\x1a\x1b.kvd.goclient.WriteResponse\x12=\n" +
-	"\x04Scan\x12\x19.kvd.goclient.ScanRequest\x1a\x1a.kvd.goclient.ScanResponse\x12X\n" +
+	"\x04Scan\x12\x19.kvd.goclient.ScanRequest\x1a\x1a.kvd.goclient.ScanResponse\x12I\n" +
+	"\bSnapshot\x12\x1d.kvd.goclient.SnapshotRequest\x1a\x1e.kvd.goclient.SnapshotResponse\x12X\n" +
 	"\rReadPartition\x12\".kvd.goclient.ReadPartitionRequest\x1a#.kvd.goclient.ReadPartitionResponse\x12L\n" +
 	"\tReadParts\x12\x1e.kvd.goclient.ReadPartsRequest\x1a\x1f.kvd.goclient.ReadPartsResponse\x12:\n" +
 	"\x03Cut\x12\x18.kvd.goclient.CutRequest\x1a\x19.kvd.goclient.CutResponse\x12B\n" +
@@ -4540,7 +4929,7 @@ func file_kvd_goclient_kv_proto_rawDescGZIP() []byte {
 }
 
 var file_kvd_goclient_kv_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_kvd_goclient_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
+var file_kvd_goclient_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
 var file_kvd_goclient_kv_proto_goTypes = []any{
 	(Consistency)(0),                  // 0: kvd.goclient.Consistency
 	(KeyWrite_Touch_IfEnd)(0),         // 1: kvd.goclient.KeyWrite.Touch.IfEnd
@@ -4561,40 +4950,45 @@ var file_kvd_goclient_kv_proto_goTypes = []any{
 	(*KeyWrite)(nil),                  // 16: kvd.goclient.KeyWrite
 	(*WriteRequest)(nil),              // 17: kvd.goclient.WriteRequest
 	(*WriteResponse)(nil),             // 18: kvd.goclient.WriteResponse
-	(*BatchItem)(nil),                 // 19: kvd.goclient.BatchItem
-	(*BatchRequest)(nil),              // 20: kvd.goclient.BatchRequest
-	(*BatchResponse)(nil),             // 21: kvd.goclient.BatchResponse
-	(*TransactRequest)(nil),           // 22: kvd.goclient.TransactRequest
-	(*TransactResponse)(nil),          // 23: kvd.goclient.TransactResponse
-	(*ReadRequest)(nil),               // 24: kvd.goclient.ReadRequest
-	(*ReadResponse)(nil),              // 25: kvd.goclient.ReadResponse
-	(*CutRequest)(nil),                // 26: kvd.goclient.CutRequest
-	(*CutResponse)(nil),               // 27: kvd.goclient.CutResponse
-	(*ScanRequest)(nil),               // 28: kvd.goclient.ScanRequest
-	(*ScanResponse)(nil),              // 29: kvd.goclient.ScanResponse
-	(*ReadPartitionRequest)(nil),      // 30: kvd.goclient.ReadPartitionRequest
-	(*ReadPartitionResponse)(nil),     // 31: kvd.goclient.ReadPartitionResponse
-	(*ReadPartsRequest)(nil),          // 32: kvd.goclient.ReadPartsRequest
-	(*ReadPartsResponse)(nil),         // 33: kvd.goclient.ReadPartsResponse
-	(*WatchRequest)(nil),              // 34: kvd.goclient.WatchRequest
-	(*WatchResponse)(nil),             // 35: kvd.goclient.WatchResponse
-	(*PipelineRequest)(nil),           // 36: kvd.goclient.PipelineRequest
-	(*PipelineResponse)(nil),          // 37: kvd.goclient.PipelineResponse
-	(*KeyWrite_Put)(nil),              // 38: kvd.goclient.KeyWrite.Put
-	(*KeyWrite_Delete)(nil),           // 39: kvd.goclient.KeyWrite.Delete
-	(*KeyWrite_Increment)(nil),        // 40: kvd.goclient.KeyWrite.Increment
-	(*KeyWrite_Touch)(nil),            // 41: kvd.goclient.KeyWrite.Touch
-	(*KeyWrite_Check)(nil),            // 42: kvd.goclient.KeyWrite.Check
-	(*KeyWrite_Edit)(nil),             // 43: kvd.goclient.KeyWrite.Edit
-	(*KeyWrite_Draft)(nil),            // 44: kvd.goclient.KeyWrite.Draft
-	(*BatchItem_Put)(nil),             // 45: kvd.goclient.BatchItem.Put
-	(*BatchItem_Delete)(nil),          // 46: kvd.goclient.BatchItem.Delete
-	(*CutResponse_State)(nil),         // 47: kvd.goclient.CutResponse.State
-	(*ScanResponse_Entry)(nil),        // 48: kvd.goclient.ScanResponse.Entry
-	(*WatchResponse_Event)(nil),       // 49: kvd.goclient.WatchResponse.Event
-	(*PipelineRequest_Operation)(nil), // 50: kvd.goclient.PipelineRequest.Operation
-	(*PipelineResponse_Answer)(nil),   // 51: kvd.goclient.PipelineResponse.Answer
-	(*status.Status)(nil),             // 52: google.rpc.Status
+	(*KeyRange)(nil),                  // 19: kvd.goclient.KeyRange
+	(*RangeCheck)(nil),                // 20: kvd.goclient.RangeCheck
+	(*BatchItem)(nil),                 // 21: kvd.goclient.BatchItem
+	(*BatchRequest)(nil),              // 22: kvd.goclient.BatchRequest
+	(*BatchResponse)(nil),             // 23: kvd.goclient.BatchResponse
+	(*TransactRequest)(nil),           // 24: kvd.goclient.TransactRequest
+	(*TransactResponse)(nil),          // 25: kvd.goclient.TransactResponse
+	(*ReadRequest)(nil),               // 26: kvd.goclient.ReadRequest
+	(*ReadResponse)(nil),              // 27: kvd.goclient.ReadResponse
+	(*CutRequest)(nil),                // 28: kvd.goclient.CutRequest
+	(*CutResponse)(nil),               // 29: kvd.goclient.CutResponse
+	(*SnapshotRequest)(nil),           // 30: kvd.goclient.SnapshotRequest
+	(*SnapshotResponse)(nil),          // 31: kvd.goclient.SnapshotResponse
+	(*ScanRequest)(nil),               // 32: kvd.goclient.ScanRequest
+	(*ScanResponse)(nil),              // 33: kvd.goclient.ScanResponse
+	(*ReadPartitionRequest)(nil),      // 34: kvd.goclient.ReadPartitionRequest
+	(*ReadPartitionResponse)(nil),     // 35: kvd.goclient.ReadPartitionResponse
+	(*ReadPartsRequest)(nil),          // 36: kvd.goclient.ReadPartsRequest
+	(*ReadPartsResponse)(nil),         // 37: kvd.goclient.ReadPartsResponse
+	(*WatchRequest)(nil),              // 38: kvd.goclient.WatchRequest
+	(*WatchResponse)(nil),             // 39: kvd.goclient.WatchResponse
+	(*PipelineRequest)(nil),           // 40: kvd.goclient.PipelineRequest
+	(*PipelineResponse)(nil),          // 41: kvd.goclient.PipelineResponse
+	(*KeyWrite_Put)(nil),              // 42: kvd.goclient.KeyWrite.Put
+	(*KeyWrite_Delete)(nil),           // 43: kvd.goclient.KeyWrite.Delete
+	(*KeyWrite_Increment)(nil),        // 44: kvd.goclient.KeyWrite.Increment
+	(*KeyWrite_Touch)(nil),            // 45: kvd.goclient.KeyWrite.Touch
+	(*KeyWrite_Check)(nil),            // 46: kvd.goclient.KeyWrite.Check
+	(*KeyWrite_Edit)(nil),             // 47: kvd.goclient.KeyWrite.Edit
+	(*KeyWrite_Draft)(nil),            // 48: kvd.goclient.KeyWrite.Draft
+	(*BatchItem_Put)(nil),             // 49: kvd.goclient.BatchItem.Put
+	(*BatchItem_Delete)(nil),          // 50: kvd.goclient.BatchItem.Delete
+	(*CutResponse_State)(nil),         // 51: kvd.goclient.CutResponse.State
+	(*ScanResponse_Entry)(nil),        // 52: kvd.goclient.ScanResponse.Entry
+	(*WatchResponse_Event)(nil),       // 53: kvd.goclient.WatchResponse.Event
+	nil,                               // 54: kvd.goclient.WatchResponse.TimesMsEntry
+	(*PipelineRequest_Operation)(nil), // 55: kvd.goclient.PipelineRequest.Operation
+	(*PipelineResponse_Answer)(nil),   // 56: kvd.goclient.PipelineResponse.Answer
+	(*status.Status)(nil),             // 57: google.rpc.Status
 }
 var file_kvd_goclient_kv_proto_depIdxs = []int32{
 	0,  // 0: kvd.goclient.GetRequest.consistency:type_name -> kvd.goclient.Consistency
@@ -4605,93 +4999,99 @@ var file_kvd_goclient_kv_proto_depIdxs = []int32{
 	6,  // 5: kvd.goclient.DeleteResponse.served:type_name -> kvd.goclient.Served
 	5,  // 6: kvd.goclient.IncrementRequest.request_id:type_name -> kvd.goclient.RequestId
 	6,  // 7: kvd.goclient.IncrementResponse.served:type_name -> kvd.goclient.Served
-	38, // 8: kvd.goclient.KeyWrite.put:type_name -> kvd.goclient.KeyWrite.Put
-	39, // 9: kvd.goclient.KeyWrite.delete:type_name -> kvd.goclient.KeyWrite.Delete
-	40, // 10: kvd.goclient.KeyWrite.increment:type_name -> kvd.goclient.KeyWrite.Increment
-	41, // 11: kvd.goclient.KeyWrite.touch:type_name -> kvd.goclient.KeyWrite.Touch
-	42, // 12: kvd.goclient.KeyWrite.check:type_name -> kvd.goclient.KeyWrite.Check
-	43, // 13: kvd.goclient.KeyWrite.edit:type_name -> kvd.goclient.KeyWrite.Edit
-	44, // 14: kvd.goclient.KeyWrite.draft:type_name -> kvd.goclient.KeyWrite.Draft
+	42, // 8: kvd.goclient.KeyWrite.put:type_name -> kvd.goclient.KeyWrite.Put
+	43, // 9: kvd.goclient.KeyWrite.delete:type_name -> kvd.goclient.KeyWrite.Delete
+	44, // 10: kvd.goclient.KeyWrite.increment:type_name -> kvd.goclient.KeyWrite.Increment
+	45, // 11: kvd.goclient.KeyWrite.touch:type_name -> kvd.goclient.KeyWrite.Touch
+	46, // 12: kvd.goclient.KeyWrite.check:type_name -> kvd.goclient.KeyWrite.Check
+	47, // 13: kvd.goclient.KeyWrite.edit:type_name -> kvd.goclient.KeyWrite.Edit
+	48, // 14: kvd.goclient.KeyWrite.draft:type_name -> kvd.goclient.KeyWrite.Draft
 	16, // 15: kvd.goclient.WriteRequest.write:type_name -> kvd.goclient.KeyWrite
 	5,  // 16: kvd.goclient.WriteRequest.request_id:type_name -> kvd.goclient.RequestId
 	6,  // 17: kvd.goclient.WriteResponse.served:type_name -> kvd.goclient.Served
-	45, // 18: kvd.goclient.BatchItem.put:type_name -> kvd.goclient.BatchItem.Put
-	46, // 19: kvd.goclient.BatchItem.delete:type_name -> kvd.goclient.BatchItem.Delete
-	16, // 20: kvd.goclient.BatchItem.write:type_name -> kvd.goclient.KeyWrite
-	19, // 21: kvd.goclient.BatchRequest.items:type_name -> kvd.goclient.BatchItem
-	5,  // 22: kvd.goclient.BatchRequest.request_id:type_name -> kvd.goclient.RequestId
-	6,  // 23: kvd.goclient.BatchResponse.served:type_name -> kvd.goclient.Served
-	19, // 24: kvd.goclient.TransactRequest.items:type_name -> kvd.goclient.BatchItem
-	5,  // 25: kvd.goclient.TransactRequest.request_id:type_name -> kvd.goclient.RequestId
-	6,  // 26: kvd.goclient.TransactResponse.served:type_name -> kvd.goclient.Served
-	8,  // 27: kvd.goclient.ReadResponse.values:type_name -> kvd.goclient.GetResponse
-	47, // 28: kvd.goclient.CutResponse.states:type_name -> kvd.goclient.CutResponse.State
-	2,  // 29: kvd.goclient.ScanRequest.want:type_name -> kvd.goclient.ScanRequest.Want
-	0,  // 30: kvd.goclient.ScanRequest.consistency:type_name -> kvd.goclient.Consistency
-	48, // 31: kvd.goclient.ScanResponse.entries:type_name -> kvd.goclient.ScanResponse.Entry
-	48, // 32: kvd.goclient.ReadPartitionResponse.entries:type_name -> kvd.goclient.ScanResponse.Entry
-	48, // 33: kvd.goclient.ReadPartsResponse.entry:type_name -> kvd.goclient.ScanResponse.Entry
-	15, // 34: kvd.goclient.ReadPartsResponse.parts:type_name -> kvd.goclient.Part
-	3,  // 35: kvd.goclient.WatchRequest.from:type_name -> kvd.goclient.WatchRequest.From
-	49, // 36: kvd.goclient.WatchResponse.events:type_name -> kvd.goclient.WatchResponse.Event
-	50, // 37: kvd.goclient.PipelineRequest.operations:type_name -> kvd.goclient.PipelineRequest.Operation
-	51, // 38: kvd.goclient.PipelineResponse.answers:type_name -> kvd.goclient.PipelineResponse.Answer
-	1,  // 39: kvd.goclient.KeyWrite.Touch.if_end:type_name -> kvd.goclient.KeyWrite.Touch.IfEnd
-	15, // 40: kvd.goclient.KeyWrite.Edit.parts:type_name -> kvd.goclient.Part
-	15, // 41: kvd.goclient.KeyWrite.Draft.parts:type_name -> kvd.goclient.Part
-	4,  // 42: kvd.goclient.WatchResponse.Event.kind:type_name -> kvd.goclient.WatchResponse.Event.Kind
-	7,  // 43: kvd.goclient.PipelineRequest.Operation.get:type_name -> kvd.goclient.GetRequest
-	9,  // 44: kvd.goclient.PipelineRequest.Operation.put:type_name -> kvd.goclient.PutRequest
-	11, // 45: kvd.goclient.PipelineRequest.Operation.delete:type_name -> kvd.goclient.DeleteRequest
-	13, // 46: kvd.goclient.PipelineRequest.Operation.increment:type_name -> kvd.goclient.IncrementRequest
-	20, // 47: kvd.goclient.PipelineRequest.Operation.batch:type_name -> kvd.goclient.BatchRequest
-	17, // 48: kvd.goclient.PipelineRequest.Operation.write:type_name -> kvd.goclient.WriteRequest
-	28, // 49: kvd.goclient.PipelineRequest.Operation.scan:type_name -> kvd.goclient.ScanRequest
-	22, // 50: kvd.goclient.PipelineRequest.Operation.transact:type_name -> kvd.goclient.TransactRequest
-	24, // 51: kvd.goclient.PipelineRequest.Operation.read:type_name -> kvd.goclient.ReadRequest
-	52, // 52: kvd.goclient.PipelineResponse.Answer.refusal:type_name -> google.rpc.Status
-	8,  // 53: kvd.goclient.PipelineResponse.Answer.get:type_name -> kvd.goclient.GetResponse
-	10, // 54: kvd.goclient.PipelineResponse.Answer.put:type_name -> kvd.goclient.PutResponse
-	12, // 55: kvd.goclient.PipelineResponse.Answer.delete:type_name -> kvd.goclient.DeleteResponse
-	14, // 56: kvd.goclient.PipelineResponse.Answer.increment:type_name -> kvd.goclient.IncrementResponse
-	21, // 57: kvd.goclient.PipelineResponse.Answer.batch:type_name -> kvd.goclient.BatchResponse
-	18, // 58: kvd.goclient.PipelineResponse.Answer.write:type_name -> kvd.goclient.WriteResponse
-	29, // 59: kvd.goclient.PipelineResponse.Answer.scan:type_name -> kvd.goclient.ScanResponse
-	23, // 60: kvd.goclient.PipelineResponse.Answer.transact:type_name -> kvd.goclient.TransactResponse
-	25, // 61: kvd.goclient.PipelineResponse.Answer.read:type_name -> kvd.goclient.ReadResponse
-	7,  // 62: kvd.goclient.KV.Get:input_type -> kvd.goclient.GetRequest
-	9,  // 63: kvd.goclient.KV.Put:input_type -> kvd.goclient.PutRequest
-	11, // 64: kvd.goclient.KV.Delete:input_type -> kvd.goclient.DeleteRequest
-	13, // 65: kvd.goclient.KV.Increment:input_type -> kvd.goclient.IncrementRequest
-	20, // 66: kvd.goclient.KV.Batch:input_type -> kvd.goclient.BatchRequest
-	22, // 67: kvd.goclient.KV.Transact:input_type -> kvd.goclient.TransactRequest
-	24, // 68: kvd.goclient.KV.Read:input_type -> kvd.goclient.ReadRequest
-	36, // 69: kvd.goclient.KV.Pipeline:input_type -> kvd.goclient.PipelineRequest
-	17, // 70: kvd.goclient.KV.Write:input_type -> kvd.goclient.WriteRequest
-	28, // 71: kvd.goclient.KV.Scan:input_type -> kvd.goclient.ScanRequest
-	30, // 72: kvd.goclient.KV.ReadPartition:input_type -> kvd.goclient.ReadPartitionRequest
-	32, // 73: kvd.goclient.KV.ReadParts:input_type -> kvd.goclient.ReadPartsRequest
-	26, // 74: kvd.goclient.KV.Cut:input_type -> kvd.goclient.CutRequest
-	34, // 75: kvd.goclient.KV.Watch:input_type -> kvd.goclient.WatchRequest
-	8,  // 76: kvd.goclient.KV.Get:output_type -> kvd.goclient.GetResponse
-	10, // 77: kvd.goclient.KV.Put:output_type -> kvd.goclient.PutResponse
-	12, // 78: kvd.goclient.KV.Delete:output_type -> kvd.goclient.DeleteResponse
-	14, // 79: kvd.goclient.KV.Increment:output_type -> kvd.goclient.IncrementResponse
-	21, // 80: kvd.goclient.KV.Batch:output_type -> kvd.goclient.BatchResponse
-	23, // 81: kvd.goclient.KV.Transact:output_type -> kvd.goclient.TransactResponse
-	25, // 82: kvd.goclient.KV.Read:output_type -> kvd.goclient.ReadResponse
-	37, // 83: kvd.goclient.KV.Pipeline:output_type -> kvd.goclient.PipelineResponse
-	18, // 84: kvd.goclient.KV.Write:output_type -> kvd.goclient.WriteResponse
-	29, // 85: kvd.goclient.KV.Scan:output_type -> kvd.goclient.ScanResponse
-	31, // 86: kvd.goclient.KV.ReadPartition:output_type -> kvd.goclient.ReadPartitionResponse
-	33, // 87: kvd.goclient.KV.ReadParts:output_type -> kvd.goclient.ReadPartsResponse
-	27, // 88: kvd.goclient.KV.Cut:output_type -> kvd.goclient.CutResponse
-	35, // 89: kvd.goclient.KV.Watch:output_type -> kvd.goclient.WatchResponse
-	76, // [76:90] is the sub-list for method output_type
-	62, // [62:76] is the sub-list for method input_type
-	62, // [62:62] is the sub-list for extension type_name
-	62, // [62:62] is the sub-list for extension extendee
-	0,  // [0:62] is the sub-list for field type_name
+	19, // 18: kvd.goclient.RangeCheck.empty:type_name -> kvd.goclient.KeyRange
+	49, // 19: kvd.goclient.BatchItem.put:type_name -> kvd.goclient.BatchItem.Put
+	50, // 20: kvd.goclient.BatchItem.delete:type_name -> kvd.goclient.BatchItem.Delete
+	16, // 21: kvd.goclient.BatchItem.write:type_name -> kvd.goclient.KeyWrite
+	20, // 22: kvd.goclient.BatchItem.range:type_name -> kvd.goclient.RangeCheck
+	21, // 23: kvd.goclient.BatchRequest.items:type_name -> kvd.goclient.BatchItem
+	5,  // 24: kvd.goclient.BatchRequest.request_id:type_name -> kvd.goclient.RequestId
+	6,  // 25: kvd.goclient.BatchResponse.served:type_name -> kvd.goclient.Served
+	21, // 26: kvd.goclient.TransactRequest.items:type_name -> kvd.goclient.BatchItem
+	5,  // 27: kvd.goclient.TransactRequest.request_id:type_name -> kvd.goclient.RequestId
+	6,  // 28: kvd.goclient.TransactResponse.served:type_name -> kvd.goclient.Served
+	8,  // 29: kvd.goclient.ReadResponse.values:type_name -> kvd.goclient.GetResponse
+	51, // 30: kvd.goclient.CutResponse.states:type_name -> kvd.goclient.CutResponse.State
+	19, // 31: kvd.goclient.SnapshotRequest.ranges:type_name -> kvd.goclient.KeyRange
+	2,  // 32: kvd.goclient.ScanRequest.want:type_name -> kvd.goclient.ScanRequest.Want
+	0,  // 33: kvd.goclient.ScanRequest.consistency:type_name -> kvd.goclient.Consistency
+	52, // 34: kvd.goclient.ScanResponse.entries:type_name -> kvd.goclient.ScanResponse.Entry
+	52, // 35: kvd.goclient.ReadPartitionResponse.entries:type_name -> kvd.goclient.ScanResponse.Entry
+	52, // 36: kvd.goclient.ReadPartsResponse.entry:type_name -> kvd.goclient.ScanResponse.Entry
+	15, // 37: kvd.goclient.ReadPartsResponse.parts:type_name -> kvd.goclient.Part
+	3,  // 38: kvd.goclient.WatchRequest.from:type_name -> kvd.goclient.WatchRequest.From
+	53, // 39: kvd.goclient.WatchResponse.events:type_name -> kvd.goclient.WatchResponse.Event
+	54, // 40: kvd.goclient.WatchResponse.times_ms:type_name -> kvd.goclient.WatchResponse.TimesMsEntry
+	55, // 41: kvd.goclient.PipelineRequest.operations:type_name -> kvd.goclient.PipelineRequest.Operation
+	56, // 42: kvd.goclient.PipelineResponse.answers:type_name -> kvd.goclient.PipelineResponse.Answer
+	1,  // 43: kvd.goclient.KeyWrite.Touch.if_end:type_name -> kvd.goclient.KeyWrite.Touch.IfEnd
+	15, // 44: kvd.goclient.KeyWrite.Edit.parts:type_name -> kvd.goclient.Part
+	15, // 45: kvd.goclient.KeyWrite.Draft.parts:type_name -> kvd.goclient.Part
+	4,  // 46: kvd.goclient.WatchResponse.Event.kind:type_name -> kvd.goclient.WatchResponse.Event.Kind
+	7,  // 47: kvd.goclient.PipelineRequest.Operation.get:type_name -> kvd.goclient.GetRequest
+	9,  // 48: kvd.goclient.PipelineRequest.Operation.put:type_name -> kvd.goclient.PutRequest
+	11, // 49: kvd.goclient.PipelineRequest.Operation.delete:type_name -> kvd.goclient.DeleteRequest
+	13, // 50: kvd.goclient.PipelineRequest.Operation.increment:type_name -> kvd.goclient.IncrementRequest
+	22, // 51: kvd.goclient.PipelineRequest.Operation.batch:type_name -> kvd.goclient.BatchRequest
+	17, // 52: kvd.goclient.PipelineRequest.Operation.write:type_name -> kvd.goclient.WriteRequest
+	32, // 53: kvd.goclient.PipelineRequest.Operation.scan:type_name -> kvd.goclient.ScanRequest
+	24, // 54: kvd.goclient.PipelineRequest.Operation.transact:type_name -> kvd.goclient.TransactRequest
+	26, // 55: kvd.goclient.PipelineRequest.Operation.read:type_name -> kvd.goclient.ReadRequest
+	57, // 56: kvd.goclient.PipelineResponse.Answer.refusal:type_name -> google.rpc.Status
+	8,  // 57: kvd.goclient.PipelineResponse.Answer.get:type_name -> kvd.goclient.GetResponse
+	10, // 58: kvd.goclient.PipelineResponse.Answer.put:type_name -> kvd.goclient.PutResponse
+	12, // 59: kvd.goclient.PipelineResponse.Answer.delete:type_name -> kvd.goclient.DeleteResponse
+	14, // 60: kvd.goclient.PipelineResponse.Answer.increment:type_name -> kvd.goclient.IncrementResponse
+	23, // 61: kvd.goclient.PipelineResponse.Answer.batch:type_name -> kvd.goclient.BatchResponse
+	18, // 62: kvd.goclient.PipelineResponse.Answer.write:type_name -> kvd.goclient.WriteResponse
+	33, // 63: kvd.goclient.PipelineResponse.Answer.scan:type_name -> kvd.goclient.ScanResponse
+	25, // 64: kvd.goclient.PipelineResponse.Answer.transact:type_name -> kvd.goclient.TransactResponse
+	27, // 65: kvd.goclient.PipelineResponse.Answer.read:type_name -> kvd.goclient.ReadResponse
+	7,  // 66: kvd.goclient.KV.Get:input_type -> kvd.goclient.GetRequest
+	9,  // 67: kvd.goclient.KV.Put:input_type -> kvd.goclient.PutRequest
+	11, // 68: kvd.goclient.KV.Delete:input_type -> kvd.goclient.DeleteRequest
+	13, // 69: kvd.goclient.KV.Increment:input_type -> kvd.goclient.IncrementRequest
+	22, // 70: kvd.goclient.KV.Batch:input_type -> kvd.goclient.BatchRequest
+	24, // 71: kvd.goclient.KV.Transact:input_type -> kvd.goclient.TransactRequest
+	26, // 72: kvd.goclient.KV.Read:input_type -> kvd.goclient.ReadRequest
+	40, // 73: kvd.goclient.KV.Pipeline:input_type -> kvd.goclient.PipelineRequest
+	17, // 74: kvd.goclient.KV.Write:input_type -> kvd.goclient.WriteRequest
+	32, // 75: kvd.goclient.KV.Scan:input_type -> kvd.goclient.ScanRequest
+	30, // 76: kvd.goclient.KV.Snapshot:input_type -> kvd.goclient.SnapshotRequest
+	34, // 77: kvd.goclient.KV.ReadPartition:input_type -> kvd.goclient.ReadPartitionRequest
+	36, // 78: kvd.goclient.KV.ReadParts:input_type -> kvd.goclient.ReadPartsRequest
+	28, // 79: kvd.goclient.KV.Cut:input_type -> kvd.goclient.CutRequest
+	38, // 80: kvd.goclient.KV.Watch:input_type -> kvd.goclient.WatchRequest
+	8,  // 81: kvd.goclient.KV.Get:output_type -> kvd.goclient.GetResponse
+	10, // 82: kvd.goclient.KV.Put:output_type -> kvd.goclient.PutResponse
+	12, // 83: kvd.goclient.KV.Delete:output_type -> kvd.goclient.DeleteResponse
+	14, // 84: kvd.goclient.KV.Increment:output_type -> kvd.goclient.IncrementResponse
+	23, // 85: kvd.goclient.KV.Batch:output_type -> kvd.goclient.BatchResponse
+	25, // 86: kvd.goclient.KV.Transact:output_type -> kvd.goclient.TransactResponse
+	27, // 87: kvd.goclient.KV.Read:output_type -> kvd.goclient.ReadResponse
+	41, // 88: kvd.goclient.KV.Pipeline:output_type -> kvd.goclient.PipelineResponse
+	18, // 89: kvd.goclient.KV.Write:output_type -> kvd.goclient.WriteResponse
+	33, // 90: kvd.goclient.KV.Scan:output_type -> kvd.goclient.ScanResponse
+	31, // 91: kvd.goclient.KV.Snapshot:output_type -> kvd.goclient.SnapshotResponse
+	35, // 92: kvd.goclient.KV.ReadPartition:output_type -> kvd.goclient.ReadPartitionResponse
+	37, // 93: kvd.goclient.KV.ReadParts:output_type -> kvd.goclient.ReadPartsResponse
+	29, // 94: kvd.goclient.KV.Cut:output_type -> kvd.goclient.CutResponse
+	39, // 95: kvd.goclient.KV.Watch:output_type -> kvd.goclient.WatchResponse
+	81, // [81:96] is the sub-list for method output_type
+	66, // [66:81] is the sub-list for method input_type
+	66, // [66:66] is the sub-list for extension type_name
+	66, // [66:66] is the sub-list for extension extendee
+	0,  // [0:66] is the sub-list for field type_name
 }
 
 func init() { file_kvd_goclient_kv_proto_init() }
@@ -4720,22 +5120,27 @@ func file_kvd_goclient_kv_proto_init() {
 		(*KeyWrite_TtlIfNewMs)(nil),
 	}
 	file_kvd_goclient_kv_proto_msgTypes[13].OneofWrappers = []any{}
-	file_kvd_goclient_kv_proto_msgTypes[14].OneofWrappers = []any{
+	file_kvd_goclient_kv_proto_msgTypes[15].OneofWrappers = []any{
+		(*RangeCheck_Unchanged)(nil),
+		(*RangeCheck_Empty)(nil),
+	}
+	file_kvd_goclient_kv_proto_msgTypes[16].OneofWrappers = []any{
 		(*BatchItem_Put_)(nil),
 		(*BatchItem_Delete_)(nil),
 		(*BatchItem_Write)(nil),
+		(*BatchItem_Range)(nil),
 	}
-	file_kvd_goclient_kv_proto_msgTypes[16].OneofWrappers = []any{}
 	file_kvd_goclient_kv_proto_msgTypes[18].OneofWrappers = []any{}
-	file_kvd_goclient_kv_proto_msgTypes[23].OneofWrappers = []any{}
-	file_kvd_goclient_kv_proto_msgTypes[35].OneofWrappers = []any{}
-	file_kvd_goclient_kv_proto_msgTypes[38].OneofWrappers = []any{
+	file_kvd_goclient_kv_proto_msgTypes[20].OneofWrappers = []any{}
+	file_kvd_goclient_kv_proto_msgTypes[27].OneofWrappers = []any{}
+	file_kvd_goclient_kv_proto_msgTypes[39].OneofWrappers = []any{}
+	file_kvd_goclient_kv_proto_msgTypes[42].OneofWrappers = []any{
 		(*KeyWrite_Edit_KeepParts)(nil),
 		(*KeyWrite_Edit_Draft)(nil),
 	}
-	file_kvd_goclient_kv_proto_msgTypes[43].OneofWrappers = []any{}
-	file_kvd_goclient_kv_proto_msgTypes[44].OneofWrappers = []any{}
-	file_kvd_goclient_kv_proto_msgTypes[45].OneofWrappers = []any{
+	file_kvd_goclient_kv_proto_msgTypes[47].OneofWrappers = []any{}
+	file_kvd_goclient_kv_proto_msgTypes[48].OneofWrappers = []any{}
+	file_kvd_goclient_kv_proto_msgTypes[50].OneofWrappers = []any{
 		(*PipelineRequest_Operation_Get)(nil),
 		(*PipelineRequest_Operation_Put)(nil),
 		(*PipelineRequest_Operation_Delete)(nil),
@@ -4746,7 +5151,7 @@ func file_kvd_goclient_kv_proto_init() {
 		(*PipelineRequest_Operation_Transact)(nil),
 		(*PipelineRequest_Operation_Read)(nil),
 	}
-	file_kvd_goclient_kv_proto_msgTypes[46].OneofWrappers = []any{
+	file_kvd_goclient_kv_proto_msgTypes[51].OneofWrappers = []any{
 		(*PipelineResponse_Answer_Refusal)(nil),
 		(*PipelineResponse_Answer_Get)(nil),
 		(*PipelineResponse_Answer_Put)(nil),
@@ -4764,7 +5169,7 @@ func file_kvd_goclient_kv_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvd_goclient_kv_proto_rawDesc), len(file_kvd_goclient_kv_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   47,
+			NumMessages:   52,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

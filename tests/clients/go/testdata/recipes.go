@@ -76,18 +76,23 @@ func locks(ctx context.Context, c *kvd.Client) {
 	expect("true", errors.Is(Publish(ctx, c, lock, nil), kvd.ErrConditionFailed))
 
 	leader := ""
-	expect("<nil>", Campaign(ctx, c, "host:80", func(ctx context.Context, _ uint64) {
-		leader, _ = LeaderOf(must(c.Mirror(ctx, "election/", kvd.MirrorOptions{})))
+	expect("<nil>", Serve(ctx, c, "host:80", func(ctx context.Context, _ uint64) {
+		leader, _ = LeaderOf(must(c.Mirror(ctx, "services/", kvd.MirrorOptions{})))
+		expect("[services/http/host:80]", said(Keys(ctx, c, "services/http/")))
 	}))
-	expect("host:80", leader)
+	expect("host:80 []", leader, said(Keys(ctx, c, "services/")))
 }
 
 func several(ctx context.Context, c *kvd.Client) {
 	changed := make(chan string, 1)
-	settings := must(OpenSettings(ctx, c, func(key string) { changed <- key }))
-	expect("red", Setting(settings, "colour", "red"))
-	must(c.Put(ctx, "settings/colour", []byte("blue")))
-	expect("settings/colour blue", <-changed, Setting(settings, "colour", "red"))
+	must(FollowDatabase(ctx, c, func(user, host []byte) {
+		changed <- fmt.Sprintf("%s@%s", user, host)
+	}))
+	expect("<nil>", c.Commit(ctx, []kvd.Item{
+		kvd.Put("settings/user", []byte("app")), kvd.Put("settings/host", []byte("db"))}))
+	expect("app@db", <-changed)
+
+	expect("<nil> sold out", TakeSeat(ctx, c, "a", 1), TakeSeat(ctx, c, "b", 1))
 
 	must(c.Put(ctx, "bank/a", []byte("100")))
 	expect("<nil>", Transfer(ctx, c, "bank/a", "bank/b", 70))
@@ -96,11 +101,12 @@ func several(ctx context.Context, c *kvd.Client) {
 
 	expect("true true", said(Order(ctx, c, "1")), said(Order(ctx, c, "2")))
 	expect("2", string(must(c.Get(ctx, "open-orders")).Value))
-	expect("orders/2", must(LastOrders(ctx, c, nil)).Entries[0].Key)
+	page, token, err := LastOrders(ctx, c)
+	expect("orders/2 []", must(page, err).Entries[0].Key, token)
 
 	following, stop := context.WithCancel(ctx)
 	defer stop()
-	err := Follow(following, c, "bank/b", func(event kvd.Event) {
+	err = Follow(following, c, "bank/b", func(event kvd.Event) {
 		expect("put 70", event.Kind, string(event.Value))
 		stop()
 	})

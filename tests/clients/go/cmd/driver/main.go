@@ -39,6 +39,9 @@ var (
 	mirrors     table[string, *kvd.Mirror]
 	calls       table[int, *call]
 	locks       table[int, *kvd.Lock]
+	snapshots   table[int, *kvd.Snapshot]
+	sessions    table[int, *kvd.Session]
+	updateLogs  table[string, *updateLog]
 	failures    table[int, error] // Of transfers.
 	attemptLogs table[string, *attemptLog]
 	printer     = log.New(os.Stdout, "", 0)

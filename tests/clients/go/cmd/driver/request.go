@@ -9,44 +9,48 @@ import (
 
 type request struct {
 	item
-	ID, Target, Times  int
-	Op, Client         string
-	Endpoints          []string
-	TimeoutMs          *int64 `json:"timeout_ms"`
-	WaitMs             int64  `json:"wait_ms"`
-	ClusterID          string `json:"cluster_id"`
-	Strict, Insecure   bool
-	CAFile             string `json:"ca_file"`
-	CertFile           string `json:"cert_file"`
-	KeyFile            string `json:"key_file"`
-	FromNow            bool   `json:"from_now"`
-	GateBetween        bool   `json:"gate_between"`
-	RecordAttempts     bool   `json:"record_attempts"`
-	Total              *int64 `json:",string"`
-	Guard, Limit       *int
-	Reverse            bool
-	Amount             json.Number
-	Stale, Gated       bool
-	Keys               [][]byte
-	Items              []item
-	From, To, Count    []byte
-	Prefix, Start, End []byte
-	Resume, Cursor     []byte
+	ID, Target, Times    int
+	Op, Client           string
+	Endpoints            []string
+	TimeoutMs            *int64 `json:"timeout_ms"`
+	WaitMs               int64  `json:"wait_ms"`
+	ClusterID            string `json:"cluster_id"`
+	Strict, Insecure     bool
+	CAFile               string `json:"ca_file"`
+	CertFile             string `json:"cert_file"`
+	KeyFile              string `json:"key_file"`
+	FromNow              bool   `json:"from_now"`
+	GateBetween          bool   `json:"gate_between"`
+	RecordAttempts       bool   `json:"record_attempts"`
+	Total                *int64 `json:",string"`
+	Guard, Snapshot      *int
+	Atomic               bool
+	RecordUpdates        bool `json:"record_updates"`
+	Amount               json.Number
+	Gated                bool
+	Keys                 [][]byte
+	Items, Steps, Ranges []item
+	From, To, Count      []byte
+	Resume, Cursor       []byte
 }
 
 type item struct {
-	Action      string
-	Key, Value  []byte
-	By          int64   `json:",string"`
-	IfVersion   *uint64 `json:"if_version,string"`
-	IfValue     *[]byte `json:"if_value"`
-	IfExists    *bool   `json:"if_exists"`
-	IfEnd       string  `json:"if_end"`
-	TTLMs       *int64  `json:"ttl_ms"`
-	ExpiresAtMs *int64  `json:"expires_at_ms"`
-	KeepTTL     bool    `json:"keep_ttl"`
-	TTLIfNewMs  *int64  `json:"ttl_if_new_ms"`
-	RequestID   *string `json:"request_id"`
+	Action             string
+	Key, Value         []byte
+	Prefix, Start, End []byte
+	Reverse, Stale     bool
+	Limit              *int
+	StopAt             *int    `json:"stop_at"`
+	By                 int64   `json:",string"`
+	IfVersion          *uint64 `json:"if_version,string"`
+	IfValue            *[]byte `json:"if_value"`
+	IfExists           *bool   `json:"if_exists"`
+	IfEnd              string  `json:"if_end"`
+	TTLMs              *int64  `json:"ttl_ms"`
+	ExpiresAtMs        *int64  `json:"expires_at_ms"`
+	KeepTTL            bool    `json:"keep_ttl"`
+	TTLIfNewMs         *int64  `json:"ttl_if_new_ms"`
+	RequestID          *string `json:"request_id"`
 }
 
 func milliseconds(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
@@ -65,6 +69,8 @@ func (r request) items() (items []kvd.Item) {
 		switch i.Action {
 		case "put":
 			items = append(items, kvd.Put(string(i.Key), i.Value, i.options()...))
+		case "empty":
+			items = append(items, kvd.CheckEmpty(i.keyRange()))
 		case "increment":
 			items = append(items, kvd.Increment(string(i.Key), i.By, i.options()...))
 		default:
@@ -77,19 +83,19 @@ func (r request) items() (items []kvd.Item) {
 	return items
 }
 
-func (r request) keyRange() kvd.Range {
-	return kvd.Range{Prefix: string(r.Prefix), Start: string(r.Start), End: string(r.End)}
+func (i item) keyRange() kvd.Range {
+	return kvd.Range{Prefix: string(i.Prefix), Start: string(i.Start), End: string(i.End)}
 }
 
-func (r request) readOptions() (options []kvd.ReadOption) {
-	if r.Stale {
+func (i item) readOptions() (options []kvd.ReadOption) {
+	if i.Stale {
 		options = append(options, kvd.Stale)
 	}
-	if r.Reverse {
+	if i.Reverse {
 		options = append(options, kvd.Reverse)
 	}
-	if r.Limit != nil {
-		options = append(options, kvd.Limit(*r.Limit))
+	if i.Limit != nil {
+		options = append(options, kvd.Limit(*i.Limit))
 	}
 	return options
 }

@@ -48,6 +48,19 @@ func (c *call) serve() (object, error) {
 		return written(object{"written": true}, client.Commit(ctx, c.items(), c.options()...))
 	case "transfer":
 		return object{}, c.transfer(ctx, client)
+	case "function":
+		return c.function(ctx, client)
+	case "snapshot":
+		return object{}, c.snapshot(ctx, client)
+	case "count":
+		count, err := c.reader(client).Count(ctx, c.keyRange())
+		return object{"count": count}, err
+	case "session":
+		return object{}, c.session(client)
+	case "session_put":
+		return object{}, sessions.get(c.Target).Put(ctx, key, c.Value)
+	case "session_delete":
+		return object{}, sessions.get(c.Target).Delete(ctx, key)
 	case "settle":
 		committed, err := client.Settle(ctx, failures.get(c.Target))
 		return object{"committed": committed}, err
@@ -65,15 +78,11 @@ func (c *call) serve() (object, error) {
 	case "watch":
 		return object{}, c.watch(client)
 	case "mirror":
-		mirror, err := client.Mirror(ctx, string(c.Prefix), kvd.MirrorOptions{})
-		mirrors.set(c.Client, mirror)
-		return object{}, err
+		return object{}, c.mirror(ctx, client)
 	case "mirrored":
-		entries := []object{}
-		for _, entry := range mirrors.get(c.Client).All() {
-			entries = append(entries, encode(entry))
-		}
-		return object{"entries": entries}, nil
+		return object{"entries": entriesOf(mirrors.get(c.Client))}, nil
+	case "mirror_updates":
+		return object{"updates": updateLogs.get(c.Client).take()}, nil
 	case "lock":
 		return c.lock(ctx, client)
 	case "held":
@@ -130,6 +139,9 @@ func written(result object, err error) (object, error) {
 		return object{"written": false, "failed_key": []byte(failed.Key),
 			"actual_version": fmt.Sprint(failed.ActualVersion)}, nil
 	}
+	if failed := new(kvd.RangeError); errors.As(err, &failed) {
+		return object{"written": false, "failed_key": []byte(failed.Start), "range_failed": true}, nil
+	}
 	return result, err
 }
 
@@ -170,7 +182,7 @@ func (c *call) increments(ctx context.Context, client *kvd.Client) (_ object, fa
 
 func (c *call) scan(ctx context.Context, client *kvd.Client) (object, error) {
 	entries := []object{}
-	for entry, err := range client.Scan(ctx, c.keyRange(), c.readOptions()...) {
+	for entry, err := range c.reader(client).Scan(ctx, c.keyRange(), c.readOptions()...) {
 		if err != nil {
 			return nil, err
 		}
@@ -180,7 +192,8 @@ func (c *call) scan(ctx context.Context, client *kvd.Client) (object, error) {
 }
 
 func (c *call) scanPage(ctx context.Context, client *kvd.Client) (object, error) {
-	page, err := client.ScanPage(ctx, c.keyRange(), *c.Limit, c.Cursor, c.readOptions()...)
+	page, err := c.reader(client).ScanPage(ctx, c.keyRange(), *c.Limit, c.Cursor,
+		c.readOptions()...)
 	entries := []object{}
 	for _, entry := range page.Entries {
 		entries = append(entries, encode(entry))
@@ -194,7 +207,11 @@ func (c *call) scanPage(ctx context.Context, client *kvd.Client) (object, error)
 func (c *call) watch(client *kvd.Client) error {
 	options := kvd.WatchOptions{Strict: c.Strict,
 		Prefix: string(c.Prefix), Key: string(c.Key), FromNow: c.FromNow, Resume: c.Resume}
-	for update, err := range client.Watch(c.ctx, options) {
+	watch := client.Watch
+	if c.Atomic {
+		watch = client.AtomicWatch
+	}
+	for update, err := range watch(c.ctx, options) {
 		if errors.Is(err, context.Canceled) {
 			break
 		} else if err != nil {
@@ -204,6 +221,7 @@ func (c *call) watch(client *kvd.Client) error {
 		for _, event := range update.Events {
 			events = append(events, encode(event.Entry))
 			events[len(events)-1]["kind"] = event.Kind.String()
+			events[len(events)-1]["renewal"] = event.Renewal
 		}
 		c.print("note",
 			object{"events": events, "caught_up": update.CaughtUp, "resume": update.Resume})
