@@ -2,7 +2,8 @@ import { Acquisition } from "./acquire";
 import { settle } from "./commit";
 import { Engine } from "./engine";
 import { OutcomeUnknownError } from "./errors";
-import { CALL, checkFunction, checkOptions, toBound, toKeys, withCopiedBytes } from "./input";
+import { CALL, checkFunction, checkOptions, toBound, toKeys } from "./input";
+import { toRanges, withCopiedBytes } from "./input";
 import type { Lock, LockOptions } from "./lock";
 import { LockQueues } from "./lock-queue";
 import { Mirror, type MirrorOptions } from "./mirror";
@@ -10,8 +11,10 @@ import * as operations from "./operations";
 import { waitReady } from "./ready";
 import { HotKeys } from "./reservation";
 import type { Page, PageOptions, ScanOptions } from "./scan";
-import { WANT_COUNT, WANT_KEYS, pages, scanEntries, scanKeys, scanPage } from "./scan";
+import { WANT_KEYS, countKeys, pages, scanEntries, scanKeys, scanPage } from "./scan";
+import { Session, type SessionOptions } from "./session";
 import { type ClientOptions, Settings } from "./settings";
+import { Snapshot } from "./snapshot";
 import { TransactCall } from "./transact";
 import type { Transaction } from "./transaction";
 import type * as api from "./types";
@@ -138,7 +141,10 @@ export class Client {
   }
 
   /** Writes all items or none, in any partitions. */
-  transact(items: readonly api.Item[], options?: api.RepeatOptions): Promise<api.TransactResult>;
+  transact(
+    items: readonly (api.Item | api.EmptyRange)[],
+    options?: api.RepeatOptions,
+  ): Promise<api.TransactResult>;
   /**
    * Runs `body`, commits its writes if nothing that it read has changed, and returns its result.
    * After a conflict `body` runs again, so it must have no other effects. Its error ends the call,
@@ -146,7 +152,7 @@ export class Client {
    */
   transact<T>(body: (tx: Transaction) => T | Promise<T>, options?: CallOptions): Promise<T>;
   async transact(
-    what: readonly api.Item[] | ((tx: Transaction) => unknown),
+    what: readonly (api.Item | api.EmptyRange)[] | ((tx: Transaction) => unknown),
     options: api.RepeatOptions = {},
   ): Promise<unknown> {
     if (typeof what !== "function") {
@@ -171,7 +177,7 @@ export class Client {
     return settle(this.#engine, error, this.#engine.budget(options)) as Promise<api.Settled<T>>;
   }
 
-  /** The entries of a range in key order. A scan is not a snapshot. */
+  /** The entries of a range in key order. To see them at one moment, use snapshot(). */
   scan(options: ScanOptions = {}): AsyncGenerator<Entry, void> {
     return scanEntries(this.#engine, withCopiedBytes(options));
   }
@@ -187,9 +193,27 @@ export class Client {
   }
 
   async count(options: ScanOptions = {}): Promise<number> {
-    let count = 0;
-    for await (const page of pages(this.#engine, options, WANT_COUNT)) count += Number(page.count);
-    return Math.min(count, options.limit ?? Infinity);
+    return countKeys(this.#engine, options);
+  }
+
+  /** Runs `body` with the ranges as they are at one moment, and then releases the snapshot. */
+  async snapshot<T>(
+    ranges: api.Ranges,
+    body: (snapshot: Snapshot) => T | Promise<T>,
+    options: CallOptions = {},
+  ): Promise<T> {
+    checkFunction("the second argument of snapshot", body);
+    const snapshot = await Snapshot.take(this.#engine, ranges, options);
+    try {
+      return await body(snapshot);
+    } finally {
+      await snapshot.close();
+    }
+  }
+
+  /** The snapshot of any client's token, without owning it. `ranges` is for scans without one. */
+  openSnapshot(token: Uint8Array, ranges: api.Ranges = []): Snapshot {
+    return new Snapshot(this.#engine, token, toRanges(ranges));
   }
 
   /** The keys that exist and then their changes, without a gap, through any outage. */
@@ -225,7 +249,12 @@ export class Client {
     return result;
   }
 
-  /** Ends all calls, watches and mirrors, and loses all locks. An idle client needs no close(). */
+  /** Keeps keys for as long as this process lives. It does not connect. */
+  session(options: SessionOptions = {}): Session {
+    return new Session(this.#engine, options);
+  }
+
+  /** Ends all calls, watches, mirrors and sessions, and loses all locks. Optional when idle. */
   close(): void {
     this.#engine.close();
   }

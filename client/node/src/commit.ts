@@ -3,12 +3,12 @@
 import type { Budget } from "./budget";
 import type { Engine } from "./engine";
 import { OutcomeUnknownError, TimeoutError, messageOf } from "./errors";
-import { type CheckedItem, atomic } from "./operations";
+import { type AnyItem, atomic } from "./operations";
 import { LEAST_TIME } from "./retry";
-import type { Settled } from "./types";
+import type { Settled, TransactResult } from "./types";
 
 interface Commit {
-  items: CheckedItem[];
+  items: AnyItem[];
   /** What the function has returned. */
   result: unknown;
 }
@@ -18,13 +18,12 @@ const advice = "pass this error to settle()";
 /** Not a property of the error, because a logged error must not show values. */
 const unsettled = new WeakMap<OutcomeUnknownError, Commit>();
 
-/** Returns the key whose condition has failed, or undefined if the commit is written. */
 export async function sendCommit(
   engine: Engine,
   commit: Commit,
   reservation: Buffer,
   budget: Budget,
-): Promise<Buffer | undefined> {
+): Promise<TransactResult> {
   if (budget.left < LEAST_TIME / 2) {
     throw new TimeoutError(
       "the time of the transaction was up before its function returned; not written; " +
@@ -33,8 +32,7 @@ export async function sendCommit(
   }
   try {
     const operation = atomic("transaction", commit.items, {}, reservation);
-    const answer = await engine.run({ ...operation, advice }, budget);
-    return answer.written ? undefined : answer.failedKey;
+    return await engine.run({ ...operation, advice }, budget);
   } catch (error) {
     if (error instanceof OutcomeUnknownError) unsettled.set(error, commit);
     throw error;

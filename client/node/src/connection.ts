@@ -4,17 +4,23 @@
 import * as net from "node:net";
 import * as tls from "node:tls";
 import * as grpc from "@grpc/grpc-js";
-import { now } from "./budget";
+import { type Budget, now } from "./budget";
+import { CANNOT_SERVE, TimeoutError, refusedWith } from "./errors";
 import { GetRingResponse, PingResponse } from "./generated/kvd/v1/cluster";
 import {
   PipelineRequest,
   PipelineResponse,
+  SnapshotRequest,
+  SnapshotResponse,
   WatchRequest,
   WatchResponse,
 } from "./generated/kvd/v1/kv";
 import { EMPTY } from "./input";
+import type { Answer } from "./operations";
 import { Pipeline } from "./pipeline";
+import { LEAST_TIME } from "./retry";
 import type { Endpoint } from "./settings";
+import { fromCall } from "./status";
 import { SendWindow } from "./window";
 
 const BASE_LIFETIME = 9000;
@@ -128,6 +134,35 @@ export class Connection {
   watch(request: WatchRequest): grpc.ClientReadableStream<WatchResponse> {
     const [encode, decode] = [encoder(WatchRequest), decoder(WatchResponse)];
     return this.#channel.makeServerStreamRequest("/kvd.v1.KV/Watch", encode, decode, request);
+  }
+
+  /** Makes one attempt, as a pipeline does for other operations. */
+  async snapshot(request: SnapshotRequest, limit: number, budget: Budget): Promise<Answer> {
+    const attempt = budget.atMost(this.pipeline.extend(limit));
+    const [encode, decode] = [encoder(SnapshotRequest), decoder(SnapshotResponse)];
+    const [path, limits] = ["/kvd.v1.KV/Snapshot", { deadline: Date.now() + attempt.left }];
+    let call: grpc.ClientUnaryCall | undefined;
+    const outcome = await attempt.race(
+      new Promise<SnapshotResponse | Error | undefined>((resolve) => {
+        call = this.#channel.makeUnaryRequest(
+          path,
+          encode,
+          decode,
+          request,
+          limits,
+          (status, answer) => {
+            resolve(status ? fromCall(status, this.address) : answer);
+          },
+        );
+      }),
+    );
+    call?.cancel();
+    if (outcome && "token" in outcome) return { tag: 0n, snapshot: outcome };
+    const error = outcome ?? new TimeoutError(`no answer from ${this.address}`);
+    const isSilent = error instanceof TimeoutError && budget.left > LEAST_TIME && !budget.aborted;
+    if (isSilent || refusedWith(error, ...CANNOT_SERVE)) this.avoid();
+    if (isSilent) this.retire();
+    throw error;
   }
 
   avoid(): void {

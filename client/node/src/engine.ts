@@ -4,10 +4,10 @@ import { Budget, now } from "./budget";
 import { ClusterGuard } from "./cluster-guard";
 import type { Connection } from "./connection";
 import { ClosedError, KvdError, RefusedError, refusedWith } from "./errors";
-import { Consistency, type PipelineResponse_Answer as Answer } from "./generated/kvd/v1/kv";
+import { Consistency } from "./generated/kvd/v1/kv";
 import { toTimeout } from "./input";
 import { Nodes } from "./nodes";
-import type { Operation } from "./operations";
+import type { Answer, Operation } from "./operations";
 import { RequestIds } from "./request-ids";
 import { Retry } from "./retry";
 import type { Settings } from "./settings";
@@ -136,7 +136,9 @@ export class Engine {
       if (needsBase) (retry.id ??= this.#ids.begin()).base = connection.base;
       if (operation.write) operation.write.requestId = retry.id;
       const pipeline = operation.isUrgent ? connection.urgentPipeline : connection.pipeline;
-      const answer = await pipeline.send(operation, retry.limit, budget);
+      const answer = await (operation.snapshot
+        ? connection.snapshot(operation.snapshot, retry.limit, budget)
+        : pipeline.send(operation, retry.limit, budget));
       this.#report(operation, connection, retry, sentAt);
       if (!isStaleRead(operation)) connection.node.failedAt = 0;
       feedback = "answered";

@@ -13,10 +13,12 @@ export {
   UnreachableError,
 } from "./errors";
 export type { Guard, Lock, LockOptions } from "./lock";
-export type { Mirror, MirrorOptions } from "./mirror";
+export type { Mirror, MirrorChange, MirrorOptions } from "./mirror";
 export type { Page, PageOptions, ScanOptions } from "./scan";
+export type { Session, SessionOptions } from "./session";
 export type { ClientOptions, TlsFiles } from "./settings";
-export type { Transaction } from "./transaction";
+export type { Snapshot } from "./snapshot";
+export type { Transaction, TransactionScanOptions } from "./transaction";
 export type * from "./types";
 export type { WatchEvent, WatchOptions, WatchUpdate } from "./watch";
 

@@ -1,11 +1,14 @@
 // Checks the caller's arguments. JavaScript callers have no compiler that would do so.
 
 import { RefusedError, quote } from "./errors";
+import type { KeyRange } from "./generated/kvd/v1/kv";
+import type { Range } from "./types";
 
 export const EMPTY = Buffer.alloc(0);
 export const MAX_KEY_BYTES = 4096;
 export const MAX_VALUE_BYTES = 4 << 20;
 export const CALL = ["timeout", "signal"];
+export const RANGE = ["prefix", "start", "end"];
 
 /** Stands for a key in a Map. Names sort as their keys do. */
 export const nameOf = (key: Buffer): string => key.toString("latin1");
@@ -38,6 +41,25 @@ export function toBound(what: string, value: unknown): Buffer {
   if (bytes.length <= MAX_KEY_BYTES) return bytes;
   const message = `${what} ${quote(bytes)} is ${bytes.length} bytes, the limit is 4 KiB`;
   throw new RefusedError(message, "KEY_TOO_LARGE", { field: "key", limit: `${MAX_KEY_BYTES}` });
+}
+
+export function toRange(range: Range): KeyRange {
+  const prefix = toBound("the prefix", range.prefix ?? EMPTY);
+  const start = toBound("the start", range.start ?? EMPTY);
+  const end = toBound("the end", range.end ?? EMPTY);
+  if (end.length === 0 || start.compare(end) <= 0) return { prefix, start, end };
+  throw new RangeError(
+    `the range is upside down: its start ${quote(start)} comes after its end ${quote(end)}; ` +
+      "swap them",
+  );
+}
+
+export function toRanges(ranges: unknown): KeyRange[] {
+  return [ranges].flat().map((range) => {
+    if (typeof range === "string" || range instanceof Uint8Array) return toRange({ prefix: range });
+    checkOptions("a range", range, RANGE);
+    return toRange(range as Range);
+  });
 }
 
 export function toKey(key: unknown): Buffer {

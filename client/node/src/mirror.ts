@@ -3,10 +3,17 @@
 import { now } from "./budget";
 import type { Engine } from "./engine";
 import { ClosedError, KvdError, RefusedError } from "./errors";
-import { CALL, checkFunction, checkOptions, nameOf, toBound, toKey } from "./input";
+import { CALL, checkFunction, checkOptions, nameOf, toBound, toFlag, toKey } from "./input";
 import { markParts } from "./operations";
 import type { Bytes, CallOptions, Entry } from "./types";
 import { type WatchEvent, type WatchUpdate, warnOfOutage, watch } from "./watch";
+
+/** A key whose value or existence has changed. */
+export interface MirrorChange {
+  key: Buffer;
+  /** Undefined: the key is gone. */
+  entry: Entry | undefined;
+}
 
 /** `timeout` and `signal` apply to opening the mirror. */
 export interface MirrorOptions extends CallOptions {
@@ -15,6 +22,10 @@ export interface MirrorOptions extends CallOptions {
    * A call that fails before mirror() has returned is repeated afterwards.
    */
   onChange?: ((key: Buffer, entry: Entry | undefined, mirror: Mirror) => unknown) | undefined;
+  /** Called for the first state, and then once after each update. Never without a change. */
+  onUpdate?: ((changes: MirrorChange[], mirror: Mirror) => unknown) | undefined;
+  /** Shows only states that the prefix has had, and so never a part of a transaction. */
+  atomic?: boolean | undefined;
   /** Called every few seconds while the mirror cannot follow. Default: a warning of the process. */
   onError?: ((error: KvdError) => void) | undefined;
 }
@@ -31,8 +42,15 @@ export class Mirror implements Iterable<Entry> {
   #resume: Buffer | undefined;
   /** After a refused token: the keys that the new watch has not reported yet. */
   #unconfirmed = new Set<string>();
-  /** Until the caller has the mirror: the keys whose onChange has failed, as a rule for that. */
-  #failedEarly: Buffer[] | undefined = [];
+  /** Until the caller has the mirror: repetitions of the callbacks that have failed for that. */
+  #failedEarly: (() => void)[] | undefined = [];
+  /** Of the keys that were written since the last onUpdate. */
+  readonly #before = new Map<string, MirrorChange>();
+  /** Only if atomic: the events until `caughtUp`, and the time of each partition. */
+  #heldBack: WatchEvent[] = [];
+  readonly #times = new Map<number, number>();
+  /** No key expires earlier. */
+  #soonest = Infinity;
   #asOf = 0;
   #currentAt = now();
   #isOpen = false;
@@ -46,7 +64,9 @@ export class Mirror implements Iterable<Entry> {
 
   /** @internal */
   static async open(engine: Engine, prefix: Bytes, options: MirrorOptions): Promise<Mirror> {
-    checkOptions("a mirror", options, ["onChange", "onError", ...CALL]);
+    checkOptions("a mirror", options, ["onChange", "onUpdate", "onError", "atomic", ...CALL]);
+    toFlag("atomic", options.atomic);
+    if (options.onUpdate !== undefined) checkFunction("onUpdate", options.onUpdate);
     if (options.onChange !== undefined) checkFunction("onChange", options.onChange);
     if (options.onError !== undefined) checkFunction("onError", options.onError);
     const mirror = new Mirror(engine, toBound("the prefix", prefix), options);
@@ -90,25 +110,28 @@ export class Mirror implements Iterable<Entry> {
   }
 
   #isShown({ expiresAt }: Entry): boolean {
-    return !expiresAt || expiresAt.getTime() > this.#asOf;
+    return !expiresAt || this.#options.atomic === true || expiresAt.getTime() > this.#asOf;
   }
 
   async #run(opened: () => void): Promise<void> {
     const { signal } = this.#stop;
     const budget = this.#engine.budget({ signal, timeout: Infinity });
-    const { timeout } = this.#options;
-    const options = { prefix: this.#prefix, signal, timeout, onOutage: this.#report };
+    const { timeout, atomic } = this.#options;
+    const options = { prefix: this.#prefix, signal, timeout, atomic, onOutage: this.#report };
     while (!budget.aborted) {
       try {
         for await (const update of watch(this.#engine, { ...options, resume: this.#resume })) {
           this.#apply(update);
           this.#isOpen ||= update.caughtUp;
+          if (this.#isOpen) this.#tellUpdate(this.#takeChanges());
           if (update.caughtUp) opened();
         }
       } catch (error) {
         if (!this.#isOpen || error instanceof ClosedError) throw error;
         if (error instanceof RefusedError && error.metadata.field === "resume") {
           this.#resume = undefined;
+          this.#heldBack = [];
+          this.#times.clear();
           this.#unconfirmed = new Set(this.#held.keys());
         } else {
           // A refusal may pass too: rights come back, and an upgrade is finished.
@@ -127,7 +150,14 @@ export class Mirror implements Iterable<Entry> {
     this.#hasWarned = true;
   };
 
-  #apply({ events, resume, caughtUp, asOf }: WatchUpdate): void {
+  #apply({ events, resume, caughtUp, asOf, times }: WatchUpdate): void {
+    this.#resume = resume;
+    if (times) {
+      for (const [partition, time] of times) this.#times.set(partition, time.getTime());
+      for (const event of events) this.#heldBack.push(event);
+      if (!caughtUp) return;
+      events = this.#heldBack.splice(0);
+    }
     const gone = new Set<string>(); // Unless a put follows.
     for (const event of events) {
       const name = nameOf(event.key);
@@ -148,7 +178,17 @@ export class Mirror implements Iterable<Entry> {
       this.#hasWarned = false;
     }
     this.#asOf = asOf?.getTime() ?? this.#asOf;
-    this.#resume = resume;
+    if ([...this.#times.values()].some((time) => time >= this.#soonest)) this.#expire();
+  }
+
+  /** Erases the keys whose time is up in their partition. */
+  #expire(): void {
+    this.#soonest = Infinity;
+    for (const [name, { entry, partition }] of this.#held) {
+      const end = entry.expiresAt?.getTime() ?? Infinity;
+      if (end <= (this.#times.get(partition) ?? 0)) this.#erase(name);
+      else this.#soonest = Math.min(this.#soonest, end);
+    }
   }
 
   *#namesIn(restart: WatchEvent): Iterable<string> {
@@ -158,9 +198,12 @@ export class Mirror implements Iterable<Entry> {
     }
   }
 
-  #put(name: string, { key, value, version, expiresAt, partition, hasParts }: WatchEvent): void {
+  #put(name: string, event: WatchEvent): void {
+    const { key, value, version, expiresAt, partition } = event;
     const old = this.#held.get(name)?.entry;
-    const entry = markParts({ key, value, version, expiresAt }, { hasParts });
+    const entry = markParts({ key, value, version, expiresAt }, event);
+    if (!old || !event.renewal) this.#remember(name, key, old);
+    this.#soonest = Math.min(this.#soonest, expiresAt?.getTime() ?? Infinity);
     this.#held.set(name, { entry, partition });
     if (old?.version !== version || !old.value.equals(value)) {
       this.#tellChange(key, entry);
@@ -170,29 +213,60 @@ export class Mirror implements Iterable<Entry> {
   #erase(name: string): void {
     const old = this.#held.get(name);
     this.#held.delete(name);
-    if (old) this.#tellChange(old.entry.key, undefined);
+    if (!old) return;
+    this.#remember(name, old.entry.key, old.entry);
+    this.#tellChange(old.entry.key, undefined);
+  }
+
+  #remember(name: string, key: Buffer, entry: Entry | undefined): void {
+    if (this.#options.onUpdate && !this.#before.has(name)) this.#before.set(name, { key, entry });
+  }
+
+  /** Only the version tells that the parts of a key have changed. */
+  #takeChanges(): Buffer[] {
+    const changed = [...this.#before].filter(([name, { entry: old }]) => {
+      const entry = this.#held.get(name)?.entry;
+      if (!old || !entry) return old !== entry;
+      return old.hasParts || entry.hasParts
+        ? old.version !== entry.version
+        : !old.value.equals(entry.value);
+    });
+    this.#before.clear();
+    return changed.map(([, { key }]) => key);
+  }
+
+  #tellUpdate(keys: Buffer[]): void {
+    if (keys.length === 0) return;
+    const changes = keys.map((key) => ({ key, entry: this.#held.get(nameOf(key))?.entry }));
+    this.#tell(() => this.#options.onUpdate?.(changes, this), this.#tellUpdate.bind(this, keys));
   }
 
   #tellChange(key: Buffer, entry: Entry | undefined): void {
     const { onChange } = this.#options;
     if (!onChange) return;
-    const tell = () => onChange(key, entry, this);
-    this.#later(this.#failedEarly ? () => this.#tellEarly(key, tell) : tell);
+    const repeat = () => {
+      this.#tellChange(key, this.#held.get(nameOf(key))?.entry);
+    };
+    this.#tell(() => onChange(key, entry, this), repeat);
   }
 
-  async #tellEarly(key: Buffer, tell: () => unknown): Promise<void> {
+  #tell(tell: () => unknown, repeat: () => void): void {
+    this.#later(this.#failedEarly ? () => this.#tellEarly(tell, repeat) : tell);
+  }
+
+  async #tellEarly(tell: () => unknown, repeat: () => void): Promise<void> {
     try {
       await tell();
     } catch (error) {
       if (!this.#failedEarly) throw error;
-      this.#failedEarly.push(key);
+      this.#failedEarly.push(repeat);
     }
   }
 
   readonly #repeatFailed = (): void => {
-    const keys = this.#failedEarly ?? [];
+    const repetitions = this.#failedEarly ?? [];
     this.#failedEarly = undefined;
-    for (const key of keys) this.#tellChange(key, this.#held.get(nameOf(key))?.entry);
+    for (const repeat of repetitions) repeat();
   };
 
   /** Calls back once the whole update is applied. What the callback throws is an uncaught error. */

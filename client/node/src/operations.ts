@@ -6,7 +6,7 @@ import * as input from "./input";
 import { formatId, parseId } from "./request-ids";
 import type * as api from "./types";
 
-type Answer = pb.PipelineResponse_Answer;
+export type Answer = pb.PipelineResponse_Answer & { snapshot?: pb.SnapshotResponse };
 type Request = Omit<pb.PipelineRequest_Operation, "tag" | "timeoutMs">;
 type Terms = api.Conditions & api.Expiry & api.TouchTerms;
 type Write = Pick<pb.WriteRequest, "requestId">;
@@ -15,6 +15,9 @@ export interface CheckedItem {
   key: Buffer;
   write: pb.KeyWrite;
 }
+
+/** A condition on a range, or what is done with one key. */
+export type AnyItem = CheckedItem | pb.RangeCheck;
 
 interface ReadResult extends Pick<pb.ReadResponse, "reservation" | "contended"> {
   entries: (api.Entry | undefined)[];
@@ -25,6 +28,8 @@ export interface Operation<T = unknown> {
   name: string;
   key: Buffer;
   request: Request;
+  /** Instead of `request`, because no pipeline carries it. */
+  snapshot?: pb.SnapshotRequest;
   /** About the size of the request. */
   bytes: number;
   /** Only for a write: the part of `request` that takes the id. */
@@ -125,7 +130,7 @@ export function read(asked: Buffer[], how: Partial<pb.ReadRequest> = {}): Operat
   return { name: "read", key, request, bytes, result };
 }
 
-function toValue(given: unknown): Buffer {
+export function toValue(given: unknown): Buffer {
   const value = input.toBytes("the value", given);
   input.checkSize("the value", "value", value.length);
   return value;
@@ -219,6 +224,18 @@ export function remove(key: api.Bytes, options: api.DeleteOptions) {
   return keyWrite("delete", key, { delete: {} }, options);
 }
 
+/** A deletion that never writes. Unlike a get, it needs no right to read. */
+export function partitionOf(key: Buffer): Operation<number> {
+  const result = (answer: Answer) => expect(answer.delete?.served).partition;
+  return {
+    name: "put",
+    key,
+    request: { delete: { key, ifVersion: 0n } },
+    bytes: key.length,
+    result,
+  };
+}
+
 export function touch(key: api.Bytes, options: api.TouchOptions) {
   return keyWrite("touch", key, touchOf(options), options);
 }
@@ -256,8 +273,12 @@ export function toItem(item: api.Item): CheckedItem {
   return { key: input.toKey(item.key), write: withTerms(action, item) };
 }
 
-export function toItems(items: readonly api.Item[]): CheckedItem[] {
-  return (input.toArray("the list of items", items) as api.Item[]).map(toItem);
+export function toItems(items: readonly (api.Item | api.EmptyRange)[]): AnyItem[] {
+  return (input.toArray("the list of items", items) as typeof items).map((item) => {
+    if (item.action !== "empty") return toItem(item);
+    input.checkOptions("the item empty", item, ["action", ...input.RANGE]);
+    return { empty: input.toRange(item) };
+  });
 }
 
 function toBatchItem({ key, write }: CheckedItem): pb.BatchItem {
@@ -266,25 +287,32 @@ function toBatchItem({ key, write }: CheckedItem): pb.BatchItem {
 
 export function atomic(
   name: "batch" | "transaction",
-  writes: CheckedItem[],
+  all: AnyItem[],
   options: api.RepeatOptions,
   reservation: Buffer = input.EMPTY,
 ): Operation<api.TransactResult> {
   input.checkOptions(`a ${name}`, options, REPEAT);
-  const key = writes[0]?.key;
+  const writes = all.filter((item): item is CheckedItem => "key" in item);
+  const ranges = all.flatMap((range) => ("key" in range ? [] : { key: input.EMPTY, range }));
+  if (name === "batch" && ranges.length > 0) {
+    throw new TypeError("a batch takes no condition on a range; use transact");
+  }
+  const key = (writes[0] ?? ranges[0])?.key;
   if (!key) throw new RangeError(`the ${name} is empty; it has 1 operation to ${MAX_ITEMS}`);
   if (writes.length > MAX_ITEMS) {
     throw new RangeError(`the ${name} has ${writes.length} operations, the limit is ${MAX_ITEMS}`);
   }
   const bytes = sizeOfAll(writes);
   input.checkSize(`the ${name}`, "items", bytes);
-  const write: pb.TransactRequest = { items: writes.map(toBatchItem), reservation };
+  const write: pb.TransactRequest = { items: [...writes.map(toBatchItem), ...ranges], reservation };
   const result = (answer: Answer): api.BatchResult | api.TransactResult => {
     const {
       written,
       actualVersion = 0n,
       failedKey,
     } = expect(answer.batch ?? answer.transact, write);
+    if (answer.transact?.rangeFailed)
+      return { written: false, actualVersion, failedKey, rangeFailed: true };
     if (!written) return { written, actualVersion, failedKey };
     return answer.batch ? { written, version: answer.batch.version } : { written };
   };

@@ -2,7 +2,7 @@
 
 import { refusedWith } from "./errors";
 import { nameOf } from "./input";
-import { MAX_ITEMS } from "./operations";
+import { type CheckedItem, MAX_ITEMS } from "./operations";
 import type { Reservation } from "./reservation";
 import type { Entry } from "./types";
 
@@ -30,6 +30,13 @@ export class ReadSet {
     return [...this.used.values()].map(({ key }) => key);
   }
 
+  get checks(): CheckedItem[] {
+    return [...this.used.values()].map(({ key, entry }) => ({
+      key,
+      write: { check: {}, ifVersion: entry?.version ?? 0n },
+    }));
+  }
+
   /** Does nothing if the values are too large for one read. */
   async prefetch(keys: Buffer[]): Promise<void> {
     try {
@@ -48,9 +55,13 @@ export class ReadSet {
     }
     const missing = keys.filter((key) => !this.used.has(nameOf(key)));
     if (missing.length === 0) return;
-    const fetched = this.#fetch(missing, this.used);
-    this.#fetches.push(fetched.catch((error: unknown) => this.errors.push(error)));
-    await fetched;
+    await this.track(this.#fetch(missing, this.used));
+  }
+
+  /** The run waits for this read, and fails if it does. */
+  track<T>(read: Promise<T>): Promise<T> {
+    this.#fetches.push(read.catch((error: unknown) => this.errors.push(error)));
+    return read;
   }
 
   /** Waits for the reads in flight. Never fails. */

@@ -23,7 +23,8 @@ export const LEAST_TIME = 50;
 
 export function firstLimit(operation: Operation): number {
   if (operation.request.read?.reserve) return 3000;
-  return operation.request.scan ? 1500 : 300;
+  const { scan, transact } = operation.request;
+  return (scan ?? operation.snapshot ?? transact?.items.at(-1)?.range) ? 1500 : 300;
 }
 
 export class Retry {

@@ -3,18 +3,13 @@
 import type { Engine } from "./engine";
 import { quote } from "./errors";
 import { type ScanRequest, type ScanResponse, ScanRequest_Want } from "./generated/kvd/v1/kv";
-import { CALL, EMPTY, checkOptions, toBound, toBytes, toFlag } from "./input";
+import { CALL, EMPTY, checkOptions, toBytes, toFlag, toRange } from "./input";
 import { type Operation, consistencyOf, expect, toEntry } from "./operations";
 import { tooOld } from "./status";
-import type { Bytes, Entry, ReadOptions } from "./types";
+import type { Entry, Range, ReadOptions } from "./types";
 
-/** A key must satisfy each of `prefix`, `start` and `end`. The timeout applies to each page. */
-export interface ScanOptions extends ReadOptions {
-  prefix?: Bytes | undefined;
-  /** Inclusive. */
-  start?: Bytes | undefined;
-  /** Exclusive. */
-  end?: Bytes | undefined;
+/** The timeout applies to each page. */
+export interface ScanOptions extends Range, ReadOptions {
   /** In descending order. The range means the same. */
   reverse?: boolean | undefined;
   /** The scan ends after so many keys. */
@@ -42,17 +37,9 @@ export const { WANT_COUNT, WANT_KEYS, WANT_VALUES } = ScanRequest_Want;
 
 const OPTIONS = ["prefix", "start", "end", "reverse", "limit", "pageSize", "stale", ...CALL];
 
-function requestOf(options: ScanOptions, want: ScanRequest_Want): ScanRequest {
+export function requestOf(options: ScanOptions, want: ScanRequest_Want): ScanRequest {
   checkOptions("a scan", options, [...OPTIONS, "unordered"]);
-  const prefix = toBound("the prefix", options.prefix ?? EMPTY);
-  const start = toBound("the start", options.start ?? EMPTY);
-  const end = toBound("the end", options.end ?? EMPTY);
-  if (end.length > 0 && start.compare(end) > 0) {
-    throw new RangeError(
-      `the range is upside down: its start ${quote(start)} comes after its end ${quote(end)}; ` +
-        "swap them",
-    );
-  }
+  const range = toRange(options);
   const limit = options.pageSize ?? 1000;
   if (!Number.isInteger(limit) || limit < 1 || limit > 10_000) {
     throw new RangeError(`a page of ${limit} entries is asked for; give 1 to 10000`);
@@ -60,16 +47,22 @@ function requestOf(options: ScanOptions, want: ScanRequest_Want): ScanRequest {
   const consistency = consistencyOf(options.stale);
   const reverse = toFlag("reverse", options.reverse) ?? false;
   if (reverse && options.unordered) throw new TypeError("scan in reverse or unordered, not both");
-  const fixed = { after: EMPTY, maxBytes: 0, acceptsParts: true };
-  return { prefix, start, end, limit, want, consistency, reverse, ...fixed };
+  const fixed = {
+    after: EMPTY,
+    maxBytes: 0,
+    acceptsParts: true,
+    snapshot: EMPTY,
+    wantStamp: false,
+  };
+  return { ...range, limit, want, consistency, reverse, ...fixed };
 }
 
-function toLimit(limit: number): number {
+export function toLimit(limit: number): number {
   if (Number.isInteger(limit) && limit >= 1) return limit;
   throw new RangeError(`the limit of the scan is ${limit}; give a whole number, 1 or more`);
 }
 
-function operationOf(scan: ScanRequest): Operation<ScanResponse> {
+export function operationOf(scan: ScanRequest): Operation<ScanResponse> {
   return {
     name: "scan",
     key: scan.prefix,
@@ -77,7 +70,10 @@ function operationOf(scan: ScanRequest): Operation<ScanResponse> {
     bytes: scan.prefix.length + scan.start.length + scan.end.length + scan.after.length,
     result: (answer) => {
       const page = expect(answer.scan);
-      if (scan.reverse && !page.reverse) throw tooOld(`reverse scan ${quote(scan.prefix)}: a node`);
+      const ignored = (what: string) => tooOld(`${what} ${quote(scan.prefix)}: a node`);
+      if (scan.snapshot.length > 0 && !page.ofSnapshot) throw ignored("scan of a snapshot");
+      if (scan.wantStamp && page.stamp.length === 0) throw ignored("scan in a transaction");
+      if (scan.reverse && !page.reverse) throw ignored("reverse scan");
       return page;
     },
   };
@@ -92,18 +88,20 @@ export async function* pages(
   engine: Engine,
   options: ScanOptions,
   want: ScanRequest_Want,
+  snapshot: Buffer = EMPTY,
   cursor: Buffer = EMPTY,
 ): AsyncGenerator<ScanResponse, void> {
   const first = requestOf(options, want);
   let left = options.limit === undefined ? Infinity : toLimit(options.limit);
   const fetch = (partition: number | undefined, after: Buffer) => {
-    const scan = { ...first, partition, after, limit: Math.min(first.limit, left) };
+    const scan = { ...first, snapshot, partition, after, limit: Math.min(first.limit, left) };
     const page = engine.run(operationOf(scan), engine.budget(options));
     page.catch(() => undefined); // The error is thrown when the page is due, if it ever is.
     return page;
   };
 
-  const isUnordered = toFlag("unordered", options.unordered) ?? want === WANT_COUNT;
+  const wish = toFlag("unordered", options.unordered) ?? want === WANT_COUNT;
+  const isUnordered = wish && snapshot.length === 0; // A snapshot may have only some partitions.
   const partitions = isUnordered ? await engine.partitions(engine.budget(options)) : undefined;
   let partition = partitions === undefined ? undefined : 0;
   for (let next: Promise<ScanResponse> | undefined = fetch(partition, cursor); next;) {
@@ -119,8 +117,9 @@ export async function* pages(
 export async function* scanEntries(
   engine: Engine,
   options: ScanOptions,
+  snapshot?: Buffer,
 ): AsyncGenerator<Entry, void> {
-  for await (const { entries } of pages(engine, options, WANT_VALUES)) {
+  for await (const { entries } of pages(engine, options, WANT_VALUES, snapshot)) {
     for (const entry of entries) yield toEntry(entry.key, entry);
   }
 }
@@ -128,19 +127,35 @@ export async function* scanEntries(
 export async function* scanKeys(
   engine: Engine,
   options: ScanOptions,
+  snapshot?: Buffer,
 ): AsyncGenerator<Buffer, void> {
-  for await (const { entries } of pages(engine, options, WANT_KEYS)) {
+  for await (const { entries } of pages(engine, options, WANT_KEYS, snapshot)) {
     for (const { key } of entries) yield key;
   }
 }
 
+export async function countKeys(
+  engine: Engine,
+  options: ScanOptions,
+  snapshot?: Buffer,
+): Promise<number> {
+  let count = 0;
+  for await (const page of pages(engine, options, WANT_COUNT, snapshot))
+    count += Number(page.count);
+  return Math.min(count, options.limit ?? Infinity);
+}
+
 /** Joins the pages of the nodes, which may be short. */
-export async function scanPage(engine: Engine, options: PageOptions): Promise<Page> {
+export async function scanPage(
+  engine: Engine,
+  options: PageOptions,
+  snapshot?: Buffer,
+): Promise<Page> {
   checkOptions("a page of a scan", options, [...OPTIONS, "cursor"]);
   const { cursor = EMPTY, ...range } = { ...options, limit: toLimit(options.limit) };
   const entries: Entry[] = [];
   let next = toBytes("the cursor", cursor);
-  for await (const page of pages(engine, range, WANT_VALUES, next)) {
+  for await (const page of pages(engine, range, WANT_VALUES, snapshot, next)) {
     for (const entry of page.entries) entries.push(toEntry(entry.key, entry));
     next = page.next;
   }

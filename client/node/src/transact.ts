@@ -8,6 +8,7 @@ import { LockLostError, RefusedError, isOutage, quote } from "./errors";
 import { nameOf } from "./input";
 import { guardFailed } from "./lock";
 import * as operations from "./operations";
+import { RangeSet } from "./range-set";
 import { ReadSet } from "./read-set";
 import { type HotKeys, Reservation } from "./reservation";
 import { LEAST_TIME } from "./retry";
@@ -16,6 +17,8 @@ import { Transaction } from "./transaction";
 interface Conflict {
   changed: Buffer;
   isAtCommit: boolean;
+  /** `changed` is the start of a range. Ranges have no reservations. */
+  isOfRange?: true | undefined;
 }
 
 type Outcome<T> = { result: T } | Conflict;
@@ -42,16 +45,18 @@ export class TransactCall<T> {
       if ("result" in outcome) return outcome.result;
       // Reads that could not be confirmed are repeated as one read, which needs no confirmation.
       // If that does not help, the function chooses keys by what it reads, and has to reserve.
-      const onlyRereads = !outcome.isAtCommit && runs === 1;
-      const reserves = !onlyRereads && this.#reservation.isPossible;
-      toPrefetch = reserves || !outcome.isAtCommit ? reads.keys : [];
-      if (!onlyRereads) this.hotKeys.add(reads.keys);
+      const rereads = !outcome.isAtCommit && !outcome.isOfRange;
+      const onlyRereads = rereads && runs === 1;
+      const reserves = !onlyRereads && !outcome.isOfRange && this.#reservation.isPossible;
+      toPrefetch = reserves || rereads ? reads.keys : [];
+      if (outcome.isOfRange) await reads.release();
+      else if (!onlyRereads) this.hotKeys.add(reads.keys);
       else if (this.budget.left > LEAST_TIME) continue;
       const took = now() - begun;
       const pause = reserves ? 0 : backOff(runs, took);
       if (pause + 2 * took + LEAST_TIME >= this.budget.left) {
         await reads.release();
-        throw tooManyConflicts(outcome.changed, runs);
+        throw tooManyConflicts(outcome, runs);
       }
       await this.budget.sleep(pause);
       this.budget.aborted?.throwIfAborted();
@@ -59,7 +64,7 @@ export class TransactCall<T> {
   }
 
   async #runOnce(reads: ReadSet): Promise<Outcome<T>> {
-    const tx = new Transaction(reads);
+    const tx = new Transaction(reads, new RangeSet(this.engine, this.budget));
     let result;
     try {
       result = await tx.run(this.body);
@@ -68,28 +73,44 @@ export class TransactCall<T> {
     }
     const items = tx.items();
     if (items.length > 0) {
-      const committed = this.#commit(tx, reads, items, result);
+      const committed = this.#commit(tx, reads, [...items, ...tx.ranges.checks], result);
       return committed.catch((error: unknown) => this.#onFailedCommit(tx, reads, error));
     }
-    const changed = await reads.confirm();
+    const conflict = await this.#confirm(tx, reads);
     await this.#checkGuards(tx);
-    return changed ? { changed, isAtCommit: false } : { result };
+    return conflict ?? { result };
+  }
+
+  /** Ends a run that does not commit. A transaction of checks needs no request id. */
+  async #confirm(tx: Transaction, reads: ReadSet): Promise<Conflict | undefined> {
+    const { checks } = tx.ranges;
+    if (checks.length === 0) {
+      const changed = await reads.confirm();
+      return changed && { changed, isAtCommit: false };
+    }
+    const { token } = this.#reservation;
+    const operation = operations.atomic("transaction", [...reads.checks, ...checks], {}, token);
+    delete operation.write;
+    const answer = await this.engine.run(operation, this.budget).finally(() => reads.release());
+    if (answer.written) return undefined;
+    return { changed: answer.failedKey, isAtCommit: false, isOfRange: answer.rangeFailed };
   }
 
   async #commit(
     tx: Transaction,
     reads: ReadSet,
-    items: operations.CheckedItem[],
+    items: operations.AnyItem[],
     result: T,
   ): Promise<Outcome<T>> {
     const { token } = this.#reservation;
-    const changed = await sendCommit(this.engine, { items, result }, token, this.budget);
-    if (!changed) return { result };
-    if (tx.guards.has(nameOf(changed))) {
+    const answer = await sendCommit(this.engine, { items, result }, token, this.budget);
+    if (answer.written) return { result };
+    const { failedKey: changed, rangeFailed: isOfRange } = answer;
+    if (!isOfRange && tx.guards.has(nameOf(changed))) {
       if (!reads.used.has(nameOf(changed))) throw guardFailed(changed);
       await this.#checkGuards(tx); // The key was also read, and may only have been renewed.
     }
-    return { changed, isAtCommit: true };
+    return { changed, isAtCommit: true, isOfRange };
   }
 
   /** Only a written commit ends the reservation. A refused one may be made of torn reads. */
@@ -103,13 +124,13 @@ export class TransactCall<T> {
   /** Throws `error`, unless the function may have made it of a state that never existed. */
   async #onFailure(tx: Transaction, reads: ReadSet, error: unknown): Promise<Conflict> {
     if (this.budget.aborted || reads.errors.some(isOutage)) throw error;
-    const changed = await reads.confirm().catch((failure: unknown) => {
+    const conflict = await this.#confirm(tx, reads).catch((failure: unknown) => {
       if (failure instanceof Error && !this.budget.aborted) failure.cause = error;
       throw failure;
     });
-    if (!changed) throw error;
+    if (!conflict) throw error;
     await this.#checkGuards(tx);
-    return { changed, isAtCommit: false };
+    return conflict;
   }
 
   /** A lock's value never comes back, so a lock that is held now was held during the run. */
@@ -125,9 +146,10 @@ function backOff(runs: number, took: number): number {
   return between(0, Math.min(took * 2 ** Math.min(runs - 1, 3), 500));
 }
 
-function tooManyConflicts(key: Buffer, runs: number): RefusedError {
+function tooManyConflicts({ changed, isOfRange }: Conflict, runs: number): RefusedError {
   const message =
-    `the transaction ran ${runs} times, and each time another write came first, last of key ` +
-    `${quote(key)}; not written; allow it more time`;
+    `the transaction ran ${runs} times, and each time another write came first, last ` +
+    `${isOfRange ? "in the range from" : "of key"} ${quote(changed)}; not written; ` +
+    "allow it more time";
   return new RefusedError(message, "OVERLOADED", { conflicts: `${runs}` });
 }

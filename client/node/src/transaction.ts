@@ -1,23 +1,31 @@
 // What a transaction function works with: it collects reads, writes and required locks.
 
 import { RefusedError, quote } from "./errors";
-import type { KeyWrite } from "./generated/kvd/v1/kv";
-import { MAX_VALUE_BYTES, checkOptions, nameOf, toAmount, toKey, toKeys } from "./input";
+import type { KeyWrite, ScanRequest } from "./generated/kvd/v1/kv";
+import { EMPTY, MAX_VALUE_BYTES, RANGE, checkOptions, nameOf } from "./input";
+import { toAmount, toBound, toKey, toKeys } from "./input";
 import { type Guard, Lock, guardFailed } from "./lock";
 import { type CheckedItem, EXPIRY, MAX_ITEMS, sizeOfAll, toItem } from "./operations";
+import { type RangeSet, contains } from "./range-set";
 import type { ReadSet } from "./read-set";
-import type { Bytes, Expiry, Item } from "./types";
+import { type ScanOptions, WANT_KEYS, WANT_VALUES, requestOf, toLimit } from "./scan";
+import type { Bytes, Entry, Expiry, Item, Range } from "./types";
+
+export type TransactionScanOptions = Range & Pick<ScanOptions, "limit" | "reverse">;
 
 /** One run of the function of Client.transact(). It reads its own writes. */
 export class Transaction {
   /** @internal */
   readonly guards = new Map<string, Guard>();
+  /** @internal */
+  readonly ranges: RangeSet;
   readonly #reads: ReadSet;
   readonly #writes = new Map<string, CheckedItem>();
   #isOver = false;
 
   /** @internal */
-  constructor(reads: ReadSet) {
+  constructor(reads: ReadSet, ranges: RangeSet) {
+    this.ranges = ranges;
     this.#reads = reads;
   }
 
@@ -32,14 +40,38 @@ export class Transaction {
   /** As get(), with one request for all keys. */
   async getMany(keys: readonly Bytes[]): Promise<(Buffer | undefined)[]> {
     this.#checkRunning();
-    const wanted = toKeys(keys).map((key) => ({ key, own: this.#writes.get(nameOf(key))?.write }));
-    await this.#reads.load(wanted.filter(({ own }) => !own || own.increment).map(({ key }) => key));
-    return wanted.map(({ key, own }) => {
-      const stored = this.#reads.used.get(nameOf(key))?.entry?.value;
-      if (own?.increment) return incremented(key, stored, own.increment.by ?? 0n);
-      const value = own ? own.put?.value : stored;
-      return value && Buffer.from(value);
-    });
+    const wanted = toKeys(keys).map((key) => ({
+      key,
+      own: this.#writes.get(nameOf(key))?.write,
+      scanned: this.ranges.find(key),
+    }));
+    const toLoad = wanted.filter(({ own, scanned }) => !scanned && (!own || own.increment));
+    await this.#reads.load(toLoad.map(({ key }) => key));
+    return wanted.map(({ key, own, scanned }) =>
+      overlay(key, (scanned ?? this.#reads.used.get(nameOf(key)))?.entry?.value, own),
+    );
+  }
+
+  /**
+   * The entries of a range. A key that this run has written has version 0n and no expiry time. The
+   * commit checks the part of the range that was read, so a new key there is a conflict too. The
+   * scans of a run may have 10,000 keys in 16 pages of 3 MiB.
+   */
+  async scan(options: TransactionScanOptions = {}): Promise<Entry[]> {
+    this.#checkRunning();
+    checkOptions("a scan of a transaction function", options, [...RANGE, "limit", "reverse"]);
+    const limit = options.limit === undefined ? Infinity : toLimit(options.limit);
+    return this.#reads.track(this.#scan(requestOf(options, WANT_VALUES), limit));
+  }
+
+  /** Returns the number of keys. More than 1000 fail the transaction. */
+  async deletePrefix(given: Bytes): Promise<number> {
+    this.#checkRunning();
+    const prefix = toBound("the prefix", given);
+    if (prefix.length === 0) {
+      throw new RangeError("the prefix is empty, which would delete all keys; give 1 byte or more");
+    }
+    return this.#reads.track(this.#deleteRange(requestOf({ prefix }, WANT_KEYS)));
   }
 
   put(key: Bytes, value: Bytes, expiry: Expiry = {}): void {
@@ -110,6 +142,43 @@ export class Transaction {
     return all.length <= MAX_ITEMS && sizeOfAll(all) <= MAX_VALUE_BYTES ? all : needed;
   }
 
+  async #scan(scan: ScanRequest, limit: number): Promise<Entry[]> {
+    const { found, own, keys } = await this.#readRange(scan, limit);
+    this.ranges.add(found);
+    return keys.map((key) => {
+      const [stored, write] = [found.entries.get(nameOf(key)), own.get(nameOf(key))?.write];
+      const value = overlay(key, stored?.value, write) ?? EMPTY;
+      return { version: 0n, ...(write ? {} : stored), key, value };
+    });
+  }
+
+  async #deleteRange(scan: ScanRequest): Promise<number> {
+    const { found, own, keys } = await this.#readRange(scan, MAX_ITEMS + 1);
+    if (keys.length > MAX_ITEMS) {
+      throw new RangeError(
+        `the prefix ${quote(scan.prefix)} has more than ${MAX_ITEMS} keys, which is the limit; ` +
+          "not written; delete longer prefixes, or use deletePrefix of the client",
+      );
+    }
+    this.ranges.add(found);
+    for (const key of keys) {
+      const isRewritten = this.#writes.get(nameOf(key)) !== own.get(nameOf(key));
+      if (!isRewritten) this.#writes.set(nameOf(key), { key, write: { delete: {} } });
+    }
+    return keys.length;
+  }
+
+  /** Returns what is stored, the run's writes so far, and the first `limit` keys they leave. */
+  async #readRange(scan: ScanRequest, limit: number) {
+    const own = new Map([...this.#writes].filter(([, { key }]) => contains(scan, key)));
+    const deleted = new Set([...own.keys()].filter((name) => own.get(name)?.write.delete));
+    const found = await this.ranges.read(scan, limit, deleted);
+    const all = new Set([...found.entries.keys(), ...own.keys()]);
+    const names = [...all].filter((name) => !deleted.has(name)).sort();
+    if (scan.reverse) names.reverse();
+    return { found, own, keys: names.slice(0, limit).map((name) => Buffer.from(name, "latin1")) };
+  }
+
   #checkRunning(): void {
     if (!this.#isOver) return;
     throw new TypeError("the transaction's function has returned; await all that uses it");
@@ -120,6 +189,13 @@ export class Transaction {
     const item = toItem(given);
     this.#writes.set(nameOf(item.key), item);
   }
+}
+
+/** A copy of the value that the run's own write leaves. */
+function overlay(key: Buffer, stored?: Buffer, own?: KeyWrite): Buffer | undefined {
+  if (own?.increment) return incremented(key, stored, own.increment.by ?? 0n);
+  const value = own ? own.put?.value : stored;
+  return value && Buffer.from(value);
 }
 
 /** One write with the effect of `earlier` and then an increment. */

@@ -54,6 +54,23 @@ export type Item =
   | ({ action: "increment"; key: Bytes; by?: bigint | number | undefined } & Conditions & Expiry)
   | ({ action: "touch"; key: Bytes } & TouchTerms);
 
+/** The keys that satisfy each field that is given. */
+export interface Range {
+  prefix?: Bytes | undefined;
+  /** Inclusive. */
+  start?: Bytes | undefined;
+  /** Exclusive. */
+  end?: Bytes | undefined;
+}
+
+/** A prefix, a range, or up to 16 of them. */
+export type Ranges = Bytes | Range | readonly (Bytes | Range)[];
+
+/** The condition of a transaction that a range has no key before the transaction's own writes. */
+export interface EmptyRange extends Range {
+  action: "empty";
+}
+
 export interface Entry {
   key: Buffer;
   value: Buffer;
@@ -83,6 +100,8 @@ export interface NotWritten {
 
 export interface ItemFailed extends NotWritten {
   failedKey: Buffer;
+  /** Set if a range was not empty. `failedKey` is then its start. */
+  rangeFailed?: true;
 }
 
 export type WriteResult = Written | NotWritten;

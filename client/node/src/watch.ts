@@ -23,6 +23,8 @@ export interface WatchOptions {
   omitValues?: boolean | undefined;
   /** Fail with HISTORY_LOST instead of restarting, if the cluster may lack changes seen before. */
   strict?: boolean | undefined;
+  /** Each update ends at a state that the keys have had, so no transaction is in two of them. */
+  atomic?: boolean | undefined;
   /** Milliseconds of an outage after which `onOutage` is called, and called again. */
   timeout?: number | undefined;
   /** The watch goes on unless this throws. Default: one warning of the process for each outage. */
@@ -45,6 +47,8 @@ export interface WatchEvent {
   end: Buffer;
   /** Set if the key is a large collection of the Redis port. `value` is then empty. */
   hasParts?: boolean | undefined;
+  /** Set if the put is known to have changed only the expiry time. */
+  renewal?: boolean | undefined;
 }
 
 /** Comes at least once a second, without events if there are none. */
@@ -55,9 +59,23 @@ export interface WatchUpdate {
   caughtUp: boolean;
   /** The cluster's time up to which changes have been reported, if it is known. */
   asOf: Date | undefined;
+  /**
+   * Only with `atomic`: a key whose `expiresAt` is not after the time of its partition is absent,
+   * although its event may come later. A partition that is left out has its earlier time.
+   */
+  times?: Map<number, Date>;
 }
 
-const OPTIONS = ["prefix", "key", "fromNow", "resume", "omitValues", "strict", "onOutage", ...CALL];
+const OPTIONS = [
+  "prefix",
+  "key",
+  "fromNow",
+  "resume",
+  "omitValues",
+  "strict",
+  "atomic",
+  "onOutage",
+];
 const KINDS = [undefined, "put", "deleted", "expired", "restart"] as const;
 const PROGRESS = 1000;
 const LEAST_SILENCE = 3 * PROGRESS;
@@ -71,7 +89,7 @@ const LONG_TIMEOUT = 5000;
 const WARN_AFTER = 1000;
 
 function requestOf(options: WatchOptions): pb.WatchRequest {
-  checkOptions("a watch", options, OPTIONS);
+  checkOptions("a watch", options, [...OPTIONS, ...CALL]);
   if (options.onOutage !== undefined) checkFunction("onOutage", options.onOutage);
   const prefix = toBound("the prefix", options.prefix ?? EMPTY);
   const key = options.key === undefined ? EMPTY : toKey(options.key);
@@ -85,6 +103,7 @@ function requestOf(options: WatchOptions): pb.WatchRequest {
     omitValues: toFlag("omitValues", options.omitValues) ?? false,
     progressMs: PROGRESS,
     strict: toFlag("strict", options.strict) ?? false,
+    atomic: toFlag("atomic", options.atomic) ?? false,
     acceptsParts: true,
   };
 }
@@ -95,11 +114,21 @@ function toEvent(event: pb.WatchResponse_Event): WatchEvent {
   if (!kind)
     throw new KvdError(`watch: an event is of the kind ${event.kind}; upgrade this client`);
   const expiresAt = expiresAtMs === undefined ? undefined : new Date(Number(expiresAtMs));
-  return markParts({ kind, key, value, version, expiresAt, partition, catchingUp, end }, event);
+  const made: WatchEvent = { kind, key, value, version, expiresAt, partition, catchingUp, end };
+  if (event.renewal) made.renewal = true;
+  return markParts(made, event);
 }
 
-function ignoresStrict(address: string): RefusedError {
-  const message = `the release of ${address} has no strict watches; upgrade the cluster`;
+function toUpdate(events: WatchEvent[], last: pb.WatchResponse): WatchUpdate {
+  const { resume, caughtUp, asOfMs, timesMs } = last;
+  const update = { events, resume, caughtUp, asOf: asOfMs ? new Date(Number(asOfMs)) : undefined };
+  if (!last.atomic) return update;
+  const times = Object.entries(timesMs).map(([at, ms]) => [+at, new Date(Number(ms))] as const);
+  return { ...update, times: new Map(times) };
+}
+
+function ignores(option: "strict" | "atomic", address: string): RefusedError {
+  const message = `the release of ${address} has no ${option} watches; upgrade the cluster`;
   return new RefusedError(message, "NODE_TOO_OLD");
 }
 
@@ -181,10 +210,11 @@ class Session {
         }
         for (const event of next.value.events) events.push(toEvent(event));
         if (next.value.more) continue;
-        if (this.request.strict && !next.value.strict) return ignoresStrict(connection.address);
-        const { resume, caughtUp, asOfMs } = next.value;
+        const { resume, caughtUp, strict, atomic } = next.value;
+        if (this.request.strict && !strict) return ignores("strict", connection.address);
+        if (this.request.atomic && !atomic) return ignores("atomic", connection.address);
         this.#onUpdate(resume, caughtUp || now() - calledAt >= STEADY_AFTER);
-        yield { events, resume, caughtUp, asOf: asOfMs ? new Date(Number(asOfMs)) : undefined };
+        yield toUpdate(events, next.value);
         events = [];
       }
     } finally {

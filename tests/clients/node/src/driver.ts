@@ -18,11 +18,17 @@ interface Request {
   key_file?: string;
   insecure?: boolean;
   record_attempts?: boolean;
-  action: kvd.Item["action"];
+  action: kvd.Item["action"] | "empty" | "scan" | "delete_prefix";
   key?: string;
   value?: string;
   keys: string[];
   items: Request[];
+  steps: Request[];
+  ranges: Request[];
+  snapshot?: number;
+  stop_at?: number;
+  atomic?: boolean;
+  record_updates?: boolean;
   stale?: boolean;
   by: string;
   times: number;
@@ -70,6 +76,9 @@ const mirrors = new Map<string, kvd.Mirror>();
 const calls = new Map<number, Call>();
 const locks = new Map<number | undefined, kvd.Lock>();
 const unknowns = new Map<number, kvd.OutcomeUnknownError>();
+const snapshots = new Map<number | undefined, kvd.Snapshot>();
+const sessions = new Map<number, kvd.Session>();
+const updates = new Map<string, object[]>();
 const attempts = new Map<string, object[]>();
 
 const bytes = (text = "") => Buffer.from(text, "base64");
@@ -108,6 +117,7 @@ function options(request: Request, call: Call): kvd.WriteOptions {
 
 function items(request: Request): kvd.Item[] {
   const all = request.items.map((item) => {
+    if (item.action === "empty") return { action: item.action, ...bounds(item) } as never;
     const fields = { action: item.action, key: bytes(item.key), value: maybeBytes(item.value) };
     const by = item.action === "increment" ? BigInt(item.by) : undefined;
     return { ...fields, by, ...terms(item) } as kvd.Item;
@@ -116,8 +126,12 @@ function items(request: Request): kvd.Item[] {
   return guard ? [...all, guard] : all;
 }
 
-function range({ prefix, start, end, reverse, limit }: Request): kvd.PageOptions {
-  return { prefix: bytes(prefix), start: bytes(start), end: bytes(end), reverse, limit };
+function bounds({ prefix, start, end }: Request): kvd.Range {
+  return { prefix: bytes(prefix), start: bytes(start), end: bytes(end) };
+}
+
+function range(request: Request): kvd.PageOptions {
+  return { ...bounds(request), reverse: request.reverse, limit: request.limit };
 }
 
 function entry(found: kvd.Entry | undefined): object {
@@ -129,7 +143,8 @@ function entry(found: kvd.Entry | undefined): object {
 function outcome(result: kvd.WriteResult | kvd.Incremented | kvd.TransactResult): object {
   if (result.written) return "value" in result ? { written: true, sum: result.value } : result;
   const failed_key = "failedKey" in result ? text(result.failedKey) : undefined;
-  return { written: false, actual_version: result.actualVersion, failed_key };
+  const range_failed = "rangeFailed" in result;
+  return { written: false, actual_version: result.actualVersion, failed_key, range_failed };
 }
 
 const transfer: Handler = async (client, request, call) => {
@@ -156,18 +171,86 @@ const transfer: Handler = async (client, request, call) => {
   return {};
 };
 
+async function perform(tx: kvd.Transaction, steps: Request[]): Promise<object> {
+  const scans = [];
+  for (const step of steps) {
+    if (step.action === "put") tx.put(bytes(step.key), bytes(step.value), { ttl: step.ttl_ms });
+    if (step.action === "delete") tx.delete(bytes(step.key));
+    if (step.action === "increment") tx.increment(bytes(step.key), BigInt(step.by));
+    if (step.action === "delete_prefix") await tx.deletePrefix(bytes(step.prefix));
+    if (step.action !== "scan") continue;
+    const found = await tx.scan(range(step));
+    scans.push(found.map(entry));
+    if (found.length >= (step.stop_at ?? Infinity)) return { scans, stopped: true };
+  }
+  return { scans, stopped: false };
+}
+
+const runFunction: Handler = (client, request, call) => {
+  let run = 0;
+  const required = locks.get(request.guard);
+  const body = async (tx: kvd.Transaction) => {
+    if (required) tx.require(required);
+    const result = await perform(tx, request.steps);
+    print({ id: request.id, note: { run: ++run } });
+    if (request.gated && run === 1) await aborted(call.proceed);
+    return result;
+  };
+  return client.transact(body, limits(request, call));
+};
+
+const snapshot: Handler = (client, request, call) => {
+  const hold = async (taken: kvd.Snapshot) => {
+    snapshots.set(request.id, taken);
+    print({ id: request.id, note: { open: true } });
+    await aborted(call.cancel);
+    return {};
+  };
+  return client.snapshot(request.ranges.map(bounds), hold, limits(request, call));
+};
+
+const session: Handler = async (client, { id, ttl_ms: ttl }, call) => {
+  const note = (what: string) => (key: Buffer) => {
+    print({ id, note: { [what]: text(key) } });
+  };
+  const opened = client.session({ ttl, onDropped: note("dropped"), onRestored: note("restored") });
+  sessions.set(id, opened);
+  print({ id, note: { open: true } });
+  await aborted(call.cancel);
+  await opened.close();
+  return {};
+};
+
+const mirror: Handler = async (client, request, call) => {
+  const recorded: object[] = [];
+  const record = (changed: kvd.MirrorChange[], map: kvd.Mirror) => {
+    const changes = changed.map((each) => ({ ...entry(each.entry), key: text(each.key) }));
+    recorded.push({ changes, entries: [...map].map(entry) });
+  };
+  updates.set(request.client, recorded);
+  const onUpdate = request.record_updates ? record : undefined;
+  const all = { ...limits(request, call), atomic: request.atomic, onUpdate };
+  mirrors.set(request.client, await client.mirror(bytes(request.prefix), all));
+  return {};
+};
+
 const watch: Handler = async (client, request, call) => {
   const updates = client.watch({
     prefix: maybeBytes(request.prefix),
     key: maybeBytes(request.key),
     strict: request.strict,
+    atomic: request.atomic,
     fromNow: request.from_now,
     resume: maybeBytes(request.resume),
     ...limits(request, call),
   });
   try {
     for await (const update of updates) {
-      const events = update.events.map((event) => ({ kind: event.kind, ...entry(event) }));
+      const events = update.events.map((event) => ({
+        kind: event.kind,
+        renewal: event.renewal,
+        ...entry(event),
+      }));
       const note = { events, caught_up: update.caughtUp, resume: text(update.resume) };
       print({ id: request.id, note });
     }
@@ -199,6 +282,21 @@ const lock: Handler = async (client, { id, key, ttl_ms: ttl, wait_ms: wait }, ca
 
 const handlers: Record<string, Handler> = {
   transfer,
+  function: runFunction,
+  snapshot,
+  session,
+  mirror,
+  session_put: async (_, r, call) => {
+    await sessions.get(r.target)?.put(bytes(r.key), bytes(r.value), limits(r, call));
+    return {};
+  },
+  session_delete: async (_, r, call) => {
+    await sessions.get(r.target)?.delete(bytes(r.key), limits(r, call));
+    return {};
+  },
+  count: async (client, r, call) => ({
+    count: await (snapshots.get(r.snapshot) ?? client).count({ ...bounds(r), ...limits(r, call) }),
+  }),
   watch,
   lock,
   get: async (client, r, call) =>
@@ -226,12 +324,13 @@ const handlers: Record<string, Handler> = {
   transact: async (client, r, call) => outcome(await client.transact(items(r), options(r, call))),
   scan: async (client, r, call) => {
     const entries = [];
-    for await (const each of client.scan({ ...range(r), ...limits(r, call) }))
+    const reader = snapshots.get(r.snapshot) ?? client;
+    for await (const each of reader.scan({ ...range(r), ...limits(r, call) }))
       entries.push(entry(each));
     return { entries };
   },
   scan_page: async (client, r, call) => {
-    const page = await client.scanPage({
+    const page = await (snapshots.get(r.snapshot) ?? client).scanPage({
       ...range(r),
       ...limits(r, call),
       cursor: maybeBytes(r.cursor),
@@ -244,10 +343,6 @@ const handlers: Record<string, Handler> = {
   settle: (client, r, call) =>
     client.settle(unknowns.get(r.target) as kvd.OutcomeUnknownError, limits(r, call)),
   wait_ready: (client, r, call) => client.waitReady(limits(r, call)).then(() => ({})),
-  mirror: async (client, r, call) => {
-    mirrors.set(r.client, await client.mirror(bytes(r.prefix), limits(r, call)));
-    return {};
-  },
   wrong_type: (client, { what }) => {
     const seven = 7 as unknown as string;
     return what === "key" ? client.put(seven, "v") : client.put("k", seven);
@@ -275,6 +370,7 @@ async function handle(request: Request, call: Call): Promise<object> {
   if (client && handler) return handler(client, request, call);
   if (request.op === "held") return { held: locks.get(request.target)?.held ?? false };
   if (request.op === "attempts") return { attempts: attempts.get(request.client) };
+  if (request.op === "mirror_updates") return { updates: updates.get(request.client)?.splice(0) };
   if (request.op === "mirrored")
     return { entries: [...(mirrors.get(request.client) ?? [])].map(entry) };
   if (request.op === "open") clients.set(request.client, open(request));

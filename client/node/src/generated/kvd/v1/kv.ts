@@ -156,11 +156,23 @@ export interface WriteResponse {
   served?: Served | undefined;
 }
 
+export interface KeyRange {
+  prefix: Buffer;
+  start: Buffer;
+  end: Buffer;
+}
+
+export interface RangeCheck {
+  unchanged?: Buffer | undefined;
+  empty?: KeyRange | undefined;
+}
+
 export interface BatchItem {
   key: Buffer;
   put?: BatchItem_Put | undefined;
   delete?: BatchItem_Delete | undefined;
   write?: KeyWrite | undefined;
+  range?: RangeCheck | undefined;
   ifVersion?: bigint | undefined;
 }
 
@@ -194,6 +206,7 @@ export interface TransactResponse {
   written: boolean;
   actualVersion?: bigint | undefined;
   failedKey: Buffer;
+  rangeFailed: boolean;
   served?: Served | undefined;
 }
 
@@ -224,6 +237,15 @@ export interface CutResponse_State {
   stamp: bigint;
 }
 
+export interface SnapshotRequest {
+  ranges: KeyRange[];
+  release: Buffer;
+}
+
+export interface SnapshotResponse {
+  token: Buffer;
+}
+
 export interface ScanRequest {
   prefix: Buffer;
   start: Buffer;
@@ -236,6 +258,8 @@ export interface ScanRequest {
   partition?: number | undefined;
   reverse: boolean;
   acceptsParts: boolean;
+  snapshot: Buffer;
+  wantStamp: boolean;
 }
 
 export enum ScanRequest_Want {
@@ -251,6 +275,8 @@ export interface ScanResponse {
   count: bigint;
   next: Buffer;
   reverse: boolean;
+  stamp: Buffer;
+  ofSnapshot: boolean;
 }
 
 export interface ScanResponse_Entry {
@@ -308,6 +334,7 @@ export interface WatchRequest {
   progressMs: number;
   strict: boolean;
   acceptsParts: boolean;
+  atomic: boolean;
 }
 
 export enum WatchRequest_From {
@@ -324,6 +351,8 @@ export interface WatchResponse {
   asOfMs: bigint;
   clusterId: Buffer;
   strict: boolean;
+  atomic: boolean;
+  timesMs: { [key: number]: bigint };
 }
 
 export interface WatchResponse_Event {
@@ -336,6 +365,7 @@ export interface WatchResponse_Event {
   catchingUp: boolean;
   end: Buffer;
   hasParts: boolean;
+  renewal: boolean;
 }
 
 export enum WatchResponse_Event_Kind {
@@ -344,6 +374,11 @@ export enum WatchResponse_Event_Kind {
   KIND_DELETED = 2,
   KIND_EXPIRED = 3,
   KIND_RESTART = 4,
+}
+
+export interface WatchResponse_TimesMsEntry {
+  key: number;
+  value: bigint;
 }
 
 export interface PipelineRequest {
@@ -2039,8 +2074,140 @@ export const WriteResponse: MessageFns<WriteResponse> = {
   },
 };
 
+function createBaseKeyRange(): KeyRange {
+  return { prefix: Buffer.alloc(0), start: Buffer.alloc(0), end: Buffer.alloc(0) };
+}
+
+export const KeyRange: MessageFns<KeyRange> = {
+  encode(message: KeyRange, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.prefix.length !== 0) {
+      writer.uint32(10).bytes(message.prefix);
+    }
+    if (message.start.length !== 0) {
+      writer.uint32(18).bytes(message.start);
+    }
+    if (message.end.length !== 0) {
+      writer.uint32(26).bytes(message.end);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): KeyRange {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseKeyRange();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.prefix = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.start = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.end = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRangeCheck(): RangeCheck {
+  return { unchanged: undefined, empty: undefined };
+}
+
+export const RangeCheck: MessageFns<RangeCheck> = {
+  encode(message: RangeCheck, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.unchanged !== undefined) {
+      writer.uint32(10).bytes(message.unchanged);
+    }
+    if (message.empty !== undefined) {
+      KeyRange.encode(message.empty, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RangeCheck {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRangeCheck();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.unchanged = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.empty = KeyRange.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseBatchItem(): BatchItem {
-  return { key: Buffer.alloc(0), put: undefined, delete: undefined, write: undefined, ifVersion: undefined };
+  return {
+    key: Buffer.alloc(0),
+    put: undefined,
+    delete: undefined,
+    write: undefined,
+    range: undefined,
+    ifVersion: undefined,
+  };
 }
 
 export const BatchItem: MessageFns<BatchItem> = {
@@ -2056,6 +2223,9 @@ export const BatchItem: MessageFns<BatchItem> = {
     }
     if (message.write !== undefined) {
       KeyWrite.encode(message.write, writer.uint32(42).fork()).join();
+    }
+    if (message.range !== undefined) {
+      RangeCheck.encode(message.range, writer.uint32(50).fork()).join();
     }
     if (message.ifVersion !== undefined) {
       if (BigInt.asUintN(64, message.ifVersion) !== message.ifVersion) {
@@ -2109,6 +2279,14 @@ export const BatchItem: MessageFns<BatchItem> = {
             }
 
             message.write = KeyWrite.decode(reader, reader.uint32());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.range = RangeCheck.decode(reader, reader.uint32());
             continue;
           }
           case 4: {
@@ -2435,7 +2613,13 @@ export const TransactRequest: MessageFns<TransactRequest> = {
 };
 
 function createBaseTransactResponse(): TransactResponse {
-  return { written: false, actualVersion: undefined, failedKey: Buffer.alloc(0), served: undefined };
+  return {
+    written: false,
+    actualVersion: undefined,
+    failedKey: Buffer.alloc(0),
+    rangeFailed: false,
+    served: undefined,
+  };
 }
 
 export const TransactResponse: MessageFns<TransactResponse> = {
@@ -2451,6 +2635,9 @@ export const TransactResponse: MessageFns<TransactResponse> = {
     }
     if (message.failedKey.length !== 0) {
       writer.uint32(34).bytes(message.failedKey);
+    }
+    if (message.rangeFailed !== false) {
+      writer.uint32(40).bool(message.rangeFailed);
     }
     if (message.served !== undefined) {
       Served.encode(message.served, writer.uint32(122).fork()).join();
@@ -2493,6 +2680,14 @@ export const TransactResponse: MessageFns<TransactResponse> = {
             }
 
             message.failedKey = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.rangeFailed = reader.bool();
             continue;
           }
           case 15: {
@@ -2829,6 +3024,109 @@ export const CutResponse_State: MessageFns<CutResponse_State> = {
   },
 };
 
+function createBaseSnapshotRequest(): SnapshotRequest {
+  return { ranges: [], release: Buffer.alloc(0) };
+}
+
+export const SnapshotRequest: MessageFns<SnapshotRequest> = {
+  encode(message: SnapshotRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.ranges) {
+      KeyRange.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.release.length !== 0) {
+      writer.uint32(18).bytes(message.release);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SnapshotRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSnapshotRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.ranges.push(KeyRange.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.release = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSnapshotResponse(): SnapshotResponse {
+  return { token: Buffer.alloc(0) };
+}
+
+export const SnapshotResponse: MessageFns<SnapshotResponse> = {
+  encode(message: SnapshotResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.token.length !== 0) {
+      writer.uint32(10).bytes(message.token);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SnapshotResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSnapshotResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.token = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseScanRequest(): ScanRequest {
   return {
     prefix: Buffer.alloc(0),
@@ -2842,6 +3140,8 @@ function createBaseScanRequest(): ScanRequest {
     partition: undefined,
     reverse: false,
     acceptsParts: false,
+    snapshot: Buffer.alloc(0),
+    wantStamp: false,
   };
 }
 
@@ -2879,6 +3179,12 @@ export const ScanRequest: MessageFns<ScanRequest> = {
     }
     if (message.acceptsParts !== false) {
       writer.uint32(88).bool(message.acceptsParts);
+    }
+    if (message.snapshot.length !== 0) {
+      writer.uint32(98).bytes(message.snapshot);
+    }
+    if (message.wantStamp !== false) {
+      writer.uint32(104).bool(message.wantStamp);
     }
     return writer;
   },
@@ -2984,6 +3290,22 @@ export const ScanRequest: MessageFns<ScanRequest> = {
             message.acceptsParts = reader.bool();
             continue;
           }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.snapshot = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.wantStamp = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2998,7 +3320,7 @@ export const ScanRequest: MessageFns<ScanRequest> = {
 };
 
 function createBaseScanResponse(): ScanResponse {
-  return { entries: [], count: 0n, next: Buffer.alloc(0), reverse: false };
+  return { entries: [], count: 0n, next: Buffer.alloc(0), reverse: false, stamp: Buffer.alloc(0), ofSnapshot: false };
 }
 
 export const ScanResponse: MessageFns<ScanResponse> = {
@@ -3017,6 +3339,12 @@ export const ScanResponse: MessageFns<ScanResponse> = {
     }
     if (message.reverse !== false) {
       writer.uint32(32).bool(message.reverse);
+    }
+    if (message.stamp.length !== 0) {
+      writer.uint32(42).bytes(message.stamp);
+    }
+    if (message.ofSnapshot !== false) {
+      writer.uint32(48).bool(message.ofSnapshot);
     }
     return writer;
   },
@@ -3064,6 +3392,22 @@ export const ScanResponse: MessageFns<ScanResponse> = {
             }
 
             message.reverse = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.stamp = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.ofSnapshot = reader.bool();
             continue;
           }
         }
@@ -3655,6 +3999,7 @@ function createBaseWatchRequest(): WatchRequest {
     progressMs: 0,
     strict: false,
     acceptsParts: false,
+    atomic: false,
   };
 }
 
@@ -3683,6 +4028,9 @@ export const WatchRequest: MessageFns<WatchRequest> = {
     }
     if (message.acceptsParts !== false) {
       writer.uint32(64).bool(message.acceptsParts);
+    }
+    if (message.atomic !== false) {
+      writer.uint32(72).bool(message.atomic);
     }
     return writer;
   },
@@ -3764,6 +4112,14 @@ export const WatchRequest: MessageFns<WatchRequest> = {
             message.acceptsParts = reader.bool();
             continue;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.atomic = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3786,6 +4142,8 @@ function createBaseWatchResponse(): WatchResponse {
     asOfMs: 0n,
     clusterId: Buffer.alloc(0),
     strict: false,
+    atomic: false,
+    timesMs: {},
   };
 }
 
@@ -3815,6 +4173,12 @@ export const WatchResponse: MessageFns<WatchResponse> = {
     if (message.strict !== false) {
       writer.uint32(56).bool(message.strict);
     }
+    if (message.atomic !== false) {
+      writer.uint32(64).bool(message.atomic);
+    }
+    globalThis.Object.entries(message.timesMs).forEach(([key, value]: [string, bigint]) => {
+      WatchResponse_TimesMsEntry.encode({ key: key as any, value }, writer.uint32(74).fork()).join();
+    });
     return writer;
   },
 
@@ -3887,6 +4251,25 @@ export const WatchResponse: MessageFns<WatchResponse> = {
             message.strict = reader.bool();
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.atomic = reader.bool();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            const entry9 = WatchResponse_TimesMsEntry.decode(reader, reader.uint32());
+            if (entry9.value !== undefined) {
+              message.timesMs[entry9.key] = entry9.value;
+            }
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3911,6 +4294,7 @@ function createBaseWatchResponse_Event(): WatchResponse_Event {
     catchingUp: false,
     end: Buffer.alloc(0),
     hasParts: false,
+    renewal: false,
   };
 }
 
@@ -3948,6 +4332,9 @@ export const WatchResponse_Event: MessageFns<WatchResponse_Event> = {
     }
     if (message.hasParts !== false) {
       writer.uint32(72).bool(message.hasParts);
+    }
+    if (message.renewal !== false) {
+      writer.uint32(80).bool(message.renewal);
     }
     return writer;
   },
@@ -4035,6 +4422,74 @@ export const WatchResponse_Event: MessageFns<WatchResponse_Event> = {
             }
 
             message.hasParts = reader.bool();
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.renewal = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseWatchResponse_TimesMsEntry(): WatchResponse_TimesMsEntry {
+  return { key: 0, value: 0n };
+}
+
+export const WatchResponse_TimesMsEntry: MessageFns<WatchResponse_TimesMsEntry> = {
+  encode(message: WatchResponse_TimesMsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== 0) {
+      writer.uint32(8).uint32(message.key);
+    }
+    if (message.value !== 0n) {
+      if (BigInt.asUintN(64, message.value) !== message.value) {
+        throw new globalThis.Error("value provided for field message.value of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WatchResponse_TimesMsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWatchResponse_TimesMsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.key = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.value = reader.uint64() as bigint;
             continue;
           }
         }

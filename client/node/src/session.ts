@@ -1,0 +1,144 @@
+// Keeps keys for as long as their process lives.
+
+import type { Budget } from "./budget";
+import type { Engine } from "./engine";
+import { ClosedError, OutcomeUnknownError, RefusedError, isOutage } from "./errors";
+import { CALL, checkFunction, checkOptions, nameOf, toKey, toTtl } from "./input";
+import { MAX_ITEMS, partitionOf, toValue } from "./operations";
+import { type Owner, SessionGroup } from "./session-group";
+import type { Bytes, CallOptions } from "./types";
+
+export interface SessionOptions {
+  /** Milliseconds that the keys outlive a dead process. Default: 10,000. */
+  ttl?: number | undefined;
+  /** Somebody else has written or deleted the key. The session no longer has it. */
+  onDropped?: ((key: Buffer) => unknown) | undefined;
+  /** The key has expired during an outage, and was put again. */
+  onRestored?: ((key: Buffer) => unknown) | undefined;
+}
+
+/** Timers stand still during a suspend, so the keys are looked at this often. */
+const LONGEST_NAP = 250;
+
+const tagOf = (name: string) => /^[^{]*\{([^}]+)\}/.exec(name)?.[1];
+
+/**
+ * Renews up to 1000 keys after each third of its TTL. Keys with one {tag} expire together. It keeps
+ * the process alive until it or its client is closed.
+ */
+export class Session {
+  readonly #engine: Engine;
+  readonly #owner: Owner;
+  readonly #ended = new AbortController();
+  /** By partition. */
+  readonly #groups = new Map<number, SessionGroup>();
+  /** By key, also of a put that is not answered yet. */
+  readonly #homes = new Map<string, SessionGroup>();
+  #closing: Promise<void> | undefined;
+  #hasWarned = false;
+
+  /** @internal */
+  constructor(engine: Engine, options: SessionOptions) {
+    checkOptions("a session", options, ["ttl", "onDropped", "onRestored"]);
+    const { ttl = 10_000, onDropped, onRestored } = options;
+    if (onDropped !== undefined) checkFunction("onDropped", onDropped);
+    if (onRestored !== undefined) checkFunction("onRestored", onRestored);
+    this.#engine = engine;
+    this.#owner = {
+      ttl: Number(toTtl(ttl)),
+      admit: this.#admit.bind(this),
+      forget: (key) => this.#homes.delete(nameOf(key)),
+      onDropped: this.#tell.bind(this, onDropped),
+      onRestored: this.#tell.bind(this, onRestored),
+    };
+    void this.#keep(engine.budget({ signal: this.#ended.signal, timeout: Infinity }));
+  }
+
+  /** After an OutcomeUnknownError the session finds out by itself whether it has the key. */
+  async put(key: Bytes, value: Bytes, options: CallOptions = {}): Promise<void> {
+    const put = { key: toKey(key), value: toValue(value) };
+    const budget = this.#begin(options);
+    const group = this.#homeOf(nameOf(put.key)) ?? (await this.#locate(put.key, budget));
+    await group.write(budget, put);
+  }
+
+  /** Removes a key if it is still the session's. */
+  async delete(key: Bytes, options: CallOptions = {}): Promise<void> {
+    const [bytes, budget] = [toKey(key), this.#begin(options)];
+    await this.#homes.get(nameOf(bytes))?.remove(budget, bytes);
+  }
+
+  /** Deletes the keys. After an error they stay for their TTL, as after Client.close(). */
+  close(): Promise<void> {
+    return this.#closing?.catch(() => undefined) ?? (this.#closing = this.#close());
+  }
+
+  async #close(): Promise<void> {
+    this.#ended.abort(new ClosedError("the session is closed; make a new one"));
+    const timeout = Math.min(this.#engine.settings.timeout, Math.max(this.#owner.ttl, 1000));
+    const errors: unknown[] = [];
+    const clear = async (group: SessionGroup) => group.remove(this.#engine.budget({ timeout }));
+    const groups = [...new Set(this.#homes.values())];
+    await Promise.all(groups.map((group) => clear(group).catch((e: unknown) => errors.push(e))));
+    if (errors.length > 0) throw errors.find((e) => e instanceof OutcomeUnknownError) ?? errors[0];
+  }
+
+  #begin(options: CallOptions): Budget {
+    checkOptions("a write of a session", options, CALL);
+    this.#ended.signal.throwIfAborted();
+    return this.#engine.budget(options);
+  }
+
+  /** Undefined unless the session has the key, or another one with its tag. */
+  #homeOf(name: string): SessionGroup | undefined {
+    const [home, tag] = [this.#homes.get(name), this.#engine.nodes.ring?.keyTags && tagOf(name)];
+    if (home ?? !tag) return home;
+    return [...this.#homes].find(([other]) => tagOf(other) === tag)?.[1];
+  }
+
+  async #locate(key: Buffer, budget: Budget): Promise<SessionGroup> {
+    const partition = await this.#engine.run(partitionOf(key), budget);
+    const group = this.#groups.get(partition) ?? new SessionGroup(this.#engine, this.#owner);
+    this.#groups.set(partition, group);
+    return group;
+  }
+
+  #admit(key: Buffer, group: SessionGroup): void {
+    this.#ended.signal.throwIfAborted();
+    if (!this.#homes.has(nameOf(key)) && this.#homes.size >= MAX_ITEMS) {
+      throw new RangeError(`the session has ${MAX_ITEMS} keys, which is the limit; make another`);
+    }
+    this.#homes.set(nameOf(key), group);
+  }
+
+  /** What the callback throws is an uncaught error. */
+  #tell(callback: SessionOptions["onDropped"], key: Buffer): void {
+    queueMicrotask(() => {
+      if (!this.#ended.signal.aborted && !this.#engine.isClosed) callback?.(Buffer.from(key));
+    });
+  }
+
+  /** Starts the renewals that are due, each partition on its own. */
+  async #keep(life: Budget): Promise<void> {
+    const { ttl } = this.#owner;
+    const stopLearning = this.#engine.nodes.keepLearning();
+    while (!life.aborted) {
+      for (const group of this.#groups.values()) {
+        if (group.isDue) void this.#renew(group, life.atMost(Math.max(ttl, 1000)));
+      }
+      await life.sleep(Math.min(ttl / 12, LONGEST_NAP));
+    }
+    stopLearning();
+  }
+
+  async #renew(group: SessionGroup, budget: Budget): Promise<void> {
+    try {
+      await group.write(budget);
+      this.#hasWarned = false;
+    } catch (error) {
+      if (!(error instanceof RefusedError) || this.#hasWarned) return;
+      const warning = `a session cannot renew its keys, and goes on trying: ${error.message}`;
+      if ((this.#hasWarned = !isOutage(error))) process.emitWarning(warning, "KvdOutage");
+    }
+  }
+}
