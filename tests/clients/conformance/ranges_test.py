@@ -82,7 +82,8 @@ def a_transaction_can_require_an_empty_range(me: Player) -> None:
 @step()
 def a_function_beyond_the_limits_of_ranges_is_refused_and_writes_nothing(me: Player) -> None:
     def expect_refusal(steps: list[Json], words: str) -> None:
-        me.send("function", steps=[put("out", ""), *steps]).error("bad_input", "refused", says=words)
+        request = me.send("function", steps=[put("out", ""), *steps])
+        request.error("bad_input", "refused", says=words)
 
     me.ok("batch", items=[put(f"{{t}}{number:04}", "") for number in range(1000)])
     me.ok("put", key="{t}1000", value="")

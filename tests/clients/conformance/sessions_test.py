@@ -67,8 +67,8 @@ def a_session_restores_its_absent_keys_after_an_outage(stage: Stage) -> None:
 
     @stage.each
     def _(me: Player) -> None:
-        for key in ("a", "{t}taken"):
-            eventually("the expiry", lambda key=key: not stage.nodes.value_of(me.space + key))
+        eventually("the expiry", lambda: not any(
+            stage.nodes.value_of(me.space + key) for key in ("a", "{t}taken")))
         stage.nodes.kvctl("put", me.space + "{t}taken", "other")
 
     stage.nodes.heal()

@@ -46,8 +46,9 @@ class Call:
 
     @property
     def is_written(self) -> bool:
-        """Only for writes. The answer to a `transfer` has no field `written`."""
-        return self.outcome == ANSWERED and self.answer.get("written", True)
+        """Only for writes. The answer to a transaction function has no field `written`."""
+        is_stopped = self.answer.get("stopped")
+        return self.outcome == ANSWERED and self.answer.get("written", not is_stopped)
 
     @property
     def is_open(self) -> bool:

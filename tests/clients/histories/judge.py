@@ -4,9 +4,7 @@ from collections import Counter
 from typing import Iterable, Iterator
 
 from history import ANSWERED, BROKEN, FAILED, UNKNOWN, Call, Final, Finding
-from workload import all_workloads
-
-WRITES = ("put", "delete", "increment", "batch", "transact", "transfer")
+from workload import WRITES, all_workloads
 
 
 class Judge:
@@ -32,8 +30,8 @@ class Judge:
         self.calls += 1
         if call.op in WRITES:
             self.writes[call.outcome] += 1
-            if call.is_written:
-                self._successes.add((call.client.partition("/")[0], call.workload))
+        if call.op in self._workloads[call.workload].needs and call.is_written:
+            self._successes.add((call.client.partition("/")[0], call.workload))
 
     def judge_extent(self, drivers: Iterable[str]) -> Iterator[Finding]:
         for outcome in (ANSWERED, UNKNOWN, FAILED):
@@ -42,4 +40,4 @@ class Judge:
         for driver in drivers:
             if missing := [name for name in self._workloads
                            if (driver, name) not in self._successes]:
-                yield Finding("too little", f"{driver} has written nothing in {', '.join(missing)}")
+                yield Finding("too little", f"{driver} has never succeeded in {', '.join(missing)}")

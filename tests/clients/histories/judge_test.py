@@ -7,6 +7,7 @@ from typing import Any
 import linearizable
 from history import Call, Entry, Json
 from judge import Judge
+from ranges_workload import steps_of
 
 UNKNOWN, REFUSED = {"kind": "unknown"}, {"kind": "refused"}
 WRITTEN, NOT_WRITTEN = {"written": True}, {"written": False}
@@ -43,6 +44,18 @@ def read(begin: int, *values: str) -> Call:
 
 def bank(*values: str) -> Json:
     return dict(zip(BANK, values))
+
+
+def increments(begin: int, amount: int) -> Call:
+    return call("transact", begin, WRITTEN, items=[{"key": BANK[0]}, {"by": amount}])
+
+
+def take_seat(guest: int, answer: Json) -> Call:
+    return call("function", guest, answer, steps=steps_of(0, guest))
+
+
+def seen(guests: list[int]) -> Json:
+    return {"scans": [[{"key": f"0/seats/{guest}", "value": "x"} for guest in guests]]}
 
 
 def lock(begin: int, token: int) -> Call:
@@ -177,13 +190,79 @@ class LocksTest(WorkloadTest):
         self.expect("late write", [first, guarded(10, first, NOT_WRITTEN)], final)
 
 
+class SnapshotsTest(WorkloadTest):
+    workload = "snapshots"
+
+    def test_all_pages_show_one_moment_of_the_call(self) -> None:
+        def calls(write_at: int, *values: str) -> list[Call]:
+            entries = [{"key": key, "value": value} for key, value in bank(*values).items()]
+            return [increments(write_at, 4),
+                    call("snapshot", 10, {"open": True, "id": 1}, ranges=[{"prefix": "0/"}]),
+                    call("scan_page", 20, {"entries": entries[:1], "cursor": "c"}, snapshot=1),
+                    call("scan_page", 40, {"entries": entries[1:]}, snapshot=1)]
+
+        final = bank("-4", "4", "1")
+        self.expect("", calls(0, "-4", "4", "1"), final)
+        self.expect("", calls(30), final)
+        self.expect("not linearizable", calls(30, "", "4", "1"), final)
+        self.expect("not linearizable", calls(30, "-4", "4", "1"), final)
+        self.expect("not linearizable", calls(0), final)
+
+
+class WatchesTest(WorkloadTest):
+    workload = "watches"
+
+    def test_a_token_follows_only_a_whole_state(self) -> None:
+        def calls(write_at: int, *notes: Json) -> list[Call]:
+            return [increments(write_at, 4), call("watch", 10, {"notes": notes}, prefix="0/")]
+
+        final, ready = bank("-4", "4", "1"), {"resume": "r", "caught_up": True}
+        events = [{"kind": "put", "key": key, "value": value} for key, value in final.items()]
+        first, rest = {"events": events[:1]}, {"events": events[1:]} | ready
+        self.expect("", calls(12, ready, first, rest), final)
+        self.expect("not linearizable", calls(12, ready, first | ready, rest), final)
+        self.expect("not linearizable", calls(0, ready, first, rest), final)
+
+
+class RangesTest(WorkloadTest):
+    workload = "ranges"
+
+    def test_each_function_has_seen_the_seats_of_all_earlier_ones(self) -> None:
+        final = {"0/seats/0": "x", "0/seats/1": "x", "0/last/1": "x"}
+        self.expect("", [take_seat(0, seen([])), take_seat(1, seen([0]))], final)
+        self.expect("", [take_seat(0, UNKNOWN), take_seat(1, seen([0]))], final)
+        self.expect("not linearizable", [take_seat(0, seen([])), take_seat(1, seen([]))], final)
+        self.expect("late write", [take_seat(0, REFUSED), take_seat(1, seen([0]))], final)
+
+    def test_the_rules_of_the_ranges_hold_after_unknown_outcomes(self) -> None:
+        calls = [take_seat(guest, UNKNOWN) for guest in range(4)]
+        full = {f"0/seats/{guest}": "x" for guest in range(3)} | {"0/last/2": "x"}
+        self.expect("", [*calls[:3], take_seat(3, seen([0, 1, 2]) | {"stopped": True})], full)
+        self.expect("unchecked range", calls, full | {"0/seats/3": "x"})
+        self.expect("unchecked range", calls, full | {"0/last/1": "x"})
+
+
+class SessionsTest(WorkloadTest):
+    workload = "sessions"
+
+    def test_a_session_leaves_only_what_others_have_written(self) -> None:
+        self.expect("", [put(0, "other")], {"k": "other"})
+        self.expect("lost write", [put(0, "other")], {})
+        self.expect("wrong session", [], {"k": "own"})
+
+    def test_a_session_drops_no_key_of_its_own(self) -> None:
+        calls = [put(0, "other", UNKNOWN), call("session", 0, {"notes": [{"dropped": "k"}]})]
+        self.expect("", calls, {"k": "other"})
+        self.expect("wrong session", calls, {})
+
+
 class VerdictTest(unittest.TestCase):
     def test_a_run_that_did_too_little_fails(self) -> None:
         judge = Judge()
         answered = dataclasses.replace(put(0, "x"), workload="receipts")
         self.assertFalse(list(judge.judge_round([answered], {"receipts/k": Entry("x", 7)})))
         texts = "\n".join(finding.text for finding in judge.judge_extent(["go", "node"]))
-        self.assertRegex(texts, "'unknown'\n.*'failed'\ngo .*locks, reg.*\nnode .*receipts")
+        self.assertRegex(texts, "'unknown'\n.*'failed'\ngo .*locks, ranges, reg.*\nnode .*receipts")
 
     def test_a_search_that_runs_out_of_time_is_no_pass(self) -> None:
         steps: list[Json] = [{"begin": 0, "end": 1, "adds": {"k": 2**bit}} for bit in range(50)]

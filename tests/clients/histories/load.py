@@ -3,6 +3,7 @@
 Turns come in bursts of one client, because only concurrent calls share a stream.
 """
 
+import dataclasses
 import itertools
 import random
 import threading
@@ -44,7 +45,7 @@ class Turn:
         self._workload = workload
         self._client = client
         self._timeouts_ms = timeouts_ms
-        self._lasting: dict[int, Request] = {}
+        self._lasting: dict[int, tuple[Call, Request]] = {}
 
     def ticket(self) -> int:
         return next(self._tickets)
@@ -62,12 +63,18 @@ class Turn:
                 return request.answer()
 
         call, request = self._record(op, fields, await_note)
-        self._lasting[request.id] = request
+        self._lasting[request.id] = call, request
         return call, request.id
 
     def end(self, request_id: int) -> Json:
         self._client.send("cancel", target=request_id).ok()
-        return self._lasting.pop(request_id).answer()
+        return self._lasting.pop(request_id)[1].answer()
+
+    def end_with_notes(self, request_id: int) -> None:
+        call, request = self._lasting[request_id]
+        error = self.end(request_id).get("error")
+        self._history.add(self.round, dataclasses.replace(call, end=now(), error=error,
+                                                          ok={"notes": request.notes}))
 
     def _record(self, op: str, fields: Json,
                 wait: Callable[[Request], Json]) -> tuple[Call, Request]:

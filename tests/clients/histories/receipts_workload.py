@@ -34,4 +34,4 @@ def judge(calls: list[Call], final: Final) -> Iterator[Finding]:
         yield from check_keys(call, [item["key"] for item in items], final)
 
 
-WORKLOAD = Workload(6, turn, judge)
+WORKLOAD = Workload(5, turn, judge)

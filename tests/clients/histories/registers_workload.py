@@ -79,4 +79,4 @@ def judge(calls: list[Call], final: Final) -> Iterator[Finding]:
         yield from _judge_key(key, of_key, final)
 
 
-WORKLOAD = Workload(6, turn, judge)
+WORKLOAD = Workload(5, turn, judge)

@@ -3,6 +3,7 @@
 Atomic reads look at all three keys, which are mostly in different partitions.
 """
 
+import dataclasses
 from typing import Iterator
 
 import linearizable
@@ -16,6 +17,18 @@ def _changes(bank: str, amount: int) -> Json:
     return {f"{bank}/from": -amount, f"{bank}/to": amount, f"{bank}/count": 1}
 
 
+def transact(caller: Caller, bank: int, amount: int) -> None:
+    caller.call("transact", items=[{"action": "increment", "key": key, "by": by}
+                                   for key, by in _changes(str(bank), amount).items()])
+
+
+def as_read(call: Call, prefix: str, state: dict[str, str]) -> Call:
+    """For other workloads, whose call has found this state of the bank with this prefix."""
+    keys = list(_changes(prefix.removesuffix("/"), 0))
+    return dataclasses.replace(call, op="read", fields={"keys": keys}, error=None,
+                               ok={"entries": [{"value": state.get(key, "")} for key in keys]})
+
+
 def turn(caller: Caller) -> None:
     number, amount = sums.place_of(caller.ticket())
     changes = _changes(str(number), amount)
@@ -23,8 +36,7 @@ def turn(caller: Caller) -> None:
     if op == "transfer":
         caller.call(op, amount=amount, total=0, **dict(zip(("from", "to", "count"), changes)))
     elif op == "transact":
-        caller.call(op, items=[{"action": "increment", "key": key, "by": by}
-                               for key, by in changes.items()])
+        transact(caller, number, amount)
     else:
         caller.call(op, keys=list(changes))
 

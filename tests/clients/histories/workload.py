@@ -29,11 +29,18 @@ class Caller(Protocol):
     def end(self, request_id: int) -> Json:
         """Cancels a request that begin() has made, and returns its last message."""
 
+    def end_with_notes(self, request_id: int) -> None:
+        """Like end(), and records the whole request once more, with its `notes` as the answer."""
+
+
+WRITES = ("put", "delete", "increment", "batch", "transact", "transfer", "function")
+
 
 class Workload(NamedTuple):
     weight: int
     turn: Callable[[Caller], None]
     judge: Callable[[list[Call], Final], Iterable[Finding]]  # The calls are ordered by begin.
+    needs: tuple[str, ...] = WRITES  # Each driver must succeed with one of these ops.
 
 
 def all_workloads() -> dict[str, Workload]:
