@@ -273,8 +273,9 @@ const lock: Handler = async (client, { id, key, ttl_ms: ttl, wait_ms: wait }, ca
   const noteLoss = () => {
     print({ id, note: { lost: true } });
   };
-  if (held.signal.aborted) noteLoss();
-  else held.signal.addEventListener("abort", noteLoss);
+  const { signal } = held; // Each use of the property looks at the clock, and may abort it.
+  if (signal.aborted) noteLoss();
+  else signal.addEventListener("abort", noteLoss);
   await aborted(call.cancel);
   await held.release();
   return { acquired: true };

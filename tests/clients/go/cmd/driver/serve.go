@@ -140,7 +140,8 @@ func written(result object, err error) (object, error) {
 			"actual_version": fmt.Sprint(failed.ActualVersion)}, nil
 	}
 	if failed := new(kvd.RangeError); errors.As(err, &failed) {
-		return object{"written": false, "failed_key": []byte(failed.Start), "range_failed": true}, nil
+		return object{"written": false, "failed_key": []byte(failed.Start),
+			"range_failed": true}, nil
 	}
 	return result, err
 }
