@@ -222,6 +222,8 @@ class WatchesTest(WorkloadTest):
         self.expect("", calls(12, ready, first, rest), final)
         self.expect("not linearizable", calls(12, ready, first | ready, rest), final)
         self.expect("not linearizable", calls(0, ready, first, rest), final)
+        undone = {"events": [{"kind": "deleted", "key": key} for key in final]} | ready
+        self.expect("not linearizable", calls(12, first, rest, undone), final)
 
 
 class RangesTest(WorkloadTest):

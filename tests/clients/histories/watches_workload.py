@@ -35,11 +35,17 @@ def _reads(watch: Call) -> Iterator[Call]:
 
 
 def judge(calls: list[Call], final: Final) -> Iterator[Finding]:
-    reads: dict[str, Call] = {}  # Without repetitions, which would only slow the search.
+    reads: list[Call] = []
     for watch in (call for call in calls if "notes" in call.answer):
-        reads |= {str(read): read for read in _reads(watch)}
+        own = list(_reads(watch))
+        counts = [int(read.answer["entries"][-1]["value"] or 0) for read in own]
+        if counts != sorted(counts):
+            yield Finding("not linearizable", "a watch goes back to an earlier state", [watch])
+        reads += own
+    # Each further read of one state would double Porcupine's search.
+    latest = {str((read.fields, read.ok)): read for read in sorted(reads, key=lambda r: r.begin)}
     writes = [call for call in calls if call.op == "transact"]
-    return transfers.judge([*writes, *reads.values()], final)
+    yield from transfers.judge([*writes, *latest.values()], final)
 
 
 WORKLOAD = Workload(1, turn, judge, ("watch",))
