@@ -4,6 +4,7 @@ kvd_module(client EXCEPTIONS
           api/partition_reader.cc api/parts.cc api/pipeline.cc api/request_id.cc api/scan.cc
           api/lock_acquisition.cc api/reservation.cc api/transact.cc api/transaction.cc
           api/transaction_run.cc api/wait_ready.cc api/watch.cc
+          api/scanned_ranges.cc api/session.cc api/session_partition.cc api/snapshot.cc
           codec/decode.cc codec/from_proto.cc codec/op.cc codec/translate.cc
           codec/walk_position.cc
           engine/attempts.cc engine/bases.cc engine/blocking_window.cc engine/caller.cc

@@ -102,6 +102,9 @@ struct TransactAnswer {
   std::string failed_key;
   Served served;  // Of the first key. Not set if a function wrote nothing.
 
+  // It was the condition on a range that failed. `failed_key` is the start of that range.
+  bool range_failed = false;
+
   [[nodiscard]] bool written() const { return !actual_version; }
 };
 

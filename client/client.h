@@ -53,6 +53,10 @@ inline constexpr uint64_t kMaxValueBytes = uint64_t{4} << 20U;
 inline constexpr uint64_t kMaxBatchBytes = uint64_t{4} << 20U;
 inline constexpr size_t kMaxBatchItems = 1000;
 
+// Limits of the ranges of one snapshot or transaction, and of the keys in those of a transaction.
+inline constexpr size_t kMaxRanges = 16;
+inline constexpr uint64_t kMaxCheckedKeys = 10'000;
+
 // The longest value in an `if_value` condition.
 inline constexpr size_t kMaxIfValueBytes = 4096;
 
@@ -156,6 +160,15 @@ struct RepeatOptions {
   std::optional<RequestId> request_id{};
 };
 
+// A range of keys. A key must satisfy every field that is not empty. Keys are compared as bytes.
+struct KeyRange {
+  std::string prefix{};
+  std::string start{};  // Inclusive.
+  std::string end{};    // Exclusive.
+
+  friend bool operator==(const KeyRange&, const KeyRange&) = default;
+};
+
 // One item of a batch or a transaction. Conditions and expiry are as in WriteOptions.
 struct BatchItem {
   enum class Action : uint8_t {
@@ -165,7 +178,7 @@ struct BatchItem {
     kIncrement,  // Like Increment() with `by`, but returns no sum. Takes no value.
   };
 
-  std::string key;
+  std::string key{};
   std::optional<std::string> value{};  // The value to put; nullopt: delete the key.
   std::optional<Version> if_version{};
   std::optional<std::string> if_value{};
@@ -174,13 +187,10 @@ struct BatchItem {
   IfEnd if_end = IfEnd::kAny;
   Action action = Action::kWrite;
   int64_t by = 1;  // Only for kIncrement.
-};
 
-// A range of keys. A key must satisfy every field that is not empty. Keys are compared as bytes.
-struct KeyRange {
-  std::string prefix{};
-  std::string start{};  // Inclusive.
-  std::string end{};    // Exclusive.
+  // Makes this item the condition that the range has no key, before the transaction's own writes.
+  // Set no other field. Not for Batch(). Needs read permission for the range.
+  std::optional<KeyRange> if_empty{};
 };
 
 enum class Want : uint8_t {
@@ -199,10 +209,12 @@ struct ScanOptions {
   std::optional<PartitionId> partition{};  // Scan only this partition.
   // Where to continue: ScanPage::next from the previous page of the same range and partition.
   std::string after{};
-  bool reverse = false;  // In descending order. The range means the same.
+  bool reverse = false;    // In descending order. The range means the same.
+  std::string snapshot{};  // Snapshot::token(), to read from that snapshot. Empty: the latest keys.
 };
 
 class Core;
+class Snapshot;
 class Transaction;
 
 // Threading: thread-safe. Concurrent calls share one connection. Calls block, but hold no lock
@@ -291,6 +303,11 @@ class Client {
   // ScanPage::next continues behind them, also in another process.
   Result<ScanPage> List(const KeyRange& range, uint64_t count, ScanOptions options = {}) const;
 
+  // Keeps 1 to kMaxRanges ranges as they are at one moment during the call: see snapshot.h. A key
+  // that expires during the call may be among them. Writers of the ranges wait meanwhile.
+  Result<client::Snapshot> Snapshot(const std::vector<KeyRange>& ranges,
+                                    CallOptions options = {}) const;
+
   // Deletes the keys that begin with `prefix`, which must not be empty, and returns their number.
   // It is not atomic: after an error of any kind some keys may be gone, and another call deletes
   // the rest. The timeout applies to each page and each deletion.
@@ -323,11 +340,14 @@ class Client {
   friend class PartsWriter;
   friend class Watcher;
   friend class Mirror;
+  friend class Session;
+  friend client::Snapshot;
 
   explicit Client(std::shared_ptr<Core> core);
 
   Result<IncrementAnswer> IncrementWith(std::string_view key, int64_t by,
                                         const WriteOptions& options) const;
+  Result<uint64_t> CountWith(const KeyRange& range, ScanOptions options) const;
 
   std::shared_ptr<Core> core_;
 };

@@ -7,6 +7,7 @@
 // A mirror keeps its last state through any outage, and catches up by itself afterwards, also with
 // a cluster that was recovered or restored. While it keeps up, each partition is shown as it was at
 // one moment, so a batch is seen whole or not at all. A key whose time is up is not shown.
+// To see a transaction whole, set MirrorOptions::atomic.
 //
 // A mirror needs what a Watcher needs (watch.h). It may outlive its Client.
 //
@@ -28,6 +29,9 @@
 
 namespace kvd::client {
 
+// The new entry of each key; nullopt: the key is gone.
+using MirrorChanges = std::map<std::string, std::optional<Entry>>;
+
 struct MirrorOptions {
   // Called for each key of the first state, before Open() returns, and then whenever a key has
   // changed. `entry` is nullopt if the key is gone. The mirror does not go on until it returns.
@@ -35,6 +39,14 @@ struct MirrorOptions {
 
   // Called every few seconds while the mirror cannot follow, for example without a majority.
   std::function<void(const Error& error)> on_error{};
+
+  // Shows only states that the prefix has had, each later than the one before. It may skip some.
+  // NODE_TOO_OLD below feature level 10.
+  bool atomic = false;
+
+  // Called once after each update, also of the first state, with the keys whose value or existence
+  // has changed. It is not called if there are none, as for a renewal.
+  std::function<void(const MirrorChanges& changes)> on_update{};
 };
 
 class MirrorCore;

@@ -7,14 +7,15 @@
 //     txn.Put("shipped:7", **order);
 //   });
 //
-// When the function returns, its writes are committed on the condition that no key that it read has
-// changed. Otherwise it runs again, so it must have no other effects. It may see values of
+// When the function returns, its writes are committed on the condition that no key or range that it
+// read has changed. Otherwise it runs again, so it must have no other effects. It may see values of
 // different moments, but such a run never counts, even if it writes nothing or throws. The
 // exception of any other run passes through Transact(), and nothing is written.
 //
 // Transact() fails with the first error of a read, and with OVERLOADED if the conflicts last until
 // its timeout. After kOutcomeUnknown the function is not run again: see Client::Settle(). A run
-// reads and writes at most kMaxBatchItems keys together.
+// gets and writes at most kMaxBatchItems keys together. Its scans have at most kMaxCheckedKeys
+// further keys, in kMaxRanges pages of kMaxPageBytes.
 //
 // Threading: confined to the function's thread. The object is destroyed when the function returns.
 #pragma once
@@ -33,6 +34,12 @@ namespace kvd::client {
 class Lock;
 class TransactionRun;
 
+struct TransactionScanOptions {
+  uint64_t limit = UINT64_MAX;  // The commit checks only the part of the range that was read.
+  bool reverse = false;
+  bool keys_only = false;
+};
+
 class Transaction {
  public:
   Transaction(const Transaction&) = delete;
@@ -44,6 +51,15 @@ class Transaction {
 
   // As Get(), with one call for all keys.
   Result<std::vector<std::optional<std::string>>> GetMany(const std::vector<std::string>& keys);
+
+  // The keys of a range, in order, with the function's own writes, whose version is 0. The commit
+  // checks that no key has entered the range, left it or changed. It does not check Client::Scan().
+  Result<std::vector<ScanEntry>> Scan(const KeyRange& range,
+                                      const TransactionScanOptions& options = {});
+
+  // Deletes the keys that Scan() finds, and returns their number. Fails, and so does Transact(), if
+  // no field of `range` is set, or if it has more than kMaxBatchItems keys.
+  Result<uint64_t> DeleteRange(const KeyRange& range);
 
   void Put(std::string_view key, std::string_view value, Expiry expiry = {});
   void Delete(std::string_view key);

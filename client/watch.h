@@ -19,6 +19,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -60,6 +61,10 @@ struct WatchOptions {
   // has seen: it was started from old copies of its data, or is another cluster. NODE_TOO_OLD
   // below feature level 7.
   bool strict = false;
+
+  // Each update ends at a state that the keys have had, so a transaction is never in two updates.
+  // NODE_TOO_OLD below feature level 10.
+  bool atomic = false;
 };
 
 struct WatchEvent {
@@ -89,6 +94,9 @@ struct WatchEvent {
   // As in Entry.
   bool has_parts = false;
   std::string root{};
+
+  // The put has changed only the expiry time. False if that is not known, as with `catching_up`.
+  bool renewal = false;
 };
 
 // Events in their order. Those of one batch are in one update, unless they are `catching_up`.
@@ -100,6 +108,11 @@ struct WatchUpdate {
   bool caught_up = false;
   UnixMillis as_of_ms = 0;  // The cluster's time up to which changes are reported. 0: not known.
   Uuid cluster_id{};        // Another one than before means that all partitions restart.
+
+  // Only of an atomic watch: the partitions' times in this state, as far as they have changed. A
+  // key whose `expires_at_ms` is not after its partition's time is absent, though kExpired comes
+  // later.
+  std::map<PartitionId, UnixMillis> times_ms{};
 };
 
 class WatchSession;

@@ -88,9 +88,12 @@ Result<uint64_t> Client::DeletePrefix(std::string_view prefix, CallOptions optio
 }
 
 Result<uint64_t> Client::Count(const KeyRange& range, ReadOptions options) const {
-  auto walk = PartitionWalk::Open(
-      *this, range,
-      {.timeout = options.timeout, .consistency = options.consistency, .want = Want::kCount});
+  return CountWith(range, {.timeout = options.timeout, .consistency = options.consistency});
+}
+
+Result<uint64_t> Client::CountWith(const KeyRange& range, ScanOptions options) const {
+  options.want = Want::kCount;
+  auto walk = PartitionWalk::Open(*this, range, std::move(options));
   if (!walk.ok()) return walk.error();
   uint64_t count = 0;
   while (true) {

@@ -21,7 +21,8 @@ class MirrorCore {
       : client_(std::move(client)),
         keys_{std::move(prefix)},
         options_(std::move(options)),
-        watcher_(client_, keys_) {}
+        watcher_(client_, keys_, {.atomic = options_.atomic}),
+        table_(options_.atomic) {}
 
   ~MirrorCore() {
     stopping_.Notify();
@@ -72,7 +73,7 @@ class MirrorCore {
   void OnError(const Error& error) ABSL_LOCKS_EXCLUDED(mu_) {
     const auto field = error.metadata.find("field");
     if (field != error.metadata.end() && field->second == "resume") {
-      watcher_ = Watcher(client_, keys_);
+      watcher_ = Watcher(client_, keys_, {.atomic = options_.atomic});
       const absl::MutexLock lock(&mu_);
       return table_.BeginAnew();
     }
@@ -84,12 +85,15 @@ class MirrorCore {
     const bool is_current =
         update.caught_up && std::exchange(as_of_, update.as_of_ms) != update.as_of_ms;
     MirrorTable::Changes changes;
+    MirrorChanges updated;
     {
       const absl::MutexLock lock(&mu_);
-      table_.Apply(std::move(update), options_.on_change ? &changes : nullptr);
+      table_.Apply(std::move(update), options_.on_change ? &changes : nullptr,
+                   options_.on_update ? &updated : nullptr);
       if (is_current) current_at_ = TimeSinceBoot();
     }
     for (const auto& [key, entry] : changes) options_.on_change(key, entry);
+    if (!updated.empty()) options_.on_update(updated);
   }
 
   const Client client_;

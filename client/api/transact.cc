@@ -24,12 +24,13 @@ Duration PauseAfterConflict(int runs, Duration took) {
   return Duration(static_cast<int64_t>(random.Between(0, static_cast<uint64_t>(longest.count()))));
 }
 
-Error TooManyConflicts(const std::string& key, int runs) {
+Error TooManyConflicts(const TransactAnswer& last, int runs) {
   return {.kind = ErrorKind::kRefused,
           .reason = Reason::kOverloaded,
           .message = fmt::format("the transaction ran {} times, and each time another write came "
-                                 "first, last of key {}; not written; allow it more time",
-                                 runs, Quoted(key)),
+                                 "first, last {} {}; not written; allow it more time",
+                                 runs, last.range_failed ? "in the range from" : "of key",
+                                 Quoted(last.failed_key)),
           .metadata = {{"conflicts", std::to_string(runs)}},
           .timed_out = true};
 }
@@ -49,8 +50,10 @@ Result<TransactAnswer> Client::Transact(const std::function<void(Transaction&)>&
 
     // Reads that could not be confirmed are repeated as one read, which needs no confirmation. If
     // that does not help, the function chooses keys by what it reads, and has to reserve them.
-    const bool only_rereads = !run.has_sent_commit() && runs == 1;
-    const bool reserves = !only_rereads && reservation.is_possible();
+    // Neither helps against a conflict in a range, so the keys are released for the pause.
+    const bool only_rereads = !answer->range_failed && !run.has_sent_commit() && runs == 1;
+    const bool reserves = !answer->range_failed && !only_rereads && reservation.is_possible();
+    if (answer->range_failed) run.Release();
     to_prefetch.clear();
     if (reserves || !run.has_sent_commit()) to_prefetch = run.ReadKeys();
     if (reserves) reservation.OnConflict(to_prefetch);
@@ -61,8 +64,8 @@ Result<TransactAnswer> Client::Transact(const std::function<void(Transaction&)>&
     const Duration pause = reserves ? Duration::zero() : PauseAfterConflict(runs, took);
     // A commit that is cut short would have an unknown outcome.
     if (!limit.Allows(pause + 2 * took + Retry::kLeastTime)) {
-      if (run.has_sent_commit()) run.Release();
-      return TooManyConflicts(answer->failed_key, runs);
+      if (run.has_sent_commit() && !answer->range_failed) run.Release();
+      return TooManyConflicts(*answer, runs);
     }
     std::this_thread::sleep_for(pause);
   }

@@ -1,40 +1,12 @@
 #include "client/transaction.h"
 
-#include <fmt/format.h>
-
-#include <charconv>
 #include <utility>
 
 #include "client/api/transaction_run.h"
+#include "client/codec/own_errors.h"
 #include "client/lock.h"
-#include "common/bytes.h"
 
 namespace kvd::client {
-namespace {
-
-bool IsIncrement(const BatchItem& item) {
-  return item.action == BatchItem::Action::kIncrement;
-}
-
-Error CannotAdd(std::string_view key, std::string_view why) {
-  return {.kind = ErrorKind::kRefused,
-          .reason = Reason::kBadRequest,
-          .message = fmt::format("increment of key {}: {}; not written", Quoted(key), why),
-          .metadata = {{"field", "value"}}};
-}
-
-// Adds to a value as a node does.
-Result<int64_t> SumOf(std::string_view key, const std::optional<std::string>& value, int64_t by) {
-  if (!value) return by;
-  int64_t number = 0;
-  const char* const end = value->data() + value->size();
-  const auto [stopped_at, error] = std::from_chars(value->data(), end, number);
-  if (error != std::errc() || stopped_at != end) return CannotAdd(key, "the value is not a number");
-  if (__builtin_add_overflow(number, by, &number)) return CannotAdd(key, "the sum overflows");
-  return number;
-}
-
-}  // namespace
 
 Result<std::optional<std::string>> Transaction::Get(std::string_view key) {
   auto values = GetMany({std::string(key)});
@@ -64,12 +36,32 @@ Result<std::optional<std::string>> Transaction::ValueOf(const std::string& key) 
   const auto own = run_.written_.find(key);
   const bool is_written = own != run_.written_.end();
   if (is_written && !IsIncrement(own->second)) return own->second.value;
-  const std::optional<Entry>& entry = run_.read_.at(key);
+  const std::optional<Entry>& entry = *run_.Seen(key);
   auto value = entry ? std::optional(entry->value) : std::nullopt;
   if (!is_written) return value;
   const auto sum = SumOf(key, value, own->second.by);
   if (!sum.ok()) return sum.error();
   return std::optional(std::to_string(*sum));
+}
+
+Result<std::vector<ScanEntry>> Transaction::Scan(const KeyRange& range,
+                                                 const TransactionScanOptions& options) {
+  if (run_.error_) return *run_.error_;
+  auto entries = run_.Scan(range, options, /*most=*/UINT64_MAX);
+  if (!entries.ok()) run_.Fail(entries.error());
+  return entries;
+}
+
+Result<uint64_t> Transaction::DeleteRange(const KeyRange& range) {
+  if (range == KeyRange()) {
+    run_.Fail(BadRequest("the prefix is empty, which would delete all keys; give at least 1 byte"));
+  }
+  if (run_.error_) return *run_.error_;
+  const auto entries =
+      run_.Scan(range, {.limit = kMaxBatchItems + 1, .keys_only = true}, /*most=*/kMaxBatchItems);
+  if (!entries.ok()) return run_.error_.emplace(entries.error());
+  for (const ScanEntry& entry : *entries) Delete(entry.key);
+  return entries->size();
 }
 
 void Transaction::Put(std::string_view key, std::string_view value, Expiry expiry) {

@@ -2,9 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <exception>
+#include <iterator>
 #include <utility>
 
+#include "client/codec/own_errors.h"
 #include "client/codec/translate.h"
 #include "client/engine/catch.h"
 #include "client/engine/core.h"
@@ -105,15 +108,63 @@ TransactionRun::Keys TransactionRun::FetchedKeys() const {
   return keys;
 }
 
+const std::optional<Entry>* TransactionRun::Seen(const std::string& key) const {
+  const auto read = read_.find(key);
+  return read != read_.end() ? &read->second : scanned_.Find(key);
+}
+
+// A refused scan leaves no stamps, so a range that keeps changing cannot delay the refusal.
+Result<std::vector<ScanEntry>> TransactionRun::Scan(const KeyRange& range,
+                                                    const TransactionScanOptions& options,
+                                                    uint64_t most) {
+  if (options.limit == 0) return BadRequest("a scan of 0 entries is asked for; ask for 1 or more");
+  const auto pages = FetchPages(range, options);
+  if (!pages.ok()) return pages.error();
+  auto entries = WithOwnWrites(pages->entries, range, options, written_);
+  if (entries.ok() && entries->size() > most) {
+    return BadRequest(fmt::format(
+        "the range to delete has more than {} keys, which is the limit of a transaction; nothing "
+        "was deleted; delete it in parts, or with Client::DeletePrefix()",
+        most));
+  }
+  scanned_.Add(range, options, *pages);
+  return entries;
+}
+
+Result<StampedPages> TransactionRun::FetchPages(const KeyRange& range,
+                                                const TransactionScanOptions& options) {
+  const uint64_t needed = StoredKeysNeeded(range, options.limit, written_);
+  ScanOptions next{.want = options.keys_only ? Want::kKeys : Want::kValues,
+                   .max_bytes = kMaxPageBytes,
+                   .reverse = options.reverse};
+  StampedPages pages;
+  while (!pages.is_complete && pages.entries.size() < needed) {
+    next.timeout = limit_.left();
+    next.limit =
+        static_cast<uint32_t>(std::min<uint64_t>(needed - pages.entries.size(), kMaxPageEntries));
+    const auto op = Op::Scan(range, next);
+    if (op.ok()) op->request->mutable_scan()->set_want_stamp(true);
+    auto page = core_.Execute<StampedPage>(op);
+    if (!page.ok()) return page.error();
+    pages.stamps[page->stamp] = page->entries.size();
+    std::ranges::move(page->entries, std::back_inserter(pages.entries));
+    pages.is_complete = page->next.empty();
+    next.after = page->next;
+    if (auto excess = scanned_.RefuseExcess(pages)) return *std::move(excess);
+  }
+  return pages;
+}
+
 std::optional<Error> TransactionRun::Read(const Keys& keys) {
   Keys unknown;
   for (const std::string& key : keys) {
+    if (Seen(key) != nullptr) continue;
     read_.insert(prefetched_.extract(key));
     if (!read_.contains(key)) unknown.push_back(key);
   }
   if (auto error = Fetch(unknown, read_)) return error;
   for (const std::string& key : keys) {
-    if (const auto& entry = read_.at(key); entry && entry->has_parts) return NoSingleValue(key);
+    if (const auto& entry = *Seen(key); entry && entry->has_parts) return NoSingleValue(key);
   }
   return std::nullopt;
 }
@@ -158,11 +209,8 @@ Result<TransactAnswer> TransactionRun::Commit() {
     Release();
     return FunctionTooSlow();
   }
-  // Checks of the unused keys end their reservation. If they do not fit, it lapses.
-  auto op = CommitOp(prefetched_);
-  if (!op.ok()) op = CommitOp({});
+  const auto op = CommitOp(/*writes=*/true);
   if (!op.ok()) return EndWithError(op.error());
-  op->request->mutable_transact()->set_reservation(reservation_.token());
   has_sent_commit_ = true;
   auto answer = core_.Execute<TransactAnswer>(op);
   if (!answer.ok()) {
@@ -170,13 +218,14 @@ Result<TransactAnswer> TransactionRun::Commit() {
     if (error.kind == ErrorKind::kOutcomeUnknown) return WithCommit(error, *op);
     return error.kind == ErrorKind::kRefused ? EndWithError(error) : answer;
   }
-  if (answer->written() || !IsLostLock(answer->failed_key)) return answer;
+  if (answer->written() || answer->range_failed || !IsLostLock(answer->failed_key)) return answer;
   Release();
   return LockLost(answer->failed_key);
 }
 
 // Ends a run that does not commit. Reports a key that has changed as a failed condition.
 Result<TransactAnswer> TransactionRun::ConfirmAndRelease() {
+  if (!scanned_.stamps().empty()) return ConfirmScans();
   if (moments_ <= 1) {
     Release();
     return TransactAnswer{};
@@ -191,8 +240,31 @@ Result<TransactAnswer> TransactionRun::ConfirmAndRelease() {
   return TransactAnswer{};
 }
 
+// Even a single page is not of one moment. Checks change nothing, so their outcome is not unknown.
+Result<TransactAnswer> TransactionRun::ConfirmScans() {
+  auto answer = core_.Execute<TransactAnswer>(CommitOp(/*writes=*/false));
+  if (answer.ok() && answer->written()) return TransactAnswer{};
+  if (answer.ok() || answer.error().kind != ErrorKind::kOutcomeUnknown) return answer;
+  return Error{.kind = ErrorKind::kTimedOut,
+               .message =
+                   "the reads of the transaction were not confirmed in time; not written; "
+                   "run it again",
+               .endpoint = answer.error().endpoint,
+               .timed_out = true};
+}
+
+// Checks of the unused keys end their reservation. If they do not fit, it lapses.
+Result<Op> TransactionRun::CommitOp(bool writes) const {
+  auto op = CommitOp(writes, prefetched_);
+  if (!op.ok()) op = CommitOp(writes, {});
+  if (op.ok() && op->writes()) {
+    op->request->mutable_transact()->set_reservation(reservation_.token());
+  }
+  return op;
+}
+
 // The written keys come first, because the first key's partition decides the transaction.
-Result<Op> TransactionRun::CommitOp(const Entries& also_checked) const {
+Result<Op> TransactionRun::CommitOp(bool writes, const Entries& also_checked) const {
   std::vector<BatchItem> items;
   std::map<std::string_view, size_t> positions;
   const auto item_of = [&](const std::string& key) -> BatchItem& {
@@ -200,13 +272,17 @@ Result<Op> TransactionRun::CommitOp(const Entries& also_checked) const {
     if (is_new) items.push_back({.key = key, .action = BatchItem::Action::kCheck});
     return items[position->second];
   };
-  for (const auto& [key, item] : written_) item_of(key) = item;
-  for (const auto& [key, value] : locks_) item_of(key).if_value = value;
+  if (writes) {
+    for (const auto& [key, item] : written_) item_of(key) = item;
+    for (const auto& [key, value] : locks_) item_of(key).if_value = value;
+  }
   for (const auto& [key, entry] : read_) item_of(key).if_version = VersionOf(entry);
   for (const auto& [key, entry] : also_checked) {
     if (!positions.contains(key)) item_of(key).if_version = VersionOf(entry);
   }
-  return Op::Transact(items, {.timeout = limit_.left()});
+  std::vector<std::string> stamps;
+  for (const auto& [stamp, keys] : scanned_.stamps()) stamps.push_back(stamp);
+  return Op::Transact(items, {.timeout = limit_.left()}, stamps);
 }
 
 // If the function has also read the lock's key, a mere renewal fails that item. The next run tells.

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "client/api/reservation.h"
+#include "client/api/scanned_ranges.h"
 #include "client/api/time_limit.h"
 #include "client/codec/op.h"
 #include "client/transaction.h"
@@ -50,7 +51,15 @@ class TransactionRun {
   // ReadKeys(), and then as many unused keys as fit into one read.
   [[nodiscard]] Keys FetchedKeys() const;
 
-  // Adds those of `keys` to `read_` that it lacks.
+  // What the run has seen of a key, by a get or a scan. Null: nothing.
+  [[nodiscard]] const std::optional<Entry>* Seen(const std::string& key) const;
+
+  // As Transaction::Scan(). Fails if it finds more than `most` keys to delete.
+  Result<std::vector<ScanEntry>> Scan(const KeyRange& range, const TransactionScanOptions& options,
+                                      uint64_t most);
+  Result<StampedPages> FetchPages(const KeyRange& range, const TransactionScanOptions& options);
+
+  // Adds those of `keys` to `read_` that the run has not seen.
   [[nodiscard]] std::optional<Error> Read(const Keys& keys);
   [[nodiscard]] std::optional<Error> Fetch(const Keys& keys, Entries& into);
 
@@ -61,7 +70,11 @@ class TransactionRun {
   Result<TransactAnswer> EndWithoutWrites();
   Result<TransactAnswer> Commit();
   Result<TransactAnswer> ConfirmAndRelease();
-  [[nodiscard]] Result<Op> CommitOp(const Entries& also_checked) const;
+  Result<TransactAnswer> ConfirmScans();
+
+  // Without `writes`, the operation only checks what the run has read.
+  [[nodiscard]] Result<Op> CommitOp(bool writes) const;
+  [[nodiscard]] Result<Op> CommitOp(bool writes, const Entries& also_checked) const;
   [[nodiscard]] bool IsLostLock(const std::string& failed_key) const;
 
   Core& core_;
@@ -69,7 +82,8 @@ class TransactionRun {
   Reservation& reservation_;
   Entries read_;
   Entries prefetched_;  // The function has not asked for these yet.
-  std::map<std::string, BatchItem> written_;
+  ScannedRanges scanned_;
+  OwnWrites written_;
   std::map<std::string, std::string>
       locks_;        // The values that the keys of required locks must have.
   int moments_ = 0;  // How many calls have read keys.

@@ -41,6 +41,11 @@ bool IsSoundPage(const v1::ScanRequest& request, const v1::ScanResponse& page) {
   return true;
 }
 
+bool IgnoresAnOption(const v1::ScanRequest& request, const v1::ScanResponse& page) {
+  return (request.reverse() && !page.reverse()) || (request.want_stamp() && page.stamp().empty()) ||
+         (!request.snapshot().empty() && !page.of_snapshot());
+}
+
 void DecodeGet(v1::GetResponse& get, const Response& response, GetAnswer& answer) {
   answer.stale_by = StaleBy(get);
   answer.served = ServedOf({&get.served()}, response);
@@ -82,9 +87,8 @@ std::optional<Error> Misfit(const Op& op, const Response& response) {
   if (op.request->read().keys_size() != response.message.read().values_size()) {
     return Nonsense("an atomic read", response.endpoint);
   }
-  if (op.request->scan().reverse() && !response.message.scan().reverse()) {
+  if (IgnoresAnOption(op.request->scan(), response.message.scan()))
     return TooOld(response.endpoint);
-  }
   if (!op.scans() || IsSoundPage(op.request->scan(), response.message.scan())) return std::nullopt;
   return Nonsense("a page", response.endpoint);
 }
@@ -116,6 +120,7 @@ void DecodeInto(const Response& response, TransactAnswer& answer) {
   const v1::TransactResponse& message = response.message.transact();
   if (!message.written()) answer.actual_version = message.actual_version();
   answer.failed_key = message.failed_key();
+  answer.range_failed = message.range_failed();
   answer.served = ServedOf({&message.served()}, response);
 }
 
@@ -141,6 +146,11 @@ void DecodeInto(const Response& response, ScanPage& page) {
                             .expires = ExpiresOf(entry)});
     if (entry.has_parts()) SetRootAside(page.entries.back());
   }
+}
+
+void DecodeInto(const Response& response, StampedPage& page) {
+  DecodeInto(response, static_cast<ScanPage&>(page));
+  page.stamp = response.message.scan().stamp();
 }
 
 void RepeatValues(const std::vector<size_t>& positions, v1::ReadResponse& read) {

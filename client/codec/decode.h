@@ -40,8 +40,12 @@ struct ReservedRead {
   bool contended = false;
 };
 
+struct StampedPage : ScanPage {
+  std::string stamp{};
+};
+
 // Returns kFault if the response does not match `op` or contradicts itself. Returns NODE_TOO_OLD if
-// the node has ignored the direction of a scan.
+// the node has ignored an option of a scan.
 [[nodiscard]] std::optional<Error> Misfit(const Op& op, const Response& response);
 
 [[nodiscard]] Served ServedOf(const Summary& summary, const Response& response);
@@ -60,6 +64,7 @@ void DecodeInto(const Response& response, std::vector<GetAnswer>& answers);
 void DecodeInto(const Response& response, ReservedRead& read);
 void DecodeInto(const Response& response, TransactAnswer& answer);
 void DecodeInto(const Response& response, ScanPage& page);
+void DecodeInto(const Response& response, StampedPage& page);
 
 // For the other writes: copies those fields of the Summary that `WriteAnswer` has.
 template <typename WriteAnswer>

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <functional>
 #include <optional>
 #include <utility>
 
@@ -27,18 +29,25 @@ std::optional<Error> BadKey(std::string_view key) {
   return BadRequest("the key is empty; a key has at least 1 byte");
 }
 
+bool IsRangeCheck(const BatchItem& item) {
+  return item.if_empty.has_value();
+}
+
 // `whole`: "batch" or "transaction".
+Error NoItems(std::string_view whole) {
+  return BadRequest(
+      fmt::format("the {} is empty; it has 1 operation to {}", whole, kMaxBatchItems));
+}
+
 std::optional<Error> BadItems(std::string_view whole, const std::vector<BatchItem>& items) {
-  if (items.empty()) {
+  const auto keys = static_cast<size_t>(std::ranges::count_if(items, std::not_fn(IsRangeCheck)));
+  if (keys > kMaxBatchItems) {
     return BadRequest(
-        fmt::format("the {} is empty; it has 1 operation to {}", whole, kMaxBatchItems));
-  }
-  if (items.size() > kMaxBatchItems) {
-    return BadRequest(fmt::format("the {} has {} operations, the limit is {}", whole, items.size(),
-                                  kMaxBatchItems));
+        fmt::format("the {} has {} operations, the limit is {}", whole, keys, kMaxBatchItems));
   }
   uint64_t bytes = 0;
   for (const BatchItem& item : items) {
+    if (item.if_empty) continue;
     if (auto bad = BadKey(item.key)) return bad;
     bytes += item.key.size() + (item.value ? item.value->size() : 0);
     if (item.if_value) bytes += item.if_value->size();
@@ -52,12 +61,15 @@ std::optional<Error> BadItems(std::string_view whole, const std::vector<BatchIte
       .metadata = {{"field", "items"}, {"limit", std::to_string(kMaxBatchBytes)}}};
 }
 
+std::optional<Error> BadRange(const KeyRange& range) {
+  if (range.end.empty() || range.start <= range.end) return std::nullopt;
+  return BadRequest(
+      fmt::format("the range is upside down: its start {} comes after its end {}; swap them",
+                  Quoted(range.start), Quoted(range.end)));
+}
+
 std::optional<Error> BadScan(const KeyRange& range, const ScanOptions& options) {
-  if (!range.end.empty() && range.start > range.end) {
-    return BadRequest(
-        fmt::format("the range is upside down: its start {} comes after its end {}; swap them",
-                    Quoted(range.start), Quoted(range.end)));
-  }
+  if (auto bad = BadRange(range)) return bad;
   if (options.limit > kMaxPageEntries) {
     return BadRequest(fmt::format("a page of {} entries is asked for, the limit is {}",
                                   options.limit, kMaxPageEntries));
@@ -216,9 +228,28 @@ std::optional<Error> AddItems(std::string_view whole, const std::vector<BatchIte
                               Request& request) {
   if (auto bad = BadItems(whole, items)) return bad;
   for (const BatchItem& item : items) {
+    if (item.if_empty) continue;
     if (auto bad = AddItem(whole, item, *request.add_items())) return bad;
   }
   return std::nullopt;
+}
+
+std::optional<Error> AddRangeChecks(const std::vector<BatchItem>& items,
+                                    const std::vector<std::string>& stamps,
+                                    v1::TransactRequest& request) {
+  const int keys = request.items_size();
+  for (const BatchItem& item : items) {
+    if (!item.if_empty) continue;
+    if (!item.key.empty() || item.value || item.if_version || HasFurtherTerms(item)) {
+      return BadRequest("an item with if_empty has a key, a value or terms; make it two items");
+    }
+    v1::RangeCheck& check = *request.add_items()->mutable_range();
+    if (auto bad = EncodeRange(*item.if_empty, *check.mutable_empty())) return bad;
+  }
+  for (const std::string& stamp : stamps)
+    request.add_items()->mutable_range()->set_unchanged(stamp);
+  const auto ranges = static_cast<size_t>(request.items_size() - keys);
+  return ranges == 0 ? std::nullopt : BadRangeCount("transaction", ranges);
 }
 
 Op WriteOpWith(const WriteOptions& options) {
@@ -235,6 +266,18 @@ v1::RequestId& IdIn(Op::Request& request) {
 }
 
 }  // namespace
+
+std::optional<Error> BadRangeCount(std::string_view whole, size_t count) {
+  if (count > 0 && count <= kMaxRanges) return std::nullopt;
+  return BadRequest(fmt::format("the {} has {} ranges; give 1 to {}", whole, count, kMaxRanges));
+}
+
+std::optional<Error> EncodeRange(const KeyRange& range, v1::KeyRange& out) {
+  out.set_prefix(range.prefix);
+  out.set_start(range.start);
+  out.set_end(range.end);
+  return BadRange(range);
+}
 
 Result<Op> Op::Get(std::string_view key, bool omit_value, const ReadOptions& options) {
   if (auto bad = BadKey(key)) return *std::move(bad);
@@ -307,15 +350,22 @@ Result<Op> Op::Write(std::string_view key, v1::KeyWrite write, const WriteOption
 }
 
 Result<Op> Op::Batch(const std::vector<BatchItem>& items, const RepeatOptions& options) {
+  if (items.empty()) return NoItems("batch");
+  if (std::ranges::any_of(items, IsRangeCheck)) {
+    return BadRequest("a batch cannot check a range; use a transaction");
+  }
   Op op{.options = options};
   if (auto bad = AddItems("batch", items, *op.request->mutable_batch())) return *std::move(bad);
   return op;
 }
 
-Result<Op> Op::Transact(const std::vector<BatchItem>& items, const RepeatOptions& options) {
+Result<Op> Op::Transact(const std::vector<BatchItem>& items, const RepeatOptions& options,
+                        const std::vector<std::string>& stamps) {
+  if (items.empty() && stamps.empty()) return NoItems("transaction");
   Op op{.options = options};
-  if (auto bad = AddItems("transaction", items, *op.request->mutable_transact()))
-    return *std::move(bad);
+  v1::TransactRequest& request = *op.request->mutable_transact();
+  if (auto bad = AddItems("transaction", items, request)) return *std::move(bad);
+  if (auto bad = AddRangeChecks(items, stamps, request)) return *std::move(bad);
   return op;
 }
 
@@ -348,6 +398,7 @@ Result<Op> Op::Scan(const KeyRange& range, const ScanOptions& options) {
   scan.set_end(range.end);
   scan.set_after(options.after);
   scan.set_reverse(options.reverse);
+  scan.set_snapshot(options.snapshot);
   scan.set_accepts_parts(true);
   scan.set_limit(options.limit);
   scan.set_max_bytes(options.max_bytes);

@@ -10,6 +10,7 @@
 
 #include <any>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,6 +20,10 @@
 #include "kvd/v1/kv.pb.h"
 
 namespace kvd::client {
+
+// Each returns an error if no node would accept that. `whole`: "snapshot" or "transaction".
+[[nodiscard]] std::optional<Error> BadRangeCount(std::string_view whole, size_t count);
+[[nodiscard]] std::optional<Error> EncodeRange(const KeyRange& range, v1::KeyRange& out);
 
 struct Op {
   using Request = v1::PipelineRequest::Operation;
@@ -30,7 +35,9 @@ struct Op {
   static Result<Op> Increment(std::string_view key, int64_t by, const WriteOptions& options);
   static Result<Op> Touch(std::string_view key, const WriteOptions& options);
   static Result<Op> Batch(const std::vector<BatchItem>& items, const RepeatOptions& options);
-  static Result<Op> Transact(const std::vector<BatchItem>& items, const RepeatOptions& options);
+  // `stamps` are those of pages that must be unchanged.
+  static Result<Op> Transact(const std::vector<BatchItem>& items, const RepeatOptions& options,
+                             const std::vector<std::string>& stamps = {});
   // Asks for a repeated key once. REQUIRES: `keys` is not empty.
   static Result<Op> Read(const std::vector<std::string>& keys, bool omit_values,
                          const CallOptions& options);
@@ -41,7 +48,9 @@ struct Op {
 
   [[nodiscard]] bool scans() const { return request->has_scan(); }
   [[nodiscard]] bool writes() const {
-    return !request->has_get() && !request->has_read() && !scans();
+    const auto& items = request->transact().items();
+    const bool only_checks_ranges = !items.empty() && items[0].has_range();
+    return !request->has_get() && !request->has_read() && !scans() && !only_checks_ranges;
   }
 
   [[nodiscard]] bool is_stale() const {

@@ -60,6 +60,7 @@ WatchSession::WatchSession(std::shared_ptr<Failover> endpoints, std::shared_ptr<
   request_.set_omit_values(options.omit_values);
   request_.set_accepts_parts(true);
   request_.set_strict(options.strict);
+  request_.set_atomic(options.atomic);
   request_.set_progress_ms(static_cast<uint32_t>(Milliseconds(options.progress)));
 }
 

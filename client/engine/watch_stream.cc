@@ -26,11 +26,12 @@ std::optional<WatchEvent::Kind> EventKindOf(v1::WatchResponse::Event::Kind kind)
   }
 }
 
-Error IgnoresStrict(const std::string& endpoint) {
-  return {.kind = ErrorKind::kRefused,
-          .reason = Reason::kNodeTooOld,
-          .message = "the release of " + endpoint + " has no strict watches; upgrade the cluster",
-          .endpoint = endpoint};
+Error LacksWatches(const std::string& endpoint, const std::string& kind) {
+  return {
+      .kind = ErrorKind::kRefused,
+      .reason = Reason::kNodeTooOld,
+      .message = "the release of " + endpoint + " has no " + kind + " watches; upgrade the cluster",
+      .endpoint = endpoint};
 }
 
 }  // namespace
@@ -38,6 +39,7 @@ Error IgnoresStrict(const std::string& endpoint) {
 WatchStream::WatchStream(std::shared_ptr<Connection> at, const v1::WatchRequest& request)
     : at_(std::move(at)),
       is_strict_(request.strict()),
+      is_atomic_(request.atomic()),
       reader_(at_->kv->AsyncWatch(&context_, request, &queue_, this)) {}
 
 WatchStream::~WatchStream() {
@@ -73,7 +75,8 @@ Result<std::optional<WatchUpdate>> WatchStream::Next(Deadline until) {
       silence_ = {};
       if (!TakeResponse()) return Nonsense("an update", at_->name);
       if (response_.more()) continue;
-      if (is_strict_ && !response_.strict()) return IgnoresStrict(at_->name);
+      if (is_strict_ && !response_.strict()) return LacksWatches(at_->name, "strict");
+      if (is_atomic_ && !response_.atomic()) return LacksWatches(at_->name, "atomic");
       return std::optional(std::exchange(update_, {}));
     }
   }
@@ -92,9 +95,12 @@ bool WatchStream::TakeResponse() {
                               .expires_at_ms = in.expires_at_ms(),
                               .partition = PartitionId{in.partition()},
                               .catching_up = in.catching_up(),
-                              .end = in.end()});
+                              .end = in.end(),
+                              .renewal = in.renewal()});
     if (in.has_parts()) SetRootAside(update_.events.back());
   }
+  for (const auto& time : response_.times_ms())
+    update_.times_ms[PartitionId{time.first}] = time.second;
   if (response_.more()) return true;
   const auto cluster_id = Uuid::FromBytes(response_.cluster_id());
   update_.token = std::move(*response_.mutable_resume());

@@ -17,7 +17,7 @@ EXAMPLES = {
 _PATH = re.compile(r"`([\w./-]+/[\w.-]+\.\w+)`")
 # Files that use the example, or know a rule that only the example has.
 _NOT_NEEDED = ("client/example/", "client/python/tests/", "config/examples/",
-               "client/api/lock_keeper.cc",
+               "client/api/lock_keeper.cc", "client/api/session_partition.cc",
                "client/codec/op.cc", "client/kvctl/keys/commands_batch.cc",
                "server/node/core/validation.cc", "server/node/transactions/coordinator.cc",
                "server/node/transactions/participant.cc", "server/partition/watch.h")

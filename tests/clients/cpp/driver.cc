@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/escaping.h"
 #include "client/scan.h"
 #include "client/transaction.h"
 #include "client/watch.h"
@@ -71,9 +72,7 @@ Result<Json> DeleteMany(const Client& client, const Json& request) {
   return Json{{"deleted", deleted}};
 }
 
-Result<Json> Scan(const Client& client, const Json& request) {
-  client::ScanIterator scan(client, RangeOf(request), ScanOptionsOf(request),
-                            request.value("limit", UINT64_MAX));
+Result<Json> EntriesOf(client::ScanIterator scan) {
   Json entries = Json::array();
   while (true) {
     const auto next = scan.Next();
@@ -83,12 +82,26 @@ Result<Json> Scan(const Client& client, const Json& request) {
   }
 }
 
-Result<Json> OpenMirror(const Client& client, const Json& request,
-                        std::optional<client::Mirror>& mirror) {
-  auto opened = client::Mirror::Open(client, BytesOf(request, "prefix"));
-  if (!opened.ok()) return opened.error();
-  mirror = *std::move(opened);
-  return Json::object();
+// Performs the steps of a `function`, and returns its answer.
+Json RunSteps(client::Transaction& transaction, const Json& steps) {
+  Json scans = Json::array();
+  for (const Json& step : steps) {
+    const std::string action = step.at("action");
+    const std::string key = BytesOf(step, "key");
+    if (action == "put") transaction.Put(key, BytesOf(step, "value"), WriteOptionsOf(step).expiry);
+    if (action == "delete") transaction.Delete(key);
+    if (action == "increment") transaction.Increment(key, std::stoll(step.value("by", "1")));
+    if (action == "delete_prefix" && !transaction.DeleteRange(RangeOf(step)).ok()) break;
+    if (action != "scan") continue;
+    const auto entries = transaction.Scan(RangeOf(step), {.limit = step.value("limit", UINT64_MAX),
+                                                          .reverse = step.value("reverse", false)});
+    if (!entries.ok()) break;
+    scans.push_back(ToJson(client::ScanPage{*entries}).at("entries"));
+    if (entries->size() >= step.value("stop_at", SIZE_MAX)) {
+      return {{"scans", scans}, {"stopped", true}};
+    }
+  }
+  return {{"scans", scans}, {"stopped", false}};
 }
 
 Json EntriesOf(const client::Mirror& mirror) {
@@ -148,6 +161,7 @@ Result<Json> Call(const Client& client, const std::string& op, const Json& reque
   if (op == "delete_prefix") {
     return AsField("deleted", client.DeletePrefix(BytesOf(request, "prefix"), {timeout}));
   }
+  if (op == "count") return AsField("count", client.Count(RangeOf(request), {timeout}));
   KVD_CHECK(op == "wait_ready", "the driver knows the operation " + op);
   const auto ready = client.WaitReady({timeout});
   if (!ready.ok()) return ready.error();
@@ -175,6 +189,8 @@ Driver::Answer Driver::Execute(const Json& request) {
     return Json::object();
   }
   if (op == "held") return Json{{"held", LockOf(request.at("target")).held()}};
+  if (op == "session_put" || op == "session_delete") return WriteKeptKey(request);
+  if (request.contains("snapshot")) return ReadSnapshot(request);
   if (op == "attempts") {
     const std::lock_guard lock(attempts_mu_);
     return Json{{"attempts", attempts_[request.at("client")]}};
@@ -189,9 +205,19 @@ Driver::Answer Driver::Execute(const Json& request) {
   if (op == "increments") return Increments(session->pipeline, request);
   if (op == "get_many") return GetMany(session->client, request);
   if (op == "delete_many") return DeleteMany(session->client, request);
-  if (op == "scan") return Scan(session->client, request);
-  if (op == "mirror") return OpenMirror(session->client, request, session->mirror);
-  if (op == "mirrored") return EntriesOf(session->mirror.value());
+  if (op == "scan") {
+    return EntriesOf(client::ScanIterator(session->client, RangeOf(request), ScanOptionsOf(request),
+                                          request.value("limit", UINT64_MAX)));
+  }
+  if (op == "mirror") return OpenMirror(*session, request);
+  if (op == "mirrored") return EntriesOf(session->mirror->mirror.value());
+  if (op == "mirror_updates") {
+    const std::lock_guard lock(session->mirror->mu);
+    return Json{{"updates", std::exchange(session->mirror->updates, Json::array())}};
+  }
+  if (op == "snapshot") return KeepSnapshot(session->client, request);
+  if (op == "function") return Function(session->client, request);
+  if (op == "session") return KeepKeys(session->client, request);
   if (op == "transfer") return Transfer(session->client, request);
   if (op == "settle") return Settle(session->client, request);
   if (op == "batch" || op == "transact") return WriteGuarded(*session, request);
@@ -266,6 +292,110 @@ void Driver::RunTransfer(client::Transaction& transaction, const Json& request, 
   if (request.contains("count")) transaction.Increment(BytesOf(request, "count"));
 }
 
+Driver::Answer Driver::Function(const Client& client, const Json& request) {
+  int runs = 0;
+  Json last;
+  const auto function = [&](client::Transaction& transaction) {
+    last = RunSteps(transaction, request.at("steps"));
+    Write(request, "note", {{"run", ++runs}});
+    if (request.value("gated", false)) AwaitSignal(request);
+  };
+  const auto answer = client.Transact(function, {.timeout = TimeoutOf(request)});
+  if (answer.ok()) return last;
+  const std::lock_guard lock(mu_);
+  return failed_transfers_[request.at("id")] = answer.error();
+}
+
+// A callback cannot read the mirror before Open() has returned it. Until then it adds up changes.
+Driver::Answer Driver::OpenMirror(Session& session, const Json& request) {
+  const auto recorded = std::make_shared<RecordedMirror>();
+  client::MirrorOptions options{.atomic = request.value("atomic", false)};
+  if (request.value("record_updates", false)) {
+    options.on_update = [&to = *recorded, first = client::MirrorChanges()](
+                            const client::MirrorChanges& changes) mutable {
+      const std::lock_guard lock(to.mu);
+      if (!to.mirror) {
+        for (const auto& [key, entry] : changes) first[key] = entry;
+        std::erase_if(first, [](const auto& change) { return !change.second; });
+      }
+      to.updates.push_back(
+          {{"changes", ToJson(changes)},
+           {"entries", to.mirror ? EntriesOf(*to.mirror)["entries"] : ToJson(first)}});
+    };
+  }
+  auto opened = client::Mirror::Open(session.client, BytesOf(request, "prefix"), options);
+  if (!opened.ok()) return opened.error();
+  const std::lock_guard lock(recorded->mu);
+  recorded->mirror = *std::move(opened);
+  session.mirror = recorded;
+  return Json::object();
+}
+
+Driver::Answer Driver::KeepSnapshot(const Client& client, const Json& request) {
+  std::vector<client::KeyRange> ranges;
+  for (const Json& range : request.at("ranges")) ranges.push_back(RangeOf(range));
+  auto taken = client.Snapshot(ranges, {TimeoutOf(request)});
+  if (!taken.ok()) return taken.error();
+  std::unique_lock lock(mu_);
+  client::Snapshot& snapshot =
+      snapshots_.emplace(request.at("id").get<int64_t>(), *std::move(taken)).first->second;
+  lock.unlock();
+  Write(request, "note", {{"open", true}});
+  AwaitSignal(request);
+  snapshot.Release();
+  return Json::object();
+}
+
+Driver::Answer Driver::ReadSnapshot(const Json& request) {
+  std::unique_lock lock(mu_);
+  const client::Snapshot& snapshot = snapshots_.at(request.at("snapshot"));
+  lock.unlock();
+  const client::KeyRange range = RangeOf(request);
+  const uint64_t limit = request.value("limit", UINT64_MAX);
+  if (request.at("op") == "count") {
+    return AsField("count", snapshot.Count(range, {TimeoutOf(request)}));
+  }
+  if (request.at("op") == "scan_page") {
+    return ToJson(snapshot.List(range, limit, ScanOptionsOf(request)));
+  }
+  return EntriesOf(snapshot.Iterate(range, ScanOptionsOf(request), limit));
+}
+
+Driver::Answer Driver::KeepKeys(const Client& client, const Json& request) {
+  const auto tell = [&](const char* what) {
+    return [this, &request, what](const std::string& key) {
+      Write(request, "note", {{what, absl::Base64Escape(key)}});
+    };
+  };
+  auto opened =
+      client::Session::Open(client, {.ttl = milliseconds(request.at("ttl_ms").get<int64_t>()),
+                                     .on_dropped = tell("dropped"),
+                                     .on_restored = tell("restored")});
+  if (!opened.ok()) return opened.error();
+  std::unique_lock lock(mu_);
+  client::Session& session =
+      key_sessions_.emplace(request.at("id").get<int64_t>(), *std::move(opened)).first->second;
+  lock.unlock();
+  Write(request, "note", {{"open", true}});
+  AwaitSignal(request);
+  const auto closed = session.Close();
+  if (!closed.ok()) return closed.error();
+  return Json::object();
+}
+
+Driver::Answer Driver::WriteKeptKey(const Json& request) {
+  std::unique_lock lock(mu_);
+  const client::Session& session = key_sessions_.at(request.at("target"));
+  lock.unlock();
+  const std::string key = BytesOf(request, "key");
+  if (request.at("op") == "session_delete") {
+    return AsField("deleted", session.Delete(key, {TimeoutOf(request)}));
+  }
+  const auto put = session.Put(key, BytesOf(request, "value"), {TimeoutOf(request)});
+  if (!put.ok()) return put.error();
+  return Json::object();
+}
+
 Driver::Answer Driver::Settle(const Client& client, const Json& request) {
   std::unique_lock lock(mu_);
   const client::Error unknown = failed_transfers_.at(request.at("target"));
@@ -279,7 +409,8 @@ Driver::Answer Driver::Watch(const Client& client, const Json& request) {
   client::Watcher watcher(client, keys,
                           {.from_now = request.value("from_now", false),
                            .resume = BytesOf(request, "resume"),
-                           .strict = request.value("strict", false)});
+                           .strict = request.value("strict", false),
+                           .atomic = request.value("atomic", false)});
   while (!IsSignalled(request)) {
     const auto update = watcher.NextWithin(milliseconds(50));
     if (!update.ok() && !IsOutage(update.error())) return update.error();

@@ -16,6 +16,8 @@
 #include "client/lock.h"
 #include "client/mirror.h"
 #include "client/pipeline.h"
+#include "client/session.h"
+#include "client/snapshot.h"
 #include "tests/clients/cpp/wire.h"
 #include "tests/support/parked_call.h"
 
@@ -37,10 +39,16 @@ class Driver {
  private:
   using Answer = client::Result<Json>;
 
+  struct RecordedMirror {
+    std::mutex mu;  // Guards `updates`, and the opening of `mirror`.
+    Json updates = Json::array();
+    std::optional<client::Mirror> mirror;
+  };
+
   struct Session {
     client::Client client;
     client::Pipeline pipeline;
-    std::optional<client::Mirror> mirror{};
+    std::shared_ptr<RecordedMirror> mirror{};
     std::unique_ptr<testing::ParkedCall> parked{};
   };
 
@@ -48,6 +56,12 @@ class Driver {
   Answer Open(const Json& request);
   Answer Transfer(const client::Client& client, const Json& request);
   void RunTransfer(client::Transaction& transaction, const Json& request, int run);
+  Answer Function(const client::Client& client, const Json& request);
+  static Answer OpenMirror(Session& session, const Json& request);
+  Answer KeepSnapshot(const client::Client& client, const Json& request);
+  Answer ReadSnapshot(const Json& request);
+  Answer KeepKeys(const client::Client& client, const Json& request);
+  Answer WriteKeptKey(const Json& request);
   Answer Settle(const client::Client& client, const Json& request);
   Answer WriteGuarded(Session& session, const Json& request);
   Answer Watch(const client::Client& client, const Json& request);
@@ -69,7 +83,9 @@ class Driver {
   std::condition_variable signal_;
   std::set<int64_t> signalled_;
   std::map<std::string, std::shared_ptr<Session>> sessions_;
-  std::map<int64_t, client::Lock> locks_;  // Also released ones, for their guards.
+  std::map<int64_t, client::Lock> locks_;          // Also released ones, for their guards.
+  std::map<int64_t, client::Snapshot> snapshots_;  // Likewise.
+  std::map<int64_t, client::Session> key_sessions_;
   std::map<int64_t, client::Error> failed_transfers_;
 };
 

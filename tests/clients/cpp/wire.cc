@@ -107,6 +107,10 @@ std::vector<client::BatchItem> ItemsOf(const Json& request) {
   for (const Json& item : request.at("items")) {
     const client::WriteOptions options = WriteOptionsOf(item);
     const std::string action = item.at("action");
+    if (action == "empty") {
+      items.push_back({.if_empty = RangeOf(item)});
+      continue;
+    }
     items.push_back({.key = BytesOf(item, "key"),
                      .if_version = options.if_version,
                      .if_value = options.if_value,
@@ -169,6 +173,7 @@ Json ToJson(const client::BatchAnswer& answer) {
 
 Json ToJson(const client::TransactAnswer& answer) {
   Json out = Written(answer.written(), std::nullopt, answer.actual_version);
+  if (!answer.written()) out["range_failed"] = answer.range_failed;
   if (!answer.written()) out["failed_key"] = absl::Base64Escape(answer.failed_key);
   return out;
 }
@@ -179,6 +184,14 @@ Json ToJson(const client::ScanPage& page) {
     out["entries"].push_back(ToJson(entry.key, {entry.value, entry.version, entry.has_parts}));
   }
   if (!page.next.empty()) out["cursor"] = absl::Base64Escape(page.next);
+  return out;
+}
+
+Json ToJson(const client::MirrorChanges& changes) {
+  Json out = Json::array();
+  for (const auto& [key, entry] : changes) {
+    out.push_back(entry ? ToJson(key, *entry) : Json{{"key", absl::Base64Escape(key)}});
+  }
   return out;
 }
 
@@ -199,6 +212,7 @@ Json ToJson(const client::WatchUpdate& update) {
   for (const client::WatchEvent& event : update.events) {
     events.push_back(ToJson(event.key, {event.value, event.version, event.has_parts}));
     events.back()["kind"] = kinds.at(event.kind);
+    events.back()["renewal"] = event.renewal;
   }
   return {{"events", events},
           {"caught_up", update.caught_up},

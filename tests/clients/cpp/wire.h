@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/client.h"
+#include "client/mirror.h"
 #include "client/watch.h"
 
 namespace kvd::conformance {
@@ -36,6 +37,7 @@ Json ToJson(const client::IncrementAnswer& answer);
 Json ToJson(const client::BatchAnswer& answer);
 Json ToJson(const client::TransactAnswer& answer);
 Json ToJson(const client::ScanPage& page);
+Json ToJson(const client::MirrorChanges& changes);
 Json ToJson(const client::AttemptInfo& attempt);
 Json ToJson(const client::WatchUpdate& update);
 Json ToJson(const client::Error& error);

@@ -11,6 +11,7 @@ kvd_test(client_test EXCEPTIONS
           fork_test.cc late_write_test.cc lost_node_test.cc pipeline_streams_test.cc
           routes_test.cc scan_test.cc seal_test.cc send_window_test.cc translate_test.cc
           shared_call_test.cc transaction_test.cc wait_ready_test.cc write_ids_test.cc
+          scanned_ranges_test.cc session_partition_test.cc
   DEPS kvd::client kvd_fake_cluster kvd_proto kvd_test_support)
 
 kvd_test(backup_files_test

@@ -12,6 +12,8 @@
 #include "client/lock.h"
 #include "client/pipeline.h"
 #include "client/scan.h"
+#include "client/session.h"
+#include "client/snapshot.h"
 #include "client/watch.h"
 #include "tests/support/eventually.h"
 #include "tests/unit/client/fake_kvd.h"
@@ -42,6 +44,7 @@ TEST(ForkTest, AChildIsRefusedAtOnceAndLeavesItsParentsLockAlone) {
   std::optional<Client> client = *Client::Open(options);
   std::optional<Pipeline> pipeline = *Pipeline::Open(options);
   std::optional<Lock> lock = *Lock::Acquire(*client, "lock", {.ttl = std::chrono::hours(1)});
+  std::optional<Session> session = *Session::Open(*client);
   ASSERT_TRUE(lock && pipeline->Put("k", "v").get().ok());
 
   EXPECT_TRUE(HoldsInChild([&] { return NamesTheFork(client->Put("k", "w")); }));
@@ -51,9 +54,12 @@ TEST(ForkTest, AChildIsRefusedAtOnceAndLeavesItsParentsLockAlone) {
   EXPECT_TRUE(HoldsInChild([&] { return NamesTheFork(ScanIterator(*client, {}).Next()); }));
   EXPECT_TRUE(HoldsInChild([&] { return NamesTheFork(Watcher(*client, {"k"}).Next()); }));
   EXPECT_TRUE(HoldsInChild([&] { return NamesTheFork(Lock::Acquire(*client, "lock")); }));
+  EXPECT_TRUE(HoldsInChild([&] { return NamesTheFork(client->Snapshot({{.prefix = "k"}})); }));
+  EXPECT_TRUE(HoldsInChild([&] { return NamesTheFork(session->Put("k", "w")); }));
   EXPECT_TRUE(HoldsInChild([&] {
     const bool is_held = lock->held();
     lock.reset();
+    session.reset();
     pipeline.reset();
     client.reset();
     return !is_held;

@@ -27,7 +27,8 @@ class MirrorTableTest : public ::testing::Test {
   // Returns what is reported: "+key" or "-key".
   std::vector<std::string> Apply(WatchUpdate update) {
     MirrorTable::Changes changes;
-    table_.Apply(std::move(update), &changes);
+    updated_.clear();
+    table_.Apply(std::move(update), &changes, &updated_);
     std::vector<std::string> shown;
     shown.reserve(changes.size());
     for (const auto& [key, entry] : changes) shown.push_back((entry ? "+" : "-") + key);
@@ -35,6 +36,7 @@ class MirrorTableTest : public ::testing::Test {
   }
 
   MirrorTable table_;
+  MirrorChanges updated_;
 };
 
 TEST_F(MirrorTableTest, ARestartRemovesTheKeysOfItsRangeAndPartitionThatDoNotComeAgain) {
@@ -62,6 +64,43 @@ TEST_F(MirrorTableTest, AKeyIsHiddenOnceTheClustersTimeHasReachedItsExpiry) {
   (void)Apply({.as_of_ms = 1000});
   EXPECT_FALSE(table_.Get("a"));
   EXPECT_THAT(table_.All(), IsEmpty());
+}
+
+TEST_F(MirrorTableTest, AnUpdateHasOnlyTheKeysWhoseValueOrExistenceDiffersAfterwards) {
+  (void)Apply({{Held("renewed"), Held("changed"), Held("deleted")}});
+  const auto deletion = [](const char* key) { return WatchEvent{WatchEvent::Kind::kDeleted, key}; };
+  (void)Apply({{{.key = "renewed", .value = "v", .version = 2},
+                {.key = "changed", .value = "w", .version = 2},
+                deletion("deleted"),
+                Held("brief"),
+                deletion("brief")}});
+  ASSERT_THAT(updated_, ElementsAre(Key("changed"), Key("deleted")));
+  EXPECT_EQ(updated_["changed"]->value, "w");
+  EXPECT_FALSE(updated_["deleted"]);
+}
+
+TEST_F(MirrorTableTest, AnAtomicTableGoesOnlyByTheTimeOfTheKeysPartition) {
+  table_ = MirrorTable(/*is_atomic=*/true);
+  (void)Apply({.events = {Held("a", 0, 1000), Held("b", 1, 1000), Held("c", 0, 1000)},
+               .caught_up = true,
+               .as_of_ms = 5000,
+               .times_ms = {{{0}, 999}, {{1}, 999}}});
+  EXPECT_EQ(table_.All().size(), 3);
+  (void)Apply({.events = {Held("c", 0, 2000)}, .caught_up = true, .times_ms = {{{0}, 1000}}});
+  EXPECT_THAT(table_.All(), ElementsAre(Key("b"), Key("c")));
+  EXPECT_THAT(updated_, ElementsAre(Key("a")));
+  EXPECT_THAT(Apply({.events = {{WatchEvent::Kind::kExpired, "a"}}, .caught_up = true}), IsEmpty());
+}
+
+TEST_F(MirrorTableTest, AnAtomicTableKeepsItsStateUntilANewWatchHasCaughtUp) {
+  table_ = MirrorTable(/*is_atomic=*/true);
+  (void)Apply({.events = {Held("a"), Held("b")}, .caught_up = true});
+  table_.BeginAnew();
+  (void)Apply({{Held("b"), Held("c")}});
+  EXPECT_THAT(table_.All(), ElementsAre(Key("a"), Key("b")));
+  (void)Apply({.caught_up = true});
+  EXPECT_THAT(table_.All(), ElementsAre(Key("b"), Key("c")));
+  EXPECT_THAT(updated_, ElementsAre(Key("a"), Key("c")));
 }
 
 }  // namespace

@@ -1,0 +1,148 @@
+// A session with a TTL of 30 s has put the keys a and b at time 0. Both have version 2.
+
+#include "client/api/session_partition.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <string>
+#include <vector>
+
+namespace kvd::client {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+
+class SessionPartitionTest : public ::testing::Test {
+ protected:
+  using Write = SessionPartition::Write;
+
+  SessionPartitionTest() {
+    (void)Next(Write{"a", "1"});
+    Succeed(1);
+    (void)Next(Write{"b", "1"});
+    Succeed(2);
+  }
+
+  // Such as "touch a@2", which has the condition of version 2.
+  std::vector<std::string> Next(const std::optional<Write>& write = {}) {
+    request_ = keys_.Next(now_, write);
+    if (request_.items.empty()) return {"get " + request_.key};
+    std::vector<std::string> items;
+    for (const BatchItem& item : request_.items) {
+      const bool touches = item.action == BatchItem::Action::kTouch;
+      items.push_back((touches ? "touch " : item.value ? "put " : "delete ") + item.key);
+      if (item.if_version) items.back() += "@" + std::to_string(*item.if_version);
+    }
+    return items;
+  }
+
+  void Succeed(Version version) { keys_.OnAnswer({version, std::nullopt, "", {}}, now_); }
+  void Find(const std::string& key, Version actual) { keys_.OnAnswer({0, actual, key, {}}, now_); }
+  void LoseAnswer(const std::map<std::string, std::string>& metadata = {{"request_id", "7:1@5"}}) {
+    keys_.OnError({.kind = ErrorKind::kOutcomeUnknown, .metadata = metadata}, now_);
+  }
+
+  std::vector<std::string> Notices() {
+    std::vector<std::string> told;
+    for (const auto& [key, is_restored] : keys_.TakeNotices()) {
+      told.push_back((is_restored ? "restored " : "dropped ") + key);
+    }
+    return told;
+  }
+
+  SessionPartition keys_{std::chrono::seconds(30)};
+  SessionPartition::Request request_;
+  Duration now_{};
+};
+
+TEST_F(SessionPartitionTest, APutRenewsTheOtherKeysAndTheNextRenewalIsDueAfterAThird) {
+  now_ = std::chrono::seconds(4);
+  EXPECT_THAT(Next(Write{"c", "1"}), ElementsAre("put c", "touch a@2", "touch b@2"));
+  now_ = std::chrono::seconds(5);
+  Succeed(3);
+  EXPECT_EQ(keys_.due_at(), std::chrono::seconds(14));
+}
+
+TEST_F(SessionPartitionTest, AKeyThatIsAbsentBeforeItCouldExpireIsDropped) {
+  now_ = std::chrono::seconds(26);
+  (void)Next();
+  Find("a", 0);
+  EXPECT_THAT(Next(), ElementsAre("touch b@2"));
+  EXPECT_THAT(Notices(), ElementsAre("dropped a"));
+}
+
+TEST_F(SessionPartitionTest, AfterAnOutageAbsentKeysAreRestoredAndThoseOfOthersAreDropped) {
+  now_ = std::chrono::seconds(27);
+  (void)Next();
+  Find("a", 0);
+  EXPECT_THAT(Next(), ElementsAre("put a@0", "put b@0"));
+  Find("b", 9);
+  EXPECT_THAT(Next(), ElementsAre("put a@0"));
+  Succeed(10);
+  EXPECT_THAT(Notices(), ElementsAre("dropped b", "restored a"));
+}
+
+TEST_F(SessionPartitionTest, AKeyThatHasOutlastedTheOutageIsOnlyRenewed) {
+  now_ = std::chrono::seconds(27);
+  (void)Next();
+  Find("a", 0);
+  (void)Next();
+  Find("b", 2);
+  EXPECT_THAT(Next(), ElementsAre("put a@0", "touch b@2"));
+  Succeed(10);
+  EXPECT_THAT(Notices(), ElementsAre("restored a"));
+}
+
+TEST_F(SessionPartitionTest, LargeValuesAreRestoredInSeveralBatches) {
+  for (const char* key : {"a", "b"}) {
+    (void)Next(Write{key, std::string(3 << 20U, 'v')});
+    Succeed(3);
+  }
+  now_ = std::chrono::seconds(60);
+  (void)Next();
+  Find("a", 0);
+  EXPECT_THAT(Next(), ElementsAre("put a@0"));
+  Succeed(4);
+  EXPECT_EQ(keys_.due_at(), now_);
+  EXPECT_THAT(Next(), ElementsAre("touch a@4", "put b@0"));
+}
+
+TEST_F(SessionPartitionTest, AWriteOfUnknownOutcomeIsRepeatedBeforeTheKeysAreDeleted) {
+  const auto first = Next(Write{"c", "1"});
+  LoseAnswer();
+  keys_.Close();
+  EXPECT_EQ(Next(), first);
+  EXPECT_EQ(request_.id, RequestId::Parse("7:1@5"));
+  Succeed(3);
+  EXPECT_THAT(Next(), ElementsAre("delete a@3", "delete b@3", "delete c@3"));
+  Find("b", 9);
+  EXPECT_THAT(Next(), ElementsAre("delete a@3", "delete c@3"));
+  Succeed(10);
+  EXPECT_EQ(keys_.due_at(), Duration::max());
+}
+
+TEST_F(SessionPartitionTest, IfTheIdIsForgottenTheKeysWithOwnValuesAreAdopted) {
+  (void)Next(Write{"c", "new"});
+  LoseAnswer({{"base", "9"}});
+  EXPECT_THAT(Next(), ElementsAre("get a"));
+  keys_.OnRead(Entry{"1", 3});
+  EXPECT_THAT(Next(), ElementsAre("get b"));
+  keys_.OnRead(Entry{"of another", 4});
+  EXPECT_THAT(Next(), ElementsAre("get c"));
+  keys_.OnRead(Entry{"new", 3});
+  EXPECT_THAT(Next(), ElementsAre("touch a@3", "touch b@2", "touch c@3"));
+}
+
+TEST_F(SessionPartitionTest, ARefusedPutIsNotRepeatedAndDelaysNoRenewal) {
+  (void)Next(Write{"c", "1"});
+  keys_.OnError({.kind = ErrorKind::kRefused, .reason = Reason::kPermissionDenied}, now_);
+  EXPECT_EQ(keys_.due_at(), std::chrono::seconds(10));
+  EXPECT_THAT(Next(), ElementsAre("touch a@2", "touch b@2"));
+  EXPECT_THAT(Notices(), IsEmpty());
+}
+
+}  // namespace
+}  // namespace kvd::client
