@@ -19,9 +19,9 @@ kvd_module(client/kvctl
           keys/commands_du.cc keys/space_tally.cc
           keys/key_deleter.cc keys/level_check.cc keys/other_databases.cc
           keys/impact.cc keys/key_states.cc keys/undo_journal.cc keys/undo_record.cc
-          keys/undo_recorder.cc
+          keys/undo_recorder.cc keys/atomic_deletion.cc
           lock/commands_lock.cc lock/descendants.cc lock/signal_relay.cc
-          lock/supervised_command.cc lock/supervisor.cc
+          lock/supervised_command.cc lock/supervisor.cc lock/commands_session.cc
           replicate/clock_check.cc replicate/commands_compare.cc replicate/commands_replicate.cc
           replicate/comparer.cc replicate/comparison.cc replicate/copy_claim.cc
           replicate/copy_claim_rules.cc replicate/copy_monitor.cc

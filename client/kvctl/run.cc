@@ -36,7 +36,7 @@ std::vector<CommandSpec> MakeCommands() {
     for (CommandSpec& command : commands) all.emplace_back(std::move(command)).group = group;
   };
   add("Keys", KeyCommands());
-  add("Keys", {BatchCommand(), TxnCommand(), LockCommand()});
+  add("Keys", {BatchCommand(), TxnCommand(), LockCommand(), SessionCommand()});
   add("Many keys", ScanCommands());
   add("Many keys", {DuCommand(), WatchCommand(), ExportCommand(), ImportCommand()});
   add("Backups", {BackupCommand(), RestoreCommand(), UndoCommand(), ReplicateCommand(),

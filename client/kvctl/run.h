@@ -10,7 +10,7 @@
 //   cert      certificates, with OpenSSL
 //   jobs      changes of the cluster, progress, and displays that refresh
 //   keys      keys, scans and batches; the impact of a command, and the keys that it displaces
-//   lock      lock and its supervisor
+//   lock      lock, session and their supervisor
 //   watch     watch, wait --key, and waiting through outages
 //   health    what is wrong with a cluster, and what to do; tests/advice follows that advice
 //   status    status, ring, doctor, prefer, verify, top and the like

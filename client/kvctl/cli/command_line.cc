@@ -71,7 +71,7 @@ constexpr auto kCommandsElsewhere = std::to_array<Word>({
     {"touch", "did you mean 'ttl KEY --set TTL'?"},
     {"persist", "did you mean 'ttl KEY --clear'?"},
     {"setex", "did you mean 'put KEY VALUE --ttl TTL'?"},
-    {"lease", "did you mean 'put KEY VALUE --ttl TTL'?"},
+    {"lease", "did you mean 'put KEY VALUE --ttl TTL', or 'session'?"},
     {"multi", "did you mean 'txn'?"},
     {"dump", "did you mean 'export'?"},
     {"load", "did you mean 'import'?"},

@@ -35,6 +35,12 @@ CommandSpec ItemCommand(std::string_view name, std::string_view usage, size_t ma
           .options = std::move(options)};
 }
 
+CommandSpec CheckItemCommand() {
+  CommandSpec check = ItemCommand("check", "KEY CONDITION", 1, {kKeyPrefix, {"if-empty"}});
+  check.instead_of_arguments = "prefix";
+  return check;
+}
+
 std::span<const CommandSpec> BatchItemCommands() {
   static const std::vector<CommandSpec> commands = {
       ItemCommand("put", "KEY VALUE", 2,
@@ -42,7 +48,7 @@ std::span<const CommandSpec> BatchItemCommands() {
       ItemCommand("del", "KEY", 1, {}),
       ItemCommand("incr", "KEY [BY]", 2, {kTtl, kTtlIfNew, kKeepTtl, kExpiresAt}),
       ItemCommand("ttl", "KEY --set TTL", 1, {kSetTtl, kExpiresAt, kClearTtl, kIfEnd}),
-      ItemCommand("check", "KEY CONDITION", 1, {}),
+      CheckItemCommand(),
   };
   return commands;
 }
@@ -172,7 +178,19 @@ class BatchReader {
     return AddItem(line);
   }
 
+  Result<> AddRangeCheck(const CommandLine& line) {
+    if (batch_.command->name != "txn") return UsageFailure("only kvctl txn can check a prefix");
+    const size_t others = line.options.count("key-encoding") + line.options.count("db");
+    if (!line.arguments.empty() || !line.Has("if-empty") || line.options.size() != 2 + others) {
+      return UsageFailure("check: for a prefix, give only --prefix PREFIX --if-empty");
+    }
+    KVD_ASSIGN_OR_RETURN(const RangeQuery query, RangeQueryOf(line, client::Want::kKeys));
+    items_.push_back({.if_empty = query.range});
+    return Ok();
+  }
+
   Result<> AddItem(const CommandLine& line) {
+    if (line.Has("prefix") || line.Has("if-empty")) return AddRangeCheck(line);
     KVD_ASSIGN_OR_RETURN(const std::string key, KeyOf(line.arguments[0], line));
     KVD_ASSIGN_OR_RETURN(const client::WriteOptions write, WriteOptionsOf(line, std::nullopt));
     client::BatchItem item = ItemOf(key, write);
@@ -182,7 +200,7 @@ class BatchReader {
                                       FormatBytes(client::kMaxIfValueBytes)));
     }
     bytes_ += item.key.size() + (item.value ? item.value->size() : 0);
-    if (items_.size() == client::kMaxBatchItems || bytes_ > client::kMaxBatchBytes) {
+    if (++keys_ > client::kMaxBatchItems || bytes_ > client::kMaxBatchBytes) {
       return Failure{
           .exit_code = ExitCode::kLimit,
           .reason = "BATCH_TOO_LARGE",
@@ -197,6 +215,7 @@ class BatchReader {
   const CommandLine& batch_;
   const std::string home_;
   std::vector<client::BatchItem> items_;
+  size_t keys_ = 0;
   uint64_t bytes_ = 0;
 };
 
@@ -212,6 +231,19 @@ Result<> ReadBatch(Session& session, const CommandLine& line, BatchReader& reade
   return reader.ReadLines(session.console(), file != nullptr ? *file : "-");
 }
 
+Failure WithFailedKey(Failure failure, const std::string& key) {
+  failure.metadata["failed_key"] = IsUtf8(key) ? key : formats::ToBase64(key);
+  failure.metadata["encoding"] = IsUtf8(key) ? "utf-8" : "base64";
+  return failure;
+}
+
+Failure PrefixNotEmpty(const std::string& prefix) {
+  return WithFailedKey({.exit_code = ExitCode::kNotWritten,
+                        .reason = "CONDITION_FAILED",
+                        .message = fmt::format("not written: prefix {} has keys", ShowKey(prefix))},
+                       prefix);
+}
+
 Failure FailedItem(const std::vector<client::BatchItem>& items, const std::string& key,
                    Version actual) {
   client::WriteOptions wanted;
@@ -219,10 +251,7 @@ Failure FailedItem(const std::vector<client::BatchItem>& items, const std::strin
   if (item != items.end()) {
     wanted = {.if_version = item->if_version, .if_value = item->if_value, .if_end = item->if_end};
   }
-  Failure failure = NotWritten("written", key, wanted, actual);
-  failure.metadata["failed_key"] = IsUtf8(key) ? key : formats::ToBase64(key);
-  failure.metadata["encoding"] = IsUtf8(key) ? "utf-8" : "base64";
-  return failure;
+  return WithFailedKey(NotWritten("written", key, wanted, actual), key);
 }
 
 Result<> ReportItems(Session& session, const CommandLine& line, size_t items,
@@ -242,7 +271,7 @@ Result<> ReportItems(Session& session, const CommandLine& /*line*/, size_t items
   const std::string done = "the transaction was written";
   if (!session.json()) return session.PrintUnlessQuiet("OK\n", done);
   nlohmann::ordered_json object{{"written", true}, {"items", items}};
-  AddServed(object, answer.served);
+  if (!answer.served.owner.empty()) AddServed(object, answer.served);
   return session.Print(object.dump() + "\n", done);
 }
 
@@ -270,6 +299,9 @@ Result<> WriteItems(Session& session, const CommandLine& line) {
   });
   if (!answer.ok()) return answer.error();
   session.Trace(line.command->name, answer->served);
+  if constexpr (requires { answer->range_failed; }) {
+    if (answer->range_failed) return PrefixNotEmpty(answer->failed_key);
+  }
   if (guard && answer->failed_key == guard->key) return GuardFailed(*guard);
   if (!answer->written()) return FailedItem(items, answer->failed_key, *answer->actual_version);
   return ReportItems(session, line, reader.items().size(), *answer);
@@ -317,7 +349,10 @@ CommandSpec TxnCommand() {
           "The items are those of kvctl batch: put, del, incr, ttl, check, with conditions.\n"
           "A transaction has up to 1000 different keys, in any partitions. rc 4 if a\n"
           "condition did not hold: then nothing is written. kvctl get --atomic reads\n"
-          "several keys at one moment, and with --with-meta shows their versions.",
+          "several keys at one moment, and with --with-meta shows their versions.\n"
+          "\n"
+          "Up to 16 further items may check a prefix, as it is before the writes:\n"
+          "  check --prefix PREFIX --if-empty",
       .examples = {"kvctl txn \"put alice 70\" \"put bob 30\"",
                    "kvctl txn \"put alice 60 --if-value 70\" \"put bob 40 --if-value 30\"",
                    "kvctl txn \"put order:7 book\" \"incr orders\"", "kvctl txn --file order.txt"},

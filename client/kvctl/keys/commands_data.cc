@@ -139,7 +139,7 @@ Result<> Del(Session& session, const CommandLine& line) {
     }
   }
   if (line.Has("prefix")) return DeletePrefix(session, line);
-  for (const std::string_view option : {"confirm", "dry-run", "undo", "undo-dir"}) {
+  for (const std::string_view option : {"atomic", "confirm", "dry-run", "undo", "undo-dir"}) {
     if (line.Has(option)) return UsageFailure(fmt::format("del: --{} goes with --prefix", option));
   }
   KVD_RETURN_IF_ERROR(session.Connect());
@@ -245,7 +245,9 @@ std::vector<CommandSpec> KeyCommands() {
                "\n"
                "--prefix asks first, or needs --yes. It deletes each key at the version that it\n"
                "saw, so a key that is written in between stays. It has no time limit unless\n"
-               "--timeout is given: rc 12 if it is over. Run it again to continue.",
+               "--timeout is given: rc 12 if it is over. Run it again to continue.\n"
+               "With --atomic it deletes the whole prefix in one transaction, or nothing: rc 9\n"
+               "if it has more than 1000 keys, or keeps changing.",
        .examples = {"kvctl del greeting", "kvctl del a b c --missing-ok",
                     "kvctl del lock --if-version 17", "kvctl del lock --if-value me",
                     "kvctl del --prefix cache/"},
@@ -258,6 +260,7 @@ std::vector<CommandSpec> KeyCommands() {
                    kIfValue,
                    kIfExists,
                    kKeyPrefix,
+                   {"atomic", 0, "", "", "delete all keys of PREFIX at one moment"},
                    {"confirm", 0, "CLUSTER", "", "its name, if PREFIX is empty: all keys go"},
                    {"dry-run", 0, "", "", "count the keys of PREFIX, and delete none"},
                    {"undo", 0, "", "", "save the keys of PREFIX for kvctl undo"},

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <limits>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -15,6 +16,7 @@
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/keys/commands.h"
+#include "client/snapshot.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -24,6 +26,8 @@ constexpr OptionSpec kAfterToken{
     .name = "after", .value = "TOKEN", .text = "continue an earlier run over the same range"};
 constexpr OptionSpec kReverseOrder{.name = "reverse",
                                    .text = "in descending order, from the end of the range"};
+
+constexpr OptionSpec kOneMoment{.name = "atomic", .text = "the keys as they were at one moment"};
 
 struct ScanStyle {
   Format format = Format::kText;
@@ -79,6 +83,22 @@ ScanStyle ScanStyleOf(Session& session, const CommandLine& line) {
   return style;
 }
 
+// With --atomic, takes a snapshot and lets `query` read from it.
+Result<std::optional<client::Snapshot>> SnapshotFor(Session& session, const CommandLine& line,
+                                                    RangeQuery& query) {
+  if (!line.Has("atomic")) return std::optional<client::Snapshot>();
+  if (line.Has("after")) {
+    return UsageFailure("--after would continue at another moment than --atomic; give one of them");
+  }
+  if (query.options.consistency == client::Consistency::kStale) {
+    return UsageFailure("--atomic does not go with --consistency stale; give one of them");
+  }
+  auto snapshot = session.cluster().Snapshot({query.range}, {.timeout = session.TimeLeft()});
+  if (!snapshot.ok()) return BulkFailure(session, snapshot.error());
+  query.options.snapshot = snapshot->token();
+  return std::optional(*std::move(snapshot));
+}
+
 Result<> PrintEntries(Session& session, const client::ScanPage& page, const ScanStyle& style) {
   std::string out;
   for (const client::ScanEntry& entry : page.entries) {
@@ -96,26 +116,29 @@ Result<> PrintEntries(Session& session, const client::ScanPage& page, const Scan
 }
 
 // Prints up to `limit` keys. It never requests more keys than it will print, because the token for
-// resuming the scan points to the end of a page, and would skip the unprinted keys.
+// resuming the scan points to the end of a page, and would skip the unprinted keys. The scan of
+// a snapshot has no such token, because the snapshot ends with the command.
 Result<> PrintRange(Session& session, RangeQuery query, uint64_t limit, const ScanStyle& style) {
   std::string token;
-  for (uint64_t keys = 0; keys < limit;) {
+  bool is_first = true;
+  for (uint64_t keys = 0; keys < limit; is_first = false) {
     if (session.IsOutOfTime()) return WithToken(NotDoneInTime(), token);
-    query.options.timeout = token.empty() ? session.TimeLeft() : BulkTimeout(session);
+    query.options.timeout = is_first ? session.TimeLeft() : BulkTimeout(session);
     query.options.limit =
         static_cast<uint32_t>(std::min<uint64_t>(limit - keys, client::kMaxPageEntries));
     const auto page = session.cluster().Scan(query.range, query.options);
     if (!page.ok()) return WithToken(BulkFailure(session, page.error()), token);
     keys += page->entries.size();
-    if (token.empty() && !page->next.empty() && keys < limit) {
+    if (is_first && !page->next.empty() && keys < limit) {
       if (const auto id = DiscoverNodes(session).cluster_id) session.Pin(*id);
     }
     KVD_RETURN_IF_ERROR(PrintEntries(session, *page, style));
     if (keys == 0 && page->next.empty()) NoteIfPattern(session, query.range);
     if (page->next.empty()) return Ok();
-    query.options.after = token = page->next;
+    query.options.after = page->next;
+    if (query.options.snapshot.empty()) token = page->next;
   }
-  NoteToken(session, token);
+  token.empty() ? session.Note("more keys may follow") : NoteToken(session, token);
   return Ok();
 }
 
@@ -125,21 +148,23 @@ Result<> Scan(Session& session, const CommandLine& line) {
   }
   const ScanStyle style = ScanStyleOf(session, line);
   KVD_ASSIGN_OR_RETURN(
-      const RangeQuery query,
+      RangeQuery query,
       RangeQueryOf(line, style.keys_only ? client::Want::kKeys : client::Want::kValues,
                    PrefixArgument(line)));
   KVD_ASSIGN_OR_RETURN(const uint64_t limit,
                        PositiveNumberOf(line, "limit", std::numeric_limits<uint64_t>::max()));
   KVD_RETURN_IF_ERROR(session.Connect());
   session.LiftDefaultTimeout();
+  KVD_ASSIGN_OR_RETURN(const auto snapshot, SnapshotFor(session, line, query));
   return PrintRange(session, query, limit, style);
 }
 
 Result<> CountKeys(Session& session, const CommandLine& line) {
-  KVD_ASSIGN_OR_RETURN(const RangeQuery query,
+  KVD_ASSIGN_OR_RETURN(RangeQuery query,
                        RangeQueryOf(line, client::Want::kCount, PrefixArgument(line)));
   KVD_RETURN_IF_ERROR(session.Connect());
   session.LiftDefaultTimeout();
+  KVD_ASSIGN_OR_RETURN(const auto snapshot, SnapshotFor(session, line, query));
   KVD_ASSIGN_OR_RETURN(const uint64_t count, CountRange(session, query));
   if (count == 0) NoteIfPattern(session, query.range);
   return session.Print(session.json() ? nlohmann::ordered_json{{"count", count}}.dump() + "\n"
@@ -168,6 +193,7 @@ std::vector<CommandSpec> ScanCommands() {
                    kAfterToken,
                    kReverseOrder,
                    {"null", '0', "", "", "exact bytes, each ending in NUL: for xargs -0"},
+                   kOneMoment,
                    kConsistency,
                    kKeyEncoding}},
       {.name = "scan",
@@ -178,7 +204,10 @@ std::vector<CommandSpec> ScanCommands() {
                "that are not text are escaped; -o json, hex, base64 and raw are exact. A key\n"
                "that exists throughout comes exactly once. If --limit or an error ends the scan,\n"
                "standard error has the token for --after. There is no time limit unless\n"
-               "--timeout is given: rc 12 if it is over.",
+               "--timeout is given: rc 12 if it is over.\n"
+               "\n"
+               "--atomic reads a snapshot, and has no token. rc 3 if the snapshot is lost: at a\n"
+               "failover, after ten minutes, or if the output is not read for one.",
        .examples = {"kvctl scan user:", "kvctl scan --from log:2030-01 --to log:2030-02 -o json",
                     "kvctl scan log: --reverse --limit 10"},
        .max_arguments = 1,
@@ -191,6 +220,7 @@ std::vector<CommandSpec> ScanCommands() {
                    kAfterToken,
                    kReverseOrder,
                    {"keys-only", 0, "", "", "without the values"},
+                   kOneMoment,
                    kConsistency,
                    kKeyEncoding}},
       {.name = "count",
@@ -201,7 +231,7 @@ std::vector<CommandSpec> ScanCommands() {
        .examples = {"kvctl count user:"},
        .max_arguments = 1,
        .choices = "KEY",
-       .options = {kKeyPrefix, kFromKey, kToKey, kConsistency, kKeyEncoding}},
+       .options = {kKeyPrefix, kFromKey, kToKey, kOneMoment, kConsistency, kKeyEncoding}},
   };
 }
 

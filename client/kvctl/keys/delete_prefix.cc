@@ -12,6 +12,7 @@
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/follow.h"
+#include "client/kvctl/keys/atomic_deletion.h"
 #include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/keys/commands.h"
 #include "client/kvctl/keys/impact.h"
@@ -44,6 +45,7 @@ class PrefixDeletion {
                   .prefix = prefix(),
                   .deletes = std::nullopt};
     WarnIfPrefixBeginsOtherDatabases(session_, prefix());
+    if (line_.Has("atomic")) KVD_RETURN_IF_ERROR(atomic_.CheckSize());
     if (consent == Consent::kRequired) KVD_RETURN_IF_ERROR(Count(impact));
     if (is_dry_run) return PrintDryRun(session_, impact);
     if (impact.deletes == 0) return Report(Ok());
@@ -52,7 +54,7 @@ class PrefixDeletion {
     if (Includes(ping->feature_level, kAnnouncedDeletions)) {
       AnnounceToAuditLog(session_, {.prefix = prefix(), .deletes = true});
     }
-    return recorder_.Conclude(Report(Delete()));
+    return recorder_.Conclude(Report(line_.Has("atomic") ? DeleteAtomically() : Delete()));
   }
 
  private:
@@ -75,14 +77,17 @@ class PrefixDeletion {
         "effect with --dry-run");
   }
 
+  [[nodiscard]] bool IsMeant(const std::string& key) const {
+    const bool only_database_zero = line_.Has("db") && database_.empty();
+    return PrefixCovers(prefix(), key) && (!only_database_zero || DatabaseHolding(key) == 0);
+  }
+
   Result<> Walk(client::Want want, std::string_view title,
                 const std::function<Result<>(const Entries&)>& visit) {
-    const bool only_database_zero = line_.Has("db") && database_.empty();
     const auto select = [&](const client::ScanPage& page, const client::PartitionWalk&) {
       Entries entries;
       for (const client::ScanEntry& entry : page.entries) {
-        if (only_database_zero && DatabaseHolding(entry.key) != 0) continue;
-        if (PrefixCovers(prefix(), entry.key)) entries.push_back(&entry);
+        if (IsMeant(entry.key)) entries.push_back(&entry);
       }
       return visit(entries);
     };
@@ -115,19 +120,26 @@ class PrefixDeletion {
         Walk(recorder_.is_recording() ? client::Want::kValues : client::Want::kHeads, "deleting",
              std::bind_front(&KeyDeleter::Delete, &deleter_));
     const Result<> answered = deleter_.AwaitAll();
+    deleted_ = deleter_.deleted();
     return walked.ok() ? answered : walked;
   }
 
+  Result<> DeleteAtomically() {
+    const LastWords words(InterruptedText(session_, "all keys or none are deleted"));
+    KVD_ASSIGN_OR_RETURN(deleted_, atomic_.Run(recorder_));
+    return Ok();
+  }
+
   Result<> Report(const Result<>& result) {
-    std::string done = "deleted " + Plural(deleter_.deleted(), "key");
+    std::string done = "deleted " + Plural(deleted_, "key");
     if (deleter_.kept() > 0) done += fmt::format(", kept {} written meanwhile", deleter_.kept());
     if (!result.ok()) {
-      if (deleter_.deleted() == 0) return result;
+      if (deleted_ == 0) return result;
       return WithSuffix(result.status(), fmt::format("; {}, run it again for the rest", done));
     }
-    if (deleter_.deleted() + deleter_.kept() == 0) NoteIfPattern(session_, query_.range);
+    if (deleted_ + deleter_.kept() == 0) NoteIfPattern(session_, query_.range);
     if (!session_.json()) return session_.PrintUnlessQuiet(done + "\n", done);
-    const nlohmann::ordered_json object{{"deleted", deleter_.deleted()}, {"kept", deleter_.kept()}};
+    const nlohmann::ordered_json object{{"deleted", deleted_}, {"kept", deleter_.kept()}};
     return session_.Print(recorder_.WithName(object.dump() + "\n"), done);
   }
 
@@ -137,6 +149,8 @@ class PrefixDeletion {
   const std::string database_;  // What the keys of --db begin with.
   UndoRecorder recorder_{session_, line_, BulkKeyReader(session_)};
   KeyDeleter deleter_{session_, recorder_};
+  AtomicDeletion atomic_{session_, prefix(), std::bind_front(&PrefixDeletion::IsMeant, this)};
+  uint64_t deleted_ = 0;
 };
 
 }  // namespace

@@ -1,5 +1,5 @@
-// kvctl lock, which runs a command while it holds a client::Lock and exits with that command's
-// code.
+// kvctl lock and kvctl session, which run a command while they hold a client::Lock or a
+// client::Session, and exit with that command's code.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -9,5 +9,6 @@
 namespace kvd::kvctl {
 
 [[nodiscard]] CommandSpec LockCommand();
+[[nodiscard]] CommandSpec SessionCommand();
 
 }  // namespace kvd::kvctl

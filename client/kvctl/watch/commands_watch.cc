@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <climits>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -41,6 +42,7 @@ EventStyle EventStyleOf(Session& session, const CommandLine& line) {
   EventStyle style{.format = session.settings().output,
                    .keys_only = line.Has("keys-only"),
                    .on_terminal = session.console().out_is_terminal()};
+  if (line.Has("exec")) style.on_terminal = false;
   if (style.on_terminal && style.format == Format::kRaw) style.format = Format::kText;
   return style;
 }
@@ -74,6 +76,8 @@ class WatchRun {
         style_(EventStyleOf(session, line)),
         command_(line.Value("exec")),
         asks_for_restarts_(line.Has("restarts")),
+        is_atomic_(options.atomic),
+        omits_renewals_(line.Has("changes-only")),
         resume_(resume),
         range_{.prefix = keys.prefix},
         told_({.keys = keys,
@@ -101,8 +105,11 @@ class WatchRun {
 
   Result<> Follow() {
     while (!MustEnd()) {
-      KVD_ASSIGN_OR_RETURN(const std::optional<client::WatchUpdate> update,
+      KVD_ASSIGN_OR_RETURN(std::optional<client::WatchUpdate> update,
                            watch_.Next(IsListing() ? std::chrono::milliseconds(1) : kWatchTick));
+      if (update && omits_renewals_) {
+        std::erase_if(update->events, std::mem_fn(&client::WatchEvent::renewal));
+      }
       if (update) KVD_RETURN_IF_ERROR(Handle(*update));
       if (!update) KVD_RETURN_IF_ERROR(ListPage());
       was_caught_up_ = watch_.is_caught_up();
@@ -119,8 +126,9 @@ class WatchRun {
     const bool catches_up = update.caught_up && !was_caught_up_;
     has_had_events_ |= !update.events.empty();
     told_.OnCluster(update.cluster_id);
-    const bool prints_all = command_ == nullptr && told_.is_blank();
-    KVD_RETURN_IF_ERROR(prints_all ? PrintAll(update.events) : TellNews(update));
+    KVD_RETURN_IF_ERROR(command_ == nullptr ? Print(update)
+                        : is_atomic_        ? RunCommandOnce(update)
+                                            : TellNews(update));
     if (catches_up && command_ == nullptr && session_.json()) {
       KVD_RETURN_IF_ERROR(PrintLines(CaughtUpJson()));
     }
@@ -130,6 +138,31 @@ class WatchRun {
     if (!has_had_events_) NoteIfPattern(session_, range_);
     session_.Note("caught up; waiting for changes");
     return Ok();
+  }
+
+  Result<> Print(const client::WatchUpdate& update) {
+    KVD_RETURN_IF_ERROR(told_.is_blank() ? PrintAll(update.events) : TellNews(update));
+    return is_atomic_ && !update.events.empty() ? PrintLines(EndOfUpdateLine(style_)) : Ok();
+  }
+
+  // The events count as told while they are collected, so a failure takes that back.
+  Result<> RunCommandOnce(const client::WatchUpdate& update) {
+    std::optional<ToldKeys> before;
+    if (resume_ != nullptr && (!update.events.empty() || told_.has_doubts())) {
+      KVD_RETURN_IF_ERROR(resume_->BeforeCommand());
+      before = told_;
+    }
+    Result<> ran = TellNews(update);
+    const std::string lines = std::exchange(collected_, {});
+    if (ran.ok() && !lines.empty())
+      ran = RunForUpdate(*command_, lines, [&] { return TimeForCommand(); });
+    if (!ran.ok() && before) told_ = *std::move(before);
+    return ran;
+  }
+
+  [[nodiscard]] Duration TimeForCommand() const {
+    const Duration unlimited = std::chrono::hours(24) * 365;
+    return MustEnd() ? Duration::zero() : session_.TimeLeft().value_or(unlimited);
   }
 
   [[nodiscard]] bool IsListing() const {
@@ -181,6 +214,11 @@ class WatchRun {
   // Tells what the first of `events` means to the reader.
   Result<> Tell(std::span<const client::WatchEvent> events) {
     for (const client::WatchEvent& event : told_.NewsOf(events)) {
+      if (is_atomic_ && command_ != nullptr) {
+        collected_ += EventLine(event, style_);
+        told_.OnTold(event);
+        continue;
+      }
       if (resume_ != nullptr && command_ != nullptr) KVD_RETURN_IF_ERROR(resume_->BeforeCommand());
       KVD_RETURN_IF_ERROR(command_ != nullptr ? RunCommandFor(event)
                                               : PrintLines(EventLine(event, style_)));
@@ -193,10 +231,7 @@ class WatchRun {
   // A command that has not asked for restarts may not know them. Its failure at a restart must not
   // end the watch, because every later run would fail at the same event.
   Result<> RunCommandFor(const client::WatchEvent& event) {
-    Result<> ran = RunForEvent(*command_, event, [&] {
-      const Duration unlimited = std::chrono::hours(24) * 365;
-      return MustEnd() ? Duration::zero() : session_.TimeLeft().value_or(unlimited);
-    });
+    Result<> ran = RunForEvent(*command_, event, [&] { return TimeForCommand(); });
     const bool may_fail = event.kind == client::WatchEvent::Kind::kRestart && !asks_for_restarts_;
     if (!ran.ok() && may_fail && !MustEnd() && ran.status().reason == "COMMAND_FAILED") return Ok();
     return ran;
@@ -263,6 +298,8 @@ class WatchRun {
   const EventStyle style_;
   const std::string* const command_;  // That of --exec, or null.
   const bool asks_for_restarts_;
+  const bool is_atomic_;
+  const bool omits_renewals_;
   ResumeFile* const resume_;
   const client::KeyRange range_;
   ToldKeys told_;
@@ -270,7 +307,8 @@ class WatchRun {
   OutageNotes outage_{session_, "the cluster"};
   PatientWatch watch_;
   std::optional<KeyPlacement> placement_;
-  std::string listed_;  // The cursor of the list of keys.
+  std::string collected_;  // The lines of an update, for the command of an atomic watch.
+  std::string listed_;     // The cursor of the list of keys.
   std::optional<Stopwatch> since_failed_page_;
   uint64_t printed_bytes_ = 0;  // To a pipe or a file.
   bool was_caught_up_ = false;
@@ -291,7 +329,8 @@ Result<> WatchKeys(Session& session, const CommandLine& line) {
   }
   KVD_RETURN_IF_ERROR(session.Connect());
   client::WatchOptions options{.from_now = line.Has("from-now"),
-                               .omit_values = line.Has("keys-only")};
+                               .omit_values = line.Has("keys-only"),
+                               .atomic = line.Has("atomic")};
   const std::string* name = line.Value("resume");
   if (name == nullptr) return WatchRun(session, line, std::move(keys), options, nullptr).Run();
 
@@ -323,6 +362,9 @@ CommandSpec WatchCommand() {
               "Instead of a restart, COMMAND gets the keys that were changed or deleted.\n"
               "For more than 4 MiB of names, let it handle restart, and add --restarts.\n"
               "\n"
+              "--atomic never splits a transaction. The line \"update\" follows the events of a\n"
+              "whole change. COMMAND runs once for them, with their lines on standard input.\n"
+              "\n"
               "The watch goes on through outages, and reports them on standard error. --timeout\n"
               "ends it: rc 0 if it has caught up, else 12. KVCTL_TIMEOUT does not. The private\n"
               "key of a certificate goes directly after --cert FILE.",
@@ -335,6 +377,8 @@ CommandSpec WatchCommand() {
                       {"from-now", 0, "", "", "only changes, not the keys that exist"},
                       {"resume", 0, "FILE", "", "continue from this file, and keep it up to date"},
                       {"keys-only", 0, "", "", "without the values"},
+                      {"atomic", 0, "", "", "whole changes: only states that the keys have had"},
+                      {"changes-only", 0, "", "", "without puts that only change the expiry time"},
                       {"exec", 0, "COMMAND", "", "run it for each event, and print no lines", false,
                        "FILE", true},
                       {"restarts", 0, "", "", "tell COMMAND of restarts, and all their keys"},

@@ -13,6 +13,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_split.h"
@@ -45,19 +46,34 @@ void ReapOrphans() {
   }
 }
 
-Result<> ResultOfCommand(const CommandEnd& end, const client::WatchEvent& event) {
+Result<> ResultOfCommand(const CommandEnd& end, const std::string& occasion) {
   if (end.kind == CommandEnd::Kind::kNotStarted) return CannotRun(kEventShell, end.number);
   if (end.kind == CommandEnd::Kind::kEnded) {
     return WithSuffix(NotDoneInTime(), "; the command was ended");
   }
   const int code = end.kind == CommandEnd::Kind::kKilled ? 128 + end.number : end.number;
   if (code == 0) return Ok();
-  return Failure{
-      .exit_code = static_cast<ExitCode>(code),
-      .reason = "COMMAND_FAILED",
-      .message = fmt::format("--exec: the command ended with {} for the event {} {}; to go on "
-                             "after failures, let the command exit with 0",
-                             code, EventKindName(event.kind), ShowKey(event.key))};
+  return Failure{.exit_code = static_cast<ExitCode>(code),
+                 .reason = "COMMAND_FAILED",
+                 .message = fmt::format("--exec: the command ended with {} for {}; to go on "
+                                        "after failures, let the command exit with 0",
+                                        code, occasion)};
+}
+
+Result<> RunWithInput(const std::string& command, std::vector<std::string> variables,
+                      std::string_view text, const std::string& occasion,
+                      const TimeToRun& time_to_run) {
+  const StatusOr<int> input = FileOfValue(text);
+  if (!input.ok()) return LocalFailure(Annotate(input.status(), "keep the value for --exec"));
+  const SupervisedEnd ran = RunSupervised({.words = {kEventShell, "-c", command},
+                                           .variables = std::move(variables),
+                                           .input = *input,
+                                           .grace = std::chrono::seconds(1)},
+                                          time_to_run);
+  close(*input);
+  ReapOrphans();
+  if (ran.forwarded_signal != 0) raise(ran.forwarded_signal);
+  return ResultOfCommand(ran.end, occasion);
 }
 
 // Finds `= restart` and the label `restart)` or `restart:` of a case, but not `systemctl restart`.
@@ -110,17 +126,14 @@ bool MentionsRestartEvent(const std::string& command) {
 
 Result<> RunForEvent(const std::string& command, const client::WatchEvent& event,
                      const TimeToRun& time_to_run) {
-  const StatusOr<int> input = FileOfValue(event.value);
-  if (!input.ok()) return LocalFailure(Annotate(input.status(), "keep the value for --exec"));
-  const SupervisedEnd ran = RunSupervised({.words = {kEventShell, "-c", command},
-                                           .variables = EventVariables(event),
-                                           .input = *input,
-                                           .grace = std::chrono::seconds(1)},
-                                          time_to_run);
-  close(*input);
-  ReapOrphans();
-  if (ran.forwarded_signal != 0) raise(ran.forwarded_signal);
-  return ResultOfCommand(ran.end, event);
+  return RunWithInput(command, EventVariables(event), event.value,
+                      fmt::format("the event {} {}", EventKindName(event.kind), ShowKey(event.key)),
+                      time_to_run);
+}
+
+Result<> RunForUpdate(const std::string& command, const std::string& lines,
+                      const TimeToRun& time_to_run) {
+  return RunWithInput(command, {"KVCTL_WATCH_EVENT=update"}, lines, "an update", time_to_run);
 }
 
 }  // namespace kvd::kvctl

@@ -18,6 +18,10 @@ namespace kvd::kvctl {
 Result<> RunForEvent(const std::string& command, const client::WatchEvent& event,
                      const TimeToRun& time_to_run);
 
+// Likewise for a whole update, whose `lines` are the command's standard input.
+Result<> RunForUpdate(const std::string& command, const std::string& lines,
+                      const TimeToRun& time_to_run);
+
 // Whether `command`, or a script that it names, compares the event with "restart". Commands for
 // 0.9.0 and 0.11.0 may handle that event without --restarts. Those for 0.10.0 never get it, and may
 // take it for the deletion of the whole prefix.

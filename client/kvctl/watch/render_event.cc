@@ -25,6 +25,7 @@ nlohmann::ordered_json ChangeFields(const client::WatchEvent& event, bool has_va
   fields["version"] = event.version;
   if (event.expires_at_ms != 0) fields["expires_at_ms"] = event.expires_at_ms;
   fields["catching_up"] = event.catching_up;
+  if (event.renewal) fields["renewal"] = true;
   return fields;
 }
 
@@ -68,6 +69,12 @@ std::string EventLine(const client::WatchEvent& event, const EventStyle& style) 
 
 std::string CaughtUpJson() {
   return nlohmann::ordered_json{{"event", "caught_up"}}.dump() + "\n";
+}
+
+std::string EndOfUpdateLine(const EventStyle& style) {
+  return style.format == Format::kJson ? R"({"event":"update"})"
+                                         "\n"
+                                       : "update\n";
 }
 
 std::vector<std::string> EventVariables(const client::WatchEvent& event) {

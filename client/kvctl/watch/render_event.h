@@ -27,6 +27,9 @@ struct EventStyle {
 
 [[nodiscard]] std::string CaughtUpJson();
 
+// The line behind the events of one update of an atomic watch.
+[[nodiscard]] std::string EndOfUpdateLine(const EventStyle& style);
+
 // NAME=VALUE for each variable, also for those that are empty. No variable can hold a NUL byte, so
 // a key that has one is given in hex, and KVCTL_WATCH_ENCODING says so.
 [[nodiscard]] std::vector<std::string> EventVariables(const client::WatchEvent& event);

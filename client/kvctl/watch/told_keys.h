@@ -78,6 +78,8 @@ class ToldKeys {
   // otherwise a put of its state. REQUIRES: the update has `caught_up`, and its events are told.
   [[nodiscard]] std::vector<client::WatchEvent> Doubts();
 
+  [[nodiscard]] bool has_doubts() const { return !ahead_.empty(); }  // REQUIRES: between updates.
+
   // The token is now behind the update.
   void OnUpdateDone(bool caught_up);
 

@@ -80,6 +80,7 @@ const std::vector<Step>& ManyKeys() {
       {R"(kvctl batch "put {u7}:cart '{\"item\": \"book\"}'")"},
       {"kvctl lock locks/report -- ./report.sh"},
       {"kvctl lock locks/deploy --wait --ttl 1m -- make deploy"},
+      {"kvctl session workers/w1=10.0.0.5:80 --ttl 30s -- ./report.sh"},
       {"kvctl keys user:"},
       {"kvctl keys --limit 20"},
       {"kvctl keys user: -0 | xargs -0 kvctl get --"},

@@ -1,0 +1,130 @@
+"""The options of kvctl for ranges at one moment, and kvctl session, at a real node."""
+
+import json
+import os
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from cluster import PATIENCE, await_that
+from wire import KVCTL, RespCluster
+
+
+class AtomicTest(unittest.TestCase):
+    folder: Path
+    cluster: RespCluster
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.cluster = RespCluster(cls.folder, ("n1",))
+        cls.addClassCleanup(cls.cluster.end)
+        cls.cluster.start_all()
+
+    def start(self, *words: str) -> subprocess.Popen[str]:
+        environment = {"HOME": str(self.folder), "KVCTL_TIMEOUT": "60s",
+                       "KVCTL_ENDPOINTS": self.cluster.endpoints(),
+                       "PATH": f"{KVCTL.parent}:{os.environ['PATH']}"}
+        process = self.enterContext(subprocess.Popen(
+            [KVCTL, *words], cwd=self.folder, env=environment, text=True,
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE))
+        self.addCleanup(process.kill)
+        return process
+
+    def kvctl(self, *words: str, code: int = 0, says: str = "") -> str:
+        process = self.start(*words)
+        out, err = process.communicate(timeout=PATIENCE)
+        self.assertEqual(process.returncode, code, err)
+        self.assertIn(says, err)
+        return out
+
+    def read_line(self, process: subprocess.Popen[str]) -> str:
+        assert process.stdout
+        return process.stdout.readline()
+
+    def test_a_scan_has_one_moment_in_all_its_pages(self) -> None:
+        self.kvctl("txn", *(f"put big/{key} {'v' * 100_000}" for key in range(10, 18)))
+        self.kvctl("txn", *(f"put big/{key} {'v' * 100_000}" for key in range(18, 26)))
+        scan = self.start("scan", "big/", "--atomic")
+        self.read_line(scan)  # The rest of the first page fills the pipe.
+        self.kvctl("del", "big/24", "big/25")
+        self.assertEqual(len(list(iter(lambda: self.read_line(scan), ""))), 15)
+        self.assertEqual(self.kvctl("count", "big/", "--atomic"), "14\n")
+        self.assertEqual(self.kvctl("keys", "big/", "--atomic", "--reverse", "--limit=1"),
+                         "big/23\n")
+        self.kvctl("keys", "--atomic", "--after=AAAA", code=2, says="another moment")
+        self.kvctl("count", "--atomic", "--consistency=stale", code=2, says="stale")
+
+    def test_a_transaction_can_require_an_empty_prefix(self) -> None:
+        check = "check --prefix room/ --if-empty"
+        self.assertEqual(json.loads(self.kvctl("txn", check, "-ojson")),
+                         {"written": True, "items": 1})
+        self.kvctl("txn", check, "put room/1 a")
+        self.kvctl("txn", check, "put room/2 b", "-ojson", code=4, says='"failed_key":"room/"')
+        self.kvctl("batch", check, "put room/2 b", code=2, says="kvctl txn")
+        self.kvctl("txn", *[check] * 17, code=2, says="16")
+        for bad in ("check --prefix room/", "check room/ --if-empty", check + " --if-absent"):
+            self.kvctl("txn", bad, "put room/2 b", code=2, says="item 1")
+        self.assertEqual(self.kvctl("keys", "room/"), "room/1\n")
+
+    def test_a_prefix_is_deleted_whole_or_not_at_all_and_can_be_put_back(self) -> None:
+        delete = ("del", "--atomic", "--prefix", "{t}")
+        self.kvctl("batch", *(f"put {{t}}{key} v" for key in range(1000)))
+        self.kvctl("put", "{t}last", "v")
+        self.kvctl(*delete, "--yes", code=9, says="nothing was deleted")
+        self.kvctl(*delete, "--dry-run", code=9, says="1000")
+        self.kvctl("del", "{t}last")
+        self.kvctl(*delete, code=2, says="--yes")
+        self.kvctl("del", "--atomic", "--prefix", "", "--yes", code=2, says="--confirm")
+        self.kvctl("del", "--atomic", "{t}1", code=2, says="--prefix")
+        self.kvctl(*delete, "--dry-run")
+        self.assertIn('"deleted":1000', self.kvctl(*delete, "--yes", "--undo", "-ojson"))
+        self.assertEqual(self.kvctl(*delete, "--yes"), "deleted 0 keys\n")
+        self.kvctl("undo", "--yes")
+        self.assertEqual(self.kvctl("count", "{t}"), "1000\n")
+
+    def test_a_command_gets_a_whole_change_at_once_and_again_after_its_failure(self) -> None:
+        def run_until_failure() -> list[str]:
+            return sorted(self.kvctl("watch", "set/", "--atomic", "--keys-only", "--resume=token",
+                                     "--exec=echo $KVCTL_WATCH_EVENT; cat; exit 42",
+                                     code=42).splitlines())
+
+        self.kvctl("txn", *(f"put set/{key} 1" for key in "abcd"))
+        for _ in range(2):
+            self.assertEqual(run_until_failure(),
+                             [*(f"put\tset/{key}" for key in "abcd"), "update"])
+
+    def test_a_watch_marks_the_ends_of_changes_and_can_leave_renewals_out(self) -> None:
+        self.kvctl("put", "live/a", "1", "--ttl=1h")
+        watch = self.start("watch", "live/", "--atomic", "--changes-only")
+        self.assertEqual([self.read_line(watch) for _ in range(2)],
+                         ["put\tlive/a\t1\n", "update\n"])
+        self.kvctl("ttl", "live/a", "--set=2h")
+        self.kvctl("txn", "put live/b 2", "put live/c 2")
+        self.assertEqual(sorted(self.read_line(watch) for _ in range(2)),
+                         ["put\tlive/b\t2\n", "put\tlive/c\t2\n"])
+        self.assertEqual(self.read_line(watch), "update\n")
+
+    def test_the_keys_of_a_session_live_as_long_as_its_command(self) -> None:
+        out = self.kvctl("session", "job/a=1=2", "job/b=", "--", "sh", "-c",
+                         "kvctl scan job/; exit 42", code=42)
+        self.assertEqual(out, "job/a\t1=2\njob/b\t\n")
+        self.kvctl("session", "job/a=1", "--", "/no/such/program", code=127)
+        self.kvctl("session", "job/a=1", "./server", code=2, says="after --")
+        self.kvctl("session", "job/a=1", "--ttl=1ms", code=2, says="100ms")
+        self.kvctl("session", "--", "true", code=2, says="no key")
+        self.assertEqual(self.kvctl("count", "job/"), "0\n")
+
+    def test_a_session_without_a_command_ends_at_a_signal_or_with_its_last_key(self) -> None:
+        first = self.start("session", "held/a=1", "--ttl=1h")
+        second = self.start("session", "held/b=1", "--ttl=1s")
+        await_that("the keys are there", lambda: self.kvctl("count", "held/") == "2\n")
+        first.terminate()
+        self.kvctl("put", "held/b", "other")
+        self.assertEqual((first.wait(PATIENCE), second.wait(PATIENCE)), (-15, 12))
+        self.assertEqual(self.kvctl("scan", "held/"), "held/b\tother\n")
+
+
+if __name__ == "__main__":
+    unittest.main()
