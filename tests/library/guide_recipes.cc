@@ -71,30 +71,60 @@ void Await(const std::function<bool()>& holds) {
   while (!holds()) std::this_thread::sleep_for(1ms);
 }
 
-void CheckLiveConfiguration(const Client& client) {
-  Expect(client.Put("settings/colour", "red").ok(), "a setting is a key");
-  std::atomic<int> changes = 0;
-  const auto settings = OpenSettings(client, [&](const std::string& /*key*/) { ++changes; });
-  Expect(changes == 1 && Setting(*settings, "colour", "") == "red", "the start has the settings");
-  Expect(client.Delete("settings/colour").ok(), "a setting is removed");
-  Await([&] { return changes == 2; });
-  Expect(Setting(*settings, "colour", "grey") == "grey", "an absent setting has its default");
+void CheckSettings(const Client& client) {
+  const auto publish = [&](const std::string& name) {
+    Expect(client.Transact({{"settings/user", name}, {"settings/host", name}}).ok(), "it is set");
+  };
+  publish("0");
+  std::atomic<int> updates = 0;
+  const auto settings = OpenSettings(client, [&](const kvd::client::MirrorChanges& changes) {
+    Expect(changes.size() == 2, "an update has a whole change");
+    ++updates;
+  });
+  Expect(updates == 1 && DatabaseOf(*settings) == "0@0", "the start has the settings");
+  for (const std::string name : {"1", "2", "3", "4", "5"}) {
+    publish(name);
+    Await([&] {
+      const std::string database = DatabaseOf(*settings);
+      Expect(database.front() == database.back(), "settings change together");
+      return database.starts_with(name);
+    });
+  }
 }
 
-void CheckLeaderElection(const Client& client) {
-  const auto election = Mirror::Open(client, "election/");
-  Expect(!LeaderOf(*election), "at first there is no leader");
+void CheckServiceDiscovery(const Client& client) {
+  const auto services = Mirror::Open(client, "services/");
+  Expect(!LeaderOf(*services), "at first there is no leader");
   std::atomic<int> leading = 0;
-  const auto campaign = [&](const std::string& address) {
-    return *Campaign(client, address, [&](kvd::Version /*token*/) {
+  const auto serve = [&](const std::string& address) {
+    return *Serve(client, address, [&](kvd::Version /*token*/) {
       Expect(++leading == 1, "there is one leader at a time");
-      Await([&] { return LeaderOf(*election) == address; });
+      Await([&] { return LeaderOf(*services) == address; });
+      Await([&] { return services->Get("services/http/" + address).has_value(); });
       --leading;
       return false;
     });
   };
-  auto other = std::async(std::launch::async, campaign, "host b");
-  Expect(campaign("host a") && other.get(), "each candidate leads in its turn");
+  auto other = std::async(std::launch::async, serve, "host b");
+  Expect(serve("host a") && other.get(), "each instance leads in its turn");
+  Expect(*client.Count({.prefix = "services/"}) == 0, "an instance that ends is gone at once");
+}
+
+void CheckTenants(const Client& client) {
+  const auto add = [&](const std::string& id) { return *AddUser(client, "acme", 21, id, id); };
+  for (int id = 10; id < 30; ++id) Expect(add(std::to_string(id)), "a free seat is taken");
+  Expect(!*AddUser(client, "acme", 21, "new", "10"), "an email has one user");
+  Expect(!*AddUser(client, "acme", 21, "10", "new"), "an id has one user");
+  auto other = std::async(std::launch::async, add, "first");
+  Expect(add("second") != other.get(), "the last seat is taken once");
+  Expect(*AddUser(client, "acme2", 1, "10", "10"), "another tenant has its own seats and index");
+
+  std::string token;
+  const auto first = UsersOf(client, "acme", token, "");
+  Expect(DeleteTenant(client, "acme").ok(), "a tenant is deleted");
+  Expect(*client.Count({.prefix = "acme"}) == 2, "only the keys of the other tenant are left");
+  const auto last = UsersOf(client, "acme", token, first->next);
+  Expect(first->entries.size() == 20 && last->entries.size() == 1, "all pages have one moment");
 }
 
 void CheckCompareAndSet(const Client& client) {
@@ -124,9 +154,6 @@ void CheckOrders(const Client& client) {
   for (const char* id : {"1", "2", "3", "3"})
     Expect(!PlaceOrder(client, id, "book"), "it is placed");
   Expect(client.Increment("order-count", 0)->value == 3, "each order is counted once");
-  const auto first = NewestOrders(client, 2, "");
-  Expect(first->entries.at(0).key == "orders/3", "the newest order comes first");
-  Expect(NewestOrders(client, 2, first->next)->entries.at(0).key == "orders/1", "a cursor goes on");
 }
 
 void CheckTracing(const std::string& endpoint) {
@@ -149,8 +176,9 @@ int main(int argc, char** argv) {
   CheckCounter(*client);
   CheckRateLimit(*client);
   CheckLock(*client);
-  CheckLiveConfiguration(*client);
-  CheckLeaderElection(*client);
+  CheckSettings(*client);
+  CheckServiceDiscovery(*client);
+  CheckTenants(*client);
   CheckCompareAndSet(*client);
   CheckTransfer(*client);
   CheckGuardedWrite(*client);
