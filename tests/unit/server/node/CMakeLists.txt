@@ -12,10 +12,13 @@ kvd_test(node_test
           announced_owners_test.cc request_base_test.cc stall_test.cc standby_test.cc
           requests_test.cc routing_test.cc scan_test.cc shard_test.cc slow_log_test.cc
           snapshot_transfer_test.cc sweep_pace_test.cc system_changes_test.cc system_group_test.cc
-          view_test.cc waiting_jobs_test.cc watch_test.cc world.cc writes_test.cc
+          view_test.cc waiting_jobs_test.cc watch_test.cc atomic_watch_test.cc
+          world.cc writes_test.cc
           transactions/commit_test.cc transactions/cut_test.cc transactions/locks_test.cc
           transactions/errand_reply_test.cc transactions/read_test.cc transactions/yield_test.cc
           transactions/increment_test.cc transactions/reservation_test.cc
           transactions/parts_test.cc transactions/port_test.cc
+          transactions/range_check_test.cc transactions/range_rules_test.cc
+          transactions/snapshot_test.cc
   DEPS kvd::driver kvd::node kvd::partition kvd::storage kvd::topology kvd_memory_storage)
 kvd_link_first(node_test node driver raft storage topology)

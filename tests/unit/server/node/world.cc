@@ -67,6 +67,10 @@ struct Shown {
     return shown;
   }
   std::string operator()(const CutTokens& /*cut*/) const { return "cut"; }
+  std::string operator()(const RangesRead& read) const {
+    if (read.failed_start) return "range " + *read.failed_start + " has changed";
+    return read.token.empty() ? "ranges" : "snapshot";
+  }
   std::string operator()(const Held& /*held*/) const { return "held"; }
   std::string operator()(const CopyClaims& all) const {
     std::string shown = "claims";

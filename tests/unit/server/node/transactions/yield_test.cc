@@ -61,10 +61,6 @@ bool kvd::partition::IsBroken(ReadRule /*rule*/) {
   return false;
 }
 
-bool kvd::partition::IsBroken(RangeRule /*rule*/) {
-  return false;
-}
-
 bool kvd::partition::IsBroken(DamageRule /*rule*/) {
   return false;
 }
