@@ -83,5 +83,21 @@ TEST(ConvertWatchTest, ALargeUpdateIsSplitAndOnlyItsLastResponseHasTheToken) {
   }
 }
 
+TEST(ConvertWatchTest, APartOfAnAtomicUpdateHasMoreAndItsEndHasTheTimes) {
+  const node::WatchEvent renewal{.key = "k", .change = node::WatchEvent::Change::kExpiry};
+  const auto page = std::make_shared<const node::WatchPage>(node::WatchPage{{renewal, {}}});
+  UpdateWriter part({.id = {}, .pages = {page}, .atomic = true, .more = true});
+  pb::WatchResponse first;
+  part.WriteNext(first);
+  EXPECT_TRUE(first.more() && part.is_done());
+  EXPECT_TRUE(first.events(0).renewal());
+  EXPECT_FALSE(first.events(1).renewal());
+
+  pb::WatchResponse last;
+  UpdateWriter({.id = {}, .atomic = true, .times = {{PartitionId{3}, 99}}}).WriteNext(last);
+  EXPECT_TRUE(last.atomic() && !last.more());
+  EXPECT_EQ(last.times_ms().at(3), 99U);
+}
+
 }  // namespace
 }  // namespace kvd::rpc
