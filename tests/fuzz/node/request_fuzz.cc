@@ -1,5 +1,6 @@
 // Whatever a client may ask. The first byte of the input chooses the call, the rest is the request:
-// the operations of a pipeline, which are those of all calls on data, or an operator's.
+// the operations of a pipeline, which are those of all calls on data, a snapshot, or an
+// operator's.
 //
 // What must hold: no crash; everything is answered, with what fits the question and the library of
 // clients understands; and the node still serves.
@@ -7,13 +8,16 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <variant>
 
 #include "client/codec/from_proto.h"
+#include "common/bytes.h"
 #include "common/check.h"
 #include "common/compat.h"
+#include "common/hash.h"
 #include "kvd/v1/admin.pb.h"
 #include "kvd/v1/kv.pb.h"
 #include "server/rpc/codec/convert.h"
@@ -71,6 +75,25 @@ void TryOperations(std::string_view bytes) {
   asker.RequireAlive();
 }
 
+// The bytes are a request, and then the fields of a token and of a stamp. These get their checksum,
+// which a fuzzer would not find.
+void TryRanges(std::string_view bytes) {
+  Asker asker;
+  pb::SnapshotRequest snapshot;
+  if (Parse(bytes, snapshot)) (void)asker.Ask(FromProto(snapshot));
+  const std::string sealed = ByteWriter().Raw(bytes).U32(Checksum32(bytes)).Take();
+  pb::SnapshotRequest release;
+  release.set_release(sealed);
+  (void)asker.Ask(FromProto(release));
+  pb::ScanRequest scan;
+  scan.set_snapshot(sealed);
+  (void)asker.Ask(FromProto(scan));
+  pb::TransactRequest check;
+  check.add_items()->mutable_range()->set_unchanged(sealed);
+  (void)asker.Ask(FromProto(check));
+  asker.RequireAlive();
+}
+
 // `ask` makes an operation of the request, Response is what answers it.
 template <typename Request, typename Response, typename Ask>
 void TryAdmin(std::string_view bytes, Ask ask) {
@@ -91,7 +114,7 @@ void TryAdmin(std::string_view bytes, Ask ask) {
 
 void Try(uint8_t choice, std::string_view bytes) {
   const auto read = [](auto& request) { return FromProto(request); };
-  switch (choice % 8) {
+  switch (choice % 9) {
     case 0:
       return TryOperations(bytes);
     case 1:
@@ -106,6 +129,8 @@ void Try(uint8_t choice, std::string_view bytes) {
       return TryAdmin<pb::ListGroupsRequest, pb::ListGroupsResponse>(bytes, read);
     case 6:
       return TryAdmin<pb::ClaimCopyRequest, pb::ClaimCopyResponse>(bytes, read);
+    case 8:
+      return TryRanges(bytes);
     default:
       return TryAdmin<pb::ListCopyClaimsRequest, pb::ListCopyClaimsResponse>(bytes, read);
   }

@@ -130,6 +130,34 @@ TEST_F(AuthorizerTest, AScanTakesTheRightToReadItsWholeRange) {
   EXPECT_THAT(scan({.want = node::ScanWant::kCount}), HasSubstr("may not scan all keys"));
 }
 
+TEST_F(AuthorizerTest, EachRangeOfASnapshotOrACheckTakesTheRightToScanIt) {
+  const auto with = [](const std::string& prefix) {
+    return std::vector<node::RangeCheck>{{KeyRange::OfPrefix("r/")}, {KeyRange::OfPrefix(prefix)}};
+  };
+  const auto transaction = [&](const std::string& key, const std::string& prefix) {
+    return node::Command{.mutation = partition::Batch{{partition::Put{key, ""}}},
+                         .is_transaction = true,
+                         .ranges = with(prefix)};
+  };
+  for (const auto purpose : {node::HoldPurpose::kSnapshot, node::HoldPurpose::kCheck}) {
+    EXPECT_EQ(Refused(node::RangeRead{purpose, with("rw/")}), "");
+    EXPECT_THAT(Refused(node::RangeRead{purpose, with("r")}), HasSubstr("may not scan prefix"));
+  }
+  EXPECT_EQ(Refused(transaction("w/k", "rw/")), "");
+  EXPECT_THAT(Refused(transaction("w/k", "w/")), HasSubstr("may not scan prefix \"w/\""));
+  EXPECT_THAT(Refused(transaction("r/k", "rw/")), HasSubstr("may not write \"r/k\""));
+}
+
+TEST_F(AuthorizerTest, TheTokenOfASnapshotGivesNoRight) {
+  const std::string token = node::EncodeSnapshotToken({1, 1, {KeyRange()}});
+  const auto page = [&](const std::string& prefix) {
+    return Refused(
+        std::get<node::Scan>(node::MakeScan({.prefix = prefix, .snapshot_token = token})));
+  };
+  EXPECT_EQ(page("r/"), "");
+  EXPECT_THAT(page("w/"), HasSubstr("may not scan prefix \"w/\""));
+}
+
 TEST_F(AuthorizerTest, ChangesOfTheClusterTakeAnAdmin) {
   EXPECT_THAT(Refused(node::JoinNode()), HasSubstr("may not add a node (needs admin)"));
   EXPECT_THAT(Refused(node::LeaveNode()), HasSubstr("may not let a node leave (needs admin)"));

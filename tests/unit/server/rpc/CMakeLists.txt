@@ -1,7 +1,8 @@
 kvd_test(rpc_test
   SOURCES connection_limiter_test.cc connections_test.cc convert_client_test.cc
           convert_forward_test.cc convert_membership_test.cc convert_peer_test.cc
-          convert_raft_test.cc convert_scan_test.cc convert_transaction_test.cc
+          convert_raft_test.cc convert_ranges_test.cc
+          convert_scan_test.cc convert_transaction_test.cc
           convert_parts_test.cc convert_watch_test.cc convert_write_test.cc decompression_test.cc
           errors_test.cc event_loop_test.cc far_wire.cc file_budget_test.cc flood_meter_test.cc
           frame_queue_test.cc goaway_test.cc
