@@ -16,8 +16,7 @@ type mirrorTable struct {
 	before      map[string]Entry // Of the keys that were written since the last OnUpdate.
 
 	isAtomic bool
-	heldBack []Event              // Until CaughtUp.
-	times    map[uint32]time.Time // By partition.
+	times    map[uint32]time.Time // By partition. Only if atomic.
 	soonest  time.Time            // No key expires earlier. Zero: none expires.
 }
 
@@ -42,8 +41,6 @@ func (e Event) isExpiredAt(now time.Time) bool {
 
 // beginAnew prepares for a watch from the state.
 func (t *mirrorTable) beginAnew() {
-	t.heldBack = nil
-	clear(t.times)
 	for key := range t.keys {
 		t.unconfirmed[key] = true
 	}
@@ -51,13 +48,6 @@ func (t *mirrorTable) beginAnew() {
 
 // apply returns what has changed. A key that is gone has version 0.
 func (t *mirrorTable) apply(update Update) (changes []Entry) {
-	if t.isAtomic {
-		maps.Copy(t.times, update.Times)
-		if t.heldBack = append(t.heldBack, update.Events...); !update.CaughtUp {
-			return nil
-		}
-		update.Events, t.heldBack = t.heldBack, nil
-	}
 	doomed := map[string]bool{} // These are gone unless a put follows.
 	for _, event := range update.Events {
 		switch event.Kind {
@@ -85,10 +75,8 @@ func (t *mirrorTable) apply(update Update) (changes []Entry) {
 	if !update.AsOf.IsZero() {
 		t.asOf = update.AsOf
 	}
-	if t.isAtomic {
-		return t.expire(changes)
-	}
-	return changes
+	maps.Copy(t.times, update.Times)
+	return t.expire(changes)
 }
 
 // expire erases the keys whose time is up in their partition.

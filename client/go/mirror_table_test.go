@@ -49,12 +49,3 @@ func TestAnAtomicMirrorHidesAKeyOnlyByTheTimeOfItsPartition(t *testing.T) {
 	table.apply(Update{CaughtUp: true, Times: newTimes(map[uint32]uint64{1: 2000})})
 	equal(t, table.netChanges(), []Change{{Entry: Entry{Key: "a"}}})
 }
-
-func TestAnAtomicMirrorThatBeginsAnewKeepsItsStateUntilItHasCaughtUp(t *testing.T) {
-	table := newMirrorTable()
-	table.isAtomic = true
-	table.apply(Update{Events: []Event{put("a", 1)}, CaughtUp: true})
-	table.beginAnew()
-	equal(t, table.apply(Update{Events: []Event{put("b", 1)}}), nil)
-	equal(t, table.apply(Update{CaughtUp: true}), []Entry{{Key: "b", Version: 1}, {Key: "a"}})
-}

@@ -31,20 +31,22 @@ func newRoutes(ring *pb.GetRingResponse) *routes {
 
 // ownerOf returns nil if the owner is not known.
 func (r *routes) ownerOf(key string) *string {
-	if r == nil || len(r.owners) == 0 || key == "" {
-		return nil
+	if partition, isKnown := r.partitionOf(key); isKnown {
+		return r.owners[partition].Load()
 	}
-	partition, _ := bits.Mul64(xxh3.HashString(r.hashed(key)), uint64(len(r.owners))) // Top bits.
-	return r.owners[partition].Load()
+	return nil
 }
 
-// hashed returns the part of a key that decides its partition, or else the whole key.
-func (r *routes) hashed(key string) string {
-	_, rest, _ := strings.Cut(key, "{")
-	if tag, _, isClosed := strings.Cut(rest, "}"); r != nil && r.hasTags && isClosed && tag != "" {
-		return tag
+func (r *routes) partitionOf(key string) (_ uint32, isKnown bool) {
+	if r == nil || len(r.owners) == 0 || key == "" {
+		return 0, false
 	}
-	return key
+	_, rest, _ := strings.Cut(key, "{")
+	if tag, _, isClosed := strings.Cut(rest, "}"); r.hasTags && isClosed && tag != "" {
+		key = tag
+	}
+	partition, _ := bits.Mul64(xxh3.HashString(key), uint64(len(r.owners))) // Top bits.
+	return uint32(partition), true
 }
 
 func (r *routes) learn(served *pb.Served) {

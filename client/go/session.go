@@ -25,8 +25,8 @@ type SessionOptions struct {
 	OnRestored func(key string)
 }
 
-// A Session keeps up to 1000 keys for as long as its process lives. It renews them after each third
-// of its TTL. Keys with one {tag} expire together. It is safe for concurrent use.
+// A Session keeps up to 1000 keys and 4 MiB for as long as its process lives. It renews them after
+// each third of its TTL. Keys with one {tag} expire together. It is safe for concurrent use.
 type Session struct {
 	client    *Client
 	ttl       time.Duration
@@ -37,8 +37,13 @@ type Session struct {
 
 	mu     sync.Mutex
 	groups map[uint32]*sessionGroup // By partition.
-	homes  map[string]*sessionGroup // By key, also of a put that is not answered yet.
+	homes  map[string]sessionHome   // By key, also of a put that is not answered yet.
 	told   chan struct{}            // Closed when the last callback has returned.
+}
+
+type sessionHome struct {
+	group *sessionGroup
+	bytes int
 }
 
 // Session opens a session, whose keys outlive a dead process by ttl. It does not connect.
@@ -47,7 +52,7 @@ func (c *Client) Session(ttl time.Duration, options SessionOptions) (*Session, e
 		return nil, during("session", err)
 	}
 	s := &Session{client: c, ttl: ttl, options: options, groups: map[uint32]*sessionGroup{},
-		homes: map[string]*sessionGroup{}, told: make(chan struct{})}
+		homes: map[string]sessionHome{}, told: make(chan struct{})}
 	close(s.told)
 	s.life, s.end = context.WithCancel(c.life)
 	go s.keep()
@@ -103,7 +108,7 @@ func (s *Session) Close() (failure error) {
 	return during("close the session", failure)
 }
 
-// homeOf returns nil unless the session has the key, or another one with its tag.
+// homeOf returns nil unless the session has the key.
 func (s *Session) homeOf(key string) (*sessionGroup, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -113,30 +118,25 @@ func (s *Session) homeOf(key string) (*sessionGroup, error) {
 	if key == "" {
 		return nil, errEmptyKey
 	}
-	routes := s.client.nodes.routes.Load()
-	if tag := routes.hashed(key); s.homes[key] == nil && tag != key {
-		for other, g := range s.homes {
-			if routes.hashed(other) == tag {
-				return g, nil
-			}
-		}
-	}
-	return s.homes[key], nil
+	return s.homes[key].group, nil
 }
 
-// locate learns the partition of a new key from a deletion that never writes. Unlike a get, that
-// needs no right to read.
+// locate returns the group for a key. Until the ring is known, a deletion that never writes tells
+// the partition. Unlike a get, that needs no right to read.
 func (s *Session) locate(ctx context.Context, key string) (*sessionGroup, error) {
 	if g, err := s.homeOf(key); g != nil || err != nil {
 		return g, err
 	}
-	answer, err := s.client.run(ctx, operation{name: "put", key: key,
-		request: &request{Request: &pb.PipelineRequest_Operation_Delete{
-			Delete: &pb.DeleteRequest{Key: []byte(key), IfVersion: new(uint64)}}}})
-	if err != nil {
-		return nil, errors.Unwrap(err)
+	partition, isKnown := s.client.nodes.routes.Load().partitionOf(key)
+	if !isKnown {
+		answer, err := s.client.run(ctx, operation{name: "put", key: key,
+			request: &request{Request: &pb.PipelineRequest_Operation_Delete{
+				Delete: &pb.DeleteRequest{Key: []byte(key), IfVersion: new(uint64)}}}})
+		if err != nil {
+			return nil, errors.Unwrap(err)
+		}
+		partition = answer.GetDelete().GetServed().GetPartition()
 	}
-	partition := answer.GetDelete().GetServed().GetPartition()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.life.Err() != nil {
@@ -148,24 +148,24 @@ func (s *Session) locate(ctx context.Context, key string) (*sessionGroup, error)
 	return s.groups[partition], nil
 }
 
-// admit counts a key that is about to be put.
-func (s *Session) admit(key string, g *sessionGroup) error {
+// admit counts a key that is about to be put, with the larger of its old and its new value.
+func (s *Session) admit(key string, value []byte, g *sessionGroup) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.life.Err() != nil {
 		return errSessionClosed
 	}
-	if s.homes[key] == nil && len(s.homes) >= mostItems {
-		return invalid("the session has %d keys, which is the limit; open another one", mostItems)
+	old, isKnown := s.homes[key]
+	bytes := max(old.bytes, len(key)+len(value))
+	total := bytes - old.bytes
+	for _, home := range s.homes {
+		total += home.bytes
 	}
-	s.homes[key] = g
+	if total > mostValueBytes || !isKnown && len(s.homes) >= mostItems {
+		return invalid("a session has at most %d keys and 4 MiB; open another one", mostItems)
+	}
+	s.homes[key] = sessionHome{g, bytes}
 	return nil
-}
-
-func (s *Session) forget(key string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.homes, key)
 }
 
 // tell calls back in another goroutine, so that a slow callback delays no renewal.

@@ -11,10 +11,7 @@ import (
 	"time"
 )
 
-const (
-	never             = math.MaxInt64
-	mostRestoredBytes = 2 << 20 // Further keys are restored by the next batch.
-)
+const never = math.MaxInt64
 
 // A sessionGroup is the keys of a session in one partition. One batch writes them all, so they have
 // one expiry time.
@@ -71,11 +68,6 @@ func (g *sessionGroup) inTurn(ctx context.Context, work func() error) error {
 }
 
 func (g *sessionGroup) nextRenewal() int64 {
-	for _, held := range g.keys {
-		if held.isAbsent {
-			return 0
-		}
-	}
 	if g.unanswered != nil {
 		return 0
 	} else if len(g.keys) == 0 {
@@ -88,7 +80,7 @@ func (g *sessionGroup) nextRenewal() int64 {
 func (g *sessionGroup) write(ctx context.Context, name string, put *Item) error {
 	for put != nil || len(g.keys) > 0 {
 		if put != nil {
-			if err := g.session.admit(put.key, g); err != nil {
+			if err := g.session.admit(put.key, g.valueAfter(*put), g); err != nil {
 				return err
 			}
 		}
@@ -104,19 +96,17 @@ func (g *sessionGroup) write(ctx context.Context, name string, put *Item) error 
 }
 
 func (g *sessionGroup) newBatch(put *Item) *sessionBatch {
-	batch, size := &sessionBatch{put: put, sentAt: uptime()}, 0
+	batch, ttl := &sessionBatch{put: put, sentAt: uptime()}, TTL(g.session.ttl)
 	if put != nil {
-		batch.items, size = []Item{*put}, len(put.write.GetPut().Value)
+		batch.items = []Item{*put}
 	}
-	ttl := TTL(g.session.ttl)
 	for key, held := range g.keys {
 		switch {
 		case put != nil && key == put.key:
 		case !held.isAbsent:
 			batch.items = append(batch.items, Touch(key, IfVersion(held.version), ttl))
-		case size == 0 || size+len(held.value) <= mostRestoredBytes:
+		default:
 			batch.items = append(batch.items, Put(key, held.value, IfVersion(0), ttl))
-			size += len(held.value)
 		}
 	}
 	return batch
@@ -149,8 +139,8 @@ func (g *sessionGroup) send(ctx context.Context, name string, batch *sessionBatc
 
 func (g *sessionGroup) finish(batch *sessionBatch) {
 	g.unanswered = nil
-	if batch.put != nil && g.keys[batch.put.key] == nil {
-		g.session.forget(batch.put.key)
+	if batch.put != nil {
+		g.recount(batch.put.key)
 	}
 }
 
@@ -186,7 +176,18 @@ func (g *sessionGroup) onFailed(failed *ConditionError) {
 
 func (g *sessionGroup) drop(key string) {
 	delete(g.keys, key)
-	g.session.forget(key)
+	g.recount(key)
+}
+
+// recount tells the session what a key has after a write.
+func (g *sessionGroup) recount(key string) {
+	g.session.mu.Lock()
+	defer g.session.mu.Unlock()
+	if held := g.keys[key]; held != nil {
+		g.session.homes[key] = sessionHome{g, len(key) + len(held.value)}
+	} else {
+		delete(g.session.homes, key)
+	}
 }
 
 // settle repeats a batch of unknown outcome. If the cluster has forgotten or refuses that, it reads

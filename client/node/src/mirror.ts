@@ -46,8 +46,7 @@ export class Mirror implements Iterable<Entry> {
   #failedEarly: (() => void)[] | undefined = [];
   /** Of the keys that were written since the last onUpdate. */
   readonly #before = new Map<string, MirrorChange>();
-  /** Only if atomic: the events until `caughtUp`, and the time of each partition. */
-  #heldBack: WatchEvent[] = [];
+  /** Only if atomic: the time of each partition. */
   readonly #times = new Map<number, number>();
   /** No key expires earlier. */
   #soonest = Infinity;
@@ -130,8 +129,6 @@ export class Mirror implements Iterable<Entry> {
         if (!this.#isOpen || error instanceof ClosedError) throw error;
         if (error instanceof RefusedError && error.metadata.field === "resume") {
           this.#resume = undefined;
-          this.#heldBack = [];
-          this.#times.clear();
           this.#unconfirmed = new Set(this.#held.keys());
         } else {
           // A refusal may pass too: rights come back, and an upgrade is finished.
@@ -152,12 +149,7 @@ export class Mirror implements Iterable<Entry> {
 
   #apply({ events, resume, caughtUp, asOf, times }: WatchUpdate): void {
     this.#resume = resume;
-    if (times) {
-      for (const [partition, time] of times) this.#times.set(partition, time.getTime());
-      for (const event of events) this.#heldBack.push(event);
-      if (!caughtUp) return;
-      events = this.#heldBack.splice(0);
-    }
+    for (const [partition, time] of times ?? []) this.#times.set(partition, time.getTime());
     const gone = new Set<string>(); // Unless a put follows.
     for (const event of events) {
       const name = nameOf(event.key);

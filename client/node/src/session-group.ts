@@ -13,13 +13,14 @@ import type { BatchResult, ItemFailed } from "./types";
 export interface Owner {
   ttl: number;
   /** Counts a key that is about to be put, or throws. */
-  admit(key: Buffer, group: SessionGroup): void;
-  forget(key: Buffer): void;
+  admit(put: Pair, group: SessionGroup): void;
+  /** Counts what a key has after a write. Undefined: it is not the session's. */
+  recount(key: Buffer, held: Pair | undefined, group: SessionGroup): void;
   onDropped(key: Buffer): void;
   onRestored(key: Buffer): void;
 }
 
-interface Pair {
+export interface Pair {
   key: Buffer;
   value: Buffer;
 }
@@ -40,9 +41,6 @@ interface Batch {
   requestId?: string | undefined;
 }
 
-/** Further keys are restored by the next batch. */
-const MOST_RESTORED_BYTES = 2 << 20;
-
 export class SessionGroup {
   readonly #keys = new Map<string, Held>();
   /** Of the last written batch. */
@@ -57,7 +55,7 @@ export class SessionGroup {
 
   get isDue(): boolean {
     if (this.#turn) return false;
-    if (this.#unanswered || [...this.#keys.values()].some(({ isAbsent }) => isAbsent)) return true;
+    if (this.#unanswered) return true;
     return this.#keys.size > 0 && this.#age() >= this.owner.ttl / 3;
   }
 
@@ -65,7 +63,7 @@ export class SessionGroup {
   write(budget: Budget, put?: Pair): Promise<void> {
     return this.#inTurn(budget, async () => {
       while (put ?? this.#keys.size > 0) {
-        if (put) this.owner.admit(put.key, this);
+        if (put) this.owner.admit(put, this);
         if (await this.#send(this.#newBatch(put), budget)) return;
       }
     });
@@ -104,15 +102,10 @@ export class SessionGroup {
     const ttlMs = BigInt(this.owner.ttl);
     const touch = { ifEnd: KeyWrite_Touch_IfEnd.IF_END_UNSPECIFIED };
     const items: Batch["items"] = put ? [{ ...put, write: { put, ttlMs } }] : [];
-    let size = put?.value.length ?? 0;
     for (const { key, value, version, isAbsent } of this.#keys.values()) {
       if (put?.key.equals(key)) continue;
-      if (!isAbsent) {
-        items.push({ key, value, write: { touch, ifVersion: version, ttlMs } });
-      } else if (size === 0 || size + value.length <= MOST_RESTORED_BYTES) {
-        items.push({ key, value, write: { put: { value }, ifVersion: 0n, ttlMs } });
-        size += value.length;
-      }
+      const write = isAbsent ? { put: { value }, ifVersion: 0n } : { touch, ifVersion: version };
+      items.push({ key, value, write: { ...write, ttlMs } });
     }
     return { items, put, age: stopwatch() };
   }
@@ -141,7 +134,7 @@ export class SessionGroup {
 
   #finish({ put }: Batch): void {
     this.#unanswered = undefined;
-    if (put && !this.#keys.has(nameOf(put.key))) this.owner.forget(put.key);
+    if (put) this.owner.recount(put.key, this.#keys.get(nameOf(put.key)), this);
   }
 
   #onWritten({ age }: Batch, { key, value }: Pair, version: bigint): void {
@@ -165,7 +158,7 @@ export class SessionGroup {
 
   #drop(key: Buffer): void {
     this.#keys.delete(nameOf(key));
-    this.owner.forget(key);
+    this.owner.recount(key, undefined, this);
   }
 
   /** Repeats a batch of unknown outcome, or else adopts the readable keys with its values. */

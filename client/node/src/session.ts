@@ -3,9 +3,9 @@
 import type { Budget } from "./budget";
 import type { Engine } from "./engine";
 import { ClosedError, OutcomeUnknownError, RefusedError, isOutage } from "./errors";
-import { CALL, checkFunction, checkOptions, nameOf, toKey, toTtl } from "./input";
+import { CALL, MAX_VALUE_BYTES, checkFunction, checkOptions, nameOf, toKey, toTtl } from "./input";
 import { MAX_ITEMS, partitionOf, toValue } from "./operations";
-import { type Owner, SessionGroup } from "./session-group";
+import { type Owner, type Pair, SessionGroup } from "./session-group";
 import type { Bytes, CallOptions } from "./types";
 
 export interface SessionOptions {
@@ -20,11 +20,12 @@ export interface SessionOptions {
 /** Timers stand still during a suspend, so the keys are looked at this often. */
 const LONGEST_NAP = 250;
 
+const bytesOf = ({ key, value }: Pair) => key.length + value.length;
 const tagOf = (name: string) => /^[^{]*\{([^}]+)\}/.exec(name)?.[1];
 
 /**
- * Renews up to 1000 keys after each third of its TTL. Keys with one {tag} expire together. It keeps
- * the process alive until it or its client is closed.
+ * Renews up to 1000 keys and 4 MiB after each third of its TTL. Keys with one {tag} expire
+ * together. It keeps the process alive until it or its client is closed.
  */
 export class Session {
   readonly #engine: Engine;
@@ -33,7 +34,7 @@ export class Session {
   /** By partition. */
   readonly #groups = new Map<number, SessionGroup>();
   /** By key, also of a put that is not answered yet. */
-  readonly #homes = new Map<string, SessionGroup>();
+  readonly #homes = new Map<string, { group: SessionGroup; bytes: number }>();
   #closing: Promise<void> | undefined;
   #hasWarned = false;
 
@@ -47,7 +48,7 @@ export class Session {
     this.#owner = {
       ttl: Number(toTtl(ttl)),
       admit: this.#admit.bind(this),
-      forget: (key) => this.#homes.delete(nameOf(key)),
+      recount: this.#recount.bind(this),
       onDropped: this.#tell.bind(this, onDropped),
       onRestored: this.#tell.bind(this, onRestored),
     };
@@ -65,7 +66,7 @@ export class Session {
   /** Removes a key if it is still the session's. */
   async delete(key: Bytes, options: CallOptions = {}): Promise<void> {
     const [bytes, budget] = [toKey(key), this.#begin(options)];
-    await this.#homes.get(nameOf(bytes))?.remove(budget, bytes);
+    await this.#homes.get(nameOf(bytes))?.group.remove(budget, bytes);
   }
 
   /** Deletes the keys. After an error they stay for their TTL, as after Client.close(). */
@@ -78,7 +79,7 @@ export class Session {
     const timeout = Math.min(this.#engine.settings.timeout, Math.max(this.#owner.ttl, 1000));
     const errors: unknown[] = [];
     const clear = async (group: SessionGroup) => group.remove(this.#engine.budget({ timeout }));
-    const groups = [...new Set(this.#homes.values())];
+    const groups = [...this.#groups.values()];
     await Promise.all(groups.map((group) => clear(group).catch((e: unknown) => errors.push(e))));
     if (errors.length > 0) throw errors.find((e) => e instanceof OutcomeUnknownError) ?? errors[0];
   }
@@ -92,8 +93,8 @@ export class Session {
   /** Undefined unless the session has the key, or another one with its tag. */
   #homeOf(name: string): SessionGroup | undefined {
     const [home, tag] = [this.#homes.get(name), this.#engine.nodes.ring?.keyTags && tagOf(name)];
-    if (home ?? !tag) return home;
-    return [...this.#homes].find(([other]) => tagOf(other) === tag)?.[1];
+    if (home ?? !tag) return home?.group;
+    return [...this.#homes].find(([other]) => tagOf(other) === tag)?.[1].group;
   }
 
   async #locate(key: Buffer, budget: Budget): Promise<SessionGroup> {
@@ -103,12 +104,21 @@ export class Session {
     return group;
   }
 
-  #admit(key: Buffer, group: SessionGroup): void {
+  /** Until the put is answered, the larger of the old and the new value counts. */
+  #admit(put: Pair, group: SessionGroup): void {
     this.#ended.signal.throwIfAborted();
-    if (!this.#homes.has(nameOf(key)) && this.#homes.size >= MAX_ITEMS) {
-      throw new RangeError(`the session has ${MAX_ITEMS} keys, which is the limit; make another`);
+    const old = this.#homes.get(nameOf(put.key))?.bytes ?? 0;
+    const bytes = Math.max(old, bytesOf(put));
+    const total = [...this.#homes.values()].reduce((sum, home) => sum + home.bytes, bytes - old);
+    if (total > MAX_VALUE_BYTES || (old === 0 && this.#homes.size >= MAX_ITEMS)) {
+      throw new RangeError(`a session has at most ${MAX_ITEMS} keys and 4 MiB; make another`);
     }
-    this.#homes.set(nameOf(key), group);
+    this.#homes.set(nameOf(put.key), { group, bytes });
+  }
+
+  #recount(key: Buffer, held: Pair | undefined, group: SessionGroup): void {
+    if (held) this.#homes.set(nameOf(key), { group, bytes: bytesOf(held) });
+    else this.#homes.delete(nameOf(key));
   }
 
   /** What the callback throws is an uncaught error. */

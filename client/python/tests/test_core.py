@@ -93,13 +93,14 @@ def test_the_time_of_the_cluster_hides_an_expired_key() -> None:
     assert table.count() == 0
 
 
-def test_an_atomic_map_that_begins_anew_shows_nothing_new_until_it_has_caught_up() -> None:
-    table = Table(atomic=True)
-    apply(table, event("put", b"a"))
-    table.begin_anew()
-    assert apply(table, event("put", b"b"), caught_up=False) == []
-    assert [entry.key for entry in table.entries()] == [b"a"]
-    assert apply(table) == [(b"b", b"v"), (b"a", None)]
+def test_a_plain_map_tells_of_an_expired_key_at_its_event() -> None:
+    def differences(*events: kvd.Event, as_of: float) -> object:
+        return table.differences(table.apply(kvd.Update(list(events), b"token", True, as_of)))
+
+    table = Table()
+    assert differences(event("put", b"a", until=10), as_of=9) == {b"a": b"v"}
+    assert differences(as_of=10) == {}
+    assert differences(event("expired", b"a"), as_of=11) == {b"a": None}
 
 
 def test_only_the_time_of_its_partition_hides_a_key_of_an_atomic_map() -> None:

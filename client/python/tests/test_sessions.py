@@ -9,6 +9,7 @@ from conftest import PATIENCE
 
 import kvd
 from kvd._core.caller import Caller, Operation
+from kvd._core.session_keys import SessionKeys
 
 
 def test_a_callback_may_put_a_dropped_key_again(client: kvd.Client, key: str) -> None:
@@ -39,6 +40,13 @@ def test_a_session_takes_no_more_than_one_batch_can_renew(client: kvd.Client, ke
             session.put(f"{key}/4", bytes(1_000_000))
         session.delete(f"{key}/0")
         session.put(f"{key}/4", bytes(1_000_000))
+
+
+def test_a_session_does_not_adopt_an_equal_value_that_never_expires() -> None:
+    keys = SessionKeys(ttl=10)
+    entries: list[kvd.Entry | None] = [kvd.Entry(b"own", b"v", 7, 9), kvd.Entry(b"other", b"v", 8)]
+    keys.adopt({b"own": b"v", b"other": b"v"}, entries)
+    assert list(keys.own) == [b"own"]
 
 
 @pytest.mark.parametrize("is_forgotten", [False, True])

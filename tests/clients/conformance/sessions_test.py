@@ -59,6 +59,22 @@ def the_keys_of_one_tag_of_a_session_are_written_together(me: Player) -> None:
     expect_equal(first["version"], second["version"])
 
 
+@step()
+def a_session_has_at_most_4_mib_of_keys_and_values(me: Player) -> None:
+    def put(key: str, size: int) -> Request:
+        return me.send("session_put", target=request.id, key=key, value="v" * size)
+
+    request = session(me, "small", ttl_ms=600_000)
+    for key in ("{t}a", "{t}b", "{t}c", "{t}d", "{t}d"):
+        put(key, 1_000_000).ok()
+    for key in ("new", "small"):
+        put(key, 200_000).error("bad_input", says="4 MiB")
+    put("{t}d", 1).ok()
+    put("small", 200_000).ok()
+    me.cancel(request).ok()
+    expect_equal(stored(me), [])
+
+
 @scenario()
 def a_session_restores_its_absent_keys_after_an_outage(stage: Stage) -> None:
     stage.open()

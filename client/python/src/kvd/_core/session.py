@@ -45,13 +45,14 @@ class BaseSession:
         sizes = self._sizes | {key: len(key) + len(value)}
         if len(sizes) > MAX_ITEMS or sum(sizes.values()) > MAX_VALUE_BYTES:
             raise ValueError(f"a session has at most {MAX_ITEMS} keys and 4 MiB; open another")
-        is_new, self._sizes[key] = key not in self._sizes, sizes[key]
+        is_new, self._sizes[key] = key not in self._sizes, max(self._sizes.get(key, 0), sizes[key])
         try:
             await self._change(key, value, timeout)
         except Error as error:
             if is_new and not isinstance(error, OutcomeUnknownError):
                 self._sizes.pop(key, None)
             raise
+        self._sizes[key] = sizes[key]  # Until now, it may have had the old value.
 
     async def _delete(self, key: Data, timeout: Seconds | None) -> None:
         await self._change(to_key(key), None, timeout)

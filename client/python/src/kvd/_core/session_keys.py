@@ -62,10 +62,10 @@ class SessionKeys:
             self.news.append(("dropped", key))
 
     def adopt(self, changes: Changes, entries: list[Entry | None]) -> None:
-        """Takes the keys that have the values which a batch of unknown outcome was to leave."""
+        """Takes the keys that expire, and have the values of a batch of unknown outcome."""
         values = self.values_after(changes)
         for entry in entries:
-            if entry and entry.value == values[entry.key]:
+            if entry and entry.expires_in is not None and entry.value == values[entry.key]:
                 self._keep(entry.key, entry.value, entry.version)
         self._forget_deleted(changes)
 
