@@ -15,6 +15,9 @@ constexpr uint64_t kOverhead = 64;  // The approximate size of a message without
 // Further ones are dropped. Their reads then ask by Raft heartbeats.
 constexpr size_t kMaxRollCalls = 1024;
 
+// Further ones are dropped. Their snapshots then lapse.
+constexpr size_t kMaxReleases = 1024;
+
 uint64_t SizeOf(const node::Forward& forward) {
   return kOverhead + node::SizeOf(forward.operation);
 }
@@ -160,6 +163,7 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame&& frame) {
   }
   if (!frame.membership.empty()) AddMembership(frame.membership);
   Append(cuts_, frame.cuts);
+  if (released_.size() < kMaxReleases) Append(released_, frame.released_snapshots);
   if (roll_calls_.size() < kMaxRollCalls) Append(roll_calls_, frame.roll_calls);
   // The senders' windows limit snapshot chunks and their acks. Chunks take no room from the rest.
   for (const node::SnapshotAck& ack : frame.chunk_acks) {
@@ -182,7 +186,7 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame&& frame) {
 std::optional<node::Frame> FrameQueue::Take() {
   std::optional<node::Frame> taken;  // Built in place, because a frame is costly to move.
   if (queued_bytes_ == 0 && heartbeats_.empty() && membership_.empty() && cuts_.empty() &&
-      roll_calls_.empty() && raft_.empty() && chunks_.empty()) {
+      released_.empty() && roll_calls_.empty() && raft_.empty() && chunks_.empty()) {
     reply_now_ = false;
     return taken;
   }
@@ -191,6 +195,7 @@ std::optional<node::Frame> FrameQueue::Take() {
   frame.reply_now = reply_now_;
   if (!membership_.empty()) frame.membership = std::exchange(membership_, {});
   frame.cuts.swap(cuts_);
+  frame.released_snapshots.swap(released_);
   frame.roll_calls.swap(roll_calls_);
   if (auto first = heartbeats_.begin(); first != heartbeats_.end()) {
     frame.heartbeat = std::move(heartbeats_.extract(first).mapped());

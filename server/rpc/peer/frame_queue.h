@@ -60,6 +60,7 @@ class FrameQueue {
   std::deque<node::SnapshotChunk> chunks_;
   node::Membership membership_;
   std::vector<uint64_t> cuts_;
+  std::vector<uint64_t> released_;  // Snapshots.
   std::vector<node::RollCall> roll_calls_;
   uint64_t queued_bytes_ = 0;
   uint64_t catch_up_bytes_ = 0;  // Not part of `queued_bytes_`.

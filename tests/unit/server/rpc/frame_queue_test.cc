@@ -314,6 +314,16 @@ TEST_F(FrameQueueTest, WordOfReplicasThatComeAndGoAlwaysHasRoom) {
   EXPECT_FALSE(queue_.Take().has_value());
 }
 
+TEST_F(FrameQueueTest, ReleasesOfSnapshotsAreSentOnce) {
+  for (const uint64_t id : {7U, 8U}) {
+    node::Frame frame;
+    frame.released_snapshots = {id};
+    (void)queue_.Add(std::move(frame));
+  }
+  EXPECT_THAT(queue_.Take().value().released_snapshots, ElementsAre(7, 8));
+  EXPECT_FALSE(queue_.Take().has_value());
+}
+
 TEST_F(FrameQueueTest, HeartbeatAlwaysHasRoom) {
   for (uint64_t id = 1; id <= 5; ++id) (void)Add(FrameOf({PutOf(id, 1000 * kKiB)}));
   (void)Add(BeatOf(3));
