@@ -62,7 +62,6 @@ std::string_view FaultFor(const RunOptions& options) {
       return "distance";
     case Sabotage::kLockedKeyExpires:
     case Sabotage::kHoldSkipsCatchUp:
-    case Sabotage::kCheckIgnoresExpiry:
       return "expiry";
     case Sabotage::kRenewBase:
       return "aged";
@@ -83,6 +82,24 @@ std::string_view FaultFor(const RunOptions& options) {
 
 bool HasRedis(const RunOptions& options) {
   return options.has_redis || SabotageName(options.sabotage).starts_with("redis-");
+}
+
+bool BreaksRanges(const RunOptions& options) {
+  return options.sabotage >= Sabotage::kNewKeyPassesHold &&
+         options.sabotage <= Sabotage::kUpdateIgnoresMoment;
+}
+
+// The rules of ranges matter when many requests meet, so no fault may hold them all up for long.
+void FavourBank(Swarm& swarm) {
+  swarm.bank_operations = 600;
+  swarm.partitions = std::clamp(swarm.partitions, 2U, 4U);
+  swarm.cuts = swarm.crashes = swarm.link_breaks = swarm.slowness = swarm.overload = {};
+  swarm.full_disks = swarm.stalls = {};
+  swarm.loss_ppm = swarm.raft_loss_ppm = swarm.io_error_ppm = 0;
+  swarm.distance = {};
+  swarm.delay_max = std::min<Duration>(swarm.delay_max, std::chrono::milliseconds(4));
+  swarm.write_max = std::min<Duration>(swarm.write_max, std::chrono::milliseconds(20));
+  swarm.max_inflight_bytes = swarm.max_queued_bytes = Swarm::kAmpleBytes;
 }
 
 // These are not drawn with the rest, which is as it was before there were any: so that seeds stay.
@@ -113,10 +130,9 @@ Swarm SwarmFor(const RunOptions& options, Random& random) {
   swarm.has_parts = (draws_all && options.seed % 13 >= 6) || breaks_parts;
   swarm.stages_parts = draws_all && options.seed % 3 == 1;
   swarm.draft_ms = 100U << (options.seed % 17 % 7);
-  const bool breaks_ranges = options.sabotage >= Sabotage::kNewKeyPassesHold &&
-                             options.sabotage <= Sabotage::kUpdateIgnoresMoment;
+  const bool breaks_ranges = BreaksRanges(options);
   if (draws_all && options.has_bank) swarm.bank_operations = options.is_long ? 600 : 60;
-  if (breaks_ranges) swarm.bank_operations = 300;
+  if (breaks_ranges) FavourBank(swarm);
   if ((draws_all && options.seed % 2 == 1) || breaks_transactions || breaks_parts ||
       breaks_ranges) {
     swarm.late_errand_ppm = options.seed % 4 == 3 ? 200'000 : 500'000;
@@ -170,6 +186,7 @@ class Simulation {
     editors_.Finish();
     scanner_.Mirror();
     watchers_.Finish();
+    if (BreaksRanges(options_)) return Judge();
     UnderTrial();
     TimeTravel(around_, machines_, options_.seed, [this] { Recover(); }).Run();
     Revoker(around_, machines_, options_.seed).Run([this] { Recover(); });

@@ -64,12 +64,21 @@ void Bankers::ThinkAndAsk() {
   const Duration pause = is_ahead ? beat - world.now() % beat : Duration::zero();
   world.After(pause + world.Between(Duration::zero(), around_.swarm.delay_max), [this, &world] {
     if (stopped_ || answered_ >= around_.swarm.bank_operations) return;
-    (this->*habits_[random_.Below(habits_.size())])([this, &world](bool has_worked) {
+    AskSomething([this, &world](bool has_worked) {
       answered_ += has_worked ? 1 : 0;
       world.After(has_worked ? Duration::zero() : around_.swarm.safety_phase / 60,
                   [this] { ThinkAndAsk(); });
     });
   });
+}
+
+void Bankers::AskSomething(const Then& then) {
+  (this->*habits_[random_.Below(habits_.size())])(then);
+}
+
+void Bankers::Rush() {
+  if (answered_++ >= around_.swarm.bank_operations) return;
+  AskSomething([this](bool /*has_worked*/) { Rush(); });
 }
 
 std::string Bankers::DrawBranch() {
@@ -224,13 +233,12 @@ void Bankers::ScanOn(const node::ScanRequest& request, const Books& books, const
 }
 
 void Bankers::Commit(const Books& books, Items items, const Then& then) {
-  const PartitionId home = around_.ledger.key_placement().PartitionOf(items.front().key);
   node::Command command{.id = calls_.DrawId(),
                         .mutation = partition::Mutation(std::move(items)),
                         .is_transaction = true,
                         .ranges = books.checks};
-  RangeTransaction& asked = transactions_.emplace_back(
-      RangeTransaction{books.sights, around_.truth.step(), command, home});
+  RangeTransaction& asked =
+      transactions_.emplace_back(RangeTransaction{books.sights, around_.truth.step(), command});
   calls_.Write(std::move(command), [this, &asked, then](TransactionCalls::Outcome outcome) {
     asked.outcome = outcome;
     const bool is_committed = outcome == TransactionCalls::Outcome::kCommitted;
@@ -283,14 +291,21 @@ bool Bankers::Finish() {
   calls_.BePatient();
   // Ranges count as large requests, for which a tiny limit leaves no room beside open watches.
   if (swarm.max_inflight_bytes >= 100'000) {
-    if (random_.Below(4) == 0) CrowdOneRange();
+    for (int client = 0; client < 6; ++client) Rush();
+    calls_.AwaitAll();
+    // Each of its rounds has one winner, and all others fail in turn. Far apart, that takes
+    // minutes.
+    if (random_.Below(3) == 0 && swarm.distance == Duration::zero()) CrowdOneRange();
     if (swarm.expiring_ppm != 0) LetAPassExpire();
     calls_.Persist([this](const Then& then) { snapshots_.ReadAll(then); });
     calls_.AwaitAll();
   }
   const Moments moments = AllMoments();
-  for (const RangeTransaction& asked : transactions_)
-    Judge(JudgeDecision(around_.truth, moments, asked));
+  for (const RangeTransaction& asked : transactions_) {
+    const PartitionId home =
+        around_.ledger.key_placement().PartitionOf(asked.command.mutation.writes.front().key);
+    Judge(JudgeDecision(around_.truth, moments, home, asked));
+  }
   return true;
 }
 

@@ -29,8 +29,9 @@ class Bankers {
   void Start();
   void Stop();
 
-  // Reads the bank, in some seeds after sixteen clients have each added a key to one range, and
-  // judges all decisions. Returns whether it may have written. REQUIRES: the cluster is whole.
+  // Makes up for the operations that faults have prevented. In some seeds sixteen clients then each
+  // add a key to one range. Reads the bank, and judges all decisions. Returns whether it may have
+  // written. REQUIRES: the cluster is whole.
   [[nodiscard]] bool Finish();
 
   [[nodiscard]] bool is_waiting() const { return calls_.is_waiting(); }
@@ -51,6 +52,7 @@ class Bankers {
   using Use = std::function<void(const Books&)>;
 
   void ThinkAndAsk();
+  void AskSomething(const Then& then);
   void Rebook(const Then& then);
   void CloseBranch(const Then& then);
   void Report(const Then& then);
@@ -61,6 +63,7 @@ class Bankers {
   void Browse(const Then& then);
   void TakeCut(const Then& then);
   void Enlist(const std::string& branch, int client, const Then& then);
+  void Rush();
   void CrowdOneRange();
   void LetAPassExpire();
 

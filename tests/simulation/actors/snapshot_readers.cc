@@ -29,9 +29,8 @@ void SnapshotReaders::Take(const std::vector<KeyRange>& ranges, const Then& fail
   node::RangeRead read;
   for (const KeyRange& range : ranges) read.ranges.push_back({range});
   const Truth::Step began = around_.truth.step();
-  const uint64_t lag_ms = around_.network.is_calm() && stopped_
-                              ? static_cast<uint64_t>(Milliseconds(CalmLag(around_)))
-                              : Truth::kMaxLagMs + around_.clocks.Drift();
+  const uint64_t lag_ms = is_healed_ ? static_cast<uint64_t>(Milliseconds(CalmLag(around_)))
+                                     : Truth::kMaxLagMs + around_.clocks.Drift();
   const UnixMillis ended = around_.clocks.are_all_right() ? around_.clocks.TrueTime() - lag_ms : 0;
   calls_.Call(read, [=, this, then = std::move(use)](const node::Result& result) {
     const auto* taken = std::get_if<node::RangesRead>(&result);
@@ -58,7 +57,6 @@ void SnapshotReaders::Browse(const std::vector<KeyRange>& ranges, const Then& th
 
 // Owners change during the pauses. Some snapshots are forgotten.
 void SnapshotReaders::Linger(const SnapshotPtr& snapshot, uint64_t scans) {
-  if (stopped_) return;
   if (scans == 0) {
     if (random_.Below(8) != 0) Release(*snapshot);
     return;
@@ -72,9 +70,11 @@ void SnapshotReaders::Linger(const SnapshotPtr& snapshot, uint64_t scans) {
       .direction = random_.Below(2) == 0 ? Direction::kForward : Direction::kReverse,
       .snapshot_token = snapshot->token};
   ReadOn(snapshot, request, 0, [this, snapshot, scans](bool /*has_worked*/) {
+    if (stopped_) return Linger(snapshot, scans - 1);
     const Duration longest = around_.swarm.safety_phase / (random_.Below(2) == 0 ? 3 : 100);
-    around_.world.After(around_.world.Between(Duration::zero(), longest),
-                        [this, snapshot, scans] { Linger(snapshot, scans - 1); });
+    around_.world.After(around_.world.Between(Duration::zero(), longest), [this, snapshot, scans] {
+      if (!stopped_) Linger(snapshot, scans - 1);
+    });
   });
 }
 
@@ -85,6 +85,7 @@ void SnapshotReaders::Release(const Snapshot& snapshot) {
 }
 
 void SnapshotReaders::ReadAll(const Then& then) {
+  is_healed_ = true;
   const KeyRange all = KeyRange::OfPrefix(prefix_);
   Take({all}, then, [this, all, then](const SnapshotPtr& snapshot) {
     ReadOn(snapshot, {.start = all.start, .end = all.end, .snapshot_token = snapshot->token}, 0,

@@ -29,11 +29,11 @@ class SnapshotReaders {
                   std::string prefix)
       : around_(around), calls_(calls), random_(random), prefix_(std::move(prefix)) {}
 
-  // Calls `then` when the snapshot is taken, and reads it at leisure until Stop().
+  // Calls `then` when the snapshot is taken, and then reads it, with pauses until Stop().
   void Browse(const std::vector<KeyRange>& ranges, const Then& then);
   void Stop() { stopped_ = true; }
 
-  // Calls `then` when a snapshot of the whole prefix is read.
+  // Calls `then` when a snapshot of the whole prefix is read. REQUIRES: the cluster is whole.
   void ReadAll(const Then& then);
 
   [[nodiscard]] uint32_t pages() const { return pages_; }
@@ -59,6 +59,7 @@ class SnapshotReaders {
   const std::string prefix_;
   uint32_t pages_ = 0;
   bool stopped_ = false;
+  bool is_healed_ = false;
 };
 
 }  // namespace kvd::simulation

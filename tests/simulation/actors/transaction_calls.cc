@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdlib>
 #include <utility>
 #include <variant>
 
@@ -116,6 +117,13 @@ void TransactionCalls::Repeat(const node::Command& command, uint32_t tries,
   Call(command, [this, command, tries, then = std::move(done)](const node::Result& result) {
     if (std::holds_alternative<node::Written>(result)) return then(Outcome::kCommitted);
     const auto* refusal = std::get_if<Refusal>(&result);
+    // Where a wrong clock has moved a partition's time, only a refusal tells a base that it takes.
+    if (refusal != nullptr && refusal->reason == Reason::kBaseTooOld && tries == 1 && is_patient_ &&
+        !command.ranges.empty()) {
+      node::Command again = command;
+      again.id->base = std::strtoull(refusal->metadata.at("base").c_str(), nullptr, 10);
+      return Repeat(again, 1, then);
+    }
     if (refusal == nullptr || (tries == 1 && refusal->reason != Reason::kOutcomeUnknown)) {
       return then(Outcome::kRefused);
     }

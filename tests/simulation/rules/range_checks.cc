@@ -27,8 +27,9 @@ std::string JudgeMoment(const Moments& moments, const RangeTransaction& asked, T
   return fmt::format("succeeds, but its ranges held at no step from {} to {}", first, last);
 }
 
-const Truth::Entry* FindDecision(const Truth& truth, const RangeTransaction& asked) {
-  for (const Truth::Entry& entry : truth.entries(asked.home)) {
+const Truth::Entry* FindDecision(const Truth& truth, PartitionId home,
+                                 const RangeTransaction& asked) {
+  for (const Truth::Entry& entry : truth.entries(home)) {
     const auto& what = entry.outcome.what;
     const bool decides = std::holds_alternative<partition::Written>(what) ||
                          std::holds_alternative<partition::Mismatch>(what);
@@ -39,19 +40,19 @@ const Truth::Entry* FindDecision(const Truth& truth, const RangeTransaction& ask
   return nullptr;
 }
 
-std::string JudgeCommit(const Truth& truth, const Moments& moments, const RangeTransaction& asked,
-                        const Truth::Entry& entry) {
+std::string JudgeCommit(const Truth& truth, const Moments& moments, PartitionId home,
+                        const RangeTransaction& asked, const Truth::Entry& entry) {
   const auto* decide = entry.command->phase_as<partition::Decide>();
   if (decide == nullptr) return "is written as a batch";
   Truth::Step locked = 0;
   Index own_vote = 0;
   for (const auto& [partition, vote] : decide->votes) {
     locked = std::max(locked, truth.StepOf(partition, vote));
-    if (partition == asked.home) own_vote = vote;
+    if (partition == home) own_vote = vote;
   }
   if (own_vote == 0) locked = entry.step - 1;  // Only the Decide protects the home's keys.
   for (Index index = own_vote; index != 0 && index < entry.entry.index; ++index) {
-    const auto& command = truth.entries(asked.home)[index - 1].command;
+    const auto& command = truth.entries(home)[index - 1].command;
     if (command && command->phase_as<partition::Mark>() != nullptr) {
       return fmt::format("is decided behind the Mark {}, which came after its vote", index);
     }
@@ -75,17 +76,17 @@ std::string JudgeChecks(const Moments& moments, const RangeTransaction& asked, T
                      Quoted(*failed_start), asked.began, ended);
 }
 
-std::string JudgeDecision(const Truth& truth, const Moments& moments,
+std::string JudgeDecision(const Truth& truth, const Moments& moments, PartitionId home,
                           const RangeTransaction& asked) {
   using Outcome = RangeTransaction::Outcome;
-  const Truth::Entry* entry = FindDecision(truth, asked);
+  const Truth::Entry* entry = FindDecision(truth, home, asked);
   const auto* mismatch =
       entry != nullptr ? std::get_if<partition::Mismatch>(&entry->outcome.what) : nullptr;
   const bool commits = entry != nullptr && mismatch == nullptr;
   if (asked.outcome == (commits ? Outcome::kRefused : Outcome::kCommitted)) {
     return "is answered otherwise than it is decided";
   }
-  if (commits) return JudgeCommit(truth, moments, asked, *entry);
+  if (commits) return JudgeCommit(truth, moments, home, asked, *entry);
   if (mismatch == nullptr || mismatch->actual != partition::kRangeChanged) return "";
   return JudgeChecks(moments, asked, entry->step, mismatch->key);
 }

@@ -22,14 +22,13 @@ struct RangeTransaction {
 
   std::vector<Moments::Sight> sights;  // What it expects.
   Truth::Step began = 0;
-  node::Command command = {};  // With a request id.
-  PartitionId home = {};
+  node::Command command = {};           // With a request id.
   Outcome outcome = Outcome::kUnknown;  // As its client was told.
 };
 
 // Both return what is wrong; empty if nothing is.
 [[nodiscard]] std::string JudgeDecision(const Truth& truth, const Moments& moments,
-                                        const RangeTransaction& asked);
+                                        PartitionId home, const RangeTransaction& asked);
 
 // For a transaction that has only checks, and was answered at the step `ended`.
 [[nodiscard]] std::string JudgeChecks(const Moments& moments, const RangeTransaction& asked,

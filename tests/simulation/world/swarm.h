@@ -272,11 +272,8 @@ enum class Sabotage : uint8_t {
   kLockedDraftExpires,
   kCutOmitsParts,
   kDifferenceOmitsRemovals,
-  kNewKeyPassesHold,
-  kHoldFiles,
+  kNewKeyPassesHold,  // range_rules_test.cc stages the rules of ranges that are missing here.
   kHoldSkipsDrain,
-  kRoundsShareAName,
-  kReleaseUnconfirmed,
   kHoldIgnoresIntents,
   kCheckBeforeVotes,
   kHomeDoesNotPrepare,
@@ -284,7 +281,6 @@ enum class Sabotage : uint8_t {
   kStampWithoutCount,
   kStampWithoutVersion,
   kHoldSkipsCatchUp,
-  kCheckIgnoresExpiry,
   kDecideIgnoresMark,
   kUpdateIgnoresMoment,
 
