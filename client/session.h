@@ -8,7 +8,7 @@
 // one partition, such as those of one {tag}, share their expiry time. A session never prolongs or
 // deletes what somebody else has written.
 //
-// A session has at most kMaxBatchItems keys. It needs write permission for them, and may need read
+// A session has at most 1000 keys and 4 MiB. It needs write permission for them, and may need read
 // permission after an outage. It shares the connections of a Client, and may outlive that Client.
 //
 // Threading: thread-safe. Owns a thread, on which the callbacks run. They delay the renewals, and

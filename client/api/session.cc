@@ -24,6 +24,11 @@ Error SessionIsClosed() {
   return BadRequest("the session is closed; open a new one");
 }
 
+Error SessionIsFull() {
+  return BadRequest(fmt::format(
+      "a session has at most {} keys and 4 MiB; not written; open another", kMaxBatchItems));
+}
+
 Error SessionIsBehind(const std::optional<Error>& cause) {
   return {.kind = ErrorKind::kTimedOut,
           .message = fmt::format("an earlier write of the session has no answer yet{}; not written",
@@ -117,10 +122,8 @@ class SessionKeeper {
     if (!Await(guard, limit, [&] { return !lane.is_busy; })) return SessionIsBehind(lane.error);
     while (!closing_) {
       const bool is_own = lane.keys.is_settled();
-      if (is_own && !lane.keys.Has(write.key)) {
-        if (!write.value) return false;
-        if (auto full = RefuseFurtherKey()) return *std::move(full);
-      }
+      if (is_own && !write.value && !lane.keys.Has(write.key)) return false;
+      if (is_own && write.value && !Fits(lane, write.key, *write.value)) return SessionIsFull();
       Send(guard, lane, lane.keys.Next(TimeSinceBoot(), write), limit.left());
       changed_.wait(guard, [&] { return !lane.is_busy; });
       if (lane.error) return is_own ? *lane.error : SessionIsBehind(lane.error);
@@ -129,12 +132,15 @@ class SessionKeeper {
     return SessionIsClosed();
   }
 
-  [[nodiscard]] std::optional<Error> RefuseFurtherKey() const {
-    size_t keys = 0;
-    for (const auto& [partition, lane] : lanes_) keys += lane.keys.size();
-    if (keys < kMaxBatchItems) return std::nullopt;
-    return BadRequest(fmt::format(
-        "the session has {} keys, which is the limit; not written; open a further session", keys));
+  // One batch must be able to renew or restore all keys.
+  [[nodiscard]] bool Fits(const Lane& own, const std::string& key, const std::string& value) const {
+    size_t keys = own.keys.Has(key) ? 0 : 1;
+    uint64_t bytes = key.size() + value.size();
+    for (const auto& [partition, lane] : lanes_) {
+      keys += lane.keys.size();
+      bytes += lane.keys.BytesWithout(key);
+    }
+    return keys <= kMaxBatchItems && bytes <= kMaxBatchBytes;
   }
 
   // Submit() may block, or call back at once, so it runs without the lock.
@@ -162,7 +168,7 @@ class SessionKeeper {
       lane.error->metadata.erase("request_id");  // Only the session can repeat its batch.
       if (!lane.is_taken) untold_error_ = lane.error;
     } else if constexpr (std::is_same_v<Answer, GetAnswer>) {
-      lane.keys.OnRead(result->entry);
+      lane.keys.OnRead(result->expires ? result->entry : std::nullopt);  // Its own keys expire.
     } else {
       lane.keys.OnAnswer(*result, TimeSinceBoot());
       lane.is_written = result->written();
@@ -242,13 +248,9 @@ class SessionKeeper {
 
 Session::Session(std::unique_ptr<SessionKeeper> keeper) : keeper_(std::move(keeper)) {}
 Session::Session(Session&&) noexcept = default;
-Session& Session::operator=(Session&& other) noexcept {
-  LeakInForkedChild(keeper_);
-  keeper_ = std::move(other.keeper_);
-  return *this;
-}
+Session& Session::operator=(Session&&) noexcept = default;
 Session::~Session() {
-  LeakInForkedChild(keeper_);
+  if (IsForkedChild()) (void)keeper_.release();  // Its thread and its keys are the parent's.
 }
 
 Result<Session> Session::Open(const Client& client, SessionOptions options) {

@@ -14,15 +14,10 @@ SessionPartition::Request SessionPartition::Next(Duration now, const std::option
   return sent_.emplace(Request{.items = deletes ? Deletion() : Renewal()});
 }
 
-// Expired keys that do not fit are left for the next batch, which follows at once.
 std::vector<BatchItem> SessionPartition::Renewal() const {
   const Expiry expiry = Expiry::Ttl(ttl_);
   std::vector<BatchItem> items;
-  uint64_t bytes = 0;
-  if (write_) {
-    items.push_back({.key = write_->key, .value = write_->value, .expiry = expiry});
-    bytes = items.back().value.value_or("").size();
-  }
+  if (write_) items.push_back({.key = write_->key, .value = write_->value, .expiry = expiry});
   for (const auto& [key, own] : keys_) {
     if (write_ && write_->key == key) continue;
     if (!own.has_expired) {
@@ -30,9 +25,8 @@ std::vector<BatchItem> SessionPartition::Renewal() const {
                        .if_version = own.version,
                        .expiry = expiry,
                        .action = BatchItem::Action::kTouch});
-    } else if (bytes == 0 || bytes + own.value.size() <= kMaxBatchBytes / 2) {
+    } else {
       items.push_back({.key = key, .value = own.value, .if_version = 0, .expiry = expiry});
-      bytes += own.value.size();
     }
   }
   return items;
@@ -63,10 +57,7 @@ void SessionPartition::OnWritten(const std::vector<BatchItem>& items, Version ve
   if (write_) keys_[write_->key] = {write_->value.value_or(""), version};
   for (const BatchItem& item : items) Adopt(item.key, version);
   renewed_at_ = sent_at_;
-  const bool has_more = is_closing_ || std::ranges::any_of(keys_, [](const auto& each) {
-                          return each.second.has_expired;
-                        });
-  due_at_ = has_more ? sent_at_ : sent_at_ + Duration(ttl_) / 3;
+  due_at_ = is_closing_ ? sent_at_ : sent_at_ + Duration(ttl_) / 3;
 }
 
 // The keys share their expiry time, so one that has expired stands for all. If that guess is wrong
@@ -138,6 +129,12 @@ Duration SessionPartition::due_at() const {
 
 size_t SessionPartition::size() const {
   return keys_.size() + (!is_settled() && write_ && !Has(write_->key) ? 1 : 0);
+}
+
+uint64_t SessionPartition::BytesWithout(const std::string& key) const {
+  uint64_t bytes = 0;
+  for (const auto& [name, own] : keys_) bytes += name == key ? 0 : name.size() + own.value.size();
+  return bytes;
 }
 
 }  // namespace kvd::client

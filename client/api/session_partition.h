@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
@@ -60,6 +61,8 @@ class SessionPartition {
 
   // Includes a key whose first put may be applied.
   [[nodiscard]] size_t size() const;
+
+  [[nodiscard]] uint64_t BytesWithout(const std::string& key) const;
 
  private:
   struct Key {

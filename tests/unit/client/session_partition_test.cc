@@ -96,20 +96,6 @@ TEST_F(SessionPartitionTest, AKeyThatHasOutlastedTheOutageIsOnlyRenewed) {
   EXPECT_THAT(Notices(), ElementsAre("restored a"));
 }
 
-TEST_F(SessionPartitionTest, LargeValuesAreRestoredInSeveralBatches) {
-  for (const char* key : {"a", "b"}) {
-    (void)Next(Write{key, std::string(3 << 20U, 'v')});
-    Succeed(3);
-  }
-  now_ = std::chrono::seconds(60);
-  (void)Next();
-  Find("a", 0);
-  EXPECT_THAT(Next(), ElementsAre("put a@0"));
-  Succeed(4);
-  EXPECT_EQ(keys_.due_at(), now_);
-  EXPECT_THAT(Next(), ElementsAre("touch a@4", "put b@0"));
-}
-
 TEST_F(SessionPartitionTest, AWriteOfUnknownOutcomeIsRepeatedBeforeTheKeysAreDeleted) {
   const auto first = Next(Write{"c", "1"});
   LoseAnswer();
