@@ -4,17 +4,6 @@ namespace kvd::client {
 
 void MirrorTable::Apply(WatchUpdate update, Changes* changes, MirrorChanges* updated) {
   const Notes notes{changes, updated};
-  if (is_atomic_ && !update.caught_up) {
-    if (!update.events.empty() || !update.times_ms.empty()) kept_back_.push_back(std::move(update));
-    return;
-  }
-  for (WatchUpdate& earlier : std::exchange(kept_back_, {})) ApplyEvents(earlier, notes);
-  ApplyEvents(update, notes);
-  EraseExpired(notes);
-  if (updated != nullptr) KeepDifferences(*updated);
-}
-
-void MirrorTable::ApplyEvents(WatchUpdate& update, Notes notes) {
   Keys restarted;  // These are gone unless a put follows.
   for (WatchEvent& event : update.events) {
     if (event.kind == WatchEvent::Kind::kPut) {
@@ -36,6 +25,8 @@ void MirrorTable::ApplyEvents(WatchUpdate& update, Notes notes) {
   for (const std::string& key : restarted) Erase(key, notes);
   if (update.as_of_ms != 0) as_of_ = update.as_of_ms;
   for (const auto& [partition, time] : update.times_ms) times_[partition] = time;
+  EraseExpired(notes);
+  if (updated != nullptr) KeepDifferences(*updated);
 }
 
 void MirrorTable::EraseExpired(Notes notes) {
@@ -61,7 +52,6 @@ void MirrorTable::KeepDifferences(MirrorChanges& before) const {
 }
 
 void MirrorTable::BeginAnew() {
-  kept_back_.clear();
   times_.clear();
   for (const auto& [key, held] : keys_) unconfirmed_.insert(key);
 }

@@ -24,8 +24,7 @@ class MirrorTable {
   // The keys that an update has changed, in order. nullopt: the key is gone.
   using Changes = std::vector<std::pair<std::string, std::optional<Entry>>>;
 
-  // An atomic table keeps updates back until one has caught up. It removes a key when the time of
-  // its partition has reached its expiry time.
+  // An atomic table removes a key when the time of its partition has reached its expiry time.
   explicit MirrorTable(bool is_atomic = false) : is_atomic_(is_atomic) {}
 
   // Adds each change to `changes`, and sets `updated` to the keys whose value or existence differs
@@ -53,7 +52,6 @@ class MirrorTable {
     MirrorChanges* before = nullptr;  // What each key had before its first change.
   };
 
-  void ApplyEvents(WatchUpdate& update, Notes notes);
   void Put(WatchEvent event, Notes notes);
   void Erase(const std::string& key, Notes notes);
   void EraseExpired(Notes notes);
@@ -69,7 +67,6 @@ class MirrorTable {
   UnixMillis as_of_ = 0;
 
   // Only of an atomic table.
-  std::vector<WatchUpdate> kept_back_;
   std::map<PartitionId, UnixMillis> times_;
   std::set<std::tuple<PartitionId, UnixMillis, std::string_view>> by_expiry_;
 };

@@ -96,9 +96,8 @@ TEST_F(MirrorTableTest, AnAtomicTableKeepsItsStateUntilANewWatchHasCaughtUp) {
   table_ = MirrorTable(/*is_atomic=*/true);
   (void)Apply({.events = {Held("a"), Held("b")}, .caught_up = true});
   table_.BeginAnew();
-  (void)Apply({{Held("b"), Held("c")}});
   EXPECT_THAT(table_.All(), ElementsAre(Key("a"), Key("b")));
-  (void)Apply({.caught_up = true});
+  (void)Apply({.events = {Held("b"), Held("c")}, .caught_up = true});
   EXPECT_THAT(table_.All(), ElementsAre(Key("b"), Key("c")));
   EXPECT_THAT(updated_, ElementsAre(Key("a"), Key("c")));
 }
