@@ -61,7 +61,7 @@ Result<uint64_t> AtomicDeletion::Run(UndoRecorder& recorder) {
     if (!prepared.ok() || !answer.ok() || !keys_.contains(key)) outcome.actual_version = 0;
     recorder.OnAnswer(key, outcome);
   }
-  KVD_RETURN_IF_ERROR(prepared);
+  if (!prepared.ok()) return prepared.status();
   if (!answer.ok()) return BulkFailure(session_, answer.error());
   return keys_.size();
 }

@@ -111,7 +111,7 @@ class SessionRun {
   Result<> Run() {
     auto keys = client::Session::Open(session_.cluster(), warnings_.OptionsWith(request_.ttl));
     if (!keys.ok()) return keys.error();
-    const Result<> ended = PutAndHold(*keys);
+    Result<> ended = PutAndHold(*keys);
     const auto closed = keys->Close();
     warnings_.Print(session_);
     if (!closed.ok()) session_.Note(closed.error().message);

@@ -377,7 +377,7 @@ CommandSpec WatchCommand() {
                       {"from-now", 0, "", "", "only changes, not the keys that exist"},
                       {"resume", 0, "FILE", "", "continue from this file, and keep it up to date"},
                       {"keys-only", 0, "", "", "without the values"},
-                      {"atomic", 0, "", "", "whole changes: only states that the keys have had"},
+                      {"atomic", 0, "", "", "only states that the keys have had"},
                       {"changes-only", 0, "", "", "without puts that only change the expiry time"},
                       {"exec", 0, "COMMAND", "", "run it for each event, and print no lines", false,
                        "FILE", true},
