@@ -25,8 +25,8 @@ class RangeGatherer {
     HoldPurpose purpose = HoldPurpose::kSnapshot;
     std::vector<RangeCheck> ranges;
     Instant deadline;
-    Age age = {};          // Unset: a new one.
-    Attempt attempt = {};  // As in RangeHold.
+    Age age = {};                              // Unset: a new one.
+    Attempt attempt = {};                      // As in RangeHold.
     std::vector<PartitionId> partitions = {};  // Empty: all that may have keys in the ranges.
   };
   struct Moment {
