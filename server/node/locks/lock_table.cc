@@ -30,8 +30,10 @@ class Claims {
     if (entry.second.is_firm) firm_.push_back(&entry);
   }
 
-  [[nodiscard]] bool ConflictWith(const Claim& claim) const {
-    const auto conflicts = [&](const Entry* other) { return claim.ConflictsWith(other->second); };
+  [[nodiscard]] bool ConflictWith(const Claim& claim, const Age& except = {}) const {
+    const auto conflicts = [&](const Entry* other) {
+      return other->first.first != except && claim.ConflictsWith(other->second);
+    };
     return std::ranges::any_of(writers_, conflicts) ||
            (claim.proposes() && std::ranges::any_of(readers_, conflicts));
   }
@@ -337,7 +339,9 @@ void LockTable::Review(PartitionId id, Partition& partition, std::vector<Turn>& 
     const bool is_overdue = claim.proposes() && claim.overdue_at <= context_.now;
     claim.is_behind_firm = ahead.ReserveFirmly(entry);
     const bool is_reserved = claim.is_behind_firm || (!is_overdue && ahead.Reserve(entry));
-    const bool is_behind = is_overtaken || is_reserved || ahead.ConflictWith(claim);
+    // A late Prepare of an earlier attempt may wait for the very intent whose ranges are checked.
+    const Age own = claim.kind == Claim::Kind::kRangeHold ? place.first : Age();
+    const bool is_behind = is_overtaken || is_reserved || ahead.ConflictWith(claim, own);
     claim.has_waited = claim.has_waited || is_behind;
     if (MeetsIntent(id, partition, place, claim) || is_behind) {
       claim.state = Claim::State::kWaiting;

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <chrono>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -141,6 +142,24 @@ TEST_F(RangeCheckTest, AHomeThatDiesDuringTheCheckLeavesItToTheNext) {
   LoseNothing();
   ExpectWritten(call);
   EXPECT_EQ(ValuesOf({.prefix = "r/"}), " new new");
+}
+
+// Both have one age, so neither would ask the other to yield.
+TEST_F(RangeCheckTest, ItDoesNotWaitForALatePrepareOfAnEarlierAttempt) {
+  const RangeCheck before = Unchanged();
+  Delay<partition::Prepare>(kN1, kN2);
+  const CallId call = TransactIf({before}, {Set(a_, "new"), Set(rb_, "new")});
+  Frame prepares;
+  prepares.forwards = std::exchange(delayed_, {});
+  Delay<RangeHold>(kN1, kN2);
+  world_.Deliver(kN1, kN2, prepares);
+  --std::get<partition::Prepare>(std::get<Errand>(prepares.forwards.at(0).operation).step)
+        .attempt.number;
+  world_.Deliver(kN1, kN2, prepares);
+  ASSERT_EQ(Locks().waiters, 1U);
+  SendDelayed(kN1, kN2);
+  EXPECT_LT(world_.Await(call), 100ms);
+  ExpectWritten(call);
 }
 
 TEST_F(RangeCheckTest, ACheckThatGetsNoAnswerWritesNothingAndFreesItsKeys) {
