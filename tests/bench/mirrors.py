@@ -100,7 +100,7 @@ async def compare(cluster: Cluster, watchers: int, seconds: int, rounds: int) ->
         await write(channels[0], KEYS)
         results = [[await run_turn(cluster, channels, atomic, watchers, seconds)
                     for atomic in (False, True)] for _ in range(rounds)]
-    plain, atomic = (Turn(*map(median, zip(*turns))) for turns in zip(*results))
+    plain, atomic = (Turn._make(map(median, zip(*turns))) for turns in zip(*results))
     print(ROW.format("", "CPU ms/s", "p50/ms", "p99/ms", "in parts"))
     for name, turn in (("plain", plain), ("atomic", atomic)):
         print(ROW.format(name, f"{turn.cpu_ms_per_second:.0f}", f"{turn.p50_ms:.1f}",
