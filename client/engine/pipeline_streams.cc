@@ -56,10 +56,8 @@ PipelineStream* PipelineStreams::Choose(std::string_view key, const std::set<siz
   FollowGuard();
   const std::string* address = routes_.AddressOf(key);
   Place* best = address != nullptr ? PlaceAt(*address) : nullptr;
-  const auto rank = [&](const Place* place) {
-    return place != nullptr ? RankOf(*place, passed_over, now) : Rank::kUnusable;
-  };
-  if (rank(best) == Rank::kServing) return best->stream.get();
+  const auto rank = [&](const Place* place) { return RankOf(*place, passed_over, now); };
+  if (best != nullptr && rank(best) == Rank::kServing) return best->stream.get();
   if (best != nullptr) Dial(*best, now);
   for (auto& [at, place] : places_) {
     if (rank(&place) == Rank::kServing) return place.stream.get();
@@ -71,7 +69,7 @@ PipelineStream* PipelineStreams::Choose(std::string_view key, const std::set<siz
         std::pair(rank(&place), place.refused_at) < std::pair(rank(best), best->refused_at))
       best = &place;
   }
-  return rank(best) != Rank::kUnusable ? best->stream.get() : nullptr;
+  return best != nullptr && rank(best) != Rank::kUnusable ? best->stream.get() : nullptr;
 }
 
 // An address has a head start before the next one is dialled too, whichever operation began it. So

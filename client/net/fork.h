@@ -6,7 +6,6 @@
 #pragma once
 
 #include <memory>
-#include <utility>
 
 #include "client/error.h"
 
@@ -23,7 +22,7 @@ void WatchForks();
 // For destructors that would wait for the parent's threads, or end its calls and locks.
 template <typename Pointer>
 void LeakInForkedChild(Pointer& owner) {
-  if (IsForkedChild()) (void)std::make_unique<Pointer>(std::move(owner)).release();
+  if (IsForkedChild()) std::construct_at(&owner);  // Empty now, and nothing was destroyed.
 }
 
 }  // namespace kvd::client
