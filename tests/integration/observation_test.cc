@@ -120,9 +120,7 @@ class ObservationTest : public ::testing::Test {
     return answer.body;
   }
 
-  Cluster cluster_{{.partitions = 16,
-                    .settings = Cluster::kQuickStop + std::string("log: { slow: 100ms }\n"),
-                    .http = true}};
+  Cluster cluster_{{.partitions = 16, .http = true}};
 };
 
 TEST_F(ObservationTest, EveryNodeOfAWholeClusterLivesAndIsReady) {
@@ -281,10 +279,6 @@ TEST_F(ObservationTest, WithoutAMajorityANodeLivesAndSaysWhatIsMissing) {
   EXPECT_THAT(page, Shows("kvd_topology_nodes{state=\"up\"} 1"));
   EXPECT_NE(cluster_.KvctlAt(1, {"put", "key", "value", "--timeout", "1s"}).code, 0);
   EXPECT_GT(NumberOf(Metrics(1), "kvd_rpc_requests_total{op=\"put\",reason=\"NO_MAJORITY\"}"), 0);
-  EXPECT_TRUE(Logs(cluster_, 1, "outcome=NO_MAJORITY"));
-  EXPECT_THAT(cluster_.log(1),
-              ContainsRegex("slow put, mostly waiting for an owner within reach  key=0x[0-9a-f]+ "
-                            "partition=[0-9]+ .*outcome=NO_MAJORITY ms=[0-9]+ search_ms=[0-9]+"));
 
   cluster_.Start(2);
   EXPECT_TRUE(Eventually([&] { return Get(1, "/readyz").code == 200; })) << Get(1, "/readyz");
@@ -300,6 +294,19 @@ TEST_F(ObservationTest, WhatIsNotServedIsRefused) {
   const HttpConnection post(port);
   post.Send("POST /metrics HTTP/1.1\r\nContent-Length: 0\r\n\r\n");
   EXPECT_EQ(ParseAnswer(post.ReadToEnd()).code, 405);
+}
+
+TEST(ObservationAloneTest, TheLogTellsWhatTakesLongerThanTheClusterFileAllows) {
+  Cluster cluster({.nodes = 1,
+                   .partitions = 16,
+                   .settings = Cluster::kQuickStop + std::string("log: { slow: 1ms }\n")});
+  const client::Client client = cluster.ClientOf(1);
+  EXPECT_TRUE(Eventually([&] {
+    return client.Put("key", std::string(1'000'000, 'v')).ok() &&
+           cluster.log(1).find("slow put") != std::string::npos;
+  }));
+  EXPECT_THAT(cluster.log(1), ContainsRegex("slow put, mostly [a-z' ]+  key=0x[0-9a-f]+ "
+                                            "partition=[0-9]+ .*outcome=OK ms=[0-9]+"));
 }
 
 TEST(ObservationAloneTest, ANodeThatDrainsIsNotReadyWhileItServes) {

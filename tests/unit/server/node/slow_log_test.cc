@@ -144,6 +144,15 @@ TEST_F(SlowLogTest, WhoseTimeIsUpIsToldWithWhatItWaitedFor) {
                                               With("outcome", "OUTCOME_UNKNOWN"))));
 }
 
+TEST_F(SlowLogTest, AMajorityThatWasJustLost) {
+  world_.Kill(kN2);
+  world_.Kill(kN3);
+  (void)world_.Await(world_.Put(kN1, world_.KeyOf(kN2), "v"));
+  EXPECT_THAT(LinesOf(kN1),
+              ElementsAre(AllOf(Says("slow put, mostly waiting for an owner within reach"),
+                                With("outcome", "NO_MAJORITY"))));
+}
+
 TEST_F(SlowLogTest, OfManyAFewAreToldAndTheRestIsCounted) {
   world_.HoldLog(kN1);
   std::vector<CallId> puts;
