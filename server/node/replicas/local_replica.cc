@@ -173,11 +173,14 @@ raft::ReplicaEffects LocalReplica::TakeEffects(Instant now, GroupCounts& counts)
   if (!wanted.committed.empty()) {
     committed_at_ = now;
     proposals_.Commit(wanted.committed.back().index, now, counts.commits);
-    // Raft may then forget the entries. They stay in the log, because nothing is flushed.
-    if (is_halted() && raft_.OnApplied(std::exchange(wanted.committed, {}).back().index)) {
-      std::ranges::move(raft_.TakeEffects().messages, std::back_inserter(wanted.messages));
-    }
+    handed_out_ = wanted.committed.back().index;
   }
+  if (!is_halted()) return wanted;
+  // Raft may now acknowledge and forget the entries, also those at which the applier has halted.
+  // They stay in the log, because nothing is flushed.
+  wanted.committed.clear();
+  if (raft_.OnApplied(handed_out_))
+    std::ranges::move(raft_.TakeEffects().messages, std::back_inserter(wanted.messages));
   return wanted;
 }
 

@@ -226,6 +226,7 @@ class LocalReplica {
   Instant paused_until_ = Instant::min();
   Soundness soundness_ = Soundness::kSound;
   Instant committed_at_ = Instant::min();
+  Index handed_out_ = 0;  // The last entry that went to the applier.
   bool serving_ = false;
   bool busy_ = true;  // Some follower may not have acknowledged the leader's latest state.
   Instant heard_at_;  // When the leader was last heard.

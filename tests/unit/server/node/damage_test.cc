@@ -181,6 +181,22 @@ TEST_F(DamageTest, AReplicaThatCannotApplyHaltsAndGoesOnVoting) {
               StartsWith("found \"w\""));
 }
 
+TEST_F(DamageTest, AReplicaThatHaltsWhileItCatchesUpGoesOnVoting) {
+  world_.Isolate(kN3);
+  DamageAt(kN3);
+  ASSERT_THAT(world_.InTime(world_.Delete(kN1, key_)), StartsWith("written"));
+  const std::string third_of_window(world_.OptionsOf(kN1).replicas.max_inflight_bytes / 3, 'v');
+  for (int i = 0; i < 4; ++i) (void)world_.InTime(world_.Put(kN1, key_, third_of_window));
+  world_.HoldApplier(kN3);
+  world_.Heal();
+  world_.Pass(500ms);
+  world_.ReleaseApplier(kN3);
+  world_.Pass(1s);
+  ASSERT_TRUE(world_.at(kN3).replicas()->Get(partition_)->is_halted());
+  world_.Kill(kN2);
+  EXPECT_THAT(world_.InTime(world_.Put(kN1, key_, "w")), StartsWith("written"));
+}
+
 TEST_F(DamageTest, AReplicaWithoutItsRecordVotesAndNeverServes) {
   world_.Flush(kN1);
   world_.Kill(kN3);
