@@ -343,7 +343,9 @@ class Simulation {
     for (const auto& machine : machines_) {
       if (machine->process() != nullptr) running.push_back(machine.get());
     }
-    clients_.Ask(*running[world_.random().Below(running.size())], key, kind, kFinalBudget);
+    // An entry of the node's own may fill the small limit on uncommitted bytes that a seed draws.
+    clients_.Ask(*running[world_.random().Below(running.size())], key, kind, kFinalBudget,
+                 /*waits_once=*/true);
     clients_.Await();
   }
 

@@ -84,8 +84,9 @@ struct Clients::Asked {
   size_t first = 0;  // Its operations, by position in the history.
   size_t count = 0;
   bool persistent = false;
-  bool reuses = false;   // The id of the operation before.
-  bool is_over = false;  // It would be refused again: its id is taken, or the nodes are too old.
+  bool waits_once = false;  // For as long as an overloaded node asks.
+  bool reuses = false;      // The id of the operation before.
+  bool is_over = false;     // It would be refused again: its id is taken, or the nodes are too old.
   uint32_t attempt = 0;
   bool maybe_applied = false;
   bool ended = false;
@@ -242,8 +243,10 @@ void Clients::AskSomething(Client& client) {
   Begin(asked, AnyMachine());
 }
 
-void Clients::Ask(Machine& machine, const std::string& key, OpKind kind, Duration budget) {
+void Clients::Ask(Machine& machine, const std::string& key, OpKind kind, Duration budget,
+                  bool waits_once) {
   const auto asked = std::make_shared<Asked>();
+  asked->waits_once = waits_once;
   asked->operation = node::Get{.key = key};
   if (kind == OpKind::kPut) asked->operation = Writing(partition::Put{key, NewValue()});
   if (kind == OpKind::kIncrement) asked->operation = Writing(partition::Increment{key, 1});
@@ -310,6 +313,10 @@ void Clients::Answered(const AskedPtr& asked, uint32_t attempt,
     return End(asked);
   }
   last_refusal_ = refusal->message;
+  if (refusal->reason == Reason::kOverloaded && refusal->retry_after &&
+      std::exchange(asked->waits_once, false)) {
+    return around_.world.After(*refusal->retry_after, [this, asked] { Try(asked, AnyMachine()); });
+  }
   const bool absurd =
       (refusal->reason == Reason::kDataDamaged && !around_.swarm.damage.strikes()) ||
       refusal->reason == Reason::kInternal || refusal->reason == Reason::kStaleRequest ||

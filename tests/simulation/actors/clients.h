@@ -33,7 +33,9 @@ class Clients {
   void Await();
 
   // Asks `machine` once, as nobody in particular. A put writes a value never written before.
-  void Ask(Machine& machine, const std::string& key, OpKind kind, Duration budget);
+  // With `waits_once` it asks again after the wait that an overloaded node names.
+  void Ask(Machine& machine, const std::string& key, OpKind kind, Duration budget,
+           bool waits_once = false);
 
   // Keys that are put and deleted, and keys that are counted with.
   [[nodiscard]] const std::vector<std::string>& registers() const { return registers_; }
