@@ -123,7 +123,7 @@ class SegmentLog : public Log {
   void ChooseWhatToMove();
 
   [[nodiscard]] uint64_t CapacityOf(const SegmentFile& file) const;
-  void PrepareNext();
+  void PrepareNext(uint64_t batch_bytes);
   void DropDead();
   void CloseOld();
   [[nodiscard]] Status Failed(const Status& status) const;
@@ -324,7 +324,7 @@ Status SegmentLog::CommitMoving(uint64_t move_bytes, uint64_t bytes,
   if (!segment.ok()) return Failed(segment.status());
   KVD_RETURN_IF_ERROR(CommitTo(*segment, *moved, bytes, add_changes));
   if (buffer_.capacity() > 2 * segment_bytes_) std::string().swap(buffer_);
-  PrepareNext();
+  PrepareNext(bytes);
   DropDead();
   CloseOld();
   ChooseWhatToMove();
@@ -416,9 +416,12 @@ StatusOr<Segment> SegmentLog::SegmentFor(uint64_t body_bytes) {
   return Segment{.file = std::move(next), .end = kSegmentHeaderBytes};
 }
 
-void SegmentLog::PrepareNext() {
+// Zeros spare each sync a write of metadata. For large batches they cost more than that saves.
+void SegmentLog::PrepareNext(uint64_t batch_bytes) {
+  constexpr uint64_t kLargeBatchBytes = uint64_t{128} << 10U;
   const Segment& last = segments_.last();
-  if (2 * last.end >= CapacityOf(*last.file)) supply_.Prepare(last.file->number() + 1);
+  if (2 * last.end < CapacityOf(*last.file)) return;
+  supply_.Prepare(last.file->number() + 1, /*with_zeros=*/batch_bytes < kLargeBatchBytes);
 }
 
 void SegmentLog::DropDead() {

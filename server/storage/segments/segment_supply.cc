@@ -50,15 +50,16 @@ SegmentSupply::~SegmentSupply() {
   while (spares_.size() > kMaxIdleSpares) RemoveSpare();
 }
 
-void SegmentSupply::Prepare(SegmentNumber number) {
+void SegmentSupply::Prepare(SegmentNumber number, bool with_zeros) {
   const std::lock_guard lock(mu_);
   if (wanted_ >= number) return;
   wanted_ = number;
+  with_zeros_ = with_zeros;
   changed_.notify_all();
 }
 
 StatusOr<std::shared_ptr<SegmentFile>> SegmentSupply::Take(SegmentNumber number) {
-  Prepare(number);
+  Prepare(number, /*with_zeros=*/true);
   std::unique_lock lock(mu_);
   KVD_CHECK_OP(==, wanted_, number);
   awaited_ = true;
@@ -113,8 +114,9 @@ void SegmentSupply::Run() {
     }
     if (stopping_ || made_ == wanted_) continue;
     const SegmentNumber number = wanted_;
+    const bool with_zeros = with_zeros_;
     lock.unlock();
-    auto made = Make(number);
+    auto made = Make(number, with_zeros);
     lock.lock();
     ready_ = std::move(made);
     made_ = number;
@@ -141,13 +143,14 @@ Status SegmentSupply::Put(const RetiredSegment& segment) {
   return SyncFolder(folder_);
 }
 
-StatusOr<std::shared_ptr<SegmentFile>> SegmentSupply::Make(SegmentNumber number) {
+StatusOr<std::shared_ptr<SegmentFile>> SegmentSupply::Make(SegmentNumber number, bool with_zeros) {
+  const uint64_t bytes = with_zeros || !spares_.empty() ? segment_bytes_ : 0;
   std::string from = kNewName;
   if (!spares_.empty()) {
     from = std::move(spares_.back());
     spares_.pop_back();
   }
-  return SegmentFile::Make(folder_, from, NewSegmentHeader(number, segment_bytes_),
+  return SegmentFile::Make(folder_, from, NewSegmentHeader(number, bytes),
                            [this] { return HowToFill(); });
 }
 

@@ -46,8 +46,9 @@ class SegmentSupply {
   SegmentSupply(const SegmentSupply&) = delete;
   SegmentSupply& operator=(const SegmentSupply&) = delete;
 
-  // Starts preparing segment `number`. No-op if it was already requested.
-  void Prepare(SegmentNumber number);
+  // Starts preparing segment `number`. No-op if it was already requested. Without `with_zeros` a
+  // new file stays empty, and grows with its batches.
+  void Prepare(SegmentNumber number, bool with_zeros);
 
   // Waits for segment `number` and returns it. If the file is still being filled with zeros, the
   // filling is abandoned after the current 512 KiB, so that the append does not wait long.
@@ -66,7 +67,7 @@ class SegmentSupply {
   // Removes most spares if no work comes soon.
   void AwaitWork(std::unique_lock<std::mutex>& lock);
   [[nodiscard]] Status Put(const RetiredSegment& segment);
-  [[nodiscard]] StatusOr<std::shared_ptr<SegmentFile>> Make(SegmentNumber number);
+  [[nodiscard]] StatusOr<std::shared_ptr<SegmentFile>> Make(SegmentNumber number, bool with_zeros);
   [[nodiscard]] SegmentFile::Filling HowToFill();
 
   const std::string folder_;
@@ -82,7 +83,8 @@ class SegmentSupply {
   SegmentNumber wanted_ = 0;  // The last segment requested.
   SegmentNumber made_ = 0;    // The last segment prepared, successfully or not.
   StatusOr<std::shared_ptr<SegmentFile>> ready_;
-  bool awaited_ = false;  // A thread is waiting in Take().
+  bool with_zeros_ = true;  // How `wanted_` was requested.
+  bool awaited_ = false;    // A thread is waiting in Take().
   bool stopping_ = false;
 
   std::thread thread_;  // Declared last, because the thread uses the other members.

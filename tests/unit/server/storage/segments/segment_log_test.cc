@@ -18,6 +18,7 @@
 #include "common/random.h"
 #include "server/storage/files.h"
 #include "server/storage/segments/segment_file.h"
+#include "tests/support/eventually.h"
 #include "tests/support/storage/memory_log.h"
 #include "tests/unit/server/storage/worlds.h"
 
@@ -164,6 +165,20 @@ TEST(SegmentFileTest, FileThatIsNotNeededIsLeftUnfinished) {
       SegmentFile::Make(dir / "", "new", header, [] { return SegmentFile::Filling::kStop; });
   EXPECT_EQ(made.status().code(), StatusCode::kCancelled);
   EXPECT_FALSE(std::filesystem::exists(dir / SegmentName(1)));
+}
+
+TEST(SegmentLogGrowthTest, TheNextSegmentIsFilledWithZerosOnlyForSmallBatches) {
+  constexpr size_t kFileBytes = 512U << 10U;
+  for (const size_t batch_bytes : {kFileBytes / 16, kFileBytes / 2}) {
+    const TempDir dir;
+    const auto opened = OpenSegmentLog(dir / "log", {.segment_bytes = kFileBytes});
+    ASSERT_TRUE(opened.ok()) << opened.status();
+    for (Index index = 1; index * batch_bytes <= kFileBytes / 4 * 3; ++index)
+      ASSERT_TRUE(opened->log->Append(std::vector{Writes(kBusy, index, batch_bytes)}).ok());
+    const std::string next = dir / ("log/" + SegmentName(2));
+    ASSERT_TRUE(testing::Eventually([&] { return std::filesystem::exists(next); }));
+    EXPECT_EQ(std::filesystem::file_size(next) == kFileBytes, batch_bytes == kFileBytes / 16);
+  }
 }
 
 TEST(SegmentLogGrowthTest, WritesFasterThanSegmentsAreFilledAreKept) {
