@@ -17,6 +17,7 @@ constexpr uint64_t kSkipsPerMark = 256;
 }  // namespace
 
 StatusOr<AppliedRecord> RocksRange::Applied() const {
+  if (applied_) return *applied_;
   KVD_ASSIGN_OR_RETURN(const auto bytes, db_.Get(moment_->options(), AppliedKey(partition_)));
   if (!bytes) return AppliedRecord();
   return DecodeApplied(partition_, *bytes);

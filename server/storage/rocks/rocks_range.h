@@ -4,9 +4,10 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <utility>
-
 #include <vector>
+
 #include "server/storage/range_reader.h"
 #include "server/storage/rocks/database.h"
 
@@ -14,9 +15,14 @@ namespace kvd::storage {
 
 class RocksRange final : public RangeReader {
  public:
+  // `applied` is the partition's record at `moment`, if the caller has read it.
   RocksRange(const Database& db, std::shared_ptr<const Database::Moment> moment,
-             PartitionId partition, KeyRange range)
-      : db_(db), moment_(std::move(moment)), partition_(partition), range_(std::move(range)) {}
+             PartitionId partition, KeyRange range, std::optional<AppliedRecord> applied = {})
+      : db_(db),
+        moment_(std::move(moment)),
+        partition_(partition),
+        range_(std::move(range)),
+        applied_(std::move(applied)) {}
 
   [[nodiscard]] StatusOr<AppliedRecord> Applied() const override;
   [[nodiscard]] Status Visit(Generation generation, Direction direction,
@@ -31,6 +37,7 @@ class RocksRange final : public RangeReader {
   const std::shared_ptr<const Database::Moment> moment_;
   const PartitionId partition_;
   KeyRange range_;
+  const std::optional<AppliedRecord> applied_;
 };
 
 }  // namespace kvd::storage

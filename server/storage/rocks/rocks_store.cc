@@ -230,7 +230,7 @@ class RocksSnapshot : public PartitionSnapshot {
                           max_sessions);
   }
   [[nodiscard]] std::unique_ptr<RangeReader> OpenRange(const KeyRange& range) const override {
-    return std::make_unique<RocksRange>(db_, moment_, partition_, range);
+    return std::make_unique<RocksRange>(db_, moment_, partition_, range, applied_);
   }
 
  private:
