@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""Compares builds in imports, listings and calls of the C++ Client.
+"""Compares builds in imports, listings, restores and calls of the C++ Client.
 
 Each folder has the kvd and kvctl of one build, and gets three nodes. The builds run in turns.
 `listings` counts the CPU time of all nodes until they are idle. The export comes right after the
 import, so its caches are cold. `calls` runs kvctl bench, whose threads block in one Client.
+`restore` fills empty clusters from one backup, and counts until the merges rest.
 """
 
 import argparse
@@ -29,7 +30,7 @@ class Build:
     """A fresh cluster of the programs in one folder."""
 
     def __init__(self, stack: contextlib.ExitStack, programs: Path, nodes: int) -> None:
-        self._kvctl = programs / "kvctl"
+        self.programs = programs
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
         cluster = KvdNodes(folder, tuple(f"n{number + 1}" for number in range(nodes)), 256)
         stack.callback(cluster.end)
@@ -39,7 +40,8 @@ class Build:
 
     def kvctl(self, *words: str) -> bytes:
         """Returns when the nodes are idle again."""
-        output = subprocess.check_output([self._kvctl, "-q", "-e", self._store.address, *words])
+        output = subprocess.check_output(
+            [self.programs / "kvctl", "-q", "-e", self._store.address, *words])
         await_idle(self._store)
         return output
 
@@ -47,6 +49,11 @@ class Build:
         before = cpu_seconds(self._store)
         self.kvctl(*words)
         return cpu_seconds(self._store) - before
+
+    def written_bytes(self) -> int:
+        """By all nodes, to their disks."""
+        return sum(int(Path(f"/proc/{pid}/io").read_text(encoding="utf-8")
+                       .split("write_bytes:")[1].split()[0]) for pid in self._store.pids)
 
     def rate_of(self, bench: str) -> float:
         seconds = 2
@@ -82,8 +89,29 @@ def calls(builds: list[Build], options: argparse.Namespace) -> None:
                 lambda build: build.rate_of(f"{bench} --mix {mix} --threads {threads}"))
 
 
+def restore(builds: list[Build], options: argparse.Namespace) -> None:
+    value_bytes = 1000
+    builds[0].kvctl(*f"bench --records {options.keys} --value-size {value_bytes} --no-run".split())
+    written: dict[Path, list[float]] = {build.programs: [] for build in builds}
+    with tempfile.TemporaryDirectory() as backups:
+        builds[0].kvctl("backup", "create", backups)
+
+        def cost_of(build: Build) -> float:
+            with contextlib.ExitStack() as stack:
+                empty = Build(stack, build.programs, options.nodes)
+                before = empty.written_bytes()
+                cost = empty.cost_of("restore", backups, "--yes", "--timeout", "60s")
+                stored = options.keys * value_bytes * min(options.nodes, 3)
+                written[build.programs].append((empty.written_bytes() - before) / stored)
+                return cost
+
+        compare("restore, CPU/s", builds, options.rounds, cost_of)
+    compare("bytes written per byte and replica", builds, 1,
+            lambda build: statistics.median(written[build.programs]))
+
+
 def main() -> None:
-    parts = {part.__name__: part for part in (listings, calls)}
+    parts = {part.__name__: part for part in (listings, calls, restore)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("part", choices=parts)
     parser.add_argument("folders", nargs="+", type=Path, help="each with kvd and kvctl")
