@@ -103,7 +103,7 @@ def restore(builds: list[Build], options: argparse.Namespace) -> None:
                 cost = empty.cost_of("restore", backups, "--yes", "--timeout", "60s")
                 stored = options.keys * value_bytes * min(options.nodes, 3)
                 written[build.programs].append((empty.written_bytes() - before) / stored)
-                return cost
+            return cost
 
         compare("restore, CPU/s", builds, options.rounds, cost_of)
     compare("bytes written per byte and replica", builds, 1,
