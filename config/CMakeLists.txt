@@ -1,5 +1,6 @@
 if(NOT KVD_PROGRAMS)  # The client reads no cluster files, and needs no YAML.
-  kvd_module(config EXCEPTIONS SOURCES host_port.cc units.cc DEPS kvd::common PRIVATE fmt::fmt)
+  kvd_module(config EXCEPTIONS SOURCES host_port.cc units.cc
+    DEPS kvd::common PRIVATE absl::strings fmt::fmt)
   return()
 endif()
 
@@ -8,7 +9,7 @@ kvd_module(config EXCEPTIONS
           load.cc parse.cc print.cc resolve.cc rules.cc sample.cc
           section.cc suggest.cc units.cc which_node.cc yaml_tree.cc
   DEPS kvd::common
-  PRIVATE fmt::fmt yaml-cpp::yaml-cpp Iconv::Iconv)
+  PRIVATE absl::cleanup absl::strings fmt::fmt yaml-cpp::yaml-cpp Iconv::Iconv)
 target_compile_options(kvd_config PRIVATE ${KVD_COLD})
 
 # Access rules match identities for every operation.

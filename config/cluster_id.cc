@@ -20,13 +20,6 @@ std::optional<size_t> OffsetOf(std::string_view text, const Place& place) {
   return offset < text.size() ? std::optional(offset) : std::nullopt;
 }
 
-const YamlNode* Find(const YamlNode& map, std::string_view key) {
-  for (size_t i = 0; i < map.keys.size(); ++i) {
-    if (map.keys[i].text == key) return &map.items[i];
-  }
-  return nullptr;
-}
-
 // Inserts `entry` before the first key of `map`, keeping the map's style and indentation.
 std::optional<std::string> WithFirstKey(std::string text, const YamlNode& map,
                                         const std::string& entry) {
@@ -44,11 +37,11 @@ std::optional<std::string> WithClusterId(std::string_view text, const Uuid& id) 
   const auto parsed = Parse(text, {.joins = true});
   if (!parsed.file) return std::nullopt;
   const YamlTree tree = ReadYaml(text);
-  const YamlNode* cluster = Find(*tree.root, "cluster");
+  const YamlNode* cluster = tree.root->Find("cluster");
   if (cluster == nullptr || cluster->keys.empty()) return std::nullopt;
   const std::string value = fmt::format("\"{}\"", id.ToString());
   std::optional<std::string> changed;
-  if (const YamlNode* old = Find(*cluster, "id")) {
+  if (const YamlNode* old = cluster->Find("id")) {
     if (const auto at = OffsetOf(text, old->place)) {
       changed = std::string(text).replace(*at, old->length, value);
     }

@@ -32,6 +32,9 @@ struct Diagnostic {
   std::string_view hint = {};  // Whole lines that follow the message. It points to a constant.
 };
 
+// The lines of `text`, without their LF or CRLF.
+[[nodiscard]] std::vector<std::string_view> LinesOf(std::string_view text);
+
 [[nodiscard]] bool HasErrors(const std::vector<Diagnostic>& diagnostics);
 
 // Sorts errors before warnings, and then by position.

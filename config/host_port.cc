@@ -6,7 +6,10 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <vector>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_split.h"
 #include "config/units.h"
 
 namespace kvd::config {
@@ -45,22 +48,9 @@ bool IsDnsLabel(std::string_view label) {
   });
 }
 
-bool IsDnsName(std::string_view name) {
-  if (name.empty() || name.size() > 253) return false;
-  while (true) {
-    const size_t dot = name.find('.');
-    if (!IsDnsLabel(name.substr(0, dot))) return false;
-    if (dot == std::string_view::npos) return true;
-    name.remove_prefix(dot + 1);
-  }
-}
-
-std::string LowerCase(std::string_view text) {
-  std::string out(text);
-  for (char& c : out) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return out;
+bool IsDnsName(const std::string& name) {
+  const std::vector<std::string> labels = absl::StrSplit(name, '.');
+  return name.size() <= 253 && std::ranges::all_of(labels, IsDnsLabel);
 }
 
 StatusOr<std::string> ParseHost(std::string_view text, std::string_view host, bool bracketed) {
@@ -77,7 +67,7 @@ StatusOr<std::string> ParseHost(std::string_view text, std::string_view host, bo
   }
   if (IsV4(host)) return std::string(host);
   if (host.ends_with('.')) host.remove_suffix(1);  // A fully qualified name.
-  std::string name = LowerCase(host);
+  std::string name = absl::AsciiStrToLower(std::string(host));
   if (!LooksLikeV4(host) && IsDnsName(name)) return name;
   return Refused(text, LooksLikeV4(host)
                            ? "does not begin with an IPv4 address: four numbers, 0..255"
@@ -129,7 +119,7 @@ bool HostPort::is_wildcard() const {
 
 std::string CanonicalHost(std::string_view host) {
   if (auto v6 = CanonicalV6(host)) return *std::move(v6);
-  return LowerCase(host);
+  return absl::AsciiStrToLower(std::string(host));
 }
 
 }  // namespace kvd::config

@@ -11,26 +11,12 @@
 #include <filesystem>
 #include <system_error>
 
+#include "absl/cleanup/cleanup.h"
 #include "config/units.h"
 #include "config/yaml_tree.h"
 
 namespace kvd::config {
 namespace {
-
-class File {
- public:
-  explicit File(const std::string& path) : fd_(::open(path.c_str(), O_RDONLY | O_CLOEXEC)) {}
-  File(const File&) = delete;
-  File& operator=(const File&) = delete;
-  ~File() {
-    if (fd_ >= 0) ::close(fd_);
-  }
-
-  [[nodiscard]] int fd() const { return fd_; }
-
- private:
-  int fd_;
-};
 
 Status OpenError(const std::string& path, int error) {
   const std::string reason = std::generic_category().message(error);
@@ -88,12 +74,13 @@ std::string WithLineFeeds(std::string text) {
 }  // namespace
 
 StatusOr<std::string> Load(const std::string& path) {
-  const File file(path);
-  if (file.fd() < 0) return OpenError(path, errno);
+  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (fd < 0) return OpenError(path, errno);
+  const absl::Cleanup closer = [fd] { ::close(fd); };
   std::string out;
   while (out.size() <= kMaxFileBytes) {
     std::array<char, size_t{64} * 1024> chunk{};
-    const ssize_t size = ::read(file.fd(), chunk.data(), chunk.size());
+    const ssize_t size = ::read(fd, chunk.data(), chunk.size());
     if (size < 0 && errno == EINTR) continue;
     if (size < 0) return ReadError(path, errno);
     if (size == 0) return WithLineFeeds(InUtf8(std::move(out)));

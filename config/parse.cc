@@ -107,23 +107,16 @@ constexpr TextForm kKeyPrefix = {IsKeyPrefix, "printable text of at most 4 KiB"}
 
 StatusOr<Uuid> ParseUuid(std::string_view text) {
   if (const auto id = Uuid::Parse(text); id && !id->is_nil()) return *id;
-  return MakeStatus(StatusCode::kInvalidArgument,
-                    InQuotes(text) + " is not a cluster id; copy it from: kvctl ping -o json");
+  return Refused(text, "is not a cluster id; copy it from: kvctl ping -o json");
 }
 
 StatusOr<DiskShare> ParseDiskShare(std::string_view text) {
-  const auto refused = [text](std::string_view why) {
-    return MakeStatus(StatusCode::kInvalidArgument, fmt::format("{} {}", InQuotes(text), why));
-  };
-  if (!text.ends_with('%')) {
-    const auto size = ParseSize(text);
-    if (!size.ok()) return refused("is neither a share nor a size (examples: 5%, 10GiB)");
-    return DiskShare{.percent = 0, .bytes = *size};
-  }
-  const auto percent = ParseNumber(text.substr(0, text.size() - 1));
-  if (!percent.ok()) return refused("is neither a share nor a size (examples: 5%, 10GiB)");
-  if (*percent > 50) return refused("is more than half of the disk; at most 50%");
-  return DiskShare{.percent = static_cast<uint32_t>(*percent), .bytes = 0};
+  const bool is_share = text.ends_with('%');
+  const auto number = is_share ? ParseNumber(text.substr(0, text.size() - 1)) : ParseSize(text);
+  if (!number.ok()) return Refused(text, "is neither a share nor a size (examples: 5%, 10GiB)");
+  if (!is_share) return DiskShare{.percent = 0, .bytes = *number};
+  if (*number > 50) return Refused(text, "is more than half of the disk; at most 50%");
+  return DiskShare{.percent = static_cast<uint32_t>(*number), .bytes = 0};
 }
 
 // The Read functions below define the schema. Each reads one section, in the order of the file.

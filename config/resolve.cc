@@ -1,18 +1,13 @@
 #include <fmt/format.h>
 
+#include "absl/strings/str_replace.h"
 #include "config/node_settings.h"
 
 namespace kvd::config {
 namespace {
 
-constexpr std::string_view kNodeVariable = "${node}";
-
-std::string Substituted(std::string text, std::string_view node) {
-  for (size_t at = text.find(kNodeVariable); at != std::string::npos;
-       at = text.find(kNodeVariable, at + node.size())) {
-    text.replace(at, kNodeVariable.size(), node);
-  }
-  return text;
+std::string Substituted(const std::string& text, const std::string& node) {
+  return absl::StrReplaceAll(text, {{"${node}", node}});
 }
 
 template <typename T>

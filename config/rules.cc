@@ -19,6 +19,11 @@ std::string PathOf(size_t node, std::string_view key) {
   return fmt::format("nodes[{}].{}", node, key);
 }
 
+Place PlaceOfNodeKey(size_t node, const std::string& key, Reading& reading) {
+  const std::string own = PathOf(node, key);
+  return reading.PlaceOf(reading.Given(own) ? own : "defaults." + key);
+}
+
 std::string InWords(const std::vector<std::string>& names) {
   constexpr size_t kMaxNamed = 4;
   if (names.size() == 1) return names.front();
@@ -181,8 +186,7 @@ void CheckDataDirs(const ClusterFile& file, Reading& reading) {
     const std::string machine = settings.address.is_loopback() ? "" : settings.address.host;
     const auto [it, fresh] = first.try_emplace({machine, settings.data_dir}, i);
     if (fresh || settings.name == file.nodes[it->second].name) continue;
-    const std::string own = PathOf(i, "data_dir");
-    reading.Error(reading.PlaceOf(reading.Given(own) ? own : "defaults.data_dir"),
+    reading.Error(PlaceOfNodeKey(i, "data_dir", reading),
                   fmt::format("{} and {} are on one host and share data_dir '{}'; write ${{node}} "
                               "in it",
                               file.nodes[it->second].name, settings.name, settings.data_dir));
@@ -221,11 +225,6 @@ void CheckPlaintext(const ClusterFile& file, Reading& reading) {
                             "tls.mode: mutual, or write tls.allow_insecure: true",
                             InWords(exposed)));
   reading.Hint(kHowToUseTls);
-}
-
-Place PlaceOfNodeKey(size_t node, const std::string& key, Reading& reading) {
-  const std::string own = PathOf(node, key);
-  return reading.PlaceOf(reading.Given(own) ? own : "defaults." + key);
 }
 
 void CheckResp(const ClusterFile& file, Reading& reading) {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "absl/strings/ascii.h"
 #include "config/suggest.h"
 #include "config/units.h"
 
@@ -57,10 +58,7 @@ std::string_view Describe(YamlNode::Kind kind) {
 bool LooksLikeAnotherType(std::string_view text) {
   constexpr std::array<std::string_view, 8> kBooleans = {"true", "false", "yes", "no",
                                                          "on",   "off",   "y",   "n"};
-  std::string lower(text);
-  for (char& c : lower) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
+  const std::string lower = absl::AsciiStrToLower(std::string(text));
   if (std::find(kBooleans.begin(), kBooleans.end(), lower) != kBooleans.end()) return true;
   if (lower.starts_with("0x") || lower.starts_with("0o")) return true;
   return lower.find_first_of("0123456789") != std::string::npos &&
@@ -115,13 +113,7 @@ std::string Section::PathTo(std::string_view key) const {
 }
 
 const YamlNode* Section::Find(std::string_view key) const {
-  if (map_ == nullptr) return nullptr;
-  for (size_t i = 0; i < map_->keys.size(); ++i) {
-    if (map_->keys[i].kind == YamlNode::Kind::kScalar && map_->keys[i].text == key) {
-      return &map_->items[i];
-    }
-  }
-  return nullptr;
+  return map_ == nullptr ? nullptr : map_->Find(key);
 }
 
 const YamlNode* Section::Take(std::string_view key, KeyKind kind,
@@ -142,6 +134,15 @@ const YamlNode* Section::TakeScalar(std::string_view key, KeyKind kind,
   if (node == nullptr || node->kind == YamlNode::Kind::kScalar) return node;
   WrongKind(key, *node, kind);
   return nullptr;
+}
+
+std::span<const YamlNode> Section::TakeList(std::string_view key, KeyKind kind,
+                                            std::vector<std::string> choices) {
+  const YamlNode* list = Take(key, kind, std::move(choices));
+  if (list == nullptr) return {};
+  if (list->kind == YamlNode::Kind::kList) return list->items;
+  WrongKind(key, *list, kind);
+  return {};
 }
 
 void Section::Wrong(const YamlNode& node, std::string message, bool underline) {
@@ -251,14 +252,8 @@ std::optional<std::string> Section::Text(std::string_view key, const TextForm& f
 }
 
 std::vector<std::string> Section::Texts(std::string_view key, const TextForm& form) {
-  const YamlNode* list = Take(key, KeyKind::kTextList);
-  if (list == nullptr) return {};
-  if (list->kind != YamlNode::Kind::kList) {
-    WrongKind(key, *list, KeyKind::kTextList);
-    return {};
-  }
   std::vector<std::string> texts;
-  for (const YamlNode& item : list->items) {
+  for (const YamlNode& item : TakeList(key, KeyKind::kTextList)) {
     if (item.kind == YamlNode::Kind::kScalar && form.accepts(item.text)) {
       texts.push_back(item.text);
     } else {
@@ -291,21 +286,13 @@ Section Section::Sub(std::string_view key) {
 }
 
 std::vector<Section> Section::Each(std::string_view key) {
-  const YamlNode* list = Take(key, KeyKind::kList);
+  const std::span<const YamlNode> items = TakeList(key, KeyKind::kList);
   std::vector<Section> sections;
-  if (reading_->describing()) {
-    sections.emplace_back(*reading_, nullptr, PathTo(key) + "[]");
-    return sections;
-  }
-  if (list == nullptr) return sections;
-  if (list->kind != YamlNode::Kind::kList) {
-    WrongKind(key, *list, KeyKind::kList);
-    return sections;
-  }
-  for (size_t i = 0; i < list->items.size(); ++i) {
+  if (reading_->describing()) sections.emplace_back(*reading_, nullptr, PathTo(key) + "[]");
+  for (size_t i = 0; i < items.size(); ++i) {
     const std::string path = fmt::format("{}[{}]", PathTo(key), i);
-    reading_->places_.emplace(path, list->items[i].place);
-    sections.emplace_back(*reading_, &list->items[i], path);
+    reading_->places_.emplace(path, items[i].place);
+    sections.emplace_back(*reading_, &items[i], path);
   }
   return sections;
 }

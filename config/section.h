@@ -12,6 +12,7 @@
 #include <array>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -128,14 +129,14 @@ class Section {
   // Reports all keys that were not read as unknown. Call last.
   void End();
 
-  [[nodiscard]] const std::string& path() const { return path_; }
-
  private:
   [[nodiscard]] std::string PathTo(std::string_view key) const;
   const YamlNode* Find(std::string_view key) const;
   const YamlNode* Take(std::string_view key, KeyKind kind, std::vector<std::string> choices = {});
   const YamlNode* TakeScalar(std::string_view key, KeyKind kind,
                              std::vector<std::string> choices = {});
+  std::span<const YamlNode> TakeList(std::string_view key, KeyKind kind,
+                                     std::vector<std::string> choices = {});
   void Wrong(const YamlNode& node, std::string message, bool underline = false);
   void WrongKind(std::string_view key, const YamlNode& node, KeyKind kind);
   void NoneOf(std::string_view key, const YamlNode& node, const std::vector<std::string>& names);
@@ -179,14 +180,8 @@ std::optional<T> Section::OneOf(std::string_view key, const std::array<NamedValu
 
 template <typename T, size_t N>
 std::vector<T> Section::SomeOf(std::string_view key, const std::array<NamedValue<T>, N>& choices) {
-  const YamlNode* list = Take(key, KeyKind::kChoiceList, NamesOf(choices));
-  if (list == nullptr) return {};
-  if (list->kind != YamlNode::Kind::kList) {
-    WrongKind(key, *list, KeyKind::kChoiceList);
-    return {};
-  }
   std::vector<T> values;
-  for (const YamlNode& item : list->items) {
+  for (const YamlNode& item : TakeList(key, KeyKind::kChoiceList, NamesOf(choices))) {
     const bool scalar = item.kind == YamlNode::Kind::kScalar;
     const auto value = scalar ? ByName(choices, item.text) : std::nullopt;
     if (!value) {

@@ -39,14 +39,8 @@ constexpr std::array kDurationUnits = {
     Unit{"ns", 1},
 };
 
-bool IsDigit(char c) {
-  return c >= '0' && c <= '9';
-}
-
 std::string_view LeadingDigits(std::string_view text) {
-  size_t size = 0;
-  while (size < text.size() && IsDigit(text[size])) ++size;
-  return text.substr(0, size);
+  return text.substr(0, text.find_first_not_of("0123456789"));
 }
 
 bool HasLeadingZero(std::string_view digits) {

@@ -162,13 +162,9 @@ std::optional<Diagnostic> CheckText(std::string_view text) {
   const size_t begin = text.find_first_not_of(" \t\r\n");
   const bool is_json =
       begin != std::string_view::npos && (text[begin] == '{' || text[begin] == '[');
-  for (uint32_t number = 1; !text.empty(); ++number) {
-    const size_t end = text.find('\n');
-    std::string_view line = text.substr(0, end);
-    if (line.ends_with('\r')) line.remove_suffix(1);
-    if (auto error = CheckLine(line, number, is_json)) return error;
-    if (end == std::string_view::npos) break;
-    text.remove_prefix(end + 1);
+  uint32_t number = 0;
+  for (const std::string_view line : LinesOf(text)) {
+    if (auto error = CheckLine(line, ++number, is_json)) return error;
   }
   return std::nullopt;
 }
@@ -198,6 +194,11 @@ Diagnostic WhyNoYaml(std::string_view text, const YAML::Exception& error) {
 }
 
 }  // namespace
+
+const YamlNode* YamlNode::Find(std::string_view key) const {
+  const auto found = std::ranges::find(keys, key, &YamlNode::text);
+  return found == keys.end() ? nullptr : &items[static_cast<size_t>(found - keys.begin())];
+}
 
 YamlTree ReadYaml(std::string_view text) {
   if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);

@@ -21,6 +21,9 @@ inline constexpr size_t kMaxFileBytes = size_t{1024} * 1024;
 struct YamlNode {
   enum class Kind : uint8_t { kNull, kScalar, kList, kMap };
 
+  // The value of the first `key` of a map; null if there is none. REQUIRES: `key` is not empty.
+  [[nodiscard]] const YamlNode* Find(std::string_view key) const;
+
   Kind kind = Kind::kNull;
   Place place;
   uint32_t length = 1;          // Approximate length of a scalar in the source.

@@ -18,19 +18,13 @@ struct DefaultSize {
   uint64_t min_mib;
 };
 
-const config::YamlNode* FindInMap(const config::YamlNode* map, std::string_view key) {
-  for (size_t i = 0; map != nullptr && i < map->keys.size(); ++i) {
-    if (map->keys[i].text == key) return &map->items[i];
-  }
-  return nullptr;
-}
-
 // The minimums have room for the largest requests, and together fit a limit of 512 MiB.
 std::vector<DefaultSize> DefaultSizesOf(config::ClusterFile& file, std::string_view text) {
   const config::YamlTree tree = config::ReadYaml(text);
   std::vector<DefaultSize> sizes;
   const auto add = [&](const char* section, const char* key, uint64_t& bytes, uint64_t min_mib) {
-    if (FindInMap(FindInMap(&*tree.root, section), key) != nullptr) return;
+    const config::YamlNode* given = tree.root->Find(section);
+    if (given != nullptr && given->Find(key) != nullptr) return;
     sizes.push_back({&bytes, bytes / config::kMiB, min_mib});
   };
   add("storage", "block_cache", file.storage.block_cache, 16);
