@@ -15,6 +15,7 @@ kvd_module(server/daemon EXCEPTIONS
           setup/thread_counts.cc
   DEPS kvd::common kvd::config kvd::machine kvd::node kvd::observability kvd::partition kvd::resp kvd::rpc
        kvd::runtime kvd::rocks kvd::security kvd::storage kvd::topology absl::function_ref
+       absl::synchronization
   PRIVATE kvd::raft kvd::segments kvd::version absl::failure_signal_handler absl::stacktrace
           absl::symbolize CLI11::CLI11 fmt::fmt)
 target_compile_options(kvd_server_daemon PRIVATE ${KVD_COLD})

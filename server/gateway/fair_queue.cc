@@ -218,9 +218,9 @@ void FairQueue::AddTo(observability::MetricsPage& page) {
   const absl::MutexLock lock(&mu_);
   page.AddGauge("kvd_rpc_delayed_clients",
                 "Clients whose requests wait, because they have their share of this node.",
-                static_cast<double>(waiting_clients_));
+                waiting_clients_);
   page.AddCounter("kvd_rpc_delayed_requests_total", "Requests that have waited for that reason.",
-                  static_cast<double>(delayed_));
+                  delayed_);
   page.AddCounter("kvd_rpc_delay_seconds_total", "The time that they have waited.",
                   std::chrono::duration<double>(delay_).count());
 }

@@ -92,7 +92,7 @@ void Gateway::AddTo(observability::MetricsPage& page) {
   const auto expiring = client_certificates_.Expiring(*rules(), CertificateTime());
   page.AddGauge("kvd_rpc_expiring_client_certificates",
                 "Certificates that clients have used at this node, and that expire soon.",
-                static_cast<double>(expiring.size()));
+                expiring.size());
 }
 
 bool Gateway::Begin(const Asking& asking, Instant now) {

@@ -56,7 +56,7 @@ void RequestMetrics::AddTo(observability::MetricsPage& page) const {
       page.AddCounter("kvd_rpc_requests_total",
                       "Operations of clients that were answered, by the reason for which they were "
                       "refused; OK if they were not.",
-                      static_cast<double>(ended_.at(kind).at(reason).value()),
+                      ended_.at(kind).at(reason).value(),
                       {{"op", op}, {"reason", std::string(name)}});
     }
   }
@@ -66,7 +66,7 @@ void RequestMetrics::AddTo(observability::MetricsPage& page) const {
   }
   page.AddCounter("kvd_partition_unknown_outcomes_total",
                   "Operations whose clients were told that nobody knows whether they were applied.",
-                  static_cast<double>(unknown));
+                  unknown);
   for (size_t kind = 0; kind < kKinds; ++kind) {
     page.AddHistogram("kvd_rpc_request_seconds",
                       "Time from an operation's arrival at this node to its answer, wherever its "
@@ -74,10 +74,10 @@ void RequestMetrics::AddTo(observability::MetricsPage& page) const {
                       took_.at(kind).value(), {{"op", OpOf(kind)}});
   }
   page.AddGauge("kvd_rpc_inflight_operations", "Operations of clients that are not answered yet.",
-                static_cast<double>(in_flight_.value()));
+                in_flight_.value());
   page.AddGauge("kvd_rpc_inflight_bytes",
                 "Memory held by operations of clients that are not answered yet.",
-                static_cast<double>(in_flight_bytes_.value()));
+                in_flight_bytes_.value());
 }
 
 }  // namespace kvd::gateway

@@ -14,16 +14,6 @@ double Seconds(Duration duration) {
   return std::chrono::duration<double>(duration).count();
 }
 
-void MetricsPage::AddCounter(std::string_view name, std::string_view help, double value,
-                             const Labels& labels) {
-  Add(name, help, prometheus::MetricType::Counter, labels).counter.value = value;
-}
-
-void MetricsPage::AddGauge(std::string_view name, std::string_view help, double value,
-                           const Labels& labels) {
-  Add(name, help, prometheus::MetricType::Gauge, labels).gauge.value = value;
-}
-
 // The sample count is computed from the buckets, so that count and buckets always agree.
 void MetricsPage::AddHistogram(std::string_view name, std::string_view help,
                                const Durations& durations, const Labels& labels) {

@@ -21,11 +21,16 @@ class MetricsPage {
   using Labels = std::vector<std::pair<std::string, std::string>>;
 
   // REQUIRES: `name` is a valid Prometheus metric name. All samples of one name are added by the
-  // same method and have different labels.
-  void AddCounter(std::string_view name, std::string_view help, double value,
-                  const Labels& labels = {});
-  void AddGauge(std::string_view name, std::string_view help, double value,
-                const Labels& labels = {});
+  // same method and have different labels. `value` is a number of any type.
+  void AddCounter(std::string_view name, std::string_view help, auto value,
+                  const Labels& labels = {}) {
+    Add(name, help, prometheus::MetricType::Counter, labels).counter.value =
+        static_cast<double>(value);
+  }
+  void AddGauge(std::string_view name, std::string_view help, auto value,
+                const Labels& labels = {}) {
+    Add(name, help, prometheus::MetricType::Gauge, labels).gauge.value = static_cast<double>(value);
+  }
   void AddHistogram(std::string_view name, std::string_view help, const Durations& durations,
                     const Labels& labels = {});
 

@@ -54,13 +54,11 @@ void AddDescriptors(MetricsPage& page) {
   const std::filesystem::directory_iterator open("/proc/self/fd", error);
   if (!error) {
     const auto count = std::distance(begin(open), end(open)) - 1;  // Less the iterator's own fd.
-    page.AddGauge("process_open_fds", "Number of open file descriptors.",
-                  static_cast<double>(count));
+    page.AddGauge("process_open_fds", "Number of open file descriptors.", count);
   }
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
-  page.AddGauge("process_max_fds", "Maximum number of open file descriptors.",
-                static_cast<double>(limit.rlim_cur));
+  page.AddGauge("process_max_fds", "Maximum number of open file descriptors.", limit.rlim_cur);
 }
 
 }  // namespace

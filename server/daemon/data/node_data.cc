@@ -246,8 +246,7 @@ StatusOr<std::optional<topology::IncarnationTable>> NodeData::ReadIncarnations(
 }
 
 runtime::DiskUsage NodeData::Measure(const partition::StateTotals& totals) {
-  metrics_.NoteSessions(totals.session_bytes);
-  metrics_.NoteParts(totals.parts);
+  metrics_.NoteState(totals);
   CheckDiskSpeedOnce();
   disk_->Measure(on_disk_->passing_bytes(), log_->disk_bytes());
   const storage::Volume& disk = disk_->volume();

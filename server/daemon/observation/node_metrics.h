@@ -2,22 +2,22 @@
 // Prometheus names.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <optional>
 #include <vector>
 
+#include "absl/synchronization/mutex.h"
 #include "common/clock.h"
 #include "server/daemon/observation/node_probe.h"
 #include "server/observability/metrics.h"
 #include "server/observability/metrics_page.h"
-#include "server/partition/parts/ledger.h"
+#include "server/partition/state_machines.h"
 #include "server/storage/rocks/figures.h"
 #include "server/storage/write_back.h"
 
 namespace kvd::daemon {
 
-// Threading: thread-safe, without a lock.
+// Threading: thread-safe. NoteSynced() and NoteApplied() take no lock.
 class StorageMetrics {
  public:
   void NoteSynced(uint64_t bytes, Duration took);
@@ -26,10 +26,7 @@ class StorageMetrics {
 
   void NoteApplied(Duration took) { apply_.Observe(took); }
 
-  // Records the memory used by the client sessions of all partitions.
-  void NoteSessions(uint64_t bytes) { session_bytes_.Set(bytes); }
-
-  void NoteParts(const partition::PartCounts& counts);
+  void NoteState(const partition::StateTotals& totals);
 
   struct Disk {
     uint64_t log_bytes = 0;
@@ -49,19 +46,10 @@ class StorageMetrics {
   observability::Histogram fsync_;
   observability::Histogram apply_;
   observability::Counter written_bytes_;
-  observability::Gauge session_bytes_;
-  observability::Gauge keys_with_parts_;
-  observability::Gauge parts_;
-  observability::Gauge part_bytes_;
-  observability::Gauge drafts_;
-  observability::Gauge trash_parts_;
-  observability::Gauge log_bytes_;
-  observability::Gauge data_bytes_;
-  observability::Gauge free_bytes_;
-  observability::Gauge capacity_bytes_;
-  observability::Gauge full_;
-  observability::Gauge renewed_;
-  std::atomic<bool> disk_known_ = false;
+  mutable absl::Mutex mu_;
+  uint64_t session_bytes_ ABSL_GUARDED_BY(mu_) = 0;
+  partition::PartCounts parts_ ABSL_GUARDED_BY(mu_);
+  std::optional<Disk> disk_ ABSL_GUARDED_BY(mu_);
 };
 
 // Exports the node's metrics. If any shard did not respond (nullopt), exports only which ones did.

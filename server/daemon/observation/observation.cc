@@ -59,8 +59,7 @@ HttpResponse Observation::Metrics() {
   // Read the mailbox depths before the probe, which waits until the mailboxes have drained.
   for (uint32_t i = 0; i < sources_.runtime.shards(); ++i) {
     page.AddGauge("kvd_runtime_mailbox_depth", "Events that the shard has yet to take.",
-                  static_cast<double>(sources_.runtime.mailbox_depth(i)),
-                  {{"shard", std::to_string(i)}});
+                  sources_.runtime.mailbox_depth(i), {{"shard", std::to_string(i)}});
     page.AddCounter("kvd_runtime_shard_busy_seconds_total",
                     "Time that the shard was at work: its rate is how busy it is, 1 at most.",
                     observability::Seconds(sources_.runtime.busy(i)),
@@ -74,7 +73,7 @@ HttpResponse Observation::Metrics() {
   page.AddCounter("kvd_log_dropped_lines_total",
                   "Lines that were dropped from this node's log: it was not read, or could not be "
                   "written.",
-                  static_cast<double>(sources_.logger.dropped()));
+                  sources_.logger.dropped());
   observability::AddProcessMetrics(page);
   return {.body = page.Text(), .content_type = std::string(MetricsPage::kContentType)};
 }

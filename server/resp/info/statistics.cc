@@ -101,11 +101,11 @@ void Statistics::LogError(std::string_view command, std::string_view error,
 
 void Statistics::AddTo(observability::MetricsPage& page) const {
   page.AddCounter("kvd_resp_commands_total", "Commands that Redis clients have sent.",
-                  static_cast<double>(commands_.value()));
+                  commands_.value());
   for (size_t i = 0; i < kCodes.size(); ++i) {
-    page.AddCounter(
-        "kvd_resp_errors_total", "Commands that were answered with an error, by its first word.",
-        static_cast<double>(errors_.at(i).value()), {{"code", std::string(kCodes.at(i))}});
+    page.AddCounter("kvd_resp_errors_total",
+                    "Commands that were answered with an error, by its first word.",
+                    errors_.at(i).value(), {{"code", std::string(kCodes.at(i))}});
   }
 }
 

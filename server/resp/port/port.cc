@@ -605,37 +605,36 @@ void Port::SendClientsAway() {
 }
 
 void Port::AddTo(observability::MetricsPage& page) const {
-  const auto value = [](const auto& metric) { return static_cast<double>(metric.value()); };
   page.AddGauge("kvd_resp_connections", "Open connections of Redis clients.",
-                value(open_connections_));
+                open_connections_.value());
   page.AddGauge("kvd_resp_held_bytes", "Memory of their requests and unread replies.",
-                value(held_bytes_));
+                held_bytes_.value());
   page.AddGauge("kvd_resp_blocked_clients", "Connections that wait in a blocking command.",
-                value(blocked_));
+                blocked_.value());
   page.AddGauge("kvd_resp_channels", "Channels and patterns that have subscribers.",
-                value(topics_));
+                topics_.value());
   commons_.server.statistics.AddTo(page);
   commons_.server.slow_commands.AddTo(page);
   page.AddCounter("kvd_resp_undone_scripts_total",
-                  "Scripts whose writes were undone after an error.", value(undone_scripts_));
+                  "Scripts whose writes were undone after an error.", undone_scripts_.value());
   page.AddCounter("kvd_resp_slow_passes_total",
                   "Times that scripts or large commands were run again on the worker thread.",
-                  value(slow_passes_));
+                  slow_passes_.value());
   page.AddCounter("kvd_resp_put_back_total",
                   "Pops that were undone, because their reply could not be sent.",
-                  value(put_back_));
+                  put_back_.value());
   page.AddCounter("kvd_resp_unsettled_pops_total",
                   "Pops whose elements may be lost. The log has their keys and the reasons.",
-                  value(unsettled_));
+                  unsettled_.value());
   page.AddCounter("kvd_resp_conflicts_total",
                   "Times that commands were run again, because a key had changed meanwhile.",
-                  value(conflicts_));
+                  conflicts_.value());
   page.AddCounter("kvd_resp_dropped_connections_total",
                   "Connections that were closed against their will. The log says why.",
-                  value(dropped_));
+                  dropped_.value());
   page.AddCounter("kvd_resp_wrong_database_total",
                   "Connections that asked for a database that does not exist.",
-                  value(wrong_databases_));
+                  wrong_databases_.value());
 }
 
 }  // namespace kvd::resp

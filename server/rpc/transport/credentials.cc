@@ -160,7 +160,7 @@ void Credentials::AddTo(observability::MetricsPage& page) const {
   const size_t expiring =
       now == nullptr ? 0 : security::ExpiringAuthorities(*now, gateway::CertificateTime()).size();
   page.AddGauge("kvd_rpc_expiring_authorities", "Authorities in tls.ca_file that expire soon.",
-                static_cast<double>(expiring));
+                expiring);
 }
 
 Refusal NotCertified(const std::string& as) {

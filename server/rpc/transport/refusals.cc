@@ -47,7 +47,7 @@ void Refusals::AddTo(observability::MetricsPage& page) const {
     page.AddCounter("kvd_rpc_refused_strangers_total",
                     "Handshakes that failed, and at the port for peers also Hello calls of whoever "
                     "could not prove to be the node it says.",
-                    static_cast<double>(strangers_.at(port).value()), {{"port", kPorts.at(port)}});
+                    strangers_.at(port).value(), {{"port", kPorts.at(port)}});
   }
 }
 

@@ -99,7 +99,7 @@ void ResponseTimeout::LogUnreadCalls() {
 void ResponseTimeout::AddTo(observability::MetricsPage& page, uint64_t broken_off) {
   page.AddCounter("kvd_rpc_unread_calls_total",
                   "Calls that were broken off because their clients did not read the answers.",
-                  static_cast<double>(broken_off));
+                  broken_off);
 }
 
 }  // namespace kvd::rpc

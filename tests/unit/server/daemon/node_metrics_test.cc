@@ -181,8 +181,8 @@ TEST(StorageMetricsTest, WhatIsAppliedIsTimed) {
 
 TEST(StorageMetricsTest, WhatSessionsTakeIsAsItWasLastFound) {
   StorageMetrics metrics;
-  metrics.NoteSessions(27);
-  metrics.NoteSessions(26);
+  metrics.NoteState({.session_bytes = 27});
+  metrics.NoteState({.session_bytes = 26});
   MetricsPage page;
   metrics.AddTo(page, {}, {}, 0);
   EXPECT_THAT(page.Text(), Shows("kvd_partition_dedup_bytes 26"));
