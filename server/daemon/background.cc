@@ -75,11 +75,10 @@ OrFailure<std::filesystem::path> FindStateFolder() {
 
 OrFailure<Service> WithFiles(Service service, const std::string& name) {
   if (!service.pid_file.empty() && !service.log_file.empty()) return service;
-  const auto folder = FindStateFolder();
-  if (const auto* failure = std::get_if<ExitError>(&folder)) return *failure;
+  KVD_ASSIGN_OR_FAIL(const std::filesystem::path folder, FindStateFolder());
   const std::string& address = service.address;
-  const std::string stem = std::get<std::filesystem::path>(folder) /
-                           fmt::format("{}-{}", name, address.substr(address.rfind(':') + 1));
+  const std::string stem =
+      folder / fmt::format("{}-{}", name, address.substr(address.rfind(':') + 1));
   if (service.pid_file.empty()) service.pid_file = stem + ".pid";
   if (service.log_file.empty()) service.log_file = stem + ".log";
   return service;
@@ -94,9 +93,7 @@ OrFailure<Service> ServiceOf(const NodeCommandLine& line) {
                       .log_file = line.log_file.value_or("")},
                      "dev");
   }
-  const auto made = MakeSetup(line);
-  if (const auto* failure = std::get_if<ExitError>(&made)) return *failure;
-  const auto& setup = std::get<Setup>(made);
+  KVD_ASSIGN_OR_FAIL(const Setup setup, MakeSetup(line));
   return WithFiles({.title = "node " + setup.node.name,
                     .address = setup.node.address.ToString(),
                     .has_tls = setup.file.tls.mode != config::TlsMode::kDisabled,
@@ -168,9 +165,7 @@ ExitError WhyItEnded(const Service& service, off_t log_offset, int status) {
 }  // namespace
 
 OrFailure<Ended> StartInBackground(NodeCommandLine line, RunNode run) {
-  const auto found = ServiceOf(line);
-  if (const auto* failure = std::get_if<ExitError>(&found)) return *failure;
-  const auto& service = std::get<Service>(found);
+  KVD_ASSIGN_OR_FAIL(const Service service, ServiceOf(line));
   line.log_file = service.log_file;
   const int log = open(service.log_file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
   if (log < 0) {
@@ -198,9 +193,8 @@ OrFailure<Ended> StartInBackground(NodeCommandLine line, RunNode run) {
 
 OrFailure<std::string> PidFileOf(const NodeCommandLine& line) {
   if (line.pid_file) return *line.pid_file;
-  const auto service = ServiceOf(line);
-  if (const auto* failure = std::get_if<ExitError>(&service)) return *failure;
-  return std::get<Service>(service).pid_file;
+  KVD_ASSIGN_OR_FAIL(const Service service, ServiceOf(line));
+  return service.pid_file;
 }
 
 }  // namespace kvd::daemon

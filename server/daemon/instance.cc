@@ -99,16 +99,12 @@ Instance::~Instance() {
 OrFailure<std::unique_ptr<Instance>> Instance::Start(const Setup& setup, ReadSetup read_setup,
                                                      observability::LineLogger& logger,
                                                      const ServiceManager& manager) {
-  auto certificates = CertificatesOf(setup);
-  if (auto* failure = std::get_if<ExitError>(&certificates)) return std::move(*failure);
+  KVD_ASSIGN_OR_FAIL(const MaybeCertificates certificates, CertificatesOf(setup));
   if (auto taken = WhatIsTaken(setup.node)) return *std::move(taken);
   std::unique_ptr<Instance> instance(new Instance(setup, logger, manager));
   instance->read_setup_ = std::move(read_setup);
-  auto opened = instance->data_.Open();
-  if (auto* failure = std::get_if<ExitError>(&opened)) return std::move(*failure);
-  auto failure = instance->Serve(std::get<NodeData::Recovered>(std::move(opened)),
-                                 std::get<MaybeCertificates>(certificates));
-  if (failure) return *std::move(failure);
+  KVD_ASSIGN_OR_FAIL(NodeData::Recovered recovered, instance->data_.Open());
+  if (auto failure = instance->Serve(std::move(recovered), certificates)) return *failure;
   return instance;
 }
 

@@ -47,9 +47,7 @@ OrFailure<Ended> Terminate(pid_t pid, const std::string& file) {
 
 // Returns nullopt if no process has the file.
 std::optional<OrFailure<Ended>> StopByPidFile(const std::string& pid_file) {
-  const auto holder = FindHolderOfPidFile(pid_file);
-  if (const auto* failure = std::get_if<ExitError>(&holder)) return *failure;
-  const auto pid = std::get<std::optional<pid_t>>(holder);
+  KVD_ASSIGN_OR_FAIL(const auto pid, FindHolderOfPidFile(pid_file));
   if (!pid) return std::nullopt;
   return Terminate(*pid, pid_file);
 }
@@ -111,9 +109,7 @@ std::optional<ExitError> WhyNotTheNode(const LockHolder& holder,
 
 OrFailure<Ended> StopByDataDir(const NodeCommandLine& line, const Setup& setup) {
   const std::string& folder = setup.node.data_dir;
-  const auto found = FindHolderOfLock(storage::LockFileOf(folder));
-  if (const auto* failure = std::get_if<ExitError>(&found)) return *failure;
-  const auto& holder = std::get<std::optional<LockHolder>>(found);
+  KVD_ASSIGN_OR_FAIL(const auto holder, FindHolderOfLock(storage::LockFileOf(folder)));
   if (!holder) {
     if (auto stopped = StopByDefaultPidFile(line, setup)) return *stopped;
     return ConfirmAbsence("no process has locked the data directory " + folder, setup.node.listen,
@@ -128,8 +124,7 @@ OrFailure<Ended> StopByDataDir(const NodeCommandLine& line, const Setup& setup) 
                                  holder->pid, folder, setup.node.name, kOtherWaysToStop)};
   }
   if (auto failure = WhyNotTheNode(*holder, *identity, setup)) return *failure;
-  auto stopped = Terminate(holder->pid, folder);
-  if (std::holds_alternative<ExitError>(stopped)) return stopped;
+  KVD_ASSIGN_OR_FAIL(Ended stopped, Terminate(holder->pid, folder));
 
   const auto again = FindHolderOfLock(storage::LockFileOf(folder));
   const auto* successor = std::get_if<std::optional<LockHolder>>(&again);
@@ -143,13 +138,9 @@ OrFailure<Ended> StopByDataDir(const NodeCommandLine& line, const Setup& setup) 
 // nobody has locked the data directory.
 OrFailure<Ended> StopByBoth(const NodeCommandLine& line, const std::string& pid_file,
                             const Setup& setup) {
-  const auto named = FindHolderOfPidFile(pid_file);
-  if (const auto* failure = std::get_if<ExitError>(&named)) return *failure;
-  const auto pid = std::get<std::optional<pid_t>>(named);
+  KVD_ASSIGN_OR_FAIL(const auto pid, FindHolderOfPidFile(pid_file));
   if (!pid) return StopByDataDir(line, setup);
-  const auto found = FindHolderOfLock(storage::LockFileOf(setup.node.data_dir));
-  if (const auto* failure = std::get_if<ExitError>(&found)) return *failure;
-  const auto& holder = std::get<std::optional<LockHolder>>(found);
+  KVD_ASSIGN_OR_FAIL(const auto holder, FindHolderOfLock(storage::LockFileOf(setup.node.data_dir)));
   if (*pid <= 0 || (holder ? holder->pid == *pid : ListensOn(*pid, setup.node.listen))) {
     return Terminate(*pid, pid_file);
   }
@@ -160,9 +151,7 @@ OrFailure<Ended> StopByBoth(const NodeCommandLine& line, const std::string& pid_
 }
 
 OrFailure<Ended> StopDev(const NodeCommandLine& line) {
-  const auto found = PidFileOf(line);
-  if (const auto* failure = std::get_if<ExitError>(&found)) return *failure;
-  const auto& pid_file = std::get<std::string>(found);
+  KVD_ASSIGN_OR_FAIL(const std::string pid_file, PidFileOf(line));
   if (auto stopped = StopByPidFile(pid_file)) return *stopped;
   return ConfirmAbsence("no process has the pid file " + pid_file,
                         *config::HostPort::Parse(DevAddresses(line).front()),

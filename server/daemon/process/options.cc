@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_split.h"
 #include "common/machine/user_path.h"
 #include "common/version/commit.h"
 #include "config/choices.h"
@@ -169,11 +170,10 @@ void FindSources(const CLI::App& app, Texts& texts) {
   }
 }
 
-template <typename T, typename Parse>
-std::optional<std::string> ParseInto(std::optional<T>& out, const Typed& typed,
-                                     const Parse& parse) {
+template <typename T>
+std::optional<std::string> ParseInto(std::optional<T>& out, const Typed& typed) {
   if (!typed.given()) return std::nullopt;
-  auto parsed = parse(typed.text);
+  auto parsed = T::Parse(typed.text);
   if (!parsed.ok()) return fmt::format("{}: {}", typed.source, Message(parsed.status()));
   out = *parsed;
   return std::nullopt;
@@ -196,12 +196,10 @@ std::optional<std::string> ReadOverrides(const Texts& texts, config::Overrides& 
     if (path->given() && path->text.empty()) return fmt::format("{}: names no path", path->source);
   }
   if (texts.data_dir.given()) out.data_dir = texts.data_dir.text;
-  const auto host_port = [](const std::string& text) { return config::HostPort::Parse(text); };
-  const auto http = [](const std::string& text) { return config::HttpListen::Parse(text); };
-  if (auto wrong = ParseInto(out.listen, texts.listen, host_port)) return wrong;
-  if (auto wrong = ParseInto(out.peer_listen, texts.peer_listen, host_port)) return wrong;
-  if (auto wrong = ParseInto(out.http_listen, texts.http_listen, http)) return wrong;
-  if (auto wrong = ParseInto(out.resp_listen, texts.resp_listen, http)) return wrong;
+  if (auto wrong = ParseInto(out.listen, texts.listen)) return wrong;
+  if (auto wrong = ParseInto(out.peer_listen, texts.peer_listen)) return wrong;
+  if (auto wrong = ParseInto(out.http_listen, texts.http_listen)) return wrong;
+  if (auto wrong = ParseInto(out.resp_listen, texts.resp_listen)) return wrong;
   if (auto wrong = ChooseInto(out.log_level, texts.log_level, config::kLogLevels)) return wrong;
   return ChooseInto(out.log_format, texts.log_format, config::kLogFormats);
 }
@@ -220,9 +218,8 @@ std::optional<std::string> ReadMaxFeatureLevel(const Typed& typed, uint32_t& out
 
 // Parses the addresses of --join. Returns the first error, if any.
 std::optional<std::string> ReadJoin(const std::string& text, std::vector<config::HostPort>& out) {
-  for (size_t begin = 0; begin <= text.size();) {
-    const size_t end = std::min(text.find(',', begin), text.size());
-    auto address = config::HostPort::Parse(text.substr(begin, end - begin));
+  for (const std::string& word : std::vector<std::string>(absl::StrSplit(text, ','))) {
+    auto address = config::HostPort::Parse(word);
     if (!address.ok()) return fmt::format("--join: {}", Message(address.status()));
     if (address->port == 0) {
       return fmt::format("--join: {} has no port to dial", address->ToString());
@@ -232,7 +229,6 @@ std::optional<std::string> ReadJoin(const std::string& text, std::vector<config:
                          address->ToString());
     }
     out.push_back(*std::move(address));
-    begin = end + 1;
   }
   return std::nullopt;
 }

@@ -62,9 +62,7 @@ OrFailure<Survivors> OpenAll(const RecoverLine& line) {
     if (!seen.insert(std::filesystem::weakly_canonical(path, none)).second) {
       return ExitError{kUsage, fmt::format("{} is given twice", path)};
     }
-    auto opened = Survivor::Open(path, line.rescues);
-    if (auto* failure = std::get_if<ExitError>(&opened)) return std::move(*failure);
-    survivors.push_back(std::get<std::unique_ptr<Survivor>>(std::move(opened)));
+    KVD_ASSIGN_OR_FAIL(survivors.emplace_back(), Survivor::Open(path, line.rescues));
   }
   return survivors;
 }
@@ -93,9 +91,9 @@ bool BelongTogether(const Survivor& survivor, const topology::Topology& newest) 
          survivor.successor() == newest.cluster_id;
 }
 
-const topology::Topology& NewestOf(const Survivors& survivors) {
+const Survivor& NewestOf(const Survivors& survivors) {
   const auto epoch = [](const auto& survivor) { return survivor->topology().epoch; };
-  return (*std::ranges::max_element(survivors, {}, epoch))->topology();
+  return **std::ranges::max_element(survivors, {}, epoch);
 }
 
 bool IsOutdated(const Survivor& survivor, const Survivors& among) {
@@ -113,14 +111,12 @@ ExitError GivenTwice(const Survivor& one, const Survivor& other) {
 }
 
 OrFailure<Gathered> Gather(const Survivors& survivors) {
-  Gathered gathered{.newest = &NewestOf(survivors), .nodes = {}};
+  Gathered gathered{.newest = &NewestOf(survivors).topology(), .nodes = {}};
   for (const auto& survivor : survivors) {
     if (!BelongTogether(*survivor, *gathered.newest)) {
-      const auto newest = std::ranges::find_if(
-          survivors, [&](const auto& each) { return &each->topology() == gathered.newest; });
       return ExitError{kConfiguration,
                        fmt::format("{}, {}: give the directories of one cluster only",
-                                   ClusterOf(*survivor), ClusterOf(**newest))};
+                                   ClusterOf(*survivor), ClusterOf(NewestOf(survivors)))};
     }
     const Uuid& uuid = survivor->identity().node_uuid;
     const topology::Member* self = gathered.newest->Find(uuid);

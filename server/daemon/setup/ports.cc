@@ -43,9 +43,9 @@ bool IsWildcard(const std::string& address) {
   return address.find_first_not_of('0') == std::string::npos;
 }
 
-// Returns the inodes of the listening sockets that conflict with `address` and `port`.
-std::set<std::string> ListeningInodes(const std::string& address, uint16_t port) {
-  std::set<std::string> inodes;
+// The listening sockets that conflict with `address` and `port`, as /proc/PID/fd names them.
+std::set<std::string> ListeningSockets(const std::string& address, uint16_t port) {
+  std::set<std::string> sockets;
   const std::string wanted_port = fmt::format("{:04X}", port);
   for (const char* table : {"/proc/net/tcp", "/proc/net/tcp6"}) {
     std::ifstream lines(table);
@@ -59,10 +59,11 @@ std::set<std::string> ListeningInodes(const std::string& address, uint16_t port)
       if (local.substr(colon + 1) != wanted_port) continue;
       std::string at = local.substr(0, colon);
       if (at.starts_with(kMapped)) at.erase(0, kMapped.size());
-      if (at == address || IsWildcard(at) || IsWildcard(address)) inodes.insert(inode);
+      if (at == address || IsWildcard(at) || IsWildcard(address))
+        sockets.insert("socket:[" + inode + "]");
     }
   }
-  return inodes;
+  return sockets;
 }
 
 bool HasOneOf(const std::set<std::string>& sockets, const std::filesystem::path& process) {
@@ -74,15 +75,6 @@ bool HasOneOf(const std::set<std::string>& sockets, const std::filesystem::path&
     if (!gone && sockets.contains(target)) return true;
   }
   return false;
-}
-
-// As the links in /proc/PID/fd name them.
-std::set<std::string> ListeningSockets(const std::string& address, uint16_t port) {
-  std::set<std::string> sockets;
-  for (const std::string& inode : ListeningInodes(address, port)) {
-    sockets.insert("socket:[" + inode + "]");
-  }
-  return sockets;
 }
 
 // Returns "pid 812 (redis-server)", or "another process" if /proc does not show the holder.
@@ -178,7 +170,7 @@ std::optional<std::string> WhoListensOn(const config::HostPort& at) {
   if (LookUp(at, list) != 0) return std::nullopt;
   for (const addrinfo* one = list.get(); one != nullptr; one = one->ai_next) {
     const std::string address = AsInProc(*one->ai_addr);
-    if (!ListeningInodes(address, at.port).empty()) return HolderOf(address, at.port);
+    if (!ListeningSockets(address, at.port).empty()) return HolderOf(address, at.port);
   }
   return std::nullopt;
 }

@@ -42,22 +42,19 @@ ExitError Misconfigured(std::string message) {
   return {kConfiguration, std::move(message)};
 }
 
-std::string ShortHostName() {
+std::string HostName() {
   std::array<char, 256> name{};
   gethostname(name.data(), name.size() - 1);
-  const std::string full(name.data());
-  return full.substr(0, full.find('.'));
+  return name.data();
 }
 
-std::string FullHostName() {
-  std::array<char, 256> name{};
-  gethostname(name.data(), name.size() - 1);
+std::string WithDomain(const std::string& name) {
   addrinfo hints{};
   hints.ai_flags = AI_CANONNAME;
   addrinfo* list = nullptr;
-  if (getaddrinfo(name.data(), nullptr, &hints, &list) != 0) return name.data();
+  if (getaddrinfo(name.c_str(), nullptr, &hints, &list) != 0) return name;
   const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owned(list, freeaddrinfo);
-  return list->ai_canonname != nullptr ? list->ai_canonname : name.data();
+  return list->ai_canonname != nullptr ? list->ai_canonname : name;
 }
 
 std::vector<std::string> LocalAddresses() {
@@ -83,8 +80,9 @@ std::vector<std::string> LocalAddresses() {
 config::Whereabouts Here(const NodeCommandLine& line, const config::ClusterFile& file) {
   config::Whereabouts here{.node_flag = line.node_flag, .node_environment = line.node_environment};
   if (line.node_flag || line.node_environment || file.nodes.size() == 1) return here;
-  here.short_host_name = ShortHostName();
-  here.full_host_name = FullHostName();
+  const std::string name = HostName();
+  here.short_host_name = name.substr(0, name.find('.'));
+  here.full_host_name = WithDomain(name);
   here.local_addresses = LocalAddresses();
   return here;
 }
@@ -92,11 +90,8 @@ config::Whereabouts Here(const NodeCommandLine& line, const config::ClusterFile&
 struct Loaded {
   std::string path;
   std::string text;
-  config::ParseResult parsed;
-
-  [[nodiscard]] std::string Rendered() const {
-    return config::Render(parsed.diagnostics, text, path);
-  }
+  config::ClusterFile file;
+  std::string warnings;
 };
 
 Ended Ends(const ExitError& failure) {
@@ -116,47 +111,38 @@ bool IsBoundToCluster(const NodeCommandLine& line, const config::ClusterFile& fi
 }
 
 OrFailure<Loaded> LoadFile(const NodeCommandLine& line) {
-  Loaded loaded;
-  if (line.config_path) {
-    loaded.path = *line.config_path;
-  } else {
-    auto found = config::FindDefault();
-    if (!found.ok()) return Misconfigured(Message(found.status()));
-    loaded.path = *std::move(found);
-  }
-  auto text = config::Load(loaded.path);
+  const StatusOr<std::string> path = line.config_path ? *line.config_path : config::FindDefault();
+  if (!path.ok()) return Misconfigured(Message(path.status()));
+  const auto text = config::Load(*path);
   if (!text.ok()) return Misconfigured(Message(text.status()));
-  loaded.text = *std::move(text);
-  loaded.parsed = config::Parse(loaded.text, {.joins = !line.join.empty()});
-  if (loaded.parsed.file) return loaded;
-  // The file of a cluster that has shrunk may list too few nodes for its old cluster.replication.
-  config::ParseResult of_member = config::Parse(loaded.text, {.joins = true});
-  if (of_member.file && IsBoundToCluster(line, *of_member.file, loaded.path)) {
-    loaded.parsed = std::move(of_member);
+  config::ParseResult parsed = config::Parse(*text, {.joins = !line.join.empty()});
+  if (!parsed.file) {
+    // The file of a cluster that has shrunk may list too few nodes for its old cluster.replication.
+    config::ParseResult of_member = config::Parse(*text, {.joins = true});
+    if (of_member.file && IsBoundToCluster(line, *of_member.file, *path))
+      parsed = std::move(of_member);
   }
-  return loaded;
+  std::string rendered = config::Render(parsed.diagnostics, *text, *path);
+  if (!parsed.file) return Misconfigured(std::move(rendered));
+  return Loaded{*path, *text, *std::move(parsed.file), std::move(rendered)};
 }
 
 }  // namespace
 
 OrFailure<Setup> MakeSetup(const NodeCommandLine& line, std::optional<uint64_t> memory_limit) {
-  auto loaded = LoadFile(line);
-  if (auto* failure = std::get_if<ExitError>(&loaded)) return *failure;
-  auto& [path, text, parsed] = std::get<Loaded>(loaded);
-  const std::string rendered = std::get<Loaded>(loaded).Rendered();
-  if (!parsed.file) return Misconfigured(rendered);
-  auto index = config::WhichNode(*parsed.file, path, Here(line, *parsed.file));
+  KVD_ASSIGN_OR_FAIL(Loaded loaded, LoadFile(line));
+  auto index = config::WhichNode(loaded.file, loaded.path, Here(line, loaded.file));
   if (!index.ok()) return Misconfigured(Message(index.status()));
-  Setup setup{.file = *std::move(parsed.file),
+  Setup setup{.file = std::move(loaded.file),
               .node = {},
-              .path = path,
+              .path = loaded.path,
               .join = line.join,
               .stays = line.stays,
-              .warnings = rendered,
+              .warnings = loaded.warnings,
               .max_feature_level = line.max_feature_level,
               .started_by = std::string(StartedBy(Origin::OfThisProcess(line.in_background)))};
   if (line.log_file) setup.file.log.file = *line.log_file;
-  setup.memory = ShrinkDefaults(setup.file, text, memory_limit.value_or(0));
+  setup.memory = ShrinkDefaults(setup.file, loaded.text, memory_limit.value_or(0));
   setup.node = config::Resolve(setup.file, *index, line.overrides);
   setup.threads = CountThreads(machine::UsableCpus(), setup.node.shards);
   if (const Status fits = config::CheckOverridden(setup.file, setup.node); !fits.ok()) {
@@ -172,13 +158,10 @@ std::string AbsoluteDataDir(const Setup& setup) {
 }
 
 Ended CheckConfig(const NodeCommandLine& line) {
-  auto loaded = LoadFile(line);
-  if (const auto* failure = std::get_if<ExitError>(&loaded)) {
-    return Ends(*failure);
-  }
-  const auto& file = std::get<Loaded>(loaded);
-  Ended ended{.code = file.parsed.file ? kOk : kConfiguration, .out = {}, .error = file.Rendered()};
-  if (!file.parsed.file) return ended;
+  const auto loaded = LoadFile(line);
+  if (const auto* failure = std::get_if<ExitError>(&loaded)) return Ends(*failure);
+  const auto& [path, text, file, warnings] = std::get<Loaded>(loaded);
+  Ended ended{.out = {}, .error = warnings};
   if (line.node_flag || line.node_environment) {
     auto setup = MakeSetup(line);
     if (const auto* failure = std::get_if<ExitError>(&setup)) return Ends(*failure);
@@ -196,19 +179,17 @@ Ended CheckConfig(const NodeCommandLine& line) {
       if (refused) ended.error += fmt::format("{}: warning: {}\n", made.path, *refused);
     }
   }
-  ended.out = fmt::format("{}: ok, cluster {}, {}, {}\n", file.path, file.parsed.file->cluster.name,
-                          Plural(file.parsed.file->nodes.size(), "node"),
-                          Plural(file.parsed.file->cluster.partitions, "partition"));
+  ended.out =
+      fmt::format("{}: ok, cluster {}, {}, {}\n", path, file.cluster.name,
+                  Plural(file.nodes.size(), "node"), Plural(file.cluster.partitions, "partition"));
   return ended;
 }
 
 Ended CheckAccess(const NodeCommandLine& line) {
   auto loaded = LoadFile(line);
   if (const auto* failure = std::get_if<ExitError>(&loaded)) return Ends(*failure);
-  const auto& file = std::get<Loaded>(loaded);
-  if (!file.parsed.file) return Ends(Misconfigured(file.Rendered()));
-  return {.out = DescribeAccess(*file.parsed.file, line.access_of, line.access_key),
-          .error = file.Rendered()};
+  const auto& [path, text, file, warnings] = std::get<Loaded>(loaded);
+  return {.out = DescribeAccess(file, line.access_of, line.access_key), .error = warnings};
 }
 
 namespace {
@@ -216,13 +197,10 @@ namespace {
 Ended PrintClusterWide(const NodeCommandLine& line) {
   auto loaded = LoadFile(line);
   if (const auto* failure = std::get_if<ExitError>(&loaded)) return Ends(*failure);
-  auto& file = std::get<Loaded>(loaded);
-  const std::string rendered = file.Rendered();
-  if (!file.parsed.file) return Ends(Misconfigured(rendered));
-  config::LogSettings& log = file.parsed.file->log;
-  log.level = line.overrides.log_level.value_or(log.level);
-  log.format = line.overrides.log_format.value_or(log.format);
-  return {.out = config::PrintClusterWide(*file.parsed.file), .error = rendered};
+  auto& [path, text, file, warnings] = std::get<Loaded>(loaded);
+  file.log.level = line.overrides.log_level.value_or(file.log.level);
+  file.log.format = line.overrides.log_format.value_or(file.log.format);
+  return {.out = config::PrintClusterWide(file), .error = warnings};
 }
 
 }  // namespace
