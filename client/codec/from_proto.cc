@@ -14,22 +14,17 @@ namespace {
 
 using std::chrono::milliseconds;
 
-NodeState StateOf(v1::NodeState state) {
-  switch (state) {
-    case v1::NODE_STATE_UP:
-      return NodeState::kUp;
-    case v1::NODE_STATE_SUSPECT:
-      return NodeState::kSuspect;
-    case v1::NODE_STATE_DOWN:
-      return NodeState::kDown;
-    case v1::NODE_STATE_JOINING:
-      return NodeState::kJoining;
-    case v1::NODE_STATE_DRAINING:
-      return NodeState::kDraining;
-    default:
-      return NodeState::kUnknown;
-  }
+// The protocol's enums count from 1, in the order of the library's, which end with kUnknown.
+template <typename Enum>
+constexpr Enum EnumOf(int number) {
+  const bool is_known = number >= 1 && number <= static_cast<int>(Enum::kUnknown);
+  return is_known ? static_cast<Enum>(number - 1) : Enum::kUnknown;
 }
+static_assert(EnumOf<NodeState>(v1::NodeState_MAX) == NodeState::kDraining);
+static_assert(EnumOf<JobState>(v1::JobState_MAX) == JobState::kAborted);
+static_assert(EnumOf<Group::Role>(v1::Group::Role_MAX) == Group::Role::kMissing);
+static_assert(EnumOf<Verification::State>(v1::VerifyPartitionResponse::State_MAX) ==
+              Verification::State::kUnreachable);
 
 Duration FromMilliseconds(uint64_t count) {
   // Caps the value at 250 years, so that a bogus one cannot overflow a Duration.
@@ -57,7 +52,7 @@ NodeStatus NodeFromProto(const v1::NodeStatus& node) {
       .address = node.address(),
       .peer_address = node.peer_address(),
       .zone = node.zone(),
-      .state = StateOf(node.state()),
+      .state = EnumOf<NodeState>(node.state()),
       .silent = FromMilliseconds(node.silent_ms()),
       .silent_reason = node.silent_reason(),
       .owned = node.owned(),
@@ -125,72 +120,10 @@ std::optional<RingPartition> PartitionFromProto(const v1::RingPartition& partiti
   return result;
 }
 
+// kReplicas was added behind kUnknown.
 JobKind KindOf(v1::JobKind kind) {
-  switch (kind) {
-    case v1::JOB_KIND_JOIN:
-      return JobKind::kJoin;
-    case v1::JOB_KIND_LEAVE:
-      return JobKind::kLeave;
-    case v1::JOB_KIND_REMOVE:
-      return JobKind::kRemove;
-    case v1::JOB_KIND_REPLACE:
-      return JobKind::kReplace;
-    case v1::JOB_KIND_REBALANCE:
-      return JobKind::kRebalance;
-    case v1::JOB_KIND_REPLICAS:
-      return JobKind::kReplicas;
-    default:
-      return JobKind::kUnknown;
-  }
-}
-
-JobState StateOf(v1::JobState state) {
-  switch (state) {
-    case v1::JOB_STATE_RUNNING:
-      return JobState::kRunning;
-    case v1::JOB_STATE_WAITING:
-      return JobState::kWaiting;
-    case v1::JOB_STATE_ABORTING:
-      return JobState::kAborting;
-    case v1::JOB_STATE_DONE:
-      return JobState::kDone;
-    case v1::JOB_STATE_ABORTED:
-      return JobState::kAborted;
-    default:
-      return JobState::kUnknown;
-  }
-}
-
-Verification::State StateOf(v1::VerifyPartitionResponse::State state) {
-  switch (state) {
-    case v1::VerifyPartitionResponse::STATE_READING:
-      return Verification::State::kReading;
-    case v1::VerifyPartitionResponse::STATE_EQUAL:
-      return Verification::State::kEqual;
-    case v1::VerifyPartitionResponse::STATE_DIFFERENT:
-      return Verification::State::kDifferent;
-    case v1::VerifyPartitionResponse::STATE_DAMAGED:
-      return Verification::State::kDamaged;
-    case v1::VerifyPartitionResponse::STATE_MISSING:
-      return Verification::State::kMissing;
-    case v1::VerifyPartitionResponse::STATE_UNREACHABLE:
-      return Verification::State::kUnreachable;
-    default:
-      return Verification::State::kUnknown;
-  }
-}
-
-Group::Role RoleOf(v1::Group::Role role) {
-  switch (role) {
-    case v1::Group::ROLE_VOTER:
-      return Group::Role::kVoter;
-    case v1::Group::ROLE_LEARNER:
-      return Group::Role::kLearner;
-    case v1::Group::ROLE_MISSING:
-      return Group::Role::kMissing;
-    default:
-      return Group::Role::kUnknown;
-  }
+  static_assert(EnumOf<JobKind>(v1::JOB_KIND_REBALANCE) == JobKind::kRebalance);
+  return kind == v1::JOB_KIND_REPLICAS ? JobKind::kReplicas : EnumOf<JobKind>(kind);
 }
 
 Group GroupFromProto(const v1::Group& message) {
@@ -202,7 +135,7 @@ Group GroupFromProto(const v1::Group& message) {
               .reason = message.reason()};
   for (const v1::Group::Copy& copy : message.copies()) {
     group.copies.push_back({.node = copy.node(),
-                            .role = RoleOf(copy.role()),
+                            .role = EnumOf<Group::Role>(copy.role()),
                             .wished = copy.wished(),
                             .active = copy.active(),
                             .behind = copy.behind()});
@@ -213,7 +146,7 @@ Group GroupFromProto(const v1::Group& message) {
 std::optional<Job> JobFromProto(const v1::Job& message) {
   Job job{.id = message.id(),
           .kind = KindOf(message.kind()),
-          .state = StateOf(message.state()),
+          .state = EnumOf<JobState>(message.state()),
           .nodes = {message.nodes().begin(), message.nodes().end()},
           .asked_by = message.asked_by(),
           .copies = message.copies(),
@@ -342,7 +275,7 @@ std::optional<Ring> FromProto(const v1::GetRingResponse& response) {
     ring.nodes.push_back({.name = node.name(),
                           .address = node.address(),
                           .zone = node.zone(),
-                          .state = StateOf(node.state()),
+                          .state = EnumOf<NodeState>(node.state()),
                           .silent = FromMilliseconds(node.silent_ms())});
   }
   const auto nodes = static_cast<uint32_t>(response.nodes_size());
@@ -420,7 +353,7 @@ std::optional<Verification> FromProto(const v1::VerifyPartitionResponse& respons
   Verification verification{.done = response.done()};
   for (const auto& replica : response.replicas()) {
     verification.replicas.push_back({.node = replica.node(),
-                                     .state = StateOf(replica.state()),
+                                     .state = EnumOf<Verification::State>(replica.state()),
                                      .keys = replica.keys(),
                                      .bytes = replica.bytes(),
                                      .damaged_files = replica.damaged_files()});

@@ -80,19 +80,10 @@ std::optional<Error> BadScan(const KeyRange& range, const ScanOptions& options) 
                                 FormatBytes(kMaxPageBytes)));
 }
 
-v1::ScanRequest::Want WantToProto(Want want) {
-  switch (want) {
-    case Want::kKeys:
-      return v1::ScanRequest::WANT_KEYS;
-    case Want::kHeads:
-      return v1::ScanRequest::WANT_HEADS;
-    case Want::kCount:
-      return v1::ScanRequest::WANT_COUNT;
-    case Want::kValues:
-      break;
-  }
-  return v1::ScanRequest::WANT_VALUES;
+constexpr v1::ScanRequest::Want WantToProto(Want want) {
+  return static_cast<v1::ScanRequest::Want>(static_cast<int>(want) + v1::ScanRequest::WANT_KEYS);
 }
+static_assert(WantToProto(Want::kCount) == v1::ScanRequest::Want_MAX);
 
 // Whether a write (WriteOptions or BatchItem) has an expiry, or any condition besides if_version.
 template <typename Terms>
@@ -145,21 +136,8 @@ void SetExpiry(const Expiry& expiry, v1::KeyWrite& write) {
   }
 }
 
-v1::KeyWrite::Touch::IfEnd IfEndToProto(IfEnd if_end) {
-  switch (if_end) {
-    case IfEnd::kAny:
-      break;
-    case IfEnd::kNone:
-      return v1::KeyWrite::Touch::IF_END_NONE;
-    case IfEnd::kSet:
-      return v1::KeyWrite::Touch::IF_END_SET;
-    case IfEnd::kBefore:
-      return v1::KeyWrite::Touch::IF_END_BEFORE;
-    case IfEnd::kAfter:
-      return v1::KeyWrite::Touch::IF_END_AFTER;
-  }
-  return v1::KeyWrite::Touch::IF_END_UNSPECIFIED;
-}
+using ProtoIfEnd = v1::KeyWrite::Touch::IfEnd;
+static_assert(static_cast<ProtoIfEnd>(IfEnd::kAfter) == v1::KeyWrite::Touch::IfEnd_MAX);
 
 template <typename Terms>
 Result<v1::KeyWrite> WithTerms(v1::KeyWrite write, const Terms& terms) {
@@ -176,7 +154,7 @@ Result<v1::KeyWrite> WithTerms(v1::KeyWrite write, const Terms& terms) {
   if (terms.if_version) write.set_if_version(*terms.if_version);
   if (terms.if_value) write.set_if_value(*terms.if_value);
   if (terms.if_exists.has_value()) write.set_if_exists(*terms.if_exists);
-  if (write.has_touch()) write.mutable_touch()->set_if_end(IfEndToProto(terms.if_end));
+  if (write.has_touch()) write.mutable_touch()->set_if_end(static_cast<ProtoIfEnd>(terms.if_end));
   SetExpiry(terms.expiry, write);
   return write;
 }

@@ -18,21 +18,10 @@ namespace {
 
 using node::KeyWrite;
 
-pb::NodeState StateToProto(node::NodeState state) {
-  switch (state) {
-    case node::NodeState::kUp:
-      return pb::NODE_STATE_UP;
-    case node::NodeState::kSuspect:
-      return pb::NODE_STATE_SUSPECT;
-    case node::NodeState::kDown:
-      return pb::NODE_STATE_DOWN;
-    case node::NodeState::kJoining:
-      return pb::NODE_STATE_JOINING;
-    case node::NodeState::kDraining:
-      return pb::NODE_STATE_DRAINING;
-  }
-  return pb::NODE_STATE_UNSPECIFIED;
+constexpr pb::NodeState StateToProto(node::NodeState state) {
+  return static_cast<pb::NodeState>(static_cast<int>(state) + pb::NODE_STATE_UP);
 }
+static_assert(StateToProto(node::NodeState::kDraining) == pb::NodeState_MAX);
 
 // Rounds up, because a client must never be told that a value is fresher than it is.
 uint64_t MillisecondsUp(Duration duration) {

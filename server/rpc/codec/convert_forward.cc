@@ -141,21 +141,17 @@ std::optional<node::Result> ReadResult(peer_pb::ForwardReply& in) {
     case peer_pb::ForwardReply::kPlan:
       return ReadAdmin(in.plan());
     case peer_pb::ForwardReply::kJobs:
-      if (auto jobs = ReadAdmin(in.jobs())) return *std::move(jobs);
-      return std::nullopt;
+      return ReadAdmin(in.jobs());
     case peer_pb::ForwardReply::kGroups:
-      if (auto groups = ReadAdmin(in.groups())) return *std::move(groups);
-      return std::nullopt;
+      return ReadAdmin(in.groups());
     case peer_pb::ForwardReply::kVerified:
       return ReadAdmin(in.verified());
     case peer_pb::ForwardReply::kClaims:
-      if (auto claims = ReadAdmin(in.claims())) return *std::move(claims);
-      return std::nullopt;
+      return ReadAdmin(in.claims());
     case peer_pb::ForwardReply::kPage:
       return ReadScan(*in.mutable_page());
     case peer_pb::ForwardReply::kWatch:
-      if (auto page = ReadWatch(*in.mutable_watch())) return *std::move(page);
-      return std::nullopt;
+      return ReadWatch(*in.mutable_watch());
     case peer_pb::ForwardReply::kHeld:
       return ReadHeld(*in.mutable_held());
     case peer_pb::ForwardReply::kParts:

@@ -80,21 +80,15 @@ struct WriteBody {
   void operator()(const raft::BeatReply&) const {}
 };
 
-// Returns the common length of the parallel arrays; nullopt if their lengths differ.
-std::optional<int> CountLines(const peer_pb::Beats& in) {
+template <typename MakeBody>
+bool ReadLines(const peer_pb::Beats& in, std::vector<node::GroupMessage>& out, MakeBody body) {
   const int lines = in.group_size();
   const bool agree = in.from_size() == lines && in.to_size() == lines && in.term_size() == lines &&
                      in.round_size() == lines && in.index_size() == lines &&
                      in.current_size() == lines;
-  return agree ? std::optional(lines) : std::nullopt;
-}
-
-template <typename MakeBody>
-bool ReadLines(const peer_pb::Beats& in, std::vector<node::GroupMessage>& out, MakeBody body) {
-  const auto lines = CountLines(in);
-  if (!lines) return false;
-  out.reserve(out.size() + static_cast<size_t>(*lines));
-  for (int i = 0; i < *lines; ++i) {
+  if (!agree) return false;
+  out.reserve(out.size() + static_cast<size_t>(lines));
+  for (int i = 0; i < lines; ++i) {
     out.push_back({.group = GroupId{in.group(i)},
                    .message = {.from = ReplicaId{in.from(i)},
                                .to = ReplicaId{in.to(i)},
@@ -113,48 +107,38 @@ std::optional<raft::AppendRequest> Read(peer_pb::RaftMessage::AppendRequest& in)
                              .entries = *std::move(entries)};
 }
 
-bool ReadBody(peer_pb::RaftMessage& in, raft::Message& out) {
+std::optional<decltype(raft::Message::body)> ReadBody(peer_pb::RaftMessage& in) {
   switch (in.body_case()) {
     case peer_pb::RaftMessage::kVoteRequest:
-      out.body = raft::VoteRequest{.pre = in.vote_request().pre(),
-                                   .transfer = in.vote_request().transfer(),
-                                   .last_index = in.vote_request().last_index(),
-                                   .last_term = in.vote_request().last_term(),
-                                   .configuration = in.vote_request().configuration(),
-                                   .since_index = in.vote_request().since_index(),
-                                   .since_term = in.vote_request().since_term()};
-      return true;
+      return raft::VoteRequest{.pre = in.vote_request().pre(),
+                               .transfer = in.vote_request().transfer(),
+                               .last_index = in.vote_request().last_index(),
+                               .last_term = in.vote_request().last_term(),
+                               .configuration = in.vote_request().configuration(),
+                               .since_index = in.vote_request().since_index(),
+                               .since_term = in.vote_request().since_term()};
     case peer_pb::RaftMessage::kVoteReply:
-      out.body =
-          raft::VoteReply{.pre = in.vote_reply().pre(), .granted = in.vote_reply().granted()};
-      return true;
-    case peer_pb::RaftMessage::kAppendRequest: {
-      auto request = Read(*in.mutable_append_request());
-      if (!request) return false;
-      out.body = *std::move(request);
-      return true;
-    }
+      return raft::VoteReply{.pre = in.vote_reply().pre(), .granted = in.vote_reply().granted()};
+    case peer_pb::RaftMessage::kAppendRequest:
+      return Read(*in.mutable_append_request());
     case peer_pb::RaftMessage::kAppendReply:
-      out.body = raft::AppendReply{.accepted = in.append_reply().accepted(),
-                                   .index = in.append_reply().index(),
-                                   .hint_index = in.append_reply().hint_index(),
-                                   .hint_term = in.append_reply().hint_term()};
-      return true;
+      return raft::AppendReply{.accepted = in.append_reply().accepted(),
+                               .index = in.append_reply().index(),
+                               .hint_index = in.append_reply().hint_index(),
+                               .hint_term = in.append_reply().hint_term()};
     case peer_pb::RaftMessage::kInstallRequest: {
       auto configuration = raft::DecodeConfiguration(in.install_request().configuration());
-      if (!configuration.ok()) return false;
-      out.body = raft::InstallRequest{{.index = in.install_request().index(),
-                                       .term = in.install_request().term(),
-                                       .configuration = *std::move(configuration)}};
-      return true;
+      if (!configuration.ok()) return std::nullopt;
+      return raft::InstallRequest{{.index = in.install_request().index(),
+                                   .term = in.install_request().term(),
+                                   .configuration = *std::move(configuration)}};
     }
     case peer_pb::RaftMessage::kTimeoutNow:
-      out.body = raft::TimeoutNow{};
-      return true;
+      return raft::TimeoutNow{};
     case peer_pb::RaftMessage::BODY_NOT_SET:
-      return false;
+      break;
   }
-  return false;
+  return std::nullopt;
 }
 
 void WriteMessage(const node::GroupMessage& in, peer_pb::Frame& out) {
@@ -189,14 +173,14 @@ bool ReadRaft(peer_pb::Frame& in, std::vector<node::GroupMessage>& out) {
   if (!UnpackAppends(in.packed_appends(), out)) return false;
   out.reserve(out.size() + static_cast<size_t>(in.raft_size()));
   for (peer_pb::RaftMessage& message : *in.mutable_raft()) {
-    node::GroupMessage read{.group = GroupId{message.group()},
-                            .message = {.from = ReplicaId{message.from()},
-                                        .to = ReplicaId{message.to()},
-                                        .term = message.term(),
-                                        .body = {}},
-                            .landmark = {message.landmark_index(), message.landmark_time_ms()}};
-    if (!ReadBody(message, read.message)) return false;
-    out.push_back(std::move(read));
+    auto body = ReadBody(message);
+    if (!body) return false;
+    out.push_back({.group = GroupId{message.group()},
+                   .message = {.from = ReplicaId{message.from()},
+                               .to = ReplicaId{message.to()},
+                               .term = message.term(),
+                               .body = *std::move(body)},
+                   .landmark = {message.landmark_index(), message.landmark_time_ms()}});
   }
   return ReadLines(in.beats(), out, beat) && ReadLines(in.beat_replies(), out, reply);
 }

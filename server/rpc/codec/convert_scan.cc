@@ -13,34 +13,15 @@ namespace {
 
 using ProtoScanEntries = google::protobuf::RepeatedPtrField<pb::ScanResponse::Entry>;
 
-std::optional<node::ScanWant> WantFromProto(pb::ScanRequest::Want want) {
-  switch (want) {
-    case pb::ScanRequest::WANT_KEYS:
-      return node::ScanWant::kKeys;
-    case pb::ScanRequest::WANT_HEADS:
-      return node::ScanWant::kHeads;
-    case pb::ScanRequest::WANT_UNSPECIFIED:
-    case pb::ScanRequest::WANT_VALUES:
-      return node::ScanWant::kValues;
-    case pb::ScanRequest::WANT_COUNT:
-      return node::ScanWant::kCount;
-    default:
-      return std::nullopt;
-  }
+constexpr pb::ScanRequest::Want WantToProto(node::ScanWant want) {
+  return static_cast<pb::ScanRequest::Want>(static_cast<int>(want) + pb::ScanRequest::WANT_KEYS);
 }
+static_assert(WantToProto(node::ScanWant::kCount) == pb::ScanRequest::Want_MAX);
 
-pb::ScanRequest::Want WantToProto(node::ScanWant want) {
-  switch (want) {
-    case node::ScanWant::kKeys:
-      return pb::ScanRequest::WANT_KEYS;
-    case node::ScanWant::kHeads:
-      return pb::ScanRequest::WANT_HEADS;
-    case node::ScanWant::kValues:
-      return pb::ScanRequest::WANT_VALUES;
-    case node::ScanWant::kCount:
-      return pb::ScanRequest::WANT_COUNT;
-  }
-  return pb::ScanRequest::WANT_UNSPECIFIED;
+std::optional<node::ScanWant> WantFromProto(pb::ScanRequest::Want want) {
+  if (!pb::ScanRequest::Want_IsValid(want)) return std::nullopt;
+  if (want == pb::ScanRequest::WANT_UNSPECIFIED) return node::ScanWant::kValues;
+  return static_cast<node::ScanWant>(want - pb::ScanRequest::WANT_KEYS);
 }
 
 Direction DirectionFromProto(bool reverse) {
