@@ -11,7 +11,8 @@ kvd_module(server/resp
           commands/scan_options.cc commands/strings.cc commands/workspace.cc
           info/census.cc info/statistics.cc
           port/availability.cc port/listeners.cc port/node_backend.cc port/polled_socket.cc
-          port/port.cc port/shared_socket.cc port/socket.cc port/socket_thread.cc port/worker.cc
+          port/port.cc port/port_cluster.cc port/shared_socket.cc port/socket.cc
+          port/socket_thread.cc port/worker.cc
           pubsub/audience.cc pubsub/broker.cc pubsub/keyspace_events.cc pubsub/roster.cc
           rounds/changed_pages.cc rounds/commit.cc rounds/delivery.cc rounds/drafts.cc
           rounds/group_commit.cc rounds/key_reader.cc rounds/recent_commits.cc

@@ -139,9 +139,11 @@ class Port {
   void UpdateMetrics();
   void CheckConnections();
   void Close(uint64_t id, std::string_view why_dropped = "");
+  [[nodiscard]] Status Listen();
+
+  // In port_cluster.cc.
   void OnView(const node::ClusterView& view);
   void ElectMaster(const node::ClusterView& view);
-  [[nodiscard]] Status Listen();
   void ListenAgain();
   void SendClientsAway();
 

@@ -260,7 +260,7 @@ void AnnounceLoss(ServerState& server) {
 }
 
 bool IsSentinelChannel(std::string_view name, const Settings& settings) {
-  if (settings.resp.sentinel_name.empty()) return false;
+  if (!settings.is_sentinel()) return false;
   if (name.ends_with(kLibraryChannel)) return true;
   for (const std::string_view sign : {"+", "-", "[-+]", "[+-]"}) {
     if (!name.starts_with(sign)) continue;
@@ -275,7 +275,7 @@ bool IsReservedChannel(std::string_view name, const Settings& settings) {
   constexpr auto kChannels = std::to_array<std::string_view>(
       {"+switch-master", "switch-master", "+sentinel", "+slave", "+slave-reconf-done",
        "+replica-reconf-done", "+sdown", "-sdown", "[-+]sdown", "+odown", "-odown", "[-+]odown"});
-  return !settings.resp.sentinel_name.empty() && std::ranges::count(kChannels, name) > 0;
+  return settings.is_sentinel() && std::ranges::count(kChannels, name) > 0;
 }
 
 }  // namespace kvd::resp

@@ -31,6 +31,8 @@ struct Settings {
 
   // Lets tests and the simulator send the pages of small commits ahead.
   uint64_t max_commit_bytes = partition::Mutation::kMaxBytes;
+
+  [[nodiscard]] bool is_sentinel() const { return !resp.sentinel_name.empty(); }
 };
 
 // What the node knows of its cluster. All is 0 until it has one.
