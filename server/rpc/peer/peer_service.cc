@@ -9,7 +9,6 @@
 
 #include "server/rpc/codec/convert.h"
 #include "server/rpc/transport/response_timeout.h"
-#include "server/rpc/transport/unary_call.h"
 #include "server/runtime/effect_lock.h"
 
 namespace kvd::rpc {
@@ -26,30 +25,6 @@ std::string MetadataOf(const grpc::ServerContext& context, const char* key) {
 }
 
 }  // namespace
-
-class PeerService::HelloCall final
-    : public UnaryCall<peer_pb::Peer, peer_pb::HelloRequest, peer_pb::HelloResponse> {
- public:
-  static void New(PeerService& owner) { (new HelloCall(owner))->Announce(); }
-
-  [[nodiscard]] const peer_pb::HelloRequest& hello() { return request(); }
-  [[nodiscard]] const grpc::ServerContext& call() const { return context(); }
-
-  void Answer(const topology::HelloResponse& answer) {
-    response() = ToProto(answer);
-    Finish(grpc::Status::OK);
-  }
-  void Refuse(const Refusal& refusal) { Finish(owner_.ToStatus(refusal, context())); }
-
- private:
-  explicit HelloCall(PeerService& owner)
-      : UnaryCall({owner.service_, owner.hello_, owner.loop_}), owner_(owner) {}
-
-  void AnnounceNext() override { New(owner_); }
-  void Handle() override { owner_.Ask(*this); }
-
-  PeerService& owner_;
-};
 
 // An incoming Peer.Link call, until it becomes an AcceptedLink or is refused.
 class PeerService::LinkCall final : public Completion {
@@ -135,7 +110,7 @@ void PeerService::Register(grpc::ServerBuilder& builder) {
 }
 
 void PeerService::Start() {
-  HelloCall::New(*this);
+  HelloCall::Serve({service_, hello_, loop_}, [this](HelloCall& call) { Ask(call); });
   LinkCall::New(*this, nullptr);
   UnknownCall::New(*this);
 }
@@ -151,17 +126,21 @@ grpc::Status PeerService::ToStatus(const Refusal& refusal, const grpc::ServerCon
   return ToGrpc(refusal);
 }
 
+void PeerService::Refuse(HelloCall& call, const Refusal& refusal) {
+  call.Finish(ToStatus(refusal, call.context()));
+}
+
 void PeerService::Ask(HelloCall& call) {
-  const Proof proof = credentials_.ProofOf(*call.call().auth_context());
-  if (!proof.IsOfSome()) return call.Refuse(NotCertified("a node"));
-  auto read = FromProto(call.hello());
+  const Proof proof = credentials_.ProofOf(*call.context().auth_context());
+  if (!proof.IsOfSome()) return Refuse(call, NotCertified("a node"));
+  auto read = FromProto(call.request());
   if (!read) {
-    return call.Refuse(
-        {.reason = Reason::kBadRequest,
-         .message = "malformed Hello: an identity is missing or has a wrong length"});
+    return Refuse(call,
+                  {.reason = Reason::kBadRequest,
+                   .message = "malformed Hello: an identity is missing or has a wrong length"});
   }
   if (!proof.IsOf(read->from.name)) {
-    return call.Refuse(NotCertified("node " + read->from.name));
+    return Refuse(call, NotCertified("node " + read->from.name));
   }
   topology::HelloId id;
   bool stopping = false;
@@ -171,7 +150,7 @@ void PeerService::Ask(HelloCall& call) {
     id = topology::HelloId{++last_id_};
     if (!stopping) waiting_[id] = &call;
   }
-  if (stopping) return call.Refuse(Stopping());
+  if (stopping) return Refuse(call, Stopping());
   runtime_.PostToFirst([id, request = *std::move(read)](node::Node& node, Instant now) {
     node.OnHello(id, request, now);
   });
@@ -185,7 +164,8 @@ void PeerService::Answer(topology::HelloId id, const topology::HelloResponse& re
     if (!taken) return;
     call = taken.mapped();
   }
-  call->Answer(response);
+  call->response() = ToProto(response);
+  call->Finish(grpc::Status::OK);
 }
 
 void PeerService::Stop() {
@@ -195,7 +175,7 @@ void PeerService::Stop() {
     stopping_ = true;
     waiting = std::exchange(waiting_, {});
   }
-  for (const auto& [id, call] : waiting) call->Refuse(Stopping());
+  for (const auto& [id, call] : waiting) Refuse(*call, Stopping());
 }
 
 }  // namespace kvd::rpc

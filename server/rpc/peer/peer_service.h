@@ -15,6 +15,7 @@
 #include "server/rpc/transport/credentials.h"
 #include "server/rpc/transport/event_loop.h"
 #include "server/rpc/transport/refusals.h"
+#include "server/rpc/transport/unary_call.h"
 #include "server/runtime/runtime.h"
 #include "server/topology/founding.h"
 
@@ -41,12 +42,14 @@ class PeerService {
   void Stop() ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
-  class HelloCall;
+  using HelloCall = PlainCall<peer_pb::Peer, peer_pb::HelloRequest, peer_pb::HelloResponse>;
   class LinkCall;
   class UnknownCall;
 
   // Converts a refusal to a gRPC status, and logs callers that failed authentication.
   [[nodiscard]] grpc::Status ToStatus(const Refusal& refusal, const grpc::ServerContext& call);
+
+  void Refuse(HelloCall& call, const Refusal& refusal);
 
   // Passes a Hello to the node, if the caller's certificate matches the name that it claims.
   void Ask(HelloCall& call) ABSL_LOCKS_EXCLUDED(mu_);

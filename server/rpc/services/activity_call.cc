@@ -49,30 +49,31 @@ void FillExpiring(const ClientPort& port, const std::string& node,
 
 }  // namespace
 
-void ActivityCall::Handle() {
+void GetActivity(ActivityCall& call, ClientPort& port, const AdminService::Tuning& tuning) {
   constexpr std::array kAdmin = {config::Permission::kAdmin};
   constexpr std::array kRead = {config::Permission::kRead};
-  const Caller caller = port_.CallerOf(context());
-  if (const auto refusal = port_.gateway.Admit(caller, {"see who is busy", kAdmin})) {
-    return Finish(ToGrpc(*refusal));
+  const Caller caller = port.CallerOf(call.context());
+  if (const auto refusal = port.gateway.Admit(caller, {"see who is busy", kAdmin})) {
+    return call.Finish(ToGrpc(*refusal));
   }
-  const auto report = port_.gateway.activity().Report(runtime::SteadyClock().Now());
-  const auto rules = port_.gateway.rules();
-  response().set_node(tuning_.node);
-  FillCache(tuning_.cache_needs(), *response().mutable_cache());
-  if (port_.credentials.has_tls()) {
-    FillExpiring(port_, tuning_.node, *response().mutable_expiring_certificates());
+  const auto report = port.gateway.activity().Report(runtime::SteadyClock().Now());
+  const auto rules = port.gateway.rules();
+  pb::GetActivityResponse& response = call.response();
+  response.set_node(tuning.node);
+  FillCache(tuning.cache_needs(), *response.mutable_cache());
+  if (port.credentials.has_tls()) {
+    FillExpiring(port, tuning.node, *response.mutable_expiring_certificates());
   }
-  FillRates(report.total, *response().mutable_total());
-  for (const auto& row : report.clients) FillRow(row, *response().add_clients());
+  FillRates(report.total, *response.mutable_total());
+  for (const auto& row : report.clients) FillRow(row, *response.add_clients());
   for (const auto& row : report.keys) {
     if (caller && rules->WhyNot(*caller, {"get", kRead, row.name})) {
-      response().set_hidden_accesses(response().hidden_accesses() + row.rates.accesses());
+      response.set_hidden_accesses(response.hidden_accesses() + row.rates.accesses());
     } else {
-      FillRow(row, *response().add_keys());
+      FillRow(row, *response.add_keys());
     }
   }
-  Finish(grpc::Status::OK);
+  call.Finish(grpc::Status::OK);
 }
 
 }  // namespace kvd::rpc

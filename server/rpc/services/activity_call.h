@@ -10,23 +10,8 @@
 
 namespace kvd::rpc {
 
-class ActivityCall final
-    : public UnaryCall<pb::Admin, pb::GetActivityRequest, pb::GetActivityResponse> {
- public:
-  // `tuning` must outlive the call.
-  static void New(const Method& method, ClientPort& port, const AdminService::Tuning& tuning) {
-    (new ActivityCall(method, port, tuning))->Announce();
-  }
+using ActivityCall = PlainCall<pb::Admin, pb::GetActivityRequest, pb::GetActivityResponse>;
 
- private:
-  ActivityCall(const Method& method, ClientPort& port, const AdminService::Tuning& tuning)
-      : UnaryCall(method), port_(port), tuning_(tuning) {}
-
-  void AnnounceNext() override { New(method(), port_, tuning_); }
-  void Handle() override;
-
-  ClientPort& port_;
-  const AdminService::Tuning& tuning_;
-};
+void GetActivity(ActivityCall& call, ClientPort& port, const AdminService::Tuning& tuning);
 
 }  // namespace kvd::rpc

@@ -38,6 +38,10 @@ class AdminService {
   void Start();
 
  private:
+  // Serves a method whose calls are operations of the node.
+  template <typename Request, typename Response>
+  void StartOperation(const char* method, Asked (*parse)(Request&));
+
   EventLoop& loop_;
   ClientPort& port_;
   const Tuning tuning_;

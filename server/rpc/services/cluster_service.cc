@@ -63,55 +63,35 @@ grpc::Status Unheard() {
                  .retry_after = std::chrono::milliseconds(50)});
 }
 
+}  // namespace
+
 template <typename Request, typename Response>
-class Question final : public UnaryCall<pb::Cluster, Request, Response> {
- public:
-  using Base = UnaryCall<pb::Cluster, Request, Response>;
-  using Method = typename Base::Method;
-
-  static void New(const Method& method, runtime::Runtime& runtime, ClientPort& port,
-                  const Links& links) {
-    (new Question(method, runtime, port, links))->Announce();
-  }
-
- private:
-  Question(const Method& method, runtime::Runtime& runtime, ClientPort& port, const Links& links)
-      : Base(method), runtime_(runtime), port_(port), links_(links) {}
-
-  void AnnounceNext() override { New(this->method(), runtime_, port_, links_); }
-
-  void Handle() override {
+void ClusterService::StartQuestion(const char* method) {
+  using Call = PlainCall<pb::Cluster, Request, Response>;
+  Call::Serve({service_, service_.IndexOf(method), loop_}, [this](Call& call) {
     constexpr bool kWithRing = std::is_same_v<Response, pb::GetRingResponse>;
     // Any client with a certificate may ping. The other calls need at least one permission.
     if constexpr (!std::is_same_v<Response, pb::PingResponse>) {
       const auto refusal =
-          port_.gateway.Admit(port_.CallerOf(this->context()),
+          port_.gateway.Admit(port_.CallerOf(call.context()),
                               {kWithRing ? "look at the ring" : "look at the status", {}});
-      if (refusal) return this->Finish(ToGrpc(*refusal));
+      if (refusal) return call.Finish(ToGrpc(*refusal));
     }
     if constexpr (std::is_same_v<Response, pb::GetStatusResponse>) {
-      AddTraffic(port_.gateway.metrics(), this->response());
+      AddTraffic(port_.gateway.metrics(), call.response());
     }
-    runtime::CollectView(runtime_, kWithRing, [this](std::optional<runtime::CollectedView> seen) {
+    const auto answer = [this, &call](std::optional<runtime::CollectedView> seen) {
       if (seen) AddLinkFailures(links_, seen->cluster);
-      this->Finish(seen ? Fill(*seen, this->response()) : Unheard());
-    });
-  }
-
-  runtime::Runtime& runtime_;
-  ClientPort& port_;
-  const Links& links_;
-};
-
-}  // namespace
+      call.Finish(seen ? Fill(*seen, call.response()) : Unheard());
+    };
+    runtime::CollectView(runtime_, kWithRing, answer);
+  });
+}
 
 void ClusterService::Start() {
-  Question<pb::PingRequest, pb::PingResponse>::New({service_, service_.IndexOf("Ping"), loop_},
-                                                   runtime_, port_, links_);
-  Question<pb::GetStatusRequest, pb::GetStatusResponse>::New(
-      {service_, service_.IndexOf("GetStatus"), loop_}, runtime_, port_, links_);
-  Question<pb::GetRingRequest, pb::GetRingResponse>::New(
-      {service_, service_.IndexOf("GetRing"), loop_}, runtime_, port_, links_);
+  StartQuestion<pb::PingRequest, pb::PingResponse>("Ping");
+  StartQuestion<pb::GetStatusRequest, pb::GetStatusResponse>("GetStatus");
+  StartQuestion<pb::GetRingRequest, pb::GetRingResponse>("GetRing");
 }
 
 }  // namespace kvd::rpc

@@ -24,6 +24,9 @@ class ClusterService {
   void Start();
 
  private:
+  template <typename Request, typename Response>
+  void StartQuestion(const char* method);
+
   EventLoop& loop_;
   runtime::Runtime& runtime_;
   ClientPort& port_;

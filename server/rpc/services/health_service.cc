@@ -9,31 +9,9 @@ namespace {
 namespace health_pb = ::grpc::health::v1;
 using Request = health_pb::HealthCheckRequest;
 using Response = health_pb::HealthCheckResponse;
+using CheckCall = PlainCall<health_pb::Health, Request, Response>;
 
 }  // namespace
-
-class HealthService::CheckCall final : public UnaryCall<health_pb::Health, Request, Response> {
- public:
-  static void New(HealthService& owner) { (new CheckCall(owner))->Announce(); }
-
- private:
-  explicit CheckCall(HealthService& owner)
-      : UnaryCall({owner.service_, owner.check_, owner.loop_}), owner_(owner) {}
-
-  void AnnounceNext() override { New(owner_); }
-
-  void Handle() override {
-    const auto status = owner_.StatusOf(request().service());
-    if (status == Response::SERVICE_UNKNOWN) {
-      return Finish(ToGrpc(
-          {.reason = Reason::kNotFound, .message = "no such service: " + request().service()}));
-    }
-    response().set_status(status);
-    Finish(grpc::Status::OK);
-  }
-
-  HealthService& owner_;
-};
 
 // One Watch stream. Deletes itself when the client is gone or the stream is finished.
 class HealthService::Watch {
@@ -115,7 +93,16 @@ class HealthService::Watch {
 };
 
 void HealthService::Start() {
-  CheckCall::New(*this);
+  CheckCall::Serve({service_, check_, loop_}, [this](CheckCall& call) {
+    const std::string& service = call.request().service();
+    const auto status = StatusOf(service);
+    if (status == Response::SERVICE_UNKNOWN) {
+      return call.Finish(
+          ToGrpc({.reason = Reason::kNotFound, .message = "no such service: " + service}));
+    }
+    call.response().set_status(status);
+    call.Finish(grpc::Status::OK);
+  });
   Watch::New(*this);
 }
 

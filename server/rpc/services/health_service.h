@@ -31,7 +31,6 @@ class HealthService {
 
  private:
   using ServingStatus = grpc::health::v1::HealthCheckResponse::ServingStatus;
-  class CheckCall;
   class Watch;
 
   [[nodiscard]] ServingStatus StatusOf(const std::string& service) const;

@@ -8,6 +8,7 @@
 #include <grpcpp/server_context.h>
 #include <grpcpp/support/async_unary_call.h>
 
+#include <functional>
 #include <memory>
 #include <utility>
 
@@ -86,6 +87,37 @@ class UnaryCall : public Completion {
   grpc::ServerAsyncResponseWriter<Response> writer_;
   bool finishing_ = false;
   bool is_sent_ = false;
+};
+
+// A call that has no state of its own, so that a function can handle it.
+template <typename Api, typename Request, typename Response>
+class PlainCall final : public UnaryCall<Api, Request, Response> {
+ public:
+  using Base = UnaryCall<Api, Request, Response>;
+
+  // Must call Finish() once, now or later.
+  using Handler = std::function<void(PlainCall& call)>;
+
+  // Passes every call of `method` to `handler`, on the event loop.
+  static void Serve(const typename Base::Method& method, Handler handler) {
+    (new PlainCall(method, std::move(handler)))->Announce();
+  }
+
+  using Base::context;
+  using Base::Finish;
+  using Base::request;
+  using Base::response;
+
+ private:
+  PlainCall(const typename Base::Method& method, Handler handler)
+      : Base(method), handler_(std::move(handler)) {}
+
+  void AnnounceNext() override { Serve(this->method(), handler_); }
+
+  // The handler is taken out first, because it may outlive the call.
+  void Handle() override { std::exchange(handler_, nullptr)(*this); }
+
+  Handler handler_;
 };
 
 }  // namespace kvd::rpc
