@@ -31,6 +31,10 @@ enum class ErrorKind : uint8_t {
 [[nodiscard]] std::string_view KindName(ErrorKind kind);
 std::ostream& operator<<(std::ostream& out, ErrorKind kind);
 
+// Keys of Error::metadata that are present if no endpoint answered, and one failed for this cause.
+inline constexpr char kConnectionRefused[] = "connection_refused";
+inline constexpr char kCertificateExpired[] = "certificate_expired";
+
 struct UnsettledCommit;
 
 struct Error {

@@ -11,9 +11,11 @@ kvd_module(client/kvctl
           jobs/commands_change.cc jobs/commands_jobs.cc jobs/follow.cc jobs/progress.cc
           jobs/commands_maintenance.cc jobs/refresh.cc jobs/render_jobs.cc jobs/render_plan.cc
           jobs/rollout.cc
-          health/advice.cc health/catch_up.cc health/explanation.cc health/health.cc
-          health/outlook.cc health/partition_list.cc health/absence.cc health/link_faults.cc
-          health/ownership.cc health/service_hints.cc health/survey.cc
+          health/absence.cc health/advice.cc health/crowding.cc
+          health/explanation.cc health/health.cc health/link_faults.cc health/node_checks.cc
+          health/node_texts.cc health/outlook.cc health/ownership.cc
+          health/placement_checks.cc health/preference.cc health/reach_checks.cc
+          health/service_hints.cc health/settings_checks.cc health/survey.cc health/time_checks.cc
           keys/bulk.cc keys/commands_batch.cc keys/commands_data.cc keys/commands_read.cc
           keys/commands_scan.cc keys/delete_prefix.cc keys/lock_guard.cc keys/whole_key.cc
           keys/commands_du.cc keys/space_tally.cc
@@ -31,12 +33,12 @@ kvd_module(client/kvctl
           replicate/target_history.cc replicate/target_writer.cc replicate/collection_copier.cc
           shell/commands_completion.cc shell/commands_context.cc shell/commands_shell.cc
           shell/completion.cc shell/grouped_puts.cc shell/line_reader.cc shell/shell_syntax.cc
-          status/activity_poller.cc status/certificate_findings.cc status/cluster_activity.cc
+          status/activity_poller.cc status/cluster_activity.cc
           status/commands_cluster.cc status/commands_node.cc status/commands_top.cc
-          status/commands_verify.cc status/crowding.cc status/diagnosis.cc
+          status/commands_verify.cc
           status/render_ring.cc status/render_status.cc
-          status/render_top.cc status/verify_report.cc status/reach_findings.cc status/surveyor.cc
-          status/render_findings.cc status/commands_prefer.cc status/preference.cc
+          status/render_top.cc status/verify_report.cc status/surveyor.cc
+          status/commands_prefer.cc
           term/console.cc term/escape.cc term/interrupt.cc term/layout.cc term/typed_bytes.cc
           transfer/cluster_clock.cc transfer/collection_writer.cc transfer/commands_export.cc
           transfer/commands_import.cc transfer/export_collections.cc transfer/export_file.cc

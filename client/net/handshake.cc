@@ -12,6 +12,7 @@
 #include <chrono>
 #include <memory>
 
+#include "common/link_failure.h"
 #include "config/host_port.h"
 
 namespace kvd::client {
@@ -23,6 +24,7 @@ struct Free {
 };
 
 constexpr char kClosed[] = "connected, but it closes the connection: not kvd, or just stopping";
+constexpr char kExpired[] = "has a certificate that has expired";
 constexpr char kHttp[] =
     "speaks HTTP, like http_listen; clients use the address of a node, by default port 7400";
 
@@ -106,7 +108,7 @@ class Trial {
                       "the certificate",
                       host)};
     }
-    if (error == X509_V_ERR_CERT_HAS_EXPIRED) return {"has a certificate that has expired"};
+    if (error == X509_V_ERR_CERT_HAS_EXPIRED) return {kExpired};
     if (error != X509_V_OK) return {"has a certificate that the CA given (--cacert) did not sign"};
     if (!SpeaksTls()) {
       return {ERR_peek_error() != 0 ? "does not speak TLS; leave out --cacert, --cert and --key"
@@ -214,12 +216,14 @@ bool IsUnexplained(const std::string& why) {
 
 Error NobodyAnswered(std::string whys, bool not_authenticated) {
   if (whys.empty()) whys = "out of time";
-  if (!not_authenticated) {
-    return {.kind = ErrorKind::kUnreachable, .message = "no endpoint answered: " + whys};
+  Error error{.kind = ErrorKind::kUnreachable, .message = "no endpoint answered: " + whys};
+  if (not_authenticated) {
+    error = {ErrorKind::kRefused, Reason::kUnauthenticated, "not authenticated: " + whys};
   }
-  return {.kind = ErrorKind::kRefused,
-          .reason = Reason::kUnauthenticated,
-          .message = "not authenticated: " + whys};
+  if (whys.find(link_failure::kRefused) != std::string::npos)
+    error.metadata[kConnectionRefused] = "true";
+  if (whys.find(kExpired) != std::string::npos) error.metadata[kCertificateExpired] = "true";
+  return error;
 }
 
 }  // namespace kvd::client

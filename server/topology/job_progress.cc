@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/phrases.h"
 #include "server/topology/rules.h"
 
 namespace kvd::topology {
@@ -165,7 +166,7 @@ std::string Describe(const JobProgress::Waiting& waiting, const Topology& topolo
     case Obstacle::Why::kVoterBehind:
       return fmt::format("{} has not caught up; {} waits for it", node, group);
     case Obstacle::Why::kVoterDamaged:
-      return fmt::format("{} is damaged, so {} keeps its other replicas", node, group);
+      return fmt::format("{}{}, so {} keeps its other replicas", node, phrases::kIsDamaged, group);
     default:
       return fmt::format("{} is silent; {} waits for it", node, group);
   }

@@ -22,11 +22,12 @@ class Wall(NamedTuple):
     what: str
     includes: str | None          # A pattern the whole of an include's target matches.
     code: str | None              # A pattern found anywhere in the code.
-    only_in: tuple[str, ...] = ()      # Modules on the inside,
+    only_in: tuple[str, ...] = ()      # Modules or files on the inside,
     not_in: tuple[str, ...] = EVERYWHERE  # of the folders the wall is about.
 
     def keeps_out(self, path: str) -> bool:
-        return module_of(path, self.not_in) is not None and module_of(path, self.only_in) is None
+        is_inside = path in self.only_in or module_of(path, self.only_in) is not None
+        return module_of(path, self.not_in) is not None and not is_inside
 
 
 WALLS = (
@@ -69,6 +70,10 @@ WALLS = (
     Wall("input or output",
          r"iostream|fstream|filesystem|cstdio|stdio\.h|unistd\.h|fcntl\.h|sys/.*",
          r"\bstd::(cout|cerr|clog|cin|ifstream|ofstream|fstream|filesystem)\b", not_in=PURE),
+    Wall("a decision by the text of a message", r"common/(link_failure|phrases)\.h",
+         r"\b(message|error|\w*reason|waiting_for|\w+_cause|\w+_obstacle|what)"
+         r"\.(r?find|starts_with|ends_with)\(",
+         only_in=("client/kvctl/health/node_texts.cc",), not_in=("client/kvctl",)),
 )
 
 

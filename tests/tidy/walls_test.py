@@ -32,6 +32,8 @@ CASES = (
     ("double", "double d = 0;", "server/heartbeat/d.cc", "server/observability/m.cc"),
     ("chance", "std::mt19937 g;", "server/raft/election.cc", "server/rpc/dial.cc"),
     ("output", "std::cerr << x;", "server/node/node.cc", "client/kvctl/main.cc"),
+    ("wording", 'job.reason.starts_with("n1");', "client/kvctl/health/advice.cc",
+     "client/kvctl/health/node_texts.cc"),
 )
 
 

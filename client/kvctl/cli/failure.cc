@@ -127,7 +127,9 @@ std::string FailureJson(const Failure& failure) {
   error["message"] = Visible(failure.message);
   error["exit_code"] = static_cast<int>(failure.exit_code);
   for (const auto& [field, value] : failure.metadata) {
-    if (error.contains(field)) continue;
+    const bool is_cause =
+        field == client::kConnectionRefused || field == client::kCertificateExpired;
+    if (is_cause || error.contains(field)) continue;  // The message names the cause.
     const auto number = config::ParseNumber(value);
     if (IsNumeric(field) && number.ok()) {
       error[field] = *number;

@@ -23,9 +23,6 @@ struct Failure {
 
 [[nodiscard]] Failure UsageFailure(std::string message);
 [[nodiscard]] Failure FromError(const client::Error& error);
-
-// What the message of an error says of an endpoint at which nothing listens.
-inline constexpr std::string_view kConnectionRefused = "connection refused";
 [[nodiscard]] Failure LocalFailure(const Status& status);
 [[nodiscard]] Failure NotFound(std::string_view key);
 

@@ -29,8 +29,8 @@ KeptFiles ProbeKeptFiles(const Session& session, const KeptTls& kept, bool waits
     if (answer.ok()) return KeptFiles::kNeeded;
     const auto other = without->Ping(call);
     if (other.ok()) return KeptFiles::kInTheWay;
-    const bool is_down = answer.error().message.ends_with(kConnectionRefused) ||
-                         other.error().message.ends_with(kConnectionRefused);
+    const bool is_down = answer.error().metadata.contains(client::kConnectionRefused) ||
+                         other.error().metadata.contains(client::kConnectionRefused);
     const bool has_time = session.TimeLeft().value_or(Duration::max()) > kTimeForCommand;
     if (!waits || !is_down || !has_time) return KeptFiles::kUnknown;
     std::this_thread::sleep_for(std::chrono::milliseconds(100));

@@ -189,8 +189,7 @@ Result<> Session::PrintPage(std::string_view page) {
 // empty cluster on the port of a dead node would look like lost data.
 std::string_view Session::AdviceFor(const Failure& failure) const {
   if (shell_ != nullptr && HasReason(failure, Reason::kWrongCluster)) return kShellStays;
-  if (failure.reason != "UNREACHABLE" ||
-      failure.message.find(kConnectionRefused) == std::string::npos) {
+  if (failure.reason != "UNREACHABLE" || !failure.metadata.contains(client::kConnectionRefused)) {
     return "";
   }
   if (!settings_.knows_of_cluster && !access_.cluster_id && !access_.learned) {

@@ -4,61 +4,24 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <cstdint>
-#include <vector>
-
-#include "common/text.h"
+#include <nlohmann/json.hpp>
 
 namespace kvd::kvctl {
-namespace {
 
-std::optional<ClusterAdvice> AdviceOnUnheardHolder(const client::ClusterStatus& status) {
-  const auto node = std::ranges::find_if(
-      status.nodes, [&](const client::NodeStatus& each) { return MayHoldUpgrade(status, each); });
-  if (node == status.nodes.end()) return std::nullopt;
-  return ClusterAdvice{
-      .what = fmt::format("{} keeps the cluster at feature level {}, because it holds the upgrade "
-                          "or runs an older release",
-                          node->name, node->feature_level),
-      .meaning = "newer features are refused",
-      .next = fmt::format("to keep the way back, let another node hold the upgrade before {} is "
-                          "removed or replaced: KVD_MAX_FEATURE_LEVEL={}",
-                          node->name, node->feature_level)};
+std::string AdviceOnDamage(const std::string& node, uint32_t replication) {
+  return fmt::format(
+      "look at the disk of {}; {}", node,
+      replication >= 3
+          ? "it copies its data anew, or kvctl status says what it waits for"
+          : "there are too few replicas to mend it: try a backup now, as it may not start again; "
+            "then restore a backup, or stop it and see what is lost with kvd recover --unreadable");
 }
 
-}  // namespace
-
-bool MayHoldUpgrade(const client::ClusterStatus& status, const client::NodeStatus& node) {
-  return !node.load && node.feature_level != 0 && status.waiting_for.empty() &&
-         std::ranges::any_of(status.nodes, [&](const client::NodeStatus& other) {
-           return other.feature_level > node.feature_level;
-         });
-}
-
-std::optional<ClusterAdvice> AdviceOnHeldUpgrade(const client::ClusterStatus& status) {
-  std::vector<std::string> holders;
-  uint32_t level = UINT32_MAX;
-  for (const client::NodeStatus& node : status.nodes) {
-    if (!node.load || node.load->held_feature_level == 0) continue;
-    holders.push_back(node.name);
-    level = std::min(level, node.load->held_feature_level);
-  }
-  if (holders.empty()) return AdviceOnUnheardHolder(status);
-  return ClusterAdvice{
-      .what = fmt::format("the upgrade is held at feature level {} by {}", level,
-                          fmt::join(holders, ", ")),
-      .meaning = "nodes can go back to a release of that level, and newer features are refused",
-      .next =
-          "to finish the upgrade, restart each node that holds it without "
-          "KVD_MAX_FEATURE_LEVEL or --max-feature-level"};
-}
-
-std::optional<ClusterAdvice> AdviceOnFewReplicas(const client::ClusterStatus& status) {
-  if (status.replication_wished >= 3 || status.nodes.size() < 3) return std::nullopt;
-  return ClusterAdvice{
-      .what = fmt::format("each key has only {}", Plural(status.replication, "replica")),
-      .meaning = "the loss of one node stops the keys it holds",
-      .next = HowToGetThreeReplicas(status)};
+std::string AdviceOnExpiredCertificate(const std::string& node) {
+  return fmt::format(
+      "kvctl cert issue node/{0} --config CLUSTER-FILE --renew, then copy the new certificate and "
+      "key to {0}, which needs no restart",
+      node);
 }
 
 std::string HowToGetThreeReplicas(const client::ClusterStatus& status) {
@@ -67,6 +30,59 @@ std::string HowToGetThreeReplicas(const client::ClusterStatus& status) {
     steps = status.nodes.size() < 3 ? "kvctl help join, then kvctl replicas 3" : "kvctl replicas 3";
   }
   return fmt::format("three nodes and three replicas bear the loss of any one: {}", steps);
+}
+
+std::string NextName(const client::ClusterStatus& status) {
+  std::string stem;
+  uint64_t highest = 0;
+  for (const client::NodeStatus& node : status.nodes) {
+    const size_t digits = node.name.find_last_not_of("0123456789") + 1;
+    if (digits == node.name.size() || node.name.size() - digits > 9) continue;
+    const uint64_t number = std::stoull(node.name.substr(digits));
+    if (number < highest) continue;
+    highest = number;
+    stem = node.name.substr(0, digits);
+  }
+  return stem.empty() ? "NEW" : fmt::format("{}{}", stem, highest + 1);
+}
+
+std::string StallCause(const client::NodeLoad& load) {
+  return load.stall_cause.empty() ? "writes to its log take too long" : load.stall_cause;
+}
+
+std::string Listed(const std::vector<std::string>& names) {
+  constexpr size_t kShown = 3;
+  if (names.size() == 1) return names[0];
+  if (names.size() > kShown + 1) {
+    const std::vector<std::string> first(names.begin(), names.begin() + kShown);
+    return fmt::format("{} and {} others", fmt::join(first, ", "), names.size() - kShown);
+  }
+  const std::vector<std::string> first(names.begin(), names.end() - 1);
+  return fmt::format("{} and {}", fmt::join(first, ", "), names.back());
+}
+
+std::string PartitionListText(std::vector<PartitionId> partitions) {
+  constexpr size_t kMostListed = 4;
+  const bool has_system = std::erase(partitions, client::kSystemPartition) > 0;
+  if (partitions.empty()) return has_system ? "the system group" : "no partition";
+  std::ranges::sort(partitions);
+  std::vector<uint32_t> listed;
+  for (const PartitionId partition : partitions) {
+    if (listed.size() < kMostListed) listed.push_back(partition.value);
+  }
+  const char* rest = has_system ? " and the system group" : "";
+  if (listed.size() < partitions.size()) {
+    return fmt::format("{} partitions ({}, ...){}", partitions.size(), fmt::join(listed, ", "),
+                       rest);
+  }
+  return fmt::format("partition{} {}{}", listed.size() == 1 ? "" : "s", fmt::join(listed, ", "),
+                     rest);
+}
+
+nlohmann::ordered_json PartitionListJson(const std::vector<PartitionId>& partitions) {
+  auto numbers = nlohmann::ordered_json::array();
+  for (const PartitionId partition : partitions) numbers.push_back(partition.value);
+  return numbers;
 }
 
 }  // namespace kvd::kvctl

@@ -1,33 +1,38 @@
-// What `status` and `doctor` say about an operator's choices that leave the cluster healthy.
+// The next steps, and the lists of nodes and partitions, that several checks or commands share.
 //
 // Pure. Threading: no shared state.
 #pragma once
 
-#include <optional>
+#include <cstdint>
+#include <nlohmann/json_fwd.hpp>
 #include <string>
+#include <vector>
 
 #include "client/answers.h"
 
 namespace kvd::kvctl {
 
-struct ClusterAdvice {
-  std::string what;
-  std::string meaning;
-  std::string next;
-};
+// The next step for a node that cannot read some of its data.
+[[nodiscard]] std::string AdviceOnDamage(const std::string& node, uint32_t replication);
 
-// Whether `node` keeps the cluster at a lower feature level than others accept, and nobody has
-// heard why. It then holds the upgrade or runs an older release.
-[[nodiscard]] bool MayHoldUpgrade(const client::ClusterStatus& status,
-                                  const client::NodeStatus& node);
-
-// nullopt unless a node holds an upgrade open, or may do so.
-[[nodiscard]] std::optional<ClusterAdvice> AdviceOnHeldUpgrade(const client::ClusterStatus& status);
-
-// nullopt unless the cluster has the nodes for three replicas, and is set to keep fewer.
-[[nodiscard]] std::optional<ClusterAdvice> AdviceOnFewReplicas(const client::ClusterStatus& status);
+[[nodiscard]] std::string AdviceOnExpiredCertificate(const std::string& node);
 
 // The next step of a cluster that has fewer than three replicas.
 [[nodiscard]] std::string HowToGetThreeReplicas(const client::ClusterStatus& status);
+
+// Suggests a name for a new node: "n4" after "n3".
+[[nodiscard]] std::string NextName(const client::ClusterStatus& status);
+
+// What is too slow at a node with `disk_stalled`.
+[[nodiscard]] std::string StallCause(const client::NodeLoad& load);
+
+// "n1", "n1 and n2", "n1, n2, n3 and 4 others". REQUIRES: `names` is not empty.
+[[nodiscard]] std::string Listed(const std::vector<std::string>& names);
+
+// "partition 3", "partitions 3, 7 and the system group", "40 partitions (0, 1, 2, 3, ...)".
+[[nodiscard]] std::string PartitionListText(std::vector<PartitionId> partitions);
+
+// An array of their numbers.
+[[nodiscard]] nlohmann::ordered_json PartitionListJson(const std::vector<PartitionId>& partitions);
 
 }  // namespace kvd::kvctl

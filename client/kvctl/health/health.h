@@ -1,4 +1,5 @@
-// Assesses a cluster: what is wrong, what that means for clients, and what to do next.
+// Assesses a cluster: what is wrong, what that means for clients, and what to do next. The checks
+// of checks.h add findings. `wait --ready`, `status` and `doctor` only select and print them.
 //
 // Pure. Threading: no shared state.
 #pragma once
@@ -8,53 +9,71 @@
 #include <string_view>
 #include <vector>
 
-#include "client/answers.h"
 #include "client/kvctl/health/survey.h"
 
 namespace kvd::kvctl {
 
-struct Problem {
-  std::string node;     // Empty if the problem concerns the whole cluster.
-  std::string message;  // "n3 is unreachable for 4m12s (connection refused); ..."
+// The commands that run a check. Each scope includes the checks of the scopes before it.
+enum class CheckScope : uint8_t {
+  kReady,   // A wrong finding holds up `wait --ready`.
+  kStatus,  // A wrong finding makes `status` say degraded, but holds up no script.
+  kDoctor,
+};
+
+// Any of the three texts may be empty. A finding without `what` explains the findings before it.
+struct Finding {
+  enum class Grade : uint8_t { kFine, kAdvice, kWrong };
+
+  // A cause has a name only if a later check asks for it.
+  enum class Cause : uint8_t {
+    kOther,
+    kFounding,
+    kNoMember,
+    kHaltedPartitions,
+    kMissingReplicas,
+    kCatchingUp,
+    kFullDisk,
+    kStalledWrites,
+  };
+
+  Cause cause = Cause::kOther;
+  std::string node{};     // Empty if the finding concerns the whole cluster.
+  std::string what{};     // "n3 is unreachable for 4m12s (connection refused); ..."
+  std::string meaning{};  // The consequence for keys, now or after a further failure.
+  std::string next{};     // What the operator should do.
+  Grade grade = Grade::kFine;
+  std::string_view subject{};  // The subject of its check, such as "zones".
 };
 
 struct Health {
   enum class State : uint8_t { kHealthy, kFounding, kDegraded };
 
-  State state = State::kHealthy;
+  std::vector<Finding> findings;
   size_t nodes_up = 0;
-  uint64_t partitions_unavailable = 0;  // The number of partitions without an owner (leader).
-  std::vector<Problem> problems;
-  std::vector<std::string> meaning;  // Consequences for keys, now or after a further failure.
-  std::vector<std::string> next;
+  uint64_t partitions_unavailable = 0;  // Without an owner (leader), or halted by damage.
+
+  // Only `doctor` shows a fine finding, and only if its subject has no worse one.
+  void AddFine(std::string what);
+  void AddAdvice(Finding finding);
+  void AddWrong(Finding finding);
+
+  [[nodiscard]] bool Has(Finding::Cause cause) const;
+  [[nodiscard]] std::vector<std::string> NodesWith(Finding::Cause cause) const;
+  [[nodiscard]] State state() const;
+
+  // The lines of `status`, in its order.
+  [[nodiscard]] std::vector<Finding> problems() const;
+  [[nodiscard]] std::vector<std::string> meanings() const;
+  [[nodiscard]] std::vector<std::string> next_steps() const;
 };
 
-// Healthy means: the cluster is founded, every node is up with disk space and undamaged data, all
+// Ready means: the cluster is founded, every node is up with disk space and undamaged data, all
 // nodes reach each other, and every partition has an owner and all its replicas, voting and caught
 // up. With a ring, the result also names the new owners and the effect of one more failure.
-[[nodiscard]] Health CheckHealth(const Survey& survey);
-[[nodiscard]] inline Health CheckHealth(const client::ClusterStatus& status) {
-  return CheckHealth(Survey{.status = status});
-}
+[[nodiscard]] Health CheckHealth(const Survey& survey, CheckScope scope = CheckScope::kReady);
 
-// Whether the answering node is no member of its cluster, and knows that the cluster exists.
-[[nodiscard]] bool AwaitsAdmission(const client::ClusterStatus& status);
-
-// Finds nodes that are up and differ in their access rules or Redis users, or whose last reload
-// failed. CheckHealth() leaves these out: such a cluster is ready, and a rolling restart with a new
-// cluster file must be able to go on.
-[[nodiscard]] Health CheckSettings(const client::ClusterStatus& status);
-
-// CheckHealth() and CheckSettings() together, with advice.h: what every command displays.
-[[nodiscard]] Health DisplayedHealth(const Survey& survey);
-
-// The next step for a node that cannot read some of its data.
-[[nodiscard]] std::string AdviceOnDamage(const std::string& node, uint32_t replication);
-
-// What is too slow at a node with `disk_stalled`.
-[[nodiscard]] std::string StallCause(const client::NodeLoad& load);
-
-[[nodiscard]] bool IsDiskLow(const client::NodeLoad& load);
+// The paragraphs of `doctor`. If a subject has a wrong finding, all its findings are joined.
+[[nodiscard]] std::vector<Finding> Diagnose(const Survey& survey);
 
 [[nodiscard]] std::string_view HealthName(Health::State state);
 

@@ -1,4 +1,5 @@
-#include "client/kvctl/health/link_faults.h"
+// Finds out who cannot reach whom, and why, from what each node of a survey says about the others.
+// It covers the nodes that run, and those whose failure shows a fault of the network.
 
 #include <fmt/format.h>
 
@@ -7,9 +8,10 @@
 #include <tuple>
 #include <utility>
 
-#include "client/kvctl/health/explanation.h"
+#include "client/kvctl/health/advice.h"
+#include "client/kvctl/health/checks.h"
+#include "client/kvctl/health/node_texts.h"
 #include "client/kvctl/health/service_hints.h"
-#include "common/link_failure.h"
 #include "config/host_port.h"
 
 namespace kvd::kvctl {
@@ -24,8 +26,8 @@ using Complaints = std::map<std::pair<std::string, std::string>, std::string>;
 bool IsLinkToBlame(const Survey& survey, const NodeStatus& node, std::string_view reason) {
   if (HasStuckShard(survey, node)) return false;
   const Presence presence = PresenceOf(survey, node);
-  if (presence == Presence::kUnknown) return ProvesListener(reason) || ProvesNoPath(reason);
-  return presence == Presence::kRuns;
+  if (presence != Presence::kUnknown) return presence == Presence::kRuns;
+  return LinkFailureOf(reason).proof != LinkFailure::Proof::kNothing;
 }
 
 void AddComplaints(const Survey& survey, const ClusterStatus& witness, Complaints& complaints) {
@@ -41,47 +43,18 @@ void AddComplaints(const Survey& survey, const ClusterStatus& witness, Complaint
   }
 }
 
-// Of the two directions of a link, the one whose reason ranks higher explains the other.
-int RankOfReason(std::string_view reason) {
-  if (reason == link_failure::kNotDialled) return 0;
-  const bool names_a_cause =
-      reason == link_failure::kRefused || ProvesListener(reason) || ProvesNoPath(reason);
-  return names_a_cause ? 2 : 1;
-}
-
 std::string AdviceOnLink(const ClusterStatus& status, const std::string& from, const NodeStatus& to,
                          std::string_view reason) {
   const auto address = config::HostPort::Parse(to.peer_address);
-  const std::string& host = address.ok() ? address->host : to.peer_address;
-  if (reason == link_failure::kRefused) {
-    return fmt::format(
-        "open {} for {} in the firewalls, and check that {} listens there (peer_address, "
-        "peer_listen)",
-        to.peer_address, from, to.name);
-  }
-  if (reason == link_failure::kUnresolved) {
-    return fmt::format(
-        "make {0} resolve on {1} (getent hosts {0}), or correct the peer_address of {2}", host,
-        from, to.name);
-  }
-  if (reason == link_failure::kNoRoute) {
-    return fmt::format("let {} send to {}: look at the routes and the firewall there", from, host);
-  }
-  if (reason == link_failure::kHandshake) {
-    return fmt::format("check certificate, tls.ca_file and clock on {} and on {}: kvctl cert show",
-                       from, to.name);
-  }
-  if (reason == link_failure::kRejected || reason == link_failure::kNotDialled) {
-    return fmt::format("see why {} opens no link ({}), and restart it if it hangs", to.name,
-                       HintsFor(status, to.name).log);
-  }
-  return fmt::format("let packets pass from {} to {} and back: look at names, routes and firewalls",
-                     from, to.peer_address);
+  return fmt::format(fmt::runtime(LinkFailureOf(reason).advice), fmt::arg("from", from),
+                     fmt::arg("to", to.name), fmt::arg("address", to.peer_address),
+                     fmt::arg("host", address.ok() ? address->host : to.peer_address),
+                     fmt::arg("log", HintsFor(status, to.name).log));
 }
 
-}  // namespace
-
-std::vector<LinkFault> FindLinkFaults(const Survey& survey) {
+// Adds a finding for each node and reason, and returns their number. A failure that only follows
+// from that of the opposite direction is left out.
+size_t AddLinkFaults(const Survey& survey, Health& health) {
   Complaints complaints;
   AddComplaints(survey, survey.status, complaints);
   for (const Probe& probe : survey.probes) {
@@ -92,35 +65,39 @@ std::vector<LinkFault> FindLinkFaults(const Survey& survey) {
   std::map<std::tuple<std::string, std::string, bool>, std::vector<std::string>> complainers;
   for (const auto& [link, reason] : complaints) {
     const auto back = complaints.find({link.second, link.first});
-    const bool has_back = back != complaints.end();
-    if (has_back && RankOfReason(back->second) > RankOfReason(reason)) continue;
-    const bool is_one_way =
-        reason == link_failure::kNotHeard ||
-        (has_back && RankOfReason(back->second) == 0 && RankOfReason(reason) > 0);
+    const LinkFailure& failure = LinkFailureOf(reason);
+    const int rank_back = back != complaints.end() ? LinkFailureOf(back->second).rank : -1;
+    if (rank_back > failure.rank) continue;
+    const bool is_one_way = failure.is_one_way || (rank_back == 0 && failure.rank > 0);
     complainers[{link.second, reason, is_one_way}].push_back(link.first);
   }
 
-  std::vector<LinkFault> faults;
   for (const auto& [fault, names] : complainers) {
     const auto& [name, reason, is_one_way] = fault;
     const NodeStatus& to = *std::ranges::find(survey.status.nodes, name, &NodeStatus::name);
     const std::string from = Listed(names);
-    faults.push_back(
+    health.AddWrong(
         {.node = name,
          .what = fmt::format("{} cannot reach {} at {} ({}){}", from, name, to.peer_address, reason,
                              is_one_way ? ", but the other way is open" : ""),
          .next = AdviceOnLink(survey.status, from, to, reason)});
   }
-  return faults;
+  return complainers.size();
 }
 
-bool ProvesListener(std::string_view reason) {
-  return reason == link_failure::kNotHeard || reason == link_failure::kHandshake ||
-         reason == link_failure::kRejected || reason == link_failure::kNotDialled;
-}
+}  // namespace
 
-bool ProvesNoPath(std::string_view reason) {
-  return reason == link_failure::kUnresolved || reason == link_failure::kNoRoute;
+void CheckLinks(const Survey& survey, Health& health) {
+  for (const auto& [first, second] : survey.status.cut_links) {
+    health.AddWrong({.what = fmt::format("{} and {} cannot reach each other", first, second)});
+  }
+  const bool knows_cause = AddLinkFaults(survey, health) > 0;
+  if (survey.status.cut_links.empty()) return;
+  health.AddAdvice(
+      {.meaning = "replicas behind a cut fall behind, and the loss of a third node may stop keys",
+       .next = knows_cause ? ""
+                           : "look at routes and firewalls between their peer addresses; stop no "
+                             "node meanwhile"});
 }
 
 }  // namespace kvd::kvctl

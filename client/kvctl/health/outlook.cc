@@ -2,6 +2,10 @@
 
 #include <algorithm>
 #include <set>
+#include <vector>
+
+#include "client/kvctl/health/advice.h"
+#include "common/text.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -48,21 +52,19 @@ Outlook LookAhead(const Ring& ring) {
   return outlook;
 }
 
-Takeover TakeoverOf(const Ring& ring, std::string_view node) {
-  Takeover found;
-  std::set<uint32_t> successors;
+std::string DescribeTakeover(const Ring& ring, std::string_view node) {
+  uint64_t partitions = 0;
+  std::set<std::string> successors;
   for (const RingPartition& partition : ring.partitions) {
-    if (partition.replicas.empty()) continue;
-    if (ring.nodes[partition.replicas.front()].name != node) continue;
-    ++found.partitions;
+    if (partition.replicas.empty() || ring.nodes[partition.replicas.front()].name != node) continue;
+    ++partitions;
     if (!partition.leaderless && IsUp(ring, partition.owner)) {
-      successors.insert(partition.owner);
+      successors.insert(ring.nodes[partition.owner].name);
     }
   }
-  for (const uint32_t successor : successors) {
-    found.successors.push_back(ring.nodes[successor].name);
-  }
-  return found;
+  if (successors.empty()) return "";
+  return Listed({successors.begin(), successors.end()}) +
+         (successors.size() == 1 ? " owns its " : " own its ") + Plural(partitions, "partition");
 }
 
 const client::Job* FindGrowth(std::span<const client::Job> jobs, uint64_t nodes,

@@ -9,7 +9,6 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "client/answers.h"
 #include "client/change.h"
@@ -29,13 +28,9 @@ struct Outlook {
 
 [[nodiscard]] Outlook LookAhead(const client::Ring& ring);
 
-// The number of partitions that prefer a given node as their leader, and the other nodes that now
-// lead some of them.
-struct Takeover {
-  uint32_t partitions = 0;
-  std::vector<std::string> successors;
-};
-[[nodiscard]] Takeover TakeoverOf(const client::Ring& ring, std::string_view node);
+// "n1 and n2 own its 85 partitions", of those that prefer `node` as their owner. Empty: nobody
+// does.
+[[nodiscard]] std::string DescribeTakeover(const client::Ring& ring, std::string_view node);
 
 // Whether the nodes that are not down can hold all replicas of each key.
 [[nodiscard]] bool CanDoWithoutTheDown(const client::Ring& ring);

@@ -1,15 +1,9 @@
 #include "client/kvctl/health/survey.h"
 
 #include <algorithm>
-
-#include "common/link_failure.h"
+#include <chrono>
 
 namespace kvd::kvctl {
-
-// The library tells the cause of a failed handshake only in words.
-bool Probe::MetExpiredCertificate() const {
-  return error.find("has a certificate that has expired") != std::string::npos;
-}
 
 std::span<const client::Job> Survey::known_jobs() const {
   if (!jobs) return {};
@@ -23,6 +17,56 @@ const Probe* Survey::ProbeOf(const client::NodeStatus& node) const {
   return it != probes.end() ? &*it : nullptr;
 }
 
+size_t CountUp(const client::ClusterStatus& status) {
+  return std::ranges::count(status.nodes, client::NodeState::kUp, &client::NodeStatus::state);
+}
+
+bool Reports(const client::NodeStatus& node) {
+  return node.state == client::NodeState::kUp && node.load;
+}
+
+// A node drains before it restarts with empty data.
+bool ReportsDamage(const client::NodeStatus& node) {
+  const bool is_draining = node.state == client::NodeState::kDraining && node.load;
+  return (Reports(node) || is_draining) && node.load->damaged;
+}
+
+std::map<PartitionId, size_t> CountHaltedReplicas(const client::ClusterStatus& status) {
+  std::map<PartitionId, size_t> halted;
+  for (const client::NodeStatus& node : status.nodes) {
+    if (!ReportsDamage(node)) continue;
+    for (const PartitionId partition : node.load->halted_partitions) ++halted[partition];
+  }
+  return halted;
+}
+
+bool IsDiskLow(const client::NodeLoad& load) {
+  constexpr uint64_t kLowPercent = 15;  // As in the alert KvdDiskLow.
+  return load.disk_free_percent().value_or(100) < kLowPercent;
+}
+
+bool IsCatchingUp(const client::NodeStatus& node, const client::ClusterStatus& status) {
+  constexpr uint64_t kInFlightEntries = 1000;
+  if (node.state != client::NodeState::kUp || !node.load) return false;
+  if (node.load->awaited_snapshots > 0 || node.load->catch_up_bytes > 0) return true;
+  // Earlier releases count only entries. A busy node lacks many too, so an owner has to agree.
+  return status.weakened_partitions > 0 && node.behind.value_or(0) > kInFlightEntries;
+}
+
+std::optional<Duration> TimeToCatchUp(const client::NodeLoad& load) {
+  constexpr uint64_t kLongestSeconds = uint64_t{365} * 24 * 3600;
+  if (load.catch_up_bytes_per_second == 0) return std::nullopt;
+  return std::chrono::seconds(std::clamp<uint64_t>(
+      load.catch_up_bytes / load.catch_up_bytes_per_second, 1, kLongestSeconds));
+}
+
+bool MayHoldUpgrade(const client::ClusterStatus& status, const client::NodeStatus& node) {
+  return !node.load && node.feature_level != 0 && status.waiting_for.empty() &&
+         std::ranges::any_of(status.nodes, [&](const client::NodeStatus& other) {
+           return other.feature_level > node.feature_level;
+         });
+}
+
 bool IsAbsent(client::NodeState state) {
   return state == client::NodeState::kDown || state == client::NodeState::kSuspect;
 }
@@ -34,16 +78,10 @@ bool IsBehindCut(const client::ClusterStatus& status, std::string_view node) {
 
 Presence PresenceOf(const Survey& survey, const client::NodeStatus& node) {
   const Probe* probe = survey.ProbeOf(node);
-  if (probe != nullptr && probe->MetExpiredCertificate()) return Presence::kExpired;
+  if (probe != nullptr && probe->has_expired_certificate) return Presence::kExpired;
   if (!IsAbsent(node.state) || IsBehindCut(survey.status, node.name)) return Presence::kRuns;
   if (probe == nullptr || !probe->answer) return Presence::kUnknown;
   return Identify(*probe->answer, node, survey.status);
-}
-
-bool HasStuckShard(const Survey& survey, const client::NodeStatus& node) {
-  if (!node.load || node.load->stall_cause != link_failure::kStuckShard) return false;
-  return node.silent_reason == link_failure::kNotHeard ||
-         PresenceOf(survey, node) == Presence::kRuns;
 }
 
 // A node that has lost its disk has no cluster id, and is known by the name of its cluster.

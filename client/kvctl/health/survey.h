@@ -5,14 +5,17 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "client/activity.h"
 #include "client/answers.h"
 #include "client/change.h"
+#include "client/kvctl/health/crowding.h"
 
 namespace kvd::kvctl {
 
@@ -22,13 +25,20 @@ struct Probe {
   std::string node{};                          // The name of the node expected there; empty: any.
   std::optional<client::PingAnswer> answer{};  // nullopt if the ping failed; see `error`.
   std::string error{};
+  bool is_refused = false;  // Nothing listens there.
+  bool has_expired_certificate = false;
 
   // That node's own view. Only a member of the surveyed cluster is asked for it.
   std::optional<client::ClusterStatus> status{};
   std::optional<client::Ring> ring{};
+};
 
-  // Whether the ping failed because the certificate at the address has expired.
-  [[nodiscard]] bool MetExpiredCertificate() const;
+struct ClusterActivity {
+  client::Activity sum{};
+  std::map<std::string, std::string> missing{};  // The nodes that are not in it, and why.
+  std::map<std::string, client::Activity::Cache> caches{};                   // By node.
+  std::map<std::string, client::Activity::ExpiringCertificates> expiring{};  // Likewise.
+  std::map<std::string, double> accesses{};                                  // Likewise.
 };
 
 // A part is nullopt if it was not fetched, or could not be.
@@ -40,9 +50,36 @@ struct Survey {
   std::optional<std::vector<client::Group>> moving{};
   std::vector<Probe> probes{};  // Of the absent nodes, and of the others if they may know more.
 
+  // Only `doctor` collects these.
+  std::vector<Probe> endpoints{};  // The endpoints that were given to kvctl.
+  std::vector<Probe> addresses{};  // The nodes that are up, at their listed addresses.
+  std::optional<Crowding> crowding{};
+  ClusterActivity activity{};  // Empty unless the caller is an admin.
+
   [[nodiscard]] std::span<const client::Job> known_jobs() const;
   [[nodiscard]] const Probe* ProbeOf(const client::NodeStatus& node) const;  // Null: not asked.
 };
+
+[[nodiscard]] size_t CountUp(const client::ClusterStatus& status);
+
+// Whether `node` is up and has a `load`, which is then current.
+[[nodiscard]] bool Reports(const client::NodeStatus& node);
+[[nodiscard]] bool ReportsDamage(const client::NodeStatus& node);
+[[nodiscard]] std::map<PartitionId, size_t> CountHaltedReplicas(
+    const client::ClusterStatus& status);
+[[nodiscard]] bool IsDiskLow(const client::NodeLoad& load);
+
+// Whether `node` is up, and lacks more than the writes that are in flight.
+[[nodiscard]] bool IsCatchingUp(const client::NodeStatus& node,
+                                const client::ClusterStatus& status);
+
+// At the present rate, and at most a year. nullopt if the node makes no progress.
+[[nodiscard]] std::optional<Duration> TimeToCatchUp(const client::NodeLoad& load);
+
+// Whether `node` keeps the cluster at a lower feature level than others accept, and nobody has
+// heard why. It then holds the upgrade or runs an older release.
+[[nodiscard]] bool MayHoldUpgrade(const client::ClusterStatus& status,
+                                  const client::NodeStatus& node);
 
 // Whether the answering node does not reach a node in this state. That node may run all the same.
 [[nodiscard]] bool IsAbsent(client::NodeState state);
@@ -60,9 +97,6 @@ enum class Presence : uint8_t {
 };
 
 [[nodiscard]] Presence PresenceOf(const Survey& survey, const client::NodeStatus& node);
-
-// Whether the node runs but for one shard. It soon reads no link, and then seems to be cut off.
-[[nodiscard]] bool HasStuckShard(const Survey& survey, const client::NodeStatus& node);
 
 // Whose `answer` is, if `node` of the cluster of `status` was expected: kRuns, kEmpty or kStranger.
 [[nodiscard]] Presence Identify(const client::PingAnswer& answer, const client::NodeStatus& node,

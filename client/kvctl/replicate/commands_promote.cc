@@ -14,6 +14,7 @@
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/ttl.h"
+#include "client/kvctl/health/node_texts.h"
 #include "client/kvctl/jobs/rollout.h"
 #include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/keys/other_databases.h"
@@ -67,8 +68,7 @@ Result<StandbyLag> AskStandbyLag(Session& session, const client::ClusterStatus& 
           .StandbyProgress(standby, std::nullopt, {.timeout = session.TimeLeft()});
   if (!complete_at.ok()) {
     const client::Error& error = complete_at.error();
-    const bool says_so = error.message.ends_with("nothing can be changed");
-    return WithSuffix(FromError(error), says_so ? "" : ". Nothing was changed");
+    return WithSuffix(FromError(error), SaysNothingCanChange(error) ? "" : ". Nothing was changed");
   }
   const UnixMillis now = std::max(TimeOfCluster(status).value_or(0), *complete_at);
   return StandbyLag{*complete_at,

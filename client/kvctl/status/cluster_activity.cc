@@ -157,17 +157,4 @@ std::string ActivityJson(const ClusterActivity& activity, const ActivityView& vi
   return object.dump() + "\n";
 }
 
-std::optional<std::string> DescribeHotKey(const Activity& sum) {
-  // Low enough that the sample of a key with 5 % is above it.
-  constexpr double kHotShare = 0.03;
-  constexpr double kHotPerSecond = 100;
-  if (sum.keys.empty()) return std::nullopt;
-  const Activity::Row& key = sum.keys.front();
-  const double share = ShareOfTotal(key, sum, {});
-  if (share < kHotShare || key.rates.accesses() < kHotPerSecond) return std::nullopt;
-  return fmt::format("the key {} gets {:.0f}% of all reads and writes, {} a second, most by {}",
-                     ShowKey(key.name), 100 * share, FormatCount(WholeRate(key.rates.accesses())),
-                     KeyOnTerminal(key.source));
-}
-
 }  // namespace kvd::kvctl

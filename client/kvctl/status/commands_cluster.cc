@@ -11,14 +11,13 @@
 #include "client/admin.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/result.h"
+#include "client/kvctl/health/node_texts.h"
 #include "client/kvctl/health/ownership.h"
 #include "client/kvctl/jobs/commands.h"
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/jobs/refresh.h"
 #include "client/kvctl/status/activity_poller.h"
 #include "client/kvctl/status/commands.h"
-#include "client/kvctl/status/diagnosis.h"
-#include "client/kvctl/status/render_findings.h"
 #include "client/kvctl/status/render_ring.h"
 #include "client/kvctl/status/render_status.h"
 #include "client/kvctl/status/surveyor.h"
@@ -43,15 +42,15 @@ JobCount CountRunningJobs(const Survey& survey) {
 
 Frame Describe(Session& session, const client::ClusterStatus& reported) {
   const Survey survey = TakeSurvey(session, reported, SurveyDepth::kIfDegraded, kExtraLimit);
-  const Health health = DisplayedHealth(survey);
+  const Health health = CheckHealth(survey, CheckScope::kStatus);
   const client::ClusterStatus status = WithCurrentOwners(survey);
   const JobCount jobs = CountRunningJobs(survey);
   Frame frame{.page = session.json()
                           ? StatusJson(status, health, jobs)
                           : RenderStatus(status, health, jobs, session.settings().out_colour,
                                          session.columns()),
-              .state = fmt::format("{} {}", HealthName(health.state), health.nodes_up)};
-  if (health.state != Health::State::kHealthy) frame.result = ExitWith(ExitCode::kDegraded);
+              .state = fmt::format("{} {}", HealthName(health.state()), health.nodes_up)};
+  if (health.state() != Health::State::kHealthy) frame.result = ExitWith(ExitCode::kDegraded);
   return frame;
 }
 
@@ -69,10 +68,10 @@ std::vector<client::Group> GroupsOf(Session& session, std::optional<PartitionId>
 
 // Why the cluster is not ready; nullopt if it is.
 std::optional<Failure> NotReady(const client::ClusterStatus& status, uint64_t nodes) {
-  const Health health = CheckHealth(status);
+  const Health health = CheckHealth({.status = status});
   std::string why = fmt::format("{}/{} nodes up", health.nodes_up, status.nodes.size());
-  if (health.state != Health::State::kHealthy) {
-    for (const Problem& problem : health.problems) why += "; " + problem.message;
+  if (health.state() != Health::State::kHealthy) {
+    for (const Finding& problem : health.problems()) why += "; " + problem.what;
   } else if (health.nodes_up < nodes) {
     why += fmt::format(", {} wanted", nodes);
   } else if (status.settling) {
@@ -197,45 +196,38 @@ Result<> Wait(Session& session, const CommandLine& line) {
   return WaitUntilReady(session, nodes);
 }
 
-// Pings kvctl's endpoints, and the nodes that are up and not stalled.
-void PingAddresses(const Session& session, const client::ClusterStatus& status,
-                   Examination& found) {
+// Pings kvctl's endpoints, and then the nodes that are up and not stalled.
+std::vector<Probe> PingAddresses(const Session& session, const client::ClusterStatus& status) {
   std::vector<Probe> probes;
   for (const std::string& endpoint : session.settings().client.endpoints) {
     probes.push_back({.address = endpoint});
   }
-  const auto endpoints = static_cast<std::ptrdiff_t>(probes.size());
   for (const client::NodeStatus& node : status.nodes) {
     if (node.state != client::NodeState::kUp || node.address.empty()) continue;
     if (node.load && node.load->disk_stalled) continue;  // Its silence would not be the network's.
     probes.push_back({.address = node.address, .node = node.name});
   }
   PingAll(session, kPollLimit, probes);
-  found.endpoints = {probes.begin(), probes.begin() + endpoints};
-  found.nodes = {probes.begin() + endpoints, probes.end()};
+  return probes;
 }
 
-Examination Examine(Session& session, const client::ClusterStatus& status) {
-  const client::Client& cluster = session.cluster();
-  Examination found;
+Survey Examine(Session& session, const client::ClusterStatus& status) {
   auto activity =
       std::async(std::launch::async, [&] { return ActivityPoller(session).Poll(status); });
-  auto pings = std::async(std::launch::async, [&] { PingAddresses(session, status, found); });
-  Survey survey = TakeSurvey(session, status, SurveyDepth::kWhole, kPollLimit);
-  pings.get();
-  static_cast<Survey&>(found) = std::move(survey);
+  auto pings = std::async(std::launch::async, [&] { return PingAddresses(session, status); });
+  Survey found = TakeSurvey(session, status, SurveyDepth::kWhole, kPollLimit);
+  for (const Probe& probe : pings.get()) {
+    (probe.node.empty() ? found.endpoints : found.addresses).push_back(probe);
+  }
   if (const auto answer = activity.get(); answer.ok()) {
-    found.activity = answer->sum;
-    found.caches = answer->caches;
-    found.accesses = answer->accesses;
-    found.expiring = answer->expiring;
+    found.activity = *answer;
   } else if (answer.error().reason == Reason::kPermissionDenied) {
     session.Warn("PERMISSION_DENIED",
                  "certificates, caches and busy keys are not checked; run doctor as an admin");
   }
   found.crowding = FindCrowding(found.status);
   if (found.crowding)
-    found.crowding->tag = SampleTag(cluster, *found.crowding, PollTimeout(session));
+    found.crowding->tag = SampleTag(session.cluster(), *found.crowding, PollTimeout(session));
   return found;
 }
 

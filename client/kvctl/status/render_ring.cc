@@ -12,7 +12,7 @@
 #include "client/formats/encoding.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/health/ownership.h"
-#include "client/kvctl/status/preference.h"
+#include "client/kvctl/health/preference.h"
 #include "client/kvctl/status/render_status.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"

@@ -7,9 +7,8 @@
 #include <nlohmann/json.hpp>
 
 #include "client/kvctl/health/advice.h"
-#include "client/kvctl/health/catch_up.h"
-#include "client/kvctl/health/partition_list.h"
-#include "client/kvctl/status/preference.h"
+#include "client/kvctl/health/node_texts.h"
+#include "client/kvctl/health/preference.h"
 #include "client/kvctl/status/render_standby.h"
 #include "common/bytes.h"
 
@@ -32,16 +31,16 @@ std::string Summary(const ClusterStatus& status, const Health& health, JobCount 
         "cluster {}   exists   {}\n", Visible(status.cluster),
         Paint(Visible(status.answered_by) + " is NO MEMBER yet", Tint::kYellow, colour));
   }
-  std::string name(HealthName(health.state));
-  if (health.state != Health::State::kHealthy) {
+  std::string name(HealthName(health.state()));
+  if (health.state() != Health::State::kHealthy) {
     std::ranges::transform(name, name.begin(), [](char c) { return static_cast<char>(c - 32); });
   }
-  const Tint tint = health.state == Health::State::kHealthy    ? Tint::kGreen
-                    : health.state == Health::State::kFounding ? Tint::kYellow
-                                                               : Tint::kRed;
+  const Tint tint = health.state() == Health::State::kHealthy    ? Tint::kGreen
+                    : health.state() == Health::State::kFounding ? Tint::kYellow
+                                                                 : Tint::kRed;
   const std::string out =
       fmt::format("cluster {}   {}", Visible(status.cluster), Paint(name, tint, colour));
-  if (health.state == Health::State::kFounding) {
+  if (health.state() == Health::State::kFounding) {
     return out + fmt::format("   {} in the cluster file\n", Plural(status.nodes.size(), "node"));
   }
   return out + fmt::format("   {}/{} nodes up", health.nodes_up, status.nodes.size()) +
@@ -70,6 +69,19 @@ ordered_json CatchUpJson(const NodeStatus& node) {
           {"left_ms", left ? ordered_json(Milliseconds(*left)) : ordered_json(nullptr)}};
 }
 
+struct GradeLook {
+  std::string_view text;
+  std::string_view json;
+  Tint tint;
+};
+
+const GradeLook& LookOf(Finding::Grade grade) {
+  static constexpr std::array kLooks = {GradeLook{"fine  ", "fine", Tint::kGreen},
+                                        GradeLook{"advice", "advice", Tint::kYellow},
+                                        GradeLook{"WRONG ", "wrong", Tint::kRed}};
+  return kLooks.at(static_cast<size_t>(grade));
+}
+
 }  // namespace
 
 Tint TintOf(NodeState state) {
@@ -90,9 +102,9 @@ std::string RenderStatus(const ClusterStatus& status, const Health& health, JobC
   for (const Standby& standby : status.standbys) {
     if (!standby.is_promoted) out += fmt::format("  {}\n", StandbyText(standby));
   }
-  for (const Problem& problem : health.problems) out += Line("  ", problem.message);
-  for (const std::string& meaning : health.meaning) out += Line("  ", meaning);
-  for (const std::string& next : health.next) out += Line("  next: ", next);
+  for (const Finding& problem : health.problems()) out += Line("  ", problem.what);
+  for (const std::string& meaning : health.meanings()) out += Line("  ", meaning);
+  for (const std::string& next : health.next_steps()) out += Line("  next: ", next);
   // A node that is no member knows the others only from its cluster file.
   return AwaitsAdmission(status) ? out : out + NodesTable(status, colour, columns);
 }
@@ -100,7 +112,7 @@ std::string RenderStatus(const ClusterStatus& status, const Health& health, JobC
 std::string StatusJson(const ClusterStatus& status, const Health& health, JobCount jobs) {
   ordered_json object;
   object["cluster"] = Visible(status.cluster);
-  object["state"] = HealthName(health.state);
+  object["state"] = HealthName(health.state());
   object["epoch"] = status.epoch.value;
   object["partitions"] = status.partitions;
   object["replication"] = status.replication;
@@ -120,7 +132,7 @@ std::string StatusJson(const ClusterStatus& status, const Health& health, JobCou
       object["upgrade_waits_for"].push_back(
           {{"node", Visible(node.name)}, {"feature_level", node.feature_level}});
     }
-    if (node.state == NodeState::kUp && node.load && node.load->disk_stalled) {
+    if (Reports(node) && node.load->disk_stalled) {
       object["stalled"].push_back(
           {{"node", Visible(node.name)}, {"cause", Visible(StallCause(*node.load))}});
     }
@@ -135,13 +147,41 @@ std::string StatusJson(const ClusterStatus& status, const Health& health, JobCou
   if (AwaitsAdmission(status)) object["awaits_admission"] = true;
   object["answered_by"] = Visible(status.answered_by);
   object["problems"] = ordered_json::array();
-  for (const Problem& problem : health.problems) {
+  for (const Finding& problem : health.problems()) {
     object["problems"].push_back(
-        {{"node", Visible(problem.node)}, {"message", Visible(problem.message)}});
+        {{"node", Visible(problem.node)}, {"message", Visible(problem.what)}});
   }
-  for (const std::string& meaning : health.meaning) object["meaning"].push_back(Visible(meaning));
-  for (const std::string& next : health.next) object["next"].push_back(Visible(next));
+  for (const std::string& meaning : health.meanings())
+    object["meaning"].push_back(Visible(meaning));
+  for (const std::string& next : health.next_steps()) object["next"].push_back(Visible(next));
   return object.dump() + "\n";
+}
+
+std::string RenderFindings(const std::vector<Finding>& findings, bool colour) {
+  std::string out;
+  for (const Finding& finding : findings) {
+    const GradeLook& look = LookOf(finding.grade);
+    out += fmt::format("{}  {:<9}  {}\n", Paint(look.text, look.tint, colour), finding.subject,
+                       Visible(finding.what));
+    if (!finding.meaning.empty())
+      out += fmt::format("        means: {}\n", Visible(finding.meaning));
+    if (!finding.next.empty()) out += fmt::format("        next:  {}\n", Visible(finding.next));
+  }
+  return out;
+}
+
+std::string FindingsJson(const std::vector<Finding>& findings) {
+  std::string out;
+  for (const Finding& finding : findings) {
+    nlohmann::ordered_json object;
+    object["subject"] = finding.subject;
+    object["grade"] = LookOf(finding.grade).json;
+    object["what"] = Visible(finding.what);
+    object["meaning"] = Visible(finding.meaning);
+    object["next"] = Visible(finding.next);
+    out += object.dump() + "\n";
+  }
+  return out;
 }
 
 std::string NodesTable(const ClusterStatus& status, bool colour, size_t columns) {

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "client/answers.h"
 #include "client/kvctl/health/health.h"
@@ -23,6 +24,10 @@ using JobCount = std::optional<uint64_t>;
                                        JobCount jobs, bool colour, size_t columns = kAnyWidth);
 [[nodiscard]] std::string StatusJson(const client::ClusterStatus& status, const Health& health,
                                      JobCount jobs);
+
+// The page of kvctl doctor: a paragraph, or a line of JSON, per finding.
+[[nodiscard]] std::string RenderFindings(const std::vector<Finding>& findings, bool colour);
+[[nodiscard]] std::string FindingsJson(const std::vector<Finding>& findings);
 
 // A table that drops minor columns to fit into `columns`, or a line of JSON per node.
 [[nodiscard]] std::string NodesTable(const client::ClusterStatus& status, bool colour,

@@ -196,8 +196,8 @@ std::string RenderTop(const Sample& before, const Sample& now, bool colour, size
   const Rates rates(before, now);
   const auto asked = AskedSince(before, now);
   Asked total;
-  const Health health = DisplayedHealth({.status = now.status});
-  const bool healthy = health.state == Health::State::kHealthy;
+  const Health health = CheckHealth({.status = now.status}, CheckScope::kStatus);
+  const bool healthy = health.state() == Health::State::kHealthy;
   Table table;
   table.AddColumn("NODE");
   table.AddColumn("STATE");
@@ -247,7 +247,7 @@ std::string TopJson(const Sample& before, const Sample& now) {
   Asked total;
   ordered_json object;
   object["cluster"] = Visible(now.status.cluster);
-  object["state"] = HealthName(DisplayedHealth({.status = now.status}).state);
+  object["state"] = HealthName(CheckHealth({.status = now.status}, CheckScope::kStatus).state());
   object["writes_per_second"] = Rounded(rates.total());
   object["nodes"] = ordered_json::array();
   for (const NodeStatus& node : now.status.nodes) {

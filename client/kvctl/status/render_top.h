@@ -9,7 +9,7 @@
 #include <string>
 
 #include "client/answers.h"
-#include "client/kvctl/status/crowding.h"
+#include "client/kvctl/health/crowding.h"
 #include "client/kvctl/term/layout.h"
 
 namespace kvd::kvctl {

@@ -12,6 +12,7 @@
 
 #include "client/admin.h"
 #include "client/kvctl/health/health.h"
+#include "client/kvctl/health/node_texts.h"
 #include "client/kvctl/health/ownership.h"
 
 namespace kvd::kvctl {
@@ -42,12 +43,6 @@ std::optional<T> IfAnswered(client::Result<T> result) {
   return *std::move(result);
 }
 
-// Removes the address from an error message, because the report names it already.
-std::string WithoutAddress(const std::string& message, const std::string& address) {
-  const size_t at = message.find(address + " ");
-  return at == std::string::npos ? message : message.substr(at + address.size() + 1);
-}
-
 // Returns the client that has pinged; nullopt if there was no answer.
 std::optional<client::Client> PingAddress(const client::Options& options, const CallBudget& budget,
                                           Probe& probe) {
@@ -55,6 +50,8 @@ std::optional<client::Client> PingAddress(const client::Options& options, const 
   auto answer = at.ok() ? at->Ping(budget.Left()) : at.error();
   if (!answer.ok()) {
     probe.error = WithoutAddress(answer.error().message, probe.address);
+    probe.is_refused = answer.error().metadata.contains(client::kConnectionRefused);
+    probe.has_expired_certificate = answer.error().metadata.contains(client::kCertificateExpired);
     return std::nullopt;
   }
   probe.answer = *std::move(answer);
@@ -132,7 +129,7 @@ Survey TakeSurvey(Session& session, client::ClusterStatus status, SurveyDepth de
   const client::CallOptions call = CallBudget(session, limit).Left();
   Survey survey{.status = std::move(status)};
   if (!survey.status.waiting_for.empty()) return survey;
-  if (depth == SurveyDepth::kIfDegraded && CheckHealth(survey).state == Health::State::kHealthy) {
+  if (depth == SurveyDepth::kIfDegraded && CheckHealth(survey).state() == Health::State::kHealthy) {
     survey.jobs = IfAnswered(admin.ListJobs(std::nullopt, call));
     return survey;
   }

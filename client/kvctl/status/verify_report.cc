@@ -6,8 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/answers.h"
-#include "client/kvctl/health/health.h"
-#include "client/kvctl/health/partition_list.h"
+#include "client/kvctl/health/advice.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
 

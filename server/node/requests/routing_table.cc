@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "common/phrases.h"
 #include "server/topology/reports.h"
 
 namespace kvd::node {
@@ -279,7 +280,7 @@ Refusal RoutingTable::NoMajority(PartitionId partition, bool is_write) const {
   }
   if (!down.empty()) message += fmt::format(" ({})", down);
   const std::string_view outcome = is_write ? "not written" : "not read";
-  message += fmt::format("; {}", is_system ? "nothing can be changed" : outcome);
+  message += fmt::format("; {}", is_system ? phrases::kNothingCanChange : outcome);
   Refusal refusal{.reason = Reason::kNoMajority, .message = std::move(message)};
   refusal.metadata["epoch"] = fmt::to_string(context_.topology->epoch.value);
   if (!is_system) refusal.metadata["partition"] = fmt::to_string(partition.value);

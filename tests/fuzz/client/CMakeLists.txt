@@ -5,10 +5,12 @@ kvd_fuzz_part(fuzz_formats OF client/formats
 kvd_fuzz_part(fuzz_kvctl OF client/kvctl
   SOURCES cli/contexts.cc cli/exit_code.cc cli/failure.cc cli/render_entry.cc cli/ttl.cc
           jobs/progress.cc jobs/render_jobs.cc jobs/render_plan.cc
-          health/advice.cc health/catch_up.cc status/certificate_findings.cc
+          health/absence.cc health/advice.cc health/crowding.cc
+          health/explanation.cc health/health.cc health/link_faults.cc health/node_checks.cc
+          health/node_texts.cc health/outlook.cc health/ownership.cc
+          health/placement_checks.cc health/preference.cc health/reach_checks.cc
+          health/service_hints.cc health/settings_checks.cc health/survey.cc health/time_checks.cc
           status/cluster_activity.cc
-          status/crowding.cc status/diagnosis.cc health/explanation.cc health/health.cc
-          health/outlook.cc health/partition_list.cc
           status/render_ring.cc status/render_status.cc status/render_top.cc
           term/console.cc term/escape.cc term/interrupt.cc term/layout.cc
   DEPS fuzz_client fuzz_formats kvd::common kvd::config kvd::files absl::time fmt::fmt

@@ -20,11 +20,10 @@
 #include "client/codec/translate.h"
 #include "client/kvctl/cli/failure.h"
 #include "client/kvctl/cli/render_entry.h"
+#include "client/kvctl/health/health.h"
 #include "client/kvctl/jobs/progress.h"
 #include "client/kvctl/jobs/render_jobs.h"
 #include "client/kvctl/jobs/render_plan.h"
-#include "client/kvctl/status/diagnosis.h"
-#include "client/kvctl/status/render_findings.h"
 #include "client/kvctl/status/render_ring.h"
 #include "client/kvctl/status/render_status.h"
 #include "client/kvctl/status/render_top.h"
@@ -76,7 +75,7 @@ void TryRefusal(std::string_view bytes) {
   }
 }
 
-void Examine(const Examination& found) {
+void Examine(const Survey& found) {
   const auto findings = Diagnose(found);
   RequireText(RenderFindings(findings, /*colour=*/false));
   RequireJson(FindingsJson(findings));
@@ -95,7 +94,7 @@ void TryStatus(std::string_view bytes) {
   v1::GetStatusResponse response;
   if (!Parse(bytes, response)) return;
   const client::ClusterStatus status = client::FromProto(response);
-  const Health health = CheckHealth(status);
+  const Health health = CheckHealth({.status = status});
   for (const JobCount jobs : {JobCount(), JobCount(0), JobCount(~uint64_t{0})}) {
     RequireText(RenderStatus(status, health, jobs, /*colour=*/false));
     RequireJson(StatusJson(status, health, jobs));
@@ -103,7 +102,7 @@ void TryStatus(std::string_view bytes) {
   RequireText(NodesTable(status, /*colour=*/false));
   RequireJson(NodesJson(status));
   RequireTop({.status = status, .ring = {}, .at = {}});
-  Examine({Survey{.status = status}});
+  Examine({.status = status});
 }
 
 void TryRing(std::string_view bytes) {
@@ -117,7 +116,7 @@ void TryRing(std::string_view bytes) {
   RequireText(KeyPlace(*ring, "key", /*colour=*/false));
   RequireJson(KeyPlaceJson(*ring, "key"));
   RequireTop({.status = {}, .ring = *ring, .at = {}});
-  Examine({Survey{.status = {}, .ring = *ring}});
+  Examine({.status = {}, .ring = *ring});
 }
 
 // The same groups, beside a ring that knows nothing of them.

@@ -1,13 +1,12 @@
 // A doctor is shown three nodes of three zones, healthy but for one thing.
 
-#include "client/kvctl/status/diagnosis.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
 
-#include "client/kvctl/status/render_findings.h"
+#include "client/kvctl/health/health.h"
+#include "client/kvctl/status/render_status.h"
 #include "common/features.h"
 
 namespace kvd::kvctl {
@@ -40,9 +39,9 @@ class DiagnosisTest : public ::testing::Test {
                                     .address = node.address,
                                     .zone = node.zone,
                                     .state = client::NodeState::kUp});
-      found_.nodes.push_back(Answers(node.address, node.name));
+      found_.addresses.push_back(Answers(node.address, node.name));
     }
-    found_.endpoints = found_.nodes;
+    found_.endpoints = found_.addresses;
     for (uint32_t p = 0; p < 4; ++p) {
       found_.ring->partitions.push_back({.replicas = {0, 1, 2}, .owner = p % 3, .base = 1});
     }
@@ -66,7 +65,7 @@ class DiagnosisTest : public ::testing::Test {
     return it == findings.end() ? Finding{} : *it;
   }
 
-  Examination found_;
+  Survey found_;
 };
 
 TEST_F(DiagnosisTest, NodesWithOtherRulesOrUsersAreNamed) {
@@ -109,8 +108,8 @@ TEST_F(DiagnosisTest, OneReplicaOnThreeNodesIsNotMendedByAJoin) {
 
 TEST_F(DiagnosisTest, EachExpiringCertificateIsNamedOnceAndTheMostUrgentFirst) {
   const std::chrono::sys_seconds day = std::chrono::sys_days(std::chrono::year(2030) / 3 / 1);
-  auto& n1 = found_.expiring["n1"];
-  auto& n2 = found_.expiring["n2"];
+  auto& n1 = found_.activity.expiring["n1"];
+  auto& n2 = found_.activity.expiring["n2"];
   EXPECT_EQ(On("tls").what, "2 of 3 nodes report on certificates, and none expires soon");
   n1.clients.push_back({"a", day + std::chrono::hours(1)});
   n2.clients = n1.clients;
@@ -139,11 +138,11 @@ TEST_F(DiagnosisTest, SettingsBeyondAMemoryLimitGetAdvice) {
 }
 
 TEST_F(DiagnosisTest, SmallCachesAreNamedWithOneSizeThatSuitsAll) {
-  found_.caches["n1"] = {.size_bytes = 256U << 20U, .for_filters_bytes = 256U << 20U};
-  found_.caches["of an earlier release"] = {};
+  found_.activity.caches["n1"] = {.size_bytes = 256U << 20U, .for_filters_bytes = 256U << 20U};
+  found_.activity.caches["of an earlier release"] = {};
   EXPECT_THAT(Diagnose(found_), Each(::testing::Field(&Finding::grade, Grade::kFine)));
-  found_.caches["n2"] = {.size_bytes = 256U << 20U, .for_filters_bytes = 1900U << 20U};
-  found_.caches["n3"] = {.size_bytes = 256U << 20U, .for_reads_bytes = 300U << 20U};
+  found_.activity.caches["n2"] = {.size_bytes = 256U << 20U, .for_filters_bytes = 1900U << 20U};
+  found_.activity.caches["n3"] = {.size_bytes = 256U << 20U, .for_reads_bytes = 300U << 20U};
   EXPECT_EQ(On("cache").grade, Grade::kAdvice);
   EXPECT_THAT(On("cache").what, ::testing::MatchesRegex("n2 has 256.*filters.*; n3 .*reads.*"));
   EXPECT_THAT(On("cache").next, HasSubstr("storage.block_cache: 2GiB"));
@@ -183,7 +182,7 @@ TEST_F(DiagnosisTest, EndpointsOfTwoClustersAreWrong) {
 }
 
 TEST_F(DiagnosisTest, AddressWhereSomebodyElseAnswersIsNamed) {
-  found_.nodes[1].answer->node = "n3";
+  found_.addresses[1].answer->node = "n3";
   EXPECT_EQ(On("addresses").what,
             "up, but not reached from here: n2 at 10.0.0.2:7400 (there answers n3)");
 }
@@ -274,9 +273,9 @@ TEST_F(DiagnosisTest, APreferenceIsSuggestedWhereMostOperationsArrive) {
     node.replicas = 4;
     node.owned = 1;
   }
-  found_.accesses = {{"n1", 10}, {"n2", 900}, {"n3", 10}};
+  found_.activity.accesses = {{"n1", 10}, {"n2", 900}, {"n3", 10}};
   EXPECT_THAT(On("owners").next, HasSubstr("kvctl prefer n2"));
-  found_.accesses["n3"] = 900;
+  found_.activity.accesses["n3"] = 900;
   EXPECT_EQ(std::ranges::count(Diagnose(found_), "owners", &Finding::subject), 0);
   found_.status.nodes[2].zone = found_.ring->nodes[2].zone = "rack-2";
   EXPECT_THAT(On("owners").next, HasSubstr("kvctl prefer --zone rack-2"));

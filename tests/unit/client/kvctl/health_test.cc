@@ -81,18 +81,18 @@ class HealthTest : public ::testing::Test {
 };
 
 MATCHER_P(Says, message, "") {
-  return arg.message == message;
+  return arg.what == message;
 }
 
 TEST_F(HealthTest, LossOfOneOfThreeLeavesNothingToLose) {
   Build(3, {2});
   const Health health = Judged();
-  EXPECT_EQ(health.state, Health::State::kDegraded);
-  EXPECT_THAT(health.problems, ElementsAre(Says("n3 is unreachable; n1 owns its 1 partition")));
-  EXPECT_THAT(health.meaning,
+  EXPECT_EQ(health.state(), Health::State::kDegraded);
+  EXPECT_THAT(health.problems(), ElementsAre(Says("n3 is unreachable; n1 owns its 1 partition")));
+  EXPECT_THAT(health.meanings(),
               ElementsAre("every key is served; if one more node fails, no key is",
                           "replicas of n3 cannot be rebuilt: no other node can take them"));
-  EXPECT_THAT(health.next,
+  EXPECT_THAT(health.next_steps(),
               ElementsAre("start n3 (its log or journalctl -u kvd@n3 says why it stopped), or if "
                           "it is lost: kvctl replace n3 n4"));
 }
@@ -101,9 +101,9 @@ TEST_F(HealthTest, WhereNodesRemainALostOneIsRemoved) {
   Build(6, {5});
   const Health health = Judged();
   // Partitions 3, 4 and 5 have two of three replicas left: n5 holds one of 3 and 4, n1 of 4 and 5.
-  EXPECT_THAT(health.meaning,
+  EXPECT_THAT(health.meanings(),
               ElementsAre("every key is served; if n1 fails too, 2 of 6 partitions are not"));
-  EXPECT_THAT(health.next,
+  EXPECT_THAT(health.next_steps(),
               ElementsAre("start n6 (its log or journalctl -u kvd@n6 says why it stopped), or if "
                           "it is lost: kvctl remove n6 --confirm n6"));
 }
@@ -112,31 +112,50 @@ TEST_F(HealthTest, WhatHasNoMajorityIsRefused) {
   Build(6, {4, 5});
   const Health health = Judged();
   EXPECT_EQ(health.partitions_unavailable, 2U);
-  EXPECT_THAT(health.meaning,
+  EXPECT_THAT(health.meanings(),
               ElementsAre("4 of 6 partitions are served; keys in the others are refused (rc 6)"));
-  EXPECT_THAT(health.next,
+  EXPECT_THAT(health.next_steps(),
               ElementsAre("start n5 (its log or journalctl -u kvd@n5 says why it stopped)",
                           "start n6 (its log or journalctl -u kvd@n6 says why it stopped)",
                           "if a majority is lost for good: kvd recover --help"));
   Build(3, {1, 2});
-  EXPECT_THAT(Judged().meaning.front(), "no key is served: reads and writes are refused (rc 6)");
+  EXPECT_THAT(Judged().meanings().front(), "no key is served: reads and writes are refused (rc 6)");
 }
 
 TEST_F(HealthTest, PartitionsOfOneCopyNeedAnOwnerToo) {
   Build(3, {});
   status_.replication = status_.replication_wished = 1;
   status_.leaderless = 2;
-  EXPECT_EQ(Judged().state, Health::State::kDegraded);
+  EXPECT_EQ(Judged().state(), Health::State::kDegraded);
   EXPECT_EQ(Judged().partitions_unavailable, 2U);
 }
 
 TEST_F(HealthTest, HealthyClusterNeedsNoWords) {
   Build(3, {});
   const Health health = Judged();
-  EXPECT_EQ(health.state, Health::State::kHealthy);
-  EXPECT_THAT(health.problems, IsEmpty());
-  EXPECT_THAT(health.meaning, IsEmpty());
-  EXPECT_THAT(health.next, IsEmpty());
+  EXPECT_EQ(health.state(), Health::State::kHealthy);
+  EXPECT_THAT(health.problems(), IsEmpty());
+  EXPECT_THAT(health.meanings(), IsEmpty());
+  EXPECT_THAT(health.next_steps(), IsEmpty());
+}
+
+TEST_F(HealthTest, ACheckCountsFromItsScopeOn) {
+  Build(3, {});
+  status_.nodes[0].load.emplace().reload_failed = true;
+  status_.nodes[0].load->ignores_file_access = true;
+  EXPECT_EQ(CheckHealth(Surveyed(), CheckScope::kReady).state(), Health::State::kHealthy);
+  const Health status = CheckHealth(Surveyed(), CheckScope::kStatus);
+  EXPECT_EQ(status.state(), Health::State::kDegraded);
+  EXPECT_EQ(std::ranges::count(status.findings, "access", &Finding::subject), 0);
+  EXPECT_EQ(std::ranges::count(Diagnose(Surveyed()), "access", &Finding::subject), 1);
+}
+
+TEST_F(HealthTest, OnlyANodeWhosePortIsNotClosedMayHang) {
+  Build(3, {2});
+  probes_.push_back({.address = "", .node = "n3"});
+  EXPECT_THAT(Judged().next_steps().back(), StartsWith("if n3 runs, it hangs or is cut off"));
+  probes_.back().is_refused = true;
+  EXPECT_THAT(Judged().next_steps(), ElementsAre(StartsWith("start n3")));
 }
 
 TEST_F(HealthTest, FullDiskIsAProblemEvenIfNobodyFeelsIt) {
@@ -146,21 +165,22 @@ TEST_F(HealthTest, FullDiskIsAProblemEvenIfNobodyFeelsIt) {
   load.disk_capacity_bytes = uint64_t{50} << 30U;
   load.disk_full = true;
   const Health health = Judged();
-  EXPECT_EQ(health.state, Health::State::kDegraded);
-  EXPECT_THAT(health.problems, ElementsAre(Says("the disk of n2 is full: 1 GiB of 50 GiB are free, "
-                                                "less than it keeps free")));
-  EXPECT_THAT(health.meaning,
+  EXPECT_EQ(health.state(), Health::State::kDegraded);
+  EXPECT_THAT(health.problems(),
+              ElementsAre(Says("the disk of n2 is full: 1 GiB of 50 GiB are free, "
+                               "less than it keeps free")));
+  EXPECT_THAT(health.meanings(),
               ElementsAre("every key can be written: nodes with room own the partitions"));
-  EXPECT_THAT(health.next,
+  EXPECT_THAT(health.next_steps(),
               ElementsAre("make room on the disk of n2: delete keys or other files, or "
                           "add a node that takes a share (kvctl join n4); the rest "
                           "happens by itself"));
   status_.nodes[2].load = load;
   EXPECT_THAT(
-      Judged().meaning,
+      Judged().meanings(),
       ElementsAre("puts are refused (rc 9) where no majority has room; reads and deletes go on"));
   status_.nodes[1].owned = 2;
-  EXPECT_THAT(Judged().meaning,
+  EXPECT_THAT(Judged().meanings(),
               ElementsAre("puts to 2 of 3 partitions are refused (rc 9); reads and deletes go on"));
 }
 
@@ -168,22 +188,22 @@ TEST_F(HealthTest, StalledDiskIsAProblemOfTheCluster) {
   Build(3, {});
   status_.nodes[1].load.emplace().disk_stalled = true;
   const Health health = Judged();
-  EXPECT_EQ(health.state, Health::State::kDegraded);
-  EXPECT_THAT(health.problems, ElementsAre(Says("n2 is stalled: writes to its log take "
-                                                "too long; it gives its partitions to other "
-                                                "nodes")));
-  EXPECT_THAT(health.next, ElementsAre(::testing::StartsWith("look at the disk of n2")));
+  EXPECT_EQ(health.state(), Health::State::kDegraded);
+  EXPECT_THAT(health.problems(), ElementsAre(Says("n2 is stalled: writes to its log take "
+                                                  "too long; it gives its partitions to other "
+                                                  "nodes")));
+  EXPECT_THAT(health.next_steps(), ElementsAre(::testing::StartsWith("look at the disk of n2")));
   status_.nodes[1].load->stall_cause = "reads of its data take too long";
-  EXPECT_THAT(Judged().problems.at(0).message, HasSubstr("n2 is stalled: reads of its data"));
+  EXPECT_THAT(Judged().problems().at(0).what, HasSubstr("n2 is stalled: reads of its data"));
 }
 
 TEST_F(HealthTest, ANodeWithAStuckShardIsToBeRestartedAlsoWhenItSeemsCutOff) {
   Build(3, {1});
   status_.nodes[1].load.emplace().stall_cause = "one of its shards does not run";
   status_.nodes[1].silent_reason = "does not hear us";
-  EXPECT_THAT(Judged().next, ElementsAre(StartsWith("restart n2")));
+  EXPECT_THAT(Judged().next_steps(), ElementsAre(StartsWith("restart n2")));
   status_.nodes[1].silent_reason = "connection refused";
-  EXPECT_THAT(Judged().next, ElementsAre(StartsWith("start n2")));
+  EXPECT_THAT(Judged().next_steps(), ElementsAre(StartsWith("start n2")));
 }
 
 TEST_F(HealthTest, AJobThatWaitsToKeepOnlyADamagedReplicaIsToBeAborted) {
@@ -194,7 +214,7 @@ TEST_F(HealthTest, AJobThatWaitsToKeepOnlyADamagedReplicaIsToBeAborted) {
                                  .kind = client::JobKind::kReplicas,
                                  .state = client::JobState::kWaiting,
                                  .reason = "n1 is damaged, so partition 2 keeps its replicas"}});
-  EXPECT_THAT(health.next, ElementsAre(::testing::EndsWith("kvctl jobs 7 --abort")));
+  EXPECT_THAT(health.next_steps(), ElementsAre(::testing::EndsWith("kvctl jobs 7 --abort")));
 }
 
 TEST_F(HealthTest, AReplacementOfTheSameNameThatIsDownHasToBeStarted) {
@@ -204,7 +224,7 @@ TEST_F(HealthTest, AReplacementOfTheSameNameThatIsDownHasToBeStarted) {
                                           .kind = client::JobKind::kReplace,
                                           .state = client::JobState::kRunning,
                                           .nodes = {"n4", "n4"}}};
-  EXPECT_THAT(CheckHealth({.status = status_, .jobs = jobs}).next,
+  EXPECT_THAT(CheckHealth({.status = status_, .jobs = jobs}).next_steps(),
               ElementsAre(::testing::StartsWith("start n4 ")));
 }
 
@@ -214,15 +234,16 @@ TEST_F(HealthTest, NobodyIsToldToStartANodeThatAJobTakesOut) {
                                     .kind = client::JobKind::kReplace,
                                     .state = client::JobState::kRunning,
                                     .nodes = {"n4", "n5"}}};
-  EXPECT_THAT(Judged(jobs).next, ElementsAre("nothing for n4: job 7 takes it out (kvctl jobs 7)"));
+  EXPECT_THAT(Judged(jobs).next_steps(),
+              ElementsAre("nothing for n4: job 7 takes it out (kvctl jobs 7)"));
   jobs.front().id = 0;  // It waits for n5.
-  EXPECT_THAT(Judged(jobs).next,
+  EXPECT_THAT(Judged(jobs).next_steps(),
               ElementsAre("start n5, which takes the place of n4 then; kvctl jobs --node n5 "
                           "--abort withdraws that"));
   jobs.front().nodes = {"n5", "n4"};
-  EXPECT_THAT(Judged(jobs).next, ElementsAre(::testing::StartsWith("start n4 ")));
+  EXPECT_THAT(Judged(jobs).next_steps(), ElementsAre(::testing::StartsWith("start n4 ")));
   jobs.front() = {.id = 8, .kind = client::JobKind::kJoin, .nodes = {"n4"}};
-  EXPECT_THAT(Judged(jobs).next, ElementsAre(::testing::StartsWith("start n4 ")));
+  EXPECT_THAT(Judged(jobs).next_steps(), ElementsAre(::testing::StartsWith("start n4 ")));
 }
 
 TEST_F(HealthTest, CopiesThatAreStillMadeBearNoFailure) {
@@ -230,11 +251,11 @@ TEST_F(HealthTest, CopiesThatAreStillMadeBearNoFailure) {
   std::vector<client::Job> jobs = {
       {.id = 6, .kind = client::JobKind::kJoin, .nodes = {"n3"}, .copies = 9, .copies_left = 4}};
   EXPECT_THAT(
-      Judged(jobs).meaning,
+      Judged(jobs).meanings(),
       ElementsAre("job 6 still creates replicas: until it is done, one more failure may stop "
                   "keys"));
   Build(4, {});  // Three others have all replicas until the new ones are there.
-  EXPECT_THAT(Judged(jobs).meaning, IsEmpty());
+  EXPECT_THAT(Judged(jobs).meanings(), IsEmpty());
 }
 
 TEST_F(HealthTest, ReplicasThatAreOnlyPlannedTakeNothingOver) {
@@ -244,22 +265,24 @@ TEST_F(HealthTest, ReplicasThatAreOnlyPlannedTakeNothingOver) {
       {.id = 1, .kind = client::JobKind::kReplicas, .copies = 6, .copies_left = 6, .replicas = 3}};
   const Health health = Judged(jobs);
   EXPECT_EQ(health.partitions_unavailable, 1U);
-  EXPECT_THAT(health.next, ::testing::Each(::testing::Not(::testing::HasSubstr("kvctl replace"))));
+  EXPECT_THAT(health.next_steps(),
+              ::testing::Each(::testing::Not(::testing::HasSubstr("kvctl replace"))));
 }
 
 TEST_F(HealthTest, CopiesThatDoNotCountYetAreMissed) {
   Build(3, {});
   status_.weakened_partitions = 2;
   const Health health = Judged();
-  EXPECT_EQ(health.state, Health::State::kDegraded);
-  EXPECT_THAT(health.problems, ElementsAre(Says("2 partitions have fewer than 3 replicas up to "
-                                                "date: replicas are being created")));
-  EXPECT_THAT(health.meaning,
+  EXPECT_EQ(health.state(), Health::State::kDegraded);
+  EXPECT_THAT(health.problems(), ElementsAre(Says("2 partitions have fewer than 3 replicas up to "
+                                                  "date: replicas are being created")));
+  EXPECT_THAT(health.meanings(),
               ElementsAre("until that is done, one more failure may stop keys, or changes"));
   status_.weakened_partitions = 0;
   status_.weakened_system_group = true;
-  EXPECT_THAT(Judged().problems, ElementsAre(Says("the group that decides who is a member has yet "
-                                                  "to get all its voters")));
+  EXPECT_THAT(Judged().problems(),
+              ElementsAre(Says("the group that decides who is a member has yet "
+                               "to get all its voters")));
 }
 
 TEST_F(HealthTest, CopiesWaitForAFullDisk) {
@@ -267,9 +290,9 @@ TEST_F(HealthTest, CopiesWaitForAFullDisk) {
   status_.weakened_partitions = 2;
   status_.nodes[1].load.emplace().disk_full = true;
   const Health health = Judged();
-  EXPECT_THAT(health.problems.front(), Says("2 partitions have fewer than 3 replicas up to date: "
-                                            "replicas are held back until a full disk has room"));
-  EXPECT_THAT(health.next.back(),
+  EXPECT_THAT(health.problems().front(), Says("2 partitions have fewer than 3 replicas up to date: "
+                                              "replicas are held back until a full disk has room"));
+  EXPECT_THAT(health.next_steps().back(),
               ::testing::EndsWith("large partitions may want a larger disk, too"));
 }
 
@@ -277,8 +300,8 @@ TEST_F(HealthTest, WhatANodeThatIsDownTakesAlongIsNoProblemOfItsOwn) {
   Build(3, {2});
   const Health before = Judged();
   status_.weakened_partitions = 3;
-  EXPECT_EQ(Judged().problems.size(), before.problems.size());
-  EXPECT_EQ(Judged().meaning, before.meaning);
+  EXPECT_EQ(Judged().problems().size(), before.problems().size());
+  EXPECT_EQ(Judged().meanings(), before.meanings());
 }
 
 TEST_F(HealthTest, NodesThatAreUpMayStillBeUnwell) {
@@ -287,10 +310,10 @@ TEST_F(HealthTest, NodesThatAreUpMayStillBeUnwell) {
   status_.nodes[1].load.emplace().awaited_snapshots = 2;
   status_.nodes[2].load.emplace().damaged = true;
   const Health health = Judged();
-  EXPECT_EQ(health.state, Health::State::kDegraded);
-  EXPECT_THAT(health.problems, ElementsAre(Says("n2 has yet to get 2 snapshots"),
-                                           Says("n1 and n2 cannot reach each other"),
-                                           Says("the data of n3 is damaged")));
+  EXPECT_EQ(health.state(), Health::State::kDegraded);
+  EXPECT_THAT(health.problems(), ElementsAre(Says("n2 has yet to get 2 snapshots"),
+                                             Says("n1 and n2 cannot reach each other"),
+                                             Says("the data of n3 is damaged")));
 }
 
 TEST_F(HealthTest, DamageIsNamedWithItsPartitionsAndItsObstacle) {
@@ -300,12 +323,13 @@ TEST_F(HealthTest, DamageIsNamedWithItsPartitionsAndItsObstacle) {
   first.damaged_partitions = {client::kSystemPartition, PartitionId{2}, PartitionId{1}};
   first.halted_partitions = {PartitionId{2}};
   first.renewal_obstacle = "n3 is not up";
-  EXPECT_THAT(Judged().problems,
+  EXPECT_THAT(Judged().problems(),
               ElementsAre(Says("the data of n1 is damaged in partitions 1, 2 and the system group; "
                                "it has halted partition 2"),
                           Says("n1 does not copy its data anew yet: n3 is not up")));
   status_.replication = 1;
-  EXPECT_THAT(CheckHealth(status_).next, ElementsAre(::testing::HasSubstr("recover --unreadable")));
+  EXPECT_THAT(CheckHealth({.status = status_}).next_steps(),
+              ElementsAre(::testing::HasSubstr("recover --unreadable")));
 }
 
 TEST_F(HealthTest, APartitionWithOnlyHaltedReplicasIsNotServed) {
@@ -329,38 +353,39 @@ TEST_F(HealthTest, AHaltedMajorityWithoutAnOwnerNamesRecovery) {
   Build(3, {});
   status_.nodes[0].load = status_.nodes[1].load = halted;
   const auto names_recovery = ::testing::Contains(::testing::HasSubstr("kvd recover"));
-  EXPECT_THAT(Judged().next, ::testing::Not(names_recovery));
+  EXPECT_THAT(Judged().next_steps(), ::testing::Not(names_recovery));
   status_.leaderless = 1;
-  EXPECT_THAT(Judged().next, names_recovery);
+  EXPECT_THAT(Judged().next_steps(), names_recovery);
 }
 
 TEST_F(HealthTest, KeysThatStayLockedNameThePartitionThatHasToDecide) {
   Build(3, {});
   client::Locks& locks = status_.nodes[1].load.emplace().locks;
   locks = {.intents = 1, .waiters = 2, .partition = PartitionId{4}, .home = PartitionId{9}};
-  EXPECT_TRUE(Judged().problems.empty());
+  EXPECT_TRUE(Judged().problems().empty());
   locks.oldest = std::chrono::seconds(5);
   const Health health = Judged();
-  ASSERT_EQ(health.problems.size(), 1U);
+  ASSERT_EQ(health.problems().size(), 1U);
   EXPECT_THAT(
-      health.problems[0].message,
+      health.problems()[0].what,
       ::testing::ContainsRegex("partition 4 on n2 .* partition 9 has to decide.* 2 requests"));
 }
 
 TEST_F(HealthTest, WithoutTheRingNothingIsForetold) {
   Build(3, {2});
-  const Health health = CheckHealth(status_);
-  EXPECT_THAT(health.problems, ElementsAre(Says("n3 is unreachable; other nodes own its "
-                                                "partitions")));
-  EXPECT_THAT(health.meaning, ElementsAre("every key is served"));
+  const Health health = CheckHealth({.status = status_});
+  EXPECT_THAT(health.problems(), ElementsAre(Says("n3 is unreachable; other nodes own its "
+                                                  "partitions")));
+  EXPECT_THAT(health.meanings(), ElementsAre("every key is served"));
 }
 
 TEST_F(HealthTest, NotEveryKeyIsServedWhileAMajorityNeedsANodeThatCatchesUp) {
   Build(3, {1});
   status_.nodes[2].load.emplace().awaited_snapshots = 1;
-  EXPECT_EQ(Judged().meaning.front(), "writes to some partitions may fail until n3 has caught up");
+  EXPECT_EQ(Judged().meanings().front(),
+            "writes to some partitions may fail until n3 has caught up");
   status_.stalled_partitions = 1;
-  EXPECT_EQ(Judged().meaning.front(),
+  EXPECT_EQ(Judged().meanings().front(),
             "writes to 1 of 3 partitions fail until n3 has caught up; reads there may fail too");
 }
 
@@ -369,8 +394,8 @@ TEST_F(HealthTest, ANodeThatLacksFewButLargeEntriesShowsItsProgress) {
   status_.nodes[2].behind = 900;
   status_.nodes[2].load.emplace().catch_up_bytes = 1U << 30U;
   status_.nodes[2].load->catch_up_bytes_per_second = 16U << 20U;
-  EXPECT_EQ(Judged().state, Health::State::kDegraded);
-  EXPECT_THAT(Judged().problems,
+  EXPECT_EQ(Judged().state(), Health::State::kDegraded);
+  EXPECT_THAT(Judged().problems(),
               ElementsAre(Says(
                   "n3 has yet to get 900 log entries, 1 GiB in all, at 16 MiB/s: 1m04s left")));
 }
@@ -378,11 +403,12 @@ TEST_F(HealthTest, ANodeThatLacksFewButLargeEntriesShowsItsProgress) {
 TEST_F(HealthTest, MaintenanceIsShownButIsNoProblem) {
   Build(3, {});
   status_.nodes[1].maintenance_left = std::chrono::seconds(62);
-  EXPECT_EQ(Judged().state, Health::State::kHealthy);
-  EXPECT_THAT(Judged().meaning,
+  EXPECT_EQ(Judged().state(), Health::State::kHealthy);
+  EXPECT_THAT(Judged().meanings(),
               ElementsAre("n2 is in maintenance for another 1m02s, and is not removed until then"));
   status_.nodes[1].state = NodeState::kDown;
-  EXPECT_THAT(Judged().next, ElementsAre(::testing::StartsWith("start n2 within 1m02s, or")));
+  EXPECT_THAT(Judged().next_steps(),
+              ElementsAre(::testing::StartsWith("start n2 within 1m02s, or")));
 }
 
 TEST_F(HealthTest, AnOwnerThatIsDownGivesWayToTheOneThatAnotherNodeKnows) {
@@ -409,7 +435,8 @@ TEST_F(HealthTest, TheOnlyReplicaHasToBeStartedAlsoWhileAJobRemovesIt) {
       {.id = 2, .kind = client::JobKind::kRemove, .nodes = {"n4"}}};
   EXPECT_TRUE(CurrentRing(Surveyed(jobs))->partitions[0].leaderless);
   EXPECT_EQ(Judged(jobs).partitions_unavailable, 1U);
-  EXPECT_THAT(Judged(jobs).next, ElementsAre(::testing::MatchesRegex("start n4 .*only replica.*")));
+  EXPECT_THAT(Judged(jobs).next_steps(),
+              ElementsAre(::testing::MatchesRegex("start n4 .*only replica.*")));
 }
 
 TEST_F(HealthTest, ANodeThatRunsGetsAdviceOnItsLinkOnly) {
@@ -422,11 +449,11 @@ TEST_F(HealthTest, ANodeThatRunsGetsAdviceOnItsLinkOnly) {
         std::pair{"TLS handshake failed", "check certificate"},
         std::pair{"silent", "let packets pass from n1 to host-n3:7401"}}) {
     status_.nodes[2].silent_reason = reason;
-    EXPECT_THAT(Judged().next, ::testing::Contains(StartsWith(next)));
-    EXPECT_THAT(Judged().next, ::testing::Each(::testing::Not(HasSubstr("start n3"))));
-    EXPECT_THAT(Judged().problems.at(0).message, HasSubstr("although it runs"));
+    EXPECT_THAT(Judged().next_steps(), ::testing::Contains(StartsWith(next)));
+    EXPECT_THAT(Judged().next_steps(), ::testing::Each(::testing::Not(HasSubstr("start n3"))));
+    EXPECT_THAT(Judged().problems().at(0).what, HasSubstr("although it runs"));
   }
-  EXPECT_THAT(Judged().problems,
+  EXPECT_THAT(Judged().problems(),
               ::testing::Contains(
                   Says("n1 cannot reach n3 at host-n3:7401 (silent), but the other way is open")));
 }
@@ -436,32 +463,34 @@ TEST_F(HealthTest, AnotherProcessAtTheAddressIsNotTakenForTheNode) {
   Probe& probe = Answers(2);
   probe.status.reset();
   probe.answer->node_uuid = *Uuid::Parse("00000000-0000-4000-8000-000000000001");
-  EXPECT_THAT(Judged().next, ElementsAre(StartsWith("if n3 has lost its data, wait")));
+  EXPECT_THAT(Judged().next_steps(), ElementsAre(StartsWith("if n3 has lost its data, wait")));
   probe.answer->cluster_id = probe.answer->node_uuid;
-  EXPECT_THAT(Judged().next,
+  EXPECT_THAT(Judged().next_steps(),
               ElementsAre(StartsWith("n3 of another cluster"), StartsWith("start n3")));
 }
 
 TEST_F(HealthTest, ANodeIsNotGivenUpWhileAnotherIsDamaged) {
   Build(4, {3});
   status_.nodes[1].load.emplace().damaged = true;
-  EXPECT_THAT(Judged().next, ::testing::Each(::testing::Not(HasSubstr("kvctl remove"))));
+  EXPECT_THAT(Judged().next_steps(), ::testing::Each(::testing::Not(HasSubstr("kvctl remove"))));
 }
 
 TEST_F(HealthTest, ANodeIsStartedAsBeforeOrElseLikeTheOthers) {
   Build(3, {2});
   status_.nodes[0].load.emplace().started_by = "systemd";
-  EXPECT_THAT(Judged().next.at(0), StartsWith("start n3 with systemctl start kvd@n3 (journalctl"));
+  EXPECT_THAT(Judged().next_steps().at(0),
+              StartsWith("start n3 with systemctl start kvd@n3 (journalctl"));
   for (const char* how : {"kubernetes", "container", "background", "shell"}) {
     status_.nodes[2].load.emplace().started_by = how;
-    EXPECT_THAT(Judged().next.at(0), ::testing::Not(::testing::ContainsRegex("systemctl|journal")));
+    EXPECT_THAT(Judged().next_steps().at(0),
+                ::testing::Not(::testing::ContainsRegex("systemctl|journal")));
   }
 }
 
 TEST_F(HealthTest, AnUpgradeIsHeldAlsoByANodeThatIsDown) {
   Build(3, {2});
   for (client::NodeStatus& node : status_.nodes) node.feature_level = 9;
-  const auto says = [&] { return DisplayedHealth(Surveyed()).meaning.back(); };
+  const auto says = [&] { return CheckHealth(Surveyed(), CheckScope::kStatus).meanings().back(); };
   EXPECT_THAT(says(), ::testing::Not(HasSubstr("feature level")));
   status_.nodes[2].feature_level = 8;
   EXPECT_THAT(says(), StartsWith("n3 keeps the cluster at feature level 8"));

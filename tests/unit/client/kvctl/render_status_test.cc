@@ -47,7 +47,7 @@ client::ClusterStatus StatusOf(std::vector<client::NodeStatus> nodes) {
 }
 
 std::string Text(const client::ClusterStatus& status, JobCount jobs) {
-  return RenderStatus(status, CheckHealth(status), jobs, /*colour=*/false);
+  return RenderStatus(status, CheckHealth({.status = status}), jobs, /*colour=*/false);
 }
 
 TEST(RenderStatusTest, HealthyClusterFitsOneScreen) {
@@ -64,8 +64,8 @@ TEST(RenderStatusTest, HealthyClusterFitsOneScreen) {
 
 TEST(RenderStatusTest, EightyColumnsShowWhatMattersMost) {
   const auto status = StatusOf({Up("n1"), Down("n2")});
-  const std::string page =
-      Fold(RenderStatus(status, CheckHealth(status), /*jobs=*/0, /*colour=*/false, 80), 80);
+  const std::string page = Fold(
+      RenderStatus(status, CheckHealth({.status = status}), /*jobs=*/0, /*colour=*/false, 80), 80);
   for (size_t at = 0; at < page.size();) {
     const size_t end = page.find('\n', at);
     EXPECT_LE(end - at, 80U) << page.substr(at, end - at);
@@ -76,8 +76,8 @@ TEST(RenderStatusTest, EightyColumnsShowWhatMattersMost) {
 
 TEST(RenderStatusTest, DegradedClusterSaysWhatItMeansAndWhatNext) {
   const auto status = StatusOf({Up("n1"), Up("n2"), Down("n3")});
-  EXPECT_EQ(CheckHealth(status).state, Health::State::kDegraded);
-  EXPECT_EQ(CheckHealth(status).partitions_unavailable, 85U);
+  EXPECT_EQ(CheckHealth({.status = status}).state(), Health::State::kDegraded);
+  EXPECT_EQ(CheckHealth({.status = status}).partitions_unavailable, 85U);
   EXPECT_THAT(
       Text(status, /*jobs=*/0),
       HasSubstr("cluster demo   DEGRADED   2/3 nodes up   epoch 4   255 partitions x 1 replica   "
@@ -92,8 +92,8 @@ TEST(RenderStatusTest, PartitionWithoutAnOwnerIsNotHealthy) {
   auto status = StatusOf({Up("n1"), Up("n2"), Up("n3")});
   status.replication = 3;
   status.leaderless = 2;
-  EXPECT_EQ(CheckHealth(status).state, Health::State::kDegraded);
-  EXPECT_EQ(CheckHealth(status).partitions_unavailable, 2U);
+  EXPECT_EQ(CheckHealth({.status = status}).state(), Health::State::kDegraded);
+  EXPECT_EQ(CheckHealth({.status = status}).partitions_unavailable, 2U);
   EXPECT_THAT(Text(status, /*jobs=*/0),
               HasSubstr("  2 partitions without an owner: too few of their replicas are up, or an "
                         "election is under way\n"
@@ -105,7 +105,7 @@ TEST(RenderStatusTest, WhatTheClusterCannotDoIsAProblem) {
   auto status = StatusOf({Up("n1"), Up("n2"), Up("n3")});
   status.replication = 3;
   status.halted = "n3 is not removed by itself: its whole zone is down";
-  EXPECT_EQ(CheckHealth(status).state, Health::State::kDegraded);
+  EXPECT_EQ(CheckHealth({.status = status}).state(), Health::State::kDegraded);
   EXPECT_THAT(Text(status, /*jobs=*/0),
               HasSubstr("  n3 is not removed by itself: its whole zone is down\n"));
 }
@@ -113,7 +113,7 @@ TEST(RenderStatusTest, WhatTheClusterCannotDoIsAProblem) {
 TEST(RenderStatusTest, FewerReplicasThanAskedForAreShown) {
   auto status = StatusOf({Up("n1")});
   status.replication_wished = 3;
-  EXPECT_EQ(CheckHealth(status).state, Health::State::kHealthy);
+  EXPECT_EQ(CheckHealth({.status = status}).state(), Health::State::kHealthy);
   EXPECT_THAT(Text(status, /*jobs=*/0),
               HasSubstr("each key has 1 replica, the cluster asks for 3: that needs more "
                         "nodes"));
@@ -124,14 +124,14 @@ TEST(RenderStatusTest, SuspectDrainingAndStrangeNodesAreNotHealthy) {
                            client::NodeState::kUnknown, client::NodeState::kJoining}) {
     auto node = Up("n1");
     node.state = state;
-    EXPECT_EQ(CheckHealth(StatusOf({node})).state, Health::State::kDegraded);
+    EXPECT_EQ(CheckHealth({.status = StatusOf({node})}).state(), Health::State::kDegraded);
   }
 }
 
 TEST(RenderStatusTest, FoundingSaysWhatItWaitsFor) {
   auto status = StatusOf({Up("n1"), Down("n2")});
   status.waiting_for = "waiting for n2 to found cluster demo";
-  EXPECT_EQ(CheckHealth(status).state, Health::State::kFounding);
+  EXPECT_EQ(CheckHealth({.status = status}).state(), Health::State::kFounding);
   const std::string text = Text(status, /*jobs=*/0);
   EXPECT_THAT(text, HasSubstr("cluster demo   FOUNDING   2 nodes in the cluster file\n"
                               "  waiting for n2 to found cluster demo\n"
@@ -149,14 +149,15 @@ TEST(RenderStatusTest, ANodeThatWaitsToBeTakenInPointsToAMember) {
   EXPECT_THAT(Text(status, /*jobs=*/0), ::testing::EndsWith(": kvctl -e 10.0.0.1:7400 status\n"));
   status.awaits_admission = false;  // As before 0.12.0.
   status.waiting_for += "; name n1 is in use by another node";
-  EXPECT_THAT(StatusJson(status, CheckHealth(status), /*jobs=*/0), HasSubstr("awaits_admission"));
+  EXPECT_THAT(StatusJson(status, CheckHealth({.status = status}), /*jobs=*/0),
+              HasSubstr("awaits_admission"));
 }
 
 TEST(RenderStatusTest, JsonHasTheCauseOfAStall) {
   auto status = StatusOf({Up("n1")});
   status.nodes[0].load->disk_stalled = true;
   status.nodes[0].load->stall_cause = "slow";
-  EXPECT_THAT(StatusJson(status, CheckHealth(status), /*jobs=*/0),
+  EXPECT_THAT(StatusJson(status, CheckHealth({.status = status}), /*jobs=*/0),
               HasSubstr(R"("stalled":[{"node":"n1","cause":"slow"}])"));
   EXPECT_THAT(NodesJson(status), HasSubstr(R"("stall_cause":"slow")"));
 }
@@ -164,7 +165,7 @@ TEST(RenderStatusTest, JsonHasTheCauseOfAStall) {
 TEST(RenderStatusTest, JsonKeepsItsFields) {
   auto status = StatusOf({Up("n1"), Down("n3")});
   status.answered_by = "n1";
-  EXPECT_EQ(StatusJson(status, CheckHealth(status), /*jobs=*/0),
+  EXPECT_EQ(StatusJson(status, CheckHealth({.status = status}), /*jobs=*/0),
             R"({"cluster":"demo","state":"degraded","epoch":4,"partitions":255,"replication":1,)"
             R"("replication_wished":1,"nodes_up":1,"nodes":2,"jobs":0,"partitions_unavailable":85,)"
             R"("answered_by":"n1","problems":[{"node":"n3","message":"n3 is unreachable for 4m12s )"
@@ -178,13 +179,14 @@ TEST(RenderStatusTest, JobsUnderWayAreCounted) {
   const auto status = StatusOf({Up("n1")});
   EXPECT_THAT(Text(status, /*jobs=*/1), HasSubstr("1 replica   1 job\n"));
   EXPECT_THAT(Text(status, /*jobs=*/2), HasSubstr("   2 jobs\n"));
-  EXPECT_THAT(StatusJson(status, CheckHealth(status), /*jobs=*/2), HasSubstr(R"("jobs":2,)"));
+  EXPECT_THAT(StatusJson(status, CheckHealth({.status = status}), /*jobs=*/2),
+              HasSubstr(R"("jobs":2,)"));
 }
 
 TEST(RenderStatusTest, JobsThatNobodyTellsAreUnknown) {
   const auto status = StatusOf({Up("n1")});
   EXPECT_THAT(Text(status, /*jobs=*/std::nullopt), HasSubstr("   jobs unknown\n"));
-  EXPECT_THAT(StatusJson(status, CheckHealth(status), /*jobs=*/std::nullopt),
+  EXPECT_THAT(StatusJson(status, CheckHealth({.status = status}), /*jobs=*/std::nullopt),
               HasSubstr(R"("jobs":null,)"));
 }
 

@@ -157,7 +157,8 @@ TEST_F(RunContextTest, OnlyWhoKnowsOfNoClusterIsAdvisedToStartAnEmptyOne) {
     Settings settings;
     settings.knows_of_cluster = knows;
     Session(settings, console_)
-        .Report(Failure{ExitCode::kUnreachable, "UNREACHABLE", "a:1 connection refused"});
+        .Report(FromError({.kind = client::ErrorKind::kUnreachable,
+                           .metadata = {{client::kConnectionRefused, "true"}}}));
     EXPECT_THAT(console_.err, HasSubstr(knows ? "Start the nodes that are down" : "kvd --dev"));
   }
 }

@@ -262,7 +262,8 @@ TEST_F(RunTest, NobodyReachedIsFive) {
   EXPECT_EQ(console_.err, "kvctl: no endpoint answered: " + dead.address() +
                               " connection refused. Is kvd running there? Start the nodes that are "
                               "down, or name others with -e or --context\n");
-  EXPECT_EQ(Do({"status"}), ExitCode::kUnreachable);
+  EXPECT_EQ(Do({"status", "-o", "json"}), ExitCode::kUnreachable);
+  EXPECT_THAT(console_.err, HasSubstr(R"(--context","exit_code":5}})"));
   // Nobody waits for a cluster that was never there.
   EXPECT_EQ(Do({"status", "--watch"}), ExitCode::kUnreachable);
   EXPECT_EQ(Do({"top"}), ExitCode::kUnreachable);

@@ -5,11 +5,9 @@
 
 #include <cstddef>
 #include <nlohmann/json_fwd.hpp>
-#include <optional>
 #include <string>
 
 #include "client/answers.h"
-#include "client/kvctl/status/diagnosis.h"
 
 namespace kvd::kvctl {
 
@@ -30,8 +28,5 @@ namespace kvd::kvctl {
 
 // Adds `preferred_node` or `preferred_zone`, or neither.
 void AddPreference(const OwnerPreference& preference, nlohmann::ordered_json& object);
-
-// Judges the preference, or suggests one if most operations arrive at one node or zone.
-[[nodiscard]] std::optional<Finding> DiagnosePreference(const Examination& found);
 
 }  // namespace kvd::kvctl

@@ -1,4 +1,4 @@
-#include "client/kvctl/status/preference.h"
+#include "client/kvctl/health/preference.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -8,6 +8,7 @@
 #include <set>
 #include <vector>
 
+#include "client/kvctl/health/checks.h"
 #include "client/kvctl/term/escape.h"
 #include "common/features.h"
 
@@ -33,37 +34,41 @@ bool DoPreferredOwnAny(const client::ClusterStatus& status) {
 
 // Whether most operations arrive at `place`, and it would own many more partitions if preferred.
 // Clients that send to the owners spread their operations, unless one key is hot.
-bool IsWorthPreferring(const OwnerPreference& place, const Examination& found) {
+bool IsWorthPreferring(const OwnerPreference& place, const Survey& survey) {
   constexpr double kBusy = 100;  // Accesses per second.
   constexpr double kMost = 0.8;
   double all = 0;
   double there = 0;
   size_t owned = 0;
-  for (const client::NodeStatus& node : found.status.nodes) {
-    const auto accesses = found.accesses.find(node.name);
-    if (accesses == found.accesses.end() || !WhyUnfitToOwn(node).empty()) return false;
+  for (const client::NodeStatus& node : survey.status.nodes) {
+    const auto accesses = survey.activity.accesses.find(node.name);
+    if (accesses == survey.activity.accesses.end() || !WhyUnfitToOwn(node).empty()) return false;
     if (!Includes(node.feature_level, Feature::kOwnerPreference)) return false;
     all += accesses->second;
     if (!place.Matches(node)) continue;
     there += accesses->second;
     owned += node.owned;
   }
-  const bool is_one_key =
-      !found.activity.keys.empty() && 2 * found.activity.keys.front().rates.accesses() > all;
-  const size_t possible = found.ring->partitions.size() - CountLeftOut(place, *found.ring);
+  const bool is_one_key = !survey.activity.sum.keys.empty() &&
+                          2 * survey.activity.sum.keys.front().rates.accesses() > all;
+  const size_t possible = survey.ring->partitions.size() - CountLeftOut(place, *survey.ring);
   return all >= kBusy && there >= kMost * all && !is_one_key && 3 * possible >= 4 * owned;
 }
 
-std::optional<OwnerPreference> SuggestPreference(const Examination& found) {
-  if (!found.ring) return std::nullopt;
+void SuggestPreference(const Survey& survey, Health& health) {
+  if (!survey.ring) return;
   for (const bool by_zone : {false, true}) {
-    for (const client::NodeStatus& node : found.status.nodes) {
+    for (const client::NodeStatus& node : survey.status.nodes) {
       const auto place =
           by_zone ? OwnerPreference{.zone = node.zone} : OwnerPreference{.node = node.name};
-      if (IsWorthPreferring(place, found)) return place;
+      if (!IsWorthPreferring(place, survey)) continue;
+      return health.AddAdvice(
+          {.what = "most operations arrive at " + place.ToString(),
+           .meaning = "those for keys with other owners are forwarded, which costs a round trip",
+           .next = "if the clients stay there: kvctl prefer " +
+                   (by_zone ? "--zone " + node.zone : node.name)});
     }
   }
-  return std::nullopt;
 }
 
 }  // namespace
@@ -114,28 +119,16 @@ void AddPreference(const OwnerPreference& preference, nlohmann::ordered_json& ob
   if (!preference.zone.empty()) object["preferred_zone"] = Visible(preference.zone);
 }
 
-std::optional<Finding> DiagnosePreference(const Examination& found) {
-  const client::ClusterStatus& status = found.status;
-  const bool is_in_effect =
-      WhyPassedOver(status.preference, status).empty() && DoPreferredOwnAny(status);
-  if (status.preference.is_set() && !is_in_effect) {
-    return Finding{.grade = Finding::Grade::kAdvice,
-                   .subject = "owners",
-                   .what = DescribePreference(status),
-                   .meaning = "other nodes own its partitions, and may be further from the clients",
-                   .next = "if that is to stay: kvctl prefer NODE, or kvctl prefer --none"};
-  }
-  if (status.preference.is_set())
-    return Finding{.subject = "owners", .what = DescribePreference(status)};
-  const auto place = SuggestPreference(found);
-  if (!place) return std::nullopt;
-  return Finding{
-      .grade = Finding::Grade::kAdvice,
-      .subject = "owners",
-      .what = "most operations arrive at " + place->ToString(),
-      .meaning = "those for keys with other owners are forwarded, which costs a round trip",
-      .next = "if the clients stay there: kvctl prefer " +
-              (place->zone.empty() ? place->node : "--zone " + place->zone)};
+// Judges the preference, or suggests one if most operations arrive at one node or zone.
+void CheckPreference(const Survey& survey, Health& health) {
+  const client::ClusterStatus& status = survey.status;
+  if (!status.preference.is_set()) return SuggestPreference(survey, health);
+  health.AddFine(DescribePreference(status));
+  if (WhyPassedOver(status.preference, status).empty() && DoPreferredOwnAny(status)) return;
+  health.AddAdvice(
+      {.what = DescribePreference(status),
+       .meaning = "other nodes own its partitions, and may be further from the clients",
+       .next = "if that is to stay: kvctl prefer NODE, or kvctl prefer --none"});
 }
 
 }  // namespace kvd::kvctl

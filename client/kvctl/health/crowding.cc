@@ -1,4 +1,4 @@
-#include "client/kvctl/status/crowding.h"
+#include "client/kvctl/health/crowding.h"
 
 #include <fmt/format.h>
 
