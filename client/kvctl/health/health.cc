@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <span>
-#include <utility>
 
 #include "client/kvctl/health/checks.h"
 #include "client/kvctl/health/ownership.h"
@@ -42,18 +41,6 @@ void AddParagraphs(std::span<const Finding> of_subject, std::vector<Finding>& pa
 }
 
 }  // namespace
-
-void Health::AddFine(std::string what) {
-  findings.push_back({.what = std::move(what)});
-}
-
-void Health::AddAdvice(Finding finding) {
-  findings.emplace_back(std::move(finding)).grade = Grade::kAdvice;
-}
-
-void Health::AddWrong(Finding finding) {
-  findings.emplace_back(std::move(finding)).grade = Grade::kWrong;
-}
 
 bool Health::Has(Cause cause) const {
   return std::ranges::count(findings, cause, &Finding::cause) > 0;

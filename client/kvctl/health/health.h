@@ -53,9 +53,9 @@ struct Health {
   uint64_t partitions_unavailable = 0;  // Without an owner (leader), or halted by damage.
 
   // Only `doctor` shows a fine finding, and only if its subject has no worse one.
-  void AddFine(std::string what);
-  void AddAdvice(Finding finding);
-  void AddWrong(Finding finding);
+  void AddFine(const std::string& what) { findings.push_back({.what = what}); }
+  void AddAdvice(const Finding& it) { findings.emplace_back(it).grade = Finding::Grade::kAdvice; }
+  void AddWrong(const Finding& it) { findings.emplace_back(it).grade = Finding::Grade::kWrong; }
 
   [[nodiscard]] bool Has(Finding::Cause cause) const;
   [[nodiscard]] std::vector<std::string> NodesWith(Finding::Cause cause) const;

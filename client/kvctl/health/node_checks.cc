@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <utility>
 
 #include "client/kvctl/health/advice.h"
 #include "client/kvctl/health/checks.h"

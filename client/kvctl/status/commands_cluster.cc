@@ -41,7 +41,7 @@ JobCount CountRunningJobs(const Survey& survey) {
 }
 
 Frame Describe(Session& session, const client::ClusterStatus& reported) {
-  const Survey survey = TakeSurvey(session, reported, SurveyDepth::kIfDegraded, kExtraLimit);
+  const Survey survey = TakeSurvey(session, reported, CheckScope::kStatus, kExtraLimit);
   const Health health = CheckHealth(survey, CheckScope::kStatus);
   const client::ClusterStatus status = WithCurrentOwners(survey);
   const JobCount jobs = CountRunningJobs(survey);
@@ -140,7 +140,7 @@ Survey SurveyOfRing(Session& session, client::Ring ring) {
   if (std::ranges::any_of(ring.nodes, IsAbsent, &client::RingNode::state)) {
     auto status = session.cluster().GetStatus({.timeout = PollTimeout(session)});
     if (status.ok()) {
-      survey = TakeSurvey(session, *std::move(status), SurveyDepth::kWhole, kExtraLimit);
+      survey = TakeSurvey(session, *std::move(status), CheckScope::kStatus, kExtraLimit);
     }
   }
   if (!survey.ring) survey.ring = std::move(ring);
@@ -215,7 +215,7 @@ Survey Examine(Session& session, const client::ClusterStatus& status) {
   auto activity =
       std::async(std::launch::async, [&] { return ActivityPoller(session).Poll(status); });
   auto pings = std::async(std::launch::async, [&] { return PingAddresses(session, status); });
-  Survey found = TakeSurvey(session, status, SurveyDepth::kWhole, kPollLimit);
+  Survey found = TakeSurvey(session, status, CheckScope::kDoctor, kPollLimit);
   for (const Probe& probe : pings.get()) {
     (probe.node.empty() ? found.endpoints : found.addresses).push_back(probe);
   }

@@ -122,14 +122,14 @@ void AdoptLoads(const client::ClusterStatus& witness, client::ClusterStatus& sta
 
 }  // namespace
 
-Survey TakeSurvey(Session& session, client::ClusterStatus status, SurveyDepth depth,
+Survey TakeSurvey(Session& session, client::ClusterStatus status, CheckScope scope,
                   Duration limit) {
   const client::Client& cluster = session.cluster();
   const client::Admin admin(cluster);
   const client::CallOptions call = CallBudget(session, limit).Left();
   Survey survey{.status = std::move(status)};
   if (!survey.status.waiting_for.empty()) return survey;
-  if (depth == SurveyDepth::kIfDegraded && CheckHealth(survey).state() == Health::State::kHealthy) {
+  if (scope != CheckScope::kDoctor && CheckHealth(survey).state() == Health::State::kHealthy) {
     survey.jobs = IfAnswered(admin.ListJobs(std::nullopt, call));
     return survey;
   }

@@ -4,23 +4,18 @@
 // Threading: confined to the main thread; the calls run on threads of their own.
 #pragma once
 
-#include <cstdint>
 #include <vector>
 
 #include "client/answers.h"
 #include "client/kvctl/cli/session.h"
-#include "client/kvctl/health/survey.h"
+#include "client/kvctl/health/health.h"
 #include "common/clock.h"
 
 namespace kvd::kvctl {
 
-enum class SurveyDepth : uint8_t {
-  kIfDegraded,  // Of a healthy cluster, only the jobs are fetched.
-  kWhole,
-};
-
+// Of a healthy cluster only the jobs are fetched, unless `scope` is kDoctor.
 // Each of the two rounds of calls takes at most `limit`, and what is left of the command's timeout.
-[[nodiscard]] Survey TakeSurvey(Session& session, client::ClusterStatus status, SurveyDepth depth,
+[[nodiscard]] Survey TakeSurvey(Session& session, client::ClusterStatus status, CheckScope scope,
                                 Duration limit);
 
 // Pings the address of each of `probes`, all at once.
