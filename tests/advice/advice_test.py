@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Tests kvctl's advice by following it: advice_test.py [all | FAULT...]
 
-For each fault of faults.py, by default for the quick ones: ring, status and doctor agree with what
-clients get; remedies.py does what they advise; the cluster is then healthy, and has every key.
+For each of FAULTS, by default for the quick ones: ring, status and doctor agree with what clients
+get; remedies.py does what they advise; the advice then ends, and the cluster has every key.
 KVD_BIN names the kvd to test. Exit code 77: this machine gives no namespaces.
 """
 
@@ -17,9 +17,13 @@ import traceback
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from faults import FAKETIME, FAULTS, Fault
+import faults
+from faults import FAKETIME, Fault
 from lab import Lab, address_of, eventually
 from remedies import follow
+from whole_cluster import WHOLE_CLUSTER
+
+FAULTS = WHOLE_CLUSTER | faults.FAULTS
 
 # One for each of the 16 partitions, in their order.
 PROBE_KEYS = "k24 k25 k27 k3 k81 k9 k21 k11 k1 k16 k38 k0 k10 k2 k4 k7".split()
@@ -71,13 +75,14 @@ def examine(lab: Lab, fault: Fault, node: str) -> set[str]:
                                           if each["next"] and each["subject"] != "nodes"}
 
 
-def check_healed(lab: Lab) -> None:
+def check_healed(lab: Lab, fault: Fault) -> None:
     lab.sh("kvctl status")
     findings = lab.ask("doctor")
     for each in findings:
         is_fine = each["grade"] == "fine"
         assert is_fine or each["subject"] not in ("nodes", "clocks", "addresses"), findings
         assert each["grade"] != "wrong", findings
+        assert is_fine or not re.search(fault.says, each["what"]), findings
     assert not refused_partitions(lab, "n1")
 
 
@@ -100,7 +105,7 @@ def go_through(lab: Lab, fault: Fault) -> set[str]:
     assert not [each for each in advice if re.search(fault.never, each)], advice
 
     follow(lab, advice)
-    eventually(lambda: check_healed(lab))
+    eventually(lambda: check_healed(lab, fault))
     assert {each["key"]: each["value"] for each in lab.ask("scan data/")} == DATA
     return advice
 

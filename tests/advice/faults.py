@@ -12,7 +12,7 @@ from lab import Lab, address_of, eventually, ip_of
 FAKETIME = next(map(str, Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1")), "")
 HOLD_TABLES = os.environ.get("KVD_HOLD_TABLES", "build/release/tests/advice/hold_tables.so")
 SMALL_BUFFER = "storage: { write_buffer: 1MiB }"
-GIVE_UP = r"kvctl remove|kvctl replace|kvd recover"
+GIVE_UP = r"if it is lost|kvctl remove|kvctl replace|kvd recover"
 
 
 @dataclass(frozen=True)

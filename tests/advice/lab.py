@@ -6,6 +6,7 @@ own host. Commands run on a further host, the operator's. The lab stands in for 
 
 import json
 import os
+import shutil
 import subprocess
 import sys
 import time
@@ -127,6 +128,16 @@ timeouts: {{ drain_delay: 0s }}
         with open(self.folder / f"{node}.log", "ab") as log:
             self._running[node] = subprocess.Popen(self._on(node, script), env=self.environment,
                                                    stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def start_at_new_address(self, node: str) -> None:
+        """Other ports and an empty data directory stand for another host."""
+        file = self.folder / "cluster.yaml"
+        address = f"{ip_of(node)}:7410"
+        file.write_text(file.read_text().replace(address_of(node), address)
+                        .replace(f"peer-{node}:7401", f"peer-{node}:7411"))
+        self.endpoints[self.endpoints.index(address_of(node))] = address
+        shutil.rmtree(self.folder / node)
+        self.start(node)
 
     def runs(self, node: str) -> bool:
         return node in self._running and self._running[node].poll() is None

@@ -15,11 +15,13 @@ def mend(lab: Lab, kind: str, hosts: str) -> None:
         lab.repairs.pop((kind, host), lambda: None)()
 
 
-def start_or_give_up(lab: Lab, node: str, if_lost: str | None) -> None:
+def start_or_give_up(lab: Lab, node: str, new_host: str | None, removal: str | None) -> None:
     if node not in lab.lost:
         lab.start(node)
-    elif if_lost:
-        lab.sh(if_lost)
+    elif removal:
+        lab.sh(removal)
+    elif new_host:
+        lab.start_at_new_address(node)
 
 
 def start_all(lab: Lab) -> None:
@@ -51,7 +53,8 @@ def change_replicas(lab: Lab, command: str) -> None:
 # The groups of a pattern are the arguments of its action. Actions run in this order.
 REMEDIES: list[tuple[str, Callable[..., None]]] = [
     (r"^start (n\d)(?: with systemctl start kvd@\1)? \(.*says why it stopped\)"
-     r"(?:, or if it is lost: (.*))?", start_or_give_up),
+     r"(?:, or if it is lost: (give \1 the address of a new host)[^)]*\))?"
+     r"(?:, or do without it: (.*))?", start_or_give_up),
     (r"Start the nodes that are down", start_all),
     (r"^open \S+ for .* and check that (n\d) listens there", lambda lab, n: mend(lab, "port", n)),
     (r"^make (\S+) resolve on ([^(]+)", lambda lab, name, at: mend(lab, f"name {name}", at)),

@@ -34,13 +34,20 @@ class AbsenceAdviser {
       if (node.state != NodeState::kDown && node.state != NodeState::kJoining) continue;
       if (advised.insert(node.name).second && !AdviseOnRemoval(node)) Advise(node);
     }
-    if (!advised.empty() && lacks_owners_ && !can_be_reached_ && !HasSingleReplicas()) {
-      Next("if a majority is lost for good: kvd recover --help");
+    if (advised.empty() || can_be_reached_ || HasSingleReplicas()) return;
+    if (lacks_owners_) return Next("if a majority is lost for good: kvd recover --help");
+    if (CannotChange()) {
+      Next("no node can be replaced until one is back; if all are lost: kvd recover --help");
     }
   }
 
  private:
   void Next(const std::string& step) { health_.AddAdvice({.next = step}); }
+
+  // The system group has few voters, so it can lose its majority first.
+  [[nodiscard]] bool CannotChange() const {
+    return !survey_.jobs && CountUp(status_) + 1 < status_.nodes.size();
+  }
 
   [[nodiscard]] bool HasSingleReplicas() const {
     return status_.replication <= 1 || IsRaisingReplicas(survey_.known_jobs());
@@ -158,11 +165,13 @@ class AbsenceAdviser {
     const bool has_damage = std::ranges::any_of(status_.nodes, [&](const NodeStatus& other) {
       return other.name != node && other.load && other.load->damaged;
     });
-    if (lacks_owners_ || has_damage || HasSingleReplicas()) return "";
+    if (lacks_owners_ || has_damage || HasSingleReplicas() || CannotChange()) return "";
     const bool can_shrink = survey_.ring && CanDoWithoutTheDown(*survey_.ring);
-    return ", or if it is lost: " +
-           (can_shrink ? fmt::format("kvctl remove {0} --confirm {0}", node)
-                       : fmt::format("kvctl replace {} {}", node, NextName(status_)));
+    return fmt::format(
+        ", or if it is lost: give {} the address of a new host in the cluster file, and start it "
+        "there (\"Replace a node\" in manual/recovery.md){}",
+        node,
+        can_shrink ? fmt::format(", or do without it: kvctl remove {0} --confirm {0}", node) : "");
   }
 
   const Survey& survey_;

@@ -32,20 +32,6 @@ std::string HowToGetThreeReplicas(const client::ClusterStatus& status) {
   return fmt::format("three nodes and three replicas bear the loss of any one: {}", steps);
 }
 
-std::string NextName(const client::ClusterStatus& status) {
-  std::string stem;
-  uint64_t highest = 0;
-  for (const client::NodeStatus& node : status.nodes) {
-    const size_t digits = node.name.find_last_not_of("0123456789") + 1;
-    if (digits == node.name.size() || node.name.size() - digits > 9) continue;
-    const uint64_t number = std::stoull(node.name.substr(digits));
-    if (number < highest) continue;
-    highest = number;
-    stem = node.name.substr(0, digits);
-  }
-  return stem.empty() ? "NEW" : fmt::format("{}{}", stem, highest + 1);
-}
-
 std::string StallCause(const client::NodeLoad& load) {
   return load.stall_cause.empty() ? "writes to its log take too long" : load.stall_cause;
 }

@@ -20,9 +20,6 @@ namespace kvd::kvctl {
 // The next step of a cluster that has fewer than three replicas.
 [[nodiscard]] std::string HowToGetThreeReplicas(const client::ClusterStatus& status);
 
-// Suggests a name for a new node: "n4" after "n3".
-[[nodiscard]] std::string NextName(const client::ClusterStatus& status);
-
 // What is too slow at a node with `disk_stalled`.
 [[nodiscard]] std::string StallCause(const client::NodeLoad& load);
 

@@ -174,8 +174,8 @@ void ExplainFullDisks(const Survey& survey, Health& health) {
   health.AddAdvice(
       {.meaning = meaning,
        .next = fmt::format("make room on the {} of {}: delete keys or other files, or add a node "
-                           "that takes a share (kvctl join {}); {}",
-                           full.size() == 1 ? "disk" : "disks", Listed(full), NextName(status),
+                           "that takes a share (kvctl help join); {}",
+                           full.size() == 1 ? "disk" : "disks", Listed(full),
                            status.weakened_partitions > 0
                                ? "large partitions may want a larger disk, too"
                                : "the rest happens by itself")});

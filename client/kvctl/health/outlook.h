@@ -28,8 +28,7 @@ struct Outlook {
 
 [[nodiscard]] Outlook LookAhead(const client::Ring& ring);
 
-// "n1 and n2 own its 85 partitions", of those that prefer `node` as their owner. Empty: nobody
-// does.
+// "n1 and n2 own its 85 partitions", of those that prefer `node` as their owner. May be empty.
 [[nodiscard]] std::string DescribeTakeover(const client::Ring& ring, std::string_view node);
 
 // Whether the nodes that are not down can hold all replicas of each key.

@@ -94,7 +94,19 @@ TEST_F(HealthTest, LossOfOneOfThreeLeavesNothingToLose) {
                           "replicas of n3 cannot be rebuilt: no other node can take them"));
   EXPECT_THAT(health.next_steps(),
               ElementsAre("start n3 (its log or journalctl -u kvd@n3 says why it stopped), or if "
-                          "it is lost: kvctl replace n3 n4"));
+                          "it is lost: give n3 the address of a new host in the cluster file, and "
+                          "start it there (\"Replace a node\" in manual/recovery.md)"));
+}
+
+TEST_F(HealthTest, EachLostNodeGetsAHostOfItsOwnIfTheClusterCanChange) {
+  Build(5, {3, 4});
+  status_.replication = status_.replication_wished = ring_.replication = 5;
+  for (client::RingPartition& partition : ring_.partitions) partition.replicas = {0, 1, 2, 3, 4};
+  EXPECT_THAT(Judged().next_steps(),
+              ElementsAre(HasSubstr("lost: give n4 the"), HasSubstr("lost: give n5 the")));
+  EXPECT_THAT(CheckHealth({.status = status_, .ring = ring_}).next_steps(),
+              ElementsAre(::testing::EndsWith("stopped)"), ::testing::EndsWith("stopped)"),
+                          StartsWith("no node can be replaced until")));
 }
 
 TEST_F(HealthTest, WhereNodesRemainALostOneIsRemoved) {
@@ -104,8 +116,7 @@ TEST_F(HealthTest, WhereNodesRemainALostOneIsRemoved) {
   EXPECT_THAT(health.meanings(),
               ElementsAre("every key is served; if n1 fails too, 2 of 6 partitions are not"));
   EXPECT_THAT(health.next_steps(),
-              ElementsAre("start n6 (its log or journalctl -u kvd@n6 says why it stopped), or if "
-                          "it is lost: kvctl remove n6 --confirm n6"));
+              ElementsAre(::testing::EndsWith(", or do without it: kvctl remove n6 --confirm n6")));
 }
 
 TEST_F(HealthTest, WhatHasNoMajorityIsRefused) {
@@ -173,7 +184,7 @@ TEST_F(HealthTest, FullDiskIsAProblemEvenIfNobodyFeelsIt) {
               ElementsAre("every key can be written: nodes with room own the partitions"));
   EXPECT_THAT(health.next_steps(),
               ElementsAre("make room on the disk of n2: delete keys or other files, or "
-                          "add a node that takes a share (kvctl join n4); the rest "
+                          "add a node that takes a share (kvctl help join); the rest "
                           "happens by itself"));
   status_.nodes[2].load = load;
   EXPECT_THAT(
@@ -266,7 +277,7 @@ TEST_F(HealthTest, ReplicasThatAreOnlyPlannedTakeNothingOver) {
   const Health health = Judged(jobs);
   EXPECT_EQ(health.partitions_unavailable, 1U);
   EXPECT_THAT(health.next_steps(),
-              ::testing::Each(::testing::Not(::testing::HasSubstr("kvctl replace"))));
+              ::testing::Each(::testing::Not(::testing::HasSubstr("if it is lost"))));
 }
 
 TEST_F(HealthTest, CopiesThatDoNotCountYetAreMissed) {
