@@ -10,7 +10,15 @@ def lose_two(lab: Lab) -> None:
         lab.lost.add(node)
 
 
+def name_unequal_zones(lab: Lab) -> None:
+    file = lab.folder / "cluster.yaml"
+    for node, zone in zip(lab.nodes, "abccc"):
+        file.write_text(file.read_text().replace(f"name: {node},", f"name: {node}, zone: {zone},"))
+
+
 WHOLE_CLUSTER = {
     "two-lost-nodes": Fault(lose_two, "n4 is unreachable.*n5 is unreachable",
                             "kvctl remove|kvctl replace|kvd recover", nodes=5, replication=5),
+    "unequal-zones": Fault(lambda lab: None, "as even as the zones permit", "rebalance", nodes=5,
+                           prepare=name_unequal_zones),
 }

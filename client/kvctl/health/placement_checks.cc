@@ -90,8 +90,9 @@ void CheckZones(const Survey& survey, Health& health) {
       {.what = fmt::format("the loss of zone {} would stop {} of {} partitions", worst->first,
                            worst->second, ring.partitions.size()),
        .meaning = "replicas share a zone because there are too few of them, or too few nodes",
-       .next =
-           "have nodes in three zones or more, as even as can be; then: kvctl rebalance --plan"});
+       .next = ring.replication < 3
+                   ? HowToGetThreeReplicas(survey.status)
+                   : "have nodes in three zones or more, as even as can be: kvctl help join"});
 }
 
 // During a job the ring includes nodes that come or go, and a rebalance is not the remedy.
@@ -106,14 +107,19 @@ void CheckBalance(const Survey& survey, Health& health) {
     for (const uint32_t node : partition.replicas) ++held[node];
   }
   const auto fullest = std::ranges::max_element(held);
-  health.AddFine("the nodes hold about as many replicas each");
-  if (all == 0 || *fullest * ring.nodes.size() * 100 <= all * kUneven) return;
-  health.AddAdvice(
-      {.what = fmt::format("{} holds {} replicas, the mean is {}",
-                           ring.nodes[static_cast<size_t>(fullest - held.begin())].name, *fullest,
-                           all / ring.nodes.size()),
-       .meaning = "it is the first to be out of disk or breath; zones of unequal size do that too",
-       .next = "kvctl rebalance --plan shows what can be gained"});
+  if (all == 0 || *fullest * ring.nodes.size() * 100 <= all * kUneven) {
+    return health.AddFine("the nodes hold about as many replicas each");
+  }
+  if (!survey.rebalance) return;  // Only the plan tells whether the zones permit better.
+  const std::string what = fmt::format("{} holds {} replicas, the mean is {}",
+                                       ring.nodes[static_cast<size_t>(fullest - held.begin())].name,
+                                       *fullest, all / ring.nodes.size());
+  if (survey.rebalance->copies == 0) {
+    return health.AddFine(what + ": as even as the zones permit");
+  }
+  health.AddAdvice({.what = what,
+                    .meaning = "that node is the first to run out of disk space or CPU",
+                    .next = "kvctl rebalance; with --plan it only shows what would move"});
 }
 
 void CheckCrowding(const Survey& survey, Health& health) {

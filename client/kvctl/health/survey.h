@@ -54,7 +54,8 @@ struct Survey {
   std::vector<Probe> endpoints{};  // The endpoints that were given to kvctl.
   std::vector<Probe> addresses{};  // The nodes that are up, at their listed addresses.
   std::optional<Crowding> crowding{};
-  ClusterActivity activity{};  // Empty unless the caller is an admin.
+  std::optional<client::Plan> rebalance{};  // Only an admin gets this plan.
+  ClusterActivity activity{};               // Empty unless the caller is an admin.
 
   [[nodiscard]] std::span<const client::Job> known_jobs() const;
   [[nodiscard]] const Probe* ProbeOf(const client::NodeStatus& node) const;  // Null: not asked.

@@ -215,6 +215,10 @@ Survey Examine(Session& session, const client::ClusterStatus& status) {
   auto activity =
       std::async(std::launch::async, [&] { return ActivityPoller(session).Poll(status); });
   auto pings = std::async(std::launch::async, [&] { return PingAddresses(session, status); });
+  auto plan = std::async(std::launch::async, [&] {
+    return client::Admin(session.cluster())
+        .PlanChange(client::Rebalance{}, {.timeout = PollTimeout(session)});
+  });
   Survey found = TakeSurvey(session, status, CheckScope::kDoctor, kPollLimit);
   for (const Probe& probe : pings.get()) {
     (probe.node.empty() ? found.endpoints : found.addresses).push_back(probe);
@@ -225,6 +229,7 @@ Survey Examine(Session& session, const client::ClusterStatus& status) {
     session.Warn("PERMISSION_DENIED",
                  "certificates, caches and busy keys are not checked; run doctor as an admin");
   }
+  if (const auto answer = plan.get(); answer.ok()) found.rebalance = *answer;
   found.crowding = FindCrowding(found.status);
   if (found.crowding)
     found.crowding->tag = SampleTag(session.cluster(), *found.crowding, PollTimeout(session));

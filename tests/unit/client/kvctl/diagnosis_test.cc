@@ -104,6 +104,7 @@ TEST_F(DiagnosisTest, OneReplicaOnThreeNodesIsNotMendedByAJoin) {
   found_.status.replication = found_.status.replication_wished = found_.ring->replication = 1;
   for (auto& partition : found_.ring->partitions) partition.replicas = {partition.owner};
   EXPECT_THAT(On("majority").next, ::testing::EndsWith(": kvctl replicas 3"));
+  EXPECT_EQ(On("zones").next, On("majority").next);
 }
 
 TEST_F(DiagnosisTest, EachExpiringCertificateIsNamedOnceAndTheMostUrgentFirst) {
@@ -199,10 +200,15 @@ TEST_F(DiagnosisTest, SharedZoneCostsAMajority) {
   EXPECT_EQ(On("zones").grade, Grade::kFine);
 }
 
-TEST_F(DiagnosisTest, OneNodeThatHoldsMostIsUneven) {
+TEST_F(DiagnosisTest, ARebalanceIsAdvisedOnlyIfItWouldMoveSomething) {
   found_.ring->nodes.push_back({.name = "n4", .address = "", .zone = "rack-4"});
   found_.ring->partitions[0].replicas = {0, 1, 3};
+  EXPECT_EQ(std::ranges::count(Diagnose(found_), "balance", &Finding::subject), 0);
+  found_.rebalance = client::Plan();
+  EXPECT_EQ(On("balance").grade, Grade::kFine);
+  found_.rebalance->copies = 2;
   EXPECT_EQ(On("balance").what, "n1 holds 4 replicas, the mean is 3");
+  EXPECT_THAT(On("balance").next, StartsWith("kvctl rebalance;"));
 }
 
 TEST_F(DiagnosisTest, LateReplicasAndWaitingJobsAreNoticed) {
