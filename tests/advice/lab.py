@@ -36,6 +36,11 @@ def address_of(node: str) -> str:
     return f"{ip_of(node)}:7400"
 
 
+def line_of(node: str) -> str:
+    address = address_of(node)
+    return f"  - {{ name: {node}, address: '{address}', peer_address: 'peer-{node}:7401' }}\n"
+
+
 def eventually(check: Callable[[], Any]) -> Any:
     """Repeats `check` until no assertion of it fails, and returns its result."""
     end = time.monotonic() + PATIENCE
@@ -64,8 +69,7 @@ class Lab:
         self.repairs: dict[tuple[str, str], Callable[[], Any]] = {}
         self._hosts: dict[str, subprocess.Popen] = {}
         self._running: dict[str, subprocess.Popen] = {}
-        listed = "".join(f"  - {{ name: {node}, address: '{address_of(node)}', "
-                         f"peer_address: 'peer-{node}:7401' }}\n" for node in self.nodes)
+        listed = "".join(map(line_of, self.nodes))
         tls = "" if "tls:" in settings else "tls: { allow_insecure: true }"
         (folder / "cluster.yaml").write_text(f"""version: 1
 cluster: {{ name: lab, partitions: 16, replication: {replication} }}
@@ -81,12 +85,27 @@ timeouts: {{ drain_delay: 0s }}
         self.sh("ip link add bridge0 type bridge; ip link set bridge0 up;"
                 "ip address add 10.93.0.254/24 dev bridge0")
         for node in self.nodes:
-            pid = self._add_host(node)
-            self.sh(f"ip link add to-{node} type veth peer name eth0 netns {pid};"
-                    f"ip link set to-{node} master bridge0 up")
-            self.write_hosts_file(node, self.nodes)
-            self.sh(f"ip address add {ip_of(node)}/24 dev eth0; ip link set eth0 up;"
-                    f"ip link set lo up; mount --bind {node}.hosts /etc/hosts", node)
+            self._connect(node)
+
+    def _connect(self, node: str) -> None:
+        pid = self._add_host(node)
+        self.sh(f"ip link add to-{node} type veth peer name eth0 netns {pid};"
+                f"ip link set to-{node} master bridge0 up")
+        self.write_hosts_file(node, self.nodes)
+        self.sh(f"ip address add {ip_of(node)}/24 dev eth0; ip link set eth0 up;"
+                f"ip link set lo up; mount --bind {node}.hosts /etc/hosts", node)
+
+    def add_node(self) -> str:
+        """Gives a further node a host and a line in the cluster file. Returns its name."""
+        node = f"n{len(self.nodes) + 1}"
+        self.nodes.append(node)
+        self.node_environment[node] = {}
+        self._connect(node)
+        for each in self.nodes:
+            self.write_hosts_file(each, self.nodes)
+        file = self.folder / "cluster.yaml"
+        file.write_text(file.read_text().replace("defaults:", line_of(node) + "defaults:"))
+        return node
 
     def _add_host(self, host: str) -> int:
         keeper = subprocess.Popen(["unshare", "--net", "--mount", "sh", "-c", "echo; exec cat"],

@@ -69,6 +69,7 @@ REMEDIES: list[tuple[str, Callable[..., None]]] = [
     (r"^take (\S+) out of --endpoints", lambda lab, address: lab.endpoints.remove(address)),
     (r"(?:stop no node before.*|has lost its data, wait .*): (kvctl wait [^;[]*)", wait),
     (r"bear the loss of any one: (kvctl replicas 3)", change_replicas),
+    (r"^if that is to stay: .* or (kvctl prefer --none)", lambda lab, command: lab.sh(command)),
     (r"^(?:see the finding|bring the missing nodes back|look again in a second|try again in a few"
      r"|kvctl jobs shows how far|mend what it waits for|nothing for n\d: job"
      r"|n\d restarts with empty data)", lambda lab: None),

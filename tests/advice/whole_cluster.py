@@ -16,9 +16,17 @@ def name_unequal_zones(lab: Lab) -> None:
         file.write_text(file.read_text().replace(f"name: {node},", f"name: {node}, zone: {zone},"))
 
 
+def prefer_and_join_three(lab: Lab) -> None:
+    lab.sh("kvctl prefer n1")
+    assert "n1 will own at most 12 of 16" in lab.run("kvctl join n4 --plan").stderr
+    for node in [lab.add_node() for _ in range(3)]:
+        lab.start(node)
+
+
 WHOLE_CLUSTER = {
     "two-lost-nodes": Fault(lose_two, "n4 is unreachable.*n5 is unreachable",
                             "kvctl remove|kvctl replace|kvd recover", nodes=5, replication=5),
     "unequal-zones": Fault(lambda lab: None, "as even as the zones permit", "rebalance", nodes=5,
                            prepare=name_unequal_zones),
+    "halved-preference": Fault(prefer_and_join_three, "node n1, which owns 8 of 16 partitions"),
 }

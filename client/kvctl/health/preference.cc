@@ -26,10 +26,16 @@ std::string WhyUnfitToOwn(const client::NodeStatus& node) {
   return node.load->damaged ? "is damaged" : "";
 }
 
-bool DoPreferredOwnAny(const client::ClusterStatus& status) {
-  return std::ranges::any_of(status.nodes, [&](const client::NodeStatus& node) {
-    return status.preference.Matches(node) && node.owned > 0;
-  });
+uint32_t CountOwnedByPreferred(const client::ClusterStatus& status) {
+  uint32_t owned = 0;
+  for (const client::NodeStatus& node : status.nodes) {
+    if (status.preference.Matches(node)) owned += node.owned;
+  }
+  return owned;
+}
+
+bool LeavesOutHalf(const OwnerPreference& preference, const client::Ring& ring) {
+  return 2 * CountLeftOut(preference, ring) >= ring.partitions.size();
 }
 
 // Whether most operations arrive at `place`, and it would own many more partitions if preferred.
@@ -61,7 +67,7 @@ void SuggestPreference(const Survey& survey, Health& health) {
     for (const client::NodeStatus& node : survey.status.nodes) {
       const auto place =
           by_zone ? OwnerPreference{.zone = node.zone} : OwnerPreference{.node = node.name};
-      if (!IsWorthPreferring(place, survey)) continue;
+      if (LeavesOutHalf(place, *survey.ring) || !IsWorthPreferring(place, survey)) continue;
       return health.AddAdvice(
           {.what = "most operations arrive at " + place.ToString(),
            .meaning = "those for keys with other owners are forwarded, which costs a round trip",
@@ -110,7 +116,10 @@ std::string DescribePreference(const client::ClusterStatus& status) {
   const std::string why = WhyPassedOver(status.preference, status);
   std::string text = "preferred owner: " + status.preference.ToString();
   if (!why.empty()) return text + ", passed over because " + why;
-  if (DoPreferredOwnAny(status)) return text;
+  const uint32_t owned = CountOwnedByPreferred(status);
+  const uint32_t all = status.partitions;
+  if (owned == all) return text;
+  if (owned > 0) return fmt::format("{}, which owns {} of {} partitions", text, owned, all);
   return text + ", which owns nothing yet: after restarts or failures it waits up to 10 minutes";
 }
 
@@ -124,11 +133,13 @@ void CheckPreference(const Survey& survey, Health& health) {
   const client::ClusterStatus& status = survey.status;
   if (!status.preference.is_set()) return SuggestPreference(survey, health);
   health.AddFine(DescribePreference(status));
-  if (WhyPassedOver(status.preference, status).empty() && DoPreferredOwnAny(status)) return;
+  const bool is_halved = survey.ring && LeavesOutHalf(status.preference, *survey.ring);
+  const bool is_passed_over = !WhyPassedOver(status.preference, status).empty();
+  if (!is_halved && !is_passed_over && CountOwnedByPreferred(status) > 0) return;
   health.AddAdvice(
       {.what = DescribePreference(status),
-       .meaning = "other nodes own its partitions, and may be further from the clients",
-       .next = "if that is to stay: kvctl prefer NODE, or kvctl prefer --none"});
+       .meaning = "other nodes own partitions in its place, and may be further from the clients",
+       .next = "if that is to stay: kvctl prefer NODE or --zone ZONE, or kvctl prefer --none"});
 }
 
 }  // namespace kvd::kvctl

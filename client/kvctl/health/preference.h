@@ -22,7 +22,7 @@ namespace kvd::kvctl {
 [[nodiscard]] size_t CountOwnersToMove(const client::Ring& ring,
                                        const client::ClusterStatus& status);
 
-// "preferred owner: node n1", with the reason if it is passed over. REQUIRES: there is a
+// "preferred owner: node n1", and what it owns if that is not all. REQUIRES: there is a
 // preference.
 [[nodiscard]] std::string DescribePreference(const client::ClusterStatus& status);
 

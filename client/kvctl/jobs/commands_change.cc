@@ -89,6 +89,7 @@ class Changer {
   // REQUIRES: the session is connected.
   Result<> Run() {
     WarnIfNewReplicasMustWait();
+    WarnIfPreferenceShrinks();
     if (line_.Has("plan")) return ShowPlan();
     KVD_RETURN_IF_ERROR(CheckConsent());
     if (HasNothingToDo()) {
@@ -162,6 +163,25 @@ class Changer {
     const std::string down = NamesOfNodesDown(*status);
     if (down.empty()) return;
     session_.Warn("NODE_DOWN", "the job would wait for nodes that are down; start " + down);
+  }
+
+  void WarnIfPreferenceShrinks() {
+    if (std::get_if<client::Join>(of_nodes()) == nullptr) return;
+    const auto status = session_.cluster().GetStatus({.timeout = PollTimeout(session_)});
+    if (!status.ok() || !status->preference.is_set()) return;
+    const auto plan = AskForPlan(PollTimeout(session_));
+    if (!plan.ok()) return;
+    const OwnerPreference& preferred = status->preference;
+    uint32_t replicas = 0;
+    for (const client::Plan::Share& share : plan->after.shares) {
+      if (preferred.Matches(client::RingNode{share.node, "", share.zone})) {
+        replicas += share.replicas;
+      }
+    }
+    if (replicas >= status->partitions) return;
+    session_.Warn("PASSED_OVER",
+                  fmt::format("the preferred {} will own at most {} of {} partitions",
+                              preferred.ToString(), replicas, status->partitions));
   }
 
   // There is no plan while a job still creates the replicas.

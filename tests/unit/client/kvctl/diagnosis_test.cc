@@ -291,6 +291,17 @@ TEST_F(DiagnosisTest, APreferenceIsSuggestedWhereMostOperationsArrive) {
   EXPECT_THAT(On("owners").what, HasSubstr("owns nothing yet"));
 }
 
+TEST_F(DiagnosisTest, APreferredNodeThatHasLostHalfOfItsReplicasIsNamed) {
+  found_.status.preference = {.node = "n1"};
+  found_.ring->nodes.push_back({.name = "n4", .address = "", .zone = "rack-4"});
+  found_.ring->partitions[0].replicas = {3, 1, 2};
+  found_.status.nodes[0].replicas = found_.status.nodes[0].owned = 3;
+  EXPECT_EQ(On("owners").grade, Grade::kFine);
+  EXPECT_EQ(On("owners").what, "preferred owner: node n1, which owns 3 of 4 partitions");
+  found_.ring->partitions[1].replicas = {3, 1, 2};
+  EXPECT_THAT(On("owners").next, HasSubstr("kvctl prefer --none"));
+}
+
 TEST_F(DiagnosisTest, APreferredNodeThatIsGoneIsNamed) {
   found_.status.preference = {.node = "n9"};
   EXPECT_THAT(On("owners").what, HasSubstr("the cluster has no node n9"));
