@@ -96,7 +96,9 @@ void Heartbeats::Refresh(Instant now) {
              .watched = recent_.is_polled(),
              .disk_delay = replicas_->disk_delay().Here(now),
              .data_delay = stalls_.DataDelay(now)};
-  if (std::exchange(led_changes_, replicas_->led().changes()) != replicas_->led().changes()) {
+  // A new topology may take replicas from a peer, which then needs to hear of their owners.
+  const uint64_t changes = replicas_->led().changes() + context_.topology->epoch.value;
+  if (std::exchange(led_changes_, changes) != changes) {
     led_changed_at_ = now;
     std::erase_if(announced_at_,
                   [this](const auto& each) { return !peers_->IsReachable(each.first); });

@@ -88,7 +88,7 @@ class Heartbeats {
   SentinelReport sentinel_;
   ProgressMeter catch_up_;    // Of this node's own lag.
   Heartbeat common_;          // The fields that are the same for all peers, as last sent.
-  uint64_t led_changes_ = 0;  // LedGroups::changes() at the last heartbeat.
+  uint64_t led_changes_ = 0;  // LedGroups::changes() plus the epoch, at the last heartbeat.
   Instant led_changed_at_ = Instant::min();
   std::map<NodeId, Instant> announced_at_;  // When each peer was last told what is owned here.
 };

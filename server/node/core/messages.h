@@ -230,8 +230,8 @@ struct Heartbeat {
   Duration disk_delay{};  // See DiskDelay::Here().
   Duration data_delay{};  // See StallDetector::DataDelay().
 
-  // All partitions that the sending shard owns and in which the receiver does not vote, in their
-  // order. nullopt: no news.
+  // All partitions that the sending shard owns and in which the receiver does not vote or is to
+  // go, in their order. nullopt: no news.
   std::optional<std::vector<OwnedPartition>> owned = {};
 };
 

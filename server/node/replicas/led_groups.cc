@@ -26,7 +26,9 @@ std::vector<OwnedPartition> LedGroups::OwnedWithout(NodeId peer) const {
     const raft::Replica& raft = leader->raft();
     if (raft.role() != raft::Role::kLeader) continue;
     const auto& voters = raft.configuration().voters;
-    if (std::ranges::find(voters, peer, &raft::ReplicaDescriptor::node) != voters.end()) continue;
+    // A voter that is to go needs the announcement before it loses its replica.
+    const bool votes = std::ranges::count(voters, peer, &raft::ReplicaDescriptor::node) > 0;
+    if (votes && std::ranges::count(leader->order(), peer) > 0) continue;
     owned.push_back({leader->partition(), raft.term(), raft.self().id});
   }
   return owned;

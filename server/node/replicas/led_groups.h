@@ -28,7 +28,7 @@ class LedGroups {
   // Rises whenever this node begins or ceases to lead a group.
   [[nodiscard]] uint64_t changes() const { return changes_; }
 
-  // The partitions that are led here, and in which `peer` does not vote.
+  // The partitions that are led here, and in which `peer` does not vote, or is to go.
   [[nodiscard]] std::vector<OwnedPartition> OwnedWithout(NodeId peer) const;
 
   // Adds to the frame for `peer` the Raft heartbeats of all active groups, and of the idle groups

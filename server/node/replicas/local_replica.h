@@ -45,6 +45,7 @@ class LocalReplica {
   [[nodiscard]] raft::Replica& raft() { return raft_; }
 
   void SetOrder(std::vector<NodeId> order) { order_ = std::move(order); }
+  [[nodiscard]] const std::vector<NodeId>& order() const { return order_; }
 
   // The size that the store last reported. Initially that found at startup.
   void SetSize(Size size) { size_ = size; }

@@ -1,5 +1,6 @@
 // The owners that peers announce in their heartbeats, of the partitions in which this node does not
-// vote. Without them a node would learn of a failover only by a request for that partition.
+// vote, or is to lose its vote. Without them a node would learn of a failover only by a request for
+// that partition.
 //
 // Pure. Threading: confined to the node.
 #pragma once

@@ -217,13 +217,16 @@ bool RoutingTable::LacksMajority(PartitionId partition, bool may_relay, Instant 
   return static_cast<size_t>(up) * 2 <= ring.size();
 }
 
-// A partition is not leaderless if its owner can be reached through a relay.
+// A partition is not leaderless if its owner can be reached through a relay. A replica that comes
+// or goes may not hear from the owner, which then announces itself.
 bool RoutingTable::IsLeaderless(PartitionId partition) const {
   const auto is_alive = [this](NodeId node) { return peers_->IsReachable(node); };
   const LocalReplica* replica = replicas_->Get(partition);
   if (replica == nullptr || !replica->IsLeaderless(is_alive)) return false;
   const auto owner = OwnerOf(partition);
-  return !owner || !FindRelay(owner->node, 0);
+  if (!owner) return true;
+  const bool is_announced = owner == announced_.Of(partition) && is_alive(owner->node);
+  return !is_announced && !FindRelay(owner->node, 0);
 }
 
 bool RoutingTable::IsUnserved(PartitionId partition, Instant now) const {

@@ -115,6 +115,22 @@ TEST_F(AdministrationTest, ANodeThatLeavesIsNoMemberWhenItsJobIsDone) {
   EXPECT_NE(world_.at(kN4).topology()->FindRemoved(topology::UuidOf(2)), nullptr);
 }
 
+TEST_F(AdministrationTest, NoNodeMissesAnOwnerWhileReplicasMove) {
+  world_.Pass(2s);
+  const CallId leave = Ask(kN4, StartChange{LeaveNode{.node = "n2"}, "me"});
+  uint32_t missed = 0;
+  (void)world_.PassUntil([&] {
+    for (const NodeId node : world_.nodes()) {
+      if (world_.IsRemoved(node)) continue;
+      const ClusterView view = world_.at(node).ViewCluster(world_.now());
+      missed += view.leaderless + view.leaderless_elsewhere;
+    }
+    return world_.at(kN4).topology()->FindName("n2") == nullptr;
+  });
+  EXPECT_EQ(JobTold(leave).id, JobId{1});
+  EXPECT_EQ(missed, 0U);
+}
+
 TEST_F(AdministrationTest, AKeyOutlivesChangesOfTheNumberOfReplicasAndThenTwoNodes) {
   const std::string key = world_.KeyOf(kN1);
   ASSERT_THAT(world_.InTime(world_.Put(kN1, key, "v")), StartsWith("written"));
