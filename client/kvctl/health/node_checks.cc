@@ -167,6 +167,16 @@ void CheckWeakened(const Survey& survey, Health& health) {
                    .what = "the group that decides who is a member has yet to get all its voters"});
 }
 
+// Whether the replicas that lag are only the new ones of a job, which keeps the old ones meanwhile.
+// `wait --ready` fetches no jobs, and so waits for them too.
+bool AreOnlyMovingReplicasBehind(const Survey& survey) {
+  const ClusterStatus& status = survey.status;
+  const auto jobs = survey.known_jobs();
+  return CountUp(status) == status.nodes.size() && status.weakened_partitions == 0 &&
+         !std::ranges::all_of(jobs, &client::Job::has_ended) &&
+         FindGrowth(jobs, status.nodes.size(), status.replication) == nullptr;
+}
+
 void CheckCatchingUp(const Survey& survey, const NodeStatus& node, Health& health) {
   if (!IsCatchingUp(node, survey.status)) return;
   const client::NodeLoad& load = *node.load;
@@ -179,6 +189,7 @@ void CheckCatchingUp(const Survey& survey, const NodeStatus& node, Health& healt
     text += fmt::format(", at {}/s: {} left", FormatBytes(load.catch_up_bytes_per_second),
                         FormatAge(*left));
   }
+  if (AreOnlyMovingReplicasBehind(survey)) return health.AddAdvice({.meaning = text});
   health.AddWrong({.cause = Cause::kCatchingUp, .node = node.name, .what = text});
 }
 

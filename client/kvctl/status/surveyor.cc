@@ -14,6 +14,7 @@
 #include "client/kvctl/health/health.h"
 #include "client/kvctl/health/node_texts.h"
 #include "client/kvctl/health/ownership.h"
+#include "client/kvctl/jobs/follow.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -120,15 +121,37 @@ void AdoptLoads(const client::ClusterStatus& witness, client::ClusterStatus& sta
   }
 }
 
+// Whether `status` shows what any change of the members causes for a moment, and no lost node: a
+// link that has yet to open, an owner that changes, or a new voter of the system group.
+bool IsInTransition(const client::ClusterStatus& status) {
+  const auto is_linking = [](const NodeStatus& node) {
+    return node.state == client::NodeState::kSuspect && !node.load;
+  };
+  const auto linking = static_cast<size_t>(std::ranges::count_if(status.nodes, is_linking));
+  return CountUp(status) + linking == status.nodes.size() &&
+         (linking > 0 || status.leaderless > 0 || status.weakened_system_group);
+}
+
+// Asks again for up to a second, so that only a fault that lasts is reported.
+void AwaitEndOfTransition(Session& session, client::ClusterStatus& status) {
+  constexpr Duration kPause = std::chrono::milliseconds(50);
+  const CallBudget budget(session, std::min(20 * kPause, PollTimeout(session) / 2));
+  while (IsInTransition(status) && budget.Left().timeout > 2 * kPause) {
+    Rest(session, kPause);
+    if (auto again = IfAnswered(session.cluster().GetStatus(budget.Left()))) status = *again;
+  }
+}
+
 }  // namespace
 
 Survey TakeSurvey(Session& session, client::ClusterStatus status, CheckScope scope,
                   Duration limit) {
   const client::Client& cluster = session.cluster();
   const client::Admin admin(cluster);
-  const client::CallOptions call = CallBudget(session, limit).Left();
   Survey survey{.status = std::move(status)};
   if (!survey.status.waiting_for.empty()) return survey;
+  AwaitEndOfTransition(session, survey.status);
+  const client::CallOptions call = CallBudget(session, limit).Left();
   if (scope != CheckScope::kDoctor && CheckHealth(survey).state() == Health::State::kHealthy) {
     survey.jobs = IfAnswered(admin.ListJobs(std::nullopt, call));
     return survey;

@@ -15,6 +15,7 @@ namespace kvd::kvctl {
 
 // Of a healthy cluster only the jobs are fetched, unless `scope` is kDoctor.
 // Each of the two rounds of calls takes at most `limit`, and what is left of the command's timeout.
+// If links are just opening or owners changing, it first waits up to a second for a newer status.
 [[nodiscard]] Survey TakeSurvey(Session& session, client::ClusterStatus status, CheckScope scope,
                                 Duration limit);
 

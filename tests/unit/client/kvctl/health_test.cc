@@ -411,6 +411,17 @@ TEST_F(HealthTest, ANodeThatLacksFewButLargeEntriesShowsItsProgress) {
                   "n3 has yet to get 900 log entries, 1 GiB in all, at 16 MiB/s: 1m04s left")));
 }
 
+TEST_F(HealthTest, ReplicasThatMoveAreShownButAreNoProblem) {
+  Build(4, {});
+  status_.nodes[3].load.emplace().awaited_snapshots = 2;
+  const std::vector<client::Job> jobs = {
+      {.id = 6, .kind = client::JobKind::kJoin, .nodes = {"n4"}, .copies = 9, .copies_left = 4}};
+  EXPECT_EQ(Judged(jobs).state(), Health::State::kHealthy);
+  EXPECT_THAT(Judged(jobs).meanings(), ElementsAre("n4 has yet to get 2 snapshots"));
+  status_.weakened_partitions = 1;
+  EXPECT_THAT(Judged(jobs).problems(), ::testing::Contains(Says("n4 has yet to get 2 snapshots")));
+}
+
 TEST_F(HealthTest, MaintenanceIsShownButIsNoProblem) {
   Build(3, {});
   status_.nodes[1].maintenance_left = std::chrono::seconds(62);
