@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "client/admin.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/follow.h"
@@ -51,6 +52,10 @@ class Sampler {
     // The GetStatus() call may have included connecting, so its duration shows how long it may
     // take to connect to another node and ask it.
     AskOthers(sample, std::min(PollTimeout(session_), kAskLimit + 2 * (status_at - began)));
+    if (CheckHealth({.status = sample.status}).Has(Finding::Cause::kCatchingUp)) {
+      const auto jobs = client::Admin(session_.cluster()).ListJobs({}, {.timeout = kAskLimit});
+      if (jobs.ok()) sample.jobs = *jobs;
+    }
     sample.crowding = FindCrowding(sample.status);
     if (sample.crowding) sample.crowding->tag = TagOf(*sample.crowding);
     return sample;

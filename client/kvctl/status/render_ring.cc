@@ -44,14 +44,6 @@ std::vector<Share> SharesOf(const Ring& ring) {
   return shares;
 }
 
-std::string StateOf(const RingNode& node) {
-  std::string state(client::StateName(node.state));
-  if (node.state != NodeState::kUp && node.silent > Duration::zero()) {
-    (state += ' ').append(FormatAge(node.silent));
-  }
-  return state;
-}
-
 std::string Strip(const Ring& ring, bool colour) {
   const size_t letters = NodeLetters(0, ring.nodes.size()).size();
   const size_t per_line = letters == 1 ? 64 : 32 / (letters - 1);
@@ -84,7 +76,7 @@ std::string MemberTable(const Ring& ring, bool colour, size_t columns) {
     const double percent =
         100.0 * static_cast<double>(shares[i].owned) / static_cast<double>(ring.partitions.size());
     table.AddRow({{node.name},
-                  {StateOf(node), TintOf(node.state)},
+                  {StateText(node.state, node.silent), TintOf(node.state)},
                   {node.address},
                   {node.zone},
                   {fmt::format("{:.1f}%", percent)},
@@ -257,7 +249,7 @@ std::string RingTable(const Ring& ring, bool colour) {
     const bool is_owned = HasKnownOwner(ring, partition);
     Table::Cell state{"owner unknown", Tint::kYellow};
     if (partition.leaderless) state = {"no owner", Tint::kRed};
-    if (is_owned) state = {StateOf(owner), TintOf(owner.state)};
+    if (is_owned) state = {StateText(owner.state, owner.silent), TintOf(owner.state)};
     table.AddRow({{std::to_string(i)},
                   {is_owned ? owner.name : ""},
                   state,
@@ -306,7 +298,8 @@ std::string KeyPlace(const Ring& ring, std::string_view key, bool colour,
     const bool owns = holder == partition.owner && HasKnownOwner(ring, partition);
     out += fmt::format("  {:<{}}  {:<{}}  {:<7}  {}{}\n", Visible(node.name), name_width,
                        Visible(node.address), address_width, owns ? "owner" : RoleOf(copy),
-                       Paint(StateOf(node), TintOf(node.state), colour), LagOf(copy));
+                       Paint(StateText(node.state, node.silent), TintOf(node.state), colour),
+                       LagOf(copy));
   }
   if (partition.leaderless) out += "  no owner: the key is not served\n";
   if (group && !group->reason.empty()) out += fmt::format("  {}\n", Visible(group->reason));

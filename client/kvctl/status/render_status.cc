@@ -95,6 +95,12 @@ Tint TintOf(NodeState state) {
   }
 }
 
+std::string StateText(NodeState state, Duration silent) {
+  const std::string name(client::StateName(state));
+  return state != NodeState::kUp && silent > Duration::zero() ? name + " " + FormatAge(silent)
+                                                              : name;
+}
+
 std::string RenderStatus(const ClusterStatus& status, const Health& health, JobCount jobs,
                          bool colour, size_t columns) {
   std::string out = Summary(status, health, jobs, colour);
@@ -197,12 +203,9 @@ std::string NodesTable(const ClusterStatus& status, bool colour, size_t columns)
     table.AddColumn(name, align);
   }
   for (const NodeStatus& node : status.nodes) {
-    const bool up = node.state == NodeState::kUp;
-    std::string state(client::StateName(node.state));
-    if (!up && node.silent > Duration::zero()) (state += ' ').append(FormatAge(node.silent));
     const auto& load = node.load;
     table.AddRow({{node.name},
-                  {state, TintOf(node.state)},
+                  {StateText(node.state, node.silent), TintOf(node.state)},
                   {node.address},
                   {node.zone},
                   {std::to_string(node.owned)},
@@ -211,7 +214,7 @@ std::string NodesTable(const ClusterStatus& status, bool colour, size_t columns)
                   {load ? FormatBytes(load->disk_bytes) : ""},
                   FreeOf(load),
                   {node.behind ? FormatCount(*node.behind) : ""},
-                  {load && up ? FormatAge(load->uptime) : ""},
+                  {Reports(node) ? FormatAge(load->uptime) : ""},
                   {load ? load->version : ""}});
   }
   constexpr std::array<std::string_view, 9> kDispensable = {

@@ -15,6 +15,7 @@
 namespace kvd::kvctl {
 
 [[nodiscard]] Tint TintOf(client::NodeState state);
+[[nodiscard]] std::string StateText(client::NodeState state, Duration silent);  // "down 4m12s"
 
 // The number of jobs in progress; nullopt if it is not known.
 using JobCount = std::optional<uint64_t>;

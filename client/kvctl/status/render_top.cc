@@ -7,11 +7,8 @@
 #include <cmath>
 #include <nlohmann/json.hpp>
 #include <numeric>
-#include <optional>
 #include <utility>
-#include <vector>
 
-#include "client/kvctl/health/health.h"
 #include "client/kvctl/status/render_status.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
@@ -192,18 +189,17 @@ std::string BusiestLine(const Sample& now, const Rates& rates) {
 }  // namespace
 
 std::string RenderTop(const Sample& before, const Sample& now, bool colour, size_t columns) {
-  using Align = Table::Align;
   const Rates rates(before, now);
   const auto asked = AskedSince(before, now);
   Asked total;
-  const Health health = CheckHealth({.status = now.status}, CheckScope::kStatus);
+  const Health health = CheckHealth({.status = now.status, .jobs = now.jobs}, CheckScope::kStatus);
   const bool healthy = health.state() == Health::State::kHealthy;
   Table table;
   table.AddColumn("NODE");
   table.AddColumn("STATE");
   for (const char* name :
        {"OWNS", "READS/S", "WRITES/S", "KEYS", "KEYS/S", "DISK", "DISK/S", "BEHIND"}) {
-    table.AddColumn(name, Align::kRight);
+    table.AddColumn(name, Table::Align::kRight);
   }
   for (const NodeStatus& node : now.status.nodes) {
     const auto& load = node.load;
@@ -247,7 +243,8 @@ std::string TopJson(const Sample& before, const Sample& now) {
   Asked total;
   ordered_json object;
   object["cluster"] = Visible(now.status.cluster);
-  object["state"] = HealthName(CheckHealth({.status = now.status}, CheckScope::kStatus).state());
+  object["state"] = HealthName(
+      CheckHealth({.status = now.status, .jobs = now.jobs}, CheckScope::kStatus).state());
   object["writes_per_second"] = Rounded(rates.total());
   object["nodes"] = ordered_json::array();
   for (const NodeStatus& node : now.status.nodes) {

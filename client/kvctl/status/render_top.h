@@ -7,9 +7,9 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
-#include "client/answers.h"
-#include "client/kvctl/health/crowding.h"
+#include "client/kvctl/health/health.h"
 #include "client/kvctl/term/layout.h"
 
 namespace kvd::kvctl {
@@ -27,6 +27,7 @@ struct Sample {
   Duration at{};                               // When status and ring were fetched.
   std::map<std::string, TrafficAt> traffic{};  // Request counters of each node that answered.
   std::optional<Crowding> crowding{};
+  std::vector<client::Job> jobs{};  // Fetched only if replicas lag, which a job may explain.
 };
 
 // Renders the cluster, its nodes and the most written partitions, with rates between the samples.

@@ -50,6 +50,15 @@ TEST(RenderTopTest, ReadsAreThoseThatNodesWereAskedSinceTheLookBefore) {
   EXPECT_THAT(TopJson(before, now), HasSubstr(R"("reads_per_second":110,"read_p50_us":77,)"));
 }
 
+TEST(RenderTopTest, ReplicasThatAJobMovesDegradeNothing) {
+  const Sample before = SampleAt(1, {10, 10});
+  Sample now = SampleAt(2, {10, 10});
+  now.status.nodes[1].load->awaited_snapshots = 1;
+  EXPECT_THAT(RenderTop(before, now, false), HasSubstr("DEGRADED"));
+  now.jobs = {{.id = 1, .kind = client::JobKind::kRebalance, .copies_left = 1}};
+  EXPECT_THAT(RenderTop(before, now, false), HasSubstr("healthy"));
+}
+
 TEST(RenderTopTest, RatesAreOverTheTimeBetweenTheAnswersOfTheNode) {
   Sample before = SampleAt(1, {10, 10});
   Sample now = SampleAt(2, {10, 10});
