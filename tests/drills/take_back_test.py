@@ -237,6 +237,19 @@ class BadDay(TwoClusters):
         for _ in range(2):
             self.kvctl("undo", "--yes", "--undo-dir", self.place, exit_code=12)
 
+    def test_no_earlier_command_is_taken_back_for_one_that_saved_nothing(self):
+        def limit_files():
+            signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
+            resource.setrlimit(resource.RLIMIT_FSIZE, (1000, 1000))
+
+        self.kvctl(*self.restore)
+        self.kvctl("replicate", "--to", self.prod.endpoints(), "k", "--once", "--yes", "--no-undo",
+                   at=self.other)
+        self.assertIn(b"a replicate", self.kvctl("undo", "--yes", exit_code=3).stderr)
+        self.send(self.prod, *(("set", key, self.chance.randbytes(200)) for key in self.KEYS))
+        self.kvctl(*self.restore, preexec_fn=limit_files)
+        self.assertIn(b"a restore", self.kvctl("undo", "--yes", exit_code=3).stderr)
+
     def test_of_two_undos_at_once_none_brings_the_mistake_back(self):
         self.kvctl(*self.restore)
         with ThreadPoolExecutor() as pool:

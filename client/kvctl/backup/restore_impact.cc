@@ -61,7 +61,7 @@ Consent RestoreImpact::ConsentFor(const Impact& impact) {
 }
 
 std::optional<RecordedRun> RestoreImpact::RunToRecord(const Impact& impact) {
-  if (!request_.overwrites || line_.Has("no-undo") || !MayHaveKeys("")) return std::nullopt;
+  if (!request_.overwrites || (!line_.Has("no-undo") && !MayHaveKeys(""))) return std::nullopt;
   return RecordedRun{
       .command = fmt::format("restore {} of {}", request_.is_exact ? "--exact" : "--overwrite",
                              impact.backup),

@@ -32,7 +32,7 @@ class RestoreImpact {
   [[nodiscard]] Consent ConsentFor(const Impact& impact);
 
   // nullopt if the restore displaces nothing: it keeps the keys that exist, or the cluster is
-  // empty.
+  // empty. With --no-undo the cluster is not asked.
   [[nodiscard]] std::optional<RecordedRun> RunToRecord(const Impact& impact);
 
  private:

@@ -11,7 +11,7 @@ void RestoreWriter::Put(const backup::Record& record, bool was_absent) {
                       .part = record.part,
                       .parts = record.parts};
   if (record.expires_at != 0) put.expiry = client::Expiry::At(record.expires_at);
-  if (recorder_ != nullptr && recorder_->is_recording() && put.is_whole_key()) {
+  if (recorder_ != nullptr && put.is_whole_key()) {
     unsaved_.push_back({std::move(put), was_absent});
   } else if (!failure_) {
     writer_.Put(std::move(put));

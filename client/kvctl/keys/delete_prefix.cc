@@ -49,7 +49,7 @@ class PrefixDeletion {
     if (consent == Consent::kRequired) KVD_RETURN_IF_ERROR(Count(impact));
     if (is_dry_run) return PrintDryRun(session_, impact);
     if (impact.deletes == 0) return Report(Ok());
-    if (line_.Has("undo")) KVD_RETURN_IF_ERROR(BeginRecord(impact));
+    KVD_RETURN_IF_ERROR(BeginRecord(impact));
     KVD_RETURN_IF_ERROR(AnnounceImpact(session_, impact, consent));
     if (Includes(ping->feature_level, kAnnouncedDeletions)) {
       AnnounceToAuditLog(session_, {.prefix = prefix(), .deletes = true});
@@ -107,8 +107,9 @@ class PrefixDeletion {
 
   // No earlier script has --undo, so what cannot be saved is not deleted.
   Result<> BeginRecord(Impact& impact) {
-    recorder_.Begin({.command = "del --prefix", .cluster = *impact.target, .prefix = prefix()},
-                    DiscoverNodes(session_).clock, impact);
+    const RecordedRun run{.command = "del --prefix", .cluster = *impact.target, .prefix = prefix()};
+    line_.Has("undo") ? recorder_.Begin(run, DiscoverNodes(session_).clock, impact)
+                      : recorder_.Forgo(run);
     if (impact.surprises.empty()) return Ok();
     return Failure{.reason = "NOT_UNDOABLE",
                    .message = "del: " + impact.surprises[0].message + ". Nothing was deleted"};

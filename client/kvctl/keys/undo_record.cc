@@ -2,8 +2,10 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/stat.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <filesystem>
 #include <optional>
 #include <system_error>
@@ -16,7 +18,6 @@
 #include "client/files/file.h"
 #include "client/kvctl/cli/replace_file.h"
 #include "client/kvctl/keys/bulk.h"
-#include "client/kvctl/keys/undo_journal.h"
 #include "common/bytes.h"
 
 namespace kvd::kvctl {
@@ -65,6 +66,11 @@ Status ReadUndoHead(UndoRecord& record) {
   return Annotate(DecodeUndoHead(frame, record), file);
 }
 
+bool HasSavedNothing(const UndoRecord& record) {
+  return record.damage.ok() && record.standby.copy_id == 0 && record.journal_bytes == 0 &&
+         files::SizeOfFile(record.journal()) == 0;
+}
+
 bool IsUndoRecordInUse(const UndoRecord& record) {
   files::File journal;
   return journal.Open(record.journal(), O_RDONLY).ok() && !journal.Lock().ok();
@@ -96,8 +102,11 @@ std::string UndoRecord::journal() const {
 }
 
 bool UndoRecord::is_empty() const {
-  return damage.ok() && standby.copy_id == 0 && journal_bytes == 0 &&
-         files::SizeOfFile(journal()) == 0;
+  return !is_partial && HasSavedNothing(*this);
+}
+
+bool UndoRecord::is_mark() const {
+  return is_partial && HasSavedNothing(*this);
 }
 
 UndoRecord UndoRecord::Next(const std::string& folder, const std::vector<UndoRecord>& earlier,
@@ -109,6 +118,22 @@ UndoRecord UndoRecord::Next(const std::string& folder, const std::vector<UndoRec
           .name = fmt::format("{:06}-{}", next, time),
           .number = next,
           .began_at = now};
+}
+
+Status UndoRecord::Create(JournalWriter& writer) {
+  std::error_code error;
+  std::filesystem::create_directories(folder, error);
+  if (error) return Annotate(files::ErrnoStatus(error.value()), "write " + folder);
+  while (mkdir(path().c_str(), 0700) != 0) {
+    if (errno != EEXIST) return Annotate(files::ErrnoStatus(errno), "write " + path());
+    name = Next(folder, {*this}, began_at).name;
+    ++number;
+  }
+  Status created = writer.Open(journal());
+  if (created.ok()) created = WriteHead();
+  if (created.ok()) created = files::SyncFolder(folder);
+  if (!created.ok()) Remove();
+  return created;
 }
 
 Status UndoRecord::WriteHead() const {
@@ -144,6 +169,22 @@ std::string DefaultUndoFolder(const Session& session) {
 
 std::string UndoFolderOf(const Session& session, const CommandLine& line) {
   return line.Has("undo-dir") ? *line.Value("undo-dir") : DefaultUndoFolder(session);
+}
+
+Status LeaveUndoMark(const std::string& folder, const RecordedRun& run) {
+  KVD_ASSIGN_OR_RETURN(const std::vector<UndoRecord> records, ListUndoRecords(folder));
+  // The mark must outlast the earlier records, even if this machine's clock is behind.
+  UnixMillis now = WallClockNow();
+  for (const UndoRecord& record : records) now = std::max(now, record.began_at);
+  UndoRecord mark = UndoRecord::Next(folder, records, now);
+  mark.run = run;
+  mark.is_partial = true;
+  JournalWriter unused;
+  KVD_RETURN_IF_ERROR(mark.Create(unused));
+  for (const UndoRecord& record : records) {
+    if (record.is_mark() && record.run.cluster.id == run.cluster.id) record.Remove();
+  }
+  return OkStatus();
 }
 
 StatusOr<std::vector<UndoRecord>> ListUndoRecords(const std::string& folder) {

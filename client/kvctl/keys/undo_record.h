@@ -7,6 +7,9 @@
 //
 // NAME is a number, which orders the records whatever the clock says, and the time of the start.
 //
+// A *mark* is a partial record without keys. It stands for a command that has saved nothing, so
+// that `kvctl undo` does not take back an earlier one in its place. Release 0.12.0 passes over it.
+//
 // Threading: confined to the main thread.
 #pragma once
 
@@ -19,6 +22,7 @@
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/keys/impact.h"
+#include "client/kvctl/keys/undo_journal.h"
 #include "common/clock.h"
 #include "common/status.h"
 
@@ -65,10 +69,14 @@ struct UndoRecord {
 
   // Whether its command has changed nothing so far, as one that was interrupted at its question.
   [[nodiscard]] bool is_empty() const;
+  [[nodiscard]] bool is_mark() const;
 
   // A record that is newer than all of `earlier`. It has no files yet.
   [[nodiscard]] static UndoRecord Next(const std::string& folder,
                                        const std::vector<UndoRecord>& earlier, UnixMillis now);
+
+  // Makes its files, under a later name if another process has taken this one.
+  [[nodiscard]] Status Create(JournalWriter& writer);
 
   [[nodiscard]] Status WriteHead() const;
   void Remove() const;
@@ -82,6 +90,9 @@ struct UndoRecord {
 
 // The folder of --undo-dir, or else the default.
 [[nodiscard]] std::string UndoFolderOf(const Session& session, const CommandLine& line);
+
+// Replaces the earlier marks of the run's cluster, so that frequent commands fill no folder.
+[[nodiscard]] Status LeaveUndoMark(const std::string& folder, const RecordedRun& run);
 
 // Oldest first. A folder that does not exist has none.
 [[nodiscard]] StatusOr<std::vector<UndoRecord>> ListUndoRecords(const std::string& folder);

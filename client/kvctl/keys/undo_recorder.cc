@@ -1,12 +1,11 @@
 #include "client/kvctl/keys/undo_recorder.h"
 
 #include <fmt/format.h>
-#include <sys/stat.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <chrono>
 #include <filesystem>
+#include <set>
 #include <system_error>
 
 #include "absl/strings/str_replace.h"
@@ -72,9 +71,10 @@ std::string OptionsForUndo(const CommandLine& line, bool is_copy) {
 }  // namespace
 
 void UndoRecorder::Begin(const RecordedRun& run, UnixMillis cluster_time, Impact& impact) {
-  if (line_.Has("no-undo")) return;
+  if (line_.Has("no-undo")) return Forgo(run);
   const Status opened = Open(run, cluster_time);
   if (opened.ok()) return;
+  Forgo(run);
   impact.surprises.push_back(
       NotUndoable("this", Message(opened) + "; name a folder for its record with --undo-dir"));
 }
@@ -101,7 +101,10 @@ Status UndoRecorder::Open(const RecordedRun& run, UnixMillis cluster_time) {
   if (!continues || !Continue(*latest).ok()) {
     UndoRecord next = UndoRecord::Next(folder, records, now);
     next.run = run;
-    KVD_RETURN_IF_ERROR(Create(std::move(next)));
+    auto journal = std::make_unique<JournalWriter>();
+    KVD_RETURN_IF_ERROR(next.Create(*journal));
+    record_ = std::move(next);
+    journal_ = std::move(journal);
   }
   budget_bytes_ = UndoBudgetOf(*record_, records);
   return OkStatus();
@@ -134,29 +137,6 @@ Status UndoRecorder::Continue(const UndoRecord& record) {
   return OkStatus();
 }
 
-Status UndoRecorder::Create(UndoRecord next) {
-  std::error_code error;
-  std::filesystem::create_directories(next.folder, error);
-  if (error) return Annotate(files::ErrnoStatus(error.value()), "write " + next.folder);
-  while (mkdir(next.path().c_str(), 0700) != 0) {
-    if (errno != EEXIST) return Annotate(files::ErrnoStatus(errno), "write " + next.path());
-    UndoRecord later = UndoRecord::Next(next.folder, {next}, next.began_at);
-    later.run = std::move(next.run);
-    next = std::move(later);
-  }
-  auto journal = std::make_unique<JournalWriter>();
-  Status created = journal->Open(next.journal());
-  if (created.ok()) created = next.WriteHead();
-  if (created.ok()) created = files::SyncFolder(next.folder);
-  if (!created.ok()) {
-    next.Remove();
-    return created;
-  }
-  record_ = std::move(next);
-  journal_ = std::move(journal);
-  return OkStatus();
-}
-
 Result<> UndoRecorder::OnStandby(const RecordedStandby& standby) {
   if (!is_recording()) return Ok();
   record_->standby = standby;
@@ -171,6 +151,7 @@ std::string UndoRecorder::path() const {
 Result<std::vector<UndoRecorder::Condition>> UndoRecorder::Save(
     const std::vector<PlannedChange>& changes) {
   std::vector<Condition> conditions(changes.size());
+  if (changes.empty()) return conditions;
   const auto add = [&](size_t at, client::KeyRoot before) -> Result<> {
     KVD_ASSIGN_OR_RETURN(conditions[at],
                          Add(changes[at].key, std::move(before), changes[at].after));
@@ -235,7 +216,21 @@ Result<UndoRecorder::Condition> UndoRecorder::AddCollection(SavedKey saved) {
 }
 
 Result<> UndoRecorder::Sync() {
-  return is_recording() ? Check(journal_->Sync()) : Ok();
+  if (is_recording()) KVD_RETURN_IF_ERROR(Check(journal_->Sync()));
+  if (unmarked_) LeaveMarks(*std::exchange(unmarked_, std::nullopt));
+  return Ok();
+}
+
+// The default folder gets a mark too, because `kvctl undo` without options looks there.
+void UndoRecorder::LeaveMarks(const RecordedRun& run) {
+  if (!run.undoes.empty()) return;  // `kvctl undo` passes over an undo anyway.
+  for (const auto& folder : std::set{UndoFolderOf(session_, line_), DefaultUndoFolder(session_)}) {
+    const Status marked = folder.empty() ? OkStatus() : LeaveUndoMark(folder, run);
+    if (marked.ok()) continue;
+    session_.Warn("NOT_UNDOABLE", Message(marked) +
+                                      "; kvctl undo will not know of this command, and may take "
+                                      "back an earlier one, so name the record that you mean");
+  }
 }
 
 void UndoRecorder::OnAnswer(std::string_view key, const client::PutAnswer& answer) {
@@ -268,7 +263,10 @@ Result<> UndoRecorder::GiveUp(std::string_view why) {
   record_->journal_bytes = journal_->bytes();
   journal_.reset();
   const bool has_saved = record_->journal_bytes > 0;
-  if (!has_saved) std::exchange(record_, std::nullopt)->Remove();
+  if (!has_saved) {
+    Forgo(record_->run);
+    std::exchange(record_, std::nullopt)->Remove();
+  }
   if (line_.Has("undo")) {
     return Failure{.reason = "NOT_UNDOABLE", .message = fmt::format("--undo: {}", why)};
   }
@@ -279,6 +277,7 @@ Result<> UndoRecorder::GiveUp(std::string_view why) {
 }
 
 void UndoRecorder::Finish() {
+  unmarked_.reset();
   if (is_recording()) record_->is_finished = true;
   Close();
 }

@@ -5,7 +5,8 @@
 //   3. calls OnAnswer(), and begins again at 1 if the condition has failed.
 //
 // The process may be killed at any step. A recorder that cannot save warns with NOT_UNDOABLE, and
-// from then on does nothing, like one that has not begun.
+// from then on saves nothing. If it has saved no key, it leaves a mark (undo_record.h) before the
+// first change.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -56,8 +57,11 @@ class UndoRecorder {
   UndoRecorder& operator=(const UndoRecorder&) = delete;
 
   // Begins a record, or continues the cluster's latest if that is unfinished and of the same run.
-  // Does nothing with --no-undo. If it cannot, it adds a surprise to `impact`.
+  // Saves nothing with --no-undo. If it cannot, it adds a surprise to `impact`.
   void Begin(const RecordedRun& run, UnixMillis cluster_time, Impact& impact);
+
+  // Instead of Begin(), for a command that is not to save its keys.
+  void Forgo(const RecordedRun& run) { unmarked_ = run; }
 
   // Continues the record of an earlier start of a copy, unless it is finished. Warns if it cannot.
   void Resume(const std::string& record_path, UnixMillis cluster_time);
@@ -95,7 +99,7 @@ class UndoRecorder {
   [[nodiscard]] Status Open(const RecordedRun& run, UnixMillis cluster_time);
   [[nodiscard]] Status Reopen(const std::string& record_path, UnixMillis cluster_time);
   [[nodiscard]] Status Continue(const UndoRecord& record);
-  [[nodiscard]] Status Create(UndoRecord next);
+  void LeaveMarks(const RecordedRun& run);
   Result<Condition> AddCollection(SavedKey saved);
   Result<> Check(const Status& written);
   Result<> CheckRead(const Result<>& read);
@@ -107,6 +111,7 @@ class UndoRecorder {
   KeyStateReader reader_;
   std::optional<UndoRecord> record_;
   std::unique_ptr<JournalWriter> journal_;  // Null unless it records.
+  std::optional<RecordedRun> unmarked_;     // A run that saves nothing, until its first change.
   uint64_t budget_bytes_ = 0;
   std::map<std::string, int, std::less<>> refusals_;  // By key, since its last change.
   bool has_warned_of_busy_key_ = false;

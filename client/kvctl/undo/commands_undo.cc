@@ -222,8 +222,9 @@ class Undoing {
 };
 
 Result<> ListUndo(Session& session, const std::string& folder) {
-  const auto records = ListUndoRecords(folder);
+  auto records = ListUndoRecords(folder);
   if (!records.ok()) return LocalFailure(records.status());
+  std::erase_if(*records, [](const UndoRecord& record) { return record.is_mark(); });
   if (records->empty()) {
     session.Note(folder + " has no record");
     return Ok();
@@ -281,8 +282,9 @@ CommandSpec UndoCommand() {
               "that others have written since stay, and are named. After an interruption,\n"
               "run it again. To take back an earlier command, or an undo, name its record.\n"
               "\n"
-              "rc 3 if there is no record. Of a damaged or partial record it puts back what\n"
-              "it can, and ends with rc 11 or 12.",
+              "rc 3 if there is no record, or if a later command here has displaced keys\n"
+              "without saving them. Of a damaged or partial record it puts back what it can,\n"
+              "and ends with rc 11 or 12.",
           .examples = {"kvctl undo", "kvctl undo --list"},
           .min_arguments = 0,
           .max_arguments = 1,

@@ -4,6 +4,9 @@
 
 #include <algorithm>
 
+#include "client/kvctl/cli/render_entry.h"
+#include "client/kvctl/cli/ttl.h"
+#include "client/kvctl/term/escape.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
@@ -20,17 +23,42 @@ Failure UnreadableUndoRecord(const UndoRecord& record) {
                       Message(record.damage))};
 }
 
+// A recovered cluster has its old name and a new id.
+std::string AdviceOnOtherCluster(const NamedCluster& recorded, const NamedCluster& reached) {
+  std::string advice = "check the endpoints against kvctl undo --list";
+  if (recorded.name != reached.name) return advice;
+  return fmt::format(
+      "{}. If kvd recover has made this cluster from {}, no earlier record can be used, because "
+      "the recovery may have lost writes that it relies on; use kvctl restore with a backup from "
+      "before the mistake",
+      advice, recorded.ToString());
+}
+
+Failure UnsavedCommand(const UndoRecord& mark) {
+  const RecordedRun& run = mark.run;
+  return NoUndoRecord(fmt::format(
+      "undo: the latest command, a {}{} at {}, has saved nothing, so only kvctl restore brings "
+      "its keys back. Nothing was changed. To take back an earlier command, name its record from "
+      "kvctl undo --list",
+      Visible(run.command), run.prefix.empty() ? "" : " for " + ShowKey(run.prefix),
+      FormatTimestamp(mark.began_at)));
+}
+
 Result<UndoRecord> LatestUndoRecord(const std::vector<UndoRecord>& records,
                                     const std::string& folder, const NamedCluster& cluster) {
-  const auto latest = std::find_if(records.rbegin(), records.rend(), [&](const UndoRecord& each) {
-    if (!each.damage.ok()) return true;
-    return each.run.cluster.id == cluster.id && each.run.undoes.empty() && !each.is_empty();
-  });
-  if (latest != records.rend()) return *latest;
+  std::string advice = "run this as the user, and with the --undo-dir, of the command";
+  const UndoRecord* other = nullptr;  // The latest of this name, or else any.
+  for (auto at = records.rbegin(); at != records.rend(); ++at) {
+    if (!at->damage.ok()) return *at;
+    if (at->run.cluster.id == cluster.id) {
+      if (at->run.undoes.empty() && !at->is_empty()) return *at;
+    } else if (!at->is_mark() && (other == nullptr || other->run.cluster.name != cluster.name)) {
+      other = &*at;
+    }
+  }
+  if (other != nullptr) advice = AdviceOnOtherCluster(other->run.cluster, cluster);
   return NoUndoRecord(
-      fmt::format("undo: {} has no record of cluster {}; {}", folder, cluster.ToString(),
-                  records.empty() ? "run this as the user, and with the --undo-dir, of the command"
-                                  : "check the endpoints against kvctl undo --list"));
+      fmt::format("undo: {} has no record of cluster {}; {}", folder, cluster.ToString(), advice));
 }
 
 Result<UndoRecord> NamedUndoRecord(const std::vector<UndoRecord>& records,
@@ -51,11 +79,13 @@ Result<UndoRecord> ChooseUndoRecord(const std::vector<UndoRecord>& records,
   KVD_ASSIGN_OR_RETURN(UndoRecord record, name.empty() ? LatestUndoRecord(records, folder, cluster)
                                                        : NamedUndoRecord(records, folder, name));
   if (!record.damage.ok()) return UnreadableUndoRecord(record);
+  if (record.is_mark()) return UnsavedCommand(record);
   if (record.run.cluster.id == cluster.id) return record;
   return Failure{ExitCode::kUnsafe, "OTHER_CLUSTER",
-                 fmt::format("undo: the record {} is of cluster {}, and this is cluster {}; check "
-                             "the endpoints. Nothing was changed",
-                             record.name, record.run.cluster.ToString(), cluster.ToString())};
+                 fmt::format("undo: the record {} is of cluster {}, and this is cluster {}; {}. "
+                             "Nothing was changed",
+                             record.name, record.run.cluster.ToString(), cluster.ToString(),
+                             AdviceOnOtherCluster(record.run.cluster, cluster))};
 }
 
 }  // namespace kvd::kvctl

@@ -83,6 +83,8 @@ class AtomicTest(unittest.TestCase):
         self.assertEqual(self.kvctl(*delete, "--yes"), "deleted 0 keys\n")
         self.kvctl("undo", "--yes")
         self.assertEqual(self.kvctl("count", "{t}"), "1000\n")
+        self.kvctl(*delete, "--yes")
+        self.kvctl("undo", "--yes", code=3, says="saved nothing")
 
     def test_a_command_gets_a_whole_change_at_once_and_again_after_its_failure(self) -> None:
         def run_until_failure() -> list[str]:

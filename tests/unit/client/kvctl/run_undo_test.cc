@@ -166,8 +166,44 @@ TEST_F(RunUndoTest, NothingIsSavedUnlessKeysAreDisplacedAndThatIsWanted) {
   Out({"del", "--prefix", "", "--confirm", "demo"});
   Restore();
   EXPECT_EQ(console_.err, "");
-  EXPECT_TRUE(Records().empty());
-  EXPECT_THAT(Err(ExitCode::kNotFound, {"undo", "-y"}), HasSubstr(folder_));
+  EXPECT_EQ(Out({"undo", "--list"}), "");
+  EXPECT_EQ(Records().size(), 1U) << "a mark replaces the earlier ones";
+}
+
+TEST_F(RunUndoTest, AnUndoWithoutANameStopsAtACommandThatSavedNothing) {
+  testing::WriteWholeFile(temp_.path() / "file", "");
+  const std::vector<std::vector<std::string>> commands = {
+      {"del", "--prefix", "b", "-y"},
+      {"restore", backups_, "--overwrite", "--no-undo"},
+      {"restore", backups_, "--overwrite", "--undo-dir", temp_.path() / "file/undo"}};
+  for (const std::vector<std::string>& words : commands) {
+    Restore();
+    const std::string earlier = Records().back().name;
+    Out(words);
+    const std::string keys = Out({"scan"});
+    EXPECT_THAT(Err(ExitCode::kNotFound, {"undo", "-y"}),
+                AllOf(HasSubstr("a " + words[0]), HasSubstr("saved nothing")));
+    EXPECT_EQ(Out({"scan"}), keys);
+    Out({"undo", "-y", "--overwrite", earlier});
+    EXPECT_EQ(Out({"scan"}), kLive);
+  }
+}
+
+TEST_F(RunUndoTest, ADeletionThatChangesNothingHereLeavesNoMarkForThisCluster) {
+  Restore();
+  Out({"del", "--prefix", "absent", "-y"});
+  Out({"del", "--prefix", "a", "--dry-run"});
+  const client::FakeKvd other({.cluster_id = 7});
+  Out({"-e", other.address(), "put", "a", "v"});
+  Out({"-e", other.address(), "del", "--prefix", "a", "-y"});
+  Out({"undo", "-y"});
+  EXPECT_EQ(Out({"scan"}), kLive);
+}
+
+TEST_F(RunUndoTest, AMarkThatCannotBeWrittenOnlyWarns) {
+  testing::WriteWholeFile(temp_.path() / ".local", "");
+  EXPECT_EQ(Out({"del", "--prefix", "a", "-y"}), "deleted 1 key\n");
+  EXPECT_THAT(console_.err, AllOf(HasSubstr("warning"), HasSubstr("an earlier one")));
 }
 
 TEST_F(RunUndoTest, WithoutAFolderARestoreWarnsAndADeletionStops) {
@@ -188,10 +224,15 @@ TEST_F(RunUndoTest, TheRecordOfAnotherClusterIsNotTakenBack) {
   Restore();
   const client::FakeKvd other({.cluster_id = 7});
   endpoints_ = other.address();
-  Err(ExitCode::kNotFound, {"undo", "-y"});
-  EXPECT_THAT(Err(ExitCode::kUnsafe, {"undo", "-y", Records().back().name}),
-              HasSubstr("check the endpoints"));
+  const auto advice =
+      AllOf(HasSubstr("check the endpoints"), HasSubstr("kvd recover"), HasSubstr("kvctl restore"));
+  EXPECT_THAT(Err(ExitCode::kNotFound, {"undo", "-y"}), advice);
+  EXPECT_THAT(Err(ExitCode::kUnsafe, {"undo", "-y", Records().back().name}), advice);
   EXPECT_TRUE(other.ids().empty());
+  const client::FakeKvd staging({.cluster_id = 8, .cluster = "staging"});
+  endpoints_ = staging.address();
+  EXPECT_THAT(Err(ExitCode::kNotFound, {"undo", "-y"}),
+              AllOf(HasSubstr(folder_), Not(HasSubstr("kvd recover"))));
 }
 
 TEST_F(RunUndoTest, OfADamagedRecordWhatIsSoundComesBackAndThatIsNoSuccess) {
