@@ -21,11 +21,15 @@ bool HasLogOfNode(const std::filesystem::path& history) {
 
 }  // namespace
 
+std::string ClusterFileOfKvd(const Variables& environment) {
+  const std::string named = environment("KVD_CONFIG").value_or("");
+  return named.empty() ? config::FindDefault().value_or("") : named;
+}
+
 bool HasTracesOfCluster(const Variables& environment) {
   const auto contexts = LoadContexts(ContextsFile(environment));
   std::error_code ignored;
-  return !contexts.ok() || !contexts->saved.empty() ||
-         !environment("KVD_CONFIG").value_or("").empty() || config::FindDefault().ok() ||
+  return !contexts.ok() || !contexts->saved.empty() || !ClusterFileOfKvd(environment).empty() ||
          std::filesystem::exists("/var/lib/kvd", ignored) ||
          std::filesystem::exists(".kvd-demo", ignored) || HasLogOfNode(HistoryFile(environment));
 }

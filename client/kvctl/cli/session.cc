@@ -187,8 +187,14 @@ Result<> Session::PrintPage(std::string_view page) {
 
 // A refused connection is often the first error that a new user sees. During an outage, though, an
 // empty cluster on the port of a dead node would look like lost data.
-std::string_view Session::AdviceFor(const Failure& failure) const {
-  if (shell_ != nullptr && HasReason(failure, Reason::kWrongCluster)) return kShellStays;
+std::string Session::AdviceFor(const Failure& failure) const {
+  if (shell_ != nullptr && HasReason(failure, Reason::kWrongCluster)) {
+    return std::string(kShellStays);
+  }
+  if (failure.reason == "UNREACHABLE" && !settings_.unread_cluster_file.empty()) {
+    return ". Is kvd running? To try the other nodes too, add --cluster-file " +
+           settings_.unread_cluster_file;
+  }
   if (failure.reason != "UNREACHABLE" || !failure.metadata.contains(client::kConnectionRefused)) {
     return "";
   }

@@ -196,7 +196,7 @@ class Session {
 
  private:
   void Reopen(client::Options options);
-  [[nodiscard]] std::string_view AdviceFor(const Failure& failure) const;
+  [[nodiscard]] std::string AdviceFor(const Failure& failure) const;
 
   Settings settings_;
   Console& console_;

@@ -107,8 +107,10 @@ class SettingsMaker {
     TakeClusterFile();
     TakeEndpoints();
     TakeTls();
-    settings_.knows_of_cluster = !context_.empty() || Find("endpoints") || Find("cluster-file") ||
-                                 settings_.client.tls || HasTracesOfCluster(around_.environment);
+    const bool is_named = Find("endpoints") || Find("cluster-file");
+    if (!is_named) settings_.unread_cluster_file = ClusterFileOfKvd(around_.environment);
+    settings_.knows_of_cluster = is_named || !context_.empty() || settings_.client.tls ||
+                                 HasTracesOfCluster(around_.environment);
     if (failure_) return *std::move(failure_);
     return std::move(settings_);
   }
@@ -315,6 +317,7 @@ Result<Settings> MakeSettings(const CommandLine& line, const Surroundings& aroun
     KVD_ASSIGN_OR_RETURN(const Settings target, TargetSettingsOf(line, around));
     settings.target = target.client;
     settings.knows_of_cluster = true;
+    settings.unread_cluster_file.clear();  // It may be the target that does not answer.
     for (const KeptTls& kept : target.kept_tls)
       settings.kept_tls.emplace_back(kept).is_target = true;
   }

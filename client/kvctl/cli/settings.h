@@ -34,7 +34,8 @@ struct Settings {
   bool timeout_given = false;  // The user set a timeout; only then does it limit long commands.
   std::optional<client::Options> target;  // Of replicate: the cluster that its --to options name.
   std::vector<KeptTls> kept_tls;
-  bool knows_of_cluster = true;  // The user has named one, or this machine has traces of one.
+  bool knows_of_cluster = true;     // The user has named one, or this machine has traces of one.
+  std::string unread_cluster_file;  // One that kvd would find, if the user has named no cluster.
   Format output = Format::kText;
   bool out_colour = false;
   bool err_colour = false;

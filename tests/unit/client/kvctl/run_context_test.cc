@@ -151,6 +151,20 @@ TEST_F(RunContextTest, ASavedContextOrTheLogOfANodeIsATraceOfACluster) {
   EXPECT_TRUE(has_traces());
 }
 
+TEST_F(RunContextTest, TheClusterFileOfKvdIsNamedUnlessTheUserHasNamedTheCluster) {
+  const auto advice = [&](const std::vector<std::string>& words) {
+    const auto environment = [](std::string_view name) {
+      return name == "KVD_CONFIG" ? std::optional<std::string>("my.yaml") : std::nullopt;
+    };
+    console_.err.clear();
+    Session(*MakeSettings(*ParseCommandLine(words), {.environment = environment}), console_)
+        .Report(Failure{ExitCode::kUnreachable, "UNREACHABLE", "no endpoint answered"});
+    return console_.err;
+  };
+  EXPECT_THAT(advice({"ring"}), HasSubstr("--cluster-file my.yaml"));
+  EXPECT_THAT(advice({"ring", "-e", "a:1"}), ::testing::Not(HasSubstr("my.yaml")));
+}
+
 TEST_F(RunContextTest, OnlyWhoKnowsOfNoClusterIsAdvisedToStartAnEmptyOne) {
   for (const bool knows : {false, true}) {
     console_.err.clear();
