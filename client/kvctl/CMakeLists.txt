@@ -16,12 +16,13 @@ kvd_module(client/kvctl
           health/node_texts.cc health/outlook.cc health/ownership.cc
           health/placement_checks.cc health/preference.cc health/reach_checks.cc
           health/service_hints.cc health/settings_checks.cc health/survey.cc health/time_checks.cc
-          keys/bulk.cc keys/commands_batch.cc keys/commands_data.cc keys/commands_read.cc
-          keys/commands_scan.cc keys/delete_prefix.cc keys/lock_guard.cc keys/whole_key.cc
+          bulk/bulk.cc bulk/collection_writer.cc bulk/impact.cc bulk/key_states.cc
+          bulk/level_check.cc bulk/undo_journal.cc bulk/undo_record.cc bulk/undo_recorder.cc
+          bulk/whole_key.cc
+          keys/commands_batch.cc keys/commands_data.cc keys/commands_read.cc
+          keys/commands_scan.cc keys/delete_prefix.cc keys/lock_guard.cc
           keys/commands_du.cc keys/space_tally.cc
-          keys/key_deleter.cc keys/level_check.cc keys/other_databases.cc
-          keys/impact.cc keys/key_states.cc keys/undo_journal.cc keys/undo_record.cc
-          keys/undo_recorder.cc keys/atomic_deletion.cc
+          keys/key_deleter.cc keys/other_databases.cc keys/atomic_deletion.cc
           lock/commands_lock.cc lock/descendants.cc lock/signal_relay.cc
           lock/supervised_command.cc lock/supervisor.cc lock/commands_session.cc
           replicate/clock_check.cc replicate/commands_compare.cc replicate/commands_replicate.cc
@@ -40,7 +41,7 @@ kvd_module(client/kvctl
           status/render_top.cc status/verify_report.cc status/surveyor.cc
           status/commands_prefer.cc
           term/console.cc term/escape.cc term/interrupt.cc term/layout.cc term/typed_bytes.cc
-          transfer/cluster_clock.cc transfer/collection_writer.cc transfer/commands_export.cc
+          transfer/cluster_clock.cc transfer/commands_export.cc
           transfer/commands_import.cc transfer/export_collections.cc transfer/export_file.cc
           transfer/export_format.cc transfer/import_writer.cc transfer/put_batcher.cc
           backup/commands_prune.cc

@@ -9,7 +9,8 @@
 //   cli       grammar, help, settings, failures, and the session that commands share
 //   cert      certificates, with OpenSSL
 //   jobs      changes of the cluster, progress, and displays that refresh
-//   keys      keys, scans and batches; the impact of a command, and the keys that it displaces
+//   bulk      many keys at once; the impact of a command, and the keys that it displaces
+//   keys      keys, scans and batches
 //   lock      lock, session and their supervisor
 //   watch     watch, wait --key, and waiting through outages
 //   health    what is wrong with a cluster, and what to do; tests/advice follows that advice

@@ -13,8 +13,8 @@
 #include "absl/synchronization/mutex.h"
 #include "client/backup/format.h"
 #include "client/kvctl/backup/backup_cut.h"
+#include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/session.h"
-#include "client/kvctl/keys/bulk.h"
 
 namespace kvd::kvctl {
 

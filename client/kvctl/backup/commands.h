@@ -9,11 +9,11 @@
 
 #include "client/answers.h"
 #include "client/backup/stream.h"
+#include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/grammar.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
-#include "client/kvctl/keys/bulk.h"
 
 namespace kvd::kvctl {
 

@@ -12,9 +12,9 @@
 #include "client/backup/prune.h"
 #include "client/kvctl/backup/commands.h"
 #include "client/kvctl/backup/render_backup.h"
+#include "client/kvctl/bulk/impact.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/ttl.h"
-#include "client/kvctl/keys/impact.h"
 #include "client/kvctl/term/interrupt.h"
 #include "config/units.h"
 

@@ -3,8 +3,8 @@
 #include <utility>
 #include <vector>
 
-#include "client/kvctl/keys/bulk.h"
-#include "client/kvctl/keys/whole_key.h"
+#include "client/kvctl/bulk/bulk.h"
+#include "client/kvctl/bulk/whole_key.h"
 #include "common/reserved_keys.h"
 
 namespace kvd::kvctl {

@@ -4,8 +4,8 @@
 
 #include <string>
 
+#include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/ttl.h"
-#include "client/kvctl/keys/bulk.h"
 #include "common/text.h"
 
 namespace kvd::kvctl {

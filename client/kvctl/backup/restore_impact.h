@@ -10,11 +10,11 @@
 #include "client/kvctl/backup/restore_difference.h"
 #include "client/kvctl/backup/restore_request.h"
 #include "client/kvctl/backup/restore_source.h"
+#include "client/kvctl/bulk/impact.h"
+#include "client/kvctl/bulk/undo_record.h"
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
-#include "client/kvctl/keys/impact.h"
-#include "client/kvctl/keys/undo_record.h"
 
 namespace kvd::kvctl {
 

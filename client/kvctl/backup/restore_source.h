@@ -13,9 +13,9 @@
 #include "client/backup/restore_plan.h"
 #include "client/backup/stream.h"
 #include "client/kvctl/backup/restore_request.h"
+#include "client/kvctl/bulk/impact.h"
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/session.h"
-#include "client/kvctl/keys/impact.h"
 
 namespace kvd::kvctl {
 

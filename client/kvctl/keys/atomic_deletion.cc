@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/bulk/bulk.h"
 #include "client/transaction.h"
 
 namespace kvd::kvctl {

@@ -10,12 +10,12 @@
 #include <utility>
 #include <vector>
 
+#include "client/kvctl/bulk/undo_recorder.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/keys/commands.h"
 #include "client/kvctl/keys/lock_guard.h"
-#include "client/kvctl/keys/undo_recorder.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
 #include "config/units.h"

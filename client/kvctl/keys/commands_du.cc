@@ -10,10 +10,10 @@
 #include <utility>
 #include <vector>
 
+#include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/jobs/follow.h"
-#include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/keys/commands.h"
 #include "client/kvctl/keys/space_tally.h"
 #include "client/kvctl/term/layout.h"

@@ -10,11 +10,11 @@
 #include <utility>
 
 #include "client/formats/encoding.h"
+#include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/follow.h"
-#include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/keys/commands.h"
 #include "client/snapshot.h"
 

@@ -8,14 +8,14 @@
 #include <vector>
 
 #include "client/admin.h"
+#include "client/kvctl/bulk/bulk.h"
+#include "client/kvctl/bulk/impact.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/keys/atomic_deletion.h"
-#include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/keys/commands.h"
-#include "client/kvctl/keys/impact.h"
 #include "client/kvctl/keys/key_deleter.h"
 #include "client/kvctl/keys/other_databases.h"
 #include "client/kvctl/term/interrupt.h"

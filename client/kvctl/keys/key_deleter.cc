@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/bulk/bulk.h"
 
 namespace kvd::kvctl {
 

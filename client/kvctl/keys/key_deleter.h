@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
+#include "client/kvctl/bulk/undo_recorder.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
-#include "client/kvctl/keys/undo_recorder.h"
 
 namespace kvd::kvctl {
 

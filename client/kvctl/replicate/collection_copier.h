@@ -19,9 +19,9 @@
 #include <string>
 #include <vector>
 
+#include "client/kvctl/bulk/whole_key.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/follow.h"
-#include "client/kvctl/keys/whole_key.h"
 #include "client/kvctl/replicate/copy_claim.h"
 #include "client/kvctl/replicate/copy_monitor.h"
 #include "client/kvctl/replicate/page_merge.h"

@@ -4,10 +4,10 @@
 #include <memory>
 #include <string>
 
+#include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/jobs/follow.h"
-#include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/keys/other_databases.h"
 #include "client/kvctl/replicate/commands.h"
 #include "client/kvctl/replicate/comparer.h"

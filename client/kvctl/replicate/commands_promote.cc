@@ -11,12 +11,12 @@
 #include <vector>
 
 #include "client/admin.h"
+#include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/ttl.h"
 #include "client/kvctl/health/node_texts.h"
 #include "client/kvctl/jobs/rollout.h"
-#include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/keys/other_databases.h"
 #include "client/kvctl/replicate/commands.h"
 #include "client/kvctl/status/render_standby.h"

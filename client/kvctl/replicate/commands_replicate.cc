@@ -10,10 +10,10 @@
 #include <system_error>
 #include <utility>
 
+#include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/replace_file.h"
-#include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/keys/other_databases.h"
 #include "client/kvctl/replicate/commands.h"
 #include "client/kvctl/replicate/replicator.h"

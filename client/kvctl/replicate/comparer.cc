@@ -10,9 +10,9 @@
 #include <utility>
 #include <vector>
 
+#include "client/kvctl/bulk/bulk.h"
+#include "client/kvctl/bulk/whole_key.h"
 #include "client/kvctl/jobs/follow.h"
-#include "client/kvctl/keys/bulk.h"
-#include "client/kvctl/keys/whole_key.h"
 #include "client/kvctl/replicate/second_cluster.h"
 #include "client/kvctl/term/layout.h"
 #include "client/kvctl/transfer/cluster_clock.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/replace_file.h"
-#include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/replicate/second_cluster.h"
 #include "client/kvctl/transfer/cluster_clock.h"
 #include "client/kvctl/watch/patient_watch.h"

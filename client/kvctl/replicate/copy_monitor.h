@@ -10,12 +10,12 @@
 #include <string_view>
 #include <utility>
 
+#include "client/kvctl/bulk/level_check.h"
+#include "client/kvctl/bulk/whole_key.h"
 #include "client/kvctl/cli/live_line.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/jobs/follow.h"
-#include "client/kvctl/keys/level_check.h"
-#include "client/kvctl/keys/whole_key.h"
 #include "client/kvctl/replicate/copy_report.h"
 #include "client/kvctl/watch/outage_notes.h"
 #include "client/result.h"

@@ -6,9 +6,9 @@
 
 #include <cstdint>
 
+#include "client/kvctl/bulk/undo_recorder.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/rollout.h"
-#include "client/kvctl/keys/undo_recorder.h"
 #include "client/kvctl/replicate/copy_monitor.h"
 #include "client/kvctl/replicate/copy_state.h"
 #include "client/kvctl/watch/state_file.h"

@@ -7,9 +7,9 @@
 #include <optional>
 #include <string>
 
+#include "client/kvctl/bulk/impact.h"
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/result.h"
-#include "client/kvctl/keys/impact.h"
 #include "client/kvctl/replicate/copy_monitor.h"
 
 namespace kvd::kvctl {

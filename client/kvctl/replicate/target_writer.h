@@ -10,8 +10,8 @@
 #include <optional>
 #include <string>
 
+#include "client/kvctl/bulk/undo_recorder.h"
 #include "client/kvctl/cli/result.h"
-#include "client/kvctl/keys/undo_recorder.h"
 #include "client/kvctl/replicate/copy_claim.h"
 #include "client/kvctl/replicate/copy_monitor.h"
 #include "common/clock.h"

@@ -7,10 +7,10 @@
 #include <string>
 
 #include "client/admin.h"
+#include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/health/preference.h"
 #include "client/kvctl/jobs/follow.h"
-#include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/status/commands.h"
 #include "client/kvctl/term/escape.h"
 #include "client/kvctl/term/interrupt.h"

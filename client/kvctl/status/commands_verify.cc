@@ -10,11 +10,11 @@
 #include <vector>
 
 #include "client/admin.h"
+#include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/live_line.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/follow.h"
-#include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/status/commands.h"
 #include "client/kvctl/status/verify_report.h"
 #include "client/kvctl/term/interrupt.h"

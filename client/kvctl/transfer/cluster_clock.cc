@@ -4,7 +4,7 @@
 #include <functional>
 #include <vector>
 
-#include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/bulk/bulk.h"
 
 namespace kvd::kvctl {
 

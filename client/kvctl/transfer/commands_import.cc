@@ -16,10 +16,10 @@
 
 #include "client/files/file.h"
 #include "client/formats/import_input.h"
+#include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/follow.h"
-#include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/term/interrupt.h"
 #include "client/kvctl/term/layout.h"
 #include "client/kvctl/transfer/cluster_clock.h"

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
+#include "client/kvctl/bulk/bulk.h"
+#include "client/kvctl/bulk/whole_key.h"
 #include "client/kvctl/cli/render_entry.h"
-#include "client/kvctl/keys/bulk.h"
-#include "client/kvctl/keys/whole_key.h"
 
 namespace kvd::kvctl {
 namespace {

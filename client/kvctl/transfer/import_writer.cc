@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/render_entry.h"
-#include "client/kvctl/keys/bulk.h"
 
 namespace kvd::kvctl {
 namespace {

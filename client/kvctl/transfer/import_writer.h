@@ -13,10 +13,10 @@
 #include <unordered_set>
 
 #include "client/formats/record.h"
+#include "client/kvctl/bulk/collection_writer.h"
+#include "client/kvctl/bulk/level_check.h"
+#include "client/kvctl/bulk/undo_recorder.h"
 #include "client/kvctl/cli/session.h"
-#include "client/kvctl/keys/level_check.h"
-#include "client/kvctl/keys/undo_recorder.h"
-#include "client/kvctl/transfer/collection_writer.h"
 #include "client/kvctl/transfer/put_batcher.h"
 
 namespace kvd::kvctl {

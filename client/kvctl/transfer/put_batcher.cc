@@ -4,8 +4,8 @@
 #include <memory>
 #include <utility>
 
+#include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/exit_code.h"
-#include "client/kvctl/keys/bulk.h"
 
 namespace kvd::kvctl {
 namespace {

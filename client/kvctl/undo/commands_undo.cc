@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "client/kvctl/backup/commands.h"
+#include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/render_entry.h"
-#include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/term/escape.h"
 #include "client/kvctl/term/interrupt.h"
 #include "client/kvctl/undo/commands.h"

@@ -7,8 +7,8 @@
 
 #include "client/admin.h"
 #include "client/files/file.h"
+#include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/jobs/rollout.h"
-#include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/replicate/standby_copy.h"
 #include "client/kvctl/watch/state_file.h"
 #include "common/hash.h"

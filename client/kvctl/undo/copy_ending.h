@@ -11,9 +11,9 @@
 #include <string_view>
 
 #include "client/answers.h"
+#include "client/kvctl/bulk/undo_record.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
-#include "client/kvctl/keys/undo_record.h"
 #include "client/kvctl/replicate/copy_state.h"
 #include "common/standby.h"
 

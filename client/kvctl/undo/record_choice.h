@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "client/kvctl/bulk/undo_record.h"
 #include "client/kvctl/cli/result.h"
-#include "client/kvctl/keys/undo_record.h"
 
 namespace kvd::kvctl {
 

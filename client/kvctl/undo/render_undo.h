@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "client/kvctl/keys/undo_record.h"
+#include "client/kvctl/bulk/undo_record.h"
 #include "client/kvctl/term/layout.h"
 #include "client/kvctl/undo/reversal.h"
 

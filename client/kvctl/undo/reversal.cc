@@ -7,9 +7,9 @@
 
 #include "client/backup/piece.h"
 #include "client/kvctl/backup/render_backup.h"
+#include "client/kvctl/bulk/bulk.h"
+#include "client/kvctl/bulk/collection_writer.h"
 #include "client/kvctl/cli/render_entry.h"
-#include "client/kvctl/keys/bulk.h"
-#include "client/kvctl/transfer/collection_writer.h"
 #include "client/kvctl/transfer/import_writer.h"
 #include "common/database_prefix.h"
 

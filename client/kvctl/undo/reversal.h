@@ -12,12 +12,12 @@
 #include <vector>
 
 #include "client/kvctl/backup/restore_difference.h"
+#include "client/kvctl/bulk/key_states.h"
+#include "client/kvctl/bulk/undo_journal.h"
+#include "client/kvctl/bulk/undo_record.h"
+#include "client/kvctl/bulk/undo_recorder.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
-#include "client/kvctl/keys/key_states.h"
-#include "client/kvctl/keys/undo_journal.h"
-#include "client/kvctl/keys/undo_record.h"
-#include "client/kvctl/keys/undo_recorder.h"
 #include "client/kvctl/transfer/cluster_clock.h"
 #include "client/kvctl/undo/undo_plan.h"
 

@@ -14,7 +14,7 @@
 #include <string_view>
 #include <unordered_map>
 
-#include "client/kvctl/keys/undo_journal.h"
+#include "client/kvctl/bulk/undo_journal.h"
 
 namespace kvd::kvctl {
 

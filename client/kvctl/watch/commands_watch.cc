@@ -13,9 +13,9 @@
 #include <utility>
 #include <vector>
 
+#include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
-#include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/term/interrupt.h"
 #include "client/kvctl/watch/commands.h"
 #include "client/kvctl/watch/event_command.h"

@@ -10,7 +10,7 @@
 
 #include "client/client.h"
 #include "client/files/file.h"
-#include "client/kvctl/keys/undo_record.h"
+#include "client/kvctl/bulk/undo_record.h"
 #include "tests/support/files.h"
 #include "tests/unit/client/kvctl/run_world.h"
 

@@ -1,6 +1,6 @@
 // A journal of three frames, each with one key: a, b and c.
 
-#include "client/kvctl/keys/undo_journal.h"
+#include "client/kvctl/bulk/undo_journal.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

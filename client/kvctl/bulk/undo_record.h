@@ -19,10 +19,10 @@
 #include <string>
 #include <vector>
 
+#include "client/kvctl/bulk/impact.h"
+#include "client/kvctl/bulk/undo_journal.h"
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/session.h"
-#include "client/kvctl/keys/impact.h"
-#include "client/kvctl/keys/undo_journal.h"
 #include "common/clock.h"
 #include "common/status.h"
 

@@ -1,4 +1,4 @@
-#include "client/kvctl/keys/level_check.h"
+#include "client/kvctl/bulk/level_check.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "client/kvctl/keys/undo_journal.h"
+#include "client/kvctl/bulk/undo_journal.h"
 
 #include <fcntl.h>
 

@@ -1,4 +1,4 @@
-#include "client/kvctl/keys/undo_recorder.h"
+#include "client/kvctl/bulk/undo_recorder.h"
 
 #include <fmt/format.h>
 
@@ -9,8 +9,8 @@
 #include <system_error>
 
 #include "absl/strings/str_replace.h"
+#include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/render_entry.h"
-#include "client/kvctl/keys/bulk.h"
 #include "common/hash.h"
 
 namespace kvd::kvctl {

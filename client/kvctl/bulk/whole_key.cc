@@ -1,4 +1,4 @@
-#include "client/kvctl/keys/whole_key.h"
+#include "client/kvctl/bulk/whole_key.h"
 
 #include <fmt/format.h>
 
@@ -7,9 +7,9 @@
 #include <cstdint>
 #include <future>
 
+#include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/jobs/follow.h"
-#include "client/kvctl/keys/bulk.h"
 #include "client/partition_reader.h"
 #include "common/bytes.h"
 #include "common/hash.h"

@@ -1,4 +1,4 @@
-#include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/bulk/bulk.h"
 
 #include <fmt/format.h>
 

@@ -1,9 +1,9 @@
-#include "client/kvctl/transfer/collection_writer.h"
+#include "client/kvctl/bulk/collection_writer.h"
 
 #include <memory>
 #include <utility>
 
-#include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/transfer/import_writer.h"
 
 namespace kvd::kvctl {

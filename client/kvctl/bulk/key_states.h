@@ -12,9 +12,9 @@
 #include <utility>
 #include <vector>
 
+#include "client/kvctl/bulk/whole_key.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
-#include "client/kvctl/keys/whole_key.h"
 #include "client/parts.h"
 
 namespace kvd::kvctl {

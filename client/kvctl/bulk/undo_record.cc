@@ -1,4 +1,4 @@
-#include "client/kvctl/keys/undo_record.h"
+#include "client/kvctl/bulk/undo_record.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -16,8 +16,8 @@
 #include "absl/time/time.h"
 #include "client/backup/piece.h"
 #include "client/files/file.h"
+#include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/replace_file.h"
-#include "client/kvctl/keys/bulk.h"
 #include "common/bytes.h"
 
 namespace kvd::kvctl {

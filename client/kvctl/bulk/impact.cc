@@ -1,4 +1,4 @@
-#include "client/kvctl/keys/impact.h"
+#include "client/kvctl/bulk/impact.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -20,14 +20,14 @@
 #include <utility>
 #include <vector>
 
+#include "client/kvctl/bulk/impact.h"
+#include "client/kvctl/bulk/key_states.h"
+#include "client/kvctl/bulk/undo_journal.h"
+#include "client/kvctl/bulk/undo_record.h"
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/grammar.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
-#include "client/kvctl/keys/impact.h"
-#include "client/kvctl/keys/key_states.h"
-#include "client/kvctl/keys/undo_journal.h"
-#include "client/kvctl/keys/undo_record.h"
 
 namespace kvd::kvctl {
 

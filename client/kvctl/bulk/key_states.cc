@@ -1,4 +1,4 @@
-#include "client/kvctl/keys/key_states.h"
+#include "client/kvctl/bulk/key_states.h"
 
 #include <algorithm>
 #include <deque>
