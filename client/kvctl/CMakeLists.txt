@@ -16,13 +16,13 @@ kvd_module(client/kvctl
           health/node_texts.cc health/outlook.cc health/ownership.cc
           health/placement_checks.cc health/preference.cc health/reach_checks.cc
           health/service_hints.cc health/settings_checks.cc health/survey.cc health/time_checks.cc
-          bulk/bulk.cc bulk/collection_writer.cc bulk/impact.cc bulk/key_states.cc
+          bulk/bulk.cc bulk/bulk_writer.cc bulk/collection_writer.cc bulk/impact.cc
           bulk/level_check.cc bulk/undo_journal.cc bulk/undo_record.cc bulk/undo_recorder.cc
-          bulk/whole_key.cc
+          bulk/key_states.cc bulk/whole_key.cc
           keys/commands_batch.cc keys/commands_data.cc keys/commands_read.cc
           keys/commands_scan.cc keys/delete_prefix.cc keys/lock_guard.cc
           keys/commands_du.cc keys/space_tally.cc
-          keys/key_deleter.cc keys/other_databases.cc keys/atomic_deletion.cc
+          keys/other_databases.cc keys/atomic_deletion.cc
           lock/commands_lock.cc lock/descendants.cc lock/signal_relay.cc
           lock/supervised_command.cc lock/supervisor.cc lock/commands_session.cc
           replicate/clock_check.cc replicate/commands_compare.cc replicate/commands_replicate.cc
@@ -43,13 +43,12 @@ kvd_module(client/kvctl
           term/console.cc term/escape.cc term/interrupt.cc term/layout.cc term/typed_bytes.cc
           transfer/cluster_clock.cc transfer/commands_export.cc
           transfer/commands_import.cc transfer/export_collections.cc transfer/export_file.cc
-          transfer/export_format.cc transfer/import_writer.cc transfer/put_batcher.cc
+          transfer/export_format.cc
           backup/commands_prune.cc
           backup/backup_access.cc backup/backup_cut.cc backup/backup_plan.cc backup/backup_run.cc
           backup/backup_source.cc backup/commands_backup.cc backup/commands_restore.cc
           backup/render_backup.cc backup/restore_comparer.cc backup/restore_impact.cc
           backup/restore_difference.cc backup/restore_request.cc backup/restore_source.cc
-          backup/restore_writer.cc
           undo/commands_undo.cc undo/copy_ending.cc undo/record_choice.cc undo/render_undo.cc
           undo/reversal.cc undo/undo_plan.cc
           watch/commands_watch.cc watch/event_command.cc watch/outage_notes.cc

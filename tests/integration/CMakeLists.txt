@@ -57,7 +57,7 @@ add_test(NAME grpc_memory
 set_tests_properties(grpc_memory PROPERTIES LABELS long FAIL_REGULAR_EXPRESSION "Ran 0 tests"
   ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support:${PROJECT_SOURCE_DIR}/tests/redis;KVD_BIN=$<TARGET_FILE:kvd>")
 
-foreach(name atomic busy cache cert)
+foreach(name atomic bulk busy cache cert)
   add_test(NAME kvctl.${name}
     COMMAND ${KVD_PYTHON} -B -W ignore::ResourceWarning ${CMAKE_CURRENT_SOURCE_DIR}/kvctl/${name}_test.py)
   set_tests_properties(kvctl.${name} PROPERTIES FAIL_REGULAR_EXPRESSION "Ran 0 tests"

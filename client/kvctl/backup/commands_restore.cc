@@ -21,8 +21,8 @@
 #include "client/kvctl/backup/restore_impact.h"
 #include "client/kvctl/backup/restore_request.h"
 #include "client/kvctl/backup/restore_source.h"
-#include "client/kvctl/backup/restore_writer.h"
 #include "client/kvctl/bulk/bulk.h"
+#include "client/kvctl/bulk/bulk_writer.h"
 #include "client/kvctl/bulk/undo_recorder.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
@@ -242,13 +242,9 @@ class Restoration {
   }
 
   Result<RestoreTotals> WriteKeys() {
-    KVD_ASSIGN_OR_RETURN(client::Pipeline* const pipeline, session_.OpenPipeline());
-    const auto ring = session_.cluster().GetRing({.timeout = BulkTimeout(session_)});
-    if (!ring.ok()) return FailAfter(0, BulkFailure(session_, ring.error()));
     const LastWords words(
         InterruptedText(session_, WithWayBack("run it again to restore the rest")));
-    RestoreWriter writer(session_, *pipeline, ring->key_placement(),
-                         request_.overwrites ? &recorder_ : nullptr);
+    BulkWriter writer(session_, {.keeps_others = !request_.overwrites, .recorder = &recorder_});
     BulkProgress progress(session_, "restoring");
     const auto on_head = [&](const backup::Manifest&) { return StopUnless(Prepare()); };
     const auto on_records = [&](const backup::Position& at, const Records& records) {
@@ -256,33 +252,34 @@ class Restoration {
       return Send(at, records, writer);
     };
     const Status read = source_.Read(on_records, on_head);
-    writer.AwaitAll();
+    const Result<> answered = writer.AwaitAll();
+    const uint64_t written = writer.totals().written;
     progress.Erase();
-    if (writer.failure()) {
+    if (!answered.ok()) {
       // Never claim that nothing was written, because other puts may have an unknown outcome.
-      return FailMidway(writer.written(), *writer.failure(), "run it again for the rest");
+      return FailMidway(written, answered.status(), "run it again for the rest");
     }
-    if (!refusal_.ok()) return FailAfter(writer.written(), refusal_.status());
-    if (!read.ok()) return FailAfter(writer.written(), FaultFailure({read}));
+    if (!refusal_.ok()) return FailAfter(written, refusal_.status());
+    if (!read.ok()) return FailAfter(written, FaultFailure({read}));
     // Warn only now, because a piped backup's highest log index is known only at its end.
     WarnOf(sent_, source_.manifest().highest_index());
     if (source_.is_pipe()) source_.NoteWhatIsAbsent(sent_, clock_.Now());
     return RestoreTotals{.name = source_.chosen().id.name,
-                         .restored = writer.written(),
-                         .existing = writer.existing(),
+                         .restored = written,
+                         .existing = writer.totals().kept,
                          .expired = sent_.expired,
                          .versions_may_repeat = versions_may_repeat_,
                          .equal = difference_.equal};
   }
 
-  // Carries a refusal out of the reading of a pipe.
+  // Carries a refusal out of the reading of the backup.
   Status StopUnless(Result<> checked) {
     refusal_ = std::move(checked);
     if (refusal_.ok()) return OkStatus();
     return MakeStatus(StatusCode::kCancelled, refusal_.status().message);
   }
 
-  Status Send(const backup::Position& at, const Records& records, RestoreWriter& writer) {
+  Status Send(const backup::Position& at, const Records& records, BulkWriter& writer) {
     const Records wanted = sent_.Add(records, clock_.Now());
     if (source_.is_pipe()) {
       if (const auto misfit = MisfitOf(sent_)) return StopUnless(MisfitFailure(*misfit));
@@ -291,10 +288,15 @@ class Restoration {
     for (const backup::Record& record : wanted) {
       const auto state = comparer_ ? comparer_->StateOf(record.key) : backup::KeyState::kDifferent;
       if (state == backup::KeyState::kEqual) continue;
-      writer.Put(record, /*was_absent=*/state == backup::KeyState::kMissing);
-      if (writer.failure()) return MakeStatus(StatusCode::kCancelled, writer.failure()->message);
+      formats::Record put = RecordOfKey(std::string(record.key), std::string(record.value),
+                                        record.expires_at, record.parts);
+      put.part = record.part;
+      BulkWriter::Before absent;
+      if (!request_.overwrites || state == backup::KeyState::kMissing) absent.emplace();
+      KVD_RETURN_IF_ERROR(StopUnless(writer.Put(std::move(put), std::move(absent))));
     }
-    writer.Flush();  // The next records are mostly of other partitions, and a pipe may pause.
+    // The next records are mostly of other partitions, and a pipe may pause.
+    KVD_RETURN_IF_ERROR(StopUnless(writer.Flush()));
     return CheckTimeLeft(session_);
   }
 
@@ -302,7 +304,7 @@ class Restoration {
   Result<uint64_t> DeleteNewKeys(uint64_t written) {
     const LastWords words(
         InterruptedText(session_, WithWayBack("run it again to delete the new keys")));
-    KeyDeleter deleter(session_, recorder_);
+    BulkWriter deleter(session_, {.keeps_others = true, .recorder = &recorder_});
     const auto left = comparer_->Compare(&deleter);
     if (!left.ok()) {
       return FailMidway(written, left.status(), "run it again to delete the new keys");
@@ -346,7 +348,7 @@ class Restoration {
   RestoreDifference difference_;             // Before the first write.
   AccessRestore access_;
   backup::RestorePlan sent_;
-  Result<> refusal_ = Ok();  // Why a piped backup was refused.
+  Result<> refusal_ = Ok();  // Why the reading was stopped.
   bool versions_may_repeat_ = false;
   bool is_tight_ = false;
 };

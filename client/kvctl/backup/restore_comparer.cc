@@ -27,7 +27,7 @@ void RestoreComparer::Add(const backup::Record& record) {
     prefixes_.insert(KeyInDatabase(DatabaseHolding(record.key), scope_.into));
 }
 
-Result<RestoreDifference> RestoreComparer::Compare(KeyDeleter* deleter) {
+Result<RestoreDifference> RestoreComparer::Compare(BulkWriter* deleter) {
   index_.BeginComparison();
   found_ = {};
   const auto visit = [&](const client::ScanPage& page, const client::PartitionWalk&) {
@@ -39,14 +39,14 @@ Result<RestoreDifference> RestoreComparer::Compare(KeyDeleter* deleter) {
   }
   if (deleter != nullptr) {
     KVD_RETURN_IF_ERROR(deleter->AwaitAll());
-    found_.added.count = deleter->deleted();
-    found_.different.count += deleter->kept();
+    found_.added.count = deleter->totals().deleted;
+    found_.different.count += deleter->totals().kept;
   }
   found_.missing.count = index_.CountMissing(clock_.Now() + kRestoreExpirySlackMillis);
   return found_;
 }
 
-Result<> RestoreComparer::ComparePage(const client::ScanPage& page, KeyDeleter* deleter) {
+Result<> RestoreComparer::ComparePage(const client::ScanPage& page, BulkWriter* deleter) {
   const UnixMillis now = clock_.Now();
   std::vector<const client::ScanEntry*> added;
   for (const client::ScanEntry& entry : page.entries) {
@@ -63,7 +63,7 @@ Result<> RestoreComparer::ComparePage(const client::ScanPage& page, KeyDeleter* 
       found_.different.Add(entry.key);
     }
   }
-  if (deleter != nullptr) return deleter->Delete(added);
+  if (deleter != nullptr) return deleter->DeleteScanned(added);
   for (const client::ScanEntry* entry : added) found_.added.Add(entry->key);
   return Ok();
 }

@@ -11,9 +11,9 @@
 #include "client/backup/key_index.h"
 #include "client/backup/restore_scope.h"
 #include "client/kvctl/backup/restore_difference.h"
+#include "client/kvctl/bulk/bulk_writer.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
-#include "client/kvctl/keys/key_deleter.h"
 #include "client/kvctl/transfer/cluster_clock.h"
 
 namespace kvd::kvctl {
@@ -27,13 +27,13 @@ class RestoreComparer {
 
   // Counts the missing keys, but cannot name them. With a `deleter` it deletes the new keys, and
   // counts as different those that were written in between.
-  Result<RestoreDifference> Compare(KeyDeleter* deleter = nullptr);
+  Result<RestoreDifference> Compare(BulkWriter* deleter = nullptr);
 
   // As of the last Compare().
   [[nodiscard]] backup::KeyState StateOf(std::string_view key) const { return index_.StateOf(key); }
 
  private:
-  Result<> ComparePage(const client::ScanPage& page, KeyDeleter* deleter);
+  Result<> ComparePage(const client::ScanPage& page, BulkWriter* deleter);
   Result<uint64_t> ReadFingerprint(const client::ScanEntry& entry);
 
   Session& session_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <future>
 
 #include "client/kvctl/jobs/follow.h"
 
@@ -62,30 +63,6 @@ client::KeyRoot StateOf(const client::ScanEntry& entry) {
           .value = entry.has_parts ? entry.root : entry.value,
           .expires_at = entry.expires ? entry.expires->at : 0,
           .parts = entry.has_parts ? 1U : 0U};
-}
-
-std::future<client::Result<client::PutAnswer>> SendKeyState(client::Pipeline& pipeline,
-                                                            std::string_view key,
-                                                            std::optional<std::string_view> value,
-                                                            UnixMillis expires_at,
-                                                            client::WriteOptions options) {
-  if (value) {
-    if (expires_at != 0) options.expiry = client::Expiry::At(expires_at);
-    return pipeline.Put(key, *value, options);
-  }
-  std::promise<client::Result<client::PutAnswer>> promise;
-  auto answer = promise.get_future();
-  auto done = [promise =
-                   std::move(promise)](const client::Result<client::DeleteAnswer>& got) mutable {
-    if (!got.ok()) return promise.set_value(got.error());
-    promise.set_value(AsPutAnswer(*got));
-  };
-  pipeline.Delete(key, std::move(done), options);
-  return answer;
-}
-
-client::PutAnswer AsPutAnswer(const client::DeleteAnswer& answer) {
-  return {.version = 0, .actual_version = answer.actual_version, .served = {}};
 }
 
 }  // namespace kvd::kvctl

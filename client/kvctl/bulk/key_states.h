@@ -1,4 +1,4 @@
-// Reads and sets what keys have, many at a time. A state is a client::KeyRoot, so it may be that of
+// Reads what keys have, many at a time. A state is a client::KeyRoot, so it may be that of
 // an absent key or of a large collection.
 //
 // Threading: confined to the main thread.
@@ -6,8 +6,6 @@
 
 #include <cstddef>
 #include <functional>
-#include <future>
-#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -42,14 +40,7 @@ class KeyStateReader {
   size_t largest_value_bytes_ = 1;
 };
 
-// REQUIRES: the scan has read values.
+// It has a value only if the scan has read values.
 [[nodiscard]] client::KeyRoot StateOf(const client::ScanEntry& entry);
-
-// Puts `value`, or deletes the key. A deletion that has taken effect has the version 0.
-[[nodiscard]] std::future<client::Result<client::PutAnswer>> SendKeyState(
-    client::Pipeline& pipeline, std::string_view key, std::optional<std::string_view> value,
-    UnixMillis expires_at, client::WriteOptions options);
-
-[[nodiscard]] client::PutAnswer AsPutAnswer(const client::DeleteAnswer& answer);
 
 }  // namespace kvd::kvctl

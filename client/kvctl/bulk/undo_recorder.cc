@@ -152,25 +152,14 @@ Result<std::vector<UndoRecorder::Condition>> UndoRecorder::Save(
     const std::vector<PlannedChange>& changes) {
   std::vector<Condition> conditions(changes.size());
   if (changes.empty()) return conditions;
+  std::vector<std::string_view> keys;
+  keys.reserve(changes.size());
+  for (const PlannedChange& change : changes) keys.push_back(change.key);
   const auto add = [&](size_t at, client::KeyRoot before) -> Result<> {
-    KVD_ASSIGN_OR_RETURN(conditions[at],
-                         Add(changes[at].key, std::move(before), changes[at].after));
+    KVD_ASSIGN_OR_RETURN(conditions[at], Add(keys[at], std::move(before), changes[at].after));
     return Ok();
   };
-  std::vector<size_t> positions;
-  std::vector<std::string_view> keys;
-  for (size_t at = 0; at < changes.size() && is_recording(); ++at) {
-    if (changes[at].was_absent) {
-      KVD_RETURN_IF_ERROR(add(at, {}));
-    } else {
-      positions.push_back(at);
-      keys.push_back(changes[at].key);
-    }
-  }
-  const auto visit = [&](size_t at, client::KeyRoot before) {
-    return add(positions[at], std::move(before));
-  };
-  if (is_recording()) KVD_RETURN_IF_ERROR(CheckRead(reader_.Read(keys, visit)));
+  if (is_recording()) KVD_RETURN_IF_ERROR(CheckRead(reader_.Read(keys, add)));
   KVD_RETURN_IF_ERROR(Sync());
   return conditions;
 }

@@ -1,4 +1,4 @@
-// Saves what a command displaces, so that `kvctl undo` can put it back. For each key the command
+// Saves what a command displaces, so that `kvctl undo` can put it back. For each key a BulkWriter
 //
 //   1. calls Save(), which reads the key and makes it durable in the record,
 //   2. changes the key on the condition of the version that was saved,
@@ -41,7 +41,6 @@ inline constexpr OptionSpec kUndoDir{.name = "undo-dir",
 struct PlannedChange {
   std::string_view key{};
   KeyContent after{};
-  bool was_absent = false;  // The caller has seen that, so the key is not read.
 };
 
 class UndoRecorder {

@@ -9,6 +9,7 @@
 
 #include "client/admin.h"
 #include "client/kvctl/bulk/bulk.h"
+#include "client/kvctl/bulk/bulk_writer.h"
 #include "client/kvctl/bulk/impact.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
@@ -16,7 +17,6 @@
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/keys/atomic_deletion.h"
 #include "client/kvctl/keys/commands.h"
-#include "client/kvctl/keys/key_deleter.h"
 #include "client/kvctl/keys/other_databases.h"
 #include "client/kvctl/term/interrupt.h"
 #include "common/database_prefix.h"
@@ -119,9 +119,9 @@ class PrefixDeletion {
     const LastWords words(InterruptedText(session_, "run it again to delete the rest"));
     const Result<> walked =
         Walk(recorder_.is_recording() ? client::Want::kValues : client::Want::kHeads, "deleting",
-             std::bind_front(&KeyDeleter::Delete, &deleter_));
-    const Result<> answered = deleter_.AwaitAll();
-    deleted_ = deleter_.deleted();
+             std::bind_front(&BulkWriter::DeleteScanned, &writer_));
+    const Result<> answered = writer_.AwaitAll();
+    deleted_ = writer_.totals().deleted;
     return walked.ok() ? answered : walked;
   }
 
@@ -132,15 +132,16 @@ class PrefixDeletion {
   }
 
   Result<> Report(const Result<>& result) {
+    const uint64_t kept = writer_.totals().kept;
     std::string done = "deleted " + Plural(deleted_, "key");
-    if (deleter_.kept() > 0) done += fmt::format(", kept {} written meanwhile", deleter_.kept());
+    if (kept > 0) done += fmt::format(", kept {} written meanwhile", kept);
     if (!result.ok()) {
       if (deleted_ == 0) return result;
       return WithSuffix(result.status(), fmt::format("; {}, run it again for the rest", done));
     }
-    if (deleted_ + deleter_.kept() == 0) NoteIfPattern(session_, query_.range);
+    if (deleted_ + kept == 0) NoteIfPattern(session_, query_.range);
     if (!session_.json()) return session_.PrintUnlessQuiet(done + "\n", done);
-    const nlohmann::ordered_json object{{"deleted", deleted_}, {"kept", deleter_.kept()}};
+    const nlohmann::ordered_json object{{"deleted", deleted_}, {"kept", kept}};
     return session_.Print(recorder_.WithName(object.dump() + "\n"), done);
   }
 
@@ -149,7 +150,7 @@ class PrefixDeletion {
   RangeQuery query_;
   const std::string database_;  // What the keys of --db begin with.
   UndoRecorder recorder_{session_, line_, BulkKeyReader(session_)};
-  KeyDeleter deleter_{session_, recorder_};
+  BulkWriter writer_{session_, {.keeps_others = true, .recorder = &recorder_}};
   AtomicDeletion atomic_{session_, prefix(), std::bind_front(&PrefixDeletion::IsMeant, this)};
   uint64_t deleted_ = 0;
 };

@@ -248,7 +248,7 @@ Result<> CollectionCopier::Commit(Transfer& transfer) {
   if (root.parts == 0) {
     const KeyChange change =
         root.version == 0 ? KeyChange{} : KeyChange{root.value, root.expires_at};
-    return WriteToTarget(monitor_, recorder_, claim_, {{transfer.key, change}});
+    return writer_.Write({{transfer.key, change}});
   }
   const auto write = [&] {
     return transfer.sent.valid() ? transfer.sent.get() : Send(transfer, monitor_.CallTimeout());

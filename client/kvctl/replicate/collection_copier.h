@@ -35,8 +35,8 @@ namespace kvd::kvctl {
 class CollectionCopier {
  public:
   CollectionCopier(CopyMonitor& monitor, UndoRecorder& recorder, CopyClaimKeeper& claim,
-                   SourceWatch& watch)
-      : monitor_(monitor), recorder_(recorder), claim_(claim), watch_(watch) {}
+                   SourceWatch& watch, TargetWriter& writer)
+      : monitor_(monitor), recorder_(recorder), claim_(claim), watch_(watch), writer_(writer) {}
 
   // Copies the present state of the keys of `changes` that have parts. Waits through outages.
   Result<> Copy(const KeyChanges& changes);
@@ -93,6 +93,7 @@ class CollectionCopier {
   UndoRecorder& recorder_;
   CopyClaimKeeper& claim_;
   SourceWatch& watch_;
+  TargetWriter& writer_;
   WholeKeyReader source_ = monitor_.ReaderOf(monitor_.source());
   std::map<std::string, Versions> equal_at_;
   std::vector<std::string> drafted_;  // The keys that got a draft since the last checkpoint.

@@ -188,7 +188,7 @@ Result<> Replicator::Write(const KeyChanges& changes) {
   if (changes.empty()) return Ok();
   if (!since_unconfirmed_) since_unconfirmed_.emplace();
   clocks_.OnWrite(changes);
-  KVD_RETURN_IF_ERROR(WriteToTarget(monitor_, recorder_, claim_, changes));
+  KVD_RETURN_IF_ERROR(writer_.Write(changes));
   return collections_.Copy(changes);
 }
 

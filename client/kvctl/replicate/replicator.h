@@ -92,7 +92,8 @@ class Replicator {
   CopyState saved_;
   SourceWatch watch_;
   CopyClaimKeeper claim_{monitor_, saved_, file_.name()};
-  CollectionCopier collections_{monitor_, recorder_, claim_, watch_};
+  TargetWriter writer_{monitor_, recorder_, claim_};
+  CollectionCopier collections_{monitor_, recorder_, claim_, watch_, writer_};
   ClockCheck clocks_{monitor_};
   UnixMillis swept_at_ = 0;  // The source's time at the end of the last sweep.
   bool has_warned_of_target_ = false;

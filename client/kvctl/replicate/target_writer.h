@@ -1,8 +1,5 @@
 // Writes changes to the target of a copy, and waits through its outages.
 //
-// A write of unknown outcome is repeated under its request id until the outcome is known. It can
-// therefore not be applied after a later write of the same key.
-//
 // Threading: confined to the main thread.
 #pragma once
 
@@ -10,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "client/kvctl/bulk/undo_recorder.h"
+#include "client/kvctl/bulk/bulk_writer.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/replicate/copy_claim.h"
 #include "client/kvctl/replicate/copy_monitor.h"
@@ -33,9 +30,26 @@ using KeyChanges = std::map<std::string, KeyChange>;
 // Fails if the target's feature level is too low for `value`, which may be a root.
 Result<> CheckTargetLevel(CopyMonitor& monitor, const std::string& key, const std::string& value);
 
-// Returns when all changes without parts are applied. Fails if a write is refused for good; no key
-// is ever skipped.
-Result<> WriteToTarget(CopyMonitor& monitor, UndoRecorder& recorder, CopyClaimKeeper& claim,
-                       const KeyChanges& changes);
+class TargetWriter : private Patience {
+ public:
+  TargetWriter(CopyMonitor& monitor, UndoRecorder& recorder, CopyClaimKeeper& claim)
+      : monitor_(monitor),
+        claim_(claim),
+        writer_(monitor.target().session, {.recorder = &recorder, .patience = this}) {}
+
+  // Returns when all changes without parts are applied. Fails if a write is refused for good; no
+  // key is ever skipped.
+  Result<> Write(const KeyChanges& changes);
+
+ private:
+  Result<Duration> AwaitTurn() override;
+  Result<> OnWait(Duration waited) override;
+  void OnError(const client::Error& error, const std::string& key) override;
+
+  CopyMonitor& monitor_;
+  CopyClaimKeeper& claim_;
+  BulkWriter writer_;
+  std::optional<client::Error> worst_;  // Since the last request was sent.
+};
 
 }  // namespace kvd::kvctl

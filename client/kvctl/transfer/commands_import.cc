@@ -17,6 +17,7 @@
 #include "client/files/file.h"
 #include "client/formats/import_input.h"
 #include "client/kvctl/bulk/bulk.h"
+#include "client/kvctl/bulk/bulk_writer.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/follow.h"
@@ -24,7 +25,6 @@
 #include "client/kvctl/term/layout.h"
 #include "client/kvctl/transfer/cluster_clock.h"
 #include "client/kvctl/transfer/commands.h"
-#include "client/kvctl/transfer/import_writer.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
@@ -160,14 +160,14 @@ class ImportPass {
   }
 
   StatusOr<std::string> ReadPipe(const formats::Source& source) {
-    const Stopwatch waiting;
+    Stopwatch waiting;
     auto bytes = std::async(std::launch::async, std::cref(source));
-    bytes.wait_for(kLinger - waited_);
-    waited_ += waiting.Elapsed();
-    if (waited_ >= kLinger) {
-      waited_ = {};
+    while (bytes.wait_for(kLinger - waited_) != std::future_status::ready) {
       on_idle_();
+      waited_ = {};
+      waiting = {};
     }
+    waited_ += waiting.Elapsed();
     return bytes.get();
   }
 
@@ -254,31 +254,34 @@ Result<> CheckRecords(Session& session, ImportPass& reader) {
   return ExitWith(failures.front().exit_code);
 }
 
-Result<> WriteRecords(Session& session, ImportPass& reader, ImportWriter& writer) {
+Result<> WriteRecords(Session& session, ImportPass& reader, bool if_absent, uint64_t first_line) {
+  BulkWriter writer(session, {.keeps_others = if_absent, .first_line = first_line});
+  const BulkWriter::Before absent = if_absent ? std::optional(client::KeyRoot{}) : std::nullopt;
   // If a signal ends the process, it prints the line from which to continue. That can happen while
   // waiting for input, so update the line number after each record.
   LastNumber advice(InterruptedText(session, "to continue: --from-line"), writer.next_line());
-  reader.SetOnIdle([&writer] { writer.Flush(); });
+  reader.SetOnIdle([&writer] { (void)writer.Flush().ok(); });
   reader.ReadAll("importing", [&](formats::Record record) {
-    writer.Put(std::move(record));
+    const bool goes_on = writer.Put(std::move(record), absent).ok();
     advice.Set(writer.next_line());
-    return !writer.failure();
+    return goes_on;
   });
-  writer.AwaitAll();
-  if (!writer.failure() && reader.failures().empty()) {
+  const Result<> answered = writer.AwaitAll();
+  const BulkWriter::Totals& totals = writer.totals();
+  if (answered.ok() && reader.failures().empty()) {
     return ReportImport(
         session, reader,
-        {.imported = writer.written(), .expired = reader.expired(), .existing = writer.existing()});
+        {.imported = totals.written, .expired = reader.expired(), .existing = totals.kept});
   }
-  Failure failure = writer.failure() ? *writer.failure() : reader.failures().front();
+  Failure failure = answered.ok() ? reader.failures().front() : answered.status();
   if (reader.starts_beyond_end()) return failure;
   failure.message += reader.HowItWasRead();
   failure.metadata["from_line"] = std::to_string(writer.next_line());
-  if (writer.written() > 0 || writer.next_line() > 1 || writer.unknown() > 1) {
+  if (totals.written > 0 || writer.next_line() > 1 || totals.unknown > 1) {
     const std::string more =
-        writer.unknown() > 1 ? fmt::format(", and perhaps {} more", writer.unknown()) : "";
+        totals.unknown > 1 ? fmt::format(", and perhaps {} more", totals.unknown) : "";
     failure.message += fmt::format(". Imported {}{}; to continue: --from-line {}",
-                                   Plural(writer.written(), "key"), more, writer.next_line());
+                                   Plural(totals.written, "key"), more, writer.next_line());
   }
   return failure;
 }
@@ -304,13 +307,9 @@ Result<> Import(Session& session, const CommandLine& line) {
     failure.metadata["line"] = failure.metadata["from_line"] = std::to_string(options.first_line);
     return failure;
   }
-  KVD_ASSIGN_OR_RETURN(client::Pipeline* const pipeline, session.OpenPipeline());
   if (!check.can_be_read_twice()) clock.AskEarly();
   ImportPass reader(session, clock, options, /*max_failures=*/1);
-  const auto ring = session.cluster().GetRing({.timeout = PollTimeout(session)});
-  const auto placement = ring.ok() ? std::optional(ring->key_placement()) : std::nullopt;
-  ImportWriter writer(session, *pipeline, placement, line.Has("if-absent"), options.first_line);
-  return WriteRecords(session, reader, writer);
+  return WriteRecords(session, reader, line.Has("if-absent"), options.first_line);
 }
 
 }  // namespace

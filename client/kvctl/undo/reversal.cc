@@ -1,22 +1,18 @@
 #include "client/kvctl/undo/reversal.h"
 
-#include <fmt/format.h>
-
-#include <future>
+#include <optional>
 #include <utility>
 
 #include "client/backup/piece.h"
 #include "client/kvctl/backup/render_backup.h"
 #include "client/kvctl/bulk/bulk.h"
-#include "client/kvctl/bulk/collection_writer.h"
-#include "client/kvctl/cli/render_entry.h"
-#include "client/kvctl/transfer/import_writer.h"
 #include "common/database_prefix.h"
 
 namespace kvd::kvctl {
 namespace {
 
-constexpr size_t kMostReversedKeys = client::PipelineOptions{}.max_underway;
+// So many keys are read together.
+constexpr size_t kMostReversedKeys = 1000;
 constexpr size_t kMostReversedBytes = size_t{4} << 20U;
 
 Result<std::optional<JournalEntry>> NextOfJournal(JournalReader& journal) {
@@ -52,25 +48,29 @@ Reversal::Reversal(Session& session, const UndoRecord& record, const UndoPlan& p
       reader_(session, BulkKeyReader(session)) {}
 
 Result<> Reversal::Run() {
+  const Result<> reversed = ReverseAll();
+  const Result<> answered = writer_.AwaitAll();
+  return reversed.ok() ? answered : reversed;
+}
+
+Result<> Reversal::ReverseAll() {
   KVD_RETURN_IF_ERROR(ReverseJournal());
   if (options_.clears_prefix) KVD_RETURN_IF_ERROR(ClearPrefix());
-  KVD_RETURN_IF_ERROR(ReverseGathered());
-  return refusal_;
+  return Reverse(gathered_);
 }
 
 Result<> Reversal::ReverseJournal() {
-  JournalReader journal;
-  KVD_RETURN_IF_ERROR(OpenJournalOf(record_, journal));
+  KVD_RETURN_IF_ERROR(OpenJournalOf(record_, journal_));
   const uint64_t all_bytes = files::SizeOfFile(record_.journal());
   BulkProgress progress(session_, options_.recorder != nullptr ? "undoing" : "comparing");
   for (uint64_t ordinal = 0;;) {
-    KVD_ASSIGN_OR_RETURN(auto entry, NextOfJournal(journal));
+    KVD_ASSIGN_OR_RETURN(auto entry, NextOfJournal(journal_));
     if (!entry) return Ok();
     auto* saved = std::get_if<SavedKey>(&*entry);
     if (saved == nullptr || !plan_.IsChosen(saved->key, ++ordinal)) continue;
     const bool has_parts = saved->before.parts > 0 && !IsGoneAt(saved->before, clock_.Now());
-    KVD_RETURN_IF_ERROR(has_parts ? ReverseCollection(*saved, journal) : Gather(std::move(*saved)));
-    progress.Show(ordinal, journal.bytes(), all_bytes);
+    KVD_RETURN_IF_ERROR(has_parts ? Reverse({*saved}) : Gather(std::move(*saved)));
+    progress.Show(ordinal, journal_.bytes(), all_bytes);
   }
 }
 
@@ -91,107 +91,53 @@ Result<> Reversal::ClearPrefix() {
 Result<> Reversal::Gather(SavedKey saved) {
   gathered_bytes_ += saved.key.size() + saved.before.value.size();
   gathered_.push_back(std::move(saved));
-  const bool is_full =
-      gathered_.size() == kMostReversedKeys || gathered_bytes_ >= kMostReversedBytes;
-  return is_full ? ReverseGathered() : Ok();
+  if (gathered_.size() < kMostReversedKeys && gathered_bytes_ < kMostReversedBytes) return Ok();
+  gathered_bytes_ = 0;
+  return Reverse(std::exchange(gathered_, {}));
 }
 
-Result<> Reversal::ReverseGathered() {
-  const std::vector<SavedKey> keys = std::exchange(gathered_, {});
-  gathered_bytes_ = 0;
-  KVD_ASSIGN_OR_RETURN(const std::vector<Step> steps, Judge(keys));
-  KVD_ASSIGN_OR_RETURN(client::Pipeline* const pipeline, session_.OpenPipeline());
-  const auto send = [&](const Step& step) {
-    const client::KeyRoot& before = step.saved->before;
-    std::optional<std::string_view> value;
-    if (before.parts == 0 && !IsGoneAt(before, judged_at_)) value = before.value;
-    return SendKeyState(*pipeline, step.saved->key, value, before.expires_at,
-                        {.timeout = BulkTimeout(session_), .if_version = step.if_version});
+Result<> Reversal::Reverse(const std::vector<SavedKey>& keys) {
+  std::vector<std::string_view> names;
+  names.reserve(keys.size());
+  for (const SavedKey& saved : keys) names.push_back(saved.key);
+  const UnixMillis now = clock_.Now();
+  const auto reverse = [&](size_t at, client::KeyRoot present) {
+    return ReverseKey(keys[at], std::move(present), now);
   };
-  std::vector<std::future<client::Result<client::PutAnswer>>> answers;
-  answers.reserve(steps.size());
-  for (const Step& step : steps) answers.push_back(send(step));
-  for (size_t at = 0; at < steps.size(); ++at) {
-    auto answer = answers[at].get();
-    if (!answer.ok() && HasForgottenId(answer.error())) answer = send(steps[at]).get();
-    KVD_RETURN_IF_ERROR(Count(steps[at], answer));
-  }
+  KVD_RETURN_IF_ERROR(reader_.Read(names, reverse));
   return session_.IsOutOfTime() ? NotDoneInTime() : Ok();
 }
 
-// The key's parts are the next entries of `journal`.
-Result<> Reversal::ReverseCollection(const SavedKey& saved, JournalReader& journal) {
-  const std::vector<SavedKey> keys = {saved};
-  KVD_ASSIGN_OR_RETURN(const std::vector<Step> steps, Judge(keys));
-  if (steps.empty()) return Ok();
+// The parts of a collection are the next entries of the journal.
+Result<> Reversal::ReverseKey(const SavedKey& saved, client::KeyRoot present, UnixMillis now) {
+  const UndoVerdict verdict = plan_.Judge(saved, present, now);
+  if (verdict == UndoVerdict::kWrittenSince && !options_.overwrites) {
+    Leave(saved.key);
+    return Ok();
+  }
   const client::KeyRoot& root = saved.before;
-  formats::Record record{.key = saved.key, .value = root.value, .parts = root.parts};
-  if (root.expires_at != 0) record.expiry = client::Expiry::At(root.expires_at);
-  CollectionWriter writer(session_, /*if_absent=*/false);
-  while (true) {
-    const auto whole = writer.Add(std::move(record));
-    if (!whole.ok()) return Count(steps[0], whole.error());
-    if (*whole) return Count(steps[0], (*whole)->commit(steps[0].if_version));
-    KVD_ASSIGN_OR_RETURN(auto entry, NextOfJournal(journal));
+  uint64_t* count = present.version == 0 ? &totals_.added : &totals_.overwritten;
+  if (IsGoneAt(root, now)) count = &totals_.deleted;
+  if (verdict == UndoVerdict::kIsBack || options_.recorder == nullptr) {
+    ++(verdict == UndoVerdict::kIsBack ? totals_.unchanged : *count);
+    return Ok();
+  }
+  const auto done = [this, count](const std::string& key, bool is_changed) {
+    if (!is_changed) return Leave(key);
+    ++*count;
+  };
+  if (IsGoneAt(root, now)) return writer_.Delete(saved.key, std::move(present), done);
+  formats::Record record = RecordOfKey(saved.key, root.value, root.expires_at, root.parts);
+  for (uint64_t left = root.parts; left > 0; --left) {
+    KVD_RETURN_IF_ERROR(writer_.Put(std::move(record)));
+    KVD_ASSIGN_OR_RETURN(auto entry, NextOfJournal(journal_));
     auto* part = entry ? std::get_if<SavedPart>(&*entry) : nullptr;
     if (part == nullptr) {
       return BackupFailure(Annotate(backup::Damaged("a part is missing"), record_.journal()));
     }
     record = {.key = saved.key, .value = std::move(part->value), .part = part->number};
   }
-}
-
-// Returns the keys to write, once what they have is saved. Counts the others.
-Result<std::vector<Reversal::Step>> Reversal::Judge(const std::vector<SavedKey>& keys) {
-  std::vector<std::string_view> names;
-  names.reserve(keys.size());
-  for (const SavedKey& saved : keys) names.push_back(saved.key);
-  judged_at_ = clock_.Now();
-  std::vector<Step> steps;
-  const auto judge = [&](size_t at, client::KeyRoot present) -> Result<> {
-    const SavedKey& saved = keys[at];
-    const UndoVerdict verdict = plan_.Judge(saved, present, judged_at_);
-    if (verdict == UndoVerdict::kIsBack) {
-      ++totals_.unchanged;
-      return Ok();
-    }
-    if (verdict == UndoVerdict::kWrittenSince && !options_.overwrites) {
-      Leave(saved.key);
-      return Ok();
-    }
-    const Step step{&saved, present.version};
-    if (options_.recorder == nullptr) return Count(step, client::PutAnswer{});
-    steps.push_back(step);
-    const KeyContent after =
-        IsGoneAt(saved.before, judged_at_) ? KeyContent{} : KeyContent::Of(saved.before);
-    const auto added = options_.recorder->Add(saved.key, std::move(present), after);
-    return added.ok() ? Ok() : added.status();
-  };
-  KVD_RETURN_IF_ERROR(reader_.Read(names, judge));
-  if (options_.recorder != nullptr) KVD_RETURN_IF_ERROR(options_.recorder->Sync());
-  return steps;
-}
-
-Result<> Reversal::Count(const Step& step, const client::Result<client::PutAnswer>& answer) {
-  const std::string& key = step.saved->key;
-  if (!answer.ok()) {
-    Failure failure = BulkFailure(session_, answer.error());
-    failure.message = fmt::format("key {}: {}", ShowKey(key), failure.message);
-    const bool is_too_large = answer.error().reason == Reason::kValueTooLarge ||
-                              answer.error().reason == Reason::kKeyTooLarge;
-    if (!is_too_large) return failure;
-    if (refusal_.ok()) refusal_ = std::move(failure);
-    return Ok();
-  }
-  if (options_.recorder != nullptr) options_.recorder->OnAnswer(key, *answer);
-  if (!answer->written()) {
-    Leave(key);
-  } else if (IsGoneAt(step.saved->before, judged_at_)) {
-    ++totals_.deleted;
-  } else {
-    ++(step.if_version == 0 ? totals_.added : totals_.overwritten);
-  }
-  return Ok();
+  return writer_.Put(std::move(record), std::move(present), done);
 }
 
 void Reversal::Leave(const std::string& key) {

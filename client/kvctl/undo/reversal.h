@@ -6,16 +6,15 @@
 
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "client/kvctl/backup/restore_difference.h"
+#include "client/kvctl/bulk/bulk_writer.h"
 #include "client/kvctl/bulk/key_states.h"
 #include "client/kvctl/bulk/undo_journal.h"
 #include "client/kvctl/bulk/undo_record.h"
-#include "client/kvctl/bulk/undo_recorder.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/transfer/cluster_clock.h"
@@ -49,19 +48,12 @@ class Reversal {
   [[nodiscard]] const ReversalTotals& totals() const { return totals_; }
 
  private:
-  // A key that is to be put back.
-  struct Step {
-    const SavedKey* saved = nullptr;
-    Version if_version = 0;
-  };
-
+  Result<> ReverseAll();
   Result<> ReverseJournal();
   Result<> ClearPrefix();
   Result<> Gather(SavedKey saved);
-  Result<> ReverseGathered();
-  Result<> ReverseCollection(const SavedKey& saved, JournalReader& journal);
-  Result<std::vector<Step>> Judge(const std::vector<SavedKey>& keys);
-  Result<> Count(const Step& step, const client::Result<client::PutAnswer>& answer);
+  Result<> Reverse(const std::vector<SavedKey>& keys);
+  Result<> ReverseKey(const SavedKey& saved, client::KeyRoot present, UnixMillis now);
   void Leave(const std::string& key);
 
   Session& session_;
@@ -70,11 +62,12 @@ class Reversal {
   const ClusterClock& clock_;
   const Options options_;
   KeyStateReader reader_;
+  JournalReader journal_;
+  BulkWriter writer_{
+      session_, {.keeps_others = true, .skips_too_large = true, .recorder = options_.recorder}};
   std::vector<SavedKey> gathered_;
   size_t gathered_bytes_ = 0;
-  UnixMillis judged_at_ = 0;
   ReversalTotals totals_;
-  Result<> refusal_ = Ok();  // The first.
 };
 
 // Gives all entries of a record to `visit`, and returns the damage that it has passed over.

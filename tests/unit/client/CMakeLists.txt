@@ -35,6 +35,7 @@ kvd_test(load_test
 
 kvd_test(kvctl_test EXCEPTIONS
   SOURCES kvctl/bench_plan_test.cc kvctl/command_line_test.cc kvctl/completion_test.cc
+          kvctl/bulk_writer_test.cc
           kvctl/copy_claim_test.cc kvctl/crowding_test.cc kvctl/policy_editor_test.cc
           kvctl/diagnosis_test.cc kvctl/escape_test.cc kvctl/failure_test.cc kvctl/health_test.cc
           kvctl/layout_test.cc kvctl/manual_test.cc kvctl/progress_test.cc

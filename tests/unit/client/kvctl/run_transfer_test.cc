@@ -5,13 +5,11 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
-#include <chrono>
 #include <filesystem>
 #include <map>
 #include <string>
 
 #include "client/kvctl/transfer/export_file.h"
-#include "client/kvctl/transfer/import_writer.h"
 #include "tests/support/files.h"
 #include "tests/unit/client/kvctl/run_world.h"
 
@@ -210,25 +208,6 @@ TEST_F(RunTransferTest, AnImportIntoAHangingNodeEndsWithItsTimeout) {
   for (int i = 0; i < 1500; ++i) console_.in += Record(std::to_string(i), "v");
   node_.Hang();
   Err(ExitCode::kDegraded, {"import", "-", "--timeout", "1s", "--quiet"});
-}
-
-// A put that waited inside a full pipeline would get the timeout again. This pipeline is never
-// full, so the writer can know of the failure only if it has waited for the first put itself.
-TEST_F(RunTransferTest, WithATimeoutPutsWaitInTheWriterAndNotInThePipeline) {
-  const size_t capacity = client::PipelineOptions{}.max_underway;
-  Settings settings;
-  settings.client.endpoints = {endpoints_};
-  settings.client.timeout = std::chrono::seconds(1);
-  settings.timeout_given = true;
-  auto pipeline = client::Pipeline::Open(settings.client, {.max_underway = 3 * capacity});
-  const Session session(settings, console_);
-  node_.Hang();
-  ImportWriter writer(session, *pipeline, /*placement=*/std::nullopt, /*if_absent=*/false,
-                      /*first_line=*/1);
-  for (size_t i = 0; i <= 2 * capacity; ++i) writer.Put({.key = std::to_string(i), .value = "v"});
-  EXPECT_TRUE(session.IsOutOfTime());
-  writer.AwaitAll();
-  EXPECT_TRUE(writer.failure().has_value());
 }
 
 TEST_F(RunTransferTest, AnImportWritesBatchesInWhichTheLastLineOfAKeyWins) {

@@ -1,0 +1,169 @@
+// The keys {t}... share a partition of the fake node, and so a batch.
+
+#include "client/kvctl/bulk/bulk_writer.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <functional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "tests/unit/client/kvctl/run_world.h"
+
+namespace kvd::kvctl {
+namespace {
+
+using ::testing::HasSubstr;
+
+class ScriptedPatience final : public Patience {
+ public:
+  Result<Duration> AwaitTurn() override { return timeout; }
+  Result<> OnWait(Duration /*waited*/) override { return Ok(); }
+  void OnError(const client::Error& error, const std::string& /*key*/) override { on_error(error); }
+
+  Duration timeout = std::chrono::seconds(60);
+  std::function<void(const client::Error&)> on_error = [](const client::Error&) {};
+};
+
+class BulkWriterTest : public ::testing::Test {
+ protected:
+  BulkWriterTest() { EXPECT_TRUE(session_.Connect().ok()); }
+
+  [[nodiscard]] Settings SettingsOfNode() const {
+    Settings settings;
+    settings.client.endpoints = {node_.address()};
+    settings.client.timeout = Duration::zero();
+    return settings;
+  }
+
+  static void PutLine(BulkWriter& writer, uint64_t line, std::string key, std::string value) {
+    EXPECT_TRUE(writer
+                    .Put({.key = std::move(key),
+                          .value = std::move(value),
+                          .line = line,
+                          .next_line = line + 1})
+                    .ok());
+  }
+
+  // The writer then knows the partitions, and sends nothing but writes.
+  static void WarmUp(BulkWriter& writer) {
+    for (const char* key : {"{t}a", "{t}b"}) PutLine(writer, 1, key, "");
+    EXPECT_TRUE(writer.AwaitAll().ok());
+  }
+
+  [[nodiscard]] std::string ValueOf(const std::string& key) const {
+    const auto got = session_.cluster().Get(key);
+    return got->entry ? got->entry->value : "absent";
+  }
+
+  client::FakeKvd node_{{.key_tags = true}};
+  MemoryConsole console_;
+  Session session_{SettingsOfNode(), console_};
+};
+
+TEST_F(BulkWriterTest, AKeyThatOthersHaveWrittenKeepsNoOtherOfItsBatchFromBeingDeleted) {
+  const Version a = session_.cluster().Put("{t}a", "old")->version;
+  const Version b = session_.cluster().Put("{t}b", "old")->version;
+  ASSERT_TRUE(session_.cluster().Put("{t}b", "new").ok());
+  BulkWriter writer(session_, {.keeps_others = true});
+  ASSERT_TRUE(writer.Delete("{t}a", client::KeyRoot{.version = a}).ok());
+  ASSERT_TRUE(writer.Delete("{t}b", client::KeyRoot{.version = b}).ok());
+  ASSERT_TRUE(writer.Delete("{t}gone", client::KeyRoot{.version = a}).ok());
+  ASSERT_TRUE(writer.AwaitAll().ok());
+  EXPECT_EQ(writer.totals().deleted, 1U);
+  EXPECT_EQ(writer.totals().kept, 1U);
+  EXPECT_EQ(ValueOf("{t}a"), "absent");
+  EXPECT_EQ(ValueOf("{t}b"), "new");
+}
+
+TEST_F(BulkWriterTest, ADeletionIsSentAloneIfAFullDiskRefusesItsBatch) {
+  BulkWriter writer(session_, {});
+  WarmUp(writer);
+  node_.RefuseNext(1, {.reason = Reason::kDiskFull, .message = "full"});
+  ASSERT_TRUE(writer.Delete("{t}a").ok());
+  PutLine(writer, 2, "{t}b", "v");
+  EXPECT_TRUE(writer.AwaitAll().ok());
+  EXPECT_EQ(ValueOf("{t}a"), "absent");
+}
+
+TEST_F(BulkWriterTest, ABatchOfUnknownOutcomeKeepsItsIdEvenAfterARefusal) {
+  ScriptedPatience patience;
+  BulkWriter writer(session_, {.patience = &patience});
+  WarmUp(writer);
+  const size_t earlier = node_.ids().size();
+  patience.timeout = std::chrono::milliseconds(200);
+  bool was_unknown = false;
+  patience.on_error = [&](const client::Error& error) {
+    if (error.kind != client::ErrorKind::kOutcomeUnknown || std::exchange(was_unknown, true))
+      return;
+    patience.timeout = std::chrono::seconds(60);
+    node_.RefuseNext(1, {.reason = Reason::kDiskFull, .message = "full"});
+    node_.Resume();
+  };
+  node_.Hang();
+  for (const char* key : {"{t}a", "{t}b"}) PutLine(writer, 2, key, "v");
+  ASSERT_TRUE(writer.AwaitAll().ok());
+  EXPECT_TRUE(was_unknown);
+  EXPECT_EQ(writer.totals().written, 4U);
+  const auto ids = node_.ids();
+  std::set<uint64_t> sequences;
+  for (size_t at = earlier; at < ids.size(); ++at) sequences.insert(ids[at].sequence);
+  EXPECT_EQ(sequences.size(), 1U);
+}
+
+TEST_F(BulkWriterTest, TheLinesOfOneKeyAreOneWriteAndAllCount) {
+  BulkWriter writer(session_, {});
+  for (uint64_t line = 1; line <= 100; ++line) PutLine(writer, line, "k", std::to_string(line));
+  ASSERT_TRUE(writer.AwaitAll().ok());
+  EXPECT_EQ(node_.ids().size(), 1U);
+  EXPECT_EQ(writer.totals().written, 100U);
+  EXPECT_EQ(writer.next_line(), 101U);
+  EXPECT_EQ(ValueOf("k"), "100");
+}
+
+TEST_F(BulkWriterTest, WithAConditionTheFirstLineOfAKeyWins) {
+  BulkWriter writer(session_, {.keeps_others = true});
+  for (const char* value : {"1", "2", "3"}) {
+    ASSERT_TRUE(writer.Put({.key = "k", .value = value}, client::KeyRoot{}).ok());
+  }
+  ASSERT_TRUE(writer.AwaitAll().ok());
+  EXPECT_EQ(writer.totals().written, 1U);
+  EXPECT_EQ(writer.totals().kept, 2U);
+  EXPECT_EQ(ValueOf("k"), "1");
+}
+
+TEST_F(BulkWriterTest, AValueThatIsTooLargeFailsAtItsLineWhateverOtherLinesItsKeyHas) {
+  for (const bool is_first : {true, false}) {
+    BulkWriter writer(session_, {.first_line = 1});
+    WarmUp(writer);
+    node_.RefuseNext(1, {.reason = Reason::kValueTooLarge, .message = "too large"});
+    PutLine(writer, 2, "k", is_first ? "large" : "v");
+    (void)writer.Put({.key = "k", .value = is_first ? "v" : "large", .line = 3}).ok();
+    const Result<> answered = writer.AwaitAll();
+    ASSERT_EQ(answered.exit_code(), ExitCode::kLimit);
+    EXPECT_THAT(answered.status().message, HasSubstr(is_first ? "line 2:" : "line 3:"));
+    EXPECT_EQ(writer.next_line(), 2U);
+  }
+}
+
+// A write that waited inside a full pipeline would be sent after --timeout.
+TEST_F(BulkWriterTest, WithATimeoutWritesWaitInTheWriterAndNotInThePipeline) {
+  const size_t capacity = client::PipelineOptions{}.max_underway;
+  Settings settings = SettingsOfNode();
+  settings.client.timeout = std::chrono::seconds(1);
+  settings.timeout_given = true;
+  Session session(settings, console_);
+  ASSERT_TRUE(session.Connect().ok());
+  node_.RefuseNext(1, {.reason = Reason::kPermissionDenied, .message = "no ring, so no batches"});
+  node_.Hang();
+  BulkWriter writer(session, {});
+  for (size_t i = 0; i <= 2 * capacity; ++i) (void)writer.Put({.key = std::to_string(i)}).ok();
+  EXPECT_EQ(writer.AwaitAll().exit_code(), ExitCode::kDegraded);
+  EXPECT_LE(writer.totals().unknown, capacity);
+}
+
+}  // namespace
+}  // namespace kvd::kvctl
