@@ -159,7 +159,7 @@ Result<std::vector<UndoRecorder::Condition>> UndoRecorder::Save(
     KVD_ASSIGN_OR_RETURN(conditions[at], Add(keys[at], std::move(before), changes[at].after));
     return Ok();
   };
-  if (is_recording()) KVD_RETURN_IF_ERROR(CheckRead(reader_.Read(keys, add)));
+  if (is_recording()) KVD_RETURN_IF_ERROR(CheckRead(reader_.ReadRoots(keys, add)));
   KVD_RETURN_IF_ERROR(Sync());
   return conditions;
 }
@@ -198,7 +198,7 @@ Result<UndoRecorder::Condition> UndoRecorder::AddCollection(SavedKey saved) {
     }
     return is_recording();
   };
-  const auto root = reader_.parts().Read(saved.key, /*since=*/0, add);
+  const auto root = reader_.Read(saved.key, /*since=*/0, add);
   if (root.ok()) return Condition(root->version);
   KVD_RETURN_IF_ERROR(CheckRead(root.status()));
   return Condition();

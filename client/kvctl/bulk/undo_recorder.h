@@ -21,9 +21,9 @@
 #include <vector>
 
 #include "client/kvctl/bulk/impact.h"
-#include "client/kvctl/bulk/key_states.h"
 #include "client/kvctl/bulk/undo_journal.h"
 #include "client/kvctl/bulk/undo_record.h"
+#include "client/kvctl/bulk/whole_key.h"
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/grammar.h"
 #include "client/kvctl/cli/result.h"
@@ -50,7 +50,7 @@ class UndoRecorder {
 
   // `session` and `reader` are of the cluster that is changed.
   UndoRecorder(Session& session, const CommandLine& line, WholeKeyReader reader)
-      : session_(session), line_(line), reader_(session, std::move(reader)) {}
+      : session_(session), line_(line), reader_(std::move(reader)) {}
   ~UndoRecorder() { Close(); }
   UndoRecorder(const UndoRecorder&) = delete;
   UndoRecorder& operator=(const UndoRecorder&) = delete;
@@ -107,7 +107,7 @@ class UndoRecorder {
 
   Session& session_;
   const CommandLine& line_;
-  KeyStateReader reader_;
+  WholeKeyReader reader_;
   std::optional<UndoRecord> record_;
   std::unique_ptr<JournalWriter> journal_;  // Null unless it records.
   std::optional<RecordedRun> unmarked_;     // A run that saves nothing, until its first change.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <future>
 
 #include "client/kvctl/bulk/bulk.h"
@@ -25,6 +26,19 @@ constexpr Duration kLeastPartsPageTimeout = std::chrono::milliseconds(500);
 
 // Further lost snapshots of one key count as errors.
 constexpr uint32_t kMostRestartsOfKey = 50;
+
+constexpr size_t kFewestStateReads = 8;
+constexpr size_t kMostStateReads = 256;
+constexpr size_t kStateBytesInFlight = size_t{8} << 20U;
+
+client::KeyRoot StateOfAnswer(client::GetAnswer answer) {
+  if (!answer.entry) return {};
+  client::Entry& entry = *answer.entry;
+  return {.version = entry.version,
+          .value = std::move(entry.has_parts ? entry.root : entry.value),
+          .expires_at = answer.expires ? answer.expires->at : 0,
+          .parts = entry.has_parts ? 1U : 0U};
+}
 
 }  // namespace
 
@@ -97,6 +111,48 @@ Result<std::optional<client::ScanEntry>> WholeKeyReader::ReadHashed(const std::s
   std::optional<client::ScanEntry> entry = EntryOfRoot(key, std::move(root));
   if (entry && entry->has_parts) entry->value = std::to_string(hash);
   return entry;
+}
+
+Result<> WholeKeyReader::ReadRoots(const std::vector<std::string_view>& keys,
+                                   const RootVisitor& visit) {
+  KVD_ASSIGN_OR_RETURN(client::Pipeline* const pipeline, session_.OpenPipeline());
+  std::deque<std::future<client::Result<client::GetAnswer>>> in_flight;
+  Stopwatch waited;
+  for (size_t next = 0; next < keys.size();) {
+    const client::ReadOptions options{.timeout = CallTimeout()};
+    // Reads that are sent together share messages.
+    const size_t wanted = in_flight.empty() ? std::min(MaxReadsInFlight(), keys.size() - next) : 0;
+    while (in_flight.size() < wanted) {
+      in_flight.push_back(pipeline->Get(keys[next + in_flight.size()], options));
+    }
+    auto answer = in_flight.front().get();
+    in_flight.pop_front();
+    if (!answer.ok() && answer.error().reason != Reason::kKeyTooLarge) {
+      in_flight.clear();
+      answered_ = 0;
+      KVD_RETURN_IF_ERROR(Pause(keys[next], answer.error(), waited.Elapsed()));
+      continue;
+    }
+    client::KeyRoot state = answer.ok() ? StateOfAnswer(*std::move(answer)) : client::KeyRoot{};
+    ++answered_;
+    largest_value_bytes_ = std::max(largest_value_bytes_, state.value.size());
+    KVD_RETURN_IF_ERROR(visit(next++, std::move(state)));
+    waited = {};
+  }
+  return Ok();
+}
+
+// The sizes of values are not known beforehand, so the number grows only as small ones arrive.
+size_t WholeKeyReader::MaxReadsInFlight() const {
+  return std::clamp(std::min(answered_, kStateBytesInFlight / largest_value_bytes_),
+                    kFewestStateReads, kMostStateReads);
+}
+
+client::KeyRoot StateOf(const client::ScanEntry& entry) {
+  return {.version = entry.version,
+          .value = entry.has_parts ? entry.root : entry.value,
+          .expires_at = entry.expires ? entry.expires->at : 0,
+          .parts = entry.has_parts ? 1U : 0U};
 }
 
 WholeKeyReader BulkKeyReader(Session& session) {

@@ -1,4 +1,5 @@
-// Reads a key with all its parts as of one moment, also through a failover.
+// Reads a key with all its parts as of one moment, or the roots of many keys, also through a
+// failover.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -29,8 +30,11 @@ class WholeKeyReader {
   // Returns whether to read on.
   using Visitor = std::function<Result<bool>(client::PartsPage& page)>;
 
+  // Gets the position of a key, and its root. The parts of a collection are not counted: it has 1.
+  using RootVisitor = std::function<Result<>(size_t position, client::KeyRoot root)>;
+
   // `tick` is called for each page, and may end the read.
-  WholeKeyReader(const Session& session, OnError on_error, std::function<Result<>()> tick)
+  WholeKeyReader(Session& session, OnError on_error, std::function<Result<>()> tick)
       : session_(session), on_error_(std::move(on_error)), tick_(std::move(tick)) {}
 
   static constexpr size_t kKeysAtOnce = 16;
@@ -51,9 +55,8 @@ class WholeKeyReader {
   // Returns the key with a hash of all its parts as its value, or nullopt if it is absent.
   Result<std::optional<client::ScanEntry>> ReadHashed(const std::string& key);
 
-  // The time limit of one read, and what follows its error. For other reads of the same cluster.
-  [[nodiscard]] Duration CallTimeout() const;
-  Result<> Pause(std::string_view key, client::Error error, Duration waited) const;
+  // Visits the keys in their order. A key that is too long for the cluster is absent.
+  Result<> ReadRoots(const std::vector<std::string_view>& keys, const RootVisitor& visit);
 
  private:
   struct Begun {
@@ -61,17 +64,25 @@ class WholeKeyReader {
     client::Result<client::PartsPage> page;
   };
 
+  [[nodiscard]] Duration CallTimeout() const;
+  [[nodiscard]] size_t MaxReadsInFlight() const;
+  Result<> Pause(std::string_view key, client::Error error, Duration waited) const;
   [[nodiscard]] client::PartsReader NewReader(const Request& request) const;
   static Begun Begin(client::PartsReader reader);
 
-  const Session& session_;
+  Session& session_;
   const OnError on_error_;
   const std::function<Result<>()> tick_;
   std::map<Request, Begun> prefetched_;
+  size_t answered_ = 0;  // Roots since the last error.
+  size_t largest_value_bytes_ = 1;
 };
 
 // A reader that is as patient as the other steps of a command on many keys (bulk.h).
 [[nodiscard]] WholeKeyReader BulkKeyReader(Session& session);
+
+// It has a value only if the scan has read values.
+[[nodiscard]] client::KeyRoot StateOf(const client::ScanEntry& entry);
 
 // The key as a scan returns it, but without its remaining lifetime. nullopt if it is absent.
 [[nodiscard]] std::optional<client::ScanEntry> EntryOfRoot(const std::string& key,

@@ -45,7 +45,7 @@ Reversal::Reversal(Session& session, const UndoRecord& record, const UndoPlan& p
       plan_(plan),
       clock_(clock),
       options_(std::move(options)),
-      reader_(session, BulkKeyReader(session)) {}
+      reader_(BulkKeyReader(session)) {}
 
 Result<> Reversal::Run() {
   const Result<> reversed = ReverseAll();
@@ -104,7 +104,7 @@ Result<> Reversal::Reverse(const std::vector<SavedKey>& keys) {
   const auto reverse = [&](size_t at, client::KeyRoot present) {
     return ReverseKey(keys[at], std::move(present), now);
   };
-  KVD_RETURN_IF_ERROR(reader_.Read(names, reverse));
+  KVD_RETURN_IF_ERROR(reader_.ReadRoots(names, reverse));
   return session_.IsOutOfTime() ? NotDoneInTime() : Ok();
 }
 

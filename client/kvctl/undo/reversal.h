@@ -12,9 +12,9 @@
 
 #include "client/kvctl/backup/restore_difference.h"
 #include "client/kvctl/bulk/bulk_writer.h"
-#include "client/kvctl/bulk/key_states.h"
 #include "client/kvctl/bulk/undo_journal.h"
 #include "client/kvctl/bulk/undo_record.h"
+#include "client/kvctl/bulk/whole_key.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/transfer/cluster_clock.h"
@@ -61,7 +61,7 @@ class Reversal {
   const UndoPlan& plan_;
   const ClusterClock& clock_;
   const Options options_;
-  KeyStateReader reader_;
+  WholeKeyReader reader_;
   JournalReader journal_;
   BulkWriter writer_{
       session_, {.keeps_others = true, .skips_too_large = true, .recorder = options_.recorder}};
