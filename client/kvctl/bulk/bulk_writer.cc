@@ -87,9 +87,10 @@ Result<> BulkWriter::DeleteScanned(const std::vector<const client::ScanEntry*>& 
   return Flush();
 }
 
+// It waits while a key is repeated, because no follower is sent between two calls.
 Result<> BulkWriter::Flush() {
   EnqueueUnsent();
-  return RunUntil([] { return true; });
+  return RunUntil([&] { return by_key_.size() == pending_.size() && unsent_.empty(); });
 }
 
 Result<> BulkWriter::AwaitAll() {
@@ -100,11 +101,10 @@ Result<> BulkWriter::AwaitAll() {
 
 Result<> BulkWriter::Add(Write write, Before before) {
   if (policy_.keeps_others && before) write.if_version = before->version;
-  if (Merge(write)) return Ok();
   if (unsent_.size() >= window_ / 2 || unsent_bytes_ >= kMaxPendingBytes / 2) EnqueueUnsent();
   KVD_RETURN_IF_ERROR(RunUntil([&] {
     return pending_.size() < window_ && pending_bytes_ < kMaxPendingBytes &&
-           !by_key_.contains(write.record.key);
+           (!write.commit || !by_key_.contains(write.record.key));
   }));
   if (before && policy_.recorder != nullptr && policy_.recorder->is_recording()) {
     const auto saved = policy_.recorder->Add(write.record.key, *std::move(before), write.after());
@@ -114,40 +114,24 @@ Result<> BulkWriter::Add(Write write, Before before) {
     write.is_saved = true;
   }
   Write& added = pending_.emplace_back(std::move(write));
+  const auto earlier = by_key_.extract(added.record.key);
   by_key_[added.record.key] = &added;
   pending_bytes_ += added.bytes();
   if (added.commit) {
     Enqueue({&added});  // At once, because the cluster drops a draft that waits for long.
     return RunUntil([] { return true; });
   }
-  unsent_.push_back(&added);
-  unsent_bytes_ += added.bytes();
+  if (earlier && !(earlier.mapped()->answer && earlier.mapped()->answer->ok())) {
+    earlier.mapped()->follower = &added;
+  } else {
+    AddUnsent(added);
+  }
   return Ok();
 }
 
-// Two lines of an import that have one key become one write, because the second would otherwise
-// wait for the first, and end its batch. The last line wins, or with a condition the first. A value
-// that the cluster may refuse for its size is not dropped.
-bool BulkWriter::Merge(Write& later) {
-  const auto found = by_key_.find(later.record.key);
-  if (found == by_key_.end() || policy_.recorder != nullptr || later.commit) return false;
-  Write& earlier = *found->second;
-  const Write& loser = later.if_version ? later : earlier;
-  const Write& winner = later.if_version ? earlier : later;
-  if (earlier.is_queued || earlier.repeats >= kMaxPendingWrites ||
-      unsent_bytes_ >= kMaxPendingBytes ||
-      loser.record.value.size() > std::max(winner.record.value.size(), largest_accepted_)) {
-    return false;
-  }
-  ++earlier.repeats;
-  pending_.back().record.next_line = later.record.next_line;
-  if (later.if_version) return true;
-  pending_bytes_ += later.bytes() - earlier.bytes();
-  unsent_bytes_ += later.bytes() - earlier.bytes();
-  earlier.record.value = std::move(later.record.value);
-  earlier.record.expiry = later.record.expiry;
-  earlier.record.line = later.record.line;
-  return true;
+void BulkWriter::AddUnsent(Write& write) {
+  unsent_.push_back(&write);
+  unsent_bytes_ += write.bytes();
 }
 
 Result<> BulkWriter::Save(const std::vector<Write*>& writes) {
@@ -173,7 +157,6 @@ void BulkWriter::Enqueue(const std::vector<Write*>& writes) {
   }
   std::map<PartitionId, Request> batches;
   for (Write* write : writes) {
-    write->is_queued = true;
     if (!placement_ || write->commit) {
       queue_.push_back({.writes = {write}});
       continue;
@@ -309,13 +292,11 @@ void BulkWriter::OnAnswer(Write& write, client::PutAnswer answer) {
   if (!answer.written() && !policy_.keeps_others) {
     write.is_saved = false;
     write.if_version.reset();
-    unsent_.push_back(&write);
-    return;
+    return AddUnsent(write);
   }
   if (answer.written()) ++(write.deletes ? totals_.deleted : totals_.written);
   if (answer.actual_version.value_or(0) != 0) ++totals_.kept;
-  (write.if_version ? totals_.kept : totals_.written) += write.repeats;
-  if (!write.commit) largest_accepted_ = std::max(largest_accepted_, write.record.value.size());
+  if (write.follower != nullptr) AddUnsent(*std::exchange(write.follower, nullptr));
   if (write.done) write.done(write.record.key, answer.written());
   write.answer = std::move(answer);
 }
@@ -325,9 +306,10 @@ void BulkWriter::RetireAnswered() {
   for (; !pending_.empty() && pending_.front().answer; pending_.pop_front()) {
     const Write& write = pending_.front();
     const Answer& answer = *write.answer;
-    if (!is_stopped_) next_line_ = answer.ok() ? write.record.next_line : write.first_line;
+    if (!is_stopped_) next_line_ = answer.ok() ? write.record.next_line : write.record.line;
     if (!answer.ok()) Fail(write.record, answer.error());
-    by_key_.erase(write.record.key);
+    if (write.follower != nullptr) AddUnsent(*write.follower);  // A stopped writer drops it.
+    if (by_key_.at(write.record.key) == &write) by_key_.erase(write.record.key);
     pending_bytes_ -= write.bytes();
     window_ = std::min(window_ + 1, kMaxPendingWrites);
   }

@@ -5,8 +5,9 @@
 // batches. A batch fails as a whole, so one whose condition fails, or that is refused, is sent
 // again key by key. Each write thus gets the answer that it would get alone.
 //
-// Changes of one key keep their order, and all others have none. The first change that fails, in
-// the order of the calls, stops the writer. From then on every call returns that failure.
+// Changes of one key keep their order: each waits for the answer to the one before, and then joins
+// its partition's next batch. All others have no order. The first change that fails, in the order
+// of the calls, stops the writer. From then on every call returns that failure.
 //
 // Threading: confined to the main thread. Answers are taken only during its calls.
 #pragma once
@@ -101,10 +102,8 @@ class BulkWriter {
     Done done{};
     decltype(CollectionWriter::Whole::commit) commit{};  // Only of a collection.
     std::optional<Version> if_version{};
-    uint64_t first_line = record.line;
-    uint64_t repeats = 0;  // Later lines of the key that this write stands for too.
+    Write* follower = nullptr;  // The key's next write, while it waits for this one.
     bool is_saved = false;
-    bool is_queued = false;
     std::optional<Answer> answer{};
 
     [[nodiscard]] size_t bytes() const;
@@ -121,7 +120,7 @@ class BulkWriter {
   };
 
   Result<> Add(Write write, Before before);
-  [[nodiscard]] bool Merge(Write& later);
+  void AddUnsent(Write& write);
   Result<> Save(const std::vector<Write*>& writes);
   void Enqueue(const std::vector<Write*>& writes);
   void EnqueueUnsent();
@@ -143,10 +142,10 @@ class BulkWriter {
   std::optional<KeyPlacement> placement_;  // Without it, each write is sent alone.
 
   // A write is in `pending_` until it and all before it have answers. Until it has its own, it is
-  // also in one of `unsent_`, `queue_` and `in_flight_`.
+  // also a follower, or in one of `unsent_`, `queue_` and `in_flight_`.
   std::deque<Write> pending_;
-  std::unordered_map<std::string_view, Write*> by_key_;
-  size_t window_ = kFirstWindow;  // The most writes in `pending_`.
+  std::unordered_map<std::string_view, Write*> by_key_;  // The latest of each key.
+  size_t window_ = kFirstWindow;                         // The most writes in `pending_`.
   size_t pending_bytes_ = 0;
   std::vector<Write*> unsent_;
   size_t unsent_bytes_ = 0;
@@ -154,7 +153,6 @@ class BulkWriter {
   std::deque<Request> in_flight_;
   bool has_outage_ = false;  // Nothing is sent until all requests in flight have ended.
 
-  size_t largest_accepted_ = 0;  // The size of a value.
   Totals totals_;
   Result<> result_ = Ok();
   bool is_stopped_ = false;

@@ -114,14 +114,26 @@ TEST_F(BulkWriterTest, ABatchOfUnknownOutcomeKeepsItsIdEvenAfterARefusal) {
   EXPECT_EQ(sequences.size(), 1U);
 }
 
-TEST_F(BulkWriterTest, TheLinesOfOneKeyAreOneWriteAndAllCount) {
+TEST_F(BulkWriterTest, EachLineOfAKeyIsWrittenInItsOrderAndSharesABatchWithOtherKeys) {
   BulkWriter writer(session_, {});
-  for (uint64_t line = 1; line <= 100; ++line) PutLine(writer, line, "k", std::to_string(line));
+  uint64_t line = 1;
+  for (int key = 0; key < 10; ++key) {
+    for (const char* value : {"1", "2", "3"}) {
+      PutLine(writer, line++, "{t}" + std::to_string(key), value);
+    }
+  }
   ASSERT_TRUE(writer.AwaitAll().ok());
-  EXPECT_EQ(node_.ids().size(), 1U);
-  EXPECT_EQ(writer.totals().written, 100U);
-  EXPECT_EQ(writer.next_line(), 101U);
-  EXPECT_EQ(ValueOf("k"), "100");
+  EXPECT_EQ(node_.ids().size(), 3U);
+  EXPECT_EQ(writer.totals().written, 30U);
+  EXPECT_EQ(writer.next_line(), 31U);
+  EXPECT_EQ(ValueOf("{t}9"), "3");
+}
+
+TEST_F(BulkWriterTest, BeforeAPauseAllLinesOfAKeyAreSent) {
+  BulkWriter writer(session_, {});
+  for (uint64_t line = 1; line <= 20; ++line) PutLine(writer, line, "k", std::to_string(line));
+  ASSERT_TRUE(writer.Flush().ok());
+  EXPECT_GE(writer.totals().written, 19U);  // The last may be in flight.
 }
 
 TEST_F(BulkWriterTest, WithAConditionTheFirstLineOfAKeyWins) {
@@ -135,18 +147,16 @@ TEST_F(BulkWriterTest, WithAConditionTheFirstLineOfAKeyWins) {
   EXPECT_EQ(ValueOf("k"), "1");
 }
 
-TEST_F(BulkWriterTest, AValueThatIsTooLargeFailsAtItsLineWhateverOtherLinesItsKeyHas) {
-  for (const bool is_first : {true, false}) {
-    BulkWriter writer(session_, {.first_line = 1});
-    WarmUp(writer);
-    node_.RefuseNext(1, {.reason = Reason::kValueTooLarge, .message = "too large"});
-    PutLine(writer, 2, "k", is_first ? "large" : "v");
-    (void)writer.Put({.key = "k", .value = is_first ? "v" : "large", .line = 3}).ok();
-    const Result<> answered = writer.AwaitAll();
-    ASSERT_EQ(answered.exit_code(), ExitCode::kLimit);
-    EXPECT_THAT(answered.status().message, HasSubstr(is_first ? "line 2:" : "line 3:"));
-    EXPECT_EQ(writer.next_line(), 2U);
-  }
+TEST_F(BulkWriterTest, AfterALineThatFailsNoLaterLineOfItsKeyIsWritten) {
+  BulkWriter writer(session_, {.first_line = 1});
+  WarmUp(writer);
+  node_.RefuseNext(1, {.reason = Reason::kValueTooLarge, .message = "too large"});
+  for (uint64_t line = 2; line <= 4; ++line) PutLine(writer, line, "k", "v");
+  const Result<> answered = writer.AwaitAll();
+  ASSERT_EQ(answered.exit_code(), ExitCode::kLimit);
+  EXPECT_THAT(answered.status().message, HasSubstr("line 2:"));
+  EXPECT_EQ(writer.next_line(), 2U);
+  EXPECT_EQ(ValueOf("k"), "absent");
 }
 
 // A write that waited inside a full pipeline would be sent after --timeout.
