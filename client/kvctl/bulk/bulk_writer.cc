@@ -271,6 +271,7 @@ void BulkWriter::Settle(Request request) {
     return;
   }
   const client::Error& error = answer.error();
+  for (Write* write : request.writes) write->may_be_applied |= HasForgottenId(error);
   // A batch that may yet be applied stays whole, because only its own id keeps it from coming late.
   request.id = client::IdForRetry(error, request.id);
   if (is_batch && !is_stopped_ && !request.id && MaySucceedKeyByKey(error)) return split();
@@ -288,6 +289,10 @@ void BulkWriter::Settle(Request request) {
 
 void BulkWriter::OnAnswer(Write& write, client::PutAnswer answer) {
   if (write.deletes) answer.version = 0;
+  // The key is gone after the first attempt. An undo would not put back a key that was refused.
+  if (write.deletes && write.may_be_applied && answer.actual_version == Version{0}) {
+    answer.actual_version.reset();
+  }
   if (policy_.recorder != nullptr) policy_.recorder->OnAnswer(write.record.key, answer);
   if (!answer.written() && !policy_.keeps_others) {
     write.is_saved = false;

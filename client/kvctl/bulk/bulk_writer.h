@@ -104,6 +104,7 @@ class BulkWriter {
     std::optional<Version> if_version{};
     Write* follower = nullptr;  // The key's next write, while it waits for this one.
     bool is_saved = false;
+    bool may_be_applied = false;  // By an attempt whose id the cluster has forgotten.
     std::optional<Answer> answer{};
 
     [[nodiscard]] size_t bytes() const;

@@ -114,6 +114,30 @@ TEST_F(BulkWriterTest, ABatchOfUnknownOutcomeKeepsItsIdEvenAfterARefusal) {
   EXPECT_EQ(sequences.size(), 1U);
 }
 
+TEST_F(BulkWriterTest, ADeletionThatMeetsItsOwnForgottenAttemptHasDeletedItsKey) {
+  ScriptedPatience patience;
+  BulkWriter writer(session_, {.keeps_others = true, .patience = &patience});
+  WarmUp(writer);
+  const Version old = session_.cluster().Put("{t}kept", "old")->version;
+  ASSERT_TRUE(session_.cluster().Put("{t}kept", "new").ok());
+  patience.timeout = std::chrono::milliseconds(200);
+  patience.on_error = [&](const client::Error& error) {
+    if (error.kind != client::ErrorKind::kOutcomeUnknown) return;
+    patience.timeout = std::chrono::seconds(60);
+    node_.RefuseNext(HasForgottenId(error) ? 0 : 100,
+                     {.reason = Reason::kBaseTooOld, .message = "", .metadata = {{"base", "1"}}});
+    node_.Resume();
+  };
+  node_.Hang();
+  for (const char* key : {"{t}gone", "{t}kept"}) {
+    ASSERT_TRUE(writer.Delete(key, client::KeyRoot{.version = old}).ok());
+  }
+  ASSERT_TRUE(writer.AwaitAll().ok());
+  EXPECT_EQ(writer.totals().deleted, 1U);
+  EXPECT_EQ(writer.totals().kept, 1U);
+  EXPECT_EQ(ValueOf("{t}kept"), "new");
+}
+
 TEST_F(BulkWriterTest, EachLineOfAKeyIsWrittenInItsOrderAndSharesABatchWithOtherKeys) {
   BulkWriter writer(session_, {});
   uint64_t line = 1;
