@@ -307,7 +307,9 @@ void BulkWriter::OnAnswer(Write& write, client::PutAnswer answer) {
 }
 
 // The window grows with the answers, so an import that stops early leaves few lines in doubt.
+// A condition that fails shrinks it, because its whole batch was sent again key by key.
 void BulkWriter::RetireAnswered() {
+  constexpr size_t kUsualBatch = 64;
   for (; !pending_.empty() && pending_.front().answer; pending_.pop_front()) {
     const Write& write = pending_.front();
     const Answer& answer = *write.answer;
@@ -316,7 +318,9 @@ void BulkWriter::RetireAnswered() {
     if (write.follower != nullptr) AddUnsent(*write.follower);  // A stopped writer drops it.
     if (by_key_.at(write.record.key) == &write) by_key_.erase(write.record.key);
     pending_bytes_ -= write.bytes();
-    window_ = std::min(window_ + 1, kMaxPendingWrites);
+    const bool is_changed = answer.ok() && answer->written();
+    window_ = std::clamp(is_changed ? window_ + 1 : window_ - kUsualBatch, kFirstWindow,
+                         kMaxPendingWrites);
   }
 }
 

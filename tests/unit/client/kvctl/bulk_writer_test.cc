@@ -171,6 +171,17 @@ TEST_F(BulkWriterTest, WithAConditionTheFirstLineOfAKeyWins) {
   EXPECT_EQ(ValueOf("k"), "1");
 }
 
+TEST_F(BulkWriterTest, WhileConditionsFailNoMoreWritesComeTogetherThanAtFirst) {
+  BulkWriter writer(session_, {.keeps_others = true});
+  ASSERT_TRUE(session_.cluster().Put("exists", "v").ok());
+  for (uint64_t line = 1; line <= 10'000; ++line) {
+    const std::string key = line % 50 == 0 ? "exists" : "{t}" + std::to_string(line);
+    ASSERT_TRUE(writer.Put({.key = key, .next_line = line + 1}, client::KeyRoot{}).ok());
+    ASSERT_LT(line, writer.next_line() + 2200);
+  }
+  EXPECT_TRUE(writer.AwaitAll().ok());
+}
+
 TEST_F(BulkWriterTest, AfterALineThatFailsNoLaterLineOfItsKeyIsWritten) {
   BulkWriter writer(session_, {.first_line = 1});
   WarmUp(writer);
