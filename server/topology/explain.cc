@@ -23,7 +23,8 @@ std::string JobName(const Rejection& rejection) {
 }
 
 Refusal InUse(const Rejection& rejection, const Topology& now) {
-  const NodeCard& card = now.Find(*rejection.node)->card;
+  const Member& member = *now.Find(*rejection.node);
+  const NodeCard& card = member.card;
   const std::string uuid = card.uuid.ToString();
   const std::string message = [&] {
     if (rejection.why == Rejection::Why::kIsMember) {
@@ -39,8 +40,10 @@ Refusal InUse(const Rejection& rejection, const Topology& now) {
     }
     return fmt::format(
         "name {} is in use by {} at {}; if that node is lost, a new one of its name "
-        "replaces it {} s after it fell silent",
-        card.name, uuid, card.peer_address, kDownAfter / std::chrono::seconds(1));
+        "replaces it {} s after it fell silent{}",
+        card.name, uuid, card.peer_address, kDownAfter / std::chrono::seconds(1),
+        member.maintenance_until != 0 ? ", but until its maintenance ends only at that address"
+                                      : "");
   }();
   return {.reason = Reason::kNameInUse, .message = message, .metadata = {{"expected", uuid}}};
 }

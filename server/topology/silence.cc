@@ -124,7 +124,9 @@ ReturnDecision DecideReturn(const Topology& topology, const NodeCard& card,
   }
   const auto silence = silences.find(namesake->id);
   const bool is_down = silence != silences.end() && silence->second >= kDownAfter;
-  if (!is_down && !topology.AwaitsRenewalOf(namesake->id)) {
+  const bool is_protected =
+      namesake->maintenance_until != 0 && card.peer_address != namesake->card.peer_address;
+  if ((!is_down || is_protected) && !topology.AwaitsRenewalOf(namesake->id)) {
     return Explain({.why = Rejection::Why::kNameInUse, .node = namesake->id}, topology);
   }
   const bool is_awaited = std::ranges::any_of(pass.obstacles, [&](const auto& of_group) {

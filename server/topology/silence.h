@@ -91,7 +91,8 @@ using ReturnDecision = std::variant<Known, NoteCard, ReplaceWiped, Stranger, Ref
 // NoteCard command. A wiped node (known name, new UUID) yields ReplaceWiped if the member of that
 // name is down and no other replacement is in progress; if not, it is refused with NAME_IN_USE or
 // JOB_CONFLICT. A removed node is refused with NODE_REMOVED, and an old release with NODE_TOO_OLD.
-// A member for which a group waits in `pass` does not wait for other replacements.
+// A member for which a group waits in `pass` does not wait for other replacements. A member in
+// maintenance is replaced only from its own peer address.
 [[nodiscard]] ReturnDecision DecideReturn(const Topology& topology, const NodeCard& card,
                                           const Silences& silences,
                                           const Reconciliation& pass = {});

@@ -127,6 +127,18 @@ TEST(JudgeReturnTest, WipedNodeReplacesItsOldSelfOnceThatOneIsDown) {
               VariantWith<ReplaceWiped>(ReplaceWiped{NodeId{2}, WipedCardOf(2)}));
 }
 
+TEST(JudgeReturnTest, AMemberInMaintenanceIsReplacedOnlyFromItsOwnAddress) {
+  Topology topology = FoundedBy(3);
+  const Silences down = {{NodeId{2}, kDownAfter}};
+  NodeCard elsewhere = WipedCardOf(2);
+  elsewhere.peer_address = "10.0.0.9:7401";
+  EXPECT_TRUE(std::holds_alternative<ReplaceWiped>(DecideReturn(topology, elsewhere, down)));
+  topology.members[1].maintenance_until = 1;
+  EXPECT_THAT(std::get<Refusal>(DecideReturn(topology, elsewhere, down)).message,
+              ::testing::EndsWith("until its maintenance ends only at that address"));
+  EXPECT_TRUE(std::holds_alternative<ReplaceWiped>(DecideReturn(topology, WipedCardOf(2), down)));
+}
+
 TEST(JudgeReturnTest, NameOfANodeThatIsHeardIsInUse) {
   const Topology topology = FoundedBy(3);
   for (const Silences& silences : {Silences{}, Silences{{NodeId{2}, kDownAfter - seconds(1)}}}) {
