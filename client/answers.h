@@ -13,6 +13,7 @@
 
 #include "client/expiry.h"
 #include "common/clock.h"
+#include "common/incident.h"
 #include "common/key_placement.h"
 #include "common/owner_preference.h"
 #include "common/standby.h"
@@ -228,6 +229,8 @@ struct NodeLoad {
   // "systemd", "kubernetes", "container", "background" or "shell". Empty: not reported.
   std::string started_by = {};
 
+  std::vector<Incident> incidents = {};  // The faults that the node has met lately.
+
   // Returns the free share of the disk in percent, rounded down; nullopt: the capacity is unknown.
   [[nodiscard]] std::optional<uint64_t> disk_free_percent() const {
     if (disk_capacity_bytes == 0) return std::nullopt;
@@ -258,6 +261,7 @@ struct NodeStatus {
   Duration maintenance_left{};  // See Admin::SetMaintenance(). 0: the node is not in maintenance.
 
   uint32_t feature_level = 0;  // The highest one that the node accepts. 0: not reported.
+  std::optional<Duration> large_ago = {};  // When the node last passed StatusProbe::check_paths.
 };
 
 // Latency histograms of the client operations that a node has served since it started. Bucket i
@@ -316,6 +320,7 @@ struct ClusterStatus {
   bool awaits_admission = false;
 
   OwnerPreference preference = {};  // See Admin::SetPreference().
+  bool checks_paths = false;        // The node heeds StatusProbe::check_paths.
 };
 
 struct RingNode {

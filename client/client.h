@@ -124,6 +124,13 @@ struct CallOptions {
   std::optional<Duration> timeout{};
 };
 
+// Tests of the network for large packets. They write no key.
+struct StatusProbe {
+  // The node starts to exchange a large message with each member; see NodeStatus::large_ago.
+  bool check_paths = false;
+  bool is_padded = false;  // The request itself has 16 KiB, which is more than a jumbo frame holds.
+};
+
 enum class Consistency : uint8_t {
   kLinearizable,  // The latest committed value.
   kStale,         // The contacted node's applied state. Needs no majority; may be out of date.
@@ -327,6 +334,7 @@ class Client {
   // Returns the members as the responding node sees them. A node that is not in a cluster yet is
   // used only if no other endpoint responds.
   Result<ClusterStatus> GetStatus(CallOptions options = {}) const;
+  Result<ClusterStatus> ProbeStatus(StatusProbe probe, CallOptions options = {}) const;
 
   // Returns the identity of a node. Like GetStatus(), it prefers a node that is in a cluster.
   Result<PingAnswer> Ping(CallOptions options = {}) const;

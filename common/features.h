@@ -72,6 +72,7 @@ enum class Feature : uint32_t {
   kClientAgeing = 9,       // A partition forgets the request ids of a client after a silent week.
   kCompactRemovals = 9,    // The topology records its removed members with varints.
   kReplicaCounts = 10,     // A node may ask how many replicas hold a write, for WAIT of Redis.
+  kPathChecks = 10,        // Nodes test the paths between them for large packets.
   kRanges = 10,            // Ranges can be held, for snapshots, transactions and atomic watches.
 };
 

@@ -116,7 +116,14 @@ Result<Ring> Client::GetRing(CallOptions options) const {
 }
 
 Result<ClusterStatus> Client::GetStatus(CallOptions options) const {
-  auto reply = core_->Inquire(&v1::Cluster::Stub::GetStatus, options.timeout,
+  return ProbeStatus({}, options);
+}
+
+Result<ClusterStatus> Client::ProbeStatus(StatusProbe probe, CallOptions options) const {
+  v1::GetStatusRequest request;
+  request.set_check_paths(probe.check_paths);
+  if (probe.is_padded) request.mutable_padding()->resize(16U << 10U);
+  auto reply = core_->Inquire(&v1::Cluster::Stub::GetStatus, request, options.timeout,
                               [](const auto& response) { return response.epoch() != 0; });
   if (!reply.ok()) return reply.error();
   ClusterStatus status = FromProto(reply->response);
@@ -125,7 +132,7 @@ Result<ClusterStatus> Client::GetStatus(CallOptions options) const {
 }
 
 Result<PingAnswer> Client::Ping(CallOptions options) const {
-  auto reply = core_->Inquire(&v1::Cluster::Stub::Ping, options.timeout,
+  auto reply = core_->Inquire(&v1::Cluster::Stub::Ping, {}, options.timeout,
                               [](const auto& response) { return !response.cluster_id().empty(); });
   if (!reply.ok()) return reply.error();
   PingAnswer answer = FromProto(reply->response);

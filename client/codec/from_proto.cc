@@ -64,6 +64,7 @@ NodeStatus NodeFromProto(const v1::NodeStatus& node) {
   if (node.has_clock_ahead_ms()) status.clock_ahead = milliseconds(node.clock_ahead_ms());
   status.maintenance_left = FromMilliseconds(node.maintenance_left_ms());
   status.feature_level = node.feature_level();
+  if (node.has_large_ms_ago()) status.large_ago = FromMilliseconds(node.large_ms_ago());
   if (node.has_load()) {
     status.load = NodeLoad{.keys = node.load().keys(),
                            .disk_bytes = node.load().disk_bytes(),
@@ -101,6 +102,9 @@ NodeStatus NodeFromProto(const v1::NodeStatus& node) {
     status.load->ignores_file_access = node.load().ignores_file_access();
     status.load->stall_cause = node.load().stall_cause();
     status.load->started_by = node.load().started_by();
+    for (const v1::Incident& each : node.load().incidents()) {
+      status.load->incidents.push_back(Incident::FromMessage(each));
+    }
   }
   return status;
 }
@@ -239,6 +243,7 @@ ClusterStatus FromProto(const v1::GetStatusResponse& response) {
       .stalled_partitions = response.stalled_partitions(),
       .awaits_admission = response.awaits_admission(),
       .preference = {response.preferred_node(), response.preferred_zone()},
+      .checks_paths = response.checks_paths(),
   };
   for (const auto& node : response.nodes()) status.nodes.push_back(NodeFromProto(node));
   for (const auto& each : response.standbys()) status.standbys.push_back(StandbyFromMessage(each));

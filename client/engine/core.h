@@ -105,7 +105,7 @@ class Core {
   // Like Call(), for RPCs that a node answers even if it belongs to no cluster yet, for example
   // after its disk was replaced. Such a response is returned only if no cluster member responds.
   template <typename Stub, typename Request, typename Message, typename IsFounded>
-  Result<Reply<Message>> Inquire(Method<Stub, Request, Message> method,
+  Result<Reply<Message>> Inquire(Method<Stub, Request, Message> method, const Request& request,
                                  std::optional<Duration> timeout, IsFounded is_founded) {
     Message response;
     std::optional<Reply<Message>> unfounded;
@@ -115,7 +115,7 @@ class Core {
       return true;
     };
     auto answered =
-        Run(method, Request(), response, {.timeout = timeout, .is_unfounded = is_unfounded});
+        Run(method, request, response, {.timeout = timeout, .is_unfounded = is_unfounded});
     if (answered.ok()) return Reply<Message>{std::move(response), *std::move(answered)};
     if (unfounded) return *std::move(unfounded);
     return answered.error();

@@ -139,7 +139,8 @@ node::Node::Options Instance::NodeOptions(NodeData::Recovered recovered,
       .tombstones = std::move(recovered.node.tombstones),
       .incarnations = std::move(recovered.incarnations),
       .outvoted = std::move(recovered.node.outvoted),
-      .was_damaged = data_.on_disk().was_damaged()};
+      .was_damaged = data_.on_disk().was_damaged(),
+      .crashed_ago = data_.RecordStart()};
   const auto& before = data_.renewal().before();
   if (before && !options.founding.topology) JoinAgain(*before, options.founding);
   return options;

@@ -1,6 +1,6 @@
 kvd_module(server/node
-  SOURCES heartbeats.cc node.cc node_parts.cc node_view.cc options.cc quarantine.cc readiness.cc
-          replica_lifecycle.cc shard_notes.cc
+  SOURCES heartbeats.cc incidents.cc node.cc node_parts.cc node_view.cc options.cc quarantine.cc
+          readiness.cc replica_lifecycle.cc shard_notes.cc
           catch_up/log_retention.cc catch_up/log_sender.cc catch_up/snapshot_receiver.cc
           catch_up/snapshot_sender.cc catch_up/turns.cc
           cluster/admin_requests.cc cluster/admin_view.cc cluster/awaited_changes.cc

@@ -14,6 +14,7 @@
 #include "server/node/core/context.h"
 #include "server/node/core/messages.h"
 #include "server/node/core/progress_meter.h"
+#include "server/node/incidents.h"
 #include "server/node/locks/lock_table.h"
 #include "server/node/peers/clocks.h"
 #include "server/node/peers/peer_outbox.h"
@@ -32,7 +33,7 @@ class Heartbeats {
   Heartbeats(Instant now, const Context& context, PeerOutbox& outbox, std::optional<Peers>& peers,
              std::optional<Replicas>& replicas, const DiskSpace& disk, const Damage& damage,
              const StallDetector& stalls, const Leadership& leadership, const Clocks& clocks,
-             const RecentEvents& recent, const LockTable& locks)
+             const RecentEvents& recent, const LockTable& locks, const Incidents& incidents)
       : started_at_(now),
         context_(context),
         outbox_(outbox),
@@ -44,7 +45,8 @@ class Heartbeats {
         leadership_(leadership),
         clocks_(clocks),
         recent_(recent),
-        locks_(locks) {}
+        locks_(locks),
+        incidents_(incidents) {}
 
   // Sends the periodic heartbeats, except to peers that granted a pause. REQUIRES: founded.
   void Send(Instant now);
@@ -84,6 +86,7 @@ class Heartbeats {
   const Clocks& clocks_;
   const RecentEvents& recent_;
   const LockTable& locks_;
+  const Incidents& incidents_;
   Configured configured_;
   SentinelReport sentinel_;
   ProgressMeter catch_up_;    // Of this node's own lag.

@@ -113,6 +113,7 @@ Effects Node::TakeEffects(const std::function<void(Reads&)>& answer_at_once) {
 
 void Node::OnHello(topology::HelloId id, const topology::HelloRequest& request, Instant now) {
   NodeParts& parts = At(now);
+  parts.NoteDuplicateName(request);
   parts.founding.OnHello(id, request);
   parts.membership.TakeFoundingEffects();
 }
@@ -120,8 +121,17 @@ void Node::OnHello(topology::HelloId id, const topology::HelloRequest& request, 
 void Node::OnHelloAnswer(const std::string& name, const topology::HelloResponse& response,
                          Instant now) {
   NodeParts& parts = At(now);
+  if (response.is_large && parts.peers) {
+    const topology::Member* member = topology()->Find(response.from.uuid);
+    if (member != nullptr) parts.peers->OnLargeAnswer(member->id, now);
+    return;
+  }
   parts.founding.OnHelloAnswer(name, response);
   parts.membership.TakeFoundingEffects();
+}
+
+void Node::CheckPaths(Instant now) {
+  At(now).membership.CheckPaths(now);
 }
 
 void Node::OnBound(Instant now) {
@@ -180,6 +190,7 @@ void Node::OnLinkDown(NodeId peer, Instant now) {
   NodeParts& parts = At(now);
   if (!parts.peers) return;
   parts.peers->OnLinkDown(peer, now);
+  if (parts.peers->HeardAgo(peer, now)) parts.incidents.OnLinkClosed(peer, now);
   parts.outbox.Drop(peer);
   parts.incarnations.OnLinkDown(peer);
   parts.replicas->OnLinkDown(peer);
@@ -352,6 +363,7 @@ void Node::OnDropped(PartitionId partition, Instant now) {
 void Node::OnDisk(uint64_t used_bytes, const topology::Disk& disk, const Headroom& headroom,
                   Instant now) {
   NodeParts& parts = At(now);
+  if (headroom.lacks_inodes) parts.incidents.Note({.kind = Incident::Kind::kNoInodes}, now);
   parts.retention.SetBudget(headroom.log_budget);
   parts.expiry.SetLacksSpace(headroom.full || parts.disk.has_full_peer());
   if (parts.disk.OnMeasured(used_bytes, disk, headroom) && parts.peers)
@@ -360,6 +372,10 @@ void Node::OnDisk(uint64_t used_bytes, const topology::Disk& disk, const Headroo
 
 void Node::OnDamage(const Status& status, Instant now) {
   if (topology() != nullptr) At(now).damage.Note(status);
+}
+
+void Node::OnConnectionLimit(const std::string& why, Instant now) {
+  At(now).incidents.Note({.kind = Incident::Kind::kConnectionLimit, .detail = why}, now);
 }
 
 void Node::OnChecked(const CheckResult& result, Instant now) {

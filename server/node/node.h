@@ -74,6 +74,7 @@ class Node {
   void OnBound(Instant now);
   void OnTopologyStored(Instant now);
   void OnIncarnationsStored(Instant now);
+  void CheckPaths(Instant now);  // Starts to renew NodeView::large_ago.
 
   // Events of peer connections, which every shard gets. OnFrame() logs and drops a frame whose
   // envelope is not addressed to this node or is not from `peer`.
@@ -121,6 +122,9 @@ class Node {
   // The store has found corruption by itself, outside any read that the node requested.
   void OnDamage(const Status& status, Instant now);
   void OnChecked(const CheckResult& result, Instant now);
+
+  // Tell the first shard once a second while the port for clients turns connections away.
+  void OnConnectionLimit(const std::string& why, Instant now);
 
   // The store has verified all its files, and the damage of Options::was_damaged is gone.
   void ForgetEarlierDamage();

@@ -80,7 +80,7 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
               .moments = {context, admission, routes, clocks, transactions.range_gatherer()},
               .clients = {context, effects, admission, requests, watches.moments}},
       heartbeats(now, context, outbox, peers, replicas, disk, damage, stalls, leadership, clocks,
-                 watches.recent, locks) {
+                 watches.recent, locks, incidents) {
   requests.SetExecutors({&gets, &writes, &admin, &scans.gatherer, &scans.executor, &watches.polls,
                          &transactions.reader(), &transactions.reader(), &transactions, &gets,
                          &gets, &transactions.range_reader()},
@@ -90,6 +90,9 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
   effects.shard_mail = {};  // The other shards load the topology from disk.
   if (damage.is_found()) outbox.TellShards(DamageFound());
   damage.SetRemembered(options.was_damaged);
+  for (const Duration ago : std::exchange(options.crashed_ago, {})) {
+    incidents.Note({.kind = Incident::Kind::kCrash}, now - ago);
+  }
 }
 
 void NodeParts::HearAgain(Instant now) {
@@ -142,6 +145,7 @@ void NodeParts::AdoptNext(Instant now) {
 void NodeParts::ForgetPeer(NodeId peer) {
   clocks.ForgetPeer(peer);
   cut_links.ForgetPeer(peer);
+  incidents.ForgetPeer(peer);
   leadership.ForgetPeer(peer);
   replicas->ForgetPeer(peer);
   routes.ForgetPeer(peer);
@@ -153,7 +157,23 @@ void NodeParts::LogReignsIfPermitted() {
 
 void NodeParts::OnHealth(const heartbeat::HealthChange& change, Instant now) {
   leadership.OnHealth(change, now);
-  if (change.to != heartbeat::PeerHealth::kAlive) requests.OnPeerLost(change.peer, now);
+  if (change.to == heartbeat::PeerHealth::kAlive) return;
+  requests.OnPeerLost(change.peer, now);
+  if (peers->HeardAgo(change.peer, now)) incidents.OnSuspected(change.peer, now);
+}
+
+void NodeParts::NoteDuplicateName(const topology::HelloRequest& request) {
+  constexpr size_t kLongestAddress = 261;  // A host name and a port. Heartbeats must stay small.
+  if (!peers || !request.join || request.terms.name != context.topology->cluster_name) return;
+  const topology::NodeCard& card = request.from;
+  const topology::Member* member = context.topology->FindName(card.name);
+  if (member == nullptr || member->card.uuid == card.uuid) return;
+  const bool runs = member->id == context.self || peers->IsReachable(member->id);
+  const bool is_wiped = !runs && card.peer_address == member->card.peer_address;
+  if (is_wiped || card.peer_address.size() > kLongestAddress) return;
+  incidents.Note(
+      {.kind = Incident::Kind::kDuplicateName, .node = card.name, .detail = card.peer_address},
+      context.now);
 }
 
 void NodeParts::OnFrame(NodeId peer, Frame&& frame, Instant now) {
@@ -174,6 +194,7 @@ void NodeParts::OnFrame(NodeId peer, Frame&& frame, Instant now) {
   const bool was_paused = peers->HeardAgo(peer, now) >= Context::kPause;
   if (peers->OnFrame(peer, envelope.from_incarnation, frame.heartbeat, now)) {
     leadership.OnRestart(peer, now);
+    incidents.OnRestarted(peer);
   } else if (was_paused) {
     requests.OnPeerWoke(peer, now);
   }
@@ -202,7 +223,10 @@ void NodeParts::OnFrame(NodeId peer, Frame&& frame, Instant now) {
   cuts.Drop(frame.released_snapshots);
   for (const SnapshotAck& ack : frame.chunk_acks) snapshots.OnAck(peer, ack);
   for (SnapshotChunk& chunk : frame.chunks) OnChunk(peer, std::move(chunk));
-  if (frame.heartbeat && peers->IsTimeToBeat(now, /*awake=*/true)) Beat(now);
+  if (!frame.heartbeat) return;
+  if (peers->IsTimeToBeat(now, /*awake=*/true)) Beat(now);
+  // After Beat(), which notices a pause of this node.
+  if (peers->IsReachable(peer)) incidents.OnReached(peer, context.NameOf(peer), now);
 }
 
 void NodeParts::OnRaftMessages(NodeId peer, const Frame& frame, Instant now) {
@@ -263,6 +287,7 @@ void NodeParts::OnCheckOrder(NodeId peer, Epoch epoch, const CheckOrder& order) 
 }
 
 void NodeParts::Beat(Instant now) {
+  incidents.OnBeat(peers->TakeBeatDelay(), now);
   leadership.SetRoundTrips(peers->RoundTrips());
   replicas->disk_delay().SetOfPeers(peers->LongestDiskDelay());
   stalls.Examine();

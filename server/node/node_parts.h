@@ -11,7 +11,7 @@
 //   peers                  Peers (who is reachable), CutLinks, PeerIncarnations, PeerOutbox,
 //                          Heartbeats
 //   keys that expire       Clocks, Expiry
-//   this node's health     Leadership, DiskSpace, DiskBacklog, StallDetector, Damage
+//   this node's health     Leadership, DiskSpace, DiskBacklog, StallDetector, Damage, Incidents
 //   repair                 ReplicaChecks, Verifier, RenewalPlanner
 //
 // The components share one Context, query each other through their public methods, and add the I/O
@@ -36,6 +36,7 @@
 #include "server/node/core/view.h"
 #include "server/node/expiry/expiry.h"
 #include "server/node/heartbeats.h"
+#include "server/node/incidents.h"
 #include "server/node/locks/lock_table.h"
 #include "server/node/options.h"
 #include "server/node/peers/clocks.h"
@@ -89,6 +90,7 @@ struct NodeParts {
   void OnCheckOrder(NodeId peer, Epoch epoch, const CheckOrder& order);
   void HearAgain(Instant now);
   void OnHealth(const heartbeat::HealthChange& change, Instant now);
+  void NoteDuplicateName(const topology::HelloRequest& request);
   void Beat(Instant now);
 
   // Passes pending work between the components until none is left.
@@ -151,6 +153,7 @@ struct NodeParts {
       answers,
       writes};
   WatchService watches;
+  Incidents incidents;
   Heartbeats heartbeats;
 };
 

@@ -53,6 +53,7 @@ struct NodeOptions {
   std::optional<topology::IncarnationTable> incarnations;  // As stored; nullopt: none is on disk.
   OutvotedMarks outvoted = {};                             // Of all shards.
   bool was_damaged = false;  // An earlier process has found damage. See ForgetEarlierDamage().
+  std::vector<Duration> crashed_ago = {};  // Since the last orderly stop, the oldest first.
 };
 
 // Splits the options of a whole node into those for each of its `count` shards.

@@ -99,6 +99,12 @@ Server::Server(const Options& options, Credentials& credentials, runtime::Runtim
                     [this](size_t open) {
                       loops_.first().PostAtOnce(
                           [this, open] { receive_quota_.SetConnections(open); });
+                    },
+                .on_full =
+                    [&runtime](const std::string& why) {
+                      runtime.Enqueue(node::kFirstShard, [why](node::Node& node, Instant now) {
+                        node.OnConnectionLimit(why, now);
+                      });
                     }}),
       peer_limiter_({.max_connections = kMaxPeerConnections,
                      .port = Refusals::Port::kPeers,

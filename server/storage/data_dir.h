@@ -7,6 +7,7 @@
 //   OUTVOTED  the replicas that differ from their majority, if any; replaced in the same way
 //   CONDEMNED why the directory must not be used again; absent otherwise
 //   CLEAN     present after a clean stop; removed, durably, before anything is written
+//   CRASHES   the times of the starts that followed a crash, since the last clean stop
 //   RESERVE   space that is released when the disk is full, see reserve.h
 //   DAMAGED/  what the directory held before it was set aside, see BeginSetAside()
 //   log/ data/   the log and the database

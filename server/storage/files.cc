@@ -157,7 +157,11 @@ StatusOr<Volume> VolumeOf(const std::string& path) {
   struct statvfs disk {};
   if (statvfs(path.c_str(), &disk) != 0) return ErrnoStatus("measure " + path);
   const uint64_t block = disk.f_frsize;
-  return Volume{.free_bytes = disk.f_bavail * block, .capacity_bytes = disk.f_blocks * block};
+  constexpr uint64_t kFewInodes = 32;  // A flush or a compaction creates several files.
+  // A file system without a fixed number of inodes, such as Btrfs, reports 0 in all.
+  return Volume{.free_bytes = disk.f_bavail * block,
+                .capacity_bytes = disk.f_blocks * block,
+                .lacks_inodes = disk.f_files != 0 && disk.f_favail < kFewInodes};
 }
 
 uint64_t FolderBytes(const std::string& path) {

@@ -62,6 +62,7 @@ inline constexpr mode_t kFileMode = 0600;
 struct Volume {
   uint64_t free_bytes = 0;  // Available to this process, without the blocks reserved for root.
   uint64_t capacity_bytes = 0;
+  bool lacks_inodes = false;  // Hardly any further file can be created, whatever space is free.
 };
 [[nodiscard]] StatusOr<Volume> VolumeOf(const std::string& path);
 

@@ -95,6 +95,13 @@ void Founding::Seek(const Member& member) {
   SendHello({.label = member.card.name, .peer = {member.card.name, member.card.peer_address}});
 }
 
+void Founding::SendLargeHello(const Member& member) {
+  // Calls with the same label take turns, and one of Seek() may still wait for its timeout.
+  SendHello({.label = member.card.name + " (large)",
+             .peer = {member.card.name, member.card.peer_address}});
+  effects_.hellos.back().request.is_large = true;
+}
+
 void Founding::Advance(Instant now) {
   now_ = now;
   if (now < NextWakeAt()) return;

@@ -120,6 +120,10 @@ class Founding {
   // address, and would then keep calling the old one. REQUIRES: topology() != nullptr.
   void Seek(const Member& member);
 
+  // Sends a padded Hello, to test the path for large packets. Unlike a frame on the link, it blocks
+  // nothing if it is lost, because it has its own connection. REQUIRES: topology() != nullptr.
+  void SendLargeHello(const Member& member);
+
   // For the next minute, refuses join requests of `node` with `refusal`; nullopt cancels that.
   void SetJoinAnswer(const Uuid& node, std::optional<Refusal> refusal);
 

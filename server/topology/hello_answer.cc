@@ -65,7 +65,8 @@ HelloResponse Founding::MakeAnswer(const HelloRequest& request) const {
           .from = MakeCard(),
           .bound = binding_,
           .topology = topology_ ? EncodeTopology(*topology_) : std::string(),
-          .refused = std::nullopt};
+          .refused = std::nullopt,
+          .is_large = request.is_large};
 }
 
 std::optional<Refusal> Founding::Refuse(const HelloRequest& request) const {

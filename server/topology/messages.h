@@ -38,9 +38,10 @@ struct HelloRequest {
   NodeCard from;
   std::string to_name;  // The recipient's expected name; empty accepts any node at the address.
   ClusterTerms terms;
-  bool found = false;    // Asks the recipient to help found the sender's cluster; see Binding.
-  std::string topology;  // The sender's encoded topology; empty if it has none.
-  bool join = false;     // Asks to join the recipient's cluster. Never set with `found`.
+  bool found = false;     // Asks the recipient to help found the sender's cluster; see Binding.
+  std::string topology;   // The sender's encoded topology; empty if it has none.
+  bool join = false;      // Asks to join the recipient's cluster. Never set with `found`.
+  bool is_large = false;  // The message is padded, and so is its response.
 
   friend bool operator==(const HelloRequest&, const HelloRequest&) = default;
 };
@@ -60,6 +61,7 @@ struct HelloResponse {
   Binding bound;
   std::string topology;
   std::optional<Refusal> refused = {};
+  bool is_large = false;
 };
 
 }  // namespace kvd::topology

@@ -88,10 +88,12 @@ bool DiskMonitor::HasSpaceFor(uint64_t bytes) const {
 
 node::Headroom DiskMonitor::HeadroomFor(uint64_t partition_bytes,
                                         const storage::StoreOnDisk& store) const {
-  if (!is_cramped_) return {.full = is_full_, .log_budget = LogBudget()};
-  return {.full = is_full_,
-          .takes_up_to = sizing_.TakesUpTo(partition_bytes, free_bytes_, store.unmerged_bytes()),
-          .log_budget = LogBudget()};
+  node::Headroom headroom{
+      .full = is_full_, .log_budget = LogBudget(), .lacks_inodes = volume_.lacks_inodes};
+  if (is_cramped_) {
+    headroom.takes_up_to = sizing_.TakesUpTo(partition_bytes, free_bytes_, store.unmerged_bytes());
+  }
+  return headroom;
 }
 
 // Releases the reserved disk space if the disk is full, so that Raft votes and deletions can still

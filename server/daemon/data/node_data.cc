@@ -1,12 +1,16 @@
 #include "server/daemon/data/node_data.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
+#include <filesystem>
+#include <fstream>
 #include <random>
 #include <utility>
 #include <variant>
 
+#include "absl/time/clock.h"
 #include "common/machine/cpus.h"
 #include "server/daemon/data/data_claim.h"
 #include "server/daemon/data/fitness.h"
@@ -27,6 +31,13 @@ namespace {
 
 // A quarter of storage.block_cache holds blocks, and the rest values.
 constexpr uint64_t kCacheBytesPerBlockByte = 4;
+
+// Looks at the parent of a folder that could not be created.
+bool LacksInodes(const std::string& folder) {
+  auto volume = storage::VolumeOf(folder);
+  if (!volume.ok()) volume = storage::VolumeOf(std::filesystem::path(folder).parent_path());
+  return volume.ok() && volume->lacks_inodes;
+}
 
 }  // namespace
 
@@ -53,6 +64,12 @@ ExitError NodeData::FailureOf(const Status& status) const {
 // Adds a remedy to the error. It never suggests restoring this node from a backup, because peers
 // that have seen the node run since the backup would reject it.
 Status NodeData::Explain(const Status& status) const {
+  if (status.code() == StatusCode::kResourceExhausted && LacksInodes(setup_.node.data_dir)) {
+    return MakeStatus(status.code(),
+                      fmt::format("{}; the disk of {} has no inodes left (df -i): delete files of "
+                                  "other programs there, and start kvd again",
+                                  Message(status), setup_.node.data_dir));
+  }
   if (status.code() != StatusCode::kDataLoss) return disk_ ? disk_->Explain(status) : status;
   const std::string anew = fmt::format(
       "move {} away and start {} with an empty data directory: it gets everything anew from the "
@@ -243,6 +260,29 @@ StatusOr<std::optional<topology::IncarnationTable>> NodeData::ReadIncarnations(
   auto decoded = topology::IncarnationTable::Decode(*incarnations, topology.cluster_id);
   if (!decoded.ok()) return Annotate(decoded.status(), dir_->path() + "/BOOTS");
   return *std::move(decoded);
+}
+
+// Each line is a time in Unix milliseconds. The file serves only reports, so errors are ignored.
+std::vector<Duration> NodeData::RecordStart() const {
+  constexpr size_t kMaxCrashes = 1000;
+  const std::string path = dir_->path() + "/CRASHES";
+  std::ifstream file(path);
+  if (dir_->was_clean()) {
+    if (file.is_open()) storage::RemoveFile(path).IgnoreError();
+    return {};
+  }
+  const int64_t now = absl::ToUnixMillis(absl::Now());
+  std::vector<int64_t> times;
+  for (int64_t time = 0; file >> time;) {
+    if (time > 0 && time < now) times.push_back(time);  // The clock may have been set back.
+    if (times.size() == kMaxCrashes) times.erase(times.begin());
+  }
+  times.push_back(now);
+  storage::ReplaceFile(path, fmt::format("{}\n", fmt::join(times, "\n"))).IgnoreError();
+  std::vector<Duration> ages;
+  ages.reserve(times.size());
+  for (const int64_t time : times) ages.emplace_back(std::chrono::milliseconds(now - time));
+  return ages;
 }
 
 runtime::DiskUsage NodeData::Measure(const partition::StateTotals& totals) {

@@ -65,6 +65,9 @@ class NodeData {
   // Returns the topology stored on disk, or nullopt if it is missing or unreadable.
   [[nodiscard]] std::optional<topology::Topology> ReadTopology() const;
 
+  // Updates the file CRASHES, and returns how long ago each crash in it was. Call it once.
+  [[nodiscard]] std::vector<Duration> RecordStart() const;
+
   // Measures disk usage. Call it at least once a second.
   [[nodiscard]] runtime::DiskUsage Measure(const partition::StateTotals& totals);
 

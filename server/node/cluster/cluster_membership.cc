@@ -210,6 +210,15 @@ void ClusterMembership::SeekSilent(Instant now) {
   TakeFoundingEffects();
 }
 
+void ClusterMembership::CheckPaths(Instant now) {
+  if (!peers_ || now < check_paths_at_ || !context_.topology->Permits(Feature::kPathChecks)) return;
+  check_paths_at_ = now + std::chrono::milliseconds(200);
+  for (const topology::Member& member : context_.topology->members) {
+    if (peers_->IsReachable(member.id)) founding_.SendLargeHello(member);
+  }
+  TakeFoundingEffects();
+}
+
 void ClusterMembership::ForgetDeparted(Instant now) {
   const auto gone = std::erase_if(context_.departed,
                                   [now](const auto& each) { return each.second.until <= now; });

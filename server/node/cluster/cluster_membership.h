@@ -63,6 +63,9 @@ class ClusterMembership {
   // Periodically sends Hello to unreachable members, which may not know this node's address.
   void SeekSilent(Instant now);
 
+  // Sends a large Hello to each reachable member, unless it has done so in the last 200 ms.
+  void CheckPaths(Instant now);
+
   // Closes the links to former members that have had time to learn of their removal.
   void ForgetDeparted(Instant now);
 
@@ -94,6 +97,7 @@ class ClusterMembership {
       at_this_epoch_;  // The peers known to have this topology, while a removal spreads.
   Instant fetch_at_ = Instant::min();
   Instant seek_at_;
+  Instant check_paths_at_ = Instant::min();
   bool has_left_ = false;
 };
 

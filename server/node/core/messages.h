@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "common/clock.h"
+#include "common/incident.h"
 #include "common/types.h"
 #include "server/node/core/membership.h"
 #include "server/node/core/operation.h"
@@ -73,6 +74,7 @@ struct Headroom {
   std::optional<uint64_t> takes_up_to = {};
 
   uint64_t log_budget = 0;  // The bytes of entries that the node may retain for other members.
+  bool lacks_inodes = false;
 };
 
 struct PartitionKeys {
@@ -133,6 +135,7 @@ struct Load {
   SentinelReport sentinel = {};
   uint32_t standby_revision = 0;  // Of the stored topology. Of a node: the least of its shards.
   std::string stall_cause = {};   // As in kvd.v1.NodeLoad.
+  std::vector<Incident> incidents = {};  // Only shard 0 reports them.
 };
 
 // One of the `count` shards of a node, see shard.h. REQUIRES: index < count.

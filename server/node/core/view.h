@@ -41,6 +41,7 @@ struct NodeView {
   uint32_t rules_variant = 0;
   uint32_t users_variant = 0;
   std::chrono::milliseconds maintenance_left{};  // 0: the node is not in maintenance.
+  std::optional<Duration> large_ago = {};        // When the node last answered a large Hello.
 };
 
 // The sorted names of two nodes that are up but cannot reach each other. See CutLinks.

@@ -38,6 +38,7 @@ class Peers {
 
   // Records that `peer` refused a connection twice in a row.
   void OnRefused(NodeId peer, Instant now);
+  void OnLargeAnswer(NodeId peer, Instant now);  // To a large Hello.
 
   // Records a frame from `peer`. Returns true if the peer has restarted, that is, if its previous
   // frame had another incarnation.
@@ -60,6 +61,9 @@ class Peers {
   // just woken this node (`awake`), they are due up to half an interval early. Nodes thus come to
   // send at the same moments, and wake up less often.
   [[nodiscard]] bool IsTimeToBeat(Instant now, bool awake = false);
+
+  // How late IsTimeToBeat() was when it last returned true. Each delay is returned once.
+  [[nodiscard]] Duration TakeBeatDelay() { return std::exchange(beat_delay_, {}); }
 
   // Time since `peer` was last heard, not counting a granted pause; nullopt: never heard.
   [[nodiscard]] std::optional<Duration> HeardAgo(NodeId peer, Instant now) const;
@@ -158,6 +162,7 @@ class Peers {
     // The Heartbeat::sent values of the peer's recent heartbeats, each with its local arrival time.
     std::deque<std::pair<uint64_t, Instant>> stamps = {};
     std::optional<Duration> round_trip = {};
+    std::optional<Instant> large_at = {};
   };
 
   void NotePace(NodeId peer, const Heartbeat& heartbeat, Instant now);
@@ -172,6 +177,7 @@ class Peers {
   heartbeat::Pacer pacer_{detector_};
   heartbeat::Lateness lateness_;
   Instant beat_at_;
+  Duration beat_delay_{};
   bool trusts_mixed_echoes_ = false;  // Feature::kMixedShards is permitted.
 };
 

@@ -317,6 +317,7 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
   out.set_max_key_bytes(view.max_key_bytes);
   out.set_max_value_bytes(view.max_value_bytes);
   out.set_allows_parts(view.allows_parts);
+  out.set_checks_paths(Includes(view.feature_level, Feature::kPathChecks));
   out.set_preferred_node(view.preference.node);
   out.set_preferred_zone(view.preference.zone);
   for (const Standby& standby : view.standbys) StandbyToMessage(standby, *out.add_standbys());
@@ -343,6 +344,7 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
     if (node.clock_ahead) status.set_clock_ahead_ms(node.clock_ahead->count());
     status.set_maintenance_left_ms(static_cast<uint64_t>(node.maintenance_left.count()));
     status.set_feature_level(node.card.feature_level);
+    if (node.large_ago) status.set_large_ms_ago(ToMilliseconds(*node.large_ago));
     if (!node.load) continue;
     status.set_behind(node.load->lag.entries);
     status.mutable_load()->set_keys(node.load->keys);
@@ -373,6 +375,9 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
     status.mutable_load()->set_memory_limit_bytes(node.load->configured.memory_limit_bytes);
     status.mutable_load()->set_access_revision(node.load->configured.access_revision);
     status.mutable_load()->set_ignores_file_access(node.load->configured.ignores_file_access);
+    for (const Incident& each : node.load->incidents) {
+      each.ToMessage(*status.mutable_load()->add_incidents());
+    }
     WriteDamage(node.load->damage, *status.mutable_load());
     if (node.load->locks != node::LockLoad())
       WriteLocks(node.load->locks, *status.mutable_load()->mutable_locks());

@@ -13,6 +13,8 @@
 namespace kvd::rpc {
 namespace {
 
+constexpr size_t kHelloPaddingBytes = 16U << 10U;  // More than a jumbo frame holds.
+
 Incarnation Read(const peer_pb::Boot& in) {
   return {.counter = in.counter(), .nonce = in.nonce()};
 }
@@ -188,6 +190,7 @@ std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
                          .held_feature_level = in.held_feature_level(),
                          .started_by = in.started_by()};
   out.load.stall_cause = in.stall_cause();
+  for (const auto& each : in.incidents()) out.load.incidents.push_back(Incident::FromMessage(each));
   out.load.damage = ReadDamage(in);
   out.load.sentinel = {.address = in.sentinel_address(),
                        .epoch = in.sentinel_epoch(),
@@ -231,6 +234,7 @@ void Write(const node::Heartbeat& in, peer_pb::Heartbeat& out) {
   out.set_disk_stalled(in.load.disk_stalled);
   if (!in.load.stall_cause.empty()) out.set_stall_cause(in.load.stall_cause);
   if (!in.load.configured.started_by.empty()) out.set_started_by(in.load.configured.started_by);
+  for (const Incident& each : in.load.incidents) each.ToMessage(*out.add_incidents());
   out.set_draining(in.draining);
   out.set_unfit(in.unfit);
   out.set_weakened_partitions(in.weakened.partitions);
@@ -405,6 +409,7 @@ std::optional<topology::HelloRequest> FromProto(const peer_pb::HelloRequest& in)
   out.found = in.found();
   out.topology = in.topology();
   out.join = in.join();
+  out.is_large = !in.padding().empty();
   if (out.found && (out.join || out.envelope.cluster_id.is_nil())) return std::nullopt;
   return out;
 }
@@ -422,6 +427,7 @@ peer_pb::HelloRequest ToProto(const topology::HelloRequest& request) {
   out.set_found(request.found);
   out.set_topology(request.topology);
   out.set_join(request.join);
+  if (request.is_large) out.mutable_padding()->resize(kHelloPaddingBytes);
   return out;
 }
 
@@ -431,6 +437,7 @@ std::optional<topology::HelloResponse> FromProto(const peer_pb::HelloResponse& i
   if (!ReadUuid(in.bound_cluster_id(), out.bound.cluster_id)) return std::nullopt;
   if (!ReadUuid(in.bound_founder(), out.bound.founder)) return std::nullopt;
   out.topology = in.topology();
+  out.is_large = !in.padding().empty();
   if (in.has_refused()) out.refused = FromProto(in.refused());
   return out;
 }
@@ -442,6 +449,7 @@ peer_pb::HelloResponse ToProto(const topology::HelloResponse& response) {
   out.set_bound_cluster_id(WriteUuid(response.bound.cluster_id));
   out.set_bound_founder(WriteUuid(response.bound.founder));
   out.set_topology(response.topology);
+  if (response.is_large) out.mutable_padding()->resize(kHelloPaddingBytes);
   if (response.refused) *out.mutable_refused() = ToProto(*response.refused);
   return out;
 }

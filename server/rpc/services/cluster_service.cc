@@ -79,6 +79,10 @@ void ClusterService::StartQuestion(const char* method) {
     }
     if constexpr (std::is_same_v<Response, pb::GetStatusResponse>) {
       AddTraffic(port_.gateway.metrics(), call.response());
+      if (call.request().check_paths()) {
+        runtime_.TryPost(node::kFirstShard,
+                         [](node::Node& node, Instant now) { node.CheckPaths(now); });
+      }
     }
     const auto answer = [this, &call](std::optional<runtime::CollectedView> seen) {
       if (seen) AddLinkFailures(links_, seen->cluster);

@@ -63,6 +63,7 @@ ConnectionLimiter::ConnectionLimiter(Options options)
     : kind_(options.port),
       refusals_(std::move(options.refusals)),
       on_accepted_(std::move(options.on_accepted)),
+      on_full_(std::move(options.on_full)),
       flood_meter_(options.flood_meter),
       max_connections_(options.max_connections),
       stop_(eventfd(0, EFD_CLOEXEC)) {
@@ -168,7 +169,8 @@ void ConnectionLimiter::Run() {
   while (true) {
     const bool may_flood = flood_meter_ != nullptr && !connections_.empty();
     if (may_flood) CloseFloods();
-    const int timeout_ms = may_flood ? kFloodCheckMs : -1;
+    ReportIfFull();
+    const int timeout_ms = may_flood || full_for_ ? kFloodCheckMs : -1;
     if (poll(waiting.data(), waiting.size(), timeout_ms) < 0) continue;  // Interrupted.
     if (waiting.front().revents != 0) return;
     for (const pollfd& each : waiting) {
@@ -204,11 +206,13 @@ void ConnectionLimiter::LogWaiting(int error) {
 void ConnectionLimiter::Admit(int listener, int fd, const std::string& from) {
   if (!HasCapacity(from)) {
     close(fd);
+    full_for_ = from;
     return LogRejected(from);
   }
   const ino_t inode = InodeOf(fd);
   connections_.push_back({fd, inode, from});
   on_accepted_(connections_.size());
+  if (!HasCapacityNow(from)) full_for_ = from;
   grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters given;
   given.listener_fd = listener;
   given.fd = fd;
@@ -220,17 +224,29 @@ void ConnectionLimiter::Admit(int listener, int fd, const std::string& from) {
   handover_->Pass(on_failed, give, [&] { return InodeOf(fd) != inode; });
 }
 
-void ConnectionLimiter::LogRejected(const std::string& from) const {
+std::string ConnectionLimiter::WhyFull() const {
   const uint64_t files = FilesAllowed();
   const uint32_t most = Most();
-  std::string why;
   if (most < max_connections_.load()) {
-    why = fmt::format("this process may open {} files only; {}", files, HowToAllow(2 * files));
-  } else if (connections_.size() < most) {
-    why = fmt::format("one address has 7/8 of the {} that may be open", most);
-  } else {
-    why = fmt::format("{} are open, and no more may be", most);
+    return fmt::format("this process may open {} files only; {}", files, HowToAllow(2 * files));
   }
+  if (connections_.size() < most) {
+    return fmt::format("one address has 7/8 of the {} that may be open", most);
+  }
+  return fmt::format("{} are open, and no more may be", most);
+}
+
+void ConnectionLimiter::ReportIfFull() {
+  const Instant now = runtime::SteadyClock().Now();
+  if (!full_for_ || now < reported_at_ + kRecheckEvery) return;
+  reported_at_ = now;
+  ForgetClosed();
+  if (HasCapacityNow(*full_for_)) return full_for_.reset();
+  on_full_(WhyFull());
+}
+
+void ConnectionLimiter::LogRejected(const std::string& from) const {
+  std::string why = WhyFull();
   if (kind_ == Refusals::Port::kClients) why += " (limits.max_connections)";
   refusals_->Tell(
       fmt::format("full {}", port_),

@@ -50,6 +50,9 @@ class ConnectionLimiter {
     // Called on the limiter's thread for each new connection, with the number of open ones. Those
     // that were closed within the last second may still count.
     std::function<void(size_t open)> on_accepted = [](size_t) {};
+
+    // Called on the limiter's thread once a second, while some address would be turned away.
+    std::function<void(const std::string& why)> on_full = [](const std::string&) {};
   };
 
   explicit ConnectionLimiter(Options options);
@@ -104,6 +107,8 @@ class ConnectionLimiter {
   [[nodiscard]] uint32_t Most() const;
   [[nodiscard]] bool HasCapacity(const std::string& from);
   [[nodiscard]] bool HasCapacityNow(const std::string& from) const;
+  [[nodiscard]] std::string WhyFull() const;
+  void ReportIfFull();
   void LogRejected(const std::string& from) const;
   void ForgetClosed();
   void MeasureReads();
@@ -112,6 +117,7 @@ class ConnectionLimiter {
   const Refusals::Port kind_;
   const std::shared_ptr<Refusals> refusals_;  // Shared with connections that outlive `this`.
   const std::function<void(size_t)> on_accepted_;
+  const std::function<void(const std::string&)> on_full_;
   FloodMeter* const flood_meter_;
   std::atomic<uint32_t> max_connections_;
   std::vector<int> listeners_;
@@ -125,6 +131,8 @@ class ConnectionLimiter {
   std::vector<Connection> connections_;
   Instant checked_at_{};          // When it last looked for closed connections.
   std::clock_t measured_at_ = 0;  // The CPU time of the process when it last looked for floods.
+  std::optional<std::string> full_for_;  // The address that last met a limit, while that lasts.
+  Instant reported_at_{};
   std::optional<LingeringClose> lingering_;  // From Close() until CloseConnections().
 };
 

@@ -85,6 +85,69 @@ func (NodeState) EnumDescriptor() ([]byte, []int) {
 	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{0}
 }
 
+type Incident_Kind int32
+
+const (
+	Incident_KIND_UNSPECIFIED Incident_Kind = 0
+	Incident_KIND_CRASH       Incident_Kind = 1 // The node started after a stop that was not orderly.
+	Incident_KIND_PAUSE       Incident_Kind = 2 // The node did not run for half a second or more.
+	// The node lost `node` and reached it again. If only one end says so, the other was paused.
+	Incident_KIND_BROKEN_LINK      Incident_Kind = 3
+	Incident_KIND_CONNECTION_LIMIT Incident_Kind = 4 // The node turns clients away. `detail` says why, for display.
+	Incident_KIND_NO_INODES        Incident_Kind = 5 // The file system of its data can hardly create files.
+	// A process at the peer address `detail` asks to join under the name of the member `node`.
+	Incident_KIND_DUPLICATE_NAME Incident_Kind = 6
+)
+
+// Enum value maps for Incident_Kind.
+var (
+	Incident_Kind_name = map[int32]string{
+		0: "KIND_UNSPECIFIED",
+		1: "KIND_CRASH",
+		2: "KIND_PAUSE",
+		3: "KIND_BROKEN_LINK",
+		4: "KIND_CONNECTION_LIMIT",
+		5: "KIND_NO_INODES",
+		6: "KIND_DUPLICATE_NAME",
+	}
+	Incident_Kind_value = map[string]int32{
+		"KIND_UNSPECIFIED":      0,
+		"KIND_CRASH":            1,
+		"KIND_PAUSE":            2,
+		"KIND_BROKEN_LINK":      3,
+		"KIND_CONNECTION_LIMIT": 4,
+		"KIND_NO_INODES":        5,
+		"KIND_DUPLICATE_NAME":   6,
+	}
+)
+
+func (x Incident_Kind) Enum() *Incident_Kind {
+	p := new(Incident_Kind)
+	*p = x
+	return p
+}
+
+func (x Incident_Kind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Incident_Kind) Descriptor() protoreflect.EnumDescriptor {
+	return file_kvd_goclient_cluster_proto_enumTypes[1].Descriptor()
+}
+
+func (Incident_Kind) Type() protoreflect.EnumType {
+	return &file_kvd_goclient_cluster_proto_enumTypes[1]
+}
+
+func (x Incident_Kind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Incident_Kind.Descriptor instead.
+func (Incident_Kind) EnumDescriptor() ([]byte, []int) {
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{9, 0}
+}
+
 type PingRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -220,7 +283,12 @@ func (x *PingResponse) GetBase() uint64 {
 }
 
 type GetStatusRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The node starts to exchange 16 KiB with each member that it reaches, at most five times a
+	// second. Later responses have the result in NodeStatus.large_ms_ago.
+	CheckPaths bool `protobuf:"varint,1,opt,name=check_paths,json=checkPaths,proto3" json:"check_paths,omitempty"`
+	// Ignored. Tests the path from the client for large packets.
+	Padding       []byte `protobuf:"bytes,2,opt,name=padding,proto3" json:"padding,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -253,6 +321,20 @@ func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use GetStatusRequest.ProtoReflect.Descriptor instead.
 func (*GetStatusRequest) Descriptor() ([]byte, []int) {
 	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *GetStatusRequest) GetCheckPaths() bool {
+	if x != nil {
+		return x.CheckPaths
+	}
+	return false
+}
+
+func (x *GetStatusRequest) GetPadding() []byte {
+	if x != nil {
+		return x.Padding
+	}
+	return nil
 }
 
 type GetStatusResponse struct {
@@ -311,6 +393,8 @@ type GetStatusResponse struct {
 	// See Admin.SetPreference. At most one is set.
 	PreferredNode string `protobuf:"bytes,24,opt,name=preferred_node,json=preferredNode,proto3" json:"preferred_node,omitempty"`
 	PreferredZone string `protobuf:"bytes,25,opt,name=preferred_zone,json=preferredZone,proto3" json:"preferred_zone,omitempty"`
+	// The node heeds GetStatusRequest.check_paths. From feature level 10 on.
+	ChecksPaths   bool `protobuf:"varint,26,opt,name=checks_paths,json=checksPaths,proto3" json:"checks_paths,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -527,6 +611,13 @@ func (x *GetStatusResponse) GetPreferredZone() string {
 	return ""
 }
 
+func (x *GetStatusResponse) GetChecksPaths() bool {
+	if x != nil {
+		return x.ChecksPaths
+	}
+	return false
+}
+
 // The names of two nodes, sorted.
 type CutLink struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -741,7 +832,9 @@ type NodeStatus struct {
 	// The time until the node's maintenance ends, see Admin.SetMaintenance. 0: it is in none.
 	MaintenanceLeftMs uint64 `protobuf:"varint,14,opt,name=maintenance_left_ms,json=maintenanceLeftMs,proto3" json:"maintenance_left_ms,omitempty"`
 	// The highest feature level that the node accepts, as the topology records it. 0: not reported.
-	FeatureLevel  uint32 `protobuf:"varint,15,opt,name=feature_level,json=featureLevel,proto3" json:"feature_level,omitempty"`
+	FeatureLevel uint32 `protobuf:"varint,15,opt,name=feature_level,json=featureLevel,proto3" json:"feature_level,omitempty"`
+	// How long ago this node last passed GetStatusRequest.check_paths. Unset: never.
+	LargeMsAgo    *uint64 `protobuf:"varint,16,opt,name=large_ms_ago,json=largeMsAgo,proto3,oneof" json:"large_ms_ago,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -881,6 +974,13 @@ func (x *NodeStatus) GetFeatureLevel() uint32 {
 	return 0
 }
 
+func (x *NodeStatus) GetLargeMsAgo() uint64 {
+	if x != nil && x.LargeMsAgo != nil {
+		return *x.LargeMsAgo
+	}
+	return 0
+}
+
 type NodeLoad struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Keys      uint64                 `protobuf:"varint,1,opt,name=keys,proto3" json:"keys,omitempty"`
@@ -944,8 +1044,10 @@ type NodeLoad struct {
 	// shrank in the last 10 s. Both are 0 if the node has caught up. Releases before 0.11.0 count none.
 	CatchUpBytes          uint64 `protobuf:"varint,30,opt,name=catch_up_bytes,json=catchUpBytes,proto3" json:"catch_up_bytes,omitempty"`
 	CatchUpBytesPerSecond uint64 `protobuf:"varint,31,opt,name=catch_up_bytes_per_second,json=catchUpBytesPerSecond,proto3" json:"catch_up_bytes_per_second,omitempty"`
-	unknownFields         protoimpl.UnknownFields
-	sizeCache             protoimpl.SizeCache
+	// At most 8 of each kind. Releases before 0.13.0 report none.
+	Incidents     []*Incident `protobuf:"bytes,34,rep,name=incidents,proto3" json:"incidents,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *NodeLoad) Reset() {
@@ -1188,6 +1290,108 @@ func (x *NodeLoad) GetCatchUpBytesPerSecond() uint64 {
 	return 0
 }
 
+func (x *NodeLoad) GetIncidents() []*Incident {
+	if x != nil {
+		return x.Incidents
+	}
+	return nil
+}
+
+// A fault that a node has met lately. The first three kinds are reported from their third time on,
+// until 15 minutes have passed without one. The others are reported while they last.
+type Incident struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Kind       Incident_Kind          `protobuf:"varint,1,opt,name=kind,proto3,enum=kvd.goclient.Incident_Kind" json:"kind,omitempty"`
+	Node       string                 `protobuf:"bytes,2,opt,name=node,proto3" json:"node,omitempty"`
+	Detail     string                 `protobuf:"bytes,3,opt,name=detail,proto3" json:"detail,omitempty"`
+	Count      uint32                 `protobuf:"varint,4,opt,name=count,proto3" json:"count,omitempty"`
+	FirstMsAgo uint64                 `protobuf:"varint,5,opt,name=first_ms_ago,json=firstMsAgo,proto3" json:"first_ms_ago,omitempty"`
+	LastMsAgo  uint64                 `protobuf:"varint,6,opt,name=last_ms_ago,json=lastMsAgo,proto3" json:"last_ms_ago,omitempty"`
+	// False once the node has been free of the fault for much longer than between its occurrences.
+	Ongoing       bool `protobuf:"varint,7,opt,name=ongoing,proto3" json:"ongoing,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Incident) Reset() {
+	*x = Incident{}
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Incident) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Incident) ProtoMessage() {}
+
+func (x *Incident) ProtoReflect() protoreflect.Message {
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Incident.ProtoReflect.Descriptor instead.
+func (*Incident) Descriptor() ([]byte, []int) {
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *Incident) GetKind() Incident_Kind {
+	if x != nil {
+		return x.Kind
+	}
+	return Incident_KIND_UNSPECIFIED
+}
+
+func (x *Incident) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *Incident) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
+func (x *Incident) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *Incident) GetFirstMsAgo() uint64 {
+	if x != nil {
+		return x.FirstMsAgo
+	}
+	return 0
+}
+
+func (x *Incident) GetLastMsAgo() uint64 {
+	if x != nil {
+		return x.LastMsAgo
+	}
+	return 0
+}
+
+func (x *Incident) GetOngoing() bool {
+	if x != nil {
+		return x.Ongoing
+	}
+	return false
+}
+
 // What waits for transactions in the partitions that a node owns.
 type Locks struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1206,7 +1410,7 @@ type Locks struct {
 
 func (x *Locks) Reset() {
 	*x = Locks{}
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[9]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1218,7 +1422,7 @@ func (x *Locks) String() string {
 func (*Locks) ProtoMessage() {}
 
 func (x *Locks) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[9]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1231,7 +1435,7 @@ func (x *Locks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Locks.ProtoReflect.Descriptor instead.
 func (*Locks) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{9}
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Locks) GetIntents() uint32 {
@@ -1284,7 +1488,7 @@ type GetRingRequest struct {
 
 func (x *GetRingRequest) Reset() {
 	*x = GetRingRequest{}
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[10]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1296,7 +1500,7 @@ func (x *GetRingRequest) String() string {
 func (*GetRingRequest) ProtoMessage() {}
 
 func (x *GetRingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[10]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1309,7 +1513,7 @@ func (x *GetRingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRingRequest.ProtoReflect.Descriptor instead.
 func (*GetRingRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{10}
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 type GetRingResponse struct {
@@ -1337,7 +1541,7 @@ type GetRingResponse struct {
 
 func (x *GetRingResponse) Reset() {
 	*x = GetRingResponse{}
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[11]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1349,7 +1553,7 @@ func (x *GetRingResponse) String() string {
 func (*GetRingResponse) ProtoMessage() {}
 
 func (x *GetRingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[11]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1362,7 +1566,7 @@ func (x *GetRingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRingResponse.ProtoReflect.Descriptor instead.
 func (*GetRingResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{11}
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *GetRingResponse) GetCluster() string {
@@ -1450,7 +1654,7 @@ type RingNode struct {
 
 func (x *RingNode) Reset() {
 	*x = RingNode{}
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[12]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1462,7 +1666,7 @@ func (x *RingNode) String() string {
 func (*RingNode) ProtoMessage() {}
 
 func (x *RingNode) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[12]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1475,7 +1679,7 @@ func (x *RingNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RingNode.ProtoReflect.Descriptor instead.
 func (*RingNode) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{12}
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RingNode) GetName() string {
@@ -1538,7 +1742,7 @@ type RingPartition struct {
 
 func (x *RingPartition) Reset() {
 	*x = RingPartition{}
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[13]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1550,7 +1754,7 @@ func (x *RingPartition) String() string {
 func (*RingPartition) ProtoMessage() {}
 
 func (x *RingPartition) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[13]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1563,7 +1767,7 @@ func (x *RingPartition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RingPartition.ProtoReflect.Descriptor instead.
 func (*RingPartition) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{13}
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RingPartition) GetReplicas() []uint32 {
@@ -1615,8 +1819,11 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\tnode_uuid\x18\x04 \x01(\fR\bnodeUuid\x12\x18\n" +
 	"\aversion\x18\x05 \x01(\tR\aversion\x12#\n" +
 	"\rfeature_level\x18\x06 \x01(\rR\ffeatureLevel\x12\x12\n" +
-	"\x04base\x18\a \x01(\x04R\x04base\"\x12\n" +
-	"\x10GetStatusRequest\"\xe9\a\n" +
+	"\x04base\x18\a \x01(\x04R\x04base\"M\n" +
+	"\x10GetStatusRequest\x12\x1f\n" +
+	"\vcheck_paths\x18\x01 \x01(\bR\n" +
+	"checkPaths\x12\x18\n" +
+	"\apadding\x18\x02 \x01(\fR\apadding\"\x8c\b\n" +
 	"\x11GetStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x1d\n" +
 	"\n" +
@@ -1652,7 +1859,8 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\x12stalled_partitions\x18\x16 \x01(\rR\x11stalledPartitions\x12)\n" +
 	"\x10awaits_admission\x18\x17 \x01(\bR\x0fawaitsAdmission\x12%\n" +
 	"\x0epreferred_node\x18\x18 \x01(\tR\rpreferredNode\x12%\n" +
-	"\x0epreferred_zone\x18\x19 \x01(\tR\rpreferredZone\"7\n" +
+	"\x0epreferred_zone\x18\x19 \x01(\tR\rpreferredZone\x12!\n" +
+	"\fchecks_paths\x18\x1a \x01(\bR\vchecksPaths\"7\n" +
 	"\aCutLink\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\tR\x05first\x12\x16\n" +
 	"\x06second\x18\x02 \x01(\tR\x06second\"\x8f\x01\n" +
@@ -1665,7 +1873,7 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\bpromoted\x18\x05 \x01(\bR\bpromoted\"7\n" +
 	"\aTraffic\x12\x14\n" +
 	"\x05reads\x18\x01 \x03(\x04R\x05reads\x12\x16\n" +
-	"\x06writes\x18\x02 \x03(\x04R\x06writes\"\x8f\x04\n" +
+	"\x06writes\x18\x02 \x03(\x04R\x06writes\"\xc7\x04\n" +
 	"\n" +
 	"NodeStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
@@ -1683,9 +1891,12 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\x06behind\x18\f \x01(\x04H\x00R\x06behind\x88\x01\x01\x12)\n" +
 	"\x0eclock_ahead_ms\x18\r \x01(\x12H\x01R\fclockAheadMs\x88\x01\x01\x12.\n" +
 	"\x13maintenance_left_ms\x18\x0e \x01(\x04R\x11maintenanceLeftMs\x12#\n" +
-	"\rfeature_level\x18\x0f \x01(\rR\ffeatureLevelB\t\n" +
+	"\rfeature_level\x18\x0f \x01(\rR\ffeatureLevel\x12%\n" +
+	"\flarge_ms_ago\x18\x10 \x01(\x04H\x02R\n" +
+	"largeMsAgo\x88\x01\x01B\t\n" +
 	"\a_behindB\x11\n" +
-	"\x0f_clock_ahead_ms\"\xb6\t\n" +
+	"\x0f_clock_ahead_msB\x0f\n" +
+	"\r_large_ms_ago\"\xec\t\n" +
 	"\bNodeLoad\x12\x12\n" +
 	"\x04keys\x18\x01 \x01(\x04R\x04keys\x12\x1d\n" +
 	"\n" +
@@ -1720,7 +1931,27 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\x10standby_revision\x18- \x01(\rR\x0fstandbyRevision\x12.\n" +
 	"\x13ignores_file_access\x18\x1a \x01(\bR\x11ignoresFileAccess\x12$\n" +
 	"\x0ecatch_up_bytes\x18\x1e \x01(\x04R\fcatchUpBytes\x128\n" +
-	"\x19catch_up_bytes_per_second\x18\x1f \x01(\x04R\x15catchUpBytesPerSecond\"\xb5\x01\n" +
+	"\x19catch_up_bytes_per_second\x18\x1f \x01(\x04R\x15catchUpBytesPerSecond\x124\n" +
+	"\tincidents\x18\" \x03(\v2\x16.kvd.goclient.IncidentR\tincidents\"\xf6\x02\n" +
+	"\bIncident\x12/\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x1b.kvd.goclient.Incident.KindR\x04kind\x12\x12\n" +
+	"\x04node\x18\x02 \x01(\tR\x04node\x12\x16\n" +
+	"\x06detail\x18\x03 \x01(\tR\x06detail\x12\x14\n" +
+	"\x05count\x18\x04 \x01(\rR\x05count\x12 \n" +
+	"\ffirst_ms_ago\x18\x05 \x01(\x04R\n" +
+	"firstMsAgo\x12\x1e\n" +
+	"\vlast_ms_ago\x18\x06 \x01(\x04R\tlastMsAgo\x12\x18\n" +
+	"\aongoing\x18\a \x01(\bR\aongoing\"\x9a\x01\n" +
+	"\x04Kind\x12\x14\n" +
+	"\x10KIND_UNSPECIFIED\x10\x00\x12\x0e\n" +
+	"\n" +
+	"KIND_CRASH\x10\x01\x12\x0e\n" +
+	"\n" +
+	"KIND_PAUSE\x10\x02\x12\x14\n" +
+	"\x10KIND_BROKEN_LINK\x10\x03\x12\x19\n" +
+	"\x15KIND_CONNECTION_LIMIT\x10\x04\x12\x12\n" +
+	"\x0eKIND_NO_INODES\x10\x05\x12\x17\n" +
+	"\x13KIND_DUPLICATE_NAME\x10\x06\"\xb5\x01\n" +
 	"\x05Locks\x12\x18\n" +
 	"\aintents\x18\x01 \x01(\rR\aintents\x12\x18\n" +
 	"\awaiters\x18\x02 \x01(\rR\awaiters\x12\x1b\n" +
@@ -1783,47 +2014,51 @@ func file_kvd_goclient_cluster_proto_rawDescGZIP() []byte {
 	return file_kvd_goclient_cluster_proto_rawDescData
 }
 
-var file_kvd_goclient_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_kvd_goclient_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_kvd_goclient_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_kvd_goclient_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_kvd_goclient_cluster_proto_goTypes = []any{
 	(NodeState)(0),            // 0: kvd.goclient.NodeState
-	(*PingRequest)(nil),       // 1: kvd.goclient.PingRequest
-	(*PingResponse)(nil),      // 2: kvd.goclient.PingResponse
-	(*GetStatusRequest)(nil),  // 3: kvd.goclient.GetStatusRequest
-	(*GetStatusResponse)(nil), // 4: kvd.goclient.GetStatusResponse
-	(*CutLink)(nil),           // 5: kvd.goclient.CutLink
-	(*Standby)(nil),           // 6: kvd.goclient.Standby
-	(*Traffic)(nil),           // 7: kvd.goclient.Traffic
-	(*NodeStatus)(nil),        // 8: kvd.goclient.NodeStatus
-	(*NodeLoad)(nil),          // 9: kvd.goclient.NodeLoad
-	(*Locks)(nil),             // 10: kvd.goclient.Locks
-	(*GetRingRequest)(nil),    // 11: kvd.goclient.GetRingRequest
-	(*GetRingResponse)(nil),   // 12: kvd.goclient.GetRingResponse
-	(*RingNode)(nil),          // 13: kvd.goclient.RingNode
-	(*RingPartition)(nil),     // 14: kvd.goclient.RingPartition
+	(Incident_Kind)(0),        // 1: kvd.goclient.Incident.Kind
+	(*PingRequest)(nil),       // 2: kvd.goclient.PingRequest
+	(*PingResponse)(nil),      // 3: kvd.goclient.PingResponse
+	(*GetStatusRequest)(nil),  // 4: kvd.goclient.GetStatusRequest
+	(*GetStatusResponse)(nil), // 5: kvd.goclient.GetStatusResponse
+	(*CutLink)(nil),           // 6: kvd.goclient.CutLink
+	(*Standby)(nil),           // 7: kvd.goclient.Standby
+	(*Traffic)(nil),           // 8: kvd.goclient.Traffic
+	(*NodeStatus)(nil),        // 9: kvd.goclient.NodeStatus
+	(*NodeLoad)(nil),          // 10: kvd.goclient.NodeLoad
+	(*Incident)(nil),          // 11: kvd.goclient.Incident
+	(*Locks)(nil),             // 12: kvd.goclient.Locks
+	(*GetRingRequest)(nil),    // 13: kvd.goclient.GetRingRequest
+	(*GetRingResponse)(nil),   // 14: kvd.goclient.GetRingResponse
+	(*RingNode)(nil),          // 15: kvd.goclient.RingNode
+	(*RingPartition)(nil),     // 16: kvd.goclient.RingPartition
 }
 var file_kvd_goclient_cluster_proto_depIdxs = []int32{
-	8,  // 0: kvd.goclient.GetStatusResponse.nodes:type_name -> kvd.goclient.NodeStatus
-	7,  // 1: kvd.goclient.GetStatusResponse.traffic:type_name -> kvd.goclient.Traffic
-	5,  // 2: kvd.goclient.GetStatusResponse.cut_links:type_name -> kvd.goclient.CutLink
-	6,  // 3: kvd.goclient.GetStatusResponse.standbys:type_name -> kvd.goclient.Standby
+	9,  // 0: kvd.goclient.GetStatusResponse.nodes:type_name -> kvd.goclient.NodeStatus
+	8,  // 1: kvd.goclient.GetStatusResponse.traffic:type_name -> kvd.goclient.Traffic
+	6,  // 2: kvd.goclient.GetStatusResponse.cut_links:type_name -> kvd.goclient.CutLink
+	7,  // 3: kvd.goclient.GetStatusResponse.standbys:type_name -> kvd.goclient.Standby
 	0,  // 4: kvd.goclient.NodeStatus.state:type_name -> kvd.goclient.NodeState
-	9,  // 5: kvd.goclient.NodeStatus.load:type_name -> kvd.goclient.NodeLoad
-	10, // 6: kvd.goclient.NodeLoad.locks:type_name -> kvd.goclient.Locks
-	13, // 7: kvd.goclient.GetRingResponse.nodes:type_name -> kvd.goclient.RingNode
-	14, // 8: kvd.goclient.GetRingResponse.partitions:type_name -> kvd.goclient.RingPartition
-	0,  // 9: kvd.goclient.RingNode.state:type_name -> kvd.goclient.NodeState
-	1,  // 10: kvd.goclient.Cluster.Ping:input_type -> kvd.goclient.PingRequest
-	3,  // 11: kvd.goclient.Cluster.GetStatus:input_type -> kvd.goclient.GetStatusRequest
-	11, // 12: kvd.goclient.Cluster.GetRing:input_type -> kvd.goclient.GetRingRequest
-	2,  // 13: kvd.goclient.Cluster.Ping:output_type -> kvd.goclient.PingResponse
-	4,  // 14: kvd.goclient.Cluster.GetStatus:output_type -> kvd.goclient.GetStatusResponse
-	12, // 15: kvd.goclient.Cluster.GetRing:output_type -> kvd.goclient.GetRingResponse
-	13, // [13:16] is the sub-list for method output_type
-	10, // [10:13] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	10, // 5: kvd.goclient.NodeStatus.load:type_name -> kvd.goclient.NodeLoad
+	12, // 6: kvd.goclient.NodeLoad.locks:type_name -> kvd.goclient.Locks
+	11, // 7: kvd.goclient.NodeLoad.incidents:type_name -> kvd.goclient.Incident
+	1,  // 8: kvd.goclient.Incident.kind:type_name -> kvd.goclient.Incident.Kind
+	15, // 9: kvd.goclient.GetRingResponse.nodes:type_name -> kvd.goclient.RingNode
+	16, // 10: kvd.goclient.GetRingResponse.partitions:type_name -> kvd.goclient.RingPartition
+	0,  // 11: kvd.goclient.RingNode.state:type_name -> kvd.goclient.NodeState
+	2,  // 12: kvd.goclient.Cluster.Ping:input_type -> kvd.goclient.PingRequest
+	4,  // 13: kvd.goclient.Cluster.GetStatus:input_type -> kvd.goclient.GetStatusRequest
+	13, // 14: kvd.goclient.Cluster.GetRing:input_type -> kvd.goclient.GetRingRequest
+	3,  // 15: kvd.goclient.Cluster.Ping:output_type -> kvd.goclient.PingResponse
+	5,  // 16: kvd.goclient.Cluster.GetStatus:output_type -> kvd.goclient.GetStatusResponse
+	14, // 17: kvd.goclient.Cluster.GetRing:output_type -> kvd.goclient.GetRingResponse
+	15, // [15:18] is the sub-list for method output_type
+	12, // [12:15] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_kvd_goclient_cluster_proto_init() }
@@ -1837,8 +2072,8 @@ func file_kvd_goclient_cluster_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvd_goclient_cluster_proto_rawDesc), len(file_kvd_goclient_cluster_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   14,
+			NumEnums:      2,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

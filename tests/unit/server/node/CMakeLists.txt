@@ -1,6 +1,6 @@
 kvd_test(node_test
   SOURCES access_test.cc congestion_window_test.cc log_retention_test.cc catch_up_health_test.cc maintenance_test.cc transfer_budget_test.cc
-          preference_test.cc shard_notes_test.cc
+          incidents_test.cc preference_test.cc shard_notes_test.cc
           administration_test.cc confirmation_test.cc copy_claims_test.cc counts_test.cc
           damage_test.cc expiry_test.cc failover_test.cc
           feature_level_test.cc first_index_test.cc forwarding_test.cc founding_test.cc

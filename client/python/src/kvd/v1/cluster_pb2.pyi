@@ -49,14 +49,19 @@ class GetRingResponse(_message.Message):
     def __init__(self, cluster: _Optional[str] = ..., cluster_id: _Optional[bytes] = ..., epoch: _Optional[int] = ..., replication: _Optional[int] = ..., nodes: _Optional[_Iterable[_Union[RingNode, _Mapping]]] = ..., partitions: _Optional[_Iterable[_Union[RingPartition, _Mapping]]] = ..., key_tags: bool = ..., base: _Optional[int] = ..., preferred_node: _Optional[str] = ..., preferred_zone: _Optional[str] = ...) -> None: ...
 
 class GetStatusRequest(_message.Message):
-    __slots__ = []
-    def __init__(self) -> None: ...
+    __slots__ = ["check_paths", "padding"]
+    CHECK_PATHS_FIELD_NUMBER: _ClassVar[int]
+    PADDING_FIELD_NUMBER: _ClassVar[int]
+    check_paths: bool
+    padding: bytes
+    def __init__(self, check_paths: bool = ..., padding: _Optional[bytes] = ...) -> None: ...
 
 class GetStatusResponse(_message.Message):
-    __slots__ = ["allows_parts", "answered_by", "awaits_admission", "clock_ms", "cluster", "cluster_id", "cut_links", "epoch", "first_index", "halted", "leaderless", "max_key_bytes", "max_value_bytes", "nodes", "partitions", "preferred_node", "preferred_zone", "replication", "replication_wished", "settling", "stalled_partitions", "standbys", "traffic", "waiting_for", "weakened_partitions", "weakened_system_group"]
+    __slots__ = ["allows_parts", "answered_by", "awaits_admission", "checks_paths", "clock_ms", "cluster", "cluster_id", "cut_links", "epoch", "first_index", "halted", "leaderless", "max_key_bytes", "max_value_bytes", "nodes", "partitions", "preferred_node", "preferred_zone", "replication", "replication_wished", "settling", "stalled_partitions", "standbys", "traffic", "waiting_for", "weakened_partitions", "weakened_system_group"]
     ALLOWS_PARTS_FIELD_NUMBER: _ClassVar[int]
     ANSWERED_BY_FIELD_NUMBER: _ClassVar[int]
     AWAITS_ADMISSION_FIELD_NUMBER: _ClassVar[int]
+    CHECKS_PATHS_FIELD_NUMBER: _ClassVar[int]
     CLOCK_MS_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
@@ -83,6 +88,7 @@ class GetStatusResponse(_message.Message):
     allows_parts: bool
     answered_by: str
     awaits_admission: bool
+    checks_paths: bool
     clock_ms: int
     cluster: str
     cluster_id: bytes
@@ -106,7 +112,34 @@ class GetStatusResponse(_message.Message):
     waiting_for: str
     weakened_partitions: int
     weakened_system_group: bool
-    def __init__(self, cluster: _Optional[str] = ..., cluster_id: _Optional[bytes] = ..., epoch: _Optional[int] = ..., partitions: _Optional[int] = ..., replication: _Optional[int] = ..., replication_wished: _Optional[int] = ..., answered_by: _Optional[str] = ..., nodes: _Optional[_Iterable[_Union[NodeStatus, _Mapping]]] = ..., waiting_for: _Optional[str] = ..., leaderless: _Optional[int] = ..., halted: _Optional[str] = ..., weakened_partitions: _Optional[int] = ..., weakened_system_group: bool = ..., traffic: _Optional[_Union[Traffic, _Mapping]] = ..., settling: bool = ..., first_index: _Optional[int] = ..., clock_ms: _Optional[int] = ..., max_key_bytes: _Optional[int] = ..., max_value_bytes: _Optional[int] = ..., cut_links: _Optional[_Iterable[_Union[CutLink, _Mapping]]] = ..., allows_parts: bool = ..., standbys: _Optional[_Iterable[_Union[Standby, _Mapping]]] = ..., stalled_partitions: _Optional[int] = ..., awaits_admission: bool = ..., preferred_node: _Optional[str] = ..., preferred_zone: _Optional[str] = ...) -> None: ...
+    def __init__(self, cluster: _Optional[str] = ..., cluster_id: _Optional[bytes] = ..., epoch: _Optional[int] = ..., partitions: _Optional[int] = ..., replication: _Optional[int] = ..., replication_wished: _Optional[int] = ..., answered_by: _Optional[str] = ..., nodes: _Optional[_Iterable[_Union[NodeStatus, _Mapping]]] = ..., waiting_for: _Optional[str] = ..., leaderless: _Optional[int] = ..., halted: _Optional[str] = ..., weakened_partitions: _Optional[int] = ..., weakened_system_group: bool = ..., traffic: _Optional[_Union[Traffic, _Mapping]] = ..., settling: bool = ..., first_index: _Optional[int] = ..., clock_ms: _Optional[int] = ..., max_key_bytes: _Optional[int] = ..., max_value_bytes: _Optional[int] = ..., cut_links: _Optional[_Iterable[_Union[CutLink, _Mapping]]] = ..., allows_parts: bool = ..., standbys: _Optional[_Iterable[_Union[Standby, _Mapping]]] = ..., stalled_partitions: _Optional[int] = ..., awaits_admission: bool = ..., preferred_node: _Optional[str] = ..., preferred_zone: _Optional[str] = ..., checks_paths: bool = ...) -> None: ...
+
+class Incident(_message.Message):
+    __slots__ = ["count", "detail", "first_ms_ago", "kind", "last_ms_ago", "node", "ongoing"]
+    class Kind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+        __slots__ = []
+    COUNT_FIELD_NUMBER: _ClassVar[int]
+    DETAIL_FIELD_NUMBER: _ClassVar[int]
+    FIRST_MS_AGO_FIELD_NUMBER: _ClassVar[int]
+    KIND_BROKEN_LINK: Incident.Kind
+    KIND_CONNECTION_LIMIT: Incident.Kind
+    KIND_CRASH: Incident.Kind
+    KIND_DUPLICATE_NAME: Incident.Kind
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    KIND_NO_INODES: Incident.Kind
+    KIND_PAUSE: Incident.Kind
+    KIND_UNSPECIFIED: Incident.Kind
+    LAST_MS_AGO_FIELD_NUMBER: _ClassVar[int]
+    NODE_FIELD_NUMBER: _ClassVar[int]
+    ONGOING_FIELD_NUMBER: _ClassVar[int]
+    count: int
+    detail: str
+    first_ms_ago: int
+    kind: Incident.Kind
+    last_ms_ago: int
+    node: str
+    ongoing: bool
+    def __init__(self, kind: _Optional[_Union[Incident.Kind, str]] = ..., node: _Optional[str] = ..., detail: _Optional[str] = ..., count: _Optional[int] = ..., first_ms_ago: _Optional[int] = ..., last_ms_ago: _Optional[int] = ..., ongoing: bool = ...) -> None: ...
 
 class Locks(_message.Message):
     __slots__ = ["has_transactions", "home", "intents", "oldest_ms", "partition", "waiters"]
@@ -125,7 +158,7 @@ class Locks(_message.Message):
     def __init__(self, intents: _Optional[int] = ..., waiters: _Optional[int] = ..., oldest_ms: _Optional[int] = ..., partition: _Optional[int] = ..., home: _Optional[int] = ..., has_transactions: bool = ...) -> None: ...
 
 class NodeLoad(_message.Message):
-    __slots__ = ["access_revision", "awaited_snapshots", "catch_up_bytes", "catch_up_bytes_per_second", "damaged", "damaged_partitions", "disk_bytes", "disk_capacity_bytes", "disk_free_bytes", "disk_full", "disk_stalled", "halted_partitions", "held_feature_level", "ignores_file_access", "keys", "largest_partition", "largest_partition_keys", "locks", "memory_limit_bytes", "memory_needed_bytes", "reload_failed", "renewal_obstacle", "rules_variant", "stall_cause", "standby_revision", "started_by", "uptime_ms", "users_variant", "version", "wall_clock_ahead_ms"]
+    __slots__ = ["access_revision", "awaited_snapshots", "catch_up_bytes", "catch_up_bytes_per_second", "damaged", "damaged_partitions", "disk_bytes", "disk_capacity_bytes", "disk_free_bytes", "disk_full", "disk_stalled", "halted_partitions", "held_feature_level", "ignores_file_access", "incidents", "keys", "largest_partition", "largest_partition_keys", "locks", "memory_limit_bytes", "memory_needed_bytes", "reload_failed", "renewal_obstacle", "rules_variant", "stall_cause", "standby_revision", "started_by", "uptime_ms", "users_variant", "version", "wall_clock_ahead_ms"]
     ACCESS_REVISION_FIELD_NUMBER: _ClassVar[int]
     AWAITED_SNAPSHOTS_FIELD_NUMBER: _ClassVar[int]
     CATCH_UP_BYTES_FIELD_NUMBER: _ClassVar[int]
@@ -140,6 +173,7 @@ class NodeLoad(_message.Message):
     HALTED_PARTITIONS_FIELD_NUMBER: _ClassVar[int]
     HELD_FEATURE_LEVEL_FIELD_NUMBER: _ClassVar[int]
     IGNORES_FILE_ACCESS_FIELD_NUMBER: _ClassVar[int]
+    INCIDENTS_FIELD_NUMBER: _ClassVar[int]
     KEYS_FIELD_NUMBER: _ClassVar[int]
     LARGEST_PARTITION_FIELD_NUMBER: _ClassVar[int]
     LARGEST_PARTITION_KEYS_FIELD_NUMBER: _ClassVar[int]
@@ -170,6 +204,7 @@ class NodeLoad(_message.Message):
     halted_partitions: _containers.RepeatedScalarFieldContainer[int]
     held_feature_level: int
     ignores_file_access: bool
+    incidents: _containers.RepeatedCompositeFieldContainer[Incident]
     keys: int
     largest_partition: int
     largest_partition_keys: int
@@ -186,14 +221,15 @@ class NodeLoad(_message.Message):
     users_variant: int
     version: str
     wall_clock_ahead_ms: int
-    def __init__(self, keys: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., uptime_ms: _Optional[int] = ..., version: _Optional[str] = ..., disk_free_bytes: _Optional[int] = ..., disk_capacity_bytes: _Optional[int] = ..., disk_full: bool = ..., disk_stalled: bool = ..., stall_cause: _Optional[str] = ..., started_by: _Optional[str] = ..., largest_partition: _Optional[int] = ..., largest_partition_keys: _Optional[int] = ..., awaited_snapshots: _Optional[int] = ..., damaged: bool = ..., wall_clock_ahead_ms: _Optional[int] = ..., locks: _Optional[_Union[Locks, _Mapping]] = ..., rules_variant: _Optional[int] = ..., users_variant: _Optional[int] = ..., reload_failed: bool = ..., damaged_partitions: _Optional[_Iterable[int]] = ..., halted_partitions: _Optional[_Iterable[int]] = ..., renewal_obstacle: _Optional[str] = ..., memory_needed_bytes: _Optional[int] = ..., memory_limit_bytes: _Optional[int] = ..., held_feature_level: _Optional[int] = ..., access_revision: _Optional[int] = ..., standby_revision: _Optional[int] = ..., ignores_file_access: bool = ..., catch_up_bytes: _Optional[int] = ..., catch_up_bytes_per_second: _Optional[int] = ...) -> None: ...
+    def __init__(self, keys: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., uptime_ms: _Optional[int] = ..., version: _Optional[str] = ..., disk_free_bytes: _Optional[int] = ..., disk_capacity_bytes: _Optional[int] = ..., disk_full: bool = ..., disk_stalled: bool = ..., stall_cause: _Optional[str] = ..., started_by: _Optional[str] = ..., largest_partition: _Optional[int] = ..., largest_partition_keys: _Optional[int] = ..., awaited_snapshots: _Optional[int] = ..., damaged: bool = ..., wall_clock_ahead_ms: _Optional[int] = ..., locks: _Optional[_Union[Locks, _Mapping]] = ..., rules_variant: _Optional[int] = ..., users_variant: _Optional[int] = ..., reload_failed: bool = ..., damaged_partitions: _Optional[_Iterable[int]] = ..., halted_partitions: _Optional[_Iterable[int]] = ..., renewal_obstacle: _Optional[str] = ..., memory_needed_bytes: _Optional[int] = ..., memory_limit_bytes: _Optional[int] = ..., held_feature_level: _Optional[int] = ..., access_revision: _Optional[int] = ..., standby_revision: _Optional[int] = ..., ignores_file_access: bool = ..., catch_up_bytes: _Optional[int] = ..., catch_up_bytes_per_second: _Optional[int] = ..., incidents: _Optional[_Iterable[_Union[Incident, _Mapping]]] = ...) -> None: ...
 
 class NodeStatus(_message.Message):
-    __slots__ = ["address", "behind", "clock_ahead_ms", "feature_level", "load", "maintenance_left_ms", "name", "owned", "peer_address", "replicas", "silent_ms", "silent_reason", "state", "uuid", "zone"]
+    __slots__ = ["address", "behind", "clock_ahead_ms", "feature_level", "large_ms_ago", "load", "maintenance_left_ms", "name", "owned", "peer_address", "replicas", "silent_ms", "silent_reason", "state", "uuid", "zone"]
     ADDRESS_FIELD_NUMBER: _ClassVar[int]
     BEHIND_FIELD_NUMBER: _ClassVar[int]
     CLOCK_AHEAD_MS_FIELD_NUMBER: _ClassVar[int]
     FEATURE_LEVEL_FIELD_NUMBER: _ClassVar[int]
+    LARGE_MS_AGO_FIELD_NUMBER: _ClassVar[int]
     LOAD_FIELD_NUMBER: _ClassVar[int]
     MAINTENANCE_LEFT_MS_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
@@ -209,6 +245,7 @@ class NodeStatus(_message.Message):
     behind: int
     clock_ahead_ms: int
     feature_level: int
+    large_ms_ago: int
     load: NodeLoad
     maintenance_left_ms: int
     name: str
@@ -220,7 +257,7 @@ class NodeStatus(_message.Message):
     state: NodeState
     uuid: bytes
     zone: str
-    def __init__(self, name: _Optional[str] = ..., uuid: _Optional[bytes] = ..., address: _Optional[str] = ..., peer_address: _Optional[str] = ..., zone: _Optional[str] = ..., state: _Optional[_Union[NodeState, str]] = ..., silent_ms: _Optional[int] = ..., silent_reason: _Optional[str] = ..., owned: _Optional[int] = ..., replicas: _Optional[int] = ..., load: _Optional[_Union[NodeLoad, _Mapping]] = ..., behind: _Optional[int] = ..., clock_ahead_ms: _Optional[int] = ..., maintenance_left_ms: _Optional[int] = ..., feature_level: _Optional[int] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., uuid: _Optional[bytes] = ..., address: _Optional[str] = ..., peer_address: _Optional[str] = ..., zone: _Optional[str] = ..., state: _Optional[_Union[NodeState, str]] = ..., silent_ms: _Optional[int] = ..., silent_reason: _Optional[str] = ..., owned: _Optional[int] = ..., replicas: _Optional[int] = ..., load: _Optional[_Union[NodeLoad, _Mapping]] = ..., behind: _Optional[int] = ..., clock_ahead_ms: _Optional[int] = ..., maintenance_left_ms: _Optional[int] = ..., feature_level: _Optional[int] = ..., large_ms_ago: _Optional[int] = ...) -> None: ...
 
 class PingRequest(_message.Message):
     __slots__ = []

@@ -27,6 +27,8 @@ export interface PingResponse {
 }
 
 export interface GetStatusRequest {
+  checkPaths: boolean;
+  padding: Buffer;
 }
 
 export interface GetStatusResponse {
@@ -56,6 +58,7 @@ export interface GetStatusResponse {
   awaitsAdmission: boolean;
   preferredNode: string;
   preferredZone: string;
+  checksPaths: boolean;
 }
 
 export interface CutLink {
@@ -92,6 +95,7 @@ export interface NodeStatus {
   clockAheadMs?: bigint | undefined;
   maintenanceLeftMs: bigint;
   featureLevel: number;
+  largeMsAgo?: bigint | undefined;
 }
 
 export interface NodeLoad {
@@ -125,6 +129,27 @@ export interface NodeLoad {
   ignoresFileAccess: boolean;
   catchUpBytes: bigint;
   catchUpBytesPerSecond: bigint;
+  incidents: Incident[];
+}
+
+export interface Incident {
+  kind: Incident_Kind;
+  node: string;
+  detail: string;
+  count: number;
+  firstMsAgo: bigint;
+  lastMsAgo: bigint;
+  ongoing: boolean;
+}
+
+export enum Incident_Kind {
+  KIND_UNSPECIFIED = 0,
+  KIND_CRASH = 1,
+  KIND_PAUSE = 2,
+  KIND_BROKEN_LINK = 3,
+  KIND_CONNECTION_LIMIT = 4,
+  KIND_NO_INODES = 5,
+  KIND_DUPLICATE_NAME = 6,
 }
 
 export interface Locks {
@@ -328,11 +353,17 @@ export const PingResponse: MessageFns<PingResponse> = {
 };
 
 function createBaseGetStatusRequest(): GetStatusRequest {
-  return {};
+  return { checkPaths: false, padding: Buffer.alloc(0) };
 }
 
 export const GetStatusRequest: MessageFns<GetStatusRequest> = {
-  encode(_: GetStatusRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: GetStatusRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.checkPaths !== false) {
+      writer.uint32(8).bool(message.checkPaths);
+    }
+    if (message.padding.length !== 0) {
+      writer.uint32(18).bytes(message.padding);
+    }
     return writer;
   },
 
@@ -349,6 +380,22 @@ export const GetStatusRequest: MessageFns<GetStatusRequest> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.checkPaths = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.padding = Buffer.from(reader.bytes());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -390,6 +437,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     awaitsAdmission: false,
     preferredNode: "",
     preferredZone: "",
+    checksPaths: false,
   };
 }
 
@@ -487,6 +535,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.preferredZone !== "") {
       writer.uint32(202).string(message.preferredZone);
+    }
+    if (message.checksPaths !== false) {
+      writer.uint32(208).bool(message.checksPaths);
     }
     return writer;
   },
@@ -710,6 +761,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             }
 
             message.preferredZone = reader.string();
+            continue;
+          }
+          case 26: {
+            if (tag !== 208) {
+              break;
+            }
+
+            message.checksPaths = reader.bool();
             continue;
           }
         }
@@ -983,6 +1042,7 @@ function createBaseNodeStatus(): NodeStatus {
     clockAheadMs: undefined,
     maintenanceLeftMs: 0n,
     featureLevel: 0,
+    largeMsAgo: undefined,
   };
 }
 
@@ -1044,6 +1104,12 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     }
     if (message.featureLevel !== 0) {
       writer.uint32(120).uint32(message.featureLevel);
+    }
+    if (message.largeMsAgo !== undefined) {
+      if (BigInt.asUintN(64, message.largeMsAgo) !== message.largeMsAgo) {
+        throw new globalThis.Error("value provided for field message.largeMsAgo of type uint64 too large");
+      }
+      writer.uint32(128).uint64(message.largeMsAgo);
     }
     return writer;
   },
@@ -1181,6 +1247,14 @@ export const NodeStatus: MessageFns<NodeStatus> = {
             message.featureLevel = reader.uint32();
             continue;
           }
+          case 16: {
+            if (tag !== 128) {
+              break;
+            }
+
+            message.largeMsAgo = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1226,6 +1300,7 @@ function createBaseNodeLoad(): NodeLoad {
     ignoresFileAccess: false,
     catchUpBytes: 0n,
     catchUpBytesPerSecond: 0n,
+    incidents: [],
   };
 }
 
@@ -1361,6 +1436,9 @@ export const NodeLoad: MessageFns<NodeLoad> = {
         throw new globalThis.Error("value provided for field message.catchUpBytesPerSecond of type uint64 too large");
       }
       writer.uint32(248).uint64(message.catchUpBytesPerSecond);
+    }
+    for (const v of message.incidents) {
+      Incident.encode(v!, writer.uint32(274).fork()).join();
     }
     return writer;
   },
@@ -1636,6 +1714,132 @@ export const NodeLoad: MessageFns<NodeLoad> = {
             }
 
             message.catchUpBytesPerSecond = reader.uint64() as bigint;
+            continue;
+          }
+          case 34: {
+            if (tag !== 274) {
+              break;
+            }
+
+            message.incidents.push(Incident.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseIncident(): Incident {
+  return { kind: 0, node: "", detail: "", count: 0, firstMsAgo: 0n, lastMsAgo: 0n, ongoing: false };
+}
+
+export const Incident: MessageFns<Incident> = {
+  encode(message: Incident, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== 0) {
+      writer.uint32(8).int32(message.kind);
+    }
+    if (message.node !== "") {
+      writer.uint32(18).string(message.node);
+    }
+    if (message.detail !== "") {
+      writer.uint32(26).string(message.detail);
+    }
+    if (message.count !== 0) {
+      writer.uint32(32).uint32(message.count);
+    }
+    if (message.firstMsAgo !== 0n) {
+      if (BigInt.asUintN(64, message.firstMsAgo) !== message.firstMsAgo) {
+        throw new globalThis.Error("value provided for field message.firstMsAgo of type uint64 too large");
+      }
+      writer.uint32(40).uint64(message.firstMsAgo);
+    }
+    if (message.lastMsAgo !== 0n) {
+      if (BigInt.asUintN(64, message.lastMsAgo) !== message.lastMsAgo) {
+        throw new globalThis.Error("value provided for field message.lastMsAgo of type uint64 too large");
+      }
+      writer.uint32(48).uint64(message.lastMsAgo);
+    }
+    if (message.ongoing !== false) {
+      writer.uint32(56).bool(message.ongoing);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Incident {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseIncident();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.kind = reader.int32() as any;
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.detail = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.firstMsAgo = reader.uint64() as bigint;
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.lastMsAgo = reader.uint64() as bigint;
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.ongoing = reader.bool();
             continue;
           }
         }
