@@ -13,7 +13,7 @@
 namespace kvd {
 
 struct Incident {
-  // The numbers are those of the protocol. A newer release may report others.
+  // The numbers are those of the protocol. The kinds after kBrokenLink are lasting states.
   enum class Kind : int32_t {
     kCrash = 1,
     kPause = 2,

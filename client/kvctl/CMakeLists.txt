@@ -11,7 +11,7 @@ kvd_module(client/kvctl
           jobs/commands_change.cc jobs/commands_jobs.cc jobs/follow.cc jobs/progress.cc
           jobs/commands_maintenance.cc jobs/refresh.cc jobs/render_jobs.cc jobs/render_plan.cc
           jobs/rollout.cc
-          health/absence.cc health/advice.cc health/crowding.cc
+          health/absence.cc health/advice.cc health/crowding.cc health/incident_checks.cc
           health/explanation.cc health/health.cc health/link_faults.cc health/node_checks.cc
           health/node_texts.cc health/outlook.cc health/ownership.cc
           health/placement_checks.cc health/preference.cc health/reach_checks.cc

@@ -21,18 +21,13 @@ constexpr Duration kReportedFromPaused = std::chrono::seconds(3);
 constexpr Duration kAftermathOfPause = std::chrono::seconds(2);
 
 bool IsStateKind(Incident::Kind kind) {
-  return kind != Incident::Kind::kCrash && kind != Incident::Kind::kPause &&
-         kind != Incident::Kind::kBrokenLink;
+  return kind > Incident::Kind::kBrokenLink;
 }
 
 }  // namespace
 
-bool Incidents::Series::IsForgotten(Instant now) const {
-  return now - last_at >= (IsStateKind(incident.kind) ? kStateRemembered : kSeriesRemembered);
-}
-
 void Incidents::Note(const Incident& incident, Instant at, Duration paused) {
-  std::erase_if(series_, [at](const Series& each) { return each.IsForgotten(at); });
+  std::erase_if(series_, [at](const Series& each) { return at >= each.forgotten_at; });
   const auto is_of_kind = [&](const Series& each) { return each.incident.kind == incident.kind; };
   auto series = std::ranges::find_if(series_, [&](const Series& each) {
     return is_of_kind(each) && each.incident.node == incident.node &&
@@ -45,6 +40,7 @@ void Incidents::Note(const Incident& incident, Instant at, Duration paused) {
   series->paused += paused;
   ++series->incident.count;
   series->last_at = at;
+  series->forgotten_at = at + (IsStateKind(incident.kind) ? kStateRemembered : kSeriesRemembered);
 }
 
 void Incidents::OnBeat(Duration late_by, Instant now) {
@@ -53,12 +49,8 @@ void Incidents::OnBeat(Duration late_by, Instant now) {
   Note({.kind = Incident::Kind::kPause}, now, late_by);
 }
 
-void Incidents::OnLinkClosed(NodeId peer, Instant now) {
-  broken_from_.try_emplace(peer, now);
-}
-
-void Incidents::OnSuspected(NodeId peer, Instant now) {
-  broken_from_.try_emplace(peer, now + kShortestOutage);
+void Incidents::OnLost(NodeId peer, bool is_closed, Instant now) {
+  broken_from_.try_emplace(peer, is_closed ? now : now + kShortestOutage);
 }
 
 void Incidents::OnReached(NodeId peer, const std::string& name, Instant now) {
@@ -77,7 +69,7 @@ void Incidents::ForgetPeer(NodeId peer) {
 std::vector<Incident> Incidents::Report(Instant now) const {
   std::vector<Incident> report;
   for (const Series& series : series_) {
-    if (series.IsForgotten(now)) continue;
+    if (now >= series.forgotten_at) continue;
     Incident incident = series.incident;
     incident.first_ago = now - series.first_at;
     incident.last_ago = now - series.last_at;

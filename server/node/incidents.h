@@ -33,8 +33,7 @@ class Incidents {
 
   // A link counts as broken when the same process is reached again, after the link was closed or
   // the peer was suspected for some time. It does not count if this node was paused meanwhile.
-  void OnLinkClosed(NodeId peer, Instant now);
-  void OnSuspected(NodeId peer, Instant now);
+  void OnLost(NodeId peer, bool is_closed, Instant now);
   void OnRestarted(NodeId peer) { broken_from_.erase(peer); }
   void OnReached(NodeId peer, const std::string& name, Instant now);
 
@@ -48,9 +47,8 @@ class Incidents {
     Incident incident;
     Instant first_at;
     Instant last_at;
+    Instant forgotten_at = {};
     Duration paused{};  // The sum of the pauses.
-
-    [[nodiscard]] bool IsForgotten(Instant now) const;
   };
 
   std::vector<Series> series_;

@@ -121,10 +121,10 @@ void Node::OnHello(topology::HelloId id, const topology::HelloRequest& request, 
 void Node::OnHelloAnswer(const std::string& name, const topology::HelloResponse& response,
                          Instant now) {
   NodeParts& parts = At(now);
-  if (response.is_large && parts.peers) {
-    const topology::Member* member = topology()->Find(response.from.uuid);
-    if (member != nullptr) parts.peers->OnLargeAnswer(member->id, now);
-    return;
+  const auto* member =
+      response.is_large && parts.peers ? topology()->Find(response.from.uuid) : nullptr;
+  if (member != nullptr && parts.peers->IsReachable(member->id)) {
+    return parts.peers->OnLargeAnswer(member->id, now);
   }
   parts.founding.OnHelloAnswer(name, response);
   parts.membership.TakeFoundingEffects();
@@ -190,7 +190,7 @@ void Node::OnLinkDown(NodeId peer, Instant now) {
   NodeParts& parts = At(now);
   if (!parts.peers) return;
   parts.peers->OnLinkDown(peer, now);
-  if (parts.peers->HeardAgo(peer, now)) parts.incidents.OnLinkClosed(peer, now);
+  if (parts.peers->HeardAgo(peer, now)) parts.incidents.OnLost(peer, /*is_closed=*/true, now);
   parts.outbox.Drop(peer);
   parts.incarnations.OnLinkDown(peer);
   parts.replicas->OnLinkDown(peer);
@@ -374,8 +374,8 @@ void Node::OnDamage(const Status& status, Instant now) {
   if (topology() != nullptr) At(now).damage.Note(status);
 }
 
-void Node::OnConnectionLimit(const std::string& why, Instant now) {
-  At(now).incidents.Note({.kind = Incident::Kind::kConnectionLimit, .detail = why}, now);
+void Node::OnConnectionLimit(Instant now) {
+  At(now).incidents.Note({.kind = Incident::Kind::kConnectionLimit}, now);
 }
 
 void Node::OnChecked(const CheckResult& result, Instant now) {

@@ -124,7 +124,7 @@ class Node {
   void OnChecked(const CheckResult& result, Instant now);
 
   // Tell the first shard once a second while the port for clients turns connections away.
-  void OnConnectionLimit(const std::string& why, Instant now);
+  void OnConnectionLimit(Instant now);
 
   // The store has verified all its files, and the damage of Options::was_damaged is gone.
   void ForgetEarlierDamage();

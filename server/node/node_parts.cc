@@ -90,9 +90,7 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
   effects.shard_mail = {};  // The other shards load the topology from disk.
   if (damage.is_found()) outbox.TellShards(DamageFound());
   damage.SetRemembered(options.was_damaged);
-  for (const Duration ago : std::exchange(options.crashed_ago, {})) {
-    incidents.Note({.kind = Incident::Kind::kCrash}, now - ago);
-  }
+  for (const auto ago : options.crashed_ago) incidents.Note({Incident::Kind::kCrash}, now - ago);
 }
 
 void NodeParts::HearAgain(Instant now) {
@@ -159,7 +157,7 @@ void NodeParts::OnHealth(const heartbeat::HealthChange& change, Instant now) {
   leadership.OnHealth(change, now);
   if (change.to == heartbeat::PeerHealth::kAlive) return;
   requests.OnPeerLost(change.peer, now);
-  if (peers->HeardAgo(change.peer, now)) incidents.OnSuspected(change.peer, now);
+  if (peers->HeardAgo(change.peer, now)) incidents.OnLost(change.peer, /*is_closed=*/false, now);
 }
 
 void NodeParts::NoteDuplicateName(const topology::HelloRequest& request) {

@@ -91,21 +91,17 @@ Server::Server(const Options& options, Credentials& credentials, runtime::Runtim
       cluster_(loops_.first(), runtime, *ports_.front(), links_),
       peer_(loops_.first(), runtime, links_, credentials, *refusals_),
       hello_client_(options.peer_connect, credentials, loops_.first(), runtime),
-      limiter_({.max_connections = options.max_connections,
-                .port = Refusals::Port::kClients,
-                .refusals = refusals_,
-                .flood_meter = &flood_meter_,
-                .on_accepted =
-                    [this](size_t open) {
-                      loops_.first().PostAtOnce(
-                          [this, open] { receive_quota_.SetConnections(open); });
-                    },
-                .on_full =
-                    [&runtime](const std::string& why) {
-                      runtime.Enqueue(node::kFirstShard, [why](node::Node& node, Instant now) {
-                        node.OnConnectionLimit(why, now);
-                      });
-                    }}),
+      limiter_(
+          {.max_connections = options.max_connections,
+           .port = Refusals::Port::kClients,
+           .refusals = refusals_,
+           .flood_meter = &flood_meter_,
+           .on_accepted =
+               [this](size_t open) {
+                 loops_.first().PostAtOnce([this, open] { receive_quota_.SetConnections(open); });
+               },
+           .on_full =
+               [&runtime] { runtime.Enqueue(node::kFirstShard, &node::Node::OnConnectionLimit); }}),
       peer_limiter_({.max_connections = kMaxPeerConnections,
                      .port = Refusals::Port::kPeers,
                      .refusals = refusals_}) {

@@ -91,15 +91,11 @@ void Founding::SendHello(const Addressee& to) {
   effects_.hellos.push_back({to.label, to.peer.peer_address, MakeHello(to)});
 }
 
-void Founding::Seek(const Member& member) {
-  SendHello({.label = member.card.name, .peer = {member.card.name, member.card.peer_address}});
-}
-
-void Founding::SendLargeHello(const Member& member) {
-  // Calls with the same label take turns, and one of Seek() may still wait for its timeout.
-  SendHello({.label = member.card.name + " (large)",
+void Founding::Seek(const Member& member, bool is_large) {
+  // Calls with the same label take turns, and a small one may still wait for its timeout.
+  SendHello({.label = member.card.name + (is_large ? " (large)" : ""),
              .peer = {member.card.name, member.card.peer_address}});
-  effects_.hellos.back().request.is_large = true;
+  effects_.hellos.back().request.is_large = is_large;
 }
 
 void Founding::Advance(Instant now) {

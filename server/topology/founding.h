@@ -118,11 +118,10 @@ class Founding {
 
   // Sends a Hello to an unreachable member. It may have been offline when this node changed its
   // address, and would then keep calling the old one. REQUIRES: topology() != nullptr.
-  void Seek(const Member& member);
-
-  // Sends a padded Hello, to test the path for large packets. Unlike a frame on the link, it blocks
-  // nothing if it is lost, because it has its own connection. REQUIRES: topology() != nullptr.
-  void SendLargeHello(const Member& member);
+  //
+  // With `is_large`, it tests the path to any member for large packets. Unlike a frame on the link,
+  // a lost Hello blocks nothing, because it has its own connection.
+  void Seek(const Member& member, bool is_large = false);
 
   // For the next minute, refuses join requests of `node` with `refusal`; nullopt cancels that.
   void SetJoinAnswer(const Uuid& node, std::optional<Refusal> refusal);

@@ -19,11 +19,12 @@ from pathlib import Path
 
 import faults
 from faults import FAKETIME, Fault
+from incidents import INCIDENTS
 from lab import Lab, address_of, eventually
 from remedies import follow
 from whole_cluster import WHOLE_CLUSTER
 
-FAULTS = WHOLE_CLUSTER | faults.FAULTS
+FAULTS = INCIDENTS | WHOLE_CLUSTER | faults.FAULTS
 
 # One for each of the 16 partitions, in their order.
 PROBE_KEYS = "k24 k25 k27 k3 k81 k9 k21 k11 k1 k16 k38 k0 k10 k2 k4 k7".split()
@@ -75,6 +76,24 @@ def examine(lab: Lab, fault: Fault, node: str) -> set[str]:
                                           if each["next"] and each["subject"] != "nodes"}
 
 
+def examine_incident(lab: Lab, fault: Fault) -> set[str]:
+    """Returns the advice of doctor. The cluster changes too fast to compare it with status."""
+    def ask_doctor() -> set[str]:
+        findings = lab.ask(f"-e {address_of('n1')} doctor")
+        assert any(re.search(fault.says, each["what"]) for each in findings), findings
+        return {step for each in findings if each["subject"] in ("stability", "network", "nodes")
+                for step in re.split(r"; (?![^(]*\))", each["next"]) if step}
+
+    if fault.recur:
+        fault.recur(lab)
+        for sample in range(20):
+            if sample % 10 == 0:
+                fault.recur(lab)
+            [status] = lab.ask(f"-e {address_of(lab.nodes[sample % 2])} status")
+            assert status["state"] != "healthy", status
+    return eventually(ask_doctor)
+
+
 def check_healed(lab: Lab, fault: Fault) -> None:
     lab.sh("kvctl status")
     findings = lab.ask("doctor")
@@ -97,7 +116,9 @@ def go_through(lab: Lab, fault: Fault) -> set[str]:
 
     fault.make(lab)
     advice: set[str] = set()
-    if any(map(lab.runs, lab.nodes)):
+    if fault.is_incident:
+        advice = examine_incident(lab, fault)
+    elif any(map(lab.runs, lab.nodes)):
         for node in fault.asked:
             advice |= eventually(lambda: examine(lab, fault, node))
     else:

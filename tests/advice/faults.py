@@ -29,6 +29,8 @@ class Fault:
     shards: int = 1
     settings: str = ""
     prepare: Callable[[Lab], None] = lambda lab: None  # Runs before the nodes start.
+    is_incident: bool = False  # Only doctor must name it: the cluster may be whole meanwhile.
+    recur: Callable[[Lab], None] | None = None  # Makes a fault that comes and goes once more.
 
 
 def await_status(lab: Lab, words: str) -> None:

@@ -169,6 +169,9 @@ timeouts: {{ drain_delay: 0s }}
         self._running[node].terminate()
         self._running[node].wait(PATIENCE)
 
+    def signal(self, node: str, number: int) -> None:
+        self._running[node].send_signal(number)
+
     def stop_thread(self, node: str, name: str) -> None:
         tasks = Path(f"/proc/{self._running[node].pid}/task").iterdir()
         thread = max(int(task.name) for task in tasks if (task / "comm").read_text() == name + "\n")

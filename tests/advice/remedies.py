@@ -50,8 +50,21 @@ def change_replicas(lab: Lab, command: str) -> None:
     eventually(lambda: lab.sh(f"{command} --yes --wait"))
 
 
+def restart_in_order(lab: Lab, node: str) -> None:
+    lab.stop(node)
+    lab.start(node)
+
+
 # The groups of a pattern are the arguments of its action. Actions run in this order.
 REMEDIES: list[tuple[str, Callable[..., None]]] = [
+    (r"^stop the (process at peer-(n\d):\d+)", mend),
+    (r"^delete files of other programs on the disk of (n\d)",
+     lambda lab, node: mend(lab, "inodes", node)),
+    (r"^close unused connections at (n\d)", lambda lab, node: mend(lab, "connections", node)),
+    (r"^(?:set one|check cables, firewalls and the) MTU .*between (.*)",
+     lambda lab, nodes: mend(lab, "MTU", nodes)),
+    (r"^find why (n\d) .* restart it in order", restart_in_order),
+    (r"^start (n\d) within", Lab.start),
     (r"^start (n\d)(?: with systemctl start kvd@\1)? \(.*says why it stopped\)"
      r"(?:, or if it is lost: (give \1 the address of a new host)[^)]*\))?"
      r"(?:, or do without it: (.*))?", start_or_give_up),

@@ -86,6 +86,7 @@ TEST(FailoverTest, NobodyNoticesARollingRestart) {
       cluster.AwaitReady();
     }
   }
+  cluster.ExpectStable(1);
   Conclude(traffic, cluster);
 }
 

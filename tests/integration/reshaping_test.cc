@@ -126,6 +126,7 @@ TEST_F(ReshapingTest, NobodyNoticesThatNodesJoinAndLeaveWhileOthersAreKilled) {
   EXPECT_EQ(cluster_.AwaitEnd(4), 0);
   AwaitDone(joins + 2);
   ExpectEven(3, 2);
+  cluster_.ExpectStable(2);  // Although n2 and n5 have each crashed once.
 
   traffic.Await(kAWhile);
   traffic.Stop();
@@ -168,8 +169,10 @@ TEST_F(GrowthTest, OneNodeGrowsToFiveAndBackWhileItIsWrittenTo) {
   ExpectReplicas(3, 1);
   ExpectEven(5, 1);
   traffic.Await(kAWhile);
+  cluster_.ExpectStable(1);
 
   for (const char* node : {"n5", "n4"}) ExpectDone({"leave", node, "--yes", "--wait"});
+  cluster_.ExpectStable(1);
   ExpectReplicas(3, 1);
   const Finished refused = cluster_.KvctlAt(1, {"leave", "n3", "--yes"});
   EXPECT_EQ(refused.code, 10) << refused.err;

@@ -65,6 +65,13 @@ def is_healthy(kvctl: Path, endpoints: str) -> bool:
                           check=False).returncode == 0
 
 
+def check_stable(kvctl: Path, endpoints: str) -> None:
+    said = subprocess.run([kvctl, "-e", endpoints, "-o", "json", "doctor"], capture_output=True,
+                          text=True, check=False).stdout
+    if '"nodes"' not in said or '"stability"' in said or '"network"' in said:
+        sys.exit(f"a false alarm in the upgrade: {said}")
+
+
 def check_both_clients(clients: tuple[Path, ...], endpoint: str) -> None:
     """Each understands the node, whichever of the two releases it is of."""
     for kvctl in clients:
@@ -128,6 +135,7 @@ def upgrade(cluster: Cluster, old: Path, new: Path, backup: Path, writer: Writer
             cluster.start("n3", old / "kvd")
             await_that("n3, not upgraded yet, has a new disk", is_whole)
             writer.may_be_unknown = False
+        check_stable(new / "kvctl", cluster.endpoints(node))
         check_both_clients(clients, cluster.endpoints(node))
         found = features.read_kept(new / "kvctl", cluster.endpoints(node), "version", "partition")
         if found != kept:

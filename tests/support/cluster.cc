@@ -116,6 +116,14 @@ void Cluster::AwaitReady() {
   EXPECT_TRUE(settled && !ended) << (ended ? "a node has ended" : "the cluster is not ready");
 }
 
+void Cluster::ExpectStable(int asked) const {
+  const Finished doctor = KvctlAt(asked, {"doctor", "-o", "json"});
+  EXPECT_NE(doctor.out.find(R"("subject":"nodes")"), std::string::npos) << doctor;
+  for (const char* subject : {R"("subject":"stability")", R"("subject":"network")"}) {
+    EXPECT_EQ(doctor.out.find(subject), std::string::npos) << doctor;
+  }
+}
+
 bool Cluster::AllOwnedAsPreferred() const {
   for (int node = 1; node <= size(); ++node) {
     if (At(node).process == nullptr) continue;

@@ -60,6 +60,9 @@ class Cluster {
   // only they, are up. A test failure if that never happens.
   void AwaitReady();
 
+  // doctor names no crash loop, pause, broken link or loss of large packets, not even a past one.
+  void ExpectStable(int asked) const;
+
   // Waits until each partition is owned by the node that the ring prefers. Takes 10 s and more
   // after a node was away. A test failure if that never happens.
   void AwaitPreferredOwners() const;

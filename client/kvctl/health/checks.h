@@ -27,6 +27,7 @@ void ForEachMember(const Survey& survey, Health& health) {
 [[nodiscard]] HealthChecks EndpointChecks();   // reach_checks.cc
 [[nodiscard]] HealthChecks NodeChecks();       // node_checks.cc
 [[nodiscard]] HealthChecks Explanations();     // explanation.cc
+[[nodiscard]] HealthChecks IncidentChecks();   // incident_checks.cc
 [[nodiscard]] HealthChecks AddressChecks();    // reach_checks.cc
 [[nodiscard]] HealthChecks SettingsChecks();   // settings_checks.cc
 [[nodiscard]] HealthChecks TimeChecks();       // time_checks.cc

@@ -56,9 +56,11 @@ std::vector<std::string> Health::NodesWith(Cause cause) const {
 
 Health::State Health::state() const {
   for (const Finding& finding : findings) {
-    if (finding.grade == Grade::kWrong && finding.cause != Cause::kFounding)
+    if (finding.grade == Grade::kWrong && finding.cause != Cause::kFounding &&
+        finding.cause != Cause::kIncident)
       return State::kDegraded;
   }
+  if (Has(Cause::kIncident)) return State::kUnstable;
   return Has(Cause::kFounding) ? State::kFounding : State::kHealthy;
 }
 
@@ -92,8 +94,8 @@ Health CheckHealth(const Survey& survey, CheckScope scope) {
   Health health;
   health.nodes_up = CountUp(survey.status);
   if (survey.status.waiting_for.empty()) health.partitions_unavailable = CountUnserved(survey);
-  for (const auto list : {EndpointChecks, NodeChecks, Explanations, AddressChecks, SettingsChecks,
-                          TimeChecks, PlacementChecks}) {
+  for (const auto list : {EndpointChecks, NodeChecks, Explanations, IncidentChecks, AddressChecks,
+                          SettingsChecks, TimeChecks, PlacementChecks}) {
     for (const HealthCheck& check : list()) {
       const size_t earlier = health.findings.size();
       if (IsDue(check, scope, health)) check.run(survey, health);
@@ -119,6 +121,7 @@ std::vector<Finding> Diagnose(const Survey& survey) {
 
 std::string_view HealthName(Health::State state) {
   if (state == Health::State::kHealthy) return "healthy";
+  if (state == Health::State::kUnstable) return "unstable";
   return state == Health::State::kFounding ? "founding" : "degraded";
 }
 

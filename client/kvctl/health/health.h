@@ -34,6 +34,7 @@ struct Finding {
     kCatchingUp,
     kFullDisk,
     kStalledWrites,
+    kIncident,
   };
 
   Cause cause = Cause::kOther;
@@ -46,7 +47,8 @@ struct Finding {
 };
 
 struct Health {
-  enum class State : uint8_t { kHealthy, kFounding, kDegraded };
+  // Unstable: all is well at this instant, but for the incidents that nodes report.
+  enum class State : uint8_t { kHealthy, kFounding, kDegraded, kUnstable };
 
   std::vector<Finding> findings;
   size_t nodes_up = 0;

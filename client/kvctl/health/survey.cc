@@ -40,6 +40,15 @@ std::map<PartitionId, size_t> CountHaltedReplicas(const client::ClusterStatus& s
   return halted;
 }
 
+std::vector<std::string> UnprovenPeers(const client::ClusterStatus& status) {
+  std::vector<std::string> peers;
+  for (const client::NodeStatus& node : status.nodes) {
+    if (!status.checks_paths || node.large_ago || node.name == status.answered_by) continue;
+    if (Reports(node) && !node.load->disk_stalled) peers.push_back(node.name);
+  }
+  return peers;
+}
+
 bool IsDiskLow(const client::NodeLoad& load) {
   constexpr uint64_t kLowPercent = 15;  // As in the alert KvdDiskLow.
   return load.disk_free_percent().value_or(100) < kLowPercent;

@@ -27,6 +27,7 @@ struct Probe {
   std::string error{};
   bool is_refused = false;  // Nothing listens there.
   bool has_expired_certificate = false;
+  bool drops_large = false;  // The ping was answered, but a large request was not.
 
   // That node's own view. Only a member of the surveyed cluster is asked for it.
   std::optional<client::ClusterStatus> status{};
@@ -54,6 +55,7 @@ struct Survey {
   std::vector<Probe> endpoints{};  // The endpoints that were given to kvctl.
   std::vector<Probe> addresses{};  // The nodes that are up, at their listed addresses.
   std::optional<Crowding> crowding{};
+  std::optional<client::ClusterStatus> after_path_check{};
   std::optional<client::Plan> rebalance{};  // Only an admin gets this plan.
   ClusterActivity activity{};               // Empty unless the caller is an admin.
 
@@ -68,6 +70,8 @@ struct Survey {
 [[nodiscard]] bool ReportsDamage(const client::NodeStatus& node);
 [[nodiscard]] std::map<PartitionId, size_t> CountHaltedReplicas(
     const client::ClusterStatus& status);
+// The running peers without `large_ago`. Empty if the cluster cannot check its paths.
+[[nodiscard]] std::vector<std::string> UnprovenPeers(const client::ClusterStatus& status);
 [[nodiscard]] bool IsDiskLow(const client::NodeLoad& load);
 
 // Whether `node` is up, and lacks more than the writes that are in flight.

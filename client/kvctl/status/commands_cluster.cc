@@ -11,6 +11,7 @@
 #include "client/admin.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/result.h"
+#include "client/kvctl/health/advice.h"
 #include "client/kvctl/health/node_texts.h"
 #include "client/kvctl/health/ownership.h"
 #include "client/kvctl/jobs/commands.h"
@@ -50,6 +51,8 @@ Frame Describe(Session& session, const client::ClusterStatus& reported) {
                           : RenderStatus(status, health, jobs, session.settings().out_colour,
                                          session.columns()),
               .state = fmt::format("{} {}", HealthName(health.state()), health.nodes_up)};
+  // Scripts wait for exit code 0, and an unstable cluster may have been mended already.
+  if (health.state() == Health::State::kUnstable) return frame;
   if (health.state() != Health::State::kHealthy) frame.result = ExitWith(ExitCode::kDegraded);
   return frame;
 }
@@ -67,7 +70,8 @@ std::vector<client::Group> GroupsOf(Session& session, std::optional<PartitionId>
 }
 
 // Why the cluster is not ready; nullopt if it is.
-std::optional<Failure> NotReady(const client::ClusterStatus& status, uint64_t nodes) {
+std::optional<Failure> NotReady(const client::ClusterStatus& status, uint64_t nodes,
+                                const std::vector<std::string>& unproven) {
   const Health health = CheckHealth({.status = status});
   std::string why = fmt::format("{}/{} nodes up", health.nodes_up, status.nodes.size());
   if (health.state() != Health::State::kHealthy) {
@@ -76,6 +80,8 @@ std::optional<Failure> NotReady(const client::ClusterStatus& status, uint64_t no
     why += fmt::format(", {} wanted", nodes);
   } else if (status.settling) {
     why += "; the cluster is still settling after its founding or the removal of a node";
+  } else if (!unproven.empty()) {
+    why += "; no large message has reached " + Listed(unproven) + ": see kvctl doctor";
   } else {
     return std::nullopt;
   }
@@ -85,12 +91,13 @@ std::optional<Failure> NotReady(const client::ClusterStatus& status, uint64_t no
 Result<> WaitUntilReady(Session& session, uint64_t nodes) {
   std::optional<Failure> last;
   while (true) {
-    const auto status = session.cluster().GetStatus({.timeout = PollTimeout(session)});
+    auto status = session.cluster().GetStatus({.timeout = PollTimeout(session)});
+    if (status.ok() && !NotReady(*status, nodes, {})) status = CheckPaths(session);
     if (!status.ok()) {
       if (!IsTransient(status.error())) return status.error();
       // If the command's timeout cut this poll short, the previous error is the more useful one.
       if (!last || !session.IsOutOfTime()) last = FromError(status.error());
-    } else if (auto not_ready = NotReady(*status, nodes)) {
+    } else if (auto not_ready = NotReady(*status, nodes, UnprovenPeers(*status))) {
       last = *std::move(not_ready);
     } else {
       return Ok();
@@ -215,6 +222,7 @@ Survey Examine(Session& session, const client::ClusterStatus& status) {
   auto activity =
       std::async(std::launch::async, [&] { return ActivityPoller(session).Poll(status); });
   auto pings = std::async(std::launch::async, [&] { return PingAddresses(session, status); });
+  auto paths = std::async(std::launch::async, [&] { return CheckPaths(session); });
   auto plan = std::async(std::launch::async, [&] {
     return client::Admin(session.cluster())
         .PlanChange(client::Rebalance{}, {.timeout = PollTimeout(session)});
@@ -230,6 +238,7 @@ Survey Examine(Session& session, const client::ClusterStatus& status) {
                  "certificates, caches and busy keys are not checked; run doctor as an admin");
   }
   if (const auto answer = plan.get(); answer.ok()) found.rebalance = *answer;
+  if (auto seen = paths.get(); seen.ok() && !session.IsOutOfTime()) found.after_path_check = *seen;
   found.crowding = FindCrowding(found.status);
   if (found.crowding)
     found.crowding->tag = SampleTag(session.cluster(), *found.crowding, PollTimeout(session));
@@ -259,7 +268,7 @@ std::vector<CommandSpec> StatusCommands() {
        .text = "the cluster on one screen",
        .more = "Says what is wrong, what that means for keys, and what to do next. A terminal\n"
                "gets as much of the nodes as fits into a line, -o json everything. rc 0 if it is\n"
-               "healthy, 12 if it is degraded, 5 if nobody answers.",
+               "healthy, or unstable but whole now; 12 if it is degraded, 5 if nobody answers.",
        .examples = {"kvctl status", "kvctl status --watch"},
        .options = {{"watch", 0, "", "", "again every second, until --timeout, q or Ctrl-C"}}},
       TopCommand(),
@@ -304,7 +313,7 @@ std::vector<CommandSpec> StatusCommands() {
                "over. The private key of a certificate then goes directly after --cert FILE.",
        .examples = {"kvctl wait --ready --nodes 3 --timeout 60s", "kvctl wait --job 1",
                     "kvctl wait --key config/mode --value live --timeout 10m"},
-       .options = {{"ready", 0, "", "", "every node is up, with all its replicas"},
+       .options = {{"ready", 0, "", "", "every node has all its replicas, and takes large writes"},
                    {"nodes", 0, "N", "", "and there are at least N"},
                    {"job", 0, "ID", "", "the job has ended", false, "JOB"},
                    {"key", 0, "KEY", "", "the key exists"},

@@ -59,6 +59,11 @@ std::optional<client::Client> PingAddress(const client::Options& options, const 
   return *std::move(at);
 }
 
+bool DropsLarge(const client::Client& at, const CallBudget& budget) {
+  const auto answer = at.ProbeStatus({.is_padded = true}, budget.Left());
+  return !answer.ok() && answer.error().kind == client::ErrorKind::kTimedOut;
+}
+
 // In parallel, so that a slow or silent node does not use up the time for the others.
 void ForEachAtOnce(size_t count, const std::function<void(size_t)>& ask) {
   constexpr size_t kAtOnce = 64;  // Limits the open file descriptors.
@@ -97,6 +102,7 @@ void AskNodes(const Session& session, Duration limit, bool absent, Survey& surve
     if (!at || Identify(*probe.answer, *nodes[i], survey.status) != Presence::kRuns) return;
     probe.status = IfAnswered(at->GetStatus(budget.Left()));
     if (!absent) probe.ring = IfAnswered(at->GetRing(budget.Left()));
+    if (absent) probe.drops_large = DropsLarge(*at, CallBudget(session, limit));
   });
 }
 
@@ -173,10 +179,26 @@ Survey TakeSurvey(Session& session, client::ClusterStatus status, CheckScope sco
   return survey;
 }
 
+client::Result<client::ClusterStatus> CheckPaths(Session& session) {
+  for (const Stopwatch begun;;) {
+    const Duration age = begun.Elapsed();
+    auto status = session.cluster().ProbeStatus({.check_paths = true}, {PollTimeout(session)});
+    if (!status.ok()) return status;
+    for (NodeStatus& node : status->nodes) {
+      if (node.large_ago > age) node.large_ago.reset();
+    }
+    if (UnprovenPeers(*status).empty() || age > std::chrono::seconds(2)) return status;
+    Rest(session, std::chrono::milliseconds(2) + age / 4);
+    if (session.IsOutOfTime()) return status;
+  }
+}
+
 void PingAll(const Session& session, Duration limit, std::vector<Probe>& probes) {
   ForEachAtOnce(probes.size(), [&](size_t i) {
     const auto options = session.AccessTo(probes[i].address, session.settings().client.cluster_id);
-    (void)PingAddress(options, CallBudget(session, limit), probes[i]);
+    const auto at = PingAddress(options, CallBudget(session, limit), probes[i]);
+    if (!at || probes[i].node.empty()) return;
+    probes[i].drops_large = DropsLarge(*at, CallBudget(session, limit));
   });
 }
 

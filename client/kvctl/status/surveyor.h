@@ -19,6 +19,10 @@ namespace kvd::kvctl {
 [[nodiscard]] Survey TakeSurvey(Session& session, client::ClusterStatus status, CheckScope scope,
                                 Duration limit);
 
+// Has a node exchange a large message with each peer, and waits up to 2 s for that. In its status,
+// only the peers that have passed during this call have `large_ago`.
+[[nodiscard]] client::Result<client::ClusterStatus> CheckPaths(Session& session);
+
 // Pings the address of each of `probes`, all at once.
 void PingAll(const Session& session, Duration limit, std::vector<Probe>& probes);
 

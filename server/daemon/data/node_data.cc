@@ -4,7 +4,6 @@
 #include <fmt/ranges.h>
 #include <unistd.h>
 
-#include <filesystem>
 #include <fstream>
 #include <random>
 #include <utility>
@@ -32,13 +31,6 @@ namespace {
 // A quarter of storage.block_cache holds blocks, and the rest values.
 constexpr uint64_t kCacheBytesPerBlockByte = 4;
 
-// Looks at the parent of a folder that could not be created.
-bool LacksInodes(const std::string& folder) {
-  auto volume = storage::VolumeOf(folder);
-  if (!volume.ok()) volume = storage::VolumeOf(std::filesystem::path(folder).parent_path());
-  return volume.ok() && volume->lacks_inodes;
-}
-
 }  // namespace
 
 OrFailure<NodeData::Recovered> NodeData::Open() {
@@ -64,11 +56,10 @@ ExitError NodeData::FailureOf(const Status& status) const {
 // Adds a remedy to the error. It never suggests restoring this node from a backup, because peers
 // that have seen the node run since the backup would reject it.
 Status NodeData::Explain(const Status& status) const {
-  if (status.code() == StatusCode::kResourceExhausted && LacksInodes(setup_.node.data_dir)) {
-    return MakeStatus(status.code(),
-                      fmt::format("{}; the disk of {} has no inodes left (df -i): delete files of "
-                                  "other programs there, and start kvd again",
-                                  Message(status), setup_.node.data_dir));
+  if ((status.code() == StatusCode::kResourceExhausted || status.code() == StatusCode::kInternal) &&
+      storage::VolumeOf(setup_.node.data_dir).value_or(storage::Volume{}).lacks_inodes) {
+    const char* remedy = "; its disk has no inodes left (df -i): delete files of other programs";
+    return MakeStatus(status.code(), Message(status) + remedy);
   }
   if (status.code() != StatusCode::kDataLoss) return disk_ ? disk_->Explain(status) : status;
   const std::string anew = fmt::format(
@@ -272,16 +263,14 @@ std::vector<Duration> NodeData::RecordStart() const {
     return {};
   }
   const int64_t now = absl::ToUnixMillis(absl::Now());
-  std::vector<int64_t> times;
-  for (int64_t time = 0; file >> time;) {
-    if (time > 0 && time < now) times.push_back(time);  // The clock may have been set back.
-    if (times.size() == kMaxCrashes) times.erase(times.begin());
-  }
+  std::vector<int64_t> times(std::istream_iterator<int64_t>(file), {});
+  std::erase_if(times, [now](int64_t time) { return time < 0 || time > now; });  // A clock was set.
+  if (times.size() >= kMaxCrashes) times.erase(times.begin());
   times.push_back(now);
   storage::ReplaceFile(path, fmt::format("{}\n", fmt::join(times, "\n"))).IgnoreError();
-  std::vector<Duration> ages;
-  ages.reserve(times.size());
-  for (const int64_t time : times) ages.emplace_back(std::chrono::milliseconds(now - time));
+  std::vector<Duration> ages(times.size());
+  std::ranges::transform(times, ages.begin(),
+                         [now](int64_t time) { return std::chrono::milliseconds(now - time); });
   return ages;
 }
 

@@ -214,7 +214,7 @@ void ClusterMembership::CheckPaths(Instant now) {
   if (!peers_ || now < check_paths_at_ || !context_.topology->Permits(Feature::kPathChecks)) return;
   check_paths_at_ = now + std::chrono::milliseconds(200);
   for (const topology::Member& member : context_.topology->members) {
-    if (peers_->IsReachable(member.id)) founding_.SendLargeHello(member);
+    if (peers_->IsReachable(member.id)) founding_.Seek(member, /*is_large=*/true);
   }
   TakeFoundingEffects();
 }

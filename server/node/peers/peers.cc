@@ -94,10 +94,6 @@ void Peers::OnRefused(NodeId peer, Instant now) {
   detector_.Refused(peer, now);
 }
 
-void Peers::OnLargeAnswer(NodeId peer, Instant now) {
-  if (const auto it = peers_.find(peer); it != peers_.end()) it->second.large_at = now;
-}
-
 bool Peers::OnFrame(NodeId peer, const Incarnation& incarnation,
                     const std::optional<Heartbeat>& heartbeat, Instant now) {
   const auto it = peers_.find(peer);
@@ -211,10 +207,8 @@ Peers::Changes Peers::Advance(Instant now) {
 bool Peers::IsTimeToBeat(Instant now, bool awake) {
   const Duration early = awake ? options_.heartbeat_interval / 2 : Duration{};
   if (now + early < beat_at_) return false;
-  if (!peers_.empty()) {
-    beat_delay_ = now - beat_at_;
-    lateness_.Note(beat_delay_, now);
-  }
+  beat_delay_ = peers_.empty() ? Duration::zero() : now - beat_at_;
+  lateness_.Note(beat_delay_, now);
   beat_at_ = std::min(beat_at_, now) + options_.heartbeat_interval;
   // Do not make up for missed heartbeats: a burst would skew the peer's estimate of the interval.
   if (beat_at_ <= now) beat_at_ = now + options_.heartbeat_interval;

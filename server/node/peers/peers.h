@@ -38,7 +38,7 @@ class Peers {
 
   // Records that `peer` refused a connection twice in a row.
   void OnRefused(NodeId peer, Instant now);
-  void OnLargeAnswer(NodeId peer, Instant now);  // To a large Hello.
+  void OnLargeAnswer(NodeId peer, Instant now) { peers_.at(peer).large_at = now; }
 
   // Records a frame from `peer`. Returns true if the peer has restarted, that is, if its previous
   // frame had another incarnation.
@@ -61,8 +61,6 @@ class Peers {
   // just woken this node (`awake`), they are due up to half an interval early. Nodes thus come to
   // send at the same moments, and wake up less often.
   [[nodiscard]] bool IsTimeToBeat(Instant now, bool awake = false);
-
-  // How late IsTimeToBeat() was when it last returned true. Each delay is returned once.
   [[nodiscard]] Duration TakeBeatDelay() { return std::exchange(beat_delay_, {}); }
 
   // Time since `peer` was last heard, not counting a granted pause; nullopt: never heard.
@@ -177,7 +175,7 @@ class Peers {
   heartbeat::Pacer pacer_{detector_};
   heartbeat::Lateness lateness_;
   Instant beat_at_;
-  Duration beat_delay_{};
+  Duration beat_delay_{};             // How late IsTimeToBeat() was when it last returned true.
   bool trusts_mixed_echoes_ = false;  // Feature::kMixedShards is permitted.
 };
 

@@ -224,29 +224,24 @@ void ConnectionLimiter::Admit(int listener, int fd, const std::string& from) {
   handover_->Pass(on_failed, give, [&] { return InodeOf(fd) != inode; });
 }
 
-std::string ConnectionLimiter::WhyFull() const {
-  const uint64_t files = FilesAllowed();
-  const uint32_t most = Most();
-  if (most < max_connections_.load()) {
-    return fmt::format("this process may open {} files only; {}", files, HowToAllow(2 * files));
-  }
-  if (connections_.size() < most) {
-    return fmt::format("one address has 7/8 of the {} that may be open", most);
-  }
-  return fmt::format("{} are open, and no more may be", most);
-}
-
 void ConnectionLimiter::ReportIfFull() {
   const Instant now = runtime::SteadyClock().Now();
   if (!full_for_ || now < reported_at_ + kRecheckEvery) return;
   reported_at_ = now;
-  ForgetClosed();
-  if (HasCapacityNow(*full_for_)) return full_for_.reset();
-  on_full_(WhyFull());
+  HasCapacity(*full_for_) ? full_for_.reset() : on_full_();
 }
 
 void ConnectionLimiter::LogRejected(const std::string& from) const {
-  std::string why = WhyFull();
+  const uint64_t files = FilesAllowed();
+  const uint32_t most = Most();
+  std::string why;
+  if (most < max_connections_.load()) {
+    why = fmt::format("this process may open {} files only; {}", files, HowToAllow(2 * files));
+  } else if (connections_.size() < most) {
+    why = fmt::format("one address has 7/8 of the {} that may be open", most);
+  } else {
+    why = fmt::format("{} are open, and no more may be", most);
+  }
   if (kind_ == Refusals::Port::kClients) why += " (limits.max_connections)";
   refusals_->Tell(
       fmt::format("full {}", port_),

@@ -52,7 +52,7 @@ class ConnectionLimiter {
     std::function<void(size_t open)> on_accepted = [](size_t) {};
 
     // Called on the limiter's thread once a second, while some address would be turned away.
-    std::function<void(const std::string& why)> on_full = [](const std::string&) {};
+    std::function<void()> on_full = [] {};
   };
 
   explicit ConnectionLimiter(Options options);
@@ -107,7 +107,6 @@ class ConnectionLimiter {
   [[nodiscard]] uint32_t Most() const;
   [[nodiscard]] bool HasCapacity(const std::string& from);
   [[nodiscard]] bool HasCapacityNow(const std::string& from) const;
-  [[nodiscard]] std::string WhyFull() const;
   void ReportIfFull();
   void LogRejected(const std::string& from) const;
   void ForgetClosed();
@@ -117,7 +116,7 @@ class ConnectionLimiter {
   const Refusals::Port kind_;
   const std::shared_ptr<Refusals> refusals_;  // Shared with connections that outlive `this`.
   const std::function<void(size_t)> on_accepted_;
-  const std::function<void(const std::string&)> on_full_;
+  const std::function<void()> on_full_;
   FloodMeter* const flood_meter_;
   std::atomic<uint32_t> max_connections_;
   std::vector<int> listeners_;

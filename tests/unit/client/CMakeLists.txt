@@ -38,6 +38,7 @@ kvd_test(kvctl_test EXCEPTIONS
           kvctl/bulk_writer_test.cc
           kvctl/copy_claim_test.cc kvctl/crowding_test.cc kvctl/policy_editor_test.cc
           kvctl/diagnosis_test.cc kvctl/escape_test.cc kvctl/failure_test.cc kvctl/health_test.cc
+          kvctl/incident_checks_test.cc
           kvctl/layout_test.cc kvctl/manual_test.cc kvctl/progress_test.cc
           kvctl/render_bench_test.cc kvctl/render_jobs_test.cc kvctl/render_plan_test.cc
           kvctl/render_ring_test.cc kvctl/render_status_test.cc kvctl/render_top_test.cc

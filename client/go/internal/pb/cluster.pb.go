@@ -93,7 +93,7 @@ const (
 	Incident_KIND_PAUSE       Incident_Kind = 2 // The node did not run for half a second or more.
 	// The node lost `node` and reached it again. If only one end says so, the other was paused.
 	Incident_KIND_BROKEN_LINK      Incident_Kind = 3
-	Incident_KIND_CONNECTION_LIMIT Incident_Kind = 4 // The node turns clients away. `detail` says why, for display.
+	Incident_KIND_CONNECTION_LIMIT Incident_Kind = 4 // The node turns clients away.
 	Incident_KIND_NO_INODES        Incident_Kind = 5 // The file system of its data can hardly create files.
 	// A process at the peer address `detail` asks to join under the name of the member `node`.
 	Incident_KIND_DUPLICATE_NAME Incident_Kind = 6

@@ -94,7 +94,7 @@ class NodeIncidentsTest : public ::testing::Test {
       case Incident::Kind::kDuplicateName:
         return fmt::format("second {} at {}", incident.node, incident.detail);
       default:
-        return incident.detail;
+        return incident.kind == Incident::Kind::kConnectionLimit ? "full" : "other";
     }
   }
 };
@@ -146,8 +146,8 @@ TEST_F(NodeIncidentsTest, BothEndsReportALinkThatFallsSilentOrIsClosed) {
 }
 
 TEST_F(NodeIncidentsTest, AStateIsShownEverywhereUntilItIsNotRepeated) {
-  world_.at(kN2).OnConnectionLimit("64 are open", world_.now());
-  EXPECT_THAT(Of(kN2), ElementsAre("64 are open"));
+  world_.at(kN2).OnConnectionLimit(world_.now());
+  EXPECT_THAT(Of(kN2), ElementsAre("full"));
   world_.Pass(5s);
   EXPECT_THAT(Of(kN2), IsEmpty());
 }

@@ -1,0 +1,98 @@
+// Checks the faults that nodes remember, and the paths that were tested for large packets.
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "client/kvctl/health/checks.h"
+#include "client/kvctl/health/service_hints.h"
+#include "client/kvctl/term/layout.h"
+
+namespace kvd::kvctl {
+namespace {
+
+// The formats of `what` and `next`, in the order of Incident::Kind. {0} is the node, {1} and {2}
+// are the incident's `node` and `detail`, {3} says how often and when, and {4} names the log.
+constexpr std::array<std::pair<std::string_view, std::string_view>, 6> kIncidentTexts = {{
+    {"{0} has crashed {3}",
+     "find why {0} ends ({4}; dmesg for a lack of memory), then restart it in order"},
+    {"{0} has paused {3}",
+     "find why {0} does not run (CPU limits, swap, a busy host), then restart it in order"},
+    {"the link between {0} and {1} has broken {3}",
+     "check cables, firewalls and the MTU between {0} and {1}"},
+    {"{0} turns clients away at limits.max_connections",
+     "close unused connections at {0} (ss -tn), or raise the limit that {4} names"},
+    {"the disk of {0} has no inodes left, so {0} stops at its next new file",
+     "delete files of other programs on the disk of {0} (df -i)"},
+    {"a second process, at {2}, has the name {1}",
+     "stop the process at {2}, unless it is to replace {1}, which a maintenance forbids"},
+}};
+
+// A link counts once, and only if both ends report it: otherwise the silent end was paused.
+bool IsShown(const Incident& incident, const client::NodeStatus& node, const Survey& survey) {
+  // What an absent node has last said of its clients and of other processes may be long over.
+  if (incident.kind == Incident::Kind::kConnectionLimit ||
+      incident.kind == Incident::Kind::kDuplicateName)
+    return Reports(node);
+  if (incident.kind != Incident::Kind::kBrokenLink) return true;
+  const auto peer =
+      std::ranges::find(survey.status.nodes, incident.node, &client::NodeStatus::name);
+  if (peer == survey.status.nodes.end() || !peer->load || peer->name < node.name) return false;
+  return std::ranges::any_of(peer->load->incidents, [&](const Incident& each) {
+    return each.kind == incident.kind && each.node == node.name;
+  });
+}
+
+void CheckIncidents(const Survey& survey, const client::NodeStatus& node, Health& health) {
+  if (!node.load) return;
+  for (const Incident& each : node.load->incidents) {
+    const size_t index = static_cast<size_t>(each.kind) - 1;
+    if (index >= kIncidentTexts.size() || !IsShown(each, node, survey)) continue;
+    const std::string when = fmt::format("{} times in {}, last {} ago", each.count,
+                                         FormatAge(each.first_ago - each.last_ago),
+                                         FormatAge(each.last_ago + node.silent));
+    const auto fill = [&](std::string_view text) {
+      return fmt::format(fmt::runtime(text), node.name, each.node, each.detail, when,
+                         HintsFor(survey.status, node.name).log);
+    };
+    const std::string what = fill(kIncidentTexts.at(index).first);
+    if (!each.is_ongoing) {
+      health.AddAdvice({.node = node.name, .what = what + ", and not since"});
+    } else if (std::ranges::count(health.findings, what, &Finding::what) == 0) {
+      health.AddWrong({.cause = Finding::Cause::kIncident,
+                       .node = each.kind == Incident::Kind::kDuplicateName ? each.node : node.name,
+                       .what = what,
+                       .next = fill(kIncidentTexts.at(index).second)});
+    }
+  }
+}
+
+Finding LargePacketsLost(const std::string& from, const std::string& to) {
+  return {.what = fmt::format("large packets do not pass between {} and {}", from, to),
+          .meaning = "large writes time out, unless a firewall only stops new connections",
+          .next = fmt::format("set one MTU on all hosts and switches between {} and {}", from, to)};
+}
+
+void CheckLargePackets(const Survey& survey, Health& health) {
+  for (const auto* probes : {&survey.probes, &survey.addresses}) {
+    for (const Probe& probe : *probes) {
+      if (probe.drops_large) health.AddAdvice(LargePacketsLost("this machine", probe.node));
+    }
+  }
+  // The check needs a new connection, which an expired certificate prevents too.
+  const auto& status = survey.after_path_check;
+  if (!status || std::ranges::any_of(survey.addresses, &Probe::has_expired_certificate)) return;
+  for (const std::string& peer : UnprovenPeers(*status)) {
+    health.AddWrong(LargePacketsLost(status->answered_by, peer));
+  }
+}
+
+}  // namespace
+
+HealthChecks IncidentChecks() {
+  return {{"stability", CheckScope::kStatus, ForEachMember<CheckIncidents>},
+          {"network", CheckScope::kStatus, CheckLargePackets}};
+}
+
+}  // namespace kvd::kvctl

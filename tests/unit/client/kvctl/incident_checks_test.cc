@@ -1,0 +1,91 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include "client/kvctl/health/health.h"
+
+namespace kvd::kvctl {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+
+class IncidentChecksTest : public ::testing::Test {
+ protected:
+  IncidentChecksTest() {
+    survey_.status.answered_by = "n1";
+    survey_.status.replication = survey_.status.replication_wished = 3;
+    for (const char* name : {"n1", "n2", "n3"}) {
+      client::NodeStatus& node = survey_.status.nodes.emplace_back();
+      node.name = name;
+      node.state = client::NodeState::kUp;
+      node.load.emplace();
+    }
+  }
+
+  Incident& Report(size_t by, Incident::Kind kind, const std::string& node = "") {
+    return survey_.status.nodes[by - 1].load.value().incidents.emplace_back(
+        Incident{.kind = kind,
+                 .node = node,
+                 .count = 5,
+                 .first_ago = 23s,
+                 .last_ago = 3s,
+                 .is_ongoing = true});
+  }
+
+  [[nodiscard]] Health::State StateIn(CheckScope scope) const {
+    return CheckHealth(survey_, scope).state();
+  }
+
+  [[nodiscard]] std::vector<std::string> Said() const {
+    std::vector<std::string> said;
+    for (const Finding& each : CheckHealth(survey_, CheckScope::kStatus).findings) {
+      if (each.subject == "stability" || each.subject == "network") said.push_back(each.what);
+    }
+    return said;
+  }
+
+  Survey survey_;
+};
+
+TEST_F(IncidentChecksTest, ACrashLoopIsUnstableButReadyAndHealthyOnceItIsOver) {
+  Incident& crashes = Report(2, Incident::Kind::kCrash);
+  EXPECT_THAT(Said(), ElementsAre("n2 has crashed 5 times in 20s, last 3s ago"));
+  EXPECT_EQ(StateIn(CheckScope::kStatus), Health::State::kUnstable);
+  EXPECT_EQ(StateIn(CheckScope::kReady), Health::State::kHealthy);
+  crashes.is_ongoing = false;
+  EXPECT_THAT(Said(), ElementsAre(::testing::EndsWith(", and not since")));
+  EXPECT_EQ(StateIn(CheckScope::kStatus), Health::State::kHealthy);
+}
+
+TEST_F(IncidentChecksTest, ABrokenLinkIsNamedOnceAndOnlyIfBothEndsReportIt) {
+  Report(1, Incident::Kind::kBrokenLink, "n3");
+  Report(3, Incident::Kind::kBrokenLink, "n2");
+  EXPECT_THAT(Said(), IsEmpty());
+  Report(3, Incident::Kind::kBrokenLink, "n1");
+  EXPECT_THAT(Said(),
+              ElementsAre(::testing::StartsWith("the link between n1 and n3 has broken 5")));
+}
+
+TEST_F(IncidentChecksTest, ASecondProcessIsNamedOnceAndANewerKindNotAtAll) {
+  for (const size_t by : {1, 2}) Report(by, Incident::Kind::kDuplicateName, "n3").detail = "h:1";
+  Report(3, static_cast<Incident::Kind>(7));
+  EXPECT_THAT(Said(), ElementsAre("a second process, at h:1, has the name n3"));
+}
+
+TEST_F(IncidentChecksTest, LargePacketsAreBlamedOnlyForARunningPeerOfAClusterThatChecks) {
+  client::ClusterStatus& checked = survey_.after_path_check.emplace(survey_.status);
+  checked.nodes[1].large_ago = 1ms;
+  EXPECT_THAT(Said(), IsEmpty());
+  checked.checks_paths = true;
+  EXPECT_THAT(Said(), ElementsAre("large packets do not pass between n1 and n3"));
+  checked.nodes[2].state = client::NodeState::kDown;
+  EXPECT_THAT(Said(), IsEmpty());
+}
+
+}  // namespace
+}  // namespace kvd::kvctl
