@@ -116,8 +116,9 @@ SECOND_N3 = "a second process, at peer-n2:7411, has the name n3"
 
 INCIDENTS = {
     "small-switch-port": Fault(
-        write_past_small_port, "large packets do not pass .*n3", GIVE_UP, is_quick=False, is_incident=True,
-        recur=lambda lab: None, prepare=partial(use_jumbo_frames, of_operator=8999)),
+        write_past_small_port, "large packets do not pass .*n3", GIVE_UP, is_quick=False,
+        is_incident=True, recur=lambda lab: None,
+        prepare=partial(use_jumbo_frames, of_operator=8999)),
     "loose-cable": Fault(pull_cable, "n1 and n3 has broken.*n2 and n3 .*" + ONGOING,
                          NOT_START + "|n1 and n2", is_quick=False, is_incident=True,
                          recur=pull_cable),

@@ -313,7 +313,7 @@ std::vector<CommandSpec> StatusCommands() {
                "over. The private key of a certificate then goes directly after --cert FILE.",
        .examples = {"kvctl wait --ready --nodes 3 --timeout 60s", "kvctl wait --job 1",
                     "kvctl wait --key config/mode --value live --timeout 10m"},
-       .options = {{"ready", 0, "", "", "every node has all its replicas, and takes large writes"},
+       .options = {{"ready", 0, "", "", "every node has its replicas, takes large writes"},
                    {"nodes", 0, "N", "", "and there are at least N"},
                    {"job", 0, "ID", "", "the job has ended", false, "JOB"},
                    {"key", 0, "KEY", "", "the key exists"},

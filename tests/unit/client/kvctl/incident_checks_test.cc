@@ -54,7 +54,7 @@ class IncidentChecksTest : public ::testing::Test {
 
 TEST_F(IncidentChecksTest, ACrashLoopIsUnstableButReadyAndHealthyOnceItIsOver) {
   Incident& crashes = Report(2, Incident::Kind::kCrash);
-  EXPECT_THAT(Said(), ElementsAre("n2 has crashed 5 times in 20s, last 3s ago"));
+  EXPECT_THAT(Said(), ElementsAre("n2 has crashed 5 times in 20s, last 3.0s ago"));
   EXPECT_EQ(StateIn(CheckScope::kStatus), Health::State::kUnstable);
   EXPECT_EQ(StateIn(CheckScope::kReady), Health::State::kHealthy);
   crashes.is_ongoing = false;
