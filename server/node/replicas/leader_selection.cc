@@ -58,8 +58,9 @@ void LeaderSelection::GiveAway(const IsFitter& is_fitter, Instant now) {
 void LeaderSelection::HandBack(const IsAlive& may_lead, Instant now) {
   for (const auto& [partition, replica] : replicas_->all()) {
     const raft::Replica& raft = replica.raft();
-    // A new leader would begin a running transfer again.
-    if (!raft.IsServing() || raft.PinnedAfter(now)) continue;
+    // A new leader would begin a running transfer again. In a joint configuration it would lose
+    // its election, because it lacks the entry that ends the change.
+    if (!raft.IsServing() || raft.PinnedAfter(now) || raft.configuration().IsJoint()) continue;
     const std::vector<raft::ReplicaDescriptor> ranked = replica.Ranked();
     const auto first = std::ranges::find_if(ranked, [&](const raft::ReplicaDescriptor& voter) {
       return voter.node == raft.self().node || may_lead(voter.node);

@@ -42,6 +42,31 @@ TEST_F(PreferenceTest, OwnersMoveToANodeOrAZoneAndBackToTheEvenRing) {
   EXPECT_TRUE(world_.IsServedAsDesired());
 }
 
+uint64_t CountElectionTimeouts(World& world) {
+  uint64_t sum = 0;
+  for (const NodeId node : world.nodes()) {
+    const auto elections = world.at(node).CountsAt(world.now()).groups.elections;
+    sum += elections.at(static_cast<size_t>(raft::ElectionCause::kSilence));
+  }
+  return sum;
+}
+
+// The distance makes each change of voters last long enough for a handover to fall into it. The
+// successor must confirm that change before a majority does, which n1 does as the first in turn.
+TEST(MovingOwnerTest, ANewReplicaTakesOverWithoutAnElectionTimeout) {
+  for (const Duration distance : {30ms, 50ms, 70ms, 90ms, 110ms}) {
+    World world({.nodes = 5, .partitions = 128, .reconciles = true});
+    ASSERT_THAT(PreferIn(world, {{.node = "n1"}}), ::testing::StartsWith("written"));
+    world.Pass(3s);
+    const uint64_t before = CountElectionTimeouts(world);
+    world.SetDistance(distance);
+    (void)world.Call(kN1, Administer{StartChange{LeaveNode{.node = "n4"}, "me"}});
+    (void)world.PassUntil([&] { return world.IsRemoved(kN4); }, 5min);
+    world.Pass(3s);
+    EXPECT_EQ(CountElectionTimeouts(world), before) << distance.count();
+  }
+}
+
 TEST_F(PreferenceTest, OneOtherNodeTakesOverAndThePreferenceOutlastsRestarts) {
   Prefer({.node = "n3"});
   TimeUntilAllAreAt(kN3);
