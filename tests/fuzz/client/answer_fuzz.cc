@@ -173,7 +173,7 @@ void TryPing(std::string_view bytes) {
   v1::PingResponse response;
   if (!Parse(bytes, response)) return;
   const Probe probe{.address = "n1:7400", .node = "n1", .answer = client::FromProto(response)};
-  Examine({Survey{}, /*endpoints=*/{probe}, /*nodes=*/{probe}});
+  Examine({.status = {}, .endpoints = {probe}, .addresses = {probe}});
 }
 
 void TryEntry(std::string_view bytes) {
