@@ -194,6 +194,7 @@ std::string RenderTop(const Sample& before, const Sample& now, bool colour, size
   Asked total;
   const Health health = CheckHealth({.status = now.status, .jobs = now.jobs}, CheckScope::kStatus);
   const bool healthy = health.state() == Health::State::kHealthy;
+  const std::string state = health.state() == Health::State::kUnstable ? "UNSTABLE" : "DEGRADED";
   Table table;
   table.AddColumn("NODE");
   table.AddColumn("STATE");
@@ -221,7 +222,7 @@ std::string RenderTop(const Sample& before, const Sample& now, bool colour, size
                                                             "KEYS"};
   table.Fit(columns, kDispensable);
   std::string out = fmt::format("cluster {}   {}   {}/{} nodes up   ", Visible(now.status.cluster),
-                                Paint(healthy ? "healthy" : "DEGRADED, see kvctl status",
+                                Paint(healthy ? "healthy" : state + ", see kvctl status",
                                       healthy ? Tint::kGreen : Tint::kRed, colour),
                                 health.nodes_up, now.status.nodes.size());
   if (!asked.empty()) {

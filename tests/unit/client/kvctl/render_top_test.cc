@@ -59,6 +59,13 @@ TEST(RenderTopTest, ReplicasThatAJobMovesDegradeNothing) {
   EXPECT_THAT(RenderTop(before, now, false), HasSubstr("healthy"));
 }
 
+TEST(RenderTopTest, ACrashLoopHasTheNameThatStatusGivesIt) {
+  Sample now = SampleAt(2, {10, 10});
+  now.status.nodes[1].load->incidents = {
+      {.kind = Incident::Kind::kCrash, .count = 5, .is_ongoing = true}};
+  EXPECT_THAT(RenderTop(SampleAt(1, {10, 10}), now, false), HasSubstr("UNSTABLE"));
+}
+
 TEST(RenderTopTest, RatesAreOverTheTimeBetweenTheAnswersOfTheNode) {
   Sample before = SampleAt(1, {10, 10});
   Sample now = SampleAt(2, {10, 10});
