@@ -65,6 +65,7 @@ StatusOr<bool> IndexOverlay::Visit(const KeyRange& range, Direction direction,
 StatusOr<std::optional<StoredValue>> IndexOverlay::Get(const IndexEntry& entry, Cache cache) const {
   const auto found = rows_.find(entry);
   if (found == rows_.end()) return below_->Get(entry, cache);
+  ++hits_;
   return found->second;
 }
 

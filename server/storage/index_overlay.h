@@ -39,6 +39,7 @@ class IndexOverlay final : public IndexReader {
                                      const Visitor& visit) const override;
   [[nodiscard]] StatusOr<std::optional<StoredValue>> Get(const IndexEntry& entry,
                                                          Cache cache) const override;
+  [[nodiscard]] uint64_t hits() const override { return hits_ + below_->hits(); }
 
  private:
   struct Name {
@@ -68,6 +69,7 @@ class IndexOverlay final : public IndexReader {
   std::map<Name, std::optional<StoredValue>, Order> rows_;
   std::map<PartitionId, AppliedRecord> applied_;
   uint64_t copied_bytes_ = 0;
+  mutable uint64_t hits_ = 0;
 };
 
 }  // namespace kvd::storage

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <string_view>
@@ -53,6 +54,9 @@ class IndexReader {
   enum class Cache : bool { kLeave, kFill };
   [[nodiscard]] virtual StatusOr<std::optional<StoredValue>> Get(const IndexEntry& entry,
                                                                  Cache cache) const = 0;
+
+  // How many calls of Get() were answered from memory.
+  [[nodiscard]] virtual uint64_t hits() const { return 0; }
 };
 
 }  // namespace kvd::storage

@@ -42,6 +42,7 @@ std::optional<StoredValue> TableRow::value() const {
 }
 
 const TableRow* ValueTable::Find(std::string_view key) const {
+  index_.prefetch(key);  // The slot is loaded beside its control byte, and not after it.
   const auto found = index_.find(key);
   return found == index_.end() ? nullptr : *found;
 }

@@ -121,6 +121,7 @@ class WriteBackStore::CachedIndex final : public IndexReader {
       const TableRow* row = view.shard->memory.Find(partition, generation, key);
       if (row != nullptr && !view.shard->memory.HasChanged(partition, view.changes)) {
         if (cache == Cache::kFill) row->MarkRead();
+        ++hits_;
         return row->value();
       }
     }
@@ -131,10 +132,13 @@ class WriteBackStore::CachedIndex final : public IndexReader {
     return value;
   }
 
+  [[nodiscard]] uint64_t hits() const override { return hits_; }
+
  private:
   const WriteBackStore& store_;
   const std::unique_ptr<IndexReader> behind_;
   const std::vector<ShardView> views_;
+  mutable uint64_t hits_ = 0;
 };
 
 WriteBackStore::WriteBackStore(Store& behind, MemoryLimits limits, uint32_t shards)

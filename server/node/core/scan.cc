@@ -152,8 +152,7 @@ bool Ascend(const std::vector<PartitionId>& partitions) {
 }  // namespace
 
 uint64_t EntriesOf(const Scan& scan) {
-  constexpr uint32_t kLeast = 64;
-  return std::max(scan.query.limit, kLeast);
+  return std::max<uint64_t>(scan.query.limit, kLeastGatheredEntries);
 }
 
 std::variant<KeyRange, Refusal> MakeRange(const std::string& prefix, const std::string& start,

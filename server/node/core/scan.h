@@ -77,8 +77,9 @@ struct Scan {
   friend bool operator==(const Scan&, const Scan&) = default;
 };
 
-// The limit on the sum of EntriesOf() of the scans that a node gathers at a time.
+// The limit on the entries of the scans that a node gathers at a time, and what one counts as.
 inline constexpr uint64_t kMaxGatheredEntries = 4000;
+inline constexpr uint64_t kLeastGatheredEntries = 64;
 [[nodiscard]] uint64_t EntriesOf(const Scan& scan);
 
 // A node's request for one page from `partitions`. It goes to a node that can serve the first

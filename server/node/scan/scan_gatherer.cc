@@ -59,6 +59,12 @@ void ScanGatherer::OnScan(Ticket ticket) {
   StartWaiting();
 }
 
+// Most ranges end long before the default limit, and such pages should fill a round like others.
+uint64_t ScanGatherer::LikelyEntriesOf(const Scan& scan) const {
+  const uint64_t least = std::max(EntriesOf(scan) / 10, kLeastGatheredEntries);
+  return std::clamp(recent_entries_, least, EntriesOf(scan));
+}
+
 // Scans share half of the memory for requests, to leave space for gets and puts. A shard may always
 // run one, so that it waits for no other shard.
 void ScanGatherer::StartWaiting() {
@@ -77,7 +83,8 @@ void ScanGatherer::StartWaiting() {
     const Scan& scan = std::get<Scan>(request.operation);
     const uint64_t bytes = std::min(MemoryOfScan(scan), max_bytes);
     const size_t always = context_.shard.is_first() ? kMaxRunning : 1;
-    if (accepted_.scans >= always && accepted_.entries + EntriesOf(scan) > max_entries) return;
+    if (accepted_.scans >= always && accepted_.entries + LikelyEntriesOf(scan) > max_entries)
+      return;
     if (accepted_.scans > 0 && other_bytes + accepted_.bytes + bytes > headroom) return;
     requests.Reserve(ticket, bytes);
     // The requests to the owners time out instead, and their error names the late partition.
@@ -100,11 +107,11 @@ void ScanGatherer::Start(ScanOrder order) {
     return router_.Finish(order.ticket, std::move(page));
   }
   Gathering& gathering = Begin(std::move(order));
-  const auto& [ticket, scan, deadline] = gathering.order;
+  const Scan& scan = gathering.order.scan;
+  gathering.entries = LikelyEntriesOf(scan);
   accepted_ = {accepted_.scans + 1, accepted_.bytes + MemoryOfScan(scan),
-               accepted_.entries + EntriesOf(scan)};
-  if (!rounds_.MayServe(scan)) return AskOwners(gathering);
-  rounds_.Add(ticket, scan.query, deadline);
+               accepted_.entries + gathering.entries};
+  if (!rounds_.Offer(gathering.order)) return AskOwners(gathering);
   ++gathering.in_flight;
 }
 
@@ -190,6 +197,7 @@ void ScanGatherer::GoOn(Gathering& gathering) {
   }
   if (gathering.in_flight > 0) return;
   ScanPage page = std::move(gathering.page).Build();
+  recent_entries_ = std::max<uint64_t>(page.entries.size() + page.count, recent_entries_ * 7 / 8);
   if (IsAcceptedHere(ticket)) PrepareForClient(scan, *context_.topology, page);
   End(ticket, std::move(page));
 }
@@ -199,7 +207,7 @@ void ScanGatherer::End(Ticket ticket, Result result) {
   if (IsAcceptedHere(ticket)) {
     const Scan& scan = ended.mapped().order.scan;
     accepted_ = {accepted_.scans - 1, accepted_.bytes - MemoryOfScan(scan),
-                 accepted_.entries - EntriesOf(scan)};
+                 accepted_.entries - ended.mapped().entries};
     return router_.Finish(ticket, std::move(result));
   }
   const uint32_t shard = ShardOfNumber(ticket.value, context_.shard.count);

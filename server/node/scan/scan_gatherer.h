@@ -71,8 +71,10 @@ class ScanGatherer final : public Executor {
     // Groups of partitions that have not been requested yet. Each group becomes one ScanPart.
     std::vector<std::vector<PartitionId>> unasked = {};
     size_t in_flight = 0;  // Unanswered requests to owners and to other shards.
+    uint64_t entries = 0;  // Its part of Accepted::entries.
   };
 
+  [[nodiscard]] uint64_t LikelyEntriesOf(const Scan& scan) const;
   void StartWaiting();
   void Start(ScanOrder order);
   Gathering& Begin(ScanOrder order);
@@ -95,6 +97,7 @@ class ScanGatherer final : public Executor {
   std::deque<Ticket> waiting_;
   std::map<Ticket, Gathering> running_;
   Accepted accepted_;
+  uint64_t recent_entries_ = kMaxScanLimit;  // Of the longest page, less an eighth for each since.
 };
 
 }  // namespace kvd::node

@@ -6,12 +6,10 @@
 
 namespace kvd::node {
 
-// Longer pages are read partition by partition, and that work is better spread over the owners.
 bool ScanRounds::MayServe(const Scan& scan) const {
   const topology::Topology& topology = *context_.topology;
   const bool needs_no_peer = topology.members.size() <= std::min<size_t>(topology.replication, 3);
   return !scan.partition && !scan.stale && scan.query.of_snapshot == 0 &&
-         scan.query.limit <= partition::kLookupsPerSeek * topology.partitions() &&
          topology.Permits(needs_no_peer ? Feature::kRollCalls : Feature::kScanRounds) &&
          context_.now >= paused_until_ && stalls_.ReportedCause(context_.now).empty();
 }
@@ -20,12 +18,20 @@ uint64_t ScanRounds::NewNumber() {
   return std::exchange(next_number_, next_number_ + context_.shard.count);
 }
 
-void ScanRounds::Add(Ticket scan, ScanQuery query, Instant deadline) {
+bool ScanRounds::Offer(const ScanOrder& order) {
+  if (!MayServe(order.scan)) return false;
+  ScanQuery query = order.scan.query;
+  query.only_if_quick = query.limit > partition::kLookupsPerSeek * context_.topology->partitions();
+  if (query.only_if_quick && long_skips_ > 0) {
+    --long_skips_;
+    return false;
+  }
   partition::PageBuilder found(query);
   waiting_.push_back(NewNumber());
-  pages_.emplace(waiting_.back(),
-                 Page{scan, std::move(query), deadline, deadline, std::move(found)});
-  first_due_ = std::min(first_due_, deadline);
+  pages_.emplace(waiting_.back(), Page{order.ticket, std::move(query), order.deadline,
+                                       order.deadline, std::move(found)});
+  first_due_ = std::min(first_due_, order.deadline);
+  return true;
 }
 
 // Pages gather until they outnumber those that are being read, which makes rounds cheap.
@@ -112,7 +118,13 @@ void ScanRounds::OnReply(NodeId peer, ForwardReply reply) {
 void ScanRounds::Merge(NodeId reader, ForwardReply reply) {
   const auto found = pages_.find(reply.id);
   if (found == pages_.end() || std::erase(found->second.awaited, reader) == 0) return;
-  if (std::holds_alternative<Absent>(reply.result)) return Finish(reply.id, Absent{});
+  const bool is_given_back = std::holds_alternative<Absent>(reply.result);
+  if (std::exchange(found->second.query.only_if_quick, false)) {
+    constexpr uint32_t kMaxLongSkips = 16;
+    long_skips_ = is_given_back ? std::min(long_misses_, kMaxLongSkips) : 0;
+    long_misses_ = is_given_back ? long_skips_ + 1 : 0;
+  }
+  if (is_given_back) return Finish(reply.id, Absent{});
   auto* read = std::get_if<ScanPage>(&reply.result);
   if (read == nullptr) return Fail({reply.id}, reader == context_.self ? kPause : BackOff());
   Page& page = found->second;

@@ -1,4 +1,4 @@
-// Serves the short pages of scans in rounds. The pages that wait together share all messages:
+// Serves the pages of scans in rounds. The pages that wait together share all messages:
 //
 //  1. Each shard gets the read indexes of its partitions, and applies them (node_confirmer.h).
 //  2. This node reads the partitions of which it has replicas (batch_reader.h). Their keys are a
@@ -6,7 +6,8 @@
 //  3. If there are other partitions, few peers read them up to there (scan_shares.h).
 //
 // Whatever needs an owner is given back to the ScanGatherer: a page with a locked key or one that
-// should have expired, and all pages of a round that is slow or lacks a partition.
+// should have expired, and all pages of a round that is slow or lacks a partition. So is a long
+// page that is not cached, because the owners read their partitions side by side.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -55,11 +56,9 @@ class ScanRounds {
         inbox_(inbox),
         next_number_(context.shard.NumberAbove(last_number + kFirstRoundNumber)) {}
 
-  [[nodiscard]] bool MayServe(const Scan& scan) const;
-
-  // Reads `query` in all partitions. The inbox gets one result for `scan`, by
-  // `deadline`: the page, or Absent if the owners have to be asked.
-  void Add(Ticket scan, ScanQuery query, Instant deadline);
+  // Returns false if the owners have to be asked. Otherwise the inbox gets one result for the
+  // order, by its deadline: the page, or Absent if the owners have to be asked after all.
+  [[nodiscard]] bool Offer(const ScanOrder& order);
 
   [[nodiscard]] static bool IsOfRound(uint64_t number) { return number > kFirstRoundNumber; }
   void OnReply(NodeId peer, ForwardReply reply);
@@ -94,6 +93,7 @@ class ScanRounds {
     ScanReaders peers = {};
   };
 
+  [[nodiscard]] bool MayServe(const Scan& scan) const;
   [[nodiscard]] bool MayBegin() const;
   void ReadHere(std::vector<uint64_t> pages, Confirmation confirmed);
   void OnOwnReply(ForwardReply reply);
@@ -124,6 +124,8 @@ class ScanRounds {
   Instant first_due_ = Instant::max();  // No page is given up earlier.
   Instant paused_until_ = Instant::min();
   Duration backoff_ = kPause;
+  uint32_t long_misses_ = 0;  // Long pages in a row that this node's read has given back.
+  uint32_t long_skips_ = 0;   // So many of the next long pages go straight to the owners.
   uint64_t next_number_;
 };
 

@@ -61,7 +61,8 @@ struct ScanQuery {
   ScanWant want = ScanWant::kValues;
   Direction direction = Direction::kForward;
   std::optional<ScanSnapshot> snapshot = {};  // The snapshot to read; only with kValues, forward.
-  uint64_t of_snapshot = 0;  // Not 0: the id of a snapshot of ranges. Each source has its state.
+  uint64_t of_snapshot = 0;    // Not 0: the id of a snapshot of ranges. Each source has its state.
+  bool only_if_quick = false;  // A page that needs a long merge covers no partition. Local only.
 
   friend bool operator==(const ScanQuery&, const ScanQuery&) = default;
 };

@@ -31,6 +31,16 @@ constexpr uint64_t kHashedPerPageByte = 16;
 // Seeking in a partition costs as much as passing over so many entries of the key index.
 constexpr uint64_t kEntriesPerSeek = 64;
 
+// Merging so many entries, instead of finding them cached, costs as much as one uncached lookup.
+constexpr uint64_t kMergedPerLookup = 8;
+
+// So many uncached values tell how many a page has in all.
+constexpr uint64_t kSampledMisses = 4;
+
+// The default limit. One thread merges such a page of so few partitions as fast as several nodes.
+constexpr uint32_t kUsualPage = 1000;
+constexpr size_t kQuickSeeks = 32;
+
 const IndexView::Partition* FindPartition(const IndexView& view, const storage::IndexEntry& entry) {
   const std::vector<IndexView::Partition>& all = view.partitions;
   const uint32_t number = entry.partition.value;
@@ -43,14 +53,20 @@ const IndexView::Partition* FindPartition(const IndexView& view, const storage::
   return is_wanted ? &*found : nullptr;
 }
 
-// Whether the page has few entries, by its limits or because its range has no more.
-StatusOr<bool> IsShort(const IndexView& view, const ScanQuery& query) {
-  if (view.partitions.empty()) return false;
-  const uint64_t few = kLookupsPerSeek * view.partitions.size();
+// The number of uncached lookups that cost as much as a seek in every partition.
+uint64_t FewLookups(const IndexView& view) {
+  return kLookupsPerSeek * view.partitions.size();
+}
+
+// The number of entries that a page has if its range does not end before.
+uint64_t ExpectedEntries(const IndexView& view, const ScanQuery& query) {
   const auto [keys, bytes] = view.size;
-  const bool has_large_values =
-      query.want == ScanWant::kValues && keys > 0 && bytes / keys * few > query.max_bytes;
-  if (query.limit <= few || has_large_values) return true;
+  if (query.want != ScanWant::kValues || keys == 0 || bytes < keys) return query.limit;
+  return std::min<uint64_t>(query.limit, query.max_bytes / (bytes / keys) + 1);
+}
+
+StatusOr<bool> HasFewEntries(const IndexView& view, const ScanQuery& query) {
+  const uint64_t few = FewLookups(view);
   uint64_t entries = 0;
   uint64_t patience = kEntriesPerSeek * view.partitions.size() / 4;
   const auto count = [&](const storage::IndexEntry& entry) {
@@ -145,18 +161,27 @@ class PageReader {
     return OkStatus();
   }
 
-  // Returns false if the index has too many entries that lead nowhere. The reader is spoilt then.
-  // Call it first.
-  StatusOr<bool> Read(const IndexView& view) {
+  // Returns false if merging is cheaper: too many of the `expected` entries are not cached, or lead
+  // nowhere. The reader is spoilt then. `expected` is 0 if the range has few keys. Call it first.
+  StatusOr<bool> Read(const IndexView& view, uint64_t expected) {
     const std::vector<IndexView::Partition>& indexed = view.partitions;
     using Cache = storage::IndexReader::Cache;
     // Listings, and walks with the default limit, should not displace what gets need.
-    const bool is_few = query_.limit <= kLookupsPerSeek * indexed.size();
+    const bool is_few = expected == 0 || query_.limit <= FewLookups(view);
     const Cache cache = is_few && query_.want == ScanWant::kValues ? Cache::kFill : Cache::kLeave;
+    const uint64_t affordable = FewLookups(view) + expected / kMergedPerLookup;
+    const uint64_t earlier_hits = view.reader->hits();
+    uint64_t lookups = 0;
+    bool is_dear = false;
     uint64_t patience = kEntriesPerSeek * indexed.size();
     const auto visit = [&](const storage::IndexEntry& entry) -> StatusOr<bool> {
       const IndexView::Partition* of = FindPartition(view, entry);
       if (of == nullptr || IsMessageKey(entry.key)) return --patience > 0;
+      const uint64_t misses = lookups - (view.reader->hits() - earlier_hits);
+      is_dear = misses >= kSampledMisses && expected > FewLookups(view) &&
+                (view.is_slow || misses * expected > affordable * lookups);
+      if (is_dear) return false;
+      ++lookups;
       KVD_ASSIGN_OR_RETURN(auto value, view.reader->Get(entry, cache));
       if (!value) return --patience > 0;
       const storage::RangeRecord record = storage::RangeRecordOf(entry.key, *value);
@@ -169,7 +194,7 @@ class PageReader {
                          view.reader->Visit(query_.range, query_.direction, visit));
     partitions_.resize(indexed.size());
     std::ranges::transform(indexed, partitions_.begin(), &IndexView::Partition::id);
-    return is_whole && patience > 0;
+    return is_whole && patience > 0 && !is_dear;
   }
 
   // For a cut: adds what the committed intents write, in place of what is stored. Call it first.
@@ -349,12 +374,12 @@ StatusOr<ScanRead> ReadRest(PageReader reader, const storage::Store& store, cons
 
 StatusOr<IndexView> IndexView::Open(const storage::Store& store, const ScanQuery& query,
                                     std::span<const ScanSource> sources) {
-  IndexView view;
+  IndexView view{.is_slow = store.is_slow()};
   if (sources.size() <= 1) return view;
   std::vector<PartitionId> ids(sources.size());
   std::ranges::transform(sources, ids.begin(), &ScanSource::partition);
   // Some of the entries may be deleted or expired.
-  const size_t entries = 2 * std::min<uint64_t>(query.limit, kLookupsPerSeek * ids.size()) + 16;
+  const size_t entries = 2 * std::min(query.limit, kUsualPage) + 16;
   KVD_ASSIGN_OR_RETURN(view.reader,
                        store.OpenIndexFor(ids, {query.range, query.direction, entries}));
   view.partitions.reserve(sources.size());
@@ -374,12 +399,17 @@ StatusOr<IndexView> IndexView::Open(const storage::Store& store, const ScanQuery
 StatusOr<ScanRead> ReadPage(const storage::Store& store, const IndexView& view,
                             const ScanQuery& query, std::span<const ScanSource> sources,
                             const ScanPace& pace) {
-  KVD_ASSIGN_OR_RETURN(const bool is_short, IsShort(view, query));
-  if (is_short) {
+  for (const uint64_t expected : {ExpectedEntries(view, query), uint64_t{0}}) {
+    if (view.partitions.empty()) break;
+    // The second try is for a range that ends long before the limit.
+    KVD_ASSIGN_OR_RETURN(const bool is_worth_it, expected > 0 ? true : HasFewEntries(view, query));
+    if (!is_worth_it) break;
     PageReader reader(query, pace);
-    KVD_ASSIGN_OR_RETURN(const bool has_read, reader.Read(view));
+    KVD_ASSIGN_OR_RETURN(const bool has_read, reader.Read(view, expected));
     if (has_read) return ReadRest(std::move(reader), store, query, sources, view.partitions);
   }
+  const bool is_quick = !view.is_slow && sources.size() <= kQuickSeeks && query.limit <= kUsualPage;
+  if (query.only_if_quick && !is_quick) return ScanRead();
   return ReadRest(PageReader(query, pace), store, query, sources, {});
 }
 

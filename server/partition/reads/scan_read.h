@@ -2,8 +2,8 @@
 // according to its partition's time, which is the latest timestamp applied from the log, unless
 // a transaction has locked it. Messages (common/reserved_keys.h) are always left out.
 //
-// A page with few entries for each partition takes its keys from the key index, and looks up their
-// values. Longer pages, and partitions with locks or without an index, are merged from a snapshot
+// A page takes its keys from the key index, and looks up their values, unless too many of these are
+// not cached. Such pages, and partitions with locks or without an index, are merged from a snapshot
 // of each partition. Each gives a little more than its share of the page. Then the partition that
 // is furthest behind reads on, twice as far each time, until all have reached the end of the page.
 // For L keys that are spread over P partitions that takes about P seeks and 1.3 L records.
@@ -89,6 +89,7 @@ struct IndexView {
   std::unique_ptr<storage::IndexReader> reader = {};  // Null if there is only one source.
   std::vector<Partition> partitions = {};             // Ascending.
   storage::DataSize size = {};                        // Of all of them.
+  bool is_slow = false;                               // The store waits for its disk.
 };
 
 // Like the next function, with a view that was opened for `sources` after they were chosen.

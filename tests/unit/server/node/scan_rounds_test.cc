@@ -1,4 +1,4 @@
-// Short pages, which are read in rounds from any replicas.
+// Pages that are read in rounds from any replicas.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -44,6 +44,35 @@ TEST_F(ScanRoundsTest, APageHasEveryAnsweredWriteAtOnceAndNoOwnerReads) {
   EXPECT_EQ(world_.Await(call), 0ms);
   EXPECT_EQ(ValuesOf(call), "11");
   EXPECT_EQ(Forwards(), 0U);
+}
+
+TEST_F(ScanRoundsTest, ARoundServesFewKeysWhateverTheLimit) {
+  ExpectWritten(world_.Put(kN1, a_, "1"));
+  for (const uint32_t limit : {0U, kMaxScanLimit}) {
+    EXPECT_EQ(ValuesOf(world_.Call(kN3, std::get<Scan>(MakeScan({.limit = limit})))), "1");
+  }
+  EXPECT_EQ(Forwards(), 0U);
+}
+
+TEST_F(ScanRoundsTest, OwnersReadLongUncachedPagesAndRoundsTryThemEverMoreRarely) {
+  for (int i = 0; i < 100; ++i) ExpectWritten(world_.Put(kN1, "k" + std::to_string(i), "v"));
+  int rounds = 0;
+  world_.SetFilter([&](World::Sent& sent) {
+    for (const RollCall& call : sent.frame.roll_calls) {
+      rounds += sent.from == kN3 && sent.to == kN1 && call.for_scans ? 1 : 0;
+    }
+    return true;
+  });
+  const auto scan = [this](const std::string& prefix) {
+    const ScanRequest request{.prefix = prefix, .limit = 2000};
+    return ValuesOf(world_.Call(kN3, std::get<Scan>(MakeScan(request)))).size();
+  };
+  for (int page = 0; page < 10; ++page) EXPECT_EQ(scan("k"), 100U);
+  EXPECT_EQ(rounds, 4);
+  const uint64_t before = Forwards();
+  EXPECT_GT(before, 0U);
+  for (int page = 0; page < 10; ++page) EXPECT_EQ(scan("k1"), 11U);
+  EXPECT_EQ(Forwards(), before);
 }
 
 TEST_F(ScanRoundsTest, PagesThatComeDuringARoundShareTheNextAndSeeWhatWasWrittenSince) {

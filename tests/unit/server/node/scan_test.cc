@@ -78,17 +78,25 @@ TEST(ScanUpgradeTest, ScansWaitForTheLastNode) {
 
 TEST(ScanMemoryTest, ManyShortScansRunAtOnce) {
   World world(3);
-  world.HoldApplier(kN2);
+  world.HoldApplier(kN1);
   for (int i = 0; i < 50; ++i) (void)world.Call(kN1, ScanOf({.limit = 100}));
+  EXPECT_EQ(world.at(kN1).CountsAt(world.now()).scans_waiting, 10U);
+}
+
+TEST(ScanMemoryTest, AsManyRunWithTheDefaultLimitOnceTheirPagesHaveBeenShort) {
+  World world(3);
+  for (int i = 0; i < 40; ++i) (void)world.Await(world.Call(kN1, ScanOf()));
+  world.HoldApplier(kN1);
+  for (int i = 0; i < 50; ++i) (void)world.Call(kN1, ScanOf());
   EXPECT_EQ(world.at(kN1).CountsAt(world.now()).scans_waiting, 10U);
 }
 
 TEST(ScanMemoryTest, ScansLeaveRoomForOtherRequests) {
   World world(3, {.max_inflight_bytes = 8U << 20U});
-  world.HoldApplier(kN2);
+  world.HoldApplier(kN1);
   for (int i = 0; i < 3; ++i) (void)world.Call(kN1, ScanOf({.max_bytes = kMaxScanBytes}));
   EXPECT_EQ(world.at(kN1).CountsAt(world.now()).scans_waiting, 2U);
-  EXPECT_EQ(world.InTime(world.Get(kN1, world.KeyOf(kN1))), "absent");
+  EXPECT_EQ(world.InTime(world.Get(kN1, world.KeyOf(kN2))), "absent");
 }
 
 // Five nodes, so that each lacks some partitions.
@@ -143,6 +151,16 @@ class ScanTest : public ::testing::Test {
     world_.SetFilter([](World::Sent& /*sent*/) { return true; });
     if (!request.stale) world_.Pass(1s);  // Rounds have resumed.
     return listed;
+  }
+
+  // For the next half second, the owners serve all pages.
+  void PauseRounds() {
+    world_.SetFilter([](World::Sent& sent) {
+      for (RollCall& message : sent.frame.roll_calls) message.commits.clear();
+      return true;
+    });
+    (void)List();
+    world_.SetFilter([](World::Sent& /*sent*/) { return true; });
   }
 
   uint64_t ForwardsFor(const ScanRequest& request) {
@@ -208,9 +226,11 @@ TEST_F(ScanTest, TheCountsOfThePartitionsAddUpToThatOfTheCluster) {
 }
 
 TEST_F(ScanTest, APageTakesOneRequestForEachOtherNode) {
+  PauseRounds();
   EXPECT_EQ(ForwardsFor({}), 4U);
   world_.Kill(kN2);
   EXPECT_EQ(List(), keys_);
+  PauseRounds();
   EXPECT_EQ(ForwardsFor({}), 3U);
 }
 
@@ -345,6 +365,7 @@ TEST_F(ScanTest, APrefixWithAWholeTagAsksOnePartition) {
 }
 
 TEST_F(ScanTest, APageOutlivesAnOwnerThatDiesWhileItReads) {
+  PauseRounds();
   world_.HoldApplier(kN2);
   const CallId call = world_.Call(kN1, ScanOf());
   ASSERT_EQ(world_.AnswerTo(call), nullptr);
@@ -390,6 +411,7 @@ TEST_F(ScanTest, AStaleScanNeedsNoMajority) {
 }
 
 TEST_F(ScanTest, FourScansRunAndTheOthersWaitUntilTheirDeadline) {
+  PauseRounds();
   world_.HoldApplier(kN2);
   std::vector<CallId> calls;
   for (int i = 0; i < 6; ++i) calls.push_back(world_.Call(kN1, ScanOf()));
@@ -402,6 +424,7 @@ TEST_F(ScanTest, FourScansRunAndTheOthersWaitUntilTheirDeadline) {
 }
 
 TEST_F(ScanTest, ANodeThatStopsAnswersItsScans) {
+  PauseRounds();
   world_.HoldApplier(kN2);
   const CallId call = world_.Call(kN1, ScanOf());
   world_.at(kN1).GiveUp(world_.now());
@@ -410,6 +433,7 @@ TEST_F(ScanTest, ANodeThatStopsAnswersItsScans) {
 }
 
 TEST_F(ScanTest, APartThatFindsNoRoomOrIsNotReadIsAskedForAgain) {
+  PauseRounds();
   ReplaceNextReply(Refusal{.reason = Reason::kOverloaded, .message = "no room"});
   EXPECT_EQ(List(), keys_);
   ReplaceNextReply(ScanPage{});
@@ -417,6 +441,7 @@ TEST_F(ScanTest, APartThatFindsNoRoomOrIsNotReadIsAskedForAgain) {
 }
 
 TEST_F(ScanTest, KeysOutsideTheRangeAreNotPassedOn) {
+  PauseRounds();
   ReplaceNextReply(ScanPage{.entries = {{.key = "secret"}}});
   EXPECT_THAT(world_.InTime(world_.Call(kN1, ScanOf({.prefix = "k"}))), HasSubstr("does not fit"));
 }

@@ -3,9 +3,11 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "common/random.h"
+#include "server/storage/write_back.h"
 #include "tests/support/storage/memory_store.h"
 
 namespace kvd::partition {
@@ -75,9 +77,9 @@ TEST_F(ScanReadTest, AReversePageHasTheLargestKeysAndEndsJustAboveTheNext) {
 TEST_F(ScanReadTest, ALateReverseReadLeavesTheKeyAtWhichItStopsToTheNextPage) {
   pace_ = {.is_late = [] { return true; }, .min_steps = 1};
   query_.direction = Direction::kReverse;
-  EXPECT_EQ(Page(), "gf|e\0"s);
-  query_.limit = 6;
   EXPECT_EQ(Page(), "g|f\0"s);
+  store_.SetUnindexed({PartitionId{0}, PartitionId{1}});
+  EXPECT_EQ(Page(), "gf|e\0"s);
 }
 
 TEST_F(ScanReadTest, NothingBehindTheEndOfThePageIsLookedAt) {
@@ -173,7 +175,13 @@ class LongPageTest : public ::testing::TestWithParam<int> {
       batch.Add(storage::StoreBatch::SetApplied{PartitionId{p}, {.index = 5}});
       sources_.push_back({PartitionId{p}, 5});
     }
-    EXPECT_TRUE(store_.Write(batch).ok());
+    EXPECT_TRUE(cached_.Write(batch).ok());
+    EXPECT_TRUE(cached_.Flush().ok());
+    // The index of a MemoryStore also has an entry behind each key, which leads nowhere.
+    for (const storage::StoreBatch::Change& change : batch.changes()) {
+      const auto* put = std::get_if<storage::StoreBatch::Put>(&change);
+      if (put != nullptr) cached_.Get(put->partition, 1, put->key + '\0').IgnoreError();
+    }
   }
 
   std::vector<std::string> ListAll(ScanQuery query, const ScanPace& pace = {}) {
@@ -189,6 +197,7 @@ class LongPageTest : public ::testing::TestWithParam<int> {
   }
 
   storage::MemoryStore store_;
+  storage::WriteBackStore cached_{store_, {.dirty_bytes = 1U << 24U, .cache_bytes = 1U << 24U}};
   std::vector<ScanSource> sources_;
   std::vector<std::string> keys_;
   int pages_ = 0;
@@ -206,6 +215,24 @@ TEST_P(LongPageTest, LateReversePagesOfFewBytesMissNoKey) {
   EXPECT_EQ(ListAll({.limit = 2000, .max_bytes = 5000, .direction = Direction::kReverse},
                     {.is_late = [] { return true; }, .min_steps = 100}),
             keys_);
+}
+
+TEST_P(LongPageTest, TheIndexServesALongPageOnlyIfItIsCachedOrItsRangeHasFewKeys) {
+  ScanQuery query{.limit = 2000, .max_bytes = 100'000, .only_if_quick = true};
+  const ScanRead read = ReadPage(cached_, query, sources_, {}).value();
+  EXPECT_EQ(read.page.entries.size(), 2000U);
+  EXPECT_EQ(read.records, 2001U);
+  EXPECT_EQ(ReadPage(store_, query, sources_, {})->page, ScanPage());
+  query.range.end = keys_.at(40);
+  EXPECT_EQ(ReadPage(store_, query, sources_, {})->records, 40U);
+}
+
+TEST_P(LongPageTest, ADefaultPageOfFewPartitionsIsQuickUnlessTheDiskIsSlow) {
+  const ScanQuery query{.limit = 1000, .max_bytes = 100'000, .only_if_quick = true};
+  EXPECT_EQ(ReadPage(store_, query, sources_, {})->page.entries.size(), 1000U);
+  store_.SetSlow(true);
+  EXPECT_EQ(ReadPage(store_, query, sources_, {})->page, ScanPage());
+  EXPECT_EQ(ReadPage(cached_, query, sources_, {})->records, 1001U);
 }
 
 INSTANTIATE_TEST_SUITE_P(KeysInARow, LongPageTest, ::testing::Values(1, 50, 6000));
