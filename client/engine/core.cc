@@ -95,14 +95,23 @@ std::shared_ptr<Failover> Core::EndpointsForWatch() {
   return discovery_->KeepLearning(of_watches_.back());
 }
 
-// Pages and large requests would hold up the calls behind them. A stale read is meant for the node
+// Large pages and requests would hold up the calls behind them. A stale read is meant for the node
 // that the program has chosen, and a read that reserves may wait long at its node.
 bool Core::MayShare(const Op& op) const {
   const Op::Request& request = *op.request;
   const Duration timeout = op.options.timeout.value_or(settings_.timeout);
   if (timeout != Duration::zero() && timeout < PipelineCore::kTick) return false;
-  return !op.scans() && !op.is_stale() && !request.read().reserve() &&
+  if (op.scans() && std::chrono::steady_clock::now() < pages_alone_until_.load()) return false;
+  return !op.is_stale() && !request.read().reserve() &&
          !SendWindow::IsLarge(request.ByteSizeLong());
+}
+
+// A limit says little about the size of a page, so the latest pages stand for the next ones.
+void Core::NoteSizeOf(const v1::ScanResponse& page) {
+  constexpr size_t kMaxSharedBytes = 64U << 10U;
+  constexpr Duration kAloneFor = std::chrono::seconds(10);
+  if (page.ByteSizeLong() <= kMaxSharedBytes) return;
+  pages_alone_until_ = std::chrono::steady_clock::now() + kAloneFor;
 }
 
 // A unary write waits for a fresh RequestId::base. A stream would soon send it without one, and its
@@ -139,6 +148,7 @@ Result<Caller::Answered> Core::Send(const Op& op, v1::PipelineResponse::Answer& 
     const bool first_release_lacks_it = op.request->request_case() >= Op::Request::kWrite;
     return first_release_lacks_it ? ExplainUnimplemented(answered.error()) : answered.error();
   }
+  if (op.scans()) NoteSizeOf(message.scan());
   if (op.writes()) {
     const Summary summary = SummaryOf(message);
     caller_.Learn(PartitionId{summary.served->partition()}, summary.version);

@@ -149,13 +149,15 @@ class Core {
 
   [[nodiscard]] bool MayShare(const Op& op) const;
   [[nodiscard]] bool AreStreamsReadyFor(const Op& op);
+  void NoteSizeOf(const v1::ScanResponse& page);
 
   template <typename Answer>
   Result<Answer> ExecuteShared(Op op) {
     const auto call = std::make_shared<SharedCall<Answer>>();
     auto trace = AttemptTrace::Of(op, options_);
     if (trace) trace->RelayTo([call](AttemptInfo attempt) { call->OnAttempt(std::move(attempt)); });
-    PipelineCore::Finish finish = [call](const Op& sent, const Result<Response>& response) {
+    PipelineCore::Finish finish = [this, call](const Op& sent, const Result<Response>& response) {
+      if (sent.scans() && response.ok()) NoteSizeOf(response->message.scan());
       call->OnResult(Decode<Answer>(sent, response));
     };
     streams().Submit(std::move(op), std::move(trace), std::move(finish),
@@ -177,6 +179,7 @@ class Core {
   HotKeys hot_keys_;
   LockQueues lock_queues_;
   std::atomic<int> shareable_calls_ = 0;  // In flight, on either path.
+  std::atomic<Deadline> pages_alone_until_ = Deadline::min();
   std::once_flag streams_started_;
   std::optional<PipelineCore> streams_;
   std::mutex watches_mu_;

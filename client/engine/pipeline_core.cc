@@ -258,7 +258,11 @@ PipelineStream* PipelineCore::Send(uint64_t tag, Operation& operation) {
   operation.awaits_stream = false;
   operation.opening = nullptr;
   if (operation.attempts.HasTimeAt(now)) {
-    while (PipelineStream* stream = streams_.Choose(operation.op.key(), passed_over, now)) {
+    const Op& op = operation.op;
+    const bool has_tag = op.scans() && op.key().find('{') != std::string::npos;
+    const bool joins_scans = operation.prefers_near_node && op.scans() && !has_tag;
+    const std::string& key = joins_scans ? key_of_scans_ : op.key();
+    while (PipelineStream* stream = streams_.Choose(key, passed_over, now)) {
       if (operation.prefers_near_node) stream = streams_.NearerThan(*stream, passed_over, now);
       if (!EnterWindow(tag, operation, *stream)) return nullptr;
       if (stream->state() == PipelineStream::State::kOpening) {

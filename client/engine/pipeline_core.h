@@ -17,6 +17,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <string>
 #include <thread>
 #include <vector>
 
@@ -30,6 +31,7 @@
 #include "client/engine/pipeline_stream.h"
 #include "client/engine/pipeline_streams.h"
 #include "client/engine/send_window.h"
+#include "client/engine/write_ids.h"
 #include "client/result.h"
 
 namespace kvd::client {
@@ -163,6 +165,8 @@ class PipelineCore final : public PipelineStreamListener {
   [[nodiscard]] bool IsIdle() const ABSL_SHARED_LOCKS_REQUIRED(mu_) { return unfinished_ == 0; }
 
   const Settings settings_;
+  // Routes blocking scans without a key tag to one node, where they share the work of a round.
+  const std::string key_of_scans_ = std::to_string(DrawClientNumber());
   grpc::CompletionQueue queue_;
   WriteNames& names_;
   std::atomic<int> open_streams_ = 0;

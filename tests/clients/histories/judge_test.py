@@ -111,6 +111,13 @@ class RegistersTest(WorkloadTest):
         self.expect("", [put(0, "a"), put(10, "b"), get(12, "a")], {"k": "b"})
         self.expect("not linearizable", [put(0, "a"), put(10, "b"), get(20, "a")], {"k": "b"})
 
+    def test_a_scan_is_not_stale(self) -> None:
+        def scan(begin: int, *values: str) -> Call:
+            return call("scan_page", begin, {"entries": [{"value": v} for v in values]}, prefix="k")
+
+        self.expect("", [scan(0), put(2, "a"), scan(10, "a")], {"k": "a"})
+        self.expect("not linearizable", [put(0, "a"), scan(10)], {"k": "a"})
+
     def test_only_an_unknown_put_may_overwrite_a_later_one(self) -> None:
         self.expect("", [put(0, "a", UNKNOWN), put(10, "b")], {"k": "a"})
         self.expect("late write", [put(0, "a", REFUSED), put(10, "b")], {"k": "a"})

@@ -1,5 +1,6 @@
-"""Gets, puts, compare-and-sets and deletes on a few shared keys. No value is written twice."""
+"""Gets, scans, puts, compare-and-sets and deletes on shared keys. No value is written twice."""
 
+import dataclasses
 from typing import Iterator
 
 import linearizable
@@ -13,11 +14,13 @@ KEYS = "abcd"
 
 def turn(caller: Caller) -> None:
     key, value = caller.random.choice(KEYS), f"v{caller.ticket()}"
-    action, = caller.random.choices(("get", "put", "swap", "delete"), (8, 7, 4, 1))
+    action, = caller.random.choices(("get", "scan", "put", "swap", "delete"), (5, 4, 7, 4, 1))
     if action == "put":
         caller.call("put", key=key, value=value)
     elif action == "delete":
         caller.call("delete", key=key)
+    elif action == "scan":
+        caller.call("scan_page", prefix=key, limit=caller.random.choice((1, 1000)))
     elif (get := caller.call("get", key=key)).outcome == ANSWERED and action == "swap":
         seen = get.answer.get("value")
         condition = {"if_value": seen} if seen else {"if_exists": False}
@@ -74,7 +77,14 @@ def _judge_key(key: str, calls: list[Call], final: Final) -> Iterator[Finding]:
     yield from late or linearizable.check(f"{key}, which ends as {final.get(key)}", steps, calls)
 
 
+def _as_get(scan: Call) -> Call:
+    """The prefix of a scan has only one key."""
+    found: Json = (scan.answer.get("entries") or [{}])[0]
+    return dataclasses.replace(scan, op="get", fields={"key": scan.fields["prefix"]}, ok=found)
+
+
 def judge(calls: list[Call], final: Final) -> Iterator[Finding]:
+    calls = [_as_get(call) if call.op == "scan_page" else call for call in calls]
     for key, of_key in grouped((call.fields["key"], call) for call in calls).items():
         yield from _judge_key(key, of_key, final)
 

@@ -42,15 +42,32 @@ TEST_F(SharedCallTest, ALoneCallerOpensNoStream) {
   EXPECT_EQ(node_.pings(), 0);
 }
 
-TEST_F(SharedCallTest, PagesLargeWritesAndStaleReadsStayUnary) {
+TEST_F(SharedCallTest, LargeWritesAndStaleReadsStayUnary) {
   Share();
   const int before = node_.pipeline_messages();
   EXPECT_TRUE(client_->Put("k", std::string(100'000, 'v')).ok());
-  EXPECT_TRUE(client_->Scan({}).ok());
+  EXPECT_TRUE(client_->Scan({}, {.consistency = Consistency::kStale}).ok());
   EXPECT_TRUE(client_->Get("k", {.consistency = Consistency::kStale}).ok());
   EXPECT_EQ(node_.pipeline_messages(), before);
   EXPECT_TRUE(client_->Put("k", "v").ok());
   EXPECT_EQ(node_.pipeline_messages(), before + 1);
+}
+
+TEST_F(SharedCallTest, PagesShareTheStreamUntilOneIsLarge) {
+  Share();
+  ASSERT_TRUE(client_->Put("large", std::string(100'000, 'v')).ok());
+  const int before = node_.pipeline_messages();
+  EXPECT_EQ(client_->Scan({.prefix = "k"})->entries.size(), 1U);
+  EXPECT_EQ(client_->Scan({})->entries.size(), 2U);
+  EXPECT_EQ(node_.pipeline_messages(), before + 2);
+  EXPECT_EQ(client_->Scan({})->entries.size(), 2U);
+  EXPECT_EQ(node_.pipeline_messages(), before + 2);
+}
+
+TEST_F(SharedCallTest, ANodeWithoutScansIsNamedAsTooOld) {
+  Share();
+  node_.ActAsOldRelease();
+  EXPECT_EQ(client_->Scan({}).error().reason, Reason::kNodeTooOld);
 }
 
 TEST_F(SharedCallTest, ARetryCountsOnceAndIsReportedOnTheCallersThread) {
