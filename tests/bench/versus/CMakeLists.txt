@@ -20,16 +20,16 @@ find_package(PkgConfig REQUIRED)
 pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
 
 add_executable(versus
-  backup.cc comparison.cc contestants.cc echo.cc expiry.cc figure.cc findings.cc growth.cc
-  itself.cc main.cc plot.cc scans.cc transactions.cc windows.cc ycsb.cc
+  backup.cc comparison.cc contestants.cc echo.cc figure.cc findings.cc growth.cc
+  main.cc scans.cc transactions.cc windows.cc ycsb.cc
   load/channel.cc load/cpu.cc load/library_load.cc load/load.cc load/memory.cc load/routes.cc
   load/transfer_load.cc load/turn.cc load/unary_load.cc
   stores/etcd.cc stores/filled_stores.cc stores/kvd_nodes.cc stores/redis.cc
   stores/redis_cluster.cc stores/redis_load.cc stores/redis_server.cc
-  watch/delivery.cc watch/idle.cc watch/stream.cc watch/unread.cc watch/watchers.cc)
+  watch/delivery.cc watch/stream.cc watch/watchers.cc)
 # Linked like kvd. The load takes its part of the two cores: all contestants gain when it is cheap.
 kvd_link(versus
-  kvd_etcd_proto kvd_health_proto kvd_proto kvd_test_support kvd::client kvd::common kvd::load
+  kvd_etcd_proto kvd_proto kvd_test_support kvd::client kvd::common kvd::load
   CLI11::CLI11 fmt::fmt GTest::gtest nlohmann_json::nlohmann_json PkgConfig::HIREDIS
   absl::synchronization)
 if(NOT KVD_SANITIZE)

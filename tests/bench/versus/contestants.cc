@@ -4,8 +4,7 @@
 
 namespace kvd::bench {
 
-LoadedKvd::LoadedKvd(uint64_t records, double seconds, int shards)
-    : seconds_(seconds), records_(records), nodes_(3, shards) {
+LoadedKvd::LoadedKvd(uint64_t records, double seconds) : seconds_(seconds), records_(records) {
   nodes_.Write(records, RecordPut);
 }
 

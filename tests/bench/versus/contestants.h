@@ -22,8 +22,7 @@ inline constexpr int kPipelined = 2000;
 
 class LoadedKvd {
  public:
-  // `shards` of each node; 0: the default.
-  LoadedKvd(uint64_t records, double seconds, int shards = 0);
+  LoadedKvd(uint64_t records, double seconds);
 
   void PreferFirst() const { nodes_.PreferFirst(); }
 

@@ -87,16 +87,16 @@ std::optional<Findings> FromJson(std::string_view json) {
 
 const std::vector<Series>& AllSeries() {
   static const std::vector<Series> all = {
-      {"kvd", "kvd (majority, fsync)", "#d95f02"},
-      {"threads", "kvd, threads", "#f0a35e"},
-      {"callbacks", "kvd, callbacks", "#f7cd8f"},
-      {"preferred, threads", "kvd, preferred node, threads", "#a63603"},
-      {"preferred, callbacks", "kvd, preferred node, callbacks", "#662506"},
-      {"etcd", "etcd (majority, fsync)", "#6a8fbf"},
-      {"bare gRPC", "bare gRPC (stores nothing)", "#b0b0b0"},
-      {"Valkey, WAIT", "Valkey, WAIT 1 (two, fsync)", "#2f6b4f"},
-      {"Valkey Cluster, always", "Valkey Cluster, always (one, fsync)", "#69a583"},
-      {"Valkey Cluster, everysec", "Valkey Cluster, everysec (one, fsync later)", "#b5d6bf"},
+      {"kvd", "kvd (majority, fsync)"},
+      {"threads", "kvd, threads"},
+      {"callbacks", "kvd, callbacks"},
+      {"preferred, threads", "kvd, preferred node, threads"},
+      {"preferred, callbacks", "kvd, preferred node, callbacks"},
+      {"etcd", "etcd (majority, fsync)"},
+      {"bare gRPC", "bare gRPC (stores nothing)"},
+      {"Valkey, WAIT", "Valkey, WAIT 1 (two, fsync)"},
+      {"Valkey Cluster, always", "Valkey Cluster, always (one, fsync)"},
+      {"Valkey Cluster, everysec", "Valkey Cluster, everysec (one, fsync later)"},
   };
   return all;
 }

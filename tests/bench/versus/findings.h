@@ -16,7 +16,7 @@ struct Findings {
   double seconds = 0;  // That each contestant was under load, per round.
   int rounds = 0;
   std::vector<Figure> figures{};
-  std::vector<Figure> itself{};            // Not in table and plot: kvd beside kvd, and scans.
+  std::vector<Figure> itself{};            // Not in the table: kvd beside kvd, and scans.
   std::map<std::string, double> ratios{};  // kvd's throughput, or latency, by another's.
   uint64_t records = 0;                    // In each store of `figures`.
   bool ycsb = false;                       // `figures` are YCSB's workloads.
@@ -34,7 +34,6 @@ struct Findings {
 struct Series {
   std::string_view prefix;  // Of its contestants' names.
   std::string_view title;   // In brackets: who has a write, and where, once it is acknowledged.
-  std::string_view colour;  // As gnuplot has it.
 
   // The fastest of its contestants; null if it has none in this figure.
   [[nodiscard]] const Standing* In(const Figure& figure) const { return figure.Fastest(prefix); }

@@ -50,7 +50,7 @@ void MeasureGrowth(const Plan& plan, Findings& findings) {
   Figure gets{fmt::format("get, {}/s", kGrowthPerSecond), {}};
   PrintHeader();
   for (const int size : {1, 3, 6, 12}) {
-    const KvdNodes nodes(size);
+    const KvdNodes nodes({.nodes = size});
     PutRecords(nodes, kGrowthKeys);
     AddIdle(nodes, 2 * plan.seconds, findings);
     const double seconds = plan.rounds * plan.seconds;
@@ -70,7 +70,7 @@ void MeasureGrowth(const Plan& plan, Findings& findings) {
   };
   add("put", puts);
   add("get", gets);
-  AddIdle(KvdNodes(kIdleNodes), 5 * plan.rounds * plan.seconds, findings);
+  AddIdle(KvdNodes({.nodes = kIdleNodes}), 5 * plan.rounds * plan.seconds, findings);
 }
 
 }  // namespace kvd::bench

@@ -4,8 +4,10 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdlib>
 #include <functional>
 #include <future>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,6 +20,7 @@
 #include "tests/bench/versus/load/memory.h"
 #include "tests/bench/versus/stores/filled_stores.h"
 #include "tests/bench/versus/stores/redis_server.h"
+#include "tests/support/binaries.h"
 
 namespace kvd::bench {
 namespace {
@@ -39,6 +42,76 @@ uint64_t ResidentMiB(const std::vector<pid_t>& pids) {
   return most_kib / 1024;
 }
 
+using OneScan = std::function<void(size_t caller, uint64_t first)>;
+
+// Each scan begins at a random key up to `last_first`.
+LoadResult RunScanners(double seconds, uint64_t last_first, Random& seeds, const OneScan& scan) {
+  const auto began = std::chrono::steady_clock::now();
+  const auto work = [&](size_t caller, Random random) {
+    std::vector<double> latencies_ms;
+    while (SecondsSince(began) < seconds) {
+      const auto sent_at = std::chrono::steady_clock::now();
+      scan(caller, random.Between(0, last_first));
+      latencies_ms.push_back(SecondsSince(sent_at) * 1000);
+    }
+    return latencies_ms;
+  };
+  std::vector<std::future<std::vector<double>>> callers;
+  for (size_t i = 0; i < kScanners; ++i) {
+    callers.push_back(std::async(std::launch::async, work, i, Random(seeds.Next())));
+  }
+  std::vector<double> all;
+  for (auto& caller : callers) {
+    for (const double latency : caller.get()) all.push_back(latency);
+  }
+  return Summarise(std::move(all), SecondsSince(began));
+}
+
+// Scans of ranges with `span` of the store's `keys`.
+struct ScanLoad {
+  uint64_t keys = 0;
+  double seconds = 0;
+  uint64_t span = kScanLength;
+  uint32_t limit = kScanLength;  // 0: the default, which must not be below `span`.
+
+  [[nodiscard]] uint64_t entries() const { return limit == 0 || span < limit ? span : limit; }
+
+  [[nodiscard]] Contestant Of(std::string name, std::vector<pid_t> pids, OneScan scan) const {
+    const auto run = [load = *this, seeds = Random(1), scan = std::move(scan)]() mutable {
+      return RunScanners(load.seconds, load.keys - load.entries(), seeds, scan);
+    };
+    return {std::move(name), run, std::move(pids)};
+  }
+};
+
+Contestant KvdScanners(std::string name, const KvdNodes& kvd, const ScanLoad& load) {
+  return load.Of(std::move(name), kvd.pids(), [&kvd, load](size_t /*caller*/, uint64_t first) {
+    const client::KeyRange range{.start = OrderedKey(first), .end = OrderedKey(first + load.span)};
+    client::ScanOptions options{.limit = load.limit};
+    for (uint64_t left = load.entries(); left > 0; options.limit = static_cast<uint32_t>(left)) {
+      const client::ScanPage page = *kvd.client().Scan(range, options);
+      left -= page.entries.size();
+      options.after = page.next;
+      KVD_CHECK(left == 0 || !page.next.empty(), "kvd has all keys of the range");
+    }
+  });
+}
+
+// `program`, unless empty, runs in place of this build's kvd.
+std::unique_ptr<KvdNodes> FilledKvd(uint64_t keys, int partitions, const std::string& cache,
+                                    const std::string& program) {
+  const std::string own = testing::KvdBinary();
+  testing::Cluster::Options options{.partitions = partitions};
+  if (!cache.empty()) options.settings += fmt::format("storage: {{ block_cache: {} }}\n", cache);
+  // NOLINTBEGIN(concurrency-mt-unsafe): the clients of earlier clusters are idle.
+  if (!program.empty()) setenv("KVD_BIN", program.c_str(), /*replace=*/1);
+  auto kvd = std::make_unique<KvdNodes>(options);
+  setenv("KVD_BIN", own.c_str(), /*replace=*/1);
+  // NOLINTEND(concurrency-mt-unsafe)
+  kvd->Write(keys, OrderedPut);
+  return kvd;
+}
+
 // A scan that fails aborts.
 class ScannedStores {
  public:
@@ -48,17 +121,18 @@ class ScannedStores {
     }
   }
 
-  // `span`: the keys of the range, of which the first kScanLength are read.
-  std::vector<Contestant> Ordered(uint64_t span, double seconds) {
-    return {Scanners("kvd", stores_.kvd.pids(), seconds,
-                     [this, span](size_t, uint64_t first) { ScanKvd(first, first + span); }),
-            Scanners("etcd Range", stores_.etcd.pids(), seconds,
-                     [this, span](size_t, uint64_t first) { ScanEtcd(first, first + span); })};
+  [[nodiscard]] Contestant Kvd(std::string name, const ScanLoad& load) const {
+    return KvdScanners(std::move(name), stores_.kvd, load);
   }
 
-  Contestant Unordered(double seconds) {
-    return Scanners("Valkey SCAN, keys only", {stores_.redis.pid()}, seconds,
-                    [this](size_t caller, uint64_t cursor) { ScanRedis(caller, cursor); });
+  [[nodiscard]] Contestant Etcd(const ScanLoad& load) const {
+    return load.Of("etcd Range", stores_.etcd.pids(),
+                   [this, load](size_t /*caller*/, uint64_t first) { ScanEtcd(load, first); });
+  }
+
+  [[nodiscard]] Contestant Unordered(const ScanLoad& load) const {
+    return load.Of("Valkey SCAN, keys only", {stores_.redis.pid()},
+                   [this](size_t caller, uint64_t cursor) { ScanRedis(caller, cursor); });
   }
 
   void WalkKvd() const {
@@ -77,54 +151,15 @@ class ScannedStores {
   }
 
  private:
-  using OneScan = std::function<void(size_t caller, uint64_t first)>;
-
-  Contestant Scanners(const std::string& name, std::vector<pid_t> pids, double seconds,
-                      const OneScan& scan) {
-    return {name, [this, seconds, scan] { return RunScanners(seconds, scan); }, std::move(pids)};
-  }
-
-  LoadResult RunScanners(double seconds, const OneScan& scan) {
-    const auto began = std::chrono::steady_clock::now();
-    const auto work = [&](size_t caller, Random random) {
-      std::vector<double> latencies_ms;
-      while (SecondsSince(began) < seconds) {
-        const auto sent_at = std::chrono::steady_clock::now();
-        scan(caller, random.Between(0, keys_ - kScanLength));
-        latencies_ms.push_back(SecondsSince(sent_at) * 1000);
-      }
-      return latencies_ms;
-    };
-    std::vector<std::future<std::vector<double>>> callers;
-    for (size_t i = 0; i < kScanners; ++i) {
-      callers.push_back(std::async(std::launch::async, work, i, Random(seeds_.Next())));
-    }
-    std::vector<double> all;
-    for (auto& caller : callers) {
-      for (const double latency : caller.get()) all.push_back(latency);
-    }
-    return Summarise(std::move(all), SecondsSince(began));
-  }
-
-  void ScanKvd(uint64_t first, uint64_t end) const {
-    const client::KeyRange range{.start = OrderedKey(first), .end = OrderedKey(end)};
-    for (client::ScanOptions options{.limit = kScanLength}; options.limit > 0;) {
-      const client::ScanPage page = *stores_.kvd.client().Scan(range, options);
-      options.limit -= static_cast<uint32_t>(page.entries.size());
-      options.after = page.next;
-      KVD_CHECK(options.limit == 0 || !page.next.empty(), "kvd has all keys of the range");
-    }
-  }
-
-  void ScanEtcd(uint64_t first, uint64_t end) const {
+  void ScanEtcd(const ScanLoad& load, uint64_t first) const {
     etcdserverpb::RangeRequest request;
     request.set_key(OrderedKey(first));
-    request.set_range_end(OrderedKey(end));
-    request.set_limit(kScanLength);
+    request.set_range_end(OrderedKey(first + load.span));
+    request.set_limit(load.limit);
     grpc::ClientContext context;
     etcdserverpb::RangeResponse response;
     const grpc::Status status = stores_.etcd_stub->Range(&context, request, &response);
-    KVD_CHECK(std::cmp_equal(response.kvs_size(), kScanLength),
+    KVD_CHECK(std::cmp_equal(response.kvs_size(), load.entries()),
               "scan etcd: " + status.error_message());
   }
 
@@ -138,7 +173,6 @@ class ScannedStores {
 
   const uint64_t keys_;
   const FilledStores stores_;
-  Random seeds_{1};
   std::vector<RedisConnection> redis_connections_;
 };
 
@@ -153,15 +187,41 @@ void CompareScans(const Plan& plan, uint64_t keys, Findings& findings) {
   const auto measure = [&](const std::string& range, const std::vector<Contestant>& contestants) {
     const Figure& figure =
         AddFigure(findings, Measure(fmt::format("{} {}", range, keys), contestants, plan.rounds));
-    findings.ratios[fmt::format("etcd_scan_{}_{}", range, keys)] =
-        figure.standings[0].typical.per_second / figure.standings[1].typical.per_second;
+    const Standing& ours = figure.standings[0];
+    const Standing& other = figure.standings[1];
+    findings.ratios[fmt::format("scan_{}_{}_rate", range, keys)] =
+        ours.typical.per_second / other.typical.per_second;
+    findings.ratios[fmt::format("scan_{}_{}_cpu", range, keys)] = ours.cpu_us / other.cpu_us;
   };
-  measure("closed", stores.Ordered(kScanLength, plan.seconds));
-  std::vector<Contestant> open = stores.Ordered(keys, plan.seconds);
-  open.push_back(stores.Unordered(plan.seconds));
-  measure("open", open);
+  const ScanLoad closed{keys, plan.seconds};
+  measure("closed", {stores.Kvd("kvd", closed), stores.Etcd(closed)});
+  const ScanLoad open{keys, plan.seconds, /*span=*/keys};
+  measure("open", {stores.Kvd("kvd", open), stores.Etcd(open), stores.Unordered(open)});
+  const ScanLoad ten{keys, plan.seconds, /*span=*/10, /*limit=*/0};
+  measure("ten", {stores.Kvd("kvd", ten),
+                  stores.Kvd("kvd, limit 100", {keys, plan.seconds, ten.span}), stores.Etcd(ten)});
+  const ScanLoad whole{keys, plan.seconds, /*span=*/1000, /*limit=*/0};
+  measure("long", {stores.Kvd("kvd", whole), stores.Etcd(whole)});
   stores.WalkKvd();
   stores.PrintMemory("after");
+}
+
+void MeasurePages(const Plan& plan, uint64_t keys, const PagesOptions& options,
+                  Findings& findings) {
+  for (const int partitions : {256, 16}) {
+    const auto ours = FilledKvd(keys, partitions, options.cache, "");
+    const auto previous = options.previous.empty()
+                              ? nullptr
+                              : FilledKvd(keys, partitions, options.cache, options.previous);
+    fmt::print("{} partitions, by entries of a page\n", partitions);
+    PrintHeader();
+    for (const uint32_t entries : options.sizes) {
+      const ScanLoad load{keys, plan.seconds, /*span=*/keys, entries};
+      std::vector<Contestant> all = {KvdScanners("kvd", *ours, load)};
+      if (previous) all.push_back(KvdScanners("previous", *previous, load));
+      AddFigure(findings, Measure(fmt::format("{} of {}", entries, partitions), all, plan.rounds));
+    }
+  }
 }
 
 }  // namespace kvd::bench

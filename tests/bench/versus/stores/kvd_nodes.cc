@@ -7,7 +7,6 @@
 #include "client/pipeline.h"
 #include "common/check.h"
 #include "tests/support/eventually.h"
-#include "tests/support/http.h"
 
 namespace kvd::bench {
 namespace {
@@ -18,10 +17,15 @@ std::vector<std::string> EndpointsOf(const testing::Cluster& cluster) {
   return endpoints;
 }
 
+testing::Cluster::Options WithHttp(testing::Cluster::Options options) {
+  options.http = true;
+  return options;
+}
+
 }  // namespace
 
-KvdNodes::KvdNodes(int count, int shards)
-    : cluster_({.nodes = count, .shards = shards, .http = true}),
+KvdNodes::KvdNodes(testing::Cluster::Options options)
+    : cluster_(WithHttp(std::move(options))),
       access_{.endpoints = EndpointsOf(cluster_), .timeout = testing::kTimeout},
       client_(*client::Client::Open(access_)) {
   KVD_CHECK(!::testing::Test::HasFailure(), "kvd does not come up: " + cluster_.log(1));
@@ -50,18 +54,6 @@ void KvdNodes::Write(uint64_t count,
     if (!batch.empty()) send(batch);
   }
   pipeline->AwaitAll();
-}
-
-double KvdNodes::SumOf(const std::string& metric) const {
-  const std::string line = "\n" + metric + " ";
-  double sum = 0;
-  for (int node = 1; node <= cluster_.size(); ++node) {
-    const std::string page = testing::HttpGet(cluster_.http_address(node), "/metrics").body;
-    const size_t at = page.find(line);
-    KVD_CHECK(at != std::string::npos, "a node does not export " + metric);
-    sum += std::stod(page.substr(at + line.size()));
-  }
-  return sum;
 }
 
 }  // namespace kvd::bench

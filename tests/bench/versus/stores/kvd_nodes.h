@@ -1,4 +1,4 @@
-// A kvd cluster with default settings, and a quick way to write millions of keys to it.
+// A kvd cluster, and a quick way to write millions of keys to it.
 //
 // Threading: confined to the program's main thread; client() is thread-safe.
 #pragma once
@@ -17,16 +17,12 @@ namespace kvd::bench {
 
 class KvdNodes {
  public:
-  // `shards` of each node; 0: the default.
-  explicit KvdNodes(int count = 3, int shards = 0);
+  explicit KvdNodes(testing::Cluster::Options options = {});
 
   // Writes the items 0 to `count` - 1, in batches by partition. Aborts if one fails.
   void Write(uint64_t count, const std::function<client::BatchItem(uint64_t)>& item_of) const;
 
   void PreferFirst() const { cluster_.Prefer(1); }
-
-  // Of a metric without labels, over the nodes.
-  [[nodiscard]] double SumOf(const std::string& metric) const;
 
   [[nodiscard]] const client::Options& access() const { return access_; }
   [[nodiscard]] const client::Client& client() const { return client_; }

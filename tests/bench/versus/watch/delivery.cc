@@ -57,7 +57,7 @@ Delivered Deliver(const WatchedStore& store, const DeliveryLoad& load) {
   Watchers watchers({.api = store.watch_api,
                      .endpoints = store.watch_endpoints,
                      .count = load.watchers,
-                     .subject = {.key = std::string(kKeyPrefix)}});
+                     .subject = {.prefix = std::string(kKeyPrefix)}});
   load::RecordCount records(kDeliveryKeys);
   const LoadResult puts =
       RunLoad({.api = store.put_api,

@@ -5,7 +5,6 @@
 
 #include "common/check.h"
 #include "etcd.grpc.pb.h"
-#include "grpc/health/v1/health.grpc.pb.h"
 #include "kvd/v1/kv.grpc.pb.h"
 #include "tests/bench/versus/load/stamp.h"
 
@@ -20,7 +19,7 @@ struct KvdWatchApi {
 
   static v1::WatchRequest RequestOf(const WatchSubject& subject) {
     v1::WatchRequest request;
-    *(subject.is_prefix ? request.mutable_prefix() : request.mutable_key()) = subject.key;
+    request.set_prefix(subject.prefix);
     request.set_from(v1::WatchRequest::FROM_NOW);
     return request;
   }
@@ -45,8 +44,8 @@ struct EtcdWatchApi {
   static etcdserverpb::WatchRequest RequestOf(const WatchSubject& subject) {
     etcdserverpb::WatchRequest request;
     etcdserverpb::WatchCreateRequest& create = *request.mutable_create_request();
-    create.set_key(subject.key);
-    if (subject.is_prefix) create.set_range_end(subject.key + '\xff');
+    create.set_key(subject.prefix);
+    create.set_range_end(subject.prefix + '\xff');
     return request;
   }
 
@@ -57,17 +56,6 @@ struct EtcdWatchApi {
       arrivals.ages.Record(now - StampOf(event.kv().value()));
     }
   }
-};
-
-struct HealthWatchApi {
-  using Service = grpc::health::v1::Health;
-  using Response = grpc::health::v1::HealthCheckResponse;
-  using Call = grpc::ClientAsyncReader<Response>;
-  static constexpr bool kStreamsRequests = false;
-
-  static grpc::health::v1::HealthCheckRequest RequestOf(const WatchSubject&) { return {}; }
-  static bool Establishes(const Response&) { return true; }
-  static void Count(const Response&, Stamp, Arrivals&) {}
 };
 
 template <typename Store>
@@ -114,7 +102,7 @@ class StreamOf final : public WatcherStream {
       is_established_ = true;
       ++arrivals.established;
     }
-    if (subject_.reads || !is_established_) Read();
+    Read();
   }
 
   void Finish() {
@@ -157,10 +145,8 @@ std::unique_ptr<WatcherStream> WatcherStream::Open(WatchApi api, const WatchSubj
       return std::make_unique<StreamOf<KvdWatchApi>>(subject, channel, queue);
     case WatchApi::kEtcd:
       return std::make_unique<StreamOf<EtcdWatchApi>>(subject, channel, queue);
-    case WatchApi::kHealth:
-      return std::make_unique<StreamOf<HealthWatchApi>>(subject, channel, queue);
   }
-  KVD_UNREACHABLE("the API is one of the three");
+  KVD_UNREACHABLE("the API is one of the two");
 }
 
 }  // namespace kvd::bench

@@ -1,5 +1,5 @@
-// One watcher: an asynchronous gRPC stream that reports changes from now on. kvd, etcd and gRPC's
-// health service get the same code.
+// One watcher: an asynchronous gRPC stream that reports changes from now on. kvd and etcd
+// get the same code.
 //
 // Threading: confined to the thread that polls the stream's completion queue.
 #pragma once
@@ -15,13 +15,10 @@
 
 namespace kvd::bench {
 
-// kHealth is grpc.health.v1.Health.Watch. It has no keys, and shows what a bare stream costs.
-enum class WatchApi : uint8_t { kKvd, kEtcd, kHealth };
+enum class WatchApi : uint8_t { kKvd, kEtcd };
 
 struct WatchSubject {
-  std::string key;
-  bool is_prefix = true;
-  bool reads = true;  // False: the watcher stops reading once its watch is established.
+  std::string prefix;
 };
 
 // What any number of streams have received.

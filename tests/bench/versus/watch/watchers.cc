@@ -10,16 +10,12 @@ namespace kvd::bench {
 namespace {
 
 constexpr size_t kStreamsPerConnection = 1000;  // kvd takes 1024.
-
-// A node keeps the memory of a burst, which would count as that of idle watches.
 constexpr size_t kMaxOpening = 64;
 
 // Equally many to each endpoint, in turn.
 std::vector<std::shared_ptr<grpc::Channel>> ConnectWatchers(const WatchersOptions& options) {
   grpc::ChannelArguments arguments;
   arguments.SetMaxReceiveMessageSize(-1);
-  // gRPC would widen the windows, and buffer megabytes for each watcher that does not read.
-  if (!options.subject.reads) arguments.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
   std::vector<std::shared_ptr<grpc::Channel>> channels;
   while (channels.size() * kStreamsPerConnection < options.count) {
     for (const std::string& endpoint : options.endpoints) {
@@ -34,10 +30,8 @@ std::vector<std::shared_ptr<grpc::Channel>> ConnectWatchers(const WatchersOption
 Watchers::Watchers(const WatchersOptions& options) {
   const auto channels = ConnectWatchers(options);
   for (size_t number = 0; number < options.count; ++number) {
-    WatchSubject subject = options.subject;
-    if (!subject.is_prefix) subject.key += std::to_string(number);
-    streams_.push_back(
-        WatcherStream::Open(options.api, subject, channels[number % channels.size()], queue_));
+    streams_.push_back(WatcherStream::Open(options.api, options.subject,
+                                           channels[number % channels.size()], queue_));
     AwaitEstablished(kMaxOpening - 1);
   }
   AwaitEstablished(0);

@@ -21,7 +21,7 @@ struct WatchersOptions {
   WatchApi api = WatchApi::kKvd;
   std::vector<std::string> endpoints;
   size_t count = 1;
-  WatchSubject subject{};  // Each watcher of a single key appends its number to that key.
+  WatchSubject subject{};
 };
 
 class Watchers {
