@@ -61,7 +61,8 @@ void ScanGatherer::OnScan(Ticket ticket) {
 
 // Most ranges end long before the default limit, and such pages should fill a round like others.
 uint64_t ScanGatherer::LikelyEntriesOf(const Scan& scan) const {
-  const uint64_t least = std::max(EntriesOf(scan) / 10, kLeastGatheredEntries);
+  const uint64_t least =
+      std::clamp(EntriesOf(scan) / 10, kLeastGatheredEntries, kMaxGatheredEntries / 16);
   return std::clamp(recent_entries_, least, EntriesOf(scan));
 }
 
