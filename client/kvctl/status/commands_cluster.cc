@@ -81,7 +81,7 @@ std::optional<Failure> NotReady(const client::ClusterStatus& status, uint64_t no
   } else if (status.settling) {
     why += "; the cluster is still settling after its founding or the removal of a node";
   } else if (!unproven.empty()) {
-    why += "; no large message has reached " + Listed(unproven) + ": see kvctl doctor";
+    why += "; no large message has reached " + Listed(unproven) + " yet: see kvctl doctor";
   } else {
     return std::nullopt;
   }
@@ -90,9 +90,12 @@ std::optional<Failure> NotReady(const client::ClusterStatus& status, uint64_t no
 
 Result<> WaitUntilReady(Session& session, uint64_t nodes) {
   std::optional<Failure> last;
-  while (true) {
+  for (Stopwatch whole;;) {  // Counts from when only the paths were left to check.
     auto status = session.cluster().GetStatus({.timeout = PollTimeout(session)});
-    if (status.ok() && !NotReady(*status, nodes, {})) status = CheckPaths(session);
+    const bool is_whole = status.ok() && !NotReady(*status, nodes, {});
+    if (!is_whole) whole = {};
+    if (is_whole && !last) last = NotReady(*status, nodes, {"the other nodes"});
+    if (is_whole) status = CheckPaths(session, whole);
     if (!status.ok()) {
       if (!IsTransient(status.error())) return status.error();
       // If the command's timeout cut this poll short, the previous error is the more useful one.
@@ -222,7 +225,7 @@ Survey Examine(Session& session, const client::ClusterStatus& status) {
   auto activity =
       std::async(std::launch::async, [&] { return ActivityPoller(session).Poll(status); });
   auto pings = std::async(std::launch::async, [&] { return PingAddresses(session, status); });
-  auto paths = std::async(std::launch::async, [&] { return CheckPaths(session); });
+  auto paths = std::async(std::launch::async, [&] { return CheckPaths(session, {}); });
   auto plan = std::async(std::launch::async, [&] {
     return client::Admin(session.cluster())
         .PlanChange(client::Rebalance{}, {.timeout = PollTimeout(session)});

@@ -14,7 +14,6 @@
 #include "client/kvctl/health/health.h"
 #include "client/kvctl/health/node_texts.h"
 #include "client/kvctl/health/ownership.h"
-#include "client/kvctl/jobs/follow.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -179,9 +178,9 @@ Survey TakeSurvey(Session& session, client::ClusterStatus status, CheckScope sco
   return survey;
 }
 
-client::Result<client::ClusterStatus> CheckPaths(Session& session) {
-  for (const Stopwatch begun;;) {
-    const Duration age = begun.Elapsed();
+client::Result<client::ClusterStatus> CheckPaths(Session& session, const Stopwatch& begun) {
+  while (true) {
+    const Duration age = std::min<Duration>(begun.Elapsed(), std::chrono::seconds(10));
     auto status = session.cluster().ProbeStatus({.check_paths = true}, {PollTimeout(session)});
     if (!status.ok()) return status;
     for (NodeStatus& node : status->nodes) {

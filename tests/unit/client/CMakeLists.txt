@@ -50,4 +50,5 @@ kvd_test(kvctl_test EXCEPTIONS
           kvctl/settings_test.cc kvctl/ttl_test.cc kvctl/render_event_test.cc kvctl/replicate_test.cc
           kvctl/told_keys_test.cc kvctl/comparison_test.cc kvctl/run_verify_test.cc
           kvctl/undo_journal_test.cc kvctl/run_undo_test.cc kvctl/undo_plan_test.cc
-  DEPS kvd::kvctl kvd::version kvd_fake_cluster kvd_test_support nlohmann_json::nlohmann_json)
+  DEPS kvd::kvctl kvd::version kvd_fake_cluster kvd_proto kvd_test_support
+       nlohmann_json::nlohmann_json)

@@ -242,7 +242,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
     return grpc::Status::OK;
   }
 
-  grpc::Status GetStatus(grpc::ServerContext* /*context*/, const v1::GetStatusRequest* /*request*/,
+  grpc::Status GetStatus(grpc::ServerContext* /*context*/, const v1::GetStatusRequest* request,
                          v1::GetStatusResponse* response) override {
     if (Includes(options_.feature_level, Feature::kReadPartition)) {
       const std::lock_guard lock(store_->mu);
@@ -252,7 +252,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
     response->set_first_index(options_.first_index);
     if (options_.max_value_bytes != 0) response->set_max_key_bytes(4096);
     response->set_max_value_bytes(options_.max_value_bytes);
-    const std::lock_guard lock(mu_);
+    std::unique_lock lock(mu_);
     response->set_cluster(options_.cluster);
     response->set_epoch(waiting_for_.empty() ? 1 : 0);
     if (waiting_for_.empty()) response->set_cluster_id(UuidOf(options_.cluster_id));
@@ -277,6 +277,9 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
       if (down) node->set_silent_ms(252'000);
       if (down) node->set_silent_reason("connection refused");
     }
+    const StatusEdit edit = status_edit_;
+    lock.unlock();
+    if (edit) edit(*request, *response);
     return grpc::Status::OK;
   }
 
@@ -323,6 +326,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
   std::set<std::string> down_;
   std::map<std::string, std::string> addresses_;
   std::string waiting_for_;
+  StatusEdit status_edit_;
 
   int script_left_ = 0;
   int hangs_left_ = 0;
@@ -591,6 +595,10 @@ FakeAdmin& FakeKvd::admin() {
 
 void FakeKvd::SetWaitingFor(std::string what) {
   services_->Script([&](Services& services) { services.waiting_for_ = what; });
+}
+
+void FakeKvd::EditStatus(StatusEdit edit) {
+  services_->Script([&](Services& services) { services.status_edit_ = edit; });
 }
 
 int FakeKvd::calls() const {

@@ -4,6 +4,7 @@
 // Threading: thread-safe.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -13,6 +14,11 @@
 #include "common/refusal.h"
 #include "common/uuid.h"
 #include "tests/unit/client/fake_admin.h"
+
+namespace kvd::v1 {
+class GetStatusRequest;
+class GetStatusResponse;
+}  // namespace kvd::v1
 
 namespace kvd::client {
 
@@ -119,6 +125,10 @@ class FakeKvd {
 
   // Reports that the founding waits for something.
   void SetWaitingFor(std::string what);
+
+  // From now on `edit` has the last word on each status. It runs on threads of the server.
+  using StatusEdit = std::function<void(const v1::GetStatusRequest&, v1::GetStatusResponse&)>;
+  void EditStatus(StatusEdit edit);
 
   // Its changes of the cluster, and their script.
   [[nodiscard]] FakeAdmin& admin();

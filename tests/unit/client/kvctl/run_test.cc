@@ -10,9 +10,14 @@
 #include <algorithm>
 #include <cstdio>
 #include <fstream>
+#include <future>
+#include <memory>
+#include <optional>
 
 #include "client/kvctl/cli/grammar.h"
+#include "client/kvctl/jobs/follow.h"
 #include "common/version/commit.h"
+#include "kvd/v1/cluster.pb.h"
 #include "tests/unit/client/kvctl/run_world.h"
 #include "tests/unit/client/raw_server.h"
 
@@ -344,6 +349,34 @@ TEST_F(RunTest, SilentNodesLeaveDoctorTimeForTheOthers) {
   EXPECT_EQ(Do({"doctor", "-t", "4s"}), ExitCode::kDone);
   EXPECT_THAT(console_.out, HasSubstr("not reached from here: n1 at "));
   EXPECT_THAT(console_.out, Not(HasSubstr("n3 at ")));
+}
+
+// Over a long distance an exchange takes longer than one round of CheckPaths().
+TEST_F(RunTest, WaitCountsLargeMessagesThatArriveSecondsApart) {
+  client::FakeKvd near({.nodes = {"n1", "n2", "n3"}});
+  endpoints_ = near.address();
+  near.EditStatus([begun = std::make_shared<std::optional<Stopwatch>>()](
+                      const v1::GetStatusRequest& request, v1::GetStatusResponse& status) {
+    status.set_checks_paths(true);
+    for (auto& node : *status.mutable_nodes()) node.mutable_load()->set_keys(0);
+    if (!request.check_paths()) return;
+    if (!*begun) begun->emplace();
+    const auto ms = static_cast<uint64_t>(Milliseconds(begun->value().Elapsed()));
+    if (ms >= 200) status.mutable_nodes(1)->set_large_ms_ago(ms - 200);
+    if (ms >= 3000) status.mutable_nodes(2)->set_large_ms_ago(ms - 3000);
+  });
+  EXPECT_EQ(Do({"wait", "--ready", "-t", "20s"}), ExitCode::kDone) << console_.err;
+}
+
+TEST_F(RunTest, WaitIsTwelveIfItsTimeEndsInTheCheckOfThePaths) {
+  std::promise<void> ended;
+  node_.EditStatus([end = ended.get_future().share()](const v1::GetStatusRequest& request,
+                                                      v1::GetStatusResponse& /*status*/) {
+    if (request.check_paths()) end.wait();
+  });
+  EXPECT_EQ(Do({"wait", "--ready", "-t", "1s"}), ExitCode::kDegraded);
+  EXPECT_THAT(console_.err, HasSubstr("no large message has reached the other nodes yet"));
+  ended.set_value();
 }
 
 TEST_F(RunTest, WaitIsFiveIfNobodyAnswered) {
