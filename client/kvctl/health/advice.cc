@@ -43,8 +43,7 @@ std::string Listed(const std::vector<std::string>& names) {
     const std::vector<std::string> first(names.begin(), names.begin() + kShown);
     return fmt::format("{} and {} others", fmt::join(first, ", "), names.size() - kShown);
   }
-  const std::vector<std::string> first(names.begin(), names.end() - 1);
-  return fmt::format("{} and {}", fmt::join(first, ", "), names.back());
+  return fmt::format("{} and {}", fmt::join(names.begin(), names.end() - 1, ", "), names.back());
 }
 
 std::string PartitionListText(std::vector<PartitionId> partitions) {

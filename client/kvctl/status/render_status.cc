@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "absl/strings/ascii.h"
 #include "client/kvctl/health/advice.h"
 #include "client/kvctl/health/node_texts.h"
 #include "client/kvctl/health/preference.h"
@@ -31,16 +31,14 @@ std::string Summary(const ClusterStatus& status, const Health& health, JobCount 
         "cluster {}   exists   {}\n", Visible(status.cluster),
         Paint(Visible(status.answered_by) + " is NO MEMBER yet", Tint::kYellow, colour));
   }
+  const bool is_healthy = health.state() == Health::State::kHealthy;
+  const bool is_founding = health.state() == Health::State::kFounding;
   std::string name(HealthName(health.state()));
-  if (health.state() != Health::State::kHealthy) {
-    std::ranges::transform(name, name.begin(), [](char c) { return static_cast<char>(c - 32); });
-  }
-  const Tint tint = health.state() == Health::State::kHealthy    ? Tint::kGreen
-                    : health.state() == Health::State::kFounding ? Tint::kYellow
-                                                                 : Tint::kRed;
+  if (!is_healthy) absl::AsciiStrToUpper(&name);
+  const Tint tint = is_healthy ? Tint::kGreen : is_founding ? Tint::kYellow : Tint::kRed;
   const std::string out =
       fmt::format("cluster {}   {}", Visible(status.cluster), Paint(name, tint, colour));
-  if (health.state() == Health::State::kFounding) {
+  if (is_founding) {
     return out + fmt::format("   {} in the cluster file\n", Plural(status.nodes.size(), "node"));
   }
   return out + fmt::format("   {}/{} nodes up", health.nodes_up, status.nodes.size()) +
@@ -169,9 +167,8 @@ std::string RenderFindings(const std::vector<Finding>& findings, bool colour) {
     const GradeLook& look = LookOf(finding.grade);
     out += fmt::format("{}  {:<9}  {}\n", Paint(look.text, look.tint, colour), finding.subject,
                        Visible(finding.what));
-    if (!finding.meaning.empty())
-      out += fmt::format("        means: {}\n", Visible(finding.meaning));
-    if (!finding.next.empty()) out += fmt::format("        next:  {}\n", Visible(finding.next));
+    if (!finding.meaning.empty()) out += Line("        means: ", finding.meaning);
+    if (!finding.next.empty()) out += Line("        next:  ", finding.next);
   }
   return out;
 }
@@ -179,12 +176,11 @@ std::string RenderFindings(const std::vector<Finding>& findings, bool colour) {
 std::string FindingsJson(const std::vector<Finding>& findings) {
   std::string out;
   for (const Finding& finding : findings) {
-    nlohmann::ordered_json object;
-    object["subject"] = finding.subject;
-    object["grade"] = LookOf(finding.grade).json;
-    object["what"] = Visible(finding.what);
-    object["meaning"] = Visible(finding.meaning);
-    object["next"] = Visible(finding.next);
+    const ordered_json object = {{"subject", finding.subject},
+                                 {"grade", LookOf(finding.grade).json},
+                                 {"what", Visible(finding.what)},
+                                 {"meaning", Visible(finding.meaning)},
+                                 {"next", Visible(finding.next)}};
     out += object.dump() + "\n";
   }
   return out;
