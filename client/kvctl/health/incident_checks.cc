@@ -26,16 +26,16 @@ constexpr std::array<std::pair<std::string_view, std::string_view>, 6> kIncident
     {"the disk of {0} has no inodes left, so {0} stops at its next new file",
      "delete files of other programs on the disk of {0} (df -i)"},
     {"a second process, at {2}, has the name {1}",
-     "stop the process at {2}, unless it is to replace {1}, which a maintenance forbids"},
+     "stop the process at {2}, or on a copy of that host, whose log says \"name {1} is in use\", "
+     "unless it is to replace {1}, which a maintenance forbids"},
 }};
 
 // A link counts once, and only if both ends report it: otherwise the silent end was paused.
 bool IsShown(const Incident& incident, const client::NodeStatus& node, const Survey& survey) {
+  using enum Incident::Kind;
   // What an absent node has last said of its clients and of other processes may be long over.
-  if (incident.kind == Incident::Kind::kConnectionLimit ||
-      incident.kind == Incident::Kind::kDuplicateName)
-    return Reports(node);
-  if (incident.kind != Incident::Kind::kBrokenLink) return true;
+  if (incident.kind == kConnectionLimit || incident.kind == kDuplicateName) return Reports(node);
+  if (incident.kind != kBrokenLink) return true;
   const auto peer =
       std::ranges::find(survey.status.nodes, incident.node, &client::NodeStatus::name);
   if (peer == survey.status.nodes.end() || !peer->load || peer->name < node.name) return false;

@@ -77,6 +77,13 @@ TEST_F(IncidentChecksTest, ASecondProcessIsNamedOnceAndANewerKindNotAtAll) {
   EXPECT_THAT(Said(), ElementsAre("a second process, at h:1, has the name n3"));
 }
 
+// A copy of a host gives the address at which the real node runs.
+TEST_F(IncidentChecksTest, TheAdviceTellsASecondProcessFromTheRealOne) {
+  Report(1, Incident::Kind::kDuplicateName, "n3").detail = "h:1";
+  EXPECT_THAT(CheckHealth(survey_, CheckScope::kStatus).next_steps(),
+              ElementsAre(::testing::HasSubstr("whose log says \"name n3 is in use\"")));
+}
+
 TEST_F(IncidentChecksTest, LargePacketsAreBlamedOnlyForARunningPeerOfAClusterThatChecks) {
   client::ClusterStatus& checked = survey_.after_path_check.emplace(survey_.status);
   checked.nodes[1].large_ago = 1ms;
