@@ -4,6 +4,7 @@
 // Pure values.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <string>
@@ -33,12 +34,13 @@ struct Incident {
 
   template <typename Proto>
   [[nodiscard]] static Incident FromMessage(const Proto& in) {
+    constexpr uint64_t kYear = 365ULL * 24 * 3600 * 1000;  // A bogus age must not overflow.
     return {.kind = static_cast<Kind>(in.kind()),
             .node = in.node(),
             .detail = in.detail(),
             .count = in.count(),
-            .first_ago = std::chrono::milliseconds(in.first_ms_ago()),
-            .last_ago = std::chrono::milliseconds(in.last_ms_ago()),
+            .first_ago = std::chrono::milliseconds(std::min(in.first_ms_ago(), kYear)),
+            .last_ago = std::chrono::milliseconds(std::min(in.last_ms_ago(), kYear)),
             .is_ongoing = in.ongoing()};
   }
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/kvctl/health/health.h"
+#include "kvd/v1/cluster.pb.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -82,6 +83,14 @@ TEST_F(IncidentChecksTest, TheAdviceTellsASecondProcessFromTheRealOne) {
   Report(1, Incident::Kind::kDuplicateName, "n3").detail = "h:1";
   EXPECT_THAT(CheckHealth(survey_, CheckScope::kStatus).next_steps(),
               ElementsAre(::testing::HasSubstr("whose log says \"name n3 is in use\"")));
+}
+
+TEST_F(IncidentChecksTest, NonsenseAgesDoNotOverflow) {
+  v1::Incident sent;
+  sent.set_first_ms_ago(UINT64_MAX);
+  sent.set_last_ms_ago(INT64_MAX);
+  EXPECT_EQ(Incident::FromMessage(sent).first_ago, 365 * 24h);
+  EXPECT_EQ(Incident::FromMessage(sent).last_ago, 365 * 24h);
 }
 
 TEST_F(IncidentChecksTest, LargePacketsAreBlamedOnlyForARunningPeerOfAClusterThatChecks) {
