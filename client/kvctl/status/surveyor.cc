@@ -127,14 +127,15 @@ void AdoptLoads(const client::ClusterStatus& witness, client::ClusterStatus& sta
 }
 
 // Whether `status` shows what any change of the members causes for a moment, and no lost node: a
-// link that has yet to open, an owner that changes, or a new voter of the system group.
+// link that has yet to open, a node that stops before all know that it has left, an owner that
+// changes, or a new voter of the system group.
 bool IsInTransition(const client::ClusterStatus& status) {
-  const auto is_linking = [](const NodeStatus& node) {
-    return node.state == client::NodeState::kSuspect && !node.load;
-  };
-  const auto linking = static_cast<size_t>(std::ranges::count_if(status.nodes, is_linking));
-  return CountUp(status) + linking == status.nodes.size() &&
-         (linking > 0 || status.leaderless > 0 || status.weakened_system_group);
+  const auto changing = static_cast<size_t>(std::ranges::count_if(status.nodes, [](auto& node) {
+    if (node.state == client::NodeState::kSuspect && !node.load) return true;
+    return IsAbsent(node.state) && node.replicas == 0 && node.silent < std::chrono::seconds(1);
+  }));
+  return CountUp(status) + changing == status.nodes.size() &&
+         (changing > 0 || status.leaderless > 0 || status.weakened_system_group);
 }
 
 // Asks again for up to a second, so that only a fault that lasts is reported.

@@ -369,6 +369,20 @@ TEST_F(RunTest, WaitCountsLargeMessagesThatArriveSecondsApart) {
   EXPECT_EQ(Do({"wait", "--ready", "-t", "20s"}), ExitCode::kDone) << console_.err;
 }
 
+TEST_F(RunTest, StatusAsksAgainIfANodeWithoutReplicasHasJustStopped) {
+  client::FakeKvd shrinking({.nodes = {"n1", "n2", "n3"}});
+  endpoints_ = shrinking.address();
+  shrinking.EditStatus([calls = std::make_shared<std::atomic<int>>(0)](
+                           const v1::GetStatusRequest& /*request*/, v1::GetStatusResponse& status) {
+    for (auto& node : *status.mutable_nodes()) node.mutable_load()->set_keys(0);
+    if (++*calls > 1) return;
+    v1::NodeStatus& left = *status.add_nodes();
+    left.set_name("n4");
+    left.set_state(v1::NODE_STATE_DOWN);
+  });
+  EXPECT_EQ(Do({"status"}), ExitCode::kDone) << console_.out;
+}
+
 TEST_F(RunTest, WaitAcceptsTheCheckThatAnotherWaitHasJustCaused) {
   client::FakeKvd near({.nodes = {"n1", "n2", "n3"}});
   endpoints_ = near.address();
