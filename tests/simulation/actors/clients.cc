@@ -317,10 +317,12 @@ void Clients::Answered(const AskedPtr& asked, uint32_t attempt,
       std::exchange(asked->waits_once, false)) {
     return around_.world.After(*refusal->retry_after, [this, asked] { Try(asked, AnyMachine()); });
   }
+  // A clock that jumps ahead makes clients seem silent for days.
+  const bool may_forget = around_.swarm.is_aged() || around_.swarm.clock_jumps.strikes();
   const bool absurd =
       (refusal->reason == Reason::kDataDamaged && !around_.swarm.damage.strikes()) ||
       refusal->reason == Reason::kInternal || refusal->reason == Reason::kStaleRequest ||
-      (refusal->reason == Reason::kBaseTooOld && !around_.swarm.is_aged()) ||
+      (refusal->reason == Reason::kBaseTooOld && !may_forget) ||
       refusal->reason == Reason::kBadRequest ||
       (refusal->reason == Reason::kNodeTooOld && !around_.swarm.begins_old) ||
       (refusal->reason == Reason::kRequestIdReused && !asked->reuses);
