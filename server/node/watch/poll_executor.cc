@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <iterator>
 #include <string>
 #include <variant>
@@ -17,6 +18,8 @@ namespace kvd::node {
 namespace {
 
 using Verdict = partition::History::Verdict;
+
+constexpr Duration kShortWait = std::chrono::milliseconds(1);  // That of Toward() in lane.h.
 
 // nullptr if none of `cursors` is of the partition.
 WatchCursor* CursorOf(PartitionId partition, std::vector<WatchCursor>& cursors) {
@@ -115,8 +118,9 @@ void PollExecutor::Begin(Ticket ticket) {
   if (poll.confirm || std::ranges::any_of(cursors, needs_confirmation)) {
     return Confirm({ticket, std::move(cursors)});
   }
-  const bool has_all = cursors.size() == poll.cursors.size();
-  Serve(ticket, std::move(cursors), /*may_wait=*/has_all && poll.wait > Duration::zero());
+  // A long wait would hold up the partitions of other owners. A short one paces its repetition.
+  const bool holds_up = cursors.size() < poll.cursors.size() && poll.wait > kShortWait;
+  Serve(ticket, std::move(cursors), /*may_wait=*/!holds_up && poll.wait > Duration::zero());
 }
 
 void PollExecutor::Confirm(Confirming poll) {

@@ -140,6 +140,35 @@ TEST_F(AtomicWatchTest, ATransactionIsShownOnlyWhenAllItsPartitionsHaveFinished)
   EXPECT_THAT(mirror.Read(2s), ElementsAre("1 1"));
 }
 
+// The first partition of n1, from `from` on, that `heir` takes over.
+PartitionId PartitionLeftTo(const World& world, NodeId heir, uint32_t from) {
+  const auto& ring = world.topology().ring;
+  while (ring.at(from)[0].node != kN1 || ring.at(from)[1].node != heir) ++from;
+  return PartitionId{from};
+}
+
+// A poll that n3 answered at once would be repeated for ever, within one turn of the node.
+TEST(AtomicWatchFailoverTest, AnOwnerOfPartOfALaneIsWaitedForUntilItHasAppliedTheMoment) {
+  for (Duration killed_after = 10ms; killed_after <= 100ms; killed_after += 10ms) {
+    World world({.partitions = 64});
+    AtomicMirror mirror(world, kN3, {.query = {"w/", true}, .progress = 10s});
+    (void)mirror.Read();
+    world.HoldApplier(kN3);
+    const PartitionId here = PartitionLeftTo(world, kN3, 0);
+    for (const PartitionId partition : {here, PartitionLeftTo(world, kN2, here.value)})
+      (void)world.InTime(world.Put(kN1, world.KeyIn(partition, 0), "unwatched"));
+    std::string key = "w/";
+    while (world.ServerOf(world.PartitionOfKey(key)) != kN2) key += 'x';
+    world.SetDistance(10ms);
+    (void)world.Await(world.Put(kN2, key, "1"));
+    world.Pass(killed_after);
+    world.Kill(kN1);
+    world.Pass(500ms);
+    world.ReleaseApplier(kN3);
+    EXPECT_THAT(mirror.Read(2s), ElementsAre("1"));
+  }
+}
+
 TEST_F(AtomicWatchTest, AWriteBehindTheMomentIsLeftForTheNextUpdateAndItsToken) {
   AtomicMirror mirror = Follow({.query = {}, .progress = 100ms});
   CommitUnfinished("1");
