@@ -272,7 +272,7 @@ struct Traffic {
 };
 
 // The cluster as the responding node sees it.
-struct ClusterStatus {
+struct ClusterStatus {  // NOLINT(clang-analyzer-optin.performance.Padding): the order is released.
   std::string cluster;
   Epoch epoch;  // The version number of the cluster's topology; 0 until the cluster is founded.
   uint32_t partitions = 0;
