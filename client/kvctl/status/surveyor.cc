@@ -180,13 +180,12 @@ Survey TakeSurvey(Session& session, client::ClusterStatus status, CheckScope sco
 }
 
 client::Result<client::ClusterStatus> CheckPaths(Session& session, const Stopwatch& begun) {
-  constexpr Duration kBetweenChecks = std::chrono::milliseconds(200);  // No node checks more often.
   while (true) {
     const Duration age = std::min<Duration>(begun.Elapsed(), std::chrono::seconds(10));
     auto status = session.cluster().ProbeStatus({.check_paths = true}, {PollTimeout(session)});
     if (!status.ok()) return status;
     for (NodeStatus& node : status->nodes) {
-      if (node.large_ago > age + kBetweenChecks) node.large_ago.reset();
+      if (node.large_ago > age) node.large_ago.reset();
     }
     if (UnprovenPeers(*status).empty() || age > std::chrono::seconds(2)) return status;
     Rest(session, std::chrono::milliseconds(2) + age / 4);

@@ -21,7 +21,7 @@ namespace kvd::kvctl {
                                 Duration limit);
 
 // Has a node exchange a large message with each peer, and waits for that until 2 s after `begun`.
-// A peer has `large_ago` only if it has passed since just before `begun`, and within about 10 s.
+// In its status, only the peers that have passed since `begun`, and within 10 s, have `large_ago`.
 client::Result<client::ClusterStatus> CheckPaths(Session& session, const Stopwatch& begun);
 
 // Pings the address of each of `probes`, all at once.

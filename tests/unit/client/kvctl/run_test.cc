@@ -383,22 +383,6 @@ TEST_F(RunTest, StatusAsksAgainIfANodeWithoutReplicasHasJustStopped) {
   EXPECT_EQ(Do({"status"}), ExitCode::kDone) << console_.out;
 }
 
-TEST_F(RunTest, WaitAcceptsTheCheckThatAnotherWaitHasJustCaused) {
-  client::FakeKvd near({.nodes = {"n1", "n2", "n3"}});
-  endpoints_ = near.address();
-  const auto checks = std::make_shared<std::atomic<int>>(0);
-  near.EditStatus([checks](const v1::GetStatusRequest& request, v1::GetStatusResponse& status) {
-    status.set_checks_paths(true);
-    for (auto& node : *status.mutable_nodes()) {
-      node.mutable_load()->set_keys(0);
-      node.set_large_ms_ago(150);
-    }
-    if (request.check_paths()) ++*checks;
-  });
-  EXPECT_EQ(Do({"wait", "--ready", "-t", "20s"}), ExitCode::kDone) << console_.err;
-  EXPECT_EQ(*checks, 1);
-}
-
 TEST_F(RunTest, WaitIsTwelveIfItsTimeEndsInTheCheckOfThePaths) {
   std::promise<void> ended;
   node_.EditStatus([end = ended.get_future().share()](const v1::GetStatusRequest& request,
