@@ -66,6 +66,17 @@ function(kvd_long_test name)
   set_tests_properties(${name} PROPERTIES TIMEOUT 1200 LABELS long)
 endfunction()
 
+# kvd_python_test(<name> <script> [ARGS ...] [PROPERTIES ...]): a script of this folder, run by
+# tests/python with the programs of this build. The script exits with 77 if it cannot run here.
+function(kvd_python_test name script)
+  cmake_parse_arguments(TEST "" "" "ARGS;PROPERTIES" ${ARGN})
+  add_test(NAME ${name}
+    COMMAND ${PROJECT_SOURCE_DIR}/tests/python ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${TEST_ARGS})
+  set_tests_properties(${name} PROPERTIES
+    ENVIRONMENT "KVD_PYTHON=${KVD_PYTHON};KVD_BIN=$<TARGET_FILE:kvd>"
+    FAIL_REGULAR_EXPRESSION "Ran 0 tests" SKIP_RETURN_CODE 77 ${TEST_PROPERTIES})
+endfunction()
+
 add_subdirectory(support/storage)
 add_subdirectory(simulation)
 add_subdirectory(bench EXCLUDE_FROM_ALL)

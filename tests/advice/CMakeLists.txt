@@ -4,6 +4,4 @@ add_custom_command(OUTPUT hold_tables.so DEPENDS ${hold_tables_source} VERBATIM
   COMMAND ${CMAKE_C_COMPILER} -shared -fPIC -o hold_tables.so ${hold_tables_source} -ldl)
 add_custom_target(kvd_hold_tables ALL DEPENDS hold_tables.so)
 
-add_test(NAME advice COMMAND ${KVD_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/advice_test.py)
-set_tests_properties(advice PROPERTIES LABELS long COST 60 SKIP_RETURN_CODE 77
-  ENVIRONMENT "KVD_BIN=$<TARGET_FILE:kvd>")
+kvd_python_test(advice advice_test.py PROPERTIES LABELS long COST 60)

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """Tests kvctl's advice by following it: advice_test.py [all | FAULT...]
 
 For each of FAULTS, by default for the quick ones: ring, status and doctor agree with what clients

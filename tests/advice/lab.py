@@ -13,8 +13,8 @@ import time
 from pathlib import Path
 from typing import Any, Callable
 
-KVD = Path(os.environ.get("KVD_BIN", "build/release/bin/kvd")).resolve()
-KVCTL = Path(os.environ.get("KVCTL_BIN", KVD.with_name("kvctl"))).resolve()
+from harness import KVCTL, KVD
+
 OPERATOR = "operator"
 PATIENCE = 120  # Seconds. Machines that run checks are busy.
 

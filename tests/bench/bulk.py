@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """Compares builds in imports, listings, restores and calls of the C++ Client.
 
 Each folder has the kvd and kvctl of one build, and gets three nodes. The builds run in turns.

@@ -9,7 +9,6 @@ figure misses what is required of it.
 import argparse
 import contextlib
 import json
-import os
 import statistics
 import subprocess
 import sys
@@ -19,11 +18,8 @@ from base64 import b64encode
 from pathlib import Path
 from typing import Any
 
-from cluster import Cluster, Port, await_that, fetch
+from harness import KVCTL, KVD, ROOT, Cluster, Port, await_that, fetch
 
-ROOT = Path(__file__).resolve().parents[2]
-KVD = Path(os.environ.get("KVD_BIN", ROOT / "build/release/bin/kvd"))
-KVCTL = Path(os.environ.get("KVCTL_BIN", KVD.with_name("kvctl")))
 LANGUAGES = ("python", "node", "go")
 KEYS = [f"bench/{number}" for number in range(10_000)]
 VALUE = "v" * 100

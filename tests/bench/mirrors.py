@@ -7,7 +7,6 @@ Plain and atomic watches run in turns, and each figure is the median of the roun
 import argparse
 import asyncio
 import contextlib
-import os
 import random
 import tempfile
 import time
@@ -17,10 +16,9 @@ from statistics import median
 from typing import NamedTuple
 
 import grpc
-from cluster import Cluster
+from harness import Cluster
 from kvd.v1 import kv_pb2 as kv
 
-KVD = Path(os.environ.get("KVD_BIN", "build/release/bin/kvd")).resolve()
 PREFIX = b"settings/"
 KEYS = [PREFIX + b"%d" % number for number in range(1000)]
 CHANGES_PER_SECOND = 10
@@ -32,12 +30,6 @@ class Turn(NamedTuple):
     p50_ms: float
     p99_ms: float
     in_parts: float  # The share of changes that a watcher got in two updates.
-
-
-def cpu_seconds(cluster: Cluster) -> float:
-    threads = (thread for node in cluster.nodes
-               for thread in Path(f"/proc/{cluster.pid(node)}/task").iterdir())
-    return sum(int((thread / "schedstat").read_text().split()[0]) for thread in threads) / 1e9
 
 
 async def write(channel: grpc.aio.Channel, keys: list[bytes]) -> None:
@@ -78,14 +70,14 @@ async def run_turn(cluster: Cluster, channels: list[grpc.aio.Channel], atomic: b
     await asyncio.wait_for(asyncio.gather(*(event.wait() for event in caught_up)), 60)
     await asyncio.sleep(1)
     changes = seconds * CHANGES_PER_SECOND
-    cpu, began = cpu_seconds(cluster), time.monotonic()
+    cpu, began = cluster.cpu_seconds(), time.monotonic()
     for number in range(1, changes + 1):
         await write(random.choice(channels), random.sample(KEYS, 2))
         await asyncio.sleep(began + number / CHANGES_PER_SECOND - time.monotonic())
     while len(seen) < changes * watchers:
         assert not any(task.done() for task in tasks), "a watch has ended"
         await asyncio.sleep(0.01)
-    cpu = (cpu_seconds(cluster) - cpu) / (time.monotonic() - began)
+    cpu = (cluster.cpu_seconds() - cpu) / (time.monotonic() - began)
     for task in tasks:
         task.cancel()
     delays = sorted(delay for delay, _ in seen)
@@ -120,7 +112,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory(prefix="kvd-mirrors-") as folder:
         cluster = Cluster(Path(folder), ("n1", "n2", "n3"), "bench", 256)
         try:
-            cluster.start_and_wait(KVD)
+            cluster.start_all()
             asyncio.run(compare(cluster, arguments.watchers, arguments.seconds, arguments.rounds))
         finally:
             cluster.end()

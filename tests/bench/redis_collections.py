@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """Measures large collections and job queues at the Redis port.
 
   sizes    a million elements beside fewer; then DEL, until the parts and their space are gone
@@ -23,14 +23,11 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, Callable, NamedTuple
 
-HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "support"), str(HERE.parent / "redis")]
-
-import due_jobs  # noqa: E402
-import libraries  # noqa: E402
-from redis_port import (Cycle, KvdNodes, Store, await_idle, build_cycles,  # noqa: E402
-                        cpu_seconds, output_of, run_cycles, start_valkey)
-from wire import KVD, Client, Error, Word  # noqa: E402
+import due_jobs
+import libraries
+from harness import KVD, Client, Error, Word
+from redis_port import (Cycle, KvdNodes, Store, await_idle, build_cycles, cpu_seconds, output_of,
+                        run_cycles, start_valkey)
 
 MIB = 1 << 20
 

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """Measures the port for Redis clients beside Valkey; README.md has the method.
 
 Needs Go, redis-benchmark, and micromamba unless VALKEY_BIN names a valkey-server. kvd is KVD_BIN,
@@ -22,13 +22,10 @@ from base64 import b64encode
 from pathlib import Path
 from typing import NamedTuple
 
+from harness import KVD, ROOT, Client, Port, RespCluster, await_that
+from harness.reference import find_valkey
+
 HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "support"), str(HERE.parent / "redis")]
-
-from cluster import Port, await_that  # noqa: E402
-from reference import find_valkey  # noqa: E402
-from wire import KVD, ROOT, Client, RespCluster  # noqa: E402
-
 MADE = ROOT / "build/redis"
 CONNECTIONS = 64
 WRITES = {"set": b"set key:<random> <text>", "incr": b"incr counter"}

@@ -16,7 +16,7 @@ from collections import Counter
 from pathlib import Path
 from typing import Any, Iterator, NamedTuple
 
-from wire import KVCTL, KVD, RespCluster
+from harness import KVCTL, KVD, RespCluster
 
 LOADS = {"pipelined gets": "--mix read=100 --keys uniform --threads 2000 --pipeline",
          "short scans": "--workload e --threads 32",

@@ -1,7 +1,7 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """Follows the guides from the installation to a restore, word for word, on one secure cluster:
 
-  PYTHONPATH=tests/support tests/deploy/guides_test.py KVD KVCTL
+  tests/deploy/guides_test.py KVD KVCTL
 """
 
 import json
@@ -14,8 +14,8 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timezone
 from pathlib import Path
 
-from cluster import await_that
-from manual import procedures
+from harness import await_that
+from harness.manual import procedures
 from rack import DEPLOY, Rack
 
 KVCTL, KVD = Path(sys.argv.pop()).resolve(), Path(sys.argv.pop()).resolve()

@@ -1,6 +1,6 @@
 """Runs deploy/manual/http.md with a real webdis and a node, which is KVD_BIN:
 
-    PYTHONPATH=tests/support:tests/tidy:tests/redis python3 tests/deploy/http_test.py
+    tests/python tests/deploy/http_test.py
 """
 
 import re
@@ -9,8 +9,7 @@ import unittest
 from pathlib import Path
 
 import readme
-from cluster import Port
-from wire import ROOT, Client, RespCluster
+from harness import ROOT, Client, Port, RespCluster
 
 BEFORE = """```sh
 trap 'kill $!; wait' EXIT

@@ -13,10 +13,9 @@ from pathlib import Path
 from unittest import mock
 
 import readme
-from cluster import Cluster, Port, await_that
-from reference import find_valkey
+from harness import ROOT, Cluster, Port, await_that
+from harness.reference import find_valkey
 
-ROOT = Path(__file__).resolve().parents[2]
 KVD, KVCTL = (Path(argument) for argument in sys.argv[1:3])
 
 ETCD = {b"app/text": "M\u00fcller\n".encode(), b"app/\xff": bytes(range(1, 256)), b"app/none": b""}

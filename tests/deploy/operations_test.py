@@ -1,7 +1,7 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """The jobs that make backups, and a recovery from copies of data directories:
 
-  PYTHONPATH=tests/support tests/deploy/operations_test.py KVD KVCTL
+  tests/deploy/operations_test.py KVD KVCTL
 """
 
 import re
@@ -12,7 +12,7 @@ import unittest
 from pathlib import Path
 
 import yaml
-from manual import procedures
+from harness.manual import procedures
 from rack import DEPLOY, Rack
 
 KVCTL, KVD = Path(sys.argv.pop()).resolve(), Path(sys.argv.pop()).resolve()

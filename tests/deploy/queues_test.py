@@ -1,6 +1,6 @@
 """Runs the commands of deploy/manual/redis.md on loopback. queues.md builds on its cluster.
 
-    PYTHONPATH=tests/support:tests/tidy python3 tests/deploy/queues_test.py KVD KVCTL
+    tests/python tests/deploy/queues_test.py KVD KVCTL
 """
 
 import contextlib
@@ -14,11 +14,10 @@ from pathlib import Path
 from unittest import mock
 
 import readme
-from cluster import Port
-from manual import procedures
+from harness import ROOT, Port
+from harness.manual import procedures
 
 PAGE = "deploy/manual/redis.md"
-ROOT = Path(__file__).resolve().parents[2]
 KVD, KVCTL = (Path(argument).resolve() for argument in sys.argv[1:3])
 
 

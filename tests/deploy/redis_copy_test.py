@@ -17,9 +17,8 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
-from cluster import PATIENCE, Cluster, Port, await_that
-from reference import find_valkey
-from wire import ROOT, Client, Error, answers, encode
+from harness import PATIENCE, ROOT, Client, Cluster, Error, Port, answers, await_that, encode
+from harness.reference import find_valkey
 
 
 def install(origin, folder):

@@ -5,9 +5,9 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from cluster import await_that
+from harness import await_that
+from harness.manual import procedures
 from machines import Machines
-from manual import procedures
 from workload import Workload
 
 

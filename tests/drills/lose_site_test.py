@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """Keep a standby, lose a site, promote, and hand back, as replication.md and failover.md say."""
 
 import fcntl
@@ -12,10 +12,9 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from cluster import PATIENCE, await_that
-from fixtures import TLS_FILES, code, issue, main, run, with_any_lua
-from manual import procedures
-from wire import KVCTL, ROOT, Client, RespCluster, encode
+from harness import KVCTL, PATIENCE, ROOT, Client, RespCluster, await_that, encode
+from harness.fixtures import TLS_FILES, code, issue, main, run, with_any_lua
+from harness.manual import procedures
 from workload import Workload, follow, own_state_folder, take_back
 
 RECIPES = procedures("deploy/manual/failover.md")

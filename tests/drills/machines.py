@@ -5,19 +5,18 @@ import re
 from pathlib import Path
 from unittest import mock
 
-from manual import on_one_machine
-from wire import KVD, RespCluster
+from harness import BIN, RespCluster
+from harness.manual import on_one_machine
 from workload import follow
 
 
 class Machines(RespCluster):
     """Each node has a release and an /etc/default/kvd of its own."""
 
-    def __init__(self, folder: Path, installed: Path = KVD.parent,
+    def __init__(self, folder: Path, installed: Path = BIN,
                  packages: dict[str, Path] | None = None, settings: str = "") -> None:
         """`packages` has the folder of the programs for each file that a recipe installs."""
         super().__init__(folder, settings=settings)
-        self.file = self._file
         self._installed = dict.fromkeys(self.nodes, installed)
         self._packages = packages or {}
         for node in self.nodes:

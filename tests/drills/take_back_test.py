@@ -13,9 +13,8 @@ from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from cluster import PATIENCE, await_that
-from fixtures import main, meanwhile, run, with_any_lua
-from wire import KVCTL, Client, Error, RespCluster
+from harness import KVCTL, PATIENCE, Client, Error, RespCluster, await_that
+from harness.fixtures import main, meanwhile, run, with_any_lua
 from workload import own_state_folder
 
 SEEDS = range(14)

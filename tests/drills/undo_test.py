@@ -4,10 +4,9 @@ import json
 import re
 import time
 
-from cluster import await_that
-from fixtures import ClusterCase, main, with_any_lua
-from manual import procedures
-from wire import Client, RespCluster
+from harness import Client, RespCluster, await_that
+from harness.fixtures import ClusterCase, main, with_any_lua
+from harness.manual import procedures
 from workload import WAITING, Workload, follow, own_state_folder, take_back
 
 PAGE = procedures("deploy/manual/backup.md", "deploy/manual/undo.md")

@@ -1,6 +1,6 @@
 """The application that runs during each drill: a job queue and a bank, on the Redis port.
 
-  PYTHONPATH=tests/support:tests/redis KVD_BIN=build/release/bin/kvd python3 tests/drills/X_test.py
+  tests/python tests/drills/X_test.py
 
 A drill follows a recipe of the manual within `with workload.running(...)`, and then calls check().
 """
@@ -17,9 +17,8 @@ from pathlib import Path
 from typing import Any, Callable, Iterator
 from unittest import mock
 
-from cluster import PATIENCE, await_that
-from fixtures import meanwhile
-from wire import KVCTL, Client, Error, Word
+from harness import KVCTL, PATIENCE, Client, Error, Word, await_that
+from harness.fixtures import meanwhile
 
 WAITING, DONE = "app:jobs:waiting", "app:jobs:done"
 LEDGER = "app:bank:ledger"

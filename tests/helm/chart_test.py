@@ -10,8 +10,8 @@ from pathlib import Path
 import yaml
 
 from control_plane import ROOT, ControlPlane, eventually
+from harness.manual import procedures
 from kubelet import IMAGE, Kubelet, issue
-from manual import procedures
 
 PAGES = ("deploy/manual/kubernetes.md", "deploy/manual/reference/kubernetes.md")
 BEFORE_THE_CHART = "d5626d4"

@@ -47,19 +47,8 @@ target_compile_definitions(integration_test PRIVATE
 # The tests are of no use without what they run.
 add_dependencies(integration_test kvd kvctl kvd_example kvd_cpu_count)
 
-add_test(NAME kvctl.tunnel
-  COMMAND ${KVD_PYTHON} -B -W ignore::ResourceWarning ${CMAKE_CURRENT_SOURCE_DIR}/kvctl/tunnel_test.py)
-set_tests_properties(kvctl.tunnel PROPERTIES LABELS long FAIL_REGULAR_EXPRESSION "Ran 0 tests"
-  ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support;KVD_BIN_DIR=$<TARGET_FILE_DIR:kvd>")
-
-add_test(NAME grpc_memory
-  COMMAND ${KVD_PYTHON} -B -W ignore::ResourceWarning ${CMAKE_CURRENT_SOURCE_DIR}/memory_test.py)
-set_tests_properties(grpc_memory PROPERTIES LABELS long FAIL_REGULAR_EXPRESSION "Ran 0 tests"
-  ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support:${PROJECT_SOURCE_DIR}/tests/redis;KVD_BIN=$<TARGET_FILE:kvd>")
-
+kvd_python_test(grpc_memory memory_test.py PROPERTIES LABELS long)
+kvd_python_test(kvctl.tunnel kvctl/tunnel_test.py PROPERTIES LABELS long)
 foreach(name atomic bulk busy cache cert)
-  add_test(NAME kvctl.${name}
-    COMMAND ${KVD_PYTHON} -B -W ignore::ResourceWarning ${CMAKE_CURRENT_SOURCE_DIR}/kvctl/${name}_test.py)
-  set_tests_properties(kvctl.${name} PROPERTIES FAIL_REGULAR_EXPRESSION "Ran 0 tests"
-    ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support:${PROJECT_SOURCE_DIR}/tests/redis;KVD_BIN=$<TARGET_FILE:kvd>")
+  kvd_python_test(kvctl.${name} kvctl/${name}_test.py)
 endforeach()

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """The memory of a node whose gRPC clients keep none of the rules of kvd's own.
 
-  PYTHONPATH=tests/support:tests/redis KVD_BIN=build/release/bin/kvd \\
-      tests/integration/memory_test.py
+  tests/integration/memory_test.py
 """
 
 import asyncio
@@ -15,8 +14,7 @@ import unittest
 from pathlib import Path
 
 import grpc
-from cluster import PATIENCE, await_that
-from wire import RespCluster
+from harness import PATIENCE, RespCluster, await_that
 
 MIB = 1 << 20
 PUT_OF_ONE_MIB = b"\x0a\x01k\x12\x80\x80\x40" + bytes(MIB)

@@ -1,8 +1,5 @@
 if(TARGET kvd_library)
-  add_test(NAME library
-    COMMAND ${KVD_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/library_test.py
-            ${PROJECT_BINARY_DIR})
-  set_tests_properties(library PROPERTIES LABELS ci FAIL_REGULAR_EXPRESSION "Ran 0 tests")
+  kvd_python_test(library library_test.py ARGS ${PROJECT_BINARY_DIR} PROPERTIES LABELS ci)
 endif()
 
 # The recipes of the guide. They are extracted before the build, so that the linters find them too.
@@ -14,7 +11,6 @@ add_executable(guide_recipes guide_recipes.cc)
 target_include_directories(guide_recipes PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 target_link_libraries(guide_recipes PRIVATE kvd::client kvd::common kvd_options)
 kvd_build_for_long_tests(guide_recipes)
-add_test(NAME guide
-  COMMAND ${KVD_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/guide_test.py $<TARGET_FILE:kvd>
-          $<TARGET_FILE:kvctl> $<TARGET_FILE:guide_recipes>)
-set_tests_properties(guide PROPERTIES LABELS long TIMEOUT 300 FAIL_REGULAR_EXPRESSION "Ran 0 tests")
+kvd_python_test(guide guide_test.py
+  ARGS $<TARGET_FILE:kvd> $<TARGET_FILE:kvctl> $<TARGET_FILE:guide_recipes>
+  PROPERTIES LABELS long TIMEOUT 300)

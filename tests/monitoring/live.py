@@ -15,9 +15,8 @@ import tempfile
 import urllib.parse
 from pathlib import Path
 
-from cluster import Cluster, Port, await_that, fetch
+from harness import ROOT, Cluster, Port, await_that, fetch
 
-ROOT = Path(__file__).resolve().parents[2]
 ALERTS = ROOT / "deploy/prometheus/alerts.yaml"
 DASHBOARD = ROOT / "deploy/grafana/kvd.json"
 NODES = ("n1", "n2", "n3")

@@ -1,7 +1,7 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """The first minutes of somebody who has a Debian 12 and the package, and nothing else:
 
-  PYTHONPATH=tests/support tests/package/newcomer.py PACKAGE.deb LIBRARY.deb
+  tests/package/newcomer.py PACKAGE.deb LIBRARY.deb
 
 By the commands of the guides: installs it, tries one node, founds a secure cluster of three,
 lets a fourth node join and leave, restarts one, and sets up the nightly backup. Then removes and
@@ -22,8 +22,8 @@ import sys
 import time
 from pathlib import Path
 
-from debian_root import make_debian
-from manual import on_one_machine, procedures
+from harness.debian_root import make_debian
+from harness.manual import on_one_machine, procedures
 
 CHECKOUT = Path(__file__).resolve().parents[2]
 FOLDER = CHECKOUT / "build/newcomer"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """The package replaces that of every release without a question, and keeps the configuration:
 
   tests/package/upgrade_test.py BUILD_FOLDER [TEST...]
@@ -18,10 +18,9 @@ import tempfile
 import unittest
 from pathlib import Path
 
-CHECKOUT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(CHECKOUT / "tests/released"))
-from release import all_releases  # noqa: E402
+from release import all_releases
 
+CHECKOUT = Path(__file__).resolve().parents[2]
 SAMPLES = {"etc/kvd/cluster.yaml": "cluster.yaml", "etc/default/kvd": "kvd.default",
            "etc/default/kvd-backup": "kvd-backup.default",
            "etc/default/kvd-replicate": "kvd-replicate.default"}

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """kvctl access on real nodes, as clients of both ports notice it."""
 
 import hashlib
@@ -9,10 +9,9 @@ import signal
 import ssl
 import time
 
-from cluster import await_that
-from fixtures import TLS_FILES, ClusterCase, code, issue, main, meanwhile, run, users
+from harness import KVCTL, KVD, await_that, encode
+from harness.fixtures import TLS_FILES, ClusterCase, code, issue, main, meanwhile, run, users
 from network import RelayedCluster
-from wire import KVCTL, KVD, encode
 
 
 class SecureCluster(RelayedCluster):
@@ -311,7 +310,7 @@ class RulesInFiles(AccessCase):
     def adopt_only_equal_files(self):
         file = self.folder / "cluster.yaml"
         file.write_text(file.read_text().replace("app/", "new/"))
-        self.cluster.signal("n2", signal.SIGHUP)
+        self.cluster.send_signal("n2", signal.SIGHUP)
         await_that("n2 differs", lambda: "access rules" in self.ask("status").stdout)
         self.expect("access adopt", 10, "those of n2 differ")
         self.reload(self.settings(self.SETTINGS))

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """Bad input at the Redis port gets a clear error, takes bounded memory, and harms nobody else."""
 
 import contextlib
@@ -8,9 +8,8 @@ import socket
 import time
 from collections import Counter
 
-from cluster import await_that
-from fixtures import MIB, ClusterCase, code, main, meanwhile
-from wire import Error, encode
+from harness import Error, await_that, encode
+from harness.fixtures import MIB, ClusterCase, code, main, meanwhile
 
 
 class BadInputCase(ClusterCase):

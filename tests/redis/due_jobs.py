@@ -3,7 +3,7 @@
 import os
 from typing import Any
 
-from wire import Client
+from harness import Client
 
 # Moves all due jobs at once, and adds a token for each to the list that wakes the workers.
 _MOVE = """

@@ -6,7 +6,7 @@ import subprocess
 from base64 import b64decode
 from typing import Any
 
-from wire import KVCTL, RespCluster
+from harness import KVCTL, RespCluster
 
 TINY_PAGES = "resp: { page_bytes: 64, hash_pages_above: 256 }"
 _PAGES_AND_DETACHED = struct.Struct("<30xQI")  # Of a root; see common/collection_format.h.

@@ -1,14 +1,13 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """Pops, moves and subscribers at every node, while each node in turn is killed or cut off."""
 
 import contextlib
 import itertools
 from collections import Counter
 
-from cluster import await_that
-from fixtures import NOT_APPLIED, Caller, ClusterCase, code, main, meanwhile
+from harness import Error, answers, await_that, encode
+from harness.fixtures import NOT_APPLIED, Caller, ClusterCase, code, main, meanwhile
 from network import RelayedCluster
-from wire import Error, answers, encode
 
 
 class Queue:

@@ -23,9 +23,8 @@ from pathlib import Path
 from typing import Callable, NamedTuple
 
 import libraries
-from cluster import PATIENCE
+from harness import PATIENCE, Client, RespCluster
 from libraries import CLIENTS, MADE, Command
-from wire import Client, RespCluster
 
 STALL_SECONDS = 240  # asynq takes up to two minutes to find a job whose fetch got no reply.
 QUIET_SECONDS = 3  # For a moment, a job may be in a worker's memory alone.

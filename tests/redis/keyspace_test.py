@@ -1,10 +1,10 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """Keyspace events reach a subscriber at one node, wherever and however the key is changed."""
 
 import time
 
-from cluster import PATIENCE, await_that
-from fixtures import NOT_APPLIED, ClusterCase, code, main
+from harness import PATIENCE, await_that
+from harness.fixtures import NOT_APPLIED, ClusterCase, code, main
 
 
 class KeyspaceTest(ClusterCase):

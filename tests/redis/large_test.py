@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """When something goes wrong, a large collection is whole or gives an error. It is never partial."""
 
 import contextlib
@@ -7,10 +7,9 @@ import os
 import subprocess
 
 import due_jobs
-from cluster import await_that
 from exports import TINY_PAGES, export, has_no_stray_part
-from fixtures import MIB, ClusterCase, code, main, meanwhile, run
-from wire import KVCTL, Error
+from harness import KVCTL, Error, await_that
+from harness.fixtures import MIB, ClusterCase, code, main, meanwhile, run
 
 # For each type, which is also the key: how to add the element #, to read all, and to remove some.
 TYPES = {"list": ("rpush list #", "lrange list 0 -1", "lpop list"),

@@ -5,7 +5,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from wire import ROOT
+from harness import ROOT
 
 CLIENTS = ROOT / "tests/redis/clients"
 MADE = ROOT / "build/redis/clients"

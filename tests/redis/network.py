@@ -8,11 +8,11 @@ import contextlib
 import os
 import socket
 import threading
+from collections import defaultdict
 from pathlib import Path
 from typing import Any, Iterator
 
-from cluster import Port
-from wire import RespCluster
+from harness import Port, RespCluster
 
 
 def _inodes_of_caller(accepted: socket.socket) -> set[str]:
@@ -36,17 +36,19 @@ def _in_thread(work: Any, *arguments: Any) -> threading.Thread:
 
 
 class RelayedCluster(RespCluster):
-    def __init__(self, *arguments: Any, settings: str = "", **options: Any) -> None:
+    def __init__(self, *arguments: Any, **options: Any) -> None:
+        self._relays: dict[str, socket.socket] = defaultdict(
+            lambda: socket.create_server(("127.0.0.1", 0)))
         super().__init__(*arguments, **options)
         self._is_linked = {node: threading.Event() for node in self.nodes}
         for node in self.nodes:
             self._is_linked[node].set()
-            listener, own = socket.create_server(("127.0.0.1", 0)), self._ports[node][1].address
-            self._base = self._base.replace(
-                f'peer_address: "{own}"',
-                f'peer_address: "127.0.0.1:{listener.getsockname()[1]}", peer_listen: "{own}"')
-            _in_thread(self._accept, listener, node)
-        self.reload(settings)
+            _in_thread(self._accept, self._relays[node], node)
+
+    def _entry(self, node: str) -> dict[str, str]:
+        entry = super()._entry(node)
+        return entry | {"peer_address": f"127.0.0.1:{self._relays[node].getsockname()[1]}",
+                        "peer_listen": entry["peer_address"]}
 
     @contextlib.contextmanager
     def cut_off(self, node: str) -> Iterator[None]:
@@ -95,13 +97,12 @@ class RelayedCluster(RespCluster):
 class SentinelCluster(RelayedCluster):
     """Its nodes have a sentinel_listen too."""
 
-    def __init__(self, *arguments: Any, settings: str, **options: Any) -> None:
+    def __init__(self, *arguments: Any, **options: Any) -> None:
+        self._sentinels: dict[str, Port] = defaultdict(Port)
         super().__init__(*arguments, **options)
-        self._sentinels = {node: Port() for node in self.nodes}
-        for node in self.nodes:
-            entry, address = f"name: {node}, ", self.sentinel(node)
-            self._base = self._base.replace(entry, f'{entry}sentinel_listen: "{address}", ')
-        self.reload(settings)
+
+    def _entry(self, node: str) -> dict[str, str]:
+        return super()._entry(node) | {"sentinel_listen": self.sentinel(node)}
 
     def sentinel(self, node: str) -> str:
         return self._sentinels[node].address

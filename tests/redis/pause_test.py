@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """What a node that was frozen does with the commands that have waited in its sockets."""
 
 import contextlib
@@ -6,9 +6,8 @@ import socket
 import ssl
 import time
 
-from cluster import await_that
-from fixtures import TLS_FILES, ClusterCase, issue, main, users
-from wire import Client, encode
+from harness import Client, await_that, encode
+from harness.fixtures import TLS_FILES, ClusterCase, issue, main, users
 
 
 class PauseTest(ClusterCase):

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """The Redis port on real processes: what deploy/manual/reference/redis.md promises."""
 
 import contextlib
@@ -17,10 +17,10 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from cluster import PATIENCE, Port, await_that
-from fixtures import (MIB, NOT_APPLIED, TLS_FILES, Caller, ClusterCase, code, issue, main,
-                      meanwhile, run, users, with_any_lua)
-from wire import KVD, ROOT, Client, Error, RespCluster, answers, encode
+from harness import (KVD, PATIENCE, ROOT, Client, Error, Port, RespCluster, answers, await_that,
+                     encode)
+from harness.fixtures import (MIB, NOT_APPLIED, TLS_FILES, Caller, ClusterCase, code, issue, main,
+                              meanwhile, run, users, with_any_lua)
 
 
 class Step(NamedTuple):

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """TLS, passwords, certificates and access rules at the Redis port."""
 
 import hashlib
@@ -6,9 +6,8 @@ import ssl
 import tempfile
 from pathlib import Path
 
-from cluster import await_that
-from fixtures import TLS_FILES, ClusterCase, code, issue, main, users
-from wire import encode
+from harness import await_that, encode
+from harness.fixtures import TLS_FILES, ClusterCase, code, issue, main, users
 
 
 class TlsCase(ClusterCase):

@@ -1,12 +1,11 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """What deploy/manual/reference/redis-scripts.md promises about several nodes and several users."""
 
 import itertools
 import select
 
-from cluster import await_that
-from fixtures import ClusterCase, code, main, users
-from wire import encode
+from harness import await_that, encode
+from harness.fixtures import ClusterCase, code, main, users
 
 
 class NodesTest(ClusterCase):

@@ -1,10 +1,9 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """What the nodes say as Sentinels, while one of them is lost and returns."""
 
-from cluster import await_that
-from fixtures import ClusterCase, main
+from harness import Client, Error, answers, await_that
+from harness.fixtures import ClusterCase, main
 from network import SentinelCluster
-from wire import Client, Error, answers
 
 
 def address_in(fields):

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """Pops while the disks of all nodes stall for longer than a request may take, or a client does."""
 
 import contextlib
@@ -6,9 +6,8 @@ import os
 from collections.abc import Iterator
 from pathlib import Path
 
-from cluster import await_that
-from fixtures import ClusterCase, code, main, run
-from wire import KVD, Client, encode
+from harness import KVD, Client, await_that, encode
+from harness.fixtures import ClusterCase, code, main, run
 
 QUEUES = [f"queue{number}" for number in range(6)]
 

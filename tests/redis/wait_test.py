@@ -1,9 +1,8 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """WAIT and the replicas that the Sentinels name, where no node has every key."""
 
-from cluster import await_that
-from fixtures import ClusterCase, main
-from wire import answers
+from harness import answers, await_that
+from harness.fixtures import ClusterCase, main
 
 WRITE = ("mset", *(word for number in range(100) for word in (f"key{number}", number)))
 

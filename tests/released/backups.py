@@ -4,8 +4,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-from cluster import Cluster, await_that
 from features import read_kept
+from harness import Cluster, await_that
 from release import PARTITIONS, ask, compare, expected_of, run, unpack
 
 BACKUP_LEVEL = 4

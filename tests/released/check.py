@@ -24,8 +24,8 @@ from typing import Callable
 import backups
 import features
 import surface
-from cluster import Cluster, await_that
 from copies import check_copies
+from harness import Cluster, await_that
 from held_upgrade import check_held_upgrade
 from key_tags import check_key_tags
 from programs import programs_of

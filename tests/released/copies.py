@@ -8,8 +8,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-from cluster import Cluster, await_that
 from features import has_command
+from harness import Cluster, await_that
 from release import PARTITIONS, ask, run
 
 

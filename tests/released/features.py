@@ -5,7 +5,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from cluster import Cluster, await_that
+from harness import Cluster, await_that
 from release import ask, run
 
 BRACED = tuple(f"{{user}}:{number}" for number in range(8))

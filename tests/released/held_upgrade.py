@@ -4,9 +4,9 @@ import json
 import re
 from pathlib import Path
 
-from cluster import await_that
+from harness import await_that
+from harness.manual import procedures
 from machines import Machines
-from manual import procedures
 from workload import Workload
 
 

@@ -14,7 +14,7 @@ from base64 import b64encode
 from pathlib import Path
 
 import backups
-from cluster import Cluster, await_that
+from harness import Cluster, await_that
 from release import CLUSTERS, HERE, PARTITIONS, ROOT, answer_of, ask
 from writer import Writer
 

@@ -10,7 +10,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from cluster import Cluster, await_that
+from harness import Cluster, await_that
 from release import PARTITIONS, ask, run
 
 REMEMBERED = 1024  # Requests of one client, in one partition.

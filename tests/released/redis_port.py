@@ -12,9 +12,8 @@ from pathlib import Path
 from typing import Any
 from unittest import mock
 
-from cluster import PATIENCE, await_that
+from harness import PATIENCE, Client, Error, RespCluster, Word, await_that
 from release import ask, run
-from wire import Client, Error, RespCluster, Word
 
 Command = tuple[Word, ...]
 

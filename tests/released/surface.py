@@ -8,7 +8,7 @@ import subprocess
 from pathlib import Path
 from typing import Any, Iterator
 
-from cluster import Cluster, fetch
+from harness import Cluster, fetch
 
 ASKED = ("get k", "exists k", "put k w", "incr n", "del nosuch", "ring", "ring k", "nodes",
          "status", "jobs", "ping", "version --server", "doctor", "get nosuch")

@@ -12,8 +12,8 @@ from drill_data import blocks_of
 from drill_parts import PARTS
 from drill_run import Run
 from drill_state import load_state
+from harness import KVCTL, KVD, ROOT
 from units import KIB, MIB, duration, size
-from wire import KVCTL, KVD, ROOT
 
 
 def parse_options() -> argparse.Namespace:

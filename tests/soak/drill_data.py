@@ -5,9 +5,9 @@ import math
 import random
 import time
 
+from harness import Client
 from loads import ask
 from units import MIB
-from wire import Client
 
 BLOCK_KEYS = 100
 VALUE_BYTES = 356  # 4 GiB are then 12 million keys.

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Callable, Iterator
 
 from drill_nodes import NODES, DrillNodes
-from fixtures import meanwhile
+from harness.fixtures import meanwhile
 from samples import disk_bytes, open_files
 from units import MIB
 

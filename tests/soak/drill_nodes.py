@@ -6,10 +6,9 @@ import subprocess
 from pathlib import Path
 from typing import Callable, Iterator
 
-from cluster import PATIENCE, Port, await_that
-from harness import Harness
+from base_nodes import BaseNodes
+from harness import KVD, PATIENCE, Client, Port, answers, await_that
 from units import MIB
-from wire import KVD, Client, answers
 
 NODES = ("n1", "n2", "n3")
 PARTITIONS = 16
@@ -30,7 +29,7 @@ def _settings(size: int, log_retention: int) -> str:
             "resp: { order: per_key }")
 
 
-class DrillNodes(Harness):
+class DrillNodes(BaseNodes):
     def __init__(self, folder: Path, size: int, log_retention: int, ports: list[int]) -> None:
         """Data directories remember addresses, so pass the `ports` of an earlier run, if any."""
         self._earlier_ports = iter(ports)

@@ -10,9 +10,9 @@ import loads
 from drill_meters import mib
 from drill_nodes import NODES, DrillNodes, write_buffer
 from drill_run import Run
+from harness import KVD, Client
 from samples import disk_bytes
 from units import MIB
-from wire import KVD, Client
 
 # Clients prefer the first node, so these faults are not those of their own connections.
 _, SECOND, VICTIM = NODES

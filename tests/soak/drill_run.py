@@ -11,9 +11,9 @@ from drill_data import STEADY_PUTS_PER_SECOND, Puts
 from drill_meters import Peaks, Report, Traffic, mib, sampling
 from drill_nodes import DrillNodes
 from drill_state import State
-from fixtures import meanwhile
+from harness import KVD, answers
+from harness.fixtures import meanwhile
 from units import GIB, MIB
-from wire import KVD, answers
 
 # The rules of deploy/manual/reference/capacity.md.
 MAX_MEMORY = 1.2 * GIB

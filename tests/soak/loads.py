@@ -8,9 +8,8 @@ import threading
 import time
 from typing import Any, Callable, Iterator
 
-from cluster import PATIENCE
-from harness import Harness
-from wire import Client, Error, Word
+from base_nodes import BaseNodes
+from harness import PATIENCE, Client, Error, Word
 
 ACCOUNTS = [f"account/{number}" for number in range(100)]
 MAX_QUEUED = 1000
@@ -36,7 +35,7 @@ def transact(client: Client, *commands: tuple[Word, ...]) -> Any:
 class Repeated:
     """Repeats a step through outages. Fails if none succeeds for a long time."""
 
-    def __init__(self, nodes: Harness, step: Callable[[Client], None], pause: float) -> None:
+    def __init__(self, nodes: BaseNodes, step: Callable[[Client], None], pause: float) -> None:
         self._nodes, self._step, self._pause = nodes, step, pause
         self.done = self.failed = 0
         self.longest_pause = 0.0  # Seconds from when a step was due until it succeeded.
@@ -106,7 +105,7 @@ def check_transfers(client: Client, transfers: Repeated, earlier: int = 0) -> No
 
 
 @contextlib.contextmanager
-def watched_balances(nodes: Harness) -> Iterator[dict[str, int]]:
+def watched_balances(nodes: BaseNodes) -> Iterator[dict[str, int]]:
     """What one watch has said of the accounts so far."""
     seen: dict[str, int] = {}
     with nodes.start_kvctl("watch account/", stderr=subprocess.DEVNULL) as watch:
@@ -137,12 +136,12 @@ def _figures(output: str) -> dict[str, Any]:
     return kinds
 
 
-def p99_ms(nodes: Harness, kind: str, records: int, rate: int, seconds: float) -> float:
+def p99_ms(nodes: BaseNodes, kind: str, records: int, rate: int, seconds: float) -> float:
     words = f"--records {records} --mix {kind}=100 --rate {rate}"
     return _figures(nodes.kvctl(_bench(words, seconds)))[kind]["p99_ms"]
 
 
-def keep_up(nodes: Harness, words: str, seconds: float, stop: threading.Event) -> None:
+def keep_up(nodes: BaseNodes, words: str, seconds: float, stop: threading.Event) -> None:
     """One client for the whole run: a partition keeps the request ids of thousands of them."""
     with nodes.start_kvctl(_bench(words, seconds)) as load:
         while load.poll() is None and not stop.wait(1):
@@ -160,7 +159,7 @@ def keep_up(nodes: Harness, words: str, seconds: float, stop: threading.Event) -
         print(line, flush=True)
 
 
-def back_up(nodes: Harness, every: float, stop: threading.Event) -> None:
+def back_up(nodes: BaseNodes, every: float, stop: threading.Event) -> None:
     while not stop.wait(every):
         nodes.kvctl("backup create backups -t 10m")
         nodes.kvctl("backup prune backups --keep 2 --yes")  # This verifies them too.

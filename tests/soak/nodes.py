@@ -8,10 +8,9 @@ from functools import partial
 from pathlib import Path
 from typing import Callable, ContextManager, Iterator, NamedTuple
 
-from cluster import PATIENCE
-from fixtures import TLS_FILES, issue
-from harness import Harness
-from wire import KVD, Client
+from base_nodes import BaseNodes
+from harness import KVD, PATIENCE, Client
+from harness.fixtures import TLS_FILES, issue
 
 STEADY = "n1"  # It runs throughout, so its leaks add up. All clients talk to it.
 FOUNDERS = (STEADY, "n2", "n3", "n4", "n5")
@@ -42,12 +41,12 @@ class Fault(NamedTuple):
     stretch: int = 1  # It lasts so many times as long as others.
 
 
-class Nodes(Harness):
+class Nodes(BaseNodes):
     def __init__(self, folder: Path) -> None:
         super().__init__(folder, EVERYONE, PARTITIONS,
                          f"tls: {{ mode: mutual, {TLS_FILES.format(folder)} }}\n{STORAGE}")
         self._identity = self._set_up()
-        self._with_everyone = self._file.read_text(encoding="utf-8")
+        self._with_everyone = self.file.read_text(encoding="utf-8")
         self._list(FOUNDERS)
         self._tls = ssl.create_default_context(cafile=folder / self._identity.ca)
         self._tls.load_cert_chain(folder / self._identity.cert, folder / self._identity.key)
@@ -63,7 +62,7 @@ class Nodes(Harness):
         self.nodes = nodes
         text = re.sub(r"  - \{ name: (\w+),.*\n", lambda line: line[0] if line[1] in nodes else "",
                       self._with_everyone)
-        self._file.write_text(text, encoding="utf-8")
+        self.file.write_text(text, encoding="utf-8")
 
     def connect(self) -> Client:
         return Client(self.resp(STEADY), self._tls)

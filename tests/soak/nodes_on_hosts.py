@@ -8,10 +8,10 @@ from functools import partial
 from pathlib import Path
 from typing import Iterator
 
+from harness import KVCTL, KVD, ROOT
 from isolation import SCRATCH, build
 from network import Network, host_name, on_host
 from nodes import EVERYONE, PARTITIONS, STORAGE, Effect, Fault, Identity, Nodes
-from wire import KVCTL, ROOT
 
 CPUS = 16
 CLIENT_PORT, HTTP_PORT, RESP_PORT = 7400, 7480, 6379
@@ -46,9 +46,9 @@ class NodesOnHosts(Nodes):
     def _set_up(self) -> Identity:
         entries = "".join(f'  - {{ name: {node}, address: "{self.endpoints(node)}" }}\n'
                           for node in EVERYONE)
-        self._file.write_text(CLUSTER_FILE.replace("FOLDER", str(self._folder)) + entries,
-                              encoding="utf-8")
-        subprocess.run([KVCTL, "cert", "init", self._file, "--admin", "soak", "--quiet"],
+        self.file.write_text(CLUSTER_FILE.replace("FOLDER", str(self._folder)) + entries,
+                             encoding="utf-8")
+        subprocess.run([KVCTL, "cert", "init", self.file, "--admin", "soak", "--quiet"],
                        cwd=self._folder, env={"HOME": str(SCRATCH)}, check=True,
                        stdout=subprocess.DEVNULL)
         return Identity(*(f"kvd-certs/admin/soak/{name}.pem" for name in ("ca", "cert", "key")))
@@ -62,14 +62,14 @@ class NodesOnHosts(Nodes):
     def resp(self, node: str) -> str:
         return f"{host_name(node)}:{RESP_PORT}"
 
-    def start(self, node: str, kvd: Path) -> None:
+    def start(self, node: str, kvd: Path = KVD) -> None:
         """It finds out from the name of its host which node it is."""
         (SCRATCH / node).mkdir(exist_ok=True)
         shims = {"LD_PRELOAD": f"{self._shims} {os.environ.get('LD_PRELOAD', '')}",
                  "TEST_HANGS": str(SCRATCH / node),
                  "TEST_CPUS": os.environ.get("TEST_CPUS", str(CPUS))}
         with open(self._folder / f"{node}.log", "ab") as log:
-            self._running[node] = subprocess.Popen([*on_host(node), kvd, "--config", self._file],
+            self._running[node] = subprocess.Popen([*on_host(node), kvd, "--config", self.file],
                                                    env=os.environ | shims, stdout=log, stderr=log)
 
     def faults(self) -> list[Fault]:

@@ -8,7 +8,7 @@ import struct
 from pathlib import Path
 from typing import NamedTuple
 
-from cluster import PATIENCE
+from harness import PATIENCE
 from units import MIB
 
 TOLERANCE = 0.1

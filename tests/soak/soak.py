@@ -16,15 +16,14 @@ from pathlib import Path
 from typing import Callable, Iterator
 
 import loads
-from cluster import await_that
-from fixtures import meanwhile
+from harness import ROOT, await_that
+from harness.fixtures import meanwhile
 from isolation import run_isolated
 from nodes import STEADY, Nodes
 from nodes_on_hosts import NodesOnHosts
 from samples import Sample, describe_round_trips, plot, round_trip_ms, unsteady, usage
 from schedule import Schedule, say
 from units import duration
-from wire import ROOT
 
 # In the second quarter of a shorter run, caches and logs are still filling.
 JUDGED_FROM_SECONDS = 1800

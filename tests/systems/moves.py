@@ -1,6 +1,6 @@
 """A data directory and a backup move between builds of kvd, from each to each other one:
 
-  PYTHONPATH=tests/support python3 tests/systems/moves.py FOLDER FOLDER...
+  tests/python tests/systems/moves.py FOLDER FOLDER...
 
 Each folder has a kvd and a kvctl. Each build must find all keys, and adds its own: some before a
 clean stop, which puts them into RocksDB's files, and some before a kill, which leaves them in the
@@ -14,7 +14,7 @@ import tempfile
 from itertools import permutations
 from pathlib import Path
 
-from cluster import Cluster, await_that
+from harness import Cluster, await_that
 
 KEYS_PER_VISIT = 500
 

@@ -7,7 +7,7 @@ readonly systems="${root:?}/build/systems"
 bare_root() {
   local debian="$systems/$1" folder="$2"
   mkdir -p "$(dirname "$folder")"
-  [[ -d "$debian" ]] || python3 -B "$root/tests/support/debian_root.py" "$1" "$debian"
+  [[ -d "$debian" ]] || python3 -B "$root/tests/harness/debian_root.py" "$1" "$debian"
   rm -rf "$folder"
   cp -a "$debian" "$folder"
   mkdir "$folder/kvd" "$folder/tmp/home"

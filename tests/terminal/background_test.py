@@ -8,7 +8,7 @@ import signal
 import subprocess
 import unittest
 
-from cluster import Cluster, await_that
+from harness import Cluster, await_that
 from world import HomeTest
 
 NODE = "kvd --config cluster.yaml --node n1"

@@ -7,7 +7,7 @@ import sys
 import unittest
 from pathlib import Path
 
-from cluster import PATIENCE
+from harness import PATIENCE
 from world import NodeTest
 
 LOCK = ("kvctl", "lock", "job", "--ttl", "1m")

@@ -8,10 +8,8 @@ import unittest
 from pathlib import Path
 from typing import Any, Callable
 
-from cluster import PATIENCE, Cluster
-from terminal import Terminal
-
-BIN = Path(os.environ["KVD_BIN_DIR"])
+from harness import BIN, PATIENCE, Cluster
+from harness.terminal import Terminal
 
 
 class HomeTest(unittest.TestCase):

@@ -1,8 +1,6 @@
 foreach(check arrows walls headers text recipes config errors metrics releases scripts manuals python
               format manual)
-  add_test(NAME tidy.${check}
-    COMMAND ${KVD_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/check.py ${check}
-            --build ${PROJECT_BINARY_DIR})
+  kvd_python_test(tidy.${check} check.py ARGS ${check} --build ${PROJECT_BINARY_DIR})
 endforeach()
 
 # The checks are checked: each rule is shown a breach that it must find.

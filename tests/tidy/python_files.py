@@ -6,6 +6,7 @@ import sys
 import tempfile
 from pathlib import Path, PurePath
 
+from text import is_python
 from tree import Finding
 
 # tests/clients/python/check reads these, with stricter tools and with the package's dependencies.
@@ -14,7 +15,7 @@ _OF_THE_CLIENT = ("client/python/", "tests/clients/python/")
 
 def _run(root: Path, where: str, tool: str, *arguments: str) -> list[Finding]:
     ran = subprocess.run([sys.executable, "-B", "-m", tool, *arguments], cwd=root, text=True,
-                         env=os.environ | {"MYPYPATH": "tests/support"}, capture_output=True,
+                         env=os.environ | {"MYPYPATH": "tests"}, capture_output=True,
                          check=False)
     if ran.returncode == 0:
         return []
@@ -23,8 +24,7 @@ def _run(root: Path, where: str, tool: str, *arguments: str) -> list[Finding]:
 
 def check(root: Path, texts: dict[str, str]) -> list[Finding]:
     scripts = [path for path, text in texts.items()
-               if (path.endswith(".py") or text.startswith("#!/usr/bin/env python3"))
-               and not path.startswith(_OF_THE_CLIENT)]
+               if is_python(path, text) and not path.startswith(_OF_THE_CLIENT)]
     folders: dict[str, list[str]] = {}
     for path in scripts:
         folders.setdefault(str(PurePath(path).parent), []).append(path)
@@ -34,5 +34,6 @@ def check(root: Path, texts: dict[str, str]) -> list[Finding]:
             is_lax = folder.startswith("tests/") and not folder.startswith("tests/clients/")
             strict = [] if is_lax else ["--disallow-untyped-defs"]
             findings += _run(root, folder, "mypy", "--ignore-missing-imports", *strict,
+                             "--no-namespace-packages",  # The folder tests/redis is not `redis`.
                              "--scripts-are-modules", f"--cache-dir={cache}", *paths)
     return findings

@@ -127,8 +127,12 @@ def long_files(texts: dict[str, str]) -> list[tuple[int, str]]:
     return sorted((length, path) for length, path in lengths if length > LONG_FILE_LINES)[::-1]
 
 
+def is_python(path: str, text: str) -> bool:
+    return path.endswith(".py") or re.match(r"#!.*\bpython", text) is not None
+
+
 def is_shell(path: str, text: str) -> bool:
-    return path.endswith(".sh") or re.match(r"#!.*\b(?:ba)?sh\b", text) is not None
+    return path.endswith(".sh") or re.match(r"#!\S+(?: |/)(?:ba)?sh\b", text) is not None
 
 
 def check_scripts(root: Path, texts: dict[str, str]) -> list[Finding]:

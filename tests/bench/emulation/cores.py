@@ -11,8 +11,8 @@ import sys
 import tempfile
 from pathlib import Path
 
-from cluster import PATIENCE
 from emulator import MIN_SLOWDOWN, Emulator, build_library, compile_c
+from harness import PATIENCE
 from loads import LOADS, USUAL_LOADS
 from nodes import NAMES, Machines, Nodes
 from trial import FIRST_SLOWDOWN, HEADING, TURN_SECONDS, Trial

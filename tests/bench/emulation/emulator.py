@@ -9,6 +9,8 @@ import time
 from pathlib import Path
 from typing import Any, Iterator
 
+from harness import cpu_seconds
+
 SOURCES = Path(__file__).resolve().parent
 MIN_SLOWDOWN = 4
 
@@ -22,11 +24,6 @@ def compile_c(output: Path, *words: str) -> Path:
 def build_library(folder: Path) -> Path:
     return compile_c(folder / "slow_cores.so", "-shared", "-fPIC", "-ftls-model=initial-exec",
                      "slow_cores.c", "../../support/cpu_count.c", "-ldl")
-
-
-def cpu_seconds(pid: int) -> float:
-    """Includes threads that have ended. The id of the clock is that of clock_getcpuclockid()."""
-    return time.clock_gettime(~pid << 3 | 2)
 
 
 class Emulator:
@@ -65,7 +62,7 @@ class Emulator:
         self._origin_ns = self.now_ns()
 
     def cpu_seconds(self) -> float:
-        return sum(cpu_seconds(process.pid) for process in self._alive())
+        return cpu_seconds(*(process.pid for process in self._alive()))
 
     def close(self) -> None:
         self._signal(signal.SIGKILL)

@@ -6,7 +6,7 @@ from collections import defaultdict
 from pathlib import Path
 from typing import NamedTuple
 
-from emulator import cpu_seconds
+from harness import cpu_seconds
 
 UNSLOWED_THREAD = "kvd-http"  # See slow_cores.c.
 

@@ -11,9 +11,8 @@ from collections import Counter
 from functools import partial
 from typing import Callable, Iterator, Protocol
 
-from cluster import PATIENCE
+from harness import PATIENCE, Client
 from nodes import BENCH, NAMES, RECORDS, VALUE_BYTES, Nodes
-from wire import Client
 
 
 class Load(Protocol):

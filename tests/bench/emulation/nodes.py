@@ -8,9 +8,8 @@ import time
 from pathlib import Path
 from typing import Callable, NamedTuple
 
-from cluster import PATIENCE, fetch
 from emulator import Emulator
-from wire import RespCluster
+from harness import KVD, PATIENCE, RespCluster, fetch
 
 NAMES = ("n1", "n2", "n3")
 RECORDS = 2000
@@ -30,17 +29,16 @@ class Nodes(RespCluster):
         self.machines = machines
         self.emulator = Emulator(folder, library)
 
-    def write_file(self, listed: dict[str, str]) -> None:
-        """Leaves the sections `defaults` and `timeouts` to the settings."""
-        rows = [f'  - {{ name: {node}, address: "{client.address}", peer_address: "{peer.address}",'
-                f' http_listen: "{http.address}", data_dir: "{self.data_dir(node)}" }}'
-                for node, (client, peer, http) in self._ports.items() if node in listed]
-        self._file.write_text("\n".join([*self._head, *rows, ""]), encoding="utf-8")
+    def _entry(self, node: str) -> dict[str, str]:
+        return super()._entry(node) | {"data_dir": str(self.data_dir(node))}
 
-    def start(self, node: str, kvd: Path) -> None:
+    def _own_sections(self) -> list[str]:
+        return []
+
+    def start(self, node: str, kvd: Path = KVD) -> None:
         with open(self._folder / f"{node}.log", "ab") as log:
             self._running[node] = self.emulator.start(
-                kvd, "--config", self._file, "--node", node, cpus=self.machines.cores[node],
+                kvd, "--config", self.file, "--node", node, cpus=self.machines.cores[node],
                 stdout=log, stderr=log)
 
     def start_filled(self) -> None:

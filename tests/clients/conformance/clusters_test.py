@@ -6,11 +6,10 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
-from cluster import Cluster, Port
 from connections_test import start_mock
 from driver import Json
 from expect import PATIENCE, eventually, expect, expect_equal, expect_fields
-from nodes import KVCTL, KVD
+from harness import KVCTL, KVD, Cluster, Port
 from operations_test import put
 from stage import Player, Stage, scenario
 from watches_test import await_event, story_of, watch

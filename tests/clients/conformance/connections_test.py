@@ -5,10 +5,10 @@ import subprocess
 import threading
 from pathlib import Path
 
-from cluster import Port, fetch
 from driver import Json, Program
 from expect import expect, expect_equal, expect_fields
-from nodes import ROOT, Nodes
+from harness import ROOT, Port, fetch
+from nodes import Nodes
 from relay import EVERYTHING
 from stage import TIMEOUT_MS, Player, Stage, at_most, scenario
 

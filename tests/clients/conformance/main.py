@@ -16,7 +16,8 @@ from pathlib import Path
 
 from driver import Driver
 from expect import Failure
-from nodes import KVCTL, KVD, Nodes
+from harness import KVCTL, KVD
+from nodes import Nodes
 from stage import DRIVERS, SCENARIOS, Player, Scenario, Stage, describe
 
 MOST_HANGS = 3  # Then a driver leaves the suite, because each costs half a minute.

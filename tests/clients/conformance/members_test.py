@@ -3,10 +3,9 @@
 import os
 import subprocess
 
-from cluster import Cluster, fetch
 from driver import Request
 from expect import PATIENCE, eventually, expect, expect_equal, expect_fields
-from nodes import KVCTL, KVD
+from harness import KVCTL, KVD, Cluster, fetch
 from stage import Player, Stage, scenario
 from watches_test import await_event, story_of, watch
 

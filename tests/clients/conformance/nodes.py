@@ -11,13 +11,10 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
-from cluster import Cluster
 from expect import PATIENCE, eventually, expect
+from harness import KVCTL, KVD, Cluster
 from relay import ANSWERS, Loss, Relay
 
-ROOT = Path(__file__).resolve().parents[3]
-KVD = Path(os.environ.get("KVD_BIN", ROOT / "build/release/bin/kvd"))
-KVCTL = Path(os.environ.get("KVCTL_BIN", KVD.with_name("kvctl")))
 
 # The highest that a cluster takes. A partition treats request ids of before it as forgotten.
 FIRST_INDEX = 2**52

@@ -5,7 +5,7 @@ import socket
 import threading
 from dataclasses import dataclass, field
 
-from cluster import Port
+from harness import Port
 
 
 def _pair(address: str) -> tuple[str, int]:

@@ -5,7 +5,6 @@ players run at once. A player that fails a step leaves the scenario, and the oth
 """
 
 import contextlib
-import os
 import threading
 import time
 import traceback
@@ -15,11 +14,11 @@ from typing import Any, Callable, Iterator, TypeVar
 
 from driver import Driver, Json, Program, Request
 from expect import Failure, Hang, eventually
-from nodes import ROOT, Nodes
+from harness import CPP_DRIVER, ROOT
+from nodes import Nodes
 from relay import Relay
 
 CLIENTS = ROOT / "tests/clients"
-CPP_DRIVER = os.environ.get("KVD_CPP_DRIVER", ROOT / "build/release/tests/clients/cpp/driver")
 DRIVERS: dict[str, list[str | Path]] = {
     "cpp": [CPP_DRIVER],
     "cpp-shared": [CPP_DRIVER, "--shared"],

@@ -5,10 +5,11 @@ from pathlib import Path
 from typing import Any, Sequence
 
 from driver import Driver, Request
+from harness import CPP_DRIVER
 from hosts import NODES, address_of
 from network import on_host
 from proxy import Proxy, proxy_address_of
-from stage import CPP_DRIVER, DRIVERS
+from stage import DRIVERS
 
 COMMANDS = DRIVERS | {"cpp-pipeline": [CPP_DRIVER, "--pipeline"]}
 TIMEOUT_MS = 2000  # Of the calls that have none of their own, such as those of a lock.

@@ -5,11 +5,11 @@ import os
 import subprocess
 from pathlib import Path
 
-from cluster import Cluster
 from expect import PATIENCE, eventually, expect
+from harness import KVCTL, KVD, Cluster
 from history import Entry, Final
 from network import host_name, on_host
-from nodes import FIRST_INDEX, KVCTL, KVD
+from nodes import FIRST_INDEX
 
 NODES = ("n1", "n2", "n3")
 _CLUSTER_FILE = f"""version: 1
@@ -35,8 +35,8 @@ class Hosts(Cluster):
     def write_file(self, listed: dict[str, str]) -> None:
         entries = "".join(f'  - {{ name: {node}, address: "{address_of(node)}" }}\n'
                           for node in listed)
-        self._file.write_text(_CLUSTER_FILE.replace("FOLDER", str(self._folder)) + entries,
-                              encoding="utf-8")
+        self.file.write_text(_CLUSTER_FILE.replace("FOLDER", str(self._folder)) + entries,
+                             encoding="utf-8")
 
     def http(self, node: str) -> str:
         return f"{host_name(node)}:7480"
@@ -44,7 +44,7 @@ class Hosts(Cluster):
     def start(self, node: str, kvd: Path = KVD) -> None:
         with open(self._folder / f"{node}.log", "ab") as log:
             self._running[node] = subprocess.Popen(
-                [*on_host(node), kvd, "--config", self._file, "--node", node],
+                [*on_host(node), kvd, "--config", self.file, "--node", node],
                 stdout=log, stderr=log)
 
     def await_health(self) -> None:

@@ -17,11 +17,11 @@ from pathlib import Path
 from apps import COMMANDS
 from expect import Failure
 from faults import DECK
+from harness import KVCTL, KVD, ROOT
 from history import Finding, now
 from isolation import run_isolated
 from judge import Judge
 from linearizable import CHECKER
-from nodes import KVCTL, KVD, ROOT
 from proxy import NGINX
 from report import Report
 from trial import Trial

@@ -5,8 +5,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from cluster import PATIENCE, Cluster, Port, await_that
-from nodes import KVCTL, KVD
+from harness import KVCTL, PATIENCE, Cluster, Port, await_that
 from proxy import NGINX, temp_paths
 
 
@@ -18,7 +17,7 @@ class ProxyTest(unittest.TestCase):
         cluster = Cluster(folder, ("n1",), "proxied", partitions=16)
         cluster.write_file({"n1": self.port.address})
         self.addCleanup(cluster.end)
-        cluster.start_and_wait(KVD)
+        cluster.start_all()
         (folder / "nginx.conf").write_text(
             f"daemon off; master_process off; pid '{folder}/nginx.pid'; events {{}}\n"
             f"http {{ access_log off; {temp_paths(folder)}"

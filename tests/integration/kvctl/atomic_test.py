@@ -7,8 +7,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from cluster import PATIENCE, await_that
-from wire import KVCTL, RespCluster
+from harness import KVCTL, PATIENCE, RespCluster, await_that
 
 
 class AtomicTest(unittest.TestCase):

@@ -11,8 +11,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from cluster import await_that, fetch
-from wire import KVCTL, RespCluster
+from harness import KVCTL, RespCluster, await_that, fetch
 
 KEYS = int(os.environ.get("KVD_BULK_KEYS", "10000"))
 

@@ -13,8 +13,7 @@ from pathlib import Path
 from typing import Any, Iterator
 
 import grpc
-from cluster import PATIENCE, await_that
-from wire import KVCTL, KVD, Client, Error, RespCluster, Word
+from harness import KVCTL, KVD, PATIENCE, Client, Error, RespCluster, Word, await_that
 
 SETTINGS = """log: { level: error, format: text, keys: plain }
 tls:

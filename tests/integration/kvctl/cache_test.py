@@ -6,8 +6,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from cluster import await_that
-from wire import KVCTL, RespCluster
+from harness import KVCTL, RespCluster, await_that
 
 
 class CacheTest(unittest.TestCase):

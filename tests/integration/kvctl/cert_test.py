@@ -8,7 +8,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from wire import KVCTL
+from harness import KVCTL
 
 FILE = """version: 1
 cluster: { name: demo }

@@ -16,9 +16,8 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from cluster import PATIENCE, Cluster, await_that, fetch
+from harness import BIN, PATIENCE, Cluster, await_that, fetch
 
-BIN = Path(os.environ["KVD_BIN_DIR"])
 NODES = ("n1", "n2", "n3")
 
 # Longer than a client waits for a handshake before it tries the learned addresses.

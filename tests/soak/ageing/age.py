@@ -19,12 +19,12 @@ import verdict
 from caller import Caller
 from comparison import compare
 from fleet import Fleet
+from harness import KVCTL, KVD, ROOT
 from life import RECORDS, Life
 from programs import programs_of
 from progress import State, Tally
 from residents import living_in
 from units import size
-from wire import KVCTL, KVD, ROOT
 from workshop import Workshop
 
 RELEASES = ("dedde21", "d5626d4")  # 0.10.0 and 0.11.0.

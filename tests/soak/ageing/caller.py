@@ -3,10 +3,9 @@
 import time
 from typing import Any
 
-from cluster import PATIENCE
 from fleet import Fleet
+from harness import PATIENCE, Word
 from loads import Outage, ask
-from wire import Word
 
 
 class Caller:

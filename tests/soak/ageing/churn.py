@@ -4,8 +4,8 @@ import contextlib
 import secrets
 
 from caller import Caller
-from cluster import await_that
 from fleet import Fleet
+from harness import await_that
 from loads import Outage
 from progress import Tally
 

@@ -10,8 +10,8 @@ from typing import Callable, Iterator, TypeVar
 import gauges
 import upkeep
 from caller import Caller
-from cluster import await_that, fetch
 from fleet import PARTITIONS, STEADY, Fleet
+from harness import await_that, fetch
 from life import RECORDS, Life
 from progress import Figures, State, Tally, events_in
 from residents import living_in, play_round

@@ -11,10 +11,9 @@ from typing import Any
 
 import authority
 import progress
-from cluster import PATIENCE, Port
-from fixtures import TLS_FILES
-from harness import Harness
-from wire import KVCTL, KVD, Client
+from base_nodes import BaseNodes
+from harness import KVCTL, KVD, PATIENCE, Client, Port
+from harness.fixtures import TLS_FILES
 from workshop import Workshop
 
 STEADY = "n1"  # Only upgrades restart it, so its leaks add up.
@@ -32,7 +31,7 @@ resp: { allow_unfixed_lua: true }
 """
 
 
-class Fleet(Harness):
+class Fleet(BaseNodes):
     def __init__(self, folder: Path, state: progress.State, workshop: Workshop) -> None:
         folder.mkdir(exist_ok=True)
         super().__init__(folder, ())
@@ -89,7 +88,7 @@ class Fleet(Harness):
         nodes = [{"name": node, "address": self.endpoints(node), "http_listen": self.http(node),
                   "peer_address": self._ports[node][1].address, "resp_listen": self.resp(node),
                   "data_dir": str(self.data_dir(node))} for node in self.nodes]
-        self._file.write_text(
+        self.file.write_text(
             f"version: 1\ncluster: {{ name: demo, partitions: {PARTITIONS} }}\n"
             f"tls: {{ mode: mutual, {TLS_FILES.format(self.folder)} }}\n"
             f"nodes: {json.dumps(nodes)}\n{SETTINGS}", encoding="utf-8")
@@ -99,7 +98,7 @@ class Fleet(Harness):
         environment = os.environ | self.workshop.node_environment(self.folder / f"{node}.heap")
         with open(self.folder / f"{node}.log", "ab") as log:
             self._running[node] = subprocess.Popen(
-                [kvd or self.kvd_path, "--config", self._file, "--node", node], stdout=log,
+                [kvd or self.kvd_path, "--config", self.file, "--node", node], stdout=log,
                 stderr=log, env=environment)
         if node == STEADY:
             self.state.steady_since = self.state.age()

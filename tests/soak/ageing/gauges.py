@@ -21,9 +21,7 @@ def _memory_mib(pid: int) -> float:
 
 
 def _cpu_ms(fleet: Fleet, *nodes: str) -> float:
-    """Of these nodes or of all, by the clocks that clock_getcpuclockid(3) names."""
-    return 1000 * sum(time.clock_gettime(~fleet.pid(node) << 3 | 2)
-                      for node in nodes or fleet.nodes)
+    return 1000 * fleet.cpu_seconds(*nodes)
 
 
 def sizes(life: Life) -> dict[str, float]:

@@ -10,8 +10,8 @@ from typing import Callable, Iterator
 import churn
 import loads
 import visitors
-from fixtures import meanwhile
 from fleet import Fleet
+from harness.fixtures import meanwhile
 from progress import Tally
 from residents import Resident, play_round, play_rounds
 

@@ -7,9 +7,9 @@ import signal
 from pathlib import Path
 from typing import Any, Iterator
 
-from cluster import await_that
 from driver import Driver, Request
 from fleet import Fleet
+from harness import await_that
 from loads import ACCOUNTS
 from progress import Tally
 

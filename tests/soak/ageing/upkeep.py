@@ -3,8 +3,8 @@
 import subprocess
 from pathlib import Path
 
-from cluster import await_that, fetch
 from fleet import PARTITIONS, STEADY, USERS, Fleet
+from harness import await_that, fetch
 from progress import Tally
 
 

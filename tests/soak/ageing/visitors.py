@@ -7,10 +7,10 @@ from typing import Any
 
 from driver import Driver
 from fleet import STEADY, Fleet
+from harness import Client, encode
 from loads import ACCOUNTS, Outage, ask
 from progress import Tally
 from residents import is_confirmed
-from wire import Client, encode
 
 
 def _leave_something(client: Client) -> None:

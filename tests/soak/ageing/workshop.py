@@ -1,16 +1,14 @@
 """What the aged and the new cluster share: the wall clock, preloaded libraries and drivers."""
 
-import os
 import shutil
 import struct
 import subprocess
 import time
 from pathlib import Path
 
-from wire import ROOT
+from harness import CPP_DRIVER, ROOT
 
 CLIENTS = ROOT / "tests/clients"
-CPP_DRIVER = os.environ.get("KVD_CPP_DRIVER", ROOT / "build/release/tests/clients/cpp/driver")
 
 # The suite's own driver has the race detector, whose memory would hide the client's.
 BUILD_GO = 'source "$1"; GOFLAGS=$plain_flags go build -C "$here" -o "$2" ./cmd/driver'

@@ -9,7 +9,7 @@ import struct
 import termios
 import time
 
-from cluster import PATIENCE
+from .waiting import PATIENCE
 
 
 class Terminal:

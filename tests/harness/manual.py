@@ -1,9 +1,8 @@
 """The commands of the manual's pages, for tests that run them word for word."""
 
 import re
-from pathlib import Path
 
-_ROOT = Path(__file__).resolve().parents[2]
+from .programs import ROOT
 
 
 def procedures(*pages: str, language: str = "sh") -> dict[str, list[str]]:
@@ -14,7 +13,7 @@ def procedures(*pages: str, language: str = "sh") -> dict[str, list[str]]:
     block = rf"(?<!-->\n)^```{language}\n(.*?)^```"
     blocks: dict[str, list[str]] = {}
     for page in pages:
-        sections = re.split(r"^## (.*)\n", (_ROOT / page).read_text(), flags=re.MULTILINE)[1:]
+        sections = re.split(r"^## (.*)\n", (ROOT / page).read_text(), flags=re.MULTILINE)[1:]
         for heading, text in zip(sections[0::2], sections[1::2]):
             blocks.setdefault(heading, []).extend(re.findall(block, text, re.DOTALL | re.MULTILINE))
     return blocks

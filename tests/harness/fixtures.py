@@ -1,7 +1,4 @@
-"""What the tests of this folder share. Those of a class have one cluster, and keys of their own.
-
-  PYTHONPATH=tests/support KVD_BIN=build/release/bin/kvd tests/redis/TOPIC_test.py [-k NAME]
-"""
+"""For unittest. The tests of a ClusterCase have one cluster, and keys of their own."""
 
 import contextlib
 import hashlib
@@ -16,8 +13,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from cluster import PATIENCE, await_that
-from wire import KVCTL, Client, Error, RespCluster
+from . import KVCTL, PATIENCE, Client, Error, RespCluster, await_that
 
 MIB = 1 << 20
 NOT_APPLIED = ("TRYAGAIN", "CLUSTERDOWN")
@@ -119,11 +115,11 @@ class ClusterCase(unittest.TestCase):
 
     @contextlib.contextmanager
     def frozen(self, node):
-        self.cluster.signal(node, signal.SIGSTOP)
+        self.cluster.send_signal(node, signal.SIGSTOP)
         try:
             yield
         finally:
-            self.cluster.signal(node, signal.SIGCONT)
+            self.cluster.send_signal(node, signal.SIGCONT)
 
     def kvctl(self, *arguments, **options):
         done = run(KVCTL, "--endpoints", self.cluster.endpoints(), *arguments, **options)

@@ -8,8 +8,7 @@ import tempfile
 from pathlib import Path
 from typing import Iterator
 
-from cluster import Port, await_that
-from wire import ROOT, answers
+from . import ROOT, Port, answers, await_that
 
 
 def find_valkey() -> Path:

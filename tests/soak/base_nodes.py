@@ -3,11 +3,10 @@
 import abc
 import subprocess
 
-from cluster import PATIENCE, await_that
-from wire import KVCTL, Client, RespCluster
+from harness import KVCTL, PATIENCE, Client, RespCluster, await_that
 
 
-class Harness(RespCluster, abc.ABC):
+class BaseNodes(RespCluster, abc.ABC):
     @abc.abstractmethod
     def connect(self) -> Client:
         """Raises an OSError if no node accepts the connection."""
