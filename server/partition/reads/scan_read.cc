@@ -34,6 +34,9 @@ constexpr uint64_t kEntriesPerSeek = 64;
 // Merging so many entries, instead of finding them cached, costs as much as one uncached lookup.
 constexpr uint64_t kMergedPerLookup = 8;
 
+// Unless the disk is slow, a merged page costs as much as so many uncached lookups per partition.
+constexpr uint64_t kLookupsPerMerge = 12;
+
 // So many uncached values tell how many a page has in all.
 constexpr uint64_t kSampledMisses = 4;
 
@@ -65,16 +68,20 @@ uint64_t ExpectedEntries(const IndexView& view, const ScanQuery& query) {
   return std::min<uint64_t>(query.limit, query.max_bytes / (bytes / keys) + 1);
 }
 
-StatusOr<bool> HasFewEntries(const IndexView& view, const ScanQuery& query) {
-  const uint64_t few = FewLookups(view);
+// Returns the entries of the page, at most `expected`, unless looking them up is dearer than
+// merging.
+StatusOr<std::optional<uint64_t>> CountIfAffordable(const IndexView& view, const ScanQuery& query,
+                                                    uint64_t expected) {
+  const uint64_t most = view.is_slow ? FewLookups(view) : kLookupsPerMerge * view.partitions.size();
   uint64_t entries = 0;
   uint64_t patience = kEntriesPerSeek * view.partitions.size() / 4;
   const auto count = [&](const storage::IndexEntry& entry) {
-    return FindPartition(view, entry) != nullptr ? ++entries <= few : --patience > 0;
+    return FindPartition(view, entry) != nullptr ? ++entries < std::min(expected, most + 1)
+                                                 : --patience > 0;
   };
   KVD_ASSIGN_OR_RETURN(const bool is_whole,
                        view.reader->Visit(query.range, query.direction, count));
-  return is_whole && entries <= few && patience > 0;
+  return is_whole && entries <= most && patience > 0 ? std::optional(entries) : std::nullopt;
 }
 
 // `value`, if not null, holds the value of `record`, and is taken in place of a copy.
@@ -161,13 +168,14 @@ class PageReader {
     return OkStatus();
   }
 
-  // Returns false if merging is cheaper: too many of the `expected` entries are not cached, or lead
-  // nowhere. The reader is spoilt then. `expected` is 0 if the range has few keys. Call it first.
-  StatusOr<bool> Read(const IndexView& view, uint64_t expected) {
+  // Looks up the page's `expected` entries. Stops if too many of them lead nowhere, or with
+  // `if_cached` are not cached. The reader is spoilt then. Call it first.
+  enum class Lookups : uint8_t { kDone, kUncached, kFruitless };
+  StatusOr<Lookups> Read(const IndexView& view, uint64_t expected, bool if_cached) {
     const std::vector<IndexView::Partition>& indexed = view.partitions;
     using Cache = storage::IndexReader::Cache;
     // Listings, and walks with the default limit, should not displace what gets need.
-    const bool is_few = expected == 0 || query_.limit <= FewLookups(view);
+    const bool is_few = (if_cached ? query_.limit : expected) <= FewLookups(view);
     const Cache cache = is_few && query_.want == ScanWant::kValues ? Cache::kFill : Cache::kLeave;
     const uint64_t affordable = FewLookups(view) + expected / kMergedPerLookup;
     const uint64_t earlier_hits = view.reader->hits();
@@ -178,7 +186,7 @@ class PageReader {
       const IndexView::Partition* of = FindPartition(view, entry);
       if (of == nullptr || IsMessageKey(entry.key)) return --patience > 0;
       const uint64_t misses = lookups - (view.reader->hits() - earlier_hits);
-      is_dear = misses >= kSampledMisses && expected > FewLookups(view) &&
+      is_dear = if_cached && misses >= kSampledMisses && expected > FewLookups(view) &&
                 (view.is_slow || misses * expected > affordable * lookups);
       if (is_dear) return false;
       ++lookups;
@@ -194,7 +202,8 @@ class PageReader {
                          view.reader->Visit(query_.range, query_.direction, visit));
     partitions_.resize(indexed.size());
     std::ranges::transform(indexed, partitions_.begin(), &IndexView::Partition::id);
-    return is_whole && patience > 0 && !is_dear;
+    if (is_dear) return Lookups::kUncached;
+    return is_whole && patience > 0 ? Lookups::kDone : Lookups::kFruitless;
   }
 
   // For a cut: adds what the committed intents write, in place of what is stored. Call it first.
@@ -399,14 +408,17 @@ StatusOr<IndexView> IndexView::Open(const storage::Store& store, const ScanQuery
 StatusOr<ScanRead> ReadPage(const storage::Store& store, const IndexView& view,
                             const ScanQuery& query, std::span<const ScanSource> sources,
                             const ScanPace& pace) {
-  for (const uint64_t expected : {ExpectedEntries(view, query), uint64_t{0}}) {
+  uint64_t expected = ExpectedEntries(view, query);
+  for (const bool if_cached : {true, false}) {
     if (view.partitions.empty()) break;
-    // The second try is for a range that ends long before the limit.
-    KVD_ASSIGN_OR_RETURN(const bool is_worth_it, expected > 0 ? true : HasFewEntries(view, query));
-    if (!is_worth_it) break;
     PageReader reader(query, pace);
-    KVD_ASSIGN_OR_RETURN(const bool has_read, reader.Read(view, expected));
-    if (has_read) return ReadRest(std::move(reader), store, query, sources, view.partitions);
+    KVD_ASSIGN_OR_RETURN(const auto lookups, reader.Read(view, expected, if_cached));
+    if (lookups == PageReader::Lookups::kFruitless) break;
+    if (lookups == PageReader::Lookups::kDone)
+      return ReadRest(std::move(reader), store, query, sources, view.partitions);
+    KVD_ASSIGN_OR_RETURN(const auto entries, CountIfAffordable(view, query, expected));
+    if (!entries) break;
+    expected = *entries;
   }
   const bool is_quick = !view.is_slow && sources.size() <= kQuickSeeks && query.limit <= kUsualPage;
   if (query.only_if_quick && !is_quick) return ScanRead();

@@ -227,6 +227,13 @@ TEST_P(LongPageTest, TheIndexServesALongPageOnlyIfItIsCachedOrItsRangeHasFewKeys
   EXPECT_EQ(ReadPage(store_, query, sources_, {})->records, 40U);
 }
 
+TEST_P(LongPageTest, AnUncachedPageIsLookedUpUntilMergingIsCheaperUnlessTheDiskIsSlow) {
+  const ScanQuery query{.limit = 10 * kSources, .max_bytes = 100'000, .only_if_quick = true};
+  EXPECT_EQ(ReadPage(store_, query, sources_, {})->records, query.limit + 1);
+  store_.SetSlow(true);
+  EXPECT_EQ(ReadPage(store_, query, sources_, {})->page, ScanPage());
+}
+
 TEST_P(LongPageTest, ADefaultPageOfFewPartitionsIsQuickUnlessTheDiskIsSlow) {
   const ScanQuery query{.limit = 1000, .max_bytes = 100'000, .only_if_quick = true};
   EXPECT_EQ(ReadPage(store_, query, sources_, {})->page.entries.size(), 1000U);
