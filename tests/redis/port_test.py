@@ -245,6 +245,22 @@ class OneNodeTest(ClusterCase):
         self.assertEqual(clients[1].pipeline(("keys", "*"), ("flushdb",)), [[b"where"], "OK"])
         self.assertEqual([client("get", "where") for client in clients], [b"0", None, b"15"])
 
+    def test_refusals_that_programs_read_begin_with_the_words_of_redis(self):
+        client = self.connect()
+        for words in (("cluster", "info"), ("CLUSTER", "SLOTS"), ("asking",)):
+            self.assertEqual(client(*words).line, "ERR This instance has cluster support disabled")
+        for words, beginning in (
+                (("sentinel", "masters"), "unknown command 'sentinel'"),
+                (("function", "list"), "unknown command 'function'"),
+                (("client", "tracking", "on"), "unknown subcommand 'tracking'"),
+                (("config", "set", "x", 1),
+                 "Unknown option or number of arguments for CONFIG SET - 'x'"),
+                (("config", "set"), "Unknown option or number of arguments"),
+                (("eval", "return redis.call('x')", 0), "Unknown Redis command called from script"),
+                (("auth", "x"), "AUTH <password> called without any password configured for the "
+                 "default user. Are you sure your configuration is correct?")):
+            self.assertRegex(client(*words).line, f"^ERR {re.escape(beginning)}")
+
     def test_a_refused_command_shows_in_the_log_the_metrics_and_info(self):
         client, counted = self.connect(), 'errors_total{code="NOSCRIPT"}'
         client.pipeline(("geopos", "visitors", "a"), *[("evalsha", "0" * 40, 0)] * 3)

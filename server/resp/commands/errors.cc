@@ -16,7 +16,7 @@ namespace {
 constexpr std::array<std::pair<std::string_view, std::string_view>, 3> kLacking = {{
     {"geospatial indexes", " geoadd geodist geohash geopos georadius geosearch geosearchstore "},
     {"expiry of single fields", " hexpire hexpireat hgetex hpersist hpexpire hpttl hsetex httl "},
-    {"cluster mode: connect to any node as to a single server", " asking cluster "},
+    {"functions; use EVAL", " fcall fcall_ro function "},
 }};
 
 }  // namespace
@@ -92,6 +92,10 @@ Reply PatternTooLong() {
 Reply UnknownCommand(std::string_view name, bool is_in_multi) {
   if (is_in_multi && (Is(name, "save") || Is(name, "shutdown"))) {
     return Reply::Error("ERR Command not allowed inside a transaction");  // As in Redis.
+  }
+  if (Is(name, "cluster") || Is(name, "asking")) {
+    // Programs compare the whole text to learn that a server is no cluster, so add no advice.
+    return Reply::Error("ERR This instance has cluster support disabled");
   }
   const std::string listed = absl::AsciiStrToLower(fmt::format(" {} ", name));
   for (const auto& [what, commands] : kLacking) {

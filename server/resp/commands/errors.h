@@ -1,4 +1,5 @@
-// The errors that many commands share. Clients recognize some of them by their first words.
+// The errors that many commands share. Programs learn from an error's text what a server is, so
+// an error that Redis has too begins with Redis' words, and kvd's advice follows them.
 //
 // Pure. Threading: no shared state.
 #pragma once

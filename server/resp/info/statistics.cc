@@ -23,15 +23,16 @@ std::string_view CodeOfError(std::string_view error) {
 // Libraries try these, and expect that they may fail.
 bool IsRoutineError(std::string_view error) {
   return error.starts_with("NOSCRIPT") ||
-         absl::EndsWithIgnoreCase({error.data(), error.size()}, "'maint_notifications'");
+         absl::StartsWithIgnoreCase({error.data(), error.size()},
+                                    "ERR unknown subcommand 'maint_notifications'");
 }
 
 // The log must have no keys and values. Errors have them in quotes, and those of scripts anywhere.
 std::string WithoutData(std::string_view error, bool is_of_script) {
   constexpr size_t kMostLogged = 200;
-  const bool names_command = error.starts_with("ERR unknown command") ||
-                             error.starts_with("ERR unknown subcommand") ||
-                             error.starts_with("ERR This Redis command");
+  const bool names_command =
+      error.starts_with("ERR unknown command") || error.starts_with("ERR unknown subcommand") ||
+      error.starts_with("ERR Unknown Redis command") || error.starts_with("ERR This Redis command");
   if (is_of_script && !names_command) return std::string(CodeOfError(error));
   const size_t first = std::min(error.find(" '"), error.find('"'));
   if (names_command || first >= kMostLogged) return std::string(error.substr(0, kMostLogged));

@@ -54,8 +54,8 @@ std::variant<Call, Reply> CallOfArguments(lua_State* lua) {
   auto& words = std::get<Words>(read);
   const Command* command = FindCommandOfScript(words[0]);
   if (command == nullptr) {
-    return Reply::Error(UnknownCommand(words[0]).text +
-                        " (Unknown Redis command called from script)");
+    return Reply::Error(fmt::format("ERR Unknown Redis command called from script ({})",
+                                    UnknownCommand(words[0]).text));
   }
   if (command->has(kNoScript)) {
     return Reply::Error("ERR This Redis command is not allowed from script: " + Cited(words[0]));

@@ -32,8 +32,8 @@ Reply LogIn(std::string_view name, std::string_view password, const ServerContex
   const auto& users = context.backend.settings().resp.users;
   if (users.empty()) {
     return Reply::Error(
-        "ERR AUTH <password> called without any password configured for the default user: the "
-        "cluster file has no resp.users");
+        "ERR AUTH <password> called without any password configured for the default user. Are "
+        "you sure your configuration is correct? The cluster file has no resp.users");
   }
   for (const config::RespUser& user : users) {
     if (!IsPasswordOf(user, password) || user.name != name) continue;
@@ -41,7 +41,7 @@ Reply LogIn(std::string_view name, std::string_view password, const ServerContex
     return Reply::Ok();
   }
   ++context.client.wrong_passwords;
-  return Reply::Error("WRONGPASS invalid username-password pair");
+  return Reply::Error("WRONGPASS invalid username-password pair or user is disabled.");
 }
 
 Reply Auth(const Words& words, const ServerContext& context) {
@@ -74,7 +74,9 @@ Reply Hello(const Words& words, const ServerContext& context) {
     if (reply.is_error()) return reply;
   }
   if (!client.CallerUnder(context.backend.settings())) {
-    return Reply::Error("NOAUTH HELLO must be called with AUTH <user> <password>");
+    return Reply::Error(
+        "NOAUTH HELLO must be called with the client already authenticated, or with AUTH <user> "
+        "<password>");
   }
   if (words.size() > 1) client.protocol = words[1] == "3" ? Protocol::kResp3 : Protocol::kResp2;
   const auto text = Reply::Bulk;
@@ -110,7 +112,7 @@ Reply ClientCommand(const Words& words, const ServerContext& context) {
 
 // There are no functions, so there is nothing to flush.
 Reply Function(const Words& words, const ServerContext& /*context*/) {
-  return Is(words[1], "flush") ? Reply::Ok() : Reply::Error("ERR kvd has no functions; use EVAL");
+  return Is(words[1], "flush") ? Reply::Ok() : UnknownCommand(words[0]);
 }
 
 Reply Describe(const Command& command) {
@@ -187,8 +189,8 @@ Reply NotAuthenticated() {
 }
 
 Reply UnknownSubcommand(const Words& words) {
-  return Reply::Error(fmt::format("ERR unknown subcommand or wrong number of arguments for {} {}",
-                                  Cited(words[0]), Cited(words[1])));
+  return Reply::Error(fmt::format("ERR unknown subcommand {}, or wrong number of arguments for {}",
+                                  Cited(words[1]), Cited(words[0])));
 }
 
 std::span<const Command> ServerCommands() {

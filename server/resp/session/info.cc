@@ -196,7 +196,10 @@ Reply GetConfig(std::span<const std::string> words, const ServerContext& context
 // the events of others, and the next node would not know of it.
 Reply SetConfig(const Words& words, const ServerContext& context) {
   if (words.size() != 4 || !Is(words[2], "notify-keyspace-events")) {
-    return Reply::Error("ERR kvd has its settings in the cluster file");
+    return Reply::Error(
+        fmt::format("ERR Unknown option or number of arguments for CONFIG SET - {}: kvd has its "
+                    "settings in the cluster file",
+                    Cited(words.size() > 2 ? words[2] : "")));
   }
   if (!config::AreKeyspaceFlags(words[3])) {
     return Reply::Error(fmt::format(

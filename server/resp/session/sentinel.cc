@@ -192,7 +192,10 @@ Reply Role(const Words& /*words*/, const ServerContext& context) {
 Reply Sentinel(const Words& words, const ServerContext& context) {
   const std::string& name = context.backend.settings().resp.sentinel_name;
   if (name.empty()) {
-    return Reply::Error("ERR this node is no Sentinel; set resp.sentinel_name in the cluster file");
+    return Reply::Error(
+        fmt::format("ERR unknown command {}: this node is no Sentinel; set resp.sentinel_name in "
+                    "the cluster file",
+                    Cited(words[0])));
   }
   if (words.size() == 2 && Is(words[1], "masters")) {
     return Reply::Array({DescribeMaster(name, context)});
