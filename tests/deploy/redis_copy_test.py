@@ -1,13 +1,15 @@
 """kvd-redis-copy as it is installed, between a node and real servers.
 
 Usage: redis_copy_test.py ARCHIVE|BUILD_FOLDER [TEST...]
-OLD_REDIS_BIN replaces Redis 6.2, and MEMORY_KEYS the number of keys of the test of memory.
+OLD_REDIS_BIN replaces Redis 6.2. MEMORY_KEYS and COST_KEYS are the numbers of keys of the tests of
+memory and of round trips, which print their figures. COPY_BIN lets them measure another version.
 """
 
 import contextlib
 import os
 import re
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -15,10 +17,34 @@ import tempfile
 import threading
 import unittest
 from pathlib import Path
+from typing import NamedTuple
 from unittest import mock
 
 from harness import PATIENCE, ROOT, Client, Cluster, Error, Port, answers, await_that, encode
 from harness.reference import find_valkey
+
+MIB = 1 << 20
+
+# Runs the tool. Its own peak is in /proc, because getrusage() begins with that of the parent.
+MEASURE = r"""
+import re, runpy, socket, sys, time
+sends, sendall = [0], socket.socket.sendall
+def counted(*arguments):
+    sends[0] += 1
+    sendall(*arguments)
+socket.socket.sendall = counted
+try:
+    runpy.run_path(sys.argv.pop(1), run_name="__main__")
+finally:
+    peak = re.search(r"VmHWM:\s*(\d+)", open("/proc/self/status").read())[1]
+    print(sends[0], round(time.process_time() * 1000), peak)
+"""
+
+
+class Cost(NamedTuple):
+    round_trips: int
+    cpu_ms: int
+    peak_kib: int
 
 
 def install(origin, folder):
@@ -49,6 +75,7 @@ def setUpModule():
     Case.prefix, Case.valkey = install(Path(sys.argv[1]), folder), find_valkey()
     os.environ["PATH"] = f"{Case.prefix}/bin:{os.environ['PATH']}"
     cluster, Case.port = Cluster(folder, ("n1",), "demo", 16), Port()
+    Case.endpoints = cluster.endpoints()
     unittest.addModuleCleanup(cluster.end)
     with mock.patch.dict(os.environ, KVD_RESP_LISTEN=Case.port.address):
         cluster.start("n1", Case.prefix / "bin/kvd")
@@ -101,7 +128,7 @@ def as_resp(reply):
 
 
 class Proxy:
-    """Passes the commands of one client to `store`, but the nth `command` to `divert`."""
+    """Passes the commands of its first client to `store`, but the nth `command` to `divert`."""
 
     def __init__(self, store, command, nth, divert):
         self.store, self.command, self.left, self.divert = Store(store.port), command, nth, divert
@@ -110,7 +137,8 @@ class Proxy:
         threading.Thread(target=self.serve, daemon=True).start()
 
     def serve(self):
-        with self.listener, self.listener.accept()[0] as peer, contextlib.suppress(OSError):
+        with self.listener.accept()[0] as peer, contextlib.suppress(OSError):
+            self.listener.close()
             peer.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             lines = peer.makefile("rb")
             for head in lines:
@@ -139,6 +167,13 @@ class Case(unittest.TestCase):
         self.assertEqual(ended.returncode, code, ended)
         self.assertNotIn("Traceback", ended.stderr)
         return ended.stdout + ended.stderr
+
+    def cost_of_copy(self, source, target):
+        tool = os.environ.get("COPY_BIN", self.prefix / "bin/kvd-redis-copy")
+        said = subprocess.check_output([sys.executable, "-c", MEASURE, tool, source.url,
+                                        target.url])
+        print(f"{source('dbsize')} keys:", cost := Cost(*map(int, said.split()[-3:])))
+        return cost
 
 
 class RecipeTest(Case):
@@ -194,19 +229,93 @@ class RecipeTest(Case):
         for target in (late, self.kvd):
             self.assertIn("slots are moving", self.copy(1, shards[0], target, "--compare"))
 
+    def test_a_cluster_with_tls_moves_although_it_announces_addresses(self):
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        cert, key, secure, bus = folder / "cert.pem", folder / "key.pem", Port(), Port()
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=r",
+                        "-addext", "subjectAltName=DNS:localhost", "-keyout", key, "-out", cert],
+                       check=True, capture_output=True)
+        shard = self.serve(
+            "--tls-port", str(secure.number), "--tls-cert-file", cert, "--tls-key-file", key,
+            "--tls-ca-cert-file", cert, "--tls-auth-clients", "no", "--tls-cluster", "yes",
+            "--cluster-enabled", "yes", "--cluster-port", str(bus.number),
+            "--cluster-announce-ip", "127.0.0.1", program="redis-server")
+        shard.must("cluster addslotsrange 0 16383")
+        await_that("the cluster is up", lambda: shard("set", "k", "v") == "OK")
+        shard.url, trust = f"rediss://localhost:{secure.number}", ("--source-cacert", cert)
+        self.copy(0, shard, self.kvd, *trust)
+        self.assertEqual(self.kvd("get", "k"), b"v")
+        shard.url = f"rediss://{secure.address}"
+        for code, names in ((1, ()), (1, ("other",)), (0, ("other", "localhost"))):
+            said = self.copy(code, shard, self.kvd, "--compare", *trust,
+                             *(f"--source-tls-name={name}" for name in names))
+            self.assertEqual("--source-tls-name" in said, code == 1)
+
+    def test_a_server_without_hello_time_or_info_moves_in_and_back(self):
+        for lacking in (("HELLO", "TIME"), ("HELLO", "TIME", "INFO", "MEMORY")):
+            options = [word for name in lacking for word in ("--rename-command", name, "")]
+            source, back = self.serve(*options), self.serve(*options)
+            self.kvd.must("flushall")
+            self.follow_first_recipe(source, ("", source))
+            self.copy(0, self.kvd, back)
+            self.assertTrue(back.contents("") == source.contents(""))
+            self.assertAlmostEqual(back("pexpiretime", "hash"), 4102444800000, delta=4000)
+
+    def test_a_server_without_users_gets_only_the_password(self):
+        source = self.serve()
+        source.must("set k v")
+        proxy = Proxy(source, b"AUTH", 1, lambda _: Error("ERR wrong number of arguments"))
+        source.must("config set requirepass secret")
+        with mock.patch.dict(os.environ, SOURCE_PASSWORD="secret"):
+            self.copy(0, proxy, self.kvd)
+        self.assertEqual(proxy.left, -1)
+
+
+class CostTest(Case):
+    def test_hashes_and_strings_share_round_trips(self):
+        source, keys = self.serve(), int(os.environ.get("COST_KEYS", 5000))
+        source.must(("eval", f"""for i = 1, {keys // 2} do
+            redis.call('set', 'text:' .. i, string.rep('x', 100))
+            redis.call('hset', 'hash:' .. i, 'id', i, 'name', 'n' .. i, 'mail', i .. '@example.org',
+                       'age', i % 90, 'plan', 'free') end""", 0))
+        self.assertLess(self.cost_of_copy(source, self.kvd).round_trips, 100 + keys / 25)
+
+    def test_collections_of_every_type_share_round_trips(self):
+        source = self.serve()
+        source.must(("eval", """for key = 1, 200 do for i = 1, 20 do
+            redis.call('rpush', 'list' .. key, i) redis.call('sadd', 'set' .. key, 'm' .. i)
+            redis.call('zadd', 'zset' .. key, i / 10, i) redis.call('hset', 'hash' .. key, i, i)
+            redis.call('xadd', 'log' .. key, i, 'f', i) end end""", 0))
+        source("hexpire", "hash1", 9000, "fields", 1, "1")
+        source.must("rename hash1 other", "move other 1")  # All hashes must now be asked.
+        source.url, self.kvd.url = source.url + "/0", self.kvd.url + "/0"
+        self.assertLess(self.cost_of_copy(source, self.kvd).round_trips, 150)
+
+    def test_values_of_32_mib_move_one_at_a_time(self):
+        source, target, large = self.serve(), self.serve(), os.urandom(32 * MIB)
+        source.must(("set", "text", large), ("hset", "hash", "a", large, "b", ""))
+        self.assertLess(self.cost_of_copy(source, target).peak_kib, 150 * 1024)
+        self.assertTrue(target("get", "text") == large == target("hget", "hash", "a"))
+
+    def test_a_page_that_is_larger_than_estimated_is_not_kept(self):
+        source, target = self.serve(), self.serve()
+        # Redis estimates the size of a list from its first elements.
+        source.must(("rpush", "chat", *(b"%01000d" % i for i in range(200)), *[bytes(MIB)] * 64))
+        self.assertLess(self.cost_of_copy(source, target).peak_kib, 64 * 1024)
+        self.assertEqual(target("llen", "chat"), 264)
+
+    def test_the_source_buffers_only_a_part_of_a_batch(self):
+        source = self.serve("--client-output-buffer-limit", "normal", "16mb", "0", "0")
+        source.must(*(f"setrange {key} 700000 x" for key in range(100)))
+        self.copy(0, source, self.serve())
+
 
 class MemoryTest(Case):
     def peak_kib(self, keys):
         source = self.serve()
         source.add_strings(keys)
         self.kvd.must("flushall")
-        # A child of this process would begin with this process's peak.
-        measure = ("import resource, subprocess, sys; subprocess.run(sys.argv[1:], check=True); "
-                   "print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)")
-        peak = int(subprocess.check_output([sys.executable, "-c", measure, "kvd-redis-copy",
-                                            source.url, self.kvd.url]).split()[-1])
-        print(f"{keys} keys: {peak} KiB at the peak")
-        return peak
+        return self.cost_of_copy(source, self.kvd).peak_kib
 
     def test_memory_does_not_grow_with_the_keys(self):
         keys = int(os.environ.get("MEMORY_KEYS", 50_000))
@@ -215,9 +324,9 @@ class MemoryTest(Case):
 
 class FaultTest(Case):
     def test_what_kvd_cannot_take_is_named_and_leaves_nothing(self):
-        source, large = self.serve(), b"x" * 2_000_000
+        source, large = self.serve(), bytes(33 * MIB)
         bad = [("set", "k" * 5000, 1), ("set", "kvd-025eb52877d4:1:k", 1), ("set", "large", large),
-               ("set", "larger", large * 3), ("set", "huge", large * 5),
+               ("setrange", "huge", 65 * MIB, 1), ("sadd", "member", large[:2 * MIB]),
                ("set", "marked", b"\xff\0kvd:resp:hash\1"), ("rpush", "half", *range(99), large, 1)]
         source.must(*bad, ("sadd", "wide", *(b"%0900000d" % i for i in range(10))), "hset h f v")
         expiring = source("hexpire", "h", 9000, "fields", 1, "f") == [1]
@@ -226,6 +335,96 @@ class FaultTest(Case):
         self.assertCountEqual(re.findall('left out the key "(.*?)"', said),
                               [command[1][:100] for command in bad] + ["h"] * expiring)
         self.assertEqual(self.kvd.must("dbsize", "scard wide"), [102 - expiring, 10])
+
+    def test_a_request_that_would_end_the_connection_is_named(self):
+        source, target = self.serve(), self.serve("--proto-max-bulk-len", "10mb")
+        source.must(f"setrange fits {9 * MIB} x", f"setrange exceeds {11 * MIB} x", "set k v")
+        self.assertRegex(self.copy(3, source, target), '"exceeds".* takes no request of')
+        self.assertCountEqual(target("keys", "*"), [b"fits", b"k"])
+
+    def test_a_stream_moves_although_its_summary_is_too_large_for_kvd(self):
+        self.kvd.must(*(("xadd", "log", i, "f", bytes(MIB // 2)) for i in (1, 2, 3)),
+                      "xgroup create log g 2")
+        refusing = Proxy(self.kvd, b"XINFO", 1, lambda _: Error("ERR the reply is too large"))
+        target = self.serve()
+        self.copy(0, self.kvd, target)
+        self.copy(0, refusing, target, "--compare")
+
+    def test_a_field_that_would_lose_its_expiry_is_named(self):
+        source = self.serve()
+        source.must("hset h stays 1 ends 2")
+        if source("hexpire", "h", 9000, "fields", 1, "ends") != [1]:
+            self.skipTest("this server has no expiry of fields")
+        for rights in ("+info", "-info"):
+            source.must(f"acl setuser default {rights}")
+            self.assertRegex(self.copy(3, source, self.kvd), 'left out the key "h".*: "ends";')
+        source.must("acl setuser default -hpttl")
+        self.assertRegex(self.copy(0, source, self.kvd), 'warning: .*"h" may lose an expiry time')
+
+    def test_a_write_to_the_source_gives_a_warning_but_no_other_exit_code(self):
+        source, target = self.serve(), self.serve()
+        for store in (source, self.kvd):
+            store.must("set k v")
+            target.must("flushall")
+            self.assertNotIn("warning", self.copy(0, store, target))
+        for store, commands, is_write in (
+                (source, ["get k", "publish news 1", "del", "save"], False),
+                (source, ["set k v"], True), (source, ["set k v", "save"], True),
+                (self.kvd, ["publish news 1"], False)):
+            late = Proxy(target, b"GET", 1,
+                         lambda _: store.pipeline(*map(str.split, commands)).clear())
+            self.assertEqual("may not hold" in self.copy(0, store, late, "--compare"), is_write)
+        source.must("acl setuser default -info")
+        self.assertIn("does not tell", self.copy(0, source, target, "--compare"))
+
+    def test_a_write_by_any_client_of_kvd_gives_a_warning(self):
+        target, listener = self.serve(), self.enterContext(Store(self.port))
+        self.kvd.must("set k v")
+        self.copy(0, self.kvd, target)
+        listener("psubscribe", "__keyevent@*__:set")
+
+        def write(_):
+            subprocess.run(["kvctl", "--endpoints", self.endpoints, "put", "k", "v"], check=True)
+            listener.read()
+        self.assertIn("may not hold",
+                      self.copy(0, self.kvd, Proxy(target, b"GET", 1, write), "--compare"))
+
+    def test_a_copy_within_one_server_is_no_write_to_the_source(self):
+        for store in (self.serve(), self.kvd):
+            store.must("set k v")
+            source, target = (mock.Mock(url=f"{store.url}/{number}") for number in (0, 1))
+            self.assertNotIn("warning", self.copy(0, source, target))
+
+    def test_progress_is_shown(self):
+        source = self.serve()
+        source.add_strings(1000)
+        said = self.copy(0, source, self.kvd, "--progress-every", "0")
+        for verb in ("copied", "compared"):
+            self.assertRegex(said, rf"{verb} \d+ keys of about 1000; \d+ s left")
+
+    def interrupt_at(self, command, source):
+        """Sends Ctrl-C while the tool waits for that command's reply, and returns its words."""
+        is_waiting, has_ended = threading.Event(), threading.Event()
+        self.addCleanup(has_ended.set)
+        proxy = Proxy(self.kvd, command, 1,
+                      lambda _: is_waiting.set() or has_ended.wait() and Error("ERR too late"))
+        with subprocess.Popen(["kvd-redis-copy", source.url, proxy.url], text=True,
+                              stderr=subprocess.PIPE) as tool:
+            self.assertTrue(is_waiting.wait(PATIENCE))
+            tool.send_signal(signal.SIGINT)
+            said = tool.communicate(timeout=PATIENCE)[1]
+        self.assertEqual(tool.returncode, -signal.SIGINT)
+        return said
+
+    def test_an_interrupted_or_repeated_copy_says_how_to_go_on(self):
+        source, flush = self.serve(), "run FLUSHDB in database 0 of the target"
+        source.must("set k v ex 9000")
+        self.assertIn("Nothing was written", self.interrupt_at(b"SCAN", source))
+        self.assertIn(flush, self.interrupt_at(b"PEXPIREAT", source))
+        self.assertIn(flush, self.copy(1, source, self.kvd))
+        self.kvd.must("flushdb")
+        self.assertIn("again with --compare", self.interrupt_at(b"GET", source))
+        self.copy(0, source, self.kvd, "--compare")
 
     def test_keys_that_rules_deny_are_named(self):
         source, target = self.serve(), self.serve()
@@ -237,7 +436,7 @@ class FaultTest(Case):
 
     def test_a_refused_write_is_neither_lost_nor_doubled(self):
         source = self.serve()
-        source.must(("rpush", "jobs", *range(100)))  # Three pages.
+        source.must(("rpush", "jobs", *range(2500)))  # Three pages.
         for nth, error in ((2, "TRYAGAIN later"), (3, "CLUSTERDOWN later")):
             self.copy(0, source, proxy := Proxy(self.kvd, b"RPUSH", nth, lambda _: Error(error)))
             self.assertLess(proxy.left, 0)
@@ -266,7 +465,7 @@ class FaultTest(Case):
     def test_exchanged_or_equal_addresses_destroy_nothing(self):
         source = self.serve()
         source.must("set k v")
-        self.assertIn("The source comes first", self.copy(1, self.kvd, source))
+        self.assertRegex(self.copy(1, self.kvd, source), "The source comes first$")  # No FLUSHDB.
         for store in (source, self.kvd):
             self.assertIn("the same server", self.copy(1, store, store, "--compare"))
         self.assertEqual(source("get", "k"), b"v")
