@@ -7,7 +7,6 @@ KVD_BIN names the kvd to test. Exit code 77: this machine gives no namespaces.
 """
 
 import json
-import os
 import re
 import subprocess
 import sys
@@ -19,6 +18,7 @@ from pathlib import Path
 
 import faults
 from faults import FAKETIME, Fault
+from harness.isolation import run_isolated, why_no_isolation
 from incidents import INCIDENTS
 from lab import Lab, address_of, eventually
 from remedies import follow
@@ -150,21 +150,21 @@ def passes(name: str) -> bool:
             lab.end()
 
 
+def try_all(names: list[str]) -> None:
+    with ThreadPoolExecutor(AT_ONCE) as pool:
+        results = list(pool.map(passes, names))
+    sys.exit(0 if all(results) else 1)
+
+
 def main(words: list[str]) -> int:
     names = list(FAULTS) if words == ["all"] else words
     if not set(names) <= set(FAULTS):
         sys.exit(f"{__doc__}\nFaults: {' '.join(FAULTS)}")
-    if os.getpid() != 1:
-        # As the first process of a namespace, the test takes all others along when it ends.
-        isolated = ["unshare", "--net", "--pid", "--kill-child", "--mount-proc"]
-        needed = "ip link add bridge0 type bridge && ip link add type veth"
-        if subprocess.run([*isolated, "sh", "-c", needed], check=False).returncode != 0:
-            print("this machine gives no network namespaces, so no advice was tested")
-            return 77
-        os.execvp("unshare", [*isolated, sys.executable, "-B", *sys.argv])
-    with ThreadPoolExecutor(AT_ONCE) as pool:
-        results = list(pool.map(passes, names or [n for n in FAULTS if FAULTS[n].is_quick]))
-    return 0 if all(results) else 1
+    if why := why_no_isolation("ip link add bridge0 type bridge; ip link add type veth"):
+        print(f"this machine gives no network namespaces, so no advice was tested: {why}")
+        return 77
+    run_isolated(lambda: try_all(names or [name for name in FAULTS if FAULTS[name].is_quick]))
+    return 0
 
 
 if __name__ == "__main__":

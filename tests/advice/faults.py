@@ -1,16 +1,15 @@
 """The table of faults: how each is made, and what kvctl has to say about it."""
 
-import os
 import shutil
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from typing import Callable
 
+from harness.disk import SYNC, TABLES
 from lab import Lab, address_of, eventually, ip_of
 
 FAKETIME = next(map(str, Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1")), "")
-HOLD_TABLES = os.environ.get("KVD_HOLD_TABLES", "build/release/tests/advice/hold_tables.so")
 SMALL_BUFFER = "storage: { write_buffer: 1MiB }"
 GIVE_UP = r"if it is lost|kvctl remove|kvctl replace|kvd recover"
 
@@ -151,8 +150,7 @@ def outlive_certificate(lab: Lab) -> None:
 
 
 def let_tables_hang(lab: Lab) -> None:
-    lab.node_environment["n3"] = {"LD_PRELOAD": os.path.abspath(HOLD_TABLES),
-                                  "TEST_HOLD": str(lab.folder / "hold")}
+    lab.node_environment["n3"] = lab.disk.environment
 
 
 def write_megabytes(lab: Lab, count: int) -> None:
@@ -162,8 +160,8 @@ def write_megabytes(lab: Lab, count: int) -> None:
 
 
 def hang_table_file(lab: Lab) -> None:
-    (lab.folder / "hold").touch()
-    lab.repairs["disk", "n3"] = (lab.folder / "hold").unlink
+    lab.disk.hang(SYNC, TABLES)
+    lab.repairs["disk", "n3"] = lab.disk.heal
     write_megabytes(lab, 16)
 
 
@@ -178,8 +176,8 @@ def lag_and_lower_replicas(lab: Lab) -> None:
     """The held files stand for the hours that a large node takes to catch up."""
     lab.stop("n3")
     write_megabytes(lab, 40)
-    (lab.folder / "hold").touch()
-    lab.repairs["time", "n3"] = lab.repairs["disk", "n3"] = partial(lab.sh, "rm -f hold")
+    lab.disk.hang(SYNC, TABLES)
+    lab.repairs["time", "n3"] = lab.repairs["disk", "n3"] = lab.disk.heal
     lab.start("n3")
     await_status(lab, "n3 has yet to get")
     lab.run("kvctl replicas 2 --accept-fewer-replicas --yes")  # It may be refused.

@@ -4,6 +4,7 @@ Clients reach n3 at 10.93.0.3:7400, and nodes reach it at peer-n3:7401, by the h
 own host. Commands run on a further host, the operator's. The lab stands in for systemd.
 """
 
+import functools
 import json
 import os
 import shutil
@@ -13,10 +14,11 @@ import time
 from pathlib import Path
 from typing import Any, Callable
 
-from harness import KVCTL, KVD
+from harness import KVCTL, KVD, PATIENCE
+from harness.disk import Disk
+from harness.hosts import Host
 
 OPERATOR = "operator"
-PATIENCE = 120  # Seconds. Machines that run checks are busy.
 
 # Seizes and interrupts a thread by ptrace, and holds it until its process is killed.
 HOLD_THREAD = """import ctypes, os, sys
@@ -67,7 +69,7 @@ class Lab:
         self.lost: set[str] = set()  # The nodes whose machines never come back.
         # What ends a fault, by its kind and its host. Only advice that names both may run it.
         self.repairs: dict[tuple[str, str], Callable[[], Any]] = {}
-        self._hosts: dict[str, subprocess.Popen] = {}
+        self._hosts: dict[str, Host] = {}
         self._running: dict[str, subprocess.Popen] = {}
         listed = "".join(map(line_of, self.nodes))
         tls = "" if "tls:" in settings else "tls: { allow_insecure: true }"
@@ -79,6 +81,11 @@ timeouts: {{ drain_delay: 0s }}
 {tls}
 {settings}
 """, encoding="utf-8")
+
+    @functools.cached_property
+    def disk(self) -> Disk:
+        """For the nodes that get its environment."""
+        return Disk(self.folder)
 
     def build_hosts(self) -> None:
         self._add_host(OPERATOR)
@@ -93,7 +100,7 @@ timeouts: {{ drain_delay: 0s }}
                 f"ip link set to-{node} master bridge0 up")
         self.write_hosts_file(node, self.nodes)
         self.sh(f"ip address add {ip_of(node)}/24 dev eth0; ip link set eth0 up;"
-                f"ip link set lo up; mount --bind {node}.hosts /etc/hosts", node)
+                f"mount --bind {node}.hosts /etc/hosts", node)
 
     def add_node(self) -> str:
         """Gives a further node a host and a line in the cluster file. Returns its name."""
@@ -108,19 +115,15 @@ timeouts: {{ drain_delay: 0s }}
         return node
 
     def _add_host(self, host: str) -> int:
-        keeper = subprocess.Popen(["unshare", "--net", "--mount", "sh", "-c", "echo; exec cat"],
-                                  stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-        self._hosts[host] = keeper
-        assert keeper.stdout and keeper.stdout.readline(), "no namespace"
-        return keeper.pid
+        self._hosts[host] = Host(host, has_own_mounts=True)
+        return self._hosts[host].pid
 
     def write_hosts_file(self, node: str, known: list[str]) -> None:
         lines = "".join(f"{ip_of(each)} peer-{each}\n" for each in known)
         (self.folder / f"{node}.hosts").write_text(lines, encoding="utf-8")
 
     def _on(self, host: str, script: str) -> list[str]:
-        return ["nsenter", "--target", str(self._hosts[host].pid), "--net", "--mount",
-                "sh", "-ec", f"cd '{self.folder}'; {script}"]
+        return [*self._hosts[host].prefix, "sh", "-ec", f"cd '{self.folder}'; {script}"]
 
     def run(self, script: str, host: str = OPERATOR) -> subprocess.CompletedProcess:
         environment = self.environment | {"KVCTL_ENDPOINTS": ",".join(self.endpoints)}
@@ -183,9 +186,11 @@ timeouts: {{ drain_delay: 0s }}
         self.start(node)
 
     def end(self) -> None:
-        for process in [*self._running.values(), *self._hosts.values()]:
+        for process in self._running.values():
             with process:
                 process.kill()
+        for host in self._hosts.values():
+            host.close()
 
     def logs(self) -> str:
         return "".join(f"---- {log.name}\n{log.read_text(errors='replace')[-3000:]}"

@@ -4,6 +4,9 @@ The package itself has the programs, a cluster on loopback, a Redis client, CPU 
 These modules are imported by name:
 
   fixtures     test cases that have a cluster, certificates, and work in the background
+  disk         reads and syncs that hang or are slow
+  isolation    namespaces that end with the test
+  hosts        hosts in such namespaces, and links between them that are slow or cut
   manual       the commands of the manual's pages
   reference    the Valkey that kvd is compared with
   terminal     a program on a terminal

@@ -5,6 +5,7 @@ which.
 """
 
 import contextlib
+import os
 import re
 import shutil
 import signal
@@ -51,6 +52,7 @@ class Cluster:
     def __init__(self, folder: Path, nodes: tuple[str, ...], name: str, partitions: int,
                  first_index: int = 0, settings: str = "", drain_delay: str = "0s") -> None:
         self.nodes = nodes
+        self.environment: dict[str, dict[str, str]] = {}  # Added when that node starts.
         self._folder = folder
         self._drain_delay = drain_delay
         self._settings = settings
@@ -104,10 +106,14 @@ class Cluster:
     def data_dir(self, node: str) -> Path:
         return self._folder / node
 
+    def _command(self, node: str, kvd: Path) -> list[str | Path]:
+        return [kvd, "--config", self.file, "--node", node]
+
     def start(self, node: str, kvd: Path = KVD) -> None:
         with open(self._folder / f"{node}.log", "ab") as log:
             self._running[node] = subprocess.Popen(
-                [kvd, "--config", self.file, "--node", node], stdout=log, stderr=log)
+                self._command(node, kvd), env=os.environ | self.environment.get(node, {}),
+                stdout=log, stderr=log)
 
     def stop(self, node: str) -> None:
         """As an operator does; whoever does not end with 0 fails the check."""

@@ -18,6 +18,10 @@ from . import KVCTL, PATIENCE, Client, Error, RespCluster, await_that
 MIB = 1 << 20
 NOT_APPLIED = ("TRYAGAIN", "CLUSTERDOWN")
 TLS_FILES = "ca_file: '{0}/ca.pem', cert_file: '{0}/${{node}}.pem', key_file: '{0}/${{node}}.key'"
+# Those that `kvctl cert init` makes in the folder.
+KVCTL_TLS_FILES = ("ca_file: '{0}/kvd-certs/ca.pem', "
+                   "cert_file: '{0}/kvd-certs/node/${{node}}/tls/node.pem', "
+                   "key_file: '{0}/kvd-certs/node/${{node}}/tls/node.key'")
 
 
 def run(*command, **options):

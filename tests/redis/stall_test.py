@@ -4,25 +4,22 @@
 import contextlib
 import os
 from collections.abc import Iterator
-from pathlib import Path
 
 from harness import KVD, Client, await_that, encode
-from harness.fixtures import ClusterCase, code, main, run
+from harness.disk import SYNC, Disk
+from harness.fixtures import ClusterCase, code, main
 
 QUEUES = [f"queue{number}" for number in range(6)]
 
 
 class StallTest(ClusterCase):
     NODES = ("n1", "n2", "n3")
+    disk: Disk  # Of all nodes.
 
     @classmethod
     def prepare(cls) -> str:
-        shim, source = cls.folder / "stalled_sync.so", Path(__file__).with_name("stalled_sync.c")
-        run("cc", "-shared", "-fPIC", "-o", shim, source).check_returncode()
-        os.environ.update(
-            LD_PRELOAD=f"{shim} {os.environ.get('LD_PRELOAD', '')}",
-            STALL_FILE=str(cls.folder / "stall"),
-            ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
+        cls.disk = Disk(cls.folder)
+        os.environ.update(cls.disk.environment)
         return ""
 
     @contextlib.contextmanager
@@ -36,15 +33,12 @@ class StallTest(ClusterCase):
         for worker, queue in zip(workers, QUEUES):
             self.assertEqual(worker.pipeline(("del", queue), ("rpush", queue, "a", "b"))[1], 2)
         before = unknown()
-        (self.folder / "stall").touch()
-        try:
+        with self.disk.hung(SYNC):
             for number, (worker, queue) in enumerate(zip(workers, QUEUES)):
                 pop = ("brpop", queue, 0) if number % 2 else ("rpop", queue, 1)
                 worker.socket.sendall(encode(*pop))
             await_that("the commits time out", lambda: unknown() >= before + len(QUEUES))
             yield workers
-        finally:
-            (self.folder / "stall").unlink()
 
     def await_jobs(self, expected: list[list[bytes]]) -> None:
         client = self.connect()

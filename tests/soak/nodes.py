@@ -1,7 +1,6 @@
 """The cluster of a soak test, and what happens to it."""
 
 import contextlib
-import re
 import signal
 import ssl
 from functools import partial
@@ -42,11 +41,12 @@ class Fault(NamedTuple):
 
 
 class Nodes(BaseNodes):
+    TLS_FILES = TLS_FILES
+
     def __init__(self, folder: Path) -> None:
         super().__init__(folder, EVERYONE, PARTITIONS,
-                         f"tls: {{ mode: mutual, {TLS_FILES.format(folder)} }}\n{STORAGE}")
+                         f"tls: {{ mode: mutual, {self.TLS_FILES.format(folder)} }}\n{STORAGE}")
         self._identity = self._set_up()
-        self._with_everyone = self.file.read_text(encoding="utf-8")
         self._list(FOUNDERS)
         self._tls = ssl.create_default_context(cafile=folder / self._identity.ca)
         self._tls.load_cert_chain(folder / self._identity.cert, folder / self._identity.key)
@@ -60,9 +60,7 @@ class Nodes(BaseNodes):
 
     def _list(self, nodes: tuple[str, ...]) -> None:
         self.nodes = nodes
-        text = re.sub(r"  - \{ name: (\w+),.*\n", lambda line: line[0] if line[1] in nodes else "",
-                      self._with_everyone)
-        self.file.write_text(text, encoding="utf-8")
+        self.write_file(dict.fromkeys(nodes, ""))
 
     def connect(self) -> Client:
         return Client(self.resp(STEADY), self._tls)

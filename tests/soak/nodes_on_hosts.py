@@ -8,78 +8,58 @@ from functools import partial
 from pathlib import Path
 from typing import Iterator
 
-from harness import KVCTL, KVD, ROOT
-from isolation import SCRATCH, build
-from network import Network, host_name, on_host
-from nodes import EVERYONE, PARTITIONS, STORAGE, Effect, Fault, Identity, Nodes
+from harness import KVCTL, ROOT
+from harness.disk import LOG, READ, SYNC, TABLES, Disk
+from harness.fixtures import KVCTL_TLS_FILES
+from harness.hosts import ClusterOnHosts, Network, host_name, on_host
+from harness.isolation import SCRATCH
+from harness.programs import compile_c
+from nodes import EVERYONE, Effect, Fault, Identity, Nodes
 
 CPUS = 16
-CLIENT_PORT, HTTP_PORT, RESP_PORT = 7400, 7480, 6379
-SHIMS = ("tests/support/cpu_count.c", "tests/soak/hung_files.c")
-
-CLUSTER_FILE = f"""version: 1
-cluster: {{ name: demo, partitions: {PARTITIONS} }}
-defaults:
-  data_dir: 'FOLDER/${{node}}'
-  http_listen: "0.0.0.0:{HTTP_PORT}"
-  resp_listen: "0.0.0.0:{RESP_PORT}"
-timeouts: {{ drain_delay: 0s }}
-tls:
-  mode: mutual
-  ca_file: 'FOLDER/kvd-certs/ca.pem'
-  cert_file: 'FOLDER/kvd-certs/node/${{node}}/tls/node.pem'
-  key_file: 'FOLDER/kvd-certs/node/${{node}}/tls/node.key'
-{STORAGE}
-nodes:
-"""
+RESP_PORT = 6379
 
 
-class NodesOnHosts(Nodes):
+class NodesOnHosts(ClusterOnHosts, Nodes):
     """Only for a function that run_isolated() runs."""
+
+    TLS_FILES = KVCTL_TLS_FILES
 
     def __init__(self, folder: Path) -> None:
         self._network = Network(EVERYONE)
-        self._shims = " ".join(str(build(ROOT / shim, "-shared", "-fPIC", "-ldl"))
-                               for shim in SHIMS)
+        self._disks = {node: Disk(SCRATCH) for node in EVERYONE}
         super().__init__(folder)
+        cpu_count = compile_c(ROOT / "tests/support/cpu_count.c", SCRATCH, "-shared", "-fPIC",
+                              "-ldl")
+        for node, disk in self._disks.items():
+            self.environment[node] = disk.environment | {
+                "LD_PRELOAD": f"{cpu_count} {disk.environment['LD_PRELOAD']}",
+                "TEST_CPUS": os.environ.get("TEST_CPUS", str(CPUS))}
 
     def _set_up(self) -> Identity:
-        entries = "".join(f'  - {{ name: {node}, address: "{self.endpoints(node)}" }}\n'
-                          for node in EVERYONE)
-        self.file.write_text(CLUSTER_FILE.replace("FOLDER", str(self._folder)) + entries,
-                             encoding="utf-8")
         subprocess.run([KVCTL, "cert", "init", self.file, "--admin", "soak", "--quiet"],
                        cwd=self._folder, env={"HOME": str(SCRATCH)}, check=True,
                        stdout=subprocess.DEVNULL)
         return Identity(*(f"kvd-certs/admin/soak/{name}.pem" for name in ("ca", "cert", "key")))
 
-    def endpoints(self, *nodes: str) -> str:
-        return ",".join(f"{host_name(node)}:{CLIENT_PORT}" for node in nodes or self.nodes)
-
-    def http(self, node: str) -> str:
-        return f"{host_name(node)}:{HTTP_PORT}"
+    def _entry(self, node: str) -> dict[str, str]:
+        return super()._entry(node) | {"resp_listen": f"0.0.0.0:{RESP_PORT}"}
 
     def resp(self, node: str) -> str:
         return f"{host_name(node)}:{RESP_PORT}"
 
-    def start(self, node: str, kvd: Path = KVD) -> None:
-        """It finds out from the name of its host which node it is."""
-        (SCRATCH / node).mkdir(exist_ok=True)
-        shims = {"LD_PRELOAD": f"{self._shims} {os.environ.get('LD_PRELOAD', '')}",
-                 "TEST_HANGS": str(SCRATCH / node),
-                 "TEST_CPUS": os.environ.get("TEST_CPUS", str(CPUS))}
-        with open(self._folder / f"{node}.log", "ab") as log:
-            self._running[node] = subprocess.Popen([*on_host(node), kvd, "--config", self.file],
-                                                   env=os.environ | shims, stdout=log, stderr=log)
+    def _command(self, node: str, kvd: Path) -> list[str | Path]:
+        """The node finds out from the name of its host which node it is."""
+        return [*on_host(node), kvd, "--config", self.file]
 
     def faults(self) -> list[Fault]:
         return [Fault("cut link", self._cut_from_one),
                 Fault("cut node", self._cut_from_all),
-                Fault("hung log sync", partial(self._hung, "sync.segment")),
-                Fault("hung table read", partial(self._hung, "read.sst")),
+                Fault("hung log sync", partial(self._hung, SYNC, LOG)),
+                Fault("hung table read", partial(self._hung, READ, TABLES)),
                 *super().faults(),
                 # It holds up writes only when the next write buffers are full too.
-                Fault("hung table sync", partial(self._hung, "sync.sst"), stretch=12)]
+                Fault("hung table sync", partial(self._hung, SYNC, TABLES), stretch=12)]
 
     @contextlib.contextmanager
     def _cut_from_one(self, node: str) -> Iterator[Effect]:
@@ -93,10 +73,6 @@ class NodesOnHosts(Nodes):
             yield Effect("packets dropped", dropped)
 
     @contextlib.contextmanager
-    def _hung(self, calls: str, node: str) -> Iterator[Effect]:
-        order = SCRATCH / node / calls
-        order.touch()
-        try:
-            yield Effect("calls held", lambda: order.stat().st_size)
-        finally:
-            order.unlink()
+    def _hung(self, kind: int, files: str, node: str) -> Iterator[Effect]:
+        with self._disks[node].hung(kind, files):
+            yield Effect("calls held", self._disks[node].affected_calls)

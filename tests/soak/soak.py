@@ -18,7 +18,7 @@ from typing import Callable, Iterator
 import loads
 from harness import ROOT, await_that
 from harness.fixtures import meanwhile
-from isolation import run_isolated
+from harness.isolation import run_isolated
 from nodes import STEADY, Nodes
 from nodes_on_hosts import NodesOnHosts
 from samples import Sample, describe_round_trips, plot, round_trip_ms, unsteady, usage

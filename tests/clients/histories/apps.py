@@ -6,8 +6,8 @@ from typing import Any, Sequence
 
 from driver import Driver, Request
 from harness import CPP_DRIVER
+from harness.hosts import on_host
 from hosts import NODES, address_of
-from network import on_host
 from proxy import Proxy, proxy_address_of
 from stage import DRIVERS
 

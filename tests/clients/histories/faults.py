@@ -6,8 +6,8 @@ import signal
 from typing import Callable, ContextManager, Iterator, NamedTuple
 
 from apps import App
+from harness.hosts import Network
 from hosts import NODES, Hosts
-from network import Network
 
 
 class Scene(NamedTuple):

@@ -6,46 +6,28 @@ import subprocess
 from pathlib import Path
 
 from expect import PATIENCE, eventually, expect
-from harness import KVCTL, KVD, Cluster
+from harness import KVCTL
+from harness.hosts import CLIENT_PORT, ClusterOnHosts, host_name
 from history import Entry, Final
-from network import host_name, on_host
 from nodes import FIRST_INDEX
 
 NODES = ("n1", "n2", "n3")
-_CLUSTER_FILE = f"""version: 1
-cluster: {{ name: histories, partitions: 16, first_index: {FIRST_INDEX} }}
-defaults: {{ data_dir: 'FOLDER/${{node}}', http_listen: "0.0.0.0:7480" }}
-storage: {{ write_buffer: 1MiB, min_free: 64MiB }}
-topology: {{ handback_after: 0s }}
-tls: {{ allow_insecure: true }}
-nodes:
-"""
+_SETTINGS = """storage: { write_buffer: 1MiB, min_free: 64MiB }
+topology: { handback_after: 0s }
+tls: { allow_insecure: true }"""
 
 
 def address_of(node: str) -> str:
-    return f"{host_name(node)}:7400"
+    return f"{host_name(node)}:{CLIENT_PORT}"
 
 
-class Hosts(Cluster):
-    """Needs a Network with the hosts NODES."""
-
+class Hosts(ClusterOnHosts):
     def __init__(self, folder: Path) -> None:
-        super().__init__(folder, NODES, "histories", 16)
+        super().__init__(folder, NODES, "histories", 16, FIRST_INDEX, _SETTINGS)
 
-    def write_file(self, listed: dict[str, str]) -> None:
-        entries = "".join(f'  - {{ name: {node}, address: "{address_of(node)}" }}\n'
-                          for node in listed)
-        self.file.write_text(_CLUSTER_FILE.replace("FOLDER", str(self._folder)) + entries,
-                             encoding="utf-8")
-
-    def http(self, node: str) -> str:
-        return f"{host_name(node)}:7480"
-
-    def start(self, node: str, kvd: Path = KVD) -> None:
-        with open(self._folder / f"{node}.log", "ab") as log:
-            self._running[node] = subprocess.Popen(
-                [*on_host(node), kvd, "--config", self.file, "--node", node],
-                stdout=log, stderr=log)
+    def _own_sections(self) -> list[str]:
+        """A node that stops has the default delay."""
+        return [f"defaults: {{ data_dir: '{self._folder}/${{node}}' }}"]
 
     def await_health(self) -> None:
         """Starts the nodes that were killed, and waits until any one node may fail."""

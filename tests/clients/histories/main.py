@@ -9,7 +9,6 @@ import os
 import random
 import re
 import shutil
-import subprocess
 import sys
 import tempfile
 from pathlib import Path
@@ -18,8 +17,8 @@ from apps import COMMANDS
 from expect import Failure
 from faults import DECK
 from harness import KVCTL, KVD, ROOT
+from harness.isolation import run_isolated, why_no_isolation
 from history import Finding, now
-from isolation import run_isolated
 from judge import Judge
 from linearizable import CHECKER
 from proxy import NGINX
@@ -51,14 +50,6 @@ def parse_arguments() -> argparse.Namespace:
         if not program.exists():
             parser.error(f"{program} is missing; see tests/clients/README.md")
     return options
-
-
-def why_no_hosts() -> str:
-    ran = subprocess.run(["unshare", "--net", "--mount", "--pid", "--fork", "true"], text=True,
-                         capture_output=True, check=False)
-    if ran.returncode != 0:
-        return ran.stderr.strip()
-    return "" if os.access("/dev/net/tun", os.R_OK | os.W_OK) else "/dev/net/tun cannot be opened"
 
 
 def play(trial: Trial, options: argparse.Namespace, report: Report) -> dict[int, str]:
@@ -119,7 +110,7 @@ def run(options: argparse.Namespace, folder: Path) -> None:
 
 def main() -> int:
     options = parse_arguments()
-    if why := why_no_hosts():
+    if why := why_no_isolation("true <>/dev/net/tun"):
         print(f"skipped, because hosts need network namespaces and root: {why}")
         return SKIPPED
     for name in [name for name in os.environ if re.fullmatch(".*_proxy", name, re.IGNORECASE)]:

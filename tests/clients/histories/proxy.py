@@ -11,8 +11,8 @@ import subprocess
 from pathlib import Path
 from typing import Iterator
 
+from harness.hosts import on_host
 from hosts import NODES, address_of
-from network import on_host
 
 NGINX = shutil.which("nginx", path=f"{os.environ['PATH']}:/usr/sbin")
 

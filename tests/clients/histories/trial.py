@@ -9,10 +9,10 @@ from pathlib import Path
 from apps import App, Client
 from expect import PATIENCE, expect
 from faults import Fault, Scene, fault_of, order_of_nodes
+from harness.hosts import Network
 from history import Finding, History, now
 from hosts import NODES, Hosts
 from load import Load, Round
-from network import Network
 from pace import Comparison
 from refusal import check_refusal
 

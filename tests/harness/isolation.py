@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 from typing import Callable
 
-SCRATCH = Path("/run/soak")  # In memory. Only the isolated function and its children see it.
+SCRATCH = Path("/run/isolated")  # In memory. Only the isolated function and its children see it.
 
 CLONE_NEWNS, CLONE_NEWPID, CLONE_NEWNET = 0x20000, 0x20000000, 0x40000000
 PR_SET_PDEATHSIG = 1
@@ -18,7 +18,7 @@ LIBC = ctypes.CDLL(None, use_errno=True)
 
 def _unshare(kinds: int) -> None:
     if LIBC.unshare(kinds) != 0:
-        sys.exit(f"make namespaces: {os.strerror(ctypes.get_errno())}; --hosts needs root")
+        sys.exit(f"make namespaces: {os.strerror(ctypes.get_errno())}; hosts need root")
 
 
 def _mount(*words: str | Path) -> None:
@@ -37,11 +37,20 @@ def _enter_and_run(work: Callable[[], None]) -> None:
     work()
 
 
+def why_no_isolation(script: str) -> str:
+    """What keeps the script from running in a network of its own. Empty if nothing does."""
+    tried = subprocess.run(["unshare", "--net", "--mount", "--pid", "--fork", "--mount-proc",
+                            "sh", "-ec", script], capture_output=True, text=True, check=False)
+    return "" if tried.returncode == 0 else tried.stderr.strip() or f"`{script}` fails"
+
+
 def run_isolated(work: Callable[[], None]) -> None:
-    """Exits if the work fails. The caller can start no process afterwards."""
-    _unshare(CLONE_NEWPID)
+    """Exits if the work fails."""
     child = multiprocessing.get_context("fork").Process(target=_enter_and_run, args=(work,))
-    child.start()
+    with open("/proc/self/ns/pid", "rb") as own:
+        _unshare(CLONE_NEWPID)
+        child.start()
+        LIBC.setns(own.fileno(), CLONE_NEWPID)  # So that the caller can start processes again.
     try:
         child.join()
     finally:
@@ -56,11 +65,3 @@ def cover(file: Path, text: str) -> None:
     if file.exists():
         (SCRATCH / file.name).write_text(text, encoding="utf-8")
         _mount("--bind", SCRATCH / file.name, file)
-
-
-def build(source: Path, *options: str) -> Path:
-    """Compiles a file of C into SCRATCH."""
-    built = SCRATCH / source.stem
-    subprocess.run([os.environ.get("CC", "cc"), "-O2", "-o", built, source, *options], check=True,
-                   env=os.environ | {"TMPDIR": str(SCRATCH)})
-    return built
