@@ -28,11 +28,11 @@ def _panel(state: State, measure: str) -> str:
             f'<text x="{WIDTH}" y="{HEIGHT + 14}" text-anchor="end">{state.years:g} years</text>')
 
 
-def _bar(ratio: float, must: float) -> str:
+def _bar(ratio: float, limit: float) -> str:
     scale = WIDTH / LONGEST_BAR
     return (f'<rect y="-12" width="{min(ratio, LONGEST_BAR) * scale:.1f}" height="16" '
-            f'fill="{"lightsteelblue" if ratio <= must else "salmon"}"/>'
-            f'<path d="M{must * scale:.1f},-14v{LINE}" stroke="black"/>'
+            f'fill="{"lightsteelblue" if ratio <= limit else "salmon"}"/>'
+            f'<path d="M{limit * scale:.1f},-14v{LINE}" stroke="black"/>'
             f'<text x="4">{ratio:.2f}</text>')
 
 
@@ -41,11 +41,11 @@ def _plot(state: State) -> str:
     parts = [_at(index % 3 * COLUMN, index // 3 * PANEL, _panel(state, measure))
              for index, measure in enumerate(measures)]
     top = (len(measures) + 2) // 3 * PANEL
-    lines = [[f"<text>{row.measure}</text>", _bar(row.end_to_new, row.must_to_new),
-              _bar(row.end_to_half, row.must_to_half)] for row in rows(state)]
+    lines = [[f"<text>{row.measure}</text>", _bar(row.end_to_new, row.limit_to_new),
+              _bar(row.end_to_half, row.limit_to_half)] for row in rows(state)]
     if lines:
         lines.insert(0, [f'<text font-weight="bold">{title}</text>' for title in (
-            "at the end; a line marks the must", "against a new cluster", "against half time")])
+            "at the end; a line marks the limit", "against a new cluster", "against half time")])
     parts += [_at(column * COLUMN, top + number * LINE, cell)
               for number, line in enumerate(lines) for column, cell in enumerate(line)]
     return "\n".join([f'<svg xmlns="http://www.w3.org/2000/svg" width="{3 * COLUMN}" '

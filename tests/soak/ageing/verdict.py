@@ -6,7 +6,7 @@ from typing import NamedTuple
 from gauges import DISK, TOPOLOGY
 from progress import Figures, State, events_in
 
-MUST_AGAINST_HALF = 1.1
+LIMIT_AGAINST_HALF = 1.1
 
 
 class Row(NamedTuple):
@@ -16,15 +16,15 @@ class Row(NamedTuple):
     new: float
     end: float
     end_to_new: float
-    must_to_new: float
+    limit_to_new: float
     end_to_half: float
-    must_to_half: float = MUST_AGAINST_HALF
+    limit_to_half: float = LIMIT_AGAINST_HALF
 
     def misses(self) -> list[str]:
-        return [f"{self.measure} is {ratio:.3f} times that {what}, above {must}"
-                for what, ratio, must in (("of a new cluster", self.end_to_new, self.must_to_new),
-                                          ("at half time", self.end_to_half, self.must_to_half))
-                if not ratio <= must]
+        return [f"{self.measure} is {ratio:.3f} times that {what}, above {limit}"
+                for what, ratio, limit in (("of a new cluster", self.end_to_new, self.limit_to_new),
+                                           ("at half time", self.end_to_half, self.limit_to_half))
+                if not ratio <= limit]
 
 
 def _ratio(measure: str, aged: Figures, new: Figures) -> float:
@@ -60,9 +60,9 @@ def tables(state: State) -> str:
     lines += [f"| {event} | {state.events[event]:,} | {due:,} |"
               for event, due in events_in(state.years).items()]
     lines += [f"| upgrades | {state.upgrades} | 2 |", "",
-              f"| {'':29} | new then | half time |    new |    end | end/new | must "
-              "| end/half | must | result |", "|---" * 10 + "|"]
-    lines += ["| {:29} | {:8.1f} | {:9.1f} | {:6.1f} | {:6.1f} | {:7.2f} | {:4} | {:8.2f} | {:4} "
+              f"| {'':29} | new then | half time |    new |    end | end/new | limit "
+              "| end/half | limit | result |", "|---" * 10 + "|"]
+    lines += ["| {:29} | {:8.1f} | {:9.1f} | {:6.1f} | {:6.1f} | {:7.2f} | {:5} | {:8.2f} | {:5} "
               "| {:6} |".format(*row, "MISSED" if row.misses() else "met") for row in rows(state)]
     lines += ["", f"Of {state.years:g} years, the steady node's process has lived through the last "
               f"{state.years - state.steady_since:g}, and the clients through "
