@@ -22,3 +22,11 @@ kvd_test(node_test
           transactions/snapshot_test.cc
   DEPS kvd::driver kvd::node kvd::partition kvd::storage kvd::topology kvd_memory_storage)
 kvd_link_first(node_test node driver raft storage topology)
+
+# Two units, because one would take more than the 2 GiB that the job pool allows a compiler.
+get_target_property(sources node_test SOURCES)
+list(LENGTH sources count)
+math(EXPR half "(${count} + 1) / 2")
+set_target_properties(node_test PROPERTIES UNITY_BUILD_BATCH_SIZE ${half})
+# By default GCC lets its heap double between two collections, which passes that limit too.
+target_compile_options(node_test PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-expand=30>)
