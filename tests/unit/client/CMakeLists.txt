@@ -1,6 +1,7 @@
 # The servers of a small world, for whatever tests need a cluster without having one.
 add_library(kvd_fake_cluster STATIC balancer.cc fake_admin.cc fake_kvd.cc fake_status.cc
-  fake_store.cc raw_server.cc)
+  fake_store.cc raw_server.cc
+  fake_kvd/cluster.cc fake_kvd/keys.cc fake_kvd/pipeline.cc fake_kvd/script.cc)
 target_link_libraries(kvd_fake_cluster PUBLIC kvd::common PRIVATE kvd_proto)
 kvd_precompiled(kvd_fake_cluster OFF)
 
