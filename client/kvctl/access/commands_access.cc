@@ -56,11 +56,9 @@ Result<> AdoptFor(const PolicyChange& change, Session& session, const client::No
                   PolicyEditor& editor) {
   if (access.policy.is_adopted || change.files == PolicyChange::Files::kStay) return Ok();
   if (access.file_has_access && change.files != PolicyChange::Files::kAdopted) {
-    return Failure{.exit_code = ExitCode::kUnsafe,
-                   .reason = std::string(ReasonName(Reason::kUnsafeChange)),
-                   .message =
-                       "access not changed: the rules and users are in the cluster files; move "
-                       "them into the cluster first: kvctl access adopt"};
+    return FromReason(Reason::kUnsafeChange,
+                      "access not changed: the rules and users are in the cluster files; move "
+                      "them into the cluster first: kvctl access adopt");
   }
   editor.Adopt();
   return CheckFilesAgree(session, access);

@@ -15,10 +15,6 @@
 namespace kvd::kvctl {
 namespace {
 
-Failure NotInPolicy(std::string message) {
-  return {.exit_code = ExitCode::kNotFound, .reason = "NOT_FOUND", .message = std::move(message)};
-}
-
 std::string ExpandIdentity(const std::string& typed, const std::string& uri_prefix) {
   return typed == "*" || typed.find(':') != std::string::npos ? typed : uri_prefix + typed;
 }
@@ -128,9 +124,9 @@ Result<> PolicyEditor::Remove(const std::string& identity, const std::string& pr
     return rule.identity == removed.identity && rule.prefix == prefix;
   };
   if (std::erase_if(policy_.rules, is_meant) == 0) {
-    return NotInPolicy(fmt::format("{} has no rule for {}; see kvctl access show",
-                                   config::InQuotes(identity),
-                                   prefix.empty() ? "all keys" : config::InQuotes(prefix)));
+    return NotFoundFailure(fmt::format("{} has no rule for {}; see kvctl access show",
+                                       config::InQuotes(identity),
+                                       prefix.empty() ? "all keys" : config::InQuotes(prefix)));
   }
   if (const auto cover = FindCover(removed);
       cover != policy_.rules.end() && !cover->allow.empty()) {
@@ -175,7 +171,7 @@ Result<> PolicyEditor::CheckListed(const std::string& uri) const {
   const std::string name = AbbreviateIdentity(uri, uri_prefix_);
   if (std::ranges::count(listed, name) > 0) return Ok();
   std::erase_if(listed, [](const std::string& each) { return each.ends_with('*'); });
-  return NotInPolicy(
+  return NotFoundFailure(
       fmt::format("access not changed: no rule, user or known certificate names {}; if it is spelt "
                   "right, add --unlisted{}",
                   config::InQuotes(name), config::DidYouMean(name, listed)));
@@ -183,7 +179,7 @@ Result<> PolicyEditor::CheckListed(const std::string& uri) const {
 
 Result<> PolicyEditor::Unrevoke(const std::string& name) {
   if (std::erase(policy_.revoked, ExpandIdentity(name, uri_prefix_)) > 0) return Ok();
-  return NotInPolicy(
+  return NotFoundFailure(
       fmt::format("the cluster has not revoked {}; see kvctl access show", config::InQuotes(name)));
 }
 
@@ -206,7 +202,7 @@ Result<> PolicyEditor::RemoveUser(const std::string& identity) {
   KVD_ASSIGN_OR_RETURN(const std::string uri, ParseIdentityPattern(identity, uri_prefix_));
   const auto is_meant = [&](const auto& user) { return config::UriOf(user, uri_prefix_) == uri; };
   if (std::erase_if(policy_.users, is_meant) > 0) return Ok();
-  return NotInPolicy(
+  return NotFoundFailure(
       fmt::format("there is no user {}; see kvctl access show", config::InQuotes(identity)));
 }
 

@@ -14,10 +14,9 @@ namespace kvd::kvctl {
 namespace {
 
 Failure NotAdopted(const std::string& why) {
-  return {
-      .exit_code = ExitCode::kUnsafe,
-      .reason = std::string(ReasonName(Reason::kUnsafeChange)),
-      .message = "access not changed, because the cluster cannot adopt the files' rules: " + why};
+  return FromReason(
+      Reason::kUnsafeChange,
+      "access not changed, because the cluster cannot adopt the files' rules: " + why);
 }
 
 }  // namespace
@@ -71,12 +70,10 @@ Result<uint32_t> CommitPolicy(Session& session, const config::AccessPolicy& poli
   const auto revision = admin.SetAccess(policy, if_revision, {.timeout = session.TimeLeft()});
   if (revision.ok()) return *revision;
   if (!IsTransient(revision.error())) return revision.error();
-  return Failure{.exit_code = ExitCode::kOutcomeUnknown,
-                 .reason = std::string(ReasonName(Reason::kOutcomeUnknown)),
-                 .message =
-                     "the connection or the system group's majority was lost, and the change may "
-                     "still take effect; see kvctl status, and repeat the command. auth.revoked in "
-                     "the cluster file works without a majority"};
+  return FromReason(Reason::kOutcomeUnknown,
+                    "the connection or the system group's majority was lost, and the change may "
+                    "still take effect; see kvctl status, and repeat the command. auth.revoked in "
+                    "the cluster file works without a majority");
 }
 
 Result<> AwaitEnforced(Session& session, uint32_t revision) {
@@ -84,9 +81,8 @@ Result<> AwaitEnforced(Session& session, uint32_t revision) {
     return node.load && node.load->access_revision >= revision;
   };
   const auto status = PollUntilAllNodes(session, enforces);
-  Failure failure{.exit_code = ExitCode::kDegraded,
-                  .reason = "NOT_DONE",
-                  .message = fmt::format("revision {} of the access is decided, but ", revision)};
+  Failure failure =
+      NotDoneInTime(fmt::format("revision {} of the access is decided, but ", revision));
   if (!status.ok())
     return WithSuffix(failure, "who enforces it is not known: " + status.status().message);
   const std::string missing = NodesFailing(*status, enforces);

@@ -128,13 +128,7 @@ class PlanMaker {
 
   void FailTooLarge(uint64_t size) {
     if (failure_) return;
-    failure_ = {
-        .exit_code = ExitCode::kLimit,
-        .reason = "VALUE_TOO_LARGE",
-        .message = fmt::format("--value-size is {}, no cluster takes more than {}",
-                               FormatBytesBeside(size, client::kMaxValueBytes),
-                               FormatBytes(client::kMaxValueBytes)),
-        .metadata = {{"field", "value"}, {"limit", std::to_string(client::kMaxValueBytes)}}};
+    failure_ = ValueTooLarge("--value-size", FormatBytesBeside(size, client::kMaxValueBytes));
   }
 
   void TakeCallers() {

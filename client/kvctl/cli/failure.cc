@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "client/client.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
@@ -76,18 +77,38 @@ Failure FromError(const client::Error& error) {
   return failure;
 }
 
+Failure FromReason(Reason reason, std::string message,
+                   std::map<std::string, std::string> metadata) {
+  return {ExitCodeOf({.kind = client::ErrorKind::kRefused, .reason = reason}),
+          std::string(ReasonName(reason)), std::move(message), std::move(metadata)};
+}
+
 Failure LocalFailure(const Status& status) {
   return {.exit_code = ExitCode::kError, .reason = "LOCAL_FILE", .message = Message(status)};
 }
 
+Failure NotFoundFailure(std::string message) {
+  return FromReason(Reason::kNotFound, std::move(message));
+}
+
 Failure NotFound(std::string_view key) {
-  return {.exit_code = ExitCode::kNotFound,
-          .reason = "NOT_FOUND",
-          .message = fmt::format("key {} not found", ShowKey(key))};
+  return NotFoundFailure(fmt::format("key {} not found", ShowKey(key)));
+}
+
+Failure ValueTooLarge(std::string_view what, std::string_view size) {
+  return FromReason(Reason::kValueTooLarge,
+                    fmt::format("{} is {}, no cluster takes more than {}", what, size,
+                                FormatBytes(client::kMaxValueBytes)),
+                    {{"field", "value"}, {"limit", std::to_string(client::kMaxValueBytes)}});
 }
 
 bool HasReason(const Failure& failure, Reason reason) {
   return failure.reason == ReasonName(reason);
+}
+
+Failure WithPrefix(std::string_view prefix, Failure failure) {
+  failure.message.insert(0, prefix);
+  return failure;
 }
 
 Failure WithSuffix(Failure failure, std::string_view suffix) {
@@ -97,15 +118,12 @@ Failure WithSuffix(Failure failure, std::string_view suffix) {
 
 Failure InScript(Failure failure, uint64_t line) {
   if (line == 0) return failure;
-  failure.message = fmt::format("line {}: {}", line, failure.message);
   failure.metadata["script_line"] = std::to_string(line);
-  return failure;
+  return WithPrefix(fmt::format("line {}: ", line), std::move(failure));
 }
 
-Failure NotDoneInTime() {
-  return {.exit_code = ExitCode::kDegraded,
-          .reason = "NOT_DONE",
-          .message = "not done within --timeout"};
+Failure NotDoneInTime(std::string message) {
+  return {.exit_code = ExitCode::kDegraded, .reason = "NOT_DONE", .message = std::move(message)};
 }
 
 Failure NotWritten(std::string_view done, std::string_view key, const client::WriteOptions& wanted,

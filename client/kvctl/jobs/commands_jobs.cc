@@ -96,11 +96,10 @@ Result<> OfNode(Session& session, const std::string& node, bool watch, bool abor
       *jobs, [&](const Job& job) { return std::ranges::find(job.nodes, node) == job.nodes.end(); });
   const auto running = std::ranges::find_if_not(*jobs, &Job::has_ended);
   if (jobs->empty() || (abort && running == jobs->end())) {
-    return Failure{.exit_code = ExitCode::kNotFound,
-                   .reason = "NOT_FOUND",
-                   .message = fmt::format("no job{} concerns a node {}", abort ? " under way" : "",
-                                          config::InQuotes(node)),
-                   .metadata = {{"node", node}}};
+    return FromReason(Reason::kNotFound,
+                      fmt::format("no job{} concerns a node {}", abort ? " under way" : "",
+                                  config::InQuotes(node)),
+                      {{"node", node}});
   }
   const bool has_begun = running != jobs->end() && running->id != 0;
   if (abort && has_begun) return Abort(session, running->id, watch);

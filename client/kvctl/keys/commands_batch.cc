@@ -146,9 +146,7 @@ class BatchReader {
  private:
   [[nodiscard]] Result<> Placed(const std::string& place, const Result<>& added) const {
     if (added.ok()) return Ok();
-    Failure failure = added.status();
-    failure.message = fmt::format("{}: {}: {}", batch_.command->name, place, failure.message);
-    return failure;
+    return WithPrefix(fmt::format("{}: {}: ", batch_.command->name, place), added.status());
   }
 
   [[nodiscard]] Failure Unreadable(const std::string& file, const formats::Command& item) const {

@@ -32,23 +32,15 @@ std::optional<int64_t> ParseSummand(std::string_view text) {
   return value;
 }
 
-Failure TooLarge(const std::string& size) {
-  return {.exit_code = ExitCode::kLimit,
-          .reason = "VALUE_TOO_LARGE",
-          .message = fmt::format("value is {}, no cluster takes more than {}", size,
-                                 FormatBytes(client::kMaxValueBytes)),
-          .metadata = {{"field", "value"}, {"limit", std::to_string(client::kMaxValueBytes)}}};
-}
-
 // Returns `bytes`, or fails if they exceed kMaxValueBytes. Callers read at most one byte more.
 Result<std::string> Bounded(StatusOr<std::string> bytes, const std::string& file) {
   if (!bytes.ok()) return LocalFailure(bytes.status());
   if (bytes->size() <= client::kMaxValueBytes) return *std::move(bytes);
   std::error_code error;
   const auto size = std::filesystem::file_size(file, error);  // Fails for what is not a file.
-  return TooLarge(!error && size > client::kMaxValueBytes
-                      ? FormatBytesBeside(size, client::kMaxValueBytes)
-                      : "more than " + FormatBytes(client::kMaxValueBytes));
+  return ValueTooLarge("value", !error && size > client::kMaxValueBytes
+                                    ? FormatBytesBeside(size, client::kMaxValueBytes)
+                                    : "more than " + FormatBytes(client::kMaxValueBytes));
 }
 
 bool TakesInput(const CommandLine& line) {
@@ -114,11 +106,8 @@ Result<> DeleteOne(Session& session, const CommandLine& line, const std::string&
   KVD_ASSIGN_OR_RETURN(const client::WriteOptions write, WriteOptionsOf(line, session.TimeLeft()));
   const auto deleted = SendWrite([&] { return session.cluster().Delete(key, write); });
   if (!deleted.ok()) {
-    Failure failure = FromError(deleted.error());
-    if (line.arguments.size() > 1) {
-      failure.message = fmt::format("del {}: {}", ShowKey(key), failure.message);
-    }
-    return failure;
+    if (line.arguments.size() == 1) return deleted.error();
+    return WithPrefix(fmt::format("del {}: ", ShowKey(key)), FromError(deleted.error()));
   }
   session.Trace("del", deleted->served);
   if (deleted->actual_version) return NotWritten("deleted", key, write, *deleted->actual_version);

@@ -27,13 +27,9 @@ Result<Duration> ComparedLagOf(const CommandLine& line) {
 // Keeps `side` in the cluster that answers now, and returns its id.
 Result<Uuid> PinComparedCluster(const Session& command, Session& side, const std::string& name) {
   const client::Result<Uuid> id = AskClusterId(side, PollTimeout(command));
-  if (id.ok()) {
-    side.Pin(*id);
-    return *id;
-  }
-  Failure failure = FromError(id.error());
-  failure.message = name + ": " + failure.message;
-  return failure;
+  if (!id.ok()) return WithPrefix(name + ": ", FromError(id.error()));
+  side.Pin(*id);
+  return *id;
 }
 
 Result<> CompareKeys(Session& session, const CommandLine& line) {

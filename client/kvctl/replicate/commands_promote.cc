@@ -53,11 +53,8 @@ Result<Standby> ChooseStandby(const client::ClusterStatus& status,
                   : fmt::format("name one of {}", fmt::join(prefixes, ", "));
   if (!prefix && !all.empty())
     return UsageFailure("promote: there are several prefixes; " + advice);
-  return Failure{
-      .exit_code = ExitCode::kNotFound,
-      .reason = "NOT_FOUND",
-      .message = fmt::format("promote: the cluster {} has no standby{}; {}", status.cluster,
-                             prefix ? " of the prefix " + ShowKey(*prefix) : "", advice)};
+  return NotFoundFailure(fmt::format("promote: the cluster {} has no standby{}; {}", status.cluster,
+                                     prefix ? " of the prefix " + ShowKey(*prefix) : "", advice));
 }
 
 // This needs a majority of the system group. Without one, nothing is sent that could take effect.
@@ -86,11 +83,10 @@ Result<> MayPromote(Session& session, const Standby& standby, const StandbyLag& 
   if (standby.is_promoted || session.settings().yes) return Ok();
   if (!session.settings().may_ask) {
     if (lag.complete_at != 0) return Ok();
-    return Failure{.exit_code = ExitCode::kUnsafe,
-                   .reason = std::string(ReasonName(Reason::kUnsafeChange)),
-                   .message = fmt::format(
-                       "promote: {}; not promoted: let kvctl replicate finish, or add --yes",
-                       StandbyLagText(lag))};
+    return FromReason(
+        Reason::kUnsafeChange,
+        fmt::format("promote: {}; not promoted: let kvctl replicate finish, or add --yes",
+                    StandbyLagText(lag)));
   }
   if (!session.Confirm(fmt::format("{}\n{}\nEnd the copy, and let clients write?",
                                    StandbyText(standby), StandbyLagText(lag)))) {
@@ -106,11 +102,9 @@ Result<uint32_t> CommitPromotion(Session& session, Standby standby) {
       client::Admin(session.cluster()).SetStandby(standby, {.timeout = session.TimeLeft()});
   if (revision.ok()) return *revision;
   if (!IsTransient(revision.error())) return revision.error();
-  return Failure{
-      .exit_code = ExitCode::kOutcomeUnknown,
-      .reason = std::string(ReasonName(Reason::kOutcomeUnknown)),
-      .message = fmt::format("the promotion may still take effect ({}); repeat the command",
-                             revision.error().message)};
+  return FromReason(Reason::kOutcomeUnknown,
+                    fmt::format("the promotion may still take effect ({}); repeat the command",
+                                revision.error().message));
 }
 
 Result<> AwaitPromoted(Session& session, uint32_t revision, const StandbyLag& lag) {
@@ -120,12 +114,10 @@ Result<> AwaitPromoted(Session& session, uint32_t revision, const StandbyLag& la
   const auto status = PollUntilAllNodes(session, enforces);
   const std::string missing = status.ok() ? NodesFailing(*status, enforces) : "any node";
   if (missing.empty()) return Ok();
-  Failure failure{.exit_code = ExitCode::kDegraded,
-                  .reason = "NOT_DONE",
-                  .message = fmt::format(
-                      "the promotion is decided, but not confirmed by {}; {}. Repeat the "
-                      "command when all nodes are up, or stop kvctl replicate before clients write",
-                      missing, StandbyLagText(lag))};
+  Failure failure = NotDoneInTime(
+      fmt::format("the promotion is decided, but not confirmed by {}; {}. Repeat the "
+                  "command when all nodes are up, or stop kvctl replicate before clients write",
+                  missing, StandbyLagText(lag)));
   if (status.ok()) failure.metadata["nodes"] = missing;
   return failure;
 }

@@ -125,9 +125,7 @@ class ComparedCluster {
   // Outlasts a failover, but not an outage.
   Result<> OnError(const client::Error& error, Duration waited) {
     if (IsFinalRefusal(error) || !IsWorthRetrying(command_, error, waited)) {
-      Failure failure = BulkFailure(command_, error);
-      failure.message = outage_.subject() + ": " + failure.message;
-      return failure;
+      return WithPrefix(outage_.subject() + ": ", BulkFailure(command_, error));
     }
     outage_.OnError(error);
     outage_.WarnIfDue();

@@ -56,8 +56,7 @@ Result<> CopyMonitor::OnError(CopySide& side, const client::Error& error) {
   if (IsFinalRefusal(error) || overtime_) {
     Failure failure = FromError(error);
     failure.metadata.erase("request_id");
-    failure.message = side.outage.subject() + ": " + failure.message;
-    return failure;
+    return WithPrefix(side.outage.subject() + ": ", std::move(failure));
   }
   side.outage.OnError(error);
   Rest(session_, kCopyRetryPause);

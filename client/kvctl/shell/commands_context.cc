@@ -94,11 +94,8 @@ class Editor {
     const std::string& name = line_.arguments[1];
     if (what == "add") return Add(name);
     if (!contexts_.saved.contains(name)) {
-      return Failure{.exit_code = ExitCode::kNotFound,
-                     .reason = "NOT_FOUND",
-                     .message = fmt::format("there is no context {}; kvctl context list shows "
-                                            "them",
-                                            config::InQuotes(name))};
+      return NotFoundFailure(fmt::format("there is no context {}; kvctl context list shows them",
+                                         config::InQuotes(name)));
     }
     return what == "use" ? Use(name) : Remove(name);
   }

@@ -74,10 +74,8 @@ Result<client::Client> Reach(Session& session, const std::string& name) {
   if (!status.ok()) return status.error();
   const auto node = std::ranges::find(status->nodes, name, &client::NodeStatus::name);
   if (node == status->nodes.end()) {
-    return Failure{.exit_code = ExitCode::kNotFound,
-                   .reason = "NOT_FOUND",
-                   .message = fmt::format("node {} not found in cluster {}; kvctl nodes lists them",
-                                          config::InQuotes(name), status->cluster)};
+    return NotFoundFailure(fmt::format("node {} not found in cluster {}; kvctl nodes lists them",
+                                       config::InQuotes(name), status->cluster));
   }
   if (auto at = FindAt(session, node->address, *node, *status)) return *std::move(at);
   const std::string& address = status->answered_by == name ? status->endpoint : node->address;

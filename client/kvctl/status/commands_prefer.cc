@@ -67,9 +67,7 @@ Result<OwnersView> AwaitOwners(Session& session, const OwnerPreference& preferen
     }
     Rest(session, kJobInterval);
   }
-  Failure failure = NotDoneInTime();
-  failure.message = fmt::format("the setting is stored, but {}; see kvctl ring", obstacle);
-  return failure;
+  return NotDoneInTime(fmt::format("the setting is stored, but {}; see kvctl ring", obstacle));
 }
 
 Result<> ReportOwners(Session& session, const OwnerPreference& preference, const OwnersView& view,

@@ -182,9 +182,7 @@ class Undoing {
     if (totals.left.count > 0) session_.Warn("KEYS_LEFT", KeysLeft(totals.left).message);
     if (const Result<> whole = CheckRecordIsWhole(); !whole.ok()) {
       if (is_partial_) UndoRecord(record_).MarkPartial();  // The copy's state file may be gone.
-      Failure failure = whole.status();
-      failure.message = fmt::format("{}, but {}", ReversalText(totals), failure.message);
-      return failure;
+      return WithPrefix(ReversalText(totals) + ", but ", whole.status());
     }
     MarkUndone();
     return PrintSummary(session_,

@@ -12,10 +12,6 @@
 namespace kvd::kvctl {
 namespace {
 
-Failure NoUndoRecord(std::string message) {
-  return {ExitCode::kNotFound, "NOT_FOUND", std::move(message)};
-}
-
 Failure UnreadableUndoRecord(const UndoRecord& record) {
   return {ExitCode::kDamaged, "DATA_DAMAGED",
           fmt::format("undo: {}; nothing was changed. To take back an earlier command, name its "
@@ -36,7 +32,7 @@ std::string AdviceOnOtherCluster(const NamedCluster& recorded, const NamedCluste
 
 Failure UnsavedCommand(const UndoRecord& mark) {
   const RecordedRun& run = mark.run;
-  return NoUndoRecord(fmt::format(
+  return NotFoundFailure(fmt::format(
       "undo: the latest command, a {}{} at {}, has saved nothing, so only kvctl restore brings "
       "its keys back. Nothing was changed. To take back an earlier command, name its record from "
       "kvctl undo --list",
@@ -57,7 +53,7 @@ Result<UndoRecord> LatestUndoRecord(const std::vector<UndoRecord>& records,
     }
   }
   if (other != nullptr) advice = AdviceOnOtherCluster(other->run.cluster, cluster);
-  return NoUndoRecord(
+  return NotFoundFailure(
       fmt::format("undo: {} has no record of cluster {}; {}", folder, cluster.ToString(), advice));
 }
 
@@ -67,8 +63,8 @@ Result<UndoRecord> NamedUndoRecord(const std::vector<UndoRecord>& records,
     return name == each.name || name == each.name + ".undo";
   });
   if (found != records.end()) return *found;
-  return NoUndoRecord(fmt::format("undo: {} has no record {}; see kvctl undo --list", folder,
-                                  config::InQuotes(name)));
+  return NotFoundFailure(fmt::format("undo: {} has no record {}; see kvctl undo --list", folder,
+                                     config::InQuotes(name)));
 }
 
 }  // namespace
