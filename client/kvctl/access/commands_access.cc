@@ -169,11 +169,10 @@ Result<RevokedName> RevokedNameOf(const CommandLine& line, const std::string& ur
 }
 
 Result<config::AccessPolicy> LoadPolicy(const std::string& file) {
-  const auto path = file == "-" ? FileOfStandardInput() : StatusOr<std::string>(file);
-  if (!path.ok()) return LocalFailure(path.status());
-  const auto text = config::Load(*path);
-  if (!text.ok()) return LocalFailure(text.status());
-  config::ParsedPolicy parsed = config::ParsePolicy(*text);
+  KVD_ASSIGN_OR_RETURN(const std::string path,
+                       file == "-" ? FromLocal(FileOfStandardInput()) : file);
+  KVD_ASSIGN_OR_RETURN(const std::string text, FromLocal(config::Load(path)));
+  config::ParsedPolicy parsed = config::ParsePolicy(text);
   if (parsed.policy) return *std::move(parsed.policy);
   const config::Diagnostic& first = parsed.diagnostics.front();
   return UsageFailure(

@@ -226,9 +226,7 @@ Result<std::vector<CertificateFacts>> ParseCertificates(const std::string& pem,
 
 Result<std::string> ReadPem(const std::string& file) {
   constexpr size_t kMaxPemBytes = size_t{1} << 20U;
-  auto text = ReadFile(file, kMaxPemBytes);
-  if (!text.ok()) return LocalFailure(text.status());
-  return *std::move(text);
+  return FromLocal(ReadFile(file, kMaxPemBytes));
 }
 
 Result<CertificateFacts> ReadCertificate(const std::string& file) {

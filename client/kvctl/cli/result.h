@@ -57,4 +57,10 @@ inline Result<> FromLocal(const Status& status) {
   return status.ok() ? Ok() : LocalFailure(status);
 }
 
+template <typename T>
+Result<T> FromLocal(StatusOr<T> local) {
+  if (!local.ok()) return LocalFailure(local.status());
+  return *std::move(local);
+}
+
 }  // namespace kvd::kvctl

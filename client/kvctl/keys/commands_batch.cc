@@ -91,9 +91,7 @@ Result<> TakeItemValue(const CommandLine& line, client::BatchItem& item) {
   item.value = line.arguments.size() == 2 ? line.arguments[1] : "";
   const std::string* file = line.Value("file");
   if (file == nullptr) return Ok();
-  auto value = ReadFile(*file, client::kMaxBatchBytes);
-  if (!value.ok()) return LocalFailure(value.status());
-  item.value = *std::move(value);
+  KVD_ASSIGN_OR_RETURN(item.value, FromLocal(ReadFile(*file, client::kMaxBatchBytes)));
   return Ok();
 }
 

@@ -220,16 +220,15 @@ class Undoing {
 };
 
 Result<> ListUndo(Session& session, const std::string& folder) {
-  auto records = ListUndoRecords(folder);
-  if (!records.ok()) return LocalFailure(records.status());
-  std::erase_if(*records, [](const UndoRecord& record) { return record.is_mark(); });
-  if (records->empty()) {
+  KVD_ASSIGN_OR_RETURN(auto records, FromLocal(ListUndoRecords(folder)));
+  std::erase_if(records, [](const UndoRecord& record) { return record.is_mark(); });
+  if (records.empty()) {
     session.Note(folder + " has no record");
     return Ok();
   }
   std::string objects;
-  for (const UndoRecord& record : *records) objects += UndoRecordJson(record);
-  Table table = UndoRecordTable(*records);
+  for (const UndoRecord& record : records) objects += UndoRecordJson(record);
+  Table table = UndoRecordTable(records);
   table.Fit(session.columns(), std::to_array<std::string_view>({"SIZE", "PREFIX"}));
   return session.Print(session.json() ? objects : table.Render(session.settings().out_colour));
 }

@@ -15,12 +15,6 @@ namespace {
 constexpr size_t kMostReversedKeys = 1000;
 constexpr size_t kMostReversedBytes = size_t{4} << 20U;
 
-Result<std::optional<JournalEntry>> NextOfJournal(JournalReader& journal) {
-  auto entry = journal.Next();
-  if (!entry.ok()) return LocalFailure(entry.status());
-  return *std::move(entry);
-}
-
 Result<> OpenJournalOf(const UndoRecord& record, JournalReader& journal) {
   return FromLocal(journal.Open(record.journal(), record.journal_bytes));
 }
@@ -32,7 +26,7 @@ Result<Status> ReadUndoJournal(const UndoRecord& record,
   JournalReader journal;
   KVD_RETURN_IF_ERROR(OpenJournalOf(record, journal));
   while (true) {
-    KVD_ASSIGN_OR_RETURN(const auto entry, NextOfJournal(journal));
+    KVD_ASSIGN_OR_RETURN(const auto entry, FromLocal(journal.Next()));
     if (!entry) return journal.damage();
     visit(*entry);
   }
@@ -64,7 +58,7 @@ Result<> Reversal::ReverseJournal() {
   const uint64_t all_bytes = files::SizeOfFile(record_.journal());
   BulkProgress progress(session_, options_.recorder != nullptr ? "undoing" : "comparing");
   for (uint64_t ordinal = 0;;) {
-    KVD_ASSIGN_OR_RETURN(auto entry, NextOfJournal(journal_));
+    KVD_ASSIGN_OR_RETURN(auto entry, FromLocal(journal_.Next()));
     if (!entry) return Ok();
     auto* saved = std::get_if<SavedKey>(&*entry);
     if (saved == nullptr || !plan_.IsChosen(saved->key, ++ordinal)) continue;
@@ -130,7 +124,7 @@ Result<> Reversal::ReverseKey(const SavedKey& saved, client::KeyRoot present, Un
   formats::Record record = RecordOfKey(saved.key, root.value, root.expires_at, root.parts);
   for (uint64_t left = root.parts; left > 0; --left) {
     KVD_RETURN_IF_ERROR(writer_.Put(std::move(record)));
-    KVD_ASSIGN_OR_RETURN(auto entry, NextOfJournal(journal_));
+    KVD_ASSIGN_OR_RETURN(auto entry, FromLocal(journal_.Next()));
     auto* part = entry ? std::get_if<SavedPart>(&*entry) : nullptr;
     if (part == nullptr) {
       return BackupFailure(Annotate(backup::Damaged("a part is missing"), record_.journal()));
