@@ -62,10 +62,7 @@ Result<> TakeConditions(const CommandLine& line, client::WriteOptions& options) 
   if (line.Has("if-absent")) options.if_version = 0;
   if (line.Has("if-exists")) options.if_exists = true;
   if (const std::string* value = line.Value("if-value")) options.if_value = *value;
-  if (const std::string* text = line.Value("if-version")) {
-    KVD_ASSIGN_OR_RETURN(options.if_version, FromOption("if-version", config::ParseNumber(*text)));
-  }
-  return Ok();
+  return TakeOption(line, "if-version", config::ParseNumber, options.if_version);
 }
 
 Result<> TakeIfEnd(const CommandLine& line, client::WriteOptions& options) {

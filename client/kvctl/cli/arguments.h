@@ -66,6 +66,15 @@ Result<T> FromOption(std::string_view option, StatusOr<T> parsed) {
   return UsageFailure("--" + std::string(option) + ": " + Message(parsed.status()));
 }
 
+// If `option` is given, sets `value` to what `parse` makes of its text.
+template <typename Parse, typename T>
+Result<> TakeOption(const CommandLine& line, std::string_view option, Parse parse, T& value) {
+  const std::string* text = line.Value(option);
+  if (text == nullptr) return Ok();
+  KVD_ASSIGN_OR_RETURN(value, FromOption(option, parse(*text)));
+  return Ok();
+}
+
 // Passes every FILE and DIR value of the command line through machine::ResolveUserPath(). Refuses
 // a URL and USER@HOST:/PATH, unless they exist locally. Any other name that looks remote adds to
 // `warnings`, if they are given.

@@ -38,12 +38,12 @@ void AwaitInStatus(Session& session, const std::string& name, Duration duration)
 
 Result<> PlanMaintenance(Session& session, const CommandLine& line) {
   Duration duration = std::chrono::hours(line.Has("end") ? 0 : 1);
-  if (const std::string* text = line.Value("for")) {
-    if (line.Has("end")) return UsageFailure("maintenance: give either --for or --end");
-    KVD_ASSIGN_OR_RETURN(duration, FromOption("for", config::ParseDuration(*text)));
-    if (duration == Duration::zero()) {
-      return UsageFailure("maintenance: --for must be longer than 0; --end ends the maintenance");
-    }
+  if (line.Has("for") && line.Has("end")) {
+    return UsageFailure("maintenance: give either --for or --end");
+  }
+  KVD_RETURN_IF_ERROR(TakeOption(line, "for", config::ParseDuration, duration));
+  if (line.Has("for") && duration == Duration::zero()) {
+    return UsageFailure("maintenance: --for must be longer than 0; --end ends the maintenance");
   }
   KVD_RETURN_IF_ERROR(session.Connect());
   const auto set =

@@ -47,12 +47,8 @@ Result<> TakeLockWait(const CommandLine& line, LockRequest& request) {
     request.options.wait = Duration::max();
     request.limit = "--timeout";
   }
-  const std::string* text = line.Value("wait-timeout");
-  if (text == nullptr) return Ok();
-  KVD_ASSIGN_OR_RETURN(request.options.wait,
-                       FromOption("wait-timeout", config::ParseDuration(*text)));
-  request.limit = "--wait-timeout";
-  return Ok();
+  if (line.Has("wait-timeout")) request.limit = "--wait-timeout";
+  return TakeOption(line, "wait-timeout", config::ParseDuration, request.options.wait);
 }
 
 Result<> TakeConflictCode(const CommandLine& line, LockRequest& request) {

@@ -50,9 +50,7 @@ Result<SessionRequest> SessionRequestOf(const CommandLine& line) {
   if (line.arguments_before_dashes && request.command.empty()) {
     return UsageFailure("session: no command after --; give one, or leave -- out");
   }
-  if (const std::string* text = line.Value("ttl")) {
-    KVD_ASSIGN_OR_RETURN(request.ttl, FromOption("ttl", ParseTtl(*text)));
-  }
+  KVD_RETURN_IF_ERROR(TakeOption(line, "ttl", ParseTtl, request.ttl));
   if (request.ttl >= std::chrono::milliseconds(100)) return request;
   return UsageFailure("--ttl is too short to renew the keys; give 100ms or more");
 }

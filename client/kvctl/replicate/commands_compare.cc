@@ -18,12 +18,6 @@
 namespace kvd::kvctl {
 namespace {
 
-Result<Duration> ComparedLagOf(const CommandLine& line) {
-  const std::string* given = line.Value("lag");
-  if (given == nullptr) return Duration(std::chrono::seconds(3));
-  return FromOption("lag", config::ParseDuration(*given));
-}
-
 // Keeps `side` in the cluster that answers now, and returns its id.
 Result<Uuid> PinComparedCluster(const Session& command, Session& side, const std::string& name) {
   const client::Result<Uuid> id = AskClusterId(side, PollTimeout(command));
@@ -35,7 +29,8 @@ Result<Uuid> PinComparedCluster(const Session& command, Session& side, const std
 Result<> CompareKeys(Session& session, const CommandLine& line) {
   session.LiftDefaultTimeout();
   KVD_ASSIGN_OR_RETURN(const std::string prefix, PrefixInDatabaseOf(line.arguments[0], line));
-  KVD_ASSIGN_OR_RETURN(const Duration lag, ComparedLagOf(line));
+  Duration lag = std::chrono::seconds(3);
+  KVD_RETURN_IF_ERROR(TakeOption(line, "lag", config::ParseDuration, lag));
   KVD_ASSIGN_OR_RETURN(const std::unique_ptr<Session> target, ConnectBoth(session, line));
   KVD_ASSIGN_OR_RETURN(const Uuid source_id, PinComparedCluster(session, session, "the source"));
   KVD_ASSIGN_OR_RETURN(const Uuid target_id, PinComparedCluster(session, *target, "the target"));

@@ -199,9 +199,7 @@ Result<> Wait(Session& session, const CommandLine& line) {
   }
   if (job != nullptr) return WaitForJob(session, *job);
   uint64_t nodes = 1;
-  if (const std::string* text = line.Value("nodes")) {
-    KVD_ASSIGN_OR_RETURN(nodes, FromOption("nodes", config::ParseNumber(*text)));
-  }
+  KVD_RETURN_IF_ERROR(TakeOption(line, "nodes", config::ParseNumber, nodes));
   KVD_RETURN_IF_ERROR(session.Connect());
   return WaitUntilReady(session, nodes);
 }

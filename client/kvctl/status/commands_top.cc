@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <future>
+#include <limits>
 #include <map>
 #include <optional>
 #include <string>
@@ -146,33 +147,14 @@ class Sampler {
   Stopwatch stopwatch_;
 };
 
-Result<Duration> IntervalOf(const CommandLine& line) {
-  const std::string* text = line.Value("interval");
-  if (text == nullptr) return Duration(std::chrono::seconds(1));
-  KVD_ASSIGN_OR_RETURN(const Duration interval,
-                       FromOption("interval", config::ParseDuration(*text)));
-  if (interval < kShortest) return UsageFailure("--interval: 100ms at least");
-  return interval;
-}
-
-Result<uint64_t> CountOf(const CommandLine& line) {
-  const std::string* text = line.Value("count");
-  if (text == nullptr) return uint64_t{0};
-  KVD_ASSIGN_OR_RETURN(const uint64_t count, FromOption("count", config::ParseNumber(*text)));
-  if (count == 0) return UsageFailure("--count: 1 at least");
-  return count;
-}
-
 Result<ActivityView> ActivityViewOf(const CommandLine& line) {
   constexpr uint64_t kMostRows = 100;
   ActivityView view{line.Has("keys"), line.Has("clients"), line.Has("by-bytes")};
   if (!view.keys && !view.clients && (view.by_bytes || line.Has("limit"))) {
     return UsageFailure("top: --by-bytes and --limit go with --keys or --clients");
   }
-  if (const std::string* text = line.Value("limit")) {
-    KVD_ASSIGN_OR_RETURN(view.rows, FromOption("limit", config::ParseNumber(*text)));
-    if (view.rows == 0 || view.rows > kMostRows) return UsageFailure("--limit: from 1 to 100");
-  }
+  KVD_RETURN_IF_ERROR(TakeOption(line, "limit", config::ParseNumber, view.rows));
+  if (view.rows == 0 || view.rows > kMostRows) return UsageFailure("--limit: from 1 to 100");
   return view;
 }
 
@@ -195,8 +177,12 @@ Result<> TopActivity(Session& session, const ActivityView& view, Duration interv
 }
 
 Result<> Top(Session& session, const CommandLine& line) {
-  KVD_ASSIGN_OR_RETURN(const Duration interval, IntervalOf(line));
-  KVD_ASSIGN_OR_RETURN(const uint64_t count, CountOf(line));
+  Duration interval = std::chrono::seconds(1);
+  KVD_RETURN_IF_ERROR(TakeOption(line, "interval", config::ParseDuration, interval));
+  if (interval < kShortest) return UsageFailure("--interval: 100ms at least");
+  uint64_t count = std::numeric_limits<uint64_t>::max();
+  KVD_RETURN_IF_ERROR(TakeOption(line, "count", config::ParseNumber, count));
+  if (count == 0) return UsageFailure("--count: 1 at least");
   KVD_ASSIGN_OR_RETURN(const ActivityView view, ActivityViewOf(line));
   KVD_RETURN_IF_ERROR(session.Connect());
   if (view.keys || view.clients) return TopActivity(session, view, interval, count);
