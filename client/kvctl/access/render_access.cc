@@ -54,8 +54,8 @@ std::vector<std::string> RevokedAbout(const std::vector<std::string>& all,
 std::string RulesTable(const std::map<size_t, config::AuthRule>& rules, bool colour) {
   if (rules.empty()) return "no rule fits\n";
   Table table;
-  table.AddColumn("RULE", Table::Align::kRight);
-  for (const char* name : {"IDENTITY", "RIGHTS", "KEYS"}) table.AddColumn(name);
+  table.AddColumns({"RULE"}, Table::Align::kRight);
+  table.AddColumns({"IDENTITY", "RIGHTS", "KEYS"});
   for (const auto& [number, rule] : rules) {
     table.AddRow({{std::to_string(number)},
                   {Visible(rule.identity)},

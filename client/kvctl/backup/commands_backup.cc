@@ -254,7 +254,7 @@ Result<> ListBackups(Session& session, const CommandLine& line) {
   if (!folder.checkpoints().empty())
     session.Note("a further backup is under way or was interrupted");
   Table table = BackupTable(backups);
-  table.Fit(session.columns(), std::to_array<std::string_view>({"TOOK", "WRITTEN", "ENDED"}));
+  table.Fit(session.columns(), {"TOOK", "WRITTEN", "ENDED"});
   const bool colour = session.settings().out_colour;
   return ExitWith(std::max(
       code, session.Report(session.Print(session.json() ? objects : table.Render(colour)))));

@@ -104,11 +104,9 @@ std::string BackupJson(const backup::Backup& backup) {
 
 Table BackupTable(const std::vector<backup::Backup>& backups) {
   Table table;
-  for (const char* name : {"NAME", "CLUSTER", "ID", "PREFIX"}) table.AddColumn(name);
-  for (const char* name : {"KEYS", "SIZE", "WRITTEN", "TOOK"}) {
-    table.AddColumn(name, Table::Align::kRight);
-  }
-  table.AddColumn("ENDED");
+  table.AddColumns({"NAME", "CLUSTER", "ID", "PREFIX"});
+  table.AddColumns({"KEYS", "SIZE", "WRITTEN", "TOOK"}, Table::Align::kRight);
+  table.AddColumns({"ENDED"});
   for (const auto& [id, manifest] : backups) {
     table.AddRow({{Visible(id.name) + (id.is_pinned ? " (pinned)" : "")},
                   {Visible(manifest.cluster)},

@@ -110,13 +110,12 @@ std::string BenchTable(const BenchPlan& plan, const std::vector<BenchResult>& re
                        bool colour) {
   const bool several = plan.callers.size() > 1;
   Table table;
-  if (several) table.AddColumn("threads", Table::Align::kRight);
-  table.AddColumn("");
-  table.AddColumn("ops/s", Table::Align::kRight);
-  for (const Quantile& quantile : kQuantiles) table.AddColumn(quantile.heading);
-  table.AddColumn("max");
-  table.AddColumn("unknown", Table::Align::kRight);
-  table.AddColumn("errors", Table::Align::kRight);
+  if (several) table.AddColumns({"threads"}, Table::Align::kRight);
+  table.AddColumns({""});
+  table.AddColumns({"ops/s"}, Table::Align::kRight);
+  for (const Quantile& quantile : kQuantiles) table.AddColumns({quantile.heading});
+  table.AddColumns({"max"});
+  table.AddColumns({"unknown", "errors"}, Table::Align::kRight);
   for (const BenchResult& result : results) {
     for (const Kind kind : load::kKinds) {
       if (!plan.workload.mix.Has(kind)) continue;

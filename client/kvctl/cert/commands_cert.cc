@@ -115,7 +115,7 @@ class CertInit {
   [[nodiscard]] std::string Summary(const std::vector<Bundle>& bundles) const {
     std::string json;
     Table table;
-    for (const char* name : {"FOLDER", "FOR", "EXPIRES"}) table.AddColumn(name);
+    table.AddColumns({"FOLDER", "FOR", "EXPIRES"});
     for (const Bundle& bundle : bundles) {
       const CertificateFacts& facts = bundle.certificate;
       const std::string folder = options_.folder / bundle.identity;

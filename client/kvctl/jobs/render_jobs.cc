@@ -172,10 +172,8 @@ std::string ProgressBar(const Job& job, size_t columns) {
 std::string JobsTable(const std::vector<Job>& jobs, bool colour) {
   if (jobs.empty()) return "no jobs\n";
   Table table;
-  for (const char* name :
-       {"ID", "KIND", "NODE", "STATE", "DONE", "RATE", "LEFT", "AGE", "REASON", "STARTED", "BY"}) {
-    table.AddColumn(name);
-  }
+  table.AddColumns(
+      {"ID", "KIND", "NODE", "STATE", "DONE", "RATE", "LEFT", "AGE", "REASON", "STARTED", "BY"});
   for (const Job& job : jobs) table.AddRow(RowOf(job));
   return table.Render(colour);
 }

@@ -103,9 +103,9 @@ std::string SpaceJson(const SpaceReport& report) {
 std::string SpaceTable(const SpaceReport::Ranking& ranking, bool of_prefixes, bool colour) {
   if (ranking.empty()) return {};
   Table table;
-  table.AddColumn("SIZE", Table::Align::kRight);
-  if (of_prefixes) table.AddColumn("KEYS", Table::Align::kRight);
-  table.AddColumn(of_prefixes ? "PREFIX" : "KEY");
+  table.AddColumns({"SIZE"}, Table::Align::kRight);
+  if (of_prefixes) table.AddColumns({"KEYS"}, Table::Align::kRight);
+  table.AddColumns({of_prefixes ? "PREFIX" : "KEY"});
   for (const SpaceUse& use : ranking) {
     std::vector<Table::Cell> row;
     row.push_back({FormatBytes(use.bytes)});

@@ -54,9 +54,7 @@ Contexts::Options KeptTlsFiles(Contexts::Options old, const Contexts::Options& g
 std::string ListText(const Contexts& contexts, bool colour) {
   if (contexts.saved.empty()) return "no contexts; kvctl help context says how to add one\n";
   Table table;
-  table.AddColumn("CURRENT");
-  table.AddColumn("NAME");
-  table.AddColumn("OPTIONS");
+  table.AddColumns({"CURRENT", "NAME", "OPTIONS"});
   for (const auto& [name, options] : contexts.saved) {
     table.AddRow({{name == contexts.current ? "*" : " "}, {name}, {AsTyped(options)}});
   }

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <cmath>
 #include <functional>
 #include <nlohmann/json.hpp>
@@ -72,11 +71,8 @@ double ShareOfTotal(const Activity::Row& row, const Activity& sum, const Activit
 std::string ActivityTable(const Activity& sum, bool of_keys, const ActivityView& view, bool colour,
                           size_t columns) {
   Table table;
-  for (const char* name : {"SHARE", "READS/S", "WRITES/S", "BYTES/S", "REFUSED/S"}) {
-    table.AddColumn(name, Table::Align::kRight);
-  }
-  table.AddColumn(of_keys ? "MOST BY" : "MOST FROM");
-  table.AddColumn(of_keys ? "KEY" : "CLIENT");
+  table.AddColumns({"SHARE", "READS/S", "WRITES/S", "BYTES/S", "REFUSED/S"}, Table::Align::kRight);
+  table.AddColumns({of_keys ? "MOST BY" : "MOST FROM", of_keys ? "KEY" : "CLIENT"});
   for (const Activity::Row& row : Ranked(of_keys ? sum.keys : sum.clients, view)) {
     table.AddRow({{fmt::format("{:.1f}%", 100 * ShareOfTotal(row, sum, view))},
                   {FormatCount(WholeRate(row.rates.reads))},
@@ -86,9 +82,7 @@ std::string ActivityTable(const Activity& sum, bool of_keys, const ActivityView&
                   {KeyOnTerminal(row.source)},
                   {KeyOnTerminal(row.name)}});
   }
-  const std::array<std::string_view, 2> dispensable = {"REFUSED/S",
-                                                       view.by_bytes ? "SHARE" : "BYTES/S"};
-  table.Fit(columns, dispensable);
+  table.Fit(columns, {"REFUSED/S", view.by_bytes ? "SHARE" : "BYTES/S"});
   return "\n" + table.Render(colour);
 }
 

@@ -66,10 +66,9 @@ std::string Strip(const Ring& ring, bool colour) {
 
 std::string MemberTable(const Ring& ring, bool colour, size_t columns) {
   Table table;
-  for (const char* name : {"NODE", "STATE", "ADDRESS", "ZONE"}) table.AddColumn(name);
-  for (const char* name : {"SHARE", "OWNS", "REPLICAS"})
-    table.AddColumn(name, Table::Align::kRight);
-  table.AddColumn("MAP");
+  table.AddColumns({"NODE", "STATE", "ADDRESS", "ZONE"});
+  table.AddColumns({"SHARE", "OWNS", "REPLICAS"}, Table::Align::kRight);
+  table.AddColumns({"MAP"});
   const std::vector<Share> shares = SharesOf(ring);
   for (size_t i = 0; i < ring.nodes.size(); ++i) {
     const RingNode& node = ring.nodes[i];
@@ -84,7 +83,7 @@ std::string MemberTable(const Ring& ring, bool colour, size_t columns) {
                   {std::to_string(shares[i].replicas)},
                   {NodeLetters(i, ring.nodes.size())}});
   }
-  table.Fit(columns, std::to_array<std::string_view>({"REPLICAS", "OWNS"}));
+  table.Fit(columns, {"REPLICAS", "OWNS"});
   return table.Render(colour);
 }
 
@@ -238,11 +237,10 @@ std::string RingPicture(const Ring& ring, bool colour, const std::vector<Group>&
 
 std::string RingTable(const Ring& ring, bool colour) {
   Table table;
-  table.AddColumn("PARTITION", Table::Align::kRight);
-  table.AddColumn("OWNER");
-  table.AddColumn("STATE");
-  table.AddColumn("TERM", Table::Align::kRight);
-  table.AddColumn("REPLICAS");
+  table.AddColumns({"PARTITION"}, Table::Align::kRight);
+  table.AddColumns({"OWNER", "STATE"});
+  table.AddColumns({"TERM"}, Table::Align::kRight);
+  table.AddColumns({"REPLICAS"});
   for (size_t i = 0; i < ring.partitions.size(); ++i) {
     const RingPartition& partition = ring.partitions[i];
     const RingNode& owner = ring.nodes[partition.owner];

@@ -187,17 +187,11 @@ std::string FindingsJson(const std::vector<Finding>& findings) {
 }
 
 std::string NodesTable(const ClusterStatus& status, bool colour, size_t columns) {
-  using Align = Table::Align;
   Table table;
-  for (const auto& [name, align] :
-       {std::pair{"NODE", Align::kLeft}, std::pair{"STATE", Align::kLeft},
-        std::pair{"ADDRESS", Align::kLeft}, std::pair{"ZONE", Align::kLeft},
-        std::pair{"OWNS", Align::kRight}, std::pair{"REPLICAS", Align::kRight},
-        std::pair{"KEYS", Align::kRight}, std::pair{"DISK", Align::kRight},
-        std::pair{"FREE", Align::kRight}, std::pair{"BEHIND", Align::kRight},
-        std::pair{"UPTIME", Align::kRight}, std::pair{"VERSION", Align::kLeft}}) {
-    table.AddColumn(name, align);
-  }
+  table.AddColumns({"NODE", "STATE", "ADDRESS", "ZONE"});
+  table.AddColumns({"OWNS", "REPLICAS", "KEYS", "DISK", "FREE", "BEHIND", "UPTIME"},
+                   Table::Align::kRight);
+  table.AddColumns({"VERSION"});
   for (const NodeStatus& node : status.nodes) {
     const auto& load = node.load;
     table.AddRow({{node.name},
@@ -213,9 +207,8 @@ std::string NodesTable(const ClusterStatus& status, bool colour, size_t columns)
                   {Reports(node) ? FormatAge(load->uptime) : ""},
                   {load ? load->version : ""}});
   }
-  constexpr std::array<std::string_view, 9> kDispensable = {
-      "VERSION", "UPTIME", "REPLICAS", "BEHIND", "ZONE", "FREE", "DISK", "KEYS", "ADDRESS"};
-  table.Fit(columns, kDispensable);
+  table.Fit(columns,
+            {"VERSION", "UPTIME", "REPLICAS", "BEHIND", "ZONE", "FREE", "DISK", "KEYS", "ADDRESS"});
   return table.Render(colour);
 }
 

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <cmath>
 #include <nlohmann/json.hpp>
 #include <numeric>
@@ -196,12 +195,9 @@ std::string RenderTop(const Sample& before, const Sample& now, bool colour, size
   const bool healthy = health.state() == Health::State::kHealthy;
   const std::string state = health.state() == Health::State::kUnstable ? "UNSTABLE" : "DEGRADED";
   Table table;
-  table.AddColumn("NODE");
-  table.AddColumn("STATE");
-  for (const char* name :
-       {"OWNS", "READS/S", "WRITES/S", "KEYS", "KEYS/S", "DISK", "DISK/S", "BEHIND"}) {
-    table.AddColumn(name, Table::Align::kRight);
-  }
+  table.AddColumns({"NODE", "STATE"});
+  table.AddColumns({"OWNS", "READS/S", "WRITES/S", "KEYS", "KEYS/S", "DISK", "DISK/S", "BEHIND"},
+                   Table::Align::kRight);
   for (const NodeStatus& node : now.status.nodes) {
     const auto& load = node.load;
     const auto reported = asked.find(node.name);
@@ -218,9 +214,7 @@ std::string RenderTop(const Sample& before, const Sample& now, bool colour, size
          {Signed(rates.GrowthOf(node, &client::NodeLoad::disk_bytes), FormatBytes)},
          {node.behind ? FormatCount(*node.behind) : ""}});
   }
-  constexpr std::array<std::string_view, 5> kDispensable = {"BEHIND", "DISK/S", "KEYS/S", "DISK",
-                                                            "KEYS"};
-  table.Fit(columns, kDispensable);
+  table.Fit(columns, {"BEHIND", "DISK/S", "KEYS/S", "DISK", "KEYS"});
   std::string out = fmt::format("cluster {}   {}   {}/{} nodes up   ", Visible(now.status.cluster),
                                 Paint(healthy ? "healthy" : state + ", see kvctl status",
                                       healthy ? Tint::kGreen : Tint::kRed, colour),

@@ -85,8 +85,10 @@ std::string BarLine(const std::string& title, uint64_t percent, const std::strin
   return title + Bar(percent, cells) + " " + figures;
 }
 
-void Table::AddColumn(std::string_view name, Align align) {
-  columns_.push_back({std::string(name), align, DisplayWidth(name)});
+void Table::AddColumns(std::initializer_list<std::string_view> names, Align align) {
+  for (const std::string_view name : names) {
+    columns_.push_back({std::string(name), align, DisplayWidth(name)});
+  }
 }
 
 void Table::AddRow(std::vector<Cell> row) {
@@ -98,7 +100,7 @@ void Table::AddRow(std::vector<Cell> row) {
   rows_.push_back(std::move(row));
 }
 
-void Table::Fit(size_t columns, std::span<const std::string_view> dispensable) {
+void Table::Fit(size_t columns, std::initializer_list<std::string_view> dispensable) {
   for (size_t i = columns_.size(); i-- > 0 && Width() > columns;) {
     if (SaysNothing(i)) Drop(i);
   }

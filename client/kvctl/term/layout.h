@@ -4,7 +4,7 @@
 #pragma once
 
 #include <cstdint>
-#include <span>
+#include <initializer_list>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -42,7 +42,7 @@ class Table {
  public:
   enum class Align : uint8_t { kLeft, kRight };
 
-  void AddColumn(std::string_view name, Align align = Align::kLeft);
+  void AddColumns(std::initializer_list<std::string_view> names, Align align = Align::kLeft);
 
   struct Cell {
     std::string text;
@@ -53,7 +53,7 @@ class Table {
 
   // Drops columns until the table is at most `columns` wide: first empty ones, then those named in
   // `dispensable`, in that order. Call it after the last AddRow().
-  void Fit(size_t columns, std::span<const std::string_view> dispensable);
+  void Fit(size_t columns, std::initializer_list<std::string_view> dispensable);
 
   // The heading and the rows, each ending in a newline and in no spaces.
   [[nodiscard]] std::string Render(bool colour) const;

@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <string>
 #include <utility>
@@ -229,7 +228,7 @@ Result<> ListUndo(Session& session, const std::string& folder) {
   std::string objects;
   for (const UndoRecord& record : records) objects += UndoRecordJson(record);
   Table table = UndoRecordTable(records);
-  table.Fit(session.columns(), std::to_array<std::string_view>({"SIZE", "PREFIX"}));
+  table.Fit(session.columns(), {"SIZE", "PREFIX"});
   return session.Print(session.json() ? objects : table.Render(session.settings().out_colour));
 }
 

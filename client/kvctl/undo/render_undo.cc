@@ -24,9 +24,9 @@ std::string UndoRecordState(const UndoRecord& record) {
 
 Table UndoRecordTable(const std::vector<UndoRecord>& records) {
   Table table;
-  for (const std::string_view name : {"RECORD", "CLUSTER", "STATE", "SIZE", "PREFIX", "COMMAND"}) {
-    table.AddColumn(name, name == "SIZE" ? Table::Align::kRight : Table::Align::kLeft);
-  }
+  table.AddColumns({"RECORD", "CLUSTER", "STATE"});
+  table.AddColumns({"SIZE"}, Table::Align::kRight);
+  table.AddColumns({"PREFIX", "COMMAND"});
   for (const UndoRecord& record : records) {
     const RecordedRun& run = record.run;
     table.AddRow({{Visible(record.name)},

@@ -2,9 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include <array>
-#include <string_view>
-
 namespace kvd::kvctl {
 namespace {
 
@@ -13,9 +10,9 @@ using std::chrono::seconds;
 
 TEST(LayoutTest, ColumnsAreAsWideAsTheirWidestCell) {
   Table table;
-  table.AddColumn("NODE");
-  table.AddColumn("OWNS", Table::Align::kRight);
-  table.AddColumn("ZONE");
+  table.AddColumns({"NODE"});
+  table.AddColumns({"OWNS"}, Table::Align::kRight);
+  table.AddColumns({"ZONE"});
   table.AddRow({{"n1"}, {"7"}, {"z\xc3\xbcrich"}});
   table.AddRow({{"node-10"}, {"12345"}, {""}});
   EXPECT_EQ(table.Render(/*colour=*/false),
@@ -26,8 +23,7 @@ TEST(LayoutTest, ColumnsAreAsWideAsTheirWidestCell) {
 
 TEST(LayoutTest, ColourDoesNotMoveColumns) {
   Table table;
-  table.AddColumn("A");
-  table.AddColumn("B");
+  table.AddColumns({"A", "B"});
   table.AddRow({{"up", Tint::kGreen}, {"x"}});
   table.AddRow({{"down", Tint::kRed}, {"y"}});
   EXPECT_EQ(table.Render(/*colour=*/true),
@@ -46,13 +42,12 @@ TEST(LayoutTest, LongLinesGoOnWhereAFactOrAWordEnds) {
 
 TEST(LayoutTest, TablesLeaveOutWhatDoesNotFit) {
   Table table;
-  for (const char* name : {"A", "EMPTY", "LONG", "B"}) table.AddColumn(name);
+  table.AddColumns({"A", "EMPTY", "LONG", "B"});
   table.AddRow({{"1"}, {""}, {"long"}, {"2"}});
-  constexpr std::array<std::string_view, 1> kDispensable = {"LONG"};
   Table narrow = table;
-  table.Fit(10, kDispensable);
+  table.Fit(10, {"LONG"});
   EXPECT_EQ(table.Render(/*colour=*/false), "A  LONG  B\n1  long  2\n");
-  narrow.Fit(9, kDispensable);
+  narrow.Fit(9, {"LONG"});
   EXPECT_EQ(narrow.Render(/*colour=*/false), "A  B\n1  2\n");
 }
 
