@@ -41,9 +41,7 @@ bool IsWorthRetrying(const Session& session, const client::Error& error, Duratio
 }
 
 UnixMillis WallClockNow() {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  return static_cast<UnixMillis>(
-      std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
+  return static_cast<UnixMillis>(Milliseconds(std::chrono::system_clock::now().time_since_epoch()));
 }
 
 Status CheckTimeLeft(const Session& session) {

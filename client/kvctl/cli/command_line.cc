@@ -8,6 +8,7 @@
 #include <optional>
 #include <span>
 
+#include "absl/strings/ascii.h"
 #include "config/suggest.h"
 #include "config/units.h"
 
@@ -114,12 +115,6 @@ constexpr auto kOptionsElsewhere = std::to_array<Word>({
 std::string HintFor(std::string_view word, std::span<const Word> elsewhere) {
   const auto it = std::ranges::find(elsewhere, word, &Word::word);
   return it == elsewhere.end() ? "" : fmt::format("; {}", it->hint);
-}
-
-std::string InLowerCase(std::string word) {
-  std::ranges::transform(word, word.begin(),
-                         [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  return word;
 }
 
 class Parser {
@@ -295,7 +290,7 @@ const std::string* CommandLine::Value(std::string_view option) const {
 Failure UnknownCommand(const std::string& word, const std::string& next) {
   std::vector<std::string> names;
   for (const CommandSpec& command : Commands()) names.emplace_back(command.name);
-  const std::string lower = InLowerCase(word);
+  const std::string lower = absl::AsciiStrToLower(word);
   std::string hint = HintFor(lower + " " + next, kCommandsElsewhere);
   if (hint.empty()) hint = HintFor(lower, kCommandsElsewhere);
   if (const CommandSpec* command = FindCommand(lower); command != nullptr) {

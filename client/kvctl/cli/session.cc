@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "client/kvctl/term/layout.h"
 
 namespace kvd::kvctl {
@@ -15,9 +16,7 @@ constexpr std::string_view kShellStays =
     ". A shell stays in the cluster that it first reached; start a new shell to use another";
 
 bool IsYes(std::string answer) {
-  std::ranges::transform(answer, answer.begin(), [](char c) {
-    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  });
+  absl::AsciiStrToLower(&answer);
   answer.erase(answer.find_last_not_of(" \r\n") + 1);
   return answer == "y" || answer == "yes";
 }

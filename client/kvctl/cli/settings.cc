@@ -6,11 +6,13 @@
 #include <array>
 #include <utility>
 
+#include "absl/strings/str_split.h"
 #include "client/kvctl/cli/cluster_traces.h"
 #include "client/kvctl/cli/contexts.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/term/layout.h"
 #include "common/machine/user_path.h"
+#include "config/choices.h"
 #include "config/diagnostic.h"
 #include "config/load.h"
 #include "config/parse.h"
@@ -39,7 +41,7 @@ std::optional<Given> Find(std::string_view option, const CommandLine& line,
   return Given{*value, std::string(spec->environment), false};
 }
 
-constexpr std::array<std::pair<std::string_view, Format>, 6> kFormats = {{
+constexpr std::array<config::NamedValue<Format>, 6> kFormats = {{
     {"text", Format::kText},
     {"json", Format::kJson},
     {"table", Format::kTable},
@@ -53,14 +55,8 @@ bool IsForValues(Format format) {
 }
 
 // Splits at commas and at white space, because addresses are pasted from all kinds of lists.
-std::vector<std::string> SplitEndpoints(std::string_view text) {
-  std::vector<std::string> parts;
-  while (true) {
-    const size_t end = text.find_first_of(", \t\r\n");
-    if (end != 0 && !text.empty()) parts.emplace_back(text.substr(0, end));
-    if (end == std::string_view::npos) return parts;
-    text.remove_prefix(end + 1);
-  }
+std::vector<std::string> SplitEndpoints(const std::string& text) {
+  return absl::StrSplit(text, absl::ByAnyChar(", \t\r\n"), absl::SkipEmpty());
 }
 
 // NO_COLOR (no-color.org) overrides CLICOLOR_FORCE, which overrides the test for a terminal.
@@ -168,16 +164,15 @@ class SettingsMaker {
   void TakeOutput() {
     const auto given = Find("output");
     if (!given) return;
-    const auto* it =
-        std::ranges::find(kFormats, given->value, &std::pair<std::string_view, Format>::first);
-    if (it == kFormats.end()) {
+    const auto format = config::ByName(kFormats, given->value);
+    if (!format) {
       return Fail(fmt::format("{}: {} is not one of text, json, table, raw, hex, base64",
                               given->source, config::InQuotes(given->value)));
     }
     const bool fits =
-        !IsForValues(it->second) || line_.command == nullptr || line_.command->prints_bytes;
+        !IsForValues(*format) || line_.command == nullptr || line_.command->prints_bytes;
     if (fits) {
-      settings_.output = it->second;
+      settings_.output = *format;
     } else if (given->by_flag) {
       Fail(fmt::format("{} has no {} output; use text, table or json", line_.command->name,
                        given->value));

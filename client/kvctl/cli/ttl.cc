@@ -1,5 +1,6 @@
 #include "client/kvctl/cli/ttl.h"
 
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -99,11 +100,7 @@ StatusOr<UnixMillis> ParseTimestamp(const std::string& text) {
 }
 
 std::string FormatTimestamp(UnixMillis at) {
-  const auto seconds = static_cast<std::time_t>(at / 1000);
-  std::tm utc{};
-  gmtime_r(&seconds, &utc);
-  return fmt::format("{}-{:02}-{:02}T{:02}:{:02}:{:02}Z", utc.tm_year + 1900, utc.tm_mon + 1,
-                     utc.tm_mday, utc.tm_hour, utc.tm_min, utc.tm_sec);
+  return fmt::format("{:%Y-%m-%dT%H:%M:%S}Z", fmt::gmtime(static_cast<std::time_t>(at / 1000)));
 }
 
 }  // namespace kvd::kvctl

@@ -221,7 +221,7 @@ std::string PlanJson(const AnyChange& change, const Plan& plan) {
   object["copies"] = plan.copies;
   object["minimum_copies"] = plan.minimum_copies;
   object["bytes"] = plan.bytes;
-  object["time_ms"] = std::chrono::duration_cast<std::chrono::milliseconds>(plan.time).count();
+  object["time_ms"] = Milliseconds(plan.time);
   object["transfers"] = ordered_json::array();
   for (const Plan::Transfer& transfer : plan.transfers) {
     object["transfers"].push_back({{"from", Visible(transfer.from)},

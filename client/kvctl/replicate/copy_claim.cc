@@ -1,8 +1,5 @@
 #include "client/kvctl/replicate/copy_claim.h"
 
-#include <unistd.h>
-
-#include <array>
 #include <chrono>
 #include <csignal>
 #include <filesystem>
@@ -25,12 +22,9 @@ constexpr Duration kReleaseClaimLimit = std::chrono::seconds(2);
 
 // "HOST:/path/of/state.json". A name that is too long loses its middle.
 std::string NameOfCopier(const std::string& state_file) {
-  std::array<char, 256> host{};
-  (void)gethostname(host.data(), host.size() - 1);
   std::error_code error;
   const auto path = std::filesystem::weakly_canonical(state_file, error);
-  std::string name = host.data();
-  name.append(":").append(error ? state_file : path.string());
+  std::string name = HostName() + ":" + (error ? state_file : path.string());
   constexpr size_t kMost = CopyClaim::kMaxCopierBytes;
   if (name.size() > kMost) name.erase(kMost / 2, name.size() - kMost);
   return name;

@@ -68,12 +68,8 @@ Result<TargetMark> MarkTarget(CopyMonitor& monitor, const std::string& prefix,
   }
   if (mark.token.empty()) KVD_RETURN_IF_ERROR(TakeFirstMark(monitor, prefix, mark));
 
-  CopySide& target = monitor.target();
-  const auto ask = [&] {
-    return target.session.cluster().GetStatus({.timeout = monitor.AskTimeout()});
-  };
-  KVD_ASSIGN_OR_RETURN(const auto status, monitor.Persist<client::ClusterStatus>(target, ask));
-  target.outage.OnSuccess();
+  KVD_ASSIGN_OR_RETURN(const auto status, monitor.StatusOf(monitor.target()));
+  monitor.target().outage.OnSuccess();
   mark.least_uptime = LeastUptime(status);
   // The time of partitions stays ahead after their nodes' clocks were corrected.
   mark.time = std::max(mark.time, TimeOfCluster(status).value_or(0));

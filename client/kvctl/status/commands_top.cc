@@ -76,7 +76,7 @@ class Sampler {
 
   void ForgetDeparted(const std::vector<client::NodeStatus>& nodes) {
     std::erase_if(clients_, [&](const auto& each) {
-      return std::ranges::count(nodes, each.first.first, &client::NodeStatus::address) == 0;
+      return std::ranges::count(nodes, each.first, &client::NodeStatus::address) == 0;
     });
     std::erase_if(silent_since_, [&](const auto& each) {
       return std::ranges::count(nodes, each.first, &client::NodeStatus::name) == 0;
@@ -91,10 +91,11 @@ class Sampler {
       if (node.state != client::NodeState::kUp || node.name == sample.status.answered_by) continue;
       const auto silent = silent_since_.find(node.name);
       if (silent != silent_since_.end() && sample.at - silent->second < kSkipped) continue;
-      const client::Client* client = ClientOf(node.address, sample.status.cluster_id);
-      if (client == nullptr) continue;
+      const auto opened =
+          clients_[node.address].Open(session_.AccessTo(node.address, sample.status.cluster_id));
+      if (!opened.ok()) continue;
       asked[node.name] = std::async(
-          std::launch::async, [=, this] { return Ask(*client, with_ring, {.timeout = limit}); });
+          std::launch::async, [=, this] { return Ask(**opened, with_ring, {.timeout = limit}); });
     }
     for (auto& [node, answer] : asked) {
       const NodeReport report = answer.get();
@@ -131,18 +132,9 @@ class Sampler {
     return known->second;
   }
 
-  const client::Client* ClientOf(const std::string& address,
-                                 const std::optional<Uuid>& cluster_id) {
-    const auto known = clients_.find({address, cluster_id});
-    if (known != clients_.end()) return &known->second;
-    auto opened = client::Client::Open(session_.AccessTo(address, cluster_id));
-    if (!opened.ok()) return nullptr;
-    return &clients_.emplace(std::pair(address, cluster_id), *std::move(opened)).first->second;
-  }
-
   Session& session_;
-  std::map<std::pair<std::string, std::optional<Uuid>>, client::Client> clients_;
-  std::map<std::string, Duration> silent_since_;  // By node: when it last failed to answer.
+  std::map<std::string, Kept<client::Client>> clients_;  // By address.
+  std::map<std::string, Duration> silent_since_;         // By node: when it last failed to answer.
   std::map<PartitionId, std::optional<std::string>> tags_;
   Stopwatch stopwatch_;
 };

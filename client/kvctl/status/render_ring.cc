@@ -310,9 +310,7 @@ std::string KeyPlaceJson(const Ring& ring, std::string_view key,
   const auto tag = ring.key_placement().TagOf(key);
   const RingNode& owner = ring.nodes[ring.partitions[number].owner];
   const bool text = IsUtf8(key);
-  ordered_json object;
-  object["key"] = text ? std::string(key) : formats::ToBase64(key);
-  object["encoding"] = text ? "utf-8" : "base64";
+  ordered_json object = KeyObject(key);
   if (tag) object["tag"] = text ? std::string(*tag) : formats::ToBase64(*tag);
   object["hash"] = fmt::format("0x{:016x}", Hash64(tag.value_or(key)));
   object.update(PartitionObject(ring, number));
