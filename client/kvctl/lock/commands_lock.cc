@@ -167,16 +167,12 @@ Result<> RunAndRelease(Session& session, const CommandLine& line, std::optional<
   if (ran.is_interrupted) EndBySignal(SIGINT);
 
   const CommandEnd& end = ran.end;
-  if (end.kind == CommandEnd::Kind::kNotStarted) return CannotRun(line.arguments[1], end.number);
+  if (end.kind == CommandEnd::Kind::kNotStarted) return ResultOfEnd(line.arguments[1], end);
   const bool was_ended = end.kind == CommandEnd::Kind::kEnded;
   if (!was_held || (released.ok() && !*released)) return LockIsLost(lost, was_ended);
   if (!released.ok()) session.Note("the lock stays until it expires: " + released.error().message);
-  if (end.kind == CommandEnd::Kind::kKilled) {
-    return ExitWith(static_cast<ExitCode>(128 + end.number));
-  }
-  if (!was_ended) return ExitWith(static_cast<ExitCode>(end.number));
-  if (!session.IsOutOfTime()) return LockIsLost(lost + ": kvctl was suspended", was_ended);
-  return WithSuffix(NotDoneInTime(), "; the command was ended");
+  if (!was_ended || session.IsOutOfTime()) return ResultOfEnd(line.arguments[1], end);
+  return LockIsLost(lost + ": kvctl was suspended", was_ended);
 }
 
 Result<> AcquireAndRun(Session& session, const CommandLine& line, const LockRequest& request) {

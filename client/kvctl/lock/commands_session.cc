@@ -153,13 +153,7 @@ class SessionRun {
                        .grace = std::chrono::seconds(1)},
                       time_to_run);
     is_interrupted_ = ran.is_interrupted;
-    const auto [kind, number] = ran.end;
-    if (kind == CommandEnd::Kind::kNotStarted) return CannotRun(request_.command[0], number);
-    if (kind == CommandEnd::Kind::kEnded) {
-      return WithSuffix(NotDoneInTime(), "; the command was ended");
-    }
-    return ExitWith(
-        static_cast<ExitCode>(kind == CommandEnd::Kind::kKilled ? 128 + number : number));
+    return ResultOfEnd(request_.command[0], ran.end);
   }
 
   Session& session_;

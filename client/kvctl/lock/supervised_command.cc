@@ -196,10 +196,14 @@ SupervisedEnd RunSupervised(const SupervisedCommand& command, const TimeToRun& t
   return {end, IsInterrupted(end), last_ending_signal};
 }
 
-Failure CannotRun(const std::string& program, int error) {
-  return {.exit_code = static_cast<ExitCode>(error == ENOENT ? 127 : 126),
-          .reason = "CANNOT_RUN",
-          .message = "run " + program + ": " + Message(files::ErrnoStatus(error))};
+Result<> ResultOfEnd(const std::string& program, const CommandEnd& end) {
+  using enum CommandEnd::Kind;
+  if (end.kind == kExited) return ExitWith(static_cast<ExitCode>(end.number));
+  if (end.kind == kKilled) return ExitWith(static_cast<ExitCode>(128 + end.number));
+  if (end.kind == kEnded) return WithSuffix(NotDoneInTime(), "; the command was ended");
+  return Failure{.exit_code = static_cast<ExitCode>(end.number == ENOENT ? 127 : 126),
+                 .reason = "CANNOT_RUN",
+                 .message = "run " + program + ": " + Message(files::ErrnoStatus(end.number))};
 }
 
 }  // namespace kvd::kvctl

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "client/kvctl/cli/failure.h"
+#include "client/kvctl/cli/result.h"
 #include "client/kvctl/lock/supervisor.h"
 #include "common/clock.h"
 
@@ -42,8 +42,8 @@ using TimeToRun = std::function<Duration()>;
 [[nodiscard]] SupervisedEnd RunSupervised(const SupervisedCommand& command,
                                           const TimeToRun& time_to_run);
 
-// The failure for CommandEnd::Kind::kNotStarted, with the exit codes of shells: 127 if the program
-// is not found, else 126.
-[[nodiscard]] Failure CannotRun(const std::string& program, int error);
+// What a shell would make of the end of `program`: its exit code, or 128 plus its signal. If it did
+// not start, 127 if it is not found, else 126. A command that was ended counts as out of time.
+Result<> ResultOfEnd(const std::string& program, const CommandEnd& end);
 
 }  // namespace kvd::kvctl

@@ -47,17 +47,13 @@ void ReapOrphans() {
 }
 
 Result<> ResultOfCommand(const CommandEnd& end, const std::string& occasion) {
-  if (end.kind == CommandEnd::Kind::kNotStarted) return CannotRun(kEventShell, end.number);
-  if (end.kind == CommandEnd::Kind::kEnded) {
-    return WithSuffix(NotDoneInTime(), "; the command was ended");
-  }
-  const int code = end.kind == CommandEnd::Kind::kKilled ? 128 + end.number : end.number;
-  if (code == 0) return Ok();
-  return Failure{.exit_code = static_cast<ExitCode>(code),
+  Result<> result = ResultOfEnd(kEventShell, end);
+  if (result.ok() || !result.status().reason.empty()) return result;
+  return Failure{.exit_code = result.exit_code(),
                  .reason = "COMMAND_FAILED",
                  .message = fmt::format("--exec: the command ended with {} for {}; to go on "
                                         "after failures, let the command exit with 0",
-                                        code, occasion)};
+                                        static_cast<int>(result.exit_code()), occasion)};
 }
 
 Result<> RunWithInput(const std::string& command, std::vector<std::string> variables,
