@@ -1,8 +1,6 @@
 #include <thread>
 #include <vector>
 
-#include "absl/time/time.h"
-#include "client/load/course.h"
 #include "client/load/record_scan.h"
 #include "client/load/run.h"
 #include "client/load/source.h"
@@ -13,11 +11,7 @@ namespace {
 class Calls final : public Run {
  public:
   Calls(const client::Client& client, Target target, const RunOptions& options)
-      : client_(client),
-        target_(target),
-        options_(options),
-        course_(options),
-        at_work_(options.callers) {
+      : Run(options, options.callers), client_(client), target_(target), options_(options) {
     for (size_t i = 0; i < options_.callers; ++i) {
       threads_.emplace_back([this, i] { Work(i); });
     }
@@ -31,26 +25,15 @@ class Calls final : public Run {
   Calls(const Calls&) = delete;
   Calls& operator=(const Calls&) = delete;
 
-  [[nodiscard]] Figures Look() const override { return course_.Look(); }
-
-  void Stop() override { course_.pace().Stop(); }
-
-  [[nodiscard]] bool Await(Duration timeout) override {
-    const absl::MutexLock lock(&mu_);
-    const auto done = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return at_work_ == 0; };
-    return mu_.AwaitWithTimeout(absl::Condition(&done), absl::FromChrono(timeout));
-  }
-
  private:
   void Work(size_t caller) {
     Source source({.workload = options_.workload, .seed = options_.seed, .caller = caller},
                   target_.records);
-    while (const auto due = course_.pace().AwaitNext()) {
+    while (const auto due = pace().AwaitNext()) {
       const LoadOperation operation = source.Next();
-      course_.End(operation.kind, *due, Do(operation, target_.format.Value(source.random())));
+      Record(operation.kind, *due, Do(operation, target_.format.Value(source.random())));
     }
-    const absl::MutexLock lock(&mu_);
-    --at_work_;
+    OnThreadEnded();
   }
 
   [[nodiscard]] OperationResult Do(const LoadOperation& operation, std::string_view value) {
@@ -107,9 +90,6 @@ class Calls final : public Run {
   const client::Client& client_;
   const Target target_;
   const RunOptions options_;
-  Course course_;
-  absl::Mutex mu_;
-  size_t at_work_ ABSL_GUARDED_BY(mu_);
   std::vector<std::thread> threads_;
 };
 

@@ -2,8 +2,6 @@
 #include <thread>
 #include <utility>
 
-#include "absl/time/time.h"
-#include "client/load/course.h"
 #include "client/load/record_scan.h"
 #include "client/load/run.h"
 #include "client/load/slots.h"
@@ -21,11 +19,11 @@ constexpr size_t kEnoughForEveryNode = 64;
 class Pipelined final : public Run {
  public:
   Pipelined(client::Pipeline pipeline, Target target, const RunOptions& options)
-      : target_(target),
+      : Run(options, /*threads=*/1),
+        target_(target),
         options_(options),
         slots_(options.callers),
-        pipeline_(Connected(std::move(pipeline), target)),
-        course_(options),
+        pipeline_(std::move(pipeline)),
         thread_([this] { Work(); }) {}
 
   ~Pipelined() override {
@@ -36,15 +34,6 @@ class Pipelined final : public Run {
   Pipelined(const Pipelined&) = delete;
   Pipelined& operator=(const Pipelined&) = delete;
 
-  [[nodiscard]] Figures Look() const override { return course_.Look(); }
-
-  void Stop() override { course_.pace().Stop(); }
-
-  [[nodiscard]] bool Await(Duration timeout) override {
-    const absl::MutexLock lock(&mu_);
-    return mu_.AwaitWithTimeout(absl::Condition(&has_ended_), absl::FromChrono(timeout));
-  }
-
  private:
   struct Flight {
     LoadOperation operation;
@@ -54,24 +43,15 @@ class Pipelined final : public Run {
     uint64_t conflicts = 0;
   };
 
-  // Opens the streams to all nodes now, so that connecting is not measured.
-  static client::Pipeline Connected(client::Pipeline pipeline, Target target) {
-    for (uint64_t record = 0; record < kEnoughForEveryNode; ++record) {
-      pipeline.Exists(target.format.Key(record), [](const auto&) {}, {.timeout = kConnectLimit});
-    }
-    pipeline.AwaitAll();
-    return pipeline;
-  }
-
   void Work() {
     Source source({.workload = options_.workload, .seed = options_.seed}, target_.records);
     while (true) {
       // Operations on a dead node may hold all slots. Time out to notice the end of the load.
       if (!slots_.Take(std::chrono::milliseconds(20))) {
-        if (course_.pace().IsOver()) break;
+        if (pace().IsOver()) break;
         continue;
       }
-      const auto due = course_.pace().AwaitNext();
+      const auto due = pace().AwaitNext();
       if (!due) break;
       const LoadOperation operation = source.Next();
       Begin({.operation = operation,
@@ -80,8 +60,7 @@ class Pipelined final : public Run {
              .due = *due});
     }
     pipeline_.AwaitAll();
-    const absl::MutexLock lock(&mu_);
-    has_ended_ = true;
+    OnThreadEnded();
   }
 
   void Begin(const Flight& flight) {
@@ -139,7 +118,7 @@ class Pipelined final : public Run {
 
   void End(const Flight& flight, OperationResult ended) {
     ended.conflicts = flight.conflicts;
-    course_.End(flight.operation.kind, flight.due, std::move(ended));
+    Record(flight.operation.kind, flight.due, std::move(ended));
     slots_.Free();
   }
 
@@ -147,10 +126,6 @@ class Pipelined final : public Run {
   const RunOptions options_;
   Slots slots_;
   client::Pipeline pipeline_;
-  // Starts the load's clock. Declared after `pipeline_`, so that connecting is not measured.
-  Course course_;
-  absl::Mutex mu_;
-  bool has_ended_ ABSL_GUARDED_BY(mu_) = false;
   std::thread thread_;
 };
 
@@ -162,6 +137,11 @@ client::Result<std::unique_ptr<Run>> StartPipelined(const client::Options& clien
   const size_t most = std::max(options.callers, kEnoughForEveryNode);
   auto pipeline = client::Pipeline::Open(client, {.max_underway = most});
   if (!pipeline.ok()) return pipeline.error();
+  // Open the streams to all nodes now, so that connecting is not measured.
+  for (uint64_t record = 0; record < kEnoughForEveryNode; ++record) {
+    pipeline->Exists(target.format.Key(record), [](const auto&) {}, {.timeout = kConnectLimit});
+  }
+  pipeline->AwaitAll();
   return std::unique_ptr<Run>(std::make_unique<Pipelined>(*std::move(pipeline), target, options));
 }
 

@@ -24,8 +24,6 @@ class Schedule {
   // `per_second` is the rate of an open loop; nullopt: closed loop. REQUIRES: 1 to kMaxPerSecond.
   explicit Schedule(std::optional<uint64_t> per_second);
 
-  [[nodiscard]] bool is_open() const { return per_second_.has_value(); }
-
   // Returns when operation `number` (from 0) is due. In a closed loop that is `now`.
   [[nodiscard]] Duration DueAt(uint64_t number, Duration now) const;
 

@@ -16,7 +16,6 @@ using std::chrono::seconds;
 
 TEST(ClosedLoopTest, OperationIsDueWhenItsCallerIsFree) {
   const Schedule schedule(std::nullopt);
-  EXPECT_FALSE(schedule.is_open());
   EXPECT_EQ(schedule.DueAt(0, milliseconds(7)), milliseconds(7));
   EXPECT_EQ(schedule.DueAt(1000, milliseconds(7)), milliseconds(7));
   EXPECT_EQ(schedule.DueBefore(seconds(10)), 0U);
@@ -24,7 +23,6 @@ TEST(ClosedLoopTest, OperationIsDueWhenItsCallerIsFree) {
 
 TEST(OpenLoopTest, OperationsAreDueAtTheRateWhateverCallersDo) {
   const Schedule schedule(200);
-  EXPECT_TRUE(schedule.is_open());
   EXPECT_EQ(schedule.DueAt(0, seconds(9)), Duration::zero());
   EXPECT_EQ(schedule.DueAt(1, Duration::zero()), milliseconds(5));
   EXPECT_EQ(schedule.DueAt(1, seconds(9)), milliseconds(5));
