@@ -156,7 +156,7 @@ bool PipelineCore::HandleEvents() {
     bool ok = false;
     const auto next = queue_.AsyncNext(&tag, &ok, deadline);
     if (next == grpc::CompletionQueue::SHUTDOWN) return false;
-    if (next == grpc::CompletionQueue::GOT_EVENT) static_cast<CompletionTag*>(tag)->Done(ok);
+    if (next == grpc::CompletionQueue::GOT_EVENT) (*static_cast<CompletionTag*>(tag))(ok);
     TickIfDue();
     told += TellFinished();  // Before the next event, which may free their answers.
     if (next == grpc::CompletionQueue::TIMEOUT || told >= kMaxAnswersPerFlush) break;

@@ -33,14 +33,7 @@
 namespace kvd::client {
 
 // A completion queue tag: runs a callback when one asynchronous step of a call completes.
-class CompletionTag {
- public:
-  explicit CompletionTag(std::function<void(bool)> done) : done_(std::move(done)) {}
-  void Done(bool ok) { done_(ok); }
-
- private:
-  const std::function<void(bool)> done_;
-};
+using CompletionTag = std::function<void(bool ok)>;
 
 class PipelineStream;
 

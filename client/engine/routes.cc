@@ -6,10 +6,7 @@ namespace kvd::client {
 
 void Routes::Learn(const Ring& ring) {
   placement_ = ring.key_placement();
-  nodes_.clear();
-  for (const RingNode& node : ring.nodes) {
-    nodes_.push_back({.name = node.name, .address = node.address});
-  }
+  nodes_ = ring.nodes;
   owners_.clear();
   for (const RingPartition& partition : ring.partitions) owners_.push_back(partition.owner);
 }
@@ -18,7 +15,7 @@ const std::string* Routes::Learn(PartitionId partition, std::string_view owner) 
   if (partition.value >= owners_.size()) return nullptr;
   uint32_t& known = owners_[partition.value];
   if (nodes_[known].name != owner) {
-    const auto node = std::ranges::find(nodes_, owner, &Node::name);
+    const auto node = std::ranges::find(nodes_, owner, &RingNode::name);
     if (node == nodes_.end()) return nullptr;
     known = static_cast<uint32_t>(node - nodes_.begin());
   }
@@ -34,7 +31,7 @@ const std::string* Routes::AddressOf(std::string_view key) const {
 std::vector<std::string> Routes::Addresses() const {
   std::vector<std::string> addresses;
   addresses.reserve(nodes_.size());
-  for (const Node& node : nodes_) addresses.push_back(node.address);
+  for (const RingNode& node : nodes_) addresses.push_back(node.address);
   return addresses;
 }
 

@@ -5,8 +5,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -34,13 +32,8 @@ class Routes {
   [[nodiscard]] std::vector<std::string> Addresses() const;
 
  private:
-  struct Node {
-    std::string name;
-    std::string address;
-  };
-
   KeyPlacement placement_;
-  std::vector<Node> nodes_;
+  std::vector<RingNode> nodes_;
   std::vector<uint32_t> owners_;  // For each partition, the index of its owner in `nodes_`.
 };
 
