@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <grpcpp/client_context.h>
 
-#include <algorithm>
 #include <utility>
 
 #include "client/codec/from_proto.h"

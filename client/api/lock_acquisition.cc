@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <thread>
-#include <utility>
 
 #include "client/engine/write_ids.h"
 #include "client/watch.h"

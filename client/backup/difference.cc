@@ -3,7 +3,6 @@
 #include <bit>
 #include <map>
 #include <utility>
-#include <vector>
 
 namespace kvd::backup {
 namespace {

@@ -1,7 +1,5 @@
 #include "client/backup/key_loss.h"
 
-#include <algorithm>
-
 namespace kvd::backup {
 namespace {
 

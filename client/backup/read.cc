@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <map>
 #include <set>
-#include <utility>
 
 #include "client/backup/restore_scope.h"
 #include "common/hash.h"

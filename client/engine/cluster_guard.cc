@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <chrono>
 #include <iterator>
-#include <utility>
 
 #include "client/net/failover.h"
 #include "client/net/grpc_time.h"

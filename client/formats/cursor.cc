@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
 #include "client/formats/unicode.h"
 
 namespace kvd::formats {

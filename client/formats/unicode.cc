@@ -1,7 +1,6 @@
 #include "client/formats/unicode.h"
 
 #include <memory>
-#include <optional>
 #include <utility>
 
 namespace kvd::formats {

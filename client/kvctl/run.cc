@@ -1,7 +1,6 @@
 #include "client/kvctl/run.h"
 
 #include <algorithm>
-#include <functional>
 #include <span>
 #include <utility>
 

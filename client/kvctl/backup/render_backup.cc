@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <chrono>
 #include <nlohmann/json.hpp>
-#include <string_view>
 
 #include "client/formats/encoding.h"
 #include "client/kvctl/cli/render_entry.h"

@@ -1,7 +1,6 @@
 #include "client/kvctl/jobs/refresh.h"
 
 #include <optional>
-#include <utility>
 
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/jobs/progress.h"

@@ -5,7 +5,6 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include <utility>
-#include <vector>
 
 #include "client/kvctl/cli/contexts.h"
 #include "client/kvctl/cli/result.h"

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <functional>
 #include <future>
-#include <utility>
 #include <vector>
 
 #include "client/admin.h"

@@ -22,7 +22,6 @@ namespace kvd::kvctl {
 namespace {
 
 using client::Group;
-using client::NodeState;
 using client::Ring;
 using client::RingNode;
 using client::RingPartition;

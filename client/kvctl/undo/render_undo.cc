@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <string_view>
-
 #include "client/files/file.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/term/escape.h"

@@ -1,6 +1,5 @@
 #include "client/kvctl/undo/reversal.h"
 
-#include <optional>
 #include <utility>
 
 #include "client/backup/piece.h"
