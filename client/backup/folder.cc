@@ -90,19 +90,6 @@ bool IsRealFolder(const std::string& path) {
   return fs::is_directory(fs::symlink_status(path, ignored));
 }
 
-Status MakeFolders(const fs::path& folder) {
-  std::error_code ignored;
-  if (fs::exists(folder, ignored)) return OkStatus();
-  const fs::path parent = folder.has_parent_path() ? folder.parent_path() : ".";
-  if (parent != folder) KVD_RETURN_IF_ERROR(MakeFolders(parent));
-  if (mkdir(folder.c_str(), 0700) != 0 && errno != EEXIST) {
-    const Status error = files::ErrnoStatus(errno);
-    return Annotate(error, "create " + folder.string());
-  }
-  machine::LeaveToOwner(folder);
-  return files::SyncFolder(parent);
-}
-
 Status RemoveFile(const std::string& file) {
   if (unlink(file.c_str()) == 0 || errno == ENOENT) return OkStatus();
   const Status error = files::ErrnoStatus(errno);
@@ -165,7 +152,7 @@ ManifestId ManifestId::OfCheckpoint(const Series& series) {
 }
 
 Status Folder::Open(Access access) {
-  if (access == Access::kCreate) KVD_RETURN_IF_ERROR(MakeFolders(path_));
+  if (access == Access::kCreate) KVD_RETURN_IF_ERROR(files::MakeFolders(path_, 0700));
   KVD_RETURN_IF_ERROR(CheckIsFolder(path_));
   const Status locked = Lock(access);
   if (locked.code() == StatusCode::kUnavailable) {
@@ -176,7 +163,7 @@ Status Folder::Open(Access access) {
   if (access == Access::kRead) return OkStatus();
   KVD_RETURN_IF_ERROR(RemoveFile(PathOfFile(kTemporaryFile)));
   if (access == Access::kCreate) KVD_RETURN_IF_ERROR(RequireSpace(kMinFreeBytes));
-  KVD_RETURN_IF_ERROR(MakeFolders(PathOfFile(kPiecesFolder)));
+  KVD_RETURN_IF_ERROR(files::MakeFolders(PathOfFile(kPiecesFolder), 0700));
   machine::LeaveAllToOwner(PathOfFile(kPiecesFolder));  // Earlier releases left root-owned files.
   machine::LeaveToOwner(PathOfFile(kPiecesFolder));
   for (const auto* ids : {&backups_, &checkpoints_}) {
@@ -446,7 +433,7 @@ Status Folder::Blame(const Digest& digest, const Status& error) const {
 void Folder::NoteDamage(const Digest& digest) const {
   const std::string notes = PathOfFile(kDamageFolder);
   const std::string note = notes + "/" + DigestToHex(digest);
-  if (!MakeFolders(notes).ok() || !IsRealFolder(notes)) return;
+  if (!files::MakeFolders(notes, 0700).ok() || !IsRealFolder(notes)) return;
   if (files::File().Open(note, O_WRONLY | O_CREAT | O_EXCL).ok()) machine::LeaveToOwner(note);
 }
 

@@ -13,6 +13,8 @@
 #include <filesystem>
 #include <system_error>
 
+#include "common/machine/owner.h"
+
 namespace kvd::files {
 namespace {
 
@@ -95,9 +97,9 @@ File::~File() {
   if (is_open()) close(fd_);
 }
 
-Status File::Open(const std::string& name, int flags) {
+Status File::Open(const std::string& name, int flags, mode_t mode) {
   name_ = name;
-  fd_ = open(name.c_str(), flags | O_CLOEXEC, 0600);
+  fd_ = open(name.c_str(), flags | O_CLOEXEC, mode);
   return StatusOfCall(fd_, (flags & O_ACCMODE) == O_RDONLY ? "read" : "write", name);
 }
 
@@ -151,6 +153,42 @@ Status SyncFolder(const std::string& name) {
   Status synced = StatusOfCall(fsync(fd) == 0 || errno == EINVAL ? 0 : -1, "sync", name);
   close(fd);
   return synced;
+}
+
+Status SyncFolderOf(const std::string& name) {
+  const std::filesystem::path path(name);
+  const std::string folder = path.has_parent_path() ? path.parent_path() : ".";
+  return access(folder.c_str(), R_OK) == 0 ? SyncFolder(folder) : OkStatus();
+}
+
+Status MakeFolders(const std::string& folder, mode_t mode) {
+  if (folder.empty() || access(folder.c_str(), F_OK) == 0) return OkStatus();
+  KVD_RETURN_IF_ERROR(MakeFolders(std::filesystem::path(folder).parent_path(), mode));
+  const bool exists = mkdir(folder.c_str(), mode) == 0 || errno == EEXIST;
+  KVD_RETURN_IF_ERROR(StatusOfCall(exists ? 0 : -1, "create", folder));
+  machine::LeaveToOwner(folder);
+  return SyncFolderOf(folder);
+}
+
+Status WriteFile(const std::string& name, std::string_view bytes) {
+  File file;
+  KVD_RETURN_IF_ERROR(file.Open(name, O_WRONLY | O_CREAT | O_TRUNC, 0666));
+  KVD_RETURN_IF_ERROR(file.Write(bytes));
+  KVD_RETURN_IF_ERROR(file.Finish());
+  return SyncFolderOf(name);
+}
+
+Status ReplaceFile(const std::string& name, std::string_view bytes, Readers readers,
+                   const std::string& suffix) {
+  const std::string draft = name + suffix;
+  std::remove(draft.c_str());
+  File file;
+  KVD_RETURN_IF_ERROR(
+      file.Open(draft, O_WRONLY | O_CREAT | O_EXCL, readers == Readers::kByUmask ? 0666 : 0600));
+  if (readers == Readers::kEverybody) KVD_RETURN_IF_ERROR(file.MakeWorldReadable());
+  KVD_RETURN_IF_ERROR(file.Write(bytes));
+  KVD_RETURN_IF_ERROR(file.CommitAs(name));
+  return SyncFolderOf(name);
 }
 
 uint64_t SizeOfFile(const std::string& name) {

@@ -1,7 +1,10 @@
-// Local files of kvctl: exports, imports and backups.
+// Local files of kvctl. A file that a command reports as written must survive a power cut, so its
+// bytes are synced, and so are its name and the names of new folders above it.
 //
 // Threading: confined to the main thread.
 #pragma once
+
+#include <sys/types.h>
 
 #include <cstdint>
 #include <string>
@@ -32,8 +35,8 @@ class File {
   File(const File&) = delete;
   File& operator=(const File&) = delete;
 
-  // Takes the flags of open(2). A new file has mode 0600. REQUIRES: !is_open().
-  [[nodiscard]] Status Open(const std::string& name, int flags);
+  // Takes the flags of open(2), and its mode for a new file. REQUIRES: !is_open().
+  [[nodiscard]] Status Open(const std::string& name, int flags, mode_t mode = 0600);
   [[nodiscard]] bool is_open() const { return fd_ >= 0; }
 
   // Opens a new file without a name in $TMPDIR, for writing and reading.
@@ -65,6 +68,23 @@ class File {
 
 // Calls fsync() on a folder, so that creating, renaming and removing its files is durable.
 [[nodiscard]] Status SyncFolder(const std::string& name);
+
+// Syncs the folder that holds `name`, unless that folder is write-only and so cannot be opened.
+[[nodiscard]] Status SyncFolderOf(const std::string& name);
+
+// Creates a folder and its missing parents durably. Root leaves them to the parent's owner.
+[[nodiscard]] Status MakeFolders(const std::string& folder, mode_t mode = 0777);
+
+// Writes a file, a pipe or a device in place, and durably. After a failure it holds nothing of use.
+[[nodiscard]] Status WriteFile(const std::string& name, std::string_view bytes);
+
+// A file of metrics is for everybody, because its collector runs as another user.
+enum class Readers : uint8_t { kOwner, kByUmask, kEverybody };
+
+// Replaces a small file durably, so that a reader or a crash finds the old or the new content.
+// The draft is `name` with `suffix`. Processes that may write at once need different suffixes.
+[[nodiscard]] Status ReplaceFile(const std::string& name, std::string_view bytes, Readers readers,
+                                 const std::string& suffix = ".kvctl-tmp");
 
 // The size of a regular file; 0 for anything else.
 [[nodiscard]] uint64_t SizeOfFile(const std::string& name);

@@ -14,6 +14,7 @@
 
 #include "client/backup/create.h"
 #include "client/backup/verify.h"
+#include "client/files/file.h"
 #include "client/kvctl/backup/backup_access.h"
 #include "client/kvctl/backup/backup_plan.h"
 #include "client/kvctl/backup/backup_source.h"
@@ -207,8 +208,8 @@ Result<> ReportCreated(Session& session, const CommandLine& line, const backup::
     NoteIfPattern(session, {.prefix = prefix});
   }
   if (const std::string* file = line.Value("metrics-file")) {
-    const Status written =
-        ReplaceFile(*file, BackupMetrics(created.backup.manifest), FileReaders::kEverybody);
+    const Status written = files::ReplaceFile(*file, BackupMetrics(created.backup.manifest),
+                                              files::Readers::kEverybody);
     KVD_RETURN_IF_ERROR(
         FromLocal(Annotate(written, "the backup is complete, but --metrics-file failed")));
   }

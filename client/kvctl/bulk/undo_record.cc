@@ -17,7 +17,6 @@
 #include "client/backup/piece.h"
 #include "client/files/file.h"
 #include "client/kvctl/bulk/bulk.h"
-#include "client/kvctl/cli/replace_file.h"
 #include "common/bytes.h"
 
 namespace kvd::kvctl {
@@ -121,9 +120,7 @@ UndoRecord UndoRecord::Next(const std::string& folder, const std::vector<UndoRec
 }
 
 Status UndoRecord::Create(JournalWriter& writer) {
-  std::error_code error;
-  std::filesystem::create_directories(folder, error);
-  if (error) return Annotate(files::ErrnoStatus(error.value()), "write " + folder);
+  KVD_RETURN_IF_ERROR(files::MakeFolders(folder));
   while (mkdir(path().c_str(), 0700) != 0) {
     if (errno != EEXIST) return Annotate(files::ErrnoStatus(errno), "write " + path());
     name = Next(folder, {*this}, began_at).name;
@@ -143,8 +140,7 @@ Status UndoRecord::WriteHead() const {
   out.U64(standby.copy_id).U8(standby.promoted_at ? 1 : 0);
   if (standby.promoted_at) out.U64(*standby.promoted_at);
   out.U64(journal_bytes).U8(is_finished ? 1 : 0).U8(is_undone ? 1 : 0);
-  KVD_RETURN_IF_ERROR(ReplaceFile(path() + "/head", EncodeFrame(out.bytes()), FileReaders::kOwner));
-  return files::SyncFolder(path());
+  return files::ReplaceFile(path() + "/head", EncodeFrame(out.bytes()), files::Readers::kOwner);
 }
 
 // What an error leaves is removed by a later command, when its lifetime is over.

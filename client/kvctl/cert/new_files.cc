@@ -29,9 +29,7 @@ class FileCreator {
       }
       KVD_RETURN_IF_ERROR(MakeFile(root / file.path, file));
     }
-    for (const Path& path : created_) {
-      KVD_RETURN_IF_ERROR(files::SyncFolder(path.has_parent_path() ? path.parent_path() : "."));
-    }
+    for (const Path& path : created_) KVD_RETURN_IF_ERROR(files::SyncFolderOf(path));
     return OkStatus();
   }
 

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <system_error>
 
+#include "client/files/file.h"
 #include "client/kvctl/term/console.h"
 
 namespace kvd::kvctl {
@@ -40,11 +41,12 @@ std::optional<Contexts> Parse(const std::string& text) {
   return contexts;
 }
 
-// The path of kvctl's `file` by the XDG Base Directory Specification; empty if no folder is set.
+// The path of kvctl's `file` by the XDG Base Directory Specification, which ignores a relative
+// `variable`. Empty if no folder is set.
 std::string FileAt(const Variables& environment, std::string_view variable,
                    std::string_view in_home, std::string_view file) {
   const std::string folder = environment(variable).value_or("");
-  if (!folder.empty()) return fmt::format("{}/kvctl/{}", folder, file);
+  if (folder.starts_with('/')) return fmt::format("{}/kvctl/{}", folder, file);
   const std::string home = environment("HOME").value_or("");
   return home.empty() ? "" : fmt::format("{}/{}/kvctl/{}", home, in_home, file);
 }
@@ -71,15 +73,11 @@ StatusOr<Contexts> LoadContexts(const std::string& file) {
 }
 
 Status SaveContexts(const std::string& file, const Contexts& contexts) {
-  std::error_code error;
-  std::filesystem::create_directories(std::filesystem::path(file).parent_path(), error);
+  KVD_RETURN_IF_ERROR(files::MakeFolders(std::filesystem::path(file).parent_path()));
   const nlohmann::ordered_json object = {{"contexts", contexts.saved},
                                          {"current", contexts.current}};
-  const std::string next = fmt::format("{}.new.{}", file, getpid());
-  if (Status written = WriteFile(next, object.dump(2) + "\n"); !written.ok()) return written;
-  std::filesystem::rename(next, file, error);
-  if (!error) return OkStatus();
-  return MakeStatus(StatusCode::kUnknown, fmt::format("write {}: {}", file, error.message()));
+  return files::ReplaceFile(file, object.dump(2) + "\n", files::Readers::kByUmask,
+                            fmt::format(".new.{}", getpid()));
 }
 
 }  // namespace kvd::kvctl

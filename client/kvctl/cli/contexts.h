@@ -39,7 +39,7 @@ using Variables = std::function<std::optional<std::string>(std::string_view name
 // Reads the saved contexts; a missing file means none. Errors name the file and say what to do.
 [[nodiscard]] StatusOr<Contexts> LoadContexts(const std::string& file);
 
-// Replaces the file atomically, and creates missing folders.
+// Replaces the file atomically and durably, and creates missing folders.
 [[nodiscard]] Status SaveContexts(const std::string& file, const Contexts& contexts);
 
 }  // namespace kvd::kvctl

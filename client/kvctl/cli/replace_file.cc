@@ -1,13 +1,11 @@
 #include "client/kvctl/cli/replace_file.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <unistd.h>
 
 #include <filesystem>
 #include <system_error>
 
-#include "client/files/file.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
@@ -24,17 +22,6 @@ Result<> CheckReplaceable(std::string_view option, const std::string& name,
   return UsageFailure(
       fmt::format("--{}: {} cannot be replaced; name a regular file in a writable folder", option,
                   config::InQuotes(name)));
-}
-
-Status ReplaceFile(const std::string& name, std::string_view bytes, FileReaders readers) {
-  const std::string temporary = name + ".kvctl-tmp";
-  std::error_code ignored;
-  std::filesystem::remove(temporary, ignored);
-  files::File file;
-  KVD_RETURN_IF_ERROR(file.Open(temporary, O_WRONLY | O_CREAT | O_EXCL));
-  if (readers == FileReaders::kEverybody) KVD_RETURN_IF_ERROR(file.MakeWorldReadable());
-  KVD_RETURN_IF_ERROR(file.Write(bytes));
-  return file.CommitAs(name);
 }
 
 }  // namespace kvd::kvctl

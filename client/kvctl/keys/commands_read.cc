@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include "client/files/file.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/result.h"
@@ -20,7 +21,8 @@ Result<> WriteToFile(Session& session, const std::string& file, const EntryView&
                      bool with_meta) {
   const Format format = session.settings().output;
   const Format as = session.json() || format == Format::kTable ? Format::kRaw : format;
-  KVD_RETURN_IF_ERROR(FromLocal(WriteFile(file, RenderValue(*entry.value, as, /*as_line=*/false))));
+  KVD_RETURN_IF_ERROR(
+      FromLocal(files::WriteFile(file, RenderValue(*entry.value, as, /*as_line=*/false))));
   EntryView meta = entry;
   meta.value = std::nullopt;
   if (session.json()) return session.Print(EntryJson(meta));

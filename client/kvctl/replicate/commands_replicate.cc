@@ -10,6 +10,7 @@
 #include <system_error>
 #include <utility>
 
+#include "client/files/file.h"
 #include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
@@ -39,8 +40,7 @@ Result<std::string> CopyStateFileOf(const Session& session, const CommandLine& l
   if (const std::string* name = line.Value("state")) return *name;
   const auto folder = std::filesystem::path(session.settings().history_file).parent_path();
   if (folder.empty()) return UsageFailure("replicate: HOME is not set; add --state FILE");
-  std::error_code ignored;  // StateFile::Open() reports a folder that is missing.
-  std::filesystem::create_directories(folder, ignored);
+  files::MakeFolders(folder).IgnoreError();  // StateFile::Open() reports a folder that is missing.
   const uint64_t hash = Hash64(NameOfTarget(session) + " " + prefix);
   return (folder / fmt::format("replicate-{:016x}.json", hash)).string();
 }

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include "client/files/file.h"
 #include "client/kvctl/bulk/bulk.h"
-#include "client/kvctl/cli/replace_file.h"
 #include "client/kvctl/replicate/second_cluster.h"
 #include "client/kvctl/transfer/cluster_clock.h"
 #include "client/kvctl/watch/patient_watch.h"
@@ -141,8 +141,9 @@ Result<> CopyMonitor::Show(const CopyReport& report) {
 // The copy matters more than its metrics, and an alert notices a file that is no longer written.
 void CopyMonitor::WriteMetrics(const CopyReport& report) {
   if (metrics_.file.empty()) return;
-  const Status written = ReplaceFile(
-      metrics_.file, CopyMetrics(report, metrics_.labels, WallClockNow()), FileReaders::kEverybody);
+  const Status written =
+      files::ReplaceFile(metrics_.file, CopyMetrics(report, metrics_.labels, WallClockNow()),
+                         files::Readers::kEverybody);
   if (!written.ok() && !metrics_fail_) {
     session_.Warn("LOCAL_FILE", "--metrics-file: " + Message(written) + "; copying goes on");
   }

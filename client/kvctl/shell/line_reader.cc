@@ -9,8 +9,8 @@
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
-#include <system_error>
 
+#include "client/files/file.h"
 #include "client/formats/words.h"
 #include "client/kvctl/term/interrupt.h"
 #include "client/kvctl/term/layout.h"
@@ -101,9 +101,7 @@ class LineReader::Editor {
     HistEvent event{};
     history(history_.get(), &event, H_ENTER, line.c_str());
     if (options_.history_file.empty()) return;
-    std::error_code ignored;
-    std::filesystem::create_directories(std::filesystem::path(options_.history_file).parent_path(),
-                                        ignored);
+    files::MakeFolders(std::filesystem::path(options_.history_file).parent_path()).IgnoreError();
     history(history_.get(), &event, H_SAVE, options_.history_file.c_str());
   }
 

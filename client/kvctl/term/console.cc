@@ -170,13 +170,4 @@ StatusOr<std::string> ReadFile(const std::string& file, size_t limit) {
   return bytes;
 }
 
-Status WriteFile(const std::string& file, std::string_view bytes) {
-  const int fd = open(file.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);  // NOLINT
-  if (fd < 0) return Annotate(files::ErrnoStatus(errno), "write " + file);
-  Status written = files::WriteAll(fd, bytes);
-  // Some file systems report a full disk only here.
-  if (close(fd) != 0 && written.ok()) written = files::ErrnoStatus(errno);
-  return Annotate(written, "write " + file);
-}
-
 }  // namespace kvd::kvctl

@@ -97,7 +97,4 @@ class StandardConsole final : public Console {
 // Reads the file to its end, but no more than `limit` + 1 bytes. Errors name the file.
 [[nodiscard]] StatusOr<std::string> ReadFile(const std::string& file, size_t limit);
 
-// Replaces the file's content; on failure the file holds nothing of use. Errors name the file.
-[[nodiscard]] Status WriteFile(const std::string& file, std::string_view bytes);
-
 }  // namespace kvd::kvctl

@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <filesystem>
 #include <sstream>
 
 #include "client/kvctl/term/console.h"
@@ -64,12 +63,9 @@ Status ExportFile::Unstage(uint64_t bytes) {
 
 Status ExportFile::Checkpoint() {
   KVD_RETURN_IF_ERROR(partial_.Sync());
-  files::File next;
-  KVD_RETURN_IF_ERROR(
-      next.Open(checkpoint_name() + ".new", O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW));
-  KVD_RETURN_IF_ERROR(next.Write(fmt::format("{} {} {} {} {} {}\n", kCheckpointFormat, cluster_id_,
-                                             bytes_, keys_, position_, format_)));
-  KVD_RETURN_IF_ERROR(next.CommitAs(checkpoint_name()));
+  const std::string line = fmt::format("{} {} {} {} {} {}\n", kCheckpointFormat, cluster_id_,
+                                       bytes_, keys_, position_, format_);
+  KVD_RETURN_IF_ERROR(files::ReplaceFile(checkpoint_name(), line, files::Readers::kOwner, ".new"));
   is_begun_ = true;
   next_checkpoint_at_ = std::chrono::steady_clock::now() + std::chrono::seconds(1);
   return OkStatus();
@@ -79,10 +75,7 @@ Status ExportFile::Finish() {
   KVD_RETURN_IF_ERROR(OpenPartial());
   KVD_RETURN_IF_ERROR(partial_.CommitAs(name_));
   unlink(checkpoint_name().c_str());
-  const std::filesystem::path folder = std::filesystem::path(name_).parent_path();
-  const std::string path = folder.empty() ? "." : folder.string();
-  // Syncing a folder requires read permission, so skip it if the folder is write-only.
-  return access(path.c_str(), R_OK) == 0 ? files::SyncFolder(path) : OkStatus();
+  return files::SyncFolderOf(name_);
 }
 
 Status ExportFile::OpenPartial() {

@@ -78,7 +78,7 @@ Result<> CopyEnding::RemoveStateFile() {
   }
   if (!text.ok()) return text.status();
   if (OwnState(*text)) std::filesystem::remove(file.name(), error);
-  if (!error) return Ok();
+  if (!error) return FromLocal(files::SyncFolderOf(file.name()));
   return LocalFailure(Annotate(files::ErrnoStatus(error.value()), "remove " + file.name()));
 }
 

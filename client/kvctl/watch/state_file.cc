@@ -34,9 +34,8 @@ Result<std::string> StateFile::Open(std::string_view option, const std::string& 
   return LocalFailure(content.status());
 }
 
-// The folder is not synced: a command can go on from any earlier content.
 Result<> StateFile::Write(std::string_view content) {
-  KVD_RETURN_IF_ERROR(FromLocal(ReplaceFile(name_, content, FileReaders::kOwner)));
+  KVD_RETURN_IF_ERROR(FromLocal(files::ReplaceFile(name_, content, files::Readers::kOwner)));
   machine::LeaveToOwner(name_);
   since_write_ = {};
   return Ok();

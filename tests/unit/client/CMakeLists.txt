@@ -23,6 +23,10 @@ kvd_test(backup_files_test
 target_compile_definitions(backup_files_test
   PRIVATE KVD_FORMAT1="${CMAKE_CURRENT_SOURCE_DIR}/backup/format1")
 
+kvd_test(files_test
+  SOURCES files/file_test.cc
+  DEPS kvd::files)
+
 kvd_test(formats_test
   SOURCES formats/encoding_test.cc formats/import_input_test.cc formats/words_test.cc
   DEPS kvd::formats kvd_test_support)

@@ -8,6 +8,7 @@
 #include <fstream>
 
 #include "client/kvctl/cli/cluster_traces.h"
+#include "client/kvctl/cli/contexts.h"
 #include "client/kvctl/cli/session.h"
 #include "tests/unit/client/kvctl/run_world.h"
 
@@ -131,6 +132,15 @@ TEST_F(RunContextTest, KeptTlsFilesGiveWayToPlaintextOffLoopbackOnlyIfThatIsAllo
   Out({"context", "add", "p", "-e", remote});
   EXPECT_THAT(Err(ExitCode::kUsage, {"--context", "p", "ping"}), HasSubstr("/ca"));
   Out({"--context", "p", "--insecure", "ping"});
+}
+
+TEST_F(RunContextTest, ARelativeXdgFolderIsIgnored) {
+  const auto with = [](const std::string& folder) -> Variables {
+    return [=](std::string_view name) { return name == "HOME" ? "/ann" : folder; };
+  };
+  EXPECT_EQ(ContextsFile(with("here")), "/ann/.config/kvctl/contexts.json");
+  EXPECT_EQ(HistoryFile(with("~/state")), "/ann/.local/state/kvctl/history");
+  EXPECT_EQ(HistoryFile(with("/state")), "/state/kvctl/history");
 }
 
 TEST_F(RunContextTest, ASavedContextOrTheLogOfANodeIsATraceOfACluster) {
