@@ -14,7 +14,8 @@ import time
 from pathlib import Path
 from typing import Iterable, Mapping, NamedTuple, Sequence
 
-ROOT = Path(__file__).resolve().parents[2]
+from harness import ROOT, Port
+
 PATIENCE = 900  # Seconds. Emulation is slow, and the host may be busy.
 WITHOUT_SYNCS = "LD_PRELOAD=/libeatmydata.so"  # Before a command, it makes each sync do nothing.
 SERVE_SHELL = "busybox nc -ll -p 23 -e /bin/sh"  # The /init of a root disk must run this, too.
@@ -124,13 +125,6 @@ def make_image(folder: Path, programs: Mapping[str, Path]) -> Image:
     return Image(next(packages.glob("boot/vmlinuz-*")), initrd, packages)
 
 
-def _reserve_port() -> socket.socket:
-    reserved = socket.socket()
-    reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-    reserved.bind(("127.0.0.1", 0))
-    return reserved
-
-
 class Guest:
     """A running machine. Leaving a `with` block cuts its power.
 
@@ -143,7 +137,7 @@ class Guest:
                  ports: Iterable[int] = (), memory_mib: int = 1536, boot_from: str = "",
                  own_time: bool = True) -> None:
         self._console = console
-        self._ports = {port: _reserve_port() for port in (23, *ports)}
+        self._ports = {port: Port() for port in (23, *ports)}
         forwards = "".join(f",hostfwd=tcp:{self.address(port)}-:{port}" for port in self._ports)
         self._qemu = subprocess.Popen([
             "qemu-system-x86_64", "-accel", "tcg,tb-size=1024", "-cpu", "Nehalem", "-nodefaults",
@@ -168,11 +162,11 @@ class Guest:
 
     def address(self, port: int) -> str:
         """Where this host reaches one of the guest's `ports`, as HOST:PORT."""
-        return f"127.0.0.1:{self._ports[port].getsockname()[1]}"
+        return self._ports[port].address
 
     def output(self, script: str, timeout: float = PATIENCE) -> bytes:
         """What a script prints on standard output, whether or not it succeeds."""
-        with socket.create_connection(self._ports[23].getsockname(), timeout) as link:
+        with socket.create_connection(("127.0.0.1", self._ports[23].number), timeout) as link:
             link.sendall(f"{script}\nexit\n".encode())
             with link.makefile("rb") as answer:
                 return answer.read()
@@ -195,8 +189,6 @@ class Guest:
         """Loses the guest's memory. What its kernel has handed to a disk is kept."""
         self._qemu.kill()
         self._qemu.wait()
-        for reserved in self._ports.values():
-            reserved.close()
 
     def _await_shell(self) -> None:
         deadline = time.monotonic() + PATIENCE

@@ -1,4 +1,16 @@
-"""Takes three large nodes through outages, a replacement, a backup and a restore."""
+"""Takes three large nodes through outages, a replacement, a backup and a restore.
+
+  fill     random values are written. An interrupted fill continues
+  hang     a node hangs for 5 s and goes on. Then it hangs, is killed and starts again
+  away     a node is down for four minutes, and misses a tenth of the size
+  rolling  all nodes restart in turn
+  replace  a node loses its disk, and copies everything at a raised rate
+  verify   the replicas are compared
+  backup   they are backed up at full speed
+  restore  the backup is restored into a second cluster
+  budget   a node is down until storage.log_retention is used up. Another one is then killed and
+           starts again
+"""
 
 import argparse
 import contextlib
@@ -18,7 +30,8 @@ from units import KIB, MIB, duration, size
 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
-        prog="drill", description=__doc__, epilog="KVD_BIN names kvd, which has kvctl beside it.")
+        prog="drill", description=__doc__, epilog="KVD_BIN names kvd, which has kvctl beside it.",
+        formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("size", type=size, help="of each node's values, such as 256MiB or 4GiB")
     parser.add_argument("parts", nargs="*", default=list(PARTS),
                         help=f"default: {' '.join(PARTS)}")
