@@ -32,12 +32,18 @@ PATHS = {
                "tests/redis/clients/ruby/", "server/resp/waiting/"),
     "package": ("CMake", "client/library/", "deploy/", "tests/bench/", "tests/library/",
                 "tests/package/"),
+    "power_cuts": ("tests/machines/",),
 }
 # The steps of every run check these completely.
 _CHECKED_ALWAYS = ("client/go/", "client/node/", "client/python/")
 # A few lines change a format, or take an include from many sources. Each counts as this many.
 _FAR_REACHING = 100
 _FORMATS = ("common/features.h", "proto/kvd/peer/")
+# What writes files that must survive a power cut.
+WRITES_FILES = ("server/storage/", "server/daemon/data/", "server/driver/",
+                "server/partition/recovery/", "client/backup/", "client/files/",
+                "client/kvctl/bulk/undo_", "client/kvctl/cert/", "client/kvctl/cli/contexts.",
+                "client/kvctl/transfer/export_file.")
 _SERVER = ("server/", "common/", "config/", "proto/")  # What kvd is compiled from.
 
 
@@ -97,7 +103,10 @@ def pick(checkout: Path) -> Steps:
     changed = _changed_lines(checkout, commits)
     most_changed = _most_changed(checkout, commits, changed)
     required = [_sanitized_server(changed) or most_changed]
-    required += [step for step in _named_by_trailer(checkout, commits) if step not in required]
+    further = _named_by_trailer(checkout, commits)
+    if any(path.startswith(WRITES_FILES) and step_of(path) for path in changed):
+        further.append("power_cuts")
+    required += [step for step in dict.fromkeys(further) if step not in required]
     return Steps(required, [] if most_changed in required else [most_changed])
 
 

@@ -2,7 +2,7 @@ import os
 import re
 from pathlib import Path
 
-from costly_step import PATHS, pick
+from costly_step import PATHS, WRITES_FILES, pick
 from sample_checkout import RepositoryTest
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -37,6 +37,15 @@ class CostlyStepTest(RepositoryTest):
         self.commit("server/node/node.cc", 50)
         self.assertEqual(pick(self.root), (["memory", "alone"], []))
 
+    def test_one_line_of_code_that_writes_files_adds_the_power_cuts(self):
+        self.commit("server/node/node.cc", 50)
+        self.commit("server/storage/README.md", 1)
+        self.assertEqual(pick(self.root), (["memory"], []))
+        self.commit("client/files/file.cc", 1)
+        self.assertEqual(pick(self.root), (["memory", "power_cuts"], []))
+        self.commit("server/storage/files.cc", 1, "mend\n\nCI-Step: power_cuts")
+        self.assertEqual(pick(self.root), (["memory", "power_cuts"], []))
+
     def test_a_format_and_a_removed_include_outweigh_other_lines(self):
         self.commit("server/node/node.h", 50, line='#include "part.h"')
         self.commit("common/features.h", 1)
@@ -62,6 +71,6 @@ class CostlyStepTest(RepositoryTest):
 
     def test_the_table_has_the_steps_of_ci_and_paths_that_exist(self):
         script = (ROOT / ".ci/run").read_text(encoding="utf-8")
-        self.assertEqual(re.search(r"costly=\((.*?)\)", script)[1].split(), list(PATHS))
-        for prefix in sum(PATHS.values(), ()):
+        self.assertEqual(re.search(r"costly=\((.*?)\)", script, re.S)[1].split(), list(PATHS))
+        for prefix in sum(PATHS.values(), WRITES_FILES):
             self.assertTrue(any(ROOT.glob(f"{prefix}*")), prefix)
