@@ -254,8 +254,13 @@ StoreBatch StoreMemory::TakeChanges(PartitionId partition) {
 
 void StoreMemory::OnHandedOn() {
   ++epoch_;
+  Partition& kept = Of(*std::exchange(handing_on_, std::nullopt));
+  // The pieces of a few large values would push out all other rows.
+  for (auto& [generation, table] : kept.values) {
+    if (IsPartTable(generation)) table.EvictNewLargeRows(handing_on_bytes_);
+  }
   handing_on_bytes_ = 0;
-  OnCacheGrown(Of(*std::exchange(handing_on_, std::nullopt)));
+  OnCacheGrown(kept);
 }
 
 std::optional<PartitionId> StoreMemory::NextOverfull() {

@@ -1,5 +1,6 @@
 #include "server/storage/value_table.h"
 
+#include <algorithm>
 #include <cstring>
 #include <new>
 #include <string>
@@ -103,6 +104,16 @@ bool ValueTable::EvictNext(bool may_keep_head) {
 
 void ValueTable::EvictDownTo(size_t clean_rows) {
   while (clean_ > clean_rows) EvictNext();
+}
+
+void ValueTable::EvictNewLargeRows(uint64_t bytes) {
+  constexpr uint32_t kLargeBytes = 16U << 10U;
+  for (size_t at = clean_; at-- > 0 && bytes > 0;) {
+    TableRow& row = *rows_[at];
+    bytes -= std::min(bytes, MemoryOf(row));
+    const bool was_read = row.was_read_.load(std::memory_order_relaxed);
+    if (row.value_bytes_ >= kLargeBytes && !was_read) Remove(row);
+  }
 }
 
 void ValueTable::ForgetHeads() {

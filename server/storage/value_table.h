@@ -111,6 +111,9 @@ class ValueTable {
   // passed the last row. The next call then starts at the first row.
   bool EvictNext(bool may_keep_head = false);
   void EvictDownTo(size_t clean_rows);
+
+  // Evicts the large, unread rows among the `bytes` that became clean last. Keeps no heads.
+  void EvictNewLargeRows(uint64_t bytes);
   void ForgetHeads();
 
   [[nodiscard]] std::span<const OwnedRow> dirty() const { return std::span(rows_).subspan(clean_); }

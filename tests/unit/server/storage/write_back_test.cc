@@ -232,6 +232,21 @@ TEST_P(WriteBackTest, AnswersAsAMapWouldAndKeepsItsLimit) {
   EXPECT_GT(store_.cache_figures().misses, 1000U) << "values were evicted";
 }
 
+TEST_P(WriteBackTest, LargePartsThatNobodyHasReadLeaveTheCacheOnceTheyAreHandedOn) {
+  WriteBackStore store(behind_, {.dirty_bytes = 1U << 20U, .cache_bytes = 1U << 20U}, GetParam());
+  const PartitionId partition{1};
+  StoreBatch batch = PutOf(partition, "key", 1);
+  for (const auto& [key, bytes] : {std::pair("large", 20'000U), std::pair("small", 2000U)}) {
+    batch.Add(StoreBatch::Put{partition, PartTableOf(1), key, {.value = std::string(bytes, 'v')}});
+  }
+  ASSERT_TRUE(store.Write(std::move(batch)).ok());
+  ASSERT_TRUE(store.Flush().ok());
+  EXPECT_EQ((*store.Get(partition, PartTableOf(1), "small"))->value.size(), 2000U);
+  EXPECT_EQ(behind_.gets, 0);
+  EXPECT_EQ((*store.Get(partition, PartTableOf(1), "large"))->value.size(), 20'000U);
+  EXPECT_EQ(behind_.gets, 1);
+}
+
 TEST_P(WriteBackTest, TheHeadOfALargeValueOutlastsItInTheCache) {
   Put(1, "small", 1);
   Put(1, "large", 2, 1000);
