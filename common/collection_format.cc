@@ -25,6 +25,7 @@ constexpr size_t kFormatAt = kMark.size() + sizeof kNoHash + sizeof(Type);
 constexpr uint8_t kFormat = 1;
 constexpr uint8_t kPagedFormat = 2;
 constexpr uint8_t kFormatWithGroups = 3;
+constexpr uint8_t kFormatWithLargeValues = 4;
 constexpr uint64_t kSignBit = uint64_t{1} << 63U;
 
 Status Invalid(std::string_view why) {
@@ -92,9 +93,9 @@ bool AreGroups(const Records& records) {
 
 // server/resp/collections/page_format.h has the form of links and tops.
 uint64_t ReadBytesOfLink(ByteReader& in) {
-  ReadVarint(in);  // The page's number.
-  in.U64();        // Its stamp.
-  ReadVarint(in);  // The number of records.
+  ReadVarint(in);                           // The page's number.
+  in.U64();                                 // Its stamp.
+  if (ReadVarint(in) == 0) ReadVarint(in);  // The number of records, or the size of pieces.
   return ReadVarint(in);
 }
 
@@ -193,12 +194,14 @@ std::optional<Type> TypeOf(std::string_view value) {
   ByteReader in(value.substr(kMark.size()));
   if (in.U32() != kNoHash) return Type::kHash;
   const Type type{in.U8().value_or(0)};
-  if (type > Type::kStream || (type == Type::kHash && in.U8() != kPagedFormat)) return std::nullopt;
+  const uint8_t format = in.U8().value_or(0);
+  if (format == kFormatWithLargeValues && type <= Type::kString) return type;
+  if (type > Type::kStream || (type == Type::kHash && format != kPagedFormat)) return std::nullopt;
   return type;
 }
 
 std::string_view NameOf(Type type) {
-  static constexpr std::array kNames = {"hash", "list", "set", "zset", "stream"};
+  static constexpr std::array kNames = {"hash", "list", "set", "zset", "stream", "string"};
   return kNames[static_cast<size_t>(type)];
 }
 
@@ -209,14 +212,13 @@ std::string_view TypeNameOf(std::string_view value) {
 
 std::string RecordOf(const Element& element) {
   ByteWriter out;
-  out.Reserve(2 * sizeof(uint32_t) + element.key.size() + element.value.size());
+  out.Reserve(kRecordHeadBytes + element.key.size() + element.value.size());
   return out.String(element.key).String(element.value).Take();
 }
 
 Element ElementOf(std::string_view record) {
   const size_t key_bytes = ByteReader(record).U32().value_or(0);
-  return {record.substr(sizeof(uint32_t), key_bytes),
-          record.substr(2 * sizeof(uint32_t) + key_bytes)};
+  return {record.substr(sizeof(uint32_t), key_bytes), record.substr(kRecordHeadBytes + key_bytes)};
 }
 
 std::optional<Records> SplitRecords(std::string_view bytes) {
@@ -257,7 +259,8 @@ bool IsGroupRecord(const Element& element) {
 
 std::string PagedHead::Encode() const {
   ByteWriter out;
-  out.Raw(kMark).Integers(kNoHash, static_cast<uint8_t>(type), kPagedFormat);
+  out.Raw(kMark).Integers(kNoHash, static_cast<uint8_t>(type),
+                          has_large_values ? kFormatWithLargeValues : kPagedFormat);
   return out.Integers(elements, pages, unswept).Take();
 }
 
@@ -265,8 +268,11 @@ std::optional<PagedHead> PagedHeadOf(std::string_view value) {
   const auto type = TypeOf(value);
   if (!type || value.size() < PagedHead::kBytes) return std::nullopt;
   ByteReader in(value.substr(kMark.size()));
-  if (in.U32() != kNoHash || !in.U8() || in.U8() != kPagedFormat) return std::nullopt;
-  return PagedHead{*type, in.U64().value_or(0), in.U64().value_or(0), in.U32().value_or(0)};
+  if (in.U32() != kNoHash || !in.U8()) return std::nullopt;
+  const auto format = in.U8();
+  if (format != kPagedFormat && format != kFormatWithLargeValues) return std::nullopt;
+  return PagedHead{*type, in.U64().value_or(0), in.U64().value_or(0), in.U32().value_or(0),
+                   format == kFormatWithLargeValues};
 }
 
 uint64_t SizeWithPages(std::string_view root) {
@@ -276,6 +282,24 @@ uint64_t SizeWithPages(std::string_view root) {
   uint64_t bytes = ReadBytesBeforeGroups(*head, in);
   if (!in.exhausted()) bytes += ReadBytesOfTop(in);
   return in.exhausted() ? bytes : root.size();
+}
+
+std::optional<uint64_t> LengthOfLargeString(std::string_view root) {
+  const auto head = PagedHeadOf(root);
+  if (!head || head->type != Type::kString) return std::nullopt;
+  return SizeWithPages(root) - EncodeHead(head->type, "", 0).size() -
+         head->elements * kRecordHeadBytes;
+}
+
+std::string_view PieceIn(std::string_view part) {
+  ByteReader in(part);
+  in.Raw(1 + 2 * sizeof(uint64_t) + 1);  // Its format, number, stamp and content.
+  const bool is_leaf = in.U8() == 0;
+  return is_leaf && in.String() ? in.String().value_or("") : "";
+}
+
+bool HasLargeValues(std::string_view root) {
+  return PagedHeadOf(root).value_or(PagedHead()).has_large_values;
 }
 
 bool HasGroups(std::string_view value) {

@@ -28,6 +28,9 @@
 // A large collection of any type has its records in pages, which are parts of its key. Its root
 // begins with a PagedHead, and server/resp/collections/collection.h has the rest.
 //
+// A string that exceeds one value is stored like a large list of its pieces, one in each leaf. The
+// numbers of these leaves ascend with their pieces.
+//
 // Pure. Threading: no shared state.
 #pragma once
 
@@ -44,12 +47,20 @@
 namespace kvd::collection {
 
 // These numbers are stored.
-enum class Type : uint8_t { kHash = 0, kList = 1, kSet = 2, kSortedSet = 3, kStream = 4 };
+enum class Type : uint8_t {
+  kHash = 0,
+  kList = 1,
+  kSet = 2,
+  kSortedSet = 3,
+  kStream = 4,
+  kString = 5
+};
 
 // Whether `value` begins with the mark. If not, it is a string.
 [[nodiscard]] bool IsMarked(std::string_view value);
 
-// Judges by the first bytes. nullopt for a string, and for a type that this release does not know.
+// Judges by the first bytes. nullopt for a string of one value, and for a type that this release
+// does not know.
 [[nodiscard]] std::optional<Type> TypeOf(std::string_view value);
 
 // As Redis calls it: "list", "zset".
@@ -62,6 +73,9 @@ struct Element {
   std::string_view key = {};
   std::string_view value = {};
 };
+
+// What a record has beside its key and its value.
+inline constexpr size_t kRecordHeadBytes = 2 * sizeof(uint32_t);
 
 [[nodiscard]] std::string RecordOf(const Element& element);
 
@@ -84,7 +98,7 @@ inline constexpr char kPendingTag = 'p';
 // Whether it has one of the forms of that sequence.
 [[nodiscard]] bool IsGroupRecord(const Element& element);
 
-// Stored as the mark, `ff ff ff ff`, the type, the format 2, and these numbers.
+// Stored as the mark, `ff ff ff ff`, the type, the format 2 or 4, and these numbers.
 struct PagedHead {
   static constexpr size_t kBytes = 42;
 
@@ -94,6 +108,7 @@ struct PagedHead {
   uint64_t elements = 0;
   uint64_t pages = 0;    // The number of the key's parts.
   uint32_t unswept = 0;  // Subtrees that were trimmed off, and whose pages are still to be removed.
+  bool has_large_values = false;  // The format 4: it is a string, or has had a large element.
 };
 
 // nullopt unless `value` is the root of a collection in pages.
@@ -102,6 +117,15 @@ struct PagedHead {
 // The size of a collection's head and of all records in its pages, which the links in its `root`
 // tell. For any other value it is the size of that value.
 [[nodiscard]] uint64_t SizeWithPages(std::string_view root);
+
+// nullopt unless `root` is that of a large string.
+[[nodiscard]] std::optional<uint64_t> LengthOfLargeString(std::string_view root);
+
+// What a part of a large string holds of it. Empty for an inner page.
+[[nodiscard]] std::string_view PieceIn(std::string_view part);
+
+// Whether `root` needs Feature::kLargeValues.
+[[nodiscard]] bool HasLargeValues(std::string_view root);
 
 // Whether `value` is a stream with consumer groups, or its root. See Feature::kConsumerGroups.
 [[nodiscard]] bool HasGroups(std::string_view value);

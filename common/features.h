@@ -74,6 +74,7 @@ enum class Feature : uint32_t {
   kReplicaCounts = 10,     // A node may ask how many replicas hold a write, for WAIT of Redis.
   kPathChecks = 10,        // Nodes test the paths between them for large packets.
   kRanges = 10,            // Ranges can be held, for snapshots, transactions and atomic watches.
+  kLargeValues = 10,       // A string or an element of the Redis port may exceed one value.
 };
 
 constexpr bool Includes(uint32_t level, Feature feature) {

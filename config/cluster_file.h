@@ -137,6 +137,7 @@ struct RespSettings {
   ScriptErrors script_errors = ScriptErrors::kUndo;
   Duration script_time = std::chrono::seconds(1);
   uint64_t max_command_bytes = 64 * kMiB;
+  std::optional<uint64_t> max_value_bytes = {};  // The default depends on limits.max_value_bytes.
   uint64_t page_bytes = 2 * kKiB;
   std::optional<uint64_t> hash_pages_above = {};  // Unset: limits.max_value_bytes.
 
@@ -146,6 +147,7 @@ struct RespSettings {
 struct LimitSettings {
   uint64_t max_key_bytes = 4 * kKiB;
   uint64_t max_value_bytes = kMiB;
+  bool has_max_value_bytes = false;  // The file names it, so it is the default of resp's too.
   uint64_t max_inflight_bytes = 256 * kMiB;
   uint32_t max_connections = 4096;
   uint32_t max_watches = 20000;

@@ -122,6 +122,9 @@ void AddResp(std::vector<Fact>& out, const RespSettings& resp) {
   if (resp.max_command_bytes != RespSettings().max_command_bytes) {
     out.push_back({"resp.max_command_bytes", FormatSize(resp.max_command_bytes)});
   }
+  if (resp.max_value_bytes) {
+    out.push_back({"resp.max_value_bytes", FormatSize(*resp.max_value_bytes)});
+  }
   if (resp.page_bytes != RespSettings().page_bytes) {
     out.push_back({"resp.page_bytes", FormatSize(resp.page_bytes)});
   }
@@ -135,7 +138,9 @@ void AddResp(std::vector<Fact>& out, const RespSettings& resp) {
 
 void AddTuning(std::vector<Fact>& out, const ClusterFile& file) {
   out.push_back({"limits.max_key_bytes", FormatSize(file.limits.max_key_bytes)});
-  out.push_back({"limits.max_value_bytes", FormatSize(file.limits.max_value_bytes)});
+  if (file.limits.has_max_value_bytes) {  // Naming even the default bounds resp.max_value_bytes.
+    out.push_back({"limits.max_value_bytes", FormatSize(file.limits.max_value_bytes)});
+  }
   out.push_back({"limits.max_inflight_bytes", FormatSize(file.limits.max_inflight_bytes)});
   out.push_back({"limits.max_connections", fmt::format("{}", file.limits.max_connections)});
   out.push_back({"limits.max_watches", fmt::format("{}", file.limits.max_watches)});

@@ -234,6 +234,7 @@ void ReadResp(Section in, RespSettings& out) {
   Set(out.script_errors, in.OneOf("script_errors", kScriptErrors));
   Set(out.script_time, in.Interval("script_time", {milliseconds(20), seconds(5)}));
   Set(out.max_command_bytes, in.Size("max_command_bytes", {64 * kMiB, 256 * kMiB}));
+  Set(out.max_value_bytes, in.Size("max_value_bytes", {1, 128 * kMiB}));
   Set(out.page_bytes, in.Size("page_bytes", {64, 64 * kKiB}));
   Set(out.hash_pages_above, in.Size("hash_pages_above", {0, 4 * kMiB}));
   for (Section& user : in.Each("users")) ReadUser(std::move(user), out.users.emplace_back());
@@ -242,7 +243,9 @@ void ReadResp(Section in, RespSettings& out) {
 
 void ReadLimits(Section in, LimitSettings& out) {
   Set(out.max_key_bytes, in.Size("max_key_bytes", {1, 4 * kKiB}));
-  Set(out.max_value_bytes, in.Size("max_value_bytes", {1, 4 * kMiB}));
+  const auto max_value_bytes = in.Size("max_value_bytes", {1, 4 * kMiB});
+  Set(out.max_value_bytes, max_value_bytes);
+  out.has_max_value_bytes = max_value_bytes.has_value();
   Set(out.max_inflight_bytes, in.Size("max_inflight_bytes", {8 * kMiB, kTiB}));
   Set(out.max_connections, in.Number("max_connections", {1, 1'000'000}));
   Set(out.max_watches, in.Number("max_watches", {0, 1'000'000}));

@@ -78,7 +78,9 @@ std::string Print(const ClusterFile& file, std::string out) {
   AppendSection(out, facts, "tls");
   AppendAuth(out, facts, file.auth);
   AppendResp(out, facts, file.resp);
-  for (const char* section : {"limits", "timeouts", "rebalance", "storage", "log", "debug"}) {
+  AppendSection(out, facts, "limits");
+  if (!file.limits.has_max_value_bytes) out += "  # max_value_bytes: 1MiB\n";
+  for (const char* section : {"timeouts", "rebalance", "storage", "log", "debug"}) {
     AppendSection(out, facts, section);
   }
   return out;

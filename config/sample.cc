@@ -133,6 +133,8 @@ defaults:                        # These keys apply to all nodes. Any key of a n
 #   script_time: 1s                # A script may run for this long, from 20ms to 5s.
 #   max_command_bytes: 64MiB       # A command, script or transaction may read and handle this much,
 #                                  # from 64MiB to 256MiB.
+#   max_value_bytes: 32MiB         # Strings and elements above limits.max_value_bytes are stored in
+#                                  # parts, up to this size. If that key is set, it is the default.
 #   page_bytes: 2KiB               # Large collections get pages of this size, from 64 to 64KiB. A
 #                                  # list, set, sorted set or stream is large above four times this.
 #   hash_pages_above: 1MiB         # A hash above this size is stored in pages. The default is
@@ -146,7 +148,7 @@ defaults:                        # These keys apply to all nodes. Any key of a n
 
 limits:
   max_key_bytes: 4KiB            # Longer keys are refused. The maximum is 4KiB.
-  max_value_bytes: 1MiB          # Larger values are refused. The maximum is 4MiB.
+  # max_value_bytes: 1MiB        # Larger values are refused. The maximum is 4MiB.
   max_inflight_bytes: 256MiB     # Requests in flight may take this much memory. Further ones are
                                  # refused as OVERLOADED, with a time to wait.
   max_connections: 4096          # A node accepts this many connections of clients, and closes

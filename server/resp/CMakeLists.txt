@@ -3,12 +3,14 @@ pkg_search_module(LUA REQUIRED IMPORTED_TARGET GLOBAL lua5.1 lua-5.1 lua<5.2)
 kvd_module(server/resp
   SOURCES codec/message.cc codec/output_buffer.cc codec/reply.cc codec/request_parser.cc
           codec/words.cc
-          collections/collection.cc collections/members.cc collections/page.cc
-          collections/page_cache.cc collections/page_format.cc collections/sequence.cc
+          collections/collection.cc collections/large_string.cc collections/members.cc
+          collections/page.cc collections/page_cache.cc collections/page_format.cc
+          collections/sequence.cc
           commands/arguments.cc commands/bit_fields.cc commands/bits.cc commands/command.cc
           commands/errors.cc commands/expiry.cc commands/glob.cc commands/key_names.cc
           commands/key_table.cc commands/keys.cc commands/numbers.cc commands/page_table.cc
-          commands/scan_options.cc commands/strings.cc commands/workspace.cc
+          commands/scan_options.cc commands/string_value.cc commands/strings.cc
+          commands/workspace.cc
           info/census.cc info/statistics.cc
           port/availability.cc port/listeners.cc port/node_backend.cc port/polled_socket.cc
           port/port.cc port/port_cluster.cc port/shared_socket.cc port/socket.cc

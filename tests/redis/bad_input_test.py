@@ -55,14 +55,15 @@ class StrictBadInputTest(BadInputCase):
                 self.assert_error(reply, "^ERR Protocol error")
         self.assertIsNone(self.client("get", "behind-nonsense"))
 
-    def test_a_line_or_a_request_without_end_is_cut_off(self):
-        for head, piece in ((b"GET ", b"a" * MIB),
-                            (b"*2000\r\n", b"$%d\r\n%b\r\n" % (MIB, b"a" * MIB))):
-            client = self.connect()
-            client.socket.sendall(head)
-            with self.assertRaises(ConnectionError):
-                for _ in range(100):
-                    client.socket.sendall(piece)
+    def test_a_line_without_end_is_cut_off(self):
+        with self.assertRaises(ConnectionError):
+            self.client.socket.sendall(b"GET " + b"a" * 100 * MIB)
+
+    def test_a_request_without_end_is_refused_and_skipped(self):
+        self.client.socket.sendall(b"*2000\r\n")
+        for _ in range(100):
+            self.client.socket.sendall(b"$%d\r\n%b\r\n" % (MIB, b"a" * MIB))
+        self.assert_error(self.client.read(), "a request may have 32 MiB")
 
     def test_lengths_that_are_only_announced_take_no_memory(self):
         for _ in range(200):

@@ -97,7 +97,7 @@ class TinyPagesTest(LargeCase):
     def test_an_element_above_its_limit_names_the_limit_and_changes_nothing(self):
         for add, _, _ in TYPES.values():
             words = add.replace("#", "1000").split()[:-1]
-            self.assert_error(self.client(*words, b"v" * MIB), "max_value_bytes")
+            self.assert_error(self.client(*words, b"v" * 33 * MIB), "max_value_bytes")
         self.assertEqual(self.lengths(), {len(NUMBERS)})
 
     def test_expiry_an_overwrite_and_a_trim_leave_no_part(self):

@@ -97,6 +97,9 @@ std::optional<std::string> RenderCollection(std::string_view value) {
 }
 
 std::string DescribeLargeCollection(std::string_view root) {
+  if (const auto length = collection::LengthOfLargeString(root)) {
+    return fmt::format("(large string, {})", FormatBytes(*length));
+  }
   const auto head = collection::PagedHeadOf(root);
   return fmt::format("(large {})", head ? TypeAndSize(head->type, head->elements) : "collection");
 }
@@ -110,7 +113,8 @@ ordered_json LargeCollectionObject(std::string_view key, std::string_view root) 
   object["has_parts"] = true;
   if (const auto head = collection::PagedHeadOf(root)) {
     object["type"] = collection::NameOf(head->type);
-    object["elements"] = head->elements;
+    const auto length = collection::LengthOfLargeString(root);
+    object[length ? "bytes" : "elements"] = length.value_or(head->elements);
   }
   return object;
 }

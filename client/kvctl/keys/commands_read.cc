@@ -7,12 +7,14 @@
 #include <vector>
 
 #include "client/files/file.h"
+#include "client/kvctl/bulk/whole_key.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/keys/commands.h"
 #include "client/kvctl/term/escape.h"
 #include "common/bytes.h"
+#include "common/collection_format.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -74,6 +76,29 @@ Result<> ShowLargeCollection(Session& session, const CommandLine& line, const En
                                         ShowKey(entry.key), description)};
 }
 
+// The parts are those of one moment, so the string may be newer than `entry`.
+Result<> ShowLargeString(Session& session, const CommandLine& line, EntryView entry) {
+  const std::string key(entry.key);
+  std::string value;
+  const auto append = [&](const client::PartsPage& page) -> Result<bool> {
+    if (page.is_first) value.clear();
+    for (const Part& part : page.parts) value += collection::PieceIn(part.value.value_or(""));
+    return collection::LengthOfLargeString(page.root.value).has_value();
+  };
+  KVD_ASSIGN_OR_RETURN(const client::KeyRoot root, BulkKeyReader(session).Read(key, 0, append));
+  const bool has_changed = root.version != entry.version;
+  if (collection::LengthOfLargeString(root.value) != value.size() ||
+      (has_changed && line.Has("atomic"))) {
+    return Failure{.reason = "LARGE_COLLECTION",
+                   .message = fmt::format("key {} {}", ShowKey(key),
+                                          has_changed ? "has changed while it was read; try again"
+                                                      : "is damaged; restore or delete it")};
+  }
+  entry.version = root.version;
+  entry.value = value;
+  return WriteEntry(session, line, entry);
+}
+
 Result<> ShowAnswer(Session& session, const CommandLine& line, const std::string& key,
                     const client::GetAnswer& get) {
   session.Trace("get", get.served);
@@ -86,6 +111,9 @@ Result<> ShowAnswer(Session& session, const CommandLine& line, const std::string
   if (get.entry) {
     entry.version = get.entry->version;
     if (get.entry->has_parts) {
+      if (collection::LengthOfLargeString(get.entry->root)) {
+        return ShowLargeString(session, line, entry);
+      }
       entry.root = get.entry->root;
       return ShowLargeCollection(session, line, entry);
     }

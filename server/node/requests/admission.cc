@@ -226,6 +226,12 @@ std::optional<Refusal> RefuseTooNewOfPort(const Operation& operation,
   if (!topology.Permits(Feature::kConsumerGroups) && std::ranges::any_of(writes, has_groups)) {
     return UntilUpgraded("streams with consumer groups", Feature::kConsumerGroups);
   }
+  const auto is_large = [](const KeyWrite& write) {
+    return write.has_edit() && collection::HasLargeValues(ValidEditOf(write).value);
+  };
+  if (!topology.Permits(Feature::kLargeValues) && std::ranges::any_of(writes, is_large)) {
+    return UntilUpgraded("large strings and elements", Feature::kLargeValues);
+  }
   if (!topology.Permits(Feature::kMessages) &&
       std::ranges::any_of(writes, IsMessageKey, &KeyWrite::key)) {
     return UntilUpgraded("messages", Feature::kMessages);

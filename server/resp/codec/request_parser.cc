@@ -134,17 +134,27 @@ Parsed RequestParser::OnBulkHead(std::string_view line, size_t max_bytes) {
   }
   const auto length = ToInteger(line.substr(1));
   if (!length || *length < 0) return Malformed{"invalid bulk length"};
-  announced_ += std::min(static_cast<size_t>(*length), max_bytes) + kBytesPerWord;
-  if (announced_ > max_bytes) return TooLarge("invalid bulk length", max_bytes);
+  constexpr int64_t kLongestInRedis = int64_t{512} << 20U;
+  if (*length > kLongestInRedis) return TooLarge("invalid bulk length", max_bytes);
   bulk_left_ = static_cast<size_t>(*length) + 2;
+  if (is_skipping_) return NeedsMore{};
+  announced_ += static_cast<size_t>(*length) + kBytesPerWord;
   words_.emplace_back();
-  return NeedsMore{};
+  if (announced_ <= max_bytes) return NeedsMore{};
+  is_skipping_ = true;
+  announced_ = 0;
+  words_ = Words();
+  return Malformed{TooLarge("invalid bulk length", max_bytes).why, /*is_skipped=*/true};
 }
 
 Parsed RequestParser::ReadBulk(std::string_view& input) {
   const std::string_view piece = input.substr(0, bulk_left_);
   input.remove_prefix(piece.size());
   bulk_left_ -= piece.size();
+  if (is_skipping_) {
+    if (bulk_left_ == 0) is_skipping_ = --words_left_ > 0;
+    return NeedsMore{};
+  }
   std::string& word = words_.back().append(piece);
   constexpr size_t kPartBytes = size_t{16} << 10U;
   if (bulk_left_ > 0) {

@@ -24,9 +24,10 @@ class RequestParser {
 
   struct NeedsMore {};
 
-  // Nothing that follows can be trusted, so the connection has to be closed.
+  // Unless it is skipped, nothing that follows can be trusted, and the connection has to be closed.
   struct Malformed {
     std::string why;
+    bool is_skipped = false;  // It is only too large. Further calls drop the rest of it.
   };
 
   // The connection is from an HTTP client. A web page can make a browser send commands in the body.
@@ -35,11 +36,12 @@ class RequestParser {
   using Parsed = std::variant<NeedsMore, Words, Malformed, Http>;
 
   // Takes the bytes of the next request from `input`, or all if it is not complete. A request of
-  // more than `max_bytes` is malformed. REQUIRES: no call has returned Malformed or Http.
+  // more than `max_bytes` is malformed. REQUIRES: no call has asked for closing.
   [[nodiscard]] Parsed Next(std::string_view& input, size_t max_bytes);
 
   // The memory of the request that is not complete.
   [[nodiscard]] size_t bytes() const;
+  [[nodiscard]] size_t announced_bytes() const { return announced_; }
   [[nodiscard]] bool is_within_request() const {
     return !line_.empty() || words_left_ > 0 || bulk_left_ > 0;
   }
@@ -56,6 +58,7 @@ class RequestParser {
   int64_t words_left_ = 0;
   size_t bulk_left_ = 0;  // Of the last word, with its line break.
   size_t announced_ = 0;  // The size of the request, as far as its heads have told it.
+  bool is_skipping_ = false;
 };
 
 }  // namespace kvd::resp

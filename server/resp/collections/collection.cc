@@ -17,9 +17,14 @@ Sequence SequenceOf(Content content, std::vector<std::string_view> records, size
   return {BuildTree(content, std::move(records), page_bytes), page_bytes};
 }
 
+// Any other type has the number of its first sequence's content.
+Content ContentOf(CollectionType type) {
+  return type == CollectionType::kString ? Content::kListElements : static_cast<Content>(type);
+}
+
 size_t AttributeBytesInPages(CollectionType type) {
   if (type == CollectionType::kStream) return collection::StreamAttributes().Encode().size();
-  return type == CollectionType::kList ? 0 : collection::kNumberBytes;
+  return ContentOf(type) == Content::kListElements ? 0 : collection::kNumberBytes;
 }
 
 // The records of a hash, with the hashes of its fields added, or removed if there is no seed.
@@ -62,16 +67,16 @@ Collection::Collection(CollectionType type, uint64_t seed) : Collection({type}, 
   }
 }
 
-// A type has the number of its first sequence's content.
 Collection::Collection(collection::Root root, std::shared_ptr<const std::string> origin,
                        size_t page_bytes)
     : attributes(root.attributes),
-      elements(SequenceOf(static_cast<Content>(root.type), std::move(root.records), page_bytes)),
+      elements(SequenceOf(ContentOf(root.type), std::move(root.records), page_bytes)),
       by_score(SequenceOf(Content::kRanking, std::move(root.records_by_score), page_bytes)),
       groups(SequenceOf(Content::kGroups, std::move(root.records_of_groups), page_bytes)),
       type_(root.type),
       origin_(std::move(origin)),
-      page_bytes_(page_bytes) {}
+      page_bytes_(page_bytes),
+      has_large_values_(root.type == CollectionType::kString) {}
 
 StatusOr<Collection> Collection::Decode(std::shared_ptr<const std::string> value) {
   if (const auto head = collection::PagedHeadOf(*value)) {
@@ -87,6 +92,7 @@ std::optional<Collection> Collection::DecodePaged(const collection::PagedHead& h
   ByteReader in(std::string_view(*value).substr(collection::PagedHead::kBytes));
   Collection paged({head.type}, value, in.U32().value_or(0));
   paged.stored_pages_ = head.pages;
+  paged.has_large_values_ = head.has_large_values;
   paged.next_page_ = in.U64().value_or(0);
   paged.attributes = in.String().value_or("");
   for (Sequence* sequence : {&paged.elements, &paged.by_score}) {
@@ -125,26 +131,30 @@ std::string Collection::Encode() const {
   return value;
 }
 
-Collection::Sealed Collection::Seal(uint64_t stamp) const {
-  PageWriter pages{stamp, next_page_};
+Collection::Sealed Collection::Seal(uint64_t stamp, uint64_t split_above) const {
+  constexpr uint64_t kMostRemovedPieces = 8192;  // More would crowd the commit.
+  PageWriter pages{stamp, next_page_, std::max(split_above, 2 * piece_bytes()), piece_bytes()};
   ByteWriter rest;
   rest.String(attributes).String(EncodeTop(elements.top(), pages));
   if (type_ == CollectionType::kSortedSet) rest.String(EncodeTop(by_score.top(), pages));
   const std::string top_of_groups = EncodeTop(groups.top(), pages);
 
   collection::PagedHead head{type_, size(), stored_pages_ + pages.next_number - next_page_};
+  head.has_large_values = has_large_values_ || pages.has_split;
+  uint64_t pieces = 0;
   for (const auto links :
        {std::span(unswept_), elements.dropped(), by_score.dropped(), groups.dropped()}) {
     for (const PageLink& link : links) {
-      if (link.level == 0) {
-        pages.writes.push_back({link.number});
-        --head.pages;
+      if (link.level == 0 && (!link.is_split() || pieces < kMostRemovedPieces)) {
+        for (uint64_t i = 0; i < link.parts(); ++i) pages.writes.push_back({link.number + i});
+        if (link.is_split()) pieces += link.parts();
       } else {
         WriteLoneLink(link, rest);
         ++head.unswept;
       }
     }
   }
+  head.pages -= std::ranges::count(pages.writes, PartBytes(), &PageWrite::part);
   if (!top_of_groups.empty()) rest.String(top_of_groups);
   std::ranges::sort(pages.writes, {}, &PageWrite::number);
   ByteWriter root(head.Encode());
@@ -185,7 +195,8 @@ bool Collection::Sweep(size_t most, PageSource& source) {
   while (!unswept_.empty() && swept.size() < most) {
     const PageLink link = unswept_.back();
     unswept_.pop_back();
-    swept.push_back({.number = link.number});
+    swept.push_back(link.is_split() ? link : PageLink{.number = link.number});
+    most -= std::min(most, link.parts() - 1);
     if (link.level == 0 || source.IsDamaged(link)) continue;
     if (const Page* page = source.Find(link)) {
       for (const Subtree& child : page->children) unswept_.push_back(child.link);

@@ -1,5 +1,5 @@
-// A hash, list, set, sorted set or stream, decoded. common/collection_format.h says what its
-// elements are, and how it is stored as one value. The root of a collection in pages is
+// A hash, list, set, sorted set, stream or large string, decoded. common/collection_format.h says
+// what its elements are, and how it is stored as one value. The root of a collection in pages is
 //
 //   PagedHead | size of a leaf u32 | next page number u64 | attributes | tops | unswept subtrees
 //
@@ -46,9 +46,9 @@ class Collection {
   // REQUIRES: !is_paged().
   [[nodiscard]] std::string Encode() const;
 
-  // `stamp` must differ from all that the key has had. REQUIRES: is_paged(), it has items, and
-  // no page was missing.
-  [[nodiscard]] Sealed Seal(uint64_t stamp) const;
+  // `stamp` must differ from all that the key has had. A new record of more than `split_above`
+  // becomes a split leaf. REQUIRES: is_paged(), it has items, and no page was missing.
+  [[nodiscard]] Sealed Seal(uint64_t stamp, uint64_t split_above = UINT64_MAX) const;
 
   // See Sequence::UsePages().
   void UsePages(PageSource& source);
@@ -64,6 +64,7 @@ class Collection {
   [[nodiscard]] CollectionType type() const { return type_; }
   [[nodiscard]] size_t size() const { return elements.size(); }
   [[nodiscard]] size_t page_bytes() const { return page_bytes_; }
+  [[nodiscard]] size_t piece_bytes() const { return 8 * page_bytes_; }  // Large strings rely on it.
   [[nodiscard]] bool is_paged() const { return page_bytes_ != 0; }
   [[nodiscard]] bool has_stored_pages() const { return next_page_ > 1; }
   [[nodiscard]] PartNumber next_page() const { return next_page_; }
@@ -100,7 +101,8 @@ class Collection {
   size_t page_bytes_;
   uint64_t stored_pages_ = 0;
   PartNumber next_page_ = 1;
-  std::vector<PageLink> unswept_;  // Those of level 0 go with the next commit.
+  bool has_large_values_ = false;
+  std::vector<PageLink> unswept_;  // Those of level 0 go with the next commits.
 };
 
 }  // namespace kvd::resp

@@ -35,6 +35,10 @@ std::optional<std::string_view> FindMember(const Collection& members, std::strin
   return members.elements.Find(KeyOfMember(members, name));
 }
 
+std::optional<size_t> SizeOfMember(const Collection& members, std::string_view name) {
+  return members.elements.SizeOfValue(KeyOfMember(members, name));
+}
+
 bool PutMember(Collection& members, const Member& member) {
   if (members.type() == CollectionType::kSortedSet) {
     Unrank(members, member.name);

@@ -32,6 +32,9 @@ struct Member {
 [[nodiscard]] std::optional<std::string_view> FindMember(const Collection& members,
                                                          std::string_view name);
 
+// The size of its value, which need not be read for that.
+[[nodiscard]] std::optional<size_t> SizeOfMember(const Collection& members, std::string_view name);
+
 // Returns whether the member is new.
 bool PutMember(Collection& members, const Member& member);
 

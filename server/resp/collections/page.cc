@@ -4,8 +4,6 @@
 #include <iterator>
 #include <utility>
 
-#include "common/collection_format.h"
-
 namespace kvd::resp {
 namespace {
 

@@ -4,12 +4,14 @@
 // Pure. Threading: values. A page that is shared is not changed.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string_view>
 #include <vector>
 
+#include "common/collection_format.h"
 #include "common/parts.h"
 
 namespace kvd::resp {
@@ -30,6 +32,19 @@ struct PageLink {
   // About the size of the page itself.
   [[nodiscard]] uint64_t page_bytes() const { return level == 0 ? bytes : 4096; }
 
+  // Whether it is a leaf of one large record, which is stored in pieces and is never changed.
+  [[nodiscard]] bool is_split() const { return piece_bytes != 0; }
+
+  // Of a leaf: the number of its parts, which are consecutive.
+  [[nodiscard]] uint64_t parts() const { return is_split() ? (bytes - 1) / piece_bytes + 1 : 1; }
+
+  // A piece is stored like a list's leaf with one element.
+  [[nodiscard]] PageLink Piece(uint64_t index) const {
+    const uint64_t size = std::min(piece_bytes, bytes - index * piece_bytes);
+    return {
+        Content::kListElements, 0, number + index, stamp, 1, collection::kRecordHeadBytes + size};
+  }
+
   friend bool operator==(const PageLink&, const PageLink&) = default;
 
   Content content = Content::kFields;
@@ -38,6 +53,7 @@ struct PageLink {
   uint64_t stamp = 0;     // Drawn by the commit that has last changed it.
   uint64_t count = 0;     // Of the records in it or below it.
   uint64_t bytes = 0;
+  uint64_t piece_bytes = 0;
 };
 
 struct Page;

@@ -13,22 +13,35 @@ constexpr uint8_t kPageFormat = 1;
 // No tree reaches these. They bound recursion and sums for a forged one.
 constexpr uint8_t kMaxPageLevel = 64;
 constexpr uint64_t kMaxTreeBytes = uint64_t{1} << 44U;
+constexpr uint64_t kMaxPieces = uint64_t{1} << 20U;
+
+// Members of sets are keys, which every search would have to read.
+bool MaySplit(Content content) {
+  return content == Content::kFields || content == Content::kListElements ||
+         content == Content::kEntries;
+}
 
 void WriteLink(const PageLink& link, ByteWriter& out) {
   WriteVarint(link.number, out);
   out.U64(link.stamp);
-  WriteVarint(link.count, out);
+  if (link.is_split()) WriteVarint(0, out);
+  WriteVarint(link.is_split() ? link.piece_bytes : link.count, out);
   WriteVarint(link.bytes, out);
 }
 
 PageLink ReadLink(Content content, uint8_t level, ByteReader& in) {
-  return {content, level, ReadVarint(in), in.U64().value_or(0), ReadVarint(in), ReadVarint(in)};
+  PageLink link{content, level, ReadVarint(in), in.U64().value_or(0), ReadVarint(in)};
+  if (link.count == 0) link.piece_bytes = ReadVarint(in);
+  if (link.is_split()) link.count = 1;
+  link.bytes = ReadVarint(in);
+  return link;
 }
 
 bool IsPlausible(const PageLink& link) {
-  constexpr uint64_t kLeastRecordBytes = 8;
+  if (link.is_split() && (link.level > 0 || !MaySplit(link.content) || link.parts() > kMaxPieces))
+    return false;
   return link.content <= Content::kGroups && link.level <= kMaxPageLevel && link.count > 0 &&
-         link.count <= link.bytes / kLeastRecordBytes && link.bytes <= kMaxTreeBytes;
+         link.count <= link.bytes / collection::kRecordHeadBytes && link.bytes <= kMaxTreeBytes;
 }
 
 bool BeginsWithScore(std::string_view bytes) {
@@ -118,6 +131,19 @@ std::optional<StoredPage> DecodePage(PartBytes part) {
   return StoredPage{tree->link, std::move(tree->page), std::move(part)};
 }
 
+std::optional<StoredPage> DecodeSplitLeaf(const PageLink& leaf, std::string record,
+                                          bool has_value) {
+  ByteReader in(record);
+  const std::string_view key = in.String().value_or("");
+  if (!in.ok() || (has_value && (!in.String() || !in.exhausted()))) return std::nullopt;
+  const bool fits = leaf.content == Content::kEntries ? key.size() == 2 * collection::kNumberBytes
+                                                      : FitsContent({key}, leaf.content);
+  if (!fits) return std::nullopt;
+  const auto bytes = std::make_shared<const std::string>(has_value ? std::move(record)
+                                                                   : collection::RecordOf({key}));
+  return StoredPage{leaf, std::make_shared<const Page>(Page{{*bytes}}), bytes};
+}
+
 bool HasStampOf(const PageLink& link, std::string_view part) {
   ByteReader in(part);
   return in.U8() == kPageFormat && in.U64() == link.number && in.U64() == link.stamp;
@@ -150,6 +176,9 @@ void PageWriter::WriteBody(const Subtree& tree, ByteWriter& out) {
 PageLink PageWriter::Write(const Subtree& tree) {
   PageLink link = tree.link;
   if (tree.page == nullptr) return link;
+  if (link.level == 0 && link.count == 1 && link.bytes > split_above && MaySplit(link.content)) {
+    return WriteSplit(link, tree.page->records.front());
+  }
   if (link.number == 0) link.number = next_number++;
   link.stamp = stamp;
   ByteWriter out;
@@ -158,6 +187,17 @@ PageLink PageWriter::Write(const Subtree& tree) {
   writes.push_back(
       {link.number, std::make_shared<const std::string>(out.Take()), tree.page->stored});
   return link;
+}
+
+PageLink PageWriter::WriteSplit(PageLink leaf, std::string_view record) {
+  if (leaf.number != 0) writes.push_back({leaf.number});
+  leaf = {leaf.content, 0, next_number, stamp, 1, record.size(), piece_bytes};
+  for (size_t at = 0; at < record.size(); at += piece_bytes) {
+    const std::string piece = collection::RecordOf({.value = record.substr(at, piece_bytes)});
+    (void)Write(BuildTree(Content::kListElements, {piece}, piece_bytes));
+  }
+  has_split = true;
+  return leaf;
 }
 
 }  // namespace kvd::resp

@@ -2,7 +2,8 @@
 //
 //   part   format u8 | number u64 | stamp u64 | body
 //   body   content u8 | level u8 | the records of a leaf, or for each child: link | separator
-//   link   number | stamp u64 | count | bytes
+//   link   number | stamp u64 | count | bytes, or to a split leaf: number | stamp | 0 | piece |
+//   bytes
 //
 // The other numbers of a link, and the length before a separator, are varints. Nothing depends on
 // the key's name or version, so tools copy parts as they are.
@@ -42,6 +43,11 @@ struct StoredPage {
 // Whether `part` has the number and the stamp of `link`.
 [[nodiscard]] bool HasStampOf(const PageLink& link, std::string_view part);
 
+// The split `leaf` with this record. nullopt if that is malformed. Without `has_value`, the record
+// may end behind its key.
+[[nodiscard]] std::optional<StoredPage> DecodeSplitLeaf(const PageLink& leaf, std::string record,
+                                                        bool has_value);
+
 // A link outside of a page has its content and level before it.
 void WriteLoneLink(const PageLink& link, ByteWriter& out);
 [[nodiscard]] std::optional<PageLink> ReadLoneLink(ByteReader& in);
@@ -60,9 +66,14 @@ struct PageWriter {
   // Adds its own page too, if that has changed.
   [[nodiscard]] PageLink Write(const Subtree& tree);
 
+  [[nodiscard]] PageLink WriteSplit(PageLink leaf, std::string_view record);
+
   uint64_t stamp = 0;
   PartNumber next_number = 1;
+  uint64_t split_above = UINT64_MAX;  // The size of a record.
+  uint64_t piece_bytes = 0;
   std::vector<PageWrite> writes = {};
+  bool has_split = false;
 };
 
 }  // namespace kvd::resp

@@ -15,7 +15,11 @@ class PageSource {
 
   // nullptr if the page is not at hand, or is damaged. All that is computed after such a miss is a
   // guess, and must be discarded. Until then a page stays valid, and a missing one stays missing.
+  // The record of a split leaf comes with an empty value.
   [[nodiscard]] virtual const Page* Find(const PageLink& link) = 0;
+
+  // A split leaf with its value.
+  [[nodiscard]] virtual const Page* FindWhole(const PageLink& leaf) = 0;
 
   // Whether a miss of this page is due to damage, so that another try would not help.
   [[nodiscard]] virtual bool IsDamaged(const PageLink& link) const = 0;

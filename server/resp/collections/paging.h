@@ -19,9 +19,18 @@ struct Paging {
     return is_allowed && max_value_bytes >= kLeavesPerValue * Collection::kMinPageBytes;
   }
 
+  [[nodiscard]] bool takes_large_values() const {
+    return gives_pages() && max_large_bytes > max_value_bytes;
+  }
+
+  [[nodiscard]] uint64_t leaf_bytes() const {
+    return std::min(page_bytes, max_value_bytes / kLeavesPerValue);
+  }
+
   // The size of the leaves that it should have; 0: it should be one value.
   [[nodiscard]] size_t PageBytesFor(const Collection& of) const {
-    const uint64_t leaf = std::min(page_bytes, max_value_bytes / kLeavesPerValue);
+    if (of.type() == CollectionType::kString) return of.page_bytes();
+    const uint64_t leaf = leaf_bytes();
     const uint64_t threshold =
         of.type() == CollectionType::kHash ? std::min(hashes_above, max_value_bytes) : 4 * leaf;
     if (of.is_paged()) return of.items() == 0 || of.bytes() < threshold / 2 ? 0 : of.page_bytes();
@@ -33,6 +42,7 @@ struct Paging {
   uint64_t page_bytes = 0;
   uint64_t hashes_above = 0;
   uint64_t max_value_bytes = 0;
+  uint64_t max_large_bytes = 0;  // resp.max_value_bytes
 };
 
 }  // namespace kvd::resp

@@ -55,7 +55,7 @@ void PrefetchAround(std::span<const Subtree> children, size_t index, uint64_t by
     for (const size_t near : {index + distance, index - distance}) {
       if (near >= children.size() || children[near].page != nullptr) continue;
       const PageLink& link = children[near].link;
-      if (link.page_bytes() > bytes) return;
+      if (link.page_bytes() > bytes || link.is_split()) return;
       bytes -= link.page_bytes();
       source.Prefetch(link);
     }
@@ -66,6 +66,12 @@ void PrefetchAround(std::span<const Subtree> children, size_t index, uint64_t by
 
 Sequence::Sequence(Subtree top, size_t page_bytes)
     : top_(std::move(top)), page_bytes_(page_bytes), first_top_(top_.page) {}
+
+Sequence Sequence::WithoutLargeValues() const {
+  Sequence copy = *this;
+  copy.omits_large_values_ = true;
+  return copy;
+}
 
 const Page* Sequence::Open(const Page& parent, size_t index, uint64_t read_ahead) const {
   const Subtree& child = parent.children[index];
@@ -81,6 +87,7 @@ Page* Sequence::Own(Page& parent, size_t index) {
   if (page != nullptr) return &Unshared(page);
   if (const Page* stored = Open(parent, index)) {
     page = std::make_shared<Page>(*stored);
+    parent.children[index].link.piece_bytes = 0;  // Only in a forged tree was it set.
     work_ += kWorkOfPage;
   }
   return page.get();
@@ -97,7 +104,9 @@ void Sequence::VisitPage(const Page& page, Ranks ranks, uint64_t read_ahead, OnR
   if (page.children.empty())
     return take(std::span(page.records).subspan(ranks.begin, ranks.size()));
   ForChildrenIn(page, ranks, [&](size_t index, Ranks part) {
-    if (const Page* child = Open(page, index, read_ahead))
+    const PageLink& link = page.children[index].link;
+    const bool is_joined = link.is_split() && !omits_large_values_;
+    if (const Page* child = is_joined ? source_->FindWhole(link) : Open(page, index, read_ahead))
       VisitPage(*child, part, read_ahead, take);
   });
 }
@@ -137,12 +146,14 @@ size_t Sequence::BytesWithin(const Subtree& tree, Ranks ranks) const {
 
 Sequence::Location Sequence::Locate(std::string_view key) const {
   const Page* page = top_.page.get();
+  const PageLink* link = &top_.link;
   size_t rank = 0;
   while (!page->children.empty()) {
     const auto later = std::span(page->children).subspan(1);
     const size_t index =
         std::ranges::upper_bound(later, key, {}, &Subtree::separator) - later.begin();
     for (const Subtree& child : std::span(page->children).first(index)) rank += child.link.count;
+    link = &page->children[index].link;
     page = Open(*page, index);
     if (page == nullptr) return {rank};
   }
@@ -150,29 +161,58 @@ Sequence::Location Sequence::Locate(std::string_view key) const {
   const auto found = std::ranges::lower_bound(page->records, key, {}, key_of);
   rank += found - page->records.begin();
   if (found == page->records.end() || key_of(*found) != key) return {rank};
-  return {rank, collection::ElementOf(*found).value};
+  const size_t omitted = link->is_split() ? link->bytes - found->size() : 0;
+  return {rank, collection::ElementOf(*found).value, omitted};
+}
+
+std::optional<std::string_view> Sequence::Find(std::string_view key) const {
+  const auto [rank, value, omitted] = Locate(key);
+  return omitted > 0 ? At(rank).value : value;
+}
+
+std::optional<size_t> Sequence::SizeOfValue(std::string_view key) const {
+  const auto [rank, value, omitted] = Locate(key);
+  return value ? std::optional(value->size() + omitted) : std::nullopt;
 }
 
 bool Sequence::Put(const Element& element) {
-  const auto [rank, value] = Locate(element.key);
-  if (value == element.value) return false;
+  const auto [rank, value, omitted] = Locate(element.key);
+  if (value == element.value && omitted == 0) return false;
   if (value) Erase({rank, rank + 1});
   Insert(rank, element);
   return !value;
 }
 
 bool Sequence::Remove(std::string_view key) {
-  const auto [rank, value] = Locate(key);
+  const auto [rank, value, omitted] = Locate(key);
   if (value) Erase({rank, rank + 1});
   return value.has_value();
 }
 
-void Sequence::Insert(size_t rank, const Element& element) {
+std::string_view Sequence::NewRecord(const Element& element) {
   if (inserted_ == nullptr) inserted_ = std::make_shared<std::forward_list<std::string>>();
   const std::string_view record = inserted_->emplace_front(collection::RecordOf(element));
   work_ += sizeof(std::string) + sizeof(std::string_view) + record.size();
   largest_ = std::max(largest_, record.size());
+  return record;
+}
 
+void Sequence::Replace(size_t rank, const Element& element) {
+  Unshared(top_.page);
+  ReplaceIn(top_, rank, NewRecord(element));
+}
+
+void Sequence::ReplaceIn(Subtree& tree, size_t rank, std::string_view record) {
+  Page& page = *tree.page;
+  if (rank < page.records.size()) page.records[rank] = record;
+  ForChildrenIn(page, {rank, rank + 1}, [&](size_t index, Ranks part) {
+    if (Own(page, index) != nullptr) ReplaceIn(page.children[index], part.begin, record);
+  });
+  Recount(tree);
+}
+
+void Sequence::Insert(size_t rank, const Element& element) {
+  const std::string_view record = NewRecord(element);
   const Growth growth = rank >= size() ? Growth::kBack
                         : rank == 0    ? Growth::kFront
                                        : Growth::kWithin;
@@ -195,8 +235,10 @@ bool Sequence::InsertInto(Subtree& tree, size_t rank, const Insertion& insertion
   } else if (page != nullptr && !AddLeafAtEnd(*page, insertion)) {
     const size_t children = page->children.size();
     const PlaceInChild place = PlaceToInsert(tree, rank, insertion.key);
-    Own(*page, place.index);
-    if (InsertInto(page->children[place.index], place.rank, insertion)) {
+    if (page->children[place.index].link.is_split()) {
+      AddLeafBeside(*page, place.index, /*is_behind=*/place.rank > 0, insertion);
+    } else if (Own(*page, place.index);
+               InsertInto(page->children[place.index], place.rank, insertion)) {
       SplitChild(*page, place.index, page_bytes_, insertion.growth);
     }
     has_grown = page->children.size() > children;
@@ -219,6 +261,18 @@ bool Sequence::AddLeafAtEnd(Page& parent, const Insertion& insertion) const {
   leaf.separator = insertion.key;
   leaves.insert(is_back ? leaves.end() : leaves.begin(), std::move(leaf));
   return true;
+}
+
+// The child at `index` is a split leaf.
+void Sequence::AddLeafBeside(Page& parent, size_t index, bool is_behind,
+                             const Insertion& insertion) const {
+  Subtree& split = parent.children[index];
+  const Page* page = split.link.content != Content::kListElements ? Open(parent, index) : nullptr;
+  const std::string_view key = page != nullptr ? collection::ElementOf(page->records[0]).key : "";
+  Subtree leaf = BuildTree(split.link.content, {insertion.record}, page_bytes_);
+  leaf.separator = is_behind ? SeparatorBetween(key, insertion.key)
+                             : std::exchange(split.separator, SeparatorBetween(insertion.key, key));
+  parent.children.insert(IteratorAt(parent.children, index + (is_behind ? 1 : 0)), std::move(leaf));
 }
 
 void Sequence::Erase(Ranks ranks) {

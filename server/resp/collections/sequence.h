@@ -47,18 +47,27 @@ class Sequence {
   // Needed before any stored page is.
   void UsePages(PageSource& source) { source_ = &source; }
 
+  // A copy for reading, in which the values of split leaves are empty and cost no pages.
+  [[nodiscard]] Sequence WithoutLargeValues() const;
+  [[nodiscard]] bool omits_large_values() const { return omits_large_values_; }
+
   // By rank. Insert() also takes size(). Read() leaves out the elements of missing pages.
   [[nodiscard]] Element At(size_t rank) const;
+  [[nodiscard]] std::string_view KeyAt(size_t rank) const {
+    return WithoutLargeValues().At(rank).key;
+  }
   [[nodiscard]] std::vector<Element> Read(Ranks ranks) const;
   void Insert(size_t rank, const Element& element);
   void Erase(Ranks ranks);
 
+  // Keeps the element's leaf, however large that gets. REQUIRES: `element` has the same key.
+  void Replace(size_t rank, const Element& element);
+
   // By key. REQUIRES: the keys ascend. Seek() gives the number of keys below `key`. Put() returns
   // whether the key is new, and Remove() whether it was there.
   [[nodiscard]] size_t Seek(std::string_view key) const { return Locate(key).rank; }
-  [[nodiscard]] std::optional<std::string_view> Find(std::string_view key) const {
-    return Locate(key).value;
-  }
+  [[nodiscard]] std::optional<std::string_view> Find(std::string_view key) const;
+  [[nodiscard]] std::optional<size_t> SizeOfValue(std::string_view key) const;
   bool Put(const Element& element);
   bool Remove(std::string_view key);
 
@@ -87,6 +96,7 @@ class Sequence {
   struct Location {
     size_t rank = 0;
     std::optional<std::string_view> value = {};
+    size_t omitted = 0;  // The size of the value in a split leaf, for which `value` is empty.
   };
 
   struct Insertion {
@@ -107,7 +117,10 @@ class Sequence {
   // These take a subtree whose page is owned or missing.
   bool InsertInto(Subtree& tree, size_t rank, const Insertion& insertion);
   void EraseFrom(Subtree& tree, Ranks ranks);
+  void ReplaceIn(Subtree& tree, size_t rank, std::string_view record);
 
+  [[nodiscard]] std::string_view NewRecord(const Element& element);
+  void AddLeafBeside(Page& parent, size_t index, bool is_behind, const Insertion& insertion) const;
   [[nodiscard]] bool AddLeafAtEnd(Page& parent, const Insertion& insertion) const;
   void EraseFromChildren(Page& parent, Ranks ranks);
   void MergeIfSparse(Page& parent, size_t index);
@@ -127,6 +140,7 @@ class Sequence {
   std::shared_ptr<const Page> first_top_;
   size_t largest_ = 0;
   size_t work_ = 0;
+  bool omits_large_values_ = false;
 };
 
 }  // namespace kvd::resp

@@ -4,13 +4,13 @@
 #include <array>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "absl/numeric/int128.h"
 #include "server/resp/commands/arguments.h"
 #include "server/resp/commands/command.h"
 #include "server/resp/commands/errors.h"
+#include "server/resp/commands/string_value.h"
 
 namespace kvd::resp {
 namespace {
@@ -28,7 +28,7 @@ struct BitField {
   [[nodiscard]] int64_t Load(std::string_view bytes) const {
     uint64_t bits = 0;
     for (size_t bit = offset; bit < end(); ++bit) {
-      const bool is_set = bit / 8 < bytes.size() && (bytes[bit / 8] & (0x80U >> (bit % 8))) != 0;
+      const bool is_set = (bytes[bit / 8] & (0x80U >> (bit % 8))) != 0;
       bits = 2 * bits + (is_set ? 1 : 0);
     }
     return Wrap(bits);
@@ -104,8 +104,11 @@ std::vector<BitFieldStep> ReadBitFieldSteps(const Words& words, Workspace& keys)
   return steps;
 }
 
-Reply RunBitFieldStep(const BitFieldStep& step, std::string& bytes) {
-  const BitField& field = step.field;
+Reply RunBitFieldStep(const BitFieldStep& step, StringValue& value) {
+  const BitField field{step.field.is_signed, step.field.width, step.field.offset % 8};
+  const size_t size = (field.end() + 7) / 8;
+  std::string bytes = value.Read(step.field.offset / 8, size);
+  bytes.resize(size);
   const int64_t old = field.Load(bytes);
   if (!step.operand) return Reply::Integer(old);
   absl::int128 wanted = *step.operand;
@@ -118,6 +121,7 @@ Reply RunBitFieldStep(const BitFieldStep& step, std::string& bytes) {
   if (nearest != wanted && step.on_overflow == OnOverflow::kFail) return Reply::Null();
   const int64_t stored = field.Wrap(step.on_overflow == OnOverflow::kWrap ? wanted : nearest);
   field.Store(stored, bytes);
+  if (stored != old) value.Write(step.field.offset / 8, bytes);
   return Reply::Integer(step.adds ? stored : old);
 }
 
@@ -130,15 +134,12 @@ Reply RunBitFields(const Words& words, Workspace& keys) {
   }
   if (needed > 0 && !kMayWrite)
     return Reply::Error("ERR BITFIELD_RO only supports the GET subcommand");
-  const std::string* found = keys.FindString(words[1]);
-  if (!keys.Fits(needed)) return {};
-  const std::string_view old = found != nullptr ? *found : std::string_view();
-  std::string bytes(old);
-  bytes.resize(std::max(old.size(), needed));
+  StringValue value(words[1], keys);
+  if (needed > value.size()) value.Write(needed, "");
   keys.Spend(steps.size() * sizeof(Reply));
   Reply results = Reply::Array();
-  for (const BitFieldStep& step : steps) results.items.push_back(RunBitFieldStep(step, bytes));
-  if (bytes != old) keys.PutString(words[1], std::move(bytes));
+  for (const BitFieldStep& step : steps) results.items.push_back(RunBitFieldStep(step, value));
+  value.Store();
   return results;
 }
 

@@ -5,10 +5,10 @@
 #include <bit>
 #include <functional>
 #include <string>
-#include <utility>
 
 #include "server/resp/commands/command.h"
 #include "server/resp/commands/errors.h"
+#include "server/resp/commands/string_value.h"
 
 namespace kvd::resp {
 namespace {
@@ -17,13 +17,10 @@ uint8_t MaskOf(size_t bit) {
   return 0x80U >> (bit % 8);
 }
 
-bool IsSet(std::string_view value, size_t bit) {
-  return bit / 8 < value.size() && (value[bit / 8] & MaskOf(bit)) != 0;
-}
-
-std::string_view BitsOf(std::string_view key, Workspace& keys) {
-  const std::string* value = keys.FindString(key);
-  return value != nullptr ? *value : std::string_view();
+// 0 behind the string's end.
+char ByteWith(size_t bit, const StringValue& value) {
+  const std::string byte = value.Read(bit / 8, 1);
+  return byte.empty() ? '\0' : byte.front();
 }
 
 std::optional<size_t> ToOffset(std::string_view word) {
@@ -34,7 +31,8 @@ std::optional<size_t> ToOffset(std::string_view word) {
 
 Reply GetBit(const Words& words, Workspace& keys) {
   const auto bit = ToOffset(words[2]);
-  return bit ? Reply::Integer(IsSet(BitsOf(words[1], keys), *bit)) : BadBitOffset();
+  if (!bit) return BadBitOffset();
+  return Reply::Integer((ByteWith(*bit, StringValue(words[1], keys)) & MaskOf(*bit)) != 0);
 }
 
 Reply SetBit(const Words& words, Workspace& keys) {
@@ -43,17 +41,20 @@ Reply SetBit(const Words& words, Workspace& keys) {
   if (words[3] != "0" && words[3] != "1") {
     return Reply::Error("ERR bit is not an integer or out of range");
   }
-  std::string value(BitsOf(words[1], keys));
-  if (!keys.Fits(*bit / 8 + 1)) return {};
-  const bool was_set = IsSet(value, *bit);
-  value.resize(std::max(value.size(), *bit / 8 + 1));
-  char& byte = value[*bit / 8];
+  StringValue value(words[1], keys);
+  char byte = ByteWith(*bit, value);
+  const bool was_set = (byte & MaskOf(*bit)) != 0;
   if (was_set != (words[3] == "1")) byte = static_cast<char>(byte ^ MaskOf(*bit));
-  keys.PutString(words[1], std::move(value));
+  value.Write(*bit / 8, {&byte, 1});
+  value.Store();
   return Reply::Integer(was_set);
 }
 
 struct BitRange {
+  [[nodiscard]] std::string BytesIn(const StringValue& value) const {
+    return value.Read(begin / 8, (end + 7) / 8 - begin / 8);
+  }
+
   size_t begin = 0;
   size_t end = 0;
 };
@@ -80,13 +81,13 @@ uint8_t MaskWithin(const BitRange& range, size_t index) {
 
 Reply BitCount(const Words& words, Workspace& keys) {
   if (words.size() == 3) return SyntaxError();
-  const std::string_view value = BitsOf(words[1], keys);
+  const StringValue value(words[1], keys);
   const auto read = ReadBitRange(std::span(words).subspan(2), std::ssize(value));
   if (const auto* error = std::get_if<Reply>(&read)) return *error;
   const auto& range = std::get<BitRange>(read);
   int64_t count = 0;
-  for (size_t index = range.begin / 8; 8 * index < range.end; ++index) {
-    count += std::popcount(static_cast<uint8_t>(value[index] & MaskWithin(range, index)));
+  for (size_t index = range.begin / 8; const char byte : range.BytesIn(value)) {
+    count += std::popcount(static_cast<uint8_t>(byte & MaskWithin(range, index++)));
   }
   return Reply::Integer(count);
 }
@@ -95,15 +96,15 @@ Reply BitPos(const Words& words, Workspace& keys) {
   if (words[2] != "0" && words[2] != "1")
     return Reply::Error("ERR The bit argument must be 1 or 0.");
   const bool seeks_one = words[2] == "1";
-  const std::string_view value = BitsOf(words[1], keys);
+  const StringValue value(words[1], keys);
   const auto read = ReadBitRange(std::span(words).subspan(3), std::ssize(value));
   if (const auto* error = std::get_if<Reply>(&read)) return *error;
   if (!keys.Exists(words[1])) return Reply::Integer(seeks_one ? -1 : 0);
   const auto& range = std::get<BitRange>(read);
-  for (size_t index = range.begin / 8; 8 * index < range.end; ++index) {
-    const auto found =
-        static_cast<uint8_t>((seeks_one ? value[index] : ~value[index]) & MaskWithin(range, index));
+  for (size_t index = range.begin / 8; const char byte : range.BytesIn(value)) {
+    const auto found = static_cast<uint8_t>((seeks_one ? byte : ~byte) & MaskWithin(range, index));
     if (found != 0) return Reply::Integer(8 * index + std::countl_zero(found));
+    ++index;
   }
   // Without an end, a value counts as followed by zeros.
   const bool goes_on = !seeks_one && words.size() < 5 && range.begin < range.end;
@@ -112,11 +113,11 @@ Reply BitPos(const Words& words, Workspace& keys) {
 
 template <typename Operation>
 std::string Combine(std::span<const std::string> sources, Workspace& keys) {
-  std::string result(BitsOf(sources.front(), keys));
+  std::string result = StringValue(sources.front(), keys).Read();
   for (const std::string& source : sources.subspan(1)) {
-    std::string value(BitsOf(source, keys));
+    std::string value = StringValue(source, keys).Read();
     const size_t size = std::max(result.size(), value.size());
-    keys.Spend(size);
+    keys.Spend(size - value.size());  // Reading it has counted the rest.
     if (keys.has_failed()) break;
     result.resize(size);
     value.resize(size);
@@ -139,12 +140,11 @@ Reply BitOp(const Words& words, Workspace& keys) {
   } else if (sources.size() != 1) {
     return Reply::Error("ERR BITOP NOT must be called with a single source key.");
   } else {
-    result = BitsOf(sources.front(), keys);
+    result = StringValue(sources.front(), keys).Read();
     std::ranges::transform(result, result.begin(), std::bit_not<char>());
   }
-  const size_t size = result.size();
-  size == 0 ? keys.Erase(words[2]) : keys.PutString(words[2], std::move(result), Expiry());
-  return Reply::Integer(size);
+  result.empty() ? keys.Erase(words[2]) : keys.PutString(words[2], result, Expiry());
+  return Reply::Integer(result.size());
 }
 
 constexpr std::array kBitCommands = {

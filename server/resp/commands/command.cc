@@ -59,9 +59,12 @@ Reply Call::Run(Workspace& workspace) const {
   workspace.Select(database);
   workspace.Expect(words.size());
   return workspace.Attempt({command->name, flags}, keys, [&] {
-    if (const auto* run = std::get_if<Command::OnKeys>(&command->run))
-      return (*run)(words, workspace);
-    return std::get<Command::OnScript>(command->run)(*this, workspace);
+    const auto* run = std::get_if<Command::OnKeys>(&command->run);
+    if (run == nullptr) return std::get<Command::OnScript>(command->run)(*this, workspace);
+    const Paging& paging = workspace.around().paging;
+    const size_t longest = std::ranges::max_element(words, {}, std::ranges::size)->size();
+    const bool is_too_large = longest > paging.max_large_bytes && paging.takes_large_values();
+    return is_too_large && !workspace.Fits(longest) ? Reply() : (*run)(words, workspace);
   });
 }
 

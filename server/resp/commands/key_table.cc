@@ -70,7 +70,8 @@ bool NeedsEdit(KeyTable::Slot& slot) {
 }
 
 // Leaves the new root in the slot.
-std::string EditFor(KeyTable::Slot& slot, uint64_t stamp, std::vector<KeyTable::Tree>& trees) {
+std::string EditFor(KeyTable::Slot& slot, const KeyTable::Sealing& how,
+                    std::vector<KeyTable::Tree>& trees) {
   Value& value = slot.value();
   const Collection* old = slot.stored.collection();
   partition::Edit edit{.shrinks = old != nullptr && value.size() <= old->bytes()};
@@ -83,14 +84,14 @@ std::string EditFor(KeyTable::Slot& slot, uint64_t stamp, std::vector<KeyTable::
     edit.base = partition::Edit::Base::kKey;
     old_root = slot.stored.Bytes();
   }
-  auto [root, writes] = value.collection()->Seal(stamp);
+  auto [root, writes] = value.collection()->Seal(how.stamp, how.split_above);
   value = Value(std::move(root));
   edit.value = value.Bytes();
   trees.push_back({slot.key, std::move(writes), collection::PagedHeadOf(edit.value)->unswept > 0});
   return EncodeWithPages(std::move(edit), old_root, trees.back().writes);
 }
 
-node::KeyWrite ItemFor(KeyTable::Slot& slot, bool may_patch, uint64_t stamp,
+node::KeyWrite ItemFor(KeyTable::Slot& slot, const KeyTable::Sealing& how,
                        std::vector<KeyTable::Tree>& trees) {
   using Action = node::KeyWrite::Action;
   node::KeyWrite write{.key = std::string(slot.key), .action = Action::kCheck};
@@ -103,8 +104,8 @@ node::KeyWrite ItemFor(KeyTable::Slot& slot, bool may_patch, uint64_t stamp,
     write.action = Action::kTouch;
   } else if (NeedsEdit(slot)) {
     write.action = Action::kEdit;
-    write.value = EditFor(slot, stamp, trees);
-  } else if (auto patch = may_patch ? PatchFor(slot) : std::nullopt) {
+    write.value = EditFor(slot, how, trees);
+  } else if (auto patch = how.may_patch ? PatchFor(slot) : std::nullopt) {
     write.action = Action::kPatch;
     write.value = *std::move(patch);
   } else {
@@ -229,12 +230,12 @@ bool KeyTable::Undo(size_t savepoint) {
   return had_writes;
 }
 
-KeyTable::Commit KeyTable::Seal(bool may_patch, uint64_t stamp) {
+KeyTable::Commit KeyTable::Seal(const Sealing& how) {
   Commit commit;
   for (auto& [key, slot] : slots_) {
     const bool was_read = slot.used_by != 0 && slot.known != Extent::kNothing;
     if (!was_read && !slot.is_changed()) continue;
-    commit.items.push_back(ItemFor(slot, may_patch, stamp, commit.trees));
+    commit.items.push_back(ItemFor(slot, how, commit.trees));
   }
   return commit;
 }

@@ -94,6 +94,12 @@ class KeyTable {
     bool needs_sweep = false;
   };
 
+  struct Sealing {
+    bool may_patch = false;
+    uint64_t stamp = 0;  // See Collection::Seal() for these two.
+    uint64_t split_above = 0;
+  };
+
   struct Commit {
     std::vector<node::KeyWrite> items;  // The writes, with checks of the keys that were only read.
     std::vector<Tree> trees;
@@ -144,8 +150,8 @@ class KeyTable {
   // Whether a key was loaded that is not as the pass took it to be, so that the pass is void.
   [[nodiscard]] bool has_guessed_wrong() const { return has_guessed_wrong_; }
 
-  // Changed pages get `stamp`. REQUIRES: noted keys were loaded, and no page is lacking.
-  [[nodiscard]] Commit Seal(bool may_patch, uint64_t stamp);
+  // REQUIRES: noted keys were loaded, and no page is lacking.
+  [[nodiscard]] Commit Seal(const Sealing& how);
   [[nodiscard]] bool HasWrites() const;
 
   // The keys that the pass has used, and of which at least `extent` was read.

@@ -9,6 +9,7 @@
 #include "server/resp/collections/members.h"
 #include "server/resp/commands/command.h"
 #include "server/resp/commands/errors.h"
+#include "server/resp/commands/string_value.h"
 
 namespace kvd::resp {
 namespace {
@@ -47,8 +48,7 @@ template <Flags kSign>
 Reply Incr(const Words& words, Workspace& keys) {
   Reply step = StepIn(words, kSign);
   if (step.is_error()) return step;
-  const std::string* value = keys.FindString(words[1]);
-  const auto number = value != nullptr ? ToInteger(*value) : 0;
+  const auto number = ToInteger(ReadString(words[1], keys).value_or("0"));
   if (!number) return NotAnInteger();
   Reply sum = IntegerSum(*number, step.number);
   if (!sum.is_error()) keys.PutString(words[1], TextOfSum(sum));
@@ -56,8 +56,7 @@ Reply Incr(const Words& words, Workspace& keys) {
 }
 
 Reply IncrByFloat(const Words& words, Workspace& keys) {
-  const std::string* value = keys.FindString(words[1]);
-  const auto number = value != nullptr ? ToFloat(*value) : 0;
+  const auto number = ToFloat(ReadString(words[1], keys).value_or("0"));
   const auto step = ToFloat(words[2]);
   if (!number || !step) return NotAFloat();
   Reply sum = FloatSum(*number, *step, keys);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "common/bytes.h"
+
 namespace kvd::resp {
 namespace {
 
@@ -14,12 +16,40 @@ constexpr uint64_t kMostBytesUncut = uint64_t{4} << 20U;
 }  // namespace
 
 const Page* PageTable::OfKey::Find(const PageLink& link) {
+  if (link.is_split()) return FindSplit(link, /*with_value=*/false);
   Entry& entry = entries_[link.number];
   if (entry.used_in != table_.pass_) BeginUse(entry, link);
   const StoredPage& stored = entry.stored;
   if (stored.page != nullptr && stored.link == link) return stored.page.get();
   if (stored.link.number != 0) table_.damage_ = {key_, link.number};
   return nullptr;
+}
+
+const Page* PageTable::OfKey::FindSplit(const PageLink& leaf, bool with_value) {
+  StoredPage& found = split_[{leaf.number, with_value}];
+  if (found.page != nullptr) return found.page.get();
+  auto record = Join(leaf, with_value ? leaf.bytes : 1);
+  if (record && !with_value) {
+    record = Join(leaf, collection::kRecordHeadBytes + ByteReader(*record).U32().value_or(0));
+  }
+  if (!record) return nullptr;
+  found = DecodeSplitLeaf(leaf, *std::move(record), with_value).value_or(StoredPage());
+  if (found.page == nullptr) table_.damage_ = {key_, leaf.number};
+  return found.page.get();
+}
+
+std::optional<std::string> PageTable::OfKey::Join(const PageLink& leaf, uint64_t bytes) {
+  std::vector<std::string_view> pieces;
+  uint64_t index = 0;
+  for (; index < leaf.parts() && index * leaf.piece_bytes < bytes; ++index) {
+    const Page* page = Find(leaf.Piece(index));
+    if (page != nullptr) pieces.push_back(collection::ElementOf(page->records.front()).value);
+  }
+  if (pieces.size() < index) return std::nullopt;
+  std::string record;
+  record.reserve(std::min(leaf.bytes, index * leaf.piece_bytes));
+  for (const std::string_view piece : pieces) record += piece;
+  return record;
 }
 
 // Only the first use in a pass asks the cache, which another thread may fill meanwhile.
@@ -69,6 +99,11 @@ void PageTable::OfKey::Replace(Entry& entry, StoredPage stored) {
   table_.held_bytes_ -= entry.bytes();
   entry.stored = std::move(stored);
   table_.held_bytes_ += entry.bytes();
+}
+
+void PageTable::OfKey::BeginPass() {
+  wanted_.clear();
+  split_.clear();
 }
 
 void PageTable::OfKey::ForgetUnused() {

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -36,6 +37,7 @@ class PageTable {
     OfKey(PageTable& table, std::string_view key) : table_(table), key_(key) {}
 
     const Page* Find(const PageLink& link) override;
+    const Page* FindWhole(const PageLink& leaf) override { return FindSplit(leaf, true); }
     [[nodiscard]] bool IsDamaged(const PageLink& link) const override;
     void Prefetch(const PageLink& link) override;
     [[nodiscard]] uint64_t read_ahead() const override;
@@ -46,7 +48,7 @@ class PageTable {
     // Adds the pages that were asked for, unless `stamps` has them. One that is not held gets 0.
     void AddStampsTo(Stamps& stamps) const;
 
-    void BeginPass() { wanted_.clear(); }
+    void BeginPass();
     void ForgetUnused();
 
     [[nodiscard]] const std::map<PartNumber, Wanted>& wanted() const { return wanted_; }
@@ -59,6 +61,10 @@ class PageTable {
       uint32_t used_in = 0;  // The last pass that has asked for it.
     };
 
+    const Page* FindSplit(const PageLink& leaf, bool with_value);
+
+    // The pieces that hold the first `bytes` of its record; nullopt if one is missing.
+    [[nodiscard]] std::optional<std::string> Join(const PageLink& leaf, uint64_t bytes);
     void BeginUse(Entry& entry, const PageLink& link);
     void Replace(Entry& entry, StoredPage stored);
 
@@ -66,6 +72,7 @@ class PageTable {
     const std::string_view key_;
     absl::flat_hash_map<PartNumber, Entry> entries_;
     std::map<PartNumber, Wanted> wanted_;
+    std::map<std::pair<PartNumber, bool>, StoredPage> split_;  // Of this pass, see FindSplit().
   };
 
   explicit PageTable(PageCache& cache) : cache_(cache) {}

@@ -1,6 +1,5 @@
 // GET, SET and the other commands on strings.
 
-#include <algorithm>
 #include <array>
 #include <string>
 #include <utility>
@@ -8,21 +7,13 @@
 #include "server/resp/commands/command.h"
 #include "server/resp/commands/errors.h"
 #include "server/resp/commands/expiry.h"
+#include "server/resp/commands/string_value.h"
 
 namespace kvd::resp {
 namespace {
 
-Reply BulkOrNull(const std::string* value) {
-  return value != nullptr ? Reply::Bulk(*value) : Reply::Null();
-}
-
-std::string StringOrEmpty(std::string_view key, Workspace& keys) {
-  const std::string* value = keys.FindString(key);
-  return value != nullptr ? *value : std::string();
-}
-
 Reply Get(const Words& words, Workspace& keys) {
-  return BulkOrNull(keys.FindString(words[1]));
+  return StringReply(words[1], keys);
 }
 
 struct SetOptions {
@@ -66,8 +57,8 @@ Flags FlagsOfSet(const Words& words) {
 }
 
 bool HasValue(std::string_view key, std::string_view value, Workspace& keys) {
-  const std::string* stored = keys.FindString(key);
-  return stored != nullptr && *stored == value;
+  const StringValue stored(key, keys);
+  return stored.exists() && stored.size() == value.size() && stored.Read() == value;
 }
 
 Reply Set(const Words& words, Workspace& keys) {
@@ -84,7 +75,7 @@ Reply Set(const Words& words, Workspace& keys) {
   if (options->if_exists.has_value() && *options->if_exists != keys.Exists(key)) return old;
   if (options->if_value != nullptr && !HasValue(key, *options->if_value, keys)) return old;
   keys.PutString(key, words[2], expiry);
-  return options->returns_old ? old : Reply::Ok();
+  return options->returns_old ? std::move(old) : Reply::Ok();
 }
 
 template <TimeUnit kUnit>
@@ -113,7 +104,7 @@ Reply MGet(const Words& words, Workspace& keys) {
   Reply values = Reply::Array();
   for (const std::string& key : std::span(words).subspan(1)) {
     const bool is_string = keys.TypeNameOf(key) == "string";
-    values.items.push_back(BulkOrNull(is_string ? keys.FindString(key) : nullptr));
+    values.items.push_back(is_string ? StringReply(key, keys) : Reply::Null());
   }
   return values;
 }
@@ -160,40 +151,33 @@ Reply DelEx(const Words& words, Workspace& keys) {
 }
 
 Reply Append(const Words& words, Workspace& keys) {
-  std::string value = StringOrEmpty(words[1], keys) + words[2];
-  const size_t size = value.size();
-  keys.PutString(words[1], std::move(value));
-  return Reply::Integer(size);
+  StringValue value(words[1], keys);
+  value.Write(value.size(), words[2]);
+  value.Store();
+  return Reply::Integer(value.size());
 }
 
 Reply StrLen(const Words& words, Workspace& keys) {
-  const std::string* value = keys.FindString(words[1]);
-  return Reply::Integer(value != nullptr ? value->size() : 0);
+  return Reply::Integer(StringValue(words[1], keys).size());
 }
 
 Reply SetRange(const Words& words, Workspace& keys) {
   const auto offset = ToInteger(words[2]);
   if (!offset) return NotAnInteger();
   if (*offset < 0) return Reply::Error("ERR offset is out of range");
-  std::string value = StringOrEmpty(words[1], keys);
-  const std::string& part = words[3];
-  const uint64_t end = static_cast<uint64_t>(*offset) + part.size();
-  if (part.empty() || !keys.Fits(end)) return Reply::Integer(value.size());
-  const size_t size = std::max<size_t>(value.size(), end);
-  value.resize(size);
-  value.replace(*offset, part.size(), part);
-  keys.PutString(words[1], std::move(value));
-  return Reply::Integer(size);
+  StringValue value(words[1], keys);
+  if (!words[3].empty()) value.Write(*offset, words[3]);
+  value.Store();
+  return Reply::Integer(value.size());
 }
 
 Reply GetRange(const Words& words, Workspace& keys) {
   const auto start = ToInteger(words[2]);
   const auto end = ToInteger(words[3]);
   if (!start || !end) return NotAnInteger();
-  const std::string* value = keys.FindString(words[1]);
-  if (value == nullptr) return Reply::Bulk("");
-  const auto [first, count] = Slice(*start, *end, std::ssize(*value));
-  return Reply::Bulk(value->substr(first, count));
+  const StringValue value(words[1], keys);
+  const auto [first, count] = Slice(*start, *end, std::ssize(value));
+  return Reply::Bulk(value.Read(first, count));
 }
 
 constexpr KeyPlaces kPairs = {1, -1, 2};

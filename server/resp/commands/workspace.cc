@@ -8,6 +8,7 @@
 #include "common/bytes.h"
 #include "common/features.h"
 #include "common/reserved_keys.h"
+#include "server/resp/collections/large_string.h"
 #include "server/resp/commands/errors.h"
 #include "server/resp/commands/key_names.h"
 
@@ -34,6 +35,7 @@ void Workspace::BeginTask(TaskState task) {
   failure_.reset();
   has_task_failed_ = false;
   work_before_task_ = work_;
+  free_copies_ = around_.paging.max_large_bytes;
   const uint64_t on_port =
       std::min<uint64_t>(kWorkOnPort + around_.max_value_bytes, around_.max_work);
   work_limit_ = work_ + (around_.is_on_port ? on_port : around_.max_work);
@@ -193,11 +195,14 @@ std::optional<Version> Workspace::VersionOf(std::string_view stored_key) {
   return slot->version;
 }
 
-const std::string* Workspace::FindString(std::string_view key) {
-  Value* value = ValueIn(Use(key, Extent::kValue));
-  if (value == nullptr || value->is_string()) return BytesIn(value);
-  Fail(WrongType().text);
-  return nullptr;
+Workspace::FoundString Workspace::FindString(std::string_view key) {
+  Slot* slot = Use(key, Extent::kValue);
+  Value* value = ValueIn(slot);
+  if (value == nullptr) return {};
+  if (value->type() == CollectionType::kString) return {.pieces = CollectionIn(*slot)};
+  if (!value->is_string()) Fail(WrongType().text);
+  const std::string* bytes = failure_ ? nullptr : BytesIn(value);
+  return bytes != nullptr ? FoundString{*bytes} : FoundString();
 }
 
 std::optional<Collection> Workspace::CollectionIn(Slot& slot) {
@@ -237,7 +242,12 @@ Value Workspace::CopyOf(std::string_view key) {
   Slot* slot = Use(key, Extent::kValue);
   Value* value = ValueIn(slot);
   if (value == nullptr) return {};
-  if (!value->is_paged()) return Fits(value->size()) && BytesIn(value) ? value->Encoded() : Value();
+  if (!value->is_paged()) {
+    const bool fits = value->size() <= around_.max_value_bytes ||
+                      FailAsTooLarge("string exceeds maximum allowed size:", value->size(),
+                                     /*is_large=*/false, "");
+    return fits && BytesIn(value) ? value->Encoded() : Value();
+  }
   const auto source = CollectionIn(*slot);
   if (!source) return {};
   if (source->bytes() > around_.max_work) {
@@ -266,14 +276,21 @@ void Workspace::Sweep(std::string_view stored_key) {
   Store(slot, Value(*std::move(tree)), std::nullopt);
 }
 
-void Workspace::PutString(std::string_view key, std::string value, std::optional<Expiry> expiry) {
+void Workspace::PutString(std::string_view key, std::string_view value,
+                          std::optional<Expiry> expiry) {
   if (collection::IsMarked(value)) {
     return Fail(
         "ERR a string may not begin with the 16 bytes that mark a hash or another collection");
   }
   if (!Fits(value.size())) return;
   Spend(value.size());
-  Store(Use(key, expiry ? Extent::kNothing : Extent::kHead), Value(std::move(value)), expiry);
+  Slot* slot = Use(key, expiry ? Extent::kNothing : Extent::kHead);
+  if (slot == nullptr) return;
+  if (value.size() <= around_.max_value_bytes)
+    return Store(slot, Value(std::string(value)), expiry);
+  auto pieces = Collection(CollectionType::kString, 0).Rebuilt(around_.paging.leaf_bytes(), 0);
+  WritePieces(*pieces, 0, value);
+  Store(slot, Value(*std::move(pieces)), expiry);
 }
 
 void Workspace::PutCollection(std::string_view key, Collection value,
@@ -303,16 +320,29 @@ void Workspace::PutCollection(std::string_view key, Collection value,
 bool Workspace::MayStore(std::string_view key, const Collection& value, bool in_pages) {
   const uint64_t bytes = in_pages ? value.elements.largest() : value.bytes();
   if (bytes <= around_.max_value_bytes) return true;
+  const bool is_large = in_pages && around_.paging.takes_large_values() &&
+                        value.type() != CollectionType::kSet &&
+                        value.type() != CollectionType::kSortedSet;
+  // Call::Run() has judged each word. This leaves room for the names of fields.
+  if (is_large && bytes - around_.max_value_bytes <= around_.paging.max_large_bytes) {
+    return Require(Feature::kLargeValues, around_.has_large_values);
+  }
   const char* remedy = in_pages ? "store its data elsewhere"
                        : around_.paging.is_allowed
                            ? "remove elements or split it"
                            : "remove elements or split it, or set limits.large_collections";
-  Fail(
-      fmt::format("ERR {}the {} {} would have {}, and the limit is {} (limits.max_value_bytes); "
-                  "not written, {}",
-                  in_pages ? "an element of " : "", NameOf(value.type()), Cited(key),
-                  FormatBytesBeside(bytes, around_.max_value_bytes),
-                  FormatBytes(around_.max_value_bytes), remedy));
+  const std::string what = fmt::format("{}the {} {} would have", in_pages ? "an element of " : "",
+                                       NameOf(value.type()), Cited(key));
+  return FailAsTooLarge(what, bytes, is_large, fmt::format("; not written, {}", remedy));
+}
+
+// Returns false. `is_large`: which of the two limits was exceeded.
+bool Workspace::FailAsTooLarge(std::string_view what, uint64_t bytes, bool is_large,
+                               std::string_view rest) {
+  const uint64_t limit = is_large ? around_.paging.max_large_bytes : around_.max_value_bytes;
+  Fail(fmt::format("ERR {} {}, and the limit is {} ({}.max_value_bytes){}", what,
+                   FormatBytesBeside(bytes, limit), FormatBytes(limit),
+                   is_large ? "resp" : "limits", rest));
   return false;
 }
 
@@ -360,18 +390,24 @@ void Workspace::Log(LogLevel level, std::string text) {
 
 bool Workspace::Fits(uint64_t value_bytes) {
   if (value_bytes <= around_.max_value_bytes) return true;
-  Fail(
-      fmt::format("ERR string exceeds maximum allowed size: {}, and the limit is {} "
-                  "(limits.max_value_bytes)",
-                  FormatBytesBeside(value_bytes, around_.max_value_bytes),
-                  FormatBytes(around_.max_value_bytes)));
-  return false;
+  const bool is_large = around_.paging.takes_large_values();
+  if (is_large && value_bytes <= around_.paging.max_large_bytes) {
+    return Require(Feature::kLargeValues, around_.has_large_values);
+  }
+  return FailAsTooLarge("string exceeds maximum allowed size:", value_bytes, is_large, "");
 }
 
 void Workspace::LeavePort() {
   if (!around_.is_on_port || has_task_failed_) return;
   needs_worker_ = true;
   FailTask("ERR this takes too long for the port's thread");
+}
+
+void Workspace::SpendOnCopy(uint64_t bytes) {
+  const uint64_t free = bytes > around_.max_value_bytes ? std::min(bytes, free_copies_) : 0;
+  free_copies_ -= free;
+  work_before_task_ += free;
+  Spend(bytes);
 }
 
 void Workspace::Spend(uint64_t bytes) {

@@ -64,6 +64,7 @@ class Workspace {
     bool knows_cluster = true;
     bool has_collections = false;
     bool has_consumer_groups = false;
+    bool has_large_values = false;
     bool keeps_script_errors = false;
     bool is_on_port = false;
     Sandbox* sandbox = nullptr;
@@ -77,6 +78,12 @@ class Workspace {
   struct Access {
     std::string_view verb = {};
     Flags flags = 0;
+  };
+
+  // Both are unset if the key is absent.
+  struct FoundString {
+    std::optional<std::string_view> whole = {};
+    std::optional<Collection> pieces = {};  // Of a large string.
   };
 
   struct Wait {
@@ -185,9 +192,9 @@ class Workspace {
   // The version that was read; nullopt if a command has changed the key since.
   [[nodiscard]] std::optional<Version> VersionOf(std::string_view stored_key);
 
-  // These fail the command at a key of another type. An absent collection is empty, and an absent
-  // string is nullptr. A string stays valid until the command has ended.
-  [[nodiscard]] const std::string* FindString(std::string_view key);
+  // These fail the command at a key of another type. An absent collection is empty. A string is
+  // for a StringValue, and stays valid until the command has ended.
+  [[nodiscard]] FoundString FindString(std::string_view key);
   [[nodiscard]] Collection FindCollection(std::string_view key, CollectionType type);
 
   // The value of any type, with pages of its own, for PutCopy(). Unset if the key is absent.
@@ -198,7 +205,7 @@ class Workspace {
   void Sweep(std::string_view stored_key);
 
   // The key keeps its expiry time, unless `expiry` is set. A void collection deletes it.
-  void PutString(std::string_view key, std::string value, std::optional<Expiry> expiry = {});
+  void PutString(std::string_view key, std::string_view value, std::optional<Expiry> expiry = {});
   void PutCollection(std::string_view key, Collection value, std::optional<Expiry> expiry = {});
   void Erase(std::string_view key);
 
@@ -229,7 +236,7 @@ class Workspace {
     return around_.now_micros + scripts_ + times_told_;
   }
 
-  // Whether a value of this size may be stored. If not, the command fails.
+  // Whether a string of this size may be stored. If not, the command fails.
   [[nodiscard]] bool Fits(uint64_t value_bytes);
 
   // Returns `is_permitted`. If that is false, the command fails, and names the feature's level.
@@ -237,6 +244,10 @@ class Workspace {
 
   // Counts work. Beyond Surroundings::max_work the task fails.
   void Spend(uint64_t bytes);
+
+  // For a value that is copied into a reply. A task may move a large value and also answer with it,
+  // so the size of the largest possible one does not count toward the limit.
+  void SpendOnCopy(uint64_t bytes);
   [[nodiscard]] uint64_t work() const { return work_; }
 
   // Announces that the command will handle so many elements. If that takes too long for the port's
@@ -264,6 +275,7 @@ class Workspace {
   [[nodiscard]] const std::string* BytesIn(Value* value);
   [[nodiscard]] std::optional<Collection> CollectionIn(Slot& slot);
   [[nodiscard]] bool MayStore(std::string_view key, const Collection& value, bool in_pages);
+  bool FailAsTooLarge(std::string_view what, uint64_t bytes, bool is_large, std::string_view rest);
   void LookAtPages(bool was_sure);
   void Store(Slot* slot, Value value, std::optional<Expiry> expiry);
   [[nodiscard]] bool Permits(Access access, std::string_view key);
@@ -285,6 +297,7 @@ class Workspace {
   bool needs_worker_ = false;
   uint64_t work_ = 0;
   uint64_t work_before_task_ = 0;
+  uint64_t free_copies_ = 0;  // In bytes, for the running task.
   uint64_t work_limit_ = 0;
   uint64_t message_limit_ = 0;
   Effects effects_;

@@ -156,6 +156,7 @@ void Port::Run() {
     const int ready = epoll_wait(epoll_, events.data(), events.size(), static_cast<int>(ms));
     NoticePause();
     for (int i = 0; i < ready; ++i) OnEvent(events[i].data.u64, events[i].events);
+    commons_.scheduler.SetHeldByClients(bytes_);
     backend_.Collect();
     backend_.RunDue();
     for (const uint64_t id : std::exchange(due_, {})) Serve(id);
@@ -464,7 +465,8 @@ void Port::CheckConnections() {
   const Instant now = backend_.Now();
   const bool all_are_welcome = !tls_ && backend_.settings().resp.users.empty();
   for (const auto& [id, connection] : connections_) {
-    const Session* session = connection->session.get();
+    Session* session = connection->session.get();
+    if (session != nullptr) session->DropIfStalled();
     if (all_are_welcome || (session != nullptr && session->dialogue().is_authenticated())) {
       connection->welcome_at = now;
     }

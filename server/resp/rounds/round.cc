@@ -90,6 +90,18 @@ bool Round::WaitForLargeWrite(Duration pause) {
   return TryAgainAfter(pause);
 }
 
+// A crowd that reads large values would otherwise make the port close connections. Clients that
+// never read must still be closed, so the wait ends.
+bool Round::WaitForUnreadReplies() {
+  const Instant now = backend_.Now();
+  const bool has_room =
+      context_.held_by_clients <= backend_.settings().limits.max_inflight_bytes / 2;
+  if (has_room || now >= began_ + kRetryTimeout) return false;
+  context_.memory.Release(share_);
+  give_up_at_ = std::max(give_up_at_, now + kRetryTimeout);
+  return TryAgainAfter(std::chrono::milliseconds(20));
+}
+
 Refusal Round::TimedOut(std::string_view why) const {
   return {.reason = Reason::kOverloaded,
           .message = fmt::format("{} for {} s; not written", why,
@@ -122,6 +134,7 @@ bool Round::MayGoOn() {
     return false;
   }
   const uint64_t page_bytes = table_.pages() != nullptr ? table_.pages()->footprint() : 0;
+  if (page_bytes > node::kMaxReadBytes / 4 && WaitForUnreadReplies()) return false;
   if (page_bytes >= node::kMaxReadBytes && (plan_.flags() & kWrites) != 0) AllowTimeFor(bytes);
   if (backend_.Now() >= give_up_at_) {
     OnRefused(TimedOut("the command kept finding new or changed keys"));

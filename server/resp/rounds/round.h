@@ -65,6 +65,7 @@ class Round : public std::enable_shared_from_this<Round> {
     Counts counts = {};
     uint64_t last_micros = 0;                     // The latest time that TIME may have told.
     std::map<uint64_t, uint32_t> offloaded = {};  // The passes at workers, by user and script.
+    uint64_t held_by_clients = 0;                 // Their requests and unread replies, in bytes.
   };
 
   struct Report {
@@ -108,6 +109,7 @@ class Round : public std::enable_shared_from_this<Round> {
   void AllowTimeFor(uint64_t bytes);
   void MakeFirm();
   [[nodiscard]] bool WaitForLargeWrite(Duration pause);
+  [[nodiscard]] bool WaitForUnreadReplies();
   [[nodiscard]] Refusal TimedOut(std::string_view why) const;
   void OnConflict(std::string_view key);
   [[nodiscard]] bool MayGoOn();

@@ -97,8 +97,11 @@ void Round::OnAdded(node::Result result) {
 void Round::Commit() {
   if (!MayWrite()) return;
   const std::vector<Message> messages = std::move(attempt_->pass->effects.messages);
-  const uint64_t stamp = IsBroken(PortRule::kSameStamp) ? 1 : attempt_->around->seed;
-  auto [items, trees] = table_.Seal(/*may_patch=*/attempt_->around->has_collections, stamp);
+  const Workspace::Surroundings& around = *attempt_->around;
+  auto [items, trees] =
+      table_.Seal({.may_patch = around.has_collections,
+                   .stamp = IsBroken(PortRule::kSameStamp) ? 1 : around.seed,
+                   .split_above = around.has_large_values ? around.max_value_bytes : UINT64_MAX});
   attempt_->trees = std::move(trees);
   if (!messages.empty()) items.insert(items.begin(), ItemOfMessages(messages, backend_));
   KVD_CHECK(!items.empty(), "a commit has a write or a message");

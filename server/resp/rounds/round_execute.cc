@@ -54,6 +54,7 @@ Workspace::Surroundings SurroundingsIn(Round::Context& context, const security::
           .knows_cluster = cluster.partitions > 0,
           .has_collections = cluster.has_collections,
           .has_consumer_groups = cluster.has_consumer_groups,
+          .has_large_values = cluster.has_large_values,
           .keeps_script_errors = settings.resp.script_errors == config::ScriptErrors::kKeep,
           .is_on_port = true,
           .sandbox = &backend.sandbox(),
@@ -61,7 +62,7 @@ Workspace::Surroundings SurroundingsIn(Round::Context& context, const security::
           .rules = rules,
           .paging = {cluster.allows_parts, settings.resp.page_bytes,
                      settings.resp.hash_pages_above.value_or(settings.limits.max_value_bytes),
-                     settings.limits.max_value_bytes},
+                     settings.limits.max_value_bytes, settings.max_large_bytes()},
           .page_cache = &backend.page_cache()};
 }
 

@@ -63,6 +63,7 @@ class Scheduler {
   [[nodiscard]] Settler& settler() { return settler_; }
   [[nodiscard]] Waiters& waiters() { return waiters_; }
   [[nodiscard]] const Waiters& waiters() const { return waiters_; }
+  void SetHeldByClients(uint64_t bytes) { context_.held_by_clients = bytes; }
   [[nodiscard]] const Round::Counts& counts() const { return context_.counts; }
 
  private:

@@ -22,7 +22,7 @@ namespace {
 
 constexpr char kErrorMetatable[] = "error of redis.call";
 
-constexpr char kArgumentsTooLarge[] = "ERR a script's command may have 16 MiB";
+constexpr char kArgumentsTooLarge[] = "ERR a script's command may have 64 MiB";
 constexpr char kArgumentOfWrongType[] =
     "ERR Lua redis lib command arguments must be strings or integers";
 constexpr char kArgumentsMissing[] =
@@ -30,7 +30,6 @@ constexpr char kArgumentsMissing[] =
 
 // Like the next three, it calls nothing of Lua that could raise an error.
 std::variant<Words, Reply> WordsOfArguments(lua_State* lua) {
-  constexpr size_t kMaxCommandBytes = size_t{16} << 20U;
   Words words;
   size_t bytes = 0;
   for (int index = 1; index <= lua_gettop(lua); ++index) {
@@ -38,7 +37,7 @@ std::variant<Words, Reply> WordsOfArguments(lua_State* lua) {
       words.push_back(fmt::format("{:.17g}", lua_tonumber(lua, index)));
     } else if (lua_type(lua, index) == LUA_TSTRING) {
       bytes += lua_objlen(lua, index);
-      if (bytes > kMaxCommandBytes) return Reply::Error(kArgumentsTooLarge);
+      if (bytes > Workspace::kMaxWork) return Reply::Error(kArgumentsTooLarge);
       words.emplace_back(TextAt(lua, index));
     } else {
       return Reply::Error(kArgumentOfWrongType);

@@ -168,7 +168,8 @@ void PopReply(lua_State* lua, Reply& out, int depth) {
     ReadTable(lua, out, depth + 1);
   }
   lua_settop(lua, top - 1);
-  run.workspace.Spend(4 * sizeof(Reply) + out.text.size());
+  run.workspace.Spend(4 * sizeof(Reply));
+  run.workspace.SpendOnCopy(out.text.size());
 }
 
 }  // namespace kvd::resp

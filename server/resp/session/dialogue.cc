@@ -261,9 +261,9 @@ Task Dialogue::Queue(Call call) {
   constexpr size_t kBytesPerCall = 88;  // Fixed, so that a transaction that fits keeps fitting.
   if (multi_->has_failed) return Task::Answered(Reply::Status("QUEUED"));
   multi_->bytes += kBytesPerCall + BytesOf(call.words);
-  if (multi_->bytes > kMaxRequestBytes) {
-    return Refuse(Reply::Error(fmt::format("ERR a transaction may have {}; send it in parts",
-                                           FormatBytes(kMaxRequestBytes))));
+  if (const uint64_t most = backend_.settings().max_request_bytes(); multi_->bytes > most) {
+    return Refuse(Reply::Error(
+        fmt::format("ERR a transaction may have {}; send it in parts", FormatBytes(most))));
   }
   if (call.script && multi_->scripts.insert(call.script.get()).second) {
     multi_->script_bytes += call.source().size();

@@ -24,14 +24,14 @@ namespace kvd::resp {
 
 class Dialogue {
  public:
-  // The limit of a request, and of all that a MULTI has queued.
-  static constexpr size_t kMaxRequestBytes = size_t{8} << 20U;
-
   // Gives the client its id, and lists `session` among those of the server.
   Dialogue(Client client, ServerState& server, Session* session);
 
   // One task, but for a DEL or EXISTS of more keys than one round takes.
   [[nodiscard]] absl::InlinedVector<Task, 1> Interpret(Words words);
+
+  // Answers a request with `error`, which makes an open MULTI fail.
+  [[nodiscard]] Task Refuse(Reply error);
 
   // Gives a task with kInTurn its reply, and then calls `ended`, never within this call. An EVALSHA
   // that has waited for its script may instead become a task that is still to run.
@@ -105,7 +105,6 @@ class Dialogue {
                                                 std::string_view verb);
   [[nodiscard]] Task Queue(Call call);
   [[nodiscard]] Task Unwatch();
-  [[nodiscard]] Task Refuse(Reply error);
   [[nodiscard]] std::shared_ptr<Watched> TakeWatched();
 
   Task BeginMulti(Words& words);

@@ -1,10 +1,13 @@
 #include "server/resp/session/session.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <chrono>
 #include <variant>
 
 #include "absl/container/flat_hash_set.h"
+#include "common/bytes.h"
 #include "common/check.h"
 #include "server/resp/session/walks.h"
 
@@ -58,19 +61,63 @@ void Session::OnInput(std::string_view bytes) {
 // A short request can take much memory, as EVALSHA does, so the rest of a read may have to wait.
 void Session::Parse(std::string_view bytes) {
   while (!bytes.empty() && has_room()) {
-    auto parsed = parser_.Next(
-        bytes, dialogue_.is_authenticated() ? Dialogue::kMaxRequestBytes : kMaxStrangersBytes);
+    const size_t most = commons_.backend.settings().max_request_bytes();
+    auto parsed = parser_.Next(bytes, dialogue_.is_authenticated() ? most : kMaxStrangersBytes);
     if (auto* words = std::get_if<Words>(&parsed)) {
       OnRequest(std::move(*words));
     } else if (const auto* malformed = std::get_if<RequestParser::Malformed>(&parsed)) {
-      queue_.push_back({Task::Answered(Reply::Error("ERR Protocol error: " + malformed->why))});
-      EndInput();
+      OnMalformed(*malformed);
     } else if (std::holds_alternative<RequestParser::Http>(parsed)) {
       spoke_http_ = true;
       EndInput();
     }
   }
   unparsed_ = takes_input_ ? bytes : "";
+  HoldLargeRequest();
+}
+
+// Clients send all of a request before they read. Closing would take the error from them.
+void Session::OnMalformed(const RequestParser::Malformed& malformed) {
+  if (malformed.is_skipped && dialogue_.is_authenticated()) {
+    const Settings& settings = commons_.backend.settings();
+    const uint64_t most = settings.max_request_bytes();
+    queue_.push_back({dialogue_.Refuse(Reply::Error(
+        fmt::format("ERR a request may have {} ({}); not done, send it in parts", FormatBytes(most),
+                    most < settings.resp.max_command_bytes ? "limits.max_inflight_bytes"
+                                                           : "resp.max_command_bytes")))});
+    return;
+  }
+  queue_.push_back({Task::Answered(Reply::Error("ERR Protocol error: " + malformed.why))});
+  EndInput();
+}
+
+// Large requests take turns, or a crowd of them would make the port close connections. The share
+// grows with the bytes that arrive, so that announcing a request takes nothing from others.
+void Session::HoldLargeRequest() {
+  constexpr size_t kStepBytes = size_t{256} << 10U;
+  MemoryPool& pool = commons_.request_memory;
+  if (parser_.announced_bytes() + dialogue_.multi_bytes() <= kMaxQueuedBytes) {
+    awaits_memory_ = false;
+    pool.StopWaiting(request_share_);
+    if (queued_bytes_ < kMaxQueuedBytes) pool.Release(request_share_);
+    return;
+  }
+  const size_t arrived = parser_.bytes() + dialogue_.multi_bytes();
+  if (arrived < std::max(request_share_.bytes, kStepBytes)) return;
+  if (std::exchange(awaits_memory_, true)) return;
+  pool.Grow(request_share_, arrived + kStepBytes, [self = shared_from_this()] {
+    self->progressed_at_ = self->commons_.backend.Now();
+    if (std::exchange(self->awaits_memory_, false)) self->on_change_();
+  });
+}
+
+void Session::DropIfStalled() {
+  constexpr Duration kPatience = std::chrono::seconds(10);
+  if (request_share_.bytes == 0) return;
+  const Instant now = commons_.backend.Now();
+  if (running_bytes_ > 0 || awaits_memory_) progressed_at_ = now;
+  if (now - progressed_at_ < kPatience || !commons_.request_memory.has_waiters()) return;
+  Drop("it has stalled within a large request or MULTI, and others wait for its memory");
 }
 
 void Session::OnRequest(Words words) {
@@ -127,6 +174,7 @@ bool Session::Unblock(std::optional<Reply> reply) {
 
 void Session::Advance() {
   WriteReplies();
+  HoldLargeRequest();
   while (!unparsed_.empty() && has_room()) {
     Parse(std::exchange(unparsed_, {}));
     WriteReplies();
@@ -381,9 +429,11 @@ void Session::Close() {
   Free(unparsed_);
   Free(parser_);
   Free(output_);
+  HoldLargeRequest();
 }
 
 bool Session::has_room() const {
+  if (awaits_memory_) return false;
   if (!takes_input_ || (!queue_.empty() && queue_.back().task.has(kInTurn))) return false;
   if (queued_bytes_ + unsent_bytes() < kMaxStrangersBytes) return true;
   return queued_bytes_ < kMaxQueuedBytes && unsent_bytes() < kMaxUnsentBytes &&

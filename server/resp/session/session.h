@@ -38,9 +38,10 @@ namespace kvd::resp {
 struct Commons {
   Backend& backend;
   ServerState server{backend};
-  MemoryPool walk_memory{backend};   // What KEYS and its kin have found so far.
-  MemoryPool reply_memory{backend};  // What rounds hold while they wait.
-  uint64_t running_bytes = 0;        // The requests of running tasks, also of closed connections.
+  MemoryPool walk_memory{backend};     // What KEYS and its kin have found so far.
+  MemoryPool reply_memory{backend};    // What rounds hold while they wait.
+  MemoryPool request_memory{backend};  // Large requests, from their first bytes to their end.
+  uint64_t running_bytes = 0;          // The requests of running tasks, also of closed connections.
   Scheduler scheduler{backend, reply_memory, server.broker};
   Cursors cursors = {};
   KeyCounter key_counter{backend};
@@ -99,6 +100,9 @@ class Session : public std::enable_shared_from_this<Session> {
   // Asks the port to close the connection at once. `why` is for the log.
   void Drop(std::string why);
 
+  // Drops a client that has stopped within a large request, if others wait for its memory.
+  void DropIfStalled();
+
   // The connection is gone. Frees all but the running tasks, which go on. Only a walk whose
   // task writes nothing is cancelled.
   void Close();
@@ -137,6 +141,8 @@ class Session : public std::enable_shared_from_this<Session> {
 
   [[nodiscard]] bool has_room() const;
   void Parse(std::string_view bytes);
+  void OnMalformed(const RequestParser::Malformed& malformed);
+  void HoldLargeRequest();
   void OnRequest(Words words);
   [[nodiscard]] bool HasPoppedForNobody(const Task& task) const;
   void WriteReplies();
@@ -166,6 +172,9 @@ class Session : public std::enable_shared_from_this<Session> {
   size_t running_bytes_ = 0;    // A part of `queued_bytes_`.
   size_t running_ = 0;          // Rounds, walks and `parked_`.
   std::optional<Reply> parts_;  // What the parts of a command have answered so far.
+  MemoryPool::Share request_share_;
+  Instant progressed_at_ = {};  // When `request_share_` has last grown, or a task was seen running.
+  bool awaits_memory_ = false;
   OutputBuffer output_;
   UnsentPops unsent_pops_;
   PipelineRefusal refusal_;

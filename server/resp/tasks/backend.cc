@@ -14,7 +14,8 @@ ClusterFacts FactsOf(const topology::Topology& topology, std::optional<bool> lar
           .shares_scripts = topology.Permits(Feature::kSharedScripts),
           .has_consumer_groups = topology.Permits(Feature::kConsumerGroups),
           .was_founded_with_shared_master = topology.WasFoundedWith(Feature::kSharedMaster),
-          .counts_replicas = topology.Permits(Feature::kReplicaCounts)};
+          .counts_replicas = topology.Permits(Feature::kReplicaCounts),
+          .has_large_values = topology.Permits(Feature::kLargeValues)};
 }
 
 }  // namespace kvd::resp

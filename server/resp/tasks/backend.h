@@ -3,6 +3,7 @@
 // Threading: confined to the port's thread. No callback runs within the call that registers it.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -33,6 +34,17 @@ struct Settings {
   uint64_t max_commit_bytes = partition::Mutation::kMaxBytes;
 
   [[nodiscard]] bool is_sentinel() const { return !resp.sentinel_name.empty(); }
+
+  // Of a request, and of all that a MULTI has queued. The port could not hold a larger one.
+  [[nodiscard]] uint64_t max_request_bytes() const {
+    return std::clamp(limits.max_inflight_bytes / 2, 8 * config::kMiB, resp.max_command_bytes);
+  }
+
+  // resp.max_value_bytes. An operator who has bounded values keeps that bound.
+  [[nodiscard]] uint64_t max_large_bytes() const {
+    return resp.max_value_bytes.value_or(limits.has_max_value_bytes ? limits.max_value_bytes
+                                                                    : 32 * config::kMiB);
+  }
 };
 
 // What the node knows of its cluster. All is 0 until it has one.
@@ -49,6 +61,7 @@ struct ClusterFacts {
   bool has_consumer_groups = false;
   bool was_founded_with_shared_master = false;
   bool counts_replicas = false;
+  bool has_large_values = false;
 };
 
 [[nodiscard]] ClusterFacts FactsOf(const topology::Topology& topology,

@@ -24,6 +24,10 @@ void MemoryPool::Release(Share& share) {
   }
 }
 
+void MemoryPool::StopWaiting(const Share& share) {
+  std::erase_if(waiting_, [&](const Waiter& waiter) { return waiter.share == &share; });
+}
+
 bool MemoryPool::Grant(Share& share, uint64_t bytes) {
   const uint64_t capacity = backend_.settings().limits.max_inflight_bytes / 8;
   const uint64_t total = bytes_ - share.bytes + bytes;

@@ -32,7 +32,9 @@ class MemoryPool {
 
   // REQUIRES: `share` does not wait.
   void Release(Share& share);
+  void StopWaiting(const Share& share);
 
+  [[nodiscard]] bool has_waiters() const { return !waiting_.empty(); }
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
 
  private:

@@ -18,7 +18,8 @@ namespace {
 
 template <CollectionType kType>
 Reply HasMember(const Words& words, Workspace& keys) {
-  return Reply::Integer(LookUp(keys.FindCollection(words[1], kType), words[2], keys).has_value());
+  return Reply::Integer(
+      LookUpSize(keys.FindCollection(words[1], kType), words[2], keys).has_value());
 }
 
 Reply AnswerFor(const Collection& members, std::string_view name, Workspace& keys) {
@@ -61,7 +62,7 @@ Reply RandomMembers(const Words& words, Workspace& keys) {
   const bool with_values =
       options.Take(kType == CollectionType::kHash ? "withvalues" : "withscores");
   options.Finish(keys);
-  const Collection members = keys.FindCollection(words[1], kType);
+  const Collection members = FindMembers(words[1], kType, with_values, keys);
   Reply drawn = MembersReply(kType, DrawMembers(members, count, keys), with_values, keys);
   return words.size() > 2 ? std::move(drawn) : FirstItemOf(std::move(drawn));
 }
@@ -82,7 +83,7 @@ MemberPage ReadMemberPage(const Collection& members, const ScanOptions& options,
   Ranks ranks = PartOf({seek(options.cursor), all.size()}, Side::kFront, options.count);
   MemberPage page;
   if (ranks.end < all.size()) {
-    page.next_cursor = collection::NumberIn(all.At(ranks.end - 1).key) + 1;
+    page.next_cursor = collection::NumberIn(all.KeyAt(ranks.end - 1)) + 1;
     ranks.end = std::max(ranks.end, seek(page.next_cursor));
   }
   for (const Element& element : ReadElements(all, ranks, keys)) {
@@ -98,7 +99,7 @@ Reply ScanMembers(const Words& words, Workspace& keys) {
   if (const auto* error = std::get_if<Reply>(&read)) return *error;
   const auto& options = std::get<ScanOptions>(read);
   if (options.omits_values && kType != CollectionType::kHash) return SyntaxError();
-  const Collection members = keys.FindCollection(words[1], kType);
+  const Collection members = FindMembers(words[1], kType, !options.omits_values, keys);
   MemberPage page = ReadMemberPage(members, options, keys);
   std::erase_if(page.members, [&](const Member& member) {
     return !MayHandle(member.name.size(), keys) || !options.match.Matches(member.name);

@@ -39,7 +39,9 @@ bool IsOverfull(const Collection& grown, Workspace& keys) {
 }
 
 bool MayRead(const Sequence& sequence, Ranks ranks, Workspace& keys) {
-  const size_t bytes = sequence.bytes() > keys.around().max_work ? sequence.BytesWithin(ranks) : 0;
+  const bool may_exceed =
+      sequence.bytes() > keys.around().max_work && !sequence.omits_large_values();
+  const size_t bytes = may_exceed ? sequence.BytesWithin(ranks) : 0;
   if (!MayHandle(bytes > keys.around().max_work ? bytes : ranks.size() * sizeof(Element), keys))
     return false;
   keys.Expect(ranks.size());
@@ -82,6 +84,19 @@ std::optional<std::string_view> LookUp(const Collection& members, std::string_vi
   return MayHandle(kWorkOfSeek + name.size(), keys) ? FindMember(members, name) : std::nullopt;
 }
 
+std::optional<size_t> LookUpSize(const Collection& members, std::string_view name,
+                                 Workspace& keys) {
+  return MayHandle(kWorkOfSeek + name.size(), keys) ? SizeOfMember(members, name) : std::nullopt;
+}
+
+Collection FindMembers(std::string_view key, CollectionType type, bool with_values,
+                       Workspace& keys) {
+  Collection members = keys.FindCollection(key, type);
+  if (type == CollectionType::kHash && !with_values)
+    members.elements = members.elements.WithoutLargeValues();
+  return members;
+}
+
 std::vector<Member> DrawMembers(const Collection& members, int64_t count, Workspace& keys) {
   size_t pool = members.size();
   if (pool == 0 || std::cmp_greater_equal(count, pool)) {
@@ -109,7 +124,8 @@ std::vector<Member> DrawMembers(const Collection& members, int64_t count, Worksp
 }
 
 Reply Copied(std::string_view bytes, Workspace& keys) {
-  keys.Spend(sizeof(Reply) + bytes.size());
+  keys.Spend(sizeof(Reply));
+  keys.SpendOnCopy(bytes.size());
   return keys.has_failed() ? Reply() : Reply::Bulk(std::string(bytes));
 }
 

@@ -53,9 +53,15 @@ void VisitElements(const Sequence& sequence, Ranks ranks, Side from, Workspace& 
 [[nodiscard]] std::vector<Member> ReadMembers(const Collection& members, Ranks ranks,
                                               Workspace& keys, Side from = Side::kFront);
 
-// FindMember(), counted as work.
+// For reading. Without `with_values`, the large values of a hash are empty.
+[[nodiscard]] Collection FindMembers(std::string_view key, CollectionType type, bool with_values,
+                                     Workspace& keys);
+
+// FindMember() and SizeOfMember(), counted as work.
 [[nodiscard]] std::optional<std::string_view> LookUp(const Collection& members,
                                                      std::string_view name, Workspace& keys);
+[[nodiscard]] std::optional<size_t> LookUpSize(const Collection& members, std::string_view name,
+                                               Workspace& keys);
 
 // Random members. A negative count allows one to be drawn again.
 [[nodiscard]] std::vector<Member> DrawMembers(const Collection& members, int64_t count,

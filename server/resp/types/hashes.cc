@@ -21,12 +21,12 @@ Reply HSet(const Words& words, Workspace& keys) {
 
 Reply HSetNx(const Words& words, Workspace& keys) {
   const Collection hash = keys.FindCollection(words[1], CollectionType::kHash);
-  return LookUp(hash, words[2], keys) ? Reply::Integer(0) : HSet<true>(words, keys);
+  return LookUpSize(hash, words[2], keys) ? Reply::Integer(0) : HSet<true>(words, keys);
 }
 
 template <bool kWithFields, bool kWithValues>
 Reply HList(const Words& words, Workspace& keys) {
-  const Collection hash = keys.FindCollection(words[1], CollectionType::kHash);
+  const Collection hash = FindMembers(words[1], CollectionType::kHash, kWithValues, keys);
   Reply all = kWithFields && kWithValues ? Reply::Map() : Reply::Array();
   for (const auto& [field, value] : ReadMembers(hash, AllRanks(hash), keys)) {
     if (kWithFields) all.items.push_back(Copied(field, keys));
@@ -37,7 +37,7 @@ Reply HList(const Words& words, Workspace& keys) {
 
 Reply HStrLen(const Words& words, Workspace& keys) {
   const Collection hash = keys.FindCollection(words[1], CollectionType::kHash);
-  return Reply::Integer(LookUp(hash, words[2], keys).value_or("").size());
+  return Reply::Integer(LookUpSize(hash, words[2], keys).value_or(0));
 }
 
 constexpr std::array kHashCommands = {

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "server/resp/commands/command.h"
+#include "server/resp/commands/string_value.h"
 #include "server/resp/types/hyperloglog.h"
 
 namespace kvd::resp {
@@ -18,8 +19,8 @@ HyperLogLog UnionOfCounters(std::span<const std::string> names, Workspace& keys)
   keys.Spend(kWorkOnRegisters);
   HyperLogLog counter;
   for (const std::string& name : names) {
-    const std::string* value = keys.FindString(name);
-    if (value == nullptr || counter.Merge(*value)) continue;
+    const auto value = ReadString(name, keys);
+    if (!value || counter.Merge(*value)) continue;
     keys.Fail(HyperLogLog::HasHeader(*value)
                   ? fmt::format("INVALIDOBJ the HyperLogLog {} is corrupted; restore or delete it",
                                 Cited(name))

@@ -43,12 +43,18 @@ Reply LIndex(const Words& words, Workspace& keys) {
   return rank ? Copied(list.elements.At(*rank).value, keys) : Reply::Null();
 }
 
+// A short value equals no large element, so those need not be read. They then look empty.
+Sequence ElementsToCompare(const Collection& list, std::string_view value) {
+  const bool is_short = !value.empty() && value.size() <= list.piece_bytes();
+  return is_short ? list.elements.WithoutLargeValues() : list.elements;
+}
+
 Reply LSet(const Words& words, Workspace& keys) {
   Collection list = keys.FindCollection(words[1], CollectionType::kList);
   if (list.is_void()) return NoSuchKey();
   const auto rank = ReadListIndex(words[2], list, keys);
   if (!rank) return Reply::Error("ERR index out of range");
-  if (list.elements.At(*rank).value == words[3]) return Reply::Ok();
+  if (ElementsToCompare(list, words[3]).At(*rank).value == words[3]) return Reply::Ok();
   list.elements.Erase({*rank, *rank + 1});
   list.elements.Insert(*rank, {.value = words[3]});
   keys.PutCollection(words[1], list);
@@ -94,7 +100,8 @@ std::vector<size_t> SearchList(const Collection& list, ListSearch search, Worksp
                                 search.max_compared == 0 ? kAllElements : search.max_compared);
   std::vector<size_t> ranks;
   size_t steps = 0;
-  VisitElements(list.elements, compared, search.from, keys, [&](const Element& element) {
+  const Sequence elements = ElementsToCompare(list, search.value);
+  VisitElements(elements, compared, search.from, keys, [&](const Element& element) {
     ++steps;
     if (element.value.size() != search.value.size()) return true;
     keys.Spend(element.value.size() / 2);  // Comparing is cheaper than copying.

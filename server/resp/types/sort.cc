@@ -11,6 +11,7 @@
 #include "server/resp/commands/arguments.h"
 #include "server/resp/commands/command.h"
 #include "server/resp/commands/errors.h"
+#include "server/resp/commands/string_value.h"
 #include "server/resp/types/elements.h"
 
 namespace kvd::resp {
@@ -78,8 +79,7 @@ Reply FollowSortPattern(std::string_view pattern, std::string_view name, Workspa
   std::string key(pattern.substr(0, arrow));
   key.replace(star, 1, name);
   if (arrow == std::string_view::npos) {
-    const std::string* value = keys.TypeNameOf(key) == "string" ? keys.FindString(key) : nullptr;
-    return value != nullptr ? Reply::Bulk(*value) : Reply::Null();
+    return keys.TypeNameOf(key) == "string" ? StringReply(key, keys) : Reply::Null();
   }
   if (keys.TypeNameOf(key) != "hash") return Reply::Null();
   const Collection hash = keys.FindCollection(key, CollectionType::kHash);

@@ -48,7 +48,7 @@ std::string ReadStreamBound(std::string_view word, bool is_upper, Workspace& key
 }
 
 StreamId FirstIdOf(const Collection& stream) {
-  return stream.size() > 0 ? StreamId::In(stream.elements.At(0).key) : StreamId();
+  return stream.size() > 0 ? StreamId::In(stream.elements.KeyAt(0)) : StreamId();
 }
 
 }  // namespace kvd::resp

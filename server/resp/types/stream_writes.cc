@@ -206,7 +206,7 @@ Reply XSetId(const Words& words, Workspace& keys) {
   const auto old = StreamAttributes::In(stream.attributes);
   require_at_least(old.max_deleted_id, "current max_deleted_entry_id");
   if (const size_t size = stream.size(); size > 0) {
-    require_at_least(StreamId::In(stream.elements.At(size - 1).key), "the target stream top item");
+    require_at_least(StreamId::In(stream.elements.KeyAt(size - 1)), "the target stream top item");
   }
   if (added && *added < stream.size()) {
     keys.Fail("ERR The entries_added specified in XSETID is smaller than the target stream length");

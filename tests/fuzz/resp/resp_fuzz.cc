@@ -14,6 +14,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace kvd::resp;
   FakeBackend backend;
   backend.in_effect.limits.max_value_bytes = 4096;
+  backend.in_effect.resp.max_value_bytes = 16384;
   backend.in_effect.resp.page_bytes = 64;
   backend.in_effect.resp.hash_pages_above = 64;
   if (size % 3 == 0) backend.page_cache().SetCapacity(0);

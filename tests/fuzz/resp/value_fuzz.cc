@@ -87,6 +87,7 @@ class FuzzedPages final : public PageSource {
   const Page* Find(const PageLink& link) override {
     return IsDamaged(link) ? nullptr : pages_.at(link.number).page.get();
   }
+  const Page* FindWhole(const PageLink& leaf) override { return Find(leaf); }
   [[nodiscard]] bool IsDamaged(const PageLink& link) const override {
     return !pages_.contains(link.number) || pages_.at(link.number).link != link;
   }

@@ -112,7 +112,7 @@ debug: { reflection: auto }
   EXPECT_EQ(file.auth.rules[1].prefix, "");
   // The reference writes the defaults out: what it says is what saying nothing means.
   EXPECT_EQ(file.topology, TopologySettings{});
-  EXPECT_EQ(file.limits, LimitSettings{});
+  EXPECT_EQ(file.limits, LimitSettings{.has_max_value_bytes = true});
   EXPECT_EQ(file.timeouts, TimeoutSettings{});
   EXPECT_EQ(file.rebalance, RebalanceSettings{});
   EXPECT_EQ(file.storage, StorageSettings{});
@@ -320,6 +320,7 @@ TEST(ParseTest, EachBoundIsEnforcedAndNamed) {
       {"rebalance: { max_concurrent: 0 }", "must be 1..64"},
       {"resp: { databases: 17 }", "resp.databases is 17, must be 1..16"},
       {"resp: { max_command_bytes: 1GiB }", "must be 64MiB..256MiB"},
+      {"resp: { max_value_bytes: 1GiB }", "must be 1..128MiB"},
       {"resp: { keyspace_events: all }", "must be letters of notify-keyspace-events"},
       {"resp: { script_time: 1m }", "must be 20ms..5s"},
       {"resp: { sentinel_name: 'my master' }", "must be 1 to 63 of letters"},

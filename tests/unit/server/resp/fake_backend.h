@@ -86,7 +86,8 @@ class FakeBackend final : public Backend {
             shares_scripts,
             has_collections && has_consumer_groups,
             false,
-            counts_replicas};
+            counts_replicas,
+            has_collections && has_large_values};
   }
 
   Settings in_effect{.resp = {}, .limits = {}, .uri_prefix = "kvd://test/"};
@@ -97,6 +98,7 @@ class FakeBackend final : public Backend {
   bool shares_scripts = true;
   bool has_consumer_groups = true;
   bool counts_replicas = true;
+  bool has_large_values = true;
   uint32_t replicas = 3;
   std::map<PartitionId, int64_t> lagging;  // How many of its replicas lack the last write.
   bool holds_updates = false;              // Watches report nothing meanwhile.

@@ -177,6 +177,7 @@ TEST_F(PagesTest, MemoryUsageCountsPagesWithoutReadingThem) {
 TEST_F(PagesTest, AHashStaysOneValueWhileItFitsAndGetsPagesOnlyIfThatIsAllowed) {
   backend_.in_effect.resp.hash_pages_above.reset();
   backend_.in_effect.limits.max_value_bytes = 4096;
+  backend_.in_effect.limits.has_max_value_bytes = true;
   EXPECT_EQ(Say("HSET h" + Numbered("f", 500)), ":250");
   EXPECT_THAT(backend_.parts, IsEmpty());
   backend_.allows_parts = false;

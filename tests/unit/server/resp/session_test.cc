@@ -225,9 +225,10 @@ TEST_F(SessionTest, ExecFailsAfterAWatchThatWasRefused) {
 }
 
 TEST_F(SessionTest, AnEndlessMultiTakesBoundedMemory) {
+  backend_.in_effect.limits.max_inflight_bytes = 16U << 20U;
   Say("MULTI");
   for (int i = 0; i < 400; ++i) Say("SET k " + std::string(60'000, 'v'));
-  EXPECT_LT(session_.bytes(), Dialogue::kMaxRequestBytes);
+  EXPECT_LT(session_.bytes(), 8U << 20U);
   EXPECT_THAT(Say("EXEC"), StartsWith("-EXECABORT"));
 }
 

@@ -51,6 +51,7 @@ class StoredTree final : public PageSource {
     KVD_CHECK(page.link == link, "a page agrees with its link");
     return nullptr;
   }
+  const Page* FindWhole(const PageLink& leaf) override { return Find(leaf); }
   [[nodiscard]] bool IsDamaged(const PageLink& /*link*/) const override { return false; }
   void Prefetch(const PageLink& /*link*/) override {}
   [[nodiscard]] uint64_t read_ahead() const override { return 0; }

@@ -118,7 +118,7 @@ TEST_F(TypesTest, HugeCountsAndRangesCostNoMoreThanTheCollection) {
   const std::string most = "9223372036854775807";
   Say("RPUSH l a\nSADD s a\nZADD z 1 a");
   EXPECT_THAT(Say("SRANDMEMBER s -99999999999"), HasSubstr("more than 64 MiB"));
-  EXPECT_THAT(Say("BITFIELD b SET u8 4294967000 1"), HasSubstr("limits.max_value_bytes"));
+  EXPECT_THAT(Say("BITFIELD b SET u8 4294967000 1"), HasSubstr("resp.max_value_bytes"));
   EXPECT_EQ(Say("ZUNION " + most + " z"), "-ERR syntax error");
   EXPECT_EQ(Say("LMPOP " + most + " l LEFT"), "-ERR syntax error");
   for (const char* command : {"LRANGE l -9223372036854775808 ", "LPOP l ", "SPOP s ",

@@ -1,0 +1,52 @@
+#include "server/resp/commands/string_value.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/resp/collections/large_string.h"
+
+namespace kvd::resp {
+
+size_t StringValue::size() const {
+  return found_.pieces ? LengthOf(*found_.pieces) : whole().size();
+}
+
+std::string StringValue::Read(size_t offset, size_t count) const {
+  if (offset >= size()) return {};
+  if (!found_.pieces) return std::string(whole().substr(offset, count));
+  count = std::min(count, size() - offset);
+  keys_.SpendOnCopy(count);
+  return keys_.has_failed() ? std::string() : ReadPieces(*found_.pieces, offset, count);
+}
+
+void StringValue::Write(size_t offset, std::string_view bytes) {
+  const size_t end = offset + bytes.size();
+  if (keys_.has_failed() || (end > size() && !keys_.Fits(end))) return;
+  is_written_ = true;
+  if (found_.pieces) {
+    WritePieces(*found_.pieces, offset, bytes);
+    const size_t work = found_.pieces->work();
+    if (work > keys_.around().max_work) keys_.Spend(work);  // Or only Store() would notice.
+    return;
+  }
+  if (!changed_) changed_.emplace(whole());
+  changed_->resize(std::max(changed_->size(), end));
+  changed_->replace(offset, bytes.size(), bytes);
+}
+
+void StringValue::Store() {
+  if (!is_written_) return;
+  found_.pieces ? keys_.PutCollection(key_, *found_.pieces) : keys_.PutString(key_, whole());
+}
+
+std::optional<std::string> ReadString(std::string_view key, Workspace& keys) {
+  const StringValue value(key, keys);
+  return value.exists() ? std::optional(value.Read()) : std::nullopt;
+}
+
+Reply StringReply(std::string_view key, Workspace& keys) {
+  auto value = ReadString(key, keys);
+  return value ? Reply::Bulk(*std::move(value)) : Reply::Null();
+}
+
+}  // namespace kvd::resp
