@@ -48,6 +48,9 @@ LARGE_WORDS = WORDS | {name: WORDS[name] * times + list(map(str, more)) for name
     ("ITEM", 4, [f"{'abcdef'[number % 6] * (number % 23)}{number}" for number in range(200)]),
     ("INDEX", 2, range(-150, 150, 7)), ("COUNT", 1, (9, 30, 120)), ("SKIP", 1, (9, 30)),
     ("SCORE", 3, range(60)), ("MIN", 1, range(0, 40, 3)), ("MAX", 1, range(20, 60, 3)))}
+LARGE_WORDS |= {
+    "VALUE": [random.Random(size).randbytes(size).hex() for size in (9, 2044, 2048, 2049, 6000)],
+    "PLACE": ["0", "1", "1023", "1024", "4095", "4096", "9000", "40000"]}
 NONSENSE = ["nonsense", "1.5", "nan", "1x", "1 "]
 
 # These are drawn more often, so that collections are seldom empty.
@@ -67,6 +70,25 @@ zadd (ZSET <SCORE ITEM>|ZSET <SCORE ITEM>|level <0 ITEM>)
 hset HASH <ITEM ITEM>
 (zrem ZSET|hdel HASH) <ITEM>
 <xadd new 1-* a ITEM;> <xadd new 5-* b ITEM;> xadd new 8-* c ITEM; rename new STREAM
+""".strip().splitlines()
+
+LARGE_VALUES = """
+(set|append|getset|setnx) STRING VALUE
+setrange STRING PLACE (VALUE|ITEM)
+getrange STRING PLACE (PLACE|-1)
+setbit STRING PLACE (0|1)
+getbit STRING PLACE
+bitcount STRING [PLACE (PLACE|-1) [bit]]
+bitpos STRING (0|1) [PLACE [-1 [bit]]]
+bitop (and|or|xor) STRING {STRING}
+bitfield STRING {(get i64 PLACE|incrby u63 PLACE NUMBER|set i64 8190 NUMBER)}
+(rename|copy) STRING STRING
+(lpush|rpush) LIST {(VALUE|ITEM)}
+lset LIST INDEX VALUE
+linsert LIST (before|after) (VALUE|ITEM) (VALUE|ITEM)
+(lrem LIST COUNT|lpos LIST) VALUE
+hset HASH {(ITEM|ITEM|VALUE) VALUE}
+xadd STREAM NEW {ITEM VALUE}
 """.strip().splitlines()
 
 ORDINARY = """
@@ -176,17 +198,20 @@ select (0|0|1)
 
 
 class RandomCommands:
-    def __init__(self, seed: int, is_large: bool) -> None:
+    def __init__(self, seed: int, size: str) -> None:
         self.random = random.Random(seed)
-        self._words = LARGE_WORDS if is_large else WORDS
-        self._templates = FILLING * 5 + ORDINARY + EXACT + BULK * 3 * is_large
+        self._words = WORDS if size == "small" else LARGE_WORDS
+        self._templates = FILLING * 5 + ORDINARY + EXACT + {
+            "small": [], "large": BULK * 3, "values": BULK + LARGE_VALUES * 4}[size]
+        if size == "values":  # A large element would make the name of a key too long.
+            self._templates = [each for each in self._templates if "get string*" not in each]
 
     def draw(self) -> list[Command]:
         """The commands of one template. Some have a wrong word, or run in a script."""
         template = self.random.choice(self._templates)
         commands = [self._fill(text) for text in self._expand(template).split(";")]
         luck = self.random.random()
-        if template in EXACT + BULK or luck > 0.25:
+        if template in EXACT + BULK + LARGE_VALUES or luck > 0.25:
             return commands
         if luck > 0.1:
             return [("eval", "return redis.pcall(unpack(ARGV))", "0", *commands[0])]

@@ -46,6 +46,10 @@ COLLECTIONS: dict[Command, Command] = {
     ("xadd", "stream", "*", "a", "b"): ("xrange", "stream", "-", "+")}
 GROW: Command = ("rpush", "list", *[b"v" * 1000] * 700)
 CREATE_GROUP: Command = ("xgroup", "create", "grouped", "g", 0, "mkstream")
+VALUE = b"v" * 3_000_000
+LARGE_VALUES: dict[Command, Command] = {
+    ("set", "big-string", VALUE): ("get", "big-string"),
+    ("hset", "big-hash", "f", VALUE): ("hget", "big-hash", "f")}
 REFUSAL = ("list", "is a large collection", "newer than 0.9.0")
 GAINED: list[Command] = [
     *COLLECTIONS, ("publish", "news", "a"),
@@ -164,6 +168,41 @@ def check_groups_stay_out(kvctl: Path, kvd: Path, cluster: RespCluster, folder: 
         target.end()
 
 
+def check_large_values(old: Path, new: Path, folder: Path) -> None:
+    """They are refused until the upgrade has ended. The release's kvctl then copies them."""
+    (folder / "target").mkdir(parents=True)
+    cluster, target = RespCluster(folder), RespCluster(folder / "target", ("n1",))
+    try:
+        cluster.start_all(old / "kvd")
+        for node in cluster.nodes:
+            for each in cluster.nodes:
+                told = "max_value_bytes" if each >= node else "needs feature level 10"
+                for reply in say(cluster, each, *LARGE_VALUES):
+                    expect(f"a large value at {each}: {reply}", told in str(reply), True)
+            cluster.stop(node)
+            cluster.start(node, new / "kvd")
+            await_that(f"{node} is upgraded", cluster.is_ready)
+        await_that("large values are taken", lambda: not any(
+            isinstance(reply, Error) for reply in say(cluster, "n1", *LARGE_VALUES)))
+        target.start_all(old / "kvd")
+        for at_source, at_target in ways_to_copy(target, folder / "refused"):
+            ran = run(new / "kvctl", cluster.endpoints(), *at_source)
+            if at_target:
+                ran = run(new / "kvctl", target.endpoints(), *at_target)
+            expect(f"large values by {at_source[0]} to the release: {ran.stderr}",
+                   ("feature level 10" in ran.stderr, say(target, "n1", ("dbsize",))), (True, [0]))
+        target.wipe("n1")
+        target.start_all(new / "kvd")
+        for way in ways_to_copy(target, folder / "copied"):
+            for where, words in zip((cluster, target), filter(None, way)):
+                run(old / "kvctl", where.endpoints(), *words).check_returncode()
+            expect(f"large values after {way[0][0]}",
+                   say(target, "n1", *LARGE_VALUES.values(), ("flushall",)), [VALUE, VALUE, "OK"])
+    finally:
+        cluster.end()
+        target.end()
+
+
 def check_not_allowed(cluster: RespCluster) -> None:
     """A list grows as one value, and its refusal at the limit names the setting."""
     length, refusal = say(cluster, "n1", GROW, GROW)
@@ -258,3 +297,7 @@ def check_redis_port(old: Path, new: Path, folder: Path) -> None:
     finally:
         cluster.end()
         target.end()
+    sample = subprocess.check_output([old / "kvd", "--print-config=sample"])
+    if b"max_command_bytes" in sample and b"max_value_bytes: 32MiB" not in sample:
+        check_large_values(old, new, folder / "values")
+        print("large values wait for the end of the upgrade, and the release copies them")

@@ -41,6 +41,7 @@ void RedisChecker::OnReply(const RedisRequest& request, const RedisReply& reply)
 void RedisChecker::SeeJobs(const RedisRequest& request, const RedisReply& reply) {
   std::set<std::string> distinct;
   for (const std::string& name : reply.values) {
+    if (IsBlob(name)) SeeBlob(request, name);
     if (!IsJob(name)) continue;
     Item& job = See(name);
     if (!distinct.insert(name).second) Fail(request.line + " shows twice " + name);
@@ -50,6 +51,14 @@ void RedisChecker::SeeJobs(const RedisRequest& request, const RedisReply& reply)
     }
     ++(request.kind == RedisRequest::Kind::kPop ? popped_ : left_[request.key]);
   }
+}
+
+void RedisChecker::SeeBlob(const RedisRequest& request, std::string_view blob) {
+  (void)See(std::string(blob.substr(0, kBlobNameBytes)));
+  const bool is_whole = blob.size() >= kNamesInBlob * kBlobNameBytes &&
+                        blob.size() % kBlobNameBytes == 0 &&
+                        blob.starts_with(blob.substr(kBlobNameBytes));
+  if (!is_whole) Fail(fmt::format("{} returns a torn value: {}", request.line, blob));
 }
 
 RedisChecker::Item& RedisChecker::See(const std::string& name) {
@@ -113,7 +122,7 @@ void RedisChecker::CheckSubscription(const Subscription& subscription, bool is_o
   const Duration until = is_open ? Duration::max() : items_.at(got.back()).sent_at;
   for (const auto& [name, item] : items_) {
     const bool is_due = item.sent_at > subscription.since && item.acknowledged_at < until;
-    if (!IsJob(name) && is_due && std::ranges::count(got, name) == 0) {
+    if (!IsJob(name) && !IsBlob(name) && is_due && std::ranges::count(got, name) == 0) {
       Fail("a subscriber has missed " + name);
     }
   }

@@ -66,6 +66,7 @@ class RedisChecker {
     return mixes_lists_ ? QueueTypeOf(key) : key;
   }
   Item& See(const std::string& name);
+  void SeeBlob(const RedisRequest& request, std::string_view blob);
   void SeeJobs(const RedisRequest& request, const RedisReply& reply);
   void Fail(const std::string& what) { around_.world.Fail(FailureKind::kWrong, what); }
 

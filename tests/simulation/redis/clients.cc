@@ -30,7 +30,7 @@ RedisClients::RedisClients(const Surroundings& around,
       world_(around.world),
       machines_(machines),
       random_(seed ^ Hash64("redis")),
-      workload_(random_.Next()),
+      workload_(random_.Next(), /*has_large_values=*/seed % 2 == 1 && !around.swarm.begins_old),
       checker_(around, workload_.mixes_lists()),
       disturbed_ppm_(static_cast<uint32_t>(random_.Below(4)) * 100'000),
       think_max_(around.swarm.safety_phase / static_cast<int64_t>(random_.Between(30, 120))) {

@@ -17,6 +17,13 @@ RedisRequest SumOfAccounts() {
           "if not value then break end sum = sum + value end return sum\" 0"};
 }
 
+// `name` with copies of itself, so that it exceeds one value.
+std::string Lengthened(const std::string& name) {
+  std::string all;
+  for (size_t i = 0; i < kNamesInBlob; ++i) all += name;
+  return all;
+}
+
 }  // namespace
 
 // No value has a line break or begins like a header, so lines are enough.
@@ -51,7 +58,12 @@ bool IsJob(std::string_view value) {
   return value.find(":job:") != std::string_view::npos;
 }
 
+bool IsBlob(std::string_view value) {
+  return value.starts_with("blob#");
+}
+
 std::vector<RedisRequest> RedisWorkload::Draw() {
+  if (has_large_values_ && random_.Below(3) == 0) return {UseBlob()};
   const uint64_t dice = random_.Below(100);
   if (dice < 25) return {Push()};
   if (dice < 30 && has_irreversible_pops_) return IrreversiblePop();
@@ -94,6 +106,9 @@ RedisRequest RedisWorkload::Push() {
   for (uint64_t count = random_.Between(1, largest_push_); count > 0; --count) {
     if (push.key == "zset:0") push.line += fmt::format(" {}.5", random_.Below(10));
     push.names.push_back(fmt::format("{}:job:{:08}", QueueTypeOf(push.key), ++last_name_));
+    if (has_large_values_ && push.key == list && count <= 3 && random_.Below(3) == 0) {
+      push.names.back() = Lengthened(push.names.back());
+    }
     push.line += " " + push.names.back();
   }
   return push;
@@ -145,6 +160,30 @@ RedisRequest RedisWorkload::Transfer() {
                       random_.Below(3))};
 }
 
+RedisRequest RedisWorkload::UseBlob() {
+  const std::string key = fmt::format("string:{}", random_.Below(2));
+  const std::string field = fmt::format("hash:0 {}", random_.Below(3));
+  const std::string name = fmt::format("blob#{:011}", ++last_name_);
+  const auto write = [&](const std::string& line) {
+    return RedisRequest{.line = line + " " + Lengthened(name), .names = {name}};
+  };
+  const auto script = [&](const std::string& code) {
+    return fmt::format("EVAL \"local size = redis.call('strlen', KEYS[1]) {}\" 1 {}", code, key);
+  };
+  const std::array choices = {
+      write("SET " + key),
+      write("HSET " + field),
+      write(script("for at = 0, size, #ARGV[1] do redis.call('setrange', KEYS[1], "
+                   "math.max(0, math.min(at, size - #ARGV[1])), ARGV[1]) end")),
+      RedisRequest{.line = script("local end_ = redis.call('getrange', KEYS[1], -480, -1) "
+                                  "if size > 0 then redis.call('append', KEYS[1], end_) end")},
+      RedisRequest{.line = "COPY string:0 string:1 REPLACE"},
+      RedisRequest{.line = random_.Below(4) == 0 ? "DEL " + key : "HDEL " + field},
+      RedisRequest{RedisKind::kLook, "MGET string:0 string:1"},
+      RedisRequest{RedisKind::kLook, "HVALS hash:0"}};
+  return choices.at(random_.Below(choices.size()));
+}
+
 std::vector<RedisRequest> RedisWorkload::IrreversiblePop() {
   RedisRequest pop{
       .kind = RedisKind::kPop, .line = "EXEC", .key = AnyList(), .pops = 1, .is_reversible = false};
@@ -164,6 +203,8 @@ std::vector<RedisRequest> RedisWorkload::Inventory() {
           {RedisKind::kInventory, "LRANGE list:1 0 -1", "list:1"},
           {RedisKind::kInventory, "ZRANGE zset:0 0 -1", "zset:0"},
           {RedisKind::kInventory, "SMEMBERS set:0", "set:0"},
+          {RedisKind::kLook, "MGET string:0 string:1"},
+          {RedisKind::kLook, "HVALS hash:0"},
           SumOfAccounts()};
 }
 

@@ -58,9 +58,15 @@ struct RedisReply {
 [[nodiscard]] std::string QueueTypeOf(std::string_view name);
 [[nodiscard]] bool IsJob(std::string_view value);
 
+// A blob is a large string or field. It has its name at least kNamesInBlob times, and nothing else.
+inline constexpr size_t kBlobNameBytes = 16;
+inline constexpr size_t kNamesInBlob = 140;
+[[nodiscard]] bool IsBlob(std::string_view value);
+
 class RedisWorkload {
  public:
-  explicit RedisWorkload(uint64_t seed) : random_(seed) {}
+  RedisWorkload(uint64_t seed, bool has_large_values)
+      : random_(seed), has_large_values_(has_large_values) {}
 
   // One command, or those of a transaction.
   [[nodiscard]] std::vector<RedisRequest> Draw();
@@ -80,9 +86,11 @@ class RedisWorkload {
   [[nodiscard]] RedisRequest BlockingPop();
   [[nodiscard]] RedisRequest Move();
   [[nodiscard]] RedisRequest Transfer();
+  [[nodiscard]] RedisRequest UseBlob();
   [[nodiscard]] std::vector<RedisRequest> IrreversiblePop();
 
   Random random_;
+  const bool has_large_values_;  // Blobs, and jobs with long names.
 
   // Small pushes leave waiters at empty queues, and large ones make deep trees of pages.
   const uint64_t largest_push_ = uint64_t{1} << random_.Below(6);
