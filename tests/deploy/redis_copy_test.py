@@ -250,6 +250,7 @@ class RecipeTest(Case):
             said = self.copy(code, shard, self.kvd, "--compare", *trust,
                              *(f"--source-tls-name={name}" for name in names))
             self.assertEqual("--source-tls-name" in said, code == 1)
+        self.assertIn("cannot connect", self.copy(1, shard, self.kvd, *trust, "--source-tls-name="))
 
     def test_a_server_without_hello_time_or_info_moves_in_and_back(self):
         for lacking in (("HELLO", "TIME"), ("HELLO", "TIME", "INFO", "MEMORY")):
@@ -341,6 +342,15 @@ class FaultTest(Case):
         source.must(f"setrange fits {9 * MIB} x", f"setrange exceeds {11 * MIB} x", "set k v")
         self.assertRegex(self.copy(3, source, target), '"exceeds".* takes no request of')
         self.assertCountEqual(target("keys", "*"), [b"fits", b"k"])
+
+    def test_a_request_moves_if_each_of_its_strings_fits(self):
+        source, target = self.serve(), self.serve("--proto-max-bulk-len", "8mb")
+        source.must(f"setrange exact {8 * MIB - 1} x",
+                    ("xadd", "log", 1, "a", bytes(5 * MIB), "b", bytes(5 * MIB)),
+                    "select 1", f"setrange exceeds {8 * MIB} x")
+        self.assertEqual(re.findall('left out the key "(.*?)"', self.copy(3, source, target)),
+                         ["exceeds"])
+        self.assertCountEqual(target("keys", "*"), [b"exact", b"log"])
 
     def test_a_stream_moves_although_its_summary_is_too_large_for_kvd(self):
         self.kvd.must(*(("xadd", "log", i, "f", bytes(MIB // 2)) for i in (1, 2, 3)),
@@ -461,6 +471,19 @@ class FaultTest(Case):
         self.assertIn("changed its role", self.copy(1, proxy, self.kvd))
         self.assertIn("not in sync", self.copy(1, source, self.kvd))
         self.assertIn("warning", self.copy(0, source, self.kvd, program=ROOT / "deploy/to-redis"))
+
+    def test_exchanged_addresses_after_a_copy_give_no_advice_to_flush_the_original(self):
+        original = self.serve()
+        original.add_strings(2000)
+        self.copy(0, original, self.kvd)
+        self.kvd.must(("del", original("scan", 0, "count", 9000)[1][-1]))  # As if left out.
+        self.assertNotIn("FLUSHDB", self.copy(1, self.kvd, original))
+
+    def test_the_advice_to_flush_spares_a_target_that_others_have_written(self):
+        source = self.serve()
+        source.must("set k v")
+        early = Proxy(self.kvd, b"GET", 1, lambda _: self.kvd.must("set order 1").clear())
+        self.assertRegex(self.copy(3, source, early), "FLUSHDB .* if it holds nothing but a copy")
 
     def test_exchanged_or_equal_addresses_destroy_nothing(self):
         source = self.serve()
