@@ -204,6 +204,17 @@ class RecipeTest(Case):
     def test_valkey_moves_in_and_back(self):
         self.go_there_and_back(self.valkey)
 
+    def test_values_of_32_mib_move_in_and_back(self):
+        source, back, text = self.serve(), self.serve(), os.urandom(32 * MIB)
+        element = text[:-1024]
+        source.must(("set", "text", text), ("hset", "hash", "large", element, "small", 1),
+                    ("rpush", "list", "first", text[:9 * MIB], text[:2 * MIB], "last"),
+                    ("xadd", "log", 1, "f", element))
+        self.assertLess(self.cost_of_copy(source, self.kvd).peak_kib, 256 * 1024)
+        self.copy(0, self.kvd, back)
+        for read in ("get text", "hmget hash large small", "lrange list 0 -1", "xrange log - +"):
+            self.assertTrue(back.must(read) == source.must(read), read)
+
     def test_all_shards_move_unless_slots_are_missing_or_moving(self):
         buses = [Port() for _ in range(3)]
         shards = [self.serve("--cluster-enabled", "yes", "--cluster-port", str(bus.number))
