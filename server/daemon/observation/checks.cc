@@ -6,6 +6,22 @@
 #include <iterator>
 
 namespace kvd::daemon {
+namespace {
+
+bool HasLeft(const node::ClusterView& view) {
+  const auto is_self = [&](const node::NodeView& each) { return each.card.uuid == view.self.uuid; };
+  return view.waiting_for.empty() && std::ranges::none_of(view.nodes, is_self);
+}
+
+bool MayLackSoundMajority(const node::ClusterView& view) {
+  const auto is_damaged = [](const node::NodeView& each) {
+    return each.load && each.load->damaged;
+  };
+  const auto damaged = std::ranges::count_if(view.nodes, is_damaged);
+  return damaged > 0 && 2 * damaged >= view.replication;
+}
+
+}  // namespace
 
 std::vector<Check> CheckLife(const std::optional<NodeFacts>& facts, Duration timeout) {
   Check node{"node"};
@@ -22,6 +38,7 @@ std::vector<Check> CheckReadiness(const std::optional<NodeFacts>& facts, Duratio
 }
 
 std::vector<Check> CheckService(const std::optional<NodeFacts>& facts, Duration timeout) {
+  if (facts && HasLeft(facts->view)) return {{"node"}, {"member", "has left its cluster"}};
   std::vector<Check> checks = CheckReadiness(facts, timeout);
   const bool reaches_an_owner = facts && facts->view.leaderless < facts->view.replicas;
   std::erase_if(checks, [&](const Check& check) {
@@ -30,6 +47,11 @@ std::vector<Check> CheckService(const std::optional<NodeFacts>& facts, Duration 
            check.name != "disk";
   });
   return checks;
+}
+
+std::vector<Check> CheckStartup(const std::optional<NodeFacts>& facts, Duration timeout) {
+  if (facts && MayLackSoundMajority(facts->view)) return CheckService(facts, timeout);
+  return CheckReadiness(facts, timeout);
 }
 
 observability::HttpResponse Report(std::string_view word, const std::vector<Check>& checks,

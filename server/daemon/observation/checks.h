@@ -28,8 +28,14 @@ using node::Check;
 
 // The checks that tell whether clients should be sent here: "node", "member", "serving" and "disk".
 // "owners" is added if no partition owner is reachable. A node that lags or lacks replicas passes,
-// because it can forward operations.
+// because it can forward operations. A node that has left its cluster fails "member".
 [[nodiscard]] std::vector<Check> CheckService(const std::optional<NodeFacts>& facts,
+                                              Duration timeout);
+
+// The checks for a startup probe, which keeps clients away until it has passed once. They are those
+// of CheckReadiness(), unless damaged nodes may hold half of a partition's replicas: one node with
+// one or two replicas, two nodes with three. Such damage may never heal, so CheckService() decides.
+[[nodiscard]] std::vector<Check> CheckStartup(const std::optional<NodeFacts>& facts,
                                               Duration timeout);
 
 // Returns 200 if all checks pass, else 503. The body lists the failed checks, or all if `verbose`.

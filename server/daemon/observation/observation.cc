@@ -47,7 +47,9 @@ HttpResponse Observation::Answer(const HttpRequest& request) {
     return Report("serving", CheckService(Together(probe_.Facts()), probe_.timeout()), verbose);
   }
   if (request.path == "/readyz") {
-    return Report("ready", CheckReadiness(Together(probe_.Facts()), probe_.timeout()), verbose);
+    // A parameter and not a path, so that a probe with it also works with older releases.
+    const auto check = request.Has("startup") ? CheckStartup : CheckReadiness;
+    return Report("ready", check(Together(probe_.Facts()), probe_.timeout()), verbose);
   }
   return {.code = 404, .body = "there are /metrics, /livez, /servez and /readyz\n"};
 }

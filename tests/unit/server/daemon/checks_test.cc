@@ -78,6 +78,36 @@ TEST(ChecksTest, ANodeThatIsNotWholeServesUntilItStopsOrIsCutOff) {
   EXPECT_THAT(Failing(CheckService(facts, 1s)), ElementsAre("serving", "owners"));
 }
 
+TEST(ChecksTest, ANodeThatHasLeftWantsNoClients) {
+  NodeFacts facts = Whole();
+  facts.view.nodes.pop_back();
+  facts.view.replicas = 0;
+  EXPECT_THAT(Failing(CheckService(facts, 1s)), ElementsAre("member"));
+}
+
+TEST(ChecksTest, AStartWaitsForARepairOnlyIfAMajorityIsSound) {
+  NodeFacts facts = Whole();
+  facts.view.replication = 3;
+  facts.view.nodes[1].load->damaged = true;
+  EXPECT_THAT(Failing(CheckStartup(facts, 1s)), ElementsAre("data"));
+  facts.view.replication = 2;
+  EXPECT_THAT(Failing(CheckStartup(facts, 1s)), IsEmpty());
+  facts.view.replication = 3;
+  facts.view.nodes[0].load->damaged = true;
+  EXPECT_THAT(Failing(CheckStartup(facts, 1s)), IsEmpty());
+  EXPECT_THAT(NotReady(facts), ElementsAre("data"));
+}
+
+TEST(ChecksTest, AStartDoesNotWaitForAPartitionThatAnotherNodesDamageHasHalted) {
+  NodeFacts facts = Whole();
+  facts.view.replication = 2;
+  facts.view.leaderless = 1;
+  EXPECT_THAT(Failing(CheckStartup(facts, 1s)), ElementsAre("owners"));
+  facts.view.nodes[0].load->damaged = true;
+  EXPECT_THAT(Failing(CheckStartup(facts, 1s)), IsEmpty());
+  EXPECT_THAT(NotReady(facts), ElementsAre("owners"));
+}
+
 TEST(ChecksTest, WhoJoinsIsNotReadyBeforeItHasArrived) {
   NodeFacts facts = Whole();
   facts.view.joining = true;
