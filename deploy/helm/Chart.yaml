@@ -1,5 +1,5 @@
 apiVersion: v2
 name: kvd
 description: A cluster of kvd, a distributed key-value store, with its backups
-version: 1.0.0
+version: 1.1.0
 kubeVersion: ">=1.27.0-0"

@@ -1,12 +1,13 @@
 # The guide is deploy/manual/kubernetes.md. Only `image` and one way of `tls` are required.
+# As a dependency, the chart also accepts `enabled`, for `condition: kvd.enabled`.
 
 # Built from deploy/container/Containerfile, such as registry.example.net/kvd:1.
 image: ""
 imagePullSecrets: []             # Such as [{ name: registry }].
 
-# Before you lower this number, let the nodes with the highest numbers leave.
+# The number of pods. Before you lower it, let the nodes with the highest numbers leave.
 nodes: 3
-# The replicas of each key, at most `nodes`. To change it later, run `kvctl replicas` first.
+# The copies of each key, not the pods. At most `nodes`. To change it later, run `kvctl replicas` first.
 replicas: 3
 
 # These three are fixed when the cluster is founded.
@@ -16,8 +17,9 @@ partitions: 256                  # A power of two: about 100 for each node that 
 # begin above those of the old cluster. Tools that only render the chart need the number.
 firstIndex: 0
 
-tls:                             # Choose one of the three.
+tls:                             # Choose one of certManager, secrets and plaintext.
   certManager: false             # cert-manager makes an authority for this cluster, and the three Secrets.
+  dnsNames: []                   # With certManager: names that clients dial, besides those of the Service.
   secrets: {}                    # Secrets of your own, each with ca.crt, tls.crt and tls.key:
   #   nodes: NAME                  for each pod, the URI kvd://CLUSTER/node/POD and the DNS name
   #                                POD.kvd-nodes.NAMESPACE.svc; and the names by which clients dial the Service
@@ -42,6 +44,12 @@ zones: false
 oneNodePerMachine: true          # false is for trials on fewer machines than nodes.
 nodeSelector: {}
 tolerations: []
+
+# These hold for the pods of the nodes and of all Jobs.
+runAsUser: 65532                 # Also the group. `auto` leaves both to the platform. Choose it at the install.
+podAnnotations: {}
+priorityClassName: ""
+serviceAccountName: ""           # An account that exists. No pod mounts its token.
 
 redis:
   enabled: false

@@ -30,6 +30,8 @@ spec:
     - kvd-2.kvd-nodes.kvd.svc
     - kvd.kvd
     - kvd.kvd.svc
+    - kvd.kvd.svc.cluster.local
+    - kvd
   usages: [digital signature, server auth, client auth]
   privateKey: { algorithm: ECDSA }
   issuerRef: { name: kvd }

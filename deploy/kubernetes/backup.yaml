@@ -24,6 +24,7 @@ spec:
           labels: { app.kubernetes.io/name: kvd-backup }
         spec:
           restartPolicy: Never
+          terminationGracePeriodSeconds: 1  # The shell ignores SIGTERM, and the Job's next pod needs the folder.
           automountServiceAccountToken: false
           securityContext:
             runAsNonRoot: true

@@ -38,12 +38,13 @@ spec:
           env:
             - name: KVD_NODE
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - { name: HOME, value: /var/lib/kvd }  # For the records of kvctl undo.
           ports:
             - { name: clients, containerPort: 7400 }
             - { name: peers, containerPort: 7401 }
             - { name: http, containerPort: 7480 }
           startupProbe:          # The next pod may stop when this one has caught up: up to a day.
-            httpGet: { path: /readyz, port: http }
+            httpGet: { path: "/readyz?startup", port: http }
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 43200
@@ -54,7 +55,7 @@ spec:
             failureThreshold: 3
           readinessProbe:        # From then on the Service sends clients here while it serves.
             httpGet: { path: /servez, port: http }
-            periodSeconds: 5
+            periodSeconds: 1     # Three failures take less than the 5 s of timeouts.drain_delay.
             timeoutSeconds: 3
           resources:
             limits:

@@ -22,6 +22,17 @@ groups:
           next: >-
             kvctl status says which nodes are missing. Start them, or mend the network between them. If a
             majority is lost for good: kvd recover, as manual/restore.md says.
+      - alert: KvdClusterDown
+        # The Helm chart records kvd:nodes_wanted.
+        expr: kvd:nodes_wanted unless on (cluster) up{job="kvd"} == 1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "no node of {{ $labels.cluster }} answers"
+          description: >-
+            No key is served, or Prometheus does not reach the pods. Pending pods cause no other alert.
+          next: >-
+            kubectl -n NAMESPACE describe pods says what the pods wait for, such as a machine or a volume.
       - alert: KvdNodeStuck
         expr: kvd_runtime_shard_answering == 0
         for: 1m

@@ -242,10 +242,16 @@ class KubernetesTest(DeployTest):
     def test_clients_are_not_sent_to_a_lost_pod(self) -> None:
         self.assertNotIn("publishNotReadyAddresses", self.objects["Service", "kvd"]["spec"])
 
+    def test_a_node_that_has_left_is_out_of_the_service_before_it_closes_its_port(self) -> None:
+        probe = self.set["template"]["spec"]["containers"][0]["readinessProbe"]
+        drain_delay = 5
+        self.assertLess(probe["periodSeconds"] * probe.get("failureThreshold", 3), drain_delay)
+
     def test_probes_ask_a_port_that_the_container_has(self):
         (container,) = self.set["template"]["spec"]["containers"]
         ports = {port["name"]: port["containerPort"] for port in container["ports"]}
-        paths = {"startupProbe": "/readyz", "livenessProbe": "/livez", "readinessProbe": "/servez"}
+        paths = {"startupProbe": "/readyz?startup", "livenessProbe": "/livez",
+                 "readinessProbe": "/servez"}
         for probe, path in paths.items():
             self.assertEqual(container[probe]["httpGet"], {"path": path, "port": "http"})
         self.assertEqual(ports, {"clients": 7400, "peers": 7401, "http": 7480})

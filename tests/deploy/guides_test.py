@@ -25,6 +25,10 @@ GUIDES = [f"deploy/manual/{page}" for page in (
     "owners.md")]
 COMMANDS = procedures(*GUIDES)
 AS_BILLING = "kvctl --cert kvd-certs/client/billing/cert.pem --key kvd-certs/client/billing/key.pem"
+KILLED_UPLOAD = """set -a; . /etc/kvd/restic.env; set +a
+restic backup --stdin < <(while echo; do sleep 1; done) &
+until restic list locks --no-lock --quiet | grep -q .; do :; done
+kill -9 $!; ! wait $!"""
 NOT_FOUND, NOT_PERMITTED, UNSAFE = 3, 8, 10
 
 
@@ -118,6 +122,7 @@ class GuidesTest(unittest.TestCase):
         self.rack.write("etc/kvd/restic.env", settings.replace("...", "a$b c"))
         self.follow(heading, 0)
         self.follow(heading, 1, 1, change=("kvd-frequent", "missing"))
+        self.type(KILLED_UPLOAD)
         self.follow(heading, 1)
         self.type("! grep -r greeting /backup/restic && rm -r .cache/restic && kvctl del greeting")
         self.follow(heading, 2)

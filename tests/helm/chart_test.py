@@ -1,21 +1,57 @@
 """The chart, its pages and the files for kustomize. Run by tests/helm/check."""
 
+import http.server
 import json
+import os
 import re
+import signal
 import socket
 import tempfile
+import threading
 import unittest
 from pathlib import Path
 
 import yaml
 
+from cert_manager import issue
 from control_plane import ROOT, ControlPlane, eventually
+from harness import fetch
 from harness.manual import procedures
-from kubelet import IMAGE, Kubelet, issue
+from kubelet import CONTROLLERS, IMAGE, Kubelet
 
 PAGES = ("deploy/manual/kubernetes.md", "deploy/manual/reference/kubernetes.md")
-BEFORE_THE_CHART = "d5626d4"
+BEFORE_THE_CHART, FIRST_CHART = "d5626d4", "821e2f4"
 SMALL = "partitions: 16\nsettings: { timeouts: { drain_delay: 0s } }\n"
+
+
+class StoreThatRefusesReads(http.server.BaseHTTPRequestHandler):
+    """An S3 store with a cap on downloads: it has the bucket, and would take writes."""
+
+    writes: list[str] = []
+
+    def answer(self, code: int, body: bytes = b"") -> None:
+        self.send_response(code)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(b"" if self.command == "HEAD" else body)
+
+    def do_GET(self) -> None:
+        if "location" in self.path:
+            self.answer(200, b"<LocationConstraint/>")
+        elif re.fullmatch(r"/bucket/?(\?.*)?", self.path):
+            self.answer(200, b"<ListBucketResult/>")
+        else:
+            self.answer(403)
+
+    do_HEAD = do_GET
+
+    def do_PUT(self) -> None:
+        self.writes.append(self.path)
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.answer(200)
+
+    def log_message(self, *_: object) -> None:
+        pass
 
 
 class Case(unittest.TestCase):
@@ -40,6 +76,11 @@ class Case(unittest.TestCase):
     def pods(self):
         return sh(f"{self.kubectl} get pod -l app.kubernetes.io/name=kvd "
                   "-o jsonpath={..metadata.uid}{..deletionTimestamp}")
+
+    def restart(self) -> None:
+        sh(f"""{self.kubectl} delete pod kvd-0
+            {self.kubectl} wait pod/kvd-0 --for=create --timeout=2m
+            {self.kubectl} wait pod/kvd-0 --for=condition=Ready --timeout=2m""")
 
     def refused(self, command, advice):
         """Returns the part of the message that matches `advice`."""
@@ -76,6 +117,7 @@ class ValuesTest(Case):
                 "tls.plaintext=false": "exactly one", "tls.certManager=true": "exactly one",
                 "tls.plaintext=false,tls.secrets.nodes=a": "incomplete", "image=": "--set image",
                 "redis.sentinelName=a": "redis.enabled", "backup.restic.secret=a": "Set both",
+                "tls.dnsNames[0]=a": "needs tls.certManager", "runAsUser=0": "runAsUser",
                 "env.KVD_MAX_FEATURE_LEVEL=eight": "no feature level",
                 "settings.limits.max_watchs=1": "did you mean 'max_watches'"}.items():
             with self.subTest(values):
@@ -104,6 +146,46 @@ class ValuesTest(Case):
         objects = self.rendered(f"monitoring.enabled=true --set-file monitoring.alerts={file}")
         self.assertEqual(objects["PrometheusRule"]["spec"]["groups"][1:],
                          yaml.safe_load((plane.home / file).read_text())["groups"])
+        self.assertIn({"record": "kvd:nodes_wanted", "expr": "vector(3)",
+                       "labels": {"cluster": "default/kvd"}},
+                      objects["PrometheusRule"]["spec"]["groups"][0]["rules"])
+
+    def test_a_condition_switches_the_chart_as_a_dependency(self) -> None:
+        sh("mkdir -p shop/charts; cp -r deploy/helm shop/charts/kvd")
+        (plane.home / "shop/Chart.yaml").write_text(yaml.dump({
+            "apiVersion": "v2", "name": "shop", "version": "1.0.0",
+            "dependencies": [{"name": "kvd", "version": "*", "condition": "kvd.enabled"}]}))
+        command = "helm template shop shop --set kvd.image=kvd,kvd.tls.plaintext=true,kvd.enabled="
+        self.assertIn("StatefulSet", sh(command + "true"))
+        self.assertNotIn("StatefulSet", sh(command + "false"))
+
+    def test_every_pod_gets_the_user_the_annotations_the_priority_and_the_account(self) -> None:
+        command = (f"helm template kvd deploy/helm --set image=kvd,{self.values},"
+                   "podAnnotations.a=b,priorityClassName=high,serviceAccountName=own,runAsUser=")
+        for user, expected in {"1000650000": 1000650000, "auto": None}.items():
+            specs = [each.get("spec", {}) for each in yaml.safe_load_all(sh(command + user))]
+            specs = [spec["jobTemplate"]["spec"] if "jobTemplate" in spec else spec
+                     for spec in specs]
+            pods = [spec["template"] for spec in specs if "template" in spec]
+            self.assertEqual(len(pods), 5)
+            for pod in pods:
+                self.assertEqual(pod["metadata"]["annotations"]["a"], "b")
+                self.assertEqual(pod["spec"]["priorityClassName"], "high")
+                self.assertEqual(pod["spec"]["serviceAccountName"], "own")
+                for field in ("runAsUser", "runAsGroup", "fsGroup"):
+                    self.assertEqual(pod["spec"]["securityContext"].get(field), expected)
+
+    def test_the_certificate_has_the_names_of_the_service_and_further_ones(self) -> None:
+        text = sh("helm -n shop template kvd deploy/helm --show-only templates/certificates.yaml "
+                  "--set 'image=kvd,tls.certManager=true,tls.dnsNames={*.example.net}'")
+        (names,) = (each["spec"]["dnsNames"] for each in yaml.safe_load_all(text)
+                    if each["metadata"]["name"] == "kvd-nodes")
+        self.assertLessEqual({"kvd", "kvd.shop", "kvd.shop.svc", "kvd.shop.svc.cluster.local",
+                              "*.example.net"}, set(names))
+
+    def test_fewer_than_three_copies_get_a_warning(self) -> None:
+        self.assertRegex(sh(self.upgrade("replicas=1 --dry-run=client")), "WARNING: .* copies")
+        self.assertNotIn("WARNING", sh(self.upgrade(" --dry-run=client")))
 
 
 class GuideTest(Case):
@@ -170,8 +252,55 @@ class UpgradeTest(Case):
         sh(self.upgrade())
         self.assertEqual(self.kvctl("get a"), "1")
 
+    def test_the_values_of_the_first_chart_can_be_reused(self) -> None:
+        self.values += ",nodes=1,replicas=1"
+        sh(f"mkdir first; git -C {ROOT} archive {FIRST_CHART} deploy/helm | tar -xC first")
+        sh(self.upgrade("env.HOME=/home").replace("deploy/helm", "first/deploy/helm"))
+        self.kvctl("put a 1")
+        sh(f"{self.helm} upgrade kvd deploy/helm --reuse-values --wait")
+        self.assertIn("fsGroup: 65532", sh(f"{self.kubectl} get pod kvd-0 -o yaml"))
+        self.assertEqual(self.kvctl("get a"), "1")
+
+    def test_a_rendered_check_refuses_a_switch_of_tls_until_the_nodes_are_gone(self) -> None:
+        self.values += ",nodes=1,replicas=1"
+        sh(self.upgrade())
+        check = f"""{self.kubectl} delete job kvd-check --ignore-not-found
+            {self.helm} template kvd deploy/helm -f small.yaml --show-only templates/check.yaml \\
+              --set image={IMAGE},nodes=1,replicas=1,tls.certManager=true |
+              {self.kubectl} create -f -
+            {self.kubectl} wait job/kvd-check --timeout=2m \\
+              --for=jsonpath='{{.status.conditions[0].status}}'=True
+            {self.kubectl} logs job/kvd-check
+            {self.kubectl} get job kvd-check -o jsonpath={{.status.succeeded}} | grep 1"""
+        sh(self.refused(check, "kubectl .* delete statefulset .*"))
+        sh(check)
+
 
 class FeaturesTest(Case):
+    def test_kvctl_has_a_home_that_outlives_the_pod_and_a_tmp(self) -> None:
+        sh(self.upgrade("nodes=1,replicas=1"))
+        self.kvctl("put a 1")
+        self.kvctl("del --prefix a --undo --yes")
+        sh(f"touch pods/{self.space}/kvd-0/tmp/file")
+        self.restart()
+        self.kvctl("undo --yes")
+        self.assertEqual(self.kvctl("get a"), "1")
+
+    def test_a_damaged_node_without_a_sound_replica_returns_to_the_service(self) -> None:
+        sh(self.upgrade("nodes=1,replicas=1,settings.storage.compression=none"))
+        for key in ("damaged", "sound"):
+            self.kvctl(f"put {key} {key * 10_000}")
+        self.restart()
+        (file,) = plane.home.glob(f"pods/{self.space}/kvd-0/var/lib/kvd/kvd-0/data/*.sst")
+        with open(file, "r+b") as table:
+            table.seek(file.read_bytes().index(b"damaged" * 100) + 100)
+            table.write(b"X")
+        self.restart()
+        self.refused(f"{self.kubectl} exec kvd-0 -- kvctl get damaged", "Corruption")
+        self.restart()
+        self.assertEqual(self.kvctl("get sound"), "sound" * 10_000)
+        self.assertIsNone(fetch(f"kvd-0.kvd-nodes.{self.space}.svc:7480", "/readyz"))
+
     def test_zones_and_sentinels(self):
         sh(self.upgrade("zones=true,redis.enabled=true,redis.sentinelName=m,"
                         "monitoring.enabled=true,backup.enabled=false"))
@@ -204,6 +333,39 @@ class FeaturesTest(Case):
 
 
 class BackupTest(Case):
+    def install(self, repository: str) -> None:
+        sh(f"{self.kubectl} create secret generic restic --from-env-file restic.env")
+        sh(self.upgrade("nodes=1,replicas=1,backup.restic.secret=restic,"
+                        f"backup.restic.repository=s3:{repository}"))
+        self.kvctl("put a 1")
+
+    def test_a_refused_read_creates_no_repository(self) -> None:
+        store = http.server.ThreadingHTTPServer(("127.0.0.1", 0), StoreThatRefusesReads)
+        threading.Thread(target=store.serve_forever, daemon=True).start()
+        self.addCleanup(store.shutdown)
+        self.install(f"http://127.0.0.1:{store.server_port}/bucket")
+        self.assertIn("only on its volume", self.job("kvd-backup", succeeds=False))
+        self.assertEqual(StoreThatRefusesReads.writes, [])
+
+    def test_a_job_removes_the_lock_of_an_evicted_pod_and_no_other(self) -> None:
+        self.install("https://s3.example.net/evicted")
+        sh(f"{self.kubectl} create job evicted --from=cronjob/kvd-backup")
+        locks = plane.home / "s3/evicted/locks"
+        # restic waits 200 ms after it has written a lock.
+        eventually(lambda: any(lock.stat().st_size for lock in locks.glob("*")), pause=0.01)
+        (pod,) = (pod for pod in list(kubelet.pods.values())
+                  if pod.metadata["labels"].get("job-name") == "evicted")
+        os.killpg(pod.process.pid, signal.SIGKILL)
+        sh(f"{self.kubectl} delete job evicted")
+
+        uploaders = (pod.folder / "backup/uploaders").resolve()
+        names = uploaders.read_text()
+        uploaders.write_text("")  # The lock is now that of another cluster.
+        self.assertIn("already locked", self.job("kvd-backup", succeeds=False))
+        uploaders.write_text(names)
+        self.assertIn("no errors were found", self.job("kvd-backup"))
+        self.assertIn("Applying Policy", self.job("kvd-backup"))
+
     def test_two_releases_share_a_namespace_and_a_repository(self):
         self.values += (",nodes=1,replicas=1,backup.restic.secret=restic,backup.restic.keepDays=1,"
                         "backup.restic.repository=s3:https://s3.example.net/shared")
@@ -246,6 +408,10 @@ class KustomizeTest(Case):
                 sh(f"kubectl apply -k {tree}/deploy/{folder}")
                 spec = sh("kubectl -n kvd get statefulset kvd -o jsonpath={.spec}")
                 nodes.append(json.loads(re.sub(r'"kvd-\w{10}"', '"the ConfigMap"', spec)))
+            for spec in nodes[:2]:  # What has changed on purpose.
+                (node,) = spec["template"]["spec"]["containers"]
+                del node["startupProbe"]["httpGet"]["path"], node["readinessProbe"]["periodSeconds"]
+                node["env"] = [each for each in node["env"] if each["name"] != "HOME"]
             self.assertEqual(nodes[0], nodes[1])
             old, new = (yaml.safe_load(sh(f"cat {tree}/deploy/{folder}/cluster.yaml"))
                         for tree in ("old", "."))
@@ -259,7 +425,7 @@ class KustomizeTest(Case):
 
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as home:
-        plane = ControlPlane(Path(home))
+        plane = ControlPlane(Path(home), CONTROLLERS)
         kubelet, sh = Kubelet(plane), plane.sh
         Path(home, "small.yaml").write_text(SMALL)
         Path(home, "restic.env").write_text(*procedures(*PAGES, language="text")["Install"])

@@ -1,4 +1,4 @@
-"""Plays the kubelet, the scheduler, DNS, storage and cert-manager.
+"""Plays the kubelet, the scheduler, DNS, storage and, by cert_manager.py, cert-manager.
 
 A pod is a local process. Its mount paths are rewritten to lie in its folder, and 0.0.0.0 to a
 loopback address of its own. Pods of another image than IMAGE stay pending.
@@ -17,18 +17,19 @@ import threading
 import time
 import traceback
 
+from cert_manager import CertManager
+from control_plane import TOOLS
+
 IMAGE = "registry.example.net/kvd:1"
-
-
-def issue(plane, space, secret, uris, hosts=()):
-    """Writes a Secret as cert-manager does."""
-    names = ",".join([f"URI:{uri}" for uri in uris] + [f"DNS:{host}" for host in hosts])
-    plane.sh(f"""cd "$(mktemp -dp .)"; cp ../cert.pem ca.crt
-        openssl req -x509 -CA ca.crt -CAkey ../key.pem -newkey ec -subj /CN=kvd -nodes -days 90 \
-          -pkeyopt ec_paramgen_curve:P-256 -addext basicConstraints=critical,CA:FALSE \
-          -addext subjectAltName={names} -keyout tls.key -out tls.crt
-        kubectl create secret generic {secret} --from-file=. --dry-run=client -o yaml |
-          kubectl -n {space} apply -f -""")
+CONTROLLERS = ("statefulset,job,garbagecollector,disruption,serviceaccount,pvc-protection,"
+               "ephemeral-volume")
+# `kubectl -n NAMESPACE exec POD -- COMMAND` goes to a script that the kubelet has written.
+KUBECTL = f"""#!/bin/sh
+[ "$3" = exec ] || exec {TOOLS}/kubectl "$@"
+pod="$HOME/pods/$2/$4"
+shift 5
+exec sh "$pod/exec" "$@"
+"""
 
 
 class Pod:
@@ -38,11 +39,11 @@ class Pod:
         (self.container,) = self.spec["containers"]
         self.space = f"/api/v1/namespaces/{self.metadata['namespace']}"
         self.folder = plane.home / "pods" / self.metadata["namespace"] / self.metadata["name"]
-        self.mounts = {m["name"]: m["mountPath"] for m in self.container.get("volumeMounts", [])}
+        self.mounts = self.container.get("volumeMounts", [])
         self.has_started = self.is_stopping = False
 
     def local(self, text):
-        paths = "|".join(self.mounts.values()) or "/none"
+        paths = "|".join(mount["mountPath"] for mount in self.mounts) or "/none"
         text = re.sub(rf"(?<![\w/])({paths})(?![\w-])", rf"{self.folder}\1", text)
         return text.replace("0.0.0.0", self.address)
 
@@ -53,13 +54,13 @@ class Pod:
         return {key: base64.b64decode(value).decode() if kind == "secrets" else self.local(value)
                 for key, value in (found or {}).get("data", {}).items()}
 
-    def mount(self, volume):
-        path = self.folder / self.mounts.get(volume["name"], "/unmounted")[1:]
+    def mount(self, volume, at):
+        path = self.folder / at["mountPath"][1:]
         path.parent.mkdir(parents=True, exist_ok=True)
         if source := volume.get("persistentVolumeClaim"):
             url = f"{self.space}/persistentvolumeclaims/{source['claimName']}/status"
             claim = self.plane.api(url, "PATCH", {"status": {"phase": "Bound"}})
-            disk = self.plane.home / "disks" / claim["metadata"]["uid"]
+            disk = self.plane.home / "disks" / claim["metadata"]["uid"] / at.get("subPath", "")
             disk.mkdir(parents=True, exist_ok=True)
             path.symlink_to(disk)
             return
@@ -72,7 +73,9 @@ class Pod:
     def start(self):
         shutil.rmtree(self.folder, ignore_errors=True)
         for volume in self.spec["volumes"]:
-            self.mount(volume)
+            mounts = [mount for mount in self.mounts if mount["name"] == volume["name"]]
+            for at in mounts or [{"mountPath": "/unmounted"}]:
+                self.mount(volume, at)
         fields = {f"metadata.labels['{k}']": v for k, v in self.metadata["labels"].items()}
         fields["metadata.name"] = self.metadata["name"]
         env = {"PATH": self.plane.env["PATH"], "HOME": "/proc",  # Read-only, as in the image.
@@ -88,10 +91,12 @@ class Pod:
         variables = shlex.join(f"{key}={value}" for key, value in env.items())
         (self.folder / "exec").write_text(f'exec env -i {variables} "$@"')
         command = self.container.get("command", ["kvd"]) + self.container.get("args", [])
+        # As in a container, it has a host name of its own, and its processes end together.
+        isolated = ["unshare", "--uts", "sh", "-c", 'hostname "$0" && exec "$@"',
+                    self.metadata["name"], *map(self.local, command)]
         with open(self.folder / "log", "w") as log:
-            self.process = subprocess.Popen([self.local(word) for word in command], env=env,
-                                            cwd=self.folder, stdin=subprocess.DEVNULL, stdout=log,
-                                            stderr=log)
+            self.process = subprocess.Popen(isolated, env=env, cwd=self.folder, stdout=log,
+                                            stderr=log, stdin=subprocess.DEVNULL, process_group=0)
 
     def passes(self, probe):
         connection = http.client.HTTPConnection(self.address, 7480, timeout=2)
@@ -125,9 +130,14 @@ class Pod:
 
 class Kubelet:
     def __init__(self, plane):
-        self.plane, self.pods, self.addresses, self.issued = plane, {}, {}, set()
+        self.plane, self.pods, self.addresses = plane, {}, {}
         self.down = set()  # The names of pods whose machine is off.
         self.has_zones = True
+        (plane.home / "bin/kubectl").unlink()
+        (plane.home / "bin/kubectl").write_text(KUBECTL)
+        plane.sh("chmod +x bin/kubectl; touch hosts; mount --bind hosts /etc/hosts")
+        self.hosts = open(plane.home / "hosts", "w")
+        self.publish([])
         plane.api("/api/v1/nodes", "POST", {"metadata": {"name": "machine"}, "status": {
             "addresses": [{"type": "InternalIP", "address": "127.0.0.1"}]}})
         for task in (self.serve_logs, self.loop):
@@ -150,11 +160,13 @@ class Kubelet:
         server.serve_forever()
 
     def loop(self):
+        cert_manager = CertManager(self.plane)
         try:
             while True:
-                for each in self.plane.api("/apis/cert-manager.io/v1/certificates")["items"]:
-                    self.certify(each["metadata"], each["spec"])
-                for each in self.plane.api("/api/v1/pods")["items"]:
+                cert_manager.issue_new()
+                pods = self.plane.api("/api/v1/pods")["items"]
+                self.publish(pods)
+                for each in pods:
                     if each["spec"]["containers"][0]["image"] == IMAGE:
                         self.sync(each)
                 time.sleep(0.4)
@@ -162,19 +174,20 @@ class Kubelet:
             traceback.print_exc()
             os._exit(1)
 
-    def certify(self, metadata, spec):
-        if "uris" in spec and metadata["resourceVersion"] not in self.issued:
-            self.issued.add(metadata["resourceVersion"])
-            issue(self.plane, metadata["namespace"], spec["secretName"], spec["uris"],
-                  spec.get("dnsNames", []))
-
     def address_of(self, metadata, spec):
         host = f"{metadata['name']}.{spec.get('subdomain')}.{metadata['namespace']}.svc"
-        if host not in self.addresses:
-            self.addresses[host] = f"127.0.2.{len(self.addresses) + 1}"
-            with open(self.plane.home / "hosts", "a") as hosts:
-                print(self.addresses[host], host, file=hosts)
-        return self.addresses[host]
+        return self.addresses.setdefault(host, f"127.0.2.{len(self.addresses) + 1}")
+
+    def publish(self, pods):
+        """A pod keeps its name for ever. A headless Service has a name only while it has pods."""
+        services = [f"{self.address_of(pod['metadata'], pod['spec'])} "
+                    f"{pod['spec']['subdomain']}.{pod['metadata']['namespace']}.svc\n"
+                    for pod in pods if "subdomain" in pod["spec"]]
+        self.hosts.seek(0)  # The file is overwritten, so that no reader finds it empty.
+        self.hosts.write("127.0.0.1 localhost s3.example.net kubernetes.default.svc\n")
+        self.hosts.writelines(f"{address} {host}\n" for host, address in self.addresses.items())
+        self.hosts.writelines(services)
+        self.hosts.truncate()
 
     def sync(self, found):
         metadata, api = found["metadata"], self.plane.api

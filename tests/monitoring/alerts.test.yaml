@@ -18,6 +18,22 @@ tests:
             value: 1
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 7m, exp_samples: [] }
 
+  - name: all pods are pending, and so no targets; an install takes some minutes
+    interval: 1m
+    input_series:
+      - { series: 'kvd:nodes_wanted{cluster="pending"}', values: "3x8" }
+      - { series: 'kvd:nodes_wanted{cluster="new"}', values: "3x8" }
+      - { series: 'up{job="kvd", cluster="new", instance="kvd-0"}', values: "_x3 0 1x4" }
+      - { series: 'up{job="kvd", cluster="pending", instance="kvd-0"}', values: "_x7 1 1" }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 4m, exp_samples: [] }
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 6m
+        exp_samples:
+          - labels: 'ALERTS{alertname="KvdClusterDown", alertstate="firing", severity="critical", cluster="pending"}'
+            value: 1
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 8m, exp_samples: [] }
+
   - name: a shard that does not answer
     interval: 1m
     input_series:

@@ -22,6 +22,17 @@ fi
 [ -e /etc/kvd/founded ] || exit 0
 founded=$(cat /etc/kvd/founded) nodes=$(cat /etc/kvd/nodes) replicas=$(cat /etc/kvd/replicas)
 [ "$FOUNDED" = "$founded" ] || refuse "The cluster cannot change to $FOUNDED. Add --set $founded"
+
+# Helm refuses this switch by itself, but a tool that only renders the chart cannot see the nodes.
+plaintext='^tls: { mode: disabled'
+if [ "$(grep -c "$plaintext" /etc/kvd/cluster.yaml)" != "$(grep -c "$plaintext" /tmp/cluster.yaml)" ]; then
+  # No node runs if DNS works, and has no address for the nodes.
+  if getent hosts "$NAME-nodes.$NAMESPACE.svc" >/dev/null || ! getent hosts kubernetes.default.svc >/dev/null; then
+    refuse "tls.plaintext cannot change while nodes run, because nodes with and without TLS do not talk." \
+      "To stop all nodes and keep their volumes:" "  kubectl -n $NAMESPACE delete statefulset $NAME --cascade=foreground" \
+      "Then wait a minute for DNS, and apply the new values again."
+  fi
+fi
 [ "$NODES" -lt "$nodes" ] || [ "$REPLICAS" != "$replicas" ] || exit 0
 
 # A node that is cut off may have an old list of members.

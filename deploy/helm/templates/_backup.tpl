@@ -33,8 +33,14 @@ touch /backup/pruned
 {{- $downloads := and $restic.repository (eq $task "restore") -}}
 metadata:
   labels: { app.kubernetes.io/name: {{ $name }}-{{ $task }} }
+  {{- with $.Values.podAnnotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 spec:
   restartPolicy: Never
+  {{- if eq $task "backup" }}
+  terminationGracePeriodSeconds: 1  # The shell ignores SIGTERM, and the Job's next pod needs the folder.
+  {{- end }}
   {{- include "kvd.pod" $ | nindent 2 }}
   containers:
     - name: kvctl

@@ -8,6 +8,9 @@ metadata:
   name: {{ $name }}-bind-{{ list .Chart.Version (omit .Values "firstIndex") | toJson | sha256sum | trunc 8 }}  # A Job cannot change.
 spec:
   template:
+    {{- with .Values.podAnnotations }}
+    metadata: { annotations: {{ toJson . }} }
+    {{- end }}
     spec:
       restartPolicy: Never
       {{- include "kvd.pod" . | nindent 6 }}

@@ -47,6 +47,11 @@ spec:
     {{- end }}
     - {{ $name }}.{{ .Release.Namespace }}
     - {{ $name }}.{{ .Release.Namespace }}.svc
+    - {{ $name }}.{{ .Release.Namespace }}.svc.cluster.local
+    - {{ $name }}
+    {{- range .Values.tls.dnsNames }}
+    - {{ quote . }}
+    {{- end }}
   usages: [digital signature, server auth, client auth]
   privateKey: { algorithm: ECDSA }
   issuerRef: { name: {{ $name }} }

@@ -14,6 +14,9 @@ spec:
   template:
     metadata:
       labels: { app.kubernetes.io/name: {{ $name }}-check }
+      {{- with .Values.podAnnotations }}
+      annotations: {{ toJson . }}
+      {{- end }}
     spec:
       restartPolicy: Never
       {{- include "kvd.pod" . | nindent 6 }}
@@ -26,6 +29,7 @@ spec:
             - { name: {{ $key }}, value: {{ quote $value }} }
             {{- end }}
             - { name: NAME, value: {{ $name }} }
+            - { name: NAMESPACE, value: {{ quote .Release.Namespace }} }
             - { name: KVCTL, value: {{ include "kvd.kvctl" . }} }
             - name: UNBLOCK
               value: kubectl -n {{ .Release.Namespace }} delete secret -l owner=helm,name={{ .Release.Name }},status=pending-rollback

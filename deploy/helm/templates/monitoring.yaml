@@ -25,9 +25,12 @@ metadata:
 spec:
   groups:
     - name: backups
-      rules:  # Tells the alerts what kube-state-metrics knows of this cluster's backups.
+      rules:  # Tells the alerts what kube-state-metrics knows of this cluster's backups, and its size.
         - record: kvd_backup_last_success_timestamp_seconds
           expr: max(kube_cronjob_status_last_successful_time{namespace="{{ .Release.Namespace }}", cronjob="{{ $name }}-backup"})
+          labels: { cluster: {{ $cluster }} }
+        - record: kvd:nodes_wanted  # A pending pod is no target, so `up` cannot tell that it is missing.
+          expr: vector({{ .Values.nodes }})
           labels: { cluster: {{ $cluster }} }
     {{- with .Values.monitoring.alerts }}
     {{- (fromYaml .).groups | required "monitoring.alerts has no groups. Give it with --set-file." | toYaml | nindent 4 }}

@@ -10,12 +10,15 @@
 {{- if not .Values.image }}
 {{- fail "image is not set. Build deploy/container/Containerfile, push it, and add --set image=REGISTRY/kvd:TAG" }}
 {{- end }}
-{{- if ne 1 (len (compact (values $tls))) }}
+{{- if ne 1 (len (compact (values (omit $tls "dnsNames")))) }}
 {{- fail (print "Set exactly one of tls.certManager=true, tls.secrets and tls.plaintext=true. "
     "With plaintext, every pod of the Kubernetes cluster may read and write.") }}
 {{- end }}
 {{- if and $tls.secrets (not (and $tls.secrets.nodes $tls.secrets.admin (or $tls.secrets.backup (not .Values.backup.enabled)))) }}
 {{- fail "tls.secrets is incomplete. Name a Secret for each of nodes, admin and backup, as values.yaml describes." }}
+{{- end }}
+{{- if and $tls.dnsNames (not $tls.certManager) }}
+{{- fail "tls.dnsNames needs tls.certManager=true. With tls.secrets, put the names into the certificate of the nodes." }}
 {{- end }}
 {{- if and .Values.redis.sentinelName (not .Values.redis.enabled) }}
 {{- fail "redis.sentinelName needs the Redis port. Add --set redis.enabled=true" }}

@@ -17,6 +17,9 @@ spec:
       labels: { app.kubernetes.io/name: {{ $name }} }
       annotations:
         kvd/settings: {{ include "kvd.settings" . | sha256sum | quote }}
+        {{- with .Values.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
     spec:
       terminationGracePeriodSeconds: 90
       {{- if .Values.oneNodePerMachine }}
@@ -60,6 +63,9 @@ spec:
             - { name: KVCTL_CERT, value: /etc/kvd-admin/tls.crt }
             - { name: KVCTL_KEY, value: /etc/kvd-admin/tls.key }
             {{- end }}
+            {{- if not (hasKey (.Values.env | default dict) "HOME") }}
+            - { name: HOME, value: /var/lib/kvd }  # For the records of kvctl undo.
+            {{- end }}
             {{- range $key, $value := .Values.env }}
             - { name: {{ $key }}, value: {{ quote $value }} }
             {{- end }}
@@ -68,7 +74,7 @@ spec:
             - { name: peers, containerPort: 7401 }
             - { name: http, containerPort: 7480 }
           startupProbe:          # The next pod may stop when this one has caught up: up to a day.
-            httpGet: { path: /readyz, port: http }
+            httpGet: { path: "/readyz?startup", port: http }
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 43200
@@ -79,7 +85,7 @@ spec:
             failureThreshold: 3
           readinessProbe:        # From then on the Service sends clients here while it serves.
             httpGet: { path: /servez, port: http }
-            periodSeconds: 5
+            periodSeconds: 1     # Three failures take less than the 5 s of timeouts.drain_delay.
             timeoutSeconds: 3
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
@@ -88,6 +94,8 @@ spec:
             - { name: cluster, mountPath: /etc/kvd }
             {{- if .Values.zones }}
             - { name: tmp, mountPath: /tmp }
+            {{- else }}
+            - { name: data, mountPath: /tmp, subPath: tmp }
             {{- end }}
             {{- if not .Values.tls.plaintext }}
             - { name: tls, mountPath: /etc/kvd-tls, readOnly: true }
