@@ -30,12 +30,11 @@ namespace kvd::node {
 
 class Heartbeats {
  public:
-  Heartbeats(Instant now, const Context& context, PeerOutbox& outbox, std::optional<Peers>& peers,
+  Heartbeats(const Context& context, PeerOutbox& outbox, std::optional<Peers>& peers,
              std::optional<Replicas>& replicas, const DiskSpace& disk, const Damage& damage,
              const StallDetector& stalls, const Leadership& leadership, const Clocks& clocks,
              const RecentEvents& recent, const LockTable& locks, const Incidents& incidents)
-      : started_at_(now),
-        context_(context),
+      : context_(context),
         outbox_(outbox),
         peers_(peers),
         replicas_(replicas),
@@ -74,8 +73,8 @@ class Heartbeats {
   [[nodiscard]] Heartbeat Make(NodeId peer, Instant now) const;
   void AnnounceOwned(NodeId peer, Instant now, Heartbeat& heartbeat);
 
-  const Instant started_at_;
   const Context& context_;
+  const Instant started_at_ = context_.now;
   PeerOutbox& outbox_;
   std::optional<Peers>& peers_;        // nullopt until the node has a topology.
   std::optional<Replicas>& replicas_;  // nullopt until the node has a topology.

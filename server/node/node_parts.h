@@ -106,8 +106,8 @@ struct NodeParts {
   NodeOptions options;
   Context context;
   Effects effects;
-  PeerOutbox outbox;
-  topology::Founding founding;
+  PeerOutbox outbox{context, effects};
+  topology::Founding founding{options.founding};
   std::optional<Peers> peers;        // nullopt until the node has a topology.
   std::optional<Replicas> replicas;  // nullopt until the node has a topology.
   ShardMessage early_notes;          // They wait for the topology.
@@ -117,26 +117,28 @@ struct NodeParts {
   SnapshotSender snapshots;
   SnapshotReceiver snapshot_receiver{options.system.bytes_per_second, context, effects, outbox,
                                      replicas};
-  SystemGroup system;
-  PeerIncarnations incarnations;
+  SystemGroup system{options.system};
+  PeerIncarnations incarnations{context, effects, outbox};
   DiskBacklog backlog;
   StallDetector stalls;
-  RoutingTable routes;
-  DiskSpace disk;
-  Damage damage;
-  Leadership leadership;
-  Clocks clocks;
-  Expiry expiry;
+  RoutingTable routes{options.majority_timeout, context, peers, replicas, stalls};
+  DiskSpace disk{context, outbox, peers, replicas};
+  Damage damage{context.shard, effects, outbox, replicas};
+  Leadership leadership{
+      options.handback, options.replicas, context, peers, replicas, disk, damage, stalls};
+  Clocks clocks{context};
+  Expiry expiry{context, effects, replicas, clocks};
   RequestTable table;
   LockTable locks{context, table, replicas, clocks};
   KeptCuts cuts{context, outbox, peers};
-  Admission admission;
+  Admission admission{options.limits, context, founding};
   ScanInbox scan_inbox;
   RequestAnswers answers{context, effects, outbox, replicas, routes, admission, system, scan_inbox};
   RequestRouter requests;
   ReplicaLifecycle lifecycle;
-  SystemGroupClient system_client;
-  ClusterMembership membership;
+  SystemGroupClient system_client{context, outbox, peers, replicas, disk, founding, system};
+  ClusterMembership membership{options.founding.peers, context, effects, outbox, peers, founding,
+                               system_client};
   CutLinks cut_links{context, peers};
   FollowerDigests digests{replicas};
   RollCalls roll_calls;
@@ -154,7 +156,8 @@ struct NodeParts {
       writes};
   WatchService watches;
   Incidents incidents;
-  Heartbeats heartbeats;
+  Heartbeats heartbeats{context, outbox,     peers,  replicas,       disk,  damage,
+                        stalls,  leadership, clocks, watches.recent, locks, incidents};
 };
 
 }  // namespace kvd::node

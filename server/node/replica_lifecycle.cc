@@ -160,7 +160,7 @@ void ReplicaLifecycle::Inquire(Instant now) {
 // then added again under the same id, which a tombstone would block forever. If instead the local
 // topology is stale, the replica asks again, and is removed once the newer topology has arrived.
 bool ReplicaLifecycle::IsDesired(const Removal& removal) const {
-  if (!options_.reconciles) return false;  // Nobody would add the replica again.
+  if (!options_.system.reconciles) return false;  // Nobody would add the replica again.
   const auto& desired = context_.DesiredReplicas(PartitionOf(removal.group));
   return std::ranges::find(desired, raft::ReplicaDescriptor{removal.replica, context_.self}) !=
          desired.end();
@@ -209,7 +209,7 @@ StepResult ReplicaLifecycle::OnStep(const Step& step, Instant now) {
       !std::ranges::all_of(step.learners, is_member)) {
     return StepRefused::kMalformed;
   }
-  return TakeStep(*replicas_, step, options_.health(), now);
+  return TakeStep(*replicas_, step, health_(), now);
 }
 
 std::vector<GroupReport> ReplicaLifecycle::Reports() const {

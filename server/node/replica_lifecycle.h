@@ -16,6 +16,7 @@
 #include "server/node/core/effects.h"
 #include "server/node/core/membership.h"
 #include "server/node/core/messages.h"
+#include "server/node/options.h"
 #include "server/node/peers/peer_outbox.h"
 #include "server/node/peers/peers.h"
 #include "server/node/replicas/recovery.h"
@@ -28,22 +29,13 @@ namespace kvd::node {
 
 class ReplicaLifecycle {
  public:
-  struct Options {
-    // How often a replica that has lost contact with its group asks whether it is still a member.
-    Duration inquire_every{};
-
-    // Whether the system group moves replicas to their desired placement.
-    bool reconciles = true;
-
-    // What this node knows of all members at the moment.
-    std::function<topology::Health()> health;
-  };
-
-  ReplicaLifecycle(Options options, Instant now, const Context& context, Effects& effects,
-                   PeerOutbox& outbox, const std::optional<Peers>& peers,
-                   std::optional<Replicas>& replicas, RoutingTable& routes, Expiry& expiry,
-                   RequestRouter& requests)
-      : options_(std::move(options)),
+  // `health` returns what this node knows of all members at the moment.
+  ReplicaLifecycle(const NodeOptions& options, std::function<topology::Health()> health,
+                   const Context& context, Effects& effects, PeerOutbox& outbox,
+                   const std::optional<Peers>& peers, std::optional<Replicas>& replicas,
+                   RoutingTable& routes, Expiry& expiry, RequestRouter& requests)
+      : options_(options),
+        health_(std::move(health)),
         context_(context),
         effects_(effects),
         outbox_(outbox),
@@ -51,8 +43,7 @@ class ReplicaLifecycle {
         replicas_(replicas),
         routes_(routes),
         expiry_(expiry),
-        requests_(requests),
-        inquire_at_(now) {}
+        requests_(requests) {}
 
   // Starts the replicas that were found on disk, and those assigned to this node at founding.
   // `tombstones`: by partition, the highest replica id that was removed from this node.
@@ -85,7 +76,8 @@ class ReplicaLifecycle {
   void OnRemoval(const Removal& removal);
   [[nodiscard]] bool IsDesired(const Removal& removal) const;
 
-  const Options options_;
+  const NodeOptions& options_;
+  const std::function<topology::Health()> health_;
   const Context& context_;
   Effects& effects_;
   PeerOutbox& outbox_;
@@ -95,7 +87,7 @@ class ReplicaLifecycle {
   Expiry& expiry_;
   RequestRouter& requests_;
   ReplicaRegistry registry_;
-  Instant inquire_at_;
+  Instant inquire_at_ = context_.now;
 };
 
 }  // namespace kvd::node

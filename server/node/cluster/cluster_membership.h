@@ -30,8 +30,8 @@ namespace kvd::node {
 class ClusterMembership {
  public:
   // `listed`: the other nodes of the cluster file.
-  ClusterMembership(std::vector<topology::Peer> listed, Instant now, Context& context,
-                    Effects& effects, PeerOutbox& outbox, const std::optional<Peers>& peers,
+  ClusterMembership(std::vector<topology::Peer> listed, Context& context, Effects& effects,
+                    PeerOutbox& outbox, const std::optional<Peers>& peers,
                     topology::Founding& founding, SystemGroupClient& system)
       : listed_(std::move(listed)),
         context_(context),
@@ -39,8 +39,7 @@ class ClusterMembership {
         outbox_(outbox),
         peers_(peers),
         founding_(founding),
-        system_(system),
-        seek_at_(now) {}
+        system_(system) {}
 
   // Moves the I/O that `founding_` requests into the node's Effects. Call after each event for it.
   void TakeFoundingEffects();
@@ -96,7 +95,7 @@ class ClusterMembership {
   std::set<NodeId>
       at_this_epoch_;  // The peers known to have this topology, while a removal spreads.
   Instant fetch_at_ = Instant::min();
-  Instant seek_at_;
+  Instant seek_at_ = context_.now;
   Instant check_paths_at_ = Instant::min();
   bool has_left_ = false;
 };

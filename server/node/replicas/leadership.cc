@@ -57,7 +57,7 @@ void Leadership::HandOver(Instant now) {
     return selection_.GiveAway(is_fitter, now);
   }
   if (now < hand_back_at_) return;
-  hand_back_at_ = now + (now < settles_until_ ? kSettlingStep : options_.hand_back_every);
+  hand_back_at_ = now + (now < settles_until_ ? kSettlingStep : hand_back_every_);
   selection_.HandBack([this, now](NodeId id) { return MayHandBackTo(id, now); }, now);
 }
 

@@ -26,20 +26,11 @@ namespace kvd::node {
 
 class Leadership {
  public:
-  struct Options {
-    heartbeat::Handback::Options handback;
-
-    // How often partitions are handed back to the nodes that the ring prefers.
-    Duration hand_back_every{};
-
-    // The time between the campaigns of consecutive replicas of a group; see LeaderSelection.
-    Duration rank_delay{};
-  };
-
-  Leadership(Options options, Instant now, const Context& context,
-             const std::optional<Peers>& peers, std::optional<Replicas>& replicas,
-             const DiskSpace& disk, const Damage& damage, const StallDetector& stalls)
-      : options_(options),
+  Leadership(heartbeat::Handback::Options handback, const ReplicaOptions& options,
+             const Context& context, const std::optional<Peers>& peers,
+             std::optional<Replicas>& replicas, const DiskSpace& disk, const Damage& damage,
+             const StallDetector& stalls)
+      : hand_back_every_(options.rebalance_every),
         context_(context),
         peers_(peers),
         replicas_(replicas),
@@ -47,9 +38,8 @@ class Leadership {
         damage_(damage),
         stalls_(stalls),
         selection_(options.rank_delay, replicas),
-        handback_(options.handback),
-        preferred_handback_(options.handback),
-        hand_back_at_(now) {}
+        handback_(handback),
+        preferred_handback_(handback) {}
 
   // Starts a short period after founding, in which the nodes still arrive one by one. In it,
   // leadership moves to preferred owners more often, and a late node is not treated as unstable.
@@ -97,7 +87,7 @@ class Leadership {
   [[nodiscard]] bool MayHandBackTo(NodeId peer, Instant now) const;
   void NoteFitness(NodeId peer, bool is_fit, Instant now);
 
-  const Options options_;
+  const Duration hand_back_every_;
   const Context& context_;
   const std::optional<Peers>& peers_;  // nullopt until the cluster is founded.
   std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
@@ -109,7 +99,7 @@ class Leadership {
   // A preferred node takes all partitions with it. It therefore also waits, longer each time, after
   // it was unfit or has restarted without being suspected.
   heartbeat::Handback preferred_handback_;
-  Instant hand_back_at_;
+  Instant hand_back_at_ = context_.now;
   Instant settles_until_ = Instant::min();
   bool draining_ = false;
 };

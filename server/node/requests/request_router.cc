@@ -250,7 +250,7 @@ void RequestRouter::Wait(Ticket ticket, Instant now) {
     return Finish(ticket, routes_.NoMajority(request.partition, request.would_write()));
   }
   requests_.Move(ticket, Stage::kWaiting, now);
-  retry_at_ = std::min(retry_at_, now + options_.retry_every);
+  retry_at_ = std::min(retry_at_, now + retry_every_);
 }
 
 // The base of a request id that this node makes up: a point in the log before the first attempt. It
@@ -263,7 +263,7 @@ uint64_t RequestRouter::OwnBase(PartitionId partition) const {
 
 void RequestRouter::AssignId(Ticket ticket, Request& request) {
   std::get<Command>(request.operation).id = RequestId{
-      .client = options_.client_id,
+      .client = client_id_,
       .sequence = requests_.UseOwnId(ticket),
       .done_below = requests_.DoneBelow(),
       .base = OwnBase(request.partition),

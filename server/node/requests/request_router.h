@@ -38,19 +38,17 @@ namespace kvd::node {
 
 class RequestRouter {
  public:
-  struct Options {
-    Duration retry_every{};  // The retry interval for requests without a reachable owner.
-    uint64_t client_id = 0;  // The client id in request ids that this node adds to writes.
-  };
-
   // The executor for each kind of operation, indexed like the alternatives of variant Operation.
   using Executors = std::array<Executor*, std::variant_size_v<Operation>>;
 
-  RequestRouter(Options options, const Context& context, RequestTable& requests,
-                RequestAnswers& answers, PeerOutbox& outbox, std::optional<Replicas>& replicas,
-                RoutingTable& routes, const Admission& admission, const Clocks& clocks,
-                Expiry& expiry, const KeptCuts& cuts, Damage& damage)
-      : options_(options),
+  // `retry_every`: the retry interval for requests without a reachable owner. `client_id`: the
+  // client id in request ids that this node adds to writes.
+  RequestRouter(Duration retry_every, uint64_t client_id, const Context& context,
+                RequestTable& requests, RequestAnswers& answers, PeerOutbox& outbox,
+                std::optional<Replicas>& replicas, RoutingTable& routes, const Admission& admission,
+                const Clocks& clocks, Expiry& expiry, const KeptCuts& cuts, Damage& damage)
+      : retry_every_(retry_every),
+        client_id_(client_id),
         context_(context),
         requests_(requests),
         answers_(answers),
@@ -156,7 +154,8 @@ class RequestRouter {
   [[nodiscard]] uint64_t OwnBase(PartitionId partition) const;
   void Expire(Instant now);
 
-  const Options options_;
+  const Duration retry_every_;
+  const uint64_t client_id_;
   const Context& context_;
   RequestTable& requests_;
   RequestAnswers& answers_;
