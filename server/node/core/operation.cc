@@ -176,6 +176,12 @@ uint64_t DataBytesOf(std::span<const Part> parts) {
   return bytes;
 }
 
+Refusal RefusalOf(Reason reason, PartitionId partition, std::string message,
+                  std::map<std::string, std::string> metadata) {
+  metadata["partition"] = std::to_string(partition.value);
+  return {.reason = reason, .message = std::move(message), .metadata = std::move(metadata)};
+}
+
 bool Fits(const Operation& operation, const Result& result) {
   return std::holds_alternative<Refusal>(result) || std::visit(FitsTo{result}, operation);
 }

@@ -5,6 +5,7 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -120,6 +121,9 @@ using Result = std::variant<Found, Written, Absent, Refusal, Mismatch, PlanView,
           .message = std::move(message),
           .metadata = {{"field", std::string(field)}}};
 }
+
+[[nodiscard]] Refusal RefusalOf(Reason reason, PartitionId partition, std::string message,
+                                std::map<std::string, std::string> metadata = {});
 
 struct Answer {
   Result result;

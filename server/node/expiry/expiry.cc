@@ -37,11 +37,10 @@ uint64_t ToleranceFor(uint64_t ttl_ms) {
 }
 
 Refusal TooFarAhead(UnixMillis end) {
-  return {.reason = Reason::kBadRequest,
-          .message = fmt::format("expires_at_ms {} is more than 100 years ahead; not written: give "
-                                 "milliseconds since 1970",
-                                 end),
-          .metadata = {{"field", "expires_at_ms"}}};
+  return BadRequest("expires_at_ms",
+                    fmt::format("expires_at_ms {} is more than 100 years ahead; not "
+                                "written: give milliseconds since 1970",
+                                end));
 }
 
 std::string FormatApart(uint64_t ms) {
@@ -57,10 +56,9 @@ Refusal TimeUnknown(PartitionId partition, std::optional<uint64_t> apart) {
                   "not written: start that node, or restart the one whose clock is wrong",
                   FormatApart(*apart))
             : "too few of them were heard yet; not written: try again";
-  Refusal refusal{.reason = Reason::kNoMajority,
-                  .message = fmt::format("the replicas of partition {} cannot tell the time: {}",
-                                         partition.value, why),
-                  .metadata = {{"partition", fmt::to_string(partition.value)}}};
+  Refusal refusal = RefusalOf(
+      Reason::kNoMajority, partition,
+      fmt::format("the replicas of partition {} cannot tell the time: {}", partition.value, why));
   if (apart) refusal.metadata[kClocksApart] = fmt::to_string(*apart);
   return refusal;
 }

@@ -51,9 +51,7 @@ bool NeedsSpace(const Operation& operation, const Headroom& headroom) {
 }
 
 Refusal DiskFull(PartitionId partition, const std::string& node, std::string message) {
-  return {.reason = Reason::kDiskFull,
-          .message = std::move(message),
-          .metadata = {{"partition", fmt::to_string(partition.value)}, {"node", node}}};
+  return RefusalOf(Reason::kDiskFull, partition, std::move(message), {{"node", node}});
 }
 
 // Whether `member` can catch up from the leader's log, without a snapshot. If `has_committed` is

@@ -32,12 +32,6 @@ Refusal BehindOtherScans(const Context& context, const Request& request) {
 
 }  // namespace
 
-Refusal RefusalOf(Reason reason, PartitionId partition, std::string message,
-                  std::map<std::string, std::string> metadata) {
-  metadata["partition"] = fmt::to_string(partition.value);
-  return {.reason = reason, .message = std::move(message), .metadata = std::move(metadata)};
-}
-
 Refusal RefusalOf(const partition::Impossible& impossible, PartitionId partition) {
   const std::string key = impossible.key.empty() ? "" : "key " + Quoted(impossible.key) + ": ";
   return RefusalOf(Reason::kBadRequest, partition,
@@ -54,9 +48,8 @@ Refusal TooLate(const Context& context) {
 }
 
 Refusal OutcomeUnknown(const Context& context, const Request& request, std::string_view what) {
-  Refusal refusal{.reason = Reason::kOutcomeUnknown,
-                  .message = fmt::format("{}; the write may or may not be applied", what),
-                  .metadata = {{"partition", fmt::to_string(request.partition.value)}}};
+  Refusal refusal = RefusalOf(Reason::kOutcomeUnknown, request.partition,
+                              fmt::format("{}; the write may or may not be applied", what));
   if (request.owner.value != 0) refusal.metadata["owner"] = context.NameOf(request.owner);
   return refusal;
 }
@@ -64,9 +57,7 @@ Refusal OutcomeUnknown(const Context& context, const Request& request, std::stri
 Refusal DoesNotFit(const Context& context, const Request& request, NodeId peer) {
   const std::string what = context.NameOf(peer) + " sent an answer that does not fit";
   if (request.is_write()) return OutcomeUnknown(context, request, what);
-  return {.reason = Reason::kInternal,
-          .message = what + "; not read",
-          .metadata = {{"partition", fmt::to_string(request.partition.value)}}};
+  return RefusalOf(Reason::kInternal, request.partition, what + "; not read");
 }
 
 Refusal Busy(const Request& request) {

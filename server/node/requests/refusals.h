@@ -16,9 +16,6 @@
 
 namespace kvd::node {
 
-[[nodiscard]] Refusal RefusalOf(Reason reason, PartitionId partition, std::string message,
-                                std::map<std::string, std::string> metadata = {});
-
 [[nodiscard]] Refusal RefusalOf(const partition::Impossible& impossible, PartitionId partition);
 
 // The refusal for a request whose caller's timeout had passed before it was accepted.

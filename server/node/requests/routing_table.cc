@@ -235,10 +235,9 @@ bool RoutingTable::IsUnserved(PartitionId partition, Instant now) const {
 }
 
 Refusal RoutingTable::NotOwner(PartitionId partition) const {
-  Refusal refusal{
-      .reason = Reason::kNotOwner,
-      .message = fmt::format("{} does not own partition {}", context_.card.name, partition.value),
-      .metadata = {{"partition", fmt::to_string(partition.value)}}};
+  Refusal refusal =
+      RefusalOf(Reason::kNotOwner, partition,
+                fmt::format("{} does not own partition {}", context_.card.name, partition.value));
   const auto hint = OwnerOf(partition);
   const topology::Member* owner = hint ? context_.topology->Find(hint->node) : nullptr;
   if (owner == nullptr) {

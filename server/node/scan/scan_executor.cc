@@ -17,12 +17,12 @@ namespace {
 Refusal SnapshotRefusal(partition::ScanRead::Obstacle obstacle, PartitionId of,
                         const std::string& self) {
   if (obstacle == partition::ScanRead::Obstacle::kSnapshotLost) {
-    return {.reason = Reason::kNotFound,
-            .message =
-                fmt::format("{} does not hold this snapshot of partition {}: the owner changed, or "
-                            "the reader was too slow; read the partition again from its start",
-                            self, of.value),
-            .metadata = {{"node", self}, {"partition", fmt::to_string(of.value)}}};
+    return RefusalOf(
+        Reason::kNotFound, of,
+        fmt::format("{} does not hold this snapshot of partition {}: the owner changed, or "
+                    "the reader was too slow; read the partition again from its start",
+                    self, of.value),
+        {{"node", self}});
   }
   const std::string held = fmt::to_string(partition::ScanSnapshots::kMaxHeld);
   return {.reason = Reason::kOverloaded,
@@ -34,12 +34,11 @@ Refusal SnapshotRefusal(partition::ScanRead::Obstacle obstacle, PartitionId of,
 }
 
 Refusal SnapshotLost(PartitionId of, const std::string& self) {
-  return {
-      .reason = Reason::kNotFound,
-      .message = fmt::format("the snapshot is lost: it was released or has timed out, or {} has "
-                             "taken partition {} over; take a new one, and read from the start",
-                             self, of.value),
-      .metadata = {{"node", self}, {"partition", fmt::to_string(of.value)}}};
+  return RefusalOf(Reason::kNotFound, of,
+                   fmt::format("the snapshot is lost: it was released or has timed out, or {} has "
+                               "taken partition {} over; take a new one, and read from the start",
+                               self, of.value),
+                   {{"node", self}});
 }
 
 }  // namespace
