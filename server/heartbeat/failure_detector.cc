@@ -11,7 +11,7 @@ std::string_view SuspicionName(Suspicion suspicion) {
     case Suspicion::kSilent:
       return "silent";
     case Suspicion::kRefused:
-      return "refused";
+      return "connection refused";
     case Suspicion::kDoesNotHearUs:
       return "does not hear us";
   }

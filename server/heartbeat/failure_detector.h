@@ -33,7 +33,7 @@ enum class Suspicion : uint8_t {
   kDoesNotHearUs,  // The peer's frames arrive, but report that ours do not.
 };
 
-// "silent", "refused", "does not hear us", for logs and status.
+// "silent", "connection refused", "does not hear us", for logs and status.
 [[nodiscard]] std::string_view SuspicionName(Suspicion suspicion);
 
 // One peer's health changed. Reported once per change, in NodeId order.

@@ -44,10 +44,7 @@ Refusal NoSuchPartition(PartitionId partition) {
 
 // Makes up a NodeCard for a node that has not contacted the cluster. Never written to a topology.
 topology::NodeCard PlaceholderCard(const std::string& name, const std::string& zone) {
-  std::string bytes;
-  for (const uint64_t part : {Hash64(name), Hash64(name + "'")}) {
-    for (uint32_t i = 0; i < 8; ++i) bytes += static_cast<char>((part >> (8 * i)) & 0xFFU);
-  }
+  const std::string bytes = ByteWriter().U64(Hash64(name)).U64(Hash64(name + "'")).Take();
   return {.name = name,
           .uuid = *Uuid::FromBytes(bytes),
           .address = {},
@@ -154,6 +151,12 @@ Result FindGroups(const ListGroups& list, const AdminRequests::Known& known) {
     }
   }
   return groups;
+}
+
+Version VersionOfSetting(const Administer& asked, const Topology& topology) {
+  if (std::holds_alternative<SetAccess>(asked.request)) return topology.access.revision;
+  if (std::holds_alternative<SetStandby>(asked.request)) return topology.standbys.revision;
+  return topology.epoch.value;
 }
 
 std::variant<Result, Topology> DecideSetting(const topology::Command& command,
@@ -277,21 +280,12 @@ std::optional<Topology> AdminRequests::Answer(const Known& known, const std::set
 
 void AdminRequests::OnWritten(const Known& known, Instant now) {
   if (!deciding_) return;
-  const Deciding decided = *std::exchange(deciding_, std::nullopt);
-  if (std::holds_alternative<SetAccess>(decided.ask.asked.request)) {
-    answers_.emplace_back(decided.ask.ticket, Written{.version = known.topology.access.revision});
-    return;
-  }
-  if (std::holds_alternative<SetStandby>(decided.ask.asked.request)) {
-    answers_.emplace_back(decided.ask.ticket, Written{.version = known.topology.standbys.revision});
-    return;
-  }
-  if (decided.ask.asked.is_setting()) {
-    answers_.emplace_back(decided.ask.ticket, Written{.version = known.topology.epoch.value});
-    return;
-  }
-  const topology::Job& job = *known.topology.FindJob(decided.job);
-  answers_.emplace_back(decided.ask.ticket, OnlyJob(job, known, now));
+  const auto [ask, job] = *std::exchange(deciding_, std::nullopt);
+  const Topology& topology = known.topology;
+  answers_.emplace_back(ask.ticket,
+                        ask.asked.is_setting()
+                            ? Result(Written{.version = VersionOfSetting(ask.asked, topology)})
+                            : OnlyJob(*topology.FindJob(job), known, now));
 }
 
 void AdminRequests::OnNotWritten() {

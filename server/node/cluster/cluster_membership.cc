@@ -119,13 +119,16 @@ LinkSet ClusterMembership::MakeLinkSet() const {
   LinkSet links{.cluster_id = context_.topology->cluster_id,
                 .targets = {},
                 .removed = context_.topology->removed};
-  for (const topology::Member& member : context_.topology->members) {
-    if (member.id == context_.self) continue;
-    LinkTarget target{.id = member.id,
+  const auto target_of = [this](const topology::Member& member) {
+    return LinkTarget{.id = member.id,
                       .uuid = member.card.uuid,
                       .name = member.card.name,
                       .peer_address = member.card.peer_address,
                       .dial = context_.self < member.id};
+  };
+  for (const topology::Member& member : context_.topology->members) {
+    if (member.id == context_.self) continue;
+    LinkTarget target = target_of(member);
     // If the member has moved, the cluster file or its own announcement may be newer than the
     // topology. The announcement takes precedence.
     for (const topology::Peer& listed : listed_) {
@@ -139,11 +142,7 @@ LinkSet ClusterMembership::MakeLinkSet() const {
     links.targets.push_back(std::move(target));
   }
   for (const auto& [id, departed] : context_.departed) {
-    links.targets.push_back({.id = id,
-                             .uuid = departed.member.card.uuid,
-                             .name = departed.member.card.name,
-                             .peer_address = departed.member.card.peer_address,
-                             .dial = context_.self < id});
+    links.targets.push_back(target_of(departed.member));
   }
   return links;
 }

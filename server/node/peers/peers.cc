@@ -18,10 +18,6 @@ using heartbeat::Suspicion;
 
 static_assert(DescribeStall(Stall::kShard) == link_failure::kStuckShard);
 
-std::string ReasonForPeople(Suspicion why) {
-  return why == Suspicion::kRefused ? "connection refused" : std::string(SuspicionName(why));
-}
-
 // How long the peer has been silent, not counting a heartbeat pause that was granted to it.
 Duration SilenceOfPeer(const heartbeat::PeerState& state, Instant now) {
   return std::max(now - state.heard_at.value_or(state.since) - state.excused, Duration::zero());
@@ -192,7 +188,7 @@ Peers::Changes Peers::Advance(Instant now) {
       peers_.at(change.peer).lost_at = now;
       pacer_.Watch(change.peer, now);
       line.level = LogLevel::kWarn;
-      line.message = fmt::format("peer suspected, {}", ReasonForPeople(*change.why));
+      line.message = fmt::format("peer suspected, {}", SuspicionName(*change.why));
     }
     line.fields.emplace_back("peer", peers_.at(change.peer).name);
     if (change.to == PeerHealth::kSuspect && state->heard_at) {
@@ -365,7 +361,7 @@ std::map<NodeId, Duration> Peers::Silences(Instant now) const {
 
 std::string Peers::WhyUnreachable(NodeId peer) const {
   const auto state = detector_.Describe(peer);
-  if (state && state->why) return ReasonForPeople(*state->why);
+  if (state && state->why) return std::string(SuspicionName(*state->why));
   return "not connected";
 }
 
