@@ -414,10 +414,6 @@ void Node::GiveUp(Instant now) {
   parts.requests.GiveUp();
 }
 
-std::vector<GroupReport> Node::Reports() const {
-  return parts_->lifecycle.Reports();
-}
-
 void Node::SetConfigured(const Configured& configured) {
   parts_->heartbeats.SetConfigured(configured);
 }

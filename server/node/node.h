@@ -137,7 +137,6 @@ class Node {
   // Changes the members of a group that is led here. A step that is invalid or not possible now is
   // refused and changes nothing, except that a leader that is to be removed hands over leadership.
   [[nodiscard]] StepResult OnStep(const Step& step, Instant now);
-  [[nodiscard]] std::vector<GroupReport> Reports() const;
 
   // Sends a membership change to `leader`, possibly this node. Replies: Effects::step_answers.
   void SendStep(NodeId leader, const Step& step, Instant now);

@@ -212,8 +212,4 @@ StepResult ReplicaLifecycle::OnStep(const Step& step, Instant now) {
   return TakeStep(*replicas_, step, health_(), now);
 }
 
-std::vector<GroupReport> ReplicaLifecycle::Reports() const {
-  return replicas_ ? replicas_->Reports() : std::vector<GroupReport>{};
-}
-
 }  // namespace kvd::node

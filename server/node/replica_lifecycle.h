@@ -65,9 +65,8 @@ class ReplicaLifecycle {
   void OnDurable(GroupId group, uint64_t number, Instant now);
   void OnDropped(PartitionId partition) { registry_.OnDropped(partition); }
 
-  // Node's methods of the same names delegate to these three; see node.h for their contracts.
+  // Node's methods of the same names delegate to these two; see node.h for their contracts.
   [[nodiscard]] StepResult OnStep(const Step& step, Instant now);
-  [[nodiscard]] std::vector<GroupReport> Reports() const;
   void SendStep(NodeId leader, const Step& step, Instant now);
 
  private:

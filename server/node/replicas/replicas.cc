@@ -215,15 +215,9 @@ bool Replicas::Transfer(PartitionId partition, ReplicaId to, Instant now) {
   return true;
 }
 
-bool Replicas::HoldBack(PartitionId partition, NodeId member, bool held) {
+void Replicas::HoldBack(PartitionId partition, NodeId member, bool held) {
   Slot& slot = SlotOf(partition);
-  if (!slot.replica->raft().HoldBack(member, held)) return false;
-  Touch(slot);
-  return true;
-}
-
-bool Replicas::Read(PartitionId partition, raft::ReadId id) {
-  return Change(partition)->raft().Read(id);
+  if (slot.replica->raft().HoldBack(member, held)) Touch(slot);
 }
 
 Replicas::Happened Replicas::Collect(Effects& effects,

@@ -117,10 +117,7 @@ class Replicas {
   // REQUIRES: the partition has a local replica.
   void Campaign(PartitionId partition, Duration delay, Instant now);
   bool Transfer(PartitionId partition, ReplicaId to, Instant now);
-  bool HoldBack(PartitionId partition, NodeId member, bool held);
-
-  // Starts a Raft ReadIndex check. REQUIRES: the partition has a local replica.
-  [[nodiscard]] bool Read(PartitionId partition, raft::ReadId id);
+  void HoldBack(PartitionId partition, NodeId member, bool held);
 
   // Takes the effects of all replicas. Messages are added to the frames that `frame_to` returns.
   [[nodiscard]] Happened Collect(Effects& effects, const std::function<Frame&(NodeId)>& frame_to);

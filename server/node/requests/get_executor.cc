@@ -52,7 +52,7 @@ void GetExecutor::ConfirmReads() {
       continue;
     }
     const raft::ReadId id = confirmations_.Await(ticket);
-    if (replicas_->Read(request->partition, id)) continue;
+    if (replicas_->Change(request->partition)->raft().Read(id)) continue;
     (void)confirmations_.End(id);
     router_.Wait(ticket, context_.now);
   }

@@ -95,7 +95,7 @@ std::optional<ScanExecutor::Source> ScanExecutor::Prepare(const ScanPart& asked,
   // lacks a majority is left out of the answer, which makes the sender retry it separately.
   const auto is_alive = [this](NodeId node) { return peers_->IsReachable(node); };
   if (partition != asked.partitions.front() && !replica->HasMajority(is_alive)) return std::nullopt;
-  if (!replicas_->Read(partition, id)) return std::nullopt;
+  if (!replicas_->Change(partition)->raft().Read(id)) return std::nullopt;
   return Source{.partition = partition, .term = replica->raft().term()};
 }
 

@@ -127,7 +127,7 @@ void PollExecutor::Confirm(Confirming poll) {
   const uint64_t first_id = next_read_id_;
   for (const WatchCursor& cursor : poll.cursors) {
     const raft::ReadId id{next_read_id_++};
-    const bool is_asked = replicas_->Read(cursor.partition, id);
+    const bool is_asked = replicas_->Change(cursor.partition)->raft().Read(id);
     poll.confirmations.push_back({is_asked ? replicas_->Find(cursor.partition)->term() : 0});
   }
   confirming_.emplace(first_id, std::move(poll));

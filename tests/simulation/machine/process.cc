@@ -275,7 +275,8 @@ void Process::HelloAnswer(const std::string& name, const topology::HelloResponse
 
 void Process::TellReports() {
   PostToAll([this](node::Node& node, Instant) {
-    for (const auto& report : node.Reports()) options_.reconciler.on_report(report);
+    if (node.replicas() == nullptr) return;
+    for (const auto& report : node.replicas()->Reports()) options_.reconciler.on_report(report);
   });
 }
 

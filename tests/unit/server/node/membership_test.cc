@@ -35,7 +35,7 @@ class MembershipTest : public ::testing::Test {
     return world_.at(node).replicas()->Find(partition_);
   }
   [[nodiscard]] GroupReport Report() {
-    for (GroupReport& report : world_.at(Leader()).Reports()) {
+    for (GroupReport& report : world_.at(Leader()).replicas()->Reports()) {
       if (report.partition == partition_) return report;
     }
     ADD_FAILURE() << "nobody reports";
