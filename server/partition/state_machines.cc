@@ -125,14 +125,12 @@ void StateTotals::operator+=(const StateTotals& other) {
   parts.trash_parts += other.parts.trash_parts;
 }
 
-StatusOr<std::vector<StateMachines::Opened>> StateMachines::Open(
-    std::span<const storage::GroupExtent> extents,
-    const std::function<bool(PartitionId)>& is_foreign) {
+Status StateMachines::Open(std::span<const storage::GroupExtent> extents,
+                           const std::function<bool(PartitionId)>& is_foreign) {
   KVD_CHECK(appliers_.empty(), "Open() comes first and once");
   KVD_ASSIGN_OR_RETURN(auto partitions, PartitionsWithData(store_, extents));
   if (is_foreign) std::erase_if(partitions, is_foreign);
   KVD_RETURN_IF_ERROR(CheckLogsExist(partitions, extents));
-  std::vector<Opened> opened;
   bool dropped = false;
   for (const PartitionId partition : partitions) {
     const auto log = std::ranges::find(extents, GroupOf(partition), &storage::GroupExtent::group);
@@ -142,11 +140,8 @@ StatusOr<std::vector<StateMachines::Opened>> StateMachines::Open(
       continue;
     }
     KVD_RETURN_IF_ERROR(OpenOne(*log));
-    const auto it = appliers_.find(partition);
-    if (it != appliers_.end()) opened.push_back({partition, it->second.sessions().clients()});
   }
-  if (dropped) KVD_RETURN_IF_ERROR(store_.Flush());
-  return opened;
+  return dropped ? store_.Flush() : OkStatus();
 }
 
 Status StateMachines::OpenOne(const storage::GroupExtent& log) {
@@ -216,28 +211,20 @@ SharedHistory StateMachines::history(PartitionId partition) const {
 }
 
 StateTotals StateMachines::totals() const {
-  StateTotals sum{.partitions = appliers_.size(), .parts = part_counts()};
+  StateTotals sum{.partitions = appliers_.size()};
   for (const PartitionId partition : appliers_.SortedKeys()) {
     const Applier& applier = appliers_.at(partition);
     sum.bytes += applier.applied().size().bytes;
     sum.session_bytes += applier.sessions().bytes();
+    const auto& parts = applier.applied().parts;
+    if (!parts) continue;
+    sum.parts.keys += applier.ledger().owners.keys;
+    sum.parts.parts += parts->live.count;
+    sum.parts.bytes += parts->live.bytes;
+    sum.parts.drafts += applier.ledger().drafts.size();
+    sum.parts.trash_parts += parts->trash.count;
   }
   return sum;
-}
-
-PartCounts StateMachines::part_counts() const {
-  PartCounts counts;
-  for (const PartitionId partition : appliers_.SortedKeys()) {
-    const Applier& applier = appliers_.at(partition);
-    const auto& totals = applier.applied().parts;
-    if (!totals) continue;
-    counts.keys += applier.ledger().owners.keys;
-    counts.parts += totals->live.count;
-    counts.bytes += totals->live.bytes;
-    counts.drafts += applier.ledger().drafts.size();
-    counts.trash_parts += totals->trash.count;
-  }
-  return counts;
 }
 
 Applier& StateMachines::ApplierOf(const ApplyJob& job) {
@@ -366,11 +353,6 @@ StatusOr<uint64_t> StateMachines::Digest(PartitionId partition) const {
   KVD_ASSIGN_OR_RETURN(const StateDigest digest, DigestOf(partition, *snapshot));
   const storage::DataSize& sample = snapshot->applied().size_estimate.sample;
   return Hash64(ByteWriter().Integers(digest.hash, sample.keys, sample.bytes).bytes());
-}
-
-StatusOr<std::vector<StateMachines::Truncation>> StateMachines::Flush() {
-  KVD_RETURN_IF_ERROR(FlushData());
-  return Flushed();
 }
 
 StatusOr<std::vector<StateMachines::Truncation>> StateMachines::Flushed() const {

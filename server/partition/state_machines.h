@@ -97,13 +97,8 @@ class StateMachines {
   // applied index stay in the log until Raft commits them (see recovery/load_replica.h). `extents`
   // come from the log. Leftover data of removed replicas is dropped. DATA_LOSS if a partition has
   // data but no log. Partitions for which `is_foreign` holds are left to other shards.
-  struct Opened {
-    PartitionId partition;
-    uint64_t clients = 0;  // The number of sessions loaded, which determines the recovery time.
-  };
-  [[nodiscard]] StatusOr<std::vector<Opened>> Open(
-      std::span<const storage::GroupExtent> extents,
-      const std::function<bool(PartitionId)>& is_foreign = {});
+  [[nodiscard]] Status Open(std::span<const storage::GroupExtent> extents,
+                            const std::function<bool(PartitionId)>& is_foreign = {});
 
   // Applies the entries with one store batch per partition, or several if they touch large values.
   // Skips partitions that have halted before. After an error the node must stop.
@@ -145,7 +140,6 @@ class StateMachines {
   [[nodiscard]] SharedHistory history(PartitionId partition) const;
 
   [[nodiscard]] StateTotals totals() const;
-  [[nodiscard]] PartCounts part_counts() const;
 
   // Start sending or receiving a snapshot. The partition can still be applied and read meanwhile. A
   // partition may receive only one snapshot at a time.
@@ -178,8 +172,6 @@ class StateMachines {
     Index through = 0;
   };
   [[nodiscard]] StatusOr<std::vector<Truncation>> Flushed() const;
-
-  [[nodiscard]] StatusOr<std::vector<Truncation>> Flush();
 
  private:
   [[nodiscard]] Status OpenOne(const storage::GroupExtent& log);

@@ -32,7 +32,7 @@ Status OpenShards(std::span<partition::StateMachines> shards,
                   std::span<const storage::GroupExtent> extents) {
   for (partition::StateMachines& machines : shards) {
     const auto is_foreign = [&](PartitionId id) { return &MachinesOf(id, shards) != &machines; };
-    KVD_RETURN_IF_ERROR(machines.Open(extents, is_foreign).status());
+    KVD_RETURN_IF_ERROR(machines.Open(extents, is_foreign));
   }
   return OkStatus();
 }

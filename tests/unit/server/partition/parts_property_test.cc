@@ -158,7 +158,7 @@ TEST_P(PartsPropertyTest, ReplicasAndCopiesEqualTheModelAndNoPartIsLeftOver) {
   for (PartsReplica* replica : {&owner_, &follower_}) {
     while (replica->Sweep().has_more) continue;
     EXPECT_EQ(replica->Records(), records);
-    const PartCounts counts = replica->machines->part_counts();
+    const PartCounts counts = replica->machines->totals().parts;
     EXPECT_EQ(counts.keys + counts.parts + counts.drafts + counts.trash_parts, records);
   }
 }

@@ -102,7 +102,7 @@ TEST_F(PartsTest, SizesAndEventsKnowOfParts) {
   EXPECT_TRUE(EventBatch::Reader(*last.events).Next()->has_parts);
   BeginDraft();
   EXPECT_TRUE(last.events->empty());
-  EXPECT_EQ(machines->part_counts(), (PartCounts{.keys = 1, .parts = 4, .bytes = 4, .drafts = 1}));
+  EXPECT_EQ(machines->totals().parts, (PartCounts{.keys = 1, .parts = 4, .bytes = 4, .drafts = 1}));
 }
 
 TEST_F(PartsTest, AnEditThatDoesNotFitChangesNothingOfItsBatch) {
@@ -121,7 +121,7 @@ TEST_F(PartsTest, APutThatWouldReadNothingStillFindsTheParts) {
   ASSERT_FALSE(large.size_estimate.Counts("k"));
   ChangeBehindItsBack(storage::StoreBatch::SetApplied{kP5, large});
   Do(KeyWrite{.key = "k", .value = "plain"});
-  EXPECT_EQ(machines->part_counts(), PartCounts{.trash_parts = 3});
+  EXPECT_EQ(machines->totals().parts, PartCounts{.trash_parts = 3});
 }
 
 TEST_F(PartsTest, AFilterKnowsAKeyAmongMoreThanItCanCount) {
@@ -140,7 +140,7 @@ TEST_F(PartsTest, TheTrashIsEmptiedInStepsThatOutliveARestart) {
   EXPECT_EQ(last.bytes, 0U);
   EXPECT_TRUE(Sweep().has_more);
   StopAndStart();
-  EXPECT_EQ(machines->part_counts().trash_parts, 2U);
+  EXPECT_EQ(machines->totals().parts.trash_parts, 2U);
   EXPECT_EQ(Sweep().next_due, kNothingDue);
   EXPECT_EQ(Records(), 0U);
 }
@@ -165,7 +165,7 @@ TEST_F(PartsTest, ADraftEndsTenMinutesAfterItsLastWriteAlsoInAnIdlePartition) {
   EXPECT_EQ(last.next_due, now);
   ASSERT_THAT(Sweep().expired, ElementsAre("k"));
   Do(KeyWrite{"k", KeyWrite::Action::kExpire});
-  EXPECT_EQ(machines->part_counts(), (PartCounts{1, 3, 3, 0, 1}));
+  EXPECT_EQ(machines->totals().parts, (PartCounts{1, 3, 3, 0, 1}));
 }
 
 TEST_F(PartsTest, AnIntentKeepsItsDraftAsItIs) {
@@ -180,7 +180,7 @@ TEST_F(PartsTest, AnIntentKeepsItsDraftAsItIs) {
 TEST_F(PartsTest, AWriteWithoutPartsDiscardsItsDraft) {
   const Index draft = BeginDraft();
   Do(DraftOf("k", draft, {}));
-  EXPECT_EQ(machines->part_counts(), (PartCounts{1, 3, 3, 0, 1}));
+  EXPECT_EQ(machines->totals().parts, (PartCounts{1, 3, 3, 0, 1}));
   EXPECT_EQ(Blamed(Do(Attach("k", draft))), "draft");
 }
 
@@ -194,7 +194,7 @@ TEST_F(PartsTest, StagedPartsJoinThoseOfTheKeyAsADifferenceAndTheirDraftBecomesT
   const KeyCopy after = Read("k", before);
   EXPECT_TRUE(after.was_difference);
   EXPECT_EQ(after.parts, (PartMap{{1, "a"}, {3, "c"}, {7, "d"}}));
-  EXPECT_EQ(machines->part_counts(), (PartCounts{1, 3, 3, 0, 1}));
+  EXPECT_EQ(machines->totals().parts, (PartCounts{1, 3, 3, 0, 1}));
   EXPECT_EQ(Blamed(Do(Stage(version, draft))), "draft");
 }
 
@@ -260,7 +260,7 @@ TEST_F(PartsTest, AMissingPartFailsSnapshotsAndDigestsUntilItsKeyIsDeleted) {
   EXPECT_EQ(other_.InstallFrom(*this), OkStatus());
   EXPECT_EQ(other_.Records(), 0U);
   Sweep();
-  EXPECT_EQ(machines->part_counts(), PartCounts());
+  EXPECT_EQ(machines->totals().parts, PartCounts());
 }
 
 TEST_F(PartsTest, PartsThatLostTheirHeadAreNotTakenForTrash) {

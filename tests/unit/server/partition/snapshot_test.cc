@@ -82,7 +82,7 @@ class SnapshotTest : public ::testing::Test {
   SnapshotTest() {
     sender_.ApplyHistory(60);
     receiver_.ApplyHistory(20);
-    EXPECT_TRUE(receiver_.machines->Flush().ok());
+    EXPECT_TRUE(receiver_.machines->FlushData().ok());
   }
 
   std::vector<std::string> Chunks(uint64_t max_bytes = kSmallChunk) {
@@ -188,7 +188,7 @@ TEST_F(SnapshotTest, WritesMeanwhileAreNoPartOfIt) {
     sender_.ApplyHistory(3);
     receiver_.ApplyHistory(1);
     if (chunks.size() % 4 == 0) {
-      ASSERT_TRUE(sender_.machines->Flush().ok());
+      ASSERT_TRUE(sender_.machines->FlushData().ok());
     }
   }
   receiver_ = Replica();
@@ -264,7 +264,7 @@ TEST_F(SnapshotTest, ACrashAtEveryStepLeavesOneStateOrTheOther) {
       SCOPED_TRACE(testing::Message() << steps << " steps, " << surviving << " batches survive");
       receiver_ = Replica();
       receiver_.ApplyHistory(20);
-      ASSERT_TRUE(receiver_.machines->Flush().ok());
+      ASSERT_TRUE(receiver_.machines->FlushData().ok());
       auto writer = receiver_.machines->WriteSnapshot(kP5).value();
       for (size_t i = 0; i < std::min(steps, chunks.size()); ++i) {
         ASSERT_TRUE(writer.Add(chunks[i]).ok());
@@ -311,9 +311,11 @@ TEST_F(SnapshotTest, ASnapshotOfWhatIsAppliedAlreadyIsRefused) {
 
 TEST_F(SnapshotTest, TheLogIsNotTruncatedForASwitchBeforeItIsReset) {
   Install(Chunks());
-  EXPECT_THAT(receiver_.machines->Flush().value(), IsEmpty());
+  ASSERT_TRUE(receiver_.machines->FlushData().ok());
+  EXPECT_THAT(receiver_.machines->Flushed().value(), IsEmpty());
   (void)receiver_.Apply({.mutation = Put{"a", "1"}});
-  const auto truncations = receiver_.machines->Flush().value();
+  ASSERT_TRUE(receiver_.machines->FlushData().ok());
+  const auto truncations = receiver_.machines->Flushed().value();
   ASSERT_EQ(truncations.size(), 1U);
   EXPECT_EQ(truncations[0].through, 61U);
 }

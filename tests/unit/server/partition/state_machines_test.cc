@@ -181,13 +181,15 @@ TEST_F(StateMachinesTest, FlushSaysUpToWhereTheLogMayBeTruncated) {
   Write(kP0, Put{"a", "1"});
   Write(kP5, Put{"x", "1"});
   Write(kP5, Put{"y", "2"});
-  EXPECT_THAT(machines_->Flush().value(), ElementsAre(Through(kP0, 1), Through(kP5, 2)));
+  ASSERT_TRUE(machines_->FlushData().ok());
+  EXPECT_THAT(machines_->Flushed().value(), ElementsAre(Through(kP0, 1), Through(kP5, 2)));
 }
 
 TEST_F(StateMachinesTest, TruncatedLogAndFlushedStoreRecoverTogether) {
   Write(kP5, Put{"x", "1"});
   Write(kP5, Put{"y", "2"});
-  const auto truncations = machines_->Flush().value();
+  ASSERT_TRUE(machines_->FlushData().ok());
+  const auto truncations = machines_->Flushed().value();
   for (const auto& truncation : truncations) {
     ASSERT_TRUE(log_->TruncatePrefix(GroupOf(truncation.partition), truncation.through).ok());
   }
@@ -202,7 +204,7 @@ TEST_F(StateMachinesTest, TruncatedLogAndFlushedStoreRecoverTogether) {
 
 TEST_F(StateMachinesTest, LogTruncatedToItsEndRecovers) {
   Write(kP5, Put{"x", "1"});
-  (void)machines_->Flush().value();
+  ASSERT_TRUE(machines_->FlushData().ok());
   ASSERT_TRUE(log_->TruncatePrefix(GroupOf(kP5), 1).ok());
   Crash();
   const auto recovered = Recover();
@@ -214,9 +216,8 @@ TEST_F(StateMachinesTest, LogTruncatedToItsEndRecovers) {
 TEST_F(StateMachinesTest, OpeningLeavesTheRestOfTheLogToRaft) {
   for (int i = 0; i < 3; ++i) Write(kP5, Put{"x", std::to_string(i)});
   Crash(/*batches=*/2);
-  const auto opened = machines_->Open(log_->Groups().value()).value();
-  ASSERT_THAT(opened, SizeIs(1));
-  EXPECT_EQ(opened[0].partition, kP5);
+  ASSERT_TRUE(machines_->Open(log_->Groups().value()).ok());
+  EXPECT_EQ(machines_->totals().partitions, 1U);
   EXPECT_EQ(machines_->applied(kP5).index, 2U);
   EXPECT_EQ(machines_->applied(kP0).index, 0U);
   EXPECT_EQ(Read(kP5, "x"), (StoredValue{2, "1"}));
@@ -230,10 +231,10 @@ TEST_F(StateMachinesTest, OpeningBringsTheSessionsBack) {
     return machines_->Apply(std::span(&job, 1)).value().front().outcomes.front();
   };
   EXPECT_FALSE(request(1).duplicate);
-  ASSERT_TRUE(machines_->Flush().ok());
+  ASSERT_TRUE(machines_->FlushData().ok());
   Crash();
   const std::vector<storage::GroupExtent> extents = {{.group = GroupOf(kP5)}};
-  EXPECT_EQ(machines_->Open(extents).value().front().clients, 1U);
+  ASSERT_TRUE(machines_->Open(extents).ok());
   EXPECT_TRUE(request(2).duplicate);
   EXPECT_EQ(Read(kP5, "n")->value, "1");
 }
@@ -241,7 +242,7 @@ TEST_F(StateMachinesTest, OpeningBringsTheSessionsBack) {
 TEST_F(StateMachinesTest, ADroppedPartitionWasNeverApplied) {
   Write(kP0, Put{"a", "kept", {}});
   Write(kP5, Put{"a", "dropped", {}});
-  ASSERT_TRUE(machines_->Flush().ok());
+  ASSERT_TRUE(machines_->FlushData().ok());
   ASSERT_TRUE(machines_->Drop(kP5).ok());
   EXPECT_EQ(machines_->applied(kP5), storage::AppliedRecord());
   EXPECT_EQ(machines_->Read(kP5, "a").value(), std::nullopt);
@@ -255,12 +256,12 @@ TEST_F(StateMachinesTest, ADroppedPartitionWasNeverApplied) {
 TEST_F(StateMachinesTest, OpeningDropsTheDataOfARemovedReplica) {
   Write(kP0, Put{"a", "kept", {}});
   Write(kP5, Put{"a", "left", {}});
-  ASSERT_TRUE(machines_->Flush().ok());
+  ASSERT_TRUE(machines_->FlushData().ok());
   const storage::GroupWrite removal{.group = GroupOf(kP5), .remove = ReplicaId{3}};
   ASSERT_TRUE(log_->Append({&removal, 1}).ok());
   Crash();
-  const auto opened = machines_->Open(log_->Groups().value()).value();
-  EXPECT_THAT(opened, SizeIs(1));
+  ASSERT_TRUE(machines_->Open(log_->Groups().value()).ok());
+  EXPECT_EQ(machines_->totals().partitions, 1U);
   store_->Crash();
   EXPECT_THAT(store_->Partitions().value(), ElementsAre(kP0));
 }
@@ -270,7 +271,7 @@ TEST_F(StateMachinesTest, APartitionWithoutItsLogIsRefused) {
   Write(kP5, Put{"x", "1"});
   StateMachines restarted(*store_);
   const std::vector<storage::GroupExtent> extents = {{.group = GroupOf(kP0)}};
-  const Status status = restarted.Open(extents).status();
+  const Status status = restarted.Open(extents);
   EXPECT_EQ(status.code(), StatusCode::kDataLoss);
   EXPECT_THAT(Message(status), HasSubstr("partition 5 has data and no log"));
 }

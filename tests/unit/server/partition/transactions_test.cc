@@ -70,7 +70,7 @@ class PhasesTest : public ::testing::Test {
   [[nodiscard]] Status Reopen() {
     machines_ = std::make_unique<StateMachines>(store_);
     const std::vector<storage::GroupExtent> extents = {{.group = GroupOf(kP3)}};
-    return machines_->Open(extents).status();
+    return machines_->Open(extents);
   }
 
   storage::MemoryStore store_;
