@@ -12,11 +12,6 @@ constexpr uint64_t kHasView = 4;
 constexpr uint64_t kStepShift = 3;
 constexpr uint64_t kMostCursors = 1U << 16U;  // More than any cluster has partitions.
 
-void PutVarint(uint64_t value, std::string& out) {
-  for (; value >= 0x80; value >>= 7U) out.push_back(static_cast<char>(value | 0x80U));
-  out.push_back(static_cast<char>(value));
-}
-
 void TakeView(ByteReader& in, WatchCursor& cursor) {
   cursor.view = ReadVarint(in);
   if (cursor.view != 0) return;
@@ -34,26 +29,26 @@ uint64_t WatchPage::bytes() const {
 }
 
 std::string EncodeCursors(std::span<const WatchCursor> cursors) {
-  std::string out;
-  out.reserve(5 * cursors.size());
-  PutVarint(cursors.size(), out);
+  ByteWriter out;
+  out.Reserve(5 * cursors.size());
+  WriteVarint(cursors.size(), out);
   uint32_t previous = 0;
   for (const WatchCursor& cursor : cursors) {
     const uint64_t step = cursor.partition.value - std::exchange(previous, cursor.partition.value);
     const bool has_view = cursor.view > cursor.index;
-    PutVarint(step << kStepShift | (has_view ? kHasView : 0) | static_cast<uint64_t>(cursor.phase),
-              out);
-    PutVarint(cursor.index, out);
+    WriteVarint(
+        step << kStepShift | (has_view ? kHasView : 0) | static_cast<uint64_t>(cursor.phase), out);
+    WriteVarint(cursor.index, out);
     if (has_view && cursor.items != 0) {
-      PutVarint(0, out);
-      PutVarint(cursor.items, out);
+      WriteVarint(0, out);
+      WriteVarint(cursor.items, out);
     }
-    if (has_view) PutVarint(cursor.view, out);
+    if (has_view) WriteVarint(cursor.view, out);
     if (!cursor.reads_keys()) continue;
-    PutVarint(cursor.next.size(), out);
-    out += cursor.next;
+    WriteVarint(cursor.next.size(), out);
+    out.Raw(cursor.next);
   }
-  return out;
+  return out.Take();
 }
 
 std::optional<std::vector<WatchCursor>> DecodeCursors(ByteReader& in) {
@@ -80,20 +75,19 @@ std::optional<std::vector<WatchCursor>> DecodeCursors(ByteReader& in) {
 
 std::string EncodeReigns(std::span<const WatchCursor> cursors) {
   std::vector<uint64_t> nonces;
-  std::string reigns;
+  ByteWriter reigns;
   for (const WatchCursor& cursor : cursors) {
-    PutVarint(cursor.reign.term, reigns);
+    WriteVarint(cursor.reign.term, reigns);
     if (cursor.reign.term == 0) continue;
     const size_t position = std::ranges::find(nonces, cursor.reign.nonce) - nonces.begin();
     if (position == nonces.size()) nonces.push_back(cursor.reign.nonce);
-    PutVarint(position, reigns);
+    WriteVarint(position, reigns);
   }
   if (nonces.empty()) return std::string(kNoReigns);
-  std::string count;
-  PutVarint(nonces.size(), count);
-  ByteWriter out(std::move(count));
+  ByteWriter out;
+  WriteVarint(nonces.size(), out);
   for (const uint64_t nonce : nonces) out.U64(nonce);
-  return out.Raw(reigns).Take();
+  return out.Raw(reigns.bytes()).Take();
 }
 
 bool DecodeReigns(ByteReader& in, std::span<WatchCursor> cursors) {
