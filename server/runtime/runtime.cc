@@ -323,14 +323,6 @@ void Runtime::OnCondemned(const std::string& why) {
   if (!fatal_.exchange(true)) options_.on_condemned(why);
 }
 
-void Runtime::OnRemoved() {
-  if (options_.on_removed) options_.on_removed();
-}
-
-void Runtime::OnRenew() {
-  if (options_.on_renew) options_.on_renew();
-}
-
 Appliers::Callbacks Runtime::ApplierCallbacks() {
   return {.on_done = std::bind_front(&Runtime::Deliver, this),
           .on_disk = std::bind_front(&Runtime::OnDisk, this),
@@ -388,19 +380,11 @@ bool Runtime::WaitUntil(const std::function<bool(const node::Node&)>& predicate,
 // Waits without a deadline, because the event refers to `predicate`. The shard cannot stop in the
 // meantime, because only the waiting thread calls Stop().
 bool Runtime::HoldsFor(uint32_t shard, const std::function<bool(const node::Node&)>& predicate) {
-  struct Probe {
-    absl::Mutex mu;
-    bool asked = false;
-    bool holds = false;
-  };
-  const auto probe = std::make_shared<Probe>();
-  Post(shard, [probe, &predicate](node::Node& node, Instant) {
-    absl::MutexLock lock(&probe->mu);
-    probe->holds = predicate(node);
-    probe->asked = true;
-  });
-  absl::MutexLock lock(&probe->mu, absl::Condition(&probe->asked));
-  return probe->holds;
+  const auto holds = std::make_shared<std::promise<bool>>();
+  std::future<bool> answer = holds->get_future();
+  Post(shard,
+       [holds, &predicate](node::Node& node, Instant) { holds->set_value(predicate(node)); });
+  return answer.get();
 }
 
 }  // namespace kvd::runtime

@@ -64,10 +64,10 @@ class Runtime final : public RoundRunner, private driver::Host {
 
     // The node was removed from its cluster, and the process should shut down cleanly. Called on
     // any thread.
-    std::function<void()> on_removed;
+    std::function<void()> on_removed = [] {};
 
     // Called on any thread if the data is corrupt and the node should restart empty.
-    std::function<void()> on_renew = {};
+    std::function<void()> on_renew = [] {};
 
     // Why the process could not restart empty now; empty if it could. Called once a second while
     // the data is damaged, on a thread that may wait.
@@ -176,8 +176,8 @@ class Runtime final : public RoundRunner, private driver::Host {
   void Scan(node::EventsJob job) override { scanner_->Do(std::move(job)); }
   void SendToShard(uint32_t shard, node::ShardMessage message) override;
   void OnCondemned(const std::string& why) override;
-  void OnRemoved() override;
-  void OnRenew() override;
+  void OnRemoved() override { options_.on_removed(); }
+  void OnRenew() override { options_.on_renew(); }
 
   Options options_;
   const uint32_t partitions_;
