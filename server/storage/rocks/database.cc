@@ -178,28 +178,19 @@ rocksdb::Options SafeOptions(bool must_exist) {
 StatusOr<std::unique_ptr<Database>> Database::Open(rocksdb::Options options,
                                                    const std::string& path, OnFatal on_fatal,
                                                    std::optional<uint64_t> compaction_space) {
-  auto errors = std::make_shared<Errors>(path, std::move(on_fatal));
-  auto event_counters = std::make_shared<EventCounters>();
-  auto ingested = std::make_shared<IngestedFiles>();
-  options.listeners.push_back(errors);
-  options.listeners.push_back(ingested);
-  options.listeners.push_back(event_counters);
-  options.statistics = event_counters->statistics();
-  auto env =
-      rocksdb::NewCompositeEnv(std::make_shared<WatchedReads>(FilesOfTheOwner()->GetFileSystem()));
-  options.env = env.get();
-  options.sst_file_manager.reset(rocksdb::NewSstFileManager(FilesOfTheOwner()));
+  std::unique_ptr<Database> db(new Database(path, std::move(on_fatal)));
+  options.listeners.push_back(db->errors_);
+  options.listeners.push_back(db->ingested_);
+  options.listeners.push_back(db->event_counters_);
+  options.statistics = db->event_counters_->statistics();
+  options.env = db->env_.get();
+  options.sst_file_manager = db->files_;
   options.sst_file_manager->SetCompactionBufferSize(kBeyondAnyDisk);
   // Existing files count against `compaction_space` too, which errs on the safe side.
   if (compaction_space)
     options.sst_file_manager->SetMaxAllowedSpaceUsage(kBeyondAnyDisk + *compaction_space);
-  std::unique_ptr<rocksdb::DB> db;
-  const rocksdb::Status opened = compat::OpenRocksDb(options, path, db);
-  if (opened.ok()) {
-    return std::unique_ptr<Database>(new Database(path, std::move(env), std::move(errors),
-                                                  std::move(event_counters), std::move(ingested),
-                                                  options.sst_file_manager, std::move(db)));
-  }
+  const rocksdb::Status opened = compat::OpenRocksDb(options, path, db->db_);
+  if (opened.ok()) return db;
   if (opened.IsInvalidArgument() && !options.create_if_missing) {
     return MakeStatus(StatusCode::kDataLoss,
                       fmt::format("open {}: {}; a database that should be there is not", path,
@@ -209,19 +200,17 @@ StatusOr<std::unique_ptr<Database>> Database::Open(rocksdb::Options options,
                  opened.IsNotSupported() ? "start the newer kvd that wrote it" : kCheckTheDisk);
 }
 
-Database::Database(std::string path, std::unique_ptr<rocksdb::Env> env,
-                   std::shared_ptr<Errors> errors, std::shared_ptr<EventCounters> event_counters,
-                   std::shared_ptr<const IngestedFiles> ingested,
-                   std::shared_ptr<rocksdb::SstFileManager> files, std::unique_ptr<rocksdb::DB> db)
-    : path_(std::move(path)),
-      env_(std::move(env)),
-      errors_(std::move(errors)),
-      event_counters_(std::move(event_counters)),
-      ingested_(std::move(ingested)),
-      files_(std::move(files)),
-      db_(std::move(db)) {}
+Database::Database(const std::string& path, OnFatal on_fatal)
+    : path_(path),
+      env_(rocksdb::NewCompositeEnv(
+          std::make_shared<WatchedReads>(FilesOfTheOwner()->GetFileSystem()))),
+      errors_(std::make_shared<Errors>(path, std::move(on_fatal))),
+      event_counters_(std::make_shared<EventCounters>()),
+      ingested_(std::make_shared<IngestedFiles>()),
+      files_(rocksdb::NewSstFileManager(FilesOfTheOwner())) {}
 
 Database::~Database() {
+  if (db_ == nullptr) return;
   // A failed flush loses nothing: unflushed writes are replayed from the Raft log.
   if (Check().ok()) Flush().IgnoreError();
   db_->Close().PermitUncheckedError();

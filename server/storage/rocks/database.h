@@ -239,10 +239,7 @@ class Database {
   [[nodiscard]] RocksFigures figures() const;
 
  private:
-  Database(std::string path, std::unique_ptr<rocksdb::Env> env, std::shared_ptr<Errors> errors,
-           std::shared_ptr<EventCounters> event_counters,
-           std::shared_ptr<const IngestedFiles> ingested,
-           std::shared_ptr<rocksdb::SstFileManager> files, std::unique_ptr<rocksdb::DB> db);
+  Database(const std::string& path, OnFatal on_fatal);
 
   [[nodiscard]] StatusOr<std::optional<std::string>> VisitWith(
       rocksdb::ReadOptions options, const std::string& from, const std::string& to,
@@ -256,9 +253,9 @@ class Database {
   const std::unique_ptr<rocksdb::Env> env_;  // Its file system is a WatchedReads.
   const std::shared_ptr<Errors> errors_;
   const std::shared_ptr<EventCounters> event_counters_;
-  const std::shared_ptr<const IngestedFiles> ingested_;
+  const std::shared_ptr<IngestedFiles> ingested_;
   const std::shared_ptr<rocksdb::SstFileManager> files_;
-  const std::unique_ptr<rocksdb::DB> db_;
+  std::unique_ptr<rocksdb::DB> db_;  // Null only if Open() fails.
   mutable FirstBlocks first_blocks_;
   absl::Mutex ingest_mu_;  // Writes share it. An ingestion that needs an empty memtable owns it.
 };
