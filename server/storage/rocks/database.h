@@ -141,8 +141,8 @@ class Database {
   // Visits the records in [from, to), in order and from one snapshot, until `visit` returns false
   // or fails. After an error, the records already visited may be wrong.
   using Visitor = std::function<StatusOr<bool>(std::string_view key, std::string_view value)>;
-  [[nodiscard]] Status Visit(const std::string& from, const std::string& to,
-                             const Visitor& visit) const;
+  [[nodiscard]] Status Visit(const rocksdb::ReadOptions& options, const std::string& from,
+                             const std::string& to, const Visitor& visit) const;
 
   // A RocksDB snapshot. Must be destroyed before the database.
   class Moment {
@@ -158,9 +158,6 @@ class Database {
     const Database& db_;
     const rocksdb::Snapshot* const snapshot_;
   };
-
-  [[nodiscard]] Status Visit(const Moment& moment, const std::string& from, const std::string& to,
-                             const Visitor& visit) const;
 
   // Like Visit(), but does not fill the block cache, and stops early after skipping `max_skips`
   // deleted or overwritten records in a row (0: no limit). If it stops early, it returns the key at

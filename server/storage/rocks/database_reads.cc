@@ -100,13 +100,9 @@ rocksdb::ReadOptions Database::Moment::options() const {
   return options;
 }
 
-Status Database::Visit(const std::string& from, const std::string& to, const Visitor& visit) const {
-  return VisitWith({}, from, to, visit).status();
-}
-
-Status Database::Visit(const Moment& moment, const std::string& from, const std::string& to,
-                       const Visitor& visit) const {
-  return VisitWith(moment.options(), from, to, visit).status();
+Status Database::Visit(const rocksdb::ReadOptions& options, const std::string& from,
+                       const std::string& to, const Visitor& visit) const {
+  return VisitWith(options, from, to, visit).status();
 }
 
 StatusOr<std::optional<std::string>> Database::VisitUncached(

@@ -29,7 +29,7 @@ StatusOr<std::vector<StoredTransaction>> RocksRange::Transactions(Generation gen
     KVD_ASSIGN_OR_RETURN(found.emplace_back(), DecodeTransaction(partition_, record));
     return true;
   };
-  KVD_RETURN_IF_ERROR(db_.Visit(*moment_, TransactionKey(partition_, generation, 0),
+  KVD_RETURN_IF_ERROR(db_.Visit(moment_->options(), TransactionKey(partition_, generation, 0),
                                 EndOfTransactions(partition_, generation), collect));
   return found;
 }

@@ -183,31 +183,21 @@ void RemoveEmptyDrops(const Database& db, StoreBatch& batch) {
   });
 }
 
-struct Place {
-  PartitionId partition;
-  Generation generation = 0;
-};
-
-// Reads the current state if `moment` is null.
-Status VisitAt(const Database& db, const Database::Moment* moment, const std::string& from,
-               const std::string& to, const Database::Visitor& visit) {
-  return moment == nullptr ? db.Visit(from, to, visit) : db.Visit(*moment, from, to, visit);
-}
-
 StatusOr<std::vector<StoredSession>> ScanSessionsOf(const Database& db,
-                                                    const Database::Moment* moment, Place place,
+                                                    const rocksdb::ReadOptions& options,
+                                                    PartitionId partition, Generation generation,
                                                     uint64_t from, size_t max_sessions) {
   std::vector<StoredSession> sessions;
   if (max_sessions == 0) return sessions;
   const auto collect = [&](std::string_view key, std::string_view record) -> StatusOr<bool> {
     const auto client = ClientOfSessionKey(key);
     if (!client) return MalformedRecord("a session under a key of another length");
-    KVD_ASSIGN_OR_RETURN(StoredSession session, DecodeSession(place.partition, *client, record));
+    KVD_ASSIGN_OR_RETURN(StoredSession session, DecodeSession(partition, *client, record));
     sessions.push_back(std::move(session));
     return sessions.size() < max_sessions;
   };
-  KVD_RETURN_IF_ERROR(VisitAt(db, moment, SessionKey(place.partition, place.generation, from),
-                              EndOfSessions(place.partition, place.generation), collect));
+  KVD_RETURN_IF_ERROR(db.Visit(options, SessionKey(partition, generation, from),
+                               EndOfSessions(partition, generation), collect));
   return sessions;
 }
 
@@ -226,7 +216,7 @@ class RocksSnapshot : public PartitionSnapshot {
   }
   [[nodiscard]] StatusOr<std::vector<StoredSession>> ScanSessions(
       uint64_t from, size_t max_sessions) const override {
-    return ScanSessionsOf(db_, moment_.get(), {partition_, applied_.generation}, from,
+    return ScanSessionsOf(db_, moment_->options(), partition_, applied_.generation, from,
                           max_sessions);
   }
   [[nodiscard]] std::unique_ptr<RangeReader> OpenRange(const KeyRange& range) const override {
@@ -385,7 +375,7 @@ StatusOr<std::vector<StoredKey>> RocksStore::Scan(PartitionId partition, Generat
     keys.push_back({.key = std::string(key), .value = std::move(value)});
     return keys.size() < max_keys;
   };
-  KVD_RETURN_IF_ERROR(db_->Visit(DataKey(partition, generation, from),
+  KVD_RETURN_IF_ERROR(db_->Visit({}, DataKey(partition, generation, from),
                                  EndOfValues(partition, generation), collect));
   return keys;
 }
@@ -393,7 +383,7 @@ StatusOr<std::vector<StoredKey>> RocksStore::Scan(PartitionId partition, Generat
 StatusOr<std::vector<StoredSession>> RocksStore::ScanSessions(PartitionId partition,
                                                               Generation generation, uint64_t from,
                                                               size_t max_sessions) const {
-  return ScanSessionsOf(*db_, nullptr, {partition, generation}, from, max_sessions);
+  return ScanSessionsOf(*db_, {}, partition, generation, from, max_sessions);
 }
 
 StatusOr<std::unique_ptr<PartitionSnapshot>> RocksStore::OpenSnapshot(PartitionId partition) const {
@@ -416,7 +406,7 @@ StatusOr<std::vector<DueKey>> RocksStore::ScanDue(PartitionId partition, Generat
     entries.push_back(*std::move(entry));
     return entries.size() < max_entries && entries.back().due <= through;
   };
-  KVD_RETURN_IF_ERROR(db_->Visit(IndexKey(partition, generation, from),
+  KVD_RETURN_IF_ERROR(db_->Visit({}, IndexKey(partition, generation, from),
                                  EndOfExpiryIndex(partition, generation), collect));
   return entries;
 }
