@@ -17,12 +17,10 @@ namespace kvd::config {
 struct Fact {
   std::string key;  // The full path of the key, such as "cluster.partitions".
   std::string value;
-
-  friend bool operator==(const Fact&, const Fact&) = default;
 };
 
-// Every key, in the order of the file, built-in defaults included. Nodes are listed by name
-// ("nodes.n1.address"), rules by number from 0 ("auth.rules[0].identity").
+// Every key, built-in defaults included. Nodes are listed by name ("nodes.n1.address"), rules by
+// number from 0 ("auth.rules[0].identity"). They follow the other keys, which are in file order.
 [[nodiscard]] std::vector<Fact> Facts(const ClusterFile& file);
 
 // A key whose value differs between two files. If a file lacks the key, its value is "not given".
@@ -38,14 +36,9 @@ struct SettingChange {
 [[nodiscard]] std::vector<SettingChange> Compare(const ClusterFile& before,
                                                  const ClusterFile& after);
 
-// The keys and values of one node, options block, rule or user, without the path prefix.
+// The keys and values of one node, rule or user, without the path prefix.
 [[nodiscard]] std::vector<Fact> FactsOf(const NodeEntry& node);
-[[nodiscard]] std::vector<Fact> FactsOf(const NodeOptions& options);
 [[nodiscard]] std::vector<Fact> FactsOf(const AuthRule& rule);
 [[nodiscard]] std::vector<Fact> FactsOf(const RespUser& user);
-
-// A list of texts in the file's syntax. REQUIRES: `separator` is a comma and white space.
-[[nodiscard]] std::string ListText(const std::vector<std::string>& texts,
-                                   std::string_view separator);
 
 }  // namespace kvd::config

@@ -119,31 +119,32 @@ StatusOr<DiskShare> ParseDiskShare(std::string_view text) {
   return DiskShare{.percent = static_cast<uint32_t>(*number), .bytes = 0};
 }
 
+constexpr ValueForm<Uuid> kClusterId = {KeyKind::kText, ParseUuid,
+                                        [](const Uuid& id) { return YamlText(id.ToString()); }};
+constexpr ValueForm<HttpListen> kListen = {
+    KeyKind::kAddress, HttpListen::Parse,
+    [](const HttpListen& listen) { return YamlText(listen.at ? listen.at->ToString() : ""); }};
+constexpr ValueForm<DiskShare> kDiskShare = {
+    KeyKind::kShare, ParseDiskShare, [](const DiskShare& share) {
+      return share.bytes != 0 ? FormatSize(share.bytes) : fmt::format("{}%", share.percent);
+    }};
+
 // The Read functions below define the schema. Each reads one section, in the order of the file.
 
-template <typename To, typename From>
-void Set(To& to, std::optional<From> from) {
-  if (from) to = *std::move(from);
+void ReadCluster(Section& in, ClusterSettings& out) {
+  in.Text("name", out.name, kClusterName).Required();
+  in.Parsed("id", out.id, kClusterId);
+  in.Number("partitions", out.partitions, {kMinPartitions, kMaxPartitions});
+  in.Number("replication", out.replication, {1, kMaxReplication});
+  in.LargeNumber("first_index", out.first_index, {0, kMaxFirstIndex}).HideDefault();
 }
 
-void ReadCluster(Section in, ClusterSettings& out) {
-  Set(out.name, in.Text("name", kClusterName));
-  in.Require("name");
-  Set(out.id, in.Parsed<Uuid>("id", KeyKind::kText, ParseUuid));
-  Set(out.partitions, in.Number("partitions", {kMinPartitions, kMaxPartitions}));
-  Set(out.replication, in.Number("replication", {1, kMaxReplication}));
-  Set(out.first_index, in.LargeNumber("first_index", 0, kMaxFirstIndex));
-  in.End();
-}
-
-void ReadTopology(Section in, TopologySettings& out) {
-  Set(out.heartbeat_interval,
-      in.Interval("heartbeat_interval", {milliseconds(20), milliseconds(200)}));
-  Set(out.remove_after,
-      in.Interval("remove_after", {.low = seconds(1), .high = hours(24 * 30), .or_zero = true}));
-  Set(out.handback_after, in.Interval("handback_after", {seconds(0), minutes(10)}));
+void ReadTopology(Section& in, TopologySettings& out) {
+  in.Interval("heartbeat_interval", out.heartbeat_interval, {milliseconds(20), milliseconds(200)});
+  in.Interval("remove_after", out.remove_after,
+              {.low = seconds(1), .high = hours(24 * 30), .or_zero = true});
+  in.Interval("handback_after", out.handback_after, {seconds(0), minutes(10)});
   in.Ignore("voters", "auto");
-  in.End();
 }
 
 // These keys must be equal on all nodes, so a node must not override them.
@@ -157,179 +158,149 @@ void RefuseClusterWideKeys(Section& in) {
 }
 
 void ReadNodeOptions(Section& in, NodeOptions& out) {
-  Set(out.peer_address, in.Address("peer_address", AddressUse::kDial));
-  Set(out.listen, in.Address("listen", AddressUse::kBind));
-  Set(out.peer_listen, in.Address("peer_listen", AddressUse::kBind));
-  Set(out.http_listen, in.Parsed<HttpListen>("http_listen", KeyKind::kAddress, HttpListen::Parse));
-  Set(out.resp_listen, in.Parsed<RespListen>("resp_listen", KeyKind::kAddress, RespListen::Parse));
-  Set(out.resp_advertise, in.Address("resp_advertise", AddressUse::kDial));
-  Set(out.sentinel_listen,
-      in.Parsed<RespListen>("sentinel_listen", KeyKind::kAddress, RespListen::Parse));
-  Set(out.data_dir, in.Text("data_dir", kPath));
-  Set(out.zone, in.Text("zone", kLabel));
-  Set(out.shards, in.Number("shards", {0, 64}));
+  in.Address("peer_address", out.peer_address, AddressUse::kDial);
+  in.Address("listen", out.listen, AddressUse::kBind);
+  in.Address("peer_listen", out.peer_listen, AddressUse::kBind);
+  in.Parsed("http_listen", out.http_listen, kListen);
+  in.Parsed("resp_listen", out.resp_listen, kListen);
+  in.Address("resp_advertise", out.resp_advertise, AddressUse::kDial);
+  in.Parsed("sentinel_listen", out.sentinel_listen, kListen);
+  in.Text("data_dir", out.data_dir, kPath);
+  in.Text("zone", out.zone, kLabel);
+  in.Number("shards", out.shards, {0, 64});
   RefuseClusterWideKeys(in);
 }
 
-void ReadNode(Section in, NodeEntry& out) {
-  Set(out.name, in.Text("name", kNodeName));
-  in.Require("name");
-  Set(out.address, in.Address("address", AddressUse::kDial));
-  in.Require("address");
-  ReadNodeOptions(in, out.options);
-  in.End();
-}
-
-void ReadDefaults(Section in, NodeOptions& out) {
+void ReadDefaults(Section& in, NodeOptions& out) {
   for (const char* key : {"name", "address"}) {
     in.Refuse(key, "is each node's own: it belongs under 'nodes'");
   }
   ReadNodeOptions(in, out);
-  in.End();
 }
 
-void ReadTls(Section in, TlsSettings& out) {
-  Set(out.mode, in.OneOf("mode", kTlsModes));
-  Set(out.allow_insecure, in.Boolean("allow_insecure"));
-  Set(out.ca_file, in.Text("ca_file", kPath));
-  Set(out.cert_file, in.Text("cert_file", kPath));
-  Set(out.key_file, in.Text("key_file", kPath));
-  Set(out.uri_prefix, in.Text("uri_prefix", kUriPrefix));
-  in.End();
+void ReadTls(Section& in, TlsSettings& out) {
+  in.OneOf("mode", out.mode, kTlsModes);
+  in.Boolean("allow_insecure", out.allow_insecure);
+  in.Text("ca_file", out.ca_file, kPath).HideDefault();
+  in.Text("cert_file", out.cert_file, kPath).HideDefault();
+  in.Text("key_file", out.key_file, kPath).HideDefault();
+  in.Text("uri_prefix", out.uri_prefix, kUriPrefix);
 }
 
-void ReadRule(Section in, AuthRule& out) {
-  Set(out.identity, in.Text("identity", kIdentity));
-  in.Require("identity");
-  out.allow = in.SomeOf("allow", kPermissions);
-  in.Require("allow");
-  Set(out.prefix, in.Text("prefix", kKeyPrefix));
-  in.End();
+void ReadAuth(Section& in, AuthSettings& out) {
+  in.Each("rules", out.rules, ReadRule);
+  in.Texts("revoked", out.revoked, kRevocation).HideDefault();
+  in.Text("emergency_admin", out.emergency_admin, kOneIdentity).HideDefault();
 }
 
-void ReadAuth(Section in, AuthSettings& out) {
-  for (Section& rule : in.Each("rules")) ReadRule(std::move(rule), out.rules.emplace_back());
-  out.revoked = in.Texts("revoked", kRevocation);
-  Set(out.emergency_admin, in.Text("emergency_admin", kOneIdentity));
-  in.End();
+// Keys that earlier releases lack hide their defaults, so that those read a printed file.
+void ReadResp(Section& in, RespSettings& out) {
+  in.OneOf("order", out.order, kRespOrders);
+  in.Number("databases", out.databases, {1, kMaxRespDatabases});
+  in.Text("sentinel_name", out.sentinel_name, kLabel).HideDefault();
+  in.Boolean("shared_master", out.shared_master);
+  in.Text("keyspace_events", out.keyspace_events, kKeyspaceFlags).HideDefault();
+  in.Boolean("scripts", out.scripts).HideDefault();
+  in.Boolean("allow_unfixed_lua", out.allow_unfixed_lua).HideDefault();
+  in.OneOf("script_errors", out.script_errors, kScriptErrors).HideDefault();
+  in.Interval("script_time", out.script_time, {milliseconds(20), seconds(5)}).HideDefault();
+  in.Size("max_command_bytes", out.max_command_bytes, {64 * kMiB, 256 * kMiB}).HideDefault();
+  in.Size("max_value_bytes", out.max_value_bytes, {1, 128 * kMiB});
+  in.Size("page_bytes", out.page_bytes, {64, 64 * kKiB}).HideDefault();
+  in.Size("hash_pages_above", out.hash_pages_above, {0, 4 * kMiB});
+  in.Each("users", out.users, ReadUser);
 }
 
-void ReadUser(Section in, RespUser& out) {
-  Set(out.name, in.Text("name", kLabel));
-  in.Require("name");
-  Set(out.password_sha256, in.Text("password_sha256", kSha256));
-  in.Require("password_sha256");
-  Set(out.role, in.OneOf("role", kUserRoles));
-  in.End();
+void ReadLimits(Section& in, LimitSettings& out) {
+  in.Size("max_key_bytes", out.max_key_bytes, {1, 4 * kKiB});
+  // Even its default bounds resp.max_value_bytes, so it is printed only if the file names it.
+  auto named = out.has_max_value_bytes ? std::optional(out.max_value_bytes) : std::nullopt;
+  in.Size("max_value_bytes", named, {1, 4 * kMiB});
+  out.has_max_value_bytes = named.has_value();
+  out.max_value_bytes = named.value_or(out.max_value_bytes);
+  in.Size("max_inflight_bytes", out.max_inflight_bytes, {8 * kMiB, kTiB});
+  in.Number("max_connections", out.max_connections, {1, 1'000'000});
+  in.Number("max_watches", out.max_watches, {0, 1'000'000});
+  in.Boolean("large_collections", out.large_collections);
 }
 
-void ReadResp(Section in, RespSettings& out) {
-  Set(out.order, in.OneOf("order", kRespOrders));
-  Set(out.databases, in.Number("databases", {1, kMaxRespDatabases}));
-  Set(out.sentinel_name, in.Text("sentinel_name", kLabel));
-  Set(out.shared_master, in.Boolean("shared_master"));
-  Set(out.keyspace_events, in.Text("keyspace_events", kKeyspaceFlags));
-  Set(out.scripts, in.Boolean("scripts"));
-  Set(out.allow_unfixed_lua, in.Boolean("allow_unfixed_lua"));
-  Set(out.script_errors, in.OneOf("script_errors", kScriptErrors));
-  Set(out.script_time, in.Interval("script_time", {milliseconds(20), seconds(5)}));
-  Set(out.max_command_bytes, in.Size("max_command_bytes", {64 * kMiB, 256 * kMiB}));
-  Set(out.max_value_bytes, in.Size("max_value_bytes", {1, 128 * kMiB}));
-  Set(out.page_bytes, in.Size("page_bytes", {64, 64 * kKiB}));
-  Set(out.hash_pages_above, in.Size("hash_pages_above", {0, 4 * kMiB}));
-  for (Section& user : in.Each("users")) ReadUser(std::move(user), out.users.emplace_back());
-  in.End();
+void ReadTimeouts(Section& in, TimeoutSettings& out) {
+  in.Interval("request", out.request, {milliseconds(1), hours(1)});
+  in.Interval("request_max", out.request_max, {milliseconds(1), hours(1)});
+  in.Interval("peer_connect", out.peer_connect, {milliseconds(10), minutes(1)});
+  in.Interval("drain_delay", out.drain_delay, {seconds(0), minutes(10)});
+  in.Interval("drain_grace", out.drain_grace, {seconds(0), minutes(10)});
 }
 
-void ReadLimits(Section in, LimitSettings& out) {
-  Set(out.max_key_bytes, in.Size("max_key_bytes", {1, 4 * kKiB}));
-  const auto max_value_bytes = in.Size("max_value_bytes", {1, 4 * kMiB});
-  Set(out.max_value_bytes, max_value_bytes);
-  out.has_max_value_bytes = max_value_bytes.has_value();
-  Set(out.max_inflight_bytes, in.Size("max_inflight_bytes", {8 * kMiB, kTiB}));
-  Set(out.max_connections, in.Number("max_connections", {1, 1'000'000}));
-  Set(out.max_watches, in.Number("max_watches", {0, 1'000'000}));
-  Set(out.large_collections, in.Boolean("large_collections"));
-  in.End();
+void ReadRebalance(Section& in, RebalanceSettings& out) {
+  in.Size("max_bytes_per_second", out.max_bytes_per_second, {64 * kKiB, kTiB});
+  in.Number("max_concurrent", out.max_concurrent, {1, 64});
 }
 
-void ReadTimeouts(Section in, TimeoutSettings& out) {
-  Set(out.request, in.Interval("request", {milliseconds(1), hours(1)}));
-  Set(out.request_max, in.Interval("request_max", {milliseconds(1), hours(1)}));
-  Set(out.peer_connect, in.Interval("peer_connect", {milliseconds(10), minutes(1)}));
-  Set(out.drain_delay, in.Interval("drain_delay", {seconds(0), minutes(10)}));
-  Set(out.drain_grace, in.Interval("drain_grace", {seconds(0), minutes(10)}));
-  in.End();
+void ReadStorage(Section& in, StorageSettings& out) {
+  in.Size("block_cache", out.block_cache, {kMiB, 16 * kTiB});
+  in.Size("write_buffer", out.write_buffer, {kMiB, kGiB});
+  in.OneOf("compression", out.compression, kCompressions);
+  in.Parsed("min_free", out.min_free, kDiskShare);
+  in.Parsed("log_retention", out.log_retention, kDiskShare);
+  in.Interval("scrub_every", out.scrub_every,
+              {.low = seconds(1), .high = hours(365 * 24), .or_zero = true});
 }
 
-void ReadRebalance(Section in, RebalanceSettings& out) {
-  Set(out.max_bytes_per_second, in.Size("max_bytes_per_second", {64 * kKiB, kTiB}));
-  Set(out.max_concurrent, in.Number("max_concurrent", {1, 64}));
-  in.End();
+void ReadLog(Section& in, LogSettings& out) {
+  in.OneOf("level", out.level, kLogLevels);
+  in.OneOf("format", out.format, kLogFormats);
+  in.Text("file", out.file, kPathOrNothing);
+  in.OneOf("keys", out.keys, kLogKeys);
+  in.Interval("slow", out.slow, {.low = milliseconds(1), .high = hours(1), .or_zero = true});
 }
 
-void ReadStorage(Section in, StorageSettings& out) {
-  Set(out.block_cache, in.Size("block_cache", {kMiB, 16 * kTiB}));
-  Set(out.write_buffer, in.Size("write_buffer", {kMiB, kGiB}));
-  Set(out.compression, in.OneOf("compression", kCompressions));
-  Set(out.min_free, in.Parsed<DiskShare>("min_free", KeyKind::kShare, ParseDiskShare));
-  Set(out.log_retention, in.Parsed<DiskShare>("log_retention", KeyKind::kShare, ParseDiskShare));
-  Set(out.scrub_every,
-      in.Interval("scrub_every", {.low = seconds(1), .high = hours(365 * 24), .or_zero = true}));
-  in.End();
-}
-
-void ReadLog(Section in, LogSettings& out) {
-  Set(out.level, in.OneOf("level", kLogLevels));
-  Set(out.format, in.OneOf("format", kLogFormats));
-  Set(out.file, in.Text("file", kPathOrNothing));
-  Set(out.keys, in.OneOf("keys", kLogKeys));
-  Set(out.slow, in.Interval("slow", {.low = milliseconds(1), .high = hours(1), .or_zero = true}));
-  in.End();
-}
-
-void ReadDebug(Section in, DebugSettings& out) {
-  Set(out.reflection, in.OneOf("reflection", kReflections));
+void ReadDebug(Section& in, DebugSettings& out) {
+  in.OneOf("reflection", out.reflection, kReflections);
   in.Ignore("channelz", "false");
-  in.End();
 }
 
-void ReadFile(Section in, ClusterFile& out) {
-  Set(out.version, in.Number("version", {1, 1}));
-  in.Require("version");
-  ReadCluster(in.Sub("cluster"), out.cluster);
-  in.Require("cluster");
-  ReadTopology(in.Sub("topology"), out.topology);
-  for (Section& node : in.Each("nodes")) ReadNode(std::move(node), out.nodes.emplace_back());
-  in.Require("nodes");
-  ReadDefaults(in.Sub("defaults"), out.defaults);
-  ReadTls(in.Sub("tls"), out.tls);
-  ReadAuth(in.Sub("auth"), out.auth);
-  ReadResp(in.Sub("resp"), out.resp);
-  ReadLimits(in.Sub("limits"), out.limits);
-  ReadTimeouts(in.Sub("timeouts"), out.timeouts);
-  ReadRebalance(in.Sub("rebalance"), out.rebalance);
-  ReadStorage(in.Sub("storage"), out.storage);
-  ReadLog(in.Sub("log"), out.log);
-  ReadDebug(in.Sub("debug"), out.debug);
-  in.End();
-}
-
-void ReadPolicy(Section in, AccessPolicy& out) {
-  for (Section& rule : in.Each("rules")) ReadRule(std::move(rule), out.rules.emplace_back());
-  in.Require("rules");
-  for (Section& user : in.Each("users")) ReadUser(std::move(user), out.users.emplace_back());
-  out.revoked = in.Texts("revoked", kRevocation);
-  in.End();
+void ReadPolicy(Section& in, AccessPolicy& out) {
+  in.Each("rules", out.rules, ReadRule).Required();
+  in.Each("users", out.users, ReadUser);
+  in.Texts("revoked", out.revoked, kRevocation);
 }
 
 }  // namespace
 
-std::vector<KnownKey> KnownKeys() {
-  Reading reading(/*describing=*/true);
-  ClusterFile nothing;
-  ReadFile(Section(reading, nullptr, ""), nothing);
-  return reading.TakeKeys();
+void ReadNode(Section& in, NodeEntry& out) {
+  in.Text("name", out.name, kNodeName).Required();
+  in.Address("address", out.address, AddressUse::kDial).Required();
+  ReadNodeOptions(in, out.options);
+}
+
+void ReadRule(Section& in, AuthRule& out) {
+  in.Text("identity", out.identity, kIdentity).Required();
+  in.SomeOf("allow", out.allow, kPermissions).Required();
+  in.Text("prefix", out.prefix, kKeyPrefix).HideDefault();
+}
+
+void ReadUser(Section& in, RespUser& out) {
+  in.Text("name", out.name, kLabel).Required();
+  in.Text("password_sha256", out.password_sha256, kSha256).Required();
+  in.OneOf("role", out.role, kUserRoles);
+}
+
+void ReadClusterFile(Section& in, ClusterFile& out) {
+  in.Number("version", out.version, {1, 1}).Required();
+  in.Sub("cluster", out.cluster, ReadCluster).Required();
+  in.Sub("topology", out.topology, ReadTopology);
+  in.Each("nodes", out.nodes, ReadNode).Required();
+  in.Sub("defaults", out.defaults, ReadDefaults);
+  in.Sub("tls", out.tls, ReadTls);
+  in.Sub("auth", out.auth, ReadAuth);
+  in.Sub("resp", out.resp, ReadResp);
+  in.Sub("limits", out.limits, ReadLimits);
+  in.Sub("timeouts", out.timeouts, ReadTimeouts);
+  in.Sub("rebalance", out.rebalance, ReadRebalance);
+  in.Sub("storage", out.storage, ReadStorage);
+  in.Sub("log", out.log, ReadLog);
+  in.Sub("debug", out.debug, ReadDebug);
 }
 
 ParseResult Parse(std::string_view text, ParseOptions options) {
@@ -343,7 +314,7 @@ ParseResult Parse(std::string_view text, ParseOptions options) {
   } else if (tree.root->kind != YamlNode::Kind::kMap) {
     reading.Error(tree.root->place, "a cluster file is a map of keys, beginning with: version: 1");
   } else {
-    ReadFile(Section(reading, &*tree.root, ""), file);
+    Section(reading, &*tree.root, "").ReadAll(file, ReadClusterFile);
     CheckRules(file, options.joins || file.cluster.id, reading);
   }
   ParseResult result{std::nullopt, reading.TakeDiagnostics()};
@@ -359,7 +330,7 @@ ParsedPolicy ParsePolicy(std::string_view text) {
   Reading reading;
   AccessPolicy policy{.is_adopted = true};
   if (tree.root->kind == YamlNode::Kind::kMap) {
-    ReadPolicy(Section(reading, &*tree.root, ""), policy);
+    Section(reading, &*tree.root, "").ReadAll(policy, ReadPolicy);
   } else {
     reading.Error({}, "expected the keys rules, users and revoked, as in: kvctl access export");
   }

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "config/facts.h"
+#include "config/yaml_tree.h"
 
 namespace kvd::config {
 namespace {

@@ -1,12 +1,15 @@
-// Lists every key that the parser reads. A test uses the list to keep the JSON Schema for editors
-// (cluster.schema.json) consistent with the parser.
+// The keys of the cluster file. The functions that parse them can also list them with their values.
+// Files are compared and printed by that list, and a test compares it with cluster.schema.json.
 //
 // Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
+
+#include "config/cluster_file.h"
 
 namespace kvd::config {
 
@@ -30,10 +33,17 @@ struct KnownKey {
   std::string path;  // The full path of the key, such as "nodes[].address".
   KeyKind kind = KeyKind::kText;
   bool required = false;
-  std::vector<std::string> choices;
+  bool hides_default = false;  // See Section::HideDefault().
+  std::vector<std::string> choices = {};
+  std::optional<std::string> value = {};  // In the file's syntax. Unset if the key has none.
 };
 
-// Returns the keys in parsing order. A section comes before its keys.
-[[nodiscard]] std::vector<KnownKey> KnownKeys();
+class Section;
+
+// Each reads the keys of one map, or lists them if it is passed to KeysOf().
+void ReadClusterFile(Section& in, ClusterFile& out);
+void ReadNode(Section& in, NodeEntry& out);
+void ReadRule(Section& in, AuthRule& out);
+void ReadUser(Section& in, RespUser& out);
 
 }  // namespace kvd::config

@@ -1,11 +1,7 @@
 #include "config/section.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include "absl/strings/ascii.h"
 #include "config/suggest.h"
-#include "config/units.h"
 
 namespace kvd::config {
 namespace {
@@ -120,7 +116,7 @@ const YamlNode* Section::Take(std::string_view key, KeyKind kind,
                               std::vector<std::string> choices) {
   known_.emplace_back(key);
   if (reading_->describing()) {
-    reading_->keys_.push_back({PathTo(key), kind, false, std::move(choices)});
+    reading_->keys_.push_back({.path = PathTo(key), .kind = kind, .choices = std::move(choices)});
     return nullptr;
   }
   const YamlNode* node = Find(key);
@@ -182,13 +178,13 @@ void Section::ReportDuplicates() {
   }
 }
 
-std::optional<uint32_t> Section::Number(std::string_view key, NumberRange range) {
-  const auto value = LargeNumber(key, range.low, range.high);
+std::optional<uint32_t> Section::ReadNumber(std::string_view key, NumberRange range) {
+  const auto value = ReadLargeNumber(key, range);
   if (!value) return std::nullopt;
   return static_cast<uint32_t>(*value);
 }
 
-std::optional<uint64_t> Section::LargeNumber(std::string_view key, uint64_t low, uint64_t high) {
+std::optional<uint64_t> Section::ReadLargeNumber(std::string_view key, NumberRange range) {
   const YamlNode* node = TakeScalar(key, KeyKind::kNumber);
   if (node == nullptr) return std::nullopt;
   if (node->quoted) {
@@ -200,23 +196,24 @@ std::optional<uint64_t> Section::LargeNumber(std::string_view key, uint64_t low,
     Wrong(*node, fmt::format("{} {}", key, Message(value.status())));
     return std::nullopt;
   }
-  if (*value < low || *value > high) {
-    Wrong(*node, fmt::format("{} is {}, must be {}..{}", PathTo(key), *value, low, high));
+  if (*value < range.low || *value > range.high) {
+    Wrong(*node,
+          fmt::format("{} is {}, must be {}..{}", PathTo(key), *value, range.low, range.high));
     return std::nullopt;
   }
   return *value;
 }
 
-std::optional<uint64_t> Section::Size(std::string_view key, NumberRange range) {
-  const auto value = Parsed<uint64_t>(key, KeyKind::kSize, ParseSize);
+std::optional<uint64_t> Section::ReadSize(std::string_view key, NumberRange range) {
+  const auto value = ReadParsed<uint64_t>(key, KeyKind::kSize, ParseSize);
   if (!value || (*value >= range.low && *value <= range.high)) return value;
   Wrong(*Find(key), fmt::format("{} is {}, must be {}..{}", PathTo(key), FormatSize(*value),
                                 FormatSize(range.low), FormatSize(range.high)));
   return std::nullopt;
 }
 
-std::optional<Duration> Section::Interval(std::string_view key, DurationRange range) {
-  const auto value = Parsed<Duration>(key, KeyKind::kDuration, ParseDuration);
+std::optional<Duration> Section::ReadInterval(std::string_view key, DurationRange range) {
+  const auto value = ReadParsed<Duration>(key, KeyKind::kDuration, ParseDuration);
   if (!value || (*value >= range.low && *value <= range.high)) return value;
   if (range.or_zero && *value == Duration::zero()) return value;
   Wrong(*Find(key), fmt::format("{} is {}, must be {}{}..{}", PathTo(key), FormatDuration(*value),
@@ -225,7 +222,7 @@ std::optional<Duration> Section::Interval(std::string_view key, DurationRange ra
   return std::nullopt;
 }
 
-std::optional<bool> Section::Boolean(std::string_view key) {
+std::optional<bool> Section::ReadBoolean(std::string_view key) {
   const YamlNode* node = TakeScalar(key, KeyKind::kBoolean);
   if (node == nullptr) return std::nullopt;
   const std::string& text = node->text;
@@ -236,7 +233,7 @@ std::optional<bool> Section::Boolean(std::string_view key) {
   return std::nullopt;
 }
 
-std::optional<std::string> Section::Text(std::string_view key, const TextForm& form) {
+std::optional<std::string> Section::ReadText(std::string_view key, const TextForm& form) {
   const YamlNode* node = TakeScalar(key, KeyKind::kText);
   if (node == nullptr) return std::nullopt;
   if (!node->quoted && LooksLikeAnotherType(node->text)) {
@@ -251,20 +248,20 @@ std::optional<std::string> Section::Text(std::string_view key, const TextForm& f
   return node->text;
 }
 
-std::vector<std::string> Section::Texts(std::string_view key, const TextForm& form) {
-  std::vector<std::string> texts;
+Section& Section::Texts(std::string_view key, std::vector<std::string>& out, const TextForm& form) {
   for (const YamlNode& item : TakeList(key, KeyKind::kTextList)) {
     if (item.kind == YamlNode::Kind::kScalar && form.accepts(item.text)) {
-      texts.push_back(item.text);
+      out.push_back(item.text);
     } else {
       Wrong(item, fmt::format("each of {} must be {}", key, form.description), true);
     }
   }
-  return texts;
+  if (reading_->describing()) LastKey().value = ListText(out, ", ");
+  return *this;
 }
 
-std::optional<HostPort> Section::Address(std::string_view key, AddressUse use) {
-  auto at = Parsed<HostPort>(key, KeyKind::kAddress, HostPort::Parse);
+std::optional<HostPort> Section::ReadAddress(std::string_view key, AddressUse use) {
+  auto at = ReadParsed<HostPort>(key, KeyKind::kAddress, HostPort::Parse);
   if (!at || use == AddressUse::kBind) return at;
   if (at->port == 0) {
     Wrong(*Find(key), fmt::format("{} needs a port others can dial, 1..65535", key));
@@ -279,13 +276,13 @@ std::optional<HostPort> Section::Address(std::string_view key, AddressUse use) {
   return at;
 }
 
-Section Section::Sub(std::string_view key) {
+Section Section::MapOf(std::string_view key) {
   const YamlNode* node = Take(key, KeyKind::kSection);
   if (node != nullptr && node->kind == YamlNode::Kind::kNull) node = nullptr;
   return {*reading_, node, PathTo(key)};
 }
 
-std::vector<Section> Section::Each(std::string_view key) {
+std::vector<Section> Section::ItemsOf(std::string_view key) {
   const std::span<const YamlNode> items = TakeList(key, KeyKind::kList);
   std::vector<Section> sections;
   if (reading_->describing()) sections.emplace_back(*reading_, nullptr, PathTo(key) + "[]");
@@ -297,11 +294,17 @@ std::vector<Section> Section::Each(std::string_view key) {
   return sections;
 }
 
-void Section::Require(std::string_view key) {
-  if (reading_->describing()) {
-    for (KnownKey& each : reading_->keys_) each.required |= each.path == PathTo(key);
-    return;
-  }
+KnownKey& Section::LastKey() {
+  return *std::ranges::find(reading_->keys_, PathTo(known_.back()), &KnownKey::path);
+}
+
+void Section::HideDefault() {
+  if (reading_->describing()) LastKey().hides_default = true;
+}
+
+void Section::Required() {
+  if (reading_->describing()) LastKey().required = true;
+  const std::string& key = known_.back();
   if (broken_ || Find(key) != nullptr) return;
   if (map_ == nullptr && !reading_->Given(path_)) return;  // The whole section may be left out.
   reading_->Error(map_ != nullptr ? map_->place : reading_->PlaceOf(path_),
@@ -318,14 +321,13 @@ void Section::Refuse(std::string_view key, std::string_view why) {
 
 void Section::Ignore(std::string_view key, std::string_view silent) {
   settled_.emplace_back(key);
-  if (reading_->describing())
-    reading_->keys_.push_back({PathTo(key), KeyKind::kIgnored, false, {}});
+  if (reading_->describing()) reading_->keys_.push_back({PathTo(key), KeyKind::kIgnored});
   const YamlNode* node = Find(key);
   if (node == nullptr || (node->kind == YamlNode::Kind::kScalar && node->text == silent)) return;
   reading_->Warn(node->place, fmt::format("{} has no effect; remove it", PathTo(key)));
 }
 
-void Section::End() {
+void Section::ReportUnknown() {
   if (map_ == nullptr) return;
   for (const YamlNode& key : map_->keys) {
     if (key.kind != YamlNode::Kind::kScalar) continue;

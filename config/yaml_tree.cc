@@ -1,6 +1,7 @@
 #include "config/yaml_tree.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <yaml-cpp/depthguard.h>
 #include <yaml-cpp/eventhandler.h>
 #include <yaml-cpp/exceptions.h>
@@ -215,6 +216,28 @@ YamlTree ReadYaml(std::string_view text) {
     return {std::nullopt, {WhyNoYaml(text, e)}};
   }
   return std::move(builder).Take();
+}
+
+std::string YamlText(std::string_view text) {
+  std::string out = "\"";
+  for (const char c : text) {
+    if (c == '"' || c == '\\') {
+      out += '\\';
+      out += c;
+    } else if (static_cast<uint8_t>(c) < 0x20 || c == 0x7f) {
+      out += fmt::format("\\x{:02x}", static_cast<uint8_t>(c));
+    } else {
+      out += c;
+    }
+  }
+  return out + "\"";
+}
+
+std::string ListText(const std::vector<std::string>& texts, std::string_view separator) {
+  std::vector<std::string> quoted;
+  quoted.reserve(texts.size());
+  for (const std::string& text : texts) quoted.push_back(YamlText(text));
+  return fmt::format("[{}]", fmt::join(quoted, separator));
 }
 
 }  // namespace kvd::config

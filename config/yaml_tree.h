@@ -41,4 +41,11 @@ struct YamlTree {
 
 [[nodiscard]] YamlTree ReadYaml(std::string_view text);
 
+// Formats `text` as a double-quoted YAML string.
+[[nodiscard]] std::string YamlText(std::string_view text);
+
+// A list of such strings. REQUIRES: `separator` is a comma and white space.
+[[nodiscard]] std::string ListText(const std::vector<std::string>& texts,
+                                   std::string_view separator);
+
 }  // namespace kvd::config

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "config/load.h"
+#include "config/section.h"
 
 namespace kvd::config {
 namespace {
@@ -95,7 +96,7 @@ class SchemaTest : public ::testing::Test {
 
 TEST_F(SchemaTest, KnowsExactlyTheParsersKeys) {
   std::vector<std::string> parser;
-  for (const KnownKey& each : KnownKeys()) parser.push_back(each.path);
+  for (const KnownKey& each : KeysOf(ClusterFile(), ReadClusterFile)) parser.push_back(each.path);
   std::sort(parser.begin(), parser.end());
   std::vector<std::string> schema;
   for (const auto& [path, ignored] : schema_keys_.by_path) schema.push_back(path);
@@ -104,7 +105,7 @@ TEST_F(SchemaTest, KnowsExactlyTheParsersKeys) {
 }
 
 TEST_F(SchemaTest, KeysHaveTheParsersKindAndChoices) {
-  for (const KnownKey& each : KnownKeys()) {
+  for (const KnownKey& each : KeysOf(ClusterFile(), ReadClusterFile)) {
     ASSERT_TRUE(schema_keys_.by_path.contains(each.path)) << each.path;
     const json& schema = schema_keys_.by_path[each.path];
     EXPECT_TRUE(IsKind(schema, each.kind)) << each.path << " is " << schema;
