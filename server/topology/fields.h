@@ -1,5 +1,5 @@
-// Encodes the fields that this module's records share: node cards, node ids and lists. Readers
-// return nullopt for malformed bytes.
+// Encodes the fields and lists that this module's records share. A reader returns zeros beyond the
+// end of the bytes, so its caller must check the ByteReader afterwards.
 //
 // Counts are not trusted: reading stops at the end of the bytes, whatever a count claims.
 //
@@ -7,40 +7,36 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
+#include <string>
 #include <vector>
 
 #include "common/bytes.h"
-#include "server/topology/topology.h"
+#include "common/uuid.h"
 
 namespace kvd::topology {
 
-// The card's feature level is encoded only if `with_level`. Otherwise it is read as
-// kFirstFeatureLevel.
-void WriteCard(ByteWriter& out, const NodeCard& card, bool with_level);
-[[nodiscard]] std::optional<NodeCard> ReadCard(ByteReader& in, bool with_level);
+[[nodiscard]] inline Uuid ReadUuid(ByteReader& in) {
+  return Uuid::FromBytes(in.Raw(16).value_or("")).value_or(Uuid());
+}
 
-void WriteNodes(ByteWriter& out, const std::vector<NodeId>& nodes);
-[[nodiscard]] std::optional<std::vector<NodeId>> ReadNodes(ByteReader& in);
+[[nodiscard]] inline std::string ReadText(ByteReader& in) {
+  return std::string(in.String().value_or(""));
+}
 
 // ReadEach() reads `count` elements with `read`. ReadCounted() first reads the count from `in`.
-template <typename Read>
-[[nodiscard]] auto ReadEach(uint32_t count, Read read)
-    -> std::optional<std::vector<typename decltype(read())::value_type>> {
-  std::vector<typename decltype(read())::value_type> elements;
-  for (uint32_t i = 0; i < count; ++i) {
-    auto element = read();
-    if (!element) return std::nullopt;
-    elements.push_back(*std::move(element));
-  }
+[[nodiscard]] auto ReadEach(ByteReader& in, uint32_t count, auto read) {
+  std::vector<decltype(read(in))> elements;
+  for (; count > 0 && in.ok(); --count) elements.push_back(read(in));
   return elements;
 }
 
-template <typename Read>
-[[nodiscard]] auto ReadCounted(ByteReader& in, Read read) -> decltype(ReadEach(0, read)) {
-  const auto count = in.U32();
-  if (!count) return std::nullopt;
-  return ReadEach(*count, read);
+[[nodiscard]] auto ReadCounted(ByteReader& in, auto read) {
+  return ReadEach(in, in.U32().value_or(0), read);
+}
+
+void WriteCounted(ByteWriter& out, const auto& elements, auto write) {
+  out.U32(static_cast<uint32_t>(elements.size()));
+  for (const auto& element : elements) write(out, element);
 }
 
 }  // namespace kvd::topology

@@ -14,7 +14,6 @@ namespace {
 
 constexpr uint8_t kIncarnationsFormat = 1;
 constexpr size_t kChecksumBytes = 4;
-constexpr size_t kUuidBytes = 16;
 
 Status Damaged(std::string_view what) {
   return MakeStatus(
@@ -46,18 +45,14 @@ StatusOr<IncarnationTable> IncarnationTable::Decode(std::string_view record,
                     "run a newer kvd",
                     format, kIncarnationsFormat));
   }
-  const auto cluster = in.Raw(kUuidBytes);
-  const auto found = ReadCounted(in, [&in]() -> std::optional<std::pair<Uuid, Incarnation>> {
-    const auto node = in.Raw(kUuidBytes);
-    const auto counter = in.U64();
-    const auto nonce = in.U64();
-    if (!in.ok()) return std::nullopt;
-    return std::pair(*Uuid::FromBytes(*node), Incarnation{.counter = *counter, .nonce = *nonce});
+  const Uuid cluster = ReadUuid(in);
+  const auto found = ReadCounted(in, [](ByteReader& from) {
+    return std::pair{ReadUuid(from), Incarnation{from.U64().value_or(0), from.U64().value_or(0)}};
   });
-  if (!found || !in.exhausted()) return Damaged("fields are missing or too many");
+  if (!in.exhausted()) return Damaged("fields are missing or too many");
   IncarnationTable incarnations(cluster_id);
-  if (*cluster != cluster_id.ToBytes()) return incarnations;
-  incarnations.latest_ = ByNode(found->begin(), found->end());
+  if (cluster != cluster_id) return incarnations;
+  incarnations.latest_ = ByNode(found.begin(), found.end());
   incarnations.on_disk_ = incarnations.latest_;
   return incarnations;
 }

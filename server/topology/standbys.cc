@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "server/topology/fields.h"
+#include "common/bytes.h"
 
 namespace kvd::topology {
 namespace {
@@ -68,21 +68,6 @@ std::optional<Refusal> AddStandby(Standbys& held, const Standby& wanted) {
   return std::nullopt;
 }
 
-std::optional<Standby> ReadStandby(ByteReader& in) {
-  const auto prefix = in.String();
-  const auto copy_id = in.U64();
-  const auto source = in.Raw(16);
-  const auto name = in.String();
-  const auto is_promoted = in.U8();
-  if (!prefix || !copy_id || !source || !name || !is_promoted) return std::nullopt;
-  if (*copy_id == 0 || *is_promoted > 1) return std::nullopt;
-  return Standby{.prefix = std::string(*prefix),
-                 .copy_id = *copy_id,
-                 .source = *Uuid::FromBytes(*source),
-                 .source_name = std::string(*name),
-                 .is_promoted = *is_promoted == 1};
-}
-
 }  // namespace
 
 const Standby* Standbys::Find(uint64_t copy_id) const {
@@ -106,24 +91,6 @@ std::variant<Standbys, Refusal> WithStandby(Standbys held, const Standby& wanted
   auto refusal = wanted.is_promoted ? PromoteStandby(held, wanted) : AddStandby(held, wanted);
   if (refusal) return *std::move(refusal);
   return held;
-}
-
-void WriteStandbys(ByteWriter& out, const Standbys& standbys) {
-  out.U32(standbys.revision).U32(static_cast<uint32_t>(standbys.entries.size()));
-  for (const Standby& standby : standbys.entries) {
-    out.String(standby.prefix).U64(standby.copy_id).Raw(standby.source.ToBytes());
-    out.String(standby.source_name).U8(standby.is_promoted ? 1 : 0);
-  }
-  out.U32(static_cast<uint32_t>(standbys.barred.size()));
-  for (const uint64_t copy_id : standbys.barred) out.U64(copy_id);
-}
-
-std::optional<Standbys> ReadStandbys(ByteReader& in) {
-  const auto revision = in.U32();
-  auto entries = ReadCounted(in, [&in] { return ReadStandby(in); });
-  auto barred = ReadCounted(in, [&in] { return in.U64(); });
-  if (!revision || !entries || !barred) return std::nullopt;
-  return Standbys{*revision, *std::move(entries), *std::move(barred)};
 }
 
 }  // namespace kvd::topology

@@ -9,7 +9,6 @@
 #include <variant>
 #include <vector>
 
-#include "common/bytes.h"
 #include "common/refusal.h"
 #include "common/standby.h"
 
@@ -36,8 +35,5 @@ struct Standbys {
 
 // Begins or promotes a standby, as kvd.v1.Admin.SetStandby says. Returns `held` if that is done.
 [[nodiscard]] std::variant<Standbys, Refusal> WithStandby(Standbys held, const Standby& wanted);
-
-void WriteStandbys(ByteWriter& out, const Standbys& standbys);
-[[nodiscard]] std::optional<Standbys> ReadStandbys(ByteReader& in);
 
 }  // namespace kvd::topology

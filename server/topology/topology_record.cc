@@ -29,51 +29,54 @@ constexpr uint8_t kFormatWithoutTags = 3;
 // The first release's format. Its NodeCards have no feature levels.
 constexpr uint8_t kFormatWithoutLevels = 2;
 
+// Marks the record as malformed, by reading beyond its end.
+void Reject(ByteReader& in) {
+  (void)in.Raw(in.rest().size() + 1);
+}
+
+// Returns `field`, which was just read from `in`. Rejects the record unless it is in the bounds.
+uint32_t Within(ByteReader& in, std::optional<uint32_t> field, uint32_t low, uint32_t high) {
+  if (field < low || field > high) Reject(in);
+  return field.value_or(0);
+}
+
 void WriteReplica(ByteWriter& out, const raft::ReplicaDescriptor& replica) {
   out.U64(replica.id.value).U32(replica.node.value);
 }
 
-std::optional<raft::ReplicaDescriptor> ReadReplica(ByteReader& in) {
-  const auto id = in.U64();
-  const auto node = in.U32();
-  if (!in.ok()) return std::nullopt;
-  return raft::ReplicaDescriptor{ReplicaId{*id}, NodeId{*node}};
+raft::ReplicaDescriptor ReadReplica(ByteReader& in) {
+  return {ReplicaId{in.U64().value_or(0)}, NodeId{in.U32().value_or(0)}};
 }
 
-void WriteRing(ByteWriter& out, const Topology& topology) {
-  out.U32(topology.partitions());
-  for (const auto& replicas : topology.ring) {
-    KVD_CHECK_OP(<=, replicas.size(), size_t{255});
-    out.U8(static_cast<uint8_t>(replicas.size()));
-    for (const raft::ReplicaDescriptor& replica : replicas) WriteReplica(out, replica);
-  }
+void WriteReplicas(ByteWriter& out, const std::vector<raft::ReplicaDescriptor>& replicas) {
+  KVD_CHECK_OP(<=, replicas.size(), size_t{255});
+  out.U8(static_cast<uint8_t>(replicas.size()));
+  for (const raft::ReplicaDescriptor& replica : replicas) WriteReplica(out, replica);
 }
 
-std::optional<std::vector<raft::ReplicaDescriptor>> ReadReplicas(ByteReader& in) {
-  const auto count = in.U8();
-  if (!count) return std::nullopt;
-  return ReadEach(*count, [&in] { return ReadReplica(in); });
+std::vector<raft::ReplicaDescriptor> ReadReplicas(ByteReader& in) {
+  return ReadEach(in, in.U8().value_or(0), ReadReplica);
 }
 
 void WriteMember(ByteWriter& out, const Member& member, uint8_t format) {
-  out.U32(member.id.value);
-  WriteCard(out, member.card, format > kFormatWithoutLevels);
+  const NodeCard& card = member.card;
+  out.U32(member.id.value).Raw(card.uuid.ToBytes()).String(card.name);
+  out.String(card.address).String(card.peer_address).String(card.zone);
+  if (format > kFormatWithoutLevels) out.U32(card.feature_level);
   out.U8(static_cast<uint8_t>(member.state));
 }
 
-std::optional<MemberState> ReadMemberState(ByteReader& in) {
-  const auto state = in.U8();
-  if (!state || *state < 1 || *state > 3) return std::nullopt;
-  return static_cast<MemberState>(*state);
-}
-
-std::optional<Member> ReadMember(ByteReader& in, uint8_t format) {
-  const auto id = in.U32();
-  auto card = ReadCard(in, format > kFormatWithoutLevels);
-  if (!card) return std::nullopt;
-  const auto state = ReadMemberState(in);
-  if (!state) return std::nullopt;
-  return Member{NodeId{*id}, *std::move(card), *state};
+Member ReadMember(ByteReader& in, uint8_t format) {
+  const NodeId id{in.U32().value_or(0)};
+  const Uuid uuid = ReadUuid(in);
+  NodeCard card{
+      .name = ReadText(in),
+      .uuid = uuid,
+      .address = ReadText(in),
+      .peer_address = ReadText(in),
+      .zone = ReadText(in),
+      .feature_level = format > kFormatWithoutLevels ? in.U32().value_or(0) : kFirstFeatureLevel};
+  return {id, std::move(card), static_cast<MemberState>(Within(in, in.U8(), 1, 3))};
 }
 
 // The removed members are the only part of the record that grows with the cluster's age.
@@ -85,144 +88,109 @@ void WriteRemoved(ByteWriter& out, const Removed& removed) {
   out.Raw(removed.name);
 }
 
-std::optional<Removed> ReadRemoved(ByteReader& in) {
-  const auto uuid = in.Raw(16);
+Removed ReadRemoved(ByteReader& in) {
+  const Uuid uuid = ReadUuid(in);
   const uint64_t id = ReadVarint(in);
-  const uint64_t at = ReadVarint(in);
-  const auto name = in.Raw(ReadVarint(in));
-  if (!in.ok() || !std::in_range<uint32_t>(id)) return std::nullopt;
-  return Removed{NodeId{static_cast<uint32_t>(id)}, *Uuid::FromBytes(*uuid), std::string(*name),
-                 Epoch{at}};
+  const Epoch at{ReadVarint(in)};
+  if (!std::in_range<uint32_t>(id)) Reject(in);
+  return {NodeId{static_cast<uint32_t>(id)}, uuid, std::string(in.Raw(ReadVarint(in)).value_or("")),
+          at};
 }
 
 void WriteFixedRemoved(ByteWriter& out, const Removed& removed) {
   out.U32(removed.id.value).Raw(removed.uuid.ToBytes()).String(removed.name).U64(removed.at.value);
 }
 
-std::optional<Removed> ReadFixedRemoved(ByteReader& in) {
-  const auto id = in.U32();
-  const auto uuid = in.Raw(16);
-  const auto name = in.String();
-  const auto at = in.U64();
-  if (!in.ok()) return std::nullopt;
-  return Removed{NodeId{*id}, *Uuid::FromBytes(*uuid), std::string(*name), Epoch{*at}};
+Removed ReadFixedRemoved(ByteReader& in) {
+  return {NodeId{in.U32().value_or(0)}, ReadUuid(in), ReadText(in), Epoch{in.U64().value_or(0)}};
+}
+
+void WriteStandby(ByteWriter& out, const Standby& standby) {
+  out.String(standby.prefix).U64(standby.copy_id).Raw(standby.source.ToBytes());
+  out.String(standby.source_name).U8(standby.is_promoted ? 1 : 0);
+}
+
+Standby ReadStandby(ByteReader& in) {
+  Standby standby{.prefix = ReadText(in),
+                  .copy_id = in.U64().value_or(0),
+                  .source = ReadUuid(in),
+                  .source_name = ReadText(in),
+                  .is_promoted = Within(in, in.U8(), 0, 1) == 1};
+  if (standby.copy_id == 0) Reject(in);
+  return standby;
 }
 
 void WriteJob(ByteWriter& out, const Job& job) {
   out.U64(job.id.value).U8(static_cast<uint8_t>(job.kind)).U8(static_cast<uint8_t>(job.state));
   out.String(job.asked_by).U64(job.asked_at);
-  WriteNodes(out, job.nodes);
+  WriteCounted(out, job.nodes, [](ByteWriter& to, NodeId node) { to.U32(node.value); });
   out.U64(job.copies_to_add);
   if (job.kind == JobKind::kReplication) out.U32(job.replication_before).U32(job.replication_after);
 }
 
-std::optional<uint32_t> ReadReplication(ByteReader& in) {
-  const uint32_t replicas = in.U32().value_or(0);
-  if (replicas < 1 || replicas > kMaxReplication) return std::nullopt;
-  return replicas;
-}
-
-std::optional<Job> ReadJob(ByteReader& in, uint8_t format) {
-  const auto id = in.U64();
-  const auto kind = in.U8();
-  const auto state = in.U8();
-  const auto asked_by = in.String();
-  const auto asked_at = in.U64();
-  auto nodes = ReadNodes(in);
-  const auto copies_to_add = in.U64();
-  if (!in.ok() || *kind < 1 || *kind > 6 || *state < 1 || *state > 4) return std::nullopt;
-  Job job{.id = JobId{*id},
-          .kind = static_cast<JobKind>(*kind),
-          .state = static_cast<JobState>(*state),
-          .asked_by = std::string(*asked_by),
-          .asked_at = *asked_at,
-          .nodes = *std::move(nodes),
-          .copies_to_add = *copies_to_add};
+Job ReadJob(ByteReader& in, uint8_t format) {
+  Job job{.id = JobId{in.U64().value_or(0)},
+          .kind = static_cast<JobKind>(Within(in, in.U8(), 1, 6)),
+          .state = static_cast<JobState>(Within(in, in.U8(), 1, 4)),
+          .asked_by = ReadText(in),
+          .asked_at = in.U64().value_or(0),
+          .nodes = ReadCounted(in, [](ByteReader& from) { return NodeId{from.U32().value_or(0)}; }),
+          .copies_to_add = in.U64().value_or(0)};
   if (job.kind != JobKind::kReplication) return job;
-  const auto before = ReadReplication(in);
-  const auto after = ReadReplication(in);
-  if (format <= kFormatWithoutMaintenance || !before || !after) return std::nullopt;
-  job.replication_before = *before;
-  job.replication_after = *after;
+  if (format <= kFormatWithoutMaintenance) Reject(in);
+  job.replication_before = Within(in, in.U32(), 1, kMaxReplication);
+  job.replication_after = Within(in, in.U32(), 1, kMaxReplication);
   return job;
 }
 
-bool ReadJobTimes(ByteReader& in, std::vector<Job>& jobs) {
-  for (Job& job : jobs) {
-    job.started_at = in.U64().value_or(0);
-    job.ended_at = in.U64().value_or(0);
-  }
-  return in.ok();
-}
-
-bool ReadPreference(ByteReader& in, OwnerPreference& preference) {
-  preference.node = in.String().value_or("");
-  preference.zone = in.String().value_or("");
-  return in.ok() && (preference.node.empty() || preference.zone.empty());
-}
-
-bool ReadChanges(ByteReader& in, uint8_t format, Topology& topology) {
-  auto voters = ReadCounted(in, [&in] { return ReadReplica(in); });
-  const auto read_removed = format > kFormatWithoutVarints ? ReadRemoved : ReadFixedRemoved;
-  auto removed = ReadCounted(in, [&] { return read_removed(in); });
-  auto jobs = ReadCounted(in, [&] { return ReadJob(in, format); });
-  const auto next_node = in.U32();
-  const auto next_replica = in.U64();
-  const auto next_job = in.U64();
-  if (!in.ok() || !voters || !removed || !jobs) return false;
-  topology.system_voters = *std::move(voters);
-  topology.removed = *std::move(removed);
-  topology.jobs = *std::move(jobs);
-  topology.next_node = NodeId{*next_node};
-  topology.next_replica = ReplicaId{*next_replica};
-  topology.next_job = JobId{*next_job};
-  return true;
-}
-
-std::optional<Topology> ReadFields(ByteReader& in, uint8_t format) {
-  Topology topology;
-  const auto cluster_id = in.Raw(16);
-  const auto name = in.String();
-  const auto epoch = in.U64();
-  const auto feature_level = in.U32();
-  const auto desired = in.U32();
-  const auto replication = in.U32();
-  if (!in.ok()) return std::nullopt;
-  topology.cluster_id = *Uuid::FromBytes(*cluster_id);
-  topology.cluster_name = *name;
-  topology.epoch = Epoch{*epoch};
-  topology.feature_level = *feature_level;
-  topology.key_tags = format > kFormatWithoutTags;
-  topology.desired_replication = *desired;
-  topology.replication = *replication;
-  auto members = ReadCounted(in, [&] { return ReadMember(in, format); });
-  auto ring = ReadCounted(in, [&] { return ReadReplicas(in); });
-  if (!members || !ring) return std::nullopt;
-  topology.members = *std::move(members);
-  topology.ring = *std::move(ring);
-  if (!ReadChanges(in, format, topology)) return std::nullopt;
-  if (format <= kFormatWithoutFirstIndex) return topology;
-  const auto first_index = in.U64();
-  if (!first_index) return std::nullopt;
-  topology.first_index = *first_index;
+// Reads the fields that follow those of the first release.
+void ReadLaterFields(ByteReader& in, uint8_t format, Topology& topology) {
+  if (format > kFormatWithoutFirstIndex) topology.first_index = in.U64().value_or(0);
   if (format > kFormatWithoutFoundingLevel) topology.founding_level = in.U32().value_or(0);
-  if (format <= kFormatWithoutAccess) return topology;
-  const auto key_tags = in.U8();
-  const auto revision = in.U32();
-  const auto policy = in.String();
-  if (!in.ok() || *key_tags > 1) return std::nullopt;
-  topology.key_tags = *key_tags == 1;
-  topology.access = {*revision, std::string(*policy)};
-  if (format <= kFormatWithoutMaintenance) return topology;
-  for (Member& member : topology.members) member.maintenance_until = in.U64().value_or(0);
-  if (!in.ok()) return std::nullopt;
-  if (format <= kFormatWithoutStandbys) return topology;
-  auto standbys = ReadStandbys(in);
-  if (!standbys) return std::nullopt;
-  topology.standbys = *std::move(standbys);
-  if (format > kFormatWithoutJobTimes && !ReadJobTimes(in, topology.jobs)) return std::nullopt;
-  if (format > kFormatWithoutPreference && !ReadPreference(in, topology.preference))
-    return std::nullopt;
+  if (format > kFormatWithoutAccess) {
+    topology.key_tags = Within(in, in.U8(), 0, 1) == 1;
+    topology.access = {in.U32().value_or(0), ReadText(in)};
+  }
+  if (format > kFormatWithoutMaintenance) {
+    for (Member& member : topology.members) member.maintenance_until = in.U64().value_or(0);
+  }
+  if (format > kFormatWithoutStandbys) {
+    topology.standbys.revision = in.U32().value_or(0);
+    topology.standbys.entries = ReadCounted(in, ReadStandby);
+    topology.standbys.barred =
+        ReadCounted(in, [](ByteReader& from) { return from.U64().value_or(0); });
+  }
+  if (format > kFormatWithoutJobTimes) {
+    for (Job& job : topology.jobs) {
+      job.started_at = in.U64().value_or(0);
+      job.ended_at = in.U64().value_or(0);
+    }
+  }
+  if (format > kFormatWithoutPreference) {
+    topology.preference = {.node = ReadText(in), .zone = ReadText(in)};
+    if (!topology.preference.node.empty() && !topology.preference.zone.empty()) Reject(in);
+  }
+}
+
+Topology ReadFields(ByteReader& in, uint8_t format) {
+  Topology topology;
+  topology.cluster_id = ReadUuid(in);
+  topology.cluster_name = ReadText(in);
+  topology.epoch = Epoch{in.U64().value_or(0)};
+  topology.feature_level = in.U32().value_or(0);
+  topology.key_tags = format > kFormatWithoutTags;
+  topology.desired_replication = in.U32().value_or(0);
+  topology.replication = in.U32().value_or(0);
+  topology.members = ReadCounted(in, [&](ByteReader& from) { return ReadMember(from, format); });
+  topology.ring = ReadCounted(in, ReadReplicas);
+  topology.system_voters = ReadCounted(in, ReadReplica);
+  topology.removed =
+      ReadCounted(in, format > kFormatWithoutVarints ? ReadRemoved : ReadFixedRemoved);
+  topology.jobs = ReadCounted(in, [&](ByteReader& from) { return ReadJob(from, format); });
+  topology.next_node = NodeId{in.U32().value_or(0)};
+  topology.next_replica = ReplicaId{in.U64().value_or(0)};
+  topology.next_job = JobId{in.U64().value_or(0)};
+  ReadLaterFields(in, format, topology);
   return topology;
 }
 
@@ -311,16 +279,13 @@ std::string EncodeTopology(const Topology& topology) {
   out.U8(format).Raw(topology.cluster_id.ToBytes()).String(topology.cluster_name);
   out.U64(topology.epoch.value).U32(topology.feature_level);
   out.U32(topology.desired_replication).U32(topology.replication);
-  const auto write_each = [&out](const auto& elements, auto write) {
-    out.U32(static_cast<uint32_t>(elements.size()));
-    for (const auto& element : elements) write(out, element);
-  };
-  write_each(topology.members,
-             [format](ByteWriter& to, const Member& member) { WriteMember(to, member, format); });
-  WriteRing(out, topology);
-  write_each(topology.system_voters, WriteReplica);
-  write_each(topology.removed, format > kFormatWithoutVarints ? WriteRemoved : WriteFixedRemoved);
-  write_each(topology.jobs, WriteJob);
+  WriteCounted(out, topology.members,
+               [format](ByteWriter& to, const Member& member) { WriteMember(to, member, format); });
+  WriteCounted(out, topology.ring, WriteReplicas);
+  WriteCounted(out, topology.system_voters, WriteReplica);
+  WriteCounted(out, topology.removed,
+               format > kFormatWithoutVarints ? WriteRemoved : WriteFixedRemoved);
+  WriteCounted(out, topology.jobs, WriteJob);
   out.U32(topology.next_node.value).U64(topology.next_replica.value).U64(topology.next_job.value);
   if (format > kFormatWithoutFirstIndex) out.U64(topology.first_index);
   if (format > kFormatWithoutFoundingLevel) out.U32(topology.founding_level);
@@ -330,7 +295,12 @@ std::string EncodeTopology(const Topology& topology) {
   if (format > kFormatWithoutMaintenance) {
     for (const Member& member : topology.members) out.U64(member.maintenance_until);
   }
-  if (format > kFormatWithoutStandbys) WriteStandbys(out, topology.standbys);
+  if (format > kFormatWithoutStandbys) {
+    out.U32(topology.standbys.revision);
+    WriteCounted(out, topology.standbys.entries, WriteStandby);
+    WriteCounted(out, topology.standbys.barred,
+                 [](ByteWriter& to, uint64_t copy) { to.U64(copy); });
+  }
   if (format > kFormatWithoutJobTimes) {
     for (const Job& job : topology.jobs) out.U64(job.started_at).U64(job.ended_at);
   }
@@ -359,18 +329,18 @@ StatusOr<Topology> DecodeTopology(std::string_view bytes) {
                     kTopologyFormat));
   }
   if (format < kFormatWithoutLevels) return damaged("a format that no release writes");
-  auto topology = ReadFields(in, format);
-  if (!topology || !in.exhausted()) return damaged("fields are missing or too many");
-  if (topology->feature_level > kFeatureLevel) {
+  Topology topology = ReadFields(in, format);
+  if (!in.exhausted()) return damaged("fields are missing or too many");
+  if (topology.feature_level > kFeatureLevel) {
     return MakeStatus(StatusCode::kFailedPrecondition,
                       fmt::format("topology record is of a cluster at feature level {}, this kvd "
                                   "knows {}; run a newer kvd",
-                                  topology->feature_level, kFeatureLevel));
+                                  topology.feature_level, kFeatureLevel));
   }
-  if (format > FormatOf(*topology)) return damaged("its format is newer than its feature level");
-  if (!IsConsistent(*topology)) return damaged("members and ring contradict each other");
-  if (!IdsAreConsistent(*topology)) return damaged("ids contradict each other");
-  return *std::move(topology);
+  if (format > FormatOf(topology)) return damaged("its format is newer than its feature level");
+  if (!IsConsistent(topology)) return damaged("members and ring contradict each other");
+  if (!IdsAreConsistent(topology)) return damaged("ids contradict each other");
+  return topology;
 }
 
 }  // namespace kvd::topology
