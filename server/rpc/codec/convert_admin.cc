@@ -77,12 +77,6 @@ std::optional<CopyClaim> ReadClaim(const pb::CopyClaim& in) {
   return out;
 }
 
-std::optional<node::Administer> ReadClaim(const pb::ClaimCopyRequest& in) {
-  auto claim = ReadClaim(in.claim());
-  if (!claim) return std::nullopt;
-  return node::Administer{node::ClaimCopy{.claim = *std::move(claim), .release = in.release()}};
-}
-
 void WriteClaim(const CopyClaim& in, pb::CopyClaim& out) {
   out.set_prefix(in.prefix);
   out.set_source(in.source.ToBytes());
@@ -150,35 +144,6 @@ struct WriteRequest {
     out.mutable_claims()->set_prefix(list.prefix);
   }
 };
-
-node::ListJobs ReadList(const pb::ListJobsRequest& in) {
-  if (in.job() == 0) return {};
-  return {.job = topology::JobId{in.job()}};
-}
-
-node::AbortJob ReadAbort(const pb::AbortJobRequest& in) {
-  return {.job = topology::JobId{in.job()}, .node = in.node()};
-}
-
-node::ListGroups ReadList(const pb::ListGroupsRequest& in) {
-  if (!in.has_partition()) return {};
-  return {.partition = PartitionId{in.partition()}};
-}
-
-node::SetMaintenance ReadMaintenance(const pb::SetMaintenanceRequest& in) {
-  return {.node = in.node(), .duration = FromMilliseconds(in.duration_ms())};
-}
-
-node::SetPreference ReadPreference(const pb::SetPreferenceRequest& in) {
-  return {.preference = {.node = in.node(), .zone = in.zone()},
-          .validate_only = in.validate_only()};
-}
-
-node::StandbyProgress ReadStandbyProgress(const pb::StandbyProgressRequest& in) {
-  node::StandbyProgress out{.prefix = in.prefix(), .copy_id = in.copy_id()};
-  if (in.has_complete_at_ms()) out.complete_at = in.complete_at_ms();
-  return out;
-}
 
 Asked NoChange() {
   return UnknownToNode("change", "the request has no change that this node knows");
@@ -341,19 +306,22 @@ Asked StartFromProto(pb::ChangeRequest& in) {
 }
 
 Asked FromProto(pb::AbortJobRequest& in) {
-  return node::Administer{.request = ReadAbort(in)};
+  return node::Administer{node::AbortJob{.job = topology::JobId{in.job()}, .node = in.node()}};
 }
 
 Asked FromProto(pb::ListJobsRequest& in) {
-  return node::Administer{.request = ReadList(in)};
+  if (in.job() == 0) return node::Administer{node::ListJobs{}};
+  return node::Administer{node::ListJobs{.job = topology::JobId{in.job()}}};
 }
 
 Asked FromProto(pb::ListGroupsRequest& in) {
-  return node::Administer{.request = ReadList(in)};
+  if (!in.has_partition()) return node::Administer{node::ListGroups{}};
+  return node::Administer{node::ListGroups{.partition = PartitionId{in.partition()}}};
 }
 
 Asked FromProto(pb::ClaimCopyRequest& in) {
-  if (auto asked = ReadClaim(in)) return *std::move(asked);
+  auto claim = ReadClaim(in.claim());
+  if (claim) return node::Administer{node::ClaimCopy{*std::move(claim), in.release()}};
   return BadRequest("claim", "the claim needs a source, and each id of a cluster has 16 bytes");
 }
 
@@ -366,18 +334,20 @@ Asked FromProto(pb::SetStandbyRequest& in) {
 }
 
 Asked FromProto(pb::StandbyProgressRequest& in) {
-  return node::Administer{.request = ReadStandbyProgress(in)};
+  node::StandbyProgress progress{.prefix = in.prefix(), .copy_id = in.copy_id()};
+  if (in.has_complete_at_ms()) progress.complete_at = in.complete_at_ms();
+  return node::Administer{std::move(progress)};
 }
 
 Asked FromProto(pb::SetMaintenanceRequest& in) {
-  return node::Administer{.request = ReadMaintenance(in)};
+  return node::Administer{node::SetMaintenance{in.node(), FromMilliseconds(in.duration_ms())}};
 }
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): all overloads have this signature.
 void ToProto(node::Answer /*answer*/, pb::SetMaintenanceResponse& /*out*/) {}
 
 Asked FromProto(pb::SetPreferenceRequest& in) {
-  return node::Administer{.request = ReadPreference(in)};
+  return node::Administer{node::SetPreference{{in.node(), in.zone()}, in.validate_only()}};
 }
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): all overloads have this signature.
@@ -416,46 +386,39 @@ void ToProto(node::Answer answer, pb::ListJobsResponse& out) {
   WriteAdmin(std::get<node::Jobs>(answer.result), out);
 }
 
-std::optional<node::Administer> ReadAdmin(const peer_pb::Forward::Administer& in) {
+Asked ReadAdmin(peer_pb::Forward::Administer& in) {
   using Case = peer_pb::Forward::Administer;
   switch (in.request_case()) {
     case Case::kPlan:
-      if (auto change = ReadChange(in.plan())) {
-        return node::Administer{node::PlanChange{*std::move(change)}};
-      }
-      return std::nullopt;
+      return PlanFromProto(*in.mutable_plan());
     case Case::kStart:
-      if (auto change = ReadChange(in.start())) {
-        return node::Administer{node::StartChange{*std::move(change), in.start().asked_by()}};
-      }
-      return std::nullopt;
+      return StartFromProto(*in.mutable_start());
     case Case::kAbort:
-      return node::Administer{ReadAbort(in.abort())};
+      return FromProto(*in.mutable_abort());
     case Case::kList:
-      return node::Administer{ReadList(in.list())};
+      return FromProto(*in.mutable_list());
     case Case::kGroups:
-      return node::Administer{ReadList(in.groups())};
+      return FromProto(*in.mutable_groups());
     case Case::kVerify:
-      return node::Administer{
-          node::VerifyPartition{PartitionId{in.verify().partition()}, in.verify().run()}};
+      return FromProto(*in.mutable_verify());
+    case Case::kPreference:
+      return FromProto(*in.mutable_preference());
+    case Case::kMaintenance:
+      return FromProto(*in.mutable_maintenance());
+    case Case::kStandby:
+      return FromProto(*in.mutable_standby());
+    case Case::kStandbyProgress:
+      return FromProto(*in.mutable_standby_progress());
+    case Case::kClaim:
+      return FromProto(*in.mutable_claim());
+    case Case::kClaims:
+      return FromProto(*in.mutable_claims());
     case Case::kAccess:
       return node::Administer{node::SetAccess{in.access().if_revision(), in.access().policy()}};
-    case Case::kPreference:
-      return node::Administer{ReadPreference(in.preference())};
-    case Case::kMaintenance:
-      return node::Administer{ReadMaintenance(in.maintenance())};
-    case Case::kStandby:
-      return node::Administer{node::SetStandby{StandbyFromMessage(in.standby())}};
-    case Case::kStandbyProgress:
-      return node::Administer{ReadStandbyProgress(in.standby_progress())};
-    case Case::kClaim:
-      return ReadClaim(in.claim());
-    case Case::kClaims:
-      return node::Administer{node::ListCopyClaims{in.claims().prefix()}};
     case Case::REQUEST_NOT_SET:
-      return std::nullopt;
+      break;
   }
-  return std::nullopt;
+  return NoChange();
 }
 
 void WriteAdmin(const node::Administer& in, peer_pb::Forward::Administer& out) {

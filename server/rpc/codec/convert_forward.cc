@@ -23,9 +23,11 @@ std::optional<Duration> StaleBy(const peer_pb::ForwardReply& in) {
 
 std::optional<node::Operation> ReadOperation(peer_pb::Forward& in) {
   if (in.has_administer()) {
-    auto asked = ReadAdmin(in.administer());
-    if (asked) asked->access_revision = in.access_revision();
-    return asked;
+    Asked asked = ReadAdmin(*in.mutable_administer());
+    auto* admin = std::get_if<node::Administer>(std::get_if<node::Operation>(&asked));
+    if (admin == nullptr) return std::nullopt;
+    admin->access_revision = in.access_revision();
+    return std::move(*admin);
   }
   if (in.has_scan()) return ReadScan(in.scan());
   if (in.has_watch()) return ReadWatch(in.watch());

@@ -25,7 +25,7 @@ namespace kvd::rpc {
 [[nodiscard]] bool Read(const peer_pb::NodeCard& in, topology::NodeCard& out);
 [[nodiscard]] bool ReadRaft(peer_pb::Frame& in, std::vector<node::GroupMessage>& out);
 
-[[nodiscard]] std::optional<node::Administer> ReadAdmin(const peer_pb::Forward::Administer& in);
+[[nodiscard]] Asked ReadAdmin(peer_pb::Forward::Administer& in);  // Malformed: a refusal.
 [[nodiscard]] node::PlanView ReadAdmin(const pb::PlanResponse& in);
 [[nodiscard]] std::optional<node::Jobs> ReadAdmin(const pb::ListJobsResponse& in);
 [[nodiscard]] std::optional<node::Groups> ReadAdmin(const pb::ListGroupsResponse& in);
