@@ -110,7 +110,7 @@ void PeerService::Register(grpc::ServerBuilder& builder) {
 }
 
 void PeerService::Start() {
-  HelloCall::Serve({service_, hello_, loop_}, [this](HelloCall& call) { Ask(call); });
+  HelloCall::Serve({service_, "Hello", loop_}, [this](HelloCall& call) { Ask(call); });
   LinkCall::New(*this, nullptr);
   UnknownCall::New(*this);
 }

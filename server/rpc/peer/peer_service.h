@@ -60,7 +60,6 @@ class PeerService {
   const Credentials& credentials_;
   Refusals& refusals_;
   BytesService<::kvd::peer::v1::Peer> service_;
-  const int hello_ = service_.IndexOf("Hello");
   grpc::AsyncGenericService unknown_;
   absl::Mutex mu_;
   std::map<topology::HelloId, HelloCall*> waiting_ ABSL_GUARDED_BY(mu_);

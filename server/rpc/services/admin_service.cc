@@ -105,37 +105,34 @@ void GetAccess(AccessCall& call, ClientPort& port, const std::string& node) {
 
 }  // namespace
 
-template <typename Request, typename Response>
-void AdminService::StartOperation(const char* method, Asked (*parse)(Request&)) {
-  OperationCall<pb::Admin, Request, Response>::New({service_, service_.IndexOf(method), loop_},
-                                                   parse, port_);
-}
-
 void AdminService::Start() {
-  StartOperation<pb::ChangeRequest, pb::PlanResponse>("PlanChange", &PlanFromProto);
-  StartOperation<pb::ChangeRequest, pb::JobResponse>("StartChange", &StartFromProto);
-  StartOperation<pb::AbortJobRequest, pb::JobResponse>("AbortJob", &FromProto);
-  StartOperation<pb::ListJobsRequest, pb::ListJobsResponse>("ListJobs", &FromProto);
-  StartOperation<pb::ListGroupsRequest, pb::ListGroupsResponse>("ListGroups", &FromProto);
-  StartOperation<pb::ClaimCopyRequest, pb::ClaimCopyResponse>("ClaimCopy", &FromProto);
-  StartOperation<pb::ListCopyClaimsRequest, pb::ListCopyClaimsResponse>("ListCopyClaims",
-                                                                        &FromProto);
-  StartOperation<pb::SetStandbyRequest, pb::SetStandbyResponse>("SetStandby", &FromProto);
-  StartOperation<pb::StandbyProgressRequest, pb::StandbyProgressResponse>("StandbyProgress",
-                                                                          &FromProto);
-  StartOperation<pb::SetAccessRequest, pb::SetAccessResponse>("SetAccess", &FromProto);
-  StartOperation<pb::SetMaintenanceRequest, pb::SetMaintenanceResponse>("SetMaintenance",
-                                                                        &FromProto);
-  StartOperation<pb::SetPreferenceRequest, pb::SetPreferenceResponse>("SetPreference", &FromProto);
-  StartOperation<pb::VerifyPartitionRequest, pb::VerifyPartitionResponse>("VerifyPartition",
-                                                                          &FromProto);
-  LogLevelCall::Serve({service_, service_.IndexOf("SetLogLevel"), loop_},
+  ServeOperation<pb::ChangeRequest, pb::PlanResponse>(service_, "PlanChange", port_,
+                                                      &PlanFromProto);
+  ServeOperation<pb::ChangeRequest, pb::JobResponse>(service_, "StartChange", port_,
+                                                     &StartFromProto);
+  ServeOperation<pb::AbortJobRequest, pb::JobResponse>(service_, "AbortJob", port_);
+  ServeOperation<pb::ListJobsRequest, pb::ListJobsResponse>(service_, "ListJobs", port_);
+  ServeOperation<pb::ListGroupsRequest, pb::ListGroupsResponse>(service_, "ListGroups", port_);
+  ServeOperation<pb::ClaimCopyRequest, pb::ClaimCopyResponse>(service_, "ClaimCopy", port_);
+  ServeOperation<pb::ListCopyClaimsRequest, pb::ListCopyClaimsResponse>(service_, "ListCopyClaims",
+                                                                        port_);
+  ServeOperation<pb::SetStandbyRequest, pb::SetStandbyResponse>(service_, "SetStandby", port_);
+  ServeOperation<pb::StandbyProgressRequest, pb::StandbyProgressResponse>(service_,
+                                                                          "StandbyProgress", port_);
+  ServeOperation<pb::SetAccessRequest, pb::SetAccessResponse>(service_, "SetAccess", port_);
+  ServeOperation<pb::SetMaintenanceRequest, pb::SetMaintenanceResponse>(service_, "SetMaintenance",
+                                                                        port_);
+  ServeOperation<pb::SetPreferenceRequest, pb::SetPreferenceResponse>(service_, "SetPreference",
+                                                                      port_);
+  ServeOperation<pb::VerifyPartitionRequest, pb::VerifyPartitionResponse>(service_,
+                                                                          "VerifyPartition", port_);
+  LogLevelCall::Serve({service_, "SetLogLevel", port_.loop},
                       [this](LogLevelCall& call) { SetLogLevel(call, port_, tuning_); });
-  RestoreCall::Serve({service_, service_.IndexOf("AnnounceRestore"), loop_},
+  RestoreCall::Serve({service_, "AnnounceRestore", port_.loop},
                      [this](RestoreCall& call) { AnnounceRestore(call, port_); });
-  ActivityCall::Serve({service_, service_.IndexOf("GetActivity"), loop_},
+  ActivityCall::Serve({service_, "GetActivity", port_.loop},
                       [this](ActivityCall& call) { GetActivity(call, port_, tuning_); });
-  AccessCall::Serve({service_, service_.IndexOf("GetAccess"), loop_},
+  AccessCall::Serve({service_, "GetAccess", port_.loop},
                     [this](AccessCall& call) { GetAccess(call, port_, tuning_.node); });
 }
 

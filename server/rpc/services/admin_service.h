@@ -12,7 +12,6 @@
 #include "server/rpc/services/cache_needs.h"
 #include "server/rpc/services/client_port.h"
 #include "server/rpc/transport/bytes_service.h"
-#include "server/rpc/transport/event_loop.h"
 
 namespace kvd::rpc {
 
@@ -29,8 +28,7 @@ class AdminService {
     std::function<CacheNeeds()> cache_needs;  // Called on the event loop.
   };
 
-  AdminService(EventLoop& loop, ClientPort& port, Tuning tuning)
-      : loop_(loop), port_(port), tuning_(std::move(tuning)) {}
+  AdminService(ClientPort& port, Tuning tuning) : port_(port), tuning_(std::move(tuning)) {}
 
   [[nodiscard]] BytesService<::kvd::v1::Admin>& service() { return service_; }
 
@@ -38,11 +36,6 @@ class AdminService {
   void Start();
 
  private:
-  // Serves a method whose calls are operations of the node.
-  template <typename Request, typename Response>
-  void StartOperation(const char* method, Asked (*parse)(Request&));
-
-  EventLoop& loop_;
   ClientPort& port_;
   const Tuning tuning_;
   BytesService<::kvd::v1::Admin> service_;

@@ -68,7 +68,7 @@ grpc::Status Unheard() {
 template <typename Request, typename Response>
 void ClusterService::StartQuestion(const char* method) {
   using Call = PlainCall<pb::Cluster, Request, Response>;
-  Call::Serve({service_, service_.IndexOf(method), loop_}, [this](Call& call) {
+  Call::Serve({service_, method, port_.loop}, [this](Call& call) {
     constexpr bool kWithRing = std::is_same_v<Response, pb::GetRingResponse>;
     // Any client with a certificate may ping. The other calls need at least one permission.
     if constexpr (!std::is_same_v<Response, pb::PingResponse>) {

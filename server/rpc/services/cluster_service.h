@@ -8,15 +8,14 @@
 #include "server/rpc/peer/links.h"
 #include "server/rpc/services/client_port.h"
 #include "server/rpc/transport/bytes_service.h"
-#include "server/rpc/transport/event_loop.h"
 #include "server/runtime/runtime.h"
 
 namespace kvd::rpc {
 
 class ClusterService {
  public:
-  ClusterService(EventLoop& loop, runtime::Runtime& runtime, ClientPort& port, const Links& links)
-      : loop_(loop), runtime_(runtime), port_(port), links_(links) {}
+  ClusterService(runtime::Runtime& runtime, ClientPort& port, const Links& links)
+      : runtime_(runtime), port_(port), links_(links) {}
 
   [[nodiscard]] BytesService<::kvd::v1::Cluster>& service() { return service_; }
 
@@ -27,7 +26,6 @@ class ClusterService {
   template <typename Request, typename Response>
   void StartQuestion(const char* method);
 
-  EventLoop& loop_;
   runtime::Runtime& runtime_;
   ClientPort& port_;
   const Links& links_;

@@ -93,7 +93,7 @@ class HealthService::Watch {
 };
 
 void HealthService::Start() {
-  CheckCall::Serve({service_, check_, loop_}, [this](CheckCall& call) {
+  CheckCall::Serve({service_, "Check", loop_}, [this](CheckCall& call) {
     const std::string& service = call.request().service();
     const auto status = StatusOf(service);
     if (status == Response::SERVICE_UNKNOWN) {

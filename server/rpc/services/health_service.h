@@ -38,7 +38,6 @@ class HealthService {
 
   EventLoop& loop_;
   BytesService<grpc::health::v1::Health> service_;
-  const int check_ = service_.IndexOf("Check");
   const int watch_ = service_.IndexOf("Watch");
   bool serving_ = false;
   bool stopping_ = false;

@@ -93,4 +93,11 @@ class OperationCall final : public UnaryCall<Api, Request, Response>, public Gat
   ResponseBudget::Share share_;  // Reserves the answer's memory until this call is deleted.
 };
 
+// Serves all calls of `method` on the loop of `port`.
+template <typename Request, typename Response, typename Api>
+void ServeOperation(BytesService<Api>& service, const char* method, ClientPort& port,
+                    Asked (*parse)(Request&) = &FromProto) {
+  OperationCall<Api, Request, Response>::New({service, method, port.loop}, parse, port);
+}
+
 }  // namespace kvd::rpc

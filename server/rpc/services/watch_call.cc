@@ -12,7 +12,7 @@ void WatchCall::New(const Service& service) {
   auto* call = new WatchCall(service);
   call->context_.AsyncNotifyWhenDone(&call->gone_);
   service.service.RequestServerStream(index, &call->context_, &call->request_, &call->stream_,
-                                      &service.loop.watch_queue(), &service.loop.queue(),
+                                      &service.port.loop.watch_queue(), &service.port.loop.queue(),
                                       &call->began_);
 }
 

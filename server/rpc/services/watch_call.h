@@ -22,7 +22,6 @@ class WatchCall final : private gateway::WatchGateway::Stream {
  public:
   struct Service {
     BytesService<::kvd::v1::KV>& service;
-    EventLoop& loop;
     ClientPort& port;
     gateway::WatchGateway& watches;
   };

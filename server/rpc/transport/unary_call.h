@@ -24,8 +24,9 @@ class UnaryCall : public Completion {
  public:
   struct Method {
     BytesService<Api>& service;
-    int index;  // See BytesService::IndexOf().
+    const char* name;
     EventLoop& loop;
+    int index = service.IndexOf(name);
   };
 
   void Proceed(bool ok) final {
