@@ -11,13 +11,12 @@
 namespace kvd::gateway {
 namespace {
 
-using config::Permission;
 using security::AccessRequest;
+using security::kNeedsAdmin;
+using security::kNeedsRead;
+using security::kNeedsWrite;
 
-constexpr std::array kRead = {Permission::kRead};
-constexpr std::array kWrite = {Permission::kWrite};
-constexpr std::array kReadAndWrite = {Permission::kRead, Permission::kWrite};
-constexpr std::array kAdmin = {Permission::kAdmin};
+constexpr std::array kNeedsReadAndWrite = {config::Permission::kRead, config::Permission::kWrite};
 
 // Maps an admin request to the permissions it needs, and a phrase that completes "may not ...".
 struct AccessRequestOf {
@@ -25,52 +24,58 @@ struct AccessRequestOf {
 
   AccessRequest operator()(const node::ClaimCopy& copy) const {
     range = KeyRange::OfPrefix(copy.claim.prefix);
-    return {.what = "copy to", .needs = kWrite, .range = &range};
+    return {.what = "copy to", .needs = kNeedsWrite, .range = &range};
   }
   AccessRequest operator()(const node::ListCopyClaims& list) const {
     range = KeyRange::OfPrefix(list.prefix);
-    return {.what = "copy from", .needs = kRead, .range = &range};
+    return {.what = "copy from", .needs = kNeedsRead, .range = &range};
   }
   AccessRequest operator()(const node::SetStandby& set) const {
-    if (set.standby.is_promoted) return {"promote a standby", kAdmin};
+    if (set.standby.is_promoted) return {"promote a standby", kNeedsAdmin};
     range = KeyRange::OfPrefix(set.standby.prefix);
-    return {.what = "copy to", .needs = kWrite, .range = &range};
+    return {.what = "copy to", .needs = kNeedsWrite, .range = &range};
   }
   AccessRequest operator()(const node::StandbyProgress& progress) const {
     if (!progress.complete_at) return {"look at a standby", {}};
     range = KeyRange::OfPrefix(progress.prefix);
-    return {.what = "copy to", .needs = kWrite, .range = &range};
+    return {.what = "copy to", .needs = kNeedsWrite, .range = &range};
   }
   AccessRequest operator()(const node::ListJobs&) const { return {"list jobs", {}}; }
   AccessRequest operator()(const node::ListGroups&) const { return {"look at replicas", {}}; }
   AccessRequest operator()(const node::VerifyPartition&) const {
-    return {"verify replicas", kAdmin};
+    return {"verify replicas", kNeedsAdmin};
   }
-  AccessRequest operator()(const node::PlanChange&) const { return {"plan a change", kAdmin}; }
-  AccessRequest operator()(const node::SetAccess&) const { return {"change access", kAdmin}; }
-  AccessRequest operator()(const node::SetPreference&) const { return {"prefer owners", kAdmin}; }
+  AccessRequest operator()(const node::PlanChange&) const { return {"plan a change", kNeedsAdmin}; }
+  AccessRequest operator()(const node::SetAccess&) const { return {"change access", kNeedsAdmin}; }
+  AccessRequest operator()(const node::SetPreference&) const {
+    return {"prefer owners", kNeedsAdmin};
+  }
   AccessRequest operator()(const node::SetMaintenance&) const {
-    return {"plan maintenance", kAdmin};
+    return {"plan maintenance", kNeedsAdmin};
   }
-  AccessRequest operator()(const node::AbortJob&) const { return {"abort a job", kAdmin}; }
+  AccessRequest operator()(const node::AbortJob&) const { return {"abort a job", kNeedsAdmin}; }
   AccessRequest operator()(const node::StartChange& start) const {
     return std::visit(*this, start.change);
   }
-  AccessRequest operator()(const node::JoinNode&) const { return {"add a node", kAdmin}; }
-  AccessRequest operator()(const node::LeaveNode&) const { return {"let a node leave", kAdmin}; }
-  AccessRequest operator()(const node::RemoveNode&) const { return {"remove a node", kAdmin}; }
-  AccessRequest operator()(const node::ReplaceNode&) const { return {"replace a node", kAdmin}; }
-  AccessRequest operator()(const node::Rebalance&) const { return {"rebalance", kAdmin}; }
+  AccessRequest operator()(const node::JoinNode&) const { return {"add a node", kNeedsAdmin}; }
+  AccessRequest operator()(const node::LeaveNode&) const {
+    return {"let a node leave", kNeedsAdmin};
+  }
+  AccessRequest operator()(const node::RemoveNode&) const { return {"remove a node", kNeedsAdmin}; }
+  AccessRequest operator()(const node::ReplaceNode&) const {
+    return {"replace a node", kNeedsAdmin};
+  }
+  AccessRequest operator()(const node::Rebalance&) const { return {"rebalance", kNeedsAdmin}; }
   AccessRequest operator()(const node::SetReplicas&) const {
-    return {"change the number of replicas", kAdmin};
+    return {"change the number of replicas", kNeedsAdmin};
   }
 };
 
 // A write that reveals something of the stored value needs the right to read, too.
 AccessRequest AccessFor(std::string_view verb, const node::KeyWrite& write) {
-  if (write.action == node::KeyWrite::Action::kCheck) return {"check", kRead, write.key};
-  if (write.if_value || write.traits().computes) return {verb, kReadAndWrite, write.key};
-  return {verb, kWrite, write.key};
+  if (write.action == node::KeyWrite::Action::kCheck) return {"check", kNeedsRead, write.key};
+  if (write.if_value || write.traits().computes) return {verb, kNeedsReadAndWrite, write.key};
+  return {verb, kNeedsWrite, write.key};
 }
 
 // Calls `why_not` for each access that the operation needs, and returns the first refusal.
@@ -81,25 +86,25 @@ std::optional<Refusal> CheckAccess(const node::Operation& operation, const WhyNo
     return why_not(std::visit(AccessRequestOf{range}, asked->request));
   }
   if (const auto* scan = std::get_if<node::Scan>(&operation)) {
-    return why_not({.what = "scan", .needs = kRead, .range = &scan->query.range});
+    return why_not({.what = "scan", .needs = kNeedsRead, .range = &scan->query.range});
   }
   if (const auto* get = std::get_if<node::Get>(&operation))
-    return why_not({"get", kRead, get->key});
+    return why_not({"get", kNeedsRead, get->key});
   if (const auto* get = std::get_if<node::GetParts>(&operation))
-    return why_not({"get", kRead, get->key});
+    return why_not({"get", kNeedsRead, get->key});
   if (const auto* read = std::get_if<node::AtomicRead>(&operation)) {
     for (const std::string& key : read->keys) {
-      if (auto refusal = why_not({"get", kRead, key})) return refusal;
+      if (auto refusal = why_not({"get", kNeedsRead, key})) return refusal;
       if (!read->reserves) continue;
-      if (auto refusal = why_not({"reserve", kWrite, key})) return refusal;
+      if (auto refusal = why_not({"reserve", kNeedsWrite, key})) return refusal;
     }
   }
   if (std::holds_alternative<node::Cut>(operation)) {
     const KeyRange all_keys;
-    return why_not({.what = "take a cut", .needs = kRead, .range = &all_keys});
+    return why_not({.what = "take a cut", .needs = kNeedsRead, .range = &all_keys});
   }
   for (const node::RangeCheck& check : RangesOf(operation)) {
-    if (auto refusal = why_not({.what = "scan", .needs = kRead, .range = &check.range}))
+    if (auto refusal = why_not({.what = "scan", .needs = kNeedsRead, .range = &check.range}))
       return refusal;
   }
   const node::Kind kind = KindOf(operation);

@@ -1,6 +1,5 @@
 #include "server/gateway/watch_gateway.h"
 
-#include <array>
 #include <iterator>
 #include <utility>
 
@@ -13,11 +12,12 @@ std::optional<Refusal> WatchGateway::WhyNot(const Watch& watch) const {
     return Refusal{.reason = Reason::kNodeDraining, .message = "the node is stopping"};
   if (auto refusal = node::RefuseIfMessage(watch.query.key)) return refusal;
   if (!watch.caller) return std::nullopt;
-  static constexpr std::array kNeeds = {config::Permission::kRead};
   const node::WatchQuery& query = watch.query;
-  if (!query.is_prefix) return authorizer_.Authorize(*watch.caller, {"watch", kNeeds, query.key});
+  if (!query.is_prefix)
+    return authorizer_.Authorize(*watch.caller, {"watch", security::kNeedsRead, query.key});
   const KeyRange range = query.range();
-  return authorizer_.Authorize(*watch.caller, {.what = "watch", .needs = kNeeds, .range = &range});
+  return authorizer_.Authorize(*watch.caller,
+                               {.what = "watch", .needs = security::kNeedsRead, .range = &range});
 }
 
 WatchGateway::Watches::iterator WatchGateway::End(Watches::iterator watch, const Refusal& why) {

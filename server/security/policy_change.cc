@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <array>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -64,8 +63,7 @@ std::optional<Refusal> RefuseChange(const Rules& before, const Rules& after,
                       "the cluster holds the rules, and cannot give them back to the files");
   }
   if (auto refusal = RefuseNewEntries(before, after.policy())) return refusal;
-  constexpr std::array kNeeds = {config::Permission::kAdmin};
-  if (!after.WhyNot(caller, {"", kNeeds})) return std::nullopt;
+  if (!after.WhyNot(caller, {"", kNeedsAdmin})) return std::nullopt;
   return NotChanged(Reason::kUnsafeChange,
                     fmt::format("you, {}, would lose the right admin; make this change with the "
                                 "certificate of another admin",

@@ -18,7 +18,6 @@ namespace {
 using config::Permission;
 
 constexpr std::array kReadAndWrite = {Permission::kRead, Permission::kWrite};
-constexpr std::array kOnlyAdmin = {Permission::kAdmin};
 constexpr std::array kEverything = {Permission::kRead, Permission::kWrite, Permission::kAdmin};
 
 std::span<const Permission> WithoutRules(IdentityRole role) {
@@ -117,12 +116,12 @@ bool Rules::IsProofRevoked(const Identity& who) const {
 bool Rules::IsEmergency(const Identity& who, const AccessRequest& request) const {
   const config::AuthSettings& auth = file_.auth;
   return !auth.emergency_admin.empty() && who.uri == auth.emergency_admin && who.password == 0 &&
-         Suffices(kOnlyAdmin, request.needs) && std::ranges::count(auth.revoked, who.uri) == 0;
+         Suffices(kNeedsAdmin, request.needs) && std::ranges::count(auth.revoked, who.uri) == 0;
 }
 
 Rights Rules::RightsFor(const Identity& who, const AccessRequest& request) const {
   if (IsProofRevoked(who)) return {.allowed = {}, .is_revoked = true};
-  if (IsEmergency(who, request)) return {kOnlyAdmin};
+  if (IsEmergency(who, request)) return {kNeedsAdmin};
   if (revoked_uris_.contains(who.uri)) return {.allowed = {}, .is_revoked = true};
   if (goes_by_role()) return {WithoutRules(who.role)};
   for (size_t i = 0; i < policy_.rules.size(); ++i) {
@@ -137,11 +136,10 @@ Rights Rules::RightsFor(const Identity& who, const AccessRequest& request) const
 
 // An earlier rule that hides a rule's prefix also hides all keys that begin with it.
 bool Rules::MayWriteAnyKey(const Identity& who) const {
-  static constexpr std::array kNeeds = {config::Permission::kWrite};
-  if (goes_by_role()) return Suffices(WithoutRules(who.role), kNeeds);
+  if (goes_by_role()) return Suffices(WithoutRules(who.role), kNeedsWrite);
   return std::ranges::any_of(policy_.rules, [&](const config::AuthRule& rule) {
     return config::IdentityPattern(rule.identity).Fits(who.uri, who.role != IdentityRole::kNone) &&
-           Suffices(RightsFor(who, {"put", kNeeds, rule.prefix}).allowed, kNeeds);
+           Suffices(RightsFor(who, {"put", kNeedsWrite, rule.prefix}).allowed, kNeedsWrite);
   });
 }
 

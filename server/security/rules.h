@@ -7,6 +7,7 @@
 // Pure. Threading: immutable.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <set>
@@ -21,6 +22,11 @@
 #include "server/security/identity.h"
 
 namespace kvd::security {
+
+// The usual values of AccessRequest::needs.
+inline constexpr std::array kNeedsRead = {config::Permission::kRead};
+inline constexpr std::array kNeedsWrite = {config::Permission::kWrite};
+inline constexpr std::array kNeedsAdmin = {config::Permission::kAdmin};
 
 struct AccessRequest {
   std::string_view what;  // The operation's name for messages: "put", "leave".

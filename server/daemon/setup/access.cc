@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <set>
 #include <utility>
 #include <vector>
@@ -18,9 +17,6 @@ namespace {
 
 using config::Permission;
 using security::Rights;
-
-constexpr std::array kRead = {Permission::kRead};
-constexpr std::array kAdmin = {Permission::kAdmin};
 
 struct Row {
   std::string what;
@@ -63,7 +59,7 @@ std::string DescribeAccess(const config::ClusterFile& file, const std::string& i
   const security::Rules rules(file.auth.rules, prefix);
   std::vector<Row> rows;
   const auto add_keys = [&](const std::string& like, std::string what) {
-    const Rights rights = rules.RightsFor(who, {"", kRead, like});
+    const Rights rights = rules.RightsFor(who, {"", security::kNeedsRead, like});
     rows.push_back({std::move(what), AllowedOnKeys(rights), rules.Name(rights)});
   };
   if (key) {
@@ -75,7 +71,7 @@ std::string DescribeAccess(const config::ClusterFile& file, const std::string& i
   prefixes.erase("");
   for (const std::string& each : prefixes) add_keys(each, "keys that begin with " + Quoted(each));
   add_keys("", prefixes.empty() ? "all keys" : "all other keys");
-  const Rights changes = rules.RightsFor(who, {"", kAdmin});
+  const Rights changes = rules.RightsFor(who, {"", security::kNeedsAdmin});
   const Rights looks = rules.RightsFor(who, {"", {}});
   const bool is_admin = Has(changes, Permission::kAdmin);
   rows.push_back({"the cluster",

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <string>
 
 namespace kvd::resp {
@@ -63,8 +62,7 @@ void Accounting::Wait(const Client& client, std::span<Task* const> tasks,
 }
 
 void Accounting::RecordStartOfFlush(const Client& client, const Task& task) {
-  constexpr std::array kNeeds = {config::Permission::kAdmin};
-  if (!client.May({"delete all keys", kNeeds}, backend_)) return;
+  if (!client.May({"delete all keys", security::kNeedsAdmin}, backend_)) return;
   const Call& call = task.calls.front();
   std::string action = fmt::format("start of {} in database {}", call.command->name, call.database);
   audit_.Write(gateway::AuditLine(OriginOf(client, task.caller), std::move(action)), "OK");

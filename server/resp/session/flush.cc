@@ -1,7 +1,6 @@
 #include "server/resp/session/flush.h"
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <memory>
 #include <optional>
@@ -31,13 +30,13 @@ class Flush : public std::enable_shared_from_this<Flush> {
       : task_(task), database_(database), backend_(backend), ended_(std::move(ended)) {}
 
   void Start() {
-    constexpr std::array kNeeds = {config::Permission::kAdmin};
     const Words& words = task_.calls.front().words;
     if (words.size() > 2 ||
         (words.size() == 2 && !Is(words[1], "sync") && !Is(words[1], "async"))) {
       return End(SyntaxError());
     }
-    const auto refusal = backend_.Authorize(task_.caller, {"delete all keys", kNeeds});
+    const auto refusal =
+        backend_.Authorize(task_.caller, {"delete all keys", security::kNeedsAdmin});
     refusal ? Fail(*refusal) : FetchPage(&Flush::OnFirstPage);
   }
 

@@ -225,8 +225,8 @@ Reply SetConfig(const Words& words, const ServerContext& context) {
 }
 
 Reply ResetStatistics(const ServerContext& context) {
-  constexpr std::array kNeeds = {config::Permission::kAdmin};
-  const auto refusal = context.backend.Authorize(context.caller(), {"reset statistics", kNeeds});
+  const auto refusal =
+      context.backend.Authorize(context.caller(), {"reset statistics", security::kNeedsAdmin});
   if (refusal) return ErrorOf(*refusal);
   context.server.statistics.Reset();
   return Reply::Ok();

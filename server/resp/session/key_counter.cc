@@ -1,7 +1,6 @@
 #include "server/resp/session/key_counter.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 #include <variant>
 
@@ -62,10 +61,9 @@ void KeyCounter::OnPage(ScanAt scan, node::Result result) {
 
 // nullopt: the member goes on counting.
 std::optional<Reply> KeyCounter::ReplyTo(const Member& member, const KeyRange& range) {
-  static constexpr std::array kToCount = {config::Permission::kRead};
   if (member.task->is_cancelled()) return WalkCancelled();
-  const auto refusal =
-      backend_.Authorize(member.task->caller, {.what = "scan", .needs = kToCount, .range = &range});
+  const auto refusal = backend_.Authorize(
+      member.task->caller, {.what = "scan", .needs = security::kNeedsRead, .range = &range});
   if (refusal) return ErrorOf(*refusal);
   if (member.partitions < backend_.cluster().partitions) return std::nullopt;
   return Reply::Integer(member.keys);

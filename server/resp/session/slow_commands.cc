@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <optional>
 #include <string_view>
@@ -108,10 +107,9 @@ Reply SlowCommands::Entry::DescribeTo(const gateway::Caller& reader) const {
 }
 
 Reply SlowCommands::Answer(const Words& words, const ServerContext& context) {
-  constexpr std::array kNeeds = {config::Permission::kAdmin};
   constexpr int64_t kEntriesByDefault = 10;
   const gateway::Caller reader = context.caller();
-  const bool is_admin = context.client.May({"read the slow log", kNeeds}, backend_);
+  const bool is_admin = context.client.May({"read the slow log", security::kNeedsAdmin}, backend_);
   const auto is_visible = [&](const Entry& entry) { return is_admin || entry.caller == reader; };
   if (Is(words[1], "len")) return Reply::Integer(std::ranges::count_if(entries_, is_visible));
   if (Is(words[1], "reset")) {

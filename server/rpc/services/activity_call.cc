@@ -1,6 +1,5 @@
 #include "server/rpc/services/activity_call.h"
 
-#include <array>
 #include <string>
 
 #include "server/runtime/steady_clock.h"
@@ -50,10 +49,8 @@ void FillExpiring(const ClientPort& port, const std::string& node,
 }  // namespace
 
 void GetActivity(ActivityCall& call, ClientPort& port, const AdminService::Tuning& tuning) {
-  constexpr std::array kAdmin = {config::Permission::kAdmin};
-  constexpr std::array kRead = {config::Permission::kRead};
   const Caller caller = port.CallerOf(call.context());
-  if (const auto refusal = port.gateway.Admit(caller, {"see who is busy", kAdmin})) {
+  if (const auto refusal = port.gateway.Admit(caller, {"see who is busy", security::kNeedsAdmin})) {
     return call.Finish(ToGrpc(*refusal));
   }
   const auto report = port.gateway.activity().Report(runtime::SteadyClock().Now());
@@ -67,7 +64,7 @@ void GetActivity(ActivityCall& call, ClientPort& port, const AdminService::Tunin
   FillRates(report.total, *response.mutable_total());
   for (const auto& row : report.clients) FillRow(row, *response.add_clients());
   for (const auto& row : report.keys) {
-    if (caller && rules->WhyNot(*caller, {"get", kRead, row.name})) {
+    if (caller && rules->WhyNot(*caller, {"get", security::kNeedsRead, row.name})) {
       response.set_hidden_accesses(response.hidden_accesses() + row.rates.accesses());
     } else {
       FillRow(row, *response.add_keys());

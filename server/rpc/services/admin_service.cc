@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <array>
 #include <optional>
 #include <string>
 #include <utility>
@@ -51,8 +50,8 @@ std::optional<Refusal> WhyNonsense(const pb::SetLogLevelRequest& request, const 
 // Concerns the called node rather than the cluster.
 void SetLogLevel(LogLevelCall& call, ClientPort& port, const AdminService::Tuning& tuning) {
   const Caller caller = port.CallerOf(call.context());
-  constexpr std::array kAdmin = {config::Permission::kAdmin};
-  if (const auto refusal = port.gateway.Admit(caller, {"set the log level", kAdmin})) {
+  if (const auto refusal =
+          port.gateway.Admit(caller, {"set the log level", security::kNeedsAdmin})) {
     return call.Finish(ToGrpc(*refusal));
   }
   if (const auto refusal = WhyNonsense(call.request(), tuning.node)) {
@@ -71,12 +70,11 @@ void SetLogLevel(LogLevelCall& call, ClientPort& port, const AdminService::Tunin
 // Only writes an audit line. Without a backup it is of a deletion.
 void AnnounceRestore(RestoreCall& call, ClientPort& port) {
   constexpr size_t kLoggedBytes = 256;
-  constexpr std::array kNeeds = {config::Permission::kWrite};
   const Caller caller = port.CallerOf(call.context());
   const std::string& prefix = call.request().prefix();
   const std::string& backup = call.request().backup();
   const security::AccessRequest wanted{
-      .what = backup.empty() ? "delete" : "restore", .needs = kNeeds, .key = prefix};
+      .what = backup.empty() ? "delete" : "restore", .needs = security::kNeedsWrite, .key = prefix};
   const auto refusal = port.gateway.Admit(caller, wanted);
   const char* restore = call.request().deletes() ? "restore --exact" : "restore --overwrite";
   LogLine line = gateway::AuditLine(OriginOf(caller, call.context().peer()),
@@ -94,8 +92,7 @@ void AnnounceRestore(RestoreCall& call, ClientPort& port) {
 void GetAccess(AccessCall& call, ClientPort& port, const std::string& node) {
   const Caller caller = port.CallerOf(call.context());
   if (!caller) return call.Finish(ToGrpc(node::AccessNeedsMutualTls()));
-  constexpr std::array kAdmin = {config::Permission::kAdmin};
-  if (const auto refusal = port.gateway.Admit(caller, {"manage access", kAdmin})) {
+  if (const auto refusal = port.gateway.Admit(caller, {"manage access", security::kNeedsAdmin})) {
     return call.Finish(ToGrpc(*refusal));
   }
   ToProto(*port.gateway.rules(), call.response());
