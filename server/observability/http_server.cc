@@ -17,6 +17,8 @@
 #include <utility>
 #include <variant>
 
+#include "common/machine/listen.h"
+
 namespace kvd::observability {
 namespace {
 
@@ -101,13 +103,6 @@ int BindAndListen(int fd, const addrinfo& at) {
   return ok ? 0 : errno;
 }
 
-uint16_t PortOf(int fd) {
-  sockaddr_in6 address{};  // Also fits IPv4: sin_port has the same offset as sin6_port.
-  socklen_t size = sizeof(address);
-  getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size);
-  return ntohs(address.sin6_port);
-}
-
 // Lets all addresses of a host name share the port that the kernel chose for the first address.
 void SetPort(addrinfo& at, uint16_t port) {
   reinterpret_cast<sockaddr_in6*>(at.ai_addr)->sin6_port = htons(port);
@@ -142,7 +137,7 @@ Status HttpServer::ListenAt(const std::string& host) {
     if (error == EADDRINUSE) return failed("the port is in use");
     if (error != 0 && first_error == 0) first_error = error;
     if (error != 0) continue;
-    port_ = PortOf(socket.get());
+    port_ = machine::PortOf(socket.get());
     listeners_.push_back(std::move(socket));
   }
   if (listeners_.empty()) return failed(std::generic_category().message(first_error));

@@ -1,6 +1,6 @@
 #include "server/security/certificates.h"
 
-#include <fmt/format.h>
+#include <fmt/chrono.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
@@ -230,12 +230,8 @@ bool IsValidFor(const Certificates& certificates, const std::string& host) {
 }
 
 std::string FormatTime(sys_seconds time) {
-  const auto day = std::chrono::floor<std::chrono::days>(time);
-  const std::chrono::year_month_day date(day);
-  const std::chrono::hh_mm_ss clock(time - day);
-  return fmt::format("{:04}-{:02}-{:02} {:02}:{:02} UTC", static_cast<int>(date.year()),
-                     static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()),
-                     clock.hours().count(), clock.minutes().count());
+  return fmt::format("{:%Y-%m-%d %H:%M} UTC",
+                     fmt::gmtime(std::time_t{time.time_since_epoch().count()}));
 }
 
 }  // namespace kvd::security

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_replace.h"
 #include "server/observability/metrics_page.h"
 #include "server/runtime/effect_lock.h"
 
@@ -12,18 +13,11 @@ namespace {
 
 constexpr uint64_t kBytesPerSecond = uint64_t{128} << 10U;
 
-void ReplaceIn(std::string& text, std::string_view from, std::string_view to) {
-  const size_t at = text.find(from);
-  if (at != std::string::npos) text.replace(at, from.size(), to);
-}
-
 }  // namespace
 
 std::string AddressOf(const std::string& peer) {
-  std::string address = peer.substr(peer.find(':') + 1);  // Strips "ipv4:" or "ipv6:".
-  ReplaceIn(address, "%5B", "[");
-  ReplaceIn(address, "%5D", "]");
-  return address;
+  const std::string address = peer.substr(peer.find(':') + 1);  // Strips "ipv4:" or "ipv6:".
+  return absl::StrReplaceAll(address, {{"%5B", "["}, {"%5D", "]"}});
 }
 
 void ResponseTimeout::Begin(grpc::ServerContext& call, uint64_t bytes) {
