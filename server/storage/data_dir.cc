@@ -47,6 +47,7 @@ std::string_view FileOf(KeptRecord which) {
 
 // Maps a file error to one of the two codes that DataDir documents: PERMISSION_DENIED or INTERNAL.
 Status AsDataDirError(const Status& status, const std::string& path) {
+  if (status.ok()) return status;
   const bool may_not =
       status.code() == StatusCode::kPermissionDenied || status.code() == StatusCode::kNotFound;
   return MakeStatus(
@@ -193,59 +194,37 @@ std::optional<int> SignerOfLock(const std::string& path) {
   return words >> first >> pid && first == "pid" ? std::optional(pid) : std::nullopt;
 }
 
-struct DataDir::State {
-  State(std::string folder, int lock_fd) : path(std::move(folder)), lock(lock_fd) {}
-
-  std::string path;
-  FileHandle lock;  // Closing it releases the lock.
-  std::optional<NodeIdentity> identity;
-  bool was_clean = false;
-};
-
-DataDir::DataDir(std::unique_ptr<State> state) : state_(std::move(state)) {}
-
-DataDir::~DataDir() = default;
-
 StatusOr<std::unique_ptr<DataDir>> DataDir::Open(const std::string& path, Condemned condemned) {
-  if (const Status created = CreateFolder(path); !created.ok()) {
-    return AsDataDirError(created, path);
-  }
+  KVD_RETURN_IF_ERROR(AsDataDirError(CreateFolder(path), path));
   // Check before creating LOCK, so that no file is left in a folder that does not belong to kvd.
-  if (const auto identity = ReadIdentity(path, condemned); !identity.ok()) {
-    return identity.status();
-  }
-
+  KVD_RETURN_IF_ERROR(ReadIdentity(path, condemned).status());
   const std::string lock_path = In(path, kLock);
-  auto state = std::make_unique<State>(
-      path, open(lock_path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kFileMode));
-  if (!state->lock.ok()) return AsDataDirError(ErrnoStatus("open " + lock_path), path);
+  const int lock = open(lock_path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kFileMode);
+  if (lock < 0) return AsDataDirError(ErrnoStatus("open " + lock_path), path);
+  std::unique_ptr<DataDir> dir(new DataDir(path, lock));
   machine::LeaveToOwner(lock_path);
-  if (flock(state->lock.get(), LOCK_EX | LOCK_NB) != 0) {
+  if (flock(lock, LOCK_EX | LOCK_NB) != 0) {
     if (errno == EWOULDBLOCK) return HeldBy(path);
     return AsDataDirError(ErrnoStatus("lock " + lock_path), path);
   }
   // A full disk must not prevent the start, so the lock file may stay empty.
-  const Status signed_lock = SignLock(state->lock.get(), lock_path);
+  const Status signed_lock = SignLock(lock, lock_path);
   if (!signed_lock.ok() && signed_lock.code() != StatusCode::kResourceExhausted) {
     return AsDataDirError(signed_lock, path);
   }
 
   // If kvd once ran as root here, transfer the files that it created to the directory's owner.
   machine::LeaveAllToOwner(path);
-  if (const Status moved = FinishSetAside(path); !moved.ok()) return AsDataDirError(moved, path);
-  KVD_ASSIGN_OR_RETURN(state->identity, ReadIdentity(path, condemned));
-  state->was_clean = !state->identity || access(In(path, kClean).c_str(), F_OK) == 0;
-  return std::unique_ptr<DataDir>(new DataDir(std::move(state)));
-}
-
-const std::optional<NodeIdentity>& DataDir::identity() const {
-  return state_->identity;
+  KVD_RETURN_IF_ERROR(AsDataDirError(FinishSetAside(path), path));
+  KVD_ASSIGN_OR_RETURN(dir->identity_, ReadIdentity(path, condemned));
+  dir->was_clean_ = !dir->identity_ || access(In(path, kClean).c_str(), F_OK) == 0;
+  return dir;
 }
 
 Status DataDir::SetIdentity(const NodeIdentity& identity) {
-  const Status replaced = ReplaceFile(In(state_->path, kIdentity), EncodeIdentity(identity));
-  if (!replaced.ok()) return AsDataDirError(replaced, state_->path);
-  state_->identity = identity;
+  KVD_RETURN_IF_ERROR(
+      AsDataDirError(ReplaceFile(identity_path(), EncodeIdentity(identity)), path_));
+  identity_ = identity;
   return OkStatus();
 }
 
@@ -253,76 +232,63 @@ StatusOr<std::optional<std::string>> DataDir::Read(KeptRecord which) const {
   auto record = ReadFile(PathOf(which));
   if (record.ok()) return *std::move(record);
   if (record.status().code() == StatusCode::kNotFound) return std::nullopt;
-  return AsDataDirError(record.status(), state_->path);
+  return AsDataDirError(record.status(), path_);
 }
 
 Status DataDir::Keep(KeptRecord which, std::string_view record) {
-  const Status replaced = ReplaceFile(PathOf(which), record);
-  return replaced.ok() ? replaced : AsDataDirError(replaced, state_->path);
+  return AsDataDirError(ReplaceFile(PathOf(which), record), path_);
 }
 
 Status DataDir::Condemn(std::string_view why) const {
-  const Status written = ReplaceFile(In(state_->path, kCondemned), why);
-  return written.ok() ? written : AsDataDirError(written, state_->path);
+  return AsDataDirError(ReplaceFile(In(path_, kCondemned), why), path_);
 }
 
 bool DataDir::is_condemned() const {
-  return access(In(state_->path, kCondemned).c_str(), F_OK) == 0;
+  return access(In(path_, kCondemned).c_str(), F_OK) == 0;
 }
 
 Status DataDir::Absolve() {
-  const Status removed = RemoveFile(In(state_->path, kCondemned));
-  return removed.ok() ? removed : AsDataDirError(removed, state_->path);
+  return AsDataDirError(RemoveFile(In(path_, kCondemned)), path_);
 }
 
 Status DataDir::BeginSetAside() const {
-  return CreateFolder(In(state_->path, kBeingSetAside));
+  return CreateFolder(In(path_, kBeingSetAside));
 }
 
 StatusOr<std::optional<std::string>> DataDir::ReadSetAside() const {
-  const std::string aside = In(state_->path, kSetAside);
+  const std::string aside = In(path_, kSetAside);
   if (access(aside.c_str(), F_OK) != 0) return std::nullopt;
   KVD_ASSIGN_OR_RETURN(std::string record, ReadFile(In(aside, FileOf(KeptRecord::kTopology))));
   return record;
 }
 
 Status DataDir::DeleteSetAside() const {
-  KVD_RETURN_IF_ERROR(Move(In(state_->path, kSetAside), In(state_->path, kBeingDeleted)));
-  return DeleteFolder(In(state_->path, kBeingDeleted));
-}
-
-bool DataDir::was_clean() const {
-  return state_->was_clean;
+  KVD_RETURN_IF_ERROR(Move(In(path_, kSetAside), In(path_, kBeingDeleted)));
+  return DeleteFolder(In(path_, kBeingDeleted));
 }
 
 Status DataDir::MarkRunning() {
-  const Status removed = RemoveFile(In(state_->path, kClean));
-  return removed.ok() ? removed : AsDataDirError(removed, state_->path);
+  return AsDataDirError(RemoveFile(In(path_, kClean)), path_);
 }
 
 Status DataDir::MarkClean() {
-  const Status marked = ReplaceFile(In(state_->path, kClean), "");
-  return marked.ok() ? marked : AsDataDirError(marked, state_->path);
-}
-
-const std::string& DataDir::path() const {
-  return state_->path;
+  return AsDataDirError(ReplaceFile(In(path_, kClean), ""), path_);
 }
 
 std::string DataDir::identity_path() const {
-  return In(state_->path, kIdentity);
+  return In(path_, kIdentity);
 }
 
 std::string DataDir::PathOf(KeptRecord which) const {
-  return In(state_->path, FileOf(which));
+  return In(path_, FileOf(which));
 }
 
 std::string DataDir::log_path() const {
-  return In(state_->path, "log");
+  return In(path_, "log");
 }
 
 std::string DataDir::data_path() const {
-  return In(state_->path, "data");
+  return In(path_, "data");
 }
 
 }  // namespace kvd::storage

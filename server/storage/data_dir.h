@@ -29,6 +29,7 @@
 #include "common/incarnation.h"
 #include "common/status.h"
 #include "common/uuid.h"
+#include "server/storage/files.h"
 
 namespace kvd::storage {
 
@@ -81,12 +82,8 @@ class DataDir {
   [[nodiscard]] static StatusOr<std::unique_ptr<DataDir>> Open(
       const std::string& path, Condemned condemned = Condemned::kRefused);
 
-  ~DataDir();
-  DataDir(const DataDir&) = delete;
-  DataDir& operator=(const DataDir&) = delete;
-
   // The content of the IDENTITY file; nullopt if the directory is blank (has no kvd data).
-  [[nodiscard]] const std::optional<NodeIdentity>& identity() const;
+  [[nodiscard]] const std::optional<NodeIdentity>& identity() const { return identity_; }
 
   // Replaces the identity, durable on return.
   [[nodiscard]] Status SetIdentity(const NodeIdentity& identity);
@@ -112,22 +109,25 @@ class DataDir {
   [[nodiscard]] Status DeleteSetAside() const;
 
   // True if the directory was blank or the last stop was clean, so no write can be torn.
-  [[nodiscard]] bool was_clean() const;
+  [[nodiscard]] bool was_clean() const { return was_clean_; }
 
   // Call MarkRunning() before a run's first write, MarkClean() after its last. Durable on return.
   [[nodiscard]] Status MarkRunning();
   [[nodiscard]] Status MarkClean();
 
-  [[nodiscard]] const std::string& path() const;
+  [[nodiscard]] const std::string& path() const { return path_; }
   [[nodiscard]] std::string identity_path() const;
   [[nodiscard]] std::string PathOf(KeptRecord which) const;
   [[nodiscard]] std::string log_path() const;
   [[nodiscard]] std::string data_path() const;
 
  private:
-  struct State;
-  explicit DataDir(std::unique_ptr<State> state);
-  std::unique_ptr<State> state_;
+  DataDir(std::string path, int lock) : path_(std::move(path)), lock_(lock) {}
+
+  const std::string path_;
+  const FileHandle lock_;  // Closing it releases the lock.
+  std::optional<NodeIdentity> identity_;
+  bool was_clean_ = false;
 };
 
 }  // namespace kvd::storage
