@@ -11,6 +11,7 @@
 
 #include "common/release.h"
 #include "config/facts.h"
+#include "server/daemon/process/log_lines.h"
 #include "server/daemon/process/system_random.h"
 #include "server/daemon/process/timeout_extender.h"
 #include "server/daemon/setup/module_options.h"
@@ -67,12 +68,10 @@ LogLevel ChangeLogLevel(observability::LineLogger& logger, LogLevel level,
                         const std::string& asked_by) {
   // Switch to kInfo so that this line is always written: it tells readers how detailed the log is.
   const LogLevel before = logger.SetLevel(LogLevel::kInfo);
-  logger.Write({LogLevel::kInfo,
-                "daemon",
-                "log level changed until the next restart or reload",
-                {{"before", std::string(config::NameOf(config::kLogLevels, before))},
-                 {"after", std::string(config::NameOf(config::kLogLevels, level))},
-                 {"asked_by", asked_by}}});
+  logger.Write(InfoLine("log level changed until the next restart or reload",
+                        {{"before", std::string(config::NameOf(config::kLogLevels, before))},
+                         {"after", std::string(config::NameOf(config::kLogLevels, level))},
+                         {"asked_by", asked_by}}));
   (void)logger.SetLevel(level);
   return before;
 }
@@ -148,14 +147,14 @@ node::Node::Options Instance::NodeOptions(NodeData::Recovered recovered,
 
 void Instance::ExamineFiles() const {
   const auto what = rpc::WhatDoesNotFit(setup_.file.limits.max_connections, rpc::FilesAllowed());
-  if (what) logger_.Write({LogLevel::kWarn, "daemon", *what, {}});
+  if (what) logger_.Write(WarningLine(*what));
 }
 
 std::optional<ExitError> Instance::Serve(NodeData::Recovered recovered,
                                          const MaybeCertificates& certificates) {
   // A warning if other machines are known to be unable to reach this node, and otherwise empty.
   const std::string unreached = WhyNobodyGetsHere(setup_).value_or("");
-  if (!unreached.empty()) logger_.Write({LogLevel::kWarn, "daemon", unreached, {}});
+  if (!unreached.empty()) logger_.Write(WarningLine(unreached));
   ExamineFiles();
   if (const auto line = DescribeMemory(setup_.file, setup_.memory)) logger_.Write(*line);
   const std::optional<topology::Topology> stored = recovered.node.topology;
@@ -236,7 +235,7 @@ void Instance::Secure(const MaybeCertificates& certificates) {
                                 .on_valid = [this] { NoteValidCertificates(); }},
       logger_);
   if (const auto refused = WhatClientsRefuse(setup_, *certificates)) {
-    logger_.Write({LogLevel::kWarn, "daemon", *refused, {}});
+    logger_.Write(WarningLine(*refused));
   }
 }
 
@@ -287,13 +286,12 @@ std::optional<ExitError> Instance::BeObserved() {
 }
 
 void Instance::LogServing() const {
-  LogLine line{LogLevel::kInfo,
-               "daemon",
-               fmt::format("kvd {} serves", ReleaseVersion()),
+  LogLine line =
+      InfoLine(fmt::format("kvd {} serves", ReleaseVersion()),
                {{"cluster", setup_.file.cluster.name},
                 {"address", setup_.node.listen.ToString()},
                 {"peer_address", setup_.node.peer_listen.ToString()},
-                {"tls", std::string(config::NameOf(config::kTlsModes, setup_.file.tls.mode))}}};
+                {"tls", std::string(config::NameOf(config::kTlsModes, setup_.file.tls.mode))}});
   if (observation_ != nullptr) {
     line.fields.emplace_back("http_address", observation_->address().ToString());
   }
@@ -309,10 +307,8 @@ void Instance::LogServing() const {
 void Instance::NotifyReady() {
   if (!manager_.listens()) return;
   if (const Status said = manager_.Say({{"READY", "1"}, {"STATUS", "started"}}); !said.ok()) {
-    logger_.Write({LogLevel::kWarn,
-                   "daemon",
-                   "the service manager does not learn that kvd is ready: " + Message(said),
-                   {}});
+    logger_.Write(
+        WarningLine("the service manager does not learn that kvd is ready: " + Message(said)));
   }
   watchdog_.emplace(PartsOf(*runtime_)).Start(manager_);
 }
@@ -380,29 +376,25 @@ std::string Instance::AwaitService(Duration limit) {
 void Instance::LogState() {
   main_.Check();
   runtime_->PostToAll([this](node::Node& node, Instant now) {
-    logger_.Write({LogLevel::kInfo,
-                   "daemon",
-                   "shard, as asked by SIGUSR2",
-                   {{"shard", node.shard().index},
-                    {"next_wake_ms", (node.NextWakeAt() - now) / std::chrono::milliseconds(1)}}});
+    logger_.Write(
+        InfoLine("shard, as asked by SIGUSR2",
+                 {{"shard", node.shard().index},
+                  {"next_wake_ms", (node.NextWakeAt() - now) / std::chrono::milliseconds(1)}}));
   });
   runtime::CollectView(
       *runtime_, /*with_ring=*/false, [this](const std::optional<runtime::CollectedView>& seen) {
         if (!seen) return;
         const node::ClusterView& view = seen->cluster;
-        logger_.Write({LogLevel::kInfo,
-                       "daemon",
-                       view.waiting_for.empty() ? "state, as asked by SIGUSR2" : view.waiting_for,
-                       {{"epoch", view.epoch.value}}});
+        logger_.Write(
+            InfoLine(view.waiting_for.empty() ? "state, as asked by SIGUSR2" : view.waiting_for,
+                     {{"epoch", view.epoch.value}}));
         for (const node::NodeView& each : view.nodes) {
-          logger_.Write({LogLevel::kInfo,
-                         "daemon",
-                         "node, as seen from here",
-                         {{"name", each.card.name},
-                          {"state", std::string(NameOf(each.state))},
-                          {"reason", each.silent_reason},
-                          {"owned", each.owned},
-                          {"keys", each.load ? each.load->keys : 0}}});
+          logger_.Write(
+              InfoLine("node, as seen from here", {{"name", each.card.name},
+                                                   {"state", std::string(NameOf(each.state))},
+                                                   {"reason", each.silent_reason},
+                                                   {"owned", each.owned},
+                                                   {"keys", each.load ? each.load->keys : 0}}));
         }
       });
 }
@@ -437,16 +429,13 @@ void Instance::OnTopology(const topology::Topology& topology) {
   if (resp_ != nullptr) resp_->OnTopology(topology);
   if (began_without_cluster_ && topology.epoch == topology::kFoundingEpoch &&
       !has_founded_.exchange(true)) {
-    logger_.Write(
-        {LogLevel::kInfo,
-         "daemon",
-         "this start has founded a new, empty cluster; if you expected keys, check data_dir",
-         {{"cluster", topology.cluster_name}, {"data_dir", AbsoluteDataDir(setup_)}}});
+    logger_.Write(InfoLine(
+        "this start has founded a new, empty cluster; if you expected keys, check data_dir",
+        {{"cluster", topology.cluster_name}, {"data_dir", AbsoluteDataDir(setup_)}}));
   }
   const absl::MutexLock lock(&configured_mu_);
   if (!access_.SetHeld(topology.access)) return;
-  logger_.Write(
-      {LogLevel::kInfo, "daemon", "access changed", {{"revision", topology.access.revision}}});
+  logger_.Write(InfoLine("access changed", {{"revision", topology.access.revision}}));
   EnforceAccess();
   PostConfigured();
 }
@@ -473,10 +462,8 @@ void Instance::CheckCertificates(const Setup& setup) {
   const auto* failure = std::get_if<ExitError>(&certificates);
   certificates_failed_ = failure != nullptr;
   if (failure == nullptr) return;
-  logger_.Write({LogLevel::kError,
-                 "daemon",
-                 "certificate not reloaded, and the next start would fail: " + failure->message,
-                 {}});
+  logger_.Write(
+      ErrorLine("certificate not reloaded, and the next start would fail: " + failure->message));
 }
 
 void Instance::NoteValidCertificates() {
@@ -506,11 +493,10 @@ std::vector<std::string> Instance::Reload(const Setup& setup) {
                               !config::WhyRespIsExposed(setup.file, setup_.node);
   for (const config::SettingChange& change : changes) {
     if (change.key == "cluster.replication") {
-      logger_.Write({LogLevel::kWarn,
-                     "daemon",
-                     "configuration not changed: kvctl replicas sets this number; below feature "
-                     "level 8 put it back, or the next start is refused",
-                     {{"key", change.key}, {"before", change.before}, {"after", change.after}}});
+      logger_.Write(
+          WarningLine("configuration not changed: kvctl replicas sets this number; below feature "
+                      "level 8 put it back, or the next start is refused",
+                      {{"key", change.key}, {"before", change.before}, {"after", change.after}}));
       continue;
     }
     const auto starts_with = [&](std::string_view prefix) {

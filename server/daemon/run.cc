@@ -23,6 +23,7 @@
 #include "server/daemon/background.h"
 #include "server/daemon/instance.h"
 #include "server/daemon/process/heap_trimmer.h"
+#include "server/daemon/process/log_lines.h"
 #include "server/daemon/process/manual.h"
 #include "server/daemon/process/options.h"
 #include "server/daemon/process/pid_file.h"
@@ -115,16 +116,11 @@ void ReadFileAgain(const NodeCommandLine& line, Instance& instance, Logger& logg
   auto setup = MakeSetup(line);
   if (const auto* failure = std::get_if<ExitError>(&setup)) {
     instance.NoteFailedReload();
-    return logger.Write({LogLevel::kError,
-                         "daemon",
-                         "configuration not reloaded, nothing changed: " + failure->message,
-                         {}});
+    return logger.Write(
+        ErrorLine("configuration not reloaded, nothing changed: " + failure->message));
   }
   const auto need_restart = instance.Reload(std::get<Setup>(setup));
-  logger.Write({LogLevel::kInfo,
-                "daemon",
-                "configuration reloaded",
-                {{"needing_restart", need_restart.size()}}});
+  logger.Write(InfoLine("configuration reloaded", {{"needing_restart", need_restart.size()}}));
 }
 
 void Reload(const NodeCommandLine& line, Instance& instance, Logger& logger,
@@ -217,7 +213,7 @@ class StopsWhileStarting {
         observability::HttpServer::Start({.host = at->host, .port = at->port, .handler = answer});
     if (started.ok()) http = *std::move(started);
   }
-  logger.Write({LogLevel::kInfo, "daemon", "left the cluster, and waits to be stopped", {}});
+  logger.Write(InfoLine("left the cluster, and waits to be stopped"));
   while (true) pause();
 }
 
@@ -258,13 +254,13 @@ int Serve(const NodeCommandLine& line, const Setup& setup, const OnStarted& star
 
   AwaitStop(line, instance, **logger, manager);
   StopAtOnceOnNextSignal(**logger);
-  (*logger)->Write({LogLevel::kInfo, "daemon", "draining, asked to stop", {}});
+  (*logger)->Write(InfoLine("draining, asked to stop"));
   instance.StartDraining();
   std::this_thread::sleep_for(instance.timeouts().drain_delay);
   if (const Status stopped = instance.Stop(instance.timeouts().drain_grace); !stopped.ok()) {
     return Report(ExitError{kIoError, Message(stopped)});
   }
-  (*logger)->Write({LogLevel::kInfo, "daemon", "stopped", {}});
+  (*logger)->Write(InfoLine("stopped"));
   if (setup.stays && instance.WasSentAway()) Stay(setup.node, **logger);
   observability::AwaitLines();
   RemovePidFile();

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "common/machine/owner.h"
+#include "server/daemon/process/log_lines.h"
 #include "server/daemon/process/system_random.h"
 
 namespace kvd::daemon {
@@ -83,11 +84,9 @@ StatusOr<std::unique_ptr<storage::DataDir>> OpenDataDir(const Setup& setup, Logg
   DeleteData(doomed, path);  // Left over if an earlier start crashed.
   KVD_ASSIGN_OR_RETURN(const bool was_removed, WasRemoved(*dir, setup));
   if (!was_removed) return dir;
-  logger.Write(
-      {LogLevel::kWarn,
-       "daemon",
-       "this node was removed from its cluster, and joins it anew: what it held is deleted",
-       {{"data_dir", path.string()}, {"uuid", dir->identity()->node_uuid.ToString()}}});
+  logger.Write(WarningLine(
+      "this node was removed from its cluster, and joins it anew: what it held is deleted",
+      {{"data_dir", path.string()}, {"uuid", dir->identity()->node_uuid.ToString()}}));
   dir.reset();
   KVD_RETURN_IF_ERROR(Empty(path, doomed));
   return storage::DataDir::Open(setup.node.data_dir);
@@ -119,12 +118,11 @@ void CloseToOthers(const storage::DataDir& dir, Logger& logger) {
   const std::string& path = dir.path();
   if (stat(path.c_str(), &info) != 0 || (info.st_mode & (S_IRWXG | S_IRWXO)) == 0) return;
   const bool closed = chmod(path.c_str(), S_IRWXU) == 0;
-  logger.Write({LogLevel::kWarn,
-                "daemon",
-                closed ? "data directory was open to others, its mode is 0700 now"
-                       : "data directory is open to others and not ours to close; its owner must "
-                         "give it to kvd and chmod 700 it",
-                {{"data_dir", path}, {"mode", fmt::format("{:04o}", info.st_mode & 07777U)}}});
+  logger.Write(
+      WarningLine(closed ? "data directory was open to others, its mode is 0700 now"
+                         : "data directory is open to others and not ours to close; its owner must "
+                           "give it to kvd and chmod 700 it",
+                  {{"data_dir", path}, {"mode", fmt::format("{:04o}", info.st_mode & 07777U)}}));
 }
 
 Status CheckMembership(const storage::NodeIdentity& identity, const topology::Topology& topology,

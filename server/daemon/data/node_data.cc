@@ -14,6 +14,7 @@
 #include "server/daemon/data/data_claim.h"
 #include "server/daemon/data/fitness.h"
 #include "server/daemon/data/verify_records.h"
+#include "server/daemon/process/log_lines.h"
 #include "server/daemon/process/timeout_extender.h"
 #include "server/daemon/setup/certificates.h"
 #include "server/daemon/setup/module_options.h"
@@ -220,25 +221,22 @@ Status NodeData::CheckTopology(const topology::Topology& topology) const {
   KVD_RETURN_IF_ERROR(CheckMembership(identity_, topology, *dir_));
   if (const auto in_file = setup_.file.cluster.replication;
       in_file && *in_file != topology.desired_replication) {
-    logger_.Write({LogLevel::kWarn,
-                   "daemon",
-                   "cluster.replication is ignored after the founding: correct the file, or change "
-                   "the cluster with kvctl replicas",
-                   {{"in_file", *in_file}, {"in_cluster", topology.desired_replication}}});
+    logger_.Write(WarningLine(
+        "cluster.replication is ignored after the founding: correct the file, or change "
+        "the cluster with kvctl replicas",
+        {{"in_file", *in_file}, {"in_cluster", topology.desired_replication}}));
   }
   if (topology::WasSalvaged(topology) && !setup_.file.cluster.id) {
-    logger_.Write({LogLevel::kWarn,
-                   "daemon",
-                   "the cluster file has no cluster.id: nodes that kvd recover gave up, and that "
-                   "come back together, go on as the cluster they were; write it into the file of "
-                   "every machine",
-                   {{"file", setup_.path}, {"cluster.id", topology.cluster_id.ToString()}}});
+    logger_.Write(
+        WarningLine("the cluster file has no cluster.id: nodes that kvd recover gave up, and that "
+                    "come back together, go on as the cluster they were; write it into the file of "
+                    "every machine",
+                    {{"file", setup_.path}, {"cluster.id", topology.cluster_id.ToString()}}));
   }
   if (setup_.join.empty()) return OkStatus();
-  logger_.Write({LogLevel::kInfo,
-                 "daemon",
-                 "this node is a member of its cluster already, --join is not needed",
-                 {{"cluster", topology.cluster_name}, {"id", topology.cluster_id.ToString()}}});
+  logger_.Write(
+      InfoLine("this node is a member of its cluster already, --join is not needed",
+               {{"cluster", topology.cluster_name}, {"id", topology.cluster_id.ToString()}}));
   return OkStatus();
 }
 
@@ -313,7 +311,7 @@ void NodeData::CheckDiskSpeedOnce() {
 
 // Exits without destructors, because an orderly shutdown would send messages.
 void NodeData::Fail(const Status& status) const {
-  logger_.Write({LogLevel::kError, "daemon", "stopping at once: " + Message(Explain(status)), {}});
+  logger_.Write(ErrorLine("stopping at once: " + Message(Explain(status))));
   observability::AwaitLines();
   _exit(StorageFailure(status).code);
 }
@@ -322,10 +320,7 @@ void NodeData::Fail(const Status& status) const {
 // date. The next start raises the node's start counter, so it may look like an ordinary restart.
 void NodeData::Condemn(const std::string& why) const {
   if (const Status written = dir_->Condemn(why); !written.ok()) {
-    logger_.Write({LogLevel::kError,
-                   "daemon",
-                   "do not start kvd on this directory again: " + Message(written),
-                   {}});
+    logger_.Write(ErrorLine("do not start kvd on this directory again: " + Message(written)));
   }
   Fail(MakeStatus(StatusCode::kFailedPrecondition, why));
 }

@@ -12,6 +12,7 @@
 
 #include "absl/strings/str_split.h"
 #include "server/daemon/process/failure.h"
+#include "server/daemon/process/log_lines.h"
 #include "server/observability/line_writer.h"
 #include "server/storage/files.h"
 
@@ -77,25 +78,23 @@ std::string Renewal::WhyNot(bool has_space) const {
 void Renewal::Try() {
   const Status why_not = SetAsideAndRestart();
   if (std::exchange(has_logged_, true)) return;
-  logger_.Write({LogLevel::kError,
-                 "daemon",
-                 fmt::format("the damaged data is not copied anew by itself: {}; stop the node, "
-                             "move its data directory away, and start it again",
-                             Message(why_not)),
-                 {{"data_dir", dir_.path()}}});
+  logger_.Write(
+      ErrorLine(fmt::format("the damaged data is not copied anew by itself: {}; stop the node, "
+                            "move its data directory away, and start it again",
+                            Message(why_not)),
+                {{"data_dir", dir_.path()}}));
 }
 
 Status Renewal::SetAsideAndRestart() const {
   KVD_ASSIGN_OR_RETURN(std::vector<std::string> words, OwnCommandLine());
   KVD_RETURN_IF_ERROR(dir_.BeginSetAside());
-  logger_.Write({LogLevel::kWarn,
-                 "daemon",
-                 "starting anew with an empty data directory: the damaged data stays in its folder "
-                 "DAMAGED until everything is copied from the other nodes",
-                 {{"data_dir", dir_.path()}}});
+  logger_.Write(WarningLine(
+      "starting anew with an empty data directory: the damaged data stays in its folder "
+      "DAMAGED until everything is copied from the other nodes",
+      {{"data_dir", dir_.path()}}));
   observability::AwaitLines();
   const Status failed = StartAnew(std::move(words));
-  logger_.Write({LogLevel::kError, "daemon", Message(failed) + "; start kvd again", {}});
+  logger_.Write(ErrorLine(Message(failed) + "; start kvd again"));
   observability::AwaitLines();
   _exit(kIoError);
 }
@@ -105,10 +104,9 @@ Status Renewal::SetAsideAndRestart() const {
 void Renewal::Tend(const topology::Topology& now, const Uuid& self) {
   if (now.cluster_id != before_->cluster_id) {
     is_in_progress_ = false;
-    return logger_.Write({LogLevel::kWarn,
-                          "daemon",
-                          "the folder DAMAGED is of another cluster, and is kept: move it away",
-                          {{"data_dir", dir_.path()}}});
+    return logger_.Write(
+        WarningLine("the folder DAMAGED is of another cluster, and is kept: move it away",
+                    {{"data_dir", dir_.path()}}));
   }
   const topology::Member* member = now.Find(self);
   if (member == nullptr || member->state != topology::MemberState::kActive) return;

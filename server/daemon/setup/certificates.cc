@@ -8,6 +8,7 @@
 #include <mutex>
 #include <utility>
 
+#include "server/daemon/process/log_lines.h"
 #include "server/runtime/thread_name.h"
 #include "server/security/identity.h"
 
@@ -125,26 +126,21 @@ void CertificateWatch::Renew(const security::CertificateFiles& files, sys_second
     // A certificate that is not valid yet may become valid without a change, so check it again.
     if (read.status().code() == StatusCode::kUnavailable) checked_.reset();
     if (std::exchange(broken_, Message(read.status())) == broken_) return;
-    return logger_.Write({LogLevel::kError,
-                          "daemon",
-                          "new certificate not used, the old one stays: " + broken_,
-                          {{"expires", security::FormatTime(in_effect_.expires)}}});
+    return logger_.Write(ErrorLine("new certificate not used, the old one stays: " + broken_,
+                                   {{"expires", security::FormatTime(in_effect_.expires)}}));
   }
   if (on_valid_) on_valid_();
   const bool was_broken = !std::exchange(broken_, "").empty();
   if (*read == in_effect_) {
     if (was_broken) {
-      logger_.Write(
-          {LogLevel::kInfo, "daemon", "the files of the certificate are whole again", {}});
+      logger_.Write(InfoLine("the files of the certificate are whole again"));
     }
     return;
   }
   in_effect_ = *std::move(read);
   use_(in_effect_);
-  logger_.Write({LogLevel::kInfo,
-                 "daemon",
-                 "new certificate in use",
-                 {{"expires", security::FormatTime(in_effect_.expires)}}});
+  logger_.Write(
+      InfoLine("new certificate in use", {{"expires", security::FormatTime(in_effect_.expires)}}));
 }
 
 void CertificateWatch::NoteExpiry(sys_seconds now) {

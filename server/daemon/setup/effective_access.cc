@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "server/daemon/process/log_lines.h"
 #include "server/security/access_digest.h"
 #include "server/security/policy_record.h"
 
@@ -41,18 +42,14 @@ void EffectiveAccess::AddTo(node::Configured& configured) const {
 
 std::optional<LogLine> EffectiveAccess::DescribeIgnored() const {
   if (mode_ != config::TlsMode::kMutual && !held_.policy.empty()) {
-    return LogLine{LogLevel::kWarn,
-                   "daemon",
-                   "the rules, users and revocations that the cluster holds have no effect here, "
-                   "because tls.mode is not mutual",
-                   {}};
+    return WarningLine(
+        "the rules, users and revocations that the cluster holds have no effect here, "
+        "because tls.mode is not mutual");
   }
   if (!security::IgnoresFile(*rules_)) return std::nullopt;
-  return LogLine{LogLevel::kWarn,
-                 "daemon",
-                 "auth.rules and resp.users of the cluster file have no effect, because the "
-                 "cluster holds others; delete them, and use kvctl access",
-                 {}};
+  return WarningLine(
+      "auth.rules and resp.users of the cluster file have no effect, because the "
+      "cluster holds others; delete them, and use kvctl access");
 }
 
 }  // namespace kvd::daemon
