@@ -17,16 +17,13 @@ std::vector<NodeId> Sorted(std::span<const NodeId> nodes) {
 }
 
 Move MoveOf(PartitionId partition, const Ring& from, const Ring& to) {
-  Move move{.partition = partition, .added = {}, .removed = {}, .owner = std::nullopt};
+  Move move{.partition = partition, .added = {}, .removed = {}};
   const std::vector<NodeId> before = Sorted(from.Replicas(partition));
   const std::vector<NodeId> after = Sorted(to.Replicas(partition));
   std::set_difference(after.begin(), after.end(), before.begin(), before.end(),
                       std::back_inserter(move.added));
   std::set_difference(before.begin(), before.end(), after.begin(), after.end(),
                       std::back_inserter(move.removed));
-  if (from.Owner(partition) != to.Owner(partition)) {
-    move.owner = OwnerChange{.from = from.Owner(partition), .to = to.Owner(partition)};
-  }
   return move;
 }
 
@@ -37,20 +34,10 @@ std::vector<Move> Moves(const Ring& from, const Ring& to) {
   std::vector<Move> moves;
   for (uint32_t partition = 0; partition < from.partitions(); ++partition) {
     Move move = MoveOf(PartitionId{partition}, from, to);
-    if (move.added.empty() && move.removed.empty() && !move.owner) continue;
+    if (move.added.empty() && move.removed.empty()) continue;
     moves.push_back(std::move(move));
   }
   return moves;
-}
-
-MoveCount Count(std::span<const Move> moves) {
-  MoveCount count;
-  for (const Move& move : moves) {
-    count.added += move.added.size();
-    count.removed += move.removed.size();
-    count.owners += move.owner ? 1 : 0;
-  }
-  return count;
 }
 
 uint64_t MinimumMoves(const Ring& previous, std::span<const RingMember> members,

@@ -5,7 +5,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <span>
 #include <vector>
 
@@ -13,20 +12,12 @@
 
 namespace kvd::ring {
 
-struct OwnerChange {
-  NodeId from;
-  NodeId to;
-
-  friend bool operator==(const OwnerChange&, const OwnerChange&) = default;
-};
-
 // How one partition differs between two rings. Unchanged partitions have no Move. Reordering the
-// replicas after the owner is not a change.
+// replicas is not a change. Each added replica means copying a partition's data over the network.
 struct Move {
   PartitionId partition;
   std::vector<NodeId> added;  // Nodes that gain a replica. Sorted by id, as is `removed`.
   std::vector<NodeId> removed;
-  std::optional<OwnerChange> owner;
 
   friend bool operator==(const Move&, const Move&) = default;
 };
@@ -34,17 +25,6 @@ struct Move {
 // The moves that lead from one ring to the other, in the order of partitions; empty if there is
 // nothing to do. REQUIRES: both have the same number of partitions.
 [[nodiscard]] std::vector<Move> Moves(const Ring& from, const Ring& to);
-
-// Totals of a list of moves. Each added replica means copying a partition's data over the network.
-struct MoveCount {
-  uint64_t added = 0;
-  uint64_t removed = 0;
-  uint64_t owners = 0;
-
-  friend bool operator==(const MoveCount&, const MoveCount&) = default;
-};
-
-[[nodiscard]] MoveCount Count(std::span<const Move> moves);
 
 // A lower bound on the number of replicas that must be added to get from `previous` to any ring
 // with the guarantees of placement.h. The bound considers the quotas and the zone rule separately.

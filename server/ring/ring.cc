@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <bit>
 #include <limits>
+#include <map>
 
 #include "common/check.h"
 
@@ -54,8 +55,6 @@ Ring::Ring(std::span<const std::vector<NodeId>> lists)
   replicas_.reserve(lists.size() * replication_);
   for (const std::vector<NodeId>& list : lists) {
     replicas_.insert(replicas_.end(), list.begin(), list.end());
-    for (const NodeId node : list) ++loads_[node].replicas;
-    ++loads_[list.front()].owned;
   }
 }
 
@@ -64,28 +63,12 @@ std::span<const NodeId> Ring::Replicas(PartitionId partition) const {
   return std::span(replicas_).subspan(size_t{partition.value} * replication_, replication_);
 }
 
-bool Ring::Holds(PartitionId partition, NodeId node) const {
-  const auto replicas = Replicas(partition);
-  return std::find(replicas.begin(), replicas.end(), node) != replicas.end();
-}
-
-RingLoad Ring::LoadOf(NodeId node) const {
-  const auto it = loads_.find(node);
-  return it == loads_.end() ? RingLoad{} : it->second;
-}
-
 Ratio Ring::FullestByReplicas(size_t members) const {
   KVD_CHECK_OP(>, members, size_t{0});
   uint64_t fullest = 0;
-  for (const auto& [node, load] : loads_) fullest = std::max<uint64_t>(fullest, load.replicas);
+  std::map<NodeId, uint64_t> held;
+  for (const NodeId node : replicas_) fullest = std::max(fullest, ++held[node]);
   return {.numerator = fullest * members, .denominator = replicas_.size()};
-}
-
-Ratio Ring::FullestByOwned(size_t members) const {
-  KVD_CHECK_OP(>, members, size_t{0});
-  uint64_t fullest = 0;
-  for (const auto& [node, load] : loads_) fullest = std::max<uint64_t>(fullest, load.owned);
-  return {.numerator = fullest * members, .denominator = partitions_};
 }
 
 }  // namespace kvd::ring

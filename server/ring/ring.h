@@ -10,7 +10,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <span>
 #include <string>
 #include <vector>
@@ -39,10 +38,6 @@ struct RingLoad {
 struct Ratio {
   uint64_t numerator = 0;
   uint64_t denominator = 1;
-
-  [[nodiscard]] bool IsAtMost(uint64_t parts, uint64_t whole) const {
-    return numerator * whole <= parts * denominator;
-  }
 };
 
 class Ring {
@@ -64,18 +59,9 @@ class Ring {
   // The preferred owner. REQUIRES: partition < partitions().
   [[nodiscard]] NodeId Owner(PartitionId partition) const { return Replicas(partition).front(); }
 
-  [[nodiscard]] bool Holds(PartitionId partition, NodeId node) const;
-
-  // The load that the ring assigns to `node`; zero for a node without a replica.
-  [[nodiscard]] RingLoad LoadOf(NodeId node) const;
-
-  // The load of every node that holds a replica.
-  [[nodiscard]] const std::map<NodeId, RingLoad>& loads() const { return loads_; }
-
-  // The load of the fullest node divided by the mean over `members` nodes; 1 is perfect. The caller
-  // passes `members` because a ring omits nodes without replicas. REQUIRES: members > 0.
+  // The replicas of the fullest node divided by the mean over `members` nodes; 1 is perfect. The
+  // caller passes `members` because a ring omits nodes without replicas. REQUIRES: members > 0.
   [[nodiscard]] Ratio FullestByReplicas(size_t members) const;
-  [[nodiscard]] Ratio FullestByOwned(size_t members) const;
 
   friend bool operator==(const Ring&, const Ring&) = default;
 
@@ -85,7 +71,6 @@ class Ring {
   uint32_t partitions_ = 0;
   uint32_t replication_ = 0;
   std::vector<NodeId> replicas_;  // The replica lists of all partitions, `replication_` nodes each.
-  std::map<NodeId, RingLoad> loads_;
 };
 
 }  // namespace kvd::ring

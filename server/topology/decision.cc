@@ -41,7 +41,9 @@ void ForgetOldJobs(Topology& topology) {
 Decision Begin(const Topology& now, Topology next, Job job) {
   next = WithDesiredPlacement(std::move(next));
   job.id = next.next_job;
-  job.copies_to_add = ring::Count(ring::Moves(RingOf(now), RingOf(next))).added;
+  for (const ring::Move& move : ring::Moves(RingOf(now), RingOf(next))) {
+    job.copies_to_add += move.added.size();
+  }
   ++next.next_job.value;
   next.jobs.push_back(std::move(job));
   return next;

@@ -8,11 +8,6 @@
 namespace kvd::topology {
 namespace {
 
-Balance BalanceOf(const Topology& topology, const ring::Ring& ring) {
-  const size_t members = Placeable(topology).size();
-  return {.replicas = ring.FullestByReplicas(members), .owned = ring.FullestByOwned(members)};
-}
-
 std::map<NodeId, ring::RingLoad> LoadsOf(const Topology& topology) {
   std::map<NodeId, ring::RingLoad> loads;
   for (uint32_t p = 0; p < topology.partitions(); ++p) {
@@ -51,8 +46,8 @@ Plan MakePlan(const Topology& before, const Topology& after,
   plan.minimum_copies = ring::MinimumMoves(from, Placeable(after), after.replication);
   plan.loads_before = LoadsOf(before);
   plan.loads_after = LoadsOf(after);
-  plan.balance_before = BalanceOf(before, from);
-  plan.balance_after = BalanceOf(after, to);
+  plan.fullest_before = from.FullestByReplicas(Placeable(before).size());
+  plan.fullest_after = to.FullestByReplicas(Placeable(after).size());
   plan.exposures_before = ExposuresOf(before);
   Topology finished = after;
   finished.jobs.clear();  // New replicas count only once their job has ended.

@@ -25,11 +25,6 @@ struct Transfer {
   friend bool operator==(const Transfer&, const Transfer&) = default;
 };
 
-struct Balance {
-  ring::Ratio replicas;  // The highest replica count of a node, divided by the mean.
-  ring::Ratio owned;     // The same ratio for the partitions that a node is meant to lead.
-};
-
 struct Plan {
   std::vector<Transfer> transfers;                // The replica moves, sorted by `from`, `to`.
   uint64_t copies = 0;                            // Replicas to copy, over all `transfers`.
@@ -38,8 +33,8 @@ struct Plan {
   std::map<NodeId, uint64_t> bytes_to_take;       // The bytes that each node receives.
   std::map<NodeId, ring::RingLoad> loads_before;  // Load of each node that holds a replica.
   std::map<NodeId, ring::RingLoad> loads_after;
-  Balance balance_before;
-  Balance balance_after;
+  ring::Ratio fullest_before;  // The highest replica count of a node, divided by the mean.
+  ring::Ratio fullest_after;
   std::vector<Exposure> exposures_before;
   std::vector<Exposure> exposures_after;
 };

@@ -31,10 +31,9 @@ PlanView::Failure ViewOf(const topology::Exposure& exposure, const Topology& top
 }
 
 PlanView::Side ViewOf(const Topology& topology, const std::map<NodeId, ring::RingLoad>& loads,
-                      const topology::Balance& balance,
+                      const ring::Ratio& fullest,
                       const std::vector<topology::Exposure>& exposures) {
-  PlanView::Side side{.fullest = Thousandths(balance.replicas),
-                      .replication = topology.replication};
+  PlanView::Side side{.fullest = Thousandths(fullest), .replication = topology.replication};
   for (const topology::Member& member : topology.members) {
     if (!member.TakesReplicas()) continue;
     const auto load = loads.find(member.id);
@@ -119,8 +118,8 @@ PlanView ViewOf(const topology::Plan& plan, const Topology& before, const Topolo
       .minimum_copies = plan.minimum_copies,
       .bytes = plan.bytes,
       .time = TimeFor(plan, bytes_per_second),
-      .before = ViewOf(before, plan.loads_before, plan.balance_before, plan.exposures_before),
-      .after = ViewOf(after, plan.loads_after, plan.balance_after, plan.exposures_after),
+      .before = ViewOf(before, plan.loads_before, plan.fullest_before, plan.exposures_before),
+      .after = ViewOf(after, plan.loads_after, plan.fullest_after, plan.exposures_after),
   };
   for (const topology::Transfer& transfer : plan.transfers) {
     view.transfers.push_back({.from = transfer.from ? NameIn(after, *transfer.from) : "",

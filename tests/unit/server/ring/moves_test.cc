@@ -23,23 +23,15 @@ TEST(MovesTest, EqualRingsNeedNone) {
   EXPECT_THAT(Moves(ring, ring), IsEmpty());
 }
 
-TEST(MovesTest, ListAdditionsRemovalsAndTheOwner) {
+TEST(MovesTest, ListAdditionsAndRemovals) {
   const Ring from = RingOf({{kN1, kN2}, {kN2, kN1}});
   const Ring to = RingOf({{kN1, kN2}, {kN3, kN1}});
-  EXPECT_THAT(Moves(from, to), ElementsAre(Move{.partition = PartitionId{1},
-                                                .added = {kN3},
-                                                .removed = {kN2},
-                                                .owner = OwnerChange{.from = kN2, .to = kN3}}));
+  EXPECT_THAT(Moves(from, to),
+              ElementsAre(Move{.partition = PartitionId{1}, .added = {kN3}, .removed = {kN2}}));
 }
 
-TEST(MovesTest, OrderBehindTheOwnerIsNoMove) {
-  EXPECT_THAT(Moves(RingOf({{kN1, kN2, kN3}}), RingOf({{kN1, kN3, kN2}})), IsEmpty());
-}
-
-TEST(MovesTest, CountSumsOverPartitions) {
-  const Ring from = RingOf({{kN1}, {kN2}});
-  const Ring to = RingOf({{kN2, kN3}, {kN2, kN3}});
-  EXPECT_EQ(Count(Moves(from, to)), (MoveCount{.added = 3, .removed = 1, .owners = 1}));
+TEST(MovesTest, AnotherOrderIsNoMove) {
+  EXPECT_THAT(Moves(RingOf({{kN1, kN2, kN3}}), RingOf({{kN3, kN1, kN2}})), IsEmpty());
 }
 
 TEST(MinimumMovesTest, JoiningNodeMustTakeItsShare) {

@@ -6,6 +6,7 @@
 #include <rapidcheck/gtest.h>
 
 #include "common/random.h"
+#include "tests/support/ring_measures.h"
 #include "tests/unit/server/ring/exact_minimum.h"
 #include "tests/unit/server/ring/topologies.h"
 
@@ -54,10 +55,11 @@ std::vector<RingMember> DrawChange(std::vector<RingMember> members, uint32_t zon
 // are as even as separation permits. Moves within a zone, or between zones that may trade.
 bool SharesAreFair(const Ring& ring, const std::vector<RingMember>& members) {
   const auto sizes = ZoneSizes(members);
+  auto loads = LoadsOf(ring);
   for (const RingMember& from : members) {
     for (const RingMember& to : members) {
-      const uint32_t much = ring.LoadOf(from.id).replicas;
-      const uint32_t little = ring.LoadOf(to.id).replicas;
+      const uint32_t much = loads[from.id].replicas;
+      const uint32_t little = loads[to.id].replicas;
       if (much < little + 2) continue;
       if (ZoneOf(from) == ZoneOf(to)) return false;
       for (uint32_t p = 0; p < ring.partitions(); ++p) {
@@ -74,12 +76,13 @@ void CheckPromises(const Ring& ring, const std::vector<RingMember>& members) {
   RC_ASSERT(SpreadsZonesEvenly(ring, members));
   RC_ASSERT(SharesAreFair(ring, members));
   if (HoldsEqually(ring, members)) RC_ASSERT(OwnsEqually(ring, members));
+  auto loads = LoadsOf(ring);
   for (const RingMember& member : members) {
-    const uint64_t owned = ring.LoadOf(member.id).owned;
+    const uint64_t owned = loads[member.id].owned;
     RC_ASSERT(owned * members.size() < ring.partitions() + 2 * members.size());
   }
   if (ring.partitions() < 100 * members.size()) return;
-  RC_ASSERT(ring.FullestByOwned(members.size()).IsAtMost(101, 100));
+  RC_ASSERT(IsAtMost(FullestByOwned(ring, members.size()), 101, 100));
 }
 
 std::vector<RingMember> Shuffled(std::vector<RingMember> members, uint64_t seed) {
@@ -108,7 +111,7 @@ RC_GTEST_PROP(PlacePropertyTest, NodesOfTheirOwnZonesHoldEqually, ()) {
   const Ring ring = Place(cluster.members, cluster.partitions, cluster.replication);
   RC_ASSERT(HoldsEqually(ring, cluster.members));
   if (cluster.partitions < 100 * cluster.members.size()) return;
-  RC_ASSERT(ring.FullestByReplicas(cluster.members.size()).IsAtMost(101, 100));
+  RC_ASSERT(IsAtMost(ring.FullestByReplicas(cluster.members.size()), 101, 100));
 }
 
 RC_GTEST_PROP(RebalancePropertyTest, ChainsOfChangesKeepEveryPromise, ()) {
@@ -176,7 +179,7 @@ RC_GTEST_PROP(RebalancePropertyTest, DeathNeverPilesUpOnOneNode, ()) {
     members = DrawChange(members, 0);
     if (members.size() < 3) return;
     ring = Rebalance(ring, members, 3);
-    RC_ASSERT(FullestAfterADeath(ring, members).IsAtMost(110, 100));
+    RC_ASSERT(IsAtMost(FullestAfterADeath(ring, members), 110, 100));
   }
 }
 

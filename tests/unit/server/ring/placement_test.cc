@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "tests/support/ring_measures.h"
 #include "tests/unit/server/ring/topologies.h"
 
 namespace kvd::ring {
@@ -33,8 +34,8 @@ TEST(PlaceTest, CountsAreExact) {
 TEST(PlaceTest, HundredPartitionsPerNodeAreWithinOnePercent) {
   for (const uint32_t nodes : {3U, 5U, 7U, 10U, 40U}) {
     const Ring ring = Place(Nodes(nodes), 4096, 3);
-    EXPECT_TRUE(ring.FullestByReplicas(nodes).IsAtMost(101, 100)) << nodes;
-    EXPECT_TRUE(ring.FullestByOwned(nodes).IsAtMost(101, 100)) << nodes;
+    EXPECT_TRUE(IsAtMost(ring.FullestByReplicas(nodes), 101, 100)) << nodes;
+    EXPECT_TRUE(IsAtMost(FullestByOwned(ring, nodes), 101, 100)) << nodes;
   }
 }
 
@@ -60,7 +61,7 @@ TEST(PlaceTest, SeparationWinsOverBalanceInUnequalZones) {
   const std::vector<RingMember> members = Zones({1, 2, 3});
   const Ring ring = Place(members, kPartitions, 3);
   std::vector<uint32_t> held;
-  for (const RingMember& member : members) held.push_back(ring.LoadOf(member.id).replicas);
+  for (const RingMember& member : members) held.push_back(LoadsOf(ring)[member.id].replicas);
   EXPECT_THAT(held, ElementsAre(256, 128, 128, 86, 85, 85));
   EXPECT_TRUE(OwnsEqually(ring, members));  // Owners are even all the same.
 }
@@ -70,7 +71,7 @@ TEST(PlaceTest, ZonesFillLikeConnectedVessels) {
   const std::vector<RingMember> members = Zones({1, 1, 2, 6});
   const Ring ring = Place(members, kPartitions, 3);
   std::vector<uint32_t> held;
-  for (const RingMember& member : members) held.push_back(ring.LoadOf(member.id).replicas);
+  for (const RingMember& member : members) held.push_back(LoadsOf(ring)[member.id].replicas);
   EXPECT_THAT(held, ElementsAre(128, 128, 128, 128, 43, 43, 43, 43, 42, 42));
 }
 
@@ -84,7 +85,7 @@ TEST(PlaceTest, TwoZonesHoldTwoAndOne) {
 TEST(PlaceTest, DeathOfAnyNodeLeavesTheSurvivorsBalanced) {
   for (uint32_t nodes = 3; nodes <= 9; ++nodes) {
     const Ring ring = Place(Nodes(nodes), kPartitions, 3);
-    EXPECT_TRUE(FullestAfterADeath(ring, Nodes(nodes)).IsAtMost(105, 100)) << nodes;
+    EXPECT_TRUE(IsAtMost(FullestAfterADeath(ring, Nodes(nodes)), 105, 100)) << nodes;
   }
 }
 
@@ -116,12 +117,13 @@ TEST(RebalanceTest, AddingANodeMovesOnlyItsOwnPartitions) {
     if (!move.added.empty()) {
       EXPECT_THAT(move.added, ElementsAre(NodeId{6}));
     }
-    if (move.owner) {
-      EXPECT_EQ(move.owner->to, NodeId{6});
-    }
   }
   EXPECT_EQ(Count(moves).added, 128U);
-  EXPECT_EQ(Count(moves).owners, 42U);
+  for (uint32_t p = 0; p < kPartitions; ++p) {
+    EXPECT_THAT(after.Owner(PartitionId{p}),
+                ::testing::AnyOf(before.Owner(PartitionId{p}), NodeId{6}));
+  }
+  EXPECT_EQ(LoadsOf(after).at(NodeId{6}).owned, 42U);
 }
 
 TEST(RebalanceTest, LosingANodeMovesOnlyItsCopies) {
@@ -139,7 +141,12 @@ TEST(RebalanceTest, ReplacementTakesThePlaceOfTheDead) {
   std::vector<RingMember> members = Zones({2, 2, 2});
   const Ring before = Place(members, kPartitions, 3);
   members[3].id = NodeId{7};
-  const std::vector<Move> moves = Moves(before, Rebalance(before, members, 3));
+  const Ring after = Rebalance(before, members, 3);
+  for (uint32_t p = 0; p < kPartitions; ++p) {
+    if (Holds(before, PartitionId{p}, NodeId{4})) continue;
+    EXPECT_EQ(after.Owner(PartitionId{p}), before.Owner(PartitionId{p}));
+  }
+  const std::vector<Move> moves = Moves(before, after);
   for (const Move& move : moves) {
     EXPECT_THAT(move.removed, ElementsAre(NodeId{4}));
     EXPECT_THAT(move.added, ElementsAre(NodeId{7}));

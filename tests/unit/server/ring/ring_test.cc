@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "tests/support/ring_measures.h"
 #include "tests/unit/server/ring/topologies.h"
 
 namespace kvd::ring {
@@ -23,26 +24,18 @@ TEST(RingTest, KeepsTheOrderOfReplicas) {
   EXPECT_EQ(ring.replication(), 2U);
   EXPECT_THAT(ring.Replicas(PartitionId{2}), ElementsAre(kN3, kN1));
   EXPECT_EQ(ring.Owner(PartitionId{2}), kN3);
-  EXPECT_TRUE(ring.Holds(PartitionId{2}, kN1));
-  EXPECT_FALSE(ring.Holds(PartitionId{2}, kN2));
-}
-
-TEST(RingTest, CountsWhatEveryNodeOwnsAndHolds) {
-  const Ring ring = *Ring::FromLists(kLists);
-  EXPECT_EQ(ring.LoadOf(kN1), (RingLoad{.owned = 2, .replicas = 3}));
-  EXPECT_EQ(ring.LoadOf(kN2), (RingLoad{.owned = 1, .replicas = 2}));
-  EXPECT_EQ(ring.LoadOf(kN3), (RingLoad{.owned = 1, .replicas = 3}));
-  EXPECT_EQ(ring.LoadOf(NodeId{9}), RingLoad{});
+  EXPECT_TRUE(Holds(ring, PartitionId{2}, kN1));
+  EXPECT_FALSE(Holds(ring, PartitionId{2}, kN2));
 }
 
 TEST(RingTest, FullestOverMeanIsExact) {
   const Ring ring = *Ring::FromLists(kLists);
   const Ratio replicas = ring.FullestByReplicas(3);  // 3 over 8/3.
-  EXPECT_TRUE(replicas.IsAtMost(9, 8));
-  EXPECT_FALSE(replicas.IsAtMost(8999, 8000));
-  const Ratio owned = ring.FullestByOwned(4);  // 2 over 4/4: a fourth member holds nothing.
-  EXPECT_TRUE(owned.IsAtMost(2, 1));
-  EXPECT_FALSE(owned.IsAtMost(199, 100));
+  EXPECT_TRUE(IsAtMost(replicas, 9, 8));
+  EXPECT_FALSE(IsAtMost(replicas, 8999, 8000));
+  const Ratio owned = FullestByOwned(ring, 4);  // 2 over 4/4: a fourth member holds nothing.
+  EXPECT_TRUE(IsAtMost(owned, 2, 1));
+  EXPECT_FALSE(IsAtMost(owned, 199, 100));
 }
 
 TEST(RingTest, RingsAreEqualIfEveryListIs) {

@@ -11,6 +11,7 @@
 
 #include "server/ring/moves.h"
 #include "server/ring/placement.h"
+#include "tests/support/ring_measures.h"
 
 namespace kvd::ring {
 
@@ -53,7 +54,7 @@ inline std::map<std::string, uint32_t> ReplicasByZone(const Ring& ring, Partitio
                                                       const std::vector<RingMember>& members) {
   std::map<std::string, uint32_t> replicas;
   for (const RingMember& member : members) {
-    replicas[ZoneOf(member)] += ring.Holds(partition, member.id) ? 1 : 0;
+    replicas[ZoneOf(member)] += Holds(ring, partition, member.id) ? 1 : 0;
   }
   return replicas;
 }
@@ -77,8 +78,9 @@ inline bool SpreadsZonesEvenly(const Ring& ring, const std::vector<RingMember>& 
 inline bool HoldsEqually(const Ring& ring, const std::vector<RingMember>& members) {
   const uint64_t total = uint64_t{ring.partitions()} * ring.replication();
   const uint64_t share = total / members.size();
+  auto loads = LoadsOf(ring);
   return std::all_of(members.begin(), members.end(), [&](const RingMember& member) {
-    const uint64_t held = ring.LoadOf(member.id).replicas;
+    const uint64_t held = loads[member.id].replicas;
     return held == share || held == share + (total % members.size() == 0 ? 0 : 1);
   });
 }
@@ -86,8 +88,9 @@ inline bool HoldsEqually(const Ring& ring, const std::vector<RingMember>& member
 // True if all members own equally many partitions, to within one.
 inline bool OwnsEqually(const Ring& ring, const std::vector<RingMember>& members) {
   const uint64_t share = ring.partitions() / members.size();
+  auto loads = LoadsOf(ring);
   return std::all_of(members.begin(), members.end(), [&](const RingMember& member) {
-    const uint64_t owned = ring.LoadOf(member.id).owned;
+    const uint64_t owned = loads[member.id].owned;
     return owned == share || owned == share + (ring.partitions() % members.size() == 0 ? 0 : 1);
   });
 }

@@ -10,6 +10,7 @@
 #include "common/random.h"
 #include "server/ring/moves.h"
 #include "server/topology/desired_placement.h"
+#include "tests/support/ring_measures.h"
 #include "tests/unit/server/topology/world.h"
 
 namespace kvd::topology {
@@ -142,8 +143,8 @@ RC_GTEST_PROP(DecisionPropertyTest, FewCopiesMoveAndTheRingIsEven, (uint64_t see
     const auto members = Placeable(next);
     const uint64_t minimum = ring::MinimumMoves(RingOf(topology), members, next.replication);
     RC_ASSERT(next.jobs.back().copies_to_add * 10 <= minimum * 11);
-    RC_ASSERT(RingOf(next).FullestByReplicas(members.size()).IsAtMost(101, 100));
-    RC_ASSERT(RingOf(next).FullestByOwned(members.size()).IsAtMost(101, 100));
+    RC_ASSERT(ring::IsAtMost(RingOf(next).FullestByReplicas(members.size()), 101, 100));
+    RC_ASSERT(ring::IsAtMost(ring::FullestByOwned(RingOf(next), members.size()), 101, 100));
     topology = next;
   }
 }

@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "tests/support/ring_measures.h"
 #include "tests/unit/server/topology/world.h"
 
 namespace kvd::topology {
@@ -34,9 +35,8 @@ TEST(PlanTest, BalanceIsToldBeforeAndAfter) {
   const Plan plan = PlanOf(FoundedBy(3), AddMembers{{CardOf(4)}, "ops"});
   EXPECT_EQ(plan.loads_before.at(NodeId{1}).replicas, 16U);
   EXPECT_EQ(plan.loads_after.at(NodeId{1}), (ring::RingLoad{.owned = 4, .replicas = 12}));
-  EXPECT_TRUE(plan.balance_after.replicas.IsAtMost(1, 1));
-  EXPECT_TRUE(plan.balance_after.owned.IsAtMost(1, 1));
-  EXPECT_FALSE(plan.balance_before.owned.IsAtMost(1, 1));  // 16 on 3.
+  EXPECT_TRUE(ring::IsAtMost(plan.fullest_after, 1, 1));
+  EXPECT_TRUE(ring::IsAtMost(plan.fullest_before, 1, 1));
 }
 
 TEST(PlanTest, AdditionalCopiesAreTakenFromNobody) {
