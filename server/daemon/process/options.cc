@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdlib>
+#include <cstring>
 #include <sstream>
 #include <utility>
 #include <vector>
@@ -67,53 +68,44 @@ struct Texts {
   std::string print_config, join, check_access, key;
   bool check_config = false;
   bool dev = false;
-  int nodes = 1;
-  bool stay = false;
-  bool background = false;
-  bool stop = false;
   std::string pid_file, log_file;
 };
 
 // A setting that has both a flag and an environment variable.
 struct Setting {
   const char* flags;
-  const char* flag;
   const char* variable;
   Typed Texts::*text;
   const char* placeholder;
   const char* help;
 };
 constexpr std::array<Setting, 10> kSettings = {{
-    {"-c,--config", "--config", "KVD_CONFIG", &Texts::config, "FILE",
+    {"-c,--config", "KVD_CONFIG", &Texts::config, "FILE",
      "The cluster file (default: cluster.yaml, then /etc/kvd/cluster.yaml)"},
-    {"-n,--node", "--node", "KVD_NODE", &Texts::node, "NAME", "Which node of the file this is"},
-    {"-d,--data-dir", "--data-dir", "KVD_DATA_DIR", &Texts::data_dir, "DIR",
-     "Where this node keeps its data"},
-    {"--listen", "--listen", "KVD_LISTEN", &Texts::listen, "ADDR", "Bind here for clients"},
-    {"--peer-listen", "--peer-listen", "KVD_PEER_LISTEN", &Texts::peer_listen, "ADDR",
-     "Bind here for peers"},
-    {"--http-listen", "--http-listen", "KVD_HTTP_LISTEN", &Texts::http_listen, "ADDR",
+    {"-n,--node", "KVD_NODE", &Texts::node, "NAME", "Which node of the file this is"},
+    {"-d,--data-dir", "KVD_DATA_DIR", &Texts::data_dir, "DIR", "Where this node keeps its data"},
+    {"--listen", "KVD_LISTEN", &Texts::listen, "ADDR", "Bind here for clients"},
+    {"--peer-listen", "KVD_PEER_LISTEN", &Texts::peer_listen, "ADDR", "Bind here for peers"},
+    {"--http-listen", "KVD_HTTP_LISTEN", &Texts::http_listen, "ADDR",
      "Bind here for metrics and health; \"\" turns it off"},
-    {"--resp-listen", "--resp-listen", "KVD_RESP_LISTEN", &Texts::resp_listen, "ADDR",
+    {"--resp-listen", "KVD_RESP_LISTEN", &Texts::resp_listen, "ADDR",
      "Bind here for Redis clients; \"\" turns it off"},
-    {"--log-level", "--log-level", "KVD_LOG_LEVEL", &Texts::log_level, "LEVEL",
+    {"--log-level", "KVD_LOG_LEVEL", &Texts::log_level, "LEVEL",
      "trace, debug, info, warn or error"},
-    {"--log-format", "--log-format", "KVD_LOG_FORMAT", &Texts::log_format, "FORMAT",
-     "text, json, journal or auto"},
-    {"--max-feature-level", "--max-feature-level", "KVD_MAX_FEATURE_LEVEL",
-     &Texts::max_feature_level, "N",
+    {"--log-format", "KVD_LOG_FORMAT", &Texts::log_format, "FORMAT", "text, json, journal or auto"},
+    {"--max-feature-level", "KVD_MAX_FEATURE_LEVEL", &Texts::max_feature_level, "N",
      "Hold an upgrade open: the cluster does not rise above this feature level"},
 }};
 
-void Describe(CLI::App& app, Texts& texts) {
+void Describe(CLI::App& app, Texts& texts, NodeCommandLine& line) {
   app.footer(std::string(kFooter));
   app.set_version_flag("-V,--version", "kvd " + version::VersionAndCommit());
   for (const Setting& each : kSettings) {
     app.add_option(each.flags, (texts.*each.text).text, each.help)->option_text(each.placeholder);
   }
-  app.add_flag("--background", texts.background,
+  app.add_flag("--background", line.in_background,
                "Return when the node serves, or with its error and exit code");
-  app.add_flag("--stop", texts.stop,
+  app.add_flag("--stop", line.stops,
                "Stop the node that the same options have started, and wait for its end");
   app.add_option("--pid-file", texts.pid_file,
                  "With --background or --stop (default: ~/.local/state/kvd/NODE-PORT.pid)")
@@ -127,7 +119,7 @@ void Describe(CLI::App& app, Texts& texts) {
          "Blank node: ask the cluster of the nodes at these peer addresses to take this one "
          "in; never found one")
       ->option_text("HOST:PORT[,..]");
-  app.add_flag("--stay", texts.stay,
+  app.add_flag("--stay", line.stays,
                "For Kubernetes: a node that left waits to be stopped, and joins anew when started "
                "again");
   app.add_flag("--check-config", texts.check_config,
@@ -148,7 +140,7 @@ void Describe(CLI::App& app, Texts& texts) {
       ->default_str("effective")
       ->check(CLI::IsMember({"effective", "sample"}));
   auto* dev = app.add_flag("--dev", texts.dev, "Try kvd: no file, loopback, temporary data");
-  app.add_option("--nodes", texts.nodes, "With --dev: how many nodes")
+  app.add_option("--nodes", line.dev_nodes, "With --dev: how many nodes")
       ->needs(dev)
       ->check(CLI::Range(1, 7))
       ->option_text("N");
@@ -158,8 +150,9 @@ void Describe(CLI::App& app, Texts& texts) {
 void FindSources(const CLI::App& app, Texts& texts) {
   for (const Setting& each : kSettings) {
     Typed& typed = texts.*each.text;
-    if (app.count(each.flag) > 0) {
-      typed.source = each.flag;
+    const char* flag = std::strstr(each.flags, "--");
+    if (app.count(flag) > 0) {
+      typed.source = flag;
       typed.is_flag = true;
       continue;
     }
@@ -264,11 +257,10 @@ std::optional<std::string> ContradictsDev(const Texts& texts, const NodeCommandL
       kDevPortStep, texts.listen.source, listen->ToString());
 }
 
-// Reads --background, --stop, --pid-file and --log-file. Returns the first error, if any.
+// Reads --pid-file and --log-file, and checks --background and --stop. Returns the first error, if
+// any.
 std::optional<std::string> ReadBackground(const CLI::App& app, const Texts& texts,
                                           NodeCommandLine& line) {
-  line.in_background = texts.background;
-  line.stops = texts.stop;
   if (app.count("--pid-file") > 0) line.pid_file = texts.pid_file;
   if (app.count("--log-file") > 0) line.log_file = texts.log_file;
   const bool is_of_background = line.in_background || line.stops;
@@ -310,7 +302,8 @@ Ended UsageError(const std::string& message) {
 std::variant<NodeCommandLine, Ended> ParseCommandLine(int argc, const char* const* argv) {
   CLI::App app(std::string(kDescription), "kvd");
   Texts texts;
-  Describe(app, texts);
+  NodeCommandLine line;
+  Describe(app, texts, line);
   try {
     app.parse(argc, argv);
   } catch (const CLI::CallForHelp&) {
@@ -322,7 +315,6 @@ std::variant<NodeCommandLine, Ended> ParseCommandLine(int argc, const char* cons
     return UsageError(error.what() + AdviceOn(app.remaining()));
   }
   FindSources(app, texts);
-  NodeCommandLine line;
   using Action = NodeCommandLine::Action;
   if (texts.check_config) line.action = Action::kCheckConfig;
   if (app.count("--check-access") > 0) {
@@ -334,8 +326,6 @@ std::variant<NodeCommandLine, Ended> ParseCommandLine(int argc, const char* cons
   if (app.count("--print-config") > 0) {
     line.action = texts.print_config == "sample" ? Action::kPrintSample : Action::kPrintEffective;
   }
-  line.dev_nodes = texts.nodes;
-  line.stays = texts.stay;
   if (texts.config.given()) line.config_path = texts.config.text;
   if (texts.node.given()) {
     (texts.node.is_flag ? line.node_flag : line.node_environment) = texts.node.text;
@@ -358,7 +348,8 @@ std::variant<NodeCommandLine, Ended> ParseCommandLine(int argc, const char* cons
 std::vector<OptionText> OptionHelp() {
   CLI::App app;
   Texts texts;
-  Describe(app, texts);
+  NodeCommandLine line;
+  Describe(app, texts, line);
   return OptionsOf(app);
 }
 
