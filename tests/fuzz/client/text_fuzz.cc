@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "client/files/file.h"
 #include "client/formats/encoding.h"
 #include "client/kvctl/cli/contexts.h"
 #include "client/kvctl/cli/ttl.h"
@@ -42,7 +43,7 @@ void TryRequestId(std::string_view text) {
 
 void TryContexts(std::string_view text) {
   static const std::string kFile = "/dev/shm/kvd_contexts_" + std::to_string(getpid());
-  KVD_CHECK(WriteFile(kFile, text).ok(), kFile);
+  KVD_CHECK(files::WriteFile(kFile, text).ok(), kFile);
   const auto contexts = LoadContexts(kFile);
   if (contexts.ok()) {
     KVD_CHECK(SaveContexts(kFile, *contexts).ok(), Quoted(text));
