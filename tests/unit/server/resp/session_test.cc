@@ -313,7 +313,7 @@ TEST_F(UsersTest, NothingWorksWithoutThePasswordAndThreeGuessesEndTheConnection)
             "Authentication required.");
   EXPECT_THAT(Say("HELLO 3"), StartsWith("-NOAUTH"));
   EXPECT_THAT(Say("AUTH test\nAUTH billing x\nHELLO 3 AUTH billing y\nAUTH billing test"),
-              EndsWith("pair"));
+              EndsWith("pair or user is disabled."));
   EXPECT_TRUE(session_.is_over());
   EXPECT_THAT(Say(Connect(), "*2\n$4\nAUTH\r\n$20000"), HasSubstr("a request may have 16 KiB"));
 }
