@@ -2,8 +2,7 @@
 //
 //   part   format u8 | number u64 | stamp u64 | body
 //   body   content u8 | level u8 | the records of a leaf, or for each child: link | separator
-//   link   number | stamp u64 | count | bytes, or to a split leaf: number | stamp | 0 | piece |
-//   bytes
+//   link   number | stamp u64 | count, or for a split leaf 0 and the size of a piece | bytes
 //
 // The other numbers of a link, and the length before a separator, are varints. Nothing depends on
 // the key's name or version, so tools copy parts as they are.

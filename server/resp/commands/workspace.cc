@@ -153,12 +153,6 @@ Value* Workspace::ValueIn(Slot* slot) {
   return slot != nullptr && slot->exists() && slot->value().is_set() ? &slot->value() : nullptr;
 }
 
-const std::string* Workspace::BytesIn(Value* value) {
-  if (value == nullptr) return nullptr;
-  Spend(value->size());
-  return failure_ ? nullptr : &value->Bytes();
-}
-
 bool Workspace::Exists(std::string_view key) {
   const Slot* slot = Use(key, Extent::kHead);
   return slot != nullptr && slot->exists();
@@ -200,9 +194,8 @@ Workspace::FoundString Workspace::FindString(std::string_view key) {
   Value* value = ValueIn(slot);
   if (value == nullptr) return {};
   if (value->type() == CollectionType::kString) return {.pieces = CollectionIn(*slot)};
-  if (!value->is_string()) Fail(WrongType().text);
-  const std::string* bytes = failure_ ? nullptr : BytesIn(value);
-  return bytes != nullptr ? FoundString{*bytes} : FoundString();
+  value->is_string() ? Spend(value->size()) : Fail(WrongType().text);
+  return failure_ ? FoundString() : FoundString{value->Bytes()};
 }
 
 std::optional<Collection> Workspace::CollectionIn(Slot& slot) {
@@ -243,10 +236,10 @@ Value Workspace::CopyOf(std::string_view key) {
   Value* value = ValueIn(slot);
   if (value == nullptr) return {};
   if (!value->is_paged()) {
-    const bool fits = value->size() <= around_.max_value_bytes ||
-                      FailAsTooLarge("string exceeds maximum allowed size:", value->size(),
-                                     /*is_large=*/false, "");
-    return fits && BytesIn(value) ? value->Encoded() : Value();
+    if (value->size() > around_.max_value_bytes)
+      FailAsTooLarge("string exceeds maximum allowed size:", value->size(), /*is_large=*/false, "");
+    Spend(value->size());
+    return failure_ ? Value() : value->Encoded();
   }
   const auto source = CollectionIn(*slot);
   if (!source) return {};
@@ -384,8 +377,7 @@ void Workspace::Publish(Message message) {
 void Workspace::Log(LogLevel level, std::string text) {
   constexpr size_t kMaxLineBytes = 1000;
   if (effects_.log.size() == kMaxReports) return;
-  if (text.size() > kMaxLineBytes) text = text.substr(0, kMaxLineBytes);
-  effects_.log.emplace_back(level, std::move(text));
+  effects_.log.emplace_back(level, std::move(text).substr(0, kMaxLineBytes));
 }
 
 bool Workspace::Fits(uint64_t value_bytes) {

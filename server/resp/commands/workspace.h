@@ -272,7 +272,6 @@ class Workspace {
   Slot* UseStored(std::string_view key, Extent extent);
 
   [[nodiscard]] static Value* ValueIn(Slot* slot);
-  [[nodiscard]] const std::string* BytesIn(Value* value);
   [[nodiscard]] std::optional<Collection> CollectionIn(Slot& slot);
   [[nodiscard]] bool MayStore(std::string_view key, const Collection& value, bool in_pages);
   bool FailAsTooLarge(std::string_view what, uint64_t bytes, bool is_large, std::string_view rest);

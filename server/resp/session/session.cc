@@ -81,11 +81,10 @@ void Session::OnMalformed(const RequestParser::Malformed& malformed) {
   if (malformed.is_skipped && dialogue_.is_authenticated()) {
     const Settings& settings = commons_.backend.settings();
     const uint64_t most = settings.max_request_bytes();
-    queue_.push_back({dialogue_.Refuse(Reply::Error(
+    return queue_.push_back({dialogue_.Refuse(Reply::Error(
         fmt::format("ERR a request may have {} ({}); not done, send it in parts", FormatBytes(most),
                     most < settings.resp.max_command_bytes ? "limits.max_inflight_bytes"
                                                            : "resp.max_command_bytes")))});
-    return;
   }
   queue_.push_back({Task::Answered(Reply::Error("ERR Protocol error: " + malformed.why))});
   EndInput();
