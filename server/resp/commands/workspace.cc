@@ -313,17 +313,17 @@ void Workspace::PutCollection(std::string_view key, Collection value,
 bool Workspace::MayStore(std::string_view key, const Collection& value, bool in_pages) {
   const uint64_t bytes = in_pages ? value.elements.largest() : value.bytes();
   if (bytes <= around_.max_value_bytes) return true;
-  const bool is_large = in_pages && around_.paging.takes_large_values() &&
-                        value.type() != CollectionType::kSet &&
-                        value.type() != CollectionType::kSortedSet;
+  const bool is_set =
+      value.type() == CollectionType::kSet || value.type() == CollectionType::kSortedSet;
+  const bool is_large = in_pages && !is_set && around_.paging.takes_large_values();
   // Call::Run() has judged each word. This leaves room for the names of fields.
   if (is_large && bytes - around_.max_value_bytes <= around_.paging.max_large_bytes) {
     return Require(Feature::kLargeValues, around_.has_large_values);
   }
-  const char* remedy = in_pages ? "store its data elsewhere"
-                       : around_.paging.is_allowed
-                           ? "remove elements or split it"
-                           : "remove elements or split it, or set limits.large_collections";
+  const char* remedy =
+      in_pages ? (is_set ? "store its data elsewhere" : "raise resp.max_value_bytes")
+      : around_.paging.is_allowed ? "remove elements or split it"
+                                  : "remove elements or split it, or set limits.large_collections";
   const std::string what = fmt::format("{}the {} {} would have", in_pages ? "an element of " : "",
                                        NameOf(value.type()), Cited(key));
   return FailAsTooLarge(what, bytes, is_large, fmt::format("; not written, {}", remedy));
@@ -386,7 +386,10 @@ bool Workspace::Fits(uint64_t value_bytes) {
   if (is_large && value_bytes <= around_.paging.max_large_bytes) {
     return Require(Feature::kLargeValues, around_.has_large_values);
   }
-  return FailAsTooLarge("string exceeds maximum allowed size:", value_bytes, is_large, "");
+  const char* remedy = !around_.paging.is_allowed     ? "; set limits.large_collections for more"
+                       : around_.paging.gives_pages() ? "; raise resp.max_value_bytes"
+                                                      : "";
+  return FailAsTooLarge("string exceeds maximum allowed size:", value_bytes, is_large, remedy);
 }
 
 void Workspace::LeavePort() {

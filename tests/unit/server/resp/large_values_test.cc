@@ -213,7 +213,7 @@ TEST_F(LargeValuesTest, OneSettingBoundsThemAndMembersOfSetsKeepTheirLimit) {
     EXPECT_THAT(Say(write + most + "v"), HasSubstr("(resp.max_value_bytes)")) << write;
     EXPECT_NE(Say(write + most).front(), '-') << write;
   }
-  EXPECT_THAT(Say("APPEND s v\nSTRLEN s"), EndsWith("(resp.max_value_bytes) :50000"));
+  EXPECT_THAT(Say("APPEND s v\nSTRLEN s"), EndsWith("raise resp.max_value_bytes :50000"));
   EXPECT_THAT(Say("SADD set " + large_), HasSubstr("(limits.max_value_bytes)"));
 }
 
@@ -223,7 +223,10 @@ TEST_F(LargeValuesTest, OperatorsKeepTheirBounds) {
     backend_.in_effect.limits.has_max_value_bytes = has_set_limit;
     backend_.allows_parts = has_set_limit;
     for (const std::string write : {"SET s ", "HSET h f "}) {
-      EXPECT_THAT(Say(write + large_), HasSubstr("(limits.max_value_bytes)")) << write;
+      const std::string error = Say(write + large_);
+      EXPECT_THAT(error, HasSubstr("(limits.max_value_bytes)"));
+      EXPECT_THAT(error, HasSubstr(has_set_limit ? "raise resp.max_value_bytes"
+                                                 : "set limits.large_collections"));
     }
   }
 }
