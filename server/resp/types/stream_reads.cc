@@ -112,7 +112,9 @@ Reply XRead(const Words& words, Workspace& keys) {
   return Reply::NullArray();
 }
 
-Reply DeliverNewEntries(ConsumerGroup& group, const XReadOptions& options, Workspace& keys) {
+// Adds to the bytes `taken` by the command. Entries that might make it fail are left to the next.
+Reply DeliverNewEntries(ConsumerGroup& group, const XReadOptions& options, uint64_t& taken,
+                        Workspace& keys) {
   const Sequence& all = group.stream().elements;
   const size_t count = std::clamp<size_t>(group.RoomForPending(options.consumer), 1, options.count);
   const DeliveryLimit limit = group.LimitFor(options.consumer, count, options.streams.size());
@@ -122,6 +124,8 @@ Reply DeliverNewEntries(ConsumerGroup& group, const XReadOptions& options, Works
   while (ranks.size() > 1 && all.BytesWithin(ranks) > limit.bytes) ranks.end -= ranks.size() / 2;
 
   Reply entries = Reply::Array();
+  const uint64_t of_others = std::exchange(taken, taken + all.BytesWithin(ranks));
+  if (of_others > 0 && taken > keys.around().max_work / 8 * 7) return entries;
   for (const auto& [key, fields] : ReadElements(all, ranks, keys)) {
     const StreamId id = StreamId::In(key);
     entries.items.push_back(EntryReply(id, fields, keys));
@@ -176,7 +180,7 @@ Reply XReadGroup(const Words& words, Workspace& keys) {
   if (options.streams.size() > 1) AskForAllGroups(options.streams, name, keys);
   auto next_id = words.end() - std::ssize(options.streams);
   Reply found{.kind = Reply::Kind::kNestedMap};
-  for (const std::string& key : options.streams) {
+  for (uint64_t taken = 0; const std::string& key : options.streams) {
     ConsumerGroup group(key, name, keys);
     if (!group.exists()) return NoGroupToRead(key, name, keys);
     const std::string& id = *next_id++;
@@ -185,7 +189,7 @@ Reply XReadGroup(const Words& words, Workspace& keys) {
           "ERR The $ ID is meaningless in the context of XREADGROUP: give > for new entries, or an "
           "ID for this consumer's pending ones");
     }
-    Reply entries = id == ">" ? DeliverNewEntries(group, options, keys)
+    Reply entries = id == ">" ? DeliverNewEntries(group, options, taken, keys)
                               : DeliverHistory(group, ReadStreamId(id, keys), options, keys);
     if (id == ">" && entries.items.empty()) continue;
     group.Save();

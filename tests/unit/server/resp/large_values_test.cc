@@ -199,6 +199,17 @@ TEST_F(LargeValuesTest, TrimOfManyLargeElementsIsSweptInSeveralCommits) {
   EXPECT_LT(backend_.parts.at("l").size(), 50U);
 }
 
+TEST_F(LargeValuesTest, ConsumerOfSeveralStreamsGetsTheirLargeEntriesInTurn) {
+  backend_.in_effect.resp.max_command_bytes = 70'000;
+  backend_.page_cache().SetCapacity(config::kMiB);  // Wrong guesses would fill so low a limit.
+  for (const std::string key : {"a", "b", "c", "d"}) {
+    Say("XADD " + key + " 1-1 f " + large_ + "\nXGROUP CREATE " + key + " g 0");
+  }
+  const std::string read = "XREADGROUP GROUP g c COUNT 1 STREAMS a b c d > > > >";
+  EXPECT_THAT(Say(read).substr(0, 200), StartsWith("*3 *2 $1 a "));
+  EXPECT_THAT(Say(read).substr(0, 200), StartsWith("*1 *2 $1 d "));
+}
+
 TEST_F(LargeValuesTest, MissingPieceIsDamageAndNoShorterValue) {
   Say("SET s " + large_ + "\nHSET h f " + large_);
   for (const char* key : {"s", "h"}) backend_.parts.at(key).erase(3);
