@@ -91,11 +91,13 @@ bool Round::WaitForLargeWrite(Duration pause) {
 }
 
 // A crowd that reads large values would otherwise make the port close connections. Clients that
-// never read must still be closed, so the wait ends.
+// never read must still be closed, so the wait ends. Other rounds may end first, hence the margin.
 bool Round::WaitForUnreadReplies() {
+  if (table_.pages() != nullptr) page_bytes_ = std::max(page_bytes_, table_.pages()->footprint());
+  if (page_bytes_ <= node::kMaxReadBytes / 4) return false;
   const Instant now = backend_.Now();
-  const bool has_room =
-      context_.held_by_clients <= backend_.settings().limits.max_inflight_bytes / 2;
+  const uint64_t budget = backend_.settings().limits.max_inflight_bytes;
+  const bool has_room = context_.held_by_clients + std::min(3 * page_bytes_, budget / 2) <= budget;
   if (has_room || now >= began_ + kRetryTimeout) return false;
   context_.memory.Release(share_);
   give_up_at_ = std::max(give_up_at_, now + kRetryTimeout);
@@ -133,9 +135,8 @@ bool Round::MayGoOn() {
                                       FormatBytes(limit))});
     return false;
   }
-  const uint64_t page_bytes = table_.pages() != nullptr ? table_.pages()->footprint() : 0;
-  if (page_bytes > node::kMaxReadBytes / 4 && WaitForUnreadReplies()) return false;
-  if (page_bytes >= node::kMaxReadBytes && (plan_.flags() & kWrites) != 0) AllowTimeFor(bytes);
+  if (WaitForUnreadReplies()) return false;
+  if (page_bytes_ >= node::kMaxReadBytes && (plan_.flags() & kWrites) != 0) AllowTimeFor(bytes);
   if (backend_.Now() >= give_up_at_) {
     OnRefused(TimedOut("the command kept finding new or changed keys"));
     return false;
@@ -204,6 +205,7 @@ void Round::OnRefused(const Refusal& refusal) {
 }
 
 void Round::Deliver() {
+  if (page_bytes_ > node::kMaxReadBytes / 4) context_.held_by_clients += page_bytes_;
   reservation_.Release();
   context_.counts.undone_scripts += attempt_->pass->effects.undone_scripts;
   LogEffects(attempt_->pass->effects, backend_);

@@ -165,7 +165,8 @@ class Round : public std::enable_shared_from_this<Round> {
   Staging staging_{backend_, table_, reader_, reservation_};
   ChangedPages changed_pages_;  // Only if the round does not write.
   MemoryPool::Share share_;
-  size_t most_tasks_;  // That a pass runs.
+  size_t most_tasks_;        // That a pass runs.
+  uint64_t page_bytes_ = 0;  // The most of any attempt, which stands for the size of replies.
   uint32_t passes_ = 0;
   uint32_t page_reads_ = 0;
   uint32_t conflicts_ = 0;

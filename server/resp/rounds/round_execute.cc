@@ -277,6 +277,7 @@ bool Round::DropAbandoned() {
 void Round::Conclude() {
   KVD_CHECK(attempt_->pass && reader_.is_done() && !table_.lacks_pages(),
             "a pass counts only if all that it used was read");
+  if (WaitForUnreadReplies()) return;  // Pages of the cache have passed no other check.
   if (DropAbandoned()) return RunPass();
   for (const auto& [key, slot] : table_.slots()) {
     if (ValueCache::IsWorthKeeping(slot.stored)) context_.cache.Put(key, slot.version, slot.stored);

@@ -261,6 +261,26 @@ TEST_F(LargeValuesTest, RefusedDraftLeavesTheOldValue) {
   EXPECT_TRUE(Say("GET s") == "$20000 " + large_);
 }
 
+TEST_F(LargeValuesTest, LargeReadsWaitOnlyIfUnreadRepliesLeaveThemNoRoom) {
+  constexpr uint64_t kMiB = config::kMiB;
+  backend_.in_effect.limits = {.max_inflight_bytes = 64 * kMiB};
+  backend_.in_effect.resp.max_value_bytes.reset();
+  backend_.page_cache().SetCapacity(64 * kMiB);
+  Say("SETRANGE s 6000000 v\nGET s");
+  commons_.scheduler.SetHeldByClients(42 * kMiB);
+  Session& second = Connect();
+  for (Session* reader : {&session_, &second}) Send(*reader, "GET s");
+  const Instant began = backend_.Now();
+  while (backend_.Now() < began + std::chrono::seconds(1) && backend_.Step(Duration::max())) {
+    for (Session* reader : {&session_, &second}) reader->Advance();
+  }
+  EXPECT_EQ((Heard(session_).size() + Heard(second).size()) / 6'000'000, 1U);
+
+  commons_.scheduler.SetHeldByClients(0);
+  Settle();
+  EXPECT_EQ((Heard(session_).size() + Heard(second).size()) / 6'000'000, 1U);
+}
+
 TEST_F(LargeValuesTest, TooLargeRequestIsSkippedAndFailsItsMulti) {
   backend_.in_effect.limits.max_inflight_bytes = 16U << 20U;
   const std::string request = "MULTI\r\n" + SetOf(9U << 20U) + "EXEC\r\nPING\r\n";
