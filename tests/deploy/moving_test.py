@@ -225,6 +225,7 @@ class MovingTest(RedisCase):
         self.assertEqual((left_out.returncode, len(left_out.stdout.splitlines())), (3, 1))
         self.assertCountEqual(re.findall(r'"(.*)"', left_out.stderr),
                               ["kvd-025eb52877d4:1:k", "set", "marked\\x1b", "long", "wide"])
+        self.assertRegex(left_out.stderr, '"long".* use kvd-redis-copy')
 
         self.call(*self.redis, "config", "set", "requirepass", "secret")
         self.assertEqual(self.from_redis().returncode, 1)
