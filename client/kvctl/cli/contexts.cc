@@ -41,12 +41,10 @@ std::optional<Contexts> Parse(const std::string& text) {
   return contexts;
 }
 
-// The path of kvctl's `file` by the XDG Base Directory Specification, which ignores a relative
-// `variable`. Empty if no folder is set.
-std::string FileAt(const Variables& environment, std::string_view variable,
+// The path of kvctl's `file` by the XDG Base Directory Specification; empty if no folder is set.
+std::string FileAt(const Variables& environment, const std::string& folder,
                    std::string_view in_home, std::string_view file) {
-  const std::string folder = environment(variable).value_or("");
-  if (folder.starts_with('/')) return fmt::format("{}/kvctl/{}", folder, file);
+  if (!folder.empty()) return fmt::format("{}/kvctl/{}", folder, file);
   const std::string home = environment("HOME").value_or("");
   return home.empty() ? "" : fmt::format("{}/{}/kvctl/{}", home, in_home, file);
 }
@@ -54,11 +52,14 @@ std::string FileAt(const Variables& environment, std::string_view variable,
 }  // namespace
 
 std::string ContextsFile(const Variables& environment) {
-  return FileAt(environment, "XDG_CONFIG_HOME", ".config", "contexts.json");
+  // A relative folder counts too, or a script that names one would use the user's current context.
+  const std::string folder = environment("XDG_CONFIG_HOME").value_or("");
+  return FileAt(environment, folder, ".config", "contexts.json");
 }
 
 std::string HistoryFile(const Variables& environment) {
-  return FileAt(environment, "XDG_STATE_HOME", ".local/state", "history");
+  const std::string folder = environment("XDG_STATE_HOME").value_or("");
+  return FileAt(environment, folder.starts_with('/') ? folder : "", ".local/state", "history");
 }
 
 StatusOr<Contexts> LoadContexts(const std::string& file) {
@@ -74,9 +75,8 @@ StatusOr<Contexts> LoadContexts(const std::string& file) {
 
 Status SaveContexts(const std::string& file, const Contexts& contexts) {
   KVD_RETURN_IF_ERROR(files::MakeFolders(std::filesystem::path(file).parent_path()));
-  const nlohmann::ordered_json object = {{"contexts", contexts.saved},
-                                         {"current", contexts.current}};
-  return files::ReplaceFile(file, object.dump(2) + "\n", files::Readers::kByUmask,
+  const nlohmann::ordered_json all = {{"contexts", contexts.saved}, {"current", contexts.current}};
+  return files::ReplaceFile(file, all.dump(2) + "\n", files::Readers::kByUmask,
                             fmt::format(".new.{}", getpid()));
 }
 

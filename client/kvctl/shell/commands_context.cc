@@ -158,7 +158,7 @@ Result<> Context(Session& session, const CommandLine& line) {
   if (file.empty()) {
     return Failure{.exit_code = ExitCode::kError,
                    .reason = "LOCAL_FILE",
-                   .message = "nowhere to save contexts: set HOME or an absolute XDG_CONFIG_HOME"};
+                   .message = "nowhere to save contexts: set HOME or XDG_CONFIG_HOME"};
   }
   auto contexts = LoadContexts(file);
   if (!contexts.ok()) return LocalFailure(contexts.status());

@@ -134,11 +134,12 @@ TEST_F(RunContextTest, KeptTlsFilesGiveWayToPlaintextOffLoopbackOnlyIfThatIsAllo
   Out({"--context", "p", "--insecure", "ping"});
 }
 
-TEST_F(RunContextTest, ARelativeXdgFolderIsIgnored) {
+TEST_F(RunContextTest, ARelativeXdgFolderCountsForContextsButNotForState) {
   const auto with = [](const std::string& folder) -> Variables {
     return [=](std::string_view name) { return name == "HOME" ? "/ann" : folder; };
   };
-  EXPECT_EQ(ContextsFile(with("here")), "/ann/.config/kvctl/contexts.json");
+  EXPECT_EQ(ContextsFile(with("here")), "here/kvctl/contexts.json");
+  EXPECT_EQ(ContextsFile(with("")), "/ann/.config/kvctl/contexts.json");
   EXPECT_EQ(HistoryFile(with("~/state")), "/ann/.local/state/kvctl/history");
   EXPECT_EQ(HistoryFile(with("/state")), "/state/kvctl/history");
 }
