@@ -244,7 +244,11 @@ class UpgradeTest(Case):
         sh(self.upgrade("settings.limits.max_value_bytes=2000000"))
         self.kvctl("put large - < <(head -c 1500000 /dev/zero)")
         self.values += ",tls.plaintext=false,tls.certManager=true"
-        sh(self.refused(self.upgrade(), "helm .* uninstall kvd"))
+        sh(self.refused(self.upgrade(), "kubectl .* delete statefulset kvd --cascade=foreground"))
+        sh(self.upgrade())
+        self.assertEqual(self.kvctl("get a"), "1")
+        self.values += ",tls.plaintext=true,tls.certManager=false"
+        sh(f"{self.helm} uninstall kvd")
         eventually(lambda: not self.pods())
         sh(f"{self.kubectl} get pvc data-kvd-0 data-kvd-1 kvd-backup")
         self.refused(self.upgrade("partitions=32"), "--set .*partitions=16")

@@ -44,7 +44,7 @@
 {{- end }}
 {{- if ne (get $set.metadata.annotations "kvd/plaintext") (toString $tls.plaintext) }}
 {{- fail (print "tls.plaintext cannot change while nodes run, because nodes with and without TLS do not talk.\n"
-    "To stop all nodes and keep their volumes: helm -n " $.Release.Namespace " uninstall " $.Release.Name "\n"
-    "Then install again with the new values.") }}
+    "To stop all nodes and keep their volumes: " $kubectl " delete statefulset " $name " --cascade=foreground\n"
+    "Then run this command again.") }}
 {{- end }}
 {{- end }}
