@@ -195,7 +195,8 @@ class GuideTest(Case):
         (plane.home / "kvd.yaml").write_text(values + SMALL)
         for heading, result in {"Install": "OK\n$", "Upgrade and scale": "REVISION: 3",
                                 "Back up": "no errors were found\n$", "Restore": "restored 1 key",
-                                "The restore Job": "equal", "Replace a volume": "3/3 nodes up",
+                                "The restore Job": "0 missing, 0 different, 0 new, 1 equal",
+                                "Replace a volume": "3/3 nodes up",
                                 "Uninstall": '"data-kvd-3" deleted'}.items():
             said = sh("".join(blocks.pop(heading)))
             self.assertRegex(said, result)

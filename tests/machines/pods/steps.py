@@ -148,7 +148,7 @@ def replace_volume(operator: Operator) -> None:
 
 
 def compare_with_backup(operator: Operator) -> None:
-    expect("equal", operator.follow("The restore Job"))
+    expect("0 missing, 0 different, 0 new, [1-9]", operator.follow("The restore Job"))
 
 
 def uninstall(operator: Operator) -> None:
