@@ -19,9 +19,15 @@ enum class DataSpace : uint8_t {
   kParts = 5
 };
 
+DataSpace NextSpace(DataSpace space) {
+  return static_cast<DataSpace>(static_cast<int>(space) + 1);
+}
+
 template <typename T>
-void AppendBigEndian(std::string& out, T value) {
-  for (size_t i = sizeof(T); i > 0; --i) out += static_cast<char>(value >> (8 * (i - 1)));
+std::string BigEndian(T value) {
+  std::string bytes;
+  for (size_t i = sizeof(T); i > 0; --i) bytes += static_cast<char>(value >> (8 * (i - 1)));
+  return bytes;
 }
 
 // REQUIRES: bytes.size() >= sizeof(T).
@@ -35,18 +41,21 @@ T ParseBigEndian(std::string_view bytes) {
 }
 
 std::string DataPrefix(PartitionId partition, Generation generation) {
-  std::string key;
-  AppendBigEndian(key, partition.value);
-  AppendBigEndian(key, generation);
-  return key;
+  return BigEndian(partition.value) + BigEndian(generation);
 }
 
-std::string SpacePrefix(PartitionId partition, Generation generation, int space) {
+void CheckGeneration(Generation generation) {
+  KVD_CHECK(generation >= 1 && generation < std::numeric_limits<Generation>::max(),
+            "generations count from 1");
+}
+
+std::string SpacePrefix(PartitionId partition, Generation generation, DataSpace space) {
+  CheckGeneration(generation);
   return DataPrefix(partition, generation) + static_cast<char>(space);
 }
 
-int SpaceOfValues(Generation table) {
-  return static_cast<int>(IsPartTable(table) ? DataSpace::kParts : DataSpace::kValues);
+DataSpace SpaceOfValues(Generation table) {
+  return IsPartTable(table) ? DataSpace::kParts : DataSpace::kValues;
 }
 
 // Begins a key that is above those of all partitions.
@@ -62,48 +71,31 @@ void AppendEscaped(std::string& out, std::string_view key) {
   out.append(key).append(2, '\0');
 }
 
-void CheckGeneration(Generation generation) {
-  KVD_CHECK(generation >= 1 && generation < std::numeric_limits<Generation>::max(),
-            "generations count from 1");
-}
-
 }  // namespace
 
 std::string DataKey(PartitionId partition, Generation generation, std::string_view key) {
   CheckGeneration(generation);
-  std::string bytes =
-      SpacePrefix(partition, generation & ~kPartTableBit, SpaceOfValues(generation));
+  std::string bytes = DataPrefix(partition, generation & ~kPartTableBit);
+  bytes += static_cast<char>(SpaceOfValues(generation));
   bytes += key;
   return bytes;
 }
 
 std::string SessionKey(PartitionId partition, Generation generation, uint64_t client) {
-  CheckGeneration(generation);
-  std::string key = SpacePrefix(partition, generation, static_cast<int>(DataSpace::kSessions));
-  AppendBigEndian(key, client);
-  return key;
+  return SpacePrefix(partition, generation, DataSpace::kSessions) + BigEndian(client);
 }
 
 std::string TransactionKey(PartitionId partition, Generation generation, Index index) {
-  CheckGeneration(generation);
-  std::string key = SpacePrefix(partition, generation, static_cast<int>(DataSpace::kTransactions));
-  AppendBigEndian(key, index);
-  return key;
+  return SpacePrefix(partition, generation, DataSpace::kTransactions) + BigEndian(index);
 }
 
 std::string IndexKey(PartitionId partition, Generation generation, const DueKey& entry) {
-  CheckGeneration(generation);
-  std::string key = SpacePrefix(partition, generation, static_cast<int>(DataSpace::kExpiryIndex));
-  AppendBigEndian(key, entry.due);
-  key += entry.key;
-  return key;
+  return SpacePrefix(partition, generation, DataSpace::kExpiryIndex) + BigEndian(entry.due) +
+         entry.key;
 }
 
 std::string NoteKey(PartitionId partition, Generation generation, uint32_t number) {
-  CheckGeneration(generation);
-  std::string key = SpacePrefix(partition, generation, static_cast<int>(DataSpace::kNotes));
-  AppendBigEndian(key, number);
-  return key;
+  return SpacePrefix(partition, generation, DataSpace::kNotes) + BigEndian(number);
 }
 
 std::string AppliedKey(PartitionId partition) {
@@ -115,9 +107,7 @@ std::string SealKey(PartitionId partition) {
 }
 
 std::string PurgeKey(PartitionId partition) {
-  std::string key = BeyondPartitions('d');
-  AppendBigEndian(key, partition.value);
-  return key;
+  return BeyondPartitions('d') + BigEndian(partition.value);
 }
 
 std::string KeyIndexKey(const IndexEntry& entry) {
@@ -149,23 +139,21 @@ std::string BeginOfGeneration(PartitionId partition, Generation generation) {
 }
 
 std::string EndOfTransactions(PartitionId partition, Generation generation) {
-  CheckGeneration(generation);
-  return SpacePrefix(partition, generation, static_cast<int>(DataSpace::kTransactions) + 1);
+  return SpacePrefix(partition, generation, NextSpace(DataSpace::kTransactions));
 }
 
 std::string EndOfSessions(PartitionId partition, Generation generation) {
-  CheckGeneration(generation);
-  return SpacePrefix(partition, generation, static_cast<int>(DataSpace::kSessions) + 1);
+  return SpacePrefix(partition, generation, NextSpace(DataSpace::kSessions));
 }
 
 std::string EndOfValues(PartitionId partition, Generation generation) {
   CheckGeneration(generation);
-  return SpacePrefix(partition, generation & ~kPartTableBit, SpaceOfValues(generation) + 1);
+  const auto next_space = static_cast<char>(NextSpace(SpaceOfValues(generation)));
+  return DataPrefix(partition, generation & ~kPartTableBit) + next_space;
 }
 
 std::string EndOfExpiryIndex(PartitionId partition, Generation generation) {
-  CheckGeneration(generation);
-  return SpacePrefix(partition, generation, static_cast<int>(DataSpace::kExpiryIndex) + 1);
+  return SpacePrefix(partition, generation, NextSpace(DataSpace::kExpiryIndex));
 }
 
 std::string EndOfGeneration(PartitionId partition, Generation generation) {
