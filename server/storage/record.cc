@@ -24,10 +24,6 @@ constexpr uint8_t kBytesWithParts = 1;
 constexpr size_t kChecksumBytes = 4;
 constexpr size_t kLeastBytes = 2 + kChecksumBytes;
 
-Status Damaged(std::string_view why) {
-  return MakeStatus(StatusCode::kDataLoss, fmt::format("damaged ({})", why));
-}
-
 Status NewerKind(uint8_t found, uint8_t known) {
   return MakeStatus(StatusCode::kFailedPrecondition,
                     fmt::format("is for kind {}, this kvd knows up to kind {}; start the newer kvd "
@@ -66,11 +62,12 @@ std::string Seal(ByteWriter record) {
 }
 
 StatusOr<ByteReader> Unseal(RecordKind kind, std::string_view bytes, uint8_t newest) {
-  if (bytes.size() < kLeastBytes) return Damaged(fmt::format("{} bytes long", bytes.size()));
+  if (bytes.size() < kLeastBytes)
+    return MalformedRecord(fmt::format("{} bytes long", bytes.size()));
   const std::string_view body = bytes.substr(0, bytes.size() - kChecksumBytes);
   const uint32_t expected = *ByteReader(bytes.substr(body.size())).U32();
   if (const uint32_t found = Checksum32(body); found != expected) {
-    return Damaged(fmt::format("checksum {:08x} instead of {:08x}", found, expected));
+    return MalformedRecord(fmt::format("checksum {:08x} instead of {:08x}", found, expected));
   }
   ByteReader fields(body);
   const uint8_t format = *fields.U8();
@@ -89,7 +86,7 @@ StatusOr<ByteReader> Unseal(RecordKind kind, std::string_view bytes, uint8_t new
 }
 
 Status MalformedRecord(std::string_view why) {
-  return Damaged(why);
+  return MakeStatus(StatusCode::kDataLoss, fmt::format("damaged ({})", why));
 }
 
 size_t EntryRecordBytes(const LogEntry& entry) {
@@ -243,10 +240,7 @@ StatusOr<StoredValue> DecodeStoredValue(PartitionId partition, std::string_view 
 namespace {
 
 DataSize ReadDataSize(ByteReader& fields) {
-  DataSize data_size;
-  data_size.keys = fields.U64().value_or(0);
-  data_size.bytes = fields.U64().value_or(0);
-  return data_size;
+  return {.keys = fields.U64().value_or(0), .bytes = fields.U64().value_or(0)};
 }
 
 PartsSize ReadPartsSize(ByteReader& fields) {
