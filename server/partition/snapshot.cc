@@ -58,11 +58,6 @@ void AddReceivedValues(PartitionId partition, storage::Generation generation,
   }
 }
 
-// The smallest key above `key`.
-std::string After(std::string key) {
-  return std::move(key) + '\0';
-}
-
 StatusOr<std::vector<storage::StoredTransaction>> TransactionsIn(
     const storage::PartitionSnapshot& stored) {
   if (!stored.applied().transactions) return std::vector<storage::StoredTransaction>();
@@ -90,20 +85,6 @@ StatusOr<std::string> AuditedLedgerIn(PartitionId partition,
   }
   if (!found.ok()) return Annotate(found.status(), fmt::format("partition {}", partition.value));
   return ledger.Replicated().Encode();
-}
-
-template <typename See>
-Status VisitAllButValues(const storage::PartitionSnapshot& stored, See see) {
-  KVD_ASSIGN_OR_RETURN(const auto transactions, TransactionsIn(stored));
-  for (const storage::StoredTransaction& transaction : transactions) see(transaction);
-  std::optional<uint64_t> client = 0;
-  while (client) {
-    KVD_ASSIGN_OR_RETURN(const auto sessions, stored.ScanSessions(*client, kReadAtOnce));
-    for (const storage::StoredSession& session : sessions) see(session);
-    const bool end = sessions.size() < kReadAtOnce || sessions.back().client == ~uint64_t{0};
-    client = end ? std::nullopt : std::optional(sessions.back().client + 1);
-  }
-  return OkStatus();
 }
 
 class Digest {
@@ -141,6 +122,19 @@ class Digest {
 
   uint64_t hash_ = 0;
 };
+
+Status DigestAllButValues(const storage::PartitionSnapshot& stored, Digest& digest) {
+  KVD_ASSIGN_OR_RETURN(const auto transactions, TransactionsIn(stored));
+  for (const storage::StoredTransaction& transaction : transactions) digest(transaction);
+  std::optional<uint64_t> client = 0;
+  while (client) {
+    KVD_ASSIGN_OR_RETURN(const auto sessions, stored.ScanSessions(*client, kReadAtOnce));
+    for (const storage::StoredSession& session : sessions) digest(session);
+    const bool end = sessions.size() < kReadAtOnce || sessions.back().client == ~uint64_t{0};
+    client = end ? std::nullopt : std::optional(sessions.back().client + 1);
+  }
+  return OkStatus();
+}
 
 }  // namespace
 
@@ -181,7 +175,7 @@ StatusOr<bool> SnapshotReader::HasValue() {
     if (!record.head) return true;
     values_.push_back(storage::StoredKeyOf(record));
     bytes += SizeOf(values_.back());
-    if (IsEnoughForOneRead(values_.size(), bytes)) next_key_ = After(values_.back().key);
+    if (IsEnoughForOneRead(values_.size(), bytes)) next_key_ = values_.back().key + '\0';
     return !next_key_;
   };
   const auto rest = stored_->OpenRange({*std::exchange(next_key_, std::nullopt)});
@@ -414,7 +408,7 @@ StatusOr<StateDigest> DigestOf(PartitionId partition, const storage::PartitionSn
   digest(stored.applied());
   KVD_ASSIGN_OR_RETURN(const std::string history, HistoryIn(stored));
   digest.AddNote(history);
-  KVD_RETURN_IF_ERROR(VisitAllButValues(stored, [&](const auto& record) { digest(record); }));
+  KVD_RETURN_IF_ERROR(DigestAllButValues(stored, digest));
   storage::KeyCount keys;
   PartAudit audit;
   uint64_t bytes = 0;

@@ -46,18 +46,11 @@ uint8_t FormatFor(const ChunkContents& chunk) {
 }
 
 // Counts are not trusted: memory is allocated only for records that are really present.
-void ReadSessions(ByteReader& in, ChunkContents& chunk) {
+template <typename SessionOrTransaction>
+void ReadStates(ByteReader& in, std::vector<SessionOrTransaction>& states) {
   const uint32_t count = in.U32().value_or(0);
   for (uint32_t i = 0; i < count && in.ok(); ++i) {
-    const uint64_t client = in.U64().value_or(0);
-    chunk.sessions.push_back({.client = client, .state = std::string(in.String().value_or(""))});
-  }
-}
-
-void ReadTransactions(ByteReader& in, ChunkContents& chunk) {
-  const uint32_t count = in.U32().value_or(0);
-  for (uint32_t i = 0; i < count && in.ok(); ++i) {
-    chunk.transactions.push_back({in.U64().value_or(0), std::string(in.String().value_or(""))});
+    states.push_back({in.U64().value_or(0), std::string(in.String().value_or(""))});
   }
 }
 
@@ -157,8 +150,8 @@ StatusOr<ChunkContents> DecodeChunk(std::string_view bytes) {
   chunk.term = in.U64().value_or(0);
   chunk.sequence = in.U32().value_or(0);
   const uint8_t last = in.U8().value_or(0);
-  if (format >= kChunkFormatWithTransactions) ReadTransactions(in, chunk);
-  ReadSessions(in, chunk);
+  if (format >= kChunkFormatWithTransactions) ReadStates(in, chunk.transactions);
+  ReadStates(in, chunk.sessions);
   ReadValues(in, format, chunk);
   if (format == kChunkFormat) ReadPartTable(in, chunk);
   if (last == 1) chunk.end = ReadEnd(in, format);
