@@ -14,10 +14,6 @@ bool IsOn(const std::vector<raft::ReplicaDescriptor>& members, NodeId node) {
   return std::ranges::find(members, node, &raft::ReplicaDescriptor::node) != members.end();
 }
 
-bool IsDesiredIn(const std::vector<raft::ReplicaDescriptor>& desired, NodeId node) {
-  return std::ranges::find(desired, node, &raft::ReplicaDescriptor::node) != desired.end();
-}
-
 // Whether `node` is a voter in the group's committed configuration.
 bool Votes(const GroupReport* report, NodeId node) {
   return report != nullptr && report->settled && IsOn(report->configuration.voters, node);
@@ -38,14 +34,14 @@ bool ForAllGroups(const Topology& topology, const Reports& reports, const auto& 
 
 bool HasArrived(const Topology& topology, const Reports& reports, NodeId node) {
   return ForAllGroups(topology, reports, [node](const auto& desired, const GroupReport* report) {
-    return !IsDesiredIn(desired, node) || Votes(report, node);
+    return !IsOn(desired, node) || Votes(report, node);
   });
 }
 
 bool HasGone(const Topology& topology, const Reports& reports, NodeId node) {
   if (IsBroken(TopologyRule::kRemoveWhoCounts)) return true;
   return ForAllGroups(topology, reports, [node](const auto& desired, const GroupReport* report) {
-    return !IsDesiredIn(desired, node) && IsGone(report, node);
+    return !IsOn(desired, node) && IsGone(report, node);
   });
 }
 
@@ -78,7 +74,7 @@ bool IsConcerned(const Job& job, const std::vector<raft::ReplicaDescriptor>& des
                  const GroupReport* report) {
   if (ConcernsAllGroups(job)) return !IsAsDesired(desired, report);
   return std::ranges::any_of(job.nodes, [&](NodeId node) {
-    return IsDesiredIn(desired, node) ? !Votes(report, node) : !IsGone(report, node);
+    return IsOn(desired, node) ? !Votes(report, node) : !IsGone(report, node);
   });
 }
 
