@@ -52,7 +52,6 @@ class Durability {
   [[nodiscard]] uint64_t HardStateNumber() const;
   [[nodiscard]] uint64_t NumberOf(Index index) const;
   [[nodiscard]] bool IsDone(uint64_t number) const { return number <= done_; }
-  [[nodiscard]] uint64_t done() const { return done_; }
 
  private:
   struct Written {

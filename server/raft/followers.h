@@ -36,9 +36,6 @@ class Followers {
   [[nodiscard]] const Progress* Find(ReplicaId member) const;
   [[nodiscard]] const Progress* FindOn(NodeId node) const;
 
-  // Whether sending to `member` is paused by HoldBack(). REQUIRES: Find(member) != nullptr.
-  [[nodiscard]] bool IsHeld(ReplicaId member) const { return followers_.at(member).held; }
-
   template <typename Holds>
   [[nodiscard]] bool Any(const Holds& holds) const {
     return std::ranges::any_of(
