@@ -99,12 +99,9 @@ std::string Gzip(std::string_view bytes) {
   return out;
 }
 
-Source FromGzipIfSo(Source source) {
-  return [file = std::make_shared<GzipSource>(std::move(source))] { return file->Read(); };
-}
-
 Source SavedText(Source source) {
-  return FromUtf16IfSo(FromGzipIfSo(std::move(source)));
+  const auto file = std::make_shared<GzipSource>(std::move(source));
+  return FromUtf16IfSo([file] { return file->Read(); });
 }
 
 }  // namespace kvd::formats

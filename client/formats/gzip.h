@@ -13,9 +13,6 @@ namespace kvd::formats {
 // Returns one gzip member. Concatenated members form a valid gzip file.
 [[nodiscard]] std::string Gzip(std::string_view bytes);
 
-// Decompresses `source` if it is gzip, and otherwise passes it through.
-[[nodiscard]] Source FromGzipIfSo(Source source);
-
 // Decompresses `source` if it is gzip, and converts it to UTF-8 if it is UTF-16.
 [[nodiscard]] Source SavedText(Source source);
 
