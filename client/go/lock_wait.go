@@ -108,12 +108,11 @@ func (l *Lock) awaitAbsence(ctx context.Context, q *lockQueue) error {
 		if len(update.Events) > 0 {
 			holder = update.Events[len(update.Events)-1]
 		}
-		hasExpired := !holder.ExpiresAt.IsZero() && !holder.ExpiresAt.After(update.AsOf)
 		switch {
 		case err != nil:
 			return err
 		case !update.CaughtUp:
-		case holder.Kind != EventPut || hasExpired:
+		case holder.Kind != EventPut || holder.isExpiredAt(update.AsOf):
 			return nil
 		case bytes.Equal(holder.Value, l.value): // From a put whose outcome was unknown.
 			return l.giveBack(ctx, holder.Version)

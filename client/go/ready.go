@@ -81,13 +81,10 @@ func (c *connection) checkRing(ctx context.Context) error {
 
 // isServed counts the replicas too, because a node reports only its own partitions as leaderless.
 func isServed(partition *pb.RingPartition, nodes []*pb.RingNode) bool {
-	answers := func(node uint32) bool {
-		return int(node) < len(nodes) && (nodes[node].State == pb.NodeState_NODE_STATE_UP ||
-			nodes[node].State == pb.NodeState_NODE_STATE_DRAINING)
-	}
 	up := 0
-	for _, replica := range partition.Replicas {
-		if answers(replica) {
+	for _, node := range partition.Replicas {
+		if int(node) < len(nodes) && (nodes[node].State == pb.NodeState_NODE_STATE_UP ||
+			nodes[node].State == pb.NodeState_NODE_STATE_DRAINING) {
 			up++
 		}
 	}

@@ -3,6 +3,7 @@ package kvd
 import (
 	"bytes"
 	"cmp"
+	"maps"
 	"slices"
 
 	"git.example.org/kvd.git/client/go/internal/pb"
@@ -126,9 +127,7 @@ func (tx *Tx) readRange(r Range, scan *pb.ScanRequest, limit int64) (found scann
 
 // checkAtCommit adds the stamps of a scan to those of the run, unless that has failed.
 func (tx *Tx) checkAtCommit(found scanned) error {
-	for stamp, keys := range tx.stamps {
-		found.stamps[stamp] = keys
-	}
+	maps.Copy(found.stamps, tx.stamps)
 	if tx.fail(checkStamps(found.stamps)) == nil {
 		tx.stamps = found.stamps
 	}
