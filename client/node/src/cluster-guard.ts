@@ -2,7 +2,7 @@
 // "Keeping to one cluster".
 
 import { Budget } from "./budget";
-import { Connection, newNodeState } from "./connection";
+import { Connection, NodeState } from "./connection";
 import { type KvdError, RefusedError, isOutage, quote, refusedWith } from "./errors";
 import { probe } from "./probe";
 import type { Endpoint, Settings } from "./settings";
@@ -94,7 +94,7 @@ export class ClusterGuard {
     let connection;
     try {
       const target = await probe(endpoint, context, SURVEY_TIMEOUT, budget);
-      connection = new Connection(endpoint, target, context, newNodeState());
+      connection = new Connection(endpoint, target, context, new NodeState());
       await connection.greet(budget.left);
       return connection.clusterId;
     } catch {

@@ -69,14 +69,10 @@ function openChannel(
 }
 
 /** What all connections to one node share. */
-export interface NodeState {
-  readonly window: SendWindow;
+export class NodeState {
+  readonly window = new SendWindow();
   /** 0 unless the node is avoided. proto/README.md has the rule, under "Avoiding a node". */
-  failedAt: number;
-}
-
-export function newNodeState(): NodeState {
-  return { window: new SendWindow(), failedAt: 0 };
+  failedAt = 0;
 }
 
 export class Connection {

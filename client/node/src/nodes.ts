@@ -2,7 +2,7 @@
 
 import { Budget, now } from "./budget";
 import type { ClusterGuard } from "./cluster-guard";
-import { Connection, type NodeState, newNodeState } from "./connection";
+import { Connection, NodeState } from "./connection";
 import { RefusedError, UnreachableError } from "./errors";
 import type { GetRingResponse } from "./generated/kvd/v1/cluster";
 import { probe } from "./probe";
@@ -217,7 +217,7 @@ export class Nodes {
       let target = isRecent ? place.probed : undefined;
       place.probed = undefined;
       target ??= place.probed = await probe(place.endpoint, context, limit, budget);
-      place.node ??= newNodeState();
+      place.node ??= new NodeState();
       connection = new Connection(place.endpoint, target, context, place.node);
       await budget.race(connection.open(limit));
       trouble = this.closing.aborted ? NO_ANSWER : this.guard.troubleWith(connection);
