@@ -1,7 +1,6 @@
 #include "client/admin.h"
 
 #include <fmt/format.h>
-#include <grpcpp/client_context.h>
 
 #include <utility>
 

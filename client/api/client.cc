@@ -1,7 +1,6 @@
 #include "client/client.h"
 
 #include <fmt/format.h>
-#include <grpcpp/client_context.h>
 
 #include <algorithm>
 #include <iterator>

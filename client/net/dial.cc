@@ -1,6 +1,5 @@
 #include "client/net/dial.h"
 
-#include <fcntl.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>

@@ -3,7 +3,6 @@
 // Threading: confined to the main thread.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "client/kvctl/cli/command_line.h"
-#include "client/kvctl/cli/failure.h"
 #include "client/kvctl/cli/result.h"
 #include "client/load/records.h"
 #include "client/load/run.h"

@@ -13,7 +13,6 @@
 #include "client/kvctl/term/layout.h"
 #include "common/machine/user_path.h"
 #include "config/choices.h"
-#include "config/diagnostic.h"
 #include "config/load.h"
 #include "config/parse.h"
 #include "config/units.h"

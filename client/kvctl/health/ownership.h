@@ -10,7 +10,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <string_view>
 
 #include "client/answers.h"
 #include "client/kvctl/health/survey.h"

@@ -12,7 +12,6 @@
 #include "client/kvctl/health/outlook.h"
 #include "client/kvctl/jobs/render_jobs.h"
 #include "client/kvctl/term/layout.h"
-#include "common/bytes.h"
 
 namespace kvd::kvctl {
 namespace {

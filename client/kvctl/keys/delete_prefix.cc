@@ -7,12 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "client/admin.h"
 #include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/bulk/bulk_writer.h"
 #include "client/kvctl/bulk/impact.h"
 #include "client/kvctl/cli/arguments.h"
-#include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/keys/atomic_deletion.h"

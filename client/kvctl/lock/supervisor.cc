@@ -14,7 +14,6 @@
 #include <chrono>
 #include <csignal>
 #include <optional>
-#include <system_error>
 
 #include "client/api/boot_time.h"
 #include "client/kvctl/cli/exit_code.h"

@@ -7,7 +7,6 @@
 #include <chrono>
 #include <initializer_list>
 #include <memory>
-#include <string_view>
 #include <vector>
 
 #include "client/kvctl/cli/command_line.h"

@@ -22,7 +22,6 @@
 #include "client/kvctl/status/render_ring.h"
 #include "client/kvctl/status/render_status.h"
 #include "client/kvctl/status/surveyor.h"
-#include "client/kvctl/term/layout.h"
 #include "client/kvctl/watch/commands.h"
 #include "config/units.h"
 

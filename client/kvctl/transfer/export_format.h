@@ -9,7 +9,6 @@
 
 #include "client/answers.h"
 #include "client/kvctl/cli/command_line.h"
-#include "client/kvctl/cli/failure.h"
 #include "client/kvctl/cli/result.h"
 #include "client/parts.h"
 

@@ -6,8 +6,6 @@
 
 #include <chrono>
 #include <optional>
-#include <string>
-#include <vector>
 
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
