@@ -3,7 +3,6 @@
 #include <string>
 #include <string_view>
 
-#include "common/check.h"
 #include "server/observability/metrics_page.h"
 
 namespace kvd::gateway {

@@ -1,7 +1,5 @@
 #include "server/node/replica_lifecycle.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <iterator>
 #include <utility>

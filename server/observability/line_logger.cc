@@ -7,7 +7,6 @@
 #include <array>
 #include <chrono>
 #include <nlohmann/json.hpp>
-#include <utility>
 
 #include "common/bytes.h"
 #include "common/hash.h"

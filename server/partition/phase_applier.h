@@ -3,7 +3,6 @@
 // Pure but for reading the store. Threading: confined to the thread that applies.
 #pragma once
 
-#include <memory>
 #include <optional>
 #include <span>
 #include <vector>

@@ -1,7 +1,6 @@
 // Changes of the configuration: joint consensus, one at a time (Ongaro's dissertation, 4.3).
 #include <algorithm>
 #include <set>
-#include <utility>
 
 #include "common/check.h"
 #include "server/raft/leader.h"

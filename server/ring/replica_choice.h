@@ -5,7 +5,6 @@
 // Pure. Threading: no shared state.
 #pragma once
 
-#include <cstdint>
 #include <span>
 #include <vector>
 

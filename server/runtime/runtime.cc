@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <bitset>
 #include <future>
-#include <iterator>
 #include <utility>
 #include <vector>
 

@@ -5,7 +5,6 @@
 
 #include <set>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "config/access_rules.h"

@@ -1,7 +1,6 @@
 #include "server/topology/reconciler.h"
 
 #include <algorithm>
-#include <tuple>
 #include <utility>
 
 namespace kvd::topology {

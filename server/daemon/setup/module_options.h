@@ -3,7 +3,6 @@
 // Threading: no shared state.
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <vector>
 

@@ -10,7 +10,6 @@
 #include <array>
 #include <filesystem>
 #include <memory>
-#include <string_view>
 #include <utility>
 #include <vector>
 

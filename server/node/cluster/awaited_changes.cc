@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <chrono>
-#include <utility>
 #include <variant>
 
 #include "common/bytes.h"

@@ -4,7 +4,6 @@
 // Pure. Threading: confined to the first shard.
 #pragma once
 
-#include <cstdint>
 #include <map>
 #include <optional>
 #include <vector>

@@ -6,8 +6,6 @@
 
 #include <string_view>
 
-#include <map>
-#include <string>
 #include "common/refusal.h"
 #include "common/types.h"
 #include "server/node/core/context.h"

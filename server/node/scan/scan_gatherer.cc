@@ -1,7 +1,6 @@
 #include "server/node/scan/scan_gatherer.h"
 
 #include <algorithm>
-#include <string_view>
 #include <utility>
 #include <variant>
 

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <chrono>
-#include <string>
 #include <variant>
 #include <vector>
 

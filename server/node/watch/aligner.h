@@ -12,7 +12,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 
 #include "server/node/watch/moment.h"
 #include "server/node/watch/watcher.h"

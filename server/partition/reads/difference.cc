@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <set>
-#include <utility>
 
 #include "server/partition/command.h"
 #include "server/partition/edit.h"

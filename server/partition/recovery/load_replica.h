@@ -16,7 +16,6 @@
 #include <optional>
 
 #include "common/status.h"
-#include "common/types.h"
 #include "server/raft/configuration.h"
 #include "server/raft/replica.h"
 #include "server/storage/log.h"

@@ -3,8 +3,6 @@
 // Pure.
 #pragma once
 
-#include <cstdint>
-
 #include "server/node/core/replica_check.h"
 #include "server/rpc/codec/convert_frame.h"
 

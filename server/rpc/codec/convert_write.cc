@@ -1,6 +1,5 @@
 #include "server/rpc/codec/convert_write.h"
 
-#include <string>
 #include <utility>
 
 #include "common/check.h"

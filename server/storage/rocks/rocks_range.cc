@@ -1,7 +1,6 @@
 #include "server/storage/rocks/rocks_range.h"
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 

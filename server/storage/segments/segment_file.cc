@@ -10,7 +10,6 @@
 #include <charconv>
 #include <cstdio>
 
-#include "common/check.h"
 #include "common/machine/owner.h"
 #include "server/storage/record.h"
 
