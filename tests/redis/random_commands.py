@@ -201,8 +201,8 @@ class RandomCommands:
     def __init__(self, seed: int, size: str) -> None:
         self.random = random.Random(seed)
         self._words = WORDS if size == "small" else LARGE_WORDS
-        self._templates = FILLING * 5 + ORDINARY + EXACT + {
-            "small": [], "large": BULK * 3, "values": BULK + LARGE_VALUES * 4}[size]
+        further = {"large": BULK * 3, "values": BULK + LARGE_VALUES * 4}.get(size, [])
+        self._templates = FILLING * 5 + ORDINARY + EXACT + further
         if size == "values":  # A large element would make the name of a key too long.
             self._templates = [each for each in self._templates if "get string*" not in each]
 
