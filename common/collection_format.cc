@@ -269,7 +269,7 @@ std::optional<PagedHead> PagedHeadOf(std::string_view value) {
   if (!type || value.size() < PagedHead::kBytes) return std::nullopt;
   ByteReader in(value.substr(kMark.size()));
   if (in.U32() != kNoHash || !in.U8()) return std::nullopt;
-  const auto format = in.U8();
+  const uint8_t format = in.U8().value_or(0);
   if (format != kPagedFormat && format != kFormatWithLargeValues) return std::nullopt;
   return PagedHead{*type, in.U64().value_or(0), in.U64().value_or(0), in.U32().value_or(0),
                    format == kFormatWithLargeValues};

@@ -325,7 +325,8 @@ class Restoration {
   static Failure FailMidway(uint64_t written, Failure failure, std::string_view advice) {
     // A standby or an access rule would refuse the next run too.
     if (failure.exit_code == ExitCode::kNotPermitted) advice = "the restore is incomplete";
-    return WithSuffix(failure, fmt::format(". Restored {}; {}", Plural(written, "key"), advice));
+    return WithSuffix(std::move(failure),
+                      fmt::format(". Restored {}; {}", Plural(written, "key"), advice));
   }
 
   static Failure FailAfter(uint64_t written, Failure failure) {

@@ -377,7 +377,8 @@ void Workspace::Publish(Message message) {
 void Workspace::Log(LogLevel level, std::string text) {
   constexpr size_t kMaxLineBytes = 1000;
   if (effects_.log.size() == kMaxReports) return;
-  effects_.log.emplace_back(level, std::move(text).substr(0, kMaxLineBytes));
+  if (text.size() > kMaxLineBytes) text = text.substr(0, kMaxLineBytes);
+  effects_.log.emplace_back(level, std::move(text));
 }
 
 bool Workspace::Fits(uint64_t value_bytes) {
