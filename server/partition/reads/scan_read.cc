@@ -34,8 +34,9 @@ constexpr uint64_t kEntriesPerSeek = 64;
 // Merging so many entries, instead of finding them cached, costs as much as one uncached lookup.
 constexpr uint64_t kMergedPerLookup = 8;
 
-// Unless the disk is slow, a merged page costs as much as so many uncached lookups per partition.
-constexpr uint64_t kLookupsPerMerge = 12;
+// Unless the disk is slow, a page is merged above so many uncached lookups per partition. Merging
+// ends sooner from six on, because all owners work at once, and takes less CPU time from eleven on.
+constexpr uint64_t kLookupsPerMerge = 7;
 
 // So many uncached values tell how many a page has in all.
 constexpr uint64_t kSampledMisses = 4;

@@ -228,7 +228,7 @@ TEST_P(LongPageTest, TheIndexServesALongPageOnlyIfItIsCachedOrItsRangeHasFewKeys
 }
 
 TEST_P(LongPageTest, AnUncachedPageIsLookedUpUntilMergingIsCheaperUnlessTheDiskIsSlow) {
-  const ScanQuery query{.limit = 10 * kSources, .max_bytes = 100'000, .only_if_quick = true};
+  const ScanQuery query{.limit = 5 * kSources, .max_bytes = 100'000, .only_if_quick = true};
   EXPECT_EQ(ReadPage(store_, query, sources_, {})->records, query.limit + 1);
   store_.SetSlow(true);
   EXPECT_EQ(ReadPage(store_, query, sources_, {})->page, ScanPage());
