@@ -186,7 +186,8 @@ void Round::OnWorkerDone() {
 void Round::OnPassed(bool had_all_time) {
   if (attempt_->pass->needs_worker || (table_.lacks_pages() && table_.pages()->is_cut_short())) {
     is_slow_ = true;
-    return RunPass();
+    attempt_->pass.reset();  // A wrong guess may be why it was long, so noted keys are read first.
+    return MustYieldFor(table_.unread().keys) ? Yield() : ReadNotedKeys();
   }
   // Each task may need passes of its own, which would repeat all the tasks before it.
   constexpr uint32_t kPassesForAll = 4;

@@ -75,6 +75,15 @@ TEST_F(RoundTest, AWrongGuessMayLoopAndTheWorkerThenRunsTheScript) {
   EXPECT_EQ(commons_.scheduler.counts().slow_passes, 1U);
 }
 
+TEST_F(RoundTest, AWrongGuessThatWorksTooMuchIsNotRepeatedOnTheWorker) {
+  backend_.in_effect.resp.script_time = std::chrono::seconds(60);
+  backend_.Put("k", "v");
+  EXPECT_EQ(Say(Script("while not c('get','k') do c('setrange','t',999999,'z') c('del','t') end "
+                       "return 1")),
+            ":1");
+  EXPECT_EQ(commons_.scheduler.counts().slow_passes, 1U);
+}
+
 TEST_F(RoundTest, TheCommitChecksAnUndeclaredKeyThatWasAbsent) {
   WriteBefore(2, {"lock"});
   EXPECT_EQ(Say(Script("return c('get','lock') or c('set','k','v')")), "$3 new");
