@@ -137,6 +137,11 @@ class KeyTable {
   void Keep(size_t savepoint);
   bool Undo(size_t savepoint);
 
+  // Whether undoing the savepoint around the innermost one would drop the slot's present value.
+  [[nodiscard]] bool IsSavedByEnclosing(const Slot& slot) const {
+    return slot.change.value && slot.saved_at != 0 && slot.saved_at + 1 == depth_;
+  }
+
   [[nodiscard]] const Unread& unread() const { return unread_; }
 
   // pages() is nullptr until the attempt has called PagesOf().

@@ -13,10 +13,11 @@ size_t StringValue::size() const {
 
 std::string StringValue::Read(size_t offset, size_t count) const {
   if (offset >= size()) return {};
-  if (!found_.pieces) return std::string(whole().substr(offset, count));
   count = std::min(count, size() - offset);
   keys_.SpendOnCopy(count);
-  return keys_.has_failed() ? std::string() : ReadPieces(*found_.pieces, offset, count);
+  if (keys_.has_failed()) return {};
+  return found_.pieces ? ReadPieces(*found_.pieces, offset, count)
+                       : std::string(whole().substr(offset, count));
 }
 
 void StringValue::Write(size_t offset, std::string_view bytes) {
@@ -29,14 +30,17 @@ void StringValue::Write(size_t offset, std::string_view bytes) {
     if (work > keys_.around().max_work) keys_.Spend(work);  // Or only Store() would notice.
     return;
   }
-  if (!changed_) changed_.emplace(whole());
+  if (!changed_) changed_ = keys_.TakeString(key_);
+  if (end <= keys_.around().max_value_bytes) keys_.Spend(end - std::min(offset, size()));
   changed_->resize(std::max(changed_->size(), end));
   changed_->replace(offset, bytes.size(), bytes);
 }
 
-void StringValue::Store() {
-  if (!is_written_) return;
-  found_.pieces ? keys_.PutCollection(key_, *found_.pieces) : keys_.PutString(key_, whole());
+size_t StringValue::Store() {
+  const size_t stored = size();
+  if (is_written_ && found_.pieces) keys_.PutCollection(key_, *found_.pieces);
+  if (changed_) keys_.ReturnString(key_, *std::move(changed_));
+  return stored;
 }
 
 std::optional<std::string> ReadString(std::string_view key, Workspace& keys) {

@@ -27,7 +27,9 @@ class StringValue {
 
   // Fills a gap behind the string's end with zeros. Only Store() changes the key.
   void Write(size_t offset, std::string_view bytes);
-  void Store();
+
+  // Returns the string's size. It is the last call.
+  size_t Store();
 
  private:
   [[nodiscard]] std::string_view whole() const {

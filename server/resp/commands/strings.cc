@@ -153,8 +153,7 @@ Reply DelEx(const Words& words, Workspace& keys) {
 Reply Append(const Words& words, Workspace& keys) {
   StringValue value(words[1], keys);
   value.Write(value.size(), words[2]);
-  value.Store();
-  return Reply::Integer(value.size());
+  return Reply::Integer(value.Store());
 }
 
 Reply StrLen(const Words& words, Workspace& keys) {
@@ -167,8 +166,7 @@ Reply SetRange(const Words& words, Workspace& keys) {
   if (*offset < 0) return Reply::Error("ERR offset is out of range");
   StringValue value(words[1], keys);
   if (!words[3].empty()) value.Write(*offset, words[3]);
-  value.Store();
-  return Reply::Integer(value.size());
+  return Reply::Integer(value.Store());
 }
 
 Reply GetRange(const Words& words, Workspace& keys) {

@@ -19,15 +19,19 @@ namespace kvd::resp {
 class Value {
  public:
   Value() = default;  // None. Only is_set() and collection() may be called.
-  explicit Value(std::string bytes)
-      : bytes_(std::make_shared<const std::string>(std::move(bytes))) {}
+  explicit Value(std::string bytes) : bytes_(std::make_shared<std::string>(std::move(bytes))) {}
   explicit Value(Collection decoded)
       : collection_(std::make_shared<const Collection>(std::move(decoded))) {}
 
   // REQUIRES: it is no changed collection in pages.
   [[nodiscard]] const std::string& Bytes() {
-    if (bytes_ == nullptr) bytes_ = std::make_shared<const std::string>(collection_->Encode());
+    if (bytes_ == nullptr) bytes_ = std::make_shared<std::string>(collection_->Encode());
     return *bytes_;
+  }
+
+  // Moves the bytes of a string out, unless a copy of the value shares them.
+  [[nodiscard]] std::optional<std::string> TakeUnsharedBytes() {
+    return bytes_.use_count() == 1 ? std::optional(std::exchange(*bytes_, {})) : std::nullopt;
   }
 
   // Sets collection(), or fails as Collection::Decode() does.
@@ -61,7 +65,7 @@ class Value {
   }
 
  private:
-  std::shared_ptr<const std::string> bytes_;
+  std::shared_ptr<std::string> bytes_;
   std::shared_ptr<const Collection> collection_;
 };
 

@@ -59,6 +59,9 @@ Reply Workspace::Attempt(Access access, std::span<const std::string_view> keys,
   Reply reply = failure_ ? Reply() : command();
   if (table_.pages() != nullptr) LookAtPages(was_sure);
   access_ = outer;
+  if (std::exchange(has_emptied_slot_, false) && (failure_ || reply.is_error())) {
+    FailTask(failure_.value_or(reply.text));
+  }
 
   const bool is_script = (access.flags & kRunsScript) != 0;
   if (!failure_ && (!reply.is_error() || (is_script && around_.keeps_script_errors))) {
@@ -194,8 +197,26 @@ Workspace::FoundString Workspace::FindString(std::string_view key) {
   Value* value = ValueIn(slot);
   if (value == nullptr) return {};
   if (value->type() == CollectionType::kString) return {.pieces = CollectionIn(*slot)};
-  value->is_string() ? Spend(value->size()) : Fail(WrongType().text);
+  if (!value->is_string()) Fail(WrongType().text);
   return failure_ ? FoundString() : FoundString{value->Bytes()};
+}
+
+std::string Workspace::TakeString(std::string_view key) {
+  Slot* slot = Use(key, Extent::kValue);
+  Value* value = ValueIn(slot);
+  if (value == nullptr) return {};
+  if (auto own = table_.IsSavedByEnclosing(*slot) ? value->TakeUnsharedBytes() : std::nullopt) {
+    has_emptied_slot_ = true;
+    return *std::move(own);
+  }
+  Spend(value->size());
+  return value->Bytes();
+}
+
+void Workspace::ReturnString(std::string_view key, std::string value) {
+  const bool is_plain = value.size() <= around_.max_value_bytes && !collection::IsMarked(value);
+  if (!is_plain) return PutString(key, value);
+  Store(Use(key, Extent::kHead), Value(std::move(value)), std::nullopt);
 }
 
 std::optional<Collection> Workspace::CollectionIn(Slot& slot) {

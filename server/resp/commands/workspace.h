@@ -197,6 +197,11 @@ class Workspace {
   [[nodiscard]] FoundString FindString(std::string_view key);
   [[nodiscard]] Collection FindCollection(std::string_view key, CollectionType type);
 
+  // For changing a part of a string that is one value. A script or EXEC that changes it many times
+  // copies it only once. If the command fails after taking it, the whole task may fail.
+  [[nodiscard]] std::string TakeString(std::string_view key);
+  void ReturnString(std::string_view key, std::string value);
+
   // The value of any type, with pages of its own, for PutCopy(). Unset if the key is absent.
   [[nodiscard]] Value CopyOf(std::string_view key);
   void PutCopy(std::string_view key, Value value, const Expiry& expiry);
@@ -293,6 +298,7 @@ class Workspace {
   uint32_t draws_ = 0;
   std::optional<std::string> failure_;
   bool has_task_failed_ = false;
+  bool has_emptied_slot_ = false;  // The running command cannot be undone by itself.
   bool needs_worker_ = false;
   uint64_t work_ = 0;
   uint64_t work_before_task_ = 0;

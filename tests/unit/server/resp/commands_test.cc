@@ -123,6 +123,36 @@ TEST_F(CommandsTest, AReplyCannotBeBlownUp) {
   EXPECT_FALSE(backend_.keys.contains("k"));
 }
 
+TEST_F(CommandsTest, ManyCommandsOnPartsOfOneStringDoNotEachCostTheString) {
+  backend_.in_effect.resp.script_time = std::chrono::seconds(60);
+  backend_.Put("s", std::string(1'000'000, '\0'));
+  std::string in_multi = "MULTI";
+  for (int i = 0; i < 200; ++i) {
+    in_multi += fmt::format("\nSETBIT s {0} 1\nGETBIT s {0}\nAPPEND s a\nSTRLEN s", 999 * i);
+  }
+  EXPECT_THAT(Say(in_multi + "\nEXEC"), EndsWith(" :0 :1 :1000200 :1000200"));
+  EXPECT_EQ(Say(R"(EVAL "for i = 0, 9999 do redis.call('setbit', 's', 8e6 - 1 - i, 1) end" 0)"),
+            Say("GET none"));
+  EXPECT_EQ(Say("BITCOUNT s 0 999999"), ":10200");
+}
+
+TEST_F(CommandsTest, ChangesOfPartsOfAStringReachNeitherItsCopyNorAnEarlierState) {
+  const std::string changes = "redis.call('append', 's', 'x') redis.call('append', 's', 'y') ";
+  const std::string too_long = "redis.call('setrange', 't', 999999, 'z') redis.call('del', 't') ";
+  backend_.in_effect.resp.script_time = std::chrono::seconds(60);
+  Say("MULTI\nAPPEND s a\nAPPEND s b\nCOPY s copy\nAPPEND s c\nAPPEND s d\nEXEC");
+  EXPECT_EQ(Say("MGET s copy"), "*2 $4 abcd $2 ab");
+  EXPECT_THAT(Say("APPEND s e\nEVAL \"" + changes + "while true do " + too_long + "end\" 0\nGET s"),
+              ::testing::ContainsRegex("more than 64 MiB.* .5 abcde$"));
+}
+
+TEST_F(CommandsTest, ARefusedChangeOfAPartLosesNoString) {
+  backend_.Put("s", "old");
+  const std::string mark = R"(SETRANGE s 0 "\xff\x00kvd:resp:hash\x01")";
+  EXPECT_THAT(Say("MULTI\nAPPEND s er\n" + mark + "\nEXEC"), HasSubstr("may not begin with"));
+  EXPECT_EQ(Say("GET s"), "$3 old");
+}
+
 class WalksTest : public Talking {
  protected:
   WalksTest() {
