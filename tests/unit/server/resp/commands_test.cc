@@ -1,5 +1,7 @@
 // What is kvd's own about the commands. Redis' tests check the rest, see tests/redis.
 
+#include <fmt/format.h>
+
 #include <chrono>
 #include <set>
 #include <sstream>
