@@ -45,6 +45,10 @@ uint32_t TimeoutMilliseconds(Duration time) {
   return static_cast<uint32_t>(std::clamp<int64_t>(rounded, 1, kMost));
 }
 
+bool IsReasonToAvoid(const Error& error) {
+  return IsOutOfService(error) || error.reason == Reason::kOutcomeUnknown;
+}
+
 struct WakeUp {
   grpc::Alarm alarm;
   std::shared_ptr<WakeUp> self;  // Until the alarm has fired.
@@ -397,11 +401,17 @@ void PipelineCore::OnAnswers(PipelineStream& stream, v1::PipelineResponse& respo
 
 Deadline PipelineCore::OnAnswer(PipelineStream& stream, Answer& answer) {
   const auto found = operations_.find(answer.tag());
+  const bool is_late = found == operations_.end() || found->second->at != &stream;
+  if (is_late && answer.has_refusal()) {
+    // Its attempt has ended. But it ends the node's silence, and must not bring the calls back.
+    if (IsReasonToAvoid(TranslateRefusal(answer.refusal(), {.endpoint = stream.address()})))
+      streams_.OnOutOfService(stream, SteadyClock::now());
+    return {};
+  }
   if (found == operations_.end()) return {};
   Operation& operation = *found->second;
-  const Deadline sent_at = operation.at == &stream ? operation.sent_at : Deadline();
+  const Deadline sent_at = is_late ? Deadline() : operation.sent_at;
   if (answer.has_refusal()) {
-    if (operation.at != &stream) return sent_at;  // The refusal is for an earlier attempt.
     const SentCall call{.writes = operation.op.writes(), .endpoint = stream.address()};
     EndAttempt(operation);
     OnError(answer.tag(), operation, stream, TranslateRefusal(answer.refusal(), call));
@@ -447,8 +457,7 @@ void PipelineCore::OnError(uint64_t tag, Operation& operation, PipelineStream& s
   const Deadline now = SteadyClock::now();
   LeaveWindow(tag, operation, SendWindow::FeedbackOf(error));
   Trace(operation, stream, &error);
-  if (IsOutOfService(error) || error.reason == Reason::kOutcomeUnknown)
-    streams_.OnOutOfService(stream, now);
+  if (IsReasonToAvoid(error)) streams_.OnOutOfService(stream, now);
   Attempts& attempts = operation.attempts;
   const Retry::Step step = attempts.OnError(error, stream.number(), now);
   if (step == Retry::Step::kStop) return End(tag, attempts.GiveUp());

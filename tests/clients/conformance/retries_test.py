@@ -1,6 +1,7 @@
 """A retry counts once, and an error says what is known."""
 
 import re
+import time
 
 from connections_test import start_mock
 from driver import Json, Request
@@ -186,6 +187,7 @@ def await_move(me: Player, endpoints: list[str], timeout_ms: int, **call: str) -
                    for each in me.ok("attempts", client=client)["attempts"])
 
     def has_moved() -> bool:
+        time.sleep(0.1)  # A refusal that was held has come by then, too late for its call.
         me.send("get", client, key="0", stale=True).answer()  # It says nothing about the owner.
         before = failures()
         answers = [me.send(client=client, key=str(key), **call).answer() for key in range(4)]

@@ -289,6 +289,25 @@ TEST(PipelineTest, NodeThatAnswersAgainIsUsedAgain) {
   }));
 }
 
+TEST(PipelineTest, NodeIsAvoidedForARefusalThatComesAfterTheTimeout) {
+  const auto store = FakeKvd::MakeStore();
+  FakeKvd first({.node = "n1", .store = store});
+  const FakeKvd second({.node = "n2", .store = store});
+  auto pipeline = Pipeline::Open({.endpoints = {first.address(), second.address()},
+                                  .timeout = kTimeout,
+                                  .try_timeout = kTimeout});
+  ASSERT_TRUE(pipeline.ok());
+  Warm(*pipeline, first);
+  first.SlowDown(std::chrono::milliseconds(200));
+  first.RefuseNext(1, {.reason = Reason::kNoMajority, .message = "no majority"});
+  const ReadOptions stale{.consistency = Consistency::kStale};  // It does not end the avoiding.
+  auto refused = pipeline->Get("k", {.timeout = std::chrono::milliseconds(40)});
+  ASSERT_TRUE(pipeline->Get("k", stale).get().ok());  // Answered behind the refusal.
+  refused.wait();
+  EXPECT_TRUE(Eventually(
+      [&] { return pipeline->Get("k", stale).get()->served.endpoint == second.address(); }));
+}
+
 TEST(PipelineTest, SilentStreamIsBrokenIfThereIsNoOther) {
   FakeKvd node;
   Pipeline pipeline = PipelineAt({node.address()});
