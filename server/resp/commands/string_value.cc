@@ -3,9 +3,22 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/collection_format.h"
 #include "server/resp/collections/large_string.h"
 
 namespace kvd::resp {
+namespace {
+
+// Whether the write would let `value` begin with the mark of a collection.
+bool WouldMark(std::string_view value, size_t offset, std::string_view bytes) {
+  constexpr size_t kHeadBytes = 32;  // More than the mark.
+  if (offset >= kHeadBytes) return false;
+  std::string head(value.substr(0, kHeadBytes));
+  head.resize(kHeadBytes);
+  return collection::IsMarked(head.replace(offset, bytes.size(), bytes.substr(0, kHeadBytes)));
+}
+
+}  // namespace
 
 size_t StringValue::size() const {
   return found_.pieces ? LengthOf(*found_.pieces) : whole().size();
@@ -30,7 +43,8 @@ void StringValue::Write(size_t offset, std::string_view bytes) {
     if (work > keys_.around().max_work) keys_.Spend(work);  // Or only Store() would notice.
     return;
   }
-  if (!changed_) changed_ = keys_.TakeString(key_);
+  // A write that will be refused changes a copy, so that only its own command fails.
+  if (!changed_) changed_ = WouldMark(whole(), offset, bytes) ? Read() : keys_.TakeString(key_);
   if (end <= keys_.around().max_value_bytes) keys_.Spend(end - std::min(offset, size()));
   changed_->resize(std::max(changed_->size(), end));
   changed_->replace(offset, bytes.size(), bytes);

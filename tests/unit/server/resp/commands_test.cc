@@ -152,7 +152,13 @@ TEST_F(CommandsTest, ARefusedChangeOfAPartLosesNoString) {
   backend_.Put("s", "old");
   const std::string mark = R"(SETRANGE s 0 "\xff\x00kvd:resp:hash\x01")";
   EXPECT_THAT(Say("MULTI\nAPPEND s er\n" + mark + "\nEXEC"), HasSubstr("may not begin with"));
-  EXPECT_EQ(Say("GET s"), "$3 old");
+  EXPECT_EQ(Say("GET s"), "$5 older");
+
+  // Only the last of its fields completes the mark.
+  const std::string fields =
+      "BITFIELD s SET i64 0 -71939437806063003 SET i64 64 8318212731739269121";
+  EXPECT_THAT(Say("MULTI\nAPPEND s !\n" + fields + "\nEXEC"), HasSubstr("may not begin with"));
+  EXPECT_THAT(Say("GET s"), HasSubstr(" older"));
 }
 
 class WalksTest : public Talking {
