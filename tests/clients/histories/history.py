@@ -36,6 +36,10 @@ class Call:
     error: Json | None = None
 
     @property
+    def driver(self) -> str:
+        return self.client.partition("/")[0]
+
+    @property
     def outcome(self) -> str:
         """FAILED means for certain. BROKEN is an error that no fault excuses."""
         return ANSWERED if self.error is None else _OUTCOMES.get(self.error["kind"], BROKEN)

@@ -30,8 +30,8 @@ class Judge:
         self.calls += 1
         if call.op in WRITES:
             self.writes[call.outcome] += 1
-        if call.op in self._workloads[call.workload].needs and call.is_written:
-            self._successes.add((call.client.partition("/")[0], call.workload))
+        if self._workloads[call.workload].is_success(call):
+            self._successes.add((call.driver, call.workload))
 
     def judge_extent(self, drivers: Iterable[str]) -> Iterator[Finding]:
         for outcome in (ANSWERED, UNKNOWN, FAILED):

@@ -12,9 +12,9 @@ import traceback
 from collections import defaultdict
 from typing import Any, Callable, Iterator, Sequence
 
-from apps import Client
+from apps import App, Client
 from driver import Request
-from expect import Failure
+from expect import PATIENCE, Failure
 from history import Call, History, Json, now
 from workload import all_workloads
 
@@ -40,6 +40,7 @@ class Turn:
                  timeouts_ms: Sequence[int]) -> None:
         self.random = random.Random()
         self.round = played.number
+        self.calls: list[Call] = []
         self._history = history
         self._tickets = played.tickets[workload]
         self._workload = workload
@@ -87,6 +88,7 @@ class Turn:
         call = Call(self._workload, self._client.name, op, fields, begin, now(), message.get("ok"),
                     message.get("error"))
         self._history.add(self.round, call)
+        self.calls.append(call)
         return call, request
 
 
@@ -98,6 +100,7 @@ class Load:
         self._clients = clients
         self._random = random.Random()
         self._workloads = all_workloads()
+        self._successes: set[tuple[str, str]] = set()  # Drivers and workloads.
         self._places = threading.Semaphore(MOST_TURNS)
         self._is_over = threading.Event()
         self._pacer = threading.Thread(target=self._pace, daemon=True)
@@ -110,6 +113,18 @@ class Load:
             for client in clients:
                 self._start_turn(self.round, "receipts", client, PRESS_TIMEOUTS_MS)
             time.sleep(PRESS_EVERY)
+
+    def await_successes(self, apps: list[App]) -> None:
+        """Gives a driver more turns of the workloads in which chance has denied it a success."""
+        due = time.monotonic() + PATIENCE
+        while time.monotonic() < due and not self.failure:
+            missing = [(app, name) for app in apps for name in self._workloads
+                       if (app.name, name) not in self._successes]
+            if not missing:
+                return
+            for app, name in missing:
+                self._start_turn(self.round, name, app.direct, TIMEOUTS_MS)
+            time.sleep(0.5)
 
     def stop(self) -> None:
         """Waits for all turns."""
@@ -139,6 +154,8 @@ class Load:
     def _play(self, workload: str, turn: Turn) -> None:
         try:
             self._workloads[workload].turn(turn)
+            for call in filter(self._workloads[workload].is_success, turn.calls):
+                self._successes.add((call.driver, workload))
         except Exception:
             self.failure = self.failure or traceback.format_exc()
         finally:

@@ -73,6 +73,7 @@ class Trial:
         """Ends the load, and leaves the clients open for writes that come late."""
         due = time.monotonic() + self._wait
         time.sleep(min(self._wait, 2))  # Calls make a client connect again.
+        self._load.await_successes(self.apps)
         self._load.stop()
         time.sleep(max(0, due - time.monotonic()))
 

@@ -42,6 +42,9 @@ class Workload(NamedTuple):
     judge: Callable[[list[Call], Final], Iterable[Finding]]  # The calls are ordered by begin.
     needs: tuple[str, ...] = WRITES  # Each driver must succeed with one of these ops.
 
+    def is_success(self, call: Call) -> bool:
+        return call.op in self.needs and call.is_written
+
 
 def all_workloads() -> dict[str, Workload]:
     return {file.stem.removesuffix("_workload"): importlib.import_module(file.stem).WORKLOAD
