@@ -61,12 +61,13 @@ class RedisGuideTest(unittest.TestCase):
         self.type(f"'{KVD}' --config cluster.yaml --check-config")
         text = re.sub(r'address: "(\S+):7400"', r'\g<0>, peer_address: "\1:7401"', text)
         text = re.sub(r'(?<=")\S+:\d+(?=")', lambda m: self.local(m[0]), text)
+        text += "defaults: { http_listen: '' }\n"  # Its default port is not reserved.
         (self.folder / "cluster.yaml").write_text(text)
         self.type("kvctl cert init cluster.yaml")
         for etc in (self.folder / "kvd-certs/node").iterdir():
             file = etc / "cluster.yaml"
             file.write_text(file.read_text().replace("/etc/kvd", str(etc)))
-            node = subprocess.Popen((KVD, "--config", file, "--node", etc.name, "--http-listen", "",
+            node = subprocess.Popen((KVD, "--config", file, "--node", etc.name,
                                      "--data-dir", etc / "data", "--log-level", "warn"),
                                     env=self.environment)
             self.addCleanup(node.wait)
