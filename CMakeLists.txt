@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(kvd VERSION 0.13.0 DESCRIPTION "A distributed key-value store" LANGUAGES C CXX)
+project(kvd VERSION 0.14.0 DESCRIPTION "A distributed key-value store" LANGUAGES C CXX)
 
 if(NOT CMAKE_SYSTEM_NAME STREQUAL Linux)
   message(FATAL_ERROR "kvd needs Linux, and this is ${CMAKE_SYSTEM_NAME}")

@@ -22,7 +22,7 @@
 namespace kvd {
 
 // The highest feature level that this build supports. Each release raises it by at most one.
-inline constexpr uint32_t kFeatureLevel = 10;
+inline constexpr uint32_t kFeatureLevel = 11;
 
 // The feature level of the first release. Its nodes report their level, but do not check others'.
 inline constexpr uint32_t kFirstFeatureLevel = 1;
@@ -75,6 +75,7 @@ enum class Feature : uint32_t {
   kPathChecks = 10,        // Nodes test the paths between them for large packets.
   kRanges = 10,            // Ranges can be held, for snapshots, transactions and atomic watches.
   kLargeValues = 10,       // A string or an element of the Redis port may exceed one value.
+  kGrantsOnly = 11,        // In a cluster founded with it, a client without a rule has no rights.
 };
 
 constexpr bool Includes(uint32_t level, Feature feature) {

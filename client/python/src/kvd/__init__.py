@@ -15,7 +15,7 @@ from .errors import (
 )
 from .results import Attempt, Entry, Event, Outcome, Page, Settlement, Update
 
-__version__ = "0.13.0"
+__version__ = "0.14.0"
 
 __all__ = [
     "Attempt",
