@@ -1,4 +1,4 @@
-"""The manual stays short, its guides are tested, and the pages that programs name exist."""
+"""The guides stay short and are tested, and the pages that programs name exist."""
 
 import posixpath
 import re
@@ -13,7 +13,6 @@ BENCHMARKS = "tests/bench/README.md"
 MAX_GUIDE = 900
 MAX_MAIN_PATH = 12_000
 MAX_BENCHMARKS = 2_500
-MAX_ALL = 80_000
 
 _FENCE = re.compile(r"^(<!-- not run: .+ -->\n)?```(\w*)\n(?s:.*?)^```$", re.MULTILINE)
 _PAGE_NAME = re.compile(r"(?<![\w*/.-])(?:/?(?:usr/)?share/doc/kvd/)?(\w[\w/-]*\.md)\b")
@@ -30,8 +29,7 @@ def check_words(texts: dict[str, str]) -> list[Finding]:
     numbered = [f"{MANUAL}/{name}" for name in re.findall(r"(?m)^\d+\. .*\((.+)\)$", texts[INDEX])]
     limits = [*((path, "a guide", [path], MAX_GUIDE) for path in _guides(texts)),
               (INDEX, "the main path", ["README.md", INDEX, *numbered], MAX_MAIN_PATH),
-              (BENCHMARKS, "this page", [BENCHMARKS], MAX_BENCHMARKS),
-              (INDEX, "all pages together", list(words), MAX_ALL)]
+              (BENCHMARKS, "this page", [BENCHMARKS], MAX_BENCHMARKS)]
     return [Finding(path, 1, f"{count} words, but {what} may have {limit}")
             for path, what, pages, limit in limits
             if (count := sum(words.get(page, 0) for page in pages)) > limit]

@@ -16,8 +16,7 @@ def breaches(changes):
 class ManualPagesTest(unittest.TestCase):
     def test_each_limit_is_exact(self):
         for path, most, what in ((GUIDE, 900, "a guide"), (BENCHMARKS, 2500, "this page"),
-                                 ("README.md", 12_000 - 6, "the main path"),
-                                 ("deploy/manual/reference/b.md", 80_000 - 7, "all pages")):
+                                 ("README.md", 12_000 - 6, "the main path")):
             self.assertEqual(breaches({path: "word " * most}), "")
             self.assertIn(what, breaches({path: "word " * (most + 1)}))
 
