@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "client/kvctl/cli/render_entry.h"
@@ -50,11 +51,25 @@ std::string ImpactEffectText(const Impact& impact) {
   return fmt::format("{}", fmt::join(effects, ", "));
 }
 
-void WarnOfSurprises(Session& session, const Impact& impact) {
-  for (const Surprise& surprise : impact.surprises) session.Warn(surprise.code, surprise.message);
+bool IsDoubt(const Surprise& surprise) { return !surprise.how_to_override.empty(); }
+
+std::string SurpriseText(const Surprise& surprise) {
+  if (!IsDoubt(surprise)) return surprise.message;
+  return fmt::format("{}. To go on all the same, {}", surprise.message, surprise.how_to_override);
+}
+
+// Warns of all surprises but `except`.
+void WarnOfSurprises(Session& session, const Impact& impact, const Surprise* except = nullptr) {
+  for (const Surprise& surprise : impact.surprises) {
+    if (&surprise != except) session.Warn(surprise.code, SurpriseText(surprise));
+  }
 }
 
 }  // namespace
+
+Failure RefusalFor(const Surprise& doubt) {
+  return {.exit_code = ExitCode::kUnsafe, .reason = doubt.code, .message = SurpriseText(doubt)};
+}
 
 NamedCluster NamedCluster::Of(const client::ClusterStatus& status) {
   return {status.cluster, status.cluster_id.value_or(Uuid{})};
@@ -107,6 +122,11 @@ nlohmann::ordered_json ImpactObject(const Impact& impact) {
 }
 
 Result<> AnnounceImpact(Session& session, const Impact& impact, Consent consent) {
+  const auto doubt = std::ranges::find_if(impact.surprises, IsDoubt);
+  if (doubt != impact.surprises.end()) {
+    WarnOfSurprises(session, impact, &*doubt);
+    return WithPrefix(fmt::format("{}: nothing was changed: ", impact.command), RefusalFor(*doubt));
+  }
   WarnOfSurprises(session, impact);
   const Settings& settings = session.settings();
   if (settings.yes || consent == Consent::kGiven) return Ok();

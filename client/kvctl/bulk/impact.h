@@ -33,7 +33,15 @@ struct NamedCluster {
 struct Surprise {
   std::string code{};     // The reason of its warning.
   std::string message{};  // The fact, and what to check.
+
+  // Set if the fact is a reason to doubt the command's result, so that the command must refuse to
+  // run. It tells the user how to override the refusal, as in "add --no-undo". A command that was
+  // given that option leaves this empty.
+  std::string how_to_override{};
 };
+
+// The failure, with exit code 10, of a command that stops because of `doubt`.
+[[nodiscard]] Failure RefusalFor(const Surprise& doubt);
 
 struct Impact {
   std::string_view command{};  // As in "backup prune".
@@ -68,15 +76,16 @@ struct Impact {
 [[nodiscard]] std::string ImpactText(const Impact& impact);
 [[nodiscard]] nlohmann::ordered_json ImpactObject(const Impact& impact);
 
-// A script may have a terminal that nobody watches. A command line that a release has run without
-// a question therefore stays kGiven, whatever surprises a later release finds.
+// Whether a command asks before it runs. A doubt is never a reason to ask, because a script may
+// have a terminal that nobody watches.
 enum class Consent : uint8_t {
-  kGiven,     // By the command line. Surprises are only warnings.
+  kGiven,     // By the command line.
   kRequired,  // A question on a terminal. Without a terminal the command needs --yes.
 };
 
-// Warns of the surprises. Then shows the impact and asks, if `consent` calls for that and --yes is
-// not given. Fails unless the command may go on.
+// Fails unless the command may go on. A surprise that needs an override refuses the command, also
+// with --yes or --confirm, because scripts always pass those. Other surprises are warnings. Then
+// shows the impact and asks, if `consent` calls for that and --yes is not given.
 Result<> AnnounceImpact(Session& session, const Impact& impact, Consent consent);
 
 // Warns of the surprises, and prints `details` and the impact. With -o json it prints `fields` and
