@@ -1,5 +1,5 @@
 apiVersion: v2
 name: kvd
 description: A cluster of kvd, a distributed key-value store, with its backups
-version: 1.1.0
+version: 2.0.0
 kubeVersion: ">=1.27.0-0"

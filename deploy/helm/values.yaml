@@ -9,23 +9,32 @@ imagePullSecrets: []             # Such as [{ name: registry }].
 nodes: 3
 # The copies of each key, not the pods. At most `nodes`. To change it later, run `kvctl replicas` first.
 replicas: 3
+# The chart refuses fewer than three copies unless this is true. With fewer, keys are unavailable while a
+# pod is down, and only a backup replaces a lost volume.
+allowFewerReplicas: false
 
 # These three are fixed when the cluster is founded.
 clusterName: ""                  # By default the name of the StatefulSet.
 partitions: 256                  # A power of two: about 100 for each node that there will ever be.
-# In a cluster to restore into: `now`, or the number that `kvctl restore --plan` prints. Versions then
-# begin above those of the old cluster. Tools that only render the chart need the number.
+# Versions begin above this number. With 0 or `now` it is derived from the time, which is right for a
+# restore too. Set a number only if `kvctl restore` asks for one.
 firstIndex: 0
 
 tls:                             # Choose one of certManager, secrets and plaintext.
-  certManager: false             # cert-manager makes an authority for this cluster, and the three Secrets.
+  certManager: false             # cert-manager makes an authority for this cluster, and the two Secrets.
   dnsNames: []                   # With certManager: names that clients dial, besides those of the Service.
   secrets: {}                    # Secrets of your own, each with ca.crt, tls.crt and tls.key:
   #   nodes: NAME                  for each pod, the URI kvd://CLUSTER/node/POD and the DNS name
   #                                POD.kvd-nodes.NAMESPACE.svc; and the names by which clients dial the Service
-  #   admin: NAME                  the URI kvd://CLUSTER/admin/kubernetes
-  #   backup: NAME                 the URI kvd://CLUSTER/client/backup
+  #   admin: NAME                  the URI kvd://CLUSTER/admin/kubernetes, for kvctl in the pods and for the Jobs
   plaintext: false               # Every pod of the Kubernetes cluster may read, write and remove nodes.
+
+# What clients may do, with TLS. A client that no rule fits may do nothing, and admins may do everything.
+# A change restarts the nodes. Leave this empty if you prefer `kvctl access grant`: a cluster that has
+# adopted its rules (manual/reference/access.md) ignores this list.
+rules: []
+#  - { identity: client/billing, allow: [read, write], prefix: billing/ }
+#  - { identity: client/reports-*, allow: [read] }
 
 storage:                         # The volume of each node.
   size: 20Gi
@@ -65,7 +74,7 @@ monitoring:                      # For the Prometheus Operator.
 # Further sections of the cluster file (config/README.md), such as { limits: { max_value_bytes: 2MiB } }.
 # A change restarts the nodes, one after the other.
 settings: {}
-env: {}                          # Variables of the nodes, such as { KVD_MAX_FEATURE_LEVEL: 8 }.
+env: {}                          # Variables of the nodes, such as { KVD_MAX_FEATURE_LEVEL: 10 }.
 
 backup:
   enabled: true

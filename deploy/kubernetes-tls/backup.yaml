@@ -23,5 +23,5 @@ spec:
           volumes:
             - name: tls
               secret:
-                secretName: kvd-backup
+                secretName: kvd-admin
                 defaultMode: 288

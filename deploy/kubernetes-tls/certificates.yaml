@@ -47,17 +47,6 @@ spec:
   privateKey: { algorithm: ECDSA }
   issuerRef: { name: kvd }
 ---
-apiVersion: cert-manager.io/v1
-kind: Certificate
-metadata:
-  name: kvd-backup
-spec:
-  secretName: kvd-backup
-  uris: ["kvd://main/client/backup"]
-  usages: [digital signature, client auth]
-  privateKey: { algorithm: ECDSA }
-  issuerRef: { name: kvd }
----
 # An authority of the kvd cluster's own, and whom it names. SECURITY.md says what a name may do.
 apiVersion: cert-manager.io/v1
 kind: Issuer

@@ -292,12 +292,12 @@ class SecuredKubernetesTest(SecuredTest):
         self.assertEqual(certificate["usages"], ["digital signature", "server auth", "client auth"])
         self.assert_starts_every_node("kubernetes-tls")
 
-    def test_a_backup_is_made_by_a_client_that_cannot_change_the_cluster(self) -> None:
+    def test_a_backup_is_made_by_an_admin_so_that_it_has_the_access_policy(self) -> None:
         file = yaml.safe_load((DEPLOY / "kubernetes-tls/cluster.yaml").read_text())
         patch = yaml.safe_load((DEPLOY / "kubernetes-tls/backup.yaml").read_text())
         pod = patch["spec"]["jobTemplate"]["spec"]["template"]["spec"]
         (uri,) = self.certificate_of(pod)["uris"]
-        self.assertTrue(uri.startswith(f"kvd://{file['cluster']['name']}/client/"))
+        self.assertTrue(uri.startswith(f"kvd://{file['cluster']['name']}/admin/"))
         variables = {each["name"]: each["value"] for each in pod["containers"][0]["env"]}
         self.assertEqual(variables, {"KVCTL_CERT": file["tls"]["cert_file"],
                                      "KVCTL_KEY": file["tls"]["key_file"]})

@@ -21,7 +21,7 @@ from kubelet import CONTROLLERS, IMAGE, Kubelet
 
 PAGES = ("deploy/manual/kubernetes.md", "deploy/manual/reference/kubernetes.md")
 BEFORE_THE_CHART, FIRST_CHART = "d5626d4", "821e2f4"
-SMALL = "partitions: 16\nsettings: { timeouts: { drain_delay: 0s } }\n"
+SMALL = "partitions: 16\nallowFewerReplicas: true\nsettings: { timeouts: { drain_delay: 0s } }\n"
 
 
 class StoreThatRefusesReads(http.server.BaseHTTPRequestHandler):
@@ -183,9 +183,18 @@ class ValuesTest(Case):
         self.assertLessEqual({"kvd", "kvd.shop", "kvd.shop.svc", "kvd.shop.svc.cluster.local",
                               "*.example.net"}, set(names))
 
-    def test_fewer_than_three_copies_get_a_warning(self) -> None:
-        self.assertRegex(sh(self.upgrade("replicas=1 --dry-run=client")), "WARNING: .* copies")
-        self.assertNotIn("WARNING", sh(self.upgrade(" --dry-run=client")))
+    def test_fewer_than_three_copies_need_a_second_value(self) -> None:
+        for replicas in (1, 2):
+            command = ("helm template kvd deploy/helm "
+                       f"--set image=kvd,{self.values},replicas={replicas} ")
+            sh(command + self.refused(command, r"--set allowFewerReplicas=\w+"))
+
+    def test_rules_that_would_have_no_effect_are_refused(self) -> None:
+        rule = "rules[0].identity=client/a,rules[0].allow[0]=read"
+        self.refused(self.upgrade(rule), "rules need TLS")
+        self.values = f"tls.certManager=true,{rule}"
+        self.refused(self.upgrade("settings.auth.rules[0].identity=a"), "into one of them")
+        self.refused(self.upgrade("rules[0].prefix="), "prefix")
 
 
 class GuideTest(Case):
@@ -202,8 +211,9 @@ class GuideTest(Case):
             self.assertRegex(said, result)
             self.assertNotIn("first_index", said)
         self.assertFalse(any(blocks.values()))
-        sh("helm -n kvd2 upgrade kvd deploy/helm -f kvd.yaml --set firstIndex=now\n"
-           "helm -n kvd2 upgrade kvd deploy/helm -f kvd.yaml")
+        sh("helm -n kvd2 upgrade kvd deploy/helm -f kvd.yaml")
+        self.assertRegex(sh("kubectl -n kvd2 exec kvd-0 -- kvctl access show"),
+                         "client/billing.*billing/")
         self.assertEqual(sh("kubectl -n kvd2 exec kvd-0 -- kvctl get greeting"), "hello")
         self.assertNotIn("kvd-restore", sh("kubectl -n kvd2 get jobs"))
 
@@ -235,7 +245,7 @@ class UpgradeTest(Case):
         self.values += ",replicas=1,nodes=2"
         sh(self.upgrade())
         self.kvctl("put a 1")
-        for values in ("partitions=32", "clusterName=other", "firstIndex=now", "storage.size=1Ti"):
+        for values in ("partitions=32", "clusterName=other", "firstIndex=7", "storage.size=1Ti"):
             advice = self.refused(self.upgrade(values), "--set .*")
             sh(f"{self.upgrade(values)} {advice} --dry-run=server")
         self.values += ",storage.size=1Ti"
@@ -260,9 +270,11 @@ class UpgradeTest(Case):
     def test_the_values_of_the_first_chart_can_be_reused(self) -> None:
         self.values += ",nodes=1,replicas=1"
         sh(f"mkdir first; git -C {ROOT} archive {FIRST_CHART} deploy/helm | tar -xC first")
-        sh(self.upgrade("env.HOME=/home").replace("deploy/helm", "first/deploy/helm"))
+        sh(self.upgrade("env.HOME=/home").replace("deploy/helm -f small.yaml",
+                                                  "first/deploy/helm --set partitions=16"))
         self.kvctl("put a 1")
-        sh(f"{self.helm} upgrade kvd deploy/helm --reuse-values --wait")
+        sh(f"{self.helm} upgrade kvd deploy/helm --reuse-values --wait "
+           "--set allowFewerReplicas=true")
         self.assertIn("fsGroup: 65532", sh(f"{self.kubectl} get pod kvd-0 -o yaml"))
         self.assertEqual(self.kvctl("get a"), "1")
 
@@ -321,14 +333,12 @@ class FeaturesTest(Case):
             self.assertEqual(master.recv(99), b"+OK\r\n")
 
     def test_own_secrets_must_name_every_node(self):
-        self.values = ("nodes=1,replicas=1,tls.secrets.nodes=own,tls.secrets.admin=boss,"
-                       "tls.secrets.backup=copy")
+        self.values = "nodes=1,replicas=1,tls.secrets.nodes=own,tls.secrets.admin=boss"
         self.refused(self.upgrade(), "kvd-0 cannot start with the Secret own")
         issue(plane, self.space, "own", ["kvd://kvd/node/kvd-0"],
               [f"kvd-0.kvd-nodes.{self.space}.svc"])
         self.refused(self.upgrade(), "tls.secrets.admin")
         issue(plane, self.space, "boss", ["kvd://kvd/admin/kubernetes"])
-        issue(plane, self.space, "copy", ["kvd://kvd/client/backup"])
         sh(self.upgrade())
         self.kvctl("put a 1")
         self.job("kvd-backup")
@@ -338,6 +348,20 @@ class FeaturesTest(Case):
 
 
 class BackupTest(Case):
+    def test_the_jobs_save_and_restore_the_access_policy(self) -> None:
+        self.values = "nodes=1,replicas=1,tls.certManager=true"
+        sh(self.upgrade())
+        self.kvctl("put a 1")
+        self.kvctl("access grant client/reports read --prefix reports/")
+        self.job("kvd-backup")
+        sh(f"{self.helm} uninstall kvd")
+        eventually(lambda: not self.pods())
+        sh(f"{self.kubectl} delete pvc,configmap -l app.kubernetes.io/name=kvd")
+        sh(self.upgrade())
+        self.assertNotIn("client/reports", self.kvctl("access show"))
+        self.assertIn("restored 1 key", self.job("kvd-restore"))
+        self.assertIn("client/reports", self.kvctl("access show"))
+
     def install(self, repository: str) -> None:
         sh(f"{self.kubectl} create secret generic restic --from-env-file restic.env")
         sh(self.upgrade("nodes=1,replicas=1,backup.restic.secret=restic,"
@@ -425,7 +449,7 @@ class KustomizeTest(Case):
             job = sh("kubectl -n kvd get cronjob kvd-backup -o yaml")
             self.assertIn("--frequent", job)
             self.assertNotIn("emptyDir", job)
-            self.assertEqual("secretName: kvd-backup" in job, folder == "kubernetes-tls")
+            self.assertEqual("secretName: kvd-admin" in job, folder == "kubernetes-tls")
 
 
 if __name__ == "__main__":

@@ -24,7 +24,8 @@ touch /backup/pruned
 {{- .Files.Get "scripts/restore.sh" | trim }}
 {{- end }}
 
-{{/* (list $ TASK): the pod of the task backup or restore. */}}
+{{/* (list $ TASK): the pod of the task backup or restore. It is an admin, because only an admin may
+     read or write the access policy. */}}
 {{- define "kvd.backupPod" -}}
 {{- $ := first . }}
 {{- $task := last . }}
@@ -83,7 +84,7 @@ spec:
     - { name: tmp, emptyDir: {} }
     {{- end }}
     {{- if not $.Values.tls.plaintext }}
-    - { name: tls, secret: { {{ include "kvd.secret" (list $ (eq $task "backup" | ternary "backup" "admin")) }} } }
+    - { name: tls, secret: { {{ include "kvd.secret" (list $ "admin") }} } }
     {{- end }}
     {{- if $downloads }}
     - name: download

@@ -1,11 +1,7 @@
-{{/* A founded cluster keeps its number. `now` is counted as by kvctl: 1024 for each millisecond since 2026.
-     The first call stores the result, so that all calls agree. */}}
+{{/* A founded cluster keeps its number. Like 0, `now` leaves the choice to the founder. */}}
 {{- define "kvd.firstIndex" -}}
 {{- $live := lookup "v1" "ConfigMap" .Release.Namespace (include "kvd.name" .) }}
 {{- $founded := dig "data" "founded" "" $live | regexFind "[0-9]+$" | int64 }}
-{{- if eq (toString .Values.firstIndex) "now" }}
-{{- $_ := set .Values "firstIndex" ($founded | default (mul (sub (now | unixEpoch) 1767225600) 1024000)) }}
-{{- end }}
 {{- .Values.firstIndex | int64 | default $founded }}
 {{- end }}
 
@@ -25,9 +21,22 @@ clusterName={{ include "kvd.cluster" . }},partitions={{ .Values.partitions }},fi
 {{- end }}
 {{- end }}
 
+{{/* The value `rules` as the section auth. Admins come first, so that no rule locks out the Jobs. */}}
+{{- define "kvd.auth" -}}
+{{- $prefix := print "kvd://" (include "kvd.cluster" .) "/" }}
+{{- $rules := list (dict "identity" (print $prefix "admin/*") "allow" (list "read" "write" "admin")) }}
+{{- range .Values.rules }}
+{{- $rules = append $rules (set (deepCopy .) "identity" (print $prefix .identity)) }}
+{{- end }}
+{{- dict "rules" $rules | toJson }}
+{{- end }}
+
 {{/* The part of the cluster file whose change restarts the nodes. */}}
 {{- define "kvd.settings" -}}
-{{- $further := omit .Values.settings "defaults" | deepCopy -}}
+{{- $further := omit .Values.settings "defaults" | deepCopy }}
+{{- if .Values.rules }}
+{{- $_ := merge $further (dict "auth" (include "kvd.auth" . | fromJson)) }}
+{{- end -}}
 defaults:
   listen: "0.0.0.0:7400"
   peer_listen: "0.0.0.0:7401"

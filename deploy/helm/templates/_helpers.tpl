@@ -48,7 +48,7 @@ storageClassName: {{ quote . }}
 {{- end }}
 {{- end }}
 
-{{/* (list $ ROLE): the Secret of nodes, admin or backup. The mode is 0440: kvd refuses a key open to all. */}}
+{{/* (list $ ROLE): the Secret of nodes or admin. The mode is 0440: kvd refuses a key open to all. */}}
 {{- define "kvd.secret" -}}
 {{- $ := first . -}}
 secretName: {{ get $.Values.tls.secrets (last .) | default (print (include "kvd.name" $) "-" (last .)) }}, defaultMode: 288

@@ -5,7 +5,7 @@
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-bind-{{ list .Chart.Version (omit .Values "firstIndex") | toJson | sha256sum | trunc 8 }}  # A Job cannot change.
+  name: {{ $name }}-bind-{{ list .Chart.Version .Values | toJson | sha256sum | trunc 8 }}  # A Job cannot change.
 spec:
   template:
     {{- with .Values.podAnnotations }}

@@ -55,17 +55,15 @@ spec:
   usages: [digital signature, server auth, client auth]
   privateKey: { algorithm: ECDSA }
   issuerRef: { name: {{ $name }} }
-{{- range $role, $identity := dict "admin" "admin/kubernetes" "backup" "client/backup" }}
 ---
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
-  name: {{ $name }}-{{ $role }}
+  name: {{ $name }}-admin
 spec:
-  secretName: {{ $name }}-{{ $role }}
-  uris: ["kvd://{{ $cluster }}/{{ $identity }}"]
+  secretName: {{ $name }}-admin
+  uris: ["kvd://{{ $cluster }}/admin/kubernetes"]
   usages: [digital signature, client auth]
   privateKey: { algorithm: ECDSA }
   issuerRef: { name: {{ $name }} }
-{{- end }}
 {{- end }}

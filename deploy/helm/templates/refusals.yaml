@@ -14,11 +14,22 @@
 {{- fail (print "Set exactly one of tls.certManager=true, tls.secrets and tls.plaintext=true. "
     "With plaintext, every pod of the Kubernetes cluster may read and write.") }}
 {{- end }}
-{{- if and $tls.secrets (not (and $tls.secrets.nodes $tls.secrets.admin (or $tls.secrets.backup (not .Values.backup.enabled)))) }}
-{{- fail "tls.secrets is incomplete. Name a Secret for each of nodes, admin and backup, as values.yaml describes." }}
+{{- if and $tls.secrets (not (and $tls.secrets.nodes $tls.secrets.admin)) }}
+{{- fail "tls.secrets is incomplete. Name a Secret for both nodes and admin, as values.yaml describes." }}
 {{- end }}
 {{- if and $tls.dnsNames (not $tls.certManager) }}
 {{- fail "tls.dnsNames needs tls.certManager=true. With tls.secrets, put the names into the certificate of the nodes." }}
+{{- end }}
+{{- if and (lt (int .Values.replicas) 3) (not .Values.allowFewerReplicas) }}
+{{- fail (print "replicas=" .Values.replicas " is the number of copies of each key. The number of pods is nodes=" .Values.nodes ". "
+    "With fewer than three copies, keys are unavailable while a pod is down, and only a backup replaces a lost volume. "
+    "If you accept that, add --set allowFewerReplicas=true") }}
+{{- end }}
+{{- if and .Values.rules $tls.plaintext }}
+{{- fail "rules need TLS, because a client has no identity without it. Set tls.certManager=true or tls.secrets instead of tls.plaintext." }}
+{{- end }}
+{{- if and .Values.rules (dig "auth" "rules" "" .Values.settings) }}
+{{- fail "Both rules and settings.auth.rules are set. Put all rules into one of them." }}
 {{- end }}
 {{- if and .Values.redis.sentinelName (not .Values.redis.enabled) }}
 {{- fail "redis.sentinelName needs the Redis port. Add --set redis.enabled=true" }}
