@@ -54,26 +54,33 @@ class Interpreter {
   bool Run(const formats::Words& words) {
     if (words.empty()) return true;
     if (words.front() == "exit" || words.front() == "quit") {
-      if (words.size() > 1) code_ = session_.Report(ExitAs(words));
+      if (words.size() > 1) first_error_ = code_ = session_.Report(ExitAs(words));
       return false;
     }
     // Setting GRPC_VERBOSITY would be too late if an earlier command has used gRPC.
     if (std::ranges::find(words, "--debug") != words.end()) {
       compat::EnableGrpcDebugLog();
     }
-    code_ = launch_(state_, Joined(options_, words), nullptr);
+    set_code(launch_(state_, Joined(options_, words), nullptr));
     return true;
   }
 
   // Sends a group of puts as one command. REQUIRES: the group is not empty.
-  void Run(GroupedPuts& group) {
-    code_ = launch_(state_, Joined(options_, {"put", "key", "value"}),
-                    [&](Session& session) { return group.Send(session, state_); });
+  void Run(GroupedPuts& group, bool keeps_going) {
+    set_code(launch_(state_, Joined(options_, {"put", "key", "value"}),
+                     [&](Session& session) { return group.Send(session, state_, keeps_going); }));
   }
 
   [[nodiscard]] const std::vector<std::string>& options() const { return options_; }
+
+  // The exit code of the last command, and of the first that failed. `exit CODE` sets both.
   [[nodiscard]] ExitCode code() const { return code_; }
-  void set_code(ExitCode code) { code_ = code; }
+  [[nodiscard]] ExitCode first_error() const { return first_error_; }
+
+  void set_code(ExitCode code) {
+    code_ = code;
+    if (first_error_ == ExitCode::kDone) first_error_ = code;
+  }
 
  private:
   Session& session_;
@@ -81,14 +88,16 @@ class Interpreter {
   const Launcher& launch_;
   ShellState& state_;
   ExitCode code_ = ExitCode::kDone;
+  ExitCode first_error_ = ExitCode::kDone;
 };
 
-// After this many consecutive puts without options, a script's further puts are sent in groups.
+// With --keep-going, the puts after this many consecutive ones without options are sent in groups.
 constexpr size_t kOrderedPuts = 100;
 
-// Runs a script one command at a time, except that long runs of puts are sent in groups. A syntax
-// error ends the script, because the following lines may be part of the faulty command. If it is
-// interrupted, it prints the current line number.
+// Runs a script one command at a time, up to the first that fails. Puts are sent in groups only if
+// an option allows it, because a group cannot stop at the put that fails. A syntax error ends the
+// script even with --keep-going, because the following lines may be part of the faulty command. If
+// it is interrupted, it prints the current line number.
 class ScriptRunner {
  public:
   ScriptRunner(Session& session, Interpreter& interpreter, ShellState& state,
@@ -97,7 +106,7 @@ class ScriptRunner {
         interpreter_(interpreter),
         state_(state),
         unordered_(line.Has("unordered")),
-        stops_on_error_(line.Has("stop-on-error")),
+        keeps_going_(line.Has("keep-going")),
         script_([&session] { return session.console().ReadSomeOfLine(); }) {}
 
   ExitCode Run() {
@@ -108,7 +117,7 @@ class ScriptRunner {
       if (!command || !RunCommand(*std::move(command))) break;
     }
     SendGroup();
-    return interpreter_.code();
+    return interpreter_.first_error();
   }
 
  private:
@@ -119,9 +128,11 @@ class ScriptRunner {
   }
 
   ExitCode Stop(const Failure& failure) {
-    SendGroup();
-    state_.script_line = 0;
-    return session_.Report(failure);
+    if (SendGroup()) {
+      state_.script_line = 0;
+      interpreter_.set_code(session_.Report(failure));
+    }
+    return interpreter_.first_error();
   }
 
   std::optional<formats::Command> Read() {
@@ -132,35 +143,46 @@ class ScriptRunner {
 
   // Runs a command, or adds it to the group of puts. Returns false if the script ends here.
   bool RunCommand(formats::Command command) {
-    const bool may_join = !stops_on_error_ && GroupedPuts::Takes(command.words);
+    const bool may_join = (unordered_ || keeps_going_) && GroupedPuts::Takes(command.words);
     puts_in_a_row_ = may_join ? puts_in_a_row_ + 1 : 0;
     if (puts_in_a_row_ > (unordered_ ? 0 : kOrderedPuts)) {
-      if (!group_.HasCapacityFor(command.words)) SendGroup();
+      if (!group_.HasCapacityFor(command.words) && !SendGroup()) return false;
       group_.Add(std::move(command));
       // Send now if no input is ready: the program that feeds us may be waiting for the answers.
-      if (!session_.console().has_more_in()) SendGroup();
-      return true;
+      return session_.console().has_more_in() || SendGroup();
     }
-    SendGroup();
+    if (!SendGroup()) return false;
     state_.script_line = command.line;
     const LastWords last(fmt::format("kvctl: interrupted in line {}\n", command.line));
-    return interpreter_.Run(command.words) &&
-           (!stops_on_error_ || interpreter_.code() == ExitCode::kDone);
+    return interpreter_.Run(command.words) && GoesOn();
   }
 
-  void SendGroup() {
-    if (group_.size() == 0) return;
+  // Returns false if the script ends here.
+  bool SendGroup() {
+    if (group_.size() == 0) return true;
     const LastWords last(fmt::format(
         "kvctl: interrupted in lines {} to {}; each of these writes may or may not be applied\n",
         group_.first_line(), group_.last_line()));
-    interpreter_.Run(group_);
+    interpreter_.Run(group_, keeps_going_);
+    return GoesOn();
+  }
+
+  // Decides after a command whether the next one runs, and says so if lines are left out.
+  bool GoesOn() {
+    if (keeps_going_ || interpreter_.code() == ExitCode::kDone) return true;
+    if (session_.console().has_more_in() && !state_.input_is_taken &&
+        script_.Peek() != formats::Cursor::kEnd) {
+      session_.Note(fmt::format("the script has stopped after line {}; --keep-going would go on",
+                                state_.script_line));
+    }
+    return false;
   }
 
   Session& session_;
   Interpreter& interpreter_;
   ShellState& state_;
   const bool unordered_;
-  const bool stops_on_error_;
+  const bool keeps_going_;
   formats::Cursor script_;
   GroupedPuts group_;
   size_t puts_in_a_row_ = 0;
@@ -215,10 +237,8 @@ Result<> Shell(Session& outer, const CommandLine& line) {
   // A second session reports the failures, because it can read the script's line number in `state`.
   ShellState state;
   Session session(outer.settings(), outer.console(), &state);
-  if (line.Has("unordered") && line.Has("stop-on-error")) {
-    return ExitWith(session.Report(UsageFailure(
-        "shell: --unordered sends puts before earlier ones are answered, so it cannot stop at an "
-        "error; leave out one of the two options")));
+  if (line.Has("keep-going") && line.Has("stop-on-error")) {
+    return UsageFailure("shell: give one of --keep-going and --stop-on-error");
   }
   Interpreter interpreter(session, line, outer.launcher(), state);
   return ExitWith(session.console().in_is_terminal()
@@ -238,17 +258,23 @@ CommandSpec ShellCommand() {
               "are those of sh. Its operators, such as ; and |, and $NAME are refused, and end\n"
               "a script.\n"
               "\n"
-              "Each line of a script waits for the one before. If more than 100 puts without\n"
-              "options follow each other, the further ones are sent together and applied in\n"
-              "any order, which takes a fraction of the time; with --unordered all of them.\n"
-              "The last put, a second put of the same key, and other commands wait for them.\n"
-              "Lines are remembered, values too: in $XDG_STATE_HOME/kvctl/history, which only\n"
-              "you may read. rc is that of the last command.",
+              "A script stops at the first command whose rc is not 0, and ends with that rc.\n"
+              "--keep-going runs the other lines, and still ends with it. On a terminal, rc is\n"
+              "that of the last command.\n"
+              "\n"
+              "Each line of a script waits for the one before. With --unordered, consecutive\n"
+              "puts without options are sent in groups of up to 1000 and applied in any order,\n"
+              "which takes a fraction of the time. An error then stops the script after its\n"
+              "group. The last put of a group, a second put of the same key, and other commands\n"
+              "wait for the others. --keep-going groups the puts after the first 100 in a row.\n"
+              "\n"
+              "Typed lines are remembered, values too: in $XDG_STATE_HOME/kvctl/history, which\n"
+              "only you may read.",
           .examples = {"kvctl shell -e 10.0.0.1:7400", "echo status | kvctl shell",
-                       "cat puts.txt | kvctl shell -q", "kvctl shell --stop-on-error < puts.txt"},
-          .options = {
-              {"stop-on-error", 0, "", "", "end a script at the first command whose rc is not 0"},
-              {"unordered", 0, "", "", "send puts of a script together, in any order"}}};
+                       "cat puts.txt | kvctl shell -q", "kvctl shell --keep-going < puts.txt"},
+          .options = {{"keep-going", 0, "", "", "go on with a script after a command has failed"},
+                      {"stop-on-error", 0, "", "", "end a script at its first error; the default"},
+                      {"unordered", 0, "", "", "send puts of a script together, in any order"}}};
 }
 
 }  // namespace kvd::kvctl

@@ -1,7 +1,7 @@
 #include "client/kvctl/shell/grouped_puts.h"
 
-#include <algorithm>
 #include <future>
+#include <span>
 #include <utility>
 
 #include "client/kvctl/keys/commands.h"
@@ -29,25 +29,27 @@ void GroupedPuts::Add(formats::Command put) {
   puts_.push_back(std::move(put));
 }
 
-Result<> GroupedPuts::Send(Session& session, ShellState& shell) {
+Result<> GroupedPuts::Send(Session& session, ShellState& shell, bool keeps_going) {
   const std::vector<formats::Command> puts = std::exchange(puts_, {});
   keys_.clear();
   bytes_ = 0;
   shell.script_line = puts.front().line;
   KVD_ASSIGN_OR_RETURN(client::Pipeline* const pipeline, session.OpenPipeline());
 
-  std::vector<std::future<client::Result<client::PutAnswer>>> answers;
-  answers.reserve(puts.size());
-  for (const formats::Command& put : puts) {
-    if (&put == &puts.back()) std::ranges::for_each(answers, [](auto& one) { one.wait(); });
-    answers.push_back(pipeline->Put(put.words[1], put.words[2]));
-  }
-  ExitCode last = ExitCode::kDone;
-  for (size_t i = 0; i < puts.size(); ++i) {
-    shell.script_line = puts[i].line;
-    last = session.Report(ReportPut(session, puts[i].words[1], answers[i].get()));
-  }
-  return ExitWith(last);
+  ExitCode first_error = ExitCode::kDone;
+  const auto send = [&](std::span<const formats::Command> some) {
+    std::vector<std::future<client::Result<client::PutAnswer>>> answers;
+    answers.reserve(some.size());
+    for (const auto& put : some) answers.push_back(pipeline->Put(put.words[1], put.words[2]));
+    for (size_t i = 0; i < some.size(); ++i) {
+      shell.script_line = some[i].line;
+      const ExitCode code = session.Report(ReportPut(session, some[i].words[1], answers[i].get()));
+      if (first_error == ExitCode::kDone) first_error = code;
+    }
+  };
+  send(std::span(puts).first(puts.size() - 1));
+  if (keeps_going || first_error == ExitCode::kDone) send(std::span(puts).last(1));
+  return ExitWith(first_error);
 }
 
 }  // namespace kvd::kvctl

@@ -1,7 +1,8 @@
 // A group of puts from a script that are sent without waiting for each other's answers, and so are
 // applied in any order. Two rules limit this. A key occurs only once in a group, so two puts of one
 // key keep their order. The last put is sent only after the others are answered, so a script can
-// use it to mark its data as complete.
+// use it to mark its data as complete. Unless the script keeps going after errors, that put is not
+// sent if another has failed.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -36,8 +37,8 @@ class GroupedPuts {
   [[nodiscard]] uint64_t last_line() const { return puts_.back().line; }
 
   // Sends the puts, waits for the answers, and reports them in the order of the script. The result
-  // has the exit code of the last put. Empties the group. REQUIRES: size() > 0.
-  Result<> Send(Session& session, ShellState& shell);
+  // has the exit code of the first put that failed. Empties the group. REQUIRES: size() > 0.
+  Result<> Send(Session& session, ShellState& shell, bool keeps_going);
 
  private:
   std::vector<formats::Command> puts_;

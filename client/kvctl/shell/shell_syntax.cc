@@ -52,7 +52,7 @@ std::optional<std::string> WhyRefused(const formats::Words& words, size_t hash_a
   }
   if (name == "set" && (words.size() == 2 || words.size() == 3) && words[1].starts_with('-') &&
       words[1].size() > 1 && words[1].find_first_not_of("euxo", 1) == std::string::npos) {
-    return "options of sh cannot be set here; for set -e, run kvctl shell --stop-on-error";
+    return "options of sh cannot be set here; remove the line, a script stops at an error anyway";
   }
   const bool may_be_comment = hash_at > 0 && hash_at + 1 < words.size() &&
                               !words[hash_at - 1].starts_with("--if") &&

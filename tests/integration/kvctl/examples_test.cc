@@ -49,7 +49,7 @@ const std::vector<Step>& Values() {
       {"kvctl del lock --if-value me"},
       {"kvctl del greeting"},
       {"cat puts.txt | kvctl shell -q"},
-      {"kvctl shell --stop-on-error < puts.txt"},
+      {"kvctl shell --keep-going < puts.txt"},
       {"kvctl get a b c"},
       {"kvctl get --atomic a b c"},
       {"kvctl del a b c --missing-ok"},

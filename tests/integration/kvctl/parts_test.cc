@@ -116,7 +116,8 @@ TEST_F(KeyWithPartsTest, ReadersGoOnAndNeverTakeTheRootForTheValue) {
 
   const std::string line = "a/queue\t(large collection)\thas_parts\n";
   EXPECT_EQ(source_.Kvctl({"scan"}).out, line + "a/z\tlast\n");
-  EXPECT_THAT(source_.Kvctl({"shell"}, "get a/queue\nget a/z\n").out, HasSubstr("last"));
+  EXPECT_THAT(source_.Kvctl({"shell", "--keep-going"}, "get a/queue\nget a/z\n").out,
+              HasSubstr("last"));
   const Finished got = source_.Kvctl({"get", kKey, "a/z"});
   EXPECT_EQ(got.code, 1);
   EXPECT_EQ(got.out, "last\n");

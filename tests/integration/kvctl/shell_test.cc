@@ -62,7 +62,7 @@ TEST(KvctlShellTest, CommandsGoToTheClusterOfTheShell) {
       "kvctl get a\\ key --with-meta\n"
       "get nosuch\n";
   const Finished finished = RunToEnd(shell);
-  EXPECT_EQ(finished.code, 3) << "that of the last command";
+  EXPECT_EQ(finished.code, 3);
   EXPECT_THAT(finished.out, StartsWith("OK\nkey        a key\nvalue      two  words\n"));
   EXPECT_EQ(finished.err, "kvctl: line 5: key \"nosuch\" not found\n");
 }

@@ -20,6 +20,7 @@ namespace kvd::kvctl {
 namespace {
 
 using namespace std::string_literals;
+using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::SizeIs;
 
@@ -55,7 +56,9 @@ TEST_P(RunShellBothWaysTest, StaysInTheClusterThatItFirstReached) {
     const auto probe = client::Client::Open({.endpoints = {tunnel.address()}});
     EXPECT_TRUE(probe->Ping().ok());
   };
-  EXPECT_EQ(Shell("put a 1 --ttl 1h\nget a\ndel keep\nput b 2\n", GetParam()), ExitCode::kError);
+  std::vector<std::string> options = GetParam();
+  options.emplace_back("--keep-going");
+  EXPECT_EQ(Shell("put a 1 --ttl 1h\nget a\ndel keep\nput b 2\n", options), ExitCode::kError);
   EXPECT_EQ(other.calls(), 0);
   EXPECT_THAT(console_.err, ::testing::ContainsRegex("line 4: .*start a new shell"));
 }
@@ -84,8 +87,20 @@ TEST_F(RunShellTest, ScriptsOfWindowsAreTaken) {
   EXPECT_EQ(ValueOf("c"), "three\r\n") << "standard input keeps every byte";
 }
 
-TEST_F(RunShellTest, ExitCodeIsThatOfTheLastCommandAndErrorsNameTheirLine) {
-  EXPECT_EQ(Shell("put a 'one\ntwo'\nnonsense\nget nosuch\nexit\nput b 1\n"), ExitCode::kNotFound);
+TEST_F(RunShellTest, AScriptStopsAtItsFirstError) {
+  Out({"put", "old", "1"});
+  for (const auto& options : {std::vector<std::string>{}, {"--stop-on-error"}, {"--unordered"}}) {
+    EXPECT_EQ(Shell("put a 1\nput '' 2\ndel old\n", options), ExitCode::kUsage);
+    EXPECT_THAT(console_.err, ::testing::ContainsRegex("stopped after line 2; --keep-going"));
+    EXPECT_EQ(Out({"keys"}), "a\nold\n");
+  }
+  EXPECT_EQ(Shell("del old", {"--keep-going", "--stop-on-error"}), ExitCode::kUsage);
+}
+
+TEST_F(RunShellTest, AScriptThatKeepsGoingHasTheExitCodeOfItsFirstError) {
+  EXPECT_EQ(Shell("get nosuch\nput a 1\nget a; get b\n", {"--keep-going"}), ExitCode::kNotFound);
+  EXPECT_EQ(Shell("put a 'one\ntwo'\nnonsense\nget nosuch\nexit\nput b 1\n", {"--keep-going"}),
+            ExitCode::kUsage);
   EXPECT_EQ(console_.err,
             "kvctl: line 3: unknown command 'nonsense'. See kvctl --help.\n"
             "kvctl: line 4: key \"nosuch\" not found\n");
@@ -98,7 +113,7 @@ TEST_F(RunShellTest, ExitWithoutAValidCodeIsAUsageErrorAndEndsTheScript) {
   EXPECT_EQ(console_.err, "kvctl: line 1: exit: 'abc' is not 0 to 255\n");
   EXPECT_EQ(Do({"exists", "b"}), ExitCode::kNotFound);
   EXPECT_EQ(Shell("quit 256"), ExitCode::kUsage);
-  EXPECT_EQ(Shell("get nosuch\nexit 0"), ExitCode::kDone);
+  EXPECT_EQ(Shell("get nosuch\nexit 0", {"--keep-going"}), ExitCode::kDone);
   EXPECT_EQ(Shell("exit # a comment"), ExitCode::kDone);
 }
 
@@ -110,7 +125,7 @@ TEST_F(RunShellTest, NoKeyIsDeletedThatNoCommandNames) {
         "put k 'a\ndel keep\n'"s, "put k \"open\ndel keep\n"s, "put k - <<EOF\ndel keep\nEOF\n"s,
         "get a \\\ndel keep"s, "if exists x\nthen\ndel keep\nfi\n"s, "get $(\ndel keep\n)"s,
         "p\0u\0t\0\ndel keep"s}) {
-    Shell(script);
+    Shell(script, {"--keep-going"});
     EXPECT_EQ(Do({"exists", "keep"}), ExitCode::kDone) << script;
   }
 }
@@ -132,11 +147,17 @@ TEST_F(RunShellTest, AHashIsAWordWhereTheCommandNeedsOne) {
   EXPECT_EQ(ValueOf("url"), "http://h/?a=1&b=2");
 }
 
-TEST_F(RunShellTest, StopOnErrorEndsEvenABulkLoadAtItsFirstError) {
+TEST_F(RunShellTest, EvenABulkLoadEndsAtItsFirstError) {
   std::string script;
   for (int i = 0; i < 110; ++i) script += fmt::format("put k{} v\n", i);
-  EXPECT_EQ(Shell(script + "put '' v\nput after v\n", {"--stop-on-error"}), ExitCode::kUsage);
+  EXPECT_EQ(Shell(script + "put '' v\nput after v\nput last v\n"), ExitCode::kUsage);
   EXPECT_EQ(Do({"exists", "after"}), ExitCode::kNotFound);
+}
+
+TEST_F(RunShellTest, TheLastPutOfAGroupIsNotSentAfterAnError) {
+  EXPECT_EQ(Shell("put '' v\nput a v\nput complete yes\n", {"--unordered"}), ExitCode::kUsage);
+  EXPECT_THAT(console_.err, HasSubstr("line 1: the key is empty"));
+  EXPECT_EQ(Out({"keys"}), "a\n");
 }
 
 TEST_F(RunShellTest, NoFolderIsNamedAfterWhatAShellWouldHaveExpanded) {
@@ -171,9 +192,10 @@ TEST_F(RunShellTest, ANameThatLooksRemoteIsRefusedOnlyIfItCannotBeMeantAsLocal) 
 TEST_F(RunShellTest, ValueOnStandardInputIsNeverTakenForCommands) {
   const std::string evil = "\nput a evil\n";
   ASSERT_EQ(Do({"put", "a", "good"}), ExitCode::kDone);
-  EXPECT_EQ(Shell("put big -\n" + std::string(5U << 20U, 'x') + evil), ExitCode::kLimit);
-  EXPECT_EQ(Shell("put '' -" + evil), ExitCode::kUsage);
-  EXPECT_EQ(Shell("put b - --nonsense" + evil), ExitCode::kUsage);
+  EXPECT_EQ(Shell("put big -\n" + std::string(5U << 20U, 'x') + evil, {"--keep-going"}),
+            ExitCode::kLimit);
+  EXPECT_EQ(Shell("put '' -" + evil, {"--keep-going"}), ExitCode::kUsage);
+  EXPECT_EQ(Shell("put b - --nonsense" + evil, {"--keep-going"}), ExitCode::kUsage);
   EXPECT_EQ(ValueOf("a"), "good");
 }
 
@@ -183,10 +205,10 @@ TEST_F(RunShellTest, EachPutWaitsForTheOneBefore) {
   for (const auto& id : node_.ids()) EXPECT_EQ(id.done_below, id.sequence);
 }
 
-TEST_F(RunShellTest, ManyPutsInARowAreSentTogetherAndTheLastWaitsForThem) {
+TEST_F(RunShellTest, KeepGoingSendsManyPutsTogetherAndTheLastWaitsForThem) {
   std::string script;
   for (int i = 0; i < 300; ++i) script += fmt::format("put k{} v{}\n", i, i);
-  ASSERT_EQ(Shell(script, {"-q"}), ExitCode::kDone) << console_.err;
+  ASSERT_EQ(Shell(script, {"-q", "--keep-going"}), ExitCode::kDone) << console_.err;
   const auto ids = node_.ids();
   ASSERT_THAT(ids, SizeIs(300));
   const auto waited = [](const auto& id) { return id.done_below == id.sequence; };
@@ -196,13 +218,14 @@ TEST_F(RunShellTest, ManyPutsInARowAreSentTogetherAndTheLastWaitsForThem) {
   EXPECT_EQ(ValueOf("k299"), "v299");
 }
 
-TEST_P(RunShellBothWaysTest, PutThatFailsIsToldOfAndTheOthersAreDone) {
-  EXPECT_EQ(Shell("put a 1\nput '' 2\nput b 3\nput a 4\n", GetParam()), ExitCode::kDone);
+TEST_P(RunShellBothWaysTest, KeepGoingReportsAPutThatFailsAndDoesTheOthers) {
+  std::vector<std::string> options = GetParam();
+  options.emplace_back("--keep-going");
+  EXPECT_EQ(Shell("put a 1\nput '' 2\nput b 3\nput a 4\n", options), ExitCode::kUsage);
   EXPECT_EQ(console_.out, "OK\nOK\nOK\n");
   EXPECT_EQ(console_.err, "kvctl: line 2: the key is empty; a key has at least 1 byte\n");
   EXPECT_EQ(ValueOf("a"), "4");
   EXPECT_EQ(ValueOf("b"), "3");
-  EXPECT_EQ(Shell("put a 1\nput '' 2\n", GetParam()), ExitCode::kUsage) << "that of the last";
 }
 
 TEST_P(RunShellBothWaysTest, EveryLineGoesToTheContextOfItsMoment) {

@@ -153,7 +153,7 @@ TEST_F(RunWriteTest, AShellKeepsTheTtlOfAPutAmongGroupedOnes) {
 
 TEST_F(RunWriteTest, AShellDoesNotRunTheRestOfABadBatch) {
   console_.in = "batch -\nnonsense" + std::string(5000, '\n') + "put k v\n";
-  Err(ExitCode::kUsage, {"shell"});
+  Err(ExitCode::kUsage, {"shell", "--keep-going"});
   EXPECT_EQ(tagged_.calls(), 0);
 }
 
