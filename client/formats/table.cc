@@ -2,11 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_replace.h"
+#include "client/formats/cell_guard.h"
 #include "client/formats/encoding.h"
 #include "client/formats/unicode.h"
 #include "common/bytes.h"
@@ -15,6 +14,9 @@ namespace kvd::formats {
 namespace {
 
 constexpr size_t kMaxCells = 16'384;  // The column limit of a spreadsheet.
+
+constexpr std::string_view kGuardedEncoding = "utf-8-guarded";
+constexpr std::string_view kRawEncoding = "utf-8-raw";
 
 class RowReader {
  public:
@@ -71,21 +73,7 @@ class RowReader {
   size_t bytes_ = 0;
 };
 
-// Returns whether a spreadsheet may run `text` as a formula, which export prevents by prepending an
-// apostrophe. Leading apostrophes are ignored here, so that text such as '=1 gets one too, and
-// import can always remove exactly one.
-bool NeedsFormulaGuard(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of("' \n"), text.size()));
-  if (text.empty() || std::string_view("=+-@\t\r").find(text[0]) == std::string_view::npos) {
-    return false;
-  }
-  const bool is_negative_number =
-      text[0] == '-' && text.find_first_not_of("0123456789.", 1) == std::string_view::npos;
-  return !is_negative_number;
-}
-
 std::string CellText(std::string text) {
-  if (NeedsFormulaGuard(text)) text.insert(0, "'");
   if (text.find_first_of(",;\t\r\n\" ") == std::string::npos && !text.starts_with(kByteOrderMark))
     return text;
   return '"' + absl::StrReplaceAll(text, {{"\"", "\"\""}}) + '"';
@@ -115,42 +103,42 @@ std::string ExportHeader(char delimiter) {
 }
 
 std::string ExportRow(std::string_view key, std::string_view value, UnixMillis expires_at,
-                      char delimiter) {
+                      char delimiter, CellStyle style) {
   const auto is_text = [](std::string_view bytes) {
     return IsUtf8(bytes) && bytes.find('\0') == std::string_view::npos;
   };
   const bool are_text = is_text(key) && is_text(value);
-  const auto cell = [&](std::string_view bytes) {
-    return CellText(are_text ? std::string(bytes) : ToBase64(bytes));
+  const auto styled = [style](std::string text) {
+    return style == CellStyle::kRaw ? std::move(text) : GuardCell(text);
   };
-  return fmt::format("{1}{0}{2}{0}{3}{0}{4}\n", delimiter, cell(key), cell(value),
-                     are_text ? "utf-8" : "base64",
-                     expires_at == 0 ? "" : std::to_string(expires_at));
+  const std::string key_cell = styled(are_text ? std::string(key) : ToBase64(key));
+  const std::string value_cell = styled(are_text ? std::string(value) : ToBase64(value));
+  std::string_view encoding = "utf-8";
+  if (!are_text) {
+    encoding = "base64";
+  } else if (key_cell != key || value_cell != value) {
+    encoding = kGuardedEncoding;
+  } else if (HasFormulaGuard(key) || HasFormulaGuard(value)) {
+    encoding = kRawEncoding;
+  }
+  return fmt::format("{1}{0}{2}{0}{3}{0}{4}\n", delimiter, CellText(key_cell), CellText(value_cell),
+                     encoding, expires_at == 0 ? "" : styled(std::to_string(expires_at)));
 }
 
-bool MayBeRetyped(std::string_view text) {
-  constexpr std::string_view kDigits = "0123456789";
-  constexpr size_t kMostDigitsShown = 11;
-  if (text == "true" || text == "false" || text == "True" || text == "False") return true;
-  if (text.find_first_not_of("0123456789.,-/:%$eET ") != text.npos) return false;
-  if (NeedsFormulaGuard(text) || text.find_first_of(kDigits) == text.npos) return false;
-  if (absl::ascii_isalpha(text.front()) || absl::ascii_isalpha(text.back())) return false;
-  if (std::ranges::count(text, '.') > 2) return false;  // Such as an IP address.
-
-  // Only a short number in its shortest spelling is saved as it was.
-  if (text.starts_with('-')) text.remove_prefix(1);
-  const std::string_view whole = text.substr(0, text.find('.'));
-  const std::string_view fraction = text.substr(std::min(whole.size() + 1, text.size()));
-  const auto is_digits = [&](std::string_view part) {
-    return !part.empty() && part.find_first_not_of(kDigits) == part.npos;
-  };
-  if (!is_digits(whole) || (whole.size() > 1 && whole.front() == '0')) return true;
-  if (whole != text && (!is_digits(fraction) || fraction.back() == '0')) return true;
-  return whole.size() + fraction.size() > kMostDigitsShown;
-}
-
-void RemoveFormulaGuard(std::string& cell) {
-  if (cell.starts_with('\'') && NeedsFormulaGuard(cell)) cell.erase(0, 1);
+void RemoveGuards(Fields& row) {
+  const std::string encoding = row.encoding ? row.encoding->text : "";
+  if (encoding == kGuardedEncoding || encoding == kRawEncoding) row.encoding.reset();
+  if (row.expires_at_ms) row.expires_at_ms->text = UnguardCell(row.expires_at_ms->text);
+  if (encoding == kRawEncoding) return;
+  for (const Field field : {&Fields::key, &Fields::value}) {
+    std::optional<Cell>& cell = row.*field;
+    if (!cell) continue;
+    if (encoding == kGuardedEncoding || encoding == "base64") {
+      cell->text = UnguardCell(cell->text);
+    } else if (HasFormulaGuard(cell->text)) {
+      cell->text.erase(0, 1);
+    }
+  }
 }
 
 }  // namespace kvd::formats

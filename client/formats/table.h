@@ -4,6 +4,7 @@
 // Pure. Threading: no shared state.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -31,17 +32,25 @@ struct Row {
 // Returns the next row that has a non-empty cell, or nullopt at the end.
 [[nodiscard]] std::optional<Row> ReadRow(Cursor& in, Dialect dialect);
 
-// Format the rows of an export. Binary data is written as base64. A cell that a spreadsheet would
-// run as a formula is prefixed with an apostrophe. `expires_at` 0: never.
+enum class CellStyle : uint8_t {
+  kGuarded,  // For spreadsheets; see cell_guard.h.
+  kRaw,      // For programs.
+};
+
+// Format the rows of an export. `expires_at` 0: never. The column "encoding" says how to read the
+// key and the value of its row, because that survives when a spreadsheet sorts and saves the rows:
+//
+//   utf-8           as they are, except for the formula guard of earlier releases
+//   utf-8-guarded   after GuardCell()
+//   utf-8-raw       as they are, although one begins like such a formula guard
+//   base64          binary data, perhaps after an apostrophe
 [[nodiscard]] std::string ExportHeader(char delimiter);
 [[nodiscard]] std::string ExportRow(std::string_view key, std::string_view value,
-                                    UnixMillis expires_at, char delimiter);
+                                    UnixMillis expires_at, char delimiter,
+                                    CellStyle style = CellStyle::kGuarded);
 
-// Whether a spreadsheet may read `text` as a number, a date or a truth value, and save it in
-// another spelling: 007, 1.10, 1e5, 3-4, true, or a number of more than 11 digits.
-[[nodiscard]] bool MayBeRetyped(std::string_view text);
-
-// Removes the apostrophe that ExportRow() has added.
-void RemoveFormulaGuard(std::string& cell);
+// Removes the apostrophes that an export has added to a row, and the encodings that only tables
+// have. Call it only for a table with the column "encoding", because other tables are no exports.
+void RemoveGuards(Fields& row);
 
 }  // namespace kvd::formats

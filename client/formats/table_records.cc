@@ -152,14 +152,13 @@ class TableRecords final : public RecordReader {
     if (row->flaw) return *std::move(row->flaw);
     if (auto flaw = Check(*row)) return *std::move(flaw);
     Fields fields{.place = row->cells[0].place};
-    // Only exports have an encoding column, and only exports prefix formulas with an apostrophe.
-    const bool is_export = Has(&Fields::encoding);
     for (size_t i = 0; i < std::min(columns_.size(), row->cells.size()); ++i) {
       Cell& cell = row->cells[i];
-      if (is_export) RemoveFormulaGuard(cell.text);
       const bool may_be_empty = columns_[i] == &Fields::key || columns_[i] == &Fields::value;
       if (may_be_empty || !cell.text.empty()) fields.*columns_[i] = std::move(cell);
     }
+    const bool is_export = Has(&Fields::encoding);
+    if (is_export) RemoveGuards(fields);
     const std::string_view key = fields.key ? std::string_view(fields.key->text) : "";
     if (!is_export && (key.starts_with(' ') || key.ends_with(' '))) ++spaced_keys_;
     return MakeRecord(std::move(fields), now_);

@@ -15,7 +15,6 @@
 
 #include "client/backup/spool.h"
 #include "client/files/file.h"
-#include "client/formats/table.h"
 #include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/result.h"
@@ -61,34 +60,6 @@ Result<> CheckExportName(const std::string& name) {
       "export: FILE {0} looks like a prefix; did you mean --prefix {0}?", config::InQuotes(name)));
 }
 
-// Finds the cells of a table that a spreadsheet would change, and warns of them at the end.
-class RetypedCells {
- public:
-  explicit RetypedCells(const ExportFormat& format) : is_table_(format.delimiter.has_value()) {}
-
-  void Add(const client::ScanPage& page) {
-    if (!is_table_) return;
-    for (const client::ScanEntry& entry : page.entries) {
-      for (const std::string* cell : {&entry.key, &entry.value}) {
-        if (formats::MayBeRetyped(*cell) && count_++ == 0) example_ = *cell;
-      }
-    }
-  }
-
-  void Warn(Session& session) const {
-    if (count_ == 0) return;
-    session.Warn("MAY_BE_RETYPED",
-                 fmt::format("a spreadsheet may read {} as numbers or dates, such as {}, and save "
-                             "other keys or values; import all columns into it as text",
-                             Plural(count_, "cell"), config::InQuotes(example_)));
-  }
-
- private:
-  const bool is_table_;
-  uint64_t count_ = 0;
-  std::string example_;
-};
-
 // A stream cannot take lines back, so `spool` holds each collection until it is complete.
 CollectionOutput ThroughSpool(std::optional<backup::Spool>& spool,
                               std::function<Result<>(std::string)> print) {
@@ -115,7 +86,6 @@ Result<> ExportToStream(Session& session, const RangeQuery& query, const ExportF
   uint64_t keys = 0;
   bool cannot_print = false;
   bool is_first = true;
-  RetypedCells retyped(format);
   const bool shows_lines = name == "-" && session.console().out_is_terminal();
   const auto print = [&](std::string part) {
     if (shows_lines) part = format.delimiter ? TextOnTerminal(part) : JsonOnTerminal(part);
@@ -133,7 +103,6 @@ Result<> ExportToStream(Session& session, const RangeQuery& query, const ExportF
     KVD_ASSIGN_OR_RETURN(const uint64_t added,
                          ExportCollections(session, page, format, ThroughSpool(spool, print)));
     keys += added;
-    retyped.Add(page);
     return print(format.Encode(page.entries, std::exchange(is_first, false)));
   };
   const LastWords words(InterruptedText(session, kIncomplete));
@@ -142,7 +111,6 @@ Result<> ExportToStream(Session& session, const RangeQuery& query, const ExportF
   if (result.ok())
     result = FromLocal(file.is_open() ? file.Finish() : session.console().FinishOut());
   if (!result.ok()) return WithSuffix(result.status(), fmt::format("; {}", kIncomplete));
-  retyped.Warn(session);
   session.Note("exported " + Plural(keys, "key") + (name == "-" ? "" : " to " + name));
   return Ok();
 }
@@ -165,9 +133,7 @@ Result<> AppendPage(Session& session, const client::ScanPage& page, std::string 
 Result<> ExportToFile(Session& session, RangeQuery query, const ExportFormat& format,
                       ExportFile& file) {
   query.options.after = file.position();
-  RetypedCells retyped(format);
   const auto write = [&](const client::ScanPage& page, const client::PartitionWalk& walk) {
-    retyped.Add(page);
     return AppendPage(session, page, walk.position(), format, file);
   };
   const LastWords words(InterruptedText(session, "to continue: --resume"));
@@ -179,7 +145,6 @@ Result<> ExportToFile(Session& session, RangeQuery query, const ExportFormat& fo
     if (result.status().reason != "LOCAL_FILE") file.Checkpoint().IgnoreError();
     return WithSuffix(result.status(), ". To continue: --resume");
   }
-  retyped.Warn(session);
   const std::string done = "exported " + Plural(file.keys(), "key") + " to " + file.name();
   if (!session.json()) return PrintSummary(session, Visible(done) + "\n");
   return session.Print(nlohmann::ordered_json{{"exported", file.keys()}}.dump() + "\n", done);
@@ -220,6 +185,9 @@ CommandSpec ExportCommand() {
               "that exists throughout comes exactly once, but an export is no snapshot.\n"
               "A large collection of the Redis port takes many lines, and needs JSON lines.\n"
               "\n"
+              "In CSV and TSV, an apostrophe keeps a spreadsheet from changing text such as 007\n"
+              "or running a formula. import removes it. For other programs, add --raw-cells.\n"
+              "\n"
               "FILE appears when it is complete, and only you may read it. Until then there are\n"
               "FILE.partial and FILE.resume, from which --resume continues after any\n"
               "interruption. There is no time limit unless --timeout is given: rc 12 if it is\n"
@@ -233,6 +201,7 @@ CommandSpec ExportCommand() {
                       kToKey,
                       {"format", 0, "FORMAT", "", "jsonl csv tsv; default by the name of FILE",
                        false, "jsonl|csv|tsv"},
+                      {"raw-cells", 0, "", "", "add no apostrophes; not for spreadsheets"},
                       {"resume", 0, "", "", "continue an interrupted export to FILE"},
                       kConsistency,
                       kKeyEncoding}};

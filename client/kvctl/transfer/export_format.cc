@@ -37,7 +37,7 @@ std::string ExportFormat::Encode(std::span<const client::ScanEntry> entries, boo
   for (const client::ScanEntry& entry : entries) {
     if (entry.has_parts) continue;
     const UnixMillis expires_at = entry.expires ? entry.expires->at : 0;
-    text += delimiter ? formats::ExportRow(entry.key, entry.value, expires_at, *delimiter)
+    text += delimiter ? formats::ExportRow(entry.key, entry.value, expires_at, *delimiter, cells)
                       : ExportLine(entry);
   }
   return is_gzip && (is_first || !text.empty()) ? formats::Gzip(text) : text;
@@ -65,14 +65,19 @@ std::string ExportFormat::Encode(const std::string& key, const client::PartsPage
 
 std::string ExportFormat::name() const {
   if (!delimiter) return is_gzip ? "jsonl.gz" : "";
-  return fmt::format("{}{}", delimiter == '\t' ? "tsv" : "csv", is_gzip ? ".gz" : "");
+  return fmt::format("{}{}{}", delimiter == '\t' ? "tsv" : "csv",
+                     cells == formats::CellStyle::kRaw ? "-raw" : "", is_gzip ? ".gz" : "");
 }
 
 Result<ExportFormat> ExportFormatOf(const CommandLine& line, const std::string& file) {
   const auto [extension, is_gzip] = formats::ReadNameOfFile(file);
   const std::string* given = line.Value("format");
   const std::string& name = given != nullptr ? *given : extension;
-  if (name == "csv" || name == "tsv") return ExportFormat{name == "csv" ? ',' : '\t', is_gzip};
+  if (name == "csv" || name == "tsv") {
+    return ExportFormat{
+        name == "csv" ? ',' : '\t', is_gzip,
+        line.Has("raw-cells") ? formats::CellStyle::kRaw : formats::CellStyle::kGuarded};
+  }
   if (given != nullptr && name != "jsonl") {
     return UsageFailure(
         fmt::format("--format: {} is not one of jsonl, csv, tsv", config::InQuotes(name)));

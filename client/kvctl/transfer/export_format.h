@@ -8,6 +8,7 @@
 #include <string>
 
 #include "client/answers.h"
+#include "client/formats/table.h"
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/result.h"
 #include "client/parts.h"
@@ -17,6 +18,7 @@ namespace kvd::kvctl {
 struct ExportFormat {
   std::optional<char> delimiter{};  // The field separator of CSV or TSV; nullopt: JSON lines.
   bool is_gzip = false;
+  formats::CellStyle cells = formats::CellStyle::kGuarded;  // Only of CSV and TSV.
 
   // Encodes the next part of the file. The file is valid if it is truncated after any part. Leaves
   // out large collections.

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/formats/cell_guard.h"
 #include "client/formats/gzip.h"
 #include "client/formats/table.h"
 #include "common/random.h"
@@ -241,14 +242,53 @@ TEST(ImportInputTest, BackticksAroundAValueOfEnvAreNotGuessedAt) {
   EXPECT_THAT(open.caveats, ElementsAre(HasSubstr("opening backtick")));
 }
 
-TEST(ImportInputTest, CellsThatASpreadsheetSavesDifferentlyAreKnown) {
-  for (const char* cell : {"007", "1.10", "1e5", "3-4", "2030-01-31", "12:30", "50%", ".5", "1,000",
-                           "true", "4111111111111111"}) {
-    EXPECT_TRUE(MayBeRetyped(cell)) << cell;
+TEST(CellGuardTest, WhatASpreadsheetWouldConvertGetsAnApostrophe) {
+  for (const std::string cell : {"007",
+                                 "1.10",
+                                 "1.5",
+                                 "1e5",
+                                 "3-4",
+                                 "2030-01-31",
+                                 "12:30",
+                                 "1:30 PM",
+                                 "50%",
+                                 ".5",
+                                 "1,000",
+                                 " 7",
+                                 "-0",
+                                 "-007",
+                                 "(5)",
+                                 "$5",
+                                 "€5",
+                                 "5 €",
+                                 "MARCH1",
+                                 "Jan 5",
+                                 "true",
+                                 "WAHR",
+                                 "4111111111111111",
+                                 "=1",
+                                 "+1",
+                                 "@a",
+                                 "'a"}) {
+    EXPECT_EQ(GuardCell(cell), "'" + cell);
   }
-  for (const char* cell : {"", "0", "42", "-1.5", "user:007", "10.0.0.1", "e1", "-", "TRUE"}) {
-    EXPECT_FALSE(MayBeRetyped(cell)) << cell;
+  for (const char* cell :
+       {"", "0", "42", "-42", "user:007", "k1", "-", "a = b - c", "it's, 'so'", R"({"a":1})"}) {
+    EXPECT_EQ(GuardCell(cell), cell);
   }
+}
+
+TEST(CellGuardTest, AFormulaAfterAnySeparatorGetsAnApostrophe) {
+  for (const std::string before : {"a;", "a,", "a\t", "a|", "a ", "a\n", "a\r", "a; ", "a;\""}) {
+    EXPECT_EQ(GuardCell(before + "=1+1"), before + "'=1+1");
+  }
+}
+
+TEST(ImportInputTest, ApostrophesOfOtherTablesAndEarlierExportsMeanWhatTheyDid) {
+  const std::string rows = "'007,\"a;'=1\",utf-8,\n'=1,''-a,utf-8,\n'+w==,YQ==,base64,\n";
+  EXPECT_THAT(Import(ExportHeader(',') + rows).pairs,
+              ElementsAre(Pair("'007", "a;'=1"), Pair("=1", "'-a"), Pair("\xfb", "a")));
+  EXPECT_THAT(Import("key,value\n'007,'=1\n").pairs, ElementsAre(Pair("'007", "'=1")));
 }
 
 TEST(ImportInputTest, HalfARecordBeforeTheEndOfCutGzipIsNoRecord) {
@@ -299,7 +339,7 @@ TEST(ImportInputTest, TextWithoutEndIsGivenUp) {
 }
 
 TEST(ImportInputTest, AnExportedTableComesBackTheSameAndHasNoFormula) {
-  const std::string alphabet = "=+-@' \t\r\n,;\"a1\0\xff"s;
+  const std::string alphabet = "=+-@' \t\r\n,;|\"a01\0\xff"s;
   Random random(1);
   const auto draw = [&](uint64_t least) {
     std::string bytes;
@@ -311,17 +351,18 @@ TEST(ImportInputTest, AnExportedTableComesBackTheSameAndHasNoFormula) {
     std::vector<std::pair<std::string, std::string>> pairs = {{"key", "value"}};
     while (pairs.size() < 2000) pairs.emplace_back(draw(1), draw(0));
     std::string table = ExportHeader(delimiter);
-    for (const auto& [key, value] : pairs) table += ExportRow(key, value, 0, delimiter);
-    EXPECT_EQ(Import(table).pairs, pairs);
-
-    Cursor in(SourceOf(table));
-    while (const auto row = ReadRow(in, {delimiter})) {
-      for (const Cell& cell : row->cells) {
-        EXPECT_THAT(cell.text, ::testing::Not(::testing::ContainsRegex("^([=+@\t\r]|-.*[^1])")));
-      }
+    std::string raw = table;
+    for (const auto& [key, value] : pairs) {
+      table += ExportRow(key, value, 0, delimiter);
+      raw += ExportRow(key, value, 0, delimiter, CellStyle::kRaw);
     }
+    EXPECT_EQ(Import(table).pairs, pairs);
+    EXPECT_EQ(Import(raw).pairs, pairs);
+
+    // Whatever splits the text, no piece is a formula. A minus may begin a plain number.
+    EXPECT_THAT(table,
+                ::testing::Not(::testing::ContainsRegex("[,;|\t\r\n][ \"]*([=+@]|-[01]*[-+=@a])")));
   }
-  EXPECT_THAT(Import("key,value\na,'=1\n").pairs, ElementsAre(Pair("a", "'=1"))) << "no export";
 }
 
 class ImportPartsTest : public ::testing::Test {
