@@ -3,6 +3,7 @@
 import json
 import random
 import resource
+import shutil
 import signal
 import subprocess
 import tempfile
@@ -43,6 +44,15 @@ def write_some_type(chance, name):
     if chance.random() < 0.3:
         commands.append(("pexpireat", name, FAR_AHEAD_MS + chance.randrange(3)))
     return commands
+
+
+def files_up_to(size):
+    """The options of a process for which the disk is full once a file has `size` bytes."""
+    def limit_files():
+        signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
+        resource.setrlimit(resource.RLIMIT_FSIZE, (size, size))
+
+    return {"preexec_fn": limit_files}
 
 
 class TwoClusters(unittest.TestCase):
@@ -205,17 +215,50 @@ class BadDay(TwoClusters):
         self.before = self.contents()
         self.restore = ("restore", self.backups, "--overwrite", "--yes")
 
-    def test_a_folder_that_fills_up_stops_no_script_and_the_undo_is_no_success(self):
-        def limit_files():
-            signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
-            resource.setrlimit(resource.RLIMIT_FSIZE, (250_000, 250_000))
+    def test_a_restore_stops_where_its_folder_is_full_and_all_of_it_is_taken_back(self):
+        said = self.kvctl(*self.restore, exit_code=10, **files_up_to(250_000)).stderr
+        self.assertRegex(said, b"--undo-dir.*--no-undo")
+        self.assertNotEqual(self.contents(), self.before)
+        self.kvctl("undo", "--yes", **files_up_to(1000))
+        self.assert_contents(self.before)
 
-        said = self.kvctl(*self.restore, preexec_fn=limit_files).stderr
-        self.assertIn(b"the rest cannot be undone", said)
-        self.assertIn(b"only a part", self.kvctl("undo", "--yes", exit_code=12).stderr)
-        found = self.contents()
-        back = sum(found[key] == value for key, value in self.before.items())
-        self.assertTrue(500 < back < len(self.KEYS), back)
+    def test_a_restore_that_has_stopped_continues_its_record(self):
+        self.kvctl(*self.restore, exit_code=10, **files_up_to(250_000))
+        self.kvctl(*self.restore)
+        self.kvctl("undo", "--yes")
+        self.assert_contents(self.before)
+
+    def test_a_restore_that_destroys_nothing_goes_on_when_its_folder_is_full(self):
+        self.kvctl(*self.restore)
+        restored = self.contents()
+        self.send(self.prod, ("del", *self.KEYS[100:]))
+        self.kvctl(*self.restore, **files_up_to(10_000))
+        self.assert_contents(restored)
+        self.assertIn(b"a restore", self.kvctl("undo", "--yes", exit_code=3).stderr)
+
+    def test_an_undo_that_would_destroy_later_writes_needs_its_record(self):
+        self.kvctl(*self.restore)
+        self.send(self.prod, ("set", "k1", "later"))
+        later = self.contents()
+        self.kvctl("undo", "--yes", "--overwrite", exit_code=10, **files_up_to(1000))
+        self.assert_contents(later)
+
+    def test_a_copy_stops_at_every_start_while_its_folder_is_full(self):
+        copy = ("replicate", "--to", self.prod.endpoints(), "k", "--once", "--yes", "--state",
+                self.place / "state")
+        self.kvctl(*copy, "--undo-dir", "/dev/null/undo", at=self.other, exit_code=10)
+        self.assert_contents(self.before)
+        for _ in range(2):
+            self.kvctl(*copy, at=self.other, exit_code=10, **files_up_to(400_000))
+        self.kvctl(*copy, at=self.other)
+        self.kvctl("undo", "--yes")
+        self.assert_contents(self.before)
+
+    def test_a_copy_whose_record_is_gone_goes_on_only_without_undo(self):
+        copy = self.interrupt_copy()
+        shutil.rmtree(next(self.place.glob("*.undo")))
+        self.assertIn(b"--no-undo", self.kvctl(*copy, at=self.other, exit_code=10).stderr)
+        self.kvctl(*copy, "--no-undo", at=self.other)
 
     def interrupt_copy(self):
         """A key that the target refuses stops it. Returns its words, and mends the source."""
@@ -237,17 +280,13 @@ class BadDay(TwoClusters):
             self.kvctl("undo", "--yes", "--undo-dir", self.place, exit_code=12)
 
     def test_no_earlier_command_is_taken_back_for_one_that_saved_nothing(self):
-        def limit_files():
-            signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
-            resource.setrlimit(resource.RLIMIT_FSIZE, (1000, 1000))
-
-        self.kvctl(*self.restore)
-        self.kvctl("replicate", "--to", self.prod.endpoints(), "k", "--once", "--yes", "--no-undo",
-                   at=self.other)
-        self.assertIn(b"a replicate", self.kvctl("undo", "--yes", exit_code=3).stderr)
-        self.send(self.prod, *(("set", key, self.chance.randbytes(200)) for key in self.KEYS))
-        self.kvctl(*self.restore, preexec_fn=limit_files)
-        self.assertIn(b"a restore", self.kvctl("undo", "--yes", exit_code=3).stderr)
+        copy = ("replicate", "--to", self.prod.endpoints(), "--once", "--yes")
+        self.send(self.other, ("set", "new", 1))
+        for words in (("k", "--no-undo"), ("new",)):
+            self.send(self.prod, ("set", "k1", "live"))
+            self.kvctl(*self.restore)
+            self.kvctl(*copy, *words, at=self.other)
+            self.assertIn(b"a replicate", self.kvctl("undo", "--yes", exit_code=3).stderr)
 
     def test_of_two_undos_at_once_none_brings_the_mistake_back(self):
         self.kvctl(*self.restore)

@@ -94,7 +94,7 @@ class Restoration {
     for (const std::string& change : access_.changes)
       session_.Warn("ACCESS_CHANGE", "access: " + change);
     Impact impact = DescribeImpact();
-    if (const auto run = impact_.RunToRecord(impact)) recorder_.Begin(*run, clock_.Now(), impact);
+    impact_.BeginRecord(recorder_, clock_.Now(), impact);
     KVD_RETURN_IF_ERROR(AnnounceImpact(session_, impact, impact_.ConsentFor(impact)));
     if (line_.Has("access")) KVD_RETURN_IF_ERROR(RestoreAccess(session_, access_));
     if (request_.overwrites) {
@@ -119,7 +119,8 @@ class Restoration {
   }
 
   Result<> CheckFolder() {
-    if (request_.is_exact || request_.is_dry_run || !request_.scope.into.empty()) {
+    if (request_.is_exact || request_.is_dry_run || !request_.scope.into.empty() ||
+        (impact_.SavesKeys() && recorder_.LacksFolder())) {
       comparer_.emplace(session_, clock_, source_.CoveredScope());
     }
     const auto plan = MakePlan();

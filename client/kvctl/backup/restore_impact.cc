@@ -60,14 +60,20 @@ Consent RestoreImpact::ConsentFor(const Impact& impact) {
   return request_.is_exact || is_doubtful ? Consent::kRequired : Consent::kGiven;
 }
 
-std::optional<RecordedRun> RestoreImpact::RunToRecord(const Impact& impact) {
-  if (!request_.overwrites || (!line_.Has("no-undo") && !MayHaveKeys(""))) return std::nullopt;
-  return RecordedRun{
-      .command = fmt::format("restore {} of {}", request_.is_exact ? "--exact" : "--overwrite",
-                             impact.backup),
-      .cluster = *impact.target,
-      .prefix = impact.prefix,
-      .source = Origin().id};
+bool RestoreImpact::SavesKeys() {
+  return request_.overwrites && !line_.Has("no-undo") && MayHaveKeys("");
+}
+
+void RestoreImpact::BeginRecord(UndoRecorder& recorder, UnixMillis cluster_time, Impact& impact) {
+  std::string command = "restore";
+  if (request_.overwrites) command += request_.is_exact ? " --exact" : " --overwrite";
+  const RecordedRun run{.command = fmt::format("{} of {}", command, impact.backup),
+                        .cluster = *impact.target,
+                        .prefix = impact.prefix,
+                        .source = Origin().id};
+  if (!SavesKeys()) return recorder.Forgo(run);
+  if (!impact.overwrites && !MayHaveKeys(impact.prefix)) impact.overwrites = 0;
+  recorder.Begin(run, cluster_time, impact);
 }
 
 NamedCluster RestoreImpact::Origin() const {

@@ -4,14 +4,13 @@
 #pragma once
 
 #include <cstddef>
-#include <optional>
 
 #include "client/answers.h"
 #include "client/kvctl/backup/restore_difference.h"
 #include "client/kvctl/backup/restore_request.h"
 #include "client/kvctl/backup/restore_source.h"
 #include "client/kvctl/bulk/impact.h"
-#include "client/kvctl/bulk/undo_record.h"
+#include "client/kvctl/bulk/undo_recorder.h"
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
@@ -31,9 +30,11 @@ class RestoreImpact {
   [[nodiscard]] Impact Describe(const RestoreDifference* difference, size_t access_changes);
   [[nodiscard]] Consent ConsentFor(const Impact& impact);
 
-  // nullopt if the restore displaces nothing: it keeps the keys that exist, or the cluster is
-  // empty. With --no-undo the cluster is not asked.
-  [[nodiscard]] std::optional<RecordedRun> RunToRecord(const Impact& impact);
+  // False with --no-undo, and if the restore keeps the keys that exist or the cluster is empty.
+  [[nodiscard]] bool SavesKeys();
+
+  // Begins the undo record, or else has `recorder` leave a mark. May add a doubt to `impact`.
+  void BeginRecord(UndoRecorder& recorder, UnixMillis cluster_time, Impact& impact);
 
  private:
   [[nodiscard]] NamedCluster Origin() const;

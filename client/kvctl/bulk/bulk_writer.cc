@@ -106,7 +106,7 @@ Result<> BulkWriter::Add(Write write, Before before) {
     return pending_.size() < window_ && pending_bytes_ < kMaxPendingBytes &&
            (!write.commit || !by_key_.contains(write.record.key));
   }));
-  if (before && policy_.recorder != nullptr && policy_.recorder->is_recording()) {
+  if (before && policy_.recorder != nullptr && policy_.recorder->checks_keys()) {
     const auto saved = policy_.recorder->Add(write.record.key, *std::move(before), write.after());
     StopUnless(saved.ok() ? Ok() : saved.status());
     if (is_stopped_) return result_;
@@ -139,7 +139,7 @@ Result<> BulkWriter::Save(const std::vector<Write*>& writes) {
   std::vector<Write*> unsaved;
   std::vector<PlannedChange> changes;
   for (Write* write : writes) {
-    if (std::exchange(write->is_saved, true) || !recorder.is_recording()) continue;
+    if (std::exchange(write->is_saved, true) || !recorder.checks_keys()) continue;
     unsaved.push_back(write);
     changes.push_back({write->record.key, write->after()});
   }

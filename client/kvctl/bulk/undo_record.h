@@ -2,13 +2,13 @@
 //
 //   head           one frame (undo_journal.h) with an UndoRecord; it is replaced atomically
 //   keys           the journal. The process that writes or takes back the record locks it
-//   keys.partial   the journal of a command that went on without saving. A new name says so,
-//                  because a full disk takes no new head
+//   keys.partial   the journal of a command that went on without saving, such as a copy that
+//                  was continued with --no-undo
 //
 // NAME is a number, which orders the records whatever the clock says, and the time of the start.
 //
-// A *mark* is a partial record without keys. It stands for a command that has saved nothing, so
-// that `kvctl undo` does not take back an earlier one in its place. Release 0.12.0 passes over it.
+// A *mark* is a partial record without keys. It stands for a command that has saved nothing in this
+// folder, so that `kvctl undo` does not take back an earlier one in its place.
 //
 // Threading: confined to the main thread.
 #pragma once

@@ -5,8 +5,10 @@
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
+#include <limits>
 #include <set>
 #include <system_error>
+#include <variant>
 
 #include "absl/strings/str_replace.h"
 #include "client/kvctl/bulk/bulk.h"
@@ -16,7 +18,7 @@
 namespace kvd::kvctl {
 namespace {
 
-constexpr uint64_t kMostUndoBytes = uint64_t{1} << 30U;
+constexpr std::string_view kUseOtherFolder = "name another folder with --undo-dir";
 
 // A later run begins a record of its own, which then has its full lifetime.
 constexpr std::chrono::days kContinuesRecordWithin{1};
@@ -32,17 +34,21 @@ uint64_t UndoBudgetOf(const UndoRecord& own, const std::vector<UndoRecord>& reco
   }
   std::error_code error;
   const uint64_t free = std::filesystem::space(own.folder, error).available;
-  if (error) return kMostUndoBytes;
+  if (error) return std::numeric_limits<uint64_t>::max();
   const uint64_t half = (free + others + files::SizeOfFile(own.journal())) / 2;
-  return std::min(kMostUndoBytes, half - std::min(half, others));
+  return half - std::min(half, others);
 }
 
 bool IsOpenEnded(const UndoRecord& record) {
   return record.damage.ok() && !record.is_finished && !record.is_undone && !record.is_partial;
 }
 
-Surprise NotUndoable(std::string_view what, std::string_view why) {
-  return {"NOT_UNDOABLE", fmt::format("{} cannot be undone: {}", what, why)};
+// Whether a plain `kvctl undo` would find a record of the cluster in `folder`.
+bool HasUndoRecordOf(const std::string& folder, const NamedCluster& cluster) {
+  const auto records = ListUndoRecords(folder);
+  return records.ok() && std::ranges::any_of(*records, [&](const UndoRecord& record) {
+           return record.run.cluster.id == cluster.id && !record.is_mark();
+         });
 }
 
 std::string AsShellWord(const std::string& word) {
@@ -70,37 +76,77 @@ std::string OptionsForUndo(const CommandLine& line, bool is_copy) {
 
 }  // namespace
 
-void UndoRecorder::Begin(const RecordedRun& run, UnixMillis cluster_time, Impact& impact) {
-  if (line_.Has("no-undo")) return Forgo(run);
-  const Status opened = Open(run, cluster_time);
-  if (opened.ok()) return;
-  Forgo(run);
-  impact.surprises.push_back(
-      NotUndoable("this", Message(opened) + "; name a folder for its record with --undo-dir"));
-}
-
-void UndoRecorder::Resume(const std::string& record_path, UnixMillis cluster_time) {
-  if (line_.Has("no-undo")) return;
-  const Status opened = Reopen(record_path, cluster_time);
-  if (opened.ok()) return;
-  const Surprise surprise = NotUndoable("the rest of this copy", Message(opened));
-  session_.Warn(surprise.code, surprise.message);
-}
-
-Status UndoRecorder::Open(const RecordedRun& run, UnixMillis cluster_time) {
+bool UndoRecorder::LacksFolder() const {
+  if (line_.Has("no-undo")) return false;
   const std::string folder = UndoFolderOf(session_, line_);
-  if (folder.empty()) return MakeStatus(StatusCode::kNotFound, "there is no state folder");
+  const auto records = ListUndoRecords(folder);
+  if (folder.empty() || !records.ok()) return true;
+  UndoRecord trial = UndoRecord::Next(folder, *records, WallClockNow());
+  JournalWriter journal;
+  if (!trial.Create(journal).ok()) return true;
+  trial.Remove();
+  return false;
+}
+
+// A copy always needs its record, because it goes on changing the keys that it has taken over.
+void UndoRecorder::Begin(const RecordedRun& run, UnixMillis cluster_time, Impact& impact) {
+  Forgo(run);
+  if (line_.Has("no-undo")) return;
+  needs_record_ =
+      !run.state_file.empty() || (MayDestroy() && (impact.overwrites > 0U || impact.deletes > 0U));
+  const Status opened = Open(cluster_time);
+  if (opened.ok()) return;
+  if (needs_record_ || (MayDestroy() && (!impact.overwrites || !impact.deletes))) {
+    impact.surprises.push_back(Doubt(Message(opened), kUseOtherFolder));
+  } else {
+    GoOnWithoutRecord(Message(opened));
+  }
+}
+
+void UndoRecorder::Forgo(const RecordedRun& run) {
+  run_ = run;
+  needs_marks_ = run.undoes.empty();  // `kvctl undo` passes over an undo anyway.
+}
+
+Result<> UndoRecorder::Resume(const std::string& record_path, UnixMillis cluster_time) {
+  if (line_.Has("no-undo")) return Ok();
+  needs_record_ = true;
+  const Status opened = Reopen(record_path, cluster_time);
+  if (opened.ok()) return Ok();
+  return RefusalFor(Doubt(Message(opened), "make that record available again"));
+}
+
+// An undo without --overwrite replaces only what the recorded command has written, and repeating
+// that command writes it again. So a full disk does not keep anybody from taking a mistake back.
+bool UndoRecorder::MayDestroy() const {
+  return run_.undoes.empty() || line_.Has("overwrite");
+}
+
+bool UndoRecorder::Destroys(const SavedKey& saved) const {
+  return MayDestroy() && saved.before.version != 0 && !saved.is_equal;
+}
+
+Surprise UndoRecorder::Doubt(std::string_view why, std::string_view remedy) const {
+  return {"NOT_UNDOABLE",
+          fmt::format("the keys that this overwrites or deletes cannot be saved: {}", why),
+          fmt::format("{}, or {} to lose them", remedy,
+                      line_.Has("undo") ? "leave out --undo" : "add --no-undo")};
+}
+
+Status UndoRecorder::Open(UnixMillis cluster_time) {
+  const std::string folder = UndoFolderOf(session_, line_);
+  if (folder.empty()) return MakeStatus(StatusCode::kNotFound, "HOME is not set");
   KVD_ASSIGN_OR_RETURN(const auto records, ListLiveUndoRecords(folder, cluster_time));
   const UnixMillis now = std::max(cluster_time, WallClockNow());
   // Across another command, the record would take that one's writes for those of a client.
   const auto latest = std::find_if(records.rbegin(), records.rend(), [&](const UndoRecord& each) {
-    return each.run.cluster.id == run.cluster.id && !each.is_empty();
+    return each.run.cluster.id == run_.cluster.id && !each.is_empty();
   });
-  const bool continues = latest != records.rend() && latest->run == run && IsOpenEnded(*latest) &&
+  const bool continues = latest != records.rend() && latest->run == run_ && IsOpenEnded(*latest) &&
                          latest->began_at + Milliseconds(kContinuesRecordWithin) > now;
   if (!continues || !Continue(*latest).ok()) {
     UndoRecord next = UndoRecord::Next(folder, records, now);
-    next.run = run;
+    next.run = run_;
     auto journal = std::make_unique<JournalWriter>();
     KVD_RETURN_IF_ERROR(next.Create(*journal));
     record_ = std::move(next);
@@ -116,6 +162,7 @@ Status UndoRecorder::Reopen(const std::string& record_path, UnixMillis cluster_t
   const auto found = std::ranges::find(records, path.stem().string(), &UndoRecord::name);
   if (found == records.end()) return MakeStatus(StatusCode::kNotFound, record_path + " is gone");
   if (!IsOpenEnded(*found)) return found->damage;
+  run_ = found->run;
   KVD_RETURN_IF_ERROR(Continue(*found));
   budget_bytes_ = UndoBudgetOf(*record_, records);
   return OkStatus();
@@ -129,6 +176,8 @@ Status UndoRecorder::Continue(const UndoRecord& record) {
   for (bool has_more = true; has_more;) {
     KVD_ASSIGN_OR_RETURN(const auto entry, reader.Next());
     has_more = entry.has_value();
+    const auto* saved = has_more ? std::get_if<SavedKey>(&*entry) : nullptr;
+    needs_record_ |= saved != nullptr && Destroys(*saved);
   }
   KVD_RETURN_IF_ERROR(reader.damage());
   KVD_RETURN_IF_ERROR(journal->ContinueAt(reader.bytes()));
@@ -159,7 +208,7 @@ Result<std::vector<UndoRecorder::Condition>> UndoRecorder::Save(
     KVD_ASSIGN_OR_RETURN(conditions[at], Add(keys[at], std::move(before), changes[at].after));
     return Ok();
   };
-  if (is_recording()) KVD_RETURN_IF_ERROR(CheckRead(reader_.ReadRoots(keys, add)));
+  if (checks_keys()) KVD_RETURN_IF_ERROR(CheckRead(reader_.ReadRoots(keys, add)));
   KVD_RETURN_IF_ERROR(Sync());
   return conditions;
 }
@@ -167,14 +216,17 @@ Result<std::vector<UndoRecorder::Condition>> UndoRecorder::Save(
 // A copy saves equal values too, because it goes on changing the keys after its record has ended.
 Result<UndoRecorder::Condition> UndoRecorder::Add(std::string_view key, client::KeyRoot before,
                                                   const KeyContent& after) {
-  if (!is_recording()) return Condition();
+  if (!checks_keys()) return Condition();
   SavedKey saved{.key = std::string(key), .before = std::move(before), .after = after};
+  saved.is_equal = saved.before.parts == 0 && run_.state_file.empty() &&
+                   KeyContent::Of(saved.before).fingerprint == after.fingerprint;
+  needs_record_ |= Destroys(saved);
   Condition condition = saved.before.version;
-  if (saved.before.parts > 0) {
+  if (why_unsaved_) {
+    if (needs_record_) return RefusalFor(Doubt(*why_unsaved_, kUseOtherFolder));
+  } else if (saved.before.parts > 0) {
     KVD_ASSIGN_OR_RETURN(condition, AddCollection(std::move(saved)));
   } else {
-    saved.is_equal = record_->run.state_file.empty() &&
-                     KeyContent::Of(saved.before).fingerprint == after.fingerprint;
     if (saved.is_equal) saved.before.value.clear();
     KVD_RETURN_IF_ERROR(Check(journal_->Add(saved)));
   }
@@ -200,22 +252,24 @@ Result<UndoRecorder::Condition> UndoRecorder::AddCollection(SavedKey saved) {
   };
   const auto root = reader_.Read(saved.key, /*since=*/0, add);
   if (root.ok()) return Condition(root->version);
-  KVD_RETURN_IF_ERROR(CheckRead(root.status()));
-  return Condition();
+  return CheckRead(root.status()).status();
 }
 
 Result<> UndoRecorder::Sync() {
   if (is_recording()) KVD_RETURN_IF_ERROR(Check(journal_->Sync()));
-  if (unmarked_) LeaveMarks(*std::exchange(unmarked_, std::nullopt));
+  if (std::exchange(needs_marks_, false)) LeaveMarks();
   return Ok();
 }
 
-// The default folder gets a mark too, because `kvctl undo` without options looks there.
-void UndoRecorder::LeaveMarks(const RecordedRun& run) {
-  if (!run.undoes.empty()) return;  // `kvctl undo` passes over an undo anyway.
+// The default folder gets a mark too, because `kvctl undo` without options looks there. A folder
+// without records needs none, so a read-only home is no reason for a warning.
+void UndoRecorder::LeaveMarks() {
   for (const auto& folder : std::set{UndoFolderOf(session_, line_), DefaultUndoFolder(session_)}) {
-    const Status marked = folder.empty() ? OkStatus() : LeaveUndoMark(folder, run);
-    if (marked.ok()) continue;
+    std::error_code ignored;
+    if (folder.empty()) continue;
+    if (record_ && std::filesystem::equivalent(folder, record_->folder, ignored)) continue;
+    const Status marked = LeaveUndoMark(folder, run_);
+    if (marked.ok() || !HasUndoRecordOf(folder, run_.cluster)) continue;
     session_.Warn("NOT_UNDOABLE", Message(marked) +
                                       "; kvctl undo will not know of this command, and may take "
                                       "back an earlier one, so name the record that you mean");
@@ -236,57 +290,57 @@ void UndoRecorder::OnAnswer(std::string_view key, const client::PutAnswer& answe
 }
 
 Result<> UndoRecorder::Check(const Status& written) {
-  if (!written.ok()) return GiveUp(Message(written));
-  if (journal_->bytes() <= budget_bytes_) return Ok();
-  return GiveUp(fmt::format(
-      "its record in {} has reached {}", record_->folder,
-      budget_bytes_ == kMostUndoBytes ? "the limit of 1 GiB" : "half of the free space"));
+  if (written.ok() && journal_->bytes() <= budget_bytes_) return Ok();
+  has_write_error_ |= !written.ok();
+  const std::string why =
+      written.ok() ? fmt::format("the records in {} take half of the free space", record_->folder)
+                   : Message(written);
+  if (!needs_record_) {
+    GoOnWithoutRecord(why);
+    return Ok();
+  }
+  // A copy continues the record that its state file names, whatever --undo-dir says.
+  return RefusalFor(
+      Doubt(why, run_.state_file.empty() ? kUseOtherFolder : "free some space there"));
 }
 
-Result<> UndoRecorder::CheckRead(const Result<>& read) {
-  const bool lacks_right = read.exit_code() == ExitCode::kNotPermitted && is_recording();
-  return lacks_right ? GiveUp(read.status().message) : read;
+Result<> UndoRecorder::CheckRead(const Result<>& read) const {
+  if (read.exit_code() != ExitCode::kNotPermitted) return read;
+  return RefusalFor(Doubt(read.status().message, "use a client that may read them"));
 }
 
-Result<> UndoRecorder::GiveUp(std::string_view why) {
-  record_->journal_bytes = journal_->bytes();
+void UndoRecorder::GoOnWithoutRecord(std::string why) {
   journal_.reset();
-  const bool has_saved = record_->journal_bytes > 0;
-  if (!has_saved) {
-    Forgo(record_->run);
-    std::exchange(record_, std::nullopt)->Remove();
-  }
-  if (line_.Has("undo")) {
-    return Failure{.reason = "NOT_UNDOABLE", .message = fmt::format("--undo: {}", why)};
-  }
-  const Surprise surprise = NotUndoable(has_saved ? "the rest" : "this", why);
-  session_.Warn(surprise.code, surprise.message);
-  if (has_saved) record_->MarkPartial();
-  return Ok();
+  if (record_) std::exchange(record_, std::nullopt)->Remove();
+  Forgo(run_);
+  session_.Warn("NOT_UNDOABLE", "kvctl undo will not be able to take this back: " + why);
+  why_unsaved_ = std::move(why);
 }
 
 void UndoRecorder::Finish() {
-  unmarked_.reset();
+  needs_marks_ = false;
   if (is_recording()) record_->is_finished = true;
   Close();
 }
 
 // What is left to write are outcomes. Without them an undo knows the command's writes by their
-// content, so an error here loses no saved key.
+// content, so an error here loses no saved key. After an earlier write error nothing more is
+// written, and the record is like that of a command that was killed.
 void UndoRecorder::Close() {
   if (!is_recording()) return;
-  const Status synced = journal_->Sync();
+  const Status synced = has_write_error_ ? OkStatus() : journal_->Sync();
   record_->journal_bytes = journal_->bytes();
   std::error_code ignored;
   const bool copy_goes_on =
       !record_->is_finished && std::filesystem::exists(record_->run.state_file, ignored);
   if (record_->journal_bytes == 0 && !copy_goes_on) {
     std::exchange(record_, std::nullopt)->Remove();
-  } else if (const Status ended = synced.ok() ? record_->WriteHead() : synced; !ended.ok()) {
-    session_.Warn("RECORD_UNFINISHED",
-                  "the keys are saved, but their record is not marked as "
-                  "finished: " +
-                      Message(ended));
+  } else if (!has_write_error_) {
+    if (const Status ended = synced.ok() ? record_->WriteHead() : synced; !ended.ok()) {
+      session_.Warn(
+          "RECORD_UNFINISHED",
+          "the keys are saved, but their record is not marked as finished: " + Message(ended));
+    }
   }
   journal_.reset();
 }
@@ -296,7 +350,6 @@ std::string UndoRecorder::WithName(std::string summary) const {
   if (!session_.json() || !has_saved) return summary;
   auto object = nlohmann::ordered_json::parse(summary, nullptr, /*allow_exceptions=*/false);
   object["undo"] = record_->name;
-  object["undo_is_partial"] = record_->is_partial;
   return object.dump() + "\n";
 }
 
@@ -304,8 +357,7 @@ Result<> UndoRecorder::Conclude(const Result<>& result) {
   if (result.ok()) Finish();
   Close();
   if (!record_) return result;
-  const std::string advice = fmt::format(
-      "take {} back: {}", record_->is_partial ? "the saved part" : "this", UndoCommand());
+  const std::string advice = "take this back: " + UndoCommand();
   if (result.ok()) {
     session_.Note("to " + advice);
     return result;

@@ -4,9 +4,14 @@
 //   2. changes the key on the condition of the version that was saved,
 //   3. calls OnAnswer(), and begins again at 1 if the condition has failed.
 //
-// The process may be killed at any step. A recorder that cannot save warns with NOT_UNDOABLE, and
-// from then on saves nothing. If it has saved no key, it leaves a mark (undo_record.h) before the
-// first change.
+// The process may be killed at any step.
+//
+// No key is destroyed unless it is saved. If the record cannot be written, the command stops with
+// NOT_UNDOABLE, and the record covers all that it has changed. The exception is a command that has
+// destroyed nothing so far. It goes on without a record, up to the first key that it would destroy.
+//
+// Before the first change, the recorder leaves a mark (undo_record.h) wherever `kvctl undo` may
+// look for the command's record and would not find it.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -31,7 +36,8 @@
 
 namespace kvd::kvctl {
 
-inline constexpr OptionSpec kNoUndo{.name = "no-undo", .text = "save nothing for kvctl undo"};
+inline constexpr OptionSpec kNoUndo{.name = "no-undo",
+                                    .text = "overwrite and delete without saving for undo"};
 inline constexpr OptionSpec kUndoDir{.name = "undo-dir",
                                      .value = "DIR",
                                      .text = "default: ~/.local/state/kvctl/undo",
@@ -55,15 +61,20 @@ class UndoRecorder {
   UndoRecorder(const UndoRecorder&) = delete;
   UndoRecorder& operator=(const UndoRecorder&) = delete;
 
+  // Whether Begin() would be unable to create a record. The caller should then count the keys that
+  // it overwrites and deletes, because Begin() takes an unknown number for a loss.
+  [[nodiscard]] bool LacksFolder() const;
+
   // Begins a record, or continues the cluster's latest if that is unfinished and of the same run.
-  // Saves nothing with --no-undo. If it cannot, it adds a surprise to `impact`.
+  // Saves nothing with --no-undo. If it cannot begin one and `impact` may destroy keys, it adds a
+  // doubt to `impact`, so that AnnounceImpact() refuses the command.
   void Begin(const RecordedRun& run, UnixMillis cluster_time, Impact& impact);
 
   // Instead of Begin(), for a command that is not to save its keys.
-  void Forgo(const RecordedRun& run) { unmarked_ = run; }
+  void Forgo(const RecordedRun& run);
 
-  // Continues the record of an earlier start of a copy, unless it is finished. Warns if it cannot.
-  void Resume(const std::string& record_path, UnixMillis cluster_time);
+  // Continues the record of an earlier start of a copy, unless it is finished.
+  Result<> Resume(const std::string& record_path, UnixMillis cluster_time);
 
   // Call it before the cluster learns of the standby.
   Result<> OnStandby(const RecordedStandby& standby);
@@ -72,6 +83,9 @@ class UndoRecorder {
   [[nodiscard]] std::string path() const;
 
   [[nodiscard]] bool is_recording() const { return journal_ != nullptr; }
+
+  // Whether Save() and Add() need to see the keys. This can be true without a record.
+  [[nodiscard]] bool checks_keys() const { return is_recording() || why_unsaved_.has_value(); }
 
   // Returns the condition of each change.
   Result<std::vector<Condition>> Save(const std::vector<PlannedChange>& changes);
@@ -95,14 +109,17 @@ class UndoRecorder {
   [[nodiscard]] std::string UndoCommand() const;
 
  private:
-  [[nodiscard]] Status Open(const RecordedRun& run, UnixMillis cluster_time);
+  [[nodiscard]] Status Open(UnixMillis cluster_time);
   [[nodiscard]] Status Reopen(const std::string& record_path, UnixMillis cluster_time);
   [[nodiscard]] Status Continue(const UndoRecord& record);
-  void LeaveMarks(const RecordedRun& run);
+  [[nodiscard]] bool Destroys(const SavedKey& saved) const;
+  [[nodiscard]] bool MayDestroy() const;
+  [[nodiscard]] Surprise Doubt(std::string_view why, std::string_view remedy) const;
+  void LeaveMarks();
   Result<Condition> AddCollection(SavedKey saved);
   Result<> Check(const Status& written);
-  Result<> CheckRead(const Result<>& read);
-  Result<> GiveUp(std::string_view why);
+  Result<> CheckRead(const Result<>& read) const;
+  void GoOnWithoutRecord(std::string why);
   void Close();
 
   Session& session_;
@@ -110,7 +127,11 @@ class UndoRecorder {
   WholeKeyReader reader_;
   std::optional<UndoRecord> record_;
   std::unique_ptr<JournalWriter> journal_;  // Null unless it records.
-  std::optional<RecordedRun> unmarked_;     // A run that saves nothing, until its first change.
+  RecordedRun run_;
+  bool needs_marks_ = false;                // True until the first change.
+  bool needs_record_ = false;               // The run is a copy, or is known to destroy keys.
+  bool has_write_error_ = false;            // The journal may end in half a frame.
+  std::optional<std::string> why_unsaved_;  // Set while the command goes on without a record.
   uint64_t budget_bytes_ = 0;
   std::map<std::string, int, std::less<>> refusals_;  // By key, since its last change.
   bool has_warned_of_busy_key_ = false;

@@ -44,10 +44,12 @@ class PrefixDeletion {
                   .deletes = std::nullopt};
     WarnIfPrefixBeginsOtherDatabases(session_, prefix());
     if (line_.Has("atomic")) KVD_RETURN_IF_ERROR(atomic_.CheckSize());
-    if (consent == Consent::kRequired) KVD_RETURN_IF_ERROR(Count(impact));
+    if (consent == Consent::kRequired || (line_.Has("undo") && recorder_.LacksFolder())) {
+      KVD_RETURN_IF_ERROR(Count(impact));
+    }
     if (is_dry_run) return PrintDryRun(session_, impact);
     if (impact.deletes == 0) return Report(Ok());
-    KVD_RETURN_IF_ERROR(BeginRecord(impact));
+    BeginRecord(impact);
     KVD_RETURN_IF_ERROR(AnnounceImpact(session_, impact, consent));
     if (Includes(ping->feature_level, kAnnouncedDeletions)) {
       AnnounceToAuditLog(session_, {.prefix = prefix(), .deletes = true});
@@ -103,14 +105,10 @@ class PrefixDeletion {
                 });
   }
 
-  // No earlier script has --undo, so what cannot be saved is not deleted.
-  Result<> BeginRecord(Impact& impact) {
+  void BeginRecord(Impact& impact) {
     const RecordedRun run{.command = "del --prefix", .cluster = *impact.target, .prefix = prefix()};
     line_.Has("undo") ? recorder_.Begin(run, DiscoverNodes(session_).clock, impact)
                       : recorder_.Forgo(run);
-    if (impact.surprises.empty()) return Ok();
-    return Failure{.reason = "NOT_UNDOABLE",
-                   .message = "del: " + impact.surprises[0].message + ". Nothing was deleted"};
   }
 
   Result<> Delete() {

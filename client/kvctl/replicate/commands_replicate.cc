@@ -80,7 +80,7 @@ Result<> TakeOverTarget(CopyMonitor& monitor, const CommandLine& line, UndoRecor
                                         : "an empty prefix replaces the target's whole database"));
   }
   KVD_ASSIGN_OR_RETURN(Impact impact, ImpactOfTakeover(monitor, line, run.prefix));
-  if (impact.target_keys) recorder.Begin(run, now, impact);
+  impact.target_keys ? recorder.Begin(run, now, impact) : recorder.Forgo(run);
   Session& session = monitor.source().session;
   // A failback has checked its direction, so it asks only after a warning, and only a person.
   const bool is_doubtful =
@@ -106,7 +106,7 @@ Result<> BeginCopy(CopyMonitor& monitor, const CommandLine& line, UndoRecorder& 
                           .state_file = std::filesystem::absolute(file.name(), ignored)};
     KVD_RETURN_IF_ERROR(TakeOverTarget(monitor, line, recorder, run, ClusterClock(target).Now()));
   } else {
-    recorder.Resume(state.undo_record, ClusterClock(target).Now());
+    KVD_RETURN_IF_ERROR(recorder.Resume(state.undo_record, ClusterClock(target).Now()));
   }
   state.undo_record = recorder.path();
   return file.Write(CopyStateText(state));

@@ -272,15 +272,16 @@ CommandSpec UndoCommand() {
               "restore --overwrite, restore --exact, the first start of replicate and\n"
               "del --prefix --undo save the keys that they displace, in a record on this\n"
               "machine. Records are as secret as a backup, and are kept for seven days.\n"
+              "A command that cannot save a key stops before it destroys it, with rc 10.\n"
               "\n"
               "undo takes the latest record of the cluster, shows the effect, and asks. It\n"
               "puts the keys back, deletes the added ones, and ends the copy's standby. Keys\n"
               "that others have written since stay, and are named. After an interruption,\n"
               "run it again. To take back an earlier command, or an undo, name its record.\n"
               "\n"
-              "rc 3 if there is no record, or if a later command here has displaced keys\n"
-              "without saving them. Of a damaged or partial record it puts back what it can,\n"
-              "and ends with rc 11 or 12.",
+              "rc 3 if there is no record, or if a later command has saved nothing, such as an\n"
+              "import or a plain restore. Of a damaged or partial record it puts back what it\n"
+              "can, and ends with rc 11 or 12.",
           .examples = {"kvctl undo", "kvctl undo --list"},
           .min_arguments = 0,
           .max_arguments = 1,

@@ -33,11 +33,11 @@ std::string AdviceOnOtherCluster(const NamedCluster& recorded, const NamedCluste
 Failure UnsavedCommand(const UndoRecord& mark) {
   const RecordedRun& run = mark.run;
   return NotFoundFailure(fmt::format(
-      "undo: the latest command, a {}{} at {}, has saved nothing, so only kvctl restore brings "
-      "its keys back. Nothing was changed. To take back an earlier command, name its record from "
-      "kvctl undo --list",
+      "undo: the latest command, a {}{} at {}, has saved nothing in {}. Nothing was changed. If "
+      "it had --undo-dir, add that option; otherwise only kvctl restore brings its keys back. To "
+      "take back an earlier command, name its record from kvctl undo --list",
       Visible(run.command), run.prefix.empty() ? "" : " for " + ShowKey(run.prefix),
-      FormatTimestamp(mark.began_at)));
+      FormatTimestamp(mark.began_at), mark.folder));
 }
 
 Result<UndoRecord> LatestUndoRecord(const std::vector<UndoRecord>& records,

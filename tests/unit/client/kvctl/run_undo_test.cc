@@ -171,18 +171,21 @@ TEST_F(RunUndoTest, NothingIsSavedUnlessKeysAreDisplacedAndThatIsWanted) {
 }
 
 TEST_F(RunUndoTest, AnUndoWithoutANameStopsAtACommandThatSavedNothing) {
-  testing::WriteWholeFile(temp_.path() / "file", "");
+  const std::string file = temp_.path() / "keys.csv";
+  testing::WriteWholeFile(file, "key,value\na,imported\n");
   const std::vector<std::vector<std::string>> commands = {
       {"del", "--prefix", "b", "-y"},
+      {"import", file},
+      {"restore", backups_},
       {"restore", backups_, "--overwrite", "--no-undo"},
-      {"restore", backups_, "--overwrite", "--undo-dir", temp_.path() / "file/undo"}};
+      {"restore", backups_, "--overwrite", "--undo-dir", temp_.path() / "elsewhere"}};
   for (const std::vector<std::string>& words : commands) {
     Restore();
     const std::string earlier = Records().back().name;
     Out(words);
     const std::string keys = Out({"scan"});
     EXPECT_THAT(Err(ExitCode::kNotFound, {"undo", "-y"}),
-                AllOf(HasSubstr("a " + words[0]), HasSubstr("saved nothing")));
+                AllOf(HasSubstr(" " + words[0] + " "), HasSubstr("saved nothing")));
     EXPECT_EQ(Out({"scan"}), keys);
     Out({"undo", "-y", "--overwrite", earlier});
     EXPECT_EQ(Out({"scan"}), kLive);
@@ -200,24 +203,85 @@ TEST_F(RunUndoTest, ADeletionThatChangesNothingHereLeavesNoMarkForThisCluster) {
   EXPECT_EQ(Out({"scan"}), kLive);
 }
 
-TEST_F(RunUndoTest, AMarkThatCannotBeWrittenOnlyWarns) {
-  testing::WriteWholeFile(temp_.path() / ".local", "");
-  EXPECT_EQ(Out({"del", "--prefix", "a", "-y"}), "deleted 1 key\n");
-  EXPECT_THAT(console_.err, AllOf(HasSubstr("warning"), HasSubstr("an earlier one")));
+TEST_F(RunUndoTest, TheDefaultFolderUnderAnotherNameGetsNoMark) {
+  Restore({"--undo-dir", folder_ + "/"});
+  Out({"undo", "-y"});
+  EXPECT_EQ(Out({"scan"}), kLive);
 }
 
-TEST_F(RunUndoTest, WithoutAFolderARestoreWarnsAndADeletionStops) {
-  variables_.erase("HOME");
-  EXPECT_THAT(Err(ExitCode::kError, {"del", "--prefix", "a", "--undo", "-y"}),
-              HasSubstr("Nothing was deleted"));
+TEST_F(RunUndoTest, AnImportThatWritesNothingLeavesNoMark) {
+  Restore();
+  console_.in = "key,value\n";
+  Out({"import", "-"});
+  Out({"undo", "-y"});
   EXPECT_EQ(Out({"scan"}), kLive);
-  testing::WriteWholeFile(temp_.path() / "file", "");
-  Restore({"-q", "--undo-dir", temp_.path() / "file/undo"});
-  EXPECT_THAT(console_.err, HasSubstr("warning: this cannot be undone"));
+}
+
+// The state folder cannot be created, as in a container with a read-only home.
+class RunUndoWithoutFolderTest : public RunUndoTest {
+ protected:
+  RunUndoWithoutFolderTest() { testing::WriteWholeFile(temp_.path() / ".local", ""); }
+};
+
+TEST_F(RunUndoWithoutFolderTest, ACommandThatWouldDestroyKeysChangesNothing) {
+  const std::string piped = Out({"backup", "create", "-"});
+  const std::vector<std::vector<std::string>> commands = {
+      {"restore", backups_, "--overwrite", "--yes"},
+      {"restore", backups_, "--exact", "--confirm", "demo"},
+      {"restore", "-", "--overwrite"},
+      {"del", "--prefix", "a", "--undo", "--yes"}};
+  for (const bool has_home : {true, false}) {
+    if (!has_home) variables_.erase("HOME");
+    for (const std::vector<std::string>& words : commands) {
+      console_.in = piped;
+      EXPECT_THAT(Err(ExitCode::kUnsafe, words),
+                  AllOf(HasSubstr("nothing was changed"), HasSubstr("--undo-dir"),
+                        HasSubstr(words[0] == "del" ? "leave out --undo" : "--no-undo")));
+      EXPECT_EQ(Out({"scan"}), kLive);
+    }
+  }
+}
+
+TEST_F(RunUndoWithoutFolderTest, BothOptionsOfTheRefusalLetTheCommandRun) {
+  Restore({"--undo-dir", temp_.path() / "records"});
+  EXPECT_THAT(console_.err, Not(HasSubstr("warning")));
+  Out({"undo", "-y", "--undo-dir", temp_.path() / "records"});
+  EXPECT_EQ(Out({"scan"}), kLive);
+  Restore({"--no-undo"});
   EXPECT_EQ(Out({"scan"}), kRestored);
-  console_.terminal = true;
-  EXPECT_THAT(Out({"restore", backups_, "--overwrite"}), Not(HasSubstr("Go on?")));
-  EXPECT_THAT(console_.err, HasSubstr("this cannot be undone"));
+}
+
+TEST_F(RunUndoWithoutFolderTest, ACommandThatDestroysNothingRuns) {
+  EXPECT_EQ(Out({"del", "--prefix", "absent", "--undo", "-y"}), "deleted 0 keys\n");
+  Out({"del", "a"});
+  Out({"restore", backups_, "--overwrite"});
+  EXPECT_EQ(Out({"scan"}), kRestored + std::string("c\tlive\n"));
+  Out({"del", "b", "c"});
+  Restore();
+  EXPECT_EQ(Out({"scan"}), kRestored);
+  console_.in = Out({"backup", "create", "-"});
+  Out({"del", "b"});
+  Out({"restore", "-", "--overwrite", "--prefix", "b"});
+  EXPECT_EQ(Out({"scan"}), kRestored);
+}
+
+TEST_F(RunUndoWithoutFolderTest, ACommandThatSavesNothingAnywayRunsWithoutAWarning) {
+  console_.in = "key,value\nc,imported\n";
+  const std::vector<std::vector<std::string>> commands = {
+      {"import", "-"}, {"del", "--prefix", "a", "-y"}, {"restore", backups_}};
+  for (const std::vector<std::string>& words : commands) {
+    Out(words);
+    EXPECT_THAT(console_.err, Not(HasSubstr("warning")));
+  }
+  EXPECT_EQ(Out({"scan"}), kRestored + std::string("c\timported\n"));
+}
+
+TEST_F(RunUndoWithoutFolderTest, AKeyThatAppearsAfterTheComparisonIsNotOverwritten) {
+  const auto writer = client::Client::Open({.endpoints = {node_.address()}});
+  console_.on_err = [&] { EXPECT_TRUE(writer->Put("b", "meanwhile").ok()); };  // At the warning.
+  EXPECT_EQ(Do({"restore", backups_, "--prefix", "b", "--overwrite"}), ExitCode::kUnsafe);
+  console_.on_err = nullptr;
+  EXPECT_EQ(Out({"get", "b"}), "meanwhile");
 }
 
 TEST_F(RunUndoTest, TheRecordOfAnotherClusterIsNotTakenBack) {

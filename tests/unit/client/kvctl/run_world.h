@@ -17,6 +17,7 @@
 
 #include "client/kvctl/run.h"
 #include "client/kvctl/term/console.h"
+#include "tests/support/files.h"
 #include "tests/unit/client/fake_kvd.h"
 
 namespace kvd::kvctl {
@@ -102,7 +103,8 @@ class RunWorld : public ::testing::Test {
 
   client::FakeKvd node_{{.node = "n1", .nodes = {"n1", "n2"}}};
   std::string endpoints_ = node_.address();
-  std::map<std::string, std::string, std::less<>> variables_;  // Others.
+  const testing::TempFolder default_home_;  // For undo records.
+  std::map<std::string, std::string, std::less<>> variables_{{"HOME", default_home_.path()}};
   MemoryConsole console_;
 };
 
