@@ -52,6 +52,9 @@ class ImportInput {
   [[nodiscard]] std::string description() const;
   [[nodiscard]] std::vector<std::string> caveats() const;
 
+  // As in RecordReader. False until the format is known.
+  [[nodiscard]] bool may_have_leases() const { return reader_ && reader_->may_have_leases(); }
+
   [[nodiscard]] uint64_t lines() const;
 
  private:

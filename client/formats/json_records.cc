@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
 #include "client/formats/encoding.h"
 #include "client/formats/json.h"
 #include "common/bytes.h"
@@ -25,6 +26,15 @@ bool IsOfEtcd(std::string_view name) {
 
 bool IsOfConsul(std::string_view name) {
   return name == "flags" || name == "namespace";
+}
+
+// An export of Consul has no sessions. But its clients give the keys of locks and of semaphores
+// these flags, which they call LockFlagValue and SemaphoreFlagValue. jq 1.6 rounds such numbers.
+bool AreFlagsOfConsulLock(std::string_view flags) {
+  double number = 0;
+  return absl::SimpleAtod(std::string(flags), &number) &&
+         (number == static_cast<double>(0x2ddc'cbc0'58a5'0c18U) ||
+          number == static_cast<double>(0xe0f6'9a2b'aa41'4de0U));
 }
 
 bool IsTextInBase64(std::string_view text) {
@@ -79,11 +89,12 @@ class JsonRecords final : public RecordReader {
     return has_array_ ? "a JSON array" : "JSON lines";
   }
 
+  [[nodiscard]] bool may_have_leases() const override {
+    return shape_ == JsonShape::kEtcd || shape_ == JsonShape::kConsul;
+  }
+
   [[nodiscard]] std::vector<std::string> caveats() const override {
     std::vector<std::string> caveats;
-    if (leases_ > 0) {
-      caveats.push_back(Plural(leases_, "key") + " had a lease in etcd, and will not expire here");
-    }
     if (flags_ > 0) {
       caveats.push_back(Plural(flags_, "key") + " had flags in Consul, which are not kept");
     }
@@ -144,6 +155,7 @@ class JsonRecords final : public RecordReader {
 
   Item ReadRecord() {
     is_alone_ = json_.depth() == 0;
+    is_leased_ = false;
     Fields fields{.place = begun_};
     std::optional<Flaw> flaw;
     json_.Enter('{');
@@ -159,7 +171,9 @@ class JsonRecords final : public RecordReader {
       fields.encoding = Cell{"base64"};
       fields.has_plain_key = shape_ == JsonShape::kConsul;
     }
-    return MakeRecord(std::move(fields), now_);
+    Item item = MakeRecord(std::move(fields), now_);
+    if (auto* record = std::get_if<Record>(&item)) record->is_leased = is_leased_;
+    return item;
   }
 
   void Count(const Fields& fields) {
@@ -177,11 +191,13 @@ class JsonRecords final : public RecordReader {
   std::optional<Flaw> Assign(const Cell& name, std::optional<Cell> cell, Fields& fields) {
     const bool is_set = cell && cell->text != "0";
     if (shape_ == JsonShape::kEtcd && IsOfEtcd(name.text)) {
-      leases_ += name.text == "lease" && is_set ? 1 : 0;
+      is_leased_ |= name.text == "lease" && is_set;
       return std::nullopt;
     }
     if (shape_ == JsonShape::kConsul && IsOfConsul(name.text)) {
-      flags_ += name.text == "flags" && is_set ? 1 : 0;
+      if (name.text != "flags" || !is_set) return std::nullopt;
+      is_leased_ = AreFlagsOfConsulLock(cell->text);
+      flags_ += is_leased_ ? 0 : 1;
       return std::nullopt;
     }
     const Field field = JsonFieldNamed(name.text);
@@ -249,6 +265,7 @@ class JsonRecords final : public RecordReader {
   Place begun_;                // Where the latest record began.
   bool is_alone_ = false;      // The latest record is not inside a container.
   bool is_at_record_ = false;  // After a parse error, the cursor is at the next record.
+  bool is_leased_ = false;     // The latest record has a lease.
   bool is_in_response_ = false;
   bool has_array_ = false;
 
@@ -259,7 +276,6 @@ class JsonRecords final : public RecordReader {
   // caveats() that depends on it is ruled out.
   uint64_t encoded_texts_ = 0;
   bool has_long_base64_ = false;  // Some value is unlikely to be base64 by mere coincidence.
-  uint64_t leases_ = 0;
   uint64_t flags_ = 0;
 };
 

@@ -31,6 +31,10 @@ struct Record {
   std::optional<PartNumber> part{};
   uint64_t parts = 0;
 
+  // The old store would have removed or released the key when its owner went away: it has an etcd
+  // lease, or is a lock or a semaphore of Consul. The file does not say when.
+  bool is_leased = false;
+
   [[nodiscard]] bool is_whole_key() const { return !part && parts == 0; }
 };
 
@@ -84,6 +88,9 @@ class RecordReader {
 
   // Describes the detected format for the user, such as "CSV with semicolons and a header".
   [[nodiscard]] virtual std::string description() const = 0;
+
+  // Whether the format can have records with `is_leased`.
+  [[nodiscard]] virtual bool may_have_leases() const { return false; }
 
   // Warnings about the records so far, a sentence each: data that was dropped or is ambiguous.
   [[nodiscard]] virtual std::vector<std::string> caveats() const { return {}; }

@@ -126,6 +126,8 @@ class MovingTest(RedisCase):
         self.serve_etcd()
         for key, value in ETCD.items():
             self.call("etcdctl", "put", key, value)
+        lease = self.call("etcdctl", "lease", "grant", "3600").split()[1]
+        self.call("etcdctl", "put", "lock", "holder", "--lease", lease)
         for key, value in REDIS.items():
             self.call(*self.redis, "-x", "set", key, given=value)
         self.call(*self.redis, "pexpireat", "r:ends", "4102444800000")

@@ -4,6 +4,8 @@
 
 #include <cctype>
 #include <chrono>
+#include <cstdint>
+#include <deque>
 #include <filesystem>
 #include <functional>
 #include <future>
@@ -18,7 +20,10 @@
 #include "client/formats/import_input.h"
 #include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/bulk/bulk_writer.h"
+#include "client/kvctl/bulk/undo_recorder.h"
+#include "client/kvctl/bulk/whole_key.h"
 #include "client/kvctl/cli/arguments.h"
+#include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/term/interrupt.h"
@@ -36,6 +41,17 @@ constexpr size_t kMaxBadLines = 10;
 constexpr Duration kLinger = std::chrono::milliseconds(100);
 
 using InputOptions = formats::ImportInput::Options;
+
+// What becomes of keys with formats::Record::is_leased.
+enum class LeasedKeys : uint8_t { kRefuse, kSkip, kKeep };
+
+Result<LeasedKeys> LeasedKeysOf(const CommandLine& line) {
+  if (line.Has("skip-leased") && line.Has("keep-leased")) {
+    return UsageFailure("import: give one of --skip-leased and --keep-leased");
+  }
+  if (line.Has("skip-leased")) return LeasedKeys::kSkip;
+  return line.Has("keep-leased") ? LeasedKeys::kKeep : LeasedKeys::kRefuse;
+}
 
 Result<> TakeTableOptions(const CommandLine& line, formats::TableOptions& table) {
   if (line.Has("header") && line.Has("no-header")) {
@@ -103,12 +119,14 @@ class ImportClock {
 // One pass over the records of the input that have not expired.
 class ImportPass {
  public:
-  ImportPass(Session& session, ImportClock& clock, const InputOptions& options, size_t max_failures)
+  ImportPass(Session& session, ImportClock& clock, const InputOptions& options,
+             LeasedKeys leased_keys, size_t max_failures)
       : session_(session),
         clock_(clock),
         name_(NameOfInput(options.name)),
         size_(options.name == "-" ? 0 : files::SizeOfFile(options.name)),
         first_line_(options.first_line),
+        leased_keys_(leased_keys),
         max_failures_(max_failures),
         input_(Counted(OpenInput(session.console(), options.name)), options) {}
 
@@ -120,6 +138,10 @@ class ImportPass {
     BulkProgress progress(session_, title);
     bool has_expired = false;  // Parts share this with the root before them.
     while (auto record = NextRecord()) {
+      if (record->is_leased && leased_keys_ != LeasedKeys::kKeep) {
+        if (leased_++ == 0) first_leased_key_ = record->key;
+        continue;
+      }
       const bool has_expiry = record->expiry.kind == client::Expiry::Kind::kAt;
       const auto now = has_expiry ? clock_.Now() : UnixMillis{0};
       if (!now.ok()) return failures_.push_back(now.status());
@@ -130,6 +152,12 @@ class ImportPass {
       if (!has_expired && !take(*std::move(record))) return;
       progress.Show(records_, bytes_read_, size_);
     }
+    if (leased_ > 0 && may_refuse() && failures_.empty()) failures_.push_back(LeaseRefusal());
+  }
+
+  // Whether a record that is yet to come can refuse the whole import.
+  [[nodiscard]] bool may_refuse() const {
+    return leased_keys_ == LeasedKeys::kRefuse && input_.may_have_leases();
   }
 
   // Returns ". It was read as FORMAT" for an error message, or "" if the format is JSON lines.
@@ -149,6 +177,7 @@ class ImportPass {
   [[nodiscard]] const std::vector<Failure>& failures() const { return failures_; }
   [[nodiscard]] uint64_t records() const { return records_; }
   [[nodiscard]] uint64_t expired() const { return expired_; }
+  [[nodiscard]] uint64_t leased() const { return leased_; }  // Those that were left out.
 
  private:
   formats::Source Counted(formats::Source source) {
@@ -196,6 +225,14 @@ class ImportPass {
                                  first_line_, Plural(input_.lines(), "line"))));
   }
 
+  [[nodiscard]] Failure LeaseRefusal() const {
+    return {ExitCode::kUnsafe, "LEASED_KEYS",
+            fmt::format("{} has {} with a lease or a session, such as {}. Such a key would never "
+                        "expire here, so a lock would never be free again. Add --skip-leased to "
+                        "leave these keys out, or --keep-leased to store them without an expiry",
+                        name_, Plural(leased_, "key"), ShowKey(first_leased_key_))};
+  }
+
   [[nodiscard]] Failure BadLine(const formats::Flaw& flaw) const {
     return {.exit_code = ExitCode::kDamaged,
             .reason = "DATA_DAMAGED",
@@ -209,6 +246,7 @@ class ImportPass {
   const std::string name_;
   const uint64_t size_;
   const uint64_t first_line_;
+  const LeasedKeys leased_keys_;
   const size_t max_failures_;
   uint64_t bytes_read_ = 0;
   std::function<void()> on_idle_;
@@ -217,6 +255,8 @@ class ImportPass {
   std::vector<Failure> failures_;
   uint64_t records_ = 0;
   uint64_t expired_ = 0;
+  uint64_t leased_ = 0;
+  std::string first_leased_key_;
   bool starts_beyond_end_ = false;
 };
 
@@ -232,13 +272,15 @@ Result<> ReportImport(Session& session, const ImportPass& pass, const ImportTota
   std::string done =
       (totals.dry_run ? "would import " : "imported ") + Plural(totals.imported, "key");
   if (totals.expired > 0) done += fmt::format(", left out {} expired", totals.expired);
+  if (pass.leased() > 0) done += fmt::format(", left out {} leased", pass.leased());
   if (totals.existing > 0) done += fmt::format(", kept {} existing", totals.existing);
   if (session.json()) {
-    const nlohmann::ordered_json object{{"imported", totals.imported},
-                                        {"expired", totals.expired},
-                                        {"existing", totals.existing},
-                                        {"dry_run", totals.dry_run},
-                                        {"read_as", pass.format()}};
+    nlohmann::ordered_json object{{"imported", totals.imported},
+                                  {"expired", totals.expired},
+                                  {"existing", totals.existing},
+                                  {"dry_run", totals.dry_run},
+                                  {"read_as", pass.format()}};
+    if (pass.leased() > 0) object["leased"] = pass.leased();
     return session.Print(object.dump() + "\n", done);
   }
   return session.PrintUnlessQuiet(done + "\n", done);
@@ -254,18 +296,36 @@ Result<> CheckRecords(Session& session, ImportPass& reader) {
   return ExitWith(failures.front().exit_code);
 }
 
-Result<> WriteRecords(Session& session, ImportPass& reader, bool if_absent, uint64_t first_line) {
-  BulkWriter writer(session, {.keeps_others = if_absent, .first_line = first_line});
+Result<> WriteRecords(Session& session, const CommandLine& line, ImportPass& reader,
+                      uint64_t first_line) {
+  // An import saves nothing. The recorder leaves the mark at which `kvctl undo` stops.
+  UndoRecorder recorder(session, line, BulkKeyReader(session));
+  recorder.Forgo(
+      {.command = "kvctl import", .cluster = {.id = session.access().cluster_id.value_or(Uuid{})}});
+  const bool if_absent = line.Has("if-absent");
+  BulkWriter writer(session,
+                    {.keeps_others = if_absent, .recorder = &recorder, .first_line = first_line});
   const BulkWriter::Before absent = if_absent ? std::optional(client::KeyRoot{}) : std::nullopt;
   // If a signal ends the process, it prints the line from which to continue. That can happen while
   // waiting for input, so update the line number after each record.
   LastNumber advice(InterruptedText(session, "to continue: --from-line"), writer.next_line());
   reader.SetOnIdle([&writer] { (void)writer.Flush().ok(); });
-  reader.ReadAll("importing", [&](formats::Record record) {
+  const auto put = [&](formats::Record record) {
     const bool goes_on = writer.Put(std::move(record), absent).ok();
     advice.Set(writer.next_line());
     return goes_on;
+  };
+  // A refusal must change nothing, so a pipe from etcd or Consul is held back until its end. The
+  // programs that write these formats hold all keys in memory too.
+  std::deque<formats::Record> held;
+  reader.ReadAll("importing", [&](formats::Record record) {
+    if (reader.can_be_read_twice() || !reader.may_refuse()) return put(std::move(record));
+    held.push_back(std::move(record));
+    return true;
   });
+  while (reader.failures().empty() && !held.empty() && put(std::move(held.front()))) {
+    held.pop_front();
+  }
   const Result<> answered = writer.AwaitAll();
   const BulkWriter::Totals& totals = writer.totals();
   if (answered.ok() && reader.failures().empty()) {
@@ -282,6 +342,8 @@ Result<> WriteRecords(Session& session, ImportPass& reader, bool if_absent, uint
         totals.unknown > 1 ? fmt::format(", and perhaps {} more", totals.unknown) : "";
     failure.message += fmt::format(". Imported {}{}; to continue: --from-line {}",
                                    Plural(totals.written, "key"), more, writer.next_line());
+  } else if (answered.ok() && reader.may_refuse()) {
+    failure.message += ". Nothing was written";
   }
   return failure;
 }
@@ -290,11 +352,12 @@ Result<> Import(Session& session, const CommandLine& line) {
   const std::string& name = line.arguments[0];
   if (name == "-") session.TakeInput();
   KVD_ASSIGN_OR_RETURN(const InputOptions options, InputOptionsOf(line));
+  KVD_ASSIGN_OR_RETURN(const LeasedKeys leased_keys, LeasedKeysOf(line));
   session.LiftDefaultTimeout();
   KVD_RETURN_IF_ERROR(session.Connect());
 
   ImportClock clock(session, /*needs_cluster=*/!line.Has("dry-run"));
-  ImportPass check(session, clock, options, kMaxBadLines);
+  ImportPass check(session, clock, options, leased_keys, kMaxBadLines);
   if (check.can_be_read_twice() || line.Has("dry-run")) {
     KVD_RETURN_IF_ERROR(CheckRecords(session, check));
   }
@@ -308,8 +371,8 @@ Result<> Import(Session& session, const CommandLine& line) {
     return failure;
   }
   if (!check.can_be_read_twice()) clock.AskEarly();
-  ImportPass reader(session, clock, options, /*max_failures=*/1);
-  return WriteRecords(session, reader, line.Has("if-absent"), options.first_line);
+  ImportPass reader(session, clock, options, leased_keys, /*max_failures=*/1);
+  return WriteRecords(session, line, reader, options.first_line);
 }
 
 }  // namespace
@@ -333,6 +396,10 @@ CommandSpec ImportCommand() {
               "that have expired by the cluster's clock are left out and counted. If the last\n"
               "line of a key has expired, the key keeps the value of the earlier line.\n"
               "\n"
+              "A key with an etcd lease, or a lock of Consul, would never expire here. It means\n"
+              "rc 10 with nothing written, unless --skip-leased or --keep-leased is given.\n"
+              "Keys that exist are overwritten, and kvctl undo cannot bring them back.\n"
+              "\n"
               "A file is checked first, and a bad line means rc 11 with nothing written. A pipe\n"
               "is imported up to its first bad line. An import that stops names the line for\n"
               "--from-line. There is no time limit unless --timeout is given: rc 12 if it is\n"
@@ -348,6 +415,8 @@ CommandSpec ImportCommand() {
                       {"header", 0, "", "", "the first row of a table is no key"},
                       {"no-header", 0, "", "", "the first row of a table is a key"},
                       {"if-absent", 0, "", "", "leave keys that exist as they are"},
+                      {"skip-leased", 0, "", "", "leave out keys with a lease, such as locks"},
+                      {"keep-leased", 0, "", "", "import them as keys that never expire"},
                       {"dry-run", 0, "", "", "check the lines, and write nothing"},
                       {"from-line", 0, "N", "", "skip the lines before line N"}}};
 }

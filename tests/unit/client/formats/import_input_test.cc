@@ -127,7 +127,20 @@ TEST(ImportInputTest, AFileOfEtcdThatLacksKeysOrValuesIsTakenOnlyIfSoTold) {
   const Imported all = Import(cut, {.format = FileFormat::kEtcd});
   EXPECT_THAT(all.flaws, IsEmpty());
   EXPECT_THAT(all.pairs, ElementsAre(Pair("a", "")));
-  EXPECT_THAT(all.caveats, ElementsAre(HasSubstr("lease")));
+}
+
+TEST(ImportInputTest, LeasesOfEtcdAndLocksOfConsulAreKnown) {
+  const auto is_leased = [](bool wanted) { return ::testing::Field(&Record::is_leased, wanted); };
+  EXPECT_THAT(Import(R"({"key":"YQ==","create_revision":2,"lease":7587,"value":"MQ=="})"
+                     R"({"key":"Yg==","create_revision":3,"value":"MQ=="})")
+                  .records,
+              ElementsAre(is_leased(true), is_leased(false)));
+  EXPECT_THAT(Import(R"([{"key":"lock","flags":3304740253564472344,"value":""},)"
+                     R"({"key":"after jq","flags":3304740253564472300,"value":""},)"
+                     R"({"key":"semaphore","flags":16210313421097356768,"value":""},)"
+                     R"({"key":"plain","flags":7,"value":""}])")
+                  .records,
+              ElementsAre(is_leased(true), is_leased(true), is_leased(true), is_leased(false)));
 }
 
 TEST(ImportInputTest, ValuesThatMayBeEncodedOtherwiseAreTold) {

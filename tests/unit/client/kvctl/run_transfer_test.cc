@@ -181,14 +181,59 @@ TEST_F(RunTransferTest, AnExportIsWhatItsNamePromisesAndComesBackTheSame) {
   EXPECT_THAT(Err(ExitCode::kUsage, {"export", file_ + ".xlsx"}), HasSubstr("writes no .xlsx"));
 }
 
-TEST_F(RunTransferTest, ATableWarnsOfCellsThatASpreadsheetWouldChange) {
-  Out({"put", "zip", "01234"});
-  Out({"export", file_ + ".csv", "-o", "json"});
-  EXPECT_THAT(console_.err, HasSubstr("MAY_BE_RETYPED"));
-  Out({"export", "--format", "tsv"});
-  EXPECT_THAT(console_.err, HasSubstr("01234"));
-  Out({"export", file_});
-  EXPECT_EQ(console_.err, "");
+TEST_F(RunTransferTest, ATableGuardsItsCellsUnlessTheyAreToBeRaw) {
+  Out({"put", "007", "a;=1+1", "--expires-at", "2100-01-01T00:00:00Z"});
+  const std::string before = Out({"export"});
+  const std::string header = "key,value,encoding,expires_at_ms\n";
+  const std::string guarded = Out({"export", "--format", "csv"});
+  EXPECT_EQ(guarded, header + "'007,\"a;'=1+1\",utf-8-guarded,'4102444800000\n");
+  const std::string raw = Out({"export", "--format", "csv", "--raw-cells"});
+  EXPECT_EQ(raw, header + "007,\"a;=1+1\",utf-8,4102444800000\n");
+  for (const std::string& table : {guarded, raw}) {
+    Out({"del", "007"});
+    console_.in = table;
+    Out({"import", "-"});
+    EXPECT_EQ(Out({"export"}), before);
+  }
+}
+
+// The key "lock" has a lease, and comes after more keys than fit into the first batches.
+class RunLeasedImportTest : public RunTransferTest {
+ protected:
+  RunLeasedImportTest() {
+    for (int i = 0; i < 3000; ++i) etcd_ += R"({"key":"YQ==","create_revision":2,"value":"MQ=="},)";
+    etcd_ += R"({"key":"bG9jaw==","create_revision":3,"value":"MQ==","lease":7587}]})";
+    testing::WriteWholeFile(file_, etcd_);
+  }
+
+  std::string etcd_ = R"({"header":{"cluster_id":1},"kvs":[)";
+};
+
+TEST_F(RunLeasedImportTest, NothingIsWrittenFromAFileOrAPipe) {
+  console_.in = etcd_;
+  const std::vector<std::vector<std::string>> commands = {
+      {"import", "-"}, {"import", file_, "--yes"}, {"import", file_, "--dry-run"}};
+  for (const std::vector<std::string>& words : commands) {
+    EXPECT_THAT(Err(ExitCode::kUnsafe, words),
+                ::testing::AllOf(HasSubstr("\"lock\""), HasSubstr("--skip-leased"),
+                                 HasSubstr("--keep-leased"), HasSubstr("Nothing was written")));
+  }
+  Err(ExitCode::kUsage, {"import", file_, "--skip-leased", "--keep-leased"});
+  EXPECT_EQ(Out({"keys"}), "");
+}
+
+TEST_F(RunLeasedImportTest, AnOptionSkipsOrKeepsTheKey) {
+  EXPECT_THAT(Out({"import", file_, "--skip-leased", "--if-absent"}),
+              HasSubstr("left out 1 leased"));
+  EXPECT_EQ(Out({"keys"}), "a\n");
+  Out({"import", file_, "--keep-leased", "--if-absent"});
+  EXPECT_EQ(Out({"keys"}), "a\nlock\n");
+}
+
+TEST_F(RunTransferTest, APipeFromEtcdWithoutLeasesNeedsNoOption) {
+  console_.in = R"({"key":"YQ==","create_revision":2,"value":"MQ==","lease":0})";
+  Out({"import", "-"});
+  EXPECT_EQ(Out({"scan"}), "a\t1\n");
 }
 
 TEST_F(RunTransferTest, AnExportIsNotResumedInAnotherFormat) {
