@@ -68,6 +68,15 @@ function openChannel(
   return new grpc.Client(target, credentials, { ...options, ...name });
 }
 
+/**
+ * Some runtimes, such as Bun 1.2, verify the chain of a certificate but never call
+ * `checkServerIdentity`. So the client also checks the certificate behind an answered call.
+ */
+function checkHost(host: string, call: grpc.ClientUnaryCall): Error | undefined {
+  const certificate = call.getAuthContext()?.sslPeerCertificate;
+  return certificate ? tls.checkServerIdentity(host, certificate) : new Error("EHOSTUNCHECKED");
+}
+
 /** What all connections to one node share. */
 export class NodeState {
   readonly window = new SendWindow();
@@ -89,6 +98,8 @@ export class Connection {
   /** For the ids of new writes, unless `isStale`. */
   base = 0n;
   readonly #channel: grpc.Client;
+  /** The host that the node's certificate must name. Undefined: plaintext. */
+  readonly #tlsHost: string | undefined;
   #freshUntil = 0;
   #greeting: Promise<void> | undefined;
 
@@ -99,6 +110,7 @@ export class Connection {
     readonly node: NodeState,
   ) {
     this.address = endpoint.address;
+    this.#tlsHost = context && endpoint.host;
     this.#channel = openChannel(endpoint, target, context);
     this.pipeline = this.#newPipeline();
     this.urgentPipeline = this.#newPipeline();
@@ -200,14 +212,15 @@ export class Connection {
   #ask<T>(method: string, decode: (bytes: Buffer) => T, timeout: number): Promise<T> {
     return new Promise((resolve, reject) => {
       const [path, limit] = [`/kvd.v1.Cluster/${method}`, { deadline: Date.now() + timeout }];
-      this.#channel.makeUnaryRequest(
+      const call: grpc.ClientUnaryCall = this.#channel.makeUnaryRequest(
         path,
         () => EMPTY,
         decode,
         null,
         limit,
         (error, answer) => {
-          if (error) reject(error);
+          const failure = error ?? (this.#tlsHost && checkHost(this.#tlsHost, call));
+          if (failure) reject(failure);
           else resolve(answer as T);
         },
       );

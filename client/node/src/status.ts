@@ -88,6 +88,7 @@ export const NO_ANSWER: Trouble = { why: "no answer", isLasting: false };
 
 const OF_TLS: [RegExp, string][] = [
   [/altnames/, "has a certificate for another host; dial it by a name that is in the certificate"],
+  [/EHOSTUNCHECKED/, "has a certificate that this runtime does not let the client check; use Node"],
   [/alert.*certificate|alert unknown ca/, "wants a client certificate of the cluster's authority"],
   [/certificate has expired/, "has a certificate that has expired"],
   [/certificate/, "has a certificate that the CA given (tls.caFile) did not sign"],

@@ -171,6 +171,31 @@ def renewed_certificates_are_used_also_those_of_the_environment(stage: Stage) ->
     stage.each(lambda me: expect_equal(nodes.value_of(me.space + "n"), str(2 * len(users[me]))))
 
 
+# Makes Node behave like Bun 1.2, which never calls this function.
+WITHOUT_HOST_CHECK = """
+const tls = require("node:tls"), connect = tls.connect;
+tls.connect = (options, ...rest) => connect({ ...options, checkServerIdentity() {} }, ...rest);
+"""
+
+
+@scenario()
+def a_certificate_for_another_host_is_refused(stage: Stage) -> None:
+    nodes, ca, cert, key = start_tls_node(stage)
+    files = {"ca_file": ca, "cert_file": cert, "key_file": key}
+    by_name = [nodes.endpoints()[0].replace("127.0.0.1", "localhost")]
+    preload = stage.folder / "without_host_check.cjs"
+    preload.write_text(WITHOUT_HOST_CHECK, encoding="utf-8")
+
+    @stage.each
+    def _(me: Player) -> None:
+        if me.name == "node":
+            me = me.with_environment(NODE_OPTIONS=f'--require "{preload}"')
+        me.open(nodes.endpoints(), **files)
+        me.ok("wait_ready")
+        me.open(by_name, client="misled", timeout_ms=2000, **files)
+        me.send("put", client="misled", key="k", value="v").error("unreachable")
+
+
 def denials(nodes: Nodes) -> int:
     page = fetch(nodes.cluster.http("n1"), "/metrics") or ""
     return sum(map(int, re.findall(r'kvd_rpc_requests_total.*"PERMISSION_DENIED".* (\d+)', page)))
