@@ -61,11 +61,21 @@ def _kvd() -> str:
 
 
 @pytest.fixture(scope="session")
-def endpoint(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+def redis_endpoint() -> Iterator[tuple[str, int]]:
+    """The Redis port of the node at `endpoint`."""
+    with _reserve(0) as reserved:
+        yield reserved.getsockname()
+
+
+@pytest.fixture(scope="session")
+def endpoint(
+    tmp_path_factory: pytest.TempPathFactory, redis_endpoint: tuple[str, int]
+) -> Iterator[str]:
     folder = tmp_path_factory.mktemp("kvd")
     for_clients, for_peers = _reserve_neighbours()
     address = f"127.0.0.1:{for_clients.getsockname()[1]}"
     command = [_kvd(), "--dev", "--listen", address, "--log-level", "error"]
+    command += ["--resp-listen", f"127.0.0.1:{redis_endpoint[1]}"]
     environment = os.environ | {"TMPDIR": str(folder)}
     with (
         for_clients,

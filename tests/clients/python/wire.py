@@ -168,7 +168,11 @@ def wrong_put(what: str) -> Json:
 
 
 def _versioned(each: kvd.Entry | kvd.Event) -> Json:
-    content = {"value": text(each.value), "has_parts": each.has_parts}
+    content: Json = {"has_parts": each.has_parts}
+    try:
+        content["value"] = text(each.value)
+    except kvd.RefusedError as error:
+        content["value_refused"] = error.reason
     return {"key": text(each.key), "version": str(each.version), **content}
 
 

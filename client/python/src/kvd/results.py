@@ -16,7 +16,7 @@ class Entry:
     expires_in: float | None = None
     """The seconds that the key had left when it was read. None: it does not expire."""
     has_parts: bool = False
-    """The key is a large collection of the Redis port, and `value` is empty."""
+    """The key is a large collection or string of the Redis port. `value` raises `RefusedError`."""
 
 
 @dataclass(slots=True)
@@ -59,7 +59,7 @@ class Event:
     end: bytes
     """Only for "restart". Exclusive; empty: no bound."""
     has_parts: bool = False
-    """The key is a large collection of the Redis port, and `value` is empty."""
+    """The key is a large collection or string of the Redis port. `value` raises `RefusedError`."""
     renewal: bool = False
     """The put has changed only the expiry time. False may also mean that this is not known."""
 

@@ -14,6 +14,7 @@ from .arguments import (
     format_seconds,
     quoted,
 )
+from .large import held_value
 from .lease import Lease
 from .lock_queues import LockQueue
 from .operations import Operations
@@ -147,7 +148,7 @@ class Acquisition:
                     self._outage = None
                     if holder is None or (holder.expires_at or math.inf) <= update.as_of:
                         return True
-                    if holder.value == self._value:
+                    if held_value(holder) == self._value:
                         return await self._give_back(holder.version)
         except Error as error:
             self._polls = error.reason in ("NODE_TOO_OLD", "OVERLOADED")
@@ -161,7 +162,7 @@ class Acquisition:
         await self._pause()
         holder = await self._operations.get_entry(self._key, timeout=self._call_timeout())
         self._outage = None
-        if holder and holder.value == self._value:
+        if holder and held_value(holder) == self._value:
             return await self._give_back(holder.version)
         return holder is None
 

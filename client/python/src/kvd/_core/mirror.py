@@ -53,8 +53,12 @@ class BaseMirror(Mapping[Any, bytes]):
             raise KeyError(key)
         return entry.value
 
+    def __contains__(self, key: Any) -> bool:
+        with self._mutex:
+            return self._opened().get(to_bytes(key, "the key")) is not None
+
     def __iter__(self) -> Iterator[bytes]:
-        return iter(self.copy())
+        return (entry.key for entry in self.entries())
 
     def __len__(self) -> int:
         with self._mutex:
@@ -67,7 +71,7 @@ class BaseMirror(Mapping[Any, bytes]):
         return self.copy().values()
 
     def copy(self) -> dict[bytes, bytes]:
-        """All keys at one moment, in key order."""
+        """All keys at one moment, in key order. It raises if one `has_parts`; use `entries`."""
         return {entry.key: entry.value for entry in self.entries()}
 
     def entries(self) -> list[Entry]:

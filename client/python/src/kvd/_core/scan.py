@@ -7,15 +7,18 @@ from ..results import Entry, Page
 from ..v1 import kv_pb2 as pb
 from .arguments import Data, Range, Seconds, to_bytes, to_limit, to_range
 from .caller import Caller
+from .large import LargeEntry, large_value
 
 _PAGE_ENTRIES = 1000
 MAX_STAMPED_KEYS = 10_000
 
 
-def entry_of(key: bytes, found: Any) -> Entry:
+def entry_of(key: bytes, found: Any, has_values: bool = True) -> Entry:
     """`found` is a `GetResponse`, or an entry of a page."""
-    value = b"" if found.has_parts else found.value
-    return Entry(key, value, found.version, found.expires_in_ms / 1000 or None, found.has_parts)
+    expires_in = found.expires_in_ms / 1000 or None
+    if found.has_parts and has_values:
+        return LargeEntry(key, large_value(key, found.version), found.version, expires_in, True)
+    return Entry(key, found.value, found.version, expires_in, found.has_parts)
 
 
 class Scan:
@@ -62,7 +65,8 @@ class Scan:
 
     async def next_page(self) -> list[Entry]:
         """A page may be empty before the scan `is_done`."""
-        return [entry_of(found.key, found) for found in (await self._fetch()).entries]
+        has_values = self._request.want == pb.ScanRequest.WANT_VALUES
+        return [entry_of(found.key, found, has_values) for found in (await self._fetch()).entries]
 
     async def collect(self, cursor: bytes | None) -> Page:
         """Returns the entries behind the cursor, up to the limit."""

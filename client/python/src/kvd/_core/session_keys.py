@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 from ..results import Entry
+from .large import held_value
 from .lease import VALID_PART
 from .writes import Delete, Item, Put, Touch
 
@@ -65,7 +66,7 @@ class SessionKeys:
         """Takes the keys that expire, and have the values of a batch of unknown outcome."""
         values = self.values_after(changes)
         for entry in entries:
-            if entry and entry.expires_in is not None and entry.value == values[entry.key]:
+            if entry and entry.expires_in is not None and held_value(entry) == values[entry.key]:
                 self._keep(entry.key, entry.value, entry.version)
         self._forget_deleted(changes)
 

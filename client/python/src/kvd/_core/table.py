@@ -4,6 +4,7 @@ import math
 from collections import defaultdict
 
 from ..results import Entry, Event, Update
+from .large import LargeEntry, held_value
 
 Changes = list[tuple[bytes, bytes | None]]
 
@@ -61,7 +62,8 @@ class Table:
         if put is None or self._has_expired(put):
             return None
         expires_in = put.expires_at and max(put.expires_at - self.as_of, 0.001)
-        return Entry(key, put.value, put.version, expires_in, put.has_parts)
+        kind = LargeEntry if put.has_parts else Entry
+        return kind(key, held_value(put), put.version, expires_in, put.has_parts)
 
     def count(self) -> int:
         return len(self._puts) - sum(map(self._has_expired, self._expiring.values()))
@@ -86,8 +88,9 @@ class Table:
             self._expiring[event.key] = event
             self._soonest = min(self._soonest, event.expires_at)
         self._keys_of[event.partition].add(event.key)
-        if not old or (old.version, old.value) != (event.version, event.value):
-            changes.append((event.key, event.value))
+        value = held_value(event)
+        if not old or (old.version, held_value(old)) != (event.version, value):
+            changes.append((event.key, value))
 
     def _remove(self, key: bytes) -> Event | None:
         self._unconfirmed.discard(key)

@@ -15,6 +15,7 @@ from . import callbacks
 from .arguments import Data, to_bytes, to_key
 from .callbacks import log
 from .caller import Caller
+from .large import LargeEvent, large_value
 from .nodes import Connection, Nodes, NoGreetingError
 from .retry import jitter
 from .runtime import CallError, DisconnectedError, Stream, now
@@ -59,7 +60,9 @@ def log_error(error: Error) -> None:
 class _Call:
     """One `Watch` call at one node."""
 
-    def __init__(self, nodes: Nodes, connection: Connection, stream: Stream) -> None:
+    def __init__(
+        self, nodes: Nodes, connection: Connection, stream: Stream, has_values: bool
+    ) -> None:
         self.nodes = nodes
         self.connection = connection
         self.stream = stream
@@ -67,6 +70,7 @@ class _Call:
         self.is_strict = self.is_atomic = False  # As the node has confirmed.
         self.silence = 0.0  # Only time spent waiting counts, since the consumer may be slow.
         self._events: list[Event] = []
+        self._has_values = has_values
 
     async def read(self, seconds: float) -> Update | None:
         began = now()
@@ -79,7 +83,7 @@ class _Call:
         self.silence = 0
         try:
             response = pb.WatchResponse.FromString(message)
-            self._events += map(_event_of, response.events)
+            self._events += [_event_of(event, self._has_values) for event in response.events]
         except (DecodeError, KeyError):
             raise CallError(StatusCode.INTERNAL, "its update cannot be read") from None
         if response.more:
@@ -185,7 +189,8 @@ class Session:
             refusal = why.refusal if isinstance(why, NoGreetingError) else None
             error = refusal or UnreachableError(f"no endpoint answered: {connection.address} {why}")
         else:
-            self._calls.append(call := _Call(nodes, connection, stream))
+            call = _Call(nodes, connection, stream, has_values=not self._request.omit_values)
+            self._calls.append(call)
             return self._caller.watch_discovery.add(call)
         self._on_failure(error, connection.address, silence=0)
 
@@ -280,11 +285,12 @@ def _ignores(option: str, address: str) -> RefusedError:
     )
 
 
-def _event_of(event: Any) -> Event:
-    return Event(
+def _event_of(event: Any, has_values: bool) -> Event:
+    is_large = event.has_parts and has_values
+    return (LargeEvent if is_large else Event)(
         _KINDS[event.kind],
         event.key,
-        b"" if event.has_parts else event.value,
+        large_value(event.key, event.version) if is_large else event.value,
         event.version,
         event.expires_at_ms / 1000 or None,
         event.partition,
