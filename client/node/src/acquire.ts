@@ -157,7 +157,7 @@ export class Acquisition {
   }
 
   async #poll(): Promise<boolean> {
-    return this.#isFree(await this.#call(operations.get(this.#key, {})));
+    return this.#isFree(await this.#call(operations.get(this.#key, {}, { acceptsParts: true })));
   }
 
   /** Whether the key is absent now. It reads, because even a failed put adds to the log. */
@@ -192,7 +192,7 @@ export class Acquisition {
 
   /** Deletes a key that a put of unknown outcome has created after all. */
   async #isFree(holder: Entry | undefined): Promise<boolean> {
-    if (!holder?.value.equals(this.#value)) return !holder;
+    if (!holder || !operations.hasValue(holder, this.#value)) return !holder;
     await this.#call(operations.remove(this.#key, { ifVersion: holder.version }));
     return true;
   }

@@ -3,8 +3,8 @@
 import { now } from "./budget";
 import type { Engine } from "./engine";
 import { ClosedError, KvdError, RefusedError } from "./errors";
-import { CALL, checkFunction, checkOptions, nameOf, toBound, toFlag, toKey } from "./input";
-import { markParts } from "./operations";
+import { CALL, EMPTY, checkFunction, checkOptions, nameOf, toBound, toFlag, toKey } from "./input";
+import { hasValue, markParts } from "./operations";
 import type { Bytes, CallOptions, Entry } from "./types";
 import { type WatchEvent, type WatchUpdate, warnOfOutage, watch } from "./watch";
 
@@ -191,13 +191,14 @@ export class Mirror implements Iterable<Entry> {
   }
 
   #put(name: string, event: WatchEvent): void {
-    const { key, value, version, expiresAt, partition } = event;
+    const { key, version, expiresAt, partition } = event;
+    const value = event.hasParts ? EMPTY : event.value;
     const old = this.#held.get(name)?.entry;
     const entry = markParts({ key, value, version, expiresAt }, event);
     if (!old || !event.renewal) this.#remember(name, key, old);
     this.#soonest = Math.min(this.#soonest, expiresAt?.getTime() ?? Infinity);
     this.#held.set(name, { entry, partition });
-    if (old?.version !== version || !old.value.equals(value)) {
+    if (old?.version !== version || (event.hasParts ? !old.hasParts : !hasValue(old, value))) {
       this.#tellChange(key, entry);
     }
   }

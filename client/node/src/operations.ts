@@ -1,6 +1,6 @@
 // Builds the request of each operation from the caller's arguments, and its result from the answer.
 
-import { KvdError, OutcomeUnknownError, quote } from "./errors";
+import { KvdError, OutcomeUnknownError, RefusedError, quote } from "./errors";
 import * as pb from "./generated/kvd/v1/kv";
 import * as input from "./input";
 import { formatId, parseId } from "./request-ids";
@@ -67,9 +67,26 @@ export function consistencyOf(stale: unknown): pb.Consistency {
   return input.toFlag("stale", stale) ? CONSISTENCY_STALE : CONSISTENCY_UNSPECIFIED;
 }
 
-/** The value of a key with parts is only its root, which no caller may take for the whole. */
+/**
+ * A node sends only the root of a key with parts, so reading its `value` throws. The property is
+ * not enumerable, so that logging or comparing the entry does not read it.
+ */
 export function markParts<T extends api.Entry>(entry: T, source: Pick<api.Entry, "hasParts">): T {
-  return source.hasParts ? { ...entry, value: input.EMPTY, hasParts: true } : entry;
+  if (!source.hasParts) return entry;
+  const get = () => {
+    throw new RefusedError(
+      `key ${quote(entry.key)} is a large collection or string of the Redis port, whose value ` +
+        "this client cannot read; read it with a Redis client, or check hasParts and skip it",
+      "BAD_REQUEST",
+      { field: "accepts_parts" },
+    );
+  };
+  return Object.defineProperty({ ...entry, hasParts: true }, "value", { get, enumerable: false });
+}
+
+/** False for a key with parts. */
+export function hasValue(entry: api.Entry, value: Buffer): boolean {
+  return !entry.hasParts && entry.value.equals(value);
 }
 
 export function toEntry(key: Buffer, found: pb.GetResponse | pb.ScanResponse_Entry): api.Entry {

@@ -6,7 +6,7 @@ import { OutcomeUnknownError, RefusedError, TimeoutError, refusedWith } from "./
 import { KeyWrite_Touch_IfEnd } from "./generated/kvd/v1/kv";
 import { nameOf } from "./input";
 import { stopwatch } from "./lock";
-import { type CheckedItem, atomic, get, urgent } from "./operations";
+import { type CheckedItem, atomic, get, hasValue, urgent } from "./operations";
 import type { BatchResult, ItemFailed } from "./types";
 
 /** What a group needs of its session. */
@@ -170,7 +170,9 @@ export class SessionGroup {
       });
     }
     if (!batch || !this.#unanswered) return;
-    const reads = batch.items.map(({ key }) => this.engine.run(get(key, {}), budget));
+    const reads = batch.items.map(({ key }) =>
+      this.engine.run(get(key, {}, { acceptsParts: true }), budget),
+    );
     const entries = await Promise.all(reads).catch((error: unknown) => {
       if (refusedWith(error, "PERMISSION_DENIED", "KEY_TOO_LARGE")) return [];
       throw error;
@@ -178,7 +180,7 @@ export class SessionGroup {
     batch.items.forEach((item, at) => {
       const entry = entries[at];
       const isNew = entry?.expiresAt && entry.version !== this.#keys.get(nameOf(item.key))?.version;
-      if (isNew && entry.value.equals(item.value)) this.#onWritten(batch, item, entry.version);
+      if (isNew && hasValue(entry, item.value)) this.#onWritten(batch, item, entry.version);
     });
     this.#finish(batch);
   }

@@ -78,7 +78,7 @@ export interface Entry {
   /** The time left when the key was read, by the cluster's clock. Not set in a Mirror. */
   expiresIn?: number | undefined;
   expiresAt?: Date | undefined;
-  /** Set if the key is a large collection of the Redis port. `value` is then empty. */
+  /** Set for a large collection or string of the Redis port. Reading `value` then throws. */
   hasParts?: boolean | undefined;
 }
 

@@ -45,7 +45,7 @@ export interface WatchEvent {
   catchingUp: boolean;
   /** Only for "restart". Exclusive; empty: no bound. */
   end: Buffer;
-  /** Set if the key is a large collection of the Redis port. `value` is then empty. */
+  /** Set for a large collection or string of the Redis port. Reading `value` then throws. */
   hasParts?: boolean | undefined;
   /** Set if the put is known to have changed only the expiry time. */
   renewal?: boolean | undefined;
@@ -108,7 +108,7 @@ function requestOf(options: WatchOptions): pb.WatchRequest {
   };
 }
 
-function toEvent(event: pb.WatchResponse_Event): WatchEvent {
+function toEvent(event: pb.WatchResponse_Event, { omitValues }: pb.WatchRequest): WatchEvent {
   const { key, value, version, partition, catchingUp, end, expiresAtMs } = event;
   const kind = KINDS[event.kind];
   if (!kind)
@@ -116,7 +116,8 @@ function toEvent(event: pb.WatchResponse_Event): WatchEvent {
   const expiresAt = expiresAtMs === undefined ? undefined : new Date(Number(expiresAtMs));
   const made: WatchEvent = { kind, key, value, version, expiresAt, partition, catchingUp, end };
   if (event.renewal) made.renewal = true;
-  return markParts(made, event);
+  if (event.hasParts) made.hasParts = true;
+  return omitValues ? made : markParts(made, event);
 }
 
 function toUpdate(events: WatchEvent[], last: pb.WatchResponse): WatchUpdate {
@@ -208,7 +209,7 @@ class Session {
         if (!this.nodes.guard.isCurrent(connection)) {
           return brokenOff(connection.address, "the client has followed to another cluster");
         }
-        for (const event of next.value.events) events.push(toEvent(event));
+        for (const event of next.value.events) events.push(toEvent(event, this.request));
         if (next.value.more) continue;
         const { resume, caughtUp, strict, atomic } = next.value;
         if (this.request.strict && !strict) return ignores("strict", connection.address);

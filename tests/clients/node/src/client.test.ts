@@ -6,9 +6,11 @@ import { getEventListeners, once } from "node:events";
 import net from "node:net";
 import { join } from "node:path";
 import { type TestContext, after, before, describe, test } from "node:test";
+import { inspect } from "node:util";
 import { buildSync } from "esbuild";
 import * as kvd from "kvd-client";
 import { Budget } from "../../../../client/node/dist/budget.js";
+import { markParts } from "../../../../client/node/dist/operations.js";
 import { probe } from "../../../../client/node/dist/probe.js";
 import { RequestIds } from "../../../../client/node/dist/request-ids.js";
 import * as support from "./support.js";
@@ -33,6 +35,14 @@ function openWith(variables: Record<string, string>, options?: kvd.ClientOptions
     for (const name of Object.keys(variables)) Reflect.deleteProperty(process.env, name);
   }
 }
+
+test("an entry with parts can be printed and compared, and only its value throws", () => {
+  const sent = { key: Buffer.from("large"), value: Buffer.from("root"), version: 7n };
+  const entry = markParts(sent, { hasParts: true });
+  assert.match(inspect(entry), /hasParts: true/);
+  assert.deepEqual(entry, { key: sent.key, version: 7n, hasParts: true });
+  assert.throws(() => entry.value, { name: "RefusedError", message: /key "large"/ });
+});
 
 test("writes that overtake a slow one do not make the cluster forget it", () => {
   const ids = new RequestIds();

@@ -136,8 +136,14 @@ function range(request: Request): kvd.PageOptions {
 
 function entry(found: kvd.Entry | undefined): object {
   if (!found) return { found: false };
-  const { key, value, version, expiresIn: expires_in_ms, hasParts: has_parts } = found;
-  return { found: true, key: text(key), value: text(value), version, expires_in_ms, has_parts };
+  const { key, version, expiresIn: expires_in_ms, hasParts: has_parts } = found;
+  const head = { found: true, key: text(key), version, expires_in_ms, has_parts };
+  try {
+    return { ...head, value: text(found.value) };
+  } catch (error) {
+    if (!(error instanceof kvd.RefusedError)) throw error;
+    return { ...head, value_refused: error.reason };
+  }
 }
 
 function outcome(result: kvd.WriteResult | kvd.Incremented | kvd.TransactResult): object {
