@@ -28,6 +28,8 @@ type Client struct {
 	lockQueues lockQueues
 	onAttempt  func(context.Context, Attempt)
 
+	acceptsParts bool
+
 	mu      sync.Mutex
 	watches map[*pool]int // How many watches use each pool.
 }
@@ -47,7 +49,7 @@ func Open(ctx context.Context, options Options) (*Client, error) {
 		return nil, during("open", err)
 	}
 	c := &Client{timeout: options.Timeout, nodes: nodes, watches: map[*pool]int{},
-		onAttempt: options.OnAttempt}
+		onAttempt: options.OnAttempt, acceptsParts: options.AcceptParts}
 	c.hot.until, c.lockQueues.byKey = map[string]time.Time{}, map[string]*lockQueue{}
 	c.life, c.end = context.WithCancel(context.Background())
 	c.calls, c.renewals = newPool(c.life, nodes), newPool(c.life, nodes)

@@ -28,6 +28,10 @@ var (
 	// ErrUnreachable says that no node could be reached. Nothing was written.
 	ErrUnreachable = errors.New("kvd: unreachable")
 
+	// ErrHasParts matches the [RefusedError] for a large collection or string of the Redis port,
+	// whose value this package cannot read. See [Options].AcceptParts.
+	ErrHasParts = errors.New("kvd: the key has parts")
+
 	// ErrLockHeld says that somebody else holds the lock.
 	ErrLockHeld = errors.New("somebody else holds the lock")
 
@@ -72,6 +76,11 @@ type RefusedError struct {
 }
 
 func (e *RefusedError) Error() string { return fmt.Sprintf("%s (%s)", e.Message, e.Reason) }
+
+// Is lets [errors.Is] find [ErrHasParts].
+func (e *RefusedError) Is(target error) bool {
+	return target == ErrHasParts && e.Metadata["field"] == "accepts_parts"
+}
 
 // An UnknownOutcomeError says that a write may have been applied, or may still be applied. If the
 // write timed out or was cancelled, the error also matches that of the context.

@@ -102,7 +102,7 @@ func (l *Lock) awaitAbsence(ctx context.Context, q *lockQueue) error {
 		}
 	}}
 	for update, err := range l.client.Watch(watching, watch) {
-		if hasReason(err, ReasonNodeTooOld) || watching.Err() != nil {
+		if hasReason(err, ReasonNodeTooOld) || errors.Is(err, ErrHasParts) || watching.Err() != nil {
 			break
 		}
 		if len(update.Events) > 0 {
@@ -127,7 +127,7 @@ func (l *Lock) poll(ctx context.Context) error {
 	defer l.client.calls.keepLearning()()
 	for {
 		l.client.sleep(ctx, jitter(pollPause))
-		switch holder, err := l.client.Get(ctx, l.key); {
+		switch holder, err := l.client.get(ctx, l.key); {
 		case err == ErrNotFound:
 			return nil
 		case err != nil:

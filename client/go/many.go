@@ -12,10 +12,14 @@ const mostAtOnce = 500
 // GetMany gets any number of keys, each at its own moment. Absent keys are left out.
 func (c *Client) GetMany(ctx context.Context, keys []string, options ...ReadOption) (
 	map[string]Entry, error) {
+	return getEach(keys, func(key string) (Entry, error) { return c.Get(ctx, key, options...) })
+}
+
+func getEach(keys []string, get func(key string) (Entry, error)) (map[string]Entry, error) {
 	var mu sync.Mutex
 	entries := map[string]Entry{}
 	err := forEach("get", keys, func(key string) error {
-		entry, err := c.Get(ctx, key, options...)
+		entry, err := get(key)
 		if err == ErrNotFound {
 			return nil
 		}

@@ -3,6 +3,7 @@ package kvd
 import (
 	"bytes"
 	"context"
+	"errors"
 	"log/slog"
 	"math"
 	"sync"
@@ -46,6 +47,8 @@ func OnChanges(handle func(*Mirror, []Change)) func(*Mirror) {
 
 // A Mirror is a map in memory that follows a prefix. Reading it never waits for a node. It keeps
 // its state through any outage, and catches up afterwards. It is safe for concurrent use.
+//
+// Without [Options].AcceptParts, it cannot follow while its prefix has a key with parts.
 type Mirror struct {
 	options MirrorOptions
 	life    context.Context
@@ -164,17 +167,27 @@ func (m *Mirror) Age() time.Duration {
 func (m *Mirror) follow(c *Client, prefix string) {
 	defer close(m.done)
 	watch := WatchOptions{Prefix: prefix, OnOutage: m.onOutage}
+	hasWarned := false
 	for m.life.Err() == nil {
 		for update, err := range c.watch(m.life, watch, m.table.isAtomic) {
 			switch refusal := as[*RefusedError](err); {
 			case c.interrupted(m.life) != nil:
 				return
 			case err == nil:
-				watch.Resume = update.Resume
+				watch.Resume, hasWarned = update.Resume, hasWarned && !update.CaughtUp
 				m.apply(update)
 			case refusal != nil && refusal.Metadata["field"] == "resume":
 				watch.Resume = nil
 				m.table.beginAnew()
+			case errors.Is(err, ErrHasParts):
+				// The token would bring the same event again, even after the key is deleted.
+				watch.Resume = nil
+				m.table.beginAnew()
+				if m.options.OnError == nil && isClosed(m.isOpen) && !hasWarned {
+					slog.Warn("kvd: a mirror keeps its last state", "cause", err)
+					hasWarned = true
+				}
+				fallthrough
 			default:
 				m.onError(err)
 				c.sleep(m.life, pauseAfterRefusal)

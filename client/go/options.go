@@ -42,6 +42,11 @@ type Options struct {
 	// ClusterID pins the cluster, by the id that `kvctl ping -o json` shows. By default the client
 	// keeps to the cluster that it reaches first.
 	ClusterID string
+
+	// AcceptParts returns a large collection or string of the Redis port as an [Entry] with
+	// HasParts and without a Value. By default a read, scan, watch or mirror that meets such a key
+	// fails with [ErrHasParts], unless it leaves out the values.
+	AcceptParts bool
 }
 
 // complete fills in what is unset.

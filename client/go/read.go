@@ -15,7 +15,7 @@ type Entry struct {
 	Version   uint64
 	ExpiresAt time.Time     // By the cluster's clock. Zero: the key does not expire.
 	TTL       time.Duration // The time that was left at a get or a scan. 0 in a watch or a mirror.
-	HasParts  bool          // The key is a large collection of the Redis port, and Value is nil.
+	HasParts  bool          // The key is too large to have a Value. See [Options].AcceptParts.
 }
 
 // A ReadOption changes a get or a scan.
@@ -56,6 +56,30 @@ func consistency(options []ReadOption) pb.Consistency {
 
 // Get returns the latest state of a key, or [ErrNotFound].
 func (c *Client) Get(ctx context.Context, key string, options ...ReadOption) (Entry, error) {
+	entry, err := c.get(ctx, key, options...)
+	if err != nil {
+		return Entry{}, err
+	}
+	if err := c.checkParts(entry, slices.Contains(options, OmitValues)); err != nil {
+		return Entry{}, during("get", err)
+	}
+	return entry, nil
+}
+
+// checkParts refuses an entry whose missing value the caller would take for an empty one.
+func (c *Client) checkParts(entry Entry, omitsValues bool) error {
+	if !entry.HasParts || omitsValues || c.acceptsParts {
+		return nil
+	}
+	return &RefusedError{Reason: ReasonBadRequest,
+		Metadata: map[string]string{"field": "accepts_parts"},
+		Message: "key " + quote(entry.Key) + " is a large collection or string of the Redis " +
+			"port, whose value this call cannot return; read it with a Redis client. To get such " +
+			"keys without their values, set Options.AcceptParts and check HasParts"}
+}
+
+// get also returns a key with parts.
+func (c *Client) get(ctx context.Context, key string, options ...ReadOption) (Entry, error) {
 	get := &pb.GetRequest{Key: []byte(key), Consistency: consistency(options),
 		OmitValue: slices.Contains(options, OmitValues), AcceptsParts: true}
 	op := operation{name: "get", key: key,
@@ -82,8 +106,12 @@ func (c *Client) Read(ctx context.Context, keys []string) (map[string]Entry, err
 	}
 	entries := map[string]Entry{}
 	for i, value := range response.Values {
-		if value.Found {
-			entries[keys[i]] = newEntry(keys[i], value)
+		if !value.Found {
+			continue
+		}
+		entries[keys[i]] = newEntry(keys[i], value)
+		if err := c.checkParts(entries[keys[i]], false); err != nil {
+			return nil, during("read", err)
 		}
 	}
 	return entries, nil

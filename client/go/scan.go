@@ -59,13 +59,22 @@ func (c *Client) scan(ctx context.Context, snapshot []byte, r Range,
 			if err != nil {
 				yield(Entry{}, err)
 			}
-			for _, entry := range page.GetEntries() {
-				if !yield(newEntry(string(entry.Key), entry), nil) {
+			for _, found := range page.GetEntries() {
+				entry, err := c.scannedEntry(found, options)
+				if !yield(entry, err) || err != nil {
 					return
 				}
 			}
 		}
 	}
+}
+
+func (c *Client) scannedEntry(found *pb.ScanResponse_Entry, options []ReadOption) (Entry, error) {
+	entry := newEntry(string(found.Key), found)
+	if err := c.checkParts(entry, slices.Contains(options, OmitValues)); err != nil {
+		return Entry{}, during("scan", err)
+	}
+	return entry, nil
 }
 
 // A Page is a part of a scan.
@@ -93,8 +102,12 @@ func (c *Client) scanPage(ctx context.Context, snapshot []byte, r Range, limit i
 		if err != nil {
 			return Page{}, err
 		}
-		for _, entry := range page.GetEntries() {
-			result.Entries = append(result.Entries, newEntry(string(entry.Key), entry))
+		for _, found := range page.GetEntries() {
+			entry, err := c.scannedEntry(found, options)
+			if err != nil {
+				return Page{}, err
+			}
+			result.Entries = append(result.Entries, entry)
 		}
 		result.Cursor = page.GetNext()
 	}

@@ -209,14 +209,16 @@ func (g *sessionGroup) settle(ctx context.Context) error {
 	for _, item := range batch.items {
 		keys = append(keys, item.key)
 	}
-	entries, err := g.session.client.GetMany(ctx, keys)
+	entries, err := getEach(keys, func(key string) (Entry, error) {
+		return g.session.client.get(ctx, key)
+	})
 	if err != nil && !hasReason(err, ReasonPermissionDenied, ReasonKeyTooLarge) {
 		return err
 	}
 	for _, item := range batch.items {
 		entry, held := entries[item.key], g.keys[item.key]
 		isNew := !entry.ExpiresAt.IsZero() && (held == nil || held.version != entry.Version)
-		if isNew && bytes.Equal(entry.Value, g.valueAfter(item)) {
+		if isNew && !entry.HasParts && bytes.Equal(entry.Value, g.valueAfter(item)) {
 			g.onWritten(batch, item, entry.Version)
 		}
 	}

@@ -79,6 +79,11 @@ func (w *watcher) next(ctx context.Context) (Update, error) {
 	for reportedAt := time.Now(); w.client.interrupted(ctx) == nil; {
 		update, err := w.receive(ctx)
 		if err == nil {
+			for _, event := range update.Events {
+				if err := w.client.checkParts(event.Entry, w.request.OmitValues); err != nil {
+					return Update{}, err
+				}
+			}
 			w.onUpdate(update)
 			return update, nil
 		}

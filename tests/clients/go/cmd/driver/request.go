@@ -21,6 +21,7 @@ type request struct {
 	KeyFile              string `json:"key_file"`
 	FromNow              bool   `json:"from_now"`
 	GateBetween          bool   `json:"gate_between"`
+	AcceptsParts         bool   `json:"accepts_parts"`
 	RecordAttempts       bool   `json:"record_attempts"`
 	Total                *int64 `json:",string"`
 	Guard, Snapshot      *int

@@ -101,7 +101,8 @@ func (c *call) serve() (object, error) {
 }
 
 func (c *call) open() error {
-	options := kvd.Options{Endpoints: c.Endpoints, ClusterID: c.ClusterID, Insecure: c.Insecure}
+	options := kvd.Options{Endpoints: c.Endpoints, ClusterID: c.ClusterID, Insecure: c.Insecure,
+		AcceptParts: c.AcceptsParts}
 	if c.TimeoutMs != nil {
 		options.Timeout = cmp.Or(milliseconds(*c.TimeoutMs), -1)
 	}
