@@ -34,8 +34,9 @@ struct Entry {
   std::string value;
   Version version = 0;  // The key's version. Each write in a partition gets a higher one.
 
-  // The key is a large collection of the Redis port. `value` is then empty, and `root` is the
-  // opaque value that the key has beside its parts. To copy such a key, see parts.h.
+  // The key is a large collection or string of the Redis port; see Options::accepts_parts. `value`
+  // is then empty, and `root` is the opaque value that the key has beside its parts. To copy such a
+  // key, see parts.h.
   bool has_parts = false;
   std::string root{};
 };

@@ -117,6 +117,12 @@ struct Options {
 
   // Only for the copy that writes a standby: its id. See Admin::SetStandby().
   uint64_t copy_id = 0;
+
+  // These calls cannot return the value of a large collection or string of the Redis port. By
+  // default a read, scan, watch or mirror that meets one is refused with BAD_REQUEST, field
+  // "accepts_parts". If true, it returns the key with an empty value, and the caller must check
+  // Entry::has_parts. Calls that ask for no values work either way.
+  bool accepts_parts = false;
 };
 
 // Here and in the other per-call options, `timeout` overrides Options::timeout.

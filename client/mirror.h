@@ -9,7 +9,8 @@
 // one moment, so a batch is seen whole or not at all. A key whose time is up is not shown.
 // To see a transaction whole, set MirrorOptions::atomic.
 //
-// A mirror needs what a Watcher needs (watch.h). It may outlive its Client.
+// A mirror needs what a Watcher needs (watch.h). It may outlive its Client. Without
+// Options::accepts_parts, it cannot follow while its prefix has a large collection or string.
 //
 // Threading: thread-safe. Owns a thread, on which the callbacks run. They must not destroy the
 // mirror, and may read it once Open() has returned it. None runs after the destructor.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <thread>
 
+#include "client/codec/decode.h"
 #include "client/engine/write_ids.h"
 #include "client/watch.h"
 #include "common/bytes.h"
@@ -134,7 +135,8 @@ class Acquisition {
     const auto next = watcher_->NextWithin(wait);
     if (!next.ok()) {
       const std::optional<Reason> why = next.error().reason;
-      polls_ = why == Reason::kNodeTooOld || why == Reason::kOverloaded;
+      polls_ =
+          why == Reason::kNodeTooOld || why == Reason::kOverloaded || IsPartsRefusal(next.error());
       return polls_ ? Result<bool>(false) : next.error();
     }
     if (const std::optional<WatchUpdate>& update = *next) {
@@ -156,8 +158,9 @@ class Acquisition {
   // put, because even a put whose condition fails adds an entry to the Raft log.
   Result<bool> Poll() {
     const auto get = client_.Get(lease_.key, {.timeout = CallTimeout()});
-    if (!get.ok()) return get.error();
+    if (!get.ok() && !IsPartsRefusal(get.error())) return get.error();
     outage_.reset();
+    if (!get.ok()) return false;  // A key with parts holds the lock like any other key.
     if (!get->entry || get->entry->value != lease_.value) return !get->entry;
     return GiveBackOwn(get->entry->version);
   }
@@ -194,7 +197,7 @@ class Acquisition {
   std::optional<Error> outage_;  // Set if the latest call failed because of an outage.
   Random random_{DrawClientNumber()};
   bool is_ttl_too_short_ = false;
-  bool polls_ = false;  // The cluster has no watches yet, or too many.
+  bool polls_ = false;  // The cluster has no watches yet, or too many, or the key has parts.
   std::optional<Watcher> watcher_;
   std::optional<WatchEvent> holder_;      // The lock's key, as the watcher knows it.
   std::optional<Duration> cluster_time_;  // The cluster's Unix time minus TimeSinceBoot().

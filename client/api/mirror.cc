@@ -9,7 +9,9 @@
 #include "absl/synchronization/notification.h"
 #include "client/api/boot_time.h"
 #include "client/api/mirror_table.h"
+#include "client/codec/decode.h"
 #include "client/engine/core.h"
+#include "client/engine/warning.h"
 #include "client/net/fork.h"
 #include "client/watch.h"
 
@@ -72,16 +74,23 @@ class MirrorCore {
   // A refusal may pass too: rights come back, and an upgrade is finished.
   void OnError(const Error& error) ABSL_LOCKS_EXCLUDED(mu_) {
     const auto field = error.metadata.find("field");
-    if (field != error.metadata.end() && field->second == "resume") {
-      watcher_ = Watcher(client_, keys_, {.atomic = options_.atomic});
-      const absl::MutexLock lock(&mu_);
-      return table_.BeginAnew();
+    if (field != error.metadata.end() && field->second == "resume") return BeginAnew();
+    if (IsPartsRefusal(error)) {
+      BeginAnew();  // The token would bring the same event again, even after the key is deleted.
+      if (!options_.on_error && !std::exchange(has_warned_, true)) WarnMirrorIsStale(error);
     }
     if (options_.on_error) options_.on_error(error);
     if (!IsOutage(error)) stopping_.WaitForNotificationWithTimeout(absl::Seconds(2));
   }
 
+  void BeginAnew() ABSL_LOCKS_EXCLUDED(mu_) {
+    watcher_ = Watcher(client_, keys_, {.atomic = options_.atomic});
+    const absl::MutexLock lock(&mu_);
+    table_.BeginAnew();
+  }
+
   void Apply(WatchUpdate update) ABSL_LOCKS_EXCLUDED(mu_) {
+    if (update.caught_up) has_warned_ = false;
     const bool is_current =
         update.caught_up && std::exchange(as_of_, update.as_of_ms) != update.as_of_ms;
     MirrorTable::Changes changes;
@@ -101,6 +110,7 @@ class MirrorCore {
   const MirrorOptions options_;
   Watcher watcher_;
   UnixMillis as_of_ = 0;
+  bool has_warned_ = false;  // True if a warning was printed since the mirror last caught up.
   mutable absl::Mutex mu_;
   MirrorTable table_ ABSL_GUARDED_BY(mu_);
   Duration current_at_ ABSL_GUARDED_BY(mu_) = TimeSinceBoot();

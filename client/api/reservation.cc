@@ -16,11 +16,11 @@ Result<std::vector<GetAnswer>> Reservation::Read(const Keys& keys) {
     if (!is_denied_) return values;
   }
   return core_.Execute<std::vector<GetAnswer>>(
-      Op::Read(keys, /*omit_values=*/false, {limit_.left()}));
+      AcceptingParts(Op::Read(keys, /*omit_values=*/false, {limit_.left()})));
 }
 
 Result<std::vector<GetAnswer>> Reservation::Reserve(const Keys& keys) {
-  const auto op = Op::Read(keys, /*omit_values=*/false, {limit_.left()});
+  const auto op = AcceptingParts(Op::Read(keys, /*omit_values=*/false, {limit_.left()}));
   if (!op.ok()) return op.error();
   op->request->mutable_read()->set_reserve(true);
   op->request->mutable_read()->set_reservation(token_);

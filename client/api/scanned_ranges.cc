@@ -49,7 +49,7 @@ void ScannedRanges::Add(KeyRange range, const TransactionScanOptions& options,
   for (const ScanEntry& entry : pages.entries) {
     std::optional<Entry>& known = entries_[entry.key];
     if (known || options.keys_only) continue;
-    known = Entry{entry.value, entry.version, entry.has_parts, entry.root};
+    known = Entry{entry.value, entry.version};
   }
   if (!pages.is_complete) {
     if (pages.entries.empty()) return;

@@ -148,8 +148,9 @@ class SessionKeeper {
     lane.is_busy = true;
     guard.unlock();
     if (request.items.empty()) {
-      core_->Submit<GetAnswer>(Op::Get(request.key, /*omit_value=*/false, {timeout}),
-                               [this, &lane](const auto& get) { OnResult(lane, get); });
+      core_->Submit<GetAnswer>(
+          AcceptingParts(Op::Get(request.key, /*omit_value=*/false, {timeout})),
+          [this, &lane](const auto& get) { OnResult(lane, get); });
     } else {
       core_->Submit<BatchAnswer>(Op::Batch(request.items, {timeout, request.id}),
                                  [this, &lane](const auto& batch) { OnResult(lane, batch); });
@@ -168,7 +169,9 @@ class SessionKeeper {
       lane.error->metadata.erase("request_id");  // Only the session can repeat its batch.
       if (!lane.is_taken) untold_error_ = lane.error;
     } else if constexpr (std::is_same_v<Answer, GetAnswer>) {
-      lane.keys.OnRead(result->expires ? result->entry : std::nullopt);  // Its own keys expire.
+      // The session's own keys expire, and have no parts.
+      const bool may_be_own = result->entry && result->expires && !result->entry->has_parts;
+      lane.keys.OnRead(may_be_own ? result->entry : std::nullopt);
     } else {
       lane.keys.OnAnswer(*result, TimeSinceBoot());
       lane.is_written = result->written();

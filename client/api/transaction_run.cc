@@ -39,8 +39,8 @@ Error WithCause(Error error, const std::string& cause) {
 Error NoSingleValue(const std::string& key) {
   return {.kind = ErrorKind::kRefused,
           .reason = Reason::kBadRequest,
-          .message = fmt::format("key {} is a large collection, which a transaction function "
-                                 "cannot read; not written; use the Redis port",
+          .message = fmt::format("key {} is a large collection or string, which a transaction "
+                                 "function cannot read; not written; use the Redis port",
                                  Quoted(key)),
           .metadata = {{"field", "accepts_parts"}}};
 }
@@ -142,10 +142,12 @@ Result<StampedPages> TransactionRun::FetchPages(const KeyRange& range,
     next.timeout = limit_.left();
     next.limit =
         static_cast<uint32_t>(std::min<uint64_t>(needed - pages.entries.size(), kMaxPageEntries));
-    const auto op = Op::Scan(range, next);
+    const auto op = AcceptingParts(Op::Scan(range, next));
     if (op.ok()) op->request->mutable_scan()->set_want_stamp(true);
     auto page = core_.Execute<StampedPage>(op);
     if (!page.ok()) return page.error();
+    const auto large = std::ranges::find_if(page->entries, &ScanEntry::has_parts);
+    if (large != page->entries.end() && !options.keys_only) return NoSingleValue(large->key);
     pages.stamps[page->stamp] = page->entries.size();
     std::ranges::move(page->entries, std::back_inserter(pages.entries));
     pages.is_complete = page->next.empty();
@@ -197,7 +199,8 @@ Result<TransactAnswer> TransactionRun::EndWithoutWrites() {
   auto confirmed = ConfirmAndRelease();
   if (!confirmed.ok()) return confirmed;
   for (const auto& [key, value] : locks_) {
-    const auto get = core_.Execute<GetAnswer>(Op::Get(key, /*omit_value=*/false, {limit_.left()}));
+    const auto get = core_.Execute<GetAnswer>(
+        AcceptingParts(Op::Get(key, /*omit_value=*/false, {limit_.left()})));
     if (!get.ok()) return get.error();
     if (!get->entry || get->entry->value != value) return LockLost(key);
   }

@@ -10,9 +10,9 @@
 namespace kvd::client {
 
 Watcher::Watcher(const Client& client, WatchedKeys keys, WatchOptions options)
-    : session_(std::make_unique<WatchSession>(client.core_->EndpointsForWatch(),
-                                              client.core_->guard(), std::move(keys),
-                                              std::move(options), client.core_->timeout())) {}
+    : session_(std::make_unique<WatchSession>(
+          client.core_->EndpointsForWatch(), client.core_->guard(), std::move(keys),
+          std::move(options), client.core_->timeout(), client.core_->accepts_parts())) {}
 Watcher::Watcher(Watcher&&) noexcept = default;
 Watcher& Watcher::operator=(Watcher&&) noexcept = default;
 Watcher::~Watcher() {

@@ -5,6 +5,7 @@
 
 #include "client/codec/from_proto.h"
 #include "client/codec/own_errors.h"
+#include "common/bytes.h"
 
 namespace kvd::client {
 namespace {
@@ -91,6 +92,37 @@ std::optional<Error> Misfit(const Op& op, const Response& response) {
     return TooOld(response.endpoint);
   if (!op.scans() || IsSoundPage(op.request->scan(), response.message.scan())) return std::nullopt;
   return Nonsense("a page", response.endpoint);
+}
+
+Error PartsRefusal(const std::string& key) {
+  return {.kind = ErrorKind::kRefused,
+          .reason = Reason::kBadRequest,
+          .message = "key " + Quoted(key) +
+                     " is a large collection or string of the Redis port, whose value this call "
+                     "cannot return; read it with a Redis client. To get such keys without their "
+                     "values, set Options::accepts_parts and check has_parts",
+          .metadata = {{"field", "accepts_parts"}}};
+}
+
+bool IsPartsRefusal(const Error& error) {
+  const auto field = error.metadata.find("field");
+  return field != error.metadata.end() && field->second == "accepts_parts";
+}
+
+std::optional<Error> RefuseParts(const Op& op, const Response& response) {
+  const Op::Request& request = *op.request;
+  const v1::PipelineResponse::Answer& answer = response.message;
+  if (answer.get().has_parts() && !request.get().omit_value()) {
+    return PartsRefusal(request.get().key());
+  }
+  for (int i = 0; i < answer.read().values_size() && !request.read().omit_values(); ++i) {
+    if (answer.read().values(i).has_parts()) return PartsRefusal(request.read().keys(i));
+  }
+  if (request.scan().want() != v1::ScanRequest::WANT_VALUES) return std::nullopt;
+  for (const v1::ScanResponse::Entry& entry : answer.scan().entries()) {
+    if (entry.has_parts()) return PartsRefusal(entry.key());
+  }
+  return std::nullopt;
 }
 
 Served ServedOf(const Summary& summary, const Response& response) {

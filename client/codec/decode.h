@@ -57,6 +57,13 @@ void SetRootAside(EntryOrEvent& entry) {
   entry.root = std::exchange(entry.value, {});
 }
 
+// The refusal of a call that would return a key with parts to a caller that does not expect one.
+[[nodiscard]] Error PartsRefusal(const std::string& key);
+[[nodiscard]] bool IsPartsRefusal(const Error& error);
+
+// Returns that refusal if `op` asks for values, and the response has a key with parts.
+[[nodiscard]] std::optional<Error> RefuseParts(const Op& op, const Response& response);
+
 // These overloads move keys and values out of the response.
 void DecodeInto(const Response& response, GetAnswer& answer);
 void DecodeInto(const Response& response, ExistsAnswer& answer);
@@ -85,10 +92,14 @@ void DecodeInto(const Response& response, WriteAnswer& answer) {
 // Gives the response to an atomic read one value for each of Op::positions.
 void RepeatValues(const std::vector<size_t>& positions, v1::ReadResponse& read);
 
+// `accepts_parts` is as in Options.
 template <typename Answer>
-Result<Answer> Decode(const Op& op, const Result<Response>& response) {
+Result<Answer> Decode(const Op& op, const Result<Response>& response, bool accepts_parts) {
   if (!response.ok()) return response.error();
   if (auto misfit = Misfit(op, *response)) return *std::move(misfit);
+  if (!accepts_parts && !op.accepts_parts) {
+    if (auto refusal = RefuseParts(op, *response)) return *std::move(refusal);
+  }
   if (!op.positions.empty()) RepeatValues(op.positions, *response->message.mutable_read());
   Result<Answer> answer = Answer{};
   DecodeInto(*response, *answer);

@@ -78,6 +78,14 @@ struct Op {
 
   // The caller's AttemptInfo::context, if another thread starts the operation for it.
   std::any context{};
+
+  // The library itself checks Entry::has_parts in the answer, whatever Options::accepts_parts says.
+  bool accepts_parts = false;
 };
+
+[[nodiscard]] inline Result<Op> AcceptingParts(Result<Op> op) {
+  if (op.ok()) op->accepts_parts = true;
+  return op;
+}
 
 }  // namespace kvd::client

@@ -68,7 +68,8 @@ class Core {
     v1::PipelineResponse::Answer message;
     const auto answered = Send(*op, message, stop);
     if (!answered.ok()) return answered.error();
-    return Decode<Answer>(*op, Response{message, answered->endpoint, answered->took});
+    return Decode<Answer>(*op, Response{message, answered->endpoint, answered->took},
+                          accepts_parts());
   }
 
   // Starts `op`. `done` gets the result on PipelineCore's thread, or at once if `op` is an error.
@@ -79,8 +80,8 @@ class Core {
     auto trace = AttemptTrace::Of(*op, options_);
     streams().Submit(
         *std::move(op), std::move(trace),
-        [done = std::move(done)](const Op& sent, const Result<Response>& response) mutable {
-          done(Decode<Answer>(sent, response));
+        [this, done = std::move(done)](const Op& sent, const Result<Response>& response) mutable {
+          done(Decode<Answer>(sent, response, accepts_parts()));
         });
   }
 
@@ -122,6 +123,7 @@ class Core {
   }
 
   [[nodiscard]] Duration timeout() const { return settings_.timeout; }
+  [[nodiscard]] bool accepts_parts() const { return options_.accepts_parts; }
   [[nodiscard]] bool has_connected() const { return caller_.has_connected(); }
   [[nodiscard]] std::any CurrentContext() const { return AttemptTrace::CurrentContext(options_); }
   [[nodiscard]] HotKeys& hot_keys() { return hot_keys_; }
@@ -158,7 +160,7 @@ class Core {
     if (trace) trace->RelayTo([call](AttemptInfo attempt) { call->OnAttempt(std::move(attempt)); });
     PipelineCore::Finish finish = [this, call](const Op& sent, const Result<Response>& response) {
       if (sent.scans() && response.ok()) NoteSizeOf(response->message.scan());
-      call->OnResult(Decode<Answer>(sent, response));
+      call->OnResult(Decode<Answer>(sent, response, accepts_parts()));
     };
     streams().Submit(std::move(op), std::move(trace), std::move(finish),
                      PipelineCore::Origin::kBlockingCall);

@@ -5,6 +5,7 @@
 #include <thread>
 #include <utility>
 
+#include "client/codec/decode.h"
 #include "client/codec/own_errors.h"
 #include "client/codec/translate.h"
 #include "client/engine/warning.h"
@@ -45,11 +46,13 @@ bool MayPass(const Error& error) {
 }  // namespace
 
 WatchSession::WatchSession(std::shared_ptr<Failover> endpoints, std::shared_ptr<ClusterGuard> guard,
-                           WatchedKeys keys, WatchOptions options, Duration timeout)
+                           WatchedKeys keys, WatchOptions options, Duration timeout,
+                           bool accepts_parts)
     : endpoints_(std::move(endpoints)),
       guard_(std::move(guard)),
       timeout_(options.timeout.value_or(timeout)),
       least_silence_(std::max(kLeastSilence, 3 * std::min(options.progress, kMostProgress))),
+      refuses_parts_(!accepts_parts && !options.omit_values),
       invalid_(WhyInvalid(keys, options)),
       random_(DrawClientNumber()),
       most_silence_(least_silence_) {
@@ -73,6 +76,10 @@ Result<std::optional<WatchUpdate>> WatchSession::Next(Deadline until) {
     if (stream_) {
       auto next = stream_->Next(std::min(until, SteadyNow() + most_silence_ - stream_->silence()));
       if (next.ok() && *next) {
+        if (auto refusal = CheckParts(**next)) {
+          stream_.reset();  // The next call resumes before this update, so it skips no event.
+          return *std::move(refusal);
+        }
         OnUpdate(**next);
         return next;
       }
@@ -130,6 +137,13 @@ std::optional<Error> WatchSession::CheckSilence() {
                .message = "no answer from " + endpoint,
                .endpoint = endpoint,
                .timed_out = true};
+}
+
+std::optional<Error> WatchSession::CheckParts(const WatchUpdate& update) const {
+  if (!refuses_parts_) return std::nullopt;
+  const auto event = std::ranges::find_if(update.events, &WatchEvent::has_parts);
+  if (event == update.events.end()) return std::nullopt;
+  return PartsRefusal(event->key);
 }
 
 void WatchSession::OnUpdate(const WatchUpdate& update) {

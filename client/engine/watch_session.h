@@ -20,9 +20,9 @@ namespace kvd::client {
 
 class WatchSession {
  public:
-  // `timeout` is used unless `options` has one.
+  // `timeout` is used unless `options` has one. `accepts_parts` is as in Options.
   WatchSession(std::shared_ptr<Failover> endpoints, std::shared_ptr<ClusterGuard> guard,
-               WatchedKeys keys, WatchOptions options, Duration timeout);
+               WatchedKeys keys, WatchOptions options, Duration timeout, bool accepts_parts);
 
   // As Watcher::NextWithin().
   Result<std::optional<WatchUpdate>> Next(Deadline until);
@@ -32,6 +32,7 @@ class WatchSession {
   [[nodiscard]] std::optional<Error> Call();
   [[nodiscard]] std::optional<Error> CheckCluster(const Connection& at);
   [[nodiscard]] std::optional<Error> CheckSilence();
+  [[nodiscard]] std::optional<Error> CheckParts(const WatchUpdate& update) const;
 
   void OnUpdate(const WatchUpdate& update);
 
@@ -42,6 +43,7 @@ class WatchSession {
   const std::shared_ptr<ClusterGuard> guard_;
   const Duration timeout_;
   const Duration least_silence_;
+  const bool refuses_parts_;
   std::optional<Error> invalid_;  // Why no node would accept the request.
   v1::WatchRequest request_;
   Random random_;

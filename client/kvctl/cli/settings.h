@@ -30,7 +30,9 @@ struct KeptTls {
 };
 
 struct Settings {
-  client::Options client;      // Connection options. The timeout covers the whole command.
+  // Connection options. The timeout covers the whole command. Each command that reads values must
+  // check client::Entry::has_parts.
+  client::Options client{.accepts_parts = true};
   bool timeout_given = false;  // The user set a timeout; only then does it limit long commands.
   std::optional<client::Options> target;  // Of replicate: the cluster that its --to options name.
   std::vector<KeptTls> kept_tls;

@@ -82,6 +82,9 @@ Holder FindHolder(const client::Client& cluster, const std::string& key) {
   const auto get = cluster.Get(key, {.timeout = std::chrono::seconds(1)});
   const std::string held = fmt::format("lock {} is held by ", ShowKey(key));
   if (!get.ok() || !get->entry) return {held + "somebody else"};
+  if (get->entry->has_parts) {
+    return {held + "a key of the Redis port; choose another name", /*is_plain_key=*/true};
+  }
   if (get->expires) return {held + ShowKey(get->entry->value)};
   return {held + "a key that never expires; choose another name", /*is_plain_key=*/true};
 }

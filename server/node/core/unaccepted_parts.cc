@@ -14,9 +14,9 @@ namespace {
 [[gnu::cold]] Refusal PartsNotAccepted(const std::string& key) {
   return BadRequest(
       "accepts_parts",
-      fmt::format("key {} is a large collection of the Redis port, not one value; not "
-                  "read: use a Redis client for its elements, and a kvctl or library "
-                  "newer than 0.9.0 to list, watch or copy it",
+      fmt::format("key {} is a large collection or string of the Redis port, whose value this "
+                  "call cannot return; read it with a Redis client. To list, watch or copy the "
+                  "key, use a kvctl or library newer than 0.9.0",
                   Quoted(key)));
 }
 

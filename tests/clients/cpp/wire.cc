@@ -55,6 +55,7 @@ client::Options OptionsOf(const Json& request) {
   client::Options options{.endpoints = request.at("endpoints").get<std::vector<std::string>>()};
   options.timeout = TimeoutOf(request).value_or(options.timeout);
   options.cluster_id = Uuid::Parse(request.value("cluster_id", ""));
+  options.accepts_parts = request.value("accepts_parts", false);
   options.insecure = request.value("insecure", false);
   if (request.contains("ca_file") || request.contains("cert_file")) {
     options.tls = {.ca_file = request.value("ca_file", ""),

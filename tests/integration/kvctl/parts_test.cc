@@ -19,7 +19,9 @@
 
 #include "client/mirror.h"
 #include "client/partition_reader.h"
+#include "client/pipeline.h"
 #include "client/transaction.h"
+#include "client/watch.h"
 #include "common/hash.h"
 #include "tests/integration/support/backups.h"
 #include "tests/support/cluster.h"
@@ -105,14 +107,22 @@ class KeyWithPartsTest : public ::testing::Test {
 TEST_F(KeyWithPartsTest, ReadersGoOnAndNeverTakeTheRootForTheValue) {
   Shift(2, 0);
   PutContents(source_, {{"a/z", "last"}});
-  const auto mirror = client::Mirror::Open(client_, "a/");
+  EXPECT_THAT(client_.Get(kKey).error().message, HasSubstr("Options::accepts_parts"));
+  EXPECT_FALSE(client::Pipeline::Open({.endpoints = {source_.endpoints()}})->Get(kKey).get().ok());
+  EXPECT_TRUE(client_.Scan({}, {.want = client::Want::kHeads})->entries.at(0).has_parts);
+  EXPECT_TRUE(client::Watcher(client_, {.key = kKey}, {.omit_values = true}).Next().ok());
+
+  const client::Client accepting = *client::Client::Open({.endpoints = {source_.endpoints()},
+                                                          .timeout = std::chrono::seconds(25),
+                                                          .accepts_parts = true});
+  const auto mirror = client::Mirror::Open(accepting, "a/");
   for (const auto& entry :
-       {client_.Get(kKey)->entry, client_.Read({kKey})->at(0).entry, mirror->Get(kKey)}) {
+       {accepting.Get(kKey)->entry, accepting.Read({kKey})->at(0).entry, mirror->Get(kKey)}) {
     EXPECT_TRUE(entry && entry->has_parts && entry->value.empty() && entry->root == root());
   }
-  EXPECT_FALSE(client_.Transact([](client::Transaction& tx) { (void)tx.Get(kKey); }).ok());
+  EXPECT_FALSE(accepting.Transact([](client::Transaction& tx) { (void)tx.Get(kKey); }).ok());
   EXPECT_FALSE(
-      client::PartitionReader(client_, client_.Get(kKey)->served.partition).NextPage().ok());
+      client::PartitionReader(client_, client_.Exists(kKey)->served.partition).NextPage().ok());
 
   const std::string line = "a/queue\t(large collection)\thas_parts\n";
   EXPECT_EQ(source_.Kvctl({"scan"}).out, line + "a/z\tlast\n");
