@@ -3,10 +3,11 @@
 
 import json
 import os
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 from exports import has_no_stray_part
-from harness import Client, RespCluster, await_that, encode
+from harness import KVCTL, Client, RespCluster, await_that, encode
 from harness.fixtures import MIB, ClusterCase, main
 
 WRITES = (("set", "string"), ("hset", "hash", "f"), ("rpush", "list"), ("xadd", "stream", 1, "f"))
@@ -31,6 +32,10 @@ class LargeValuesTest(ClusterCase):
             found = [client(*words) for words in READS]
         self.assertTrue(found == [value, value, value, [[b"1-0", [b"f", value]]]],
                         [repr(reply)[:200] for reply in found])
+
+    def run_kvctl(self, *words):
+        return subprocess.run([KVCTL, "-e", self.cluster.endpoints(), "--timeout=60s", *words],
+                              capture_output=True, check=False)
 
     def await_no_stray_part(self):
         await_that("no part is left over", lambda: has_no_stray_part(self.cluster))
@@ -103,6 +108,30 @@ class LargeValuesTest(ClusterCase):
         listed = json.loads(self.kvctl("scan", "string", "-o", "json").splitlines()[0])
         self.assertEqual([listed["has_parts"], listed["type"], listed["bytes"]],
                          [True, "string", len(value)])
+
+    def test_grpc_writes_do_not_take_a_large_string_for_an_empty_one(self):
+        value = self.fill(2 * MIB)
+        for words in (("incr", "string"), ("put", "string", "new", "--if-value", ""),
+                      ("del", "string", "--if-value", ""), ("txn", "incr string", "put other 1")):
+            ran = self.run_kvctl(*words)
+            self.assertRegex(ran.stderr, b"not written|not deleted", words)
+            self.assertNotEqual(ran.returncode, 0, words)
+        self.assert_stored(value)
+
+    def test_the_command_of_a_watch_gets_a_whole_string_or_does_not_run(self):
+        value = self.fill(2 * MIB)
+        file = self.folder / "mirrored"
+
+        def watch(key, *options):
+            """The command ends the watch with 77."""
+            command = f'cat > "{file}"; echo "$KVCTL_WATCH_HAS_PARTS"; exit 77'
+            ran = self.run_kvctl("watch", "--key", key, "--exec", command, *options)
+            return ran.returncode, ran.stdout, file.read_bytes() == value
+
+        self.assertEqual(watch("string"), (77, b"\n", True))
+        self.assertEqual(watch("list"), (1, b"", True))
+        for option in ("--accept-parts", "--keys-only"):
+            self.assertEqual(watch("list", option), (77, b"1\n", False))
 
     def test_backups_exports_and_undo_bring_them_back(self):
         value = self.fill(5 * MIB)

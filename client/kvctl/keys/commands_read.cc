@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/files/file.h"
+#include "client/kvctl/bulk/large_string.h"
 #include "client/kvctl/bulk/whole_key.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
@@ -79,23 +80,15 @@ Result<> ShowLargeCollection(Session& session, const CommandLine& line, const En
 // The parts are those of one moment, so the string may be newer than `entry`.
 Result<> ShowLargeString(Session& session, const CommandLine& line, EntryView entry) {
   const std::string key(entry.key);
-  std::string value;
-  const auto append = [&](const client::PartsPage& page) -> Result<bool> {
-    if (page.is_first) value.clear();
-    for (const Part& part : page.parts) value += collection::PieceIn(part.value.value_or(""));
-    return collection::LengthOfLargeString(page.root.value).has_value();
-  };
-  KVD_ASSIGN_OR_RETURN(const client::KeyRoot root, BulkKeyReader(session).Read(key, 0, append));
-  const bool has_changed = root.version != entry.version;
-  if (collection::LengthOfLargeString(root.value) != value.size() ||
-      (has_changed && line.Has("atomic"))) {
-    return Failure{.reason = "LARGE_COLLECTION",
-                   .message = fmt::format("key {} {}", ShowKey(key),
-                                          has_changed ? "has changed while it was read; try again"
-                                                      : "is damaged; restore or delete it")};
+  WholeKeyReader reader = BulkKeyReader(session);
+  KVD_ASSIGN_OR_RETURN(const std::optional<client::KeyRoot> whole, ReadLargeString(reader, key));
+  if (!whole || (whole->version != entry.version && line.Has("atomic"))) {
+    return Failure{
+        .reason = "LARGE_COLLECTION",
+        .message = fmt::format("key {} has changed while it was read; try again", ShowKey(key))};
   }
-  entry.version = root.version;
-  entry.value = value;
+  entry.version = whole->version;
+  entry.value = whole->value;
   return WriteEntry(session, line, entry);
 }
 

@@ -14,8 +14,11 @@
 #include <vector>
 
 #include "client/kvctl/bulk/bulk.h"
+#include "client/kvctl/bulk/large_string.h"
+#include "client/kvctl/bulk/whole_key.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
+#include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/term/interrupt.h"
 #include "client/kvctl/watch/commands.h"
 #include "client/kvctl/watch/event_command.h"
@@ -23,6 +26,7 @@
 #include "client/kvctl/watch/render_event.h"
 #include "client/kvctl/watch/resume_file.h"
 #include "client/kvctl/watch/told_keys.h"
+#include "common/collection_format.h"
 #include "common/text.h"
 
 namespace kvd::kvctl {
@@ -76,6 +80,7 @@ class WatchRun {
         style_(EventStyleOf(session, line)),
         command_(line.Value("exec")),
         asks_for_restarts_(line.Has("restarts")),
+        accepts_parts_(line.Has("accept-parts")),
         is_atomic_(options.atomic),
         omits_renewals_(line.Has("changes-only")),
         resume_(resume),
@@ -228,9 +233,43 @@ class WatchRun {
     return Ok();
   }
 
+  // The event of a key with parts has no value, which the command would take for an empty one.
+  Result<> RunCommandFor(const client::WatchEvent& event) {
+    if (!event.has_parts || style_.keys_only) return RunCommandWith(event);
+    if (collection::LengthOfLargeString(event.root)) return RunCommandForLargeString(event);
+    if (accepts_parts_) return RunCommandWith(event);
+    return Failure{
+        .reason = "LARGE_COLLECTION",
+        .message = fmt::format("--exec: key {} {} is more than one value, so the command was not "
+                               "run for it. If the command needs no values, add --keys-only. If it "
+                               "checks KVCTL_WATCH_HAS_PARTS, add --accept-parts",
+                               ShowKey(event.key), DescribeLargeCollection(event.root))};
+  }
+
+  // Only the current string can be read, so the command may get a newer one than the event's. If
+  // the key has become something else meanwhile, the event of that change is still to come.
+  Result<> RunCommandForLargeString(client::WatchEvent event) {
+    const auto tick = [&] { return MustEnd() ? Result<>(NotDoneInTime()) : Ok(); };
+    const auto on_error = [&](const client::Error& error, Duration /*waited*/) -> Result<> {
+      if (!client::IsOutage(error)) return error;
+      outage_.OnError(error);
+      outage_.WarnIfDue();
+      Rest(session_, kWatchTick);
+      return tick();
+    };
+    WholeKeyReader reader(session_, on_error, tick);
+    KVD_ASSIGN_OR_RETURN(std::optional<client::KeyRoot> whole, ReadLargeString(reader, event.key));
+    if (!whole) return Ok();
+    event.value = std::move(whole->value);
+    event.version = whole->version;
+    event.expires_at_ms = whole->expires_at;
+    event.has_parts = false;
+    return RunCommandWith(event);
+  }
+
   // A command that has not asked for restarts may not know them. Its failure at a restart must not
   // end the watch, because every later run would fail at the same event.
-  Result<> RunCommandFor(const client::WatchEvent& event) {
+  Result<> RunCommandWith(const client::WatchEvent& event) {
     Result<> ran = RunForEvent(*command_, event, [&] { return TimeForCommand(); });
     const bool may_fail = event.kind == client::WatchEvent::Kind::kRestart && !asks_for_restarts_;
     if (!ran.ok() && may_fail && !MustEnd() && ran.status().reason == "COMMAND_FAILED") return Ok();
@@ -298,6 +337,7 @@ class WatchRun {
   const EventStyle style_;
   const std::string* const command_;  // That of --exec, or null.
   const bool asks_for_restarts_;
+  const bool accepts_parts_;
   const bool is_atomic_;
   const bool omits_renewals_;
   ResumeFile* const resume_;
@@ -326,6 +366,9 @@ Result<> WatchKeys(Session& session, const CommandLine& line) {
   }
   if (line.Has("restarts") && !line.Has("exec")) {
     return UsageFailure("--restarts goes with --exec; the printed lines always have restarts");
+  }
+  if (line.Has("accept-parts") && !line.Has("exec")) {
+    return UsageFailure("--accept-parts goes with --exec; the printed lines always have such keys");
   }
   KVD_RETURN_IF_ERROR(session.Connect());
   client::WatchOptions options{.from_now = line.Has("from-now"),
@@ -361,6 +404,8 @@ CommandSpec WatchCommand() {
               "If COMMAND fails, the watch ends with its rc, and --resume repeats the event.\n"
               "Instead of a restart, COMMAND gets the keys that were changed or deleted.\n"
               "For more than 4 MiB of names, let it handle restart, and add --restarts.\n"
+              "A large collection of the Redis port has no value, and ends the watch: rc 1.\n"
+              "With --accept-parts, COMMAND gets no input for it, and KVCTL_WATCH_HAS_PARTS=1.\n"
               "\n"
               "--atomic never splits a transaction. The line \"update\" follows the events of a\n"
               "whole change. COMMAND runs once for them, with their lines on standard input.\n"
@@ -382,6 +427,7 @@ CommandSpec WatchCommand() {
                       {"exec", 0, "COMMAND", "", "run it for each event, and print no lines", false,
                        "FILE", true},
                       {"restarts", 0, "", "", "tell COMMAND of restarts, and all their keys"},
+                      {"accept-parts", 0, "", "", "run COMMAND for large collections too"},
                       kKeyEncoding}};
 }
 
