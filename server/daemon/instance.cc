@@ -255,6 +255,7 @@ std::optional<ExitError> Instance::OpenRespPort(const MaybeCertificates& certifi
        .asks_clients = credentials_->asks_clients(),
        .seed = SystemRandom().Next(),
        .threads = setup_.threads.resp_threads,
+       .notes_path = data_.dir().pop_notes_path(),
        .connections_allowed =
            [] {
              return rpc::ConnectionsWithin(rpc::FilesAllowed(), rpc::Refusals::Port::kClients) / 4;

@@ -14,10 +14,11 @@ kvd_module(server/resp
           info/census.cc info/statistics.cc
           port/availability.cc port/listeners.cc port/node_backend.cc port/polled_socket.cc
           port/port.cc port/port_cluster.cc port/shared_socket.cc port/socket.cc
-          port/socket_thread.cc port/worker.cc
+          port/note_file.cc port/socket_thread.cc port/worker.cc
           pubsub/audience.cc pubsub/broker.cc pubsub/keyspace_events.cc pubsub/roster.cc
           rounds/changed_pages.cc rounds/commit.cc rounds/delivery.cc rounds/drafts.cc
           rounds/group_commit.cc rounds/key_reader.cc rounds/recent_commits.cc
+          rounds/note_store.cc rounds/pop_notes.cc
           rounds/page_reader.cc rounds/pass.cc rounds/put_backs.cc rounds/recurring_keys.cc
           rounds/round.cc rounds/round_commit.cc rounds/round_execute.cc rounds/rules.cc
           rounds/reservation.cc rounds/scheduler.cc rounds/settler.cc rounds/staging.cc

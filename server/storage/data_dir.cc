@@ -27,14 +27,16 @@ constexpr mode_t kFolderMode = 0700;
 constexpr std::string_view kIdentity = "IDENTITY";
 constexpr std::string_view kCondemned = "CONDEMNED";
 constexpr std::string_view kLock = "LOCK";
+constexpr std::string_view kPopNotes = "POPS";
 constexpr std::string_view kClean = "CLEAN";
 constexpr std::string_view kSetAside = "DAMAGED";
 constexpr std::string_view kBeingSetAside = "DAMAGED.tmp";
 constexpr std::string_view kBeingDeleted = "DAMAGED.deleted";
 
-// Entries that a directory without an IDENTITY may contain, for example after a crash.
-constexpr std::array<std::string_view, 5> kLeftBehind = {kLock, "IDENTITY.tmp", "RESERVE",
-                                                         kSetAside, kBeingSetAside};
+// Entries that a directory without an IDENTITY may contain, for example after a crash. They also
+// stay when the data is set aside.
+constexpr std::array<std::string_view, 6> kLeftBehind = {kLock,     "IDENTITY.tmp", "RESERVE",
+                                                         kPopNotes, kSetAside,      kBeingSetAside};
 
 std::string In(const std::string& path, std::string_view name) {
   return (std::filesystem::path(path) / name).string();
@@ -281,6 +283,10 @@ std::string DataDir::identity_path() const {
 
 std::string DataDir::PathOf(KeptRecord which) const {
   return In(path_, FileOf(which));
+}
+
+std::string DataDir::pop_notes_path() const {
+  return In(path_, kPopNotes);
 }
 
 std::string DataDir::log_path() const {

@@ -8,6 +8,7 @@
 //   CONDEMNED why the directory must not be used again; absent otherwise
 //   CLEAN     present after a clean stop; removed, durably, before anything is written
 //   CRASHES   the times of the starts that followed a crash, since the last clean stop
+//   POPS      the pops of the Redis port whose replies are not sent yet; mapped, never synced
 //   RESERVE   space that is released when the disk is full, see reserve.h
 //   DAMAGED/  what the directory held before it was set aside, see BeginSetAside()
 //   log/ data/   the log and the database
@@ -118,6 +119,7 @@ class DataDir {
   [[nodiscard]] const std::string& path() const { return path_; }
   [[nodiscard]] std::string identity_path() const;
   [[nodiscard]] std::string PathOf(KeptRecord which) const;
+  [[nodiscard]] std::string pop_notes_path() const;
   [[nodiscard]] std::string log_path() const;
   [[nodiscard]] std::string data_path() const;
 

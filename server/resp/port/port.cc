@@ -14,6 +14,7 @@
 
 #include "common/bytes.h"
 #include "common/check.h"
+#include "common/hash.h"
 #include "server/observability/metrics_page.h"
 #include "server/resp/scripts/sandbox.h"
 #include "server/runtime/collect_view.h"
@@ -58,7 +59,7 @@ void Port::Connection::FeedFromBacklog() {
 
 // A pop goes back unless the kernel has taken a byte of its reply, so that write is never deferred.
 Socket::Moved Port::Connection::WriteUnsent() {
-  const std::string_view unsent = session->unsent();
+  const std::string_view unsent = session->BeginSend();
   return session->has_unsent_pops() ? socket.Write(unsent) : socket.WriteSoon(unsent);
 }
 
@@ -132,6 +133,15 @@ void Port::SetSettings(Settings settings) {
 
 void Port::Renew(const security::Certificates& certificates) {
   backend_.Post([this, certificates] { tls_.emplace(certificates, options_.asks_clients); });
+}
+
+void Port::OnTopology(const topology::Topology& topology) {
+  backend_.OnTopology(topology);
+  backend_.Post([this, cluster = Hash64(topology.cluster_id.ToBytes())] {
+    if (note_file_) return;
+    commons_.scheduler.settler().Resume(note_file_.emplace(options_.notes_path), cluster,
+                                        backend_.Draw());
+  });
 }
 
 void Port::Run() {
@@ -443,6 +453,7 @@ void Port::Tick() {
                        });
   commons_.server.script_store.Tick();
   commons_.server.broker.Tick();
+  commons_.scheduler.notes().Shrink();
   CheckConnections();
 }
 

@@ -33,6 +33,7 @@
 #include "server/resp/port/availability.h"
 #include "server/resp/port/listeners.h"
 #include "server/resp/port/node_backend.h"
+#include "server/resp/port/note_file.h"
 #include "server/resp/port/polled_socket.h"
 #include "server/resp/port/probation.h"
 #include "server/resp/port/socket_thread.h"
@@ -51,7 +52,8 @@ class Port {
     std::optional<security::Certificates> certificates;  // nullopt: plaintext.
     bool asks_clients = false;                           // For their certificates.
     uint64_t seed = 0;
-    uint32_t threads = 1;  // One runs the sessions, and the others are socket threads.
+    uint32_t threads = 1;    // One runs the sessions, and the others are socket threads.
+    std::string notes_path;  // Of the NoteFile.
 
     // The limit of connections, as far as the open files of the process decide it.
     std::function<uint32_t()> connections_allowed;
@@ -84,8 +86,8 @@ class Port {
   void AddTo(observability::MetricsPage& page) const;
 
   // Call it before the node uses `topology`, so that the port knows the cluster as soon as the node
-  // serves. Thread-safe.
-  void OnTopology(const topology::Topology& topology) { backend_.OnTopology(topology); }
+  // serves. The first call also settles the pops of an earlier process. Thread-safe.
+  void OnTopology(const topology::Topology& topology);
 
   // With the actual port, if port 0 was asked for.
   [[nodiscard]] const config::HostPort& address() const { return listeners_.address(); }
@@ -155,6 +157,7 @@ class Port {
   bool has_warned_of_address_ = false;
   const int epoll_;
   NodeBackend backend_;
+  std::optional<NoteFile> note_file_;  // nullopt until the cluster is known.
   Commons commons_{backend_};
   std::optional<security::TlsServer> tls_;
   std::vector<std::unique_ptr<SocketThread>> socket_threads_;

@@ -44,6 +44,7 @@ void PutBacks::OnEnded(Place pending) {
     if (!task.reply) return Run(pending);
     if (!task.reply->is_error()) {
       ++counts_.put_back;
+      notes_.Erase(task.undoes->note);  // A member that is back already needs no commit.
     } else if (!MaySucceedLater(task)) {
       // The rest of the error may name the key, which log.keys may hide.
       const std::string& error = task.reply->text;
@@ -70,6 +71,15 @@ bool PutBacks::RetryLater(Place pending) {
 }
 
 void PutBacks::GiveUp(const Pop& pop, std::string_view why) {
+  CountUnsettled(pop, why);
+  notes_.Erase(pop.note);
+}
+
+void PutBacks::LeaveToNextStart(const Pop& pop) {
+  CountUnsettled(pop, "the node stops; it tries again if it starts before its machine restarts");
+}
+
+void PutBacks::CountUnsettled(const Pop& pop, std::string_view why) {
   ++counts_.unsettled;
   const std::string key = StoredName(pop.database, pop.key());
   backend_.Log("unsettled " + key,
@@ -81,7 +91,7 @@ void PutBacks::GiveUp(const Pop& pop, std::string_view why) {
 
 void PutBacks::Stop() {
   for (Pending& pending : pending_) {
-    if (const auto pop = std::move(pending.task.undoes)) GiveUp(*pop, kStopping);
+    if (const auto pop = std::move(pending.task.undoes)) LeaveToNextStart(*pop);
   }
 }
 

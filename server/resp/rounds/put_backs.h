@@ -12,6 +12,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "server/resp/commands/pop.h"
+#include "server/resp/rounds/pop_notes.h"
 #include "server/resp/tasks/backend.h"
 #include "server/resp/tasks/task.h"
 
@@ -21,7 +22,6 @@ class PutBacks {
  public:
   static constexpr std::string_view kNoMemory =
       "too many pops wait for the end of an outage (limits.max_inflight_bytes)";
-  static constexpr std::string_view kStopping = "the node stops";
 
   struct Counts {
     uint64_t put_back = 0;
@@ -31,7 +31,8 @@ class PutBacks {
   // Runs a task in a round, and then calls `ended`.
   using Runner = std::function<void(Task&, absl::AnyInvocable<void()> ended)>;
 
-  PutBacks(Backend& backend, Runner run) : backend_(backend), run_(std::move(run)) {}
+  PutBacks(Backend& backend, PopNotes& notes, Runner run)
+      : backend_(backend), notes_(notes), run_(std::move(run)) {}
 
   // Undoes `pop`, or gives up on it if it is not reversible. Adding the newest pop first restores
   // the order of a list.
@@ -42,7 +43,10 @@ class PutBacks {
 
   void GiveUp(const Pop& pop, std::string_view why);
 
-  // Gives up on all pops. REQUIRES: the backend runs no more callbacks.
+  // Logs and counts the pop, because the node may never start again, but keeps its note.
+  void LeaveToNextStart(const Pop& pop);
+
+  // Leaves all pops to the next start. REQUIRES: the backend runs no more callbacks.
   void Stop();
 
   // The memory of pops and commits that wait for the end of an outage. They share an eighth of
@@ -64,8 +68,10 @@ class PutBacks {
   void Run(Place pending);
   void OnEnded(Place pending);
   [[nodiscard]] bool RetryLater(Place pending);
+  void CountUnsettled(const Pop& pop, std::string_view why);
 
   Backend& backend_;
+  PopNotes& notes_;
   const Runner run_;
   std::list<Pending> pending_;
   uint64_t held_bytes_ = 0;

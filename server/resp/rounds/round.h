@@ -149,7 +149,7 @@ class Round : public std::enable_shared_from_this<Round> {
   void SendOrStage(std::vector<node::KeyWrite> items);
   void OnStaged(Staging::Outcome outcome);
   void Send(std::vector<node::KeyWrite> items);
-  [[nodiscard]] Settler::Stakes TakeStakes();
+  [[nodiscard]] Stakes TakeStakes();
   void OnCommitted(node::Result result);
   void UpdateCaches(Version version);
 

@@ -60,6 +60,17 @@ void ForgetReplaced(const KeyTable::Slot& slot, ValueCache& values, PageCache& p
   if (slot.has_parts && !(value.is_set() && value.is_paged())) pages.Forget(slot.key);
 }
 
+PopNotes::Moves MovesOf(const Pass& pass) {
+  PopNotes::Moves moves;
+  for (const Pass::Outcome& outcome : pass.outcomes) {
+    if (outcome.pop != nullptr) moves.popped.push_back(outcome.pop.get());
+    if (outcome.task->undoes != nullptr && !outcome.reply.is_error()) {
+      moves.undone.push_back(outcome.task->undoes.get());
+    }
+  }
+  return moves;
+}
+
 }  // namespace
 
 // If some tasks are withdrawn or have lost their rights, the others are run again without them.
@@ -163,14 +174,15 @@ void Round::Send(std::vector<node::KeyWrite> items) {
   node::Command command = CommandOf(std::move(items), reservation_.id());
   if (!attempt_->pass->moves_elements) return Write(std::move(command), std::move(then));
   command.access_revision = attempt_->access_revision;
-  context_.settler.Commit(std::move(command), {.answered = std::move(then),
-                                               .on_delay = [this] { report_.is_delayed = true; },
-                                               .take_stakes = [this] { return TakeStakes(); }});
+  context_.settler.Commit(std::move(command), MovesOf(*attempt_->pass),
+                          {.answered = std::move(then),
+                           .on_delay = [this] { report_.is_delayed = true; },
+                           .take_stakes = [this] { return TakeStakes(); }});
 }
 
-Settler::Stakes Round::TakeStakes() {
+Stakes Round::TakeStakes() {
   KVD_CHECK_OP(==, phase_, RoundPhase::kCommitting);
-  Settler::Stakes stakes;
+  Stakes stakes;
   for (Pass::Outcome& outcome : attempt_->pass->outcomes) {
     if (const auto pop = std::move(outcome.pop)) stakes.if_applied.push_back(std::move(*pop));
     if (outcome.reply.is_error()) continue;

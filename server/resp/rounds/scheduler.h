@@ -40,11 +40,12 @@ class Scheduler {
   };
 
   Scheduler(Backend& backend, MemoryPool& memory, Broker& broker)
-      : put_backs_(backend,
+      : notes_(backend),
+        put_backs_(backend, notes_,
                    [this](Task& task, absl::AnyInvocable<void()> ended) {
                      Run({{&task}, std::move(ended)});
                    }),
-        settler_(backend, put_backs_),
+        settler_(backend, notes_, put_backs_),
         context_{backend, memory, broker, settler_},
         waiters_(backend, [this](const std::string& key) { Wake(key); }) {}
 
@@ -59,6 +60,7 @@ class Scheduler {
     put_backs_.Stop();
   }
 
+  [[nodiscard]] PopNotes& notes() { return notes_; }
   [[nodiscard]] PutBacks& put_backs() { return put_backs_; }
   [[nodiscard]] Settler& settler() { return settler_; }
   [[nodiscard]] Waiters& waiters() { return waiters_; }
@@ -105,6 +107,7 @@ class Scheduler {
   void MarkDelayed(const Running& running);
   void OnRoundEnded(Running& running, const Round::Report& report);
 
+  PopNotes notes_;
   PutBacks put_backs_;
   Settler settler_;
   Round::Context context_;

@@ -36,7 +36,7 @@ bool IsPermanent(Reason reason) {
          reason == Reason::kPermissionDenied;
 }
 
-uint64_t BytesAtStake(const node::Command& commit, const Settler::Stakes& stakes) {
+uint64_t BytesAtStake(const node::Command& commit, const Stakes& stakes) {
   uint64_t bytes = 0;
   for (const auto& write : commit.mutation.writes) bytes += node::kOverheadPerKey + write.bytes();
   for (const Pop& pop : stakes.if_applied) bytes += pop.bytes();
@@ -46,7 +46,7 @@ uint64_t BytesAtStake(const node::Command& commit, const Settler::Stakes& stakes
 
 }  // namespace
 
-void Settler::Commit(node::Command command, Callbacks round) {
+void Settler::Commit(node::Command command, const PopNotes::Moves& moves, Callbacks round) {
   const uint64_t sequence = ++last_sequence_;
   if (client_ == 0) {
     client_ = backend_.Draw() | 1U;
@@ -59,7 +59,30 @@ void Settler::Commit(node::Command command, Callbacks round) {
                               .sequence = sequence,
                               .done_below = open_.lower_bound(first_sequence_)->first,
                               .base = base_};
+  place->second.notes = notes_.BeforeCommit(place->second.command, moves);
   Send(place);
+}
+
+void Settler::Resume(NoteMemory& memory, uint64_t cluster, uint64_t salt) {
+  auto [commits, owed, doubtful, doubt] = notes_.Open(memory, cluster, salt);
+  for (const Pop& pop : doubtful) put_backs_.GiveUp(pop, doubt);
+  if (commits.empty() && owed.empty()) return;
+  backend_.Log("resume", {LogLevel::kInfo,
+                          "resp",
+                          "settling the pops that were unanswered when this node last ended",
+                          {{"pops", owed.size()}, {"commits_in_doubt", commits.size()}}});
+  for (Pop& pop : owed) put_backs_.Add(std::move(pop));
+  for (PopNotes::OpenCommit& commit : commits) {
+    const auto place = open_.emplace_hint(open_.end(), ++last_sequence_,
+                                          Open{.command = std::move(commit.command),
+                                               .round = {},
+                                               .wait_until = Instant::min(),
+                                               .state = State::kFencing,
+                                               .stakes = std::move(commit.stakes),
+                                               .notes = std::move(commit.notes)});
+    if (HoldMemory(place)) Send(place);
+  }
+  client_ = 0;  // These commits must not hold back the `done_below` of new ones.
 }
 
 void Settler::Send(Place place) {
@@ -124,9 +147,7 @@ void Settler::Retry(Place place) {
   if (is_late && open.round.answered != nullptr) {
     ReleaseRound(open);
     if (IsBroken(PortRule::kForgetCommit)) open.stakes = {};
-    const uint64_t bytes = sizeof open + BytesAtStake(open.command, open.stakes);
-    if (!put_backs_.TryHold(bytes)) return GiveUp(place, PutBacks::kNoMemory);
-    open.held_bytes = bytes;
+    if (!HoldMemory(place)) return;
   }
   backend_.After(kPause, [this, place] { Send(place); });
 }
@@ -138,13 +159,26 @@ void Settler::ReleaseRound(Open& open) {
   round.answered(open.unknown);
 }
 
+// Returns false if it has given up on the commit instead.
+bool Settler::HoldMemory(Place place) {
+  Open& open = place->second;
+  const uint64_t bytes = sizeof open + BytesAtStake(open.command, open.stakes);
+  if (!put_backs_.TryHold(bytes)) {
+    GiveUp(place, PutBacks::kNoMemory);
+    return false;
+  }
+  open.held_bytes = bytes;
+  return true;
+}
+
 void Settler::Settle(Place place, node::Result outcome) {
   const auto taken = open_.extract(place);
   Open& open = taken.mapped();
-  if (open.round.answered != nullptr) return open.round.answered(std::move(outcome));
-  put_backs_.Release(open.held_bytes);
   const bool is_applied =
       !std::holds_alternative<Refusal>(outcome) && !std::holds_alternative<node::Mismatch>(outcome);
+  notes_.OnOutcome(open.notes, is_applied);
+  if (open.round.answered != nullptr) return open.round.answered(std::move(outcome));
+  put_backs_.Release(open.held_bytes);
   if (is_applied) put_backs_.CountDone(open.stakes.if_not_applied.size());
   for (Pop& pop : is_applied ? open.stakes.if_applied : open.stakes.if_not_applied) {
     put_backs_.Add(std::move(pop));
@@ -154,14 +188,11 @@ void Settler::Settle(Place place, node::Result outcome) {
 void Settler::GiveUp(Place place, std::string_view why) {
   Open& open = place->second;
   if (open.round.answered != nullptr) ReleaseRound(open);
-  Count(open.stakes, why);
+  for (const Pop& pop : open.stakes.if_applied) put_backs_.GiveUp(pop, why);
+  for (const Pop& pop : open.stakes.if_not_applied) put_backs_.GiveUp(pop, why);
+  notes_.Erase(open.notes.id);
   put_backs_.Release(open.held_bytes);
   open_.erase(place);
-}
-
-void Settler::Count(const Stakes& lost, std::string_view why) {
-  for (const Pop& pop : lost.if_applied) put_backs_.GiveUp(pop, why);
-  for (const Pop& pop : lost.if_not_applied) put_backs_.GiveUp(pop, why);
 }
 
 void Settler::StopWaiting() {
@@ -171,7 +202,9 @@ void Settler::StopWaiting() {
 void Settler::Stop() {
   for (auto& [sequence, open] : open_) {
     if (open.round.answered != nullptr) open.stakes = open.round.take_stakes();
-    Count(std::exchange(open.stakes, {}), PutBacks::kStopping);
+    const Stakes stakes = std::exchange(open.stakes, {});
+    for (const Pop& pop : stakes.if_applied) put_backs_.LeaveToNextStart(pop);
+    for (const Pop& pop : stakes.if_not_applied) put_backs_.LeaveToNextStart(pop);
   }
 }
 

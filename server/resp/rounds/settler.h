@@ -7,6 +7,8 @@
 // reused, the commit was decided before, and one more repetition fetches the recorded outcome.
 // Neither step writes a key, so both also work after the access rules have changed.
 //
+// The commits that an earlier process has left in the PopNotes are fenced in the same way.
+//
 // Pure. Threading: confined to the port's thread.
 #pragma once
 
@@ -14,9 +16,9 @@
 #include <cstdint>
 #include <map>
 #include <string_view>
-#include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "server/resp/rounds/pop_notes.h"
 #include "server/resp/rounds/put_backs.h"
 #include "server/resp/tasks/backend.h"
 
@@ -27,12 +29,6 @@ class Settler {
   // How long a round, and with it the clients of its keys, wait for the outcome.
   static constexpr Duration kWaitTimeout = std::chrono::seconds(10);
 
-  // The elements that have to be put back, depending on the outcome.
-  struct Stakes {
-    std::vector<Pop> if_applied;  // Newest first.
-    std::vector<Pop> if_not_applied;
-  };
-
   // `answered` is called once, and last. If it is to get OUTCOME_UNKNOWN, `take_stakes` precedes
   // it.
   struct Callbacks {
@@ -41,9 +37,14 @@ class Settler {
     absl::AnyInvocable<Stakes()> take_stakes;
   };
 
-  Settler(Backend& backend, PutBacks& put_backs) : backend_(backend), put_backs_(put_backs) {}
+  Settler(Backend& backend, PopNotes& notes, PutBacks& put_backs)
+      : backend_(backend), notes_(notes), put_backs_(put_backs) {}
 
-  void Commit(node::Command command, Callbacks round);
+  void Commit(node::Command command, const PopNotes::Moves& moves, Callbacks round);
+
+  // Settles the pops that an earlier process has left in `memory`, and notes all further pops
+  // there. See NoteStore::Open() for the arguments.
+  void Resume(NoteMemory& memory, uint64_t cluster, uint64_t salt);
 
   // Sets the base of new request ids, see node::ClusterView::base. Call it a few times a second.
   void SetBase(uint64_t base) { base_ = base; }
@@ -51,7 +52,8 @@ class Settler {
   // The rounds that are waiting now end after their next try.
   void StopWaiting();
 
-  // Gives up on all commits. REQUIRES: the backend runs no more callbacks.
+  // Logs and counts the pops of all commits, whose notes stay for the next process. REQUIRES: the
+  // backend runs no more callbacks.
   void Stop();
 
   [[nodiscard]] bool empty() const { return open_.empty(); }
@@ -71,6 +73,7 @@ class Settler {
     State state = State::kFirstTry;
     Refusal unknown = {};  // The result of the first try.
     Stakes stakes = {};
+    PopNotes::Commit notes = {};
     uint64_t held_bytes = 0;
     uint32_t base_refusals = 0;  // Of the tries after the first.
   };
@@ -81,11 +84,12 @@ class Settler {
   void OnLaterAnswer(Place place, node::Result result);
   void Retry(Place place);
   static void ReleaseRound(Open& open);
+  [[nodiscard]] bool HoldMemory(Place place);
   void Settle(Place place, node::Result outcome);
   void GiveUp(Place place, std::string_view why);
-  void Count(const Stakes& lost, std::string_view why);
 
   Backend& backend_;
+  PopNotes& notes_;
   PutBacks& put_backs_;
   std::map<uint64_t, Open> open_;  // By the sequence of their ids.
   uint64_t base_ = 0;

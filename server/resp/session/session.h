@@ -111,6 +111,11 @@ class Session : public std::enable_shared_from_this<Session> {
   [[nodiscard]] std::string_view unsent() const { return output_.front(); }
   [[nodiscard]] size_t unsent_bytes() const { return output_.unsent_bytes(); }
   [[nodiscard]] bool has_unsent_pops() const { return !unsent_pops_.empty(); }
+
+  // The part of unsent() that may be sent now. Send it at once, and then call OnSent().
+  [[nodiscard]] std::string_view BeginSend() {
+    return unsent().substr(0, unsent_pops_.BeforeSend(unsent().size()));
+  }
   void OnSent(size_t bytes) {
     output_.Consume(bytes);
     unsent_pops_.OnSent(bytes);
@@ -176,7 +181,7 @@ class Session : public std::enable_shared_from_this<Session> {
   Instant progressed_at_ = {};  // When `request_share_` has last grown, or a task was seen running.
   bool awaits_memory_ = false;
   OutputBuffer output_;
-  UnsentPops unsent_pops_;
+  UnsentPops unsent_pops_{commons_.scheduler.notes()};
   PipelineRefusal refusal_;
   const Task* parked_ = nullptr;
   Instant unparked_at_ = Instant::min();

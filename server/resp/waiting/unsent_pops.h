@@ -10,11 +10,14 @@
 
 #include "common/check.h"
 #include "server/resp/commands/pop.h"
+#include "server/resp/rounds/pop_notes.h"
 
 namespace kvd::resp {
 
 class UnsentPops {
  public:
+  explicit UnsentPops(PopNotes& notes) : notes_(notes) {}
+
   // The reply follows `unsent_bytes` of output.
   void Add(Pop pop, size_t unsent_bytes) {
     const size_t bytes = pop.bytes();
@@ -22,9 +25,28 @@ class UnsentPops {
     bytes_ += bytes;
   }
 
+  // Marks the pops whose replies begin within the next `bytes` of output. Returns how many of these
+  // bytes may be sent. A crash during the send loses the marked pops, so their number is limited.
+  [[nodiscard]] size_t BeforeSend(size_t bytes) {
+    constexpr size_t kMaxMarked = 128;
+    size_t marked = 0;
+    for (Unsent& unsent : pops_) {
+      if (unsent.offset >= sent_ + bytes) break;
+      if (marked++ == kMaxMarked) return unsent.offset - sent_;
+      notes_.Mark(unsent.pop);
+      unsent.is_marked = true;
+    }
+    return bytes;
+  }
+
   void OnSent(size_t bytes) {
     for (sent_ += bytes; !empty() && pops_.front().offset < sent_; pops_.pop_front()) {
       bytes_ -= pops_.front().bytes;
+      notes_.Erase(pops_.front().pop.note);
+    }
+    for (Unsent& unsent : pops_) {
+      if (!std::exchange(unsent.is_marked, false)) break;
+      notes_.Unmark(unsent.pop);
     }
   }
 
@@ -45,8 +67,10 @@ class UnsentPops {
     Pop pop;
     size_t bytes;
     uint64_t offset;  // Of its reply, in all output so far.
+    bool is_marked = false;
   };
 
+  PopNotes& notes_;
   std::list<Unsent> pops_;
   uint64_t sent_ = 0;
   size_t bytes_ = 0;

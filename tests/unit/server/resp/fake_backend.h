@@ -41,6 +41,13 @@ class FakeBackend final : public Backend {
   // As another node would.
   void Put(const std::string& key, const std::string& value);
 
+  // As when the asking process dies: what it waits for never comes.
+  void ForgetCallbacks() {
+    asked_.clear();
+    timers_.clear();
+    watches_.clear();
+  }
+
   void EndWatches(Reason reason);
   void RestartWatches();
   [[nodiscard]] size_t open_watches() const { return watches_.size(); }
