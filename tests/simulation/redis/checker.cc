@@ -90,6 +90,9 @@ void RedisChecker::OnLog(const LogLine& line) {
   const std::string& key = line.fields.at(0).value;
   const std::string& reason = line.fields.at(1).value;
   if (reason.starts_with("the reply to a script or EXEC")) return Excuse(key, 1);
+  if (reason.starts_with("the node's machine has restarted")) {
+    return Excuse(key, RedisRequest::kMostPops);
+  }
   const bool may_forget = around_.swarm.is_aged() || around_.swarm.clock_jumps.strikes();
   if (may_forget && reason.ends_with("BASE_TOO_OLD")) return Excuse(key, RedisRequest::kMostPops);
   Fail(fmt::format("the Redis port gives up on a pop of {}: {}", key, reason));

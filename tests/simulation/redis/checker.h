@@ -5,7 +5,7 @@
 // - A broken connection excuses only the jobs that the port has written to it. The port has to
 //   put back all others.
 // - A job may be missing only for a pop that a node has logged as unsettled, or that was unanswered
-//   when its node died. Such a pop excuses only jobs of its queue that were pushed before.
+//   when its node died for good. Such a pop excuses only jobs of its queue that were pushed before.
 // - Scripts see the accounts at one moment.
 // - Subscribers get messages once, in one order, and without a gap.
 //

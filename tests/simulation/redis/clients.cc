@@ -51,7 +51,7 @@ void RedisClients::FollowProcesses() {
     if (!server->port->is_alive()) server->port->OnProcessEnded();
     if (is_idle) server->in_doubt.clear();
     if (server->port->is_alive()) return false;
-    for (const RedisRequest& request : server->in_doubt) checker_.Excuse(request.key, request.pops);
+    leftovers_[server->machine.name()].in_doubt = std::move(server->in_doubt);
     return true;
   });
   for (const auto& machine : machines_) {
@@ -59,9 +59,12 @@ void RedisClients::FollowProcesses() {
     if (!machine->runs() || std::ranges::any_of(running_, is_its)) continue;
     const topology::Topology* topology = machine->node().topology();
     if (topology == nullptr || !topology->Permits(Feature::kParts)) continue;
-    auto port = std::make_unique<RedisPort>(around_, *machine,
+    Leftovers& left = leftovers_[machine->name()];
+    if (servers_.size() % 5 == 0) ++left.notes.found_in.boot;  // The whole machine has restarted.
+    auto port = std::make_unique<RedisPort>(around_, *machine, left.notes,
                                             [this](const LogLine& line) { checker_.OnLog(line); });
-    running_.push_back(&servers_.emplace_back(Server{*machine, std::move(port)}));
+    running_.push_back(&servers_.emplace_back(
+        Server{*machine, std::move(port), std::exchange(left.in_doubt, {})}));
   }
 }
 
@@ -216,6 +219,9 @@ void RedisClients::Finish() {
   for (const RedisRequest& request : RedisWorkload::Inventory()) AskUntilAnswered(request);
   if (consumers_) FinishConsumers(*consumers_);
   if (world_.failure()) return;
+  for (const auto& [machine, left] : leftovers_) {
+    for (const RedisRequest& request : left.in_doubt) checker_.Excuse(request.key, request.pops);
+  }
   checker_.CheckJobs();
   for (const Client& client : clients_) {
     if (!client.unanswered.empty()) checker_.CheckWaiter(client.unanswered.front());

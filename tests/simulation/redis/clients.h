@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <deque>
 #include <list>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,6 +18,7 @@
 #include "tests/simulation/redis/consumers.h"
 #include "tests/simulation/redis/port.h"
 #include "tests/simulation/redis/workload.h"
+#include "tests/support/fake_note_memory.h"
 
 namespace kvd::simulation {
 
@@ -38,7 +40,13 @@ class RedisClients {
   struct Server {
     const Machine& machine;
     std::unique_ptr<RedisPort> port;
-    std::vector<RedisRequest> in_doubt = {};  // Got UNKNOWN or no reply since the port was idle.
+    std::vector<RedisRequest> in_doubt = {};  // Got UNKNOWN or no reply since a port was idle.
+  };
+
+  // What a port leaves to the next one on its machine.
+  struct Leftovers {
+    resp::FakeNoteMemory notes;
+    std::vector<RedisRequest> in_doubt;
   };
 
   struct Client {
@@ -70,8 +78,9 @@ class RedisClients {
   Random random_;
   RedisWorkload workload_;
   RedisChecker checker_;
-  std::optional<StreamConsumers> consumers_;  // In every fourth run.
-  std::list<Server> servers_;                 // Of all processes so far.
+  std::optional<StreamConsumers> consumers_;    // In every fourth run.
+  std::map<std::string, Leftovers> leftovers_;  // By machine.
+  std::list<Server> servers_;                   // Of all processes so far.
   std::vector<Server*> running_;
   std::list<Client> clients_;
   const uint32_t disturbed_ppm_;

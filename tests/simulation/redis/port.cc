@@ -4,12 +4,16 @@
 #include <chrono>
 #include <utility>
 
+#include "common/hash.h"
+
 namespace kvd::simulation {
 namespace {
 
 void WriteOutput(resp::Session& session, const PortSocket& socket) {
-  for (; !session.unsent().empty(); session.OnSent(session.unsent().size())) {
-    socket.on_output(session.unsent());
+  while (!session.unsent().empty()) {
+    const std::string_view bytes = session.BeginSend();
+    socket.on_output(bytes);
+    session.OnSent(bytes.size());
   }
 }
 
@@ -20,10 +24,15 @@ void CloseSocket(PortSocket& socket) {
 
 }  // namespace
 
-RedisPort::RedisPort(const Surroundings& around, Machine& machine, PortBackend::OnLog on_log)
+RedisPort::RedisPort(const Surroundings& around, Machine& machine, resp::NoteMemory& notes,
+                     PortBackend::OnLog on_log)
     : world_(around.world), backend_(around, machine, std::move(on_log)) {
   commons_.server.roster.SetNodes(machine.name(), {});
-  backend_.After({}, [this] { Tick(); });
+  const uint64_t cluster = Hash64(machine.node().topology()->cluster_id.ToBytes());
+  backend_.After({}, [this, &notes, cluster, salt = machine.run()] {
+    commons_.scheduler.settler().Resume(notes, cluster, salt);
+    Tick();
+  });
 }
 
 void RedisPort::Tick() {

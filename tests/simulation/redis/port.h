@@ -34,7 +34,9 @@ struct PortSocket {
 
 class RedisPort {
  public:
-  RedisPort(const Surroundings& around, Machine& machine, PortBackend::OnLog on_log);
+  // `notes` are those of the machine's previous port, and must outlive this one.
+  RedisPort(const Surroundings& around, Machine& machine, resp::NoteMemory& notes,
+            PortBackend::OnLog on_log);
 
   // `socket` must live until it is closed. REQUIRES: is_alive().
   void Accept(PortSocket& socket);
