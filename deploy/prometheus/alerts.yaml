@@ -365,7 +365,11 @@ groups:
             kvctl status: are owners lost again and again, or is a node slow? Compare KvdFsyncSlow and
             KvdElections; allow more time than timeouts.request if clients give less.
       - alert: KvdPopsUnsettled
-        expr: sum by (cluster, instance) (increase(kvd_resp_unsettled_pops_total[15m])) > 0
+        # A node counts the pops of its last run before its first scrape, which increase() can miss.
+        expr: >-
+          sum by (cluster, instance) (increase(kvd_resp_unsettled_pops_total[15m])) > 0
+          or sum by (cluster, instance) (
+          kvd_resp_unsettled_pops_total > 0 and time() - process_start_time_seconds < 900)
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} may have lost elements that Redis clients have popped"

@@ -392,6 +392,19 @@ tests:
             value: 1
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 30m, exp_samples: [] }
 
+  - name: unsettled pops that a node finds at its start after a long outage
+    interval: 1m
+    input_series:
+      - { series: 'kvd_resp_unsettled_pops_total{cluster="c", instance="n1"}', values: "_x30 2x30" }
+      - { series: 'process_start_time_seconds{cluster="c", instance="n1"}', values: "_x30 1790x30" }
+    promql_expr_test:
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 33m
+        exp_samples:
+          - labels: 'ALERTS{alertname="KvdPopsUnsettled", alertstate="firing", severity="warning", cluster="c", instance="n1"}'
+            value: 1
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 50m, exp_samples: [] }
+
   - name: elections without end; a lost node costs some, and owners that change places none
     interval: 1m
     input_series:
