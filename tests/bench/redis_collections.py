@@ -4,6 +4,7 @@
   sizes    a million elements beside fewer; then DEL, until the parts and their space are gone
   backlog  each node's peak memory while 2 GiB of jobs are pushed, and a quarter is popped
   due      the time of Laravel's script to move due jobs into a long queue, beside a producer
+  pops     pushes and pops beside those of the program that --baseline names
   valkey   cycles of commands beside Valkey; README.md has the method
 
 Needs Go, and for `valkey` also Node, and micromamba unless VALKEY_BIN names a valkey-server. kvd is
@@ -212,6 +213,15 @@ class Bench(contextlib.ExitStack):
         (key,) = {filled(store, "zset", size) for store in (one, preferred, valkey)}
         compare("ZADD", cycle_of(ZADD, key), numbers=size)
 
+    def pops(self) -> None:
+        stores = {"this build": self._start_kvd()[1],
+                  "baseline": self._start_kvd(self._options.baseline)[1]}
+        for name, text, size in (("push and pop", PUSH_AND_POP, 1000),
+                                 ("the same, paged", PUSH_AND_POP, 100_000),
+                                 ("push and BRPOP", "lpush {} <text>; brpop {} 0", 1)):
+            self._compare(name, [Load(at, store, cycle_of(text, filled(store, "list", size)))
+                                 for at, store in stores.items()], times=3)
+
     def puts(self) -> None:
         (_, beside), (_, alone) = self._start_kvd(), self._start_kvd(self._options.baseline)
         for number in range(1500):  # So that almost every partition has a key with parts.
@@ -243,7 +253,8 @@ class Bench(contextlib.ExitStack):
 
 def main() -> None:
     parts = {part.__name__: part
-             for part in (Bench.sizes, Bench.backlog, Bench.due, Bench.valkey, Bench.puts)}
+             for part in (Bench.sizes, Bench.backlog, Bench.due, Bench.pops, Bench.valkey,
+                          Bench.puts)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("parts", nargs="*", default=parts, metavar="PART", help=", ".join(parts))
     parser.add_argument("--seconds", type=float, default=1.5, help="of each turn (%(default)s)")
@@ -252,7 +263,8 @@ def main() -> None:
     parser.add_argument("--backlog", type=int, default=2048, metavar="MIB", help="(%(default)s)")
     parser.add_argument("--due", type=int, default=10_000, metavar="JOBS", help="(%(default)s)")
     parser.add_argument("--baseline", type=Path, default=KVD, metavar="KVD",
-                        help="the program that serves the puts without collections")
+                        help="the program that serves the puts without collections, and the "
+                             "pops to compare with")
     options = parser.parse_args()
     if not set(options.parts) <= set(parts):
         parser.error(f"the parts are: {', '.join(parts)}")
