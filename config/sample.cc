@@ -27,9 +27,10 @@ cluster:                         # These keys are the same on all nodes, and tak
                                  # of listed nodes. Without this key there are 3 as soon as the
                                  # cluster has 3 nodes. After the founding, only kvctl replicas
                                  # changes the number.
-  # first_index: 1099511627776   # Versions begin above this number, from 0 to 2^52. Set it in a
-                                 # cluster to restore into, as kvctl restore --plan prints it. It is
-                                 # not needed after the founding.
+  # first_index: 1099511627776   # Versions begin above this number, up to 2^52. Without it, or
+                                 # with 0, the founder derives it from its clock, so that versions
+                                 # lie above those of older clusters. Set it if kvctl restore asks
+                                 # for it. It is not needed after the founding.
 
 topology:                        # Each node reads these keys from its own file, so write the same
                                  # in all files.

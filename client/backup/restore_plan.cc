@@ -5,17 +5,13 @@
 #include <algorithm>
 
 #include "common/bytes.h"
+#include "common/clock_index.h"
 #include "common/features.h"
 
 namespace kvd::backup {
 namespace {
 
 constexpr Index kIndexGap = Index{1} << 40U;
-
-// These constants derive a log index from the clock. That index grows faster than any real log.
-constexpr UnixMillis kIndexEpoch = 1'767'225'600'000;  // 2026-01-01.
-constexpr Index kIndexesPerMilli = 1024;
-constexpr Index kMaxClockIndex = Index{1} << 51U;
 
 constexpr uint64_t kLeastKeptFree = uint64_t{128} << 20U;
 constexpr size_t kBlockBytes = 4096;
@@ -98,8 +94,7 @@ std::vector<Record> RestorePlan::Add(const std::vector<Record>& records, UnixMil
 }
 
 Index FirstIndexFor(const Manifest& manifest, UnixMillis now) {
-  const Index by_clock = (std::max(now, kIndexEpoch) - kIndexEpoch) * kIndexesPerMilli;
-  return std::max(manifest.highest_index() + kIndexGap, std::min(by_clock, kMaxClockIndex));
+  return std::max(manifest.highest_index() + kIndexGap, IndexOfTime(now));
 }
 
 std::optional<Misfit> FindMisfit(const RestorePlan& plan, const client::ClusterStatus& target,

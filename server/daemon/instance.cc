@@ -3,12 +3,14 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <chrono>
 #include <csignal>
 #include <functional>
 #include <future>
 #include <thread>
 #include <utility>
 
+#include "common/clock_index.h"
 #include "common/release.h"
 #include "config/facts.h"
 #include "server/daemon/process/log_lines.h"
@@ -110,6 +112,8 @@ OrFailure<std::unique_ptr<Instance>> Instance::Start(const Setup& setup, ReadSet
 node::Node::Options Instance::NodeOptions(NodeData::Recovered recovered,
                                           const std::string& unreached) const {
   Random random = SystemRandom();
+  const auto now = std::chrono::duration_cast<std::chrono::milliseconds>(
+      std::chrono::system_clock::now().time_since_epoch());
   const storage::NodeIdentity& identity = data_.identity();
   node::Node::Options options{
       .founding = {.self = {.name = setup_.node.name,
@@ -126,7 +130,8 @@ node::Node::Options Instance::NodeOptions(NodeData::Recovered recovered,
                    .topology = recovered.node.topology,
                    .fresh_cluster_id = Uuid::Draw(random),
                    .unreached = unreached,
-                   .max_feature_level = setup_.max_feature_level},
+                   .max_feature_level = setup_.max_feature_level,
+                   .default_first_index = IndexOfTime(static_cast<UnixMillis>(now.count()))},
       .peers = {.heartbeat_interval = setup_.file.topology.heartbeat_interval,
                 .detector = {.connecting = setup_.file.timeouts.peer_connect}},
       .replicas = {},

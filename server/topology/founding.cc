@@ -178,7 +178,11 @@ void Founding::FoundIfComplete() {
   Say(LogLevel::kInfo,
       fmt::format("founding cluster {}{}", options_.terms.name,
                   cards.size() == 1 ? "" : fmt::format(", all {} nodes answered", cards.size())));
-  Store(FoundTopology(binding_.cluster_id, options_.terms, std::move(cards)));
+  Topology founded = FoundTopology(binding_.cluster_id, options_.terms, std::move(cards));
+  if (founded.first_index == 0 && founded.Permits(Feature::kFirstIndex)) {
+    founded.first_index = options_.default_first_index;
+  }
+  Store(std::move(founded));
 }
 
 void Founding::Store(Topology topology) {

@@ -92,6 +92,8 @@ class Founding {
     Duration announce_every = std::chrono::milliseconds(500);
     // Holds an upgrade open, see feature_level().
     uint32_t max_feature_level = kFeatureLevel;
+    // Derived from the clock. Used if this node founds the cluster, and `terms` has no first_index.
+    Index default_first_index = 0;
   };
 
   explicit Founding(Options options);

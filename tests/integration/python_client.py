@@ -137,8 +137,10 @@ class PythonClientTest(unittest.TestCase):
         self.assertEqual((info.reason, info.metadata["limit"]), ("KEY_TOO_LARGE", "4096"))
 
     def test_a_request_that_was_called_done_is_stale(self):
+        base = self.first.put(key=b"counted", value=b"").version
+
         def put(sequence):
-            request_id = {"client": 9, "sequence": sequence, "done_below": sequence}
+            request_id = {"client": 9, "sequence": sequence, "done_below": sequence, "base": base}
             return {"key": b"counted", "value": b"%d" % sequence, "request_id": request_id}
         self.first.put(**put(5))
         error = self.refused(self.second.put, **put(3))

@@ -48,10 +48,11 @@ TEST(ReasonsTest, RequestOfBeforeWhatIsRememberedIsRefusedWithABaseThatWorks) {
   const Cluster cluster({.nodes = 1, .partitions = 16});
   const ForgetfulClient client(cluster.address(1));
   constexpr uint64_t kRemembered = 1024;  // Of one client, see partition/sessions.h.
+  const uint64_t early = cluster.ClientOf(1).Put("key", "v")->version;
   for (uint64_t sequence = 1; sequence <= kRemembered + 1; ++sequence) {
-    ASSERT_TRUE(client.Put(/*client=*/7, sequence, /*base=*/0).ok()) << sequence;
+    ASSERT_TRUE(client.Put(/*client=*/7, sequence, early).ok()) << sequence;
   }
-  const grpc::Status late = client.Put(/*client=*/8, /*sequence=*/1, /*base=*/0);
+  const grpc::Status late = client.Put(/*client=*/8, /*sequence=*/1, early);
   ASSERT_FALSE(late.ok());
   const auto error = client::Translate(late, {.writes = true, .endpoint = cluster.address(1)});
   EXPECT_EQ(error.reason, Reason::kBaseTooOld);
