@@ -7,7 +7,8 @@
 // OVERLOADED.
 //
 // To read all partitions at one moment, take a cut and give each reader its token. A cut outlives
-// the loss of an owner. If it is lost, all partitions must be read again from a new one.
+// the loss of an owner. If it is lost, all partitions must be read again from a new one. From
+// feature level 11 on, Snapshot::token() can stand in for the tokens of a cut.
 //
 // A reader needs read permission for the entire prefix. It shares the connections of a Client, and
 // may outlive that Client.

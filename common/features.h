@@ -76,6 +76,7 @@ enum class Feature : uint32_t {
   kRanges = 10,            // Ranges can be held, for snapshots, transactions and atomic watches.
   kLargeValues = 10,       // A string or an element of the Redis port may exceed one value.
   kGrantsOnly = 11,        // In a cluster founded with it, a client without a rule has no rights.
+  kPrefixBackups = 11,     // A backup may read its partitions from a snapshot of ranges.
 };
 
 constexpr bool Includes(uint32_t level, Feature feature) {

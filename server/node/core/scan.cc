@@ -110,9 +110,10 @@ bool ResumePartsAt(Scan& scan, std::string_view token) {
   return token == EncodePartsToken(scan, *snapshot.index, *snapshot.parts);
 }
 
-// The partition that the token of a cut claims to be of; nullopt if the token is empty.
+// The partition that the token of a cut claims to be of. Returns nullopt if the token is empty, or
+// is that of a snapshot of ranges, which serves for all partitions.
 std::optional<PartitionId> PartitionOfCutToken(std::string_view token) {
-  if (token.empty()) return std::nullopt;
+  if (token.empty() || DecodeSnapshotToken(token)) return std::nullopt;
   return PartitionId{ByteReader(token.substr(sizeof(kCutTokenFormat))).U32().value_or(0)};
 }
 
@@ -133,10 +134,20 @@ bool ReadCutToken(std::string_view token, PartitionId partition, ScanSnapshot& s
   return snapshot.cut != 0 && token == CutToken(partition, snapshot);
 }
 
+// A client that may not take a cut gives the token of a snapshot of ranges in its place.
+std::optional<Refusal> UseCut(Scan& scan, std::string_view token) {
+  if (!PartitionOfCutToken(token)) return UseSnapshot(scan, token);
+  if (ReadCutToken(token, *scan.partition, *scan.query.snapshot)) return std::nullopt;
+  return WrongCutToken(*scan.partition);
+}
+
 // The feature that `query` needs, and what a client calls such scans. Earlier releases would ignore
 // a snapshot or a direction, and return wrong pages.
 std::pair<Feature, std::string_view> FeatureOfScan(const Scan& scan) {
   const ScanQuery& query = scan.query;
+  if (query.of_snapshot != 0 && query.snapshot) {
+    return {Feature::kPrefixBackups, "backups from a snapshot"};
+  }
   if (query.of_snapshot != 0) return {Feature::kRanges, "snapshots"};
   if (scan.wants_stamp) return {Feature::kRanges, "ranges in transactions"};
   if (query.direction == Direction::kReverse) return {Feature::kReverseScan, "reverse scans"};
@@ -188,9 +199,7 @@ std::variant<Scan, Refusal> MakeScan(const ScanRequest& request) {
     scan.query.max_bytes = kDefaultScanBytes;
   }
   scan.fingerprint = FingerprintOf(scan);
-  if (!request.cut.empty() && !ReadCutToken(request.cut, *scan.partition, *scan.query.snapshot)) {
-    return WrongCutToken(*scan.partition);
-  }
+  if (auto refusal = UseCut(scan, request.cut)) return *std::move(refusal);
   if (request.after.empty() || ResumeAt(scan, request.after)) return scan;
   return BadRequest("after",
                     "the token is of another scan, or damaged; repeat the prefix, start, end, "
@@ -278,7 +287,8 @@ std::optional<Refusal> RefuseScan(const ScanPart& part, const topology::Topology
   const bool can_be_cut = !needs_one || part.partitions.size() == 1;
   const bool can_be_read =
       !query.range.empty() &&
-      (!query.snapshot || (query.direction == Direction::kForward && query.of_snapshot == 0));
+      (!query.snapshot || (query.direction == Direction::kForward &&
+                           (query.of_snapshot == 0 || query.snapshot->cut == 0)));
   if (has_partitions && is_bounded && can_be_cut && can_be_read) return std::nullopt;
   return BadRequest("scan", "a node asked for a malformed part of a scan; not read");
 }

@@ -101,7 +101,10 @@ void ScanGatherer::Start(ScanOrder order) {
   if (!order.scan.partition) order.scan.partition = only;
   // The snapshot of a tag has no other partition.
   const bool is_elsewhere = query.of_snapshot != 0 && only && only != order.scan.partition;
-  if (query.range.empty() || is_elsewhere) {
+  if (is_elsewhere && query.snapshot) {
+    // This partition never has a key of the range, but a backup needs its log index.
+    order.scan.query.of_snapshot = 0;
+  } else if (query.range.empty() || is_elsewhere) {
     ScanPage page;
     if (!query.snapshot) PrepareForClient(order.scan, *context_.topology, page);
     return router_.Finish(order.ticket, std::move(page));

@@ -5,7 +5,7 @@
 // the key must be absent. A failed condition is a normal response, not an error: nothing is
 // written, and `actual_version` is the version found. A key's versions do not repeat, unless the
 // cluster is started from old copies of its data directories, or is restored from a backup into a
-// new cluster without cluster.first_index.
+// cluster whose versions are lower.
 //
 // Errors. A failed call carries google.rpc.ErrorInfo with domain "kvd" and a reason from
 // errors.md. Every reason but OUTCOME_UNKNOWN guarantees that this call applied nothing; an
@@ -2677,6 +2677,7 @@ type ReadPartitionRequest struct {
 	MaxBytes uint32 `protobuf:"varint,5,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
 	// The partition's token of a cut, in every page. The snapshot is then that of the cut, and any
 	// replica serves it. After NOT_FOUND, take a new cut and read all partitions again.
+	// From feature level 11 on, it may instead be the token of a Snapshot that covers `prefix`.
 	Cut []byte `protobuf:"bytes,6,opt,name=cut,proto3" json:"cut,omitempty"`
 	// See "Parts" above. A page with such a key is never the last, so that the snapshot stays open.
 	AcceptsParts  bool `protobuf:"varint,7,opt,name=accepts_parts,json=acceptsParts,proto3" json:"accepts_parts,omitempty"`
