@@ -5,8 +5,8 @@
 // Each stream takes its partitions through steps 1 to 3:
 // 1. Check the base: the partition's copy in the checkpoint, or else in the latest backup.
 // 2. Read a snapshot. The owner sends only a hash of each value that is older than the base. If a
-//    hash differs, the partition is read again without a base. After a lost cut, or at the first
-//    sign of transactions, the backup takes a cut and begins again, on what it has stored.
+//    hash differs, the partition is read again without a base. After a lost cut, the backup takes a
+//    new one and begins again, on what it has stored.
 // 3. Write the pieces, and a checkpoint at most once a second.
 // 4. Write the manifest, and remove it again if one of its pieces is gone.
 //

@@ -53,7 +53,7 @@ struct PartitionRecord {
   friend bool operator==(const PartitionRecord&, const PartitionRecord&) = default;
 };
 
-// Says that the cluster held an access policy. All is empty if the backup could not read it.
+// Says that the cluster had an access policy. All is empty if the backup could not read it.
 struct AccessRecord {
   std::string policy{};  // As config::PrintPolicy() prints it.
   std::string uri_prefix{};

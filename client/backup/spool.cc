@@ -1,5 +1,7 @@
 #include "client/backup/spool.h"
 
+#include <utility>
+
 namespace kvd::backup {
 
 Status Spool::Append(std::string_view bytes) {
@@ -12,12 +14,15 @@ Status Spool::Append(std::string_view bytes) {
                   "TMPDIR must hold one partition or collection");
 }
 
+StatusOr<std::string> Spool::ReadSome() {
+  if (!memory_.empty() || !rest_.is_open()) return std::exchange(memory_, {});
+  if (!std::exchange(is_rewound_, true)) KVD_RETURN_IF_ERROR(rest_.Rewind());
+  return rest_.ReadSome();
+}
+
 Status Spool::Drain(const ByteSink& sink) {
-  KVD_RETURN_IF_ERROR(sink(memory_));
-  if (!rest_.is_open()) return OkStatus();
-  KVD_RETURN_IF_ERROR(rest_.Rewind());
   while (true) {
-    KVD_ASSIGN_OR_RETURN(const std::string chunk, rest_.ReadSome());
+    KVD_ASSIGN_OR_RETURN(const std::string chunk, ReadSome());
     if (chunk.empty()) return OkStatus();
     KVD_RETURN_IF_ERROR(sink(chunk));
   }

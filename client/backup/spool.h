@@ -22,6 +22,9 @@ class Spool {
 
   [[nodiscard]] Status Append(std::string_view bytes);
 
+  // Takes out the next bytes; empty at the end. Nothing can be appended afterwards.
+  [[nodiscard]] StatusOr<std::string> ReadSome();
+
   // Passes all buffered bytes to `sink`. Nothing can be appended afterwards.
   [[nodiscard]] Status Drain(const ByteSink& sink);
 
@@ -29,6 +32,7 @@ class Spool {
   const size_t max_memory_;
   std::string memory_;
   files::File rest_;
+  bool is_rewound_ = false;
 };
 
 }  // namespace kvd::backup

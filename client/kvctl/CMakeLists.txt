@@ -49,6 +49,7 @@ kvd_module(client/kvctl
           backup/backup_source.cc backup/commands_backup.cc backup/commands_restore.cc
           backup/render_backup.cc backup/restore_comparer.cc backup/restore_impact.cc
           backup/restore_difference.cc backup/restore_request.cc backup/restore_source.cc
+          backup/restore_target.cc
           undo/commands_undo.cc undo/copy_ending.cc undo/record_choice.cc undo/render_undo.cc
           undo/reversal.cc undo/undo_plan.cc
           watch/commands_watch.cc watch/event_command.cc watch/outage_notes.cc

@@ -19,6 +19,7 @@ from harness.fixtures import main, meanwhile, run, with_any_lua
 from workload import own_state_folder
 
 SEEDS = range(14)
+FROM_OTHER = ("--from-cluster", "demo", "--allow-lower-versions")
 DATABASES = (0, 3)
 NAMES = [b"%s%d" % (group, each) for group in (b"app:", b"kv:", b"z\xff\n") for each in range(12)]
 FAR_AHEAD_MS = 4_000_000_000_000
@@ -124,13 +125,13 @@ class AnyCommand(TwoClusters):
         """Its words, the cluster to ask, and its input."""
         copy = ("replicate", "--to", self.prod.endpoints(), "--once", "--confirm", "demo",
                 "--state", self.place / f"state-{seed}")
-        restore = ("restore", self.backups, "--confirm", "demo")
+        restore = ("restore", self.backups, "--confirm", "demo", *FROM_OTHER)
         kind = seed % 7
         if kind == 0:
             piped = self.kvctl("backup", "create", "-", "--no-cut", "--rate", 0, at=self.other)
             (self.place / "piped").write_bytes(piped.stdout)
         return (
-            (("restore", "-", "--overwrite", "--yes"), self.prod),
+            (("restore", "-", "--overwrite", "--yes", *FROM_OTHER), self.prod),
             ((*restore, "--exact"), self.prod),
             ((*restore, "--exact", "--db", 3), self.prod),
             ((*restore, "--overwrite", "--prefix", "app:"), self.prod),
@@ -213,7 +214,7 @@ class BadDay(TwoClusters):
                       *(("set", key, self.chance.randbytes(200)) for key in self.KEYS))
         self.kvctl("backup", "create", self.backups, "--no-cut", "--rate", 0, at=self.other)
         self.before = self.contents()
-        self.restore = ("restore", self.backups, "--overwrite", "--yes")
+        self.restore = ("restore", self.backups, "--overwrite", "--yes", *FROM_OTHER)
 
     def test_a_restore_stops_where_its_folder_is_full_and_all_of_it_is_taken_back(self):
         said = self.kvctl(*self.restore, exit_code=10, **files_up_to(250_000)).stderr

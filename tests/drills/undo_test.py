@@ -9,6 +9,7 @@ from harness.fixtures import ClusterCase, main, with_any_lua
 from harness.manual import procedures
 from workload import WAITING, Workload, follow, own_state_folder, take_back
 
+UNSAFE = 10
 PAGE = procedures("deploy/manual/backup.md", "deploy/manual/undo.md")
 (UNDO,) = PAGE["Go back in time"]
 BESIDE = PAGE["Keep the later writes"][1].replace("billing/", "app:jobs:")
@@ -31,10 +32,10 @@ class Undo(ClusterCase):
         self.client = self.connect()
         self.assertEqual(self.client("flushall"), "OK")
 
-    def follow(self, recipe, before):
+    def follow(self, recipe, before, exit_code=0):
         examples = {FREQUENT_DIR: self.backups, "2030-01-31T14:05:00Z": before,
                     "--confirm prod": "--confirm demo"}
-        return follow(recipe, examples, KVCTL_ENDPOINTS=self.cluster.endpoints())
+        return follow(recipe, examples, exit_code, KVCTL_ENDPOINTS=self.cluster.endpoints())
 
     def test_a_flush_is_undone_in_three_commands(self):
         workload = Workload()
@@ -72,7 +73,7 @@ class Undo(ClusterCase):
             workload.await_progress()
         return workload
 
-    def test_the_folder_of_another_cluster_is_named_and_its_restore_is_taken_back(self):
+    def test_the_folder_of_another_cluster_is_refused_and_a_forced_restore_is_taken_back(self):
         (self.folder / "staging").mkdir()
         staging = RespCluster(self.folder / "staging", ("n1",), settings=with_any_lua(""))
         self.addCleanup(staging.end)
@@ -82,8 +83,12 @@ class Undo(ClusterCase):
         follow(f"kvctl backup create {self.backups} -e {staging.endpoints()}", {})
         workload = self.write_for_a_while()
 
-        said = self.follow(UNDO, next_second())
-        self.assertEqual(said.count("warning: the backup is of another cluster"), 2, said)
+        before = next_second()
+        said = self.follow(UNDO, before, UNSAFE)
+        self.assertEqual(said.count("the backup is of another cluster"), 2, said)
+        workload.check(self.cluster.resp("n1"))
+        overrides = " ".join(set(re.findall(r"all the same, add (.*)", said)))
+        said = self.follow(UNDO.replace("--exact", f"--exact {overrides}"), before)
         self.assertEqual(self.client("lrange", WAITING, 0, -1), [b"a job of staging"])
         take_back(said, KVCTL_ENDPOINTS=self.cluster.endpoints())
         workload.check(self.cluster.resp("n1"))
@@ -98,9 +103,9 @@ class Undo(ClusterCase):
         its_end = next_second()
         self.kvctl("backup", "create", self.backups, "--frequent", "--no-cut")
 
-        said = self.follow(UNDO, its_end)
+        said = self.follow(UNDO, its_end, UNSAFE)
         self.assertIn("chose 000002-", said)
-        advice = re.search(r"warning: .*(--backup \S*\w)", said)
+        advice = re.search(r"to take that one, replace --before by (--backup \S*\w)", said)
         self.assertTrue(advice, said)
         self.follow(UNDO.replace("--before 2030-01-31T14:05:00Z", advice[1]), "")
         workload.check(self.cluster.resp("n1"))

@@ -141,11 +141,20 @@ TEST_F(BackupTest, AKeyKeepsItsEndAndIsLeftOutAfterIt) {
   EXPECT_EQ(reader.Get("long")->expires.value().at, writer.Get("long")->expires.value().at);
 }
 
-TEST_F(BackupTest, NoOldVersionReturnsInAClusterFoundedWithTheFirstIndexOfThePlan) {
-  const Version backed_up = source_.ClientOf(1).Put("key", "backed up")->version;
+TEST_F(BackupTest, NoOldVersionReturnsInANewCluster) {
+  ASSERT_TRUE(source_.ClientOf(1).Put("key", "backed up").ok());
   BackUp();
   const Version lost = source_.ClientOf(1).Put("key", "lost")->version;
-  EXPECT_THAT(Cluster(OneNode()).Kvctl({"restore", backups_}).err, HasSubstr("first_index"));
+  const Cluster target(OneNode());
+  EXPECT_EQ(KvctlJson(target, {"restore", backups_})["versions_may_repeat"], false);
+  EXPECT_GT(target.ClientOf(1).Get("key")->entry.value().version, lost);
+}
+
+TEST_F(BackupTest, AnOlderClusterIsRefusedAndOneWithTheFirstIndexOfThePlanIsNot) {
+  const Cluster newer(OneNode());
+  const Version backed_up = newer.ClientOf(1).Put("key", "backed up")->version;
+  KvctlJson(newer, {"backup", "create", backups_});
+  EXPECT_EQ(source_.Kvctl({"restore", backups_}).code, 10);
 
   Cluster target({.nodes = 1, .partitions = 16, .start = false});
   const uint64_t first_index = KvctlJson(target, {"restore", backups_, "--plan"}).at("first_index");
@@ -155,12 +164,8 @@ TEST_F(BackupTest, NoOldVersionReturnsInAClusterFoundedWithTheFirstIndexOfThePla
   target.StartAll();
   target.AwaitReady();
   EXPECT_EQ(KvctlJson(target, {"restore", backups_})["versions_may_repeat"], false);
-
-  const client::Client holder = target.ClientOf(1);
-  EXPECT_GT(holder.Get("key")->entry.value().version, first_index);
-  for (const Version old : {backed_up, lost}) {
-    EXPECT_FALSE(holder.Put("key", "stale", {.if_version = old})->written());
-  }
+  EXPECT_GT(first_index, backed_up);
+  EXPECT_GT(target.ClientOf(1).Get("key")->entry.value().version, first_index);
 }
 
 TEST_F(BackupTest, ADiskThatFillsHalfwayCostsNoEarlierBackup) {

@@ -201,34 +201,114 @@ class HeldByTheCluster(AccessCase):
 
 
 class InBackups(AccessCase):
-    def test_a_restored_cluster_keeps_a_revoked_client_out(self):
+    def setUp(self):
+        super().setUp()
         for name in ("former", "later", "reader"):
             issue(self.folder, "client", name)
+        for name in ("whole", "only-keys"):
+            shutil.rmtree(self.folder / name, ignore_errors=True)
+        self.found_anew()
         self.expect("access grant client/reader read --all-keys")
+        self.expect("access grant client/former read,write --all-keys")
         self.expect("access revoke client/former --unlisted")
         self.expect("put salary 100")
         self.expect("backup create whole")
-        self.expect("backup create only-keys", says="lacks the access policy", who="reader")
-        self.assertEqual(self.ask("restore whole").stderr, "")
 
+    def found_anew(self):
         self.cluster.wipe("n1")
         self.cluster.start_all()
-        self.expect("restore only-keys --plan", says="are not in effect here")
-        self.expect("restore whole --plan", says="add --access")
-        self.expect("access revoke client/later --unlisted")
-        self.expect("restore only-keys --access --yes", 2, "could not read it")
-        self.expect("restore whole --access --yes", 8, who="former")
-        self.expect("restore whole --access", 2, "revoke kvd://demo/client/former")
-        self.assertIn("client/former", self.expect("restore whole --access --dry-run"))
-        self.expect("get salary", 3, who="former")
-        self.expect("restore whole -q", says="add --access")
 
-        for _ in range(2):
-            self.expect("restore whole --access --yes")
-        for name in ("former", "later", "reader"):
+    def assert_protected(self):
+        for name in ("former", "reader"):
             self.expect("del salary", 8, who=name)
         self.assertEqual(self.expect("get salary", who="reader").strip(), "100")
-        self.assertNotIn("access", self.ask("restore whole").stderr)
+
+    def test_a_new_cluster_gets_the_policy_from_a_folder_or_a_pipe(self):
+        as_root = (KVCTL, "-e", self.cluster.endpoints(), "--cacert", "ca.pem", "--cert",
+                   "root.pem", "--key", "root.key")
+        piped = run(*as_root, "backup", "create", "-", cwd=self.folder).stdout
+        for place in ("whole", "-"):
+            self.found_anew()
+            for _ in range(2):
+                done = run(*as_root, "restore", place, cwd=self.folder, input=piped)
+                self.assertEqual(done.returncode, 0, done.stderr)
+                self.assert_protected()
+
+    def test_the_own_cluster_keeps_its_newer_policy(self):
+        self.expect("access unrevoke client/former")
+        before = self.shown()
+        self.assertEqual(self.ask("restore whole", who="former").stderr, "")
+        self.assertEqual(self.ask("restore whole").stderr, "")
+        self.assertEqual(self.shown(), before)
+
+    def test_a_cluster_with_rules_of_its_own_gets_the_revocations_and_more_only_on_request(self):
+        self.found_anew()
+        for name in ("former", "later"):
+            self.expect(f"access grant client/{name} read,write --all-keys")
+        self.expect("restore whole --yes", 10, "--without-access", who="later")
+        self.expect("restore whole --access --yes", 8, who="later")
+        self.assertIn("client/former", self.expect("restore whole --dry-run"))
+        self.expect("get salary", 3, who="former")
+
+        self.expect("restore whole", says="add --access")
+        self.expect("get salary", 8, who="former")
+        self.expect("get salary", who="later")
+        self.expect("access revoke client/later --unlisted")
+        self.expect("restore whole --access", 2, "add rule kvd://demo/client/reader")
+        self.expect("restore whole --access --yes")
+        self.assert_protected()
+        self.expect("get salary", 8, who="later")
+
+    def test_an_open_cluster_gets_no_keys_without_their_policy(self):
+        self.expect("backup create only-keys", says="lacks the access policy", who="reader")
+        self.found_anew()
+        self.expect("access grant client/* read,write --all-keys")
+        self.expect("restore only-keys --plan", says="--without-access")
+        self.expect("restore only-keys --access --yes", 2, "could not read it")
+        self.expect("restore only-keys --yes", 10, "--without-access")
+        self.expect("put other 1")
+        self.expect("restore whole --from-cluster demo", 10, "add --access")
+        self.expect("get salary", 3)
+        self.expect("restore only-keys --from-cluster demo --without-access")
+        self.expect("get salary", who="former")
+
+
+class BackupOfAPrefix(AccessCase):
+    NODES = ("n1", "n2", "n3")
+
+    def test_a_client_that_may_read_only_its_prefix_gets_one_state(self):
+        self.admit("shop")
+        client = self.secure("shop")
+        tasks = range(300)
+        client("mset", *(word for task in tasks for word in (f"shop/todo/{task}", "x" * 2000)))
+        client("rpush", "shop/large", *["y" * 1000] * 300)
+
+        def move(stop):
+            for source, target in itertools.cycle((("todo", "done"), ("done", "todo"))):
+                for task in tasks:
+                    if stop.is_set():
+                        return
+                    client("set", f"shop/{target}/{task}", "x" * 2000)
+                    client("del", f"shop/{source}/{task}")
+                    client("lset", "shop/large", task, target * 250)
+
+        with meanwhile(move):
+            for _ in range(2):
+                made = self.expect("backup create part --prefix shop/ --rate 1MiB -o json",
+                                   who="shop")
+                self.assertTrue(json.loads(made)["cut"])
+        self.expect("restore part --into old:")
+        restored = {key.rpartition("/")[2] for key in self.expect("keys old:").split()}
+        self.assertEqual(restored, {"large", *map(str, tasks)})
+
+    def test_the_prefix_may_be_a_tag(self):
+        issue(self.folder, "client", "tag")
+        self.expect("access grant client/tag read --prefix {a}")
+        self.expect("put {a}1 1")
+        for who in ("root", "tag"):
+            made = json.loads(self.expect("backup create tag --prefix {a} -o json", who=who))
+            self.assertEqual((made["keys"], made["cut"]), (1, True))
+        self.assertIn(made["name"], self.expect("restore tag"))
 
 
 class ExpiringCertificates(AccessCase):

@@ -36,7 +36,7 @@ def check_restored(kvctl: Path, source: Cluster, backup: Path, kvd: Path, folder
     try:
         target.start("n1", kvd)
         await_that(f"a node of the {folder.name} release awaits the restore", target.is_ready)
-        ask(kvctl, target.endpoints(), "restore", str(backup))
+        ask(kvctl, target.endpoints(), "restore", str(backup), "--allow-lower-versions")
         expected, found = (read_kept(kvctl, each.endpoints()) for each in (source, target))
         if not found or found != expected:
             sys.exit(f"after the restore: expected {expected}, found {found}")

@@ -45,6 +45,7 @@ COLLECTIONS: dict[Command, Command] = {
     ("zadd", "zset", 2, "a", 1, "b"): ("zrange", "zset", 0, -1, "withscores"),
     ("xadd", "stream", "*", "a", "b"): ("xrange", "stream", "-", "+")}
 GROW: Command = ("rpush", "list", *[b"v" * 1000] * 700)
+TO_OLD_CLUSTER = "--allow-lower-versions"  # Releases up to 0.13.0 begin their versions at 0.
 CREATE_GROUP: Command = ("xgroup", "create", "grouped", "g", 0, "mkstream")
 VALUE = b"v" * 3_000_000
 LARGE_VALUES: dict[Command, Command] = {
@@ -120,11 +121,12 @@ def check_watch(kvctl: Path, cluster: RespCluster) -> None:
             watch.terminate()
 
 
-def ways_to_copy(target: RespCluster, folder: Path) -> list[tuple[list[str], list[str]]]:
+def ways_to_copy(target: RespCluster, folder: Path,
+                 *restore_options: str) -> list[tuple[list[str], list[str]]]:
     """For each, the words of kvctl at the source, and any that follow at the target."""
     folder.mkdir()
     backup, export = str(folder / "backup"), str(folder / "export.jsonl")
-    return [(["backup", "create", backup], ["restore", backup]),
+    return [(["backup", "create", backup], ["restore", backup, *restore_options]),
             (["export", export], ["import", export]),
             (["replicate", "", "--confirm=demo", "--once", f"--to={target.endpoints()}",
               f"--state={folder}/copy.json"], [])]
@@ -146,7 +148,8 @@ def check_tools(kvctl: Path, cluster: RespCluster, target: RespCluster, folder: 
     say(cluster, "n1", ("del", "grouped"))
 
 
-def check_groups_stay_out(kvctl: Path, kvd: Path, cluster: RespCluster, folder: Path) -> None:
+def check_groups_stay_out(kvctl: Path, kvd: Path, cluster: RespCluster, folder: Path,
+                          *restore_options: str) -> None:
     """No copy brings a stream with groups, small or in pages, to a `kvd` at feature level 7."""
     folder.mkdir()
     target = RespCluster(folder, ("n1",))
@@ -157,7 +160,7 @@ def check_groups_stay_out(kvctl: Path, kvd: Path, cluster: RespCluster, folder: 
         for size in ("small", "large"):
             if size == "large":
                 deliver_to_group(cluster)
-            for at_source, at_target in ways_to_copy(target, folder / size):
+            for at_source, at_target in ways_to_copy(target, folder / size, *restore_options):
                 ran = run(kvctl, cluster.endpoints(), *at_source)
                 if at_target:
                     ran = run(kvctl, target.endpoints(), *at_target)
@@ -185,7 +188,7 @@ def check_large_values(old: Path, new: Path, folder: Path) -> None:
         await_that("large values are taken", lambda: not any(
             isinstance(reply, Error) for reply in say(cluster, "n1", *LARGE_VALUES)))
         target.start_all(old / "kvd")
-        for at_source, at_target in ways_to_copy(target, folder / "refused"):
+        for at_source, at_target in ways_to_copy(target, folder / "refused", TO_OLD_CLUSTER):
             ran = run(new / "kvctl", cluster.endpoints(), *at_source)
             if at_target:
                 ran = run(new / "kvctl", target.endpoints(), *at_target)
@@ -291,7 +294,8 @@ def check_redis_port(old: Path, new: Path, folder: Path) -> None:
         check_names_work(old / "kvctl", cluster)
         print("the release copies a large list whole or stops, and this build copies it")
         if not gains_collections:
-            check_groups_stay_out(new / "kvctl", old / "kvd", cluster, folder / "old")
+            check_groups_stay_out(new / "kvctl", old / "kvd", cluster, folder / "old",
+                                  TO_OLD_CLUSTER)
             check_groups_stay_out(old / "kvctl", new / "kvd", cluster, folder / "held")
             print("no copy brings consumer groups below their feature level")
     finally:

@@ -14,7 +14,8 @@ EXIT_CODES = {"kvctl": "client/kvctl/cli/exit_code.h", "kvd": "server/daemon/pro
 
 # The reason of a Failure, with or without the name of the field, or of a warning.
 KVCTL_REASON = re.compile(
-    r'(?:\.reason =|ExitCode::k\w+,|Warn\(|surprise\(|surprises\.push_back\(\s*\{)\s*"([A-Z_]+)"')
+    r'(?:\.reason =|ExitCode::k\w+,|Warn\(|surprise\(|surprises\.push_back\(\s*\{|Surprise\{)'
+    r'\s*"([A-Z_]+)"')
 FAILURES = "client/kvctl/cli/failure.cc"
 
 # How a shell has the end by a signal; no code of ours names it.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "config/access_rules.h"
@@ -38,24 +39,52 @@ void KeepAdminRule(const std::string& caller, const client::NodeAccess& live,
   rules.insert(restored, config::AuthRule{caller, present->allow, ""});
 }
 
+std::string RenamedUri(const std::string& uri, const SavedPolicy& saved,
+                       const client::NodeAccess& live) {
+  if (!uri.starts_with(saved.uri_prefix)) return uri;
+  return live.uri_prefix + uri.substr(saved.uri_prefix.size());
+}
+
 }  // namespace
 
-config::AccessPolicy RestoredPolicy(const SavedPolicy& saved, const client::NodeAccess& live,
-                                    const std::string& caller) {
-  const auto renamed = [&](const std::string& uri) -> std::string {
-    if (!uri.starts_with(saved.uri_prefix)) return uri;
-    return live.uri_prefix + uri.substr(saved.uri_prefix.size());
-  };
+bool HasOwnRules(const config::AccessPolicy& policy, std::string_view uri_prefix) {
+  return std::ranges::any_of(policy.rules, [&](const config::AuthRule& rule) {
+    return rule != config::DefaultAdminRule(uri_prefix) &&
+           rule != config::DefaultClientRule(uri_prefix);
+  });
+}
+
+bool IsOpenToClients(const config::AccessPolicy& policy, std::string_view uri_prefix,
+                     const std::string& prefix) {
+  const config::AuthRule anybody{config::DefaultClientRule(uri_prefix).identity, {}, prefix};
+  const auto decisive = std::ranges::find_if(policy.rules, [&](const config::AuthRule& rule) {
+    return config::Covers(rule, anybody, uri_prefix);
+  });
+  return decisive != policy.rules.end() && !decisive->allow.empty();
+}
+
+config::AccessPolicy WithSavedRevocations(const SavedPolicy& saved,
+                                          const client::NodeAccess& live) {
   config::AccessPolicy policy = live.policy;
   std::set<std::string> revoked(policy.revoked.begin(), policy.revoked.end());
   for (const std::string& name : saved.policy.revoked) {
-    if (revoked.insert(renamed(name)).second) policy.revoked.push_back(renamed(name));
+    const std::string renamed = RenamedUri(name, saved, live);
+    if (revoked.insert(renamed).second) policy.revoked.push_back(renamed);
   }
-  if (!saved.policy.is_adopted) return policy;
+  return policy;
+}
+
+config::AccessPolicy RestoredPolicy(const SavedPolicy& saved, const client::NodeAccess& live,
+                                    const std::string& caller) {
+  config::AccessPolicy policy = WithSavedRevocations(saved, live);
+  std::vector<config::AuthRule> rules = saved.policy.rules;
+  for (config::AuthRule& rule : rules) rule.identity = RenamedUri(rule.identity, saved, live);
+  const bool is_open_default = !HasOwnRules(saved.policy, saved.uri_prefix) &&
+                               IsOpenToClients(saved.policy, saved.uri_prefix, "");
+  if (!saved.policy.is_adopted && (is_open_default || rules == policy.rules)) return policy;
   policy.is_adopted = true;
   policy.users = RestoredUsers(saved.policy.users, live.policy.users);
-  policy.rules = saved.policy.rules;
-  for (config::AuthRule& rule : policy.rules) rule.identity = renamed(rule.identity);
+  policy.rules = std::move(rules);
   if (!caller.empty()) KeepAdminRule(caller, live, policy.rules);
   return policy;
 }

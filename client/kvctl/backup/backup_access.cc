@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <string_view>
 #include <system_error>
 #include <utility>
 
@@ -65,31 +66,62 @@ Result<SavedPolicy> SavedPolicyOf(const backup::Manifest& manifest) {
   return SavedPolicy{*std::move(parsed.policy), manifest.access->uri_prefix};
 }
 
-std::optional<std::string> WhyAccessIsNotRestored(Session& session,
-                                                  const backup::Manifest& manifest,
-                                                  const client::ClusterStatus& target) {
-  const uint32_t revision = LatestAccessRevision(target);
-  const bool is_same_cluster = target.cluster_id == manifest.series.cluster_id;
-  if (!manifest.access) {
-    if (is_same_cluster || revision != kAccessRevisionAtFounding) return std::nullopt;
-    return "neither the backup nor this cluster holds an access policy, so only the cluster file "
-           "protects the keys; if the old cluster had rules or revocations, see kvctl access show";
+AccessRestore ChangeOfPolicy(const client::NodeAccess& live, config::AccessPolicy policy) {
+  AccessRestore restore{.policy = std::move(policy), .if_revision = live.revision};
+  for (const std::string& change : config::DescribeChanges(live.policy, restore.policy)) {
+    restore.changes.push_back(Visible(change));
   }
-  const std::string lost =
-      "the access rules and revocations of the backup's cluster are not in effect here";
-  if (revision == 0) return lost + "; they need tls.mode: mutual";
-  const bool was_changed = revision > kAccessRevisionAtFounding;
-  if (was_changed && is_same_cluster) return std::nullopt;
-  if (manifest.access->policy.empty()) {
-    return fmt::format("{}{}; the backup lacks them, so see kvctl help access", lost,
-                       was_changed ? ", unless you have set them again" : "");
+  return restore;
+}
+
+Surprise AccessWarning(std::string message) {
+  return Surprise{"ACCESS_NOT_RESTORED", std::move(message)};
+}
+
+AccessRestore AccessDoubt(std::string_view why) {
+  Surprise doubt = AccessWarning(fmt::format(
+      "the keys would be less protected than in the backup's cluster, because {}", why));
+  doubt.how_to_override = "add --without-access";
+  return {.surprise = std::move(doubt)};
+}
+
+// An older backup, or one by a client that is no admin, does not tell of rules in a cluster file.
+AccessRestore PlanWithoutRecord(Session& session, const AccessTarget& target) {
+  if (LatestAccessRevision(target.status) != kAccessRevisionAtFounding) return {};
+  const auto live = FetchAccess(session);
+  if (!live.ok() || !IsOpenToClients(live->policy, live->uri_prefix, target.prefix)) return {};
+  return {.surprise = AccessWarning(
+              "the backup has no access policy, and this cluster admits every client; if the old "
+              "cluster had rules or revocations, see kvctl help access")};
+}
+
+AccessRestore PlanWithUnreadPolicy(const client::NodeAccess& live, const AccessTarget& target) {
+  if (IsOpenToClients(live.policy, live.uri_prefix, target.prefix)) {
+    return AccessDoubt(
+        "the backup lacks that cluster's access policy, and this cluster admits every client; set "
+        "the rules first, see kvctl help access");
   }
-  if (was_changed) {
-    const auto restore = PlanAccessRestore(session, manifest);
-    if (!restore.ok()) return lost + ", unless an admin has restored them with --access";
-    if (restore->changes.empty()) return std::nullopt;
+  return {.surprise = AccessWarning(
+              "the backup lacks its cluster's access policy, so the rules of this cluster apply; "
+              "repeat the old cluster's revocations with kvctl access revoke")};
+}
+
+AccessRestore PlanWithPolicy(const SavedPolicy& saved, const client::NodeAccess& live,
+                             const std::string& caller, const AccessTarget& target) {
+  config::AccessPolicy whole = RestoredPolicy(saved, live, caller);
+  const bool has_own_rules = HasOwnRules(live.policy, live.uri_prefix);
+  if (!has_own_rules && !target.has_keys) return ChangeOfPolicy(live, std::move(whole));
+  AccessRestore restore = ChangeOfPolicy(live, WithSavedRevocations(saved, live));
+  if (whole.rules == live.policy.rules) return restore;
+  if (!has_own_rules && IsOpenToClients(live.policy, live.uri_prefix, target.prefix)) {
+    return AccessDoubt(
+        "this cluster admits every client, and has keys that its clients may need; to give it the "
+        "backup's rules, add --access");
   }
-  return lost + "; to restore them, add --access";
+  restore.surprise = AccessWarning(
+      "this cluster keeps its own access rules, which differ from the backup's; to replace them, "
+      "add --access");
+  return restore;
 }
 
 }  // namespace
@@ -97,14 +129,17 @@ std::optional<std::string> WhyAccessIsNotRestored(Session& session,
 std::optional<backup::AccessRecord> AccessForBackup(Session& session,
                                                     const client::ClusterStatus& cluster) {
   const uint32_t revision = LatestAccessRevision(cluster);
-  if (revision <= kAccessRevisionAtFounding) return std::nullopt;
+  if (revision == 0) return std::nullopt;
   const auto live = FetchAccess(session);
   if (live.ok() && live->revision >= revision) {
-    if (!IsHeldByCluster(live->policy)) return std::nullopt;
+    if (!IsHeldByCluster(live->policy) && !HasOwnRules(live->policy, live->uri_prefix)) {
+      return std::nullopt;
+    }
     return backup::AccessRecord{.policy = config::PrintPolicy(live->policy),
                                 .uri_prefix = live->uri_prefix,
                                 .is_adopted = live->policy.is_adopted};
   }
+  if (revision == kAccessRevisionAtFounding) return std::nullopt;
   if (!live.ok() && HasReason(live.status(), Reason::kPermissionDenied)) {
     session.Note(
         "the backup lacks the access policy, which only an admin may read; save that with kvctl "
@@ -117,27 +152,35 @@ std::optional<backup::AccessRecord> AccessForBackup(Session& session,
   return backup::AccessRecord{};
 }
 
-void WarnIfAccessIsNotRestored(Session& session, const backup::Manifest& manifest,
-                               const client::ClusterStatus& target) {
-  const auto why = WhyAccessIsNotRestored(session, manifest, target);
-  if (why) session.Warn("ACCESS_NOT_RESTORED", *why);
+Result<AccessRestore> PlanAccessRestore(Session& session, const backup::Manifest& manifest,
+                                        const AccessTarget& target) {
+  const bool is_own_cluster = target.status.cluster_id == manifest.series.cluster_id;
+  if (!manifest.access)
+    return is_own_cluster ? AccessRestore() : PlanWithoutRecord(session, target);
+  const uint32_t revision = LatestAccessRevision(target.status);
+  if (revision == 0) {
+    return AccessDoubt("its access policy has no effect here without tls.mode: mutual");
+  }
+  if (is_own_cluster && revision > kAccessRevisionAtFounding) return AccessRestore();
+  std::optional<SavedPolicy> saved;
+  if (!manifest.access->policy.empty()) {
+    KVD_ASSIGN_OR_RETURN(saved, SavedPolicyOf(manifest));
+    // If the backup's own cluster has lost a policy that it held, it has gone back in time.
+    if (is_own_cluster && !IsHeldByCluster(saved->policy)) return AccessRestore();
+  }
+  const auto live = FetchAccess(session);
+  if (!live.ok() && HasReason(live.status(), Reason::kPermissionDenied)) {
+    return AccessDoubt("only an admin can restore or check the access policy; run it as an admin");
+  }
+  if (!live.ok()) return live.status();
+  if (!saved) return PlanWithUnreadPolicy(*live, target);
+  return PlanWithPolicy(*saved, *live, UriOfCaller(session, live->uri_prefix), target);
 }
 
-Result<AccessRestore> PlanAccessRestore(Session& session, const backup::Manifest& manifest) {
+Result<AccessRestore> PlanAccessReplacement(Session& session, const backup::Manifest& manifest) {
   KVD_ASSIGN_OR_RETURN(const SavedPolicy saved, SavedPolicyOf(manifest));
   KVD_ASSIGN_OR_RETURN(const client::NodeAccess live, FetchAccess(session));
-  AccessRestore restore{
-      .policy = RestoredPolicy(saved, live, UriOfCaller(session, live.uri_prefix)),
-      .if_revision = live.revision};
-  for (const std::string& change : config::DescribeChanges(live.policy, restore.policy)) {
-    restore.changes.push_back(Visible(change));
-  }
-  if (!saved.policy.is_adopted && saved.policy.rules != live.policy.rules) {
-    session.Warn("ACCESS_NOT_RESTORED",
-                 "the backup's cluster had other access rules in its cluster file, and --access "
-                 "restores only its revocations; see kvctl access show");
-  }
-  return restore;
+  return ChangeOfPolicy(live, RestoredPolicy(saved, live, UriOfCaller(session, live.uri_prefix)));
 }
 
 Result<> RestoreAccess(Session& session, const AccessRestore& restore) {
@@ -147,8 +190,12 @@ Result<> RestoreAccess(Session& session, const AccessRestore& restore) {
   Session limited(std::move(settings), session.console());
   KVD_RETURN_IF_ERROR(limited.Connect());
   const LastWords words(InterruptedText(session, "access may have changed; run it again"));
-  KVD_ASSIGN_OR_RETURN(const uint32_t revision,
-                       CommitPolicy(limited, restore.policy, restore.if_revision));
+  const auto committed = CommitPolicy(limited, restore.policy, restore.if_revision);
+  if (!committed.ok()) {
+    return WithSuffix(committed.status(),
+                      ". No key was written; --without-access restores only the keys");
+  }
+  const uint32_t revision = *committed;
   if (const Result<> enforced = AwaitEnforced(limited, revision); !enforced.ok()) {
     return WithSuffix(enforced.status(), ". For the keys, run it again without --access");
   }

@@ -10,28 +10,43 @@
 
 #include "client/answers.h"
 #include "client/backup/format.h"
+#include "client/kvctl/bulk/impact.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
 #include "config/access.h"
 
 namespace kvd::kvctl {
 
-// Returns nullopt if the cluster holds no policy. One that cannot be read does not stop a backup.
+// Returns nullopt if the cluster has no policy beyond the default rules. One that cannot be read
+// does not stop a backup.
 [[nodiscard]] std::optional<backup::AccessRecord> AccessForBackup(
     Session& session, const client::ClusterStatus& cluster);
-
-// Warns if `target` may let clients at the keys that the backup's cluster kept out.
-void WarnIfAccessIsNotRestored(Session& session, const backup::Manifest& manifest,
-                               const client::ClusterStatus& target);
 
 struct AccessRestore {
   config::AccessPolicy policy{};
   uint32_t if_revision = 0;
   std::vector<std::string> changes{};
+
+  // Set if the target may admit clients that the backup's cluster kept out. It is a doubt, unless
+  // the target's own rules decide about those clients.
+  std::optional<Surprise> surprise{};
 };
 
-// Changes nothing. Fails unless the backup holds a policy, and the caller is an admin.
-Result<AccessRestore> PlanAccessRestore(Session& session, const backup::Manifest& manifest);
+struct AccessTarget {
+  const client::ClusterStatus& status;
+  std::string prefix{};  // Of the keys that the restore writes.
+  bool has_keys = false;
+};
+
+// Plans what a restore without options does about the policy, and changes nothing. A target without
+// keys and without rules of its own gets the whole policy. Any other gets only the revocations,
+// except for the backup's own cluster, whose policy is newer than the backup's.
+Result<AccessRestore> PlanAccessRestore(Session& session, const backup::Manifest& manifest,
+                                        const AccessTarget& target);
+
+// Plans --access, which replaces the rules of any target, and changes nothing. Fails unless the
+// backup holds a policy, and the caller is an admin.
+Result<AccessRestore> PlanAccessReplacement(Session& session, const backup::Manifest& manifest);
 
 // Succeeds once all nodes enforce the policy.
 Result<> RestoreAccess(Session& session, const AccessRestore& restore);

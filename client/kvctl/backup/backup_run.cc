@@ -3,36 +3,47 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "client/partition_reader.h"
 #include "common/bytes.h"
+#include "common/features.h"
 
 namespace kvd::kvctl {
 
 // The lock is held during the call, because no stream can read before it has the cut.
 client::Result<BackupRun::SharedCut> BackupRun::AcquireCut(Duration timeout) {
   const absl::MutexLock lock(&mu_);
-  if (cut_ != nullptr || policy_ < Cut::kIfAllowed) return cut_;
-  timeout = std::min(session_.TimeLeft().value_or(timeout), timeout);
-  auto taken = client::PartitionReader::TakeStampedCut(session_.cluster(), {timeout});
+  if (cut_ != nullptr || !options_.is_one_state) return cut_;
+  auto taken = TakeCut(std::min(session_.TimeLeft().value_or(timeout), timeout));
   done_ = {};
-  if (taken.ok() && taken->tokens.size() != head_.partition_count) {
+  if (taken.ok()) cut_ = *taken;
+  return taken;
+}
+
+// A cut is preferred, because it survives a failover and lasts for a day. But it needs the right to
+// read all keys, so a client that may read only the backup's prefix takes a snapshot of that.
+client::Result<BackupRun::SharedCut> BackupRun::TakeCut(Duration timeout) const {
+  const client::Client& cluster = session_.cluster();
+  auto cut = client::PartitionReader::TakeStampedCut(cluster, {timeout});
+  if (cut.ok() && cut->tokens.size() != head_.partition_count) {
     return client::Error{.message = "the cut is of a cluster with other partitions"};
   }
-  if (taken.ok()) {
-    cut_ = std::make_shared<BackupCut>(session_.cluster(), *std::move(taken));
-    return cut_;
+  if (cut.ok()) return std::make_shared<const BackupCut>(cluster, *std::move(cut));
+  const std::string& prefix = head_.series.prefix;
+  if (prefix.empty() || cut.error().reason != Reason::kPermissionDenied) return cut.error();
+  if (!Includes(options_.feature_level, Feature::kPrefixBackups)) {
+    return client::Error{
+        .kind = client::ErrorKind::kRefused,
+        .reason = Reason::kNodeTooOld,
+        .message =
+            "below feature level 11, a backup of one state needs the right to read all "
+            "keys; finish the upgrade, or grant that right"};
   }
-  if (policy_ == Cut::kAlways || taken.error().reason != Reason::kPermissionDenied) {
-    return taken.error();
-  }
-  policy_ = Cut::kNever;
-  progress_.Erase();
-  session_.Warn("PERMISSION_DENIED",
-                "the backup may have parts of transactions, because a backup of one moment needs "
-                "the right to read all keys; grant that, or add --no-cut");
-  return cut_;
+  auto snapshot = cluster.Snapshot({{.prefix = prefix}}, {timeout});
+  if (!snapshot.ok()) return snapshot.error();
+  return std::make_shared<const BackupCut>(cluster, *std::move(snapshot), prefix);
 }
 
 uint32_t BackupRun::OnCutLost(const SharedCut& cut, std::string_view note) {
@@ -43,21 +54,14 @@ uint32_t BackupRun::OnCutLost(const SharedCut& cut, std::string_view note) {
   return ++lost_cuts_;
 }
 
-bool BackupRun::OnTransactions() {
-  const absl::MutexLock lock(&mu_);
-  if (policy_ != Cut::kIfNeeded) return false;
-  policy_ = Cut::kIfAllowed;
-  return true;
-}
-
 BackupRun::Time BackupRun::Count(const Amount& read, Time asked_at) {
   const absl::MutexLock lock(&mu_);
   done_.partitions += read.partitions;
   done_.keys += read.keys;
   done_.bytes += read.bytes;
-  if (rate_ == 0) return asked_at;
+  if (rate() == 0) return asked_at;
   // Do not catch up after a delay, because that would send a burst of requests.
-  next_page_at_ = std::max(next_page_at_, asked_at) + Duration(read.cost * std::nano::den / rate_);
+  next_page_at_ = std::max(next_page_at_, asked_at) + Duration(read.cost * std::nano::den / rate());
   return next_page_at_;
 }
 
@@ -70,7 +74,7 @@ void BackupRun::OnHeldBack(Duration delay) {
   NoteLocked(
       fmt::format("--rate holds the backup back to {} per second, to spare the nodes; "
                   "--rate 0 is as fast as they are",
-                  FormatBytes(rate_)));
+                  FormatBytes(rate())));
 }
 
 void BackupRun::ShowProgress() {
@@ -88,9 +92,9 @@ void BackupRun::NoteLocked(std::string_view text) {
   session_.Note(text);
 }
 
-Status BackupRun::GiveUp(const client::Error& error) {
+Status BackupRun::GiveUp(Failure failure) {
   const absl::MutexLock lock(&mu_);
-  if (!failure_) failure_ = BulkFailure(session_, error);
+  if (!failure_) failure_ = std::move(failure);
   return MakeStatus(StatusCode::kUnknown, failure_->message);
 }
 

@@ -1,5 +1,5 @@
-// What the streams of one backup share: the cut, the rate, and the progress line. It takes a cut if
-// the backup is to be of one moment, and a new one if that is lost.
+// What the streams of one backup share: the cut, the rate, and the progress line. It takes a new
+// cut if one is lost.
 //
 // Threading: thread-safe by one lock. While streams run, all printing goes through this class.
 #pragma once
@@ -23,9 +23,11 @@ class BackupRun {
   using Time = std::chrono::steady_clock::time_point;
   using SharedCut = std::shared_ptr<const BackupCut>;
 
-  // When to take a cut. kIfNeeded: once a partition reports transactions. kIfAllowed: at once, but
-  // the backup goes on without one if the client lacks the right.
-  enum class Cut : uint8_t { kNever, kIfNeeded, kIfAllowed, kAlways };
+  struct Options {
+    uint64_t rate = 0;           // In bytes per second; 0: no limit.
+    bool is_one_state = true;    // If false, each partition is read at its own moment.
+    uint32_t feature_level = 0;  // The cluster's.
+  };
 
   struct Amount {
     uint32_t partitions = 0;
@@ -34,22 +36,15 @@ class BackupRun {
     uint64_t cost = 0;  // What counts for the rate.
   };
 
-  // `rate` is in bytes per second; 0: no limit. REQUIRES: the session is connected.
-  BackupRun(Session& session, const backup::Manifest& head, uint64_t rate, Cut cut)
-      : session_(session),
-        head_(head),
-        rate_(rate),
-        progress_(session, "backing up"),
-        policy_(cut) {}
+  // REQUIRES: the session is connected.
+  BackupRun(Session& session, const backup::Manifest& head, Options options)
+      : session_(session), head_(head), options_(options), progress_(session, "backing up") {}
 
   // Returns the cut to read, and takes it if necessary; nullptr if the backup goes without one.
   [[nodiscard]] client::Result<SharedCut> AcquireCut(Duration timeout);
 
   // Returns how many cuts the backup has lost. Reporting the same cut again changes nothing.
   uint32_t OnCutLost(const SharedCut& cut, std::string_view note);
-
-  // A partition has reported transactions. Returns whether the backup must start over with a cut.
-  [[nodiscard]] bool OnTransactions();
 
   // Counts a page that was requested at `asked_at`. Returns when its stream may request the next.
   [[nodiscard]] Time Count(const Amount& read, Time asked_at);
@@ -60,24 +55,24 @@ class BackupRun {
   void ShowProgress();
   void Note(std::string_view text);
 
-  // Returns a status for `error`. FailureOf() recovers the details of the first such status.
-  [[nodiscard]] Status GiveUp(const client::Error& error);
+  // Returns a status for `failure`. FailureOf() recovers the details of the first such status.
+  [[nodiscard]] Status GiveUp(Failure failure);
   [[nodiscard]] std::optional<Failure> FailureOf(const Status& status) const;
 
   [[nodiscard]] const Session& session() const { return session_; }
   [[nodiscard]] const backup::Manifest& head() const { return head_; }
-  [[nodiscard]] uint64_t rate() const { return rate_; }
+  [[nodiscard]] uint64_t rate() const { return options_.rate; }
 
  private:
+  [[nodiscard]] client::Result<SharedCut> TakeCut(Duration timeout) const;
   void NoteLocked(std::string_view text) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   Session& session_;
   const backup::Manifest& head_;
-  const uint64_t rate_;
+  const Options options_;
 
   mutable absl::Mutex mu_;
   BulkProgress progress_ ABSL_GUARDED_BY(mu_);
-  Cut policy_ ABSL_GUARDED_BY(mu_);
   SharedCut cut_ ABSL_GUARDED_BY(mu_);
   uint32_t lost_cuts_ ABSL_GUARDED_BY(mu_) = 0;
   Amount done_ ABSL_GUARDED_BY(mu_);

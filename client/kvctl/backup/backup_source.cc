@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <string_view>
 #include <thread>
 #include <utility>
 
 #include "client/kvctl/backup/backup_plan.h"
+#include "client/kvctl/backup/render_backup.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/parts.h"
 #include "config/units.h"
@@ -31,6 +33,9 @@ constexpr Duration kMaxSnapshotIdle = std::chrono::seconds(20);
 constexpr Duration kMaxOutage = std::chrono::minutes(5);
 constexpr uint32_t kMaxLostSnapshots = 50;
 constexpr uint32_t kMaxLostCuts = 10;
+
+constexpr std::string_view kNoCutAdvice =
+    ". To back up each partition at its own moment instead, add --no-cut";
 
 }  // namespace
 
@@ -106,23 +111,34 @@ Status BackupSource::CheckNotStopped() const {
 
 Status BackupSource::OnLost(const client::Error& error) {
   if (cut_ == nullptr) {
-    if (ShouldGiveUp(++lost_snapshots_ > kMaxLostSnapshots)) return run_.GiveUp(error);
+    if (ShouldGiveUp(++lost_snapshots_ > kMaxLostSnapshots)) {
+      return run_.GiveUp(BulkFailure(session_, error));
+    }
     return MakeStatus(StatusCode::kAborted, error.message);
   }
   const std::string what =
       fmt::format("the moment of the backup is lost in partition {}", current_.partition);
-  if (ShouldGiveUp(run_.OnCutLost(cut_, what) > kMaxLostCuts)) return run_.GiveUp(error);
-  return MakeStatus(backup::kStartOver, what + "; run it again");
+  const Status lost =
+      MakeStatus(backup::kStartOver, fmt::format("{}; run it again{}", what, kNoCutAdvice));
+  if (!ShouldGiveUp(run_.OnCutLost(cut_, what) > kMaxLostCuts)) return lost;
+  return run_.GiveUp(BackupFailure(lost));
 }
 
 Status BackupSource::OnError(const client::Error& error, bool is_first) {
   KVD_RETURN_IF_ERROR(CheckNotStopped());
   const bool is_lost = client::IsSnapshotLost(error);
-  if (!is_lost && (!IsTransient(error) || error.reason == Reason::kKeyTooLarge))
-    return run_.GiveUp(error);
+  const auto give_up = [&] {
+    // These reasons keep a cluster from holding one state, but not from being read.
+    const bool lacks_only_cut =
+        !reader_ && (error.reason == Reason::kNodeTooOld || error.reason == Reason::kDiskFull ||
+                     error.reason == Reason::kOverloaded);
+    return run_.GiveUp(
+        WithSuffix(BulkFailure(session_, error), lacks_only_cut ? kNoCutAdvice : ""));
+  };
+  if (!is_lost && (!IsTransient(error) || error.reason == Reason::kKeyTooLarge)) return give_up();
   SleepUntil(steady_clock::now() + kBackupTick);
   if (is_lost) return OnLost(error);
-  if (ShouldGiveUp(steady_clock::now() - asked_at_ > kMaxOutage)) return run_.GiveUp(error);
+  if (ShouldGiveUp(steady_clock::now() - asked_at_ > kMaxOutage)) return give_up();
   if (!is_first) return OkStatus();
   const std::string what = reader_ ? fmt::format("partition {}", current_.partition) : "a cut";
   run_.Note(fmt::format("waiting for {}: {}", what, error.message));
@@ -157,10 +173,6 @@ StatusOr<std::optional<client::PartitionPage>> BackupSource::NextPage() {
   const auto read = [&] { return ReadPage(); };
   KVD_ASSIGN_OR_RETURN(auto page, Fetch<std::optional<client::PartitionPage>>(read));
   if (!page) return std::nullopt;
-  if (page->has_transactions && run_.OnTransactions()) {
-    return MakeStatus(backup::kStartOver,
-                      "the first transaction came during the backup; run it again");
-  }
   index_ = page->index;
   Count(*page);
   // The next page may end the snapshot, from which the parts have yet to be read.
@@ -178,10 +190,10 @@ Status BackupSource::ReadParts(const client::PartitionEntry& entry, const backup
   while (true) {
     KVD_ASSIGN_OR_RETURN(client::PartsPage page, Fetch<client::PartsPage>(read));
     if (page.root.version != entry.version || page.root.parts == 0) {
-      return run_.GiveUp(
-          {.message = fmt::format("the parts of key {} are not of the snapshot that has "
-                                  "listed it; run it again",
-                                  ShowKey(entry.key))});
+      return run_.GiveUp(BulkFailure(
+          session_, {.message = fmt::format("the parts of key {} are not of the snapshot that has "
+                                            "listed it; run it again",
+                                            ShowKey(entry.key))}));
     }
     for (Part& part : page.parts) {
       const uint64_t bytes = part.value->size();

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "client/answers.h"
-#include "client/backup/stream.h"
+#include "client/backup/read.h"
 #include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/grammar.h"
@@ -31,8 +31,6 @@ Result<> PinOrUnpin(Session& session, const CommandLine& line);
 
 // Checks the last argument, DIR or -, of a command that reads a backup.
 Result<> CheckBackupInput(Session& session, const CommandLine& line);
-
-[[nodiscard]] backup::StreamReader StreamOfInput(Session& session);
 
 struct ReachedCluster {
   client::ClusterStatus status;

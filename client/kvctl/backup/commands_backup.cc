@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "client/backup/create.h"
+#include "client/backup/stream.h"
 #include "client/backup/verify.h"
 #include "client/files/file.h"
 #include "client/kvctl/backup/backup_access.h"
@@ -112,18 +113,6 @@ backup::Cadence CadenceOf(Session& session, const CommandLine& line, uint32_t fe
   return backup::Cadence::kOrdinary;
 }
 
-BackupRun::Cut CutOf(const CommandLine& line, const client::ClusterStatus& cluster,
-                     backup::Cadence cadence) {
-  if (line.Has("cut")) return BackupRun::Cut::kAlways;
-  if (line.Has("no-cut")) return BackupRun::Cut::kNever;
-  // Only a cut tells which partitions have not changed.
-  if (cadence == backup::Cadence::kFrequent) return BackupRun::Cut::kIfAllowed;
-  const bool has_transactions = std::ranges::any_of(cluster.nodes, [](const auto& node) {
-    return node.load && node.load->locks.has_transactions;
-  });
-  return has_transactions ? BackupRun::Cut::kIfAllowed : BackupRun::Cut::kIfNeeded;
-}
-
 // Backups get their times from this machine. If those are too early, a backup that holds a mistake
 // seems to precede it. If they are too late, the earlier backups seem old.
 void WarnIfClocksAreApart(Session& session, const CommandLine& line, UnixMillis here,
@@ -172,12 +161,13 @@ Result<backup::Created> BackUpCluster(Session& session, const CommandLine& line,
   const Status opened = place == "-" ? OkStatus() : folder.Open(FolderAccess::kCreate);
   if (!opened.ok()) return BackupFailure(opened);
   const backup::Cadence cadence = CadenceOf(session, line, feature_level);
-  const BackupRun::Cut cut = CutOf(line, cluster, cadence);
-  if (cut >= BackupRun::Cut::kIfAllowed && prefix.empty()) {
+  const bool is_one_state = !line.Has("no-cut");
+  if (is_one_state && prefix.empty()) {
     const auto why = WhyRateIsTooLow(cluster, rate, HasBackupOf(folder, head.series));
     if (why) session.Warn("RATE_TOO_LOW", *why);
   }
-  BackupRun run(session, head, rate, cut);
+  BackupRun run(session, head,
+                {.rate = rate, .is_one_state = is_one_state, .feature_level = feature_level});
   auto created = place == "-" ? BackUpToOutput(session, run)
                               : BackUpToFolder(folder, run, cadence, cluster_time);
   if (created.ok() && place != "-")
@@ -267,7 +257,7 @@ StatusOr<backup::Verified> VerifyStream(Session& session, const backup::Progress
     for (const backup::Record& record : records) keys += record.part ? 0 : 1;
     return progress(keys, at.partition, at.partition_count);
   };
-  backup::StreamReader stream = StreamOfInput(session);
+  backup::StreamReader stream("standard input", [&] { return session.console().ReadSome(); });
   KVD_RETURN_IF_ERROR(stream.ReadAll(count).status());
   return backup::Verified{.backups = 1, .keys = keys, .files = 1, .bytes = stream.bytes_read()};
 }
@@ -364,13 +354,13 @@ CommandSpec BackupCommand() {
       .text = "back up a running cluster, and manage the backups",
       .more =
           "create adds a whole backup to DIR, and stores only values that DIR lacks. It has\n"
-          "every write that was acknowledged before the command began. With a cut it shows\n"
-          "one moment of the whole cluster; that is the default once transactions are used.\n"
-          "Without one, each partition has its own moment. A batch is never split. After an\n"
-          "interruption, run it again. It needs the right to read the whole prefix, and a\n"
-          "cut all keys. - is a pipe. --frequent takes a cut, skips unchanged partitions,\n"
-          "and checks reused files only daily. A backup that has lost half of the keys pins\n"
-          "the fullest one of the last day for a week.\n"
+          "every write that was acknowledged before the command began, and shows all keys\n"
+          "at one moment. For that it takes a cut, which pauses all writes briefly. A\n"
+          "client that may read only --prefix takes a snapshot instead, which lasts for ten\n"
+          "minutes. With --no-cut, a backup can lack keys that a program moves meanwhile.\n"
+          "After an interruption, run it again. - is a pipe. --frequent skips unchanged\n"
+          "partitions, and checks reused files only daily. A backup that has lost half of\n"
+          "the keys pins the fullest one of the last day for a week.\n"
           "\n"
           "The others need no cluster. verify names every damaged file: rc 11. prune keeps\n"
           "the latest N backups of each cluster and prefix, those of any --keep-*, and\n"
@@ -390,7 +380,7 @@ CommandSpec BackupCommand() {
                    .choices = "KEY",
                    .once = true},
                   {"rate", 0, "SIZE", "", rate},
-                  {"cut", 0, "", "", "create: one moment; pauses all writes briefly"},
+                  {"cut", 0, "", "", "create: all keys at one moment (the default)"},
                   {"no-cut", 0, "", "", "create: each partition at its own moment"},
                   {"frequent", 0, "", "", "create: cheap enough for every five minutes"},
                   {"metrics-file", 0, "FILE", "", "create: metrics of a success, for Prometheus"},
@@ -418,10 +408,6 @@ backup::Progress ShownBy(const Session& session, BulkProgress& shown) {
     shown.Show(keys, done, total);
     return CheckTimeLeft(session);
   };
-}
-
-backup::StreamReader StreamOfInput(Session& session) {
-  return {"standard input", [&session] { return session.console().ReadSome(); }};
 }
 
 Result<ReachedCluster> ReachAllNodes(Session& session) {

@@ -1,8 +1,10 @@
 // restore: puts the keys of a backup through a pipeline. A folder is read twice, first to check it
-// and the cluster. A pipe is read once, and each piece is checked before its keys are written.
+// and the cluster. Of a pipe only the start is read beforehand, and each piece is checked before
+// its keys are written.
 //
-// All questions come before the first change. The access policy comes before the keys, so that they
-// are never unprotected. Deletions come last, so that a failed write leaves all new keys.
+// All doubts and questions come before the first change. The access policy comes before the keys,
+// so that they are never unprotected. Deletions come last, so that a failed write leaves all new
+// keys.
 
 #include <fmt/format.h>
 
@@ -21,6 +23,7 @@
 #include "client/kvctl/backup/restore_impact.h"
 #include "client/kvctl/backup/restore_request.h"
 #include "client/kvctl/backup/restore_source.h"
+#include "client/kvctl/backup/restore_target.h"
 #include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/bulk/bulk_writer.h"
 #include "client/kvctl/bulk/undo_recorder.h"
@@ -34,10 +37,6 @@
 
 namespace kvd::kvctl {
 namespace {
-
-constexpr std::string_view kVersionWarning =
-    "cluster.first_index is not above the backup's versions, so an old version may match by "
-    "accident; restart clients that hold versions or locks, or see restore --plan";
 
 class Restoration {
  public:
@@ -53,7 +52,7 @@ class Restoration {
     KVD_RETURN_IF_ERROR(reached);
     if (request_.is_dry_run) return ShowDryRun();
     KVD_RETURN_IF_ERROR(impact_.ConfirmEmptyPrefix());
-    if (!source_.is_pipe()) KVD_RETURN_IF_ERROR(Prepare());
+    KVD_RETURN_IF_ERROR(Prepare());
     return recorder_.Conclude(ChangeKeys());
   }
 
@@ -89,14 +88,17 @@ class Restoration {
 
   // Does all that comes before the first key is written.
   Result<> Prepare() {
-    KVD_RETURN_IF_ERROR(PlanAccess());
-    if (!source_.is_pipe()) KVD_RETURN_IF_ERROR(CheckFolder());
-    for (const std::string& change : access_.changes)
-      session_.Warn("ACCESS_CHANGE", "access: " + change);
+    KVD_RETURN_IF_ERROR(CheckBackupAndTarget());
+    if (line_.Has("access")) {
+      for (const std::string& change : access_.changes)
+        session_.Warn("ACCESS_CHANGE", "access: " + change);
+    }
     Impact impact = DescribeImpact();
     impact_.BeginRecord(recorder_, clock_.Now(), impact);
     KVD_RETURN_IF_ERROR(AnnounceImpact(session_, impact, impact_.ConsentFor(impact)));
-    if (line_.Has("access")) KVD_RETURN_IF_ERROR(RestoreAccess(session_, access_));
+    if (line_.Has("access") || !access_.changes.empty()) {
+      KVD_RETURN_IF_ERROR(RestoreAccess(session_, access_));
+    }
     if (request_.overwrites) {
       AnnounceToAuditLog(session_, {.backup = Visible(source_.chosen().id.name),
                                     .prefix = impact.prefix,
@@ -106,15 +108,60 @@ class Restoration {
   }
 
   Impact DescribeImpact() {
-    return impact_.Describe(comparer_ ? &difference_ : nullptr, access_.changes.size());
+    Impact impact = impact_.Describe({.difference = comparer_ ? &difference_ : nullptr,
+                                      .access_changes = access_.changes.size(),
+                                      .has_other_keys = has_other_keys_});
+    impact.surprises = WithSurprisesOfTarget(std::move(impact.surprises));
+    return impact;
   }
 
-  Result<> PlanAccess() {
+  [[nodiscard]] std::vector<Surprise> WithSurprisesOfTarget(std::vector<Surprise> surprises) const {
+    if (access_.surprise) surprises.push_back(*access_.surprise);
+    if (low_versions_) surprises.push_back(*low_versions_);
+    return surprises;
+  }
+
+  void Warn(const Surprise& surprise) {
+    session_.Warn(surprise.code, RefusalFor(surprise).message);
+  }
+
+  // Finds all that DescribeImpact() tells, and changes nothing.
+  Result<> CheckBackupAndTarget() {
+    if (source_.is_pipe()) KVD_RETURN_IF_ERROR(CheckStartOfPipe());
+    KVD_RETURN_IF_ERROR(impact_.CheckNamedOrigin());
+    // The backup's own cluster is expected to have keys.
+    const bool has_keys = !impact_.IsOtherCluster() || impact_.MayHaveKeys("");
+    KVD_RETURN_IF_ERROR(PlanAccess(has_keys));
+    if (!source_.is_pipe()) KVD_RETURN_IF_ERROR(CheckFolder());
+    has_other_keys_ = has_keys;
+    if (!has_keys || !impact_.IsOtherClusterUnnamed()) return Ok();
+    const LastWords words(InterruptedText(session_, "nothing was written"));
+    const auto is_repeated = HasOnlyRestoredKeys(session_, clock_, source_);
+    if (!is_repeated.ok()) return FailAfter(0, is_repeated.status());
+    has_other_keys_ = !*is_repeated;
+    return Ok();
+  }
+
+  Result<> PlanAccess(bool has_keys) {
+    const backup::Manifest& manifest = source_.manifest();
     if (line_.Has("access")) {
-      KVD_ASSIGN_OR_RETURN(access_, PlanAccessRestore(session_, source_.manifest()));
-    } else {
-      WarnIfAccessIsNotRestored(session_, source_.manifest(), target_);
+      KVD_ASSIGN_OR_RETURN(access_, PlanAccessReplacement(session_, manifest));
+    } else if (!line_.Has("without-access")) {
+      const AccessTarget target{target_, source_.CoveredScope().prefix, has_keys};
+      KVD_ASSIGN_OR_RETURN(access_, PlanAccessRestore(session_, manifest, target));
     }
+    return Ok();
+  }
+
+  // All partitions of a cluster begin at one log index, so the first one that has keys nearly
+  // always decides about the versions. Send() checks the others.
+  Result<> CheckStartOfPipe() {
+    const LastWords words(InterruptedText(session_, "nothing was written"));
+    const Status read = source_.Peek([this](const backup::Position& at, const Records&) {
+      CheckVersions(at.index);
+      return false;
+    });
+    if (!read.ok()) return FailAfter(0, FaultFailure({read}));
     return Ok();
   }
 
@@ -126,7 +173,8 @@ class Restoration {
     const auto plan = MakePlan();
     if (!plan.ok()) return FailAfter(0, FaultFailure({plan.status()}));
     if (const auto misfit = MisfitOf(*plan)) return FailAfter(0, MisfitFailure(*misfit));
-    WarnOf(*plan, source_.manifest().highest_index());
+    WarnIfTight(*plan);
+    if (plan->keys > 0) CheckVersions(source_.manifest().highest_index());
     source_.NoteWhatIsAbsent(*plan, clock_.Now());
     if (request_.is_exact && plan->keys == 0) {
       return UsageFailure(
@@ -163,8 +211,7 @@ class Restoration {
   }
 
   Result<> ShowDryRun() {
-    KVD_RETURN_IF_ERROR(PlanAccess());
-    KVD_RETURN_IF_ERROR(CheckFolder());
+    KVD_RETURN_IF_ERROR(CheckBackupAndTarget());
     if (const Status named = NameMissingKeys(); !named.ok()) return FaultFailure({named});
     DryRunView view{.backup_name = source_.chosen().id.name,
                     .difference = difference_,
@@ -210,7 +257,10 @@ class Restoration {
     const auto plan = MakePlan();
     if (!plan.ok()) return FaultFailure({plan.status()});
     source_.NoteWhatIsAbsent(*plan, clock_.Now());
-    if (is_reached) WarnIfAccessIsNotRestored(session_, source_.manifest(), target_);
+    KVD_RETURN_IF_ERROR(impact_.CheckNamedOrigin());
+    if (is_reached) KVD_RETURN_IF_ERROR(PlanAccess(impact_.MayHaveKeys("")));
+    if (is_reached && plan->keys > 0) CheckVersions(source_.manifest().highest_index());
+    for (const Surprise& surprise : WithSurprisesOfTarget(source_.Surprises())) Warn(surprise);
     const auto misfit = is_reached ? MisfitOf(*plan) : std::nullopt;
     std::string verdict =
         fmt::format("cluster {} {} take it", target_.cluster, misfit ? "cannot" : "can");
@@ -227,14 +277,28 @@ class Restoration {
     return printed == ExitCode::kDone ? source_.ReportDamage() : ExitWith(printed);
   }
 
-  void WarnOf(const backup::RestorePlan& plan, Index index) {
+  // No client holds a version of a key that --into creates.
+  [[nodiscard]] bool AllowsLowVersions() const {
+    return line_.Has("allow-lower-versions") || !request_.scope.into.empty();
+  }
+
+  // Sets `low_versions_` if the target may give a version that the backup's cluster has given up to
+  // the log index `index`. Returns whether this call has set it.
+  bool CheckVersions(Index index) {
+    if (low_versions_ || !impact_.IsOtherCluster() || target_.first_index > index) return false;
+    if (!version_floor_) version_floor_ = VersionFloorOf(session_, target_);
+    if (*version_floor_ > index) return false;
+    low_versions_ = Surprise{
+        "VERSIONS_MAY_REPEAT",
+        "this cluster's versions begin below the backup's, so fencing tokens may fall, and an old "
+        "version may match by accident; restore into a new cluster with the cluster.first_index "
+        "that --plan prints, or restart all clients that hold versions or locks",
+        AllowsLowVersions() ? "" : "add --allow-lower-versions"};
+    return true;
+  }
+
+  void WarnIfTight(const backup::RestorePlan& plan) {
     if (plan.keys == 0) return;
-    // Warn if the target may assign version numbers that clients saw in the source cluster. That
-    // cannot happen if both are the same cluster, because its versions only increase.
-    if (target_.first_index <= index && !std::exchange(versions_may_repeat_, true) &&
-        target_.cluster_id != source_.manifest().series.cluster_id) {
-      session_.Warn("VERSIONS_MAY_REPEAT", kVersionWarning);
-    }
     if (IsTight(plan, target_) && !std::exchange(is_tight_, true)) {
       session_.Warn(
           "TARGET_TIGHT",
@@ -247,12 +311,11 @@ class Restoration {
         InterruptedText(session_, WithWayBack("run it again to restore the rest")));
     BulkWriter writer(session_, {.keeps_others = !request_.overwrites, .recorder = &recorder_});
     BulkProgress progress(session_, "restoring");
-    const auto on_head = [&](const backup::Manifest&) { return StopUnless(Prepare()); };
     const auto on_records = [&](const backup::Position& at, const Records& records) {
       progress.Show(sent_.keys, at.partition, at.partition_count, sent_.bytes);
       return Send(at, records, writer);
     };
-    const Status read = source_.Read(on_records, on_head);
+    const Status read = source_.Read(on_records);
     const Result<> answered = writer.AwaitAll();
     const uint64_t written = writer.totals().written;
     progress.Erase();
@@ -262,14 +325,16 @@ class Restoration {
     }
     if (!refusal_.ok()) return FailAfter(written, refusal_.status());
     if (!read.ok()) return FailAfter(written, FaultFailure({read}));
-    // Warn only now, because a piped backup's highest log index is known only at its end.
-    WarnOf(sent_, source_.manifest().highest_index());
+    // The log indexes of a pipe's empty partitions are known only now, too late for a refusal.
+    if (sent_.keys > 0 && CheckVersions(source_.manifest().highest_index())) {
+      session_.Warn(low_versions_->code, low_versions_->message);
+    }
     if (source_.is_pipe()) source_.NoteWhatIsAbsent(sent_, clock_.Now());
     return RestoreTotals{.name = source_.chosen().id.name,
                          .restored = written,
                          .existing = writer.totals().kept,
                          .expired = sent_.expired,
-                         .versions_may_repeat = versions_may_repeat_,
+                         .versions_may_repeat = low_versions_.has_value(),
                          .equal = difference_.equal};
   }
 
@@ -284,7 +349,11 @@ class Restoration {
     const Records wanted = sent_.Add(records, clock_.Now());
     if (source_.is_pipe()) {
       if (const auto misfit = MisfitOf(sent_)) return StopUnless(MisfitFailure(*misfit));
-      WarnOf(sent_, at.index);
+      WarnIfTight(sent_);
+      if (!wanted.empty() && CheckVersions(at.index)) {
+        if (!AllowsLowVersions()) return StopUnless(RefusalFor(*low_versions_));
+        Warn(*low_versions_);
+      }
     }
     for (const backup::Record& record : wanted) {
       const auto state = comparer_ ? comparer_->StateOf(record.key) : backup::KeyState::kDifferent;
@@ -349,8 +418,10 @@ class Restoration {
   RestoreDifference difference_;             // Before the first write.
   AccessRestore access_;
   backup::RestorePlan sent_;
-  Result<> refusal_ = Ok();  // Why the reading was stopped.
-  bool versions_may_repeat_ = false;
+  Result<> refusal_ = Ok();             // Why the reading was stopped.
+  std::optional<Index> version_floor_;  // Only if the target's first_index is too low.
+  std::optional<Surprise> low_versions_;
+  bool has_other_keys_ = false;  // See RestoreImpact::Findings.
   bool is_tight_ = false;
 };
 
@@ -374,18 +445,22 @@ CommandSpec RestoreCommand() {
           "counted. After an interruption, run it again. For the moment that a backup\n"
           "shows, see kvctl help backup. TIME has a zone, as in 2030-01-31T12:00:00Z.\n"
           "\n"
+          "The access policy is restored before the keys. A cluster that has keys or rules\n"
+          "of its own gets only the revocations, and the backup's own cluster nothing.\n"
+          "--access replaces the rules and users of any cluster, and asks first.\n"
+          "\n"
+          "A restore refuses with rc 10, and names the option that overrides that, if:\n"
+          "- the keys would be less protected than in the backup's cluster;\n"
+          "- the backup seems to be from after a mass deletion, and is not named;\n"
+          "- the backup is of another cluster, and this one has other keys;\n"
+          "- keys would get lower versions than they had in the backup's cluster.\n"
+          "\n"
           "--overwrite asks first if the backup is of another cluster and there are keys\n"
           "to overwrite; --yes answers. With an empty prefix it needs --confirm.\n"
           "\n"
           "--exact also deletes the keys that the backup lacks, and always asks. Without a\n"
           "prefix it needs --confirm. Stop the clients first: rc 14 if keys change.\n"
           "Both save the keys that they displace; see kvctl help undo.\n"
-          "\n"
-          "--access shows how the backup's rules and users differ, asks, and restores them\n"
-          "before the keys. Revocations stay, and so does your right admin.\n"
-          "\n"
-          "Keys get new versions. Found a new cluster with the cluster.first_index that\n"
-          "--plan prints, so that no old version matches by accident.\n"
           "\n"
           "Damage in DIR is rc 11, and a cluster that is too small rc 9, with nothing\n"
           "written. A pipe is checked while it is restored; --plan checks it beforehand.\n"
@@ -410,7 +485,10 @@ CommandSpec RestoreCommand() {
            .value = "PREFIX",
            .text = "put this unused prefix before each key",
            .once = true},
-          {"access", 0, "", "", "also restore the access policy"},
+          {"from-cluster", 0, "CLUSTER", "", "the name or id of the backup's cluster"},
+          {"access", 0, "", "", "replace the cluster's own access rules"},
+          {"without-access", 0, "", "", "leave the access policy as it is"},
+          {"allow-lower-versions", 0, "", "", "restore although versions may repeat"},
           {"confirm", 0, "CLUSTER", "", "its name, to overwrite if P is empty"},
           {"dry-run", 0, "", "", "name keys that are missing, differ or are new"},
           {"plan", 0, "", "", "check, and write nothing; needs no cluster"},

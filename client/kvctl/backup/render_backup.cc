@@ -197,7 +197,7 @@ std::string RenderRestorePlan(const RestorePlanView& view, bool json) {
       "to restore: {} ({}){}\n"
       "target: {}\n"
       "{}, within {} after the beginning.\n"
-      "So that no old version matches by accident, found a new cluster with\n"
+      "If the restore refuses a new cluster for its versions, found that with\n"
       "cluster.first_index: {}\n",
       Visible(id.name), Visible(manifest.cluster),
       prefix.empty() ? "" : ", prefix " + ShowKey(prefix), FormatTimestamp(manifest.started_at),

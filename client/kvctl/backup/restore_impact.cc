@@ -6,9 +6,15 @@
 
 #include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/ttl.h"
+#include "common/bytes.h"
 #include "common/text.h"
 
 namespace kvd::kvctl {
+namespace {
+
+constexpr size_t kShownIdLength = 8;  // As in NamedCluster::ToString().
+
+}  // namespace
 
 Result<> RestoreImpact::ConfirmEmptyPrefix() {
   const bool risks_all = request_.has_empty_prefix &&
@@ -23,7 +29,23 @@ Result<> RestoreImpact::ConfirmEmptyPrefix() {
   return ConfirmCluster(session_, line_, danger);
 }
 
-Impact RestoreImpact::Describe(const RestoreDifference* difference, size_t access_changes) {
+Result<> RestoreImpact::CheckNamedOrigin() const {
+  const std::string* named = line_.Value("from-cluster");
+  if (named == nullptr || *named == Origin().name) return Ok();
+  if (named->size() >= kShownIdLength && Origin().id.ToString().starts_with(*named)) return Ok();
+  return UsageFailure(fmt::format(
+      "restore: --from-cluster names {}, but the backup is of cluster {}; check the backup",
+      Quoted(*named), Origin().ToString()));
+}
+
+// With --into, a restore changes no key that is in use.
+bool RestoreImpact::IsOtherClusterUnnamed() const {
+  return IsOtherCluster() && !line_.Has("from-cluster") && !line_.Has("backup") &&
+         request_.scope.into.empty();
+}
+
+Impact RestoreImpact::Describe(const Findings& findings) {
+  const auto& [difference, access_changes, has_other_keys] = findings;
   Impact impact{.command = "restore",
                 .source = Origin(),
                 .backup = source_.is_pipe()
@@ -43,18 +65,22 @@ Impact RestoreImpact::Describe(const RestoreDifference* difference, size_t acces
   if (access_changes > 0)
     impact.also = "gives the access policy " + Plural(access_changes, "change");
   // To fill a new cluster is what most backups of another cluster are for.
-  if (IsOtherCluster() && (request_.overwrites || MayHaveKeys(""))) {
+  if (IsOtherCluster() && has_other_keys && !line_.Has("from-cluster")) {
     impact.surprises.push_back(
-        {"OTHER_CLUSTER",
-         fmt::format("the backup is of another cluster, {}, and this is {}; check the folder and "
-                     "the endpoints",
-                     Origin().ToString(), impact.target->ToString())});
+        {"OTHER_CLUSTER", fmt::format("the backup is of another cluster, {}, and this is {}, which "
+                                      "may have other keys; check the "
+                                      "backup and the endpoints",
+                                      Origin().ToString(), impact.target->ToString())});
+    if (IsOtherClusterUnnamed()) {
+      impact.surprises.back().how_to_override =
+          "add --from-cluster " + Origin().id.ToString().substr(0, kShownIdLength);
+    }
   }
   return impact;
 }
 
 Consent RestoreImpact::ConsentFor(const Impact& impact) {
-  if (!impact.also.empty()) return Consent::kRequired;
+  if (!impact.also.empty() && line_.Has("access")) return Consent::kRequired;
   if (line_.Has("confirm") || session_.settings().yes) return Consent::kGiven;
   const bool is_doubtful = request_.overwrites && IsOtherCluster() && MayHaveKeys(impact.prefix);
   return request_.is_exact || is_doubtful ? Consent::kRequired : Consent::kGiven;

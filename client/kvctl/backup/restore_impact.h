@@ -26,8 +26,23 @@ class RestoreImpact {
   // Demands --confirm where all keys are at stake, and checks its name.
   Result<> ConfirmEmptyPrefix();
 
-  // `difference` is null if the backup was not compared with the cluster.
-  [[nodiscard]] Impact Describe(const RestoreDifference* difference, size_t access_changes);
+  // Fails if --from-cluster is given, and does not name the backup's cluster.
+  Result<> CheckNamedOrigin() const;
+
+  [[nodiscard]] bool IsOtherCluster() const;
+
+  // Also true if the cluster does not tell.
+  [[nodiscard]] bool MayHaveKeys(const std::string& prefix);
+
+  // Whether the backup is of another cluster, and no option says that this is intended.
+  [[nodiscard]] bool IsOtherClusterUnnamed() const;
+
+  struct Findings {
+    const RestoreDifference* difference = nullptr;  // Null if the keys were not compared.
+    size_t access_changes = 0;
+    bool has_other_keys = false;  // The target has keys that no run of this restore has written.
+  };
+  [[nodiscard]] Impact Describe(const Findings& findings);
   [[nodiscard]] Consent ConsentFor(const Impact& impact);
 
   // False with --no-undo, and if the restore keeps the keys that exist or the cluster is empty.
@@ -38,8 +53,6 @@ class RestoreImpact {
 
  private:
   [[nodiscard]] NamedCluster Origin() const;
-  [[nodiscard]] bool IsOtherCluster() const;
-  [[nodiscard]] bool MayHaveKeys(const std::string& prefix);
 
   Session& session_;
   const CommandLine& line_;

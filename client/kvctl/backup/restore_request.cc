@@ -22,6 +22,7 @@ Result<> CheckRestoreOptions(const CommandLine& line) {
                                                                     {"into", "overwrite"},
                                                                     {"into", "exact"},
                                                                     {"plan", "dry-run"},
+                                                                    {"access", "without-access"},
                                                                     {"skip-damaged", "exact"}});
   for (const auto& [one, other] : kExclusive) {
     if (!line.Has(one) || !line.Has(other)) continue;

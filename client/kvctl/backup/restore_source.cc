@@ -3,15 +3,17 @@
 #include <fmt/format.h>
 
 #include <deque>
+#include <utility>
 #include <vector>
 
 #include "client/backup/key_loss.h"
 #include "client/backup/order.h"
-#include "client/kvctl/backup/commands.h"
+#include "client/backup/stream.h"
 #include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/ttl.h"
 #include "client/kvctl/keys/other_databases.h"
+#include "client/kvctl/term/escape.h"
 #include "common/reserved_keys.h"
 #include "common/text.h"
 
@@ -53,7 +55,7 @@ Status RestoreSource::Open() {
   return OkStatus();
 }
 
-Status RestoreSource::Read(const backup::Visitor& visit, const backup::HeadVisitor& on_head) {
+Status RestoreSource::Read(const backup::Visitor& visit) {
   const backup::RestoreScope& scope = request_.scope;
   const auto filter = [&](const backup::Position& at, const std::vector<backup::Record>& records) {
     for (const backup::Record& record : records) {
@@ -69,9 +71,37 @@ Status RestoreSource::Read(const backup::Visitor& visit, const backup::HeadVisit
   if (folder_) return backup::ReadBackup(*folder_, chosen_, scope.prefix, filter);
   const auto keep_head = [&](const backup::Manifest& head) {
     chosen_.manifest = head;
-    return on_head ? on_head(head) : OkStatus();
+    return OkStatus();
   };
-  KVD_ASSIGN_OR_RETURN(chosen_.manifest, StreamOfInput(session_).ReadAll(filter, keep_head));
+  backup::StreamReader stream("standard input", [this] { return ReadPipe(); });
+  KVD_ASSIGN_OR_RETURN(chosen_.manifest, stream.ReadAll(filter, keep_head));
+  return OkStatus();
+}
+
+StatusOr<std::string> RestoreSource::ReadPipe() {
+  StatusOr<std::string> bytes = unread_ ? unread_->ReadSome() : std::string();
+  if (bytes.ok() && bytes->empty()) {
+    unread_.reset();
+    bytes = session_.console().ReadSome();
+  }
+  if (bytes.ok() && peeked_) KVD_RETURN_IF_ERROR(peeked_->Append(*bytes));
+  return bytes;
+}
+
+Status RestoreSource::Peek(const Peeker& visit) {
+  peeked_ = std::make_unique<backup::Spool>();
+  bool has_stopped = false;
+  const Status read = Read([&](const backup::Position& at, const auto& records) {
+    has_stopped = !visit(at, records);
+    return has_stopped ? MakeStatus(StatusCode::kCancelled, "seen enough")
+                       : CheckTimeLeft(session_);
+  });
+  if (!has_stopped) KVD_RETURN_IF_ERROR(read);
+  if (unread_) {
+    KVD_RETURN_IF_ERROR(
+        unread_->Drain([this](std::string_view bytes) { return peeked_->Append(bytes); }));
+  }
+  unread_ = std::move(peeked_);
   return OkStatus();
 }
 
@@ -93,6 +123,21 @@ Result<> RestoreSource::ReportDamage() {
 }
 
 std::vector<Surprise> RestoreSource::Surprises() const {
+  std::vector<Surprise> surprises;
+  for (std::optional<Surprise> found : {older_backup_, FindMassDeletion()}) {
+    if (!found) continue;
+    if (!line_.Has("backup")) found->how_to_override = HowToTake(chosen_.id.name);
+    surprises.push_back(*std::move(found));
+  }
+  return surprises;
+}
+
+std::string RestoreSource::HowToTake(const std::string& name) const {
+  const char* verb = line_.Has("backup") ? "give" : request_.before ? "replace --before by" : "add";
+  return fmt::format("{} --backup {}", verb, Visible(name));
+}
+
+std::optional<Surprise> RestoreSource::FindMassDeletion() const {
   if (!folder_ || chosen_.id.is_renamed()) return {};
   std::vector<backup::KeyCount> counts;
   size_t at = 0;
@@ -106,11 +151,9 @@ std::vector<Surprise> RestoreSource::Surprises() const {
   const backup::KeyHistory all = counts;
   const auto surprise = [&](const char* code, std::string_view fact, size_t last) {
     const backup::KeyCount& whole = backup::StartOfFall(all.first(last + 1));
-    return Surprise{
-        code,
-        fmt::format("{} {}: it has {}, and {} has {}; to take that one, {} --backup {}",
-                    chosen_.id.name, fact, Plural(all[at].keys, "key"), whole.id.name, whole.keys,
-                    request_.before ? "replace --before by" : "give", whole.id.name)};
+    return Surprise{code, fmt::format("{} {}: it has {}, and {} has {}; to take that one, {}",
+                                      chosen_.id.name, fact, Plural(all[at].keys, "key"),
+                                      whole.id.name, whole.keys, HowToTake(whole.id.name))};
   };
   if (IsWithinDeletion(all, at)) {
     return {surprise("BACKUP_DURING_DELETION", "was probably made during a mass deletion", at)};
@@ -138,7 +181,7 @@ void RestoreSource::NoteWhatIsAbsent(const backup::RestorePlan& found, UnixMilli
     NoteIfPattern(session_, {.prefix = prefix});
   }
   if (LeavesOutDatabases(line_, prefix)) WarnOfOtherDatabase();
-  if (found.keys == 0 && folder_) WarnOfOlderBackup(now);
+  if (found.keys == 0 && folder_) FindOlderBackup(now);
 }
 
 void RestoreSource::WarnOfOtherDatabase() {
@@ -152,7 +195,7 @@ void RestoreSource::WarnOfOtherDatabase() {
   if (left_out_) WarnOfLeftOutDatabase(session_, prefix, DatabaseHolding(*left_out_));
 }
 
-void RestoreSource::WarnOfOlderBackup(UnixMillis now) {
+void RestoreSource::FindOlderBackup(UnixMillis now) {
   const backup::RestoreScope& scope = request_.scope;
   const auto is_wanted = [&](const backup::ListedKey& key) {
     return scope.Has(key.key) && (key.expires_at == 0 || key.expires_at > now);
@@ -160,10 +203,11 @@ void RestoreSource::WarnOfOlderBackup(UnixMillis now) {
   backup::KeySearch search(*folder_, is_wanted, [&] { return !session_.IsOutOfTime(); });
   const auto older = search.FindOlderBackup(chosen_);
   if (!older) return;
-  session_.Warn("KEYS_IN_OLDER_BACKUP",
-                fmt::format("only an older backup has keys{}; to restore them, {} --backup {}",
-                            scope.prefix.empty() ? "" : " that begin with " + ShowKey(scope.prefix),
-                            request_.before ? "replace --before by" : "add", *older));
+  older_backup_ =
+      Surprise{"KEYS_IN_OLDER_BACKUP",
+               fmt::format("only an older backup has keys{}; to restore them, {}",
+                           scope.prefix.empty() ? "" : " that begin with " + ShowKey(scope.prefix),
+                           HowToTake(*older))};
 }
 
 }  // namespace kvd::kvctl

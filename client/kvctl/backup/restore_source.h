@@ -3,6 +3,8 @@
 // Threading: confined to the main thread.
 #pragma once
 
+#include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -10,7 +12,7 @@
 #include "client/backup/folder.h"
 #include "client/backup/read.h"
 #include "client/backup/restore_plan.h"
-#include "client/backup/stream.h"
+#include "client/backup/spool.h"
 #include "client/kvctl/backup/restore_request.h"
 #include "client/kvctl/bulk/impact.h"
 #include "client/kvctl/cli/command_line.h"
@@ -26,15 +28,21 @@ class RestoreSource {
   // Chooses the backup of a folder.
   [[nodiscard]] Status Open();
 
-  // Visits the records of the scope, under their new names. A pipe can be read only once, and calls
-  // `on_head` as soon as manifest() is known, which has no partitions until the end. With
-  // --skip-damaged, each call leaves out the keys that the first one has found damaged.
-  [[nodiscard]] Status Read(const backup::Visitor& visit, const backup::HeadVisitor& on_head = {});
+  // Visits the records of the scope, under their new names. A pipe can be read only once, and its
+  // manifest() has no partitions until the end. With --skip-damaged, each call leaves out the keys
+  // that the first one has found damaged.
+  [[nodiscard]] Status Read(const backup::Visitor& visit);
+
+  // Like Read(), but keeps the bytes that it takes from a pipe, so that the next call begins at the
+  // start again. `visit` returns false to stop.
+  using Peeker = std::function<bool(const backup::Position&, const std::vector<backup::Record>&)>;
+  [[nodiscard]] Status Peek(const Peeker& visit);
 
   // Warns of what Read() has left out as damaged, and then fails. Succeeds if that is nothing.
   Result<> ReportDamage();
 
-  // What suggests that an earlier backup of the folder is meant.
+  // What suggests that an earlier backup of the folder is meant. These are doubts, unless --backup
+  // names the backup. Call NoteWhatIsAbsent() first.
   [[nodiscard]] std::vector<Surprise> Surprises() const;
 
   // Tells the user of keys that may have been meant, and are not among those that Read() has found.
@@ -48,7 +56,10 @@ class RestoreSource {
   [[nodiscard]] backup::RestoreScope CoveredScope() const;
 
  private:
-  void WarnOfOlderBackup(UnixMillis now);
+  [[nodiscard]] StatusOr<std::string> ReadPipe();
+  [[nodiscard]] std::optional<Surprise> FindMassDeletion() const;
+  [[nodiscard]] std::string HowToTake(const std::string& name) const;
+  void FindOlderBackup(UnixMillis now);
   void WarnOfOtherDatabase();
 
   Session& session_;
@@ -57,7 +68,10 @@ class RestoreSource {
   std::optional<backup::Folder> folder_;
   backup::Backup chosen_{.id = {"-"}};
   std::optional<backup::Losses> losses_;
-  std::optional<std::string> left_out_;  // A key with the prefix in another database.
+  std::optional<std::string> left_out_;    // A key with the prefix in another database.
+  std::optional<Surprise> older_backup_;   // Set if only an older backup has keys to restore.
+  std::unique_ptr<backup::Spool> unread_;  // Bytes of the pipe that come before its next ones.
+  std::unique_ptr<backup::Spool> peeked_;  // During Peek(), the bytes of the pipe so far.
 };
 
 }  // namespace kvd::kvctl

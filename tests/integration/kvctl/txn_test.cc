@@ -50,9 +50,9 @@ TEST_F(KvctlTxnTest, AnAtomicGetPrintsWhatAPlainOneDoes) {
   EXPECT_EQ(atomic.code, plain.code);
 }
 
-TEST_F(KvctlTxnTest, ABackupTakesACutOnceTransactionsAreUsedUnlessToldOtherwise) {
+TEST_F(KvctlTxnTest, ABackupTakesACutUnlessToldOtherwise) {
   PutContents(cluster_, {{"carol", "1"}});
-  EXPECT_EQ(KvctlJson(cluster_, {"backup", "create", folder_})["cut"], false);
+  EXPECT_EQ(KvctlJson(cluster_, {"backup", "create", folder_})["cut"], true);
   KvctlJson(cluster_, {"txn", "put alice 70", "put bob 30"});
   EXPECT_EQ(KvctlJson(cluster_, {"backup", "create", folder_, "--no-cut"})["cut"], false);
   EXPECT_EQ(KvctlJson(cluster_, {"backup", "create", folder_})["cut"], true);

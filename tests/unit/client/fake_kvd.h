@@ -38,7 +38,7 @@ class FakeKvd {
     bool key_tags = false;
 
     // These are only reported, not enforced.
-    uint64_t first_index = 0;
+    uint64_t first_index = 1000;
     uint64_t max_value_bytes = 0;
     uint32_t feature_level = kFeatureLevel;
     uint8_t cluster_id = 99;

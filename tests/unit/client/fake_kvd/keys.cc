@@ -159,6 +159,17 @@ grpc::Status FakeKvd::Services::Scan(grpc::ServerContext* context, const v1::Sca
   return StatusOf(store_->Scan(*request, placement(), page_keys_, *response));
 }
 
+// The cut keeps no state: ReadPartition() ignores its tokens.
+grpc::Status FakeKvd::Services::Cut(grpc::ServerContext* context, const v1::CutRequest* /*request*/,
+                                    v1::CutResponse* response) {
+  if (!Includes(options_.feature_level, Feature::kTransactions)) {
+    return {grpc::StatusCode::UNIMPLEMENTED, ""};
+  }
+  if (auto scripted = Scripted(context)) return *scripted;
+  for (uint32_t partition = 0; partition < kPartitions; ++partition) response->add_tokens("cut");
+  return grpc::Status::OK;
+}
+
 grpc::Status FakeKvd::Services::ReadPartition(grpc::ServerContext* context,
                                               const v1::ReadPartitionRequest* request,
                                               v1::ReadPartitionResponse* response) {

@@ -62,6 +62,8 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
                      v1::WriteResponse* response) override;
   grpc::Status Scan(grpc::ServerContext* context, const v1::ScanRequest* request,
                     v1::ScanResponse* response) override;
+  grpc::Status Cut(grpc::ServerContext* context, const v1::CutRequest* request,
+                   v1::CutResponse* response) override;
   grpc::Status ReadPartition(grpc::ServerContext* context, const v1::ReadPartitionRequest* request,
                              v1::ReadPartitionResponse* response) override;
   grpc::Status Pipeline(

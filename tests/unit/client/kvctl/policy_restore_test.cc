@@ -50,9 +50,33 @@ TEST_F(PolicyRestoreTest, AReplacedPasswordDoesNotComeBack) {
   EXPECT_THAT(Restored().users, ElementsAre(live_.policy.users[0], saved_.policy.users[1]));
 }
 
-TEST_F(PolicyRestoreTest, RulesOfAClusterFileAreNotAdopted) {
-  saved_.policy = {.rules = {config::DefaultClientRule("kvd://old/")}};
+TEST_F(PolicyRestoreTest, RulesOfAClusterFileAreAdoptedOnlyIfTheyProtectSomethingElse) {
+  saved_.policy = {.rules = {config::DefaultAdminRule("kvd://old/")}};
   EXPECT_EQ(Restored(), live_.policy);
+  saved_.policy.rules.push_back(config::DefaultClientRule("kvd://old/"));
+  EXPECT_EQ(Restored(), live_.policy);
+  saved_.policy.rules.back().prefix = "public/";
+  EXPECT_TRUE(Restored().is_adopted);
+  EXPECT_EQ(Restored().rules.back().identity, "kvd://demo/client/*");
+}
+
+TEST_F(PolicyRestoreTest, TheDefaultRulesOfOldAndNewClustersAreNotTheirOwn) {
+  EXPECT_FALSE(HasOwnRules(live_.policy, live_.uri_prefix));
+  live_.policy.rules.push_back(config::DefaultClientRule(live_.uri_prefix));
+  EXPECT_FALSE(HasOwnRules(live_.policy, live_.uri_prefix));
+  live_.policy.rules.back().identity = "kvd://demo/client/shop";
+  EXPECT_TRUE(HasOwnRules(live_.policy, live_.uri_prefix));
+}
+
+TEST_F(PolicyRestoreTest, KeysAreOpenIfTheFirstRuleForAllClientsAllowsSomething) {
+  const auto is_open = [&](const std::string& prefix) {
+    return IsOpenToClients(live_.policy, live_.uri_prefix, prefix);
+  };
+  EXPECT_FALSE(is_open(""));
+  live_.policy.rules.push_back({"kvd://demo/client/*", {}, "secret/"});
+  live_.policy.rules.push_back(config::DefaultClientRule(live_.uri_prefix));
+  EXPECT_TRUE(is_open(""));
+  EXPECT_FALSE(is_open("secret/a"));
 }
 
 }  // namespace

@@ -35,7 +35,7 @@ class RunBackupTest : public RunWorld {
 
   const testing::TempFolder temp_;
   const std::string dir_ = temp_.path() / "backups";
-  client::FakeKvd target_{{.first_index = 1000}};
+  client::FakeKvd target_;
 };
 
 TEST_F(RunBackupTest, RestoreKeepsWhatExistsAndLeavesOutWhatEndedByTheClustersTime) {
@@ -84,21 +84,62 @@ TEST_F(RunBackupTest, AnEmptyPrefixOverwritesOnlyIfTheClusterIsNamed) {
 
 TEST_F(RunBackupTest, ABackupOfAnotherClusterOverwritesNothingUnasked) {
   const std::string stream = Out({"backup", "create", "-"});
-  const client::FakeKvd other({.first_index = 1000, .cluster_id = 7});
+  const client::FakeKvd other({.cluster_id = 7});
   BackUpAndTurnTo(other);
   Out({"restore", dir_, "--overwrite"});  // It is empty.
   Out({"put", "a", "mine"});
-  EXPECT_EQ(Do({"restore", dir_, "--overwrite"}), ExitCode::kUsage);
-  EXPECT_THAT(console_.err, AllOf(HasSubstr("another cluster, demo ("), HasSubstr("add --yes")));
+  std::vector<std::string> words = {"restore", dir_, "--overwrite", "--from-cluster", "demo"};
+  EXPECT_THAT(Err(ExitCode::kUsage, words), HasSubstr("add --yes"));
   console_.in = stream;
-  EXPECT_EQ(Do({"restore", "-", "--overwrite"}), ExitCode::kUsage);
+  Err(ExitCode::kUsage, {"restore", "-", "--overwrite", "--from-cluster", "demo"});
   console_.terminal = true;
   console_.in = "n\n";
-  EXPECT_EQ(Do({"restore", dir_, "--overwrite"}), ExitCode::kError);
+  EXPECT_EQ(Do(words), ExitCode::kError);
   console_.terminal = false;
   EXPECT_EQ(Out({"get", "a"}), "mine");
-  Out({"restore", dir_, "--overwrite", "--yes"});
+  words.emplace_back("--yes");
+  Out(words);
   EXPECT_EQ(Out({"get", "a"}), "1");
+}
+
+TEST_F(RunBackupTest, ABackupOfAnotherClusterGoesBesideOtherKeysOnlyIfItIsNamed) {
+  const std::string stream = Out({"backup", "create", "-"});
+  const client::FakeKvd other({.cluster_id = 7});
+  BackUpAndTurnTo(other);
+  const std::string id = node_.cluster_id().ToString().substr(0, 8);
+  for (const char* key : {"a", "foreign"}) {
+    Out({"put", key, "mine"});
+    const size_t writes = other.ids().size();
+    for (const std::string& place : {dir_, std::string("-")}) {
+      console_.in = stream;
+      EXPECT_THAT(Err(ExitCode::kUnsafe, {"restore", place, "--yes", "--confirm", "demo"}),
+                  HasSubstr("add --from-cluster " + id));
+    }
+    EXPECT_EQ(other.ids().size(), writes);
+    Out({"del", "a"});
+  }
+  Err(ExitCode::kUsage, {"restore", dir_, "--from-cluster", "staging"});
+  EXPECT_THAT(Out({"restore", dir_, "--from-cluster", id}), HasSubstr("restored 3 keys"));
+  const auto listed = nlohmann::json::parse(Out({"backup", "list", dir_, "-o", "json"}));
+  Out({"restore", dir_, "--backup", listed["name"].get<std::string>()});
+  Out({"restore", dir_, "--into", "was:"});
+}
+
+TEST_F(RunBackupTest, AnInterruptedRestoreIntoAnotherClusterIsRepeatedWithoutAnOption) {
+  for (int i = 0; i < 40; ++i) Out({"put", std::to_string(i), "1"});
+  const std::string keys = Out({"keys"});
+  const std::string stream = Out({"backup", "create", "-"});
+  const client::FakeKvd other({.cluster_id = 7});
+  BackUpAndTurnTo(other);
+  for (const std::string& place : {dir_, std::string("-")}) {
+    console_.in = stream.substr(0, stream.size() / 2);
+    EXPECT_EQ(Do({"restore", "-"}), ExitCode::kDamaged);
+    EXPECT_NE(Out({"keys"}), "");
+    console_.in = stream;
+    Out({"restore", place});
+    EXPECT_EQ(Out({"keys"}), keys);
+    Out({"del", "--prefix", "", "--confirm", "demo"});
+  }
 }
 
 TEST_F(RunBackupTest, AnErrorAtTheCloseOfStandardOutputIsNoSuccess) {
@@ -119,12 +160,36 @@ TEST_F(RunBackupTest, APinnedBackupStaysUntilItIsUnpinned) {
   EXPECT_THAT(Out({"backup", "prune", dir_, "--keep", "1"}), HasSubstr("removed 1"));
 }
 
-TEST_F(RunBackupTest, RestoreWarnsOfOldVersionsBeforeItWrites) {
-  const client::FakeKvd plain({.cluster_id = 7});
-  BackUpAndTurnTo(plain);
-  console_.on_err = [&] { EXPECT_TRUE(plain.ids().empty()); };
-  EXPECT_EQ(Out({"restore", dir_, "-q"}), "");
-  EXPECT_THAT(console_.err, HasSubstr("warning: cluster.first_index"));
+TEST_F(RunBackupTest, AnotherClusterWithLowerVersionsIsRefusedUnlessTheyAreAllowed) {
+  const std::string stream = Out({"backup", "create", "-"});
+  const client::FakeKvd low({.first_index = 0, .cluster_id = 7});
+  BackUpAndTurnTo(low);
+  for (const std::string& place : {dir_, std::string("-")}) {
+    console_.in = stream;
+    EXPECT_THAT(Err(ExitCode::kUnsafe, {"restore", place, "--yes"}),
+                HasSubstr("add --allow-lower-versions"));
+  }
+  EXPECT_TRUE(low.ids().empty());
+  EXPECT_THAT(Out({"restore", dir_, "--allow-lower-versions", "-o", "json"}),
+              HasSubstr(R"("versions_may_repeat":true)"));
+  Out({"restore", dir_, "--into", "was:"});
+
+  const client::FakeKvd own({.first_index = 0});
+  endpoints_ = own.address();
+  Out({"restore", dir_});
+}
+
+TEST_F(RunBackupTest, AClusterThatCannotKeepOneStateIsBackedUpOnlyWithNoCut) {
+  const client::FakeKvd old({.feature_level = 5});
+  endpoints_ = old.address();
+  EXPECT_THAT(Err(ExitCode::kRefused, {"backup", "create", dir_}), HasSubstr("add --no-cut"));
+  Out({"backup", "create", dir_, "--no-cut"});
+
+  client::FakeKvd without_snapshots({.feature_level = 10});
+  endpoints_ = without_snapshots.address();
+  without_snapshots.RefuseNext(1, {.reason = Reason::kPermissionDenied, .message = "no"});
+  EXPECT_THAT(Err(ExitCode::kRefused, {"backup", "create", dir_, "--prefix", "a"}),
+              HasSubstr("add --no-cut"));
 }
 
 TEST_F(RunBackupTest, APlanWritesNothingAndNeedsNoCluster) {
@@ -169,7 +234,7 @@ TEST_F(RunBackupTest, BelowFeatureLevelEightAFrequentBackupHasTheOldFormat) {
   const auto made =
       nlohmann::json::parse(Out({"backup", "create", dir_, "--frequent", "-o", "json"}));
   const std::string manifest = dir_ + "/" + made["name"].get<std::string>() + ".manifest";
-  EXPECT_EQ(testing::ReadWholeFile(manifest).substr(0, 9), "KVDBACK\n\x01");
+  EXPECT_EQ(testing::ReadWholeFile(manifest).substr(0, 9), "KVDBACK\n\x02");
 }
 
 TEST_F(RunBackupTest, KeysThatExpireAreRestoredFromFeatureLevelThreeOn) {
@@ -210,11 +275,11 @@ TEST_F(RunBackupTest, RestoreNamesTheLatestOlderBackupThatHasThePrefix) {
   Out({"backup", "create", dir_});
   Out({"del", "a"});
   Out({"backup", "create", dir_});
-  Out({"restore", dir_, "--prefix", "a"});
+  EXPECT_EQ(Do({"restore", dir_, "--prefix", "a"}), ExitCode::kUnsafe);
   EXPECT_THAT(console_.err, HasSubstr("add --backup 000002-"));
   Out({"restore", dir_, "--prefix", "a", "--plan"});
   EXPECT_THAT(console_.err, HasSubstr("add --backup 000002-"));
-  Out({"restore", dir_, "--prefix", "a", "-o", "json"});
+  Do({"restore", dir_, "--prefix", "a", "-o", "json"});
   EXPECT_THAT(console_.err, HasSubstr("KEYS_IN_OLDER_BACKUP"));
   Out({"restore", dir_, "--prefix", "never"});
   EXPECT_THAT(console_.err, ::testing::Not(HasSubstr("older backup")));
@@ -222,7 +287,7 @@ TEST_F(RunBackupTest, RestoreNamesTheLatestOlderBackupThatHasThePrefix) {
 
 TEST_F(RunBackupTest, ALostSnapshotCostsOnlyTime) {
   node_.RefuseNext(3, {.reason = Reason::kNotFound, .message = "the snapshot is lost"});
-  EXPECT_THAT(Out({"backup", "create", dir_}), HasSubstr("backed up 3 keys"));
+  EXPECT_THAT(Out({"backup", "create", dir_, "--no-cut"}), HasSubstr("backed up 3 keys"));
 }
 
 TEST_F(RunBackupTest, TheRateHoldsABackupUpUntilItsTimeout) {
@@ -249,11 +314,11 @@ TEST_F(RunBackupTest, AKeyThatIntoMakesTooLongNeedsAShorterPrefix) {
 
 TEST_F(RunBackupTest, ARestoreThatIsNotPermittedDoesNotAdviseAnotherRun) {
   console_.in = Out({"backup", "create", "-"});
-  client::FakeKvd other({.cluster_id = 7});
+  client::FakeKvd other({.first_index = 0, .cluster_id = 7});
   endpoints_ = other.address();
   // The warning about versions comes just before the first write.
   console_.on_err = [&] { other.Refuse({.reason = Reason::kPermissionDenied, .message = "no"}); };
-  EXPECT_EQ(Do({"restore", "-", "-q"}), ExitCode::kNotPermitted);
+  EXPECT_EQ(Do({"restore", "-", "-q", "--allow-lower-versions"}), ExitCode::kNotPermitted);
   EXPECT_THAT(console_.err, HasSubstr("Restored 0 keys; the restore is incomplete"));
 }
 
@@ -291,6 +356,7 @@ TEST_F(RunBackupTest, WrongUsageCreatesNothing) {
       {"backup", "create", "-", "--frequent"},
       {"backup", "unpin", dir_},
       {"restore", "-", "--backup", "x"},
+      {"restore", dir_, "--access", "--without-access"},
   };
   for (const auto& words : lines) Err(ExitCode::kUsage, words);
   console_.terminal = true;

@@ -145,6 +145,20 @@ TEST_F(RunFolderTest, ARestoreNamesTheWholeBackupBeforeAMassDeletion) {
   EXPECT_EQ(warnings_of(whole), "");
 }
 
+TEST_F(RunFolderTest, ABackupFromAfterAMassDeletionIsRestoredOnlyByName) {
+  PutGroups("abcde");
+  const std::string whole = BackUp();
+  BackUpWithout("abcd");
+  const std::string latest = BackUp();
+  const size_t writes = node_.ids().size();
+  EXPECT_THAT(Err(ExitCode::kUnsafe, {"restore", dir_, "--exact", "--confirm", "demo", "--yes"}),
+              AllOf(HasSubstr("--backup " + whole), HasSubstr("--backup " + latest)));
+  EXPECT_EQ(Do({"restore", dir_, "--before", latest}), ExitCode::kUnsafe);
+  EXPECT_EQ(node_.ids().size(), writes);
+  Out({"restore", dir_, "--backup", latest});
+  Out({"restore", dir_, "--backup", whole});
+}
+
 TEST_F(RunFolderTest, SkipDamagedRestoresWhatIsSoundAndIsNoSuccess) {
   Out({"put", "lost", "1"});
   const backup::ManifestId first{BackUp()};

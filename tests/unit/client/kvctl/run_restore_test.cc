@@ -178,8 +178,7 @@ TEST_F(RunRestoreTest, IntoRefusesAPrefixThatIsInUse) {
 TEST_F(RunRestoreTest, ABackupOfAFlushedClusterNamesTheLastOneWithKeys) {
   Out({"del", "--prefix", "", "--confirm", "demo"});
   Out({"backup", "create", dir_});
-  EXPECT_THAT(Out({"restore", dir_}), HasSubstr("restored 0 keys"));
-  EXPECT_THAT(console_.err, HasSubstr("add --backup 000001-"));
+  EXPECT_THAT(RefusalOf({"--yes"}, ExitCode::kUnsafe), HasSubstr("add --backup 000001-"));
 }
 
 TEST_F(RunRestoreTest, APrefixThatLeavesOutADatabaseIsWarnedOf) {
@@ -204,12 +203,13 @@ TEST_F(RunRestoreTest, APrefixThatLeavesOutADatabaseIsWarnedOf) {
   EXPECT_THAT(Err(ExitCode::kUsage, {"promote", "--db", "0"}), HasSubstr("covers all databases"));
 }
 
-TEST_F(RunRestoreTest, AClusterWithoutTheBackupsAccessPolicyIsWarnedOf) {
+TEST_F(RunRestoreTest, AClusterWithoutMutualTlsGetsNoKeysThatAPolicyProtected) {
   EXPECT_THAT(RefusalOf({"--access"}), HasSubstr("has no access policy"));
   EditLatestManifest([](backup::Manifest& manifest) { manifest.access.emplace(); });
   EXPECT_THAT(RefusalOf({"--access"}), HasSubstr("could not read it"));
-  Out({"restore", dir_, "-q"});
-  EXPECT_THAT(console_.err, HasSubstr("are not in effect here"));
+  EXPECT_THAT(RefusalOf({"--yes"}, ExitCode::kUnsafe),
+              AllOf(HasSubstr("tls.mode: mutual"), HasSubstr("add --without-access")));
+  Out({"restore", dir_, "--without-access"});
 }
 
 }  // namespace

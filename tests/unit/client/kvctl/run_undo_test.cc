@@ -342,15 +342,11 @@ TEST_F(RunUndoTest, TheBackupOfAnotherClusterOfTheSameNameIsASurprise) {
   endpoints_ = other.address();
   Out({"restore", backups_});
   EXPECT_THAT(console_.err, Not(HasSubstr("another cluster")));
+  Out({"put", "a", "live"});
   EXPECT_THAT(Restore({"--dry-run", "-o", "json"}), HasSubstr(R"("surprises":["OTHER_CLUSTER"])"));
-  Restore({"-q"});
-  EXPECT_THAT(console_.err, HasSubstr("warning: the backup is of another cluster"));
   console_.terminal = true;
-  EXPECT_THAT(Out({"restore", backups_}), Not(HasSubstr("Go on?")));
-  EXPECT_THAT(console_.err, HasSubstr("the backup is of another cluster"));
-  Out({"restore", backups_, "--yes"});
-  console_.in = "n\n";
-  EXPECT_EQ(Do({"restore", backups_, "--overwrite"}), ExitCode::kError);
+  EXPECT_THAT(Err(ExitCode::kUnsafe, {"restore", backups_}), HasSubstr("of another cluster"));
+  EXPECT_THAT(console_.out, Not(HasSubstr("Go on?")));
 }
 
 TEST_F(RunUndoTest, APrefixStaysInItsDatabaseWhateverItsLetters) {
