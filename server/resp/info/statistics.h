@@ -56,8 +56,11 @@ class Statistics {
       "CLUSTERDOWN", "ERR",     "EXECABORT", "NOAUTH",    "NOPERM", "NOSCRIPT",
       "TRYAGAIN",    "UNKNOWN", "WRONGPASS", "WRONGTYPE", "other"};
 
-  void NoteError(const Command* command, std::string_view error, const std::string& host);
-  void LogError(std::string_view command, std::string_view error, const std::string& host);
+  // `script` is the call of the script that may have made the error, or nullptr.
+  void NoteError(const Command* command, const Call* script, std::string_view reply,
+                 const std::string& host);
+  void LogError(std::string_view command, const Call* script, std::string_view error,
+                const std::string& host);
 
   Backend& backend_;
   Totals totals_;

@@ -135,6 +135,10 @@ std::optional<Reply> RefuseScript(std::string_view source) {
   return std::nullopt;
 }
 
+std::string Sha1OfScriptIn(const Call& call) {
+  return call.script ? call.script->sha1 : Sha1Of(call.source());
+}
+
 void AttachScript(SharedScript script, Call& call) {
   if (DeclaredWrites(script->source) == ScriptWrites::kNever) call.flags &= ~kWrites;
   call.script = std::move(script);

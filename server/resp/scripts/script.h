@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "config/cluster_file.h"
@@ -26,6 +27,9 @@ inline constexpr size_t kMaxScriptBytes = size_t{256} << 10U;
 // An error if the script is too long, or its shebang is malformed. Its syntax is checked when it
 // runs.
 [[nodiscard]] std::optional<Reply> RefuseScript(std::string_view source);
+
+// REQUIRES: the command has kRunsScript.
+[[nodiscard]] std::string Sha1OfScriptIn(const Call& call);
 
 // Completes a call of EVAL or EVAL_RO whose words have the SHA-1 in place of the source.
 void AttachScript(SharedScript script, Call& call);

@@ -10,7 +10,7 @@
 
 #include "common/reserved_keys.h"
 #include "server/observability/metrics_page.h"
-#include "server/resp/scripts/script_cache.h"
+#include "server/resp/scripts/script.h"
 
 namespace kvd::resp {
 namespace {
@@ -19,8 +19,7 @@ namespace {
 std::string Sha1OfFirstScript(const Task& task) {
   if (!task.has(kRunsScript)) return {};
   for (const Call& call : task.calls) {
-    if (!call.command->has(kRunsScript)) continue;
-    return call.script ? call.script->sha1 : Sha1Of(call.source());
+    if (call.command->has(kRunsScript)) return Sha1OfScriptIn(call);
   }
   return {};
 }

@@ -1,5 +1,9 @@
 // What operators and their tools learn: INFO, the log of refused commands, and CLIENT LIST.
 
+#include <chrono>
+#include <string>
+
+#include "server/resp/scripts/script_cache.h"
 #include "tests/unit/server/resp/talking.h"
 
 namespace kvd::resp {
@@ -35,6 +39,24 @@ TEST_F(InfoTest, LogNamesRefusedCommandsButNoKeysOrValues) {
   EXPECT_THAT(Logged(), AllOf(HasSubstr("nosuch"), HasSubstr("limits.max_key_bytes"),
                               HasSubstr("eval BAD_PIN"), Not(HasSubstr("secret")),
                               Not(HasSubstr("NOSCRIPT"))));
+}
+
+TEST_F(InfoTest, ErrorOfAScriptIsLoggedWithItsHashAndWithoutAnyStoredValue) {
+  for (const std::string error :
+       {"return redis.error_reply(v)", "error({err = v .. ' is wrong'})", "error(v)",
+        "return {err = 'ERR unknown command ' .. v}", "return redis.call(v)"}) {
+    const std::string source =
+        "redis.call('set', 'k', 'SECRET') local v = redis.call('get', 'k') " + error;
+    const std::string eval = "EVAL \"" + source + "\" 0";
+    for (const std::string& lines : {eval, "MULTI\n" + eval + "\nEXEC"}) {
+      backend_.logged.clear();
+      backend_.Pass(std::chrono::minutes(1));
+      Say(lines);
+      EXPECT_THAT(Logged(),
+                  AllOf(HasSubstr("eval ERR " + Sha1Of(source)), Not(HasSubstr("SECRET"))));
+    }
+  }
+  EXPECT_THAT(Say("INFO errorstats"), Not(HasSubstr("SECRET")));
 }
 
 TEST_F(InfoTest, KeyspaceCountsEachDatabase) {
