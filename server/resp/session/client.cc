@@ -28,15 +28,21 @@ bool IsPasswordOf(const config::RespUser& user, std::string_view password) {
          CRYPTO_memcmp(hex.data(), user.password_sha256.data(), hex.size()) == 0;
 }
 
-Reply LogIn(std::string_view name, std::string_view password, const ServerContext& context) {
-  const auto& users = context.backend.settings().resp.users;
+// Without `name`, the user is "default". Some programs always log in under that name, so as in
+// Redis it takes any password if none is needed. That gives the client no further rights.
+Reply LogIn(std::optional<std::string_view> name, std::string_view password,
+            const ServerContext& context) {
+  constexpr std::string_view kDefaultUser = "default";
+  const Settings& settings = context.backend.settings();
+  const auto& users = settings.resp.users;
   if (users.empty()) {
+    if (name == kDefaultUser && context.client.CallerUnder(settings)) return Reply::Ok();
     return Reply::Error(
         "ERR AUTH <password> called without any password configured for the default user. Are "
         "you sure your configuration is correct? The cluster file has no resp.users");
   }
   for (const config::RespUser& user : users) {
-    if (!IsPasswordOf(user, password) || user.name != name) continue;
+    if (!IsPasswordOf(user, password) || user.name != name.value_or(kDefaultUser)) continue;
     context.client.user = user;
     return Reply::Ok();
   }
@@ -46,7 +52,8 @@ Reply LogIn(std::string_view name, std::string_view password, const ServerContex
 
 Reply Auth(const Words& words, const ServerContext& context) {
   if (words.size() > 3) return SyntaxError();
-  return LogIn(words.size() == 3 ? words[1] : "default", words.back(), context);
+  if (words.size() == 2) return LogIn(std::nullopt, words[1], context);
+  return LogIn(words[1], words[2], context);
 }
 
 Reply SetName(std::string_view name, std::string& field) {

@@ -113,6 +113,15 @@ TEST_F(CommandsTest, AtomicCommandsRefuseTooManyKeysAndCountingOnesTakeThem) {
   EXPECT_EQ(Say("DEL" + Numbered("k", 2500)), ":1250");
 }
 
+TEST_F(CommandsTest, TheDefaultUserLogsInWithAnyPasswordOnlyWhereNoneIsNeeded) {
+  EXPECT_EQ(Say("AUTH default x\nSET k v"), "+OK +OK");
+  EXPECT_THAT(Say("HELLO 3 AUTH default x"), StartsWith("%7"));
+  for (const char* line : {"AUTH x", "AUTH other x"}) EXPECT_THAT(Say(line), StartsWith("-ERR"));
+  EXPECT_THAT(Say(Connect({.needs_identity = true}), "AUTH default x"), StartsWith("-ERR"));
+  backend_.in_effect.resp.users.emplace_back().name = "billing";
+  EXPECT_THAT(Say("AUTH default x"), StartsWith("-WRONGPASS"));
+}
+
 TEST_F(CommandsTest, AReplyCannotBeBlownUp) {
   backend_.Put("big", std::string(1'000'000, 'v'));
   std::string again;
