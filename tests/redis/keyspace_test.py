@@ -71,9 +71,8 @@ class KeyspaceTest(ClusterCase):
             write_and_hear(b"during")
         write_and_hear(b"after")
 
-    def test_a_subscription_to_an_event_that_kvd_lacks_is_logged(self):
-        self.subscribe("subscribe", "__keyevent@0__:hset")
-        await_that("the log warns", lambda: "never get a keyspace event" in self.cluster.log("n1"))
+    def test_a_subscription_to_an_event_that_kvd_lacks_is_refused(self):
+        self.assert_error(self.connect()("subscribe", "__keyevent@0__:hset"), "never sends")
 
 
 if __name__ == "__main__":

@@ -47,6 +47,10 @@ bool HasChannelsUnder(const Topic& topic, std::string_view prefix) {
                                   : topic.name.starts_with(prefix);
 }
 
+bool HasChannel(const Topic& topic, const std::string& channel) {
+  return topic.pattern != nullptr ? topic.pattern->Matches(channel) : topic.name == channel;
+}
+
 // Empty if there is none.
 std::string_view KeyspaceEventOf(const node::WatchEvent& event) {
   using Event = node::WatchEvent;
@@ -61,6 +65,17 @@ std::string_view KeyspaceEventOf(const node::WatchEvent& event) {
 bool IsKeyspaceTopic(const Topic& topic) {
   return topic.kind != TopicKind::kShardChannel && topic.name.starts_with(kKeyspaceStem) &&
          (HasChannelsUnder(topic, kChannelsByKey) || HasChannelsUnder(topic, kChannelsByEvent));
+}
+
+// kvd evicts no key, so a subscriber of `evicted` misses nothing. Caches ask for it with `expired`.
+bool AsksOnlyForMissingEvents(const Topic& topic) {
+  if (!IsKeyspaceTopic(topic) || HasChannelsUnder(topic, kChannelsByKey)) return false;
+  for (uint32_t database = 0; database < kMaxDatabases; ++database) {
+    for (const char* event : {"set", "del", "expire", "persist", "expired", "evicted"}) {
+      if (HasChannel(topic, ChannelPrefixesOf(database).by_event + event)) return false;
+    }
+  }
+  return true;
 }
 
 KeyspaceEvents::KeyspaceEvents(std::string_view flags, uint32_t databases)
@@ -97,8 +112,7 @@ std::optional<WatchScope> KeyspaceEvents::ScopeOf(const Topic& topic) const {
 std::optional<WatchScope> KeyspaceEvents::ScopeIn(uint32_t database, const Topic& topic) const {
   const ChannelPrefixes& prefixes = ChannelPrefixesOf(database);
   const auto asks_for = [&](std::string_view event) {
-    const std::string channel = prefixes.by_event + std::string(event);
-    return topic.pattern != nullptr ? topic.pattern->Matches(channel) : topic.name == channel;
+    return HasChannel(topic, prefixes.by_event + std::string(event));
   };
   if (by_event_ && HasChannelsUnder(topic, prefixes.by_event) &&
       std::ranges::any_of(events_, asks_for)) {

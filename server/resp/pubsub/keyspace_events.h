@@ -21,6 +21,10 @@ inline constexpr std::string_view kKeyspaceStem = "__key";
 // Whether `topic` has the form of one for events, also for those that kvd lacks.
 [[nodiscard]] bool IsKeyspaceTopic(const Topic& topic);
 
+// Whether `topic` asks only for events that kvd sends under no settings, such as `hset`. Its
+// subscriber would miss the changes that it waits for.
+[[nodiscard]] bool AsksOnlyForMissingEvents(const Topic& topic);
+
 class KeyspaceEvents {
  public:
   // `flags` are the letters of notify-keyspace-events.

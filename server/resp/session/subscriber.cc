@@ -103,6 +103,12 @@ std::variant<Topic, Reply> MakeTopic(TopicKind kind, const std::string& name,
     range = KeyRange::OfPrefix(topic.pattern->prefix());
     access = AccessToChannels(range);
   }
+  if (AsksOnlyForMissingEvents(topic)) {
+    return Reply::Error(fmt::format(
+        "ERR kvd never sends an event on {}, so nothing was subscribed; subscribe to set, del, "
+        "expire, persist or expired in a database from 0 to {}. Any change of a value is a set",
+        Cited(name), config::kMaxRespDatabases - 1));
+  }
   if (IsKeyspaceTopic(topic)) {
     const KeyspaceEvents events(backend.settings().resp.keyspace_events, backend.databases());
     topic.scope = events.ScopeOf(topic);

@@ -136,15 +136,28 @@ TEST_F(KeyspaceEventsTest, SubscriptionThatCanGetNoEventIsLoggedAndStillGetsMess
   Say(subscriber_, "SUBSCRIBE news __keyevent@0__:expired");
   EXPECT_TRUE(backend_.logged.empty());
   for (const char* line :
-       {"SUBSCRIBE __keyevent@0__:lpush", "SUBSCRIBE __keyevent@0__:del",
+       {"SUBSCRIBE __keyevent@0__:evicted", "SUBSCRIBE __keyevent@0__:del",
         "SUBSCRIBE __keyspace@16__:k", "SSUBSCRIBE __keyspace@0__:k", "PSUBSCRIBE *keyspace@*"}) {
     backend_.logged.clear();
     Say(subscriber_, line);
     ASSERT_EQ(backend_.logged.size(), 1U) << line;
     EXPECT_THAT(backend_.logged.front().message, HasSubstr("never get a keyspace event"));
   }
-  Say("PUBLISH __keyevent@0__:lpush k");
+  Say("PUBLISH __keyevent@0__:del k");
   EXPECT_THAT(Heard(subscriber_), EndsWith("$1 k"));
+}
+
+TEST_F(KeyspaceEventsTest, SubscriptionToAnEventThatKvdNeverSendsIsRefusedAsAWhole) {
+  for (const char* line : {"SUBSCRIBE __keyevent@0__:lpush", "PSUBSCRIBE __keyevent@*__:h*",
+                           "SUBSCRIBE news __keyevent@0__:set __keyevent@3__:rename_to"}) {
+    EXPECT_THAT(Say(subscriber_, line), StartsWith("-ERR kvd never sends an event on")) << line;
+  }
+  EXPECT_EQ(Say("PUBLISH news k"), ":0");
+  EXPECT_EQ(backend_.open_watches(), 0U);
+  for (const std::string pattern :
+       {"__keyevent@*", "__keyevent@*:del", "__keyevent@*__:e*", "__key*:hset", "__keyspace*:a*"}) {
+    EXPECT_THAT(Say(subscriber_, "PSUBSCRIBE " + pattern), StartsWith("*3 $10 psubscribe"));
+  }
 }
 
 TEST_F(KeyspaceEventsTest, ConfigSetSucceedsOnlyForEventsThatAreSent) {
