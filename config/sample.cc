@@ -134,8 +134,9 @@ defaults:                        # These keys apply to all nodes. Any key of a n
 #   script_time: 1s                # A script may run for this long, from 20ms to 5s.
 #   max_command_bytes: 64MiB       # A command, script or transaction may read and handle this much,
 #                                  # from 64MiB to 256MiB.
-#   max_value_bytes: 32MiB         # Strings and elements above limits.max_value_bytes are stored in
-#                                  # parts, up to this size. If that key is set, it is the default.
+#   max_value_bytes: 32MiB         # Redis clients may write strings and elements of up to this size.
+#                                  # Those above limits.max_value_bytes are stored in parts. If that
+#                                  # key is set, it is the default.
 #   page_bytes: 2KiB               # Large collections get pages of this size, from 64 to 64KiB. A
 #                                  # list, set, sorted set or stream is large above four times this.
 #   hash_pages_above: 1MiB         # A hash above this size is stored in pages. The default is

@@ -23,6 +23,9 @@ struct Paging {
     return gives_pages() && max_large_bytes > max_value_bytes;
   }
 
+  // Whether resp.max_value_bytes refuses strings and elements that would fit one value.
+  [[nodiscard]] bool has_lower_limit() const { return max_large_bytes < max_value_bytes; }
+
   [[nodiscard]] uint64_t leaf_bytes() const {
     return std::min(page_bytes, max_value_bytes / kLeavesPerValue);
   }

@@ -1,5 +1,6 @@
 #include "server/resp/commands/command.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -26,6 +27,17 @@ std::vector<std::string_view> KeysAt(const KeyPlaces& places, const Words& words
   std::vector<std::string_view> keys;
   for (int64_t at = first; first != 0 && at < end; at += step) keys.emplace_back(words[at]);
   return keys;
+}
+
+// Applies resp.max_value_bytes to the elements that a call may store. If they do not fit, the
+// command fails. Strings, and the limit of one value, are judged where they are stored.
+bool ArgumentsFit(const Call& call, Workspace& workspace) {
+  if ((call.flags & kStoresArguments) == 0) return true;
+  const Paging& paging = workspace.around().paging;
+  const auto arguments = std::span(call.words).subspan(2);
+  const size_t longest = std::ranges::max_element(arguments, {}, std::ranges::size)->size();
+  const bool applies = paging.takes_large_values() || paging.has_lower_limit();
+  return !applies || longest <= paging.max_large_bytes || workspace.Fits(longest);
 }
 
 }  // namespace
@@ -61,10 +73,7 @@ Reply Call::Run(Workspace& workspace) const {
   return workspace.Attempt({command->name, flags}, keys, [&] {
     const auto* run = std::get_if<Command::OnKeys>(&command->run);
     if (run == nullptr) return std::get<Command::OnScript>(command->run)(*this, workspace);
-    const Paging& paging = workspace.around().paging;
-    const size_t longest = std::ranges::max_element(words, {}, std::ranges::size)->size();
-    const bool is_too_large = longest > paging.max_large_bytes && paging.takes_large_values();
-    return is_too_large && !workspace.Fits(longest) ? Reply() : (*run)(words, workspace);
+    return ArgumentsFit(*this, workspace) ? (*run)(words, workspace) : Reply();
   });
 }
 

@@ -34,10 +34,12 @@ enum Flag : Flags {
   kTellsTime = 1U << 22U,        // Outside of a script, each call gets a microsecond of its own.
   kNeedsItsKeys = 1U << 23U,     // It stops waiting when one of its keys is deleted.
   kOfSentinel = 1U << 24U,       // The port at sentinel_listen has it too.
+  kStoresArguments = 1U << 25U,  // It may store the words after its key as elements.
 };
 inline constexpr Flags kOverwrites = kWrites;
 inline constexpr Flags kWritesByHeads = kReadsHeads | kWrites;
 inline constexpr Flags kRewrites = kReads | kWrites;
+inline constexpr Flags kAddsElements = kRewrites | kStoresArguments;
 inline constexpr Flags kRunsInTurn = kInTurn | kBarrier | kNoMulti | kNoScript;
 
 // What such a command touches, or when, is known only as it runs. So its rights are judged then.

@@ -102,8 +102,8 @@ constexpr std::array kNumberCommands = {
     Command{"incrby", 3, kOneKey, kRewrites | kAdds, Incr<kAdds>},
     Command{"decrby", 3, kOneKey, kRewrites | kSubtracts, Incr<kSubtracts>},
     Command{"incrbyfloat", 3, kOneKey, kRewrites, IncrByFloat},
-    Command{"hincrby", 4, kOneKey, kRewrites, HIncrBy},
-    Command{"hincrbyfloat", 4, kOneKey, kRewrites, HIncrByFloat},
+    Command{"hincrby", 4, kOneKey, kAddsElements, HIncrBy},
+    Command{"hincrbyfloat", 4, kOneKey, kAddsElements, HIncrByFloat},
 };
 
 }  // namespace

@@ -403,14 +403,15 @@ void Workspace::Log(LogLevel level, std::string text) {
 }
 
 bool Workspace::Fits(uint64_t value_bytes) {
-  if (value_bytes <= around_.max_value_bytes) return true;
-  const bool is_large = around_.paging.takes_large_values();
+  if (value_bytes <= std::min(around_.max_value_bytes, around_.paging.max_large_bytes)) return true;
+  const bool is_lowered = around_.paging.has_lower_limit();
+  const bool is_large = is_lowered || around_.paging.takes_large_values();
   if (is_large && value_bytes <= around_.paging.max_large_bytes) {
     return Require(Feature::kLargeValues, around_.has_large_values);
   }
-  const char* remedy = !around_.paging.is_allowed     ? "; set limits.large_collections for more"
-                       : around_.paging.gives_pages() ? "; raise resp.max_value_bytes"
-                                                      : "";
+  const char* remedy = is_lowered || around_.paging.gives_pages() ? "; raise resp.max_value_bytes"
+                       : !around_.paging.is_allowed ? "; set limits.large_collections for more"
+                                                    : "";
   return FailAsTooLarge("string exceeds maximum allowed size:", value_bytes, is_large, remedy);
 }
 

@@ -41,9 +41,9 @@ Reply HStrLen(const Words& words, Workspace& keys) {
 }
 
 constexpr std::array kHashCommands = {
-    Command{"hset", -4, kOneKey, kRewrites, HSet<true>},
-    Command{"hmset", -4, kOneKey, kRewrites, HSet<false>},
-    Command{"hsetnx", 4, kOneKey, kRewrites, HSetNx},
+    Command{"hset", -4, kOneKey, kAddsElements, HSet<true>},
+    Command{"hmset", -4, kOneKey, kAddsElements, HSet<false>},
+    Command{"hsetnx", 4, kOneKey, kAddsElements, HSetNx},
     Command{"hgetall", 2, kOneKey, kReads, HList<true, true>},
     Command{"hkeys", 2, kOneKey, kReads, HList<true, false>},
     Command{"hvals", 2, kOneKey, kReads, HList<false, true>},

@@ -170,16 +170,16 @@ Reply LPos(const Words& words, Workspace& keys) {
 }
 
 constexpr std::array kListCommands = {
-    Command{"lpush", -3, kOneKey, kRewrites, PushToList<Side::kFront, true>},
-    Command{"rpush", -3, kOneKey, kRewrites, PushToList<Side::kBack, true>},
-    Command{"lpushx", -3, kOneKey, kRewrites, PushToList<Side::kFront, false>},
-    Command{"rpushx", -3, kOneKey, kRewrites, PushToList<Side::kBack, false>},
+    Command{"lpush", -3, kOneKey, kAddsElements, PushToList<Side::kFront, true>},
+    Command{"rpush", -3, kOneKey, kAddsElements, PushToList<Side::kBack, true>},
+    Command{"lpushx", -3, kOneKey, kAddsElements, PushToList<Side::kFront, false>},
+    Command{"rpushx", -3, kOneKey, kAddsElements, PushToList<Side::kBack, false>},
     Command{"llen", 2, kOneKey, kReads, CountElements<CollectionType::kList>},
     Command{"lindex", 3, kOneKey, kReads, LIndex},
-    Command{"lset", 4, kOneKey, kRewrites, LSet},
+    Command{"lset", 4, kOneKey, kAddsElements, LSet},
     Command{"lrange", 4, kOneKey, kReads, LRange},
     Command{"ltrim", 4, kOneKey, kRewrites, LTrim},
-    Command{"linsert", 5, kOneKey, kRewrites, LInsert},
+    Command{"linsert", 5, kOneKey, kAddsElements, LInsert},
     Command{"lrem", 4, kOneKey, kRewrites, LRem},
     Command{"lpos", -3, kOneKey, kReads, LPos},
 };

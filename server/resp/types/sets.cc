@@ -54,7 +54,7 @@ Reply SPop(const Words& words, Workspace& keys) {
 }
 
 constexpr std::array kSetCommands = {
-    Command{"sadd", -3, kOneKey, kRewrites, SAdd},
+    Command{"sadd", -3, kOneKey, kAddsElements, SAdd},
     Command{"smembers", 2, kOneKey, kReads, SMembers},
     Command{"smove", 4, kTwoKeys, kRewrites, SMove},
     Command{"spop", -2, kOneKey, kRewrites, SPop},

@@ -218,7 +218,7 @@ Reply XSetId(const Words& words, Workspace& keys) {
 }
 
 constexpr std::array kStreamWriteCommands = {
-    Command{"xadd", -5, kOneKey, kRewrites, XAdd},
+    Command{"xadd", -5, kOneKey, kAddsElements, XAdd},
     Command{"xtrim", -4, kOneKey, kRewrites, XTrim},
     Command{"xdel", -3, kOneKey, kRewrites, XDel},
     Command{"xsetid", -3, kOneKey, kRewrites, XSetId},

@@ -11,6 +11,7 @@
 namespace kvd::resp {
 namespace {
 
+using std::string_literals::operator""s;
 using ::testing::EndsWith;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
@@ -226,6 +227,21 @@ TEST_F(LargeValuesTest, OneSettingBoundsThemAndMembersOfSetsKeepTheirLimit) {
   }
   EXPECT_THAT(Say("APPEND s v\nSTRLEN s"), EndsWith("raise resp.max_value_bytes :50000"));
   EXPECT_THAT(Say("SADD set " + large_), HasSubstr("(limits.max_value_bytes)"));
+}
+
+TEST_F(LargeValuesTest, ALimitBelowThatOfOneValueBoundsOnlyWhatIsWritten) {
+  const std::string most(100, 'v');
+  const std::string key(200, 'k');
+  Say("SADD old " + most + "v");
+  backend_.in_effect.resp.max_value_bytes = most.size();
+  for (const std::string& write :
+       {"SET " + key + " ", "MSET a b c "s, "APPEND s "s, "HSET h f "s, "RPUSH l "s, "LSET l 0 "s,
+        "SADD set "s, "ZADD z 1 "s, "XADD x * f "s}) {
+    EXPECT_THAT(Say(write + most + "v"), HasSubstr("(resp.max_value_bytes)")) << write;
+    EXPECT_NE(Say(write + most).front(), '-') << write;
+  }
+  EXPECT_THAT(Say("SETBIT s 800 1"), EndsWith("raise resp.max_value_bytes"));
+  EXPECT_EQ(Say("RPUSH l " + most + "\nSREM old " + most + "v"), ":2 :1");
 }
 
 TEST_F(LargeValuesTest, OperatorsKeepTheirBounds) {
