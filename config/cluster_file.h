@@ -134,7 +134,7 @@ struct RespSettings {
   std::string keyspace_events = "AKE";
   bool scripts = true;
   bool allow_unfixed_lua = false;
-  ScriptErrors script_errors = ScriptErrors::kUndo;
+  ScriptErrors script_errors = ScriptErrors::kKeep;
   Duration script_time = std::chrono::seconds(1);
   uint64_t max_command_bytes = 64 * kMiB;
   std::optional<uint64_t> max_value_bytes = {};  // The default depends on limits.max_value_bytes.

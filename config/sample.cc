@@ -129,8 +129,8 @@ defaults:                        # These keys apply to all nodes. Any key of a n
 #   scripts: true                  # false refuses all Lua scripts.
 #   allow_unfixed_lua: false       # true runs scripts even if the Lua library lacks the fix for
 #                                  # CVE-2014-5461.
-#   script_errors: undo            # With undo, a script that ends in an error writes nothing. With
-#                                  # keep, its earlier writes stay, as in Redis.
+#   script_errors: keep            # With keep, a script that ends in an error keeps its earlier
+#                                  # writes, as in Redis. With undo, it writes nothing.
 #   script_time: 1s                # A script may run for this long, from 20ms to 5s.
 #   max_command_bytes: 64MiB       # A command, script or transaction may read and handle this much,
 #                                  # from 64MiB to 256MiB.

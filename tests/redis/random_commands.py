@@ -213,6 +213,8 @@ class RandomCommands:
         luck = self.random.random()
         if template in EXACT + BULK + LARGE_VALUES or luck > 0.25:
             return commands
+        if luck > 0.22:  # The script keeps what the command has written.
+            return [("eval", "redis.pcall(unpack(ARGV)) error('late')", "0", *commands[0])]
         if luck > 0.1:
             return [("eval", "return redis.pcall(unpack(ARGV))", "0", *commands[0])]
         return [self._spoil(commands[0])]

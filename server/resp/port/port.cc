@@ -529,7 +529,8 @@ void Port::AddTo(observability::MetricsPage& page) const {
   commons_.server.statistics.AddTo(page);
   commons_.server.slow_commands.AddTo(page);
   page.AddCounter("kvd_resp_undone_scripts_total",
-                  "Scripts whose writes were undone after an error.", undone_scripts_.value());
+                  "Scripts whose writes were undone, at a limit or after an error.",
+                  undone_scripts_.value());
   page.AddCounter("kvd_resp_slow_passes_total",
                   "Times that scripts or large commands were run again on the worker thread.",
                   slow_passes_.value());

@@ -107,8 +107,8 @@ void LogEffects(const Workspace::Effects& effects, Backend& backend) {
   backend.Log("script undone",
               {LogLevel::kWarn,
                "resp",
-               "the writes of a script were undone, because it failed or returned an error; Redis "
-               "would keep them, see resp.script_errors",
+               "the writes of a script were undone, because it exceeded a limit, or ended in an "
+               "error under resp.script_errors: undo; Redis would keep them",
                {}});
 }
 

@@ -45,6 +45,12 @@ size_t FootprintOf(const Task& task) {
   return bytes;
 }
 
+// A script that has ended in an error of its own keeps its writes.
+bool IsKnownNotApplied(const Task& task) {
+  if (!task.reply || !task.reply->is_error() || task.is_unknown) return false;
+  return !task.has(kRunsScript) || InvitesRetry(*task.reply);
+}
+
 // After a plain assignment, a string would keep its memory.
 template <typename T>
 void Free(T& value) {
@@ -240,7 +246,7 @@ void Session::RewordBeforeWrites(bool may_write_later) {
   for (size_t at = queue_.size(); at-- > 0;) {
     Entry& entry = queue_[at];
     Task& task = entry.task;
-    if (entry.is_running || !task.reply || !task.reply->is_error() || task.is_unknown) {
+    if (entry.is_running || !IsKnownNotApplied(task)) {
       // An EVALSHA that has to fetch its script does not have its flags yet.
       may_write_later |= task.has(kInTurn) ? task.command->has(kWrites) : task.has(kWrites);
     } else if (InvitesRetry(*task.reply)) {

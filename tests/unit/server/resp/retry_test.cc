@@ -60,5 +60,14 @@ TEST_F(RetryTest, ARefusalThatAWriteHasOvertakenInvitesNoRetry) {
   EXPECT_EQ(Say("SET refused 1\nGET n"), "-CLUSTERDOWN no (NO_MAJORITY) $1 1");
 }
 
+TEST_F(RetryTest, AScriptThatFailsAfterAWriteCountsAsAWrite) {
+  why_.metadata[kStandbyOf] = "other";
+  backend_.in_effect.resp.order = config::RespOrder::kPerKey;
+  Send(session_, "SET refused v\nEVAL \"redis.call('incr', 'k') error('no')\" 0");
+  Settle();
+  EXPECT_TRUE(Heard(session_).starts_with("-ERR not applied, but later writes may be"));
+  EXPECT_EQ(Say("GET k"), "$1 1");
+}
+
 }  // namespace
 }  // namespace kvd::resp

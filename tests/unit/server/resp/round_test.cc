@@ -188,14 +188,23 @@ TEST_F(GroupCommitTest, ASlowRoundHoldsOthersUpBrieflyAndPausesTheSharing) {
   EXPECT_FALSE(commit.IsOn(late));
 }
 
-TEST_F(RoundTest, AFailedScriptIsUndoneAndReportedUnlessItsWritesAreKept) {
+TEST_F(RoundTest, AScriptKeepsItsWritesAfterAnErrorButNotBeyondALimit) {
+  EXPECT_EQ(Say(Script("c('incr','k') return redis.error_reply('WRONG pin')") + "\nGET k"),
+            "-WRONG pin $1 1");
+  for (const std::string failure : {"error('no')", "c('hget','k','f')"}) {
+    EXPECT_THAT(Say(Script("c('incr','k') " + failure)), StartsWith("-"));
+  }
+  EXPECT_EQ(Say("GET k"), "$1 3");
+  backend_.in_effect.resp.script_time = std::chrono::milliseconds(20);
+  EXPECT_THAT(Say(Script("c('incr','k') while true do end") + "\nGET k"), EndsWith("$1 3"));
+  EXPECT_EQ(commons_.scheduler.counts().undone_scripts, 1U);
+}
+
+TEST_F(RoundTest, AFailedScriptIsUndoneAndReportedIfTheSettingSaysSo) {
+  backend_.in_effect.resp.script_errors = config::ScriptErrors::kUndo;
   const std::string fails = Script("c('incr','k') c('incr','k') error('no')");
   EXPECT_THAT(Say("MULTI\nINCR k\n" + fails + "\nEXEC\nGET k"), EndsWith("$1 1"));
   EXPECT_EQ(commons_.scheduler.counts().undone_scripts, 1U);
-  backend_.in_effect.resp.script_errors = config::ScriptErrors::kKeep;
-  EXPECT_THAT(Say(fails + "\nGET k"), AllOf(StartsWith("-ERR"), EndsWith("$1 3")));
-  backend_.in_effect.resp.script_time = std::chrono::milliseconds(20);
-  EXPECT_THAT(Say(Script("c('incr','k') while true do end") + "\nGET k"), EndsWith("$1 3"));
 }
 
 TEST_F(RoundTest, AKeyWithoutTheRightIsNotEvenRead) {
