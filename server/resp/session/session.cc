@@ -100,28 +100,44 @@ void Session::OnMalformed(const RequestParser::Malformed& malformed) {
 // grows with the bytes that arrive, so that announcing a request takes nothing from others.
 void Session::HoldLargeRequest() {
   constexpr size_t kStepBytes = size_t{256} << 10U;
-  MemoryPool& pool = commons_.request_memory;
-  if (parser_.announced_bytes() + dialogue_.multi_bytes() <= kMaxQueuedBytes) {
+  const size_t announced = parser_.announced_bytes() + dialogue_.multi_bytes();
+  if (announced > 0) upload_pace_.Update(wants_input(), commons_.backend.Now());
+  if (announced <= kMaxQueuedBytes) {
     awaits_memory_ = false;
-    pool.StopWaiting(request_share_);
-    if (queued_bytes_ < kMaxQueuedBytes) pool.Release(request_share_);
+    request_pool_->StopWaiting(request_share_);
+    if (queued_bytes_ >= kMaxQueuedBytes) return;
+    request_pool_->Release(request_share_);
+    request_pool_ = &commons_.request_memory;
     return;
   }
+  if (awaits_memory_) return;
+  MoveRequestIfSlow();
   const size_t arrived = parser_.bytes() + dialogue_.multi_bytes();
   if (arrived < std::max(request_share_.bytes, kStepBytes)) return;
-  if (std::exchange(awaits_memory_, true)) return;
-  pool.Grow(request_share_, arrived + kStepBytes, [self = shared_from_this()] {
+  awaits_memory_ = true;
+  request_pool_->Grow(request_share_, arrived + kStepBytes, [self = shared_from_this()] {
     self->progressed_at_ = self->commons_.backend.Now();
     if (std::exchange(self->awaits_memory_, false)) self->on_change_();
   });
+  upload_pace_.Update(wants_input(), commons_.backend.Now());
+}
+
+// A full pool reads only one request, at the pace of that client. Slow requests therefore have a
+// pool of their own. In each pool one request can always grow to its end, so none waits for ever.
+void Session::MoveRequestIfSlow() {
+  MemoryPool& slow = commons_.slow_request_memory;
+  if (request_pool_ == &slow || !upload_pace_.IsSlow(parser_.bytes() + dialogue_.multi_bytes()))
+    return;
+  if (slow.TryAdopt(request_share_, *request_pool_)) request_pool_ = &slow;
 }
 
 void Session::DropIfStalled() {
   constexpr Duration kPatience = std::chrono::seconds(10);
   if (request_share_.bytes == 0) return;
+  if (wants_input()) HoldLargeRequest();
   const Instant now = commons_.backend.Now();
   if (running_bytes_ > 0 || awaits_memory_) progressed_at_ = now;
-  if (now - progressed_at_ < kPatience || !commons_.request_memory.has_waiters()) return;
+  if (now - progressed_at_ < kPatience || !request_pool_->has_waiters()) return;
   Drop("it has stalled within a large request or MULTI, and others wait for its memory");
 }
 
@@ -133,6 +149,7 @@ void Session::OnRequest(Words words) {
     queue_.push_back({std::move(task), dialogue_.client().protocol, bytes});
     queued_bytes_ += bytes;
   }
+  if (dialogue_.multi_bytes() == 0) upload_pace_ = {};
   if (dialogue_.is_over()) takes_input_ = false;
 }
 

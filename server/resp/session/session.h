@@ -30,6 +30,7 @@
 #include "server/resp/session/dialogue.h"
 #include "server/resp/session/key_counter.h"
 #include "server/resp/session/pipeline_refusal.h"
+#include "server/resp/session/upload_pace.h"
 #include "server/resp/waiting/unsent_pops.h"
 
 namespace kvd::resp {
@@ -41,7 +42,8 @@ struct Commons {
   MemoryPool walk_memory{backend};     // What KEYS and its kin have found so far.
   MemoryPool reply_memory{backend};    // What rounds hold while they wait.
   MemoryPool request_memory{backend};  // Large requests, from their first bytes to their end.
-  uint64_t running_bytes = 0;          // The requests of running tasks, also of closed connections.
+  MemoryPool slow_request_memory{backend, 3};  // The same for those that arrive slowly.
+  uint64_t running_bytes = 0;  // The requests of running tasks, also of closed connections.
   Scheduler scheduler{backend, reply_memory, server.broker};
   Cursors cursors = {};
   KeyCounter key_counter{backend};
@@ -100,7 +102,8 @@ class Session : public std::enable_shared_from_this<Session> {
   // Asks the port to close the connection at once. `why` is for the log.
   void Drop(std::string why);
 
-  // Drops a client that has stopped within a large request, if others wait for its memory.
+  // Call it regularly. A client that has stopped within a large request first counts as slow, and
+  // is later dropped if others wait for its memory.
   void DropIfStalled();
 
   // The connection is gone. Frees all but the running tasks, which go on. Only a walk whose
@@ -148,6 +151,7 @@ class Session : public std::enable_shared_from_this<Session> {
   void Parse(std::string_view bytes);
   void OnMalformed(const RequestParser::Malformed& malformed);
   void HoldLargeRequest();
+  void MoveRequestIfSlow();
   void OnRequest(Words words);
   [[nodiscard]] bool HasPoppedForNobody(const Task& task) const;
   void WriteReplies();
@@ -177,6 +181,8 @@ class Session : public std::enable_shared_from_this<Session> {
   size_t running_bytes_ = 0;    // A part of `queued_bytes_`.
   size_t running_ = 0;          // Rounds, walks and `parked_`.
   std::optional<Reply> parts_;  // What the parts of a command have answered so far.
+  UploadPace upload_pace_;
+  MemoryPool* request_pool_ = &commons_.request_memory;  // The one that has `request_share_`.
   MemoryPool::Share request_share_;
   Instant progressed_at_ = {};  // When `request_share_` has last grown, or a task was seen running.
   bool awaits_memory_ = false;

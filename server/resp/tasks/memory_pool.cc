@@ -14,6 +14,20 @@ void MemoryPool::Grow(Share& share, uint64_t bytes, absl::AnyInvocable<void()> g
   waiting_.push_back({&share, bytes, std::move(granted)});
 }
 
+bool MemoryPool::TryAdopt(Share& share, MemoryPool& from) {
+  const uint64_t bytes = share.bytes;
+  if (bytes == 0) return true;
+  if (outside_ == nullptr) {
+    if (bytes_ + bytes > eighths_ * eighth()) outside_ = &share;
+  } else if (bytes_ - outside_->bytes + bytes > (eighths_ + 1) * eighth()) {
+    return false;
+  }
+  from.Release(share);
+  share.bytes = bytes;
+  bytes_ += bytes;
+  return true;
+}
+
 void MemoryPool::Release(Share& share) {
   if (share.bytes == 0) return;
   bytes_ -= std::exchange(share.bytes, 0);
@@ -29,7 +43,7 @@ void MemoryPool::StopWaiting(const Share& share) {
 }
 
 bool MemoryPool::Grant(Share& share, uint64_t bytes) {
-  const uint64_t capacity = backend_.settings().limits.max_inflight_bytes / 8;
+  const uint64_t capacity = eighths_ * eighth();
   const uint64_t total = bytes_ - share.bytes + bytes;
   if (outside_ == nullptr) {
     if (total > capacity) outside_ = &share;

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "tests/unit/server/resp/talking.h"
 
@@ -70,6 +71,14 @@ class LargeValuesTest : public Talking {
       bytes.remove_prefix(piece.size());
       session.OnInput(piece);
     }
+  }
+
+  // Sends the next piece, after a pause.
+  void FeedSlowly(Session& session, std::string_view& bytes) {
+    const std::string_view piece = bytes.substr(0, 65'536);
+    bytes.remove_prefix(piece.size());
+    backend_.Pass(std::chrono::milliseconds(100));
+    session.OnInput(piece);
   }
 
   static std::string SetOf(size_t bytes) {
@@ -308,12 +317,14 @@ TEST_F(LargeValuesTest, TooLargeRequestIsSkippedAndFailsItsMulti) {
 
 TEST_F(LargeValuesTest, LargeRequestsTakeTurnsAndOneThatStallsIsDropped) {
   backend_.in_effect.limits.max_inflight_bytes = 8U << 20U;
-  const std::string request = SetOf(3U << 20U);
+  const std::string request = SetOf(7U << 20U);
   Session& stalled = Connect();
-  std::string_view begun = std::string_view(request).substr(0, 2U << 20U);
+  std::string_view begun = std::string_view(request).substr(0, 6U << 20U);
   std::string_view left = request;
   Feed(stalled, begun);
-  Feed(session_, left);
+  backend_.Pass(std::chrono::seconds(2));
+  stalled.DropIfStalled();
+  while (session_.wants_input()) FeedSlowly(session_, left);
   EXPECT_GT(left.size(), 1U << 20U);
   EXPECT_EQ(Say(Connect(), "PING"), "+PONG");
   stalled.DropIfStalled();
@@ -325,7 +336,51 @@ TEST_F(LargeValuesTest, LargeRequestsTakeTurnsAndOneThatStallsIsDropped) {
   stalled.Close();
   for (Settle(); !left.empty() && session_.wants_input(); Settle()) Feed(session_, left);
   EXPECT_THAT(Heard(session_), HasSubstr("(resp.max_value_bytes)"));
-  EXPECT_EQ(commons_.request_memory.bytes(), 0U);
+  EXPECT_EQ(commons_.request_memory.bytes() + commons_.slow_request_memory.bytes(), 0U);
+}
+
+TEST_F(LargeValuesTest, SlowRequestsDelayNoQuickOneAndAllEndInBoundedMemory) {
+  constexpr size_t kBudget = size_t{32} << 20U;
+  backend_.in_effect.limits.max_inflight_bytes = kBudget;
+  const std::string request = SetOf(3U << 20U);
+  std::vector<std::pair<Session*, std::string_view>> slow(24);
+  for (auto& upload : slow) upload = {&Connect(), request};
+  const auto has_sent_all = [](const auto& upload) { return upload.second.empty(); };
+  for (int step = 0; !std::ranges::all_of(slow, has_sent_all); ++step) {
+    ASSERT_LT(step, 5000);
+    size_t held = 0;
+    for (auto& [session, left] : slow) {
+      if (session->wants_input()) FeedSlowly(*session, left);
+      held += session->bytes();
+    }
+    ASSERT_LT(held, kBudget);
+    Settle();
+    if (step % 20 != 10) continue;
+    std::string_view quick = request;
+    Feed(session_, quick);
+    ASSERT_EQ(quick.size(), 0U) << "step " << step;
+    Settle();
+  }
+  for (auto& [session, left] : slow) EXPECT_THAT(Heard(*session), HasSubstr("max_value_bytes"));
+  EXPECT_EQ(commons_.request_memory.bytes() + commons_.slow_request_memory.bytes(), 0U);
+}
+
+TEST_F(LargeValuesTest, ARequestThatStopsAfterAQuickStartMakesRoomForOthers) {
+  backend_.in_effect.limits.max_inflight_bytes = 8U << 20U;
+  const std::string request = SetOf(3U << 20U);
+  Session& stopped = Connect();
+  std::string_view begun = std::string_view(request).substr(0, 2U << 20U);
+  std::string_view left = request;
+  Feed(stopped, begun);
+  Feed(session_, left);
+  EXPECT_GT(left.size(), 0U);
+  backend_.Pass(std::chrono::seconds(1));
+  stopped.DropIfStalled();
+  Settle();
+  Feed(session_, left);
+  EXPECT_EQ(left.size(), 0U);
+  EXPECT_THAT(stopped.why_dropped(), IsEmpty());
+  Settle();
 }
 
 }  // namespace
