@@ -16,6 +16,10 @@ constexpr size_t kMaxPlaces = 1024;
 
 constexpr Duration kSharedFor = std::chrono::milliseconds(20);
 
+bool IsLookup(const ScanQuery& query) {
+  return query.snapshot->parts && query.limit == 1;
+}
+
 }  // namespace
 
 StatusOr<ScanRead> ScanSnapshots::Read(const ScanQuery& query, std::span<const ScanSource> sources,
@@ -56,7 +60,7 @@ StatusOr<ScanRead> ScanSnapshots::OpenAndRead(const ScanQuery& query, const Scan
 
   Held held{.snapshot = std::move(snapshot), .opened = now};
   KVD_ASSIGN_OR_RETURN(ScanRead read, ReadFrom(held, source, query, pace, now));
-  const bool is_only_page = !query.snapshot->index && held.is_finished();
+  const bool is_only_page = !query.snapshot->index && held.is_finished() && !IsLookup(query);
   if (is_only_page || read.obstacle != ScanRead::Obstacle::kNone) return read;
   if (!FreeSlot()) return ScanRead{.obstacle = ScanRead::Obstacle::kTooManySnapshots};
   held_.emplace(std::pair(source.partition, index), std::move(held));
@@ -93,6 +97,10 @@ StatusOr<ScanRead> ScanSnapshots::ReadPartsFrom(Held& held, const ScanSource& so
                                                 Instant now) {
   KVD_ASSIGN_OR_RETURN(ScanRead read, held.parts.Read(*held.snapshot, log_, source, query, pace));
   if (read.obstacle != ScanRead::Obstacle::kNone) return read;
+  if (IsLookup(query)) {
+    held.Renew(now);
+    return read;
+  }
   const auto place = [&](PartNumber number) { return ~Hash64(query.range.start) + number; };
   const std::optional<PartNumber>& next = read.page.parts->next;
   held.Move(place(query.snapshot->parts->from), next ? std::optional(place(*next)) : std::nullopt,
@@ -109,6 +117,10 @@ void ScanSnapshots::Held::Move(uint64_t from, std::optional<uint64_t> to,
     ++next.readers;
     if (found) next.before = found;
   }
+  Renew(now);
+}
+
+void ScanSnapshots::Held::Renew(Instant now) {
   until = std::min(now + (is_finished() ? kMaxIdleFinished : kMaxIdle), opened + kMaxAge);
 }
 

@@ -9,6 +9,10 @@
 // lost data, a reader's last page fails if all its pages together held fewer keys than the
 // partition's stored key count.
 //
+// A query for parts with a limit of 1 is a lookup, which no further page follows. It counts as no
+// reader, and holds its snapshot like one whose readers have finished: briefly, and only until its
+// slot is needed. The Redis port keeps the state of a long reply by repeating such a lookup.
+//
 // Pure. Threading: confined to one thread, which may wait for the disk.
 #pragma once
 
@@ -70,6 +74,7 @@ class ScanSnapshots {
     // Notes that a reader has gone on from one place to another; nullopt: it has finished.
     void Move(uint64_t from, std::optional<uint64_t> to,
               const std::optional<storage::KeyCount>& found, Instant now);
+    void Renew(Instant now);
 
     // Whether all readers have received their last page. That response may get lost, so the
     // snapshot is kept until it times out or its slot is needed.

@@ -246,6 +246,23 @@ TEST_F(PartsTest, ASnapshotThatListedAKeyKeepsItsPartsUntilTheEmptyLastPage) {
   EXPECT_EQ(scans->NextWakeAt(), Instant() + ScanSnapshots::kMaxIdleFinished);
 }
 
+TEST_F(PartsTest, ALookupHoldsItsSnapshotBrieflyAndCountsAsNoReader) {
+  const auto look_up = [&](std::optional<Index> index, PartNumber from) {
+    const ScanSource source{kP5};
+    const ScanQuery query{.range = {"k", std::string("k") + '\0'},
+                          .limit = 1,
+                          .max_bytes = 1,
+                          .snapshot = ScanSnapshot{.index = index, .parts = PartsQuery{0, from}}};
+    return scans->Read(query, {&source, 1}, {}, {}).value().page;
+  };
+  const Index index = look_up(std::nullopt, UINT64_MAX).index;
+  DeleteKey();
+  Sweep();
+  const auto& [number, value] = *abc_.begin();
+  EXPECT_EQ(look_up(index, number).parts.value().parts, (std::vector<Part>{{number, value}}));
+  EXPECT_EQ(scans->NextWakeAt(), Instant() + ScanSnapshots::kMaxIdleFinished);
+}
+
 TEST_F(PartsTest, AWrongPartChangesTheDigest) {
   const uint64_t digest = machines->Digest(kP5).value();
   ChangeBehindItsBack(storage::StoreBatch::Put{kP5, kTable, PartAddress{1, 2}.Key(), {0, "x"}});
