@@ -17,6 +17,7 @@ kvd_module(server/resp
           port/note_file.cc port/socket_thread.cc port/worker.cc
           pubsub/audience.cc pubsub/broker.cc pubsub/keyspace_events.cc pubsub/roster.cc
           rounds/changed_pages.cc rounds/commit.cc rounds/delivery.cc rounds/drafts.cc
+          rounds/frozen_keys.cc rounds/long_reply.cc
           rounds/group_commit.cc rounds/key_reader.cc rounds/recent_commits.cc
           rounds/note_store.cc rounds/pop_notes.cc
           rounds/page_reader.cc rounds/pass.cc rounds/put_backs.cc rounds/recurring_keys.cc

@@ -114,9 +114,9 @@ class ManyBytesTest(LargeCase):
             self.assertEqual(self.client("rpush", "jobs", job), length)
         return jobs
 
-    def test_a_reply_or_a_copy_above_its_limit_names_the_limit_and_changes_nothing(self):
+    def test_a_pop_or_a_copy_above_its_limit_names_the_limit_and_changes_nothing(self):
         jobs = self.fill(66)
-        for line in ("lrange jobs 0 -1", "lpop jobs 1000", "rename jobs other"):
+        for line in ("lpop jobs 1000", "rename jobs other"):
             self.assert_error(self.say(line), "64 MiB")
         self.assertEqual([self.say("llen jobs"), self.say("exists other")], [len(jobs), 0])
         self.addCleanup(self.reload, "")

@@ -3,16 +3,34 @@
 #include <utility>
 
 namespace kvd::resp {
+namespace {
+
+constexpr size_t kOutputChunkBytes = size_t{256} << 10U;
+
+}  // namespace
 
 void OutputBuffer::Append(const Reply& reply, Protocol protocol) {
-  constexpr size_t kChunkBytes = size_t{256} << 10U;
   std::string& chunk =
-      chunks_.back().size() < kChunkBytes ? chunks_.back() : chunks_.emplace_back();
+      chunks_.back().size() < kOutputChunkBytes ? chunks_.back() : chunks_.emplace_back();
   const size_t before = chunk.size();
-  if (const size_t most = FootprintOf(reply); most >= kChunkBytes) chunk.reserve(before + most);
+  if (const size_t most = FootprintOf(reply); most >= kOutputChunkBytes)
+    chunk.reserve(before + most);
   Encode(reply, protocol, chunk);
   bytes_ += chunk.size() - before;
-  if (chunk.size() >= kChunkBytes && chunk.capacity() > chunk.size() / 8 * 9) chunk.shrink_to_fit();
+  if (chunk.size() >= kOutputChunkBytes && chunk.capacity() > chunk.size() / 8 * 9)
+    chunk.shrink_to_fit();
+}
+
+void OutputBuffer::AppendEncoded(std::string bytes) {
+  if (bytes.empty()) return;
+  bytes_ += bytes.size();
+  if (std::string& last = chunks_.back(); last.empty()) {
+    last = std::move(bytes);
+  } else if (last.size() + bytes.size() <= kOutputChunkBytes) {
+    last += bytes;
+  } else {
+    chunks_.push_back(std::move(bytes));
+  }
 }
 
 void OutputBuffer::Consume(size_t bytes) {

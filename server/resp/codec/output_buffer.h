@@ -16,6 +16,7 @@ namespace kvd::resp {
 class OutputBuffer {
  public:
   void Append(const Reply& reply, Protocol protocol);
+  void AppendEncoded(std::string bytes);
 
   // Drops the first `bytes` of front().
   void Consume(size_t bytes);

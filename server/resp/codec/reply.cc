@@ -46,16 +46,64 @@ void AppendBlob(char type, std::string_view bytes, std::string& out) {
   out.append(bytes).append("\r\n");
 }
 
-void AppendItems(char type, const Reply& reply, Protocol protocol, std::string& out) {
-  AppendHead(type, std::ssize(reply.items) / (type == '%' ? 2 : 1), out);
-  for (const Reply& item : reply.items) Encode(item, protocol, out);
+using Gaps = std::vector<size_t>;  // Their offsets in an encoding.
+
+void AppendReply(const Reply& reply, Protocol protocol, std::string& out, Gaps* gaps);
+
+// Whether each two items form an array of their own.
+bool NestsPairs(Reply::Kind kind, Protocol protocol) {
+  return kind == (protocol == Protocol::kResp3 ? Reply::Kind::kPairs : Reply::Kind::kNestedMap);
 }
 
-void AppendPairs(const Reply& reply, Protocol protocol, std::string& out) {
-  AppendHead('*', std::ssize(reply.items) / 2, out);
+void AppendItems(const Reply& reply, Protocol protocol, std::string& out, Gaps* gaps) {
+  const bool nests_pairs = NestsPairs(reply.kind, protocol);
   for (size_t i = 0; i < reply.items.size(); ++i) {
-    if (i % 2 == 0) AppendHead('*', 2, out);
-    Encode(reply.items[i], protocol, out);
+    if (nests_pairs && i % 2 == 0) AppendHead('*', 2, out);
+    AppendReply(reply.items[i], protocol, out, gaps);
+  }
+}
+
+void AppendReply(const Reply& reply, Protocol protocol, std::string& out, Gaps* gaps) {
+  using Kind = Reply::Kind;
+  const bool is_resp3 = protocol == Protocol::kResp3;
+  switch (reply.kind) {
+    case Kind::kNull:
+      out += is_resp3 ? "_\r\n" : "$-1\r\n";
+      return;
+    case Kind::kNullArray:
+      out += is_resp3 ? "_\r\n" : "*-1\r\n";
+      return;
+    case Kind::kStatus:
+      return AppendLine('+', reply.text, out);
+    case Kind::kError:
+      return AppendLine('-', reply.text, out);
+    case Kind::kInteger:
+      return AppendHead(':', reply.number, out);
+    case Kind::kBulk:
+      return AppendBlob('$', reply.text, out);
+    case Kind::kArray:
+    case Kind::kMap:
+    case Kind::kPairs:
+    case Kind::kNestedMap:
+    case Kind::kSet:
+    case Kind::kPush:
+      EncodeHead(reply.kind, reply.items.size(), protocol, out);
+      return AppendItems(reply, protocol, out, gaps);
+    case Kind::kDouble:
+      return is_resp3 ? AppendLine(',', reply.text, out) : AppendBlob('$', reply.text, out);
+    case Kind::kBoolean:
+      if (!is_resp3) return AppendHead(':', reply.number, out);
+      return AppendLine('#', reply.number != 0 ? "t" : "f", out);
+    case Kind::kBigNumber:
+      return is_resp3 ? AppendLine('(', reply.text, out) : AppendBlob('$', reply.text, out);
+    case Kind::kVerbatim:
+      if (is_resp3) return AppendBlob('=', reply.text, out);
+      return AppendBlob('$', std::string_view(reply.text).substr(4), out);
+    case Kind::kSeveral:
+      return AppendItems(reply, protocol, out, gaps);
+    case Kind::kGap:
+      if (gaps != nullptr) gaps->push_back(out.size());
+      return;
   }
 }
 
@@ -87,49 +135,33 @@ size_t FootprintOf(const Reply& reply) {
 }
 
 void Encode(const Reply& reply, Protocol protocol, std::string& out) {
-  using Kind = Reply::Kind;
-  const bool is_resp3 = protocol == Protocol::kResp3;
-  switch (reply.kind) {
-    case Kind::kNull:
-      out += is_resp3 ? "_\r\n" : "$-1\r\n";
-      return;
-    case Kind::kNullArray:
-      out += is_resp3 ? "_\r\n" : "*-1\r\n";
-      return;
-    case Kind::kStatus:
-      return AppendLine('+', reply.text, out);
-    case Kind::kError:
-      return AppendLine('-', reply.text, out);
-    case Kind::kInteger:
-      return AppendHead(':', reply.number, out);
-    case Kind::kBulk:
-      return AppendBlob('$', reply.text, out);
-    case Kind::kArray:
-      return AppendItems('*', reply, protocol, out);
-    case Kind::kMap:
-      return AppendItems(is_resp3 ? '%' : '*', reply, protocol, out);
-    case Kind::kPairs:
-      return is_resp3 ? AppendPairs(reply, protocol, out) : AppendItems('*', reply, protocol, out);
-    case Kind::kNestedMap:
-      return is_resp3 ? AppendItems('%', reply, protocol, out) : AppendPairs(reply, protocol, out);
-    case Kind::kSet:
-      return AppendItems(is_resp3 ? '~' : '*', reply, protocol, out);
-    case Kind::kPush:
-      return AppendItems(is_resp3 ? '>' : '*', reply, protocol, out);
-    case Kind::kDouble:
-      return is_resp3 ? AppendLine(',', reply.text, out) : AppendBlob('$', reply.text, out);
-    case Kind::kBoolean:
-      if (!is_resp3) return AppendHead(':', reply.number, out);
-      return AppendLine('#', reply.number != 0 ? "t" : "f", out);
-    case Kind::kBigNumber:
-      return is_resp3 ? AppendLine('(', reply.text, out) : AppendBlob('$', reply.text, out);
-    case Kind::kVerbatim:
-      if (is_resp3) return AppendBlob('=', reply.text, out);
-      return AppendBlob('$', std::string_view(reply.text).substr(4), out);
-    case Kind::kSeveral:
-      for (const Reply& item : reply.items) Encode(item, protocol, out);
-      return;
+  AppendReply(reply, protocol, out, nullptr);
+}
+
+std::vector<std::string> EncodeAroundGaps(const Reply& reply, Protocol protocol) {
+  std::string all;
+  Gaps gaps;
+  AppendReply(reply, protocol, all, &gaps);
+  std::vector<std::string> pieces(gaps.size() + 1);
+  for (size_t i = gaps.size(); i > 0; --i) {
+    pieces[i] = all.substr(gaps[i - 1]);
+    all.resize(gaps[i - 1]);
   }
+  pieces.front() = std::move(all);
+  return pieces;
+}
+
+void EncodeHead(Reply::Kind kind, size_t items, Protocol protocol, std::string& out) {
+  using Kind = Reply::Kind;
+  const auto count = static_cast<int64_t>(items);
+  if (NestsPairs(kind, protocol)) return AppendHead('*', count / 2, out);
+  if (protocol == Protocol::kResp2) return AppendHead('*', count, out);
+  if (kind == Kind::kMap || kind == Kind::kNestedMap) return AppendHead('%', count / 2, out);
+  AppendHead(kind == Kind::kSet ? '~' : kind == Kind::kPush ? '>' : '*', count, out);
+}
+
+void EncodeItems(const Reply& slice, Protocol protocol, std::string& out) {
+  AppendItems(slice, protocol, out, nullptr);
 }
 
 }  // namespace kvd::resp

@@ -3,6 +3,7 @@
 // Pure values.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -33,6 +34,7 @@ struct Reply {
     kVerbatim,   // `text` begins with its format, as "txt:".
     kNestedMap,  // A map for which RESP2 has an array of pairs.
     kSeveral,    // Not one reply, but each of `items`.
+    kGap,        // Stands for an aggregate that is sent in slices. It is encoded as nothing.
   };
 
   static Reply Null() { return {}; }
@@ -102,5 +104,12 @@ struct Reply {
 
 // Appends `reply` to `out`.
 void Encode(const Reply& reply, Protocol protocol, std::string& out);
+
+// The encodings before, between and behind the gaps in `reply`: one more than it has gaps.
+[[nodiscard]] std::vector<std::string> EncodeAroundGaps(const Reply& reply, Protocol protocol);
+
+// The two parts of Encode() for an aggregate whose items come in slices. A slice has whole pairs.
+void EncodeHead(Reply::Kind kind, size_t items, Protocol protocol, std::string& out);
+void EncodeItems(const Reply& slice, Protocol protocol, std::string& out);
 
 }  // namespace kvd::resp

@@ -32,7 +32,7 @@ std::vector<std::string_view> KeysAt(const KeyPlaces& places, const Words& words
 // Applies resp.max_value_bytes to the elements that a call may store. If they do not fit, the
 // command fails. Strings, and the limit of one value, are judged where they are stored.
 bool ArgumentsFit(const Call& call, Workspace& workspace) {
-  if ((call.flags & kStoresArguments) == 0) return true;
+  if ((call.flags & kStoresArguments) == 0 || workspace.task().puts_back) return true;
   const Paging& paging = workspace.around().paging;
   const auto arguments = std::span(call.words).subspan(2);
   const size_t longest = std::ranges::max_element(arguments, {}, std::ranges::size)->size();

@@ -7,6 +7,7 @@
 #include "server/resp/commands/command.h"
 #include "server/resp/commands/errors.h"
 #include "server/resp/commands/expiry.h"
+#include "server/resp/commands/sliced_reply.h"
 #include "server/resp/commands/string_value.h"
 
 namespace kvd::resp {
@@ -101,12 +102,14 @@ Reply MSetNx(const Words& words, Workspace& keys) {
 }
 
 Reply MGet(const Words& words, Workspace& keys) {
-  Reply values = Reply::Array();
-  for (const std::string& key : std::span(words).subspan(1)) {
-    const bool is_string = keys.TypeNameOf(key) == "string";
-    values.items.push_back(is_string ? StringReply(key, keys) : Reply::Null());
-  }
-  return values;
+  return SlicedReply(words.size() - 1, 0, keys, [&words](Ranks names, Workspace& in) {
+    Reply values = Reply::Array();
+    for (const std::string& key : std::span(words).subspan(1 + names.begin, names.size())) {
+      const bool is_string = in.TypeNameOf(key) == "string";
+      values.items.push_back(is_string ? StringReply(key, in) : Reply::Null());
+    }
+    return values;
+  });
 }
 
 Reply GetSet(const Words& words, Workspace& keys) {

@@ -432,6 +432,11 @@ void Workspace::Spend(uint64_t bytes) {
   work_ += bytes;
   if (work_ <= work_limit_ || has_task_failed_) return;
   if (work_ - work_before_task_ <= around_.max_work) return LeavePort();
+  FailAsTooLong();
+}
+
+void Workspace::FailAsTooLong() {
+  if (!has_task_failed_) task_.is_too_long = true;
   FailTask(
       fmt::format("ERR this would read and write more than {} (resp.max_command_bytes); "
                   "nothing was written: send it in parts",

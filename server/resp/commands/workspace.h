@@ -124,6 +124,12 @@ class Workspace {
     size_t keys_on_page = 0;
   };
 
+  // An aggregate in a reply that is too long to be built at once, see sliced_reply.h.
+  struct Sliced {
+    size_t entries = 0;
+    std::function<Reply(Ranks, Workspace&)> read;
+  };
+
   // What is known of the running task. The first three fields are given.
   struct TaskState {
     Flags flags = 0;
@@ -139,6 +145,13 @@ class Workspace {
     uint32_t used_listings = 0;                     // A bit for each place.
     std::optional<Listing> unlisted = {};           // If set, the task runs again after this walk.
     std::vector<UnusedCursor> unused_cursors = {};  // Of the running script.
+
+    bool puts_back = false;   // Given: it returns popped elements to their key.
+    bool may_stream = false;  // Given: if it is too long, it runs again as a LongReply.
+    bool is_too_long = false;
+
+    // Given by a LongReply. It collects what belongs into the gaps of the reply, in their order.
+    std::vector<Sliced>* sliced = nullptr;
   };
 
   // What is to happen beside the writes, if the pass counts.
@@ -249,6 +262,9 @@ class Workspace {
 
   // Counts work. Beyond Surroundings::max_work the task fails.
   void Spend(uint64_t bytes);
+
+  // Fails the task as if it had exceeded Surroundings::max_work.
+  void FailAsTooLong();
 
   // For a value that is copied into a reply. A task may move a large value and also answer with it,
   // so the size of the largest possible one does not count toward the limit.

@@ -393,6 +393,7 @@ std::optional<uint32_t> Port::ServeSession(uint64_t id, Connection& connection) 
   if (may_run) session.Advance();
   ReportWrongDatabase(connection);
   const size_t unsent = session.unsent_bytes();
+  const bool was_backed_up = session.is_backed_up();
   const auto written = unsent > 0 ? connection.WriteUnsent() : Socket::Moved();
   session.OnSent(written.bytes);
   figures_.sent_bytes += written.bytes;
@@ -400,7 +401,7 @@ std::optional<uint32_t> Port::ServeSession(uint64_t id, Connection& connection) 
   if (session.is_over()) backend_.After(kLingerFor, [this, id] { MarkDue(id); });
   if (written.bytes > 0) {
     connection.stalled_ticks = 0;
-    if (unsent >= Session::kMaxUnsentBytes || !session.wants_input()) MarkDue(id);
+    if (was_backed_up || !session.wants_input()) MarkDue(id);
   }
   if (may_run && session.wants_input() && !connection.backlog.empty()) MarkDue(id);
   const uint32_t output = written.bytes < unsent ? uint32_t{EPOLLOUT} : 0;
@@ -482,8 +483,7 @@ void Port::CheckConnections() {
       connection->welcome_at = now;
     }
     if (now - connection->welcome_at >= kTimeToAuthenticate) strangers.push_back(id);
-    const bool is_stalled =
-        session != nullptr && session->unsent_bytes() >= Session::kMaxUnsentBytes;
+    const bool is_stalled = session != nullptr && session->is_backed_up();
     if (is_stalled && ++connection->stalled_ticks == kTicksUntilReadOn) MarkDue(id);
   }
   for (const uint64_t id : strangers) Close(id, "it has not authenticated in time");

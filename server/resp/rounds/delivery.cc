@@ -83,6 +83,7 @@ void DeliverOutcome(Pass::Outcome outcome, Instant tried_at) {
     if (task.blocking->awaited.empty()) BeginWaiting(task, *std::move(outcome.wait), tried_at);
     return;
   }
+  if (outcome.is_too_long) return task.MarkLong();
   if (outcome.unlisted) {
     const size_t place = outcome.unlisted->place;
     if (place == task.listings.size()) task.listings.emplace_back();
@@ -119,6 +120,8 @@ void DeliverRefusal(Refusal refusal, std::span<Task* const> tasks,
     for (Task* task : tasks) task->runs_alone = true;
     return;
   }
+  if (refusal.reason == Reason::kValueTooLarge && tasks.size() == 1 && tasks.front()->may_stream())
+    return tasks.front()->MarkLong();
   if (HasSeveralCallers(tasks, lines)) refusal.message = WithoutKeys(std::move(refusal.message));
   const auto answer = [&, error = ErrorOf(refusal)](Task* task) {
     task->reply = error;

@@ -13,13 +13,14 @@
 
 namespace kvd::resp {
 
-// Gives the task its reply, or tells it to park. Its attempt began at `tried_at`.
+// Gives the task its reply, or tells it how to run again. Its attempt began at `tried_at`.
 void DeliverOutcome(Pass::Outcome outcome, Instant tried_at);
 
 void LogEffects(const Workspace::Effects& effects, Backend& backend);
 
 // Answers the tasks with an error, or tells them to run alone if one of them may be the cause.
-// The waiters that `pass` has served are answered only if the outcome is unknown.
+// A lone read that is too large is told to run as a LongReply. The waiters that `pass` has served
+// are answered only if the outcome is unknown.
 void DeliverRefusal(Refusal refusal, std::span<Task* const> tasks,
                     std::span<const Waiters::Line> lines, const Pass* pass);
 

@@ -47,7 +47,7 @@ class PassRunner {
       ServeFedLines();
       ++pass_.tasks_run;
       if (!table_.is_guessing()) ++pass_.sure_tasks;
-      if (pass_.is_out_of_time || needs_walk_ || HasDoneEnough()) break;
+      if (pass_.is_out_of_time || must_rerun_ || HasDoneEnough()) break;
     }
     pass_.needs_worker = workspace_.needs_worker();
     pass_.effects = std::move(workspace_.effects());
@@ -67,7 +67,11 @@ class PassRunner {
     if (task.blocking != nullptr) state.awaited = task.blocking->awaited;
     state.listings = task.listings;
     state.listed = std::span(task.walked).last(task.listings.size());
+    state.puts_back = task.undoes != nullptr;
+    state.may_stream = task.may_stream();
     Pass::Outcome outcome{&task, task.Run(workspace_)};
+    outcome.is_too_long = state.may_stream && state.is_too_long;
+    must_rerun_ = must_rerun_ || outcome.is_too_long;
     keys_ += state.used.size();
     if (task.blocking != nullptr && !outcome.reply.is_error()) outcome.wait = std::move(state.wait);
     NotePop(state, outcome);
@@ -97,7 +101,7 @@ class PassRunner {
     Pass::Outcome outcome = RunTask(task);
     outcome.unlisted = std::move(workspace_.task().unlisted);
     if (outcome.unlisted) {
-      needs_walk_ = true;
+      must_rerun_ = true;
       effects.log.resize(logged);
       effects.undone_scripts = undone;
     }
@@ -156,7 +160,7 @@ class PassRunner {
   absl::flat_hash_set<const Task*> served_;
   size_t keys_ = 0;  // With repetitions.
   Duration time_{};
-  bool needs_walk_ = false;  // The last task has to run again, and later ones must not overtake it.
+  bool must_rerun_ = false;  // The last task has to run again, and later ones must not overtake it.
 };
 
 }  // namespace

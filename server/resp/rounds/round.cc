@@ -23,6 +23,12 @@ std::ostream& operator<<(std::ostream& out, RoundPhase phase) {
   return out << kNames.at(static_cast<size_t>(phase));
 }
 
+// Other rounds may end first, hence the margin.
+bool Round::Context::HasRoomForReply(uint64_t page_bytes) const {
+  const uint64_t budget = backend.settings().limits.max_inflight_bytes;
+  return held_by_clients + std::min(3 * page_bytes, budget / 2) <= budget;
+}
+
 Flags Round::Plan::flags() const {
   Flags all = lines.empty() ? 0 : kRewrites | kBlocks;
   for (const Task* task : tasks) all |= task->flags;
@@ -91,14 +97,12 @@ bool Round::WaitForLargeWrite(Duration pause) {
 }
 
 // A crowd that reads large values would otherwise make the port close connections. Clients that
-// never read must still be closed, so the wait ends. Other rounds may end first, hence the margin.
+// never read must still be closed, so the wait ends.
 bool Round::WaitForUnreadReplies() {
   if (table_.pages() != nullptr) page_bytes_ = std::max(page_bytes_, table_.pages()->footprint());
   if (page_bytes_ <= node::kMaxReadBytes / 4) return false;
   const Instant now = backend_.Now();
-  const uint64_t budget = backend_.settings().limits.max_inflight_bytes;
-  const bool has_room = context_.held_by_clients + std::min(3 * page_bytes_, budget / 2) <= budget;
-  if (has_room || now >= began_ + kRetryTimeout) return false;
+  if (context_.HasRoomForReply(page_bytes_) || now >= began_ + kRetryTimeout) return false;
   context_.memory.Release(share_);
   give_up_at_ = std::max(give_up_at_, now + kRetryTimeout);
   return TryAgainAfter(std::chrono::milliseconds(20));

@@ -54,6 +54,9 @@ class Round : public std::enable_shared_from_this<Round> {
 
   // What all rounds of a node share.
   struct Context {
+    // Whether the unread replies of all clients leave room for one that is made of `page_bytes`.
+    [[nodiscard]] bool HasRoomForReply(uint64_t page_bytes) const;
+
     Backend& backend;
     MemoryPool& memory;
     Broker& broker;
@@ -178,5 +181,9 @@ class Round : public std::enable_shared_from_this<Round> {
   RoundPhase phase_ = RoundPhase::kExecuting;
   std::optional<Attempt> attempt_;
 };
+
+// What the commands of a pass on the port's thread may know. `now_micros` is left to the caller.
+[[nodiscard]] Workspace::Surroundings SurroundingsIn(Round::Context& context,
+                                                     const security::Rules* rules);
 
 }  // namespace kvd::resp

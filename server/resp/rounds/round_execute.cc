@@ -41,31 +41,6 @@ uint64_t TakeMicros(const Workspace::Surroundings& around, const Round::Plan& pl
   return micros;
 }
 
-Workspace::Surroundings SurroundingsIn(Round::Context& context, const security::Rules* rules) {
-  Backend& backend = context.backend;
-  const Settings& settings = backend.settings();
-  const ClusterFacts cluster = backend.cluster();
-  return {.now = backend.ClusterTime(),
-          .seed = backend.Draw(),
-          .max_key_bytes = settings.limits.max_key_bytes,
-          .max_value_bytes = settings.limits.max_value_bytes,
-          .max_work = settings.resp.max_command_bytes,
-          .databases = backend.databases(),
-          .knows_cluster = cluster.partitions > 0,
-          .has_collections = cluster.has_collections,
-          .has_consumer_groups = cluster.has_consumer_groups,
-          .has_large_values = cluster.has_large_values,
-          .keeps_script_errors = settings.resp.script_errors == config::ScriptErrors::kKeep,
-          .is_on_port = true,
-          .sandbox = &backend.sandbox(),
-          .audience = &context.broker.audience(),
-          .rules = rules,
-          .paging = {cluster.allows_parts, settings.resp.page_bytes,
-                     settings.resp.hash_pages_above.value_or(settings.limits.max_value_bytes),
-                     settings.limits.max_value_bytes, settings.max_large_bytes()},
-          .page_cache = &backend.page_cache()};
-}
-
 // A round of several users takes the turn of its first one.
 Backend::Job JobOf(const Round::Plan& plan, Instant deadline) {
   const auto named =
@@ -97,6 +72,31 @@ Duration TimeOnPortFor(const Round::Plan& plan, const Round::Context& context) {
 }
 
 }  // namespace
+
+Workspace::Surroundings SurroundingsIn(Round::Context& context, const security::Rules* rules) {
+  Backend& backend = context.backend;
+  const Settings& settings = backend.settings();
+  const ClusterFacts cluster = backend.cluster();
+  return {.now = backend.ClusterTime(),
+          .seed = backend.Draw(),
+          .max_key_bytes = settings.limits.max_key_bytes,
+          .max_value_bytes = settings.limits.max_value_bytes,
+          .max_work = settings.resp.max_command_bytes,
+          .databases = backend.databases(),
+          .knows_cluster = cluster.partitions > 0,
+          .has_collections = cluster.has_collections,
+          .has_consumer_groups = cluster.has_consumer_groups,
+          .has_large_values = cluster.has_large_values,
+          .keeps_script_errors = settings.resp.script_errors == config::ScriptErrors::kKeep,
+          .is_on_port = true,
+          .sandbox = &backend.sandbox(),
+          .audience = &context.broker.audience(),
+          .rules = rules,
+          .paging = {cluster.allows_parts, settings.resp.page_bytes,
+                     settings.resp.hash_pages_above.value_or(settings.limits.max_value_bytes),
+                     settings.limits.max_value_bytes, settings.max_large_bytes()},
+          .page_cache = &backend.page_cache()};
+}
 
 void Round::BeginAttempt() {
   KVD_CHECK(!attempt_, "the previous attempt was dropped");

@@ -63,6 +63,7 @@ class Scheduler {
   [[nodiscard]] PopNotes& notes() { return notes_; }
   [[nodiscard]] PutBacks& put_backs() { return put_backs_; }
   [[nodiscard]] Settler& settler() { return settler_; }
+  [[nodiscard]] Round::Context& context() { return context_; }
   [[nodiscard]] Waiters& waiters() { return waiters_; }
   [[nodiscard]] const Waiters& waiters() const { return waiters_; }
   void SetHeldByClients(uint64_t bytes) { context_.held_by_clients = bytes; }

@@ -101,7 +101,11 @@ void Session::OnMalformed(const RequestParser::Malformed& malformed) {
 void Session::HoldLargeRequest() {
   constexpr size_t kStepBytes = size_t{256} << 10U;
   const size_t announced = parser_.announced_bytes() + dialogue_.multi_bytes();
-  if (announced > 0) upload_pace_.Update(wants_input(), commons_.backend.Now());
+  if (announced > 0) {
+    upload_pace_.Update(wants_input(), commons_.backend.Now());
+  } else {
+    upload_pace_ = {};
+  }
   if (announced <= kMaxQueuedBytes) {
     awaits_memory_ = false;
     request_pool_->StopWaiting(request_share_);
@@ -195,6 +199,7 @@ bool Session::Unblock(std::optional<Reply> reply) {
 }
 
 void Session::Advance() {
+  if (long_reply_ != nullptr && !is_backed_up()) long_reply_->Resume();
   WriteReplies();
   HoldLargeRequest();
   while (!unparsed_.empty() && has_room()) {
@@ -206,7 +211,7 @@ void Session::Advance() {
     PutBackQueued();
     queue_.clear();
   }
-  if (is_halted_ || queue_.empty() || unsent_bytes() >= kMaxUnsentBytes) return;
+  if (is_halted_ || queue_.empty() || is_backed_up()) return;
   if (commons_.backend.settings().resp.order == config::RespOrder::kPerKey) return BeginByKey();
   if (running_ == 0) BeginInStrictOrder();
 }
@@ -281,6 +286,10 @@ void Session::NoteDuration(const Task& task, Instant now) {
 
 void Session::Push(const Reply& push) {
   if (!takes_input_ || !why_dropped_.empty()) return;
+  if (long_reply_ != nullptr) {
+    Encode(push, dialogue_.client().protocol, held_pushes_);
+    return on_change_();
+  }
   WriteReplies();
   output_.Append(push, dialogue_.client().protocol);
   on_change_();
@@ -346,6 +355,7 @@ void Session::Begin(std::vector<Entry*> entries) {
     self->OnEnded(entries);
   };
   Task& first = *tasks.front();
+  if (first.is_long) return BeginLongReply(head, std::move(ended));
   if (first.has(kInTurn)) return dialogue_.RunInTurn(first, std::move(ended));
   Scheduler::Group group{std::move(tasks), std::move(ended)};
   if (!first.has(kWalks)) return RunWithinShare(head, std::move(group));
@@ -356,6 +366,31 @@ void Session::Begin(std::vector<Entry*> entries) {
            [this, &first, group = std::move(group)]() mutable {
              first.reply ? group.ended() : commons_.scheduler.Run(std::move(group));
            });
+}
+
+// The client would take whatever follows an incomplete reply for its next items. So the session
+// halts, and the task does not count as answered.
+void Session::BeginLongReply(Entry& entry, absl::AnyInvocable<void()> ended) {
+  KVD_CHECK(&entry == &queue_.front(), "all earlier replies are written before a long one");
+  auto send = [this](std::string bytes) {
+    if (!is_closed_) output_.AppendEncoded(std::move(bytes));
+    on_change_();
+  };
+  auto end = [this, &entry, ended = std::move(ended)](std::string why_cut_off) mutable {
+    long_reply_.reset();
+    if (why_cut_off.empty()) {
+      output_.AppendEncoded(std::exchange(held_pushes_, {}));
+    } else {
+      entry.task.reply.reset();
+      Drop(std::move(why_cut_off));
+      Halt();
+    }
+    ended();
+  };
+  long_reply_ = std::make_shared<LongReply>(
+      commons_.scheduler.context(), entry.task,
+      LongReply::Connection{entry.protocol, std::move(send), std::move(end)});
+  long_reply_->Start();
 }
 
 void Session::RunWithinShare(Entry& first, Scheduler::Group group) {
@@ -451,7 +486,14 @@ void Session::Close() {
   Free(unparsed_);
   Free(parser_);
   Free(output_);
+  Free(held_pushes_);
+  if (const auto long_reply = std::exchange(long_reply_, nullptr)) long_reply->Resume();
   HoldLargeRequest();
+}
+
+bool Session::is_backed_up() const {
+  constexpr size_t kMaxUnsentWithinLongReply = size_t{256} << 10U;
+  return unsent_bytes() >= (long_reply_ != nullptr ? kMaxUnsentWithinLongReply : kMaxUnsentBytes);
 }
 
 bool Session::has_room() const {
@@ -464,7 +506,7 @@ bool Session::has_room() const {
 
 size_t Session::bytes() const {
   return input_bytes() + dialogue_.bytes() + queued_bytes_ - running_bytes_ + output_.held_bytes() +
-         unsent_pops_.bytes();
+         held_pushes_.size() + unsent_pops_.bytes();
 }
 
 }  // namespace kvd::resp

@@ -22,8 +22,10 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
 #include "server/resp/codec/output_buffer.h"
 #include "server/resp/codec/request_parser.h"
+#include "server/resp/rounds/long_reply.h"
 #include "server/resp/rounds/scheduler.h"
 #include "server/resp/session/accounting.h"
 #include "server/resp/session/cursors.h"
@@ -113,6 +115,10 @@ class Session : public std::enable_shared_from_this<Session> {
   // The next bytes to send. More may follow them.
   [[nodiscard]] std::string_view unsent() const { return output_.front(); }
   [[nodiscard]] size_t unsent_bytes() const { return output_.unsent_bytes(); }
+  [[nodiscard]] size_t unread_bytes() const { return unsent_bytes() + held_pushes_.size(); }
+
+  // Whether it goes on only once the client has read more.
+  [[nodiscard]] bool is_backed_up() const;
   [[nodiscard]] bool has_unsent_pops() const { return !unsent_pops_.empty(); }
 
   // The part of unsent() that may be sent now. Send it at once, and then call OnSent().
@@ -161,6 +167,7 @@ class Session : public std::enable_shared_from_this<Session> {
   void BeginInStrictOrder();
   void BeginByKey();
   void Begin(std::vector<Entry*> entries);
+  void BeginLongReply(Entry& entry, absl::AnyInvocable<void()> ended);
   void RunWithinShare(Entry& first, Scheduler::Group group);
   void Record(Entry& entry);
   void NoteDuration(const Task& task, Instant now);
@@ -187,6 +194,8 @@ class Session : public std::enable_shared_from_this<Session> {
   Instant progressed_at_ = {};  // When `request_share_` has last grown, or a task was seen running.
   bool awaits_memory_ = false;
   OutputBuffer output_;
+  std::shared_ptr<LongReply> long_reply_;  // Of the first task, while that is being sent.
+  std::string held_pushes_;                // Encoded. They follow `long_reply_`.
   UnsentPops unsent_pops_{commons_.scheduler.notes()};
   PipelineRefusal refusal_;
   const Task* parked_ = nullptr;

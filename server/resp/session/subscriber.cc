@@ -326,7 +326,7 @@ void DeliverMessage(Session& session, const Topic& topic, const Message& message
 }
 
 void PushMessage(Session& session, const Topic& topic, const Message& message) {
-  if (session.unsent_bytes() >= Session::kMaxUnsentBytes) {
+  if (session.unread_bytes() >= Session::kMaxUnsentBytes) {
     return session.Drop(fmt::format("it has subscribed, and leaves {} of messages unread",
                                     FormatBytes(Session::kMaxUnsentBytes)));
   }

@@ -62,6 +62,18 @@ struct Task {
   // Nobody can get its reply, and it has no other effect.
   [[nodiscard]] bool is_cancelled() const { return is_disconnected && !has(kWrites); }
 
+  // Whether a LongReply can run it: it only reads the keys that it names, and has not waited yet.
+  [[nodiscard]] bool may_stream() const {
+    if (has(kWrites | kWalks | (kOpenEnded & ~kBlocks))) return false;
+    return (kind == Kind::kCall || kind == Kind::kExec) && (!blocking || blocking->awaited.empty());
+  }
+
+  // It is too long for a round, and is to run as a LongReply when it is its connection's first.
+  void MarkLong() {
+    is_long = true;
+    flags |= kBarrier;
+  }
+
   Kind kind = Kind::kAnswered;
   const Command* command = nullptr;  // As the client has named it; nullptr if it is unknown.
   std::vector<Call> calls = {};
@@ -86,7 +98,8 @@ struct Task {
   bool has_yielded = false;  // Its round has found a key in use, and has set `recurring`.
 
   bool runs_alone = false;  // It was refused together with others, and may not be the cause.
-  bool is_part = false;     // Its reply is a count, to which that of the next task is added.
+  bool is_long = false;
+  bool is_part = false;  // Its reply is a count, to which that of the next task is added.
 
   std::optional<Reply> reply = {};
   bool is_unknown = false;                     // Its writes may or may not have been applied.

@@ -35,12 +35,15 @@ Reply GetMember(const Words& words, Workspace& keys) {
 
 template <CollectionType kType>
 Reply GetMembers(const Words& words, Workspace& keys) {
-  const Collection members = keys.FindCollection(words[1], kType);
-  Reply values = Reply::Array();
-  for (const std::string& name : std::span(words).subspan(2)) {
-    values.items.push_back(AnswerFor(members, name, keys));
-  }
-  return values;
+  (void)keys.FindCollection(words[1], kType);  // A wrong type fails before any slice.
+  return SlicedReply(words.size() - 2, 0, keys, [&words](Ranks names, Workspace& in) {
+    const Collection members = in.FindCollection(words[1], kType);
+    Reply values = Reply::Array();
+    for (const std::string& name : std::span(words).subspan(2 + names.begin, names.size())) {
+      values.items.push_back(AnswerFor(members, name, in));
+    }
+    return values;
+  });
 }
 
 template <CollectionType kType>
@@ -75,12 +78,17 @@ struct MemberPage {
 // As in Redis, a small collection comes in one page. Members with equal hashes share a page.
 MemberPage ReadMemberPage(const Collection& members, const ScanOptions& options, Workspace& keys) {
   constexpr size_t kSmallCollection = 128;
-  if (!IsHashed(members) || (options.cursor == 0 && members.size() <= kSmallCollection)) {
+  const Sequence& all = members.elements;
+  const uint64_t most_bytes = keys.around().max_work / 4;  // Whatever COUNT says.
+  const bool is_small = members.size() <= kSmallCollection && all.bytes() <= most_bytes;
+  if (!IsHashed(members) || (options.cursor == 0 && is_small)) {
     return {ReadMembers(members, AllRanks(members), keys)};
   }
-  const Sequence& all = members.elements;
   const auto seek = [&](uint64_t hash) { return all.Seek(collection::NumberKey(hash)); };
   Ranks ranks = PartOf({seek(options.cursor), all.size()}, Side::kFront, options.count);
+  while (all.bytes() > most_bytes && ranks.size() > 1 && all.BytesWithin(ranks) > most_bytes) {
+    ranks.end -= ranks.size() / 2;
+  }
   MemberPage page;
   if (ranks.end < all.size()) {
     page.next_cursor = collection::NumberIn(all.KeyAt(ranks.end - 1)) + 1;

@@ -146,15 +146,21 @@ Reply MembersReply(CollectionType type, const std::vector<Member>& members, bool
 }
 
 // Redis gives a small set of integers in ascending order, and programs have come to rely on it.
-Reply SetReply(const Collection& set, Workspace& keys) {
+Reply SetReply(const Collection& set, Ranks ranks, Workspace& keys) {
   constexpr size_t kSmallSet = 512;
-  std::vector<Member> members = ReadMembers(set, AllRanks(set), keys);
+  std::vector<Member> members = ReadMembers(set, ranks, keys);
   const auto number = [](const Member& member) { return ToInteger(member.name.substr(0, 21)); };
   const auto is_number = [&](const Member& member) { return number(member).has_value(); };
-  if (members.size() <= kSmallSet && std::ranges::all_of(members, is_number)) {
+  if (set.size() <= kSmallSet && std::ranges::all_of(members, is_number)) {
     std::ranges::sort(members, {}, number);
   }
   return Reply::Set(MembersReply(set.type(), members, /*with_values=*/false, keys).items);
+}
+
+uint64_t ReplyBytesOf(const Sequence& sequence, Ranks ranks, Workspace& keys) {
+  const uint64_t overhead = ranks.size() * (sizeof(Element) + sizeof(Reply));
+  if (!keys.task().may_stream || sequence.bytes() + overhead <= LongReplyBytes(keys)) return 0;
+  return overhead + (sequence.omits_large_values() ? 0 : sequence.BytesWithin(ranks));
 }
 
 Reply FirstItemOf(Reply array) {

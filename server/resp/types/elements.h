@@ -13,6 +13,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "server/resp/collections/members.h"
+#include "server/resp/commands/sliced_reply.h"
 #include "server/resp/commands/workspace.h"
 
 namespace kvd::resp {
@@ -76,8 +77,20 @@ void VisitElements(const Sequence& sequence, Ranks ranks, Side from, Workspace& 
 [[nodiscard]] Reply MembersReply(CollectionType type, const std::vector<Member>& members,
                                  bool with_values, Workspace& keys);
 
-// All members of a set.
-[[nodiscard]] Reply SetReply(const Collection& set, Workspace& keys);
+[[nodiscard]] Reply SetReply(const Collection& set, Ranks ranks, Workspace& keys);
+
+// About the memory of a reply with these elements, or 0 if that does not matter.
+[[nodiscard]] uint64_t ReplyBytesOf(const Sequence& sequence, Ranks ranks, Workspace& keys);
+
+// A SlicedReply() with an entry for each of `ranks`. `read` gets ranks of the sequence.
+template <typename Read>
+[[nodiscard]] Reply RangeReply(const Sequence& sequence, Ranks ranks, Side from, Workspace& keys,
+                               Read read) {
+  return SlicedReply(ranks.size(), ReplyBytesOf(sequence, ranks, keys), keys,
+                     [=](Ranks slice, Workspace& in) {
+                       return read(PartOf(ranks, from, slice.size(), slice.begin), in);
+                     });
+}
 
 // The first item of `array`, or null.
 [[nodiscard]] Reply FirstItemOf(Reply array);

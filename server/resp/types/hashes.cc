@@ -1,6 +1,7 @@
 // Commands on hashes. Further ones are in any_members.cc and commands/numbers.cc.
 
 #include <array>
+#include <string_view>
 
 #include "server/resp/commands/command.h"
 #include "server/resp/commands/errors.h"
@@ -25,14 +26,23 @@ Reply HSetNx(const Words& words, Workspace& keys) {
 }
 
 template <bool kWithFields, bool kWithValues>
-Reply HList(const Words& words, Workspace& keys) {
-  const Collection hash = FindMembers(words[1], CollectionType::kHash, kWithValues, keys);
+Reply FieldsReply(std::string_view key, Ranks ranks, Workspace& keys) {
+  const Collection hash = FindMembers(key, CollectionType::kHash, kWithValues, keys);
   Reply all = kWithFields && kWithValues ? Reply::Map() : Reply::Array();
-  for (const auto& [field, value] : ReadMembers(hash, AllRanks(hash), keys)) {
+  for (const auto& [field, value] : ReadMembers(hash, ranks, keys)) {
     if (kWithFields) all.items.push_back(Copied(field, keys));
     if (kWithValues) all.items.push_back(Copied(value, keys));
   }
   return all;
+}
+
+template <bool kWithFields, bool kWithValues>
+Reply HList(const Words& words, Workspace& keys) {
+  const Collection hash = FindMembers(words[1], CollectionType::kHash, kWithValues, keys);
+  return RangeReply(hash.elements, AllRanks(hash), Side::kFront, keys,
+                    [&words](Ranks ranks, Workspace& in) {
+                      return FieldsReply<kWithFields, kWithValues>(words[1], ranks, in);
+                    });
 }
 
 Reply HStrLen(const Words& words, Workspace& keys) {

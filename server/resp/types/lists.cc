@@ -66,11 +66,14 @@ Reply LRange(const Words& words, Workspace& keys) {
   const int64_t stop = ReadInteger(words[3], keys);
   const Collection list = keys.FindCollection(words[1], CollectionType::kList);
   const Ranks ranks = RanksBetween(start, stop, list.size());
-  Reply values = Reply::Array();
-  for (const Element& element : ReadElements(list.elements, ranks, keys)) {
-    values.items.push_back(Copied(element.value, keys));
-  }
-  return values;
+  return RangeReply(list.elements, ranks, Side::kFront, keys, [&words](Ranks part, Workspace& in) {
+    const Collection same = in.FindCollection(words[1], CollectionType::kList);
+    Reply values = Reply::Array();
+    for (const Element& element : ReadElements(same.elements, part, in)) {
+      values.items.push_back(Copied(element.value, in));
+    }
+    return values;
+  });
 }
 
 Reply LTrim(const Words& words, Workspace& keys) {

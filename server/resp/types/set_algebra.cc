@@ -129,7 +129,7 @@ Reply RunSetQuery(const Words& words, SetQuery& query, Workspace& keys) {
     if (!MayHandle(result.work() - before, keys)) return {};
   }
   if (query.output == SetOutput::kStore) return StoreResult(words[1], result, keys);
-  if (!is_sorted) return SetReply(result, keys);
+  if (!is_sorted) return SetReply(result, AllRanks(result), keys);
   return MembersReply(query.type, ReadMembers(result, AllRanks(result), keys), query.with_scores,
                       keys);
 }

@@ -24,7 +24,12 @@ Reply SAdd(const Words& words, Workspace& keys) {
 }
 
 Reply SMembers(const Words& words, Workspace& keys) {
-  return SetReply(keys.FindCollection(words[1], CollectionType::kSet), keys);
+  const auto find = [&words](Workspace& in) {
+    return in.FindCollection(words[1], CollectionType::kSet);
+  };
+  const Collection set = find(keys);
+  return RangeReply(set.elements, AllRanks(set), Side::kFront, keys,
+                    [find](Ranks ranks, Workspace& in) { return SetReply(find(in), ranks, in); });
 }
 
 Reply SMove(const Words& words, Workspace& keys) {

@@ -132,8 +132,15 @@ Reply RunRangeQuery(const Words& words, const RangeQuery& named, Workspace& keys
   auto [set, ranks] =
       FindSortedRange(std::span(words).subspan(source), *query.by, *query.from, keys);
   if (query.by != RangeBy::kRank) ranks = PartOf(ranks, *query.from, query.count, query.offset);
+  if (!query.stores) {
+    const auto read = [&words, query](Ranks part, Workspace& in) {
+      const Collection same = in.FindCollection(words[1], CollectionType::kSortedSet);
+      return MembersReply(same.type(), ReadMembers(same, part, in, *query.from), query.with_scores,
+                          in);
+    };
+    return RangeReply(set.by_score, ranks, *query.from, keys, read);
+  }
   const std::vector<Member> members = ReadMembers(set, ranks, keys, *query.from);
-  if (!query.stores) return MembersReply(set.type(), members, query.with_scores, keys);
   Collection result(set.type(), keys.around().seed);
   for (const Member& member : members) {
     if (PutMember(result, member) && result.work() > keys.around().max_work) break;

@@ -6,6 +6,7 @@
 #include <array>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -20,6 +21,16 @@
 namespace kvd::resp {
 namespace {
 
+// Like EntriesReply(), for a reply of any length. `key` is one of the call's words.
+Reply SlicedEntries(std::string_view key, const Collection& stream, Ranks ranks, Side from,
+                    size_t count, Workspace& keys) {
+  const auto read = [key, from](Ranks part, Workspace& in) {
+    return EntriesReply(in.FindCollection(key, CollectionType::kStream), part, from, part.size(),
+                        in);
+  };
+  return RangeReply(stream.elements, PartOf(ranks, from, count), from, keys, read);
+}
+
 template <Side kFrom>
 Reply XRange(const Words& words, Workspace& keys) {
   const auto lower =
@@ -32,7 +43,7 @@ Reply XRange(const Words& words, Workspace& keys) {
   const Collection stream = keys.FindCollection(words[1], CollectionType::kStream);
   if (count == 0 && keys.Exists(words[1])) return Reply::NullArray();
   const Ranks ranks{stream.elements.Seek(lower), stream.elements.Seek(std::max(lower, upper))};
-  return EntriesReply(stream, ranks, kFrom, count, keys);
+  return SlicedEntries(words[1], stream, ranks, kFrom, count, keys);
 }
 
 // The place of `keyword` among the options of XREAD or XREADGROUP; else 0.
@@ -105,7 +116,7 @@ Reply XRead(const Words& words, Workspace& keys) {
     const Ranks newer{stream.elements.Seek(KeyBehind(ReadStreamId(*id++, keys))), stream.size()};
     if (newer.size() == 0) continue;
     found.items.push_back(Copied(key, keys));
-    found.items.push_back(EntriesReply(stream, newer, Side::kFront, options.count, keys));
+    found.items.push_back(SlicedEntries(key, stream, newer, Side::kFront, options.count, keys));
   }
   if (!found.items.empty() || keys.has_failed()) return found;
   if (options.timeout) keys.Await(options.streams, *options.timeout, std::move(resolved));

@@ -128,7 +128,8 @@ TEST_F(CommandsTest, AReplyCannotBeBlownUp) {
   std::string in_multi = "MULTI\nSET k v";
   for (int i = 0; i < 100; ++i) again += " big";
   for (int i = 0; i < 100; ++i) in_multi += "\nGET big";
-  EXPECT_THAT(Say("MGET" + again), StartsWith("-ERR this would read and write more than 64 MiB"));
+  EXPECT_THAT(Say("MULTI\nSET k v\nMGET" + again + "\nEXEC"),
+              HasSubstr("+QUEUED -ERR this would read and write more than 64 MiB"));
   EXPECT_THAT(Say(in_multi + "\nEXEC"), HasSubstr("+QUEUED -ERR this would read"));
   EXPECT_THAT(Say("HSET h f v\nHRANDFIELD h -1000000000"), HasSubstr("more than 64 MiB"));
   EXPECT_FALSE(backend_.keys.contains("k"));

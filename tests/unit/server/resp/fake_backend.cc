@@ -144,7 +144,9 @@ bool FakeBackend::SendUpdates() {
 node::Result FakeBackend::Serve(const node::Operation& operation) {
   served.emplace_back(NameOf(KindOf(operation)));
   if (const auto refusal = before ? before(operation) : std::nullopt) return *refusal;
-  if (const auto* scan = std::get_if<node::Scan>(&operation)) return Page(*scan);
+  if (const auto* scan = std::get_if<node::Scan>(&operation)) {
+    return scan->query.snapshot && scan->query.snapshot->parts ? LookUp(scan->query) : Page(*scan);
+  }
   if (const auto* get = std::get_if<node::Get>(&operation)) {
     const node::Found found = Find(get->key, get->omit_value, get->cached);
     sent_bytes += found.value.size();
@@ -278,6 +280,25 @@ node::Result FakeBackend::Write(const node::KeyWrite& write) {
   }
   keys[write.key] = {std::to_string(sum), version_, old.expires_at};
   return node::Written{version_, sum};
+}
+
+node::Result FakeBackend::LookUp(const node::ScanQuery& query) {
+  const Index index = query.snapshot->index.value_or(version_);
+  if (index == version_ && !snapshots.contains(index)) snapshots[index] = {keys, parts};
+  if (!snapshots.contains(index)) return Refusal{Reason::kNotFound, "no such snapshot"};
+  Snapshot& snapshot = snapshots.at(index);
+  const std::string& key = query.range.start;
+  const PartNumber from = query.snapshot->parts->from;
+  node::ScanPage page{.index = index, .parts = partition::PartsPage()};
+  if (from == 0 && snapshot.keys.contains(key)) {
+    page.entries.push_back({key, snapshot.keys.at(key).value, snapshot.keys.at(key).version});
+  }
+  const Parts& own = snapshot.parts[key];
+  for (auto at = own.lower_bound(from); at != own.end(); ++at) {
+    page.parts->parts.push_back({at->first, at->second});
+    if (page.bytes() >= query.max_bytes) break;
+  }
+  return page;
 }
 
 node::ScanPage FakeBackend::Page(const node::Scan& scan) const {

@@ -118,6 +118,13 @@ class FakeBackend final : public Backend {
   std::map<std::string, node::Found> keys;
   std::map<std::string, Parts> parts;
   std::map<Version, Parts> drafts;
+
+  // What lookups of parts read, by the version at which each was opened.
+  struct Snapshot {
+    std::map<std::string, node::Found> keys;
+    std::map<std::string, Parts> parts;
+  };
+  std::map<Index, Snapshot> snapshots;
   std::vector<std::string> served;  // The kind of each operation so far: "get", "transact".
 
   // Sees each operation before it is carried out, and may refuse it.
@@ -150,6 +157,7 @@ class FakeBackend final : public Backend {
   void Edit(const node::KeyWrite& write, UnixMillis end);
   [[nodiscard]] node::FoundParts ReadParts(const node::GetParts& read);
   [[nodiscard]] node::ScanPage Page(const node::Scan& scan) const;
+  [[nodiscard]] node::Result LookUp(const node::ScanQuery& query);
 
   Instant now_;
   Version version_ = 0;

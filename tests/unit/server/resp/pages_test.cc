@@ -494,7 +494,7 @@ TEST_F(PagesTest, ACommandOnManyCachedPagesMovesToTheWorkerThread) {
 TEST_F(PagesTest, WhatExceedsItsLimitIsRefusedBeforeTheLeavesAreRead) {
   for (int i = 0; i < 18; ++i) PushMegabytes(4);
   EXPECT_EQ(Say("LPUSH l first"), ":73");
-  EXPECT_THAT(Say("LRANGE l 2 -1"), HasSubstr("more than 64 MiB"));
+  EXPECT_THAT(Say("LPOP l 100"), HasSubstr("more than 64 MiB"));
   EXPECT_THAT(Say("RENAME l m"), HasSubstr("may copy 64 MiB"));
   EXPECT_EQ(Say("LREM l 1 first\nLTRIM l 5 9\nLLEN l"), ":1 +OK :5");
   EXPECT_LT(backend_.sent_bytes, 100'000U);
