@@ -128,9 +128,11 @@ def as_resp(reply):
 
 
 class Proxy:
-    """Passes the commands of its first client to `store`, but the nth `command` to `divert`."""
+    """Passes the commands of its first client to `store`, but the nth `command` to `divert`.
+    With `is_lasting`, all later ones go there too."""
 
-    def __init__(self, store, command, nth, divert):
+    def __init__(self, store, command, nth, divert, is_lasting=False):
+        self.is_lasting = is_lasting
         self.store, self.command, self.left, self.divert = Store(store.port), command, nth, divert
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.url = f"redis://127.0.0.1:{self.listener.getsockname()[1]}"
@@ -144,7 +146,8 @@ class Proxy:
             for head in lines:
                 words = [lines.read(int(next(lines)[1:]) + 2)[:-2] for _ in range(int(head[1:]))]
                 self.left -= words[0] == self.command
-                is_due = words[0] == self.command and self.left == 0
+                is_due = words[0] == self.command and (
+                    self.left <= 0 if self.is_lasting else self.left == 0)
                 peer.sendall(as_resp(is_due and self.divert(self) or self.store(*words)))
 
 
@@ -380,9 +383,17 @@ class FaultTest(Case):
             source.must(f"acl setuser default {rights}")
             self.assertRegex(self.copy(3, source, self.kvd), 'left out the key "h".*: "ends";')
         source.must("acl setuser default -hpttl")
-        self.assertRegex(self.copy(0, source, self.kvd), 'warning: .*"h" may lose an expiry time')
+        self.assertIn('"h" may lose an expiry time', self.copy(1, source, self.kvd))
 
-    def test_a_write_to_the_source_gives_a_warning_but_no_other_exit_code(self):
+    def test_a_hash_is_not_copied_if_the_rules_hide_whether_its_fields_expire(self):
+        source = self.serve()
+        source.must("hset h f 1")
+        for code, error in ((1, "NOPERM no permissions"), (0, "ERR unsupported command")):
+            proxy = Proxy(source, b"HPTTL", 1, lambda _: Error(error), is_lasting=True)
+            source.must("acl setuser default -info")
+            self.copy(code, proxy, self.kvd)
+
+    def test_a_write_to_the_source_is_no_success_unless_writes_are_ignored(self):
         source, target = self.serve(), self.serve()
         for store in (source, self.kvd):
             store.must("set k v")
@@ -392,13 +403,26 @@ class FaultTest(Case):
                 (source, ["get k", "publish news 1", "del", "save"], False),
                 (source, ["set k v"], True), (source, ["set k v", "save"], True),
                 (self.kvd, ["publish news 1"], False)):
-            late = Proxy(target, b"GET", 1,
-                         lambda _: store.pipeline(*map(str.split, commands)).clear())
-            self.assertEqual("may not hold" in self.copy(0, store, late, "--compare"), is_write)
+            for code, options in ((3 if is_write else 0, ()), (0, ("--ignore-writes",))):
+                late = Proxy(target, b"GET", 1,
+                             lambda _: store.pipeline(*map(str.split, commands)).clear())
+                said = self.copy(code, store, late, "--compare", *options)
+                self.assertEqual("--ignore-writes" in said, code == 3)
         source.must("acl setuser default -info")
         self.assertIn("does not tell", self.copy(0, source, target, "--compare"))
 
-    def test_a_write_by_any_client_of_kvd_gives_a_warning(self):
+    def test_a_consumer_that_works_after_its_stream_was_compared_is_a_writer(self):
+        for store in (self.serve(), self.kvd):
+            store.must("xadd log 1 f v", "xgroup create log g 0", "xgroup createconsumer log g c",
+                       "select 1", "set later v", "select 0")
+            for command in ("xreadgroup group g c streams log >", "xack log g 1"):
+                target = self.serve()
+                self.copy(0, store, target)
+                late = Proxy(target, b"GET", 1, lambda _: store.must(command).clear())
+                said = self.copy(3, store, late, "--compare")
+                self.assertIn("different: 0", said)
+
+    def test_a_write_by_any_client_of_kvd_is_no_success(self):
         target, listener = self.serve(), self.enterContext(Store(self.port))
         self.kvd.must("set k v")
         self.copy(0, self.kvd, target)
@@ -408,7 +432,7 @@ class FaultTest(Case):
             subprocess.run(["kvctl", "--endpoints", self.endpoints, "put", "k", "v"], check=True)
             listener.read()
         self.assertIn("may not hold",
-                      self.copy(0, self.kvd, Proxy(target, b"GET", 1, write), "--compare"))
+                      self.copy(3, self.kvd, Proxy(target, b"GET", 1, write), "--compare"))
 
     def test_a_copy_within_one_server_is_no_write_to_the_source(self):
         for store in (self.serve(), self.kvd):
@@ -480,8 +504,8 @@ class FaultTest(Case):
         demote = f"replicaof 127.0.0.1 {nobody.number}"
         proxy = Proxy(source, b"SCAN", 1, lambda _: source.must(demote).clear())
         self.assertIn("changed its role", self.copy(1, proxy, self.kvd))
-        self.assertIn("not in sync", self.copy(1, source, self.kvd))
-        self.assertIn("warning", self.copy(0, source, self.kvd, program=ROOT / "deploy/to-redis"))
+        for program in ("kvd-redis-copy", ROOT / "deploy/to-redis"):
+            self.assertIn("not in sync", self.copy(1, source, self.kvd, program=program))
 
     def test_exchanged_addresses_after_a_copy_give_no_advice_to_flush_the_original(self):
         original = self.serve()
