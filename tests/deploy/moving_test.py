@@ -277,6 +277,22 @@ class MovingTest(RedisCase):
                               [("left out", "jobs"), ("warning", "log"), ("warning", "counts")])
         self.assertIn("Redis was written to", moved.stderr)
 
+    def test_a_write_during_the_run_is_no_success_unless_writes_are_ignored(self):
+        real, wrapper = shutil.which("redis-cli"), self.folder / "redis-cli"
+        wrapper.write_text(f'#!/bin/sh\n{real} -u $REDIS_URL incr n >/dev/null\nexec {real} "$@"\n')
+        wrapper.chmod(0o755)
+        with mock.patch.dict(os.environ, PATH=f"{self.folder}:{os.environ['PATH']}"):
+            moved = self.from_redis()
+            self.assertEqual(moved.returncode, 3, moved)
+            self.assertIn("--ignore-writes", moved.stderr)
+            self.assertEqual(self.from_redis("--ignore-writes").returncode, 0)
+
+    def test_a_replica_without_its_master_is_refused(self):
+        nobody = Port()
+        self.call(*self.redis, "replicaof", "127.0.0.1", str(nobody.number))
+        refused = self.from_redis()
+        self.assertEqual((refused.returncode, refused.stdout), (1, ""), refused)
+
     def test_a_cursor_never_passes_to_another_server(self):
         other, wrapper = self.serve_redis(), self.folder / "redis-cli"
         for cli in (self.redis, other):
@@ -294,7 +310,7 @@ class MovingTest(RedisCase):
                 """)
             wrapper.chmod(0o755)
             with mock.patch.dict(os.environ, PATH=f"{self.folder}:{os.environ['PATH']}"):
-                moved = self.from_redis()
+                moved = self.from_redis("--only-this-database")
             self.assertEqual(moved.returncode, code, moved.stderr)
             self.assertEqual(len(set(moved.stdout.splitlines())) == 2000, code == 0)
 
@@ -311,8 +327,10 @@ class MovingTest(RedisCase):
                                  ("+eval +scan +time +type +pttl +get +hscan", (0, 2)),
                                  ("+@read +eval +time +@connection", (0, 2))):
             self.call(*self.redis, *f"acl setuser mover reset on >pw ~* {rights}".split())
-            moved = self.from_redis("--user", "mover", "--pass", "pw")
+            moved = self.from_redis("--user", "mover", "--pass", "pw", "--only-this-database")
             self.assertEqual((moved.returncode, len(moved.stdout.splitlines())), expected, moved)
+            moved = self.from_redis("--user", "mover", "--pass", "pw")
+            self.assertEqual(moved.returncode, 3, moved)
             self.assertIn("other databases could not be looked at", moved.stderr)
 
     def test_options_that_would_mislead_redis_cli_are_refused(self):
