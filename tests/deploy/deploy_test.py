@@ -109,9 +109,10 @@ class ReplicateServiceTest(DeployTest):
         said = self.succeeds("systemd-analyze", "verify", "--man=no", self.service)
         self.assertNotIn("kvd-replicate", said)
 
-    def test_an_upgrade_of_the_package_makes_no_target_a_standby(self) -> None:
-        for file in (self.service, DEPLOY / "systemd/kvd-replicate.default"):
-            self.assertNotIn("--standby", file.read_text())
+    def test_the_unit_overrides_no_refusal_and_does_not_restart_after_one(self) -> None:
+        unit = self.service.read_text()
+        self.assertNotRegex(unit, "(?m)^ExecStart=.*--(standby|writable|yes|confirm|.*-target-)")
+        self.assertRegex(unit, r"(?m)^RestartPreventExitStatus=.*\b10\b")
 
     def test_a_copy_can_do_little_but_its_work(self) -> None:
         self.succeeds("systemd-analyze", "security", "--offline=true", "--threshold=20",

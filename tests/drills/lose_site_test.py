@@ -18,6 +18,7 @@ from harness.manual import procedures
 from workload import Workload, follow, own_state_folder, take_back
 
 RECIPES = procedures("deploy/manual/failover.md")
+FORCE = ("--erase-target-writes", "--delete-target-keys")
 
 
 class TwoSites(unittest.TestCase):
@@ -74,13 +75,17 @@ class Service(TwoSites):
         (self.folder / "kvd-replicate").mkdir()
         self.expect(self.east, "put app:k v")
 
-        # Stands in for systemd. With --once, the unit's command ends when the copy is complete.
+        # Stands in for systemd, and ends the unit's command when the copy is complete.
         settings = re.search("```ini\n([^`]*)", text)[1]
         systemctl = f"""set -a; {settings}
             systemctl() {{
               test "$1 $2" = "enable --now"
-              REPLICATE_OPTIONS="$REPLICATE_OPTIONS --once"
-              case $3 in kvd-replicate) {self.command_of_the_unit()} ;; *) false ;; esac
+              test "$3" = kvd-replicate
+              : >{self.folder}/journal
+              {self.command_of_the_unit()} 2>{self.folder}/journal &
+              until grep -q following {self.folder}/journal; do kill -0 $!; sleep 0.05; done
+              kill $!
+              wait
             }}
             """
         follow(systemctl + "".join(recipes["Set up the copy"] + recipes["Watch the lag"]), places)
@@ -116,7 +121,7 @@ class Drill(TwoSites):
         workload = Workload()
 
         with workload.running(east.resp("n1")):
-            copy = self.copy_to(west, "--standby")
+            copy = self.copy_to(west)
             workload.await_progress()
         compare = f"compare --to {west.endpoints()} app:"
         await_that("the copy is equal", lambda: self.ask(east, compare).returncode == 0)
@@ -183,8 +188,31 @@ class Slips(TwoSites):
             self.fail_back(first, second)
             self.work_at(first)
 
+    def test_no_copy_erases_the_writes_of_a_promoted_target_with_yes_alone(self):
+        new_east = self.start("new-east")
+        self.work_at(new_east)
+        keys = self.expect(self.west, "scan app:")
+        for source in (self.east, new_east):
+            for mode in ("", "--once", "--writable", "--standby"):
+                self.expect(source, f"replicate --to {self.west.endpoints()} app: --state lost "
+                                    f"--yes {mode}", 10, "add --erase-target-writes")
+        self.assertEqual(self.expect(self.west, "scan app:"), keys)
+        self.assertEqual(self.standbys(self.west), [])
+
+    def test_the_copy_is_set_up_again_after_a_failback(self):
+        self.fail_back(self.east, self.west)
+        self.copy_to(self.west, "--yes")
+        self.assertNotIn("warning", self.said())
+
+    def test_a_failback_from_an_emptied_site_needs_the_option_that_names_the_loss(self):
+        self.expect(self.west, "del --prefix app: --yes")
+        back = f"replicate --to {self.east.endpoints()} app: --failback --once --state back"
+        self.expect(self.west, f"{back} --yes", 10, "add --delete-target-keys")
+        self.expect(self.east, "put app:k v")
+        self.expect(self.west, f"{back} --delete-target-keys")
+
     def test_a_forced_copy_in_the_wrong_direction_is_taken_back(self):
-        forced = RECIPES["Failback"][0].replace("--failback", "--standby --yes")
+        forced = RECIPES["Failback"][0].replace("--failback", f"--standby {' '.join(FORCE)}")
         said = self.follow(forced, self.west, self.east)
         self.assertIn("warning: the target demo", said)
         self.assertIn("the standby has ended", take_back(said))
@@ -202,7 +230,7 @@ class Slips(TwoSites):
             self.work_at(first)
 
     def test_a_standby_that_follows_the_wrong_source_is_taken_back_with_its_later_changes(self):
-        copy = self.copy_to(self.west, "--standby", "--yes")
+        copy = self.copy_to(self.west, *FORCE)
         await_that("the record is finished", lambda: '"finished"' in self.expect(
             self.west, "undo --list -o json"))
         self.expect(self.east, "put app:later v")
@@ -227,7 +255,7 @@ class Slips(TwoSites):
 class Mistakes(TwoSites):
     def test_redis_clients_read_a_standby_and_write_only_beside_it(self):
         west = self.start("west")
-        self.copy_to(west, "--standby")
+        self.copy_to(west)
         source, client, waiter = (self.enterContext(Client(site.resp("n1")))
                                   for site in (self.east, west, west))
         waiter.socket.sendall(encode("blpop", "app:jobs", 0))
@@ -246,8 +274,7 @@ class Mistakes(TwoSites):
         east, west = self.east, self.start("west")
         there = f"replicate --to {west.endpoints()} --standby --once"
         back = f"replicate --to {east.endpoints()} app: --standby --once --state back"
-        plain = self.copy_to(west)
-        self.assertIn("add --standby", self.said())
+        plain = self.copy_to(west, "--writable")
         self.expect(west, back, 10, "from the target")
         plain.terminate()
         plain.wait(PATIENCE)
@@ -261,18 +288,29 @@ class Mistakes(TwoSites):
         self.expect(west, "promote", 2, "several prefixes")
         self.assertEqual((self.standbys(east), self.standbys(west)), ([], ["app:", "web:"]))
 
-    def test_an_incomplete_copy_is_promoted_only_with_consent(self):
+    def test_a_copy_from_another_cluster_takes_a_standby_over_only_if_told_to(self):
+        west, north = self.start("west"), self.start("north")
+        copy = self.copy_to(west)
+        slip = f"replicate --to {west.endpoints()} app: --state slip --yes"
+        self.expect(north, slip, 10, "add --standby")
+        self.expect(self.east, "put app:k v")
+        await_that("the copy goes on", lambda: self.ask(west, "get app:k").returncode == 0)
+        self.expect(north, "put app:k w")
+        self.expect(north, f"{slip} --standby --once")
+        self.assertEqual(copy.wait(PATIENCE), 10)
+
+    def test_an_incomplete_copy_is_promoted_only_with_the_option_for_that(self):
         west = self.start("west", settings="limits: { max_value_bytes: 1KiB }")
         self.expect(self.east, f"put app:large {'v' * 2000}")
-        self.expect(self.east, f"replicate --to {west.endpoints()} app: --standby --state state", 9)
-        self.expect(west, "promote", 10, "not complete")
+        self.expect(self.east, f"replicate --to {west.endpoints()} app: --state state", 9)
+        self.expect(west, "promote --yes", 10, "add --allow-incomplete")
         self.expect(west, "put app:k v", 8, "kvctl promote")
-        self.expect(west, "promote --yes", 0, "not complete")
+        self.expect(west, "promote --allow-incomplete", 0, "not complete")
         self.expect(west, "put app:k v")
 
     def test_interrupted_commands_can_be_run_again_and_twice_at_once(self):
         west = self.start("west", ("n1", "n2", "n3"))
-        copy = self.copy_to(west, "--standby")
+        copy = self.copy_to(west)
         copy.kill()
         copy.wait()
         self.expect(self.east, "put app:k old")
@@ -297,7 +335,7 @@ class Mistakes(TwoSites):
         copier = root.replace("root", "copy")
         self.expect(west, f"{root} access grant client/copy read,write --prefix app:")
         self.expect(self.east, "put app:k old")
-        copy = self.copy_to(west, "--standby", *copier.replace("--", "--to-").split())
+        copy = self.copy_to(west, *copier.replace("--", "--to-").split())
         tls = ssl.create_default_context(cafile=self.folder / "ca.pem")
         tls.load_cert_chain(self.folder / "copy.pem", self.folder / "copy.key")
         client = self.enterContext(Client(west.resp("n1"), tls))

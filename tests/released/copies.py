@@ -34,9 +34,16 @@ class Copy:
             sys.exit(f"{kvctl} ended with {ran.returncode}, copied {key}: {is_copied}\n"
                      + ran.stderr)
 
+    def check_needs_a_decision(self, kvctl: Path) -> None:
+        """The target of a release's copy is writable, so clients may have moved there."""
+        ran = run(kvctl, self.source.endpoints(), *self.words)
+        if ran.returncode != 10 or "--writable" not in ran.stderr:
+            sys.exit(f"a copy without a standby ended with {ran.returncode}\n{ran.stderr}")
+
     def upgrade_source(self, new: Path, snapshot: Path) -> None:
         """Beside a running copy."""
-        command = [str(new / "kvctl"), "-q", "-e", self.source.endpoints(), *self.words]
+        command = [str(new / "kvctl"), "-q", "-e", self.source.endpoints(), *self.words,
+                   "--writable"]
         with subprocess.Popen(command, stderr=subprocess.DEVNULL) as copier:
             try:
                 ask(new / "kvctl", self.source.endpoints(), "put", "a/before", "v")
@@ -60,6 +67,7 @@ def check_copies(old: Path, new: Path, folder: Path) -> None:
         await_that("the target serves", copy.target.is_ready)
         copy.start_source(old / "kvd")
         copy.copy_once(old / "kvctl", "a/first")
+        copy.check_needs_a_decision(new / "kvctl")
         copy.upgrade_source(new, folder / "snapshot")
         copy.copy_once(old / "kvctl", "a/by-the-release")
         copy.copy_once(new / "kvctl", "a/by-this-build")

@@ -12,6 +12,7 @@
 
 #include "client/admin.h"
 #include "client/kvctl/bulk/bulk.h"
+#include "client/kvctl/bulk/impact.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/ttl.h"
@@ -49,7 +50,7 @@ Result<Standby> ChooseStandby(const client::ClusterStatus& status,
   prefixes.reserve(all.size());
   for (const Standby& standby : all) prefixes.push_back(ShowKey(standby.prefix));
   const std::string advice =
-      all.empty() ? "check the endpoints. A copy without --standby only has to be stopped"
+      all.empty() ? "check the endpoints. A copy with --writable only has to be stopped"
                   : fmt::format("name one of {}", fmt::join(prefixes, ", "));
   if (!prefix && !all.empty())
     return UsageFailure("promote: there are several prefixes; " + advice);
@@ -79,15 +80,16 @@ std::string StandbyLagText(const StandbyLag& lag) {
                      FormatAge(lag.behind));
 }
 
-Result<> MayPromote(Session& session, const Standby& standby, const StandbyLag& lag) {
-  if (standby.is_promoted || session.settings().yes) return Ok();
-  if (!session.settings().may_ask) {
-    if (lag.complete_at != 0) return Ok();
-    return FromReason(
-        Reason::kUnsafeChange,
-        fmt::format("promote: {}; not promoted: let kvctl replicate finish, or add --yes",
-                    StandbyLagText(lag)));
+Result<> MayPromote(Session& session, const CommandLine& line, const Standby& standby,
+                    const StandbyLag& lag) {
+  if (standby.is_promoted) return Ok();
+  if (lag.complete_at == 0 && !line.Has("allow-incomplete")) {
+    return WithPrefix(
+        "promote: nothing was changed: ",
+        RefusalFor({"UNSAFE_CHANGE", StandbyLagText(lag) + "; let kvctl replicate finish",
+                    "add --allow-incomplete"}));
   }
+  if (session.settings().yes || !session.settings().may_ask) return Ok();
   if (!session.Confirm(fmt::format("{}\n{}\nEnd the copy, and let clients write?",
                                    StandbyText(standby), StandbyLagText(lag)))) {
     return Failure{.reason = "DECLINED", .message = "nothing was promoted"};
@@ -154,7 +156,7 @@ Result<> Promote(Session& session, const CommandLine& line) {
   if (!status.ok()) return status.error();
   KVD_ASSIGN_OR_RETURN(const Standby standby, ChooseStandby(*status, prefix));
   KVD_ASSIGN_OR_RETURN(const StandbyLag lag, AskStandbyLag(session, *status, standby));
-  KVD_RETURN_IF_ERROR(MayPromote(session, standby, lag));
+  KVD_RETURN_IF_ERROR(MayPromote(session, line, standby, lag));
 
   const LastWords words(InterruptedText(session, "the promotion may take effect; run it again"));
   KVD_ASSIGN_OR_RETURN(const uint32_t revision, CommitPromotion(session, standby));
@@ -170,18 +172,19 @@ CommandSpec PromoteCommand() {
           .usage = "[PREFIX]",
           .text = "fail over to a standby",
           .more =
-              "Lets clients write a prefix that replicate --standby has made read-only, and\n"
-              "ends that copy for good. Run it against the target; it needs neither the source\n"
-              "nor the copy. PREFIX may be left out if there is only one. It says how far\n"
-              "behind the copy was, and is safe to repeat.\n"
+              "Lets clients write a prefix that replicate has made read-only, and ends that\n"
+              "copy for good. Run it against the target; it needs neither the source nor the\n"
+              "copy. PREFIX may be left out if there is only one. It says how far behind the\n"
+              "copy was, and is safe to repeat.\n"
               "\n"
               "rc 0 when all nodes have confirmed, else 12. rc 3 if there is no such standby,\n"
-              "and 10 if the copy is not complete and --yes is not given.",
+              "and 10 if the copy is not complete, also with --yes.",
           .examples = {"kvctl promote config/ -e 10.1.0.1:7400"},
           .min_arguments = 0,
           .max_arguments = 1,
           .choices = "KEY",
-          .options = {kKeyEncoding}};
+          .options = {{"allow-incomplete", 0, "", "", "promote a copy that may lack keys"},
+                      kKeyEncoding}};
 }
 
 }  // namespace kvd::kvctl

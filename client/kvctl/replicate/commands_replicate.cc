@@ -60,6 +60,30 @@ Result<std::optional<CopyState>> LoadCopyState(StateFile& file, const std::strin
                                   name, ShowKey(state->prefix), ShowKey(prefix)));
 }
 
+// Fails if the command line does not fit the copy that `saved` continues. It asks neither cluster,
+// because the source may be down.
+Result<> CheckResumable(Session& session, const CommandLine& line, const CopyState& saved,
+                        const std::string& name) {
+  if (saved.copy_id != 0) {
+    if (!line.Has("writable")) return Ok();
+    return UsageFailure(
+        fmt::format("replicate --writable: this copy has made its target a standby. To let "
+                    "clients write there, run kvctl promote at the target, and remove {}",
+                    name));
+  }
+  if (line.Has("standby") || line.Has("failback") || line.Has("once") || line.Has("writable")) {
+    return Ok();
+  }
+  Impact impact{.command = "replicate"};
+  impact.surprises.push_back(
+      {"TARGET_WRITABLE",
+       fmt::format("the copy with the state file {} has left its target writable. If clients have "
+                   "moved there, it would erase their writes; kvctl compare shows what differs",
+                   name),
+       "add --standby, which refuses other writers until kvctl promote, or --writable"});
+  return AnnounceImpact(session, impact, Consent::kGiven);
+}
+
 Result<CopyMonitor::Metrics> CopyMetricsOf(const Session& session, const CommandLine& line,
                                            const std::string& prefix) {
   const std::string* file = line.Value("metrics-file");
@@ -79,22 +103,35 @@ Result<> TakeOverTarget(CopyMonitor& monitor, const CommandLine& line, UndoRecor
                        database.empty() ? "an empty prefix replaces all keys of the target"
                                         : "an empty prefix replaces the target's whole database"));
   }
-  KVD_ASSIGN_OR_RETURN(Impact impact, ImpactOfTakeover(monitor, line, run.prefix));
+  KVD_ASSIGN_OR_RETURN(Impact impact,
+                       ImpactOfTakeover(monitor, line, run.prefix, /*is_first_start=*/true));
   impact.target_keys ? recorder.Begin(run, now, impact) : recorder.Forgo(run);
   Session& session = monitor.source().session;
-  // A failback has checked its direction, so it asks only after a warning, and only a person.
-  const bool is_doubtful =
-      !line.Has("failback") ||
-      (!impact.surprises.empty() && session.settings().may_ask && !session.settings().quiet);
-  const bool asks = impact.target_keys && is_doubtful && !confirms;
+  // A failback has checked its direction, and an option that names the loss consents to it.
+  const bool has_consent = confirms || line.Has("failback") || line.Has(kDeleteTargetKeys.name) ||
+                           line.Has(kEraseTargetWrites.name);
+  const bool asks = impact.target_keys && !has_consent;
   monitor.EraseLine();
   return AnnounceImpact(session, impact, asks ? Consent::kRequired : Consent::kGiven);
+}
+
+// Before a later start of a copy without a standby. Clients may have moved to its target since the
+// last run, so the doubts of a first start apply again.
+Result<> RecheckWritableTarget(CopyMonitor& monitor, const CommandLine& line,
+                               const std::string& prefix) {
+  KVD_ASSIGN_OR_RETURN(const Impact impact,
+                       ImpactOfTakeover(monitor, line, prefix, /*is_first_start=*/false));
+  monitor.EraseLine();
+  return AnnounceImpact(monitor.source().session, impact, Consent::kGiven);
 }
 
 // Begins or continues the record of what the copy displaces. The state file then names it.
 Result<> BeginCopy(CopyMonitor& monitor, const CommandLine& line, UndoRecorder& recorder,
                    StateFile& file, CopyState& state, bool is_first_start) {
   if (line.Has("failback")) KVD_RETURN_IF_ERROR(CheckFailback(monitor, state.prefix));
+  if (!is_first_start && state.copy_id == 0 && !line.Has("writable")) {
+    KVD_RETURN_IF_ERROR(RecheckWritableTarget(monitor, line, state.prefix));
+  }
   if (!is_first_start && state.undo_record.empty()) return Ok();
   KVD_ASSIGN_OR_RETURN(const client::ClusterStatus target, monitor.StatusOf(monitor.target()));
   if (is_first_start) {
@@ -109,6 +146,9 @@ Result<> BeginCopy(CopyMonitor& monitor, const CommandLine& line, UndoRecorder& 
     KVD_RETURN_IF_ERROR(recorder.Resume(state.undo_record, ClusterClock(target).Now()));
   }
   state.undo_record = recorder.path();
+  // The first state of a standby is saved with its id. Without one, a start that follows a crash
+  // would take it for that of a writable target, and refuse it.
+  if (is_first_start && AsksForStandby(line)) return Ok();
   return file.Write(CopyStateText(state));
 }
 
@@ -144,22 +184,15 @@ Result<CopyState> PrepareCopy(CopyMonitor& monitor, const CommandLine& line, Sta
   return CopyState{.source = source, .target = target, .prefix = prefix};
 }
 
-// A copy that has had --standby keeps it.
+// A copy that has made a standby keeps it, also with --once.
 Result<> RunReplicator(CopyMonitor& monitor, const CommandLine& line, UndoRecorder& recorder,
                        StateFile& file, CopyState& state) {
   const bool once = line.Has("once");
   if (!once && recorder.is_recording()) {
     monitor.source().session.Note("to take this back: " + recorder.UndoCommand());
   }
-  if (line.Has("standby") || line.Has("failback") || state.copy_id != 0) {
+  if (AsksForStandby(line) || state.copy_id != 0) {
     return CopyToStandby(monitor, recorder, file, state, once);
-  }
-  if (!once) {
-    monitor.EraseLine();
-    monitor.Warn(
-        "TARGET_WRITABLE",
-        "clients can write these keys in the target, and this copy may erase their writes; "
-        "add --standby to refuse them until kvctl promote");
   }
   return Replicator(monitor, recorder, file, state).Run(once);
 }
@@ -175,6 +208,7 @@ Result<> CopyPrefix(Session& session, Session& target, const CommandLine& line,
   }
   StateFile file;
   KVD_ASSIGN_OR_RETURN(const std::optional<CopyState> saved, LoadCopyState(file, name, prefix));
+  if (saved) KVD_RETURN_IF_ERROR(CheckResumable(session, line, *saved, name));
   CopyMonitor monitor(session, target, std::move(metrics));
   KVD_ASSIGN_OR_RETURN(CopyState state, PrepareCopy(monitor, line, file, prefix, saved));
   UndoRecorder recorder(target, line, monitor.ReaderOf(monitor.target()));
@@ -211,11 +245,17 @@ Result<> ShowTakeover(Session& session, Session& target, const CommandLine& line
   KVD_ASSIGN_OR_RETURN(const CopyState state,
                        PrepareCopy(monitor, line, none, prefix, std::nullopt));
   if (line.Has("failback")) KVD_RETURN_IF_ERROR(CheckFailback(monitor, state.prefix));
-  KVD_ASSIGN_OR_RETURN(const Impact impact, ImpactOfTakeover(monitor, line, prefix));
+  KVD_ASSIGN_OR_RETURN(const Impact impact,
+                       ImpactOfTakeover(monitor, line, prefix, /*is_first_start=*/true));
   return PrintDryRun(session, impact);
 }
 
 Result<> Replicate(Session& session, const CommandLine& line) {
+  if (line.Has("writable") && AsksForStandby(line)) {
+    return UsageFailure(
+        "replicate: --writable contradicts --standby and --failback, which make the target "
+        "read-only; leave one out");
+  }
   // A timeout from an environment variable is meant for commands that end by themselves.
   if (!line.Has("timeout")) session.LiftTimeout();
   KVD_ASSIGN_OR_RETURN(const std::string prefix, PrefixInDatabaseOf(line.arguments[0], line));
@@ -234,20 +274,25 @@ CommandSpec ReplicateCommand() {
               "Copies the keys of PREFIX with their expiry times, and then their changes. Keys\n"
               "of PREFIX that only the target has are deleted; it asks before that only if it\n"
               "has no state file. It shows the lag, goes on through outages, and resumes from\n"
-              "that file, also after kill -9. Nobody else may write PREFIX in the target.\n"
-              "With --standby the target refuses them, also after this command has ended, until\n"
-              "kvctl promote. That ends the copy with rc 10.\n"
+              "that file, also after kill -9.\n"
               "\n"
-              "A first start saves the keys of the target; see kvctl help undo. --failback is\n"
-              "--standby without a question, but rc 10 unless the source was promoted from\n"
-              "the target.\n"
+              "The target becomes a standby: it refuses other writers of PREFIX, also after\n"
+              "this command has ended, until kvctl promote. That ends the copy with rc 10.\n"
+              "--once and --writable make no standby, and overwrite what others write there.\n"
+              "To resume such a copy without one of them, add --standby; otherwise rc 10.\n"
+              "\n"
+              "A first start saves the keys of the target; see kvctl help undo. Even with\n"
+              "--yes, it changes nothing and ends with rc 10 if the source is empty or far\n"
+              "smaller, or if the target was promoted or is another cluster's standby.\n"
+              "--failback is --standby without a question, but rc 10 unless the source was\n"
+              "promoted from the target.\n"
               "\n"
               "The options of all commands name the source, and only the --to options name the\n"
               "target. rc 10 if either is another cluster than at the first start, if the\n"
               "source has lost changes that were copied, or if another copy runs the other way;\n"
               "the message says how to go on. --timeout ends it: rc 0 if the copy is complete,\n"
               "else 12. KVCTL_TIMEOUT does not.",
-          .examples = {"kvctl replicate --to 10.1.0.1:7400 config/ --standby",
+          .examples = {"kvctl replicate --to 10.1.0.1:7400 config/",
                        "kvctl replicate --to-context standby user: --state user.json --once"},
           .min_arguments = 1,
           .max_arguments = 1,
@@ -255,11 +300,14 @@ CommandSpec ReplicateCommand() {
           .options = WithTargetOptions(
               {{"state", 0, "FILE", "", "default: a file in ~/.local/state/kvctl"},
                {"metrics-file", 0, "FILE", "", "the lag for Prometheus, every second"},
-               {"standby", 0, "", "", "the target refuses other writers"},
+               {"standby", 0, "", "", "refuse other writers; default without --once"},
+               {"writable", 0, "", "", "make no standby; may erase others' writes"},
                {"once", 0, "", "", "copy, compare and mend all keys, and end"},
                {"confirm", 0, "CLUSTER", "", "the target's name, for an empty PREFIX"},
                {"failback", 0, "", "", "copy back to the cluster that has failed"},
                {"dry-run", 0, "", "", "show the effect of a first start"},
+               kDeleteTargetKeys,
+               kEraseTargetWrites,
                kNoUndo,
                kUndoDir,
                kKeyEncoding})};

@@ -103,7 +103,7 @@ Failure ExplainStop(Failure failure, const CopyState& state, const std::string& 
             .message = fmt::format(
                 "replicate: the target was promoted, or another copy has taken it over; this copy "
                 "has ended for good. To make the target a standby again, and lose what was "
-                "written there, remove {} and run it again",
+                "written there, remove {} and run it again with --erase-target-writes",
                 state_file)};
   }
   if (HasReason(failure, Reason::kWrongCluster)) {

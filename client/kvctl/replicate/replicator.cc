@@ -92,7 +92,7 @@ Result<> Replicator::Run(bool once) {
 // A watch may catch up before it can tell a time. It then has all changes from before its start.
 UnixMillis Replicator::CompleteAt() const {
   const CopyState& state = confirmed_.state;
-  if (state.needs_sweep || state.needs_repair) return 0;
+  if (state.needs_sweep || state.needs_repair || has_lost_keys()) return 0;
   return state.as_of_ms == 0 && watch_.is_caught_up() ? began_at_ : state.as_of_ms;
 }
 
@@ -179,7 +179,7 @@ void Replicator::EndSweep() {
 
 // A target that has lost writes is complete up to no time, however far the watch is.
 void Replicator::PublishTime() {
-  if (place_.state.needs_repair) return;
+  if (place_.state.needs_repair || has_lost_keys()) return;
   place_.state.as_of_ms = place_.as_of_ms;
   monitor_.OnCopied(place_.as_of_ms);
 }

@@ -47,6 +47,9 @@ class Replicator {
   // The source's time up to which the target has confirmed all changes. 0: it is not complete.
   [[nodiscard]] UnixMillis CompleteAt() const;
 
+  // Whether keys that live in the source have expired in the target, because its clock is ahead.
+  [[nodiscard]] bool has_lost_keys() const { return clocks_.has_lost(); }
+
  private:
   // The updates that have arrived together.
   struct Arrived {

@@ -82,9 +82,17 @@ Result<Standby> BeginStandby(CopyMonitor& monitor, UndoRecorder& recorder, State
     const Failure& failure = revision.status();
     const bool is_refused = ParseReason(failure.reason) && !failure.metadata.contains(kBarredCopy);
     if (is_new && is_refused) KVD_RETURN_IF_ERROR(SaveCopyId(file, state, 0));
-    return failure;
+    const bool cannot_be_standby =
+        HasReason(failure, Reason::kNodeTooOld) || HasReason(failure, Reason::kBadRequest);
+    if (!is_new || !cannot_be_standby) return failure;
+    return WithSuffix(failure, ". To copy without a standby, use --writable");
   }
   KVD_RETURN_IF_ERROR(AwaitStandbyEnforced(monitor, *revision));
+  if (is_new) {
+    monitor.EraseLine();
+    monitor.source().session.Note(fmt::format(
+        "{} in the target is a standby, and read-only until kvctl promote", ShowKey(state.prefix)));
+  }
   KVD_RETURN_IF_ERROR(target.ActAsCopy(state.copy_id));
   return standby;
 }
@@ -153,7 +161,10 @@ Result<> CopyToStandby(CopyMonitor& monitor, UndoRecorder& recorder, StateFile& 
   monitor.BeforeEachReport([&] { return reporter.Tick(replicator.CompleteAt()); });
   const Result<> ended = replicator.Run(once);
   monitor.BeforeEachReport(nullptr);
-  return ended.ok() ? reporter.ReportNow(replicator.CompleteAt()) : ended;
+  if (ended.ok()) return reporter.ReportNow(replicator.CompleteAt());
+  // The last report may still call the copy complete, and a promotion would rely on that.
+  if (replicator.has_lost_keys()) monitor.source().session.Report(reporter.ReportNow(0));
+  return ended;
 }
 
 }  // namespace kvd::kvctl

@@ -1,5 +1,5 @@
-// What `replicate --standby` adds to a copy: it makes the target a standby (common/standby.h), and
-// tells it every second how far the copy is. The answer shows a promotion also to an idle copy.
+// Makes the target of a copy a standby (common/standby.h), runs the copy, and tells the target
+// every second how far it is. The answer shows a promotion also to an idle copy.
 //
 // Threading: confined to the main thread.
 #pragma once

@@ -9,16 +9,27 @@
 
 #include "client/kvctl/bulk/impact.h"
 #include "client/kvctl/cli/command_line.h"
+#include "client/kvctl/cli/grammar.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/replicate/copy_monitor.h"
 
 namespace kvd::kvctl {
 
-// REQUIRES, for all functions: the monitor has identified the two clusters.
+// These options override the doubts SOURCE_SMALLER and TARGET_PROMOTED.
+inline constexpr OptionSpec kDeleteTargetKeys{.name = "delete-target-keys",
+                                              .text = "copy from an empty or far smaller source"};
+inline constexpr OptionSpec kEraseTargetWrites{.name = "erase-target-writes",
+                                               .text = "copy to a target that was promoted"};
 
-// The keys of both are counted only if the target has some.
+// Whether the command line asks for a standby, by an option or by default.
+[[nodiscard]] bool AsksForStandby(const CommandLine& line);
+
+// REQUIRES, for all functions below: the monitor has identified the two clusters.
+
+// The keys of both clusters are counted only if the target has some. At a first start, an empty
+// source is a doubt however few keys the target has. Later, it may just have deleted its last keys.
 Result<Impact> ImpactOfTakeover(CopyMonitor& monitor, const CommandLine& line,
-                                const std::string& prefix);
+                                const std::string& prefix, bool is_first_start);
 
 // Fails unless the source was promoted from the target, and later than the target from the source.
 Result<> CheckFailback(CopyMonitor& monitor, const std::string& prefix);

@@ -22,7 +22,8 @@ class CopyLoopTest : public ::testing::Test {
   static Process::Options CopyOf(const Cluster& from, const Cluster& to,
                                  const std::string& prefix) {
     return {.command = {KvctlBinary(), "-e", from.address(1), "replicate", "--to", to.endpoints(),
-                        "--yes", "--state", from.folder() / ("copy-" + prefix), prefix}};
+                        "--writable", "--yes", "--state", from.folder() / ("copy-" + prefix),
+                        prefix}};
   }
 
   static Finished CopyOnce(const Cluster& from, const Cluster& to, const std::string& prefix) {

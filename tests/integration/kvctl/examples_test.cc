@@ -123,7 +123,7 @@ const std::vector<Step>& Watches() {
       {"kvctl watch config/"},
       {"kvctl watch --key config/mode --from-now -o json"},
       {"kvctl watch config/ --resume config.token --exec ./reload.sh"},
-      {"kvctl replicate --to 10.1.0.1:7400 config/ --standby"},
+      {"kvctl replicate --to 10.1.0.1:7400 config/"},
       {"kvctl replicate --to-context standby user: --state user.json --once"},
       {"kvctl compare --to 10.1.0.1:7400 config/"},
       {"kvctl compare --to-context standby user: --lag 10s -o json"},
@@ -245,7 +245,8 @@ class ExamplesTest : public ::testing::Test {
         join | leave | replace) command kvctl "$@" --yes --wait ;;
         del) [[ $2 != --prefix ]] || set -- "$@" --yes; command kvctl "$@" ;;
         undo) command kvctl "$@" --yes ;;
-        replicate) command kvctl "${@/10.1.0.1:7400/$(<standby)}" --once ;;
+        replicate) [[ "$*" == *--once ]] || set -- "$@" --standby --once
+          command kvctl "${@/10.1.0.1:7400/$(<standby)}" ;;
         compare | promote) command kvctl "${@/10.1.0.1:7400/$(<standby)}" ;;
         watch) : >said; command kvctl "$@" &>said &
           until grep -q 'caught.up' said; do kill -0 $! || return; sleep 0.05; done

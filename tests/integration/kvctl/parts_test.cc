@@ -88,7 +88,7 @@ class KeyWithPartsTest : public ::testing::Test {
     return source_.Kvctl({"compare", "--to", target_.endpoints(), "a/", "--lag", "1ms"}).code;
   }
 
-  [[nodiscard]] Process::Options Replicate(std::vector<std::string> words = {}) const {
+  [[nodiscard]] Process::Options Replicate(std::vector<std::string> words) const {
     words.insert(words.begin(), {"-e", source_.endpoints(), "replicate", "--to",
                                  target_.endpoints(), "a/", "--state", path_, "--timeout", "0"});
     return KvctlCommand(std::move(words));
@@ -181,7 +181,7 @@ TEST_F(KeyWithPartsTest, AnInterruptedRestoreOrImportLeavesNoKeyAndCanBeRepeated
 TEST_F(KeyWithPartsTest, ACopyIsWholeAtEveryMomentAndEndsEqual) {
   Shift(kPartsOfADraft, 0);
   std::optional<std::jthread> writer = KeepShifting();
-  const Process copy(Replicate());
+  const Process copy(Replicate({"--writable"}));
   std::string last;
   for (int states = 0; states < 4; ++states) {
     ASSERT_TRUE(Eventually([&] { return RootInTarget() != last; })) << copy.err();

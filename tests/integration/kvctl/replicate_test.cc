@@ -177,6 +177,73 @@ TEST_F(ReplicateTest, KeysOfTheTargetAreDeletedOnlyWithConsent) {
   EXPECT_TRUE(KeysIn(target_) == KeysIn(source_));
 }
 
+TEST_F(ReplicateTest, AnEmptyOrFarSmallerSourceDeletesTheTargetOnlyIfTheLossIsNamed) {
+  WriteMany(target_, 0, 30, 1, "target");
+  const std::optional<Keys> before = KeysIn(target_);
+  for (const int source_keys : {0, 5}) {
+    WriteMany(source_, 0, source_keys, 1, "source");
+    for (const char* mode : {"--once", "--standby", "--writable"}) {
+      const Finished refused = RunToEnd(Copy({"a/", "--yes", mode}));
+      EXPECT_EQ(refused.code, 10) << refused;
+      EXPECT_THAT(refused.err, HasSubstr("add --delete-target-keys"));
+    }
+    EXPECT_EQ(RunToEnd(Copy({"", "--once", "--confirm", "demo"})).code, 10);
+  }
+  EXPECT_TRUE(KeysIn(target_) == before);
+  EXPECT_FALSE(std::filesystem::exists(state_));
+
+  const Finished copied = RunToEnd(Copy({"a/", "--once", "--delete-target-keys"}));
+  EXPECT_EQ(copied.code, 0) << copied;
+  EXPECT_TRUE(KeysIn(target_) == KeysIn(source_));
+}
+
+TEST_F(ReplicateTest, ARepeatedPlainCopyDeletesAFewKeysButNotMostOfTheTarget) {
+  Put(source_, "a/last");
+  ASSERT_EQ(RunToEnd(Copy({"a/", "--once"})).code, 0);
+  ASSERT_TRUE(source_.ClientOf(1).Delete("a/last").ok());
+  EXPECT_EQ(RunToEnd(Copy({"a/", "--once"})).code, 0);
+  WriteMany(target_, 0, 30, 1, "of clients that have moved");
+  EXPECT_EQ(RunToEnd(Copy({"a/", "--once", "--yes"})).code, 10);
+  EXPECT_EQ(KeysIn(target_).value_or(Keys()).size(), 30U);
+}
+
+TEST_F(ReplicateTest, AContinuousCopyMakesItsTargetReadOnly) {
+  {
+    const Process copy(Copy({"a/"}));
+    ASSERT_TRUE(Says(copy, "following")) << copy.err();
+  }
+  EXPECT_EQ(target_.Kvctl({"put", "a/own", "v"}).code, 8);
+  const Finished refused = RunToEnd(Copy({"a/", "--writable"}));
+  EXPECT_EQ(refused.code, 2) << refused;
+  EXPECT_THAT(refused.err, HasSubstr("kvctl promote"));
+}
+
+TEST_F(ReplicateTest, ACopyWithoutAStandbyResumesOnlyAfterADecision) {
+  EXPECT_EQ(RunToEnd(Copy({"a/", "--writable", "--standby"})).code, 2);
+  {
+    const Process copy(Copy({"a/", "--writable"}));
+    ASSERT_TRUE(Says(copy, "following")) << copy.err();
+  }
+  Put(source_, "a/order", "paid");
+  source_.Kill(1);
+  Put(target_, "a/order", "shipped");
+  const Finished refused = RunToEnd(Copy({"a/", "--yes"}));
+  EXPECT_EQ(refused.code, 10) << refused;
+  EXPECT_THAT(refused.err, HasSubstr("--writable"));
+
+  source_.Start(1);
+  const Process copy(Copy({"a/", "--standby"}));
+  EXPECT_TRUE(BecomesEqual()) << copy.err();
+  EXPECT_EQ(target_.Kvctl({"put", "a/own", "v"}).code, 8);
+}
+
+TEST_F(ReplicateTest, AFirstStartThatIsKilledBeforeItsStandbyExistsNeedsNoDecision) {
+  std::optional<Process> copy(std::in_place, Copy({"a/"}));
+  ASSERT_TRUE(Says(*copy, "the state of this copy")) << copy->err();
+  copy.emplace(Copy({"a/"}));  // After kill -9.
+  EXPECT_TRUE(Says(*copy, "following")) << copy->err();
+}
+
 class ReplicateShortLogTest : public ReplicateTest {
  protected:
   ReplicateShortLogTest() : ReplicateTest(1, "storage: { write_buffer: 1MiB }\n") {}
@@ -189,7 +256,7 @@ TEST_F(ReplicateShortLogTest, DeletionsThatTheLogNoLongerHasAreSwept) {
   const client::Client client = source_.ClientOf(1);
   for (int i = 0; i < 100; ++i) ASSERT_TRUE(client.Put("other", std::string(500'000, 'v')).ok());
 
-  const Process copy(Copy({"a/"}));
+  const Process copy(Copy({"a/", "--standby"}));
   ASSERT_TRUE(Says(copy, "following")) << copy.err();
   EXPECT_EQ(KeysIn(target_), KeysIn(source_));
 }
@@ -213,7 +280,7 @@ TEST_F(ReplicateTest, ASourceThatHasGoneBackChangesTheCopyOnlyAfterADecision) {
   EXPECT_TRUE(KeysIn(target_) == newest);
 
   std::filesystem::remove(state_);
-  EXPECT_EQ(RunToEnd(Copy({"a/", "--once", "--yes"})).code, 0);
+  EXPECT_EQ(RunToEnd(Copy({"a/", "--once", "--yes", "--standby"})).code, 0);
   EXPECT_TRUE(KeysIn(target_) == KeysIn(source_));
 }
 
@@ -227,7 +294,7 @@ TEST_F(ReplicateTest, ATargetThatHasGoneBackIsRepaired) {
   ReturnToSnapshot(target_);
   WriteMany(target_, 100, 600, 1, "own");  // Its logs are then longer than the mark says.
 
-  const Process copy(Copy({"a/"}));
+  const Process copy(Copy({"a/", "--writable"}));
   ASSERT_TRUE(Says(copy, "following")) << copy.err();
   EXPECT_THAT(copy.err(), HasSubstr("may have lost writes"));
   EXPECT_TRUE(KeysIn(target_) == KeysIn(source_));
@@ -240,7 +307,7 @@ TEST_F(ReplicateTest, ATargetThatHasGoneBackIsNoticedWithoutTheSource) {
   source_.Kill(1);
   ReturnToSnapshot(target_);
 
-  const Process copy(Copy({"a/"}));
+  const Process copy(Copy({"a/", "--standby"}));
   ASSERT_TRUE(Says(copy, "waiting for the source")) << copy.err();
   EXPECT_THAT(copy.err(), HasSubstr("may have lost writes"));
   EXPECT_EQ(SavedState().at("as_of_ms"), 0);
@@ -308,13 +375,14 @@ TEST_F(ReplicateTest, KeysThatExpireByTheTargetsWrongClockAreReported) {
                     "FAKETIME_FORCE_MONOTONIC_FIX=0"});
   target_.AwaitReady();
   Put(source_, "a/lasting");
-  const Finished harmless = RunToEnd(Copy({"a/", "--once"}));
+  const Finished harmless = RunToEnd(Copy({"a/", "--once", "--standby"}));
   EXPECT_EQ(harmless.code, 0) << harmless;
   EXPECT_THAT(harmless.err, HasSubstr("ahead of the source's"));
 
   ASSERT_EQ(source_.Kvctl({"put", "a/session", "v", "--ttl", "1h"}).code, 0);
   const Finished lossy = RunToEnd(Copy({"a/", "--once"}));
   EXPECT_EQ(lossy.code, 10) << lossy;
+  EXPECT_EQ(target_.Kvctl({"promote", "--yes"}).code, 10) << "the standby lacks a key";
   EXPECT_THAT(lossy.err, HasSubstr("\"a/session\""));
   const Finished compared = Compare({"a/", "--lag", "0"});
   EXPECT_EQ(compared.code, 13) << compared;

@@ -44,8 +44,8 @@ COMMANDS = {
     "replicate to": ("records new | third -q import -;"
                      "third -q replicate --to $TUNNEL $p --once --yes; far scan $p | grep -c new",
                      "50"),
-    "promote": ("third -q replicate --to $TUNNEL $p --standby --once --yes; k -q promote $p;"
-                "far -q put ${p}1 new; far get ${p}1", "new"),
+    "promote": ("third -q replicate --to $TUNNEL $p --standby --once --delete-target-keys;"
+                "k -q promote $p; far -q put ${p}1 new; far get ${p}1", "new"),
     "compare from": ("records far | third -q import -; k compare --to $THIRD $p >/dev/null", ""),
     "compare to": ("records far | third -q import -; third compare --to $TUNNEL $p >/dev/null", ""),
     "watch": ("kvctl -e $TUNNEL watch $p >seen & until grep -qs ^put seen; do sleep 0.1; done;"

@@ -52,9 +52,9 @@ void SecondCluster::SetUp() {
   const std::string state = target_.folder() / "copy.json";
   process_.reset();
   std::filesystem::remove(state);
-  process_ = std::make_unique<Process>(
-      Process::Options{.command = {KvctlBinary(), "--insecure", "-e", source_, "replicate", "w/",
-                                   "--to", target_.endpoints(), "--state", state, "--yes"}});
+  process_ = std::make_unique<Process>(Process::Options{
+      .command = {KvctlBinary(), "--insecure", "-e", source_, "replicate", "w/", "--to",
+                  target_.endpoints(), "--state", state, "--yes", "--standby"}});
   EXPECT_TRUE(Eventually([&] { return process_->err().find("following") != std::string::npos; }))
       << process_->err();
 }
