@@ -61,14 +61,22 @@ struct NodeSettings {
 // The prefix of this cluster's certificate URIs: tls.uri_prefix, or by default kvd://CLUSTER/.
 [[nodiscard]] std::string UriPrefixOf(const ClusterFile& file);
 
-// Checks the rules that overrides can break: no plaintext on a non-loopback address, and no two
-// listeners on one port. Always OK without overrides.
+// Checks the rules that overrides can break: no unprotected port on a non-loopback address, and no
+// two listeners on one port. Always OK without overrides.
 [[nodiscard]] Status CheckOverridden(const ClusterFile& file, const NodeSettings& settings);
 
 // Returns why the node may not serve Redis clients where it would; nullopt if it may. Off loopback
 // they have to use TLS and to authenticate, unless the file allows what is insecure.
 [[nodiscard]] std::optional<std::string> WhyRespIsExposed(const ClusterFile& file,
                                                           const NodeSettings& settings);
+
+// Whether other machines can reach the node's gRPC port and need no certificate there, although the
+// file does not allow what is insecure.
+[[nodiscard]] bool IsGrpcOpenToOthers(const ClusterFile& file, const NodeSettings& settings);
+
+// Returns a message if the file has Redis passwords that others can bypass at the gRPC port.
+[[nodiscard]] std::optional<std::string> WhyPasswordsAreBypassed(const ClusterFile& file,
+                                                                 const NodeSettings& settings);
 
 // An address that a node binds, and its key, such as "peer_listen".
 struct Listener {

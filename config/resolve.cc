@@ -94,10 +94,26 @@ std::optional<std::string> WhyRespIsExposed(const ClusterFile& file, const NodeS
   if (!at || at->is_loopback() || file.tls.allow_insecure || mode == TlsMode::kMutual) return {};
   if (mode == TlsMode::kServer && !file.resp.users.empty()) return std::nullopt;
   return fmt::format(
-      "{} would serve Redis clients on {} without {}; set tls.mode: mutual, or tls.mode: server "
-      "and "
-      "resp.users, or write tls.allow_insecure: true",
+      "{} would serve Redis clients on {} without {}; set tls.mode: mutual, or write "
+      "tls.allow_insecure: true",
       settings.name, at->ToString(), mode == TlsMode::kServer ? "authentication" : "TLS");
+}
+
+bool IsGrpcOpenToOthers(const ClusterFile& file, const NodeSettings& settings) {
+  return file.tls.mode != TlsMode::kMutual && !file.tls.allow_insecure &&
+         !settings.listen.is_loopback();
+}
+
+std::optional<std::string> WhyPasswordsAreBypassed(const ClusterFile& file,
+                                                   const NodeSettings& settings) {
+  // Without any TLS, the check for plaintext refuses this address.
+  if (file.tls.mode != TlsMode::kServer || file.resp.users.empty()) return std::nullopt;
+  if (!IsGrpcOpenToOthers(file, settings)) return std::nullopt;
+  return fmt::format(
+      "{} would serve all keys on {} without authentication, because resp.users protects only the "
+      "Redis port; set tls.mode: mutual, where Redis clients keep their passwords, or write "
+      "tls.allow_insecure: true",
+      settings.name, settings.listen.ToString());
 }
 
 Status CheckOverridden(const ClusterFile& file, const NodeSettings& settings) {
@@ -114,13 +130,16 @@ Status CheckOverridden(const ClusterFile& file, const NodeSettings& settings) {
   if (const auto why = WhyRespIsExposed(file, settings)) {
     return MakeStatus(StatusCode::kInvalidArgument, *why);
   }
+  if (const auto why = WhyPasswordsAreBypassed(file, settings)) {
+    return MakeStatus(StatusCode::kInvalidArgument, *why);
+  }
   if (file.tls.mode != TlsMode::kDisabled || file.tls.allow_insecure) return OkStatus();
   for (const HostPort* at : {&settings.listen, &settings.peer_listen}) {
     if (at->is_loopback()) continue;
     return MakeStatus(
         StatusCode::kInvalidArgument,
-        fmt::format("{} would listen on {} without TLS; set tls.mode in the cluster file, or write "
-                    "tls.allow_insecure: true",
+        fmt::format("{} would listen on {} without TLS; set tls.mode: mutual in the cluster file, "
+                    "or write tls.allow_insecure: true",
                     settings.name, at->ToString()));
   }
   return OkStatus();

@@ -231,6 +231,9 @@ void CheckResp(const ClusterFile& file, Reading& reading) {
   if (!reading.Sound("tls.mode") || !reading.Sound("tls.allow_insecure")) return;
   for (size_t i = 0; i < file.nodes.size(); ++i) {
     const NodeSettings node = Resolve(file, i);
+    if (const auto bypass = WhyPasswordsAreBypassed(file, node)) {
+      return reading.Error(reading.PlaceOf("tls.mode"), *bypass);
+    }
     const auto why = WhyRespIsExposed(file, node);
     if (!why) continue;
     const bool is_local = node.resp_listen && node.resp_listen->is_loopback();
