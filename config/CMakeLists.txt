@@ -12,5 +12,5 @@ kvd_module(config EXCEPTIONS
   PRIVATE absl::cleanup absl::strings fmt::fmt yaml-cpp::yaml-cpp Iconv::Iconv)
 target_compile_options(kvd_config PRIVATE ${KVD_COLD})
 
-# Access rules match identities for every operation.
-set_source_files_properties(identity_pattern.cc PROPERTIES COMPILE_OPTIONS -O2)
+# Access rules match identities and keys for every operation.
+set_source_files_properties(access_rules.cc identity_pattern.cc PROPERTIES COMPILE_OPTIONS -O2)

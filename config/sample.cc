@@ -83,7 +83,8 @@ defaults:                        # These keys apply to all nodes. Any key of a n
 #   mode: mutual                   # The mode is disabled, server or mutual. With mutual, clients
 #                                  # need certificates too.
 #   allow_insecure: false          # true allows plaintext on addresses that other machines can
-#                                  # reach.
+#                                  # reach, and with mode server a gRPC port there that bypasses
+#                                  # Redis passwords or access rules.
 #   ca_file: /etc/kvd/tls/ca.pem   # This file has the authorities that sign the certificates of
 #                                  # nodes and clients.
 #   cert_file: /etc/kvd/tls/${node}.pem
@@ -96,7 +97,7 @@ defaults:                        # These keys apply to all nodes. Any key of a n
 #                                  # client/ as its role, then a name. The default is
 #                                  # kvd://CLUSTER/.
 
-# Rules need tls.mode: mutual. Without rules, clients may read and write, and admins may do
+# Rules need tls.mode: mutual. Without rules, clients may do nothing, and admins may do
 # everything. With rules, the first match decides, and a request that matches none is denied.
 # allow: [] grants nothing. After kvctl access adopt, auth.rules and resp.users are ignored.
 #

@@ -1,5 +1,6 @@
 kvd_module(client/kvctl
   SOURCES run.cc
+          access/missing_grant.cc
           access/commands_access.cc access/password.cc access/policy_editor.cc
           access/policy_rollout.cc access/render_access.cc access/policy_restore.cc
           bench/bench_plan.cc bench/commands_bench.cc bench/render_bench.cc

@@ -120,7 +120,8 @@ std::optional<Refusal> CheckChange(const security::Rules& before, const security
                                    node::SetAccess& set) {
   auto policy = security::DecodePolicy(set.policy);
   if (!policy) return node::BadRequest("policy", "the access policy is malformed");
-  const security::Rules after(before.file(), *std::move(policy));
+  const security::Rules after(before.file(), *std::move(policy), before.revision(),
+                              before.client_default());
   set.summary = security::SummarizeChange(before, after);
   // The system group accepts a change only if both revisions are its own.
   if (set.if_revision != before.revision()) return std::nullopt;
@@ -153,7 +154,7 @@ std::optional<Refusal> Authorizer::WhyNot(const security::Rules& rules,
                                           const security::Identity& who,
                                           const AccessRequest& access) const {
   auto refusal = rules.WhyNot(who, access);
-  if (!refusal) return std::nullopt;
+  if (!refusal || refusal->reason == Reason::kNodeJoining) return refusal;
   const std::string what(access.what);
   const std::string rule = rules.Name(rules.RightsFor(who, access));
   LogLine line{LogLevel::kWarn,

@@ -72,7 +72,7 @@ class RedisGuideTest(unittest.TestCase):
                                     env=self.environment)
             self.addCleanup(node.wait)
             self.addCleanup(node.kill)
-        self.type("kvctl wait --ready --nodes 3; kvctl access remove 'client/*' --all-keys")
+        self.type("kvctl wait --ready --nodes 3")
 
     def redis(self, host, command):
         return self.type(f"redis-cli --tls --cacert ca.pem -h {host} -p 6379 {command}")

@@ -333,6 +333,8 @@ class Mistakes(TwoSites):
         west = self.start("west", settings=f"tls: {{ mode: mutual, {files} }}")
         root = "--cacert ca.pem --cert root.pem --key root.key"
         copier = root.replace("root", "copy")
+        self.expect(self.east, f"replicate --to {west.endpoints()} none: --once --state other "
+                    + root.replace("--", "--to-"), 0, "client/NAME read,write --prefix 'none:'")
         self.expect(west, f"{root} access grant client/copy read,write --prefix app:")
         self.expect(self.east, "put app:k old")
         copy = self.copy_to(west, *copier.replace("--", "--to-").split())

@@ -208,7 +208,7 @@ TEST(SecurityPageTest, AnAuthorityIsReplacedWhileTheNodeServes) {
   const Authority after(folder.path() / "after");
   for (const Authority* each : {&before, &after}) {
     each->Issue("node", "n1", "IP:127.0.0.1");
-    each->Issue("client", "alice");
+    each->Issue("admin", "alice");
   }
   const std::string old_authority = ReadWholeFile(before.ca());
   const std::string both = old_authority + ReadWholeFile(after.ca());

@@ -33,6 +33,12 @@ using ::testing::StartsWith;
 
 constexpr int kNodes = 4;
 
+// For the tests that change the rules by a reload, which a grant would end.
+constexpr const char* kOpenRules =
+    "auth:\n  rules:\n"
+    "    - { identity: 'kvd://demo/client/*', allow: [read, write] }\n"
+    "    - { identity: 'kvd://demo/admin/*', allow: [read, write, admin] }\n";
+
 class TlsTest : public ::testing::Test {
  protected:
   TlsTest() {
@@ -53,6 +59,12 @@ class TlsTest : public ::testing::Test {
 
   [[nodiscard]] client::Tls FilesOf(const std::string& who) const {
     return {.ca_file = ours_.ca(), .cert_file = ours_.certificate(who), .key_file = ours_.key(who)};
+  }
+
+  static void GrantAllKeysToAlice(const Cluster& cluster) {
+    const Finished granted =
+        cluster.Kvctl({"access", "grant", "client/alice", "read,write", "--all-keys"});
+    ASSERT_EQ(granted.code, 0) << granted;
   }
 
   const TempFolder folder_;
@@ -107,6 +119,8 @@ TEST_F(TlsTest, WhoIsOfTheClusterGetsInAndNobodyElse) {
                    .tls = FilesOf("root")});
   const std::string at = cluster.address(1);
   EXPECT_EQ(cluster.Kvctl({"put", "greeting", "hello"}).code, 0);
+  EXPECT_EQ(KvctlWith(FilesOf("alice"), at, {"get", "greeting"}).code, 8);
+  GrantAllKeysToAlice(cluster);
   EXPECT_EQ(KvctlWith(FilesOf("alice"), at, {"get", "greeting"}).out, "hello");
 
   // Nodes find each other again, and take new ones in.
@@ -215,8 +229,10 @@ TEST_F(TlsTest, CertificatesAreReplacedUnderLoadAndABrokenOneDoesNoHarm) {
 }
 
 TEST_F(TlsTest, NewRulesEndTheWatchesThatTheyDoNotAllow) {
-  Cluster cluster(
-      {.nodes = 1, .partitions = 16, .settings = Settings("mutual"), .tls = FilesOf("root")});
+  Cluster cluster({.nodes = 1,
+                   .partitions = 16,
+                   .settings = Settings("mutual", kOpenRules),
+                   .tls = FilesOf("root")});
   const auto alice = ClientAt(cluster.address(1), FilesOf("alice"));
   client::Watcher of_app(alice, {.prefix = "app/"});
   client::Watcher of_all(alice, {.prefix = "a"});
@@ -238,6 +254,7 @@ TEST_F(TlsTest, ARevocationEndsTheWatchesAndStopsThePipelinesOfAnotherNode) {
                          .divided = true,
                          .settings = Settings("mutual"),
                          .tls = FilesOf("root")});
+  GrantAllKeysToAlice(cluster);
   auto pipeline =
       *client::Pipeline::Open({.endpoints = {cluster.address(2)}, .tls = FilesOf("alice")});
   const auto alice = ClientAt(cluster.address(2), FilesOf("alice"));
@@ -298,7 +315,7 @@ TEST_F(TlsTest, RulesSayWhatAClientMayDo) {
       "    - { identity: 'kvd://demo/admin/*', allow: [read, write, admin] }\n";
   Cluster cluster({.nodes = 1,
                    .partitions = 16,
-                   .settings = Settings("mutual"),
+                   .settings = Settings("mutual", kOpenRules),
                    .tls = FilesOf("root"),
                    .http = true});
   const auto alice = [&](std::vector<std::string> words) {
@@ -351,6 +368,7 @@ TEST_F(TlsTest, RulesSayWhatAClientMayDo) {
 TEST_F(TlsTest, AClientConnectsWithTheCertificateThatReplacedItsExpiredOne) {
   const Cluster cluster(
       {.nodes = 1, .partitions = 16, .settings = Settings("mutual"), .tls = FilesOf("root")});
+  GrantAllKeysToAlice(cluster);
   ours_.Expire("alice");
   const client::Options options{.endpoints = {cluster.address(1)}, .tls = FilesOf("alice")};
   const auto client = *client::Client::Open(options);
@@ -371,6 +389,29 @@ TEST_F(TlsTest, WithServerTlsClientsNeedNoCertificateAndNodesDo) {
   EXPECT_EQ(KvctlWith({}, cluster.address(1), {"get", "k"}).code, 5);
   const Finished peer = KvctlWith({.ca_file = ours_.ca()}, cluster.peer_address(1), {"get", "k"});
   EXPECT_EQ(peer.code, 8) << peer;
+}
+
+TEST_F(TlsTest, ANodeThatWouldBypassTheRulesOfItsClusterNeitherJoinsNorStarts) {
+  Cluster cluster({.nodes = 2,
+                   .founders = 1,
+                   .partitions = 16,
+                   .settings = Settings("mutual"),
+                   .tls = FilesOf("root")});
+  GrantAllKeysToAlice(cluster);
+  const auto expect_refused = [&](int node, const std::filesystem::path& path) {
+    std::string file = ReadWholeFile(path);
+    const std::string with = "mode: mutual";
+    WriteWholeFile(path, file.replace(file.find(with), with.size(), "mode: server"));
+    const std::string address = cluster.address(node);
+    auto command = cluster.Command(node);
+    command.insert(command.end(), {"--listen", "0.0.0.0" + address.substr(address.rfind(':'))});
+    const Finished refused = RunToEnd({.command = command});
+    EXPECT_EQ(refused.code, 78) << refused;
+    EXPECT_THAT(refused.err, HasSubstr("the cluster holds access rules"));
+  };
+  expect_refused(2, cluster.file_of_joiners());
+  EXPECT_EQ(cluster.Stop(1), 0);
+  expect_refused(1, cluster.file());
 }
 
 TEST_F(TlsTest, ANodeWithoutTlsStaysOutside) {

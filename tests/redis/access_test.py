@@ -4,10 +4,14 @@
 import hashlib
 import itertools
 import json
+import os
+import select
+import shlex
 import shutil
 import signal
 import ssl
 import time
+from unittest import mock
 
 from harness import KVCTL, KVD, await_that, encode
 from harness.fixtures import TLS_FILES, ClusterCase, code, issue, main, meanwhile, run, users
@@ -90,7 +94,8 @@ class HeldByTheCluster(AccessCase):
         self.assertEqual(code(clients[2]("client", "list")), "NOPERM")
 
     def test_a_password_is_replaced_without_a_gap_and_never_shown_again(self):
-        first = self.expect("access user client/shop").strip()
+        first = self.expect("access user client/shop", says="access grant client/shop").strip()
+        self.expect("access grant client/shop write --all-keys")
         old, new = self.secure(node="n3"), self.secure(node="n2")
         self.assertEqual(old("auth", "shop", first), "OK")
         self.expect("access user client/shop --password-file - --keep-old", input="\ufeffa b\r\n")
@@ -102,17 +107,42 @@ class HeldByTheCluster(AccessCase):
         self.expect("access user client/shop --remove")
         self.assertEqual(code(new("get", "k")), "NOAUTH")
 
-    def test_a_rule_covers_one_database(self):
+    def test_a_client_has_only_what_it_was_granted(self):
+        issue(self.folder, "client", "intern")
+        advice = self.ask("put notes/1 v", who="intern").stderr.split("with: kvctl ")[1]
+        self.assertEqual(code(self.secure("intern")("set", "notes/1", "v")), "NOPERM")
+        self.expect(" ".join(shlex.split(advice)))
+        self.expect("put notes/1 v", who="intern")
+        self.expect("access remove client/intern --prefix notes/1")
+        self.expect("put notes/1 v", 8, who="intern")
+        self.assertNotIn("client/*", self.ask("doctor").stdout)
+
+    def test_a_prefix_rule_limits_the_other_databases(self):
         issue(self.folder, "client", "temp")
-        client = self.secure("temp")
-        self.expect("access grant client/temp none --prefix pay/ -o json", says="RULE_CAVEAT")
-        self.assertEqual([client("select", 1), client("set", "pay/ann", 1)], ["OK", "OK"])
-        for keys in ("--prefix pay/", "--all-keys"):
-            self.expect(f"access grant client/temp none {keys} --db 1")
-            self.assertEqual(code(client("get", "pay/ann")), "NOPERM")
-            self.expect("put unpaid v", who="temp")
-            self.expect(f"access remove client/temp {keys} --db 1")
-            self.assertEqual(client("get", "pay/ann"), b"1")
+        client, listener, root = self.secure("temp"), self.secure("temp"), self.secure("root")
+        self.expect("access grant client/temp read,write,admin --all-keys")
+        self.expect("access grant client/temp none --prefix pay/")
+        self.assertEqual([client("select", 1), root("select", 1)], ["OK", "OK"])
+        listener("psubscribe", "__keyspace@1__:*")
+        self.expect("watch pay --db 1", 8, who="temp", timeout="10s")
+
+        def event_of_a_write():
+            root.pipeline(("set", "pay/ann", 1), ("set", "unpaid", 1))
+            return select.select([listener.socket], [], [], 0.1)[0]
+
+        await_that("an event arrives", event_of_a_write)
+        for _ in range(2):
+            self.assertEqual(listener.read()[2], b"__keyspace@1__:unpaid")
+            event_of_a_write()
+        for line in ("get pay/ann", "del pay/ann", "keys *", "scan 0", "randomkey", "flushdb"):
+            self.assertEqual(code(client(*line.split())), "NOPERM", line)
+        self.assertEqual(client("keys", "un*"), [b"unpaid"])
+
+        self.expect("access grant client/temp read --prefix pay/")
+        self.assertEqual(code(client("flushdb")), "NOPERM")
+        self.assertCountEqual(client("keys", "*"), [b"pay/ann", b"unpaid"])
+        self.expect("access grant client/temp read,write --prefix pay/ --db 1")
+        self.assertEqual(client("flushdb"), "OK")
 
     def test_a_fingerprint_is_told_from_the_hash_of_a_key(self):
         issue(self.folder, "client", "lost")
@@ -198,6 +228,49 @@ class HeldByTheCluster(AccessCase):
             self.expect(f"access {line}", exit_code, says)
         self.expect("access export", 8, who="plain")
         self.assertEqual(self.shown(), before)
+
+
+class OlderCluster(AccessCase):
+    """It is founded at the feature level of 0.13, and then upgraded."""
+
+    NODES = ("n1", "n2")
+
+    @classmethod
+    def prepare(cls):
+        cls.enterClassContext(mock.patch.dict(os.environ, KVD_MAX_FEATURE_LEVEL="10"))
+        return super().prepare()
+
+    def restart(self, node):
+        self.cluster.kill(node)
+        self.cluster.start(node, KVD)
+        await_that(f"{node} serves", lambda: self.ask("get k", node=node).returncode == 0)
+
+    def test_its_clients_keep_all_keys_until_an_admin_takes_them(self):
+        for name in ("app", "reader"):
+            issue(self.folder, "client", name)
+        self.expect("put k v", who="app")
+        del os.environ["KVD_MAX_FEATURE_LEVEL"]
+        for node in self.NODES:
+            self.restart(node)
+        await_that("it is upgraded", lambda: "upgrade_" not in self.ask("status -o json").stdout)
+        for node in self.NODES:
+            self.expect("put k v", who="app", node=node)
+
+        for node in self.NODES:
+            self.cluster.kill(node)
+        run(KVD, "recover", "-d", "n1", "-c", "cluster.yaml", "--accept-data-loss",
+            cwd=self.folder).check_returncode()
+        self.cluster.start("n1", KVD)
+        await_that("n1 serves", lambda: self.ask("put k v", "app").returncode == 0)
+        self.assertIn("client/* gives read,write", self.ask("doctor").stdout)
+
+        self.expect("access grant client/reader read --all-keys")
+        self.expect("access remove client/reader --all-keys", says="keeps the right none")
+        self.expect("get k", 8, who="reader")
+        self.expect("put k v", who="app")
+        self.expect("access remove client/* --all-keys")
+        self.expect("put k v", 8, who="app")
+        self.assertNotIn("client/*", self.ask("doctor").stdout)
 
 
 class InBackups(AccessCase):
@@ -340,6 +413,7 @@ class ExpiringCertificates(AccessCase):
         (cls.folder / "aged").replace(cls.folder / f"{name}.pem")
 
     def test_doctor_and_metrics_tell_of_them_until_they_are_renewed_or_revoked(self):
+        self.expect("access grant client/* read,write --all-keys")
         self.expect("put k v", who="grpc")
         self.assertEqual(self.secure("redis")("get", "k"), b"v")
         said = self.ask("doctor").stdout

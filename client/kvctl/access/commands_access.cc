@@ -352,7 +352,9 @@ CommandSpec AccessCommand() {
           "\n"
           "IDENTITY is client/NAME, admin/NAME or a URI; in a rule it may end in *. RIGHTS\n"
           "is none, or some of read,write,admin. It needs mutual TLS and the right admin.\n"
-          "A prefix covers one database of the Redis port: that of --db, or else 0.\n"
+          "A client has only what it was granted, and removing a grant never adds a right.\n"
+          "A prefix grants in one database of the Redis port: that of --db, or else 0.\n"
+          "Without --db it also limits what wider rules give in the other databases.\n"
           "rc 0: all nodes enforce the change, also on open connections. rc 12: it is\n"
           "decided, but the named nodes have not confirmed it.",
       .examples = {"kvctl access grant client/billing read,write --prefix billing/",

@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 #include <set>
+#include <span>
 
 #include "absl/strings/str_split.h"
 #include "common/reserved_keys.h"
@@ -30,7 +32,59 @@ bool ShareClients(const config::AuthRule& a, const config::AuthRule& b,
   return first.Covers(second, uri_prefix) || second.Covers(first, uri_prefix);
 }
 
+// The rights on `key` of the identities of the pattern `uri` that no narrower pattern matches.
+config::KeyRights RightsOfPattern(const std::vector<config::AuthRule>& rules,
+                                  const std::string& uri, const std::string& key,
+                                  const std::string& uri_prefix) {
+  const auto fits = [&](const config::AuthRule& rule) {
+    return config::IdentityPattern(rule.identity).Covers(config::IdentityPattern(uri), uri_prefix);
+  };
+  return config::RightsOnKey(rules, fits, key, uri_prefix);
+}
+
+// Whether `rights` has a right on `key` that `others` lacks. `admin` counts only without a key.
+bool Exceeds(std::span<const config::Permission> rights, std::span<const config::Permission> others,
+             const std::string& key) {
+  return std::ranges::any_of(rights, [&](config::Permission right) {
+    return (key.empty() || right != config::Permission::kAdmin) &&
+           std::ranges::count(others, right) == 0;
+  });
+}
+
+// The first key that both rules have a say about, if there is any.
+std::optional<std::string> FirstSharedKey(const config::AuthRule& a, const config::AuthRule& b) {
+  const auto prefix_beside = [](const config::AuthRule& rule, const config::AuthRule& other) {
+    if (!config::IsForDatabaseZero(rule)) return rule.prefix;
+    return KeyInDatabase(DatabaseHolding(other.prefix), rule.prefix);
+  };
+  const std::string first = prefix_beside(a, b);
+  const std::string second = prefix_beside(b, a);
+  if (first.starts_with(second)) return first;
+  if (second.starts_with(first)) return second;
+  return std::nullopt;
+}
+
+// Whether `other` is for a Redis database from 1 on, and there for more keys or identities than
+// `rule`, which is for database 0. `rule` limits it only if `rule` comes first.
+bool IsWiderInOtherDatabase(const config::AuthRule& other, const config::AuthRule& rule,
+                            const std::string& uri_prefix) {
+  const uint32_t database = DatabaseHolding(other.prefix);
+  if (!config::IsForDatabaseZero(rule) || database == 0) return false;
+  const config::AuthRule there{rule.identity, other.allow, KeyInDatabase(database, rule.prefix)};
+  return other != there && config::Covers(other, there, uri_prefix);
+}
+
 }  // namespace
+
+bool MayAnyClientUse(const config::AccessPolicy& policy, const std::string& prefix,
+                     const std::string& uri_prefix) {
+  return std::ranges::any_of(policy.rules, [&](const config::AuthRule& rule) {
+    if (rule.identity.starts_with(uri_prefix + "admin/")) return false;
+    if (std::ranges::count(policy.revoked, rule.identity) > 0) return false;
+    const std::string& key = rule.prefix.starts_with(prefix) ? rule.prefix : prefix;
+    return !RightsOfPattern(policy.rules, rule.identity, key, uri_prefix).allowed.empty();
+  });
+}
 
 Result<std::vector<config::Permission>> ParseRights(std::string_view text) {
   if (text == "none") return std::vector<config::Permission>();
@@ -84,13 +138,22 @@ std::vector<config::AuthRule>::iterator PolicyEditor::FindCover(const config::Au
 }
 
 void PolicyEditor::Place(const config::AuthRule& rule) {
-  const auto cover = FindCover(rule);
-  if (cover != policy_.rules.end() && cover->identity == rule.identity &&
-      cover->prefix == rule.prefix) {
-    *cover = rule;
-  } else {
-    policy_.rules.insert(cover, rule);
+  auto place = FindCover(rule);
+  if (place != policy_.rules.end() && place->identity == rule.identity &&
+      place->prefix == rule.prefix) {
+    place = policy_.rules.erase(place);
   }
+  // The rule also goes before those that it limits, but passes none that has to stay before it.
+  for (auto earlier = place; earlier != policy_.rules.begin();) {
+    --earlier;
+    if (IsWiderInOtherDatabase(*earlier, rule, uri_prefix_)) {
+      place = earlier;
+    } else if (DatabaseHolding(earlier->prefix) == 0 && ShareClients(rule, *earlier, uri_prefix_) &&
+               FirstSharedKey(rule, *earlier)) {
+      break;
+    }
+  }
+  policy_.rules.insert(place, rule);
 }
 
 void PolicyEditor::RemarkOnEarlierRules(const config::AuthRule& rule) {
@@ -118,19 +181,70 @@ void PolicyEditor::ConfineIfByDefault(const std::string& uri) {
       "'client/*' --all-keys");
 }
 
+bool PolicyEditor::FallsToOpenRule(const std::string& uri) {
+  const auto cover = FindCover({uri, {}, ""});
+  return cover != policy_.rules.end() && *cover == config::DefaultClientRule(uri_prefix_);
+}
+
 Result<> PolicyEditor::Remove(const std::string& identity, const std::string& prefix) {
-  const config::AuthRule removed{ExpandIdentity(identity, uri_prefix_), {}, prefix};
+  const std::string uri = ExpandIdentity(identity, uri_prefix_);
   const auto is_meant = [&](const config::AuthRule& rule) {
-    return rule.identity == removed.identity && rule.prefix == prefix;
+    return rule.identity == uri && rule.prefix == prefix;
   };
-  if (std::erase_if(policy_.rules, is_meant) == 0) {
+  const std::vector<config::AuthRule> before = policy_.rules;
+  const auto removed = std::ranges::find_if(before, is_meant);
+  const bool is_for_all_clients = uri == config::DefaultClientRule(uri_prefix_).identity;
+  if (removed == before.end()) {
+    // A script that ends the open default rule works whether or not the cluster began with it.
+    if (is_for_all_clients && prefix.empty()) return Ok();
     return NotFoundFailure(fmt::format("{} has no rule for {}; see kvctl access show",
                                        config::InQuotes(identity),
                                        prefix.empty() ? "all keys" : config::InQuotes(prefix)));
   }
-  if (const auto cover = FindCover(removed);
+  std::erase_if(policy_.rules, is_meant);
+  const bool was_last_grant =
+      !removed->allow.empty() &&
+      std::ranges::count(policy_.rules, uri, &config::AuthRule::identity) == 0;
+  if (!is_for_all_clients && FallsToOpenRule(uri) && (prefix.empty() || was_last_grant)) {
+    const auto place = prefix.empty() ? policy_.rules.begin() + (removed - before.begin())
+                                      : FindCover({uri, {}, ""});
+    policy_.rules.insert(place, config::AuthRule{uri, {}, ""});
+    remarks_.push_back(fmt::format(
+        "{} keeps the right none on all keys, because the rule for client/* would give it all keys",
+        AbbreviateIdentity(uri, uri_prefix_)));
+  }
+  if (Result<> checked = RefuseGain(before, *removed); !checked.ok()) {
+    policy_.rules = before;
+    return checked;
+  }
+  if (const auto cover = FindCover(*removed);
       cover != policy_.rules.end() && !cover->allow.empty()) {
     remarks_.push_back("this rule applies instead: " + config::RuleText(*cover));
+  }
+  return Ok();
+}
+
+// A right that is gained comes from another rule, on the first key that both rules are about.
+Result<> PolicyEditor::RefuseGain(const std::vector<config::AuthRule>& before,
+                                  const config::AuthRule& removed) const {
+  if (removed.allow.empty()) return Ok();
+  for (const config::AuthRule& other : policy_.rules) {
+    const auto key = FirstSharedKey(removed, other);
+    if (!key || !ShareClients(removed, other, uri_prefix_)) continue;
+    const bool is_wider = config::IdentityPattern(other.identity)
+                              .Covers(config::IdentityPattern(removed.identity), uri_prefix_);
+    const std::string& uri = is_wider ? removed.identity : other.identity;
+    const config::KeyRights after = RightsOfPattern(policy_.rules, uri, *key, uri_prefix_);
+    if (!Exceeds(after.allowed, RightsOfPattern(before, uri, *key, uri_prefix_).allowed, *key))
+      continue;
+    const std::string name = AbbreviateIdentity(removed.identity, uri_prefix_);
+    const config::AuthRule& giver = policy_.rules[after.rule.value_or(0)];
+    return FromReason(
+        Reason::kUnsafeChange,
+        fmt::format("access not changed: the removal would add rights, because this rule would "
+                    "apply instead: {}. To take the rights away, run: {}. If the other rule is to "
+                    "apply, then repeat the removal",
+                    config::RuleText(giver), config::GrantCommand(name, {}, removed.prefix)));
   }
   return Ok();
 }
@@ -195,6 +309,10 @@ Result<> PolicyEditor::SetUser(const std::string& identity, std::string password
     return !keeps_old && old != user && config::UriOf(old, "") == name;
   });
   if (std::ranges::count(policy_.users, user) == 0) policy_.users.push_back(user);
+  const auto has_grant = [&](const config::AuthRule& rule) {
+    return !RightsOfPattern(policy_.rules, uri, rule.prefix, uri_prefix_).allowed.empty();
+  };
+  if (std::ranges::none_of(policy_.rules, has_grant)) remarks_.push_back(config::HowToGrant(name));
   return Ok();
 }
 
@@ -240,31 +358,21 @@ void PolicyEditor::WarnOfIdleRule(const config::AuthRule& rule,
 }
 
 void PolicyEditor::WarnOfOpenDatabase(config::AuthRule rule) {
-  if (!CoversOnlyDatabaseZero(rule.prefix)) return;
   rule.identity = ExpandIdentity(rule.identity, uri_prefix_);
-  for (uint32_t database = 1; database < kMaxDatabases; ++database) {
-    if (!IsOpenIn(database, rule)) continue;
-    return Warn(rule, fmt::format("covers only database 0 of the Redis port; if you use others, "
-                                  "grant it for each too, as with --db {}",
-                                  database));
-  }
-}
-
-bool PolicyEditor::IsOpenIn(uint32_t database, const config::AuthRule& rule) const {
-  const config::AuthRule there{rule.identity, {}, KeyInDatabase(database, rule.prefix)};
-  const auto is_withheld = [&](config::Permission right) {
-    return right != config::Permission::kAdmin && std::ranges::count(rule.allow, right) == 0;
-  };
-  bool is_earlier = true;
   for (const config::AuthRule& other : policy_.rules) {
-    if (other == rule) is_earlier = false;
-    if (!there.prefix.starts_with(other.prefix) || !ShareClients(rule, other, uri_prefix_))
-      continue;
-    const bool is_exempt = is_earlier && other.prefix.empty();  // In database 0, too.
-    if (!is_exempt && std::ranges::any_of(other.allow, is_withheld)) return true;
-    if (config::Covers(other, there, uri_prefix_)) return false;
+    if (other == rule) return;
+    if (!IsWiderInOtherDatabase(other, rule, uri_prefix_)) continue;
+    const uint32_t database = DatabaseHolding(other.prefix);
+    const std::string key = KeyInDatabase(database, rule.prefix);
+    const auto rights = RightsOfPattern(policy_.rules, rule.identity, key, uri_prefix_);
+    if (!Exceeds(rights.allowed, rule.allow, key)) continue;
+    return Warn(rule,
+                fmt::format("does not limit database {}, for which an earlier rule gives "
+                            "more; to limit it too, run: {}",
+                            database,
+                            config::GrantCommand(AbbreviateIdentity(rule.identity, uri_prefix_),
+                                                 rule.allow, key)));
   }
-  return false;
 }
 
 Result<std::string> PolicyEditor::ParseUnrevoked(const std::string& identity) const {

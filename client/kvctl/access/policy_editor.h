@@ -21,6 +21,10 @@ Result<std::vector<config::Permission>> ParseRights(std::string_view text);
 // The URI, or pattern of URIs, that `typed` stands for. Fails if it can be nobody's.
 Result<std::string> ParseIdentityPattern(const std::string& typed, const std::string& uri_prefix);
 
+// Whether `policy` lets anybody but admins read or write a key that begins with `prefix`.
+[[nodiscard]] bool MayAnyClientUse(const config::AccessPolicy& policy, const std::string& prefix,
+                                   const std::string& uri_prefix);
+
 class PolicyEditor {
  public:
   // `issued`: the identities that have a certificate, if those are known.
@@ -36,6 +40,10 @@ class PolicyEditor {
   // client that had all keys only by the default rule loses the others. Where the certificates are
   // known, the name is checked as by Revoke().
   Result<> Grant(config::AuthRule rule, bool may_be_unlisted = false);
+
+  // Removing a grant never adds a right. If the open default rule would take over, the client keeps
+  // a rule with `none`. If another rule would give more, this fails. Removing a rule with `none`
+  // lifts that denial, except where it keeps a client from the open default rule.
   Result<> Remove(const std::string& identity, const std::string& prefix);
 
   // `name`: an identity or the hash of a key. An identity that no rule, user or certificate names
@@ -51,8 +59,8 @@ class PolicyEditor {
   // Rules that Grant() would refuse, or that never decide, are kept with a warning.
   void Import(config::AccessPolicy imported);
 
-  // Warns if a rule of the policy withholds a right that its clients have on the same prefix in
-  // another database of the Redis port. REQUIRES: Grant() has accepted `rule`, or it was imported.
+  // Warns if a rule of the policy withholds a right that an earlier rule for another Redis database
+  // gives on the same prefix. REQUIRES: Grant() has accepted `rule`, or it was imported.
   void WarnOfOpenDatabase(config::AuthRule rule);
 
   [[nodiscard]] const config::AccessPolicy& policy() const { return policy_; }
@@ -68,11 +76,13 @@ class PolicyEditor {
   [[nodiscard]] std::vector<config::AuthRule>::iterator FindCover(const config::AuthRule& rule);
   void Place(const config::AuthRule& rule);
   void RemarkOnEarlierRules(const config::AuthRule& rule);
+  [[nodiscard]] bool FallsToOpenRule(const std::string& uri);
+  Result<> RefuseGain(const std::vector<config::AuthRule>& before,
+                      const config::AuthRule& removed) const;
   void ConfineIfByDefault(const std::string& uri);
   Result<std::string> ParseUnrevoked(const std::string& identity) const;
   void Warn(const config::AuthRule& rule, std::string_view why);
   void WarnOfIdleRule(const config::AuthRule& rule, const std::vector<std::string>& listed);
-  [[nodiscard]] bool IsOpenIn(uint32_t database, const config::AuthRule& rule) const;
   [[nodiscard]] bool CanCheckName(const config::AuthRule& rule) const;
   [[nodiscard]] std::vector<std::string> ListedNames() const;
   Result<> CheckListed(const std::string& uri) const;

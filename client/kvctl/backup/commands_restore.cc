@@ -16,6 +16,7 @@
 #include "client/backup/read.h"
 #include "client/backup/restore_plan.h"
 #include "client/formats/record.h"
+#include "client/kvctl/access/missing_grant.h"
 #include "client/kvctl/backup/backup_access.h"
 #include "client/kvctl/backup/commands.h"
 #include "client/kvctl/backup/render_backup.h"
@@ -66,6 +67,7 @@ class Restoration {
     }
     KVD_RETURN_IF_ERROR(
         PrintSummary(session_, recorder_.WithName(RenderRestored(totals, session_.json()))));
+    NoteIfNoClientMayUse(session_, source_.CoveredScope().prefix, request_.scope.into);
     return source_.ReportDamage();
   }
 

@@ -21,6 +21,7 @@
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
+#include "config/access_rules.h"
 #include "config/node_settings.h"
 
 namespace kvd::kvctl {
@@ -253,9 +254,7 @@ Result<> IssueBundle(Session& session, const CommandLine& line, const CertOption
   KVD_RETURN_IF_ERROR(PrintCertificate(session, folder, bundle.certificate));
   if (node) NoteHowToCopy(session, options.folder, cluster->file, *node, line.Has("renew"));
   if (identity.starts_with("client/") && !line.Has("renew")) {
-    session.Note(
-        "kvctl access grant sets its rights; in a cluster that still has the default rule, it may "
-        "use all keys");
+    session.Note(config::HowToGrant(identity));
   }
   return Ok();
 }

@@ -13,6 +13,7 @@
 #include "client/kvctl/health/service_hints.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
+#include "config/access_rules.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
@@ -203,6 +204,21 @@ void CheckIgnoredAccess(const Survey& survey, Health& health) {
        .next = "delete auth.rules and resp.users there, and reload; see kvctl access show"});
 }
 
+// A cluster that was founded without Feature::kGrantsOnly has this rule until an admin removes it.
+void CheckOpenRule(const Survey& survey, Health& health) {
+  if (!survey.access) return;
+  const client::NodeAccess& access = *survey.access;
+  const config::AuthRule open = config::DefaultClientRule(access.uri_prefix);
+  if (std::ranges::count(access.policy.rules, open) == 0) return;
+  const bool needs_adoption = !access.policy.is_adopted && access.file_has_access;
+  health.AddAdvice(
+      {.what = "the access rule for client/* gives read,write on all keys",
+       .meaning = "every client certificate and Redis user may use all keys without a grant",
+       .next = fmt::format("{}give each program its keys with kvctl access grant, then run: kvctl "
+                           "access remove 'client/*' --all-keys",
+                           needs_adoption ? "run kvctl access adopt, " : "")});
+}
+
 }  // namespace
 
 // Differing settings hold up no script: a rolling restart with a new cluster file must go on.
@@ -216,6 +232,7 @@ HealthChecks SettingsChecks() {
       {"settings", CheckScope::kStatus, CheckAccessRules},
       {"settings", CheckScope::kStatus, CheckReloads},
       {"access", CheckScope::kDoctor, CheckIgnoredAccess},
+      {"access", CheckScope::kDoctor, CheckOpenRule},
   };
 }
 

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "client/activity.h"
+#include "client/admin.h"
 #include "client/answers.h"
 #include "client/change.h"
 #include "client/kvctl/health/crowding.h"
@@ -56,8 +57,9 @@ struct Survey {
   std::vector<Probe> addresses{};  // The nodes that are up, at their listed addresses.
   std::optional<Crowding> crowding{};
   std::optional<client::ClusterStatus> after_path_check{};
-  std::optional<client::Plan> rebalance{};  // Only an admin gets this plan.
-  ClusterActivity activity{};               // Empty unless the caller is an admin.
+  std::optional<client::Plan> rebalance{};     // Only an admin gets this plan.
+  std::optional<client::NodeAccess> access{};  // Only an admin gets it, with mutual TLS.
+  ClusterActivity activity{};                  // Empty unless the caller is an admin.
 
   [[nodiscard]] std::span<const client::Job> known_jobs() const;
   [[nodiscard]] const Probe* ProbeOf(const client::NodeStatus& node) const;  // Null: not asked.

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "client/admin.h"
+#include "client/kvctl/access/missing_grant.h"
 #include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/bulk/impact.h"
 #include "client/kvctl/cli/arguments.h"
@@ -160,6 +161,7 @@ Result<> Promote(Session& session, const CommandLine& line) {
 
   const LastWords words(InterruptedText(session, "the promotion may take effect; run it again"));
   KVD_ASSIGN_OR_RETURN(const uint32_t revision, CommitPromotion(session, standby));
+  NoteIfNoClientMayUse(session, standby.prefix);
   KVD_RETURN_IF_ERROR(AwaitPromoted(session, revision, lag));
   return PrintPromotion(session, standby, lag);
 }

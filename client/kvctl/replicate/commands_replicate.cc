@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "client/files/file.h"
+#include "client/kvctl/access/missing_grant.h"
 #include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
@@ -218,6 +219,7 @@ Result<> CopyPrefix(Session& session, Session& target, const CommandLine& line,
   if (!saved) session.Note("the state of this copy is kept in " + name);
   WarnIfDatabaseIsLeftOut(session, line, prefix);
   WarnIfPrefixBeginsOtherDatabases(session, prefix);
+  NoteIfNoClientMayUse(target, prefix);
 
   const LastWords words(InterruptedText(session, "run it again to go on"));
   const Result<> ended = RunReplicator(monitor, line, recorder, file, state);

@@ -227,6 +227,9 @@ Survey Examine(Session& session, const client::ClusterStatus& status) {
     return client::Admin(session.cluster())
         .PlanChange(client::Rebalance{}, {.timeout = PollTimeout(session)});
   });
+  auto access = std::async(std::launch::async, [&] {
+    return client::Admin(session.cluster()).GetAccess({.timeout = PollTimeout(session)});
+  });
   Survey found = TakeSurvey(session, status, CheckScope::kDoctor, kPollLimit);
   for (const Probe& probe : pings.get()) {
     (probe.node.empty() ? found.endpoints : found.addresses).push_back(probe);
@@ -234,10 +237,12 @@ Survey Examine(Session& session, const client::ClusterStatus& status) {
   if (const auto answer = activity.get(); answer.ok()) {
     found.activity = *answer;
   } else if (answer.error().reason == Reason::kPermissionDenied) {
-    session.Warn("PERMISSION_DENIED",
-                 "certificates, caches and busy keys are not checked; run doctor as an admin");
+    session.Warn(
+        "PERMISSION_DENIED",
+        "access rules, certificates, caches and busy keys are not checked; run doctor as an admin");
   }
   if (const auto answer = plan.get(); answer.ok()) found.rebalance = *answer;
+  if (const auto answer = access.get(); answer.ok()) found.access = *answer;
   if (auto seen = paths.get(); seen.ok() && !session.IsOutOfTime()) found.after_path_check = *seen;
   found.crowding = FindCrowding(found.status);
   if (found.crowding)

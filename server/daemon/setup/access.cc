@@ -3,11 +3,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <set>
 #include <utility>
 #include <vector>
 
 #include "common/bytes.h"
+#include "common/reserved_keys.h"
+#include "config/access_rules.h"
 #include "config/node_settings.h"
 #include "server/security/identity.h"
 #include "server/security/rules.h"
@@ -45,7 +48,38 @@ std::string Table(const std::string& title, const std::vector<Row>& rows) {
   return out;
 }
 
+// Adds rows for the Redis databases in which a rule for database 0 limits the rights on `prefix`.
+void AddLimitedDatabases(const security::Rules& rules, const security::Identity& who,
+                         const std::string& prefix, std::vector<Row>& rows) {
+  std::vector<Row> limited;
+  for (uint32_t database = 1; database < kMaxDatabases; ++database) {
+    const std::string key = KeyInDatabase(database, prefix);
+    const Rights rights = rules.RightsFor(who, {"", security::kNeedsRead, key});
+    if (!rights.rule || !config::IsForDatabaseZero(rules.policy().rules[*rights.rule])) continue;
+    limited.push_back({fmt::format("{} in database {}", Quoted(prefix), database),
+                       AllowedOnKeys(rights), rules.Name(rights)});
+  }
+  const auto is_like_first = [&](const Row& row) {
+    return row.allowed == limited.front().allowed && row.rule == limited.front().rule;
+  };
+  if (limited.size() == kMaxDatabases - 1 && std::ranges::all_of(limited, is_like_first)) {
+    limited.resize(1);
+    limited.front().what = Quoted(prefix) + " in other databases";
+  }
+  rows.insert(rows.end(), limited.begin(), limited.end());
+}
+
 }  // namespace
+
+std::string DescribeWhatFileOmits(const config::ClusterFile& file) {
+  if (file.tls.mode != config::TlsMode::kMutual) return "";
+  return fmt::format(
+      "This is what the file allows{}. For the rules and revocations that a running cluster "
+      "enforces, see kvctl access show.\n",
+      file.auth.rules.empty() ? " in a new cluster. In one that was founded before kvd 0.14, a "
+                                "client without a rule may read and write all keys"
+                              : "");
+}
 
 std::string DescribeAccess(const config::ClusterFile& file, const std::string& identity,
                            const std::optional<std::string>& key) {
@@ -56,7 +90,7 @@ std::string DescribeAccess(const config::ClusterFile& file, const std::string& i
   const std::string prefix = config::UriPrefixOf(file);
   const bool is_uri = identity.find(':') != std::string::npos;
   const auto who = security::IdentityOf({is_uri ? identity : prefix + identity}, prefix);
-  const security::Rules rules(file.auth.rules, prefix);
+  const security::Rules rules(security::FileAccess{.auth = file.auth, .uri_prefix = prefix});
   std::vector<Row> rows;
   const auto add_keys = [&](const std::string& like, std::string what) {
     const Rights rights = rules.RightsFor(who, {"", security::kNeedsRead, like});
@@ -71,6 +105,10 @@ std::string DescribeAccess(const config::ClusterFile& file, const std::string& i
   prefixes.erase("");
   for (const std::string& each : prefixes) add_keys(each, "keys that begin with " + Quoted(each));
   add_keys("", prefixes.empty() ? "all keys" : "all other keys");
+  for (const config::AuthRule& rule : file.auth.rules) {
+    if (config::IsForDatabaseZero(rule) && prefixes.erase(rule.prefix) > 0)
+      AddLimitedDatabases(rules, who, rule.prefix, rows);
+  }
   const Rights changes = rules.RightsFor(who, {"", security::kNeedsAdmin});
   const Rights looks = rules.RightsFor(who, {"", {}});
   const bool is_admin = Has(changes, Permission::kAdmin);

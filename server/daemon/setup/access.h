@@ -17,4 +17,7 @@ namespace kvd::daemon {
                                          const std::string& identity,
                                          const std::optional<std::string>& key);
 
+// Returns a note on what else decides about access in a running cluster. It may be empty.
+[[nodiscard]] std::string DescribeWhatFileOmits(const config::ClusterFile& file);
+
 }  // namespace kvd::daemon

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "common/features.h"
+#include "config/node_settings.h"
 #include "server/daemon/process/log_lines.h"
 #include "server/security/access_digest.h"
 #include "server/security/policy_record.h"
@@ -10,14 +12,19 @@ namespace kvd::daemon {
 
 void EffectiveAccess::SetFile(const Setup& setup) {
   mode_ = setup.file.tls.mode;
+  is_open_to_others_ = config::IsGrpcOpenToOthers(setup.file, setup.node);
   has_resp_port_ = setup.node.resp_listen.has_value();
   resp_settings_ = {setup.file.resp, setup.file.limits, setup.node.uri_prefix, setup.file.log.slow};
   Combine({setup.file.auth, setup.file.resp.users, setup.node.uri_prefix});
 }
 
-bool EffectiveAccess::SetHeld(const topology::HeldAccess& held) {
-  if (held == held_) return false;
-  held_ = held;
+bool EffectiveAccess::SetCluster(const topology::Topology& topology) {
+  const auto client_default = topology.WasFoundedWith(Feature::kGrantsOnly)
+                                  ? security::ClientDefault::kNothing
+                                  : security::ClientDefault::kAllKeys;
+  if (topology.access == held_ && client_default == client_default_) return false;
+  held_ = topology.access;
+  client_default_ = client_default;
   Combine(rules_->file());
   return true;
 }
@@ -26,9 +33,12 @@ void EffectiveAccess::Combine(security::FileAccess file) {
   if (mode_ == config::TlsMode::kMutual) {
     const config::AccessPolicy denies_all{.is_adopted = true};
     rules_ = std::make_shared<const security::Rules>(
-        std::move(file), security::DecodePolicy(held_.policy).value_or(denies_all), held_.revision);
+        std::move(file), security::DecodePolicy(held_.policy).value_or(denies_all), held_.revision,
+        client_default_);
   } else {
-    rules_ = std::make_shared<const security::Rules>(std::move(file));
+    // Nothing can be granted without mutual TLS, so a Redis password gives all keys.
+    rules_ = std::make_shared<const security::Rules>(std::move(file), config::AccessPolicy(), 0,
+                                                     security::ClientDefault::kAllKeys);
   }
   resp_settings_.resp.users = rules_->policy().users;
 }
@@ -38,6 +48,13 @@ void EffectiveAccess::AddTo(node::Configured& configured) const {
   configured.users_digest = has_resp_port_ ? security::DigestOfUsers(rules_->policy().users) : 0;
   configured.ignores_file_access = security::IgnoresFile(*rules_);
   configured.access_revision = rules_->revision();
+}
+
+std::optional<std::string> EffectiveAccess::WhyPolicyIsBypassed() const {
+  if (!is_open_to_others_ || held_.policy.empty()) return std::nullopt;
+  return "the cluster holds access rules, users or revocations, but this node would serve all keys "
+         "to other machines without authentication; set tls.mode: mutual, or write "
+         "tls.allow_insecure: true";
 }
 
 std::optional<LogLine> EffectiveAccess::DescribeIgnored() const {

@@ -188,7 +188,8 @@ Ended CheckAccess(const NodeCommandLine& line) {
   auto loaded = LoadFile(line);
   if (const auto* failure = std::get_if<ExitError>(&loaded)) return Ends(*failure);
   const auto& [path, text, file, warnings] = std::get<Loaded>(loaded);
-  return {.out = DescribeAccess(file, line.access_of, line.access_key), .error = warnings};
+  return {.out = DescribeAccess(file, line.access_of, line.access_key),
+          .error = warnings + DescribeWhatFileOmits(file)};
 }
 
 namespace {

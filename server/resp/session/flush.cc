@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include "common/key_range.h"
 #include "server/resp/commands/errors.h"
 #include "server/resp/session/database_scan.h"
 
@@ -35,8 +36,13 @@ class Flush : public std::enable_shared_from_this<Flush> {
         (words.size() == 2 && !Is(words[1], "sync") && !Is(words[1], "async"))) {
       return End(SyntaxError());
     }
-    const auto refusal =
-        backend_.Authorize(task_.caller, {"delete all keys", security::kNeedsAdmin});
+    auto refusal = backend_.Authorize(task_.caller, {"delete all keys", security::kNeedsAdmin});
+    // A rule that protects some of the keys must stop the flush before it deletes the others.
+    const KeyRange range = KeyRange::OfPrefix(prefix_);
+    if (!refusal) {
+      refusal = backend_.Authorize(
+          task_.caller, {.what = "flush", .needs = security::kNeedsWrite, .range = &range});
+    }
     refusal ? Fail(*refusal) : FetchPage(&Flush::OnFirstPage);
   }
 

@@ -95,7 +95,9 @@ void GetAccess(AccessCall& call, ClientPort& port, const std::string& node) {
   if (const auto refusal = port.gateway.Admit(caller, {"manage access", security::kNeedsAdmin})) {
     return call.Finish(ToGrpc(*refusal));
   }
-  ToProto(*port.gateway.rules(), call.response());
+  const auto rules = port.gateway.rules();
+  if (const auto refusal = rules->WhyUnknown()) return call.Finish(ToGrpc(*refusal));
+  ToProto(*rules, call.response());
   call.response().set_node(node);
   call.Finish(grpc::Status::OK);
 }

@@ -132,7 +132,10 @@ def issue_certificates(folder: Path) -> None:
                    cwd=folder, check=True, capture_output=True)
 
 
-def start_tls_node(stage: Stage, settings: str = "") -> tuple[Nodes, str, str, str]:
+APP_GRANT = "auth: { rules: [ { identity: 'kvd://demo/client/app', allow: [read, write] } ] }"
+
+
+def start_tls_node(stage: Stage, settings: str = APP_GRANT) -> tuple[Nodes, str, str, str]:
     """Returns a cluster of one node, and the authority, certificate and key of the client `app`."""
     issue_certificates(stage.folder)
     ca, cert, key = (str(stage.folder / name) for name in ("ca.pem", "app.pem", "app.key"))

@@ -97,6 +97,10 @@ class CertTest(unittest.TestCase):
                 self.assertIn(said, self.kvctl(f"cert {words}", code))
                 self.assertEqual(self.files(), before)
 
+    def test_a_new_client_is_followed_by_its_grant(self) -> None:
+        self.assertIn("kvctl access grant client/billing read,write --prefix 'billing/'",
+                      self.kvctl("cert issue client/billing 2>&1"))
+
     def test_a_renewal_keeps_the_old_files(self) -> None:
         for _ in range(2):
             self.kvctl("cert issue admin/alice --renew")

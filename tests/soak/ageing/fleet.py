@@ -28,6 +28,10 @@ rebalance: { max_bytes_per_second: 1GiB, max_concurrent: 8 }
 topology: { handback_after: 100ms }
 timeouts: { drain_delay: 0s }
 resp: { allow_unfixed_lua: true }
+auth:
+  rules:
+    - { identity: 'kvd://demo/client/client', allow: [read, write] }
+    - { identity: 'kvd://demo/admin/*', allow: [read, write, admin] }
 """
 
 

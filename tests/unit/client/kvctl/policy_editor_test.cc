@@ -1,10 +1,11 @@
-// Changes of a policy that begins as that of a cluster without rules.
+// Changes of a policy that begins as that of an older cluster, with the open rule for client/*.
 
 #include "client/kvctl/access/policy_editor.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "common/reserved_keys.h"
 #include "config/access_rules.h"
 
 namespace kvd::kvctl {
@@ -46,8 +47,70 @@ TEST_F(PolicyEditorTest, AGrantKeepsWhatOtherPatternsAllowAndForbid) {
   Grant("client/a", "write", "x/");
   EXPECT_THAT(Rules(), ElementsAre(R"(client/* none on "x/secret")", R"(client/a write on "x/")",
                                    "client/* read on all keys"));
-  ASSERT_TRUE(editor_.Remove("client/a", "x/").ok());
-  EXPECT_THAT(editor_.remarks().back(), HasSubstr("applies instead"));
+}
+
+TEST_F(PolicyEditorTest, AClientWhoseLastRuleIsRemovedDoesNotFallToTheOpenRule) {
+  Grant("client/a", "read", "");
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    ASSERT_TRUE(editor_.Remove("client/a", "").ok());
+    EXPECT_THAT(Rules(),
+                ElementsAre("client/a none on all keys", "client/* read,write on all keys"));
+  }
+  editor_.Import({.rules = {{"kvd://demo/client/b", {config::Permission::kRead}, "x/"},
+                            config::DefaultClientRule(kOurs)}});
+  ASSERT_TRUE(editor_.Remove("client/b", "x/").ok());
+  EXPECT_THAT(Rules(), ElementsAre("client/b none on all keys", "client/* read,write on all keys"));
+}
+
+TEST_F(PolicyEditorTest, WithoutTheOpenRuleARemovedGrantLeavesNothing) {
+  for (int attempt = 0; attempt < 2; ++attempt) ASSERT_TRUE(editor_.Remove("client/*", "").ok());
+  Grant("client/a", "read", "");
+  ASSERT_TRUE(editor_.Remove("client/a", "").ok());
+  EXPECT_TRUE(Rules().empty());
+}
+
+TEST_F(PolicyEditorTest, AGrantThatHidesMoreRightsIsRemovedOnlyByWayOfNone) {
+  for (const auto& [identity, prefix] : std::vector<std::pair<std::string, std::string>>{
+           {"client/a", ""}, {"client/*", "x"}, {"client/a", DatabasePrefix(1)}}) {
+    editor_.Import({});
+    Grant(identity, "read,write", prefix);
+    Grant("client/a", "read", "x/");
+    const auto before = Rules();
+    const Result<> refused = editor_.Remove("client/a", "x/");
+    ASSERT_FALSE(refused.ok()) << identity << " " << prefix;
+    EXPECT_THAT(refused.status().message, HasSubstr("grant client/a none --prefix 'x/'"));
+    EXPECT_EQ(Rules(), before);
+    Grant("client/a", "none", "x/");
+    ASSERT_TRUE(editor_.Remove("client/a", "x/").ok());
+    EXPECT_EQ(Rules().size(), 1);
+  }
+}
+
+TEST_F(PolicyEditorTest, AGrantThatHidesTheRightAdminIsNotRemoved) {
+  editor_.Import({.rules = {config::DefaultAdminRule(kOurs)}});
+  Grant("admin/bob", "read,write", "x/");
+  EXPECT_TRUE(editor_.Remove("admin/bob", "x/").ok());
+  Grant("admin/bob", "read,write", "");
+  EXPECT_FALSE(editor_.Remove("admin/bob", "").ok());
+}
+
+TEST_F(PolicyEditorTest, OnlyAUserWithoutRightsIsToldItsGrant) {
+  ASSERT_TRUE(editor_.SetUser("client/a", "hash", /*keeps_old=*/false).ok());
+  EXPECT_TRUE(editor_.remarks().empty());
+  ASSERT_TRUE(editor_.Remove("client/*", "").ok());
+  ASSERT_TRUE(editor_.SetUser("client/a", "hash", /*keeps_old=*/false).ok());
+  EXPECT_THAT(editor_.remarks(), ElementsAre(HasSubstr("kvctl access grant client/a read,write")));
+}
+
+TEST_F(PolicyEditorTest, APrefixIsOfUseIfAnyClientHasARightOnAPartOfIt) {
+  const auto is_of_use = [&](const std::string& prefix) {
+    return MayAnyClientUse(editor_.policy(), prefix, editor_.uri_prefix());
+  };
+  editor_.Import({.rules = {config::DefaultAdminRule(kOurs)}});
+  EXPECT_FALSE(is_of_use(""));
+  Grant("client/a", "read", "x/y/");
+  EXPECT_TRUE(is_of_use("") && is_of_use("x/") && is_of_use("x/y/z"));
+  EXPECT_FALSE(is_of_use("y/") || is_of_use(KeyInDatabase(1, "x/")));
 }
 
 TEST_F(PolicyEditorTest, MisspeltWordsAreRefused) {
@@ -110,13 +173,19 @@ TEST_F(PolicyEditorTest, AnImportKeepsIdleRulesAndWarnsOfEach) {
                                              HasSubstr("spelling"), HasSubstr("never decides")));
 }
 
-TEST_F(PolicyEditorTest, OnlyARuleThatLeavesAnotherDatabaseOpenGetsAWarning) {
-  Grant("client/confined", "read", "x/");
-  editor_.WarnOfOpenDatabase({"client/confined", {config::Permission::kRead}, "x/"});
-  Grant("client/a", "none", "kvd-025eb52877d4:1:x/");
+TEST_F(PolicyEditorTest, APrefixRuleGoesBeforeTheGrantsOfDatabasesThatItLimits) {
+  editor_.Import({});
+  Grant("client/a", "read", DatabasePrefix(1));
   Grant("client/a", "none", "x/");
   editor_.WarnOfOpenDatabase({"client/a", {}, "x/"});
-  EXPECT_THAT(editor_.warnings(), ElementsAre(HasSubstr("--db 2")));
+  EXPECT_EQ(Rules().front(), R"(client/a none on "x/")");
+  EXPECT_TRUE(editor_.warnings().empty());
+}
+
+TEST_F(PolicyEditorTest, AnImportWarnsOfARuleThatComesTooLateToLimitADatabase) {
+  editor_.Import({.rules = {{"kvd://demo/client/a", {config::Permission::kRead}, DatabasePrefix(2)},
+                            {"kvd://demo/client/a", {}, "x/"}}});
+  EXPECT_THAT(editor_.warnings(), ElementsAre(HasSubstr("client/a none --prefix 'x/' --db 2")));
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include "server/daemon/setup/access.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 namespace kvd::daemon {
@@ -42,13 +43,24 @@ TEST(AccessTest, OneKeyIsJudgedAlone) {
             "  \"k\"  nothing         no rule fits\n");
 }
 
-TEST(AccessTest, WithoutRulesTheRoleDecides) {
+TEST(AccessTest, RevocationsAndLimitsInOtherDatabasesAreShown) {
+  config::ClusterFile file = File();
+  file.auth.rules.insert(file.auth.rules.begin(), {"*", {}, "pay/"});
+  EXPECT_THAT(DescribeAccess(file, "client/reports-1", {}),
+              ::testing::ContainsRegex("\"pay/\" in other databases +nothing +auth.rules.0"));
+  file.auth.revoked = {"kvd://demo/client/billing"};
+  EXPECT_THAT(DescribeAccess(file, "client/billing", "billing/7"),
+              ::testing::ContainsRegex("nothing +revoked"));
+}
+
+TEST(AccessTest, WithoutRulesAClientHasNothingUnlessItsClusterIsOlder) {
   config::ClusterFile file = File();
   file.auth.rules.clear();
   EXPECT_EQ(DescribeAccess(file, "client/x", {}),
             "client 'x':\n"
-            "  all keys     read and write  there are no rules\n"
-            "  the cluster  see             there are no rules\n");
+            "  all keys     nothing         there are no rules\n"
+            "  the cluster  nothing         there are no rules\n");
+  EXPECT_THAT(DescribeWhatFileOmits(file), ::testing::HasSubstr("founded before kvd 0.14"));
   EXPECT_EQ(DescribeAccess(file, "node/n1", "k"),
             "node 'n1':\n"
             "  \"k\"  nothing         there are no rules\n");

@@ -45,7 +45,7 @@ Duration FakeBackend::Delay() {
 std::optional<Refusal> FakeBackend::Authorize(const gateway::Caller& caller,
                                               const security::AccessRequest& access) {
   if (!caller) return std::nullopt;
-  return security::Rules(rules, in_effect.uri_prefix).WhyNot(*caller, access);
+  return access_rules()->WhyNot(*caller, access);
 }
 
 void FakeBackend::Ask(const gateway::Caller& /*caller*/, node::Operation operation,

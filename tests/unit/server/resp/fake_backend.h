@@ -78,7 +78,8 @@ class FakeBackend final : public Backend {
   std::shared_ptr<const security::Rules> access_rules() override {
     security::FileAccess file{.uri_prefix = in_effect.uri_prefix};
     file.auth.rules = rules;
-    return std::make_shared<const security::Rules>(file, config::AccessPolicy(), access_revision);
+    return std::make_shared<const security::Rules>(file, config::AccessPolicy(), access_revision,
+                                                   security::ClientDefault::kAllKeys);
   }
   const Settings& settings() override { return in_effect; }
   ClusterFacts cluster() override {

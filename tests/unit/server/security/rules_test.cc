@@ -7,10 +7,13 @@
 
 #include <array>
 
+#include "common/reserved_keys.h"
+
 namespace kvd::security {
 namespace {
 
 using config::Permission;
+using ::testing::EndsWith;
 using ::testing::HasSubstr;
 
 constexpr char kPrefix[] = "kvd://demo/";
@@ -41,8 +44,95 @@ bool May(const Rules& rules, const Identity& who, const AccessRequest& request) 
   return !rules.WhyNot(who, request);
 }
 
-TEST(RulesTest, WithoutRulesClientsReadAndWriteAdminsDoAllAndNodesNothing) {
-  const Rules none({}, kPrefix);
+// A cluster with mutual TLS in which nobody has written a rule.
+Rules WithoutAnyRule(ClientDefault client_default) {
+  return Rules({.uri_prefix = kPrefix}, {}, 1, client_default);
+}
+
+Rules Held(std::vector<config::AuthRule> rules) {
+  return Rules({.uri_prefix = kPrefix}, {.is_adopted = true, .rules = std::move(rules)}, 2);
+}
+
+bool MayScan(const Rules& rules, std::string_view prefix) {
+  const KeyRange range = KeyRange::OfPrefix(prefix);
+  return May(rules, kAlice, {.what = "scan", .needs = kRead, .range = &range});
+}
+
+TEST(RulesTest, InANewClusterOnlyAdminsHaveRightsWithoutARule) {
+  const Rules rules = WithoutAnyRule(ClientDefault::kNothing);
+  for (const AccessRequest& request : {Get("k"), Put("k"), kLook, kLeave}) {
+    EXPECT_EQ(rules.WhyNot(kAlice, request).value_or(Refusal()).reason, Reason::kPermissionDenied);
+    EXPECT_TRUE(May(rules, kBob, request));
+  }
+  EXPECT_FALSE(rules.MayWriteAnyKey(kAlice));
+  EXPECT_EQ(rules.policy().rules.size(), 1);
+}
+
+TEST(RulesTest, ANodeThatDoesNotKnowItsClusterTellsClientsToTryAgain) {
+  const Rules rules = WithoutAnyRule(ClientDefault::kUnknown);
+  EXPECT_EQ(rules.WhyNot(kAlice, Get("k")).value_or(Refusal()).reason, Reason::kNodeJoining);
+  EXPECT_TRUE(May(rules, kBob, kLook));
+}
+
+TEST(RulesTest, InOtherDatabasesAPrefixRuleLimitsLaterRules) {
+  const Rules rules = Held({{kAlice.uri, {Permission::kRead, Permission::kWrite}, "pay/open/"},
+                            {kAlice.uri, {}, "pay/"},
+                            {kAlice.uri, {Permission::kRead}, "conf/"},
+                            {"*", {Permission::kRead, Permission::kWrite}, ""}});
+  for (uint32_t database = 1; database < kMaxDatabases; ++database) {
+    const auto in = [&](const char* name) { return KeyInDatabase(database, name); };
+    EXPECT_FALSE(May(rules, kAlice, Get(in("pay/ann"))));
+    EXPECT_FALSE(May(rules, kAlice, Get(in("pay/open/a"))));
+    EXPECT_TRUE(May(rules, kBob, Get(in("pay/ann"))));
+    EXPECT_TRUE(May(rules, kAlice, Get(in("conf/a"))));
+    EXPECT_FALSE(May(rules, kAlice, Put(in("conf/a"))));
+    EXPECT_TRUE(May(rules, kAlice, Put(in("other"))));
+    for (const char* name : {"", "p", "pay/", "pay/a"}) EXPECT_FALSE(MayScan(rules, in(name)));
+    for (const char* name : {"c", "conf/", "other"}) EXPECT_TRUE(MayScan(rules, in(name)));
+  }
+  EXPECT_FALSE(MayScan(rules, kReservedPrefix));
+  EXPECT_FALSE(MayScan(rules, "k"));
+}
+
+TEST(RulesTest, InOtherDatabasesAPrefixRuleGrantsNothing) {
+  for (const char* prefix : {"pay/", "k", "kvd-"}) {
+    const Rules rules = Held({{kAlice.uri, {Permission::kRead}, prefix}});
+    EXPECT_TRUE(May(rules, kAlice, Get(std::string(prefix) + "x")));
+    EXPECT_FALSE(May(rules, kAlice, Get(KeyInDatabase(1, prefix)))) << prefix;
+    EXPECT_FALSE(MayScan(rules, KeyInDatabase(1, prefix))) << prefix;
+    EXPECT_FALSE(MayScan(rules, "kvd-")) << prefix;
+  }
+}
+
+TEST(RulesTest, AGrantOfThePrefixInADatabaseOverridesTheLimitInEitherOrder) {
+  const config::AuthRule limit{kAlice.uri, {}, "pay/"};
+  const config::AuthRule grant{kAlice.uri, {Permission::kRead}, KeyInDatabase(1, "pay/")};
+  const config::AuthRule rest{"*", {Permission::kRead}, ""};
+  for (const Rules& rules : {Held({limit, grant, rest}), Held({grant, limit, rest})}) {
+    EXPECT_TRUE(May(rules, kAlice, Get(KeyInDatabase(1, "pay/ann"))));
+    EXPECT_TRUE(MayScan(rules, DatabasePrefix(1)));
+    EXPECT_FALSE(MayScan(rules, DatabasePrefix(2)));
+  }
+  for (const config::AuthRule& wider :
+       {config::AuthRule{"*", grant.allow, grant.prefix},
+        config::AuthRule{kAlice.uri, grant.allow, DatabasePrefix(1)}}) {
+    EXPECT_FALSE(May(Held({limit, wider}), kAlice, Get(KeyInDatabase(1, "pay/ann"))));
+  }
+}
+
+TEST(RulesTest, ADenialNamesTheGrantThatIsMissing) {
+  const Rules rules = Held({{kAlice.uri, {Permission::kRead}, "conf/"}});
+  const auto said = [&](const AccessRequest& request) {
+    return rules.WhyNot(kAlice, request).value_or(Refusal()).message;
+  };
+  EXPECT_THAT(said(Put("conf/a")),
+              EndsWith("kvctl access grant client/alice read,write --prefix 'conf/a'"));
+  EXPECT_THAT(said(Get(KeyInDatabase(3, "a"))), EndsWith(" read --prefix 'a' --db 3"));
+  EXPECT_THAT(said(Get("a'; rm x\n")), EndsWith(" read --prefix PREFIX"));
+}
+
+TEST(RulesTest, InAnOlderClusterWithoutRulesClientsReadAndWriteAdminsDoAllAndNodesNothing) {
+  const Rules none = WithoutAnyRule(ClientDefault::kAllKeys);
   EXPECT_TRUE(May(none, kAlice, Get("k")));
   EXPECT_TRUE(May(none, kAlice, Put("k")));
   EXPECT_TRUE(May(none, kAlice, kLook));
