@@ -113,10 +113,12 @@ AccessRestore PlanWithPolicy(const SavedPolicy& saved, const client::NodeAccess&
   if (!has_own_rules && !target.has_keys) return ChangeOfPolicy(live, std::move(whole));
   AccessRestore restore = ChangeOfPolicy(live, WithSavedRevocations(saved, live));
   if (whole.rules == live.policy.rules) return restore;
-  if (!has_own_rules && IsOpenToClients(live.policy, live.uri_prefix, target.prefix)) {
+  // An old cluster retains the default rule for all clients beside its own rules.
+  const bool were_keys_open = IsOpenToClients(saved.policy, saved.uri_prefix, target.prefix);
+  if (IsOpenToClients(live.policy, live.uri_prefix, target.prefix) &&
+      !(has_own_rules && were_keys_open)) {
     return AccessDoubt(
-        "this cluster admits every client, and has keys that its clients may need; to give it the "
-        "backup's rules, add --access");
+        "this cluster admits every client; to replace its rules by the backup's, add --access");
   }
   restore.surprise = AccessWarning(
       "this cluster keeps its own access rules, which differ from the backup's; to replace them, "

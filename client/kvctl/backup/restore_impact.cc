@@ -67,10 +67,10 @@ Impact RestoreImpact::Describe(const Findings& findings) {
   // To fill a new cluster is what most backups of another cluster are for.
   if (IsOtherCluster() && has_other_keys && !line_.Has("from-cluster")) {
     impact.surprises.push_back(
-        {"OTHER_CLUSTER", fmt::format("the backup is of another cluster, {}, and this is {}, which "
-                                      "may have other keys; check the "
-                                      "backup and the endpoints",
-                                      Origin().ToString(), impact.target->ToString())});
+        {"OTHER_CLUSTER",
+         fmt::format("the backup is of another cluster, {}, and this is {}, which may have other "
+                     "keys; check the backup and the endpoints",
+                     Origin().ToString(), impact.target->ToString())});
     if (IsOtherClusterUnnamed()) {
       impact.surprises.back().how_to_override =
           "add --from-cluster " + Origin().id.ToString().substr(0, kShownIdLength);
