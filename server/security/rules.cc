@@ -165,12 +165,12 @@ Rights Rules::RightsOnRange(const Identity& who, const AccessRequest& request) c
     const KeyRange ruled = KeyRange::OfPrefix(rule.prefix);
     if (ruled.Covers(range)) {
       const Rights rights{rule.allow, i};
-      if (!has_limit || !Suffices(rights.allowed, request.needs)) return rights;
-      return DenialInOtherDatabases(who, request).value_or(rights);
+      if (!Suffices(rights.allowed, request.needs)) return denial.is_split ? denial : rights;
+      return has_limit ? DenialInOtherDatabases(who, request).value_or(rights) : rights;
     }
     if (!ruled.Overlaps(range)) continue;
     denial = {.allowed = {}, .rule = i, .is_split = true};
-    if (DatabaseHolding(rule.prefix) == 0 || !Suffices(rule.allow, request.needs)) break;
+    if (!Suffices(rule.allow, request.needs)) break;
   }
   return denial;
 }
@@ -235,14 +235,15 @@ std::string Rules::AdviceFor(const Identity& who, const AccessRequest& request,
   // A grant replaces the rights on its prefix, so it has to repeat those that the client has.
   std::set<Permission> wanted(request.needs.begin(), request.needs.end());
   wanted.insert(rights.allowed.begin(), rights.allowed.end());
-  wanted.erase(Permission::kAdmin);
+  const std::optional<std::string_view> prefix = PrefixToGrant(request);
+  if (prefix != "") wanted.erase(Permission::kAdmin);
   if (wanted.empty()) wanted.insert(Permission::kRead);
   std::string_view identity = who.uri;
   if (who.role != IdentityRole::kNone) identity.remove_prefix(file_.uri_prefix.size());
   const bool needs_adoption = !policy_.is_adopted && !file_.users.empty();
   return std::string("; an admin can allow it with: ") +
          (needs_adoption ? "kvctl access adopt; " : "") +
-         config::GrantCommand(identity, {wanted.begin(), wanted.end()}, PrefixToGrant(request));
+         config::GrantCommand(identity, {wanted.begin(), wanted.end()}, prefix);
 }
 
 std::optional<Refusal> Rules::WhyNot(const Identity& who, const AccessRequest& request) const {

@@ -38,9 +38,8 @@ struct AccessRequest {
   // nullopt: the request has no key, so rules with a prefix do not match.
   std::optional<std::string_view> key = std::nullopt;
 
-  // Set instead of `key` if the request is for a range of keys. The first rule that matches any key
-  // in the range decides. If that rule does not match the whole range, the request is denied,
-  // unless the rule names a Redis database and allows the request on its part.
+  // Set instead of `key` if the request is for a range of keys. One rule must allow it on the
+  // whole range, and no earlier rule may deny it on a part.
   const KeyRange* range = nullptr;
 };
 

@@ -131,6 +131,16 @@ TEST(RulesTest, ADenialNamesTheGrantThatIsMissing) {
   EXPECT_THAT(said(Get("a'; rm x\n")), EndsWith(" read --prefix PREFIX"));
 }
 
+TEST(RulesTest, TheAdvisedGrantTakesNoRightAway) {
+  EXPECT_TRUE(MayScan(Held({{kAlice.uri, {Permission::kRead, Permission::kWrite}, "conf/a"},
+                            {kAlice.uri, {Permission::kRead}, "conf/"}}),
+                      "conf/"));
+  const KeyRange all;
+  const auto refusal = Held({{kAlice.uri, {Permission::kWrite, Permission::kAdmin}, ""}})
+                           .WhyNot(kAlice, {.what = "scan", .needs = kRead, .range = &all});
+  EXPECT_THAT(refusal.value_or(Refusal()).message, EndsWith(" read,write,admin --all-keys"));
+}
+
 TEST(RulesTest, InAnOlderClusterWithoutRulesClientsReadAndWriteAdminsDoAllAndNodesNothing) {
   const Rules none = WithoutAnyRule(ClientDefault::kAllKeys);
   EXPECT_TRUE(May(none, kAlice, Get("k")));
@@ -154,7 +164,7 @@ TEST(RulesTest, OnceThereIsARuleWhatNoneFitsIsDenied) {
   EXPECT_FALSE(May(rules, kNode, kLeave));
 }
 
-TEST(RulesTest, ARangeNeedsOneRuleForAllOfItAndNoEarlierOneForAPart) {
+TEST(RulesTest, ARangeNeedsOneRuleForAllOfItAndNoEarlierDenialOfAPart) {
   const Rules rules({{"kvd://demo/client/alice", {}, "app/secret/"},
                      {"*", {Permission::kRead}, "app/"},
                      {"*", {}, "app/later/"}},
