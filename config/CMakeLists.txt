@@ -6,7 +6,7 @@ endif()
 
 kvd_module(config EXCEPTIONS
   SOURCES access_rules.cc cluster_id.cc diagnostic.cc facts.cc host_port.cc identity_pattern.cc
-          load.cc parse.cc print.cc resolve.cc rules.cc sample.cc
+          load.cc parse.cc print.cc resolve.cc rule_comparison.cc rules.cc sample.cc
           section.cc suggest.cc units.cc which_node.cc yaml_tree.cc
   DEPS kvd::common
   PRIVATE absl::cleanup absl::strings fmt::fmt yaml-cpp::yaml-cpp Iconv::Iconv)

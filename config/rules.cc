@@ -11,6 +11,7 @@
 #include "config/access_rules.h"
 #include "config/identity_pattern.h"
 #include "config/node_settings.h"
+#include "config/rule_comparison.h"
 
 namespace kvd::config {
 namespace {
@@ -319,7 +320,7 @@ std::optional<size_t> CoveredBy(const std::vector<AuthRule>& rules, size_t later
   return std::nullopt;
 }
 
-// Warns about auth rules that can never apply.
+// Warns about auth rules that can never apply. One that leaves keys open is an error.
 void CheckIdleRules(const ClusterFile& file, Reading& reading) {
   if (file.cluster.name.empty() || !reading.Sound("tls.uri_prefix")) return;
   const std::string uri_prefix = UriPrefixOf(file);
@@ -327,7 +328,9 @@ void CheckIdleRules(const ClusterFile& file, Reading& reading) {
   for (size_t i = 0; i < rules.size(); ++i) {
     const std::string path = fmt::format("auth.rules[{}].identity", i);
     if (rules[i].identity.empty()) continue;  // The parser has reported this error.
-    if (const auto why = IdentityPattern(rules[i].identity).WhyNobody(uri_prefix)) {
+    if (const auto failure = WhyDenialFails(rules, i, uri_prefix)) {
+      reading.Error(reading.PlaceOf(path), fmt::format("auth.rules[{}] {}", i, *failure));
+    } else if (const auto why = IdentityPattern(rules[i].identity).WhyNobody(uri_prefix)) {
       reading.Warn(reading.PlaceOf(path), fmt::format("auth.rules[{}] fits nobody: {} {}", i,
                                                       InQuotes(rules[i].identity), *why));
     } else if (const auto earlier = CoveredBy(rules, i, uri_prefix)) {

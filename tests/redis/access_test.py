@@ -200,6 +200,8 @@ class HeldByTheCluster(AccessCase):
         (self.folder / "all.yaml").write_text(self.expect("access export"))
         (self.folder / "none.yaml").write_text("rules: []\n")
         (self.folder / "typo.yaml").write_text("rules:\n- {identity: '*', allow: [raed]}\n")
+        (self.folder / "late.yaml").write_text(
+            "rules: [{identity: '*', allow: [read, admin]}, {identity: '*', allow: [], prefix: a}]")
         (self.folder / "big.yaml").write_text(
             "rules:\n" + f"- {{identity: '*', allow: [], prefix: {'p' * 4000}}}\n" * 33)
         before = self.shown()
@@ -222,6 +224,7 @@ class HeldByTheCluster(AccessCase):
                 ("user client/a --password-file /dev/null", 2, "one line"),
                 ("import --file none.yaml", 10, "would lose"),
                 ("import --file typo.yaml", 2, "typo.yaml:2:"),
+                ("import --file late.yaml", 10, "move it before"),
                 ("import --file big.yaml", 2, "128 KiB"),
                 ("import --file all.yaml --if-revision 1", 4, "not 1"),
                 ("import --file all.yaml", 0, "nothing to change")):

@@ -276,8 +276,7 @@ Result<> AccessImport(Session& session, const CommandLine& line) {
       if (is_new && name.starts_with(config::kKeyHashPrefix))
         WarnOfUnknownKey(session, name, known);
     }
-    editor.Import(imported);
-    return Ok();
+    return editor.Import(imported);
   };
   return ChangePolicy(session, line, {.edit = replace});
 }

@@ -3,14 +3,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <optional>
+#include <cstddef>
+#include <cstdint>
 #include <set>
-#include <span>
 
 #include "absl/strings/str_split.h"
 #include "common/reserved_keys.h"
 #include "config/access_rules.h"
 #include "config/identity_pattern.h"
+#include "config/rule_comparison.h"
 #include "config/suggest.h"
 #include "config/units.h"
 
@@ -23,45 +24,6 @@ std::string ExpandIdentity(const std::string& typed, const std::string& uri_pref
 
 std::string AbbreviateIdentity(const std::string& uri, const std::string& uri_prefix) {
   return uri.starts_with(uri_prefix) ? uri.substr(uri_prefix.size()) : uri;
-}
-
-bool ShareClients(const config::AuthRule& a, const config::AuthRule& b,
-                  const std::string& uri_prefix) {
-  const config::IdentityPattern first(a.identity);
-  const config::IdentityPattern second(b.identity);
-  return first.Covers(second, uri_prefix) || second.Covers(first, uri_prefix);
-}
-
-// The rights on `key` of the identities of the pattern `uri` that no narrower pattern matches.
-config::KeyRights RightsOfPattern(const std::vector<config::AuthRule>& rules,
-                                  const std::string& uri, const std::string& key,
-                                  const std::string& uri_prefix) {
-  const auto fits = [&](const config::AuthRule& rule) {
-    return config::IdentityPattern(rule.identity).Covers(config::IdentityPattern(uri), uri_prefix);
-  };
-  return config::RightsOnKey(rules, fits, key, uri_prefix);
-}
-
-// Whether `rights` has a right on `key` that `others` lacks. `admin` counts only without a key.
-bool Exceeds(std::span<const config::Permission> rights, std::span<const config::Permission> others,
-             const std::string& key) {
-  return std::ranges::any_of(rights, [&](config::Permission right) {
-    return (key.empty() || right != config::Permission::kAdmin) &&
-           std::ranges::count(others, right) == 0;
-  });
-}
-
-// The first key that both rules have a say about, if there is any.
-std::optional<std::string> FirstSharedKey(const config::AuthRule& a, const config::AuthRule& b) {
-  const auto prefix_beside = [](const config::AuthRule& rule, const config::AuthRule& other) {
-    if (!config::IsForDatabaseZero(rule)) return rule.prefix;
-    return KeyInDatabase(DatabaseHolding(other.prefix), rule.prefix);
-  };
-  const std::string first = prefix_beside(a, b);
-  const std::string second = prefix_beside(b, a);
-  if (first.starts_with(second)) return first;
-  if (second.starts_with(first)) return second;
-  return std::nullopt;
 }
 
 // Whether `other` is for a Redis database from 1 on, and there for more keys or identities than
@@ -82,7 +44,7 @@ bool MayAnyClientUse(const config::AccessPolicy& policy, const std::string& pref
     if (rule.identity.starts_with(uri_prefix + "admin/")) return false;
     if (std::ranges::count(policy.revoked, rule.identity) > 0) return false;
     const std::string& key = rule.prefix.starts_with(prefix) ? rule.prefix : prefix;
-    return !RightsOfPattern(policy.rules, rule.identity, key, uri_prefix).allowed.empty();
+    return !config::RightsOfPattern(policy.rules, rule.identity, key, uri_prefix).allowed.empty();
   });
 }
 
@@ -148,8 +110,9 @@ void PolicyEditor::Place(const config::AuthRule& rule) {
     --earlier;
     if (IsWiderInOtherDatabase(*earlier, rule, uri_prefix_)) {
       place = earlier;
-    } else if (DatabaseHolding(earlier->prefix) == 0 && ShareClients(rule, *earlier, uri_prefix_) &&
-               FirstSharedKey(rule, *earlier)) {
+    } else if (DatabaseHolding(earlier->prefix) == 0 &&
+               config::ShareClients(rule, *earlier, uri_prefix_) &&
+               config::FirstSharedKey(rule, *earlier)) {
       break;
     }
   }
@@ -161,7 +124,8 @@ void PolicyEditor::RemarkOnEarlierRules(const config::AuthRule& rule) {
     if (earlier == rule) return;
     const bool shares_keys =
         rule.prefix.starts_with(earlier.prefix) || earlier.prefix.starts_with(rule.prefix);
-    if (ShareClients(rule, earlier, uri_prefix_) && shares_keys && earlier.allow != rule.allow) {
+    if (config::ShareClients(rule, earlier, uri_prefix_) && shares_keys &&
+        earlier.allow != rule.allow) {
       remarks_.push_back("this rule still comes first: " + config::RuleText(earlier));
     }
   }
@@ -213,38 +177,20 @@ Result<> PolicyEditor::Remove(const std::string& identity, const std::string& pr
         "{} keeps the right none on all keys, because the rule for client/* would give it all keys",
         AbbreviateIdentity(uri, uri_prefix_)));
   }
-  if (Result<> checked = RefuseGain(before, *removed); !checked.ok()) {
+  if (const auto giver = config::FindGain(before, policy_.rules, *removed, uri_prefix_);
+      giver && !removed->allow.empty()) {
     policy_.rules = before;
-    return checked;
-  }
-  if (const auto cover = FindCover(*removed);
-      cover != policy_.rules.end() && !cover->allow.empty()) {
-    remarks_.push_back("this rule applies instead: " + config::RuleText(*cover));
-  }
-  return Ok();
-}
-
-// A right that is gained comes from another rule, on the first key that both rules are about.
-Result<> PolicyEditor::RefuseGain(const std::vector<config::AuthRule>& before,
-                                  const config::AuthRule& removed) const {
-  if (removed.allow.empty()) return Ok();
-  for (const config::AuthRule& other : policy_.rules) {
-    const auto key = FirstSharedKey(removed, other);
-    if (!key || !ShareClients(removed, other, uri_prefix_)) continue;
-    const bool is_wider = config::IdentityPattern(other.identity)
-                              .Covers(config::IdentityPattern(removed.identity), uri_prefix_);
-    const std::string& uri = is_wider ? removed.identity : other.identity;
-    const config::KeyRights after = RightsOfPattern(policy_.rules, uri, *key, uri_prefix_);
-    if (!Exceeds(after.allowed, RightsOfPattern(before, uri, *key, uri_prefix_).allowed, *key))
-      continue;
-    const std::string name = AbbreviateIdentity(removed.identity, uri_prefix_);
-    const config::AuthRule& giver = policy_.rules[after.rule.value_or(0)];
     return FromReason(
         Reason::kUnsafeChange,
         fmt::format("access not changed: the removal would add rights, because this rule would "
                     "apply instead: {}. To take the rights away, run: {}. If the other rule is to "
-                    "apply, then repeat the removal",
-                    config::RuleText(giver), config::GrantCommand(name, {}, removed.prefix)));
+                    "apply, repeat the removal after that",
+                    config::RuleText(*giver),
+                    config::GrantCommand(AbbreviateIdentity(uri, uri_prefix_), {}, prefix)));
+  }
+  if (const auto cover = FindCover(*removed);
+      cover != policy_.rules.end() && !cover->allow.empty()) {
+    remarks_.push_back("this rule applies instead: " + config::RuleText(*cover));
   }
   return Ok();
 }
@@ -310,7 +256,7 @@ Result<> PolicyEditor::SetUser(const std::string& identity, std::string password
   });
   if (std::ranges::count(policy_.users, user) == 0) policy_.users.push_back(user);
   const auto has_grant = [&](const config::AuthRule& rule) {
-    return !RightsOfPattern(policy_.rules, uri, rule.prefix, uri_prefix_).allowed.empty();
+    return !config::RightsOfPattern(policy_.rules, uri, rule.prefix, uri_prefix_).allowed.empty();
   };
   if (std::ranges::none_of(policy_.rules, has_grant)) remarks_.push_back(config::HowToGrant(name));
   return Ok();
@@ -324,7 +270,14 @@ Result<> PolicyEditor::RemoveUser(const std::string& identity) {
       fmt::format("there is no user {}; see kvctl access show", config::InQuotes(identity)));
 }
 
-void PolicyEditor::Import(config::AccessPolicy imported) {
+Result<> PolicyEditor::Import(config::AccessPolicy imported) {
+  for (size_t i = 0; i < imported.rules.size(); ++i) {
+    const auto why = config::WhyDenialFails(imported.rules, i, uri_prefix_);
+    if (!why) continue;
+    return FromReason(Reason::kUnsafeChange,
+                      fmt::format("access not changed: the rule {} {}",
+                                  config::RuleText(imported.rules[i]), *why));
+  }
   policy_.users = std::move(imported.users);
   const std::vector<std::string> listed = ListedNames();
   const auto old_rules = std::exchange(policy_.rules, std::move(imported.rules));
@@ -339,6 +292,7 @@ void PolicyEditor::Import(config::AccessPolicy imported) {
       remarks_.push_back(name + " stays revoked, though the file lacks it");
   }
   policy_.revoked.insert(policy_.revoked.end(), added.begin(), added.end());
+  return Ok();
 }
 
 void PolicyEditor::Warn(const config::AuthRule& rule, std::string_view why) {
@@ -364,8 +318,8 @@ void PolicyEditor::WarnOfOpenDatabase(config::AuthRule rule) {
     if (!IsWiderInOtherDatabase(other, rule, uri_prefix_)) continue;
     const uint32_t database = DatabaseHolding(other.prefix);
     const std::string key = KeyInDatabase(database, rule.prefix);
-    const auto rights = RightsOfPattern(policy_.rules, rule.identity, key, uri_prefix_);
-    if (!Exceeds(rights.allowed, rule.allow, key)) continue;
+    const auto rights = config::RightsOfPattern(policy_.rules, rule.identity, key, uri_prefix_);
+    if (!config::Exceeds(rights.allowed, rule.allow, key)) continue;
     return Warn(rule,
                 fmt::format("does not limit database {}, for which an earlier rule gives "
                             "more; to limit it too, run: {}",

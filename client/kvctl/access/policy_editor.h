@@ -56,8 +56,9 @@ class PolicyEditor {
   Result<> RemoveUser(const std::string& identity);
 
   // Replaces the rules and users. Revocations are only added, so that an old file revives nobody.
-  // Rules that Grant() would refuse, or that never decide, are kept with a warning.
-  void Import(config::AccessPolicy imported);
+  // Fails if a rule cannot withhold a right that it is meant to. Other rules that Grant() would
+  // refuse, or that never decide, are kept with a warning.
+  Result<> Import(config::AccessPolicy imported);
 
   // Warns if a rule of the policy withholds a right that an earlier rule for another Redis database
   // gives on the same prefix. REQUIRES: Grant() has accepted `rule`, or it was imported.
@@ -77,8 +78,6 @@ class PolicyEditor {
   void Place(const config::AuthRule& rule);
   void RemarkOnEarlierRules(const config::AuthRule& rule);
   [[nodiscard]] bool FallsToOpenRule(const std::string& uri);
-  Result<> RefuseGain(const std::vector<config::AuthRule>& before,
-                      const config::AuthRule& removed) const;
   void ConfineIfByDefault(const std::string& uri);
   Result<std::string> ParseUnrevoked(const std::string& identity) const;
   void Warn(const config::AuthRule& rule, std::string_view why);

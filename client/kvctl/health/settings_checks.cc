@@ -4,8 +4,10 @@
 
 #include <algorithm>
 #include <bit>
+#include <cstddef>
 #include <map>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_join.h"
 #include "client/kvctl/health/advice.h"
@@ -14,6 +16,7 @@
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
 #include "config/access_rules.h"
+#include "config/rule_comparison.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
@@ -219,6 +222,20 @@ void CheckOpenRule(const Survey& survey, Health& health) {
                            needs_adoption ? "run kvctl access adopt, " : "")});
 }
 
+// Files and imports refuse such a rule, but an older kvctl or a backup can bring one.
+void CheckFailedDenials(const Survey& survey, Health& health) {
+  if (!survey.access || !survey.access->policy.is_adopted) return;
+  const std::vector<config::AuthRule>& rules = survey.access->policy.rules;
+  for (size_t i = 0; i < rules.size(); ++i) {
+    const auto why = config::WhyDenialFails(rules, i, survey.access->uri_prefix);
+    if (!why) continue;
+    health.AddAdvice({.what = "an access rule has no effect: " + config::RuleText(rules[i]),
+                      .meaning = "it " + *why,
+                      .next = "run kvctl access export > FILE, correct the rule in FILE, and run "
+                              "kvctl access import --file FILE"});
+  }
+}
+
 }  // namespace
 
 // Differing settings hold up no script: a rolling restart with a new cluster file must go on.
@@ -233,6 +250,7 @@ HealthChecks SettingsChecks() {
       {"settings", CheckScope::kStatus, CheckReloads},
       {"access", CheckScope::kDoctor, CheckIgnoredAccess},
       {"access", CheckScope::kDoctor, CheckOpenRule},
+      {"access", CheckScope::kDoctor, CheckFailedDenials},
   };
 }
 

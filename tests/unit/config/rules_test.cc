@@ -248,6 +248,33 @@ TEST(RulesTest, ARuleBehindOneThatCoversItIsAWarning) {
   EXPECT_THAT(SaidOf({{"*", ""}, {"spiffe://example.org/*", ""}}), IsEmpty());
 }
 
+TEST(RulesTest, ARuleThatFailsToWithholdARightIsAnError) {
+  const auto said = [](const std::string& first, const std::string& second) {
+    return Said(
+        MinimalAnd("tls: { mode: mutual, ca_file: /c, cert_file: /c, key_file: /k }\n"
+                   "auth: { rules: [ { " +
+                   first + " }, { " + second + " } ] }\n"));
+  };
+  const auto is_error = [](const char* fix) {
+    return ElementsAre(::testing::AllOf(HasSubstr("error: auth.rules["), HasSubstr(fix)));
+  };
+  const std::string open = "identity: 'kvd://demo/client/*', allow: [read, write]";
+  const std::string al = "identity: 'kvd://demo/client/al', ";
+  EXPECT_THAT(said(al + "allow: [], prefix: 'pay/*'", open), is_error("leave out the *"));
+  EXPECT_THAT(
+      said("identity: '*', allow: [], prefix: 'pay/*'", al + "allow: [read], prefix: pay/a"),
+      is_error("leave out the *"));
+  EXPECT_THAT(said(open, al + "allow: [], prefix: pay/"), is_error("move it before"));
+  EXPECT_THAT(said(open, al + "allow: [read]"), is_error("move it before"));
+  EXPECT_THAT(said("identity: client/al, allow: []", open), is_error("as kvd://demo/client/al"));
+
+  EXPECT_THAT(said(al + "allow: [], prefix: pay/", open), IsEmpty());
+  EXPECT_THAT(said(al + "allow: [read], prefix: pay/a", al + "allow: [], prefix: pay/"), IsEmpty());
+  EXPECT_THAT(said(al + "allow: [], prefix: 'pay/*'", al + "allow: [read], prefix: app/"),
+              ElementsAre(HasSubstr("warning")));
+  EXPECT_THAT(said(al + "allow: [read]", al + "allow: [write]"), ElementsAre(HasSubstr("warning")));
+}
+
 TEST(RulesTest, RequestTimeoutFitsItsMaximum) {
   EXPECT_THAT(
       Said(MinimalAnd("timeouts: { request: 40s }\n")),

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "client/kvctl/health/ownership.h"
+#include "config/access_rules.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -159,6 +160,21 @@ TEST_F(HealthTest, ACheckCountsFromItsScopeOn) {
   EXPECT_EQ(status.state(), Health::State::kDegraded);
   EXPECT_EQ(std::ranges::count(status.findings, "access", &Finding::subject), 0);
   EXPECT_EQ(std::ranges::count(Diagnose(Surveyed()), "access", &Finding::subject), 1);
+}
+
+TEST_F(HealthTest, DoctorNamesTheOpenRuleAndADenialThatFails) {
+  Build(3, {});
+  const auto findings = [&](const std::vector<config::AuthRule>& rules) {
+    Survey survey = Surveyed();
+    survey.access = client::NodeAccess{.policy = {.is_adopted = true, .rules = rules},
+                                       .uri_prefix = "kvd://demo/"};
+    return std::ranges::count(Diagnose(survey), "access", &Finding::subject);
+  };
+  const config::AuthRule grant{"kvd://demo/client/a", {config::Permission::kRead}, ""};
+  const config::AuthRule denial{grant.identity, {}, "pay/"};
+  EXPECT_EQ(findings({denial, grant}), 0);
+  EXPECT_EQ(findings({grant, denial}), 1);
+  EXPECT_EQ(findings({config::DefaultClientRule("kvd://demo/")}), 1);
 }
 
 TEST_F(HealthTest, OnlyANodeWhosePortIsNotClosedMayHang) {

@@ -22,6 +22,8 @@ class PolicyEditorTest : public ::testing::Test {
     ASSERT_TRUE(editor_.Grant({identity, *ParseRights(rights), prefix}).ok());
   }
 
+  void Import(const config::AccessPolicy& policy) { ASSERT_TRUE(editor_.Import(policy).ok()); }
+
   [[nodiscard]] std::vector<std::string> Rules() const {
     std::vector<std::string> texts;
     for (const auto& rule : editor_.policy().rules)
@@ -56,8 +58,8 @@ TEST_F(PolicyEditorTest, AClientWhoseLastRuleIsRemovedDoesNotFallToTheOpenRule) 
     EXPECT_THAT(Rules(),
                 ElementsAre("client/a none on all keys", "client/* read,write on all keys"));
   }
-  editor_.Import({.rules = {{"kvd://demo/client/b", {config::Permission::kRead}, "x/"},
-                            config::DefaultClientRule(kOurs)}});
+  Import({.rules = {{"kvd://demo/client/b", {config::Permission::kRead}, "x/"},
+                    config::DefaultClientRule(kOurs)}});
   ASSERT_TRUE(editor_.Remove("client/b", "x/").ok());
   EXPECT_THAT(Rules(), ElementsAre("client/b none on all keys", "client/* read,write on all keys"));
 }
@@ -72,7 +74,7 @@ TEST_F(PolicyEditorTest, WithoutTheOpenRuleARemovedGrantLeavesNothing) {
 TEST_F(PolicyEditorTest, AGrantThatHidesMoreRightsIsRemovedOnlyByWayOfNone) {
   for (const auto& [identity, prefix] : std::vector<std::pair<std::string, std::string>>{
            {"client/a", ""}, {"client/*", "x"}, {"client/a", DatabasePrefix(1)}}) {
-    editor_.Import({});
+    Import({});
     Grant(identity, "read,write", prefix);
     Grant("client/a", "read", "x/");
     const auto before = Rules();
@@ -87,7 +89,7 @@ TEST_F(PolicyEditorTest, AGrantThatHidesMoreRightsIsRemovedOnlyByWayOfNone) {
 }
 
 TEST_F(PolicyEditorTest, AGrantThatHidesTheRightAdminIsNotRemoved) {
-  editor_.Import({.rules = {config::DefaultAdminRule(kOurs)}});
+  Import({.rules = {config::DefaultAdminRule(kOurs)}});
   Grant("admin/bob", "read,write", "x/");
   EXPECT_TRUE(editor_.Remove("admin/bob", "x/").ok());
   Grant("admin/bob", "read,write", "");
@@ -106,7 +108,7 @@ TEST_F(PolicyEditorTest, APrefixIsOfUseIfAnyClientHasARightOnAPartOfIt) {
   const auto is_of_use = [&](const std::string& prefix) {
     return MayAnyClientUse(editor_.policy(), prefix, editor_.uri_prefix());
   };
-  editor_.Import({.rules = {config::DefaultAdminRule(kOurs)}});
+  Import({.rules = {config::DefaultAdminRule(kOurs)}});
   EXPECT_FALSE(is_of_use(""));
   Grant("client/a", "read", "x/y/");
   EXPECT_TRUE(is_of_use("") && is_of_use("x/") && is_of_use("x/y/z"));
@@ -155,7 +157,7 @@ TEST_F(PolicyEditorTest, TheOwnerOfARevokedKeyIsNamedIfItHasAPassword) {
 TEST_F(PolicyEditorTest, NeitherAGrantNorAnImportUndoesARevocation) {
   ASSERT_TRUE(editor_.Revoke("client/a", /*may_be_unlisted=*/true).ok());
   EXPECT_FALSE(editor_.Grant({"client/a", {}, ""}).ok());
-  editor_.Import({.revoked = {"kvd://demo/client/b"}});
+  Import({.revoked = {"kvd://demo/client/b"}});
   EXPECT_THAT(editor_.policy().revoked, ElementsAre("kvd://demo/client/a", "kvd://demo/client/b"));
 }
 
@@ -166,15 +168,32 @@ TEST_F(PolicyEditorTest, AnImportKeepsIdleRulesAndWarnsOfEach) {
       {"kvd://demo/client/shop", {config::Permission::kAdmin}, "b/"},
       {"kvd://demo/client/shpo", {}, "c/"},
       {"kvd://demo/client/*", {config::Permission::kRead}, "d/"},
-      {"kvd://demo/client/shop", {}, "d/secret"}};
-  editor.Import({.rules = rules});
+      {"kvd://demo/client/shop", {config::Permission::kRead}, "d/own"}};
+  ASSERT_TRUE(editor.Import({.rules = rules}).ok());
   EXPECT_EQ(editor.policy().rules, rules);
   EXPECT_THAT(editor.warnings(), ElementsAre(HasSubstr("no pattern"), HasSubstr("makes no admin"),
                                              HasSubstr("spelling"), HasSubstr("never decides")));
 }
 
+TEST_F(PolicyEditorTest, AnImportWithADenialThatCannotWorkChangesNothing) {
+  const auto before = Rules();
+  const Result<> refused = editor_.Import(
+      {.rules = {{"kvd://demo/client/a", {}, "secret/*"}, config::DefaultClientRule(kOurs)}});
+  ASSERT_FALSE(refused.ok());
+  EXPECT_THAT(refused.status().message, HasSubstr("leave out the *"));
+  EXPECT_EQ(Rules(), before);
+}
+
+TEST_F(PolicyEditorTest, AGrantThatOnlyLimitsOtherDatabasesIsNotRemoved) {
+  PolicyEditor editor({.rules = {{"kvd://demo/client/*", *ParseRights("read,write"), "x/"},
+                                 {"kvd://demo/client/a", *ParseRights("read"), "x/"},
+                                 {"kvd://demo/client/a", *ParseRights("read,write"), ""}}},
+                      std::string(kOurs));
+  EXPECT_FALSE(editor.Remove("client/a", "x/").ok());
+}
+
 TEST_F(PolicyEditorTest, APrefixRuleGoesBeforeTheGrantsOfDatabasesThatItLimits) {
-  editor_.Import({});
+  Import({});
   Grant("client/a", "read", DatabasePrefix(1));
   Grant("client/a", "none", "x/");
   editor_.WarnOfOpenDatabase({"client/a", {}, "x/"});
@@ -183,8 +202,8 @@ TEST_F(PolicyEditorTest, APrefixRuleGoesBeforeTheGrantsOfDatabasesThatItLimits) 
 }
 
 TEST_F(PolicyEditorTest, AnImportWarnsOfARuleThatComesTooLateToLimitADatabase) {
-  editor_.Import({.rules = {{"kvd://demo/client/a", {config::Permission::kRead}, DatabasePrefix(2)},
-                            {"kvd://demo/client/a", {}, "x/"}}});
+  Import({.rules = {{"kvd://demo/client/a", {config::Permission::kRead}, DatabasePrefix(2)},
+                    {"kvd://demo/client/a", {}, "x/"}}});
   EXPECT_THAT(editor_.warnings(), ElementsAre(HasSubstr("client/a none --prefix 'x/' --db 2")));
 }
 
