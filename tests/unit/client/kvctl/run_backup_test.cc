@@ -116,8 +116,9 @@ TEST_F(RunBackupTest, ABackupOfAnotherClusterGoesBesideOtherKeysOnlyIfItIsNamed)
                   HasSubstr("add --from-cluster " + id));
     }
     EXPECT_EQ(other.ids().size(), writes);
-    Out({"del", "a"});
+    Out({"del", key});
   }
+  Out({"put", "foreign", "mine"});
   Err(ExitCode::kUsage, {"restore", dir_, "--from-cluster", "staging"});
   EXPECT_THAT(Out({"restore", dir_, "--from-cluster", id}), HasSubstr("restored 3 keys"));
   const auto listed = nlohmann::json::parse(Out({"backup", "list", dir_, "-o", "json"}));
@@ -187,7 +188,7 @@ TEST_F(RunBackupTest, AClusterThatCannotKeepOneStateIsBackedUpOnlyWithNoCut) {
 
   client::FakeKvd without_snapshots({.feature_level = 10});
   endpoints_ = without_snapshots.address();
-  without_snapshots.RefuseNext(1, {.reason = Reason::kPermissionDenied, .message = "no"});
+  without_snapshots.Refuse({.reason = Reason::kPermissionDenied, .message = "no"});
   EXPECT_THAT(Err(ExitCode::kRefused, {"backup", "create", dir_, "--prefix", "a"}),
               HasSubstr("add --no-cut"));
 }
