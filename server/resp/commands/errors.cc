@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <string>
 #include <utility>
@@ -112,6 +113,16 @@ bool FitsArity(const Words& words, int arity) {
 
 Reply WalkCancelled() {
   return Reply::Error("ERR the scan was cancelled, because its connection is closed");
+}
+
+std::string WithoutData(std::string_view error) {
+  constexpr size_t kMostLogged = 200;
+  const bool names_command =
+      error.starts_with("ERR unknown command") || error.starts_with("ERR unknown subcommand");
+  const size_t first = std::min(error.find(" '"), error.find('"'));
+  if (names_command || first >= kMostLogged) return std::string(error.substr(0, kMostLogged));
+  const size_t last = error.find_last_of("'\"");
+  return fmt::format("{} ...{}", error.substr(0, first), error.substr(last + 1, kMostLogged));
 }
 
 }  // namespace kvd::resp

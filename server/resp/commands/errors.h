@@ -50,4 +50,7 @@ namespace kvd::resp {
 // Nobody reads this reply, but it ends the task.
 [[nodiscard]] Reply WalkCancelled();
 
+// One of kvd's errors for the log, which must have no keys and values. Errors have them in quotes.
+[[nodiscard]] std::string WithoutData(std::string_view error);
+
 }  // namespace kvd::resp

@@ -8,6 +8,7 @@
 
 #include "absl/strings/match.h"
 #include "server/observability/metrics_page.h"
+#include "server/resp/commands/errors.h"
 #include "server/resp/scripts/script.h"
 
 namespace kvd::resp {
@@ -51,17 +52,6 @@ std::string_view CodeOfScriptError(std::string_view error, std::string_view sour
       "NOSCRIPT",  "READONLY",    "TRYAGAIN",   "UNKNOWN", "WRONGTYPE"};
   const std::string_view code = CodeOfError(error);
   return std::ranges::count(kOwnCodes, code) > 0 || SpellsOutError(source, code) ? code : "ERR";
-}
-
-// The log must have no keys and values. Errors have them in quotes.
-std::string WithoutData(std::string_view error) {
-  constexpr size_t kMostLogged = 200;
-  const bool names_command =
-      error.starts_with("ERR unknown command") || error.starts_with("ERR unknown subcommand");
-  const size_t first = std::min(error.find(" '"), error.find('"'));
-  if (names_command || first >= kMostLogged) return std::string(error.substr(0, kMostLogged));
-  const size_t last = error.find_last_of("'\"");
-  return fmt::format("{} ...{}", error.substr(0, first), error.substr(last + 1, kMostLogged));
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 
 #include "common/bytes.h"
 #include "common/hash.h"
+#include "server/resp/commands/errors.h"
 
 namespace kvd::resp {
 namespace {
@@ -229,7 +230,7 @@ void LongReply::Send() {
 
 void LongReply::Fail(Reply error) {
   if (!has_sent_) return End(std::move(error));
-  std::string why = "its long reply could not be completed: " + error.text;
+  std::string why = "its long reply could not be completed: " + WithoutData(error.text);
   End({.kind = Reply::Kind::kSeveral}, std::move(why));
 }
 

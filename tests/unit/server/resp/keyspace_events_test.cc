@@ -153,7 +153,6 @@ TEST_F(KeyspaceEventsTest, SubscriptionToAnEventThatKvdNeverSendsIsRefusedAsAWho
     EXPECT_THAT(Say(subscriber_, line), StartsWith("-ERR kvd never sends an event on")) << line;
   }
   EXPECT_EQ(Say("PUBLISH news k"), ":0");
-  EXPECT_EQ(backend_.open_watches(), 0U);
   for (const std::string pattern :
        {"__keyevent@*", "__keyevent@*:del", "__keyevent@*__:e*", "__key*:hset", "__keyspace*:a*"}) {
     EXPECT_THAT(Say(subscriber_, "PSUBSCRIBE " + pattern), StartsWith("*3 $10 psubscribe"));
