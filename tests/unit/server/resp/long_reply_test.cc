@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -195,7 +196,7 @@ TEST_F(LongReplyTest, ATransactionThatWritesKeepsItsLimit) {
 
 TEST_F(LongReplyTest, AScanOfAFewLargeFieldsComesInSeveralPages) {
   for (int i = 0; i < 20; ++i) Say("HSET h f" + std::to_string(i) + " " + std::string(9000, 'v'));
-  backend_.in_effect.resp.max_command_bytes = kLowLimit;
+  backend_.in_effect.resp.max_command_bytes = 3 * kLowLimit;  // The pattern takes a third.
   std::string cursor = "0";
   int64_t fields = 0;
   do {
