@@ -82,6 +82,17 @@ class CrashTest(ClusterCase):
         self.assertEqual(self.metric("unsettled_pops_total"), 0)
         await_that("the file shrinks", lambda: self.notes.stat().st_size < len(job))
 
+    def test_a_job_that_went_straight_to_a_waiting_worker_goes_back(self) -> None:
+        client, worker = self.connect(), self.connect()
+        self.assertEqual(client("set", "large", "x" * 1_000_000), "OK")
+        worker.socket.sendall(encode("get", "large") * 20 + encode("brpop", "awaited", 0))
+        self.await_metric("blocked_clients", 1)
+        self.assertEqual(client("lpush", "awaited", "job"), 1)
+        await_that("the job is popped", lambda: client("llen", "awaited") == 0)
+        with self.cluster.killed("n1"):
+            pass
+        self.assert_put_back("awaited")
+
     def test_restored_notes_do_not_repeat_a_job_that_was_delivered(self) -> None:
         for restore in (os.replace, shutil.copy2):
             with self.subTest(restore.__name__):

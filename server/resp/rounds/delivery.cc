@@ -74,6 +74,17 @@ std::optional<Refusal> WhyForbidden(const Task& task, const security::Rules& rul
 
 }  // namespace
 
+PopNotes::Moves MovesOf(const Pass& pass) {
+  PopNotes::Moves moves;
+  for (const Pass::Outcome& outcome : pass.outcomes) {
+    if (outcome.pop != nullptr) moves.popped.push_back(outcome.pop.get());
+    if (outcome.task->undoes != nullptr && !outcome.reply.is_error()) {
+      moves.undone.push_back(outcome.task->undoes.get());
+    }
+  }
+  return moves;
+}
+
 void DeliverOutcome(Pass::Outcome outcome, Instant tried_at) {
   Task& task = *outcome.task;
   KVD_CHECK(!task.reply && task.pop == nullptr, "a task takes effect once");

@@ -9,9 +9,12 @@
 
 #include "common/refusal.h"
 #include "server/resp/rounds/pass.h"
+#include "server/resp/rounds/pop_notes.h"
 #include "server/resp/tasks/backend.h"
 
 namespace kvd::resp {
+
+[[nodiscard]] PopNotes::Moves MovesOf(const Pass& pass);
 
 // Gives the task its reply, or tells it how to run again. Its attempt began at `tried_at`.
 void DeliverOutcome(Pass::Outcome outcome, Instant tried_at);

@@ -117,6 +117,15 @@ void PopNotes::OnOutcome(const Commit& commit, bool is_applied) {
   Erase(commit.id);
 }
 
+// A new pop may hold the element of an undone one, so the two must never be owed together.
+void PopNotes::BeforeDelivery(const Moves& moves) {
+  if (!store_.is_open()) return;
+  for (const Pop* pop : moves.undone) Erase(pop->note);
+  for (Pop* pop : moves.popped) {
+    if (pop->note == kNoNote) pop->note = Add({NoteKind::kOwed}, EncodePopNote(*pop));
+  }
+}
+
 NoteId PopNotes::Add(NoteStore::State state, std::string_view body) {
   const StatusOr<NoteId> id = store_.Add(state, body);
   if (id.ok()) return *id;

@@ -22,7 +22,7 @@ namespace kvd::resp {
 
 class PopNotes {
  public:
-  // The pops that a commit makes, oldest first, and those that it undoes.
+  // The pops that a round makes, oldest first, and those that it undoes.
   struct Moves {
     std::vector<Pop*> popped;
     std::vector<const Pop*> undone;
@@ -59,6 +59,10 @@ class PopNotes {
 
   // Call it before a later request id lets the partition forget this outcome.
   void OnOutcome(const Commit& commit, bool is_applied);
+
+  // Call it when a round has taken effect. It may have needed no commit, for example if a waiter
+  // has taken the element that was pushed to an empty list.
+  void BeforeDelivery(const Moves& moves);
 
   // Marks a pop whose reply is about to be sent, and takes that back if no byte of it was.
   void Mark(const Pop& pop) { store_.Set(pop.note, {NoteStore::Kind::kIgnored}); }

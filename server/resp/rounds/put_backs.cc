@@ -44,7 +44,6 @@ void PutBacks::OnEnded(Place pending) {
     if (!task.reply) return Run(pending);
     if (!task.reply->is_error()) {
       ++counts_.put_back;
-      notes_.Erase(task.undoes->note);  // A member that is back already needs no commit.
     } else if (!MaySucceedLater(task)) {
       // The rest of the error may name the key, which log.keys may hide.
       const std::string& error = task.reply->text;

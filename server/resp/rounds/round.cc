@@ -215,6 +215,7 @@ void Round::Deliver() {
   LogEffects(attempt_->pass->effects, backend_);
   for (Task* waiter : attempt_->pass->unserved) waiter->blocking->tried_at = attempt_->began;
   for (const size_t line : attempt_->pass->drained) plan_.lines[line].is_drained = true;
+  if (attempt_->pass->moves_elements) context_.notes.BeforeDelivery(MovesOf(*attempt_->pass));
   for (Pass::Outcome& outcome : attempt_->pass->outcomes) {
     context_.recurring.Learn(*outcome.task, std::move(outcome.found));
     DeliverOutcome(std::move(outcome), attempt_->began);

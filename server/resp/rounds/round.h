@@ -26,6 +26,7 @@
 #include "server/resp/rounds/page_reader.h"
 #include "server/resp/rounds/pass.h"
 #include "server/resp/rounds/phase.h"
+#include "server/resp/rounds/pop_notes.h"
 #include "server/resp/rounds/recent_commits.h"
 #include "server/resp/rounds/recurring_keys.h"
 #include "server/resp/rounds/reservation.h"
@@ -60,6 +61,7 @@ class Round : public std::enable_shared_from_this<Round> {
     Backend& backend;
     MemoryPool& memory;
     Broker& broker;
+    PopNotes& notes;
     Settler& settler;
     ValueCache cache{backend};
     RecentCommits recent{backend};

@@ -60,17 +60,6 @@ void ForgetReplaced(const KeyTable::Slot& slot, ValueCache& values, PageCache& p
   if (slot.has_parts && !(value.is_set() && value.is_paged())) pages.Forget(slot.key);
 }
 
-PopNotes::Moves MovesOf(const Pass& pass) {
-  PopNotes::Moves moves;
-  for (const Pass::Outcome& outcome : pass.outcomes) {
-    if (outcome.pop != nullptr) moves.popped.push_back(outcome.pop.get());
-    if (outcome.task->undoes != nullptr && !outcome.reply.is_error()) {
-      moves.undone.push_back(outcome.task->undoes.get());
-    }
-  }
-  return moves;
-}
-
 }  // namespace
 
 // If some tasks are withdrawn or have lost their rights, the others are run again without them.

@@ -46,7 +46,7 @@ class Scheduler {
                      Run({{&task}, std::move(ended)});
                    }),
         settler_(backend, notes_, put_backs_),
-        context_{backend, memory, broker, settler_},
+        context_{backend, memory, broker, notes_, settler_},
         waiters_(backend, [this](const std::string& key) { Wake(key); }) {}
 
   void Run(Group group);

@@ -146,6 +146,17 @@ TEST_F(PopNotesTest, AnElementGoesBackToItsDatabase) {
   EXPECT_EQ(Say("LLEN q\nSELECT 3\nLPOP q"), ":5 +OK $3 job");
 }
 
+TEST_F(PopNotesTest, AnElementThatWentStraightToAWaiterIsBackOnce) {
+  Session& first = Popped("BRPOP empty 0");
+  EXPECT_EQ(Heard(Popped("LPUSH empty job")), ":1");
+  Popped("BRPOP empty 0");
+  first.Close();
+  Settle();
+  EXPECT_EQ(Say("LLEN empty"), ":0");
+  Restart();
+  EXPECT_EQ(Say("LRANGE empty 0 -1"), "*1 $3 job");
+}
+
 TEST_F(PopNotesTest, OnlyThePopsOfWhichNoByteWasSentGoBack) {
   Session& worker = Popped("LPOP q\nLPOP q\nLPOP q");
   EXPECT_EQ(worker.BeginSend(), "$1\r\nA\r\n$1\r\nB\r\n$1\r\nC\r\n");
@@ -297,20 +308,23 @@ TEST_F(PopNotesTest, ALargeElementIsNotedAndItsSpaceIsFreed) {
 
 TEST_F(PopNotesTest, APutBackThatCannotBeNotedIsNotRepeated) {
   memory_.max_bytes = NoteStore::kMinBytes;
+  session_.OnInput("*3\r\n$5\r\nLPUSH\r\n$1\r\nq\r\n$100000\r\n" + std::string(100'000, 'x') +
+                   "\r\n");
+  Say("PING");
   Session& leaver = Popped("LPOP q");
-  while (Logged().empty()) Popped("RPUSH other x\nLPOP other");
   backend_.answers_to_lose = 1000;
   leaver.Close();
   while (backend_.answers_to_lose == 1000) backend_.Step();
-  memory_.max_bytes = SIZE_MAX;
+  EXPECT_THAT(Logged(), HasSubstr("a pop is not noted"));
   Restart();
-  EXPECT_EQ(ElementsIn(Stored()), "ABCDEFGH");
+  EXPECT_EQ(Say("LLEN q"), ":6");
 }
 
 TEST_F(PopNotesTest, ASlowReaderDoesNotMakeTheNotesGrow) {
   Popped("LPOP q");
   Session& worker = Popped("PING");
-  for (int i = 0; i < 5000; ++i) Say(worker, "RPUSH other x\nLPOP other");
+  const std::string cycle = "RPUSH q " + std::string(2000, 'x') + "\nLPOP q";
+  for (int i = 0; i < 300; ++i) Say(worker, cycle);
   EXPECT_EQ(memory_.content.size(), NoteStore::kMinBytes);
 }
 
