@@ -86,7 +86,10 @@ class InnerFormulaFinder {
 }  // namespace
 
 std::string GuardCell(std::string_view text) {
-  const bool needs_guard = text.starts_with('\'') || BeginsWithFormula(text) || MayBeRetyped(text);
+  // A lenient reader drops the quotes at the start of a cell.
+  const size_t quotes = std::min(text.find_first_not_of("\"' "), text.size());
+  const bool needs_guard =
+      text.starts_with('\'') || BeginsWithFormula(text.substr(quotes)) || MayBeRetyped(text);
   std::string cell = needs_guard ? "'" : "";
   for (InnerFormulaFinder finder; !text.empty(); text.remove_prefix(1)) {
     if (finder.Advance(text)) cell += '\'';
