@@ -154,7 +154,7 @@ class ScriptRunner {
     if (!SendGroup()) return false;
     state_.script_line = command.line;
     const LastWords last(fmt::format("kvctl: interrupted in line {}\n", command.line));
-    return interpreter_.Run(command.words) && GoesOn();
+    return interpreter_.Run(command.words) && GoesOn(/*was_group=*/false);
   }
 
   // Returns false if the script ends here.
@@ -164,14 +164,14 @@ class ScriptRunner {
         "kvctl: interrupted in lines {} to {}; each of these writes may or may not be applied\n",
         group_.first_line(), group_.last_line()));
     interpreter_.Run(group_, keeps_going_);
-    return GoesOn();
+    return GoesOn(/*was_group=*/true);
   }
 
-  // Decides after a command whether the next one runs, and says so if lines are left out.
-  bool GoesOn() {
+  // Decides after a command whether the next one runs, and says so if lines may be left out.
+  bool GoesOn(bool was_group) {
     if (keeps_going_ || interpreter_.code() == ExitCode::kDone) return true;
-    if (session_.console().has_more_in() && !state_.input_is_taken &&
-        script_.Peek() != formats::Cursor::kEnd) {
+    if (was_group || (!state_.input_is_taken && session_.console().has_more_in() &&
+                      script_.Peek() != formats::Cursor::kEnd)) {
       session_.Note(fmt::format("the script has stopped after line {}; --keep-going would go on",
                                 state_.script_line));
     }
