@@ -51,7 +51,8 @@ TEST_F(ScriptTest, ValuesCrossInBothDirections) {
   EXPECT_EQ(Eval("return #string.match(string.rep('ab-', 50), '[a-f0-9]+-[a-f0-9]+')"), ":5");
 }
 
-TEST_F(ScriptTest, AScriptThatFailsWritesNothing) {
+TEST_F(ScriptTest, AScriptThatFailsWritesNothingIfErrorsAreUndone) {
+  backend_.in_effect.resp.script_errors = config::ScriptErrors::kUndo;
   const std::string set = "redis.call('set', 'k', 'v') ";
   EXPECT_THAT(Eval(set + "redis.call('geopos', 'k', 'v')"), HasSubstr("no geospatial"));
   EXPECT_THAT(Eval(set + "redis.call('set', 'other', 1) return {err = 'NO'}"), StartsWith("-NO"));
