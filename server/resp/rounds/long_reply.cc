@@ -81,7 +81,7 @@ void LongReply::OnFrozen() {
 }
 
 void LongReply::BeginPiece() {
-  progressed_at_ = backend_.Now();
+  begun_at_ = progressed_at_ = backend_.Now();
   frozen_.Touch();
   ResetTable();
   RunPass();
@@ -178,7 +178,7 @@ void LongReply::OnPassed() {
 // Returns false if the piece has to wait for memory, and begins again. As for a round, the wait for
 // unread replies ends, so that the port closes the clients that never read.
 bool LongReply::Hold(uint64_t bytes) {
-  if (!context_.HasRoomForReply(bytes) && backend_.Now() - progressed_at_ < Round::kRetryTimeout) {
+  if (!context_.HasRoomForReply(bytes) && backend_.Now() - begun_at_ < Round::kRetryTimeout) {
     context_.memory.Release(share_);
     ResetTable();
     After(kPauseOfLongReply, &LongReply::RunPass);

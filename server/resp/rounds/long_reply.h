@@ -106,6 +106,7 @@ class LongReply : public std::enable_shared_from_this<LongReply> {
   std::optional<KeyTable> table_;
   std::optional<Piece> piece_;  // nullopt if the worker has skipped the pass.
   MemoryPool::Share share_;
+  Instant begun_at_;
   Instant progressed_at_;  // When the piece was begun, or a read for it has last succeeded.
 
   // The root of the tree that the last piece has used, which the next one probably needs too.

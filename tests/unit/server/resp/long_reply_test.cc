@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -185,6 +187,25 @@ TEST_F(LongReplyTest, ItEndsWhenItsClientLeaves) {
   Settle();
   EXPECT_THAT(backend_.served, IsEmpty());
   EXPECT_EQ(commons_.running_bytes + commons_.reply_memory.bytes(), 0U);
+}
+
+TEST_F(LongReplyTest, ItsWaitForTheUnreadRepliesOfOthersEnds) {
+  Fill(200, 1500);
+  backend_.in_effect.resp.max_command_bytes = kLowLimit;
+  backend_.before = [this](const node::Operation& operation) -> std::optional<Refusal> {
+    // Once the keys are frozen, there is room for a read, but not for the value that it brings.
+    if (std::holds_alternative<node::Scan>(operation))
+      commons_.scheduler.SetHeldByClients(backend_.in_effect.limits.max_inflight_bytes - 4000);
+    return std::nullopt;
+  };
+  Send(session_, "MGET" + Numbered("k", 200));
+  const Instant deadline = backend_.Now() + std::chrono::minutes(1);
+  while (session_.unsent().empty() && backend_.Now() < deadline && backend_.Step(kSoon)) {
+    session_.Advance();
+  }
+  EXPECT_THAT(Heard(session_), StartsWith("*200 "));
+  session_.Close();
+  Settle();
 }
 
 TEST_F(LongReplyTest, ATransactionThatWritesKeepsItsLimit) {
