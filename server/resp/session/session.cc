@@ -140,7 +140,8 @@ void Session::DropIfStalled() {
   if (request_share_.bytes == 0) return;
   if (wants_input()) HoldLargeRequest();
   const Instant now = commons_.backend.Now();
-  if (running_bytes_ > 0 || awaits_memory_) progressed_at_ = now;
+  const bool awaits_reader = long_reply_ != nullptr && is_backed_up();
+  if ((running_bytes_ > 0 && !awaits_reader) || awaits_memory_) progressed_at_ = now;
   if (now - progressed_at_ < kPatience || !request_pool_->has_waiters()) return;
   Drop("it has stalled within a large request or MULTI, and others wait for its memory");
 }
@@ -374,6 +375,7 @@ void Session::BeginLongReply(Entry& entry, absl::AnyInvocable<void()> ended) {
   KVD_CHECK(&entry == &queue_.front(), "all earlier replies are written before a long one");
   auto send = [this](std::string bytes) {
     if (!is_closed_) output_.AppendEncoded(std::move(bytes));
+    progressed_at_ = commons_.backend.Now();
     on_change_();
   };
   auto end = [this, &entry, ended = std::move(ended)](std::string why_cut_off) mutable {

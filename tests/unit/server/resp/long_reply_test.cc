@@ -208,6 +208,31 @@ TEST_F(LongReplyTest, ItsWaitForTheUnreadRepliesOfOthersEnds) {
   Settle();
 }
 
+TEST_F(LongReplyTest, AClientThatStopsReadingIsDroppedIfOthersWaitForTheMemoryOfItsNextRequest) {
+  Fill(300, 1500);
+  BeginLong(session_, "LRANGE l 0 -1");
+  backend_.in_effect.resp.max_command_bytes = 64 * config::kMiB;
+  backend_.in_effect.limits.max_inflight_bytes = 8 * config::kMiB;
+  const std::string begun =
+      "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$3000000\r\n" + std::string(2'500'000, 'v');
+  session_.OnInput(begun);
+  writer_.OnInput(begun);
+  ASSERT_TRUE(commons_.request_memory.has_waiters());
+  // With a full pool of slow requests, the stalled one keeps its place.
+  MemoryPool::Share outside;
+  MemoryPool::Share inside;
+  ASSERT_TRUE(commons_.slow_request_memory.TryGrow(inside, 3 * config::kMiB));
+  ASSERT_TRUE(commons_.slow_request_memory.TryGrow(outside, config::kMiB));
+  backend_.Pass(std::chrono::seconds(11));
+  session_.DropIfStalled();
+  EXPECT_THAT(session_.why_dropped(), HasSubstr("stalled"));
+  commons_.slow_request_memory.Release(inside);
+  commons_.slow_request_memory.Release(outside);
+  session_.Close();
+  writer_.Close();
+  Settle();
+}
+
 TEST_F(LongReplyTest, ATransactionThatWritesKeepsItsLimit) {
   Fill(200, 400);
   backend_.in_effect.resp.max_command_bytes = kLowLimit;
