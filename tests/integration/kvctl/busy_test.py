@@ -24,6 +24,7 @@ tls:
 auth:
   rules:
     - { identity: "kvd://demo/admin/*", allow: [], prefix: secret/ }
+    - { identity: "kvd://demo/admin/*", allow: [read, write], prefix: "kvd-025eb52877d4:1:secret/" }
     - { identity: "kvd://demo/admin/*", allow: [read, write, admin] }
     - { identity: "kvd://demo/client/*", allow: [read, write] }
 """
