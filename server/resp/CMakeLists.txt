@@ -12,6 +12,7 @@ kvd_module(server/resp
           commands/scan_options.cc commands/string_value.cc commands/strings.cc
           commands/workspace.cc
           info/census.cc info/statistics.cc
+          notes/note_store.cc notes/pop_notes.cc
           port/availability.cc port/listeners.cc port/node_backend.cc port/polled_socket.cc
           port/port.cc port/port_cluster.cc port/shared_socket.cc port/socket.cc
           port/note_file.cc port/socket_thread.cc port/worker.cc
@@ -19,7 +20,6 @@ kvd_module(server/resp
           rounds/changed_pages.cc rounds/commit.cc rounds/delivery.cc rounds/drafts.cc
           rounds/frozen_keys.cc rounds/long_reply.cc
           rounds/group_commit.cc rounds/key_reader.cc rounds/recent_commits.cc
-          rounds/note_store.cc rounds/pop_notes.cc
           rounds/page_reader.cc rounds/pass.cc rounds/put_backs.cc rounds/recurring_keys.cc
           rounds/round.cc rounds/round_commit.cc rounds/round_execute.cc rounds/rules.cc
           rounds/reservation.cc rounds/scheduler.cc rounds/settler.cc rounds/staging.cc

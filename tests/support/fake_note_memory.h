@@ -10,7 +10,7 @@
 
 #include "common/clock.h"
 #include "common/status.h"
-#include "server/resp/rounds/note_store.h"
+#include "server/resp/notes/note_store.h"
 
 namespace kvd::resp {
 

@@ -8,8 +8,8 @@
 #include <span>
 
 #include "common/refusal.h"
+#include "server/resp/notes/pop_notes.h"
 #include "server/resp/rounds/pass.h"
-#include "server/resp/rounds/pop_notes.h"
 #include "server/resp/tasks/backend.h"
 
 namespace kvd::resp {

@@ -12,7 +12,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "server/resp/commands/pop.h"
-#include "server/resp/rounds/pop_notes.h"
+#include "server/resp/notes/pop_notes.h"
 #include "server/resp/tasks/backend.h"
 #include "server/resp/tasks/task.h"
 

@@ -20,13 +20,13 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "server/resp/notes/pop_notes.h"
 #include "server/resp/rounds/attempt.h"
 #include "server/resp/rounds/changed_pages.h"
 #include "server/resp/rounds/key_reader.h"
 #include "server/resp/rounds/page_reader.h"
 #include "server/resp/rounds/pass.h"
 #include "server/resp/rounds/phase.h"
-#include "server/resp/rounds/pop_notes.h"
 #include "server/resp/rounds/recent_commits.h"
 #include "server/resp/rounds/recurring_keys.h"
 #include "server/resp/rounds/reservation.h"

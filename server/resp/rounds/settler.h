@@ -18,7 +18,7 @@
 #include <string_view>
 
 #include "absl/functional/any_invocable.h"
-#include "server/resp/rounds/pop_notes.h"
+#include "server/resp/notes/pop_notes.h"
 #include "server/resp/rounds/put_backs.h"
 #include "server/resp/tasks/backend.h"
 

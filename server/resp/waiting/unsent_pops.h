@@ -10,7 +10,7 @@
 
 #include "common/check.h"
 #include "server/resp/commands/pop.h"
-#include "server/resp/rounds/pop_notes.h"
+#include "server/resp/notes/pop_notes.h"
 
 namespace kvd::resp {
 

@@ -1,4 +1,4 @@
-#include "server/resp/rounds/note_store.h"
+#include "server/resp/notes/note_store.h"
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-#include "server/resp/rounds/pop_notes.h"
+#include "server/resp/notes/pop_notes.h"
 
 #include <map>
 #include <optional>

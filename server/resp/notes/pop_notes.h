@@ -15,7 +15,7 @@
 
 #include "server/node/core/operation.h"
 #include "server/resp/commands/pop.h"
-#include "server/resp/rounds/note_store.h"
+#include "server/resp/notes/note_store.h"
 #include "server/resp/tasks/backend.h"
 
 namespace kvd::resp {
