@@ -32,8 +32,8 @@
 #include "server/resp/session/dialogue.h"
 #include "server/resp/session/key_counter.h"
 #include "server/resp/session/pipeline_refusal.h"
+#include "server/resp/session/unsent_pops.h"
 #include "server/resp/session/upload_pace.h"
-#include "server/resp/waiting/unsent_pops.h"
 
 namespace kvd::resp {
 
