@@ -349,6 +349,27 @@ class InBackups(AccessCase):
         self.expect("get salary", who="former")
 
 
+class FileRulesInBackups(AccessCase):
+    SETTINGS = """auth:
+  rules:
+    - { identity: 'kvd://demo/client/app', allow: [read, write] }
+    - { identity: 'kvd://demo/admin/root', allow: [read, write, admin] }
+"""
+
+    def test_a_backup_that_could_not_read_them_goes_into_no_open_cluster(self):
+        issue(self.folder, "client", "app")
+        self.expect("put salary 100")
+        self.expect("backup create only-keys", says="lacks the access policy", who="app")
+        self.assertEqual(self.ask("restore only-keys", who="app").stderr, "")
+
+        self.cluster.wipe("n1")
+        self.cluster.start_all()
+        self.expect("access adopt")
+        self.expect("access grant client/* read --all-keys")
+        self.expect("restore only-keys --yes", 10, "--without-access")
+        self.expect("get salary", 3)
+
+
 class BackupOfAPrefix(AccessCase):
     NODES = ("n1", "n2", "n3")
 

@@ -85,7 +85,7 @@ AccessRestore AccessDoubt(std::string_view why) {
   return {.surprise = std::move(doubt)};
 }
 
-// An older backup, or one by a client that is no admin, does not tell of rules in a cluster file.
+// A backup by an older kvctl, or of older nodes, may not tell of rules in a cluster file.
 AccessRestore PlanWithoutRecord(Session& session, const AccessTarget& target) {
   if (LatestAccessRevision(target.status) != kAccessRevisionAtFounding) return {};
   const auto live = FetchAccess(session);
@@ -141,8 +141,12 @@ std::optional<backup::AccessRecord> AccessForBackup(Session& session,
                                 .uri_prefix = live->uri_prefix,
                                 .is_adopted = live->policy.is_adopted};
   }
-  if (revision == kAccessRevisionAtFounding) return std::nullopt;
-  if (!live.ok() && HasReason(live.status(), Reason::kPermissionDenied)) {
+  const bool is_denied = !live.ok() && HasReason(live.status(), Reason::kPermissionDenied);
+  if (revision == kAccessRevisionAtFounding && is_denied &&
+      !live.status().metadata.contains("file_has_rules")) {
+    return std::nullopt;
+  }
+  if (is_denied) {
     session.Note(
         "the backup lacks the access policy, which only an admin may read; save that with kvctl "
         "access export");
@@ -167,9 +171,10 @@ Result<AccessRestore> PlanAccessRestore(Session& session, const backup::Manifest
   std::optional<SavedPolicy> saved;
   if (!manifest.access->policy.empty()) {
     KVD_ASSIGN_OR_RETURN(saved, SavedPolicyOf(manifest));
-    // If the backup's own cluster has lost a policy that it held, it has gone back in time.
-    if (is_own_cluster && !IsHeldByCluster(saved->policy)) return AccessRestore();
   }
+  // If the backup's own cluster has lost a policy that it held, it has gone back in time. A policy
+  // that was not read may be that of the cluster file, which still applies.
+  if (is_own_cluster && !(saved && IsHeldByCluster(saved->policy))) return AccessRestore();
   const auto live = FetchAccess(session);
   if (!live.ok() && HasReason(live.status(), Reason::kPermissionDenied)) {
     return AccessDoubt("only an admin can restore or check the access policy; run it as an admin");

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "common/refusal.h"
 #include "server/node/cluster/access_fence.h"
 #include "server/rpc/codec/convert.h"
 #include "server/rpc/services/activity_call.h"
@@ -92,10 +93,15 @@ void AnnounceRestore(RestoreCall& call, ClientPort& port) {
 void GetAccess(AccessCall& call, ClientPort& port, const std::string& node) {
   const Caller caller = port.CallerOf(call.context());
   if (!caller) return call.Finish(ToGrpc(node::AccessNeedsMutualTls()));
-  if (const auto refusal = port.gateway.Admit(caller, {"manage access", security::kNeedsAdmin})) {
-    return call.Finish(ToGrpc(*refusal));
-  }
+  auto denial = port.gateway.Admit(caller, {"manage access", security::kNeedsAdmin});
   const auto rules = port.gateway.rules();
+  if (denial) {
+    // A backup has to record that its keys were protected, and no revision tells of these rules.
+    if (denial->reason == Reason::kPermissionDenied && !rules->file().auth.rules.empty()) {
+      denial->metadata.emplace("file_has_rules", "true");
+    }
+    return call.Finish(ToGrpc(*denial));
+  }
   if (const auto refusal = rules->WhyUnknown()) return call.Finish(ToGrpc(*refusal));
   ToProto(*rules, call.response());
   call.response().set_node(node);
