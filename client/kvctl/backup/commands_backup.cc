@@ -149,6 +149,7 @@ Result<backup::Created> BackUpCluster(Session& session, const CommandLine& line,
         ExitCode::kRefused, "NODE_TOO_OLD",
         "backups are refused until every node runs a release that has them; finish the upgrade"};
   }
+  KVD_RETURN_IF_ERROR(CheckPrefixIsNotElsewhere(session, line, prefix));
   backup::Manifest head{.series = {cluster.cluster_id.value_or(Uuid{}), prefix},
                         .cluster = cluster.cluster,
                         .started_at = WallClockNow(),

@@ -2,14 +2,39 @@
 
 #include <fmt/format.h>
 
+#include <optional>
 #include <set>
 
+#include "client/kvctl/bulk/impact.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/jobs/follow.h"
 #include "common/reserved_keys.h"
 
 namespace kvd::kvctl {
+namespace {
+
+// Each scan finds the first key from where the prefix would be, and so skips empty databases.
+std::optional<uint32_t> FindLeftOutDatabase(Session& session, const CommandLine& line,
+                                            const std::string& prefix) {
+  if (!LeavesOutDatabases(line, prefix)) return std::nullopt;
+  std::set<std::string> candidates;
+  for (uint32_t database = 1; database < kMaxDatabases; ++database) {
+    candidates.insert(KeyInDatabase(database, prefix));
+  }
+  for (auto next = candidates.begin(); next != candidates.end();) {
+    const auto page =
+        session.cluster().List({.prefix = std::string(kReservedPrefix), .start = *next}, 1,
+                               {.timeout = PollTimeout(session), .want = client::Want::kKeys});
+    if (!page.ok() || page->entries.empty()) return std::nullopt;
+    const std::string& key = page->entries.front().key;
+    if (IsInOtherDatabase(key, prefix)) return DatabaseHolding(key);
+    next = candidates.upper_bound(key);
+  }
+  return std::nullopt;
+}
+
+}  // namespace
 
 Result<std::string> PrefixInDatabaseOf(const std::string& argument, const CommandLine& line) {
   KVD_ASSIGN_OR_RETURN(std::string prefix, KeyOf(argument, line));
@@ -31,24 +56,23 @@ void WarnOfLeftOutDatabase(Session& session, std::string_view prefix, uint32_t d
                            database, ShowKey(prefix)));
 }
 
-// Each scan finds the first key from where the prefix would be, and so skips empty databases.
 void WarnIfDatabaseIsLeftOut(Session& session, const CommandLine& line, const std::string& prefix) {
-  if (!LeavesOutDatabases(line, prefix)) return;
-  std::set<std::string> candidates;
-  for (uint32_t database = 1; database < kMaxDatabases; ++database) {
-    candidates.insert(KeyInDatabase(database, prefix));
-  }
-  for (auto next = candidates.begin(); next != candidates.end();) {
-    const auto page =
-        session.cluster().List({.prefix = std::string(kReservedPrefix), .start = *next}, 1,
-                               {.timeout = PollTimeout(session), .want = client::Want::kKeys});
-    if (!page.ok() || page->entries.empty()) return;
-    const std::string& key = page->entries.front().key;
-    if (IsInOtherDatabase(key, prefix)) {
-      return WarnOfLeftOutDatabase(session, prefix, DatabaseHolding(key));
-    }
-    next = candidates.upper_bound(key);
-  }
+  const auto database = FindLeftOutDatabase(session, line, prefix);
+  if (database) WarnOfLeftOutDatabase(session, prefix, *database);
+}
+
+Result<> CheckPrefixIsNotElsewhere(Session& session, const CommandLine& line,
+                                   const std::string& prefix) {
+  const auto database = FindLeftOutDatabase(session, line, prefix);
+  if (!database) return Ok();
+  const auto page = session.cluster().List(
+      {.prefix = prefix}, 1, {.timeout = PollTimeout(session), .want = client::Want::kKeys});
+  if (!page.ok() || !page->entries.empty()) return Ok();
+  return RefusalFor({"DATABASE_LEFT_OUT",
+                     fmt::format("nothing was changed: database {0} has keys that begin with {1}, "
+                                 "and database 0 has none; add --db {0} to select them",
+                                 *database, ShowKey(prefix)),
+                     "add --db 0"});
 }
 
 void WarnIfPrefixBeginsOtherDatabases(Session& session, const std::string& prefix) {

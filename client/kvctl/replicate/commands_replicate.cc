@@ -212,6 +212,7 @@ Result<> CopyPrefix(Session& session, Session& target, const CommandLine& line,
   if (saved) KVD_RETURN_IF_ERROR(CheckResumable(session, line, *saved, name));
   CopyMonitor monitor(session, target, std::move(metrics));
   KVD_ASSIGN_OR_RETURN(CopyState state, PrepareCopy(monitor, line, file, prefix, saved));
+  if (!saved) KVD_RETURN_IF_ERROR(CheckPrefixIsNotElsewhere(session, line, prefix));
   UndoRecorder recorder(target, line, monitor.ReaderOf(monitor.target()));
   KVD_RETURN_IF_ERROR(BeginCopy(monitor, line, recorder, file, state, !saved));
 

@@ -181,6 +181,19 @@ TEST_F(RunRestoreTest, ABackupOfAFlushedClusterNamesTheLastOneWithKeys) {
   EXPECT_THAT(RefusalOf({"--yes"}, ExitCode::kUnsafe), HasSubstr("add --backup 000001-"));
 }
 
+TEST_F(RunRestoreTest, APrefixWithKeysOnlyInAnotherDatabaseGivesNoEmptyBackupOrCopy) {
+  Out({"put", "z", "1", "--db", "1"});
+  const client::FakeKvd other({.cluster_id = 7});
+  EXPECT_THAT(Err(ExitCode::kUnsafe, {"replicate", "z", "--to", other.address(), "--once"}),
+              HasSubstr("add --db 1"));
+  EXPECT_THAT(Err(ExitCode::kUnsafe, {"backup", "create", dir_, "--prefix", "z", "--yes"}),
+              HasSubstr("add --db 0"));
+  EXPECT_THAT(Out({"backup", "create", dir_, "--prefix", "z", "--db", "0"}),
+              HasSubstr("backed up 0 keys"));
+  Out({"put", "z", "1"});
+  EXPECT_THAT(Out({"backup", "create", dir_, "--prefix", "z"}), HasSubstr("backed up 1 key "));
+}
+
 TEST_F(RunRestoreTest, APrefixThatLeavesOutADatabaseIsWarnedOf) {
   Out({"put", "z", "1", "--db", "1"});
   const client::FakeKvd other({.cluster_id = 7});
