@@ -9,6 +9,7 @@ import shutil
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import Callable
 
 from harness import Client, answers, await_that, encode
 from harness.fixtures import ClusterCase, main
@@ -57,7 +58,7 @@ class CrashTest(ClusterCase):
             with ThreadPoolExecutor(WORKERS) as pool:
                 workers = [Client(self.cluster.resp("n1")) for _ in range(WORKERS)]
                 running = [pool.submit(take_jobs, worker, delivered) for worker in workers]
-                await_that("jobs are taken", lambda least=enough: len(delivered) >= least)
+                await_that("jobs are taken", lambda: len(delivered) >= enough)
                 with self.cluster.killed("n1"):
                     for each in running:
                         each.result()
@@ -94,21 +95,24 @@ class CrashTest(ClusterCase):
         self.assert_put_back("awaited")
 
     def test_restored_notes_do_not_repeat_a_job_that_was_delivered(self) -> None:
-        for restore in (os.replace, shutil.copy2):
+        ways: list[Callable[..., object]] = [os.replace, shutil.copy2]
+        for restore in ways:
             with self.subTest(restore.__name__):
                 worker = self.pop_unread("copied")
                 copy = shutil.copy2(self.notes, self.folder / "copy")
                 copied_at = time.time()
                 self.assertEqual([worker.read() for _ in range(21)][-1], b"job")
                 with self.cluster.killed("n1"):
-                    await_that("the copy is old", lambda at=copied_at: time.time() > at + 0.2)
+                    await_that("the copy is old", lambda: time.time() > copied_at + 0.2)
                     restore(copy, self.notes)
                 self.await_metric("unsettled_pops_total", 1)
                 self.assertEqual(self.connect()("llen", "copied"), 0)
 
     def test_a_node_starts_with_damaged_or_missing_notes_and_takes_new_ones(self) -> None:
-        for queue, damage in (("missing", self.notes.unlink),
-                              ("garbage", lambda: self.notes.write_bytes(os.urandom(100_000)))):
+        damages: dict[str, Callable[[], object]] = {
+            "missing": self.notes.unlink,
+            "garbage": lambda: self.notes.write_bytes(os.urandom(100_000))}
+        for queue, damage in damages.items():
             with self.cluster.killed("n1"):
                 damage()
             self.pop_unread(queue)

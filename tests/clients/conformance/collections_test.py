@@ -40,7 +40,8 @@ def a_key_with_parts_is_marked_and_has_no_value(stage: Stage) -> None:
     @stage.each
     def _(me: Player) -> None:
         refuses_values = me.name in REFUSE_VALUES
-        me.open(stage.nodes.endpoints(), **({} if refuses_values else {"accepts_parts": True}))
+        me.open(stage.nodes.endpoints(), "main",
+                **({} if refuses_values else {"accepts_parts": True}))
         large = ("BAD_REQUEST" if refuses_values else "", True)
         put_with_parts(stage, me.space + "a")
         me.ok("mirror", prefix="")
