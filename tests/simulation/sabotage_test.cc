@@ -97,7 +97,7 @@ const std::map<std::string_view, uint64_t> kSeedThatNotices = {
     {"ready-before-snapshots", 4},
     {"ready-with-cut-link", 3},
     {"redis-commit-blindly", 6},
-    {"redis-forget-commit", 3},
+    {"redis-forget-commit", 64},
     {"redis-repeat-under-new-id", 6},
     {"redis-same-stamp", 3},
     {"redis-skip-put-back", 2},
