@@ -118,7 +118,7 @@ Status BackupSource::OnLost(const client::Error& error) {
   }
   const std::string what =
       fmt::format("the moment of the backup is lost in partition {}", current_.partition);
-  const Status lost =
+  Status lost =
       MakeStatus(backup::kStartOver, fmt::format("{}; run it again{}", what, kNoCutAdvice));
   if (!ShouldGiveUp(run_.OnCutLost(cut_, what) > kMaxLostCuts)) return lost;
   return run_.GiveUp(BackupFailure(lost));

@@ -159,7 +159,7 @@ Result<> CopyToStandby(CopyMonitor& monitor, UndoRecorder& recorder, StateFile& 
   StandbyReporter reporter(monitor.target().session, std::move(standby));
   Replicator replicator(monitor, recorder, file, state);
   monitor.BeforeEachReport([&] { return reporter.Tick(replicator.CompleteAt()); });
-  const Result<> ended = replicator.Run(once);
+  Result<> ended = replicator.Run(once);
   monitor.BeforeEachReport(nullptr);
   if (ended.ok()) return reporter.ReportNow(replicator.CompleteAt());
   // The last report may still call the copy complete, and a promotion would rely on that.
