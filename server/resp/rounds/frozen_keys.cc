@@ -212,6 +212,7 @@ void FrozenKeys::LoadChangedPages(KeyTable& table, std::string_view key, Done do
   if (run.empty()) return done(std::nullopt);
   const PartNumber first = run.front().number;
   auto load = [this, &table, &pages, key, run = std::move(run)](node::ScanPage page, Done next) {
+    if (!page.parts) return next(FrozenStateIsLost(key));
     std::vector<Part>& parts = page.parts->parts;
     if (parts.empty()) parts.emplace_back();
     for (size_t i = 0; i < std::min(run.size(), parts.size()); ++i) {
