@@ -192,8 +192,8 @@ void TryEntry(std::string_view bytes) {
 void TryPage(std::string_view bytes) {
   v1::PipelineResponse::Answer message;
   if (!Parse(bytes, *message.mutable_scan())) return;
-  const auto page =
-      client::Decode<client::ScanPage>(*client::Op::Scan({}, {}), client::Response{message, "n:1"});
+  const auto page = client::Decode<client::ScanPage>(
+      *client::Op::Scan({}, {}), client::Response{message, "n:1"}, /*accepts_parts=*/true);
   if (!page.ok()) return TryError(page.error());
   KVD_CHECK(std::ranges::is_sorted(page->entries, {}, &client::ScanEntry::key), Quoted(bytes));
   for (const client::ScanEntry& entry : page->entries) {
@@ -204,8 +204,8 @@ void TryPage(std::string_view bytes) {
 void TryWrite(std::string_view bytes) {
   v1::PipelineResponse::Answer message;
   if (!Parse(bytes, *message.mutable_write())) return;
-  const auto answer = client::Decode<client::TouchAnswer>(*client::Op::Touch("k", {}),
-                                                          client::Response{message, "n:1"});
+  const auto answer = client::Decode<client::TouchAnswer>(
+      *client::Op::Touch("k", {}), client::Response{message, "n:1"}, /*accepts_parts=*/true);
   KVD_CHECK(answer->version.has_value() == message.write().written(), Quoted(bytes));
 }
 

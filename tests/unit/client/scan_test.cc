@@ -88,7 +88,9 @@ TEST_F(ClientScanTest, KeysOutOfOrderAreAFault) {
   for (const char* key : {"a", "b", "b"}) response.add_entries()->set_key(key);
   v1::PipelineResponse::Answer message;
   *message.mutable_scan() = response;
-  EXPECT_EQ(Decode<ScanPage>(*Op::Scan({}, {}), Response{message, "n:1"}).error().kind,
+  EXPECT_EQ(Decode<ScanPage>(*Op::Scan({}, {}), Response{message, "n:1"}, /*accepts_parts=*/true)
+                .error()
+                .kind,
             ErrorKind::kFault);
 }
 
