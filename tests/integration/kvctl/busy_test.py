@@ -192,12 +192,12 @@ class BusyTest(unittest.TestCase):
 
         for prefix, count in (("job/", 400), ("gone/a", 120), ("gone/b", 30)):
             app.pipeline(*(("SET", f"{prefix}{number}", "") for number in range(count)))
-        delete("job/", 0, 399, "error('undone')")
+        delete("job/", 0, 399, "while true do end")  # The time limit undoes it.
         for first in range(0, 200, 20):
             delete("job/", first, first + 19)
         delete("job/", 200, 399, "redis.call('incr', 'finished')")
         app("EVAL", "redis.call('del', unpack(redis.call('keys', 'gone/b*')))", 0)
-        delete("gone/a", 0, 199)
+        delete("gone/a", 0, 199, "error('its deletions stay')")
         line = '"delete many keys" keys=150 prefix=gone/ '
         await_that(line, lambda: line in self.cluster.log("n2"))
 
