@@ -51,7 +51,9 @@ std::string ImpactEffectText(const Impact& impact) {
   return fmt::format("{}", fmt::join(effects, ", "));
 }
 
-bool IsDoubt(const Surprise& surprise) { return !surprise.how_to_override.empty(); }
+bool IsDoubt(const Surprise& surprise) {
+  return !surprise.how_to_override.empty();
+}
 
 std::string SurpriseText(const Surprise& surprise) {
   if (!IsDoubt(surprise)) return surprise.message;
