@@ -350,6 +350,7 @@ std::string UndoRecorder::WithName(std::string summary) const {
   if (!session_.json() || !has_saved) return summary;
   auto object = nlohmann::ordered_json::parse(summary, nullptr, /*allow_exceptions=*/false);
   object["undo"] = record_->name;
+  object["undo_is_partial"] = false;  // A command that cannot save all keys stops with an error.
   return object.dump() + "\n";
 }
 

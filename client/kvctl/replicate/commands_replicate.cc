@@ -272,7 +272,7 @@ CommandSpec ReplicateCommand() {
   return {.name = "replicate",
           .run = Replicate,
           .usage = "--to HOST:PORT[,..] PREFIX [--once]",
-          .text = "keep a copy of a prefix in another cluster",
+          .text = "keep a copy of a prefix in another cluster; --standby by default",
           .more =
               "Copies the keys of PREFIX with their expiry times, and then their changes. Keys\n"
               "of PREFIX that only the target has are deleted; it asks before that only if it\n"
