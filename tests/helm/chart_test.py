@@ -415,8 +415,9 @@ class BackupTest(Case):
         confirm = re.search(r"CONFIRM=\S+", self.job("new-kvd-restore", succeeds=False))[0]
         self.assertIn("has keys", self.job("kvd-restore", confirm, succeeds=False))
         self.assertIn(snapshot, self.job("new-kvd-restore", confirm, succeeds=False))
-        self.job("new-kvd-restore",
-                 f"{confirm} SNAPSHOT={snapshot} OPTIONS='--exact --confirm new-kvd'")
+        exact = f"{confirm} SNAPSHOT={snapshot} OPTIONS='--exact --confirm new-kvd"
+        self.assertIn("--from-cluster", self.job("new-kvd-restore", f"{exact}'", succeeds=False))
+        self.job("new-kvd-restore", f"{exact} --from-cluster kvd'")
         self.assertEqual(self.kvctl("get --db 2 a", "new-kvd-0"), "old")
         self.assertEqual(self.kvctl("count", "new-kvd-0"), "1\n")
         self.job("new-kvd-restore", "UNDO=yes")

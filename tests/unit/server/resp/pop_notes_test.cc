@@ -119,7 +119,11 @@ class PopNotesTest : public Talking {
 
   FakeNoteMemory memory_;
   uint64_t cluster_ = 1;
-  std::optional<Commons> process_;
+  // Clang 14 cannot emplace an aggregate.
+  struct Process : Commons {
+    explicit Process(Backend& node) : Commons{node} {}
+  };
+  std::optional<Process> process_;
 };
 
 TEST_F(PopNotesTest, EachUnansweredPopIsBackAfterACrash) {
