@@ -3,8 +3,8 @@
 // with an unknown id is certainly new, or may be the retry of a forgotten write.
 //
 // Normally the base is a timestamp that the client fetches from a node periodically, and that is
-// valid for every key. Clusters below feature level 5 issue none. There, and after a timestamp was
-// refused, a write uses the highest log index of its partition seen in the ring or in responses.
+// valid for every key. If the client has none, or after a timestamp was refused, a write uses the
+// highest log index of its partition seen in the ring or in responses.
 //
 // Threading: thread-safe, by one lock held for a few instructions.
 #pragma once
@@ -34,7 +34,7 @@ class Bases {
 
   static constexpr Duration kGoodFor = std::chrono::seconds(10);
 
-  // Records the base that a node has issued; 0 if the node issues none.
+  // Records the base that a node has issued.
   void LearnIssued(uint64_t base, Time now) ABSL_LOCKS_EXCLUDED(mu_);
   void ForgetIssued() ABSL_LOCKS_EXCLUDED(mu_);
 

@@ -13,7 +13,6 @@
 #include "client/codec/translate.h"
 #include "client/net/fork.h"
 #include "client/net/grpc_time.h"
-#include "common/features.h"
 
 namespace kvd::client {
 namespace {
@@ -48,7 +47,7 @@ class Caller::Operation {
       if (!connected.ok() && is_brief_) caller_.has_failed_to_connect_ = true;
       if (connected.ok()) {
         if (auto result = Try(*connected)) return *std::move(result);
-      } else if (!attempts_.OnUnreachable(connected.error(), caller_.has_connected_) ||
+      } else if (!attempts_.OnUnreachable(connected.error(), MayConnect()) ||
                  !Sleep(retry_.Pause())) {
         break;
       }
@@ -61,6 +60,9 @@ class Caller::Operation {
     return deadline_ == Deadline::max() || time == Duration::zero() ||
            deadline_ - SteadyClock::now() > time;
   }
+
+  // Whether it is worth waiting for a node. A cluster that is too old stays so until an upgrade.
+  [[nodiscard]] bool MayConnect() const { return caller_.has_connected_ && !has_met_old_node_; }
 
   // The remaining endpoints may never answer, while one that was passed over serves again.
   [[nodiscard]] Deadline ConnectDeadline() const {
@@ -86,6 +88,7 @@ class Caller::Operation {
       if (const auto refusal = caller_.guard_.Check(*at, ping, deadline_)) {
         caller_.failover_->Forget(at);
         attempts_.OnNotAdmitted(*refusal, at->endpoint);
+        if (refusal->reason == Reason::kNodeTooOld) has_met_old_node_ = true;
         return std::nullopt;
       }
       caller_.LearnIssued(ping);
@@ -248,6 +251,7 @@ class Caller::Operation {
   const bool is_brief_ = !HasTime(Failover::kHandshakeLimit);
   Deadline tried_at_;  // When the current attempt began.
   std::set<size_t> broke_once_;
+  bool has_met_old_node_ = false;
   std::optional<uint64_t> window_tag_;  // Set while the attempt counts in a window.
 };
 
@@ -291,11 +295,9 @@ BlockingWindow& Caller::WindowOf(const Connection& at) {
 }
 
 void Caller::LearnIssued(const v1::PingResponse& response) {
-  // A node that supports issuing a RequestId::base returns 0 until it has joined a cluster. That 0
-  // is not recorded, because the next endpoint may issue a base.
-  const bool waits =
-      response.base() == 0 && Includes(response.feature_level(), Feature::kIssuedBase);
-  if (!waits) names_.bases.LearnIssued(response.base(), SteadyClock::now());
+  // A node returns 0 until it has joined a cluster. That 0 is not recorded, because the next
+  // endpoint may issue a base.
+  if (response.base() != 0) names_.bases.LearnIssued(response.base(), SteadyClock::now());
 }
 
 bool Caller::FetchBases(const Connection& at, Deadline deadline) {

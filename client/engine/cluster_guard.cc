@@ -9,6 +9,7 @@
 
 #include "client/net/failover.h"
 #include "client/net/grpc_time.h"
+#include "common/features.h"
 #include "config/units.h"
 
 namespace kvd::client {
@@ -31,6 +32,23 @@ Error WrongCluster(const Endpoint& endpoint, const Uuid& expected, const Uuid& a
               "id {}; check the endpoints, and any tunnel or balancer",
               endpoint.name, config::InQuotes(name), actual.ToString(), expected.ToString()),
           .metadata = {{"expected", expected.ToString()}, {"actual", actual.ToString()}},
+          .endpoint = endpoint.name};
+}
+
+// A node below kLowestLevel may silently ignore options that it does not know. A node without a
+// cluster reports the highest level of its release, so one that is only starting passes.
+bool IsBelowLowestLevel(const v1::PingResponse& ping) {
+  return ping.feature_level() < kLowestLevel;
+}
+
+Error LevelTooLow(const Endpoint& endpoint, const v1::PingResponse& ping) {
+  return {.kind = ErrorKind::kRefused,
+          .reason = Reason::kNodeTooOld,
+          .message = fmt::format(
+              "{} runs kvd {} at feature level {}, but this client needs level {}; upgrade every "
+              "node to 0.13.0 and finish an upgrade that is held open, or use a client of the "
+              "node's release",
+              endpoint.name, ping.version(), ping.feature_level(), kLowestLevel),
           .endpoint = endpoint.name};
 }
 
@@ -72,13 +90,13 @@ ClusterGuard::ClusterGuard(const Access& access, const Options& options)
   } else if (options.learned) {
     cluster_ = Cluster{options.learned->cluster_id, options.learned->cluster};
   }
-  if (cluster_ || given_.size() > 1) generation_ = 1;
 }
 
 Result<uint64_t> ClusterGuard::Admit(const Endpoint& endpoint, const v1::PingResponse& ping,
                                      Deadline until) {
   const auto id = Uuid::FromBytes(ping.cluster_id());
-  if (!id) return endpoint.is_learned ? LeadsElsewhere(endpoint) : NotFounded(endpoint);
+  if (!id && endpoint.is_learned) return LeadsElsewhere(endpoint);
+  if (!id) return IsBelowLowestLevel(ping) ? LevelTooLow(endpoint, ping) : NotFounded(endpoint);
   if (!endpoint.is_learned) {
     const std::shared_future<void> survey = Consider(endpoint, {*id, ping.cluster()});
     const auto longest = std::chrono::steady_clock::now() + 2 * kSurveyLimit;
@@ -88,14 +106,17 @@ Result<uint64_t> ClusterGuard::Admit(const Endpoint& endpoint, const v1::PingRes
   if (!cluster_ || (cluster_->id != *id && endpoint.is_learned)) return LeadsElsewhere(endpoint);
   if (cluster_->id != *id) return WrongCluster(endpoint, cluster_->id, *id, ping.cluster());
   if (!endpoint.is_learned) led_to_it_.insert(endpoint.name);
+  if (IsBelowLowestLevel(ping)) return LevelTooLow(endpoint, ping);
   return generation();
 }
 
 std::optional<Error> ClusterGuard::Check(const Connection& at, const v1::PingResponse& ping,
                                          Deadline until) {
   const Endpoint endpoint{.name = at.name, .at = {}, .is_learned = at.is_learned};
-  if (ping.cluster_id().empty() && !is_pinned_ && !endpoint.is_learned) return std::nullopt;
   const Result<uint64_t> admitted = Admit(endpoint, ping, until);
+  if (!admitted.ok() && admitted.error().reason == Reason::kNodeJoining && !is_pinned_) {
+    return std::nullopt;
+  }
   if (!admitted.ok()) return admitted.error();
   at.checked_in = *admitted;
   return std::nullopt;

@@ -1,7 +1,7 @@
-// Decides which connections of a client lead to its cluster. Unary calls, pipelines and watches all
-// ask a new connection for its cluster's id with a Ping, which every release answers, and send
-// nothing else before this class has admitted it. The answer holds as long as the connection does,
-// because channels are sealed (seal.h).
+// Decides which connections a client may use: those that lead to its cluster, and to a node at
+// kLowestLevel or above. Unary calls, pipelines and watches all send a Ping on a new connection,
+// and send nothing else before this class has admitted the answer. The answer holds as long as the
+// connection does, because channels are sealed (seal.h).
 //
 // The client's cluster is Options::cluster_id, or else the first one found at a given endpoint. A
 // learned address never decides it. Without Options::cluster_id, the client follows a given
@@ -37,18 +37,12 @@ class ClusterGuard {
   ClusterGuard(const Access& access, const Options& options);
 
   // Rises whenever the client's cluster changes. A connection may be used while this is the number
-  // that Admit() returned for it. It is 0 as long as a lone endpoint has nothing to be compared
-  // with, so that a short-lived client saves the round trip.
+  // that Admit() returned for it.
   [[nodiscard]] uint64_t generation() const { return generation_; }
 
-  // Ends that saving, because learned addresses will be compared with the lone endpoint.
-  void CheckLoneEndpoint() {
-    uint64_t unchecked = 0;
-    generation_.compare_exchange_strong(unchecked, 1);
-  }
-
   // Judges the node that answered `ping` at `endpoint`. Waits for the other endpoints until `until`
-  // at most. Fails with NODE_JOINING or WRONG_CLUSTER, and for a learned address with kUnreachable.
+  // at most. Fails with NODE_JOINING, WRONG_CLUSTER or NODE_TOO_OLD, and with kUnreachable if a
+  // learned address does not lead to the client's cluster.
   [[nodiscard]] Result<uint64_t> Admit(const Endpoint& endpoint, const v1::PingResponse& ping,
                                        Deadline until) ABSL_LOCKS_EXCLUDED(mu_);
 
@@ -78,7 +72,7 @@ class ClusterGuard {
   const Access access_;
   const bool is_pinned_;
   std::vector<Endpoint> given_;
-  std::atomic<uint64_t> generation_ = 0;
+  std::atomic<uint64_t> generation_ = 1;  // 0 marks a connection that is not admitted.
 
   mutable absl::Mutex mu_;
   std::optional<Cluster> cluster_ ABSL_GUARDED_BY(mu_);

@@ -26,7 +26,6 @@ Discovery::Discovery(Access access, std::shared_ptr<ClusterGuard> guard)
 
 std::shared_ptr<Failover> Discovery::KeepLearning(const std::shared_ptr<Failover>& pool) {
   if (IsForkedChild()) return pool;
-  guard_->CheckLoneEndpoint();
   {
     const std::lock_guard lock(mu_);
     if (users_.empty()) used_.notify_one();

@@ -363,7 +363,8 @@ bool PipelineCore::EndAttempt(Operation& operation) {
 
 // Called when every node has been tried or is unreachable. Gives up or schedules a retry.
 void PipelineCore::OnNobody(uint64_t tag, Operation& operation, Deadline now) {
-  const bool may_connect = streams_.has_connected() || streams_.IsAnyOpening();
+  const bool may_connect =
+      (streams_.has_connected() || streams_.IsAnyOpening()) && !streams_.HasOnlyOldNodes();
   const Error why = streams_.WhyNobody();
   if (!operation.attempts.OnUnreachable(why, may_connect || why.reason == Reason::kOverloaded) ||
       !operation.attempts.HasTimeAt(now)) {

@@ -246,6 +246,7 @@ void PipelineStreams::OnClosed(const PipelineStream& stream, bool was_open,
   if (!place.is_judged) place.refusal = RefusalOfPing(status, stream.address());
   if (place.is_judged || place.refusal) {
     place.why_closed = place.is_judged ? "is not in this cluster" : "does not tell its cluster";
+    if (place.is_too_old()) place.why_closed = "is too old for this client";
     place.left_alone_until = now + kLeftAlone;
     return;
   }
@@ -274,6 +275,18 @@ bool PipelineStreams::IsAnyOpening() const {
          });
 }
 
+bool PipelineStreams::HasOnlyOldNodes() const {
+  bool has_old_node = false;
+  for (const auto& [address, place] : places_) {
+    const bool is_closed =
+        place.stream->state() == PipelineStream::State::kClosed && !place.is_sought;
+    if (!is_closed && !place.has_failed && !place.refusal) return false;
+    // A node that is being asked again may have been upgraded since its refusal.
+    if (place.is_too_old() && place.is_judged && !place.is_sought) has_old_node = true;
+  }
+  return has_old_node;
+}
+
 Trouble PipelineStreams::WhyNot(const Place& place) {
   if (place.is_redialled || place.stream->state() == PipelineStream::State::kOpening)
     return {"no answer"};
@@ -285,6 +298,9 @@ Error PipelineStreams::WhyNobody() const {
   const bool is_any_open = std::ranges::any_of(places_, [](const auto& each) {
     return each.second.stream->state() == PipelineStream::State::kOpen;
   });
+  for (const auto& [address, place] : places_) {
+    if (place.is_too_old() && !is_any_open) return *place.refusal;
+  }
   std::string whys;
   bool not_authenticated = false;
   for (const auto& [address, place] : places_) {

@@ -88,6 +88,10 @@ class PipelineStreams {
   // Whether a lookup, a connection attempt or the diagnosis of a failed one is in progress.
   [[nodiscard]] bool IsAnyOpening() const;
 
+  // Whether a node has just been refused as too old, and every other one has been refused or has
+  // failed to connect. Waiting for a stream is then of no use.
+  [[nodiscard]] bool HasOnlyOldNodes() const;
+
   // Returns an error that lists why each address is unreachable. The message has the same form as
   // for unary calls: "no endpoint answered: 127.0.0.1:7400 connection refused, ...". If a
   // given endpoint was not admitted and no stream is open, returns that refusal instead.
@@ -110,6 +114,10 @@ class PipelineStreams {
         : endpoint(std::move(where)),
           host(endpoint.at.host, endpoint.at.port),
           stream(std::move(to)) {}
+
+    [[nodiscard]] bool is_too_old() const {
+      return refusal && refusal->reason == Reason::kNodeTooOld;
+    }
 
     const Endpoint endpoint;
     machine::Host host;

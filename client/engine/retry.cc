@@ -67,7 +67,11 @@ Retry::Step Retry::OnRefusal(const Error& error) {
 
 void Retry::OnUnreachable(const Error& error) {
   unreachable_ = error;
-  if (error.reason == Reason::kWrongCluster) wrong_cluster_ = error;
+  if (error.reason == Reason::kNodeTooOld) not_admitted_ = error;
+  if (error.reason == Reason::kWrongCluster &&
+      (!not_admitted_ || not_admitted_->reason == error.reason)) {
+    not_admitted_ = error;
+  }
 }
 
 void Retry::OnNotSent(const std::string& endpoint) {
@@ -106,10 +110,10 @@ Duration Retry::LeastTime() const {
 
 Error Retry::Conclude(const std::string& request_id) const {
   Error error = Outcome(request_id);
-  if (!wrong_cluster_ || stopped_) return error;
+  if (!not_admitted_ || stopped_) return error;
   const bool was_reached = last_refusal_ && last_refusal_->reason != Reason::kNodeDraining;
-  if (error.kind != ErrorKind::kOutcomeUnknown && !was_reached) return *wrong_cluster_;
-  error.message += "; " + wrong_cluster_->message;
+  if (error.kind != ErrorKind::kOutcomeUnknown && !was_reached) return *not_admitted_;
+  error.message += "; " + not_admitted_->message;
   return error;
 }
 

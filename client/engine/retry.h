@@ -57,7 +57,8 @@ class Retry {
 
   [[nodiscard]] Step OnError(const Error& error);
 
-  // Records why nothing could be sent. WRONG_CLUSTER is kept, since it explains the other errors.
+  // Records why nothing could be sent. NODE_TOO_OLD, or else WRONG_CLUSTER, is kept, since it
+  // explains the other errors.
   void OnUnreachable(const Error& error);
 
   // Records that the time ran out while the write waited in the SendWindow of `endpoint`.
@@ -95,7 +96,7 @@ class Retry {
   std::optional<Error> last_;          // The error of the last attempt that reached an endpoint.
   std::optional<Error> last_refusal_;  // The latest refusal; reported rather than a later timeout.
   std::optional<Error> unreachable_;
-  std::optional<Error> wrong_cluster_;  // A given endpoint has led to another cluster.
+  std::optional<Error> not_admitted_;  // A node was too old, or in another cluster.
   bool unanswered_ = false;
   bool not_sent_ = false;
   bool stopped_ = false;  // An error ruled out further attempts.

@@ -110,9 +110,10 @@ std::optional<Error> WatchSession::Call() {
     }
     endpoints_->Forget(*connected);
     passed_over_.insert((*connected)->endpoint);
-    // WRONG_CLUSTER is reported at once, so only if no endpoint of the right cluster was left out.
-    if (error->reason == Reason::kWrongCluster) {
-      if (asks_all) refusal = std::move(error);
+    // These two are reported at once, so only if no endpoint that may serve was left out.
+    if (error->reason == Reason::kNodeTooOld || error->reason == Reason::kWrongCluster) {
+      const bool has_met_old_node = refusal && refusal->reason == Reason::kNodeTooOld;
+      if (asks_all && !has_met_old_node) refusal = std::move(error);
     } else if (!refusal && error->kind != ErrorKind::kUnreachable) {
       refusal = std::move(error);
     }

@@ -49,14 +49,6 @@ TEST(AdminTest, EveryChangeIsSentAsItself) {
 
 static_assert(std::variant_size_v<Change> == 5, "released programs visit all alternatives");
 
-TEST(AdminTest, AnOlderClusterIsNotAskedToChangeItsReplicas) {
-  FakeKvd old(FakeKvd::Options{.feature_level = 7});
-  const Admin admin = AdminAt({old.address()});
-  EXPECT_EQ(admin.PlanReplicas({.replicas = 3}).error().reason, Reason::kNodeTooOld);
-  EXPECT_EQ(admin.StartReplicas({.replicas = 3}).error().reason, Reason::kNodeTooOld);
-  EXPECT_TRUE(old.admin().asked().empty());
-}
-
 TEST(AdminTest, JobIsWhatTheNodeSaid) {
   FakeKvd node;
   node.admin().Start({{.id = 8,

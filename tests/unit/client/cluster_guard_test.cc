@@ -1,13 +1,16 @@
 // Which cluster a client's requests go to, when addresses lead to more than one.
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <memory>
 #include <thread>
 
+#include "client/admin.h"
 #include "client/client.h"
 #include "client/pipeline.h"
 #include "client/watch.h"
+#include "common/features.h"
 #include "tests/support/eventually.h"
 #include "tests/unit/client/balancer.h"
 #include "tests/unit/client/fake_kvd.h"
@@ -66,6 +69,7 @@ class ClusterGuardTest : public ::testing::TestWithParam<bool> {
   FakeKvd ours_{{.cluster_id = 1}};
   FakeKvd namesake_{{.cluster_id = 2}};
   FakeKvd other_{{.cluster_id = 3, .cluster = "other"}};
+  FakeKvd old_{{.feature_level = kLowestLevel - 1, .cluster_id = 1}};
 };
 
 INSTANTIATE_TEST_SUITE_P(, ClusterGuardTest, ::testing::Bool(),
@@ -199,6 +203,67 @@ TEST_P(ClusterGuardTest, EndpointsOfTwoClustersOfOneNameAreNotMixedWhileBothAnsw
   EXPECT_EQ(namesake_.calls(), 0);
 }
 
+// A put without a time limit ends only if the client does not wait for an upgrade.
+constexpr Duration kNoTimeLimit = Duration::zero();
+
+TEST_P(ClusterGuardTest, ANodeBelowTheLowestLevelIsRefusedAndGetsNoRequest) {
+  Writer writer = Open({.endpoints = {old_.address()}});
+  for (int i = 0; i < 2; ++i) {
+    const Error error = writer.Put(kNoTimeLimit).error();
+    EXPECT_EQ(error.kind, ErrorKind::kRefused);
+    EXPECT_EQ(error.reason, Reason::kNodeTooOld);
+    EXPECT_THAT(error.message, ::testing::StartsWith(old_.address() + " runs kvd"));
+    EXPECT_THAT(error.message, ::testing::HasSubstr("upgrade every node to 0.13.0"));
+  }
+  EXPECT_EQ(old_.calls(), 0);
+}
+
+TEST_P(ClusterGuardTest, AnOldNodeIsRefusedBeforeItsClusterIsFounded) {
+  old_.SetWaitingFor("n2");
+  EXPECT_EQ(Open({.endpoints = {old_.address()}}).Put(kNoTimeLimit).error().reason,
+            Reason::kNodeTooOld);
+  EXPECT_EQ(old_.calls(), 0);
+}
+
+TEST_P(ClusterGuardTest, AnOldClusterIsRefusedWithoutWaitingForItsOtherNodes) {
+  const RawServer gone(RawServer::Behaviour::kRefuses);
+  Writer writer =
+      Open({.endpoints = {old_.address(), gone.address()}, .learned = Learned(gone.address())});
+  EXPECT_EQ(writer.Put(kNoTimeLimit).error().reason, Reason::kNodeTooOld);
+}
+
+TEST_P(ClusterGuardTest, AnOldNodeIsRefusedAtALearnedAddress) {
+  const RawServer gone(RawServer::Behaviour::kRefuses);
+  Writer writer = Open({.endpoints = {gone.address()}, .learned = Learned(old_.address())});
+  EXPECT_EQ(writer.Put(kNoTimeLimit).error().reason, Reason::kNodeTooOld);
+  EXPECT_EQ(old_.calls(), 0);
+}
+
+TEST_P(ClusterGuardTest, ANodeThatHasMissedTheUpgradeIsPassedOver) {
+  Writer writer = Open({.endpoints = {old_.address(), ours_.address()}});
+  EXPECT_TRUE(Eventually([&] { return writer.WrittenAt() == ours_.address(); }));
+  EXPECT_EQ(old_.calls(), 0);
+}
+
+TEST_P(ClusterGuardTest, ANodeIsUsedOnceItHasReachedTheLowestLevel) {
+  Writer writer = Open({.endpoints = {old_.address()}});
+  EXPECT_EQ(writer.Put(kNoTimeLimit).error().reason, Reason::kNodeTooOld);
+  old_.SetFeatureLevel(kLowestLevel);
+  EXPECT_TRUE(Eventually([&] { return writer.Put().ok(); }));
+}
+
+TEST(ClusterGuardOfOldNodesTest, WatchesAndOtherCallsAreRefusedToo) {
+  FakeKvd old({.feature_level = kLowestLevel - 1});
+  const Client client = *Client::Open({.endpoints = {old.address()}, .timeout = kNoTimeLimit});
+  EXPECT_EQ(Watcher(client, {.prefix = "a"}).Next().error().reason, Reason::kNodeTooOld);
+  EXPECT_EQ(client.WaitReady().error().reason, Reason::kNodeTooOld);
+  EXPECT_EQ(client.GetStatus().error().reason, Reason::kNodeTooOld);
+  EXPECT_EQ(Admin(client).StartReplicas({.replicas = 3}).error().reason, Reason::kNodeTooOld);
+  EXPECT_EQ(old.watches(), 0);
+  EXPECT_EQ(old.calls(), 0);
+  EXPECT_TRUE(old.admin().asked().empty());
+}
+
 TEST(ClusterGuardOfPipelinesTest, AnOwnersAddressOfAnotherClusterIsNotUsed) {
   FakeKvd far({.cluster_id = 1});
   const FakeKvd local({.cluster_id = 2});
@@ -248,13 +313,12 @@ TEST(ClusterGuardOfWatchesTest, AWatchWaitsInsteadOfUsingALearnedAddressOfAnothe
   EXPECT_EQ(other.watches(), 0);
 }
 
-TEST(ClusterGuardCostTest, AConnectionIsAskedOnceAndALoneEndpointNotAtAll) {
+TEST(ClusterGuardCostTest, AConnectionIsAskedOnce) {
   const FakeKvd node({.base = 9});
-  const Options lone{.endpoints = {node.address()}, .timeout = kTimeout, .try_timeout = kTimeout};
-  ASSERT_TRUE(Client::Open(lone)->Get("k").ok());
-  EXPECT_EQ(node.pings(), 0);
-  const Client pinned = Client::Open(lone)->With(node.cluster_id(), std::nullopt);
-  for (int i = 0; i < 3; ++i) ASSERT_TRUE(pinned.Put("k", "v").ok());
+  const Client client =
+      *Client::Open({.endpoints = {node.address()}, .timeout = kTimeout, .try_timeout = kTimeout});
+  ASSERT_TRUE(client.Get("k").ok());
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE(client.Put("k", "v").ok());
   EXPECT_EQ(node.pings(), 1) << "the same Ping gives the base of the request ids";
 }
 

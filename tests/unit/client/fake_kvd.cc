@@ -113,6 +113,10 @@ void FakeKvd::ActAsOldRelease() {
   services_->is_old_ = true;
 }
 
+void FakeKvd::SetFeatureLevel(uint32_t level) {
+  services_->feature_level_ = level;
+}
+
 void FakeKvd::SetReserving(Reserving how) {
   services_->reserving_ = how;
 }

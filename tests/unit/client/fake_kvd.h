@@ -109,6 +109,9 @@ class FakeKvd {
   // From now on it knows neither Write nor Scan, and says so as the earlier releases do.
   void ActAsOldRelease();
 
+  // Replaces Options::feature_level, as an upgrade does.
+  void SetFeatureLevel(uint32_t level);
+
   // How it answers reads that reserve. They get the token "T", but keep nobody waiting.
   enum class Reserving : uint8_t { kContended, kAlone, kIgnored, kDenied };
   void SetReserving(Reserving how);

@@ -39,7 +39,7 @@ TEST_F(SharedCallTest, ALoneCallerOpensNoStream) {
   const Client client = *Client::Open(options_);
   for (int i = 0; i < 50; ++i) ASSERT_TRUE(client.Get("k").ok());
   EXPECT_EQ(node_.pipeline_messages(), 0);
-  EXPECT_EQ(node_.pings(), 0);
+  EXPECT_EQ(node_.pings(), 1);
 }
 
 TEST_F(SharedCallTest, LargeWritesAndStaleReadsStayUnary) {

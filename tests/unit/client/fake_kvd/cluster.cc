@@ -28,7 +28,7 @@ grpc::Status FakeKvd::Services::Ping(grpc::ServerContext* context,
   }
   response->set_node_uuid(UuidOf(1));
   response->set_version("0.1.0");
-  response->set_feature_level(options_.feature_level);
+  response->set_feature_level(feature_level_);
   response->set_base(options_.base);
   return grpc::Status::OK;
 }

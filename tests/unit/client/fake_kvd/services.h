@@ -85,6 +85,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
   std::atomic<int> pipeline_messages_ = 0;
   std::atomic<Reserving> reserving_ = Reserving::kContended;
   std::atomic<bool> is_old_ = false;
+  std::atomic<uint32_t> feature_level_ = options_.feature_level;
   std::atomic<size_t> page_keys_ = std::numeric_limits<size_t>::max();
 
   // Guarded by mu_; set through Script().
