@@ -30,7 +30,7 @@ struct Activity {
     double source_accesses = 0;
   };
 
-  // Values of the node's setting storage.block_cache. All are 0 before release 0.11.0.
+  // Values of the node's setting storage.block_cache.
   struct Cache {
     uint64_t size_bytes = 0;         // The one in effect.
     uint64_t for_filters_bytes = 0;  // Would hold the filters and indexes of its files.
@@ -55,7 +55,7 @@ struct Activity {
   std::vector<Row> clients{};
   double hidden_accesses = 0;  // Of keys that are left out, because the caller may not read them.
   Cache cache{};
-  std::optional<ExpiringCertificates> expiring{};  // nullopt without TLS, and before 0.11.0.
+  std::optional<ExpiringCertificates> expiring{};  // nullopt without TLS.
 };
 
 }  // namespace kvd::client

@@ -38,8 +38,8 @@ struct ChangeOptions {
 };
 
 struct ClaimOptions {
-  std::optional<Duration> timeout{};  // For the check of the feature level, and again for the call.
-  std::stop_token stop{};             // Ends the call early, with an error.
+  std::optional<Duration> timeout{};
+  std::stop_token stop{};  // Ends the call early, with an error.
 };
 
 // Who may do what at one node.
@@ -77,8 +77,7 @@ class Admin {
   // Starts the change. If the returned job has id 0, it starts once the new node makes contact.
   Result<Job> StartChange(const Change& change, const ChangeOptions& options = {}) const;
 
-  // The same two for the number of replicas. NODE_TOO_OLD below feature level 8. The timeout
-  // applies to the check of that level, and again to the call.
+  // The same two for the number of replicas.
   Result<Plan> PlanReplicas(const SetReplicas& change, CallOptions options = {}) const;
   Result<Job> StartReplicas(const SetReplicas& change, const ChangeOptions& options = {}) const;
 
@@ -104,17 +103,16 @@ class Admin {
                                const ChangeOptions& options = {}) const;
 
   // Has the answering node write an audit line about a restore that will overwrite keys. Needs only
-  // the right to write the prefix. NODE_TOO_OLD before release 0.11.0.
+  // the right to write the prefix.
   Result<std::monostate> AnnounceRestore(const RestoreNotice& notice,
                                          CallOptions options = {}) const;
 
   // Returns the keys and clients that keep the answering node busy. It counts only the requests
-  // that it has received from clients. NODE_TOO_OLD before release 0.10.0.
+  // that it has received from clients.
   Result<Activity> GetActivity(CallOptions options = {}) const;
 
   // Makes or renews the claim of a copy that writes to this cluster, or removes it. Both need only
-  // the right to write the claim's prefix. Below feature level 7 they are refused with
-  // NODE_TOO_OLD, as is ListCopyClaims().
+  // the right to write the claim's prefix.
   Result<std::monostate> ClaimCopy(const CopyClaim& claim, const ClaimOptions& options = {}) const;
   Result<std::monostate> ReleaseCopy(const CopyClaim& claim,
                                      const ClaimOptions& options = {}) const;
@@ -126,7 +124,7 @@ class Admin {
 
   // Makes a prefix a standby, which only clients with its Options::copy_id may write, or promotes
   // it. Returns a revision, which a node enforces once NodeLoad::standby_revision has reached it.
-  // admin.proto has the rules. Needs feature level 8.
+  // admin.proto has the rules.
   Result<uint32_t> SetStandby(const Standby& standby, const ClaimOptions& options = {}) const;
 
   // Returns the source's time up to which the standby has all changes, or 0 if it is not complete.
@@ -138,13 +136,11 @@ class Admin {
   // Has each replica of `partition`, which may be kSystemPartition, verify its files and read its
   // keys at the same log entry, and compares them. Returns within about a second: repeat the call
   // until the result is `done`. A further call begins anew. `run` is a random number, the same for
-  // all partitions, for which a node verifies each file once. NODE_TOO_OLD below feature level 7.
-  // The timeout applies to the check of that level, and again to the call.
+  // all partitions, for which a node verifies each file once.
   Result<Verification> VerifyPartition(PartitionId partition, uint64_t run,
                                        CallOptions options = {}) const;
 
-  // Returns what the answering node enforces, also without a majority. Both calls need mutual TLS
-  // and feature level 7.
+  // Returns what the answering node enforces, also without a majority. Both calls need mutual TLS.
   Result<NodeAccess> GetAccess(CallOptions options = {}) const;
 
   // Replaces the policy if it is still at `if_revision`, and returns its revision. A node enforces
@@ -155,12 +151,12 @@ class Admin {
                              CallOptions options = {}) const;
 
   // Keeps `node` from being removed automatically for `duration` from now on, at most 30 days. Zero
-  // ends its maintenance. JOB_CONFLICT: it is already being removed. Needs feature level 8.
+  // ends its maintenance. JOB_CONFLICT: it is already being removed.
   Result<std::monostate> SetMaintenance(const std::string& node, Duration duration,
                                         CallOptions options = {}) const;
 
   // Makes a node, or the nodes of a zone, own all partitions of which they have a replica. An empty
-  // preference spreads the owners evenly. They move in the background. Needs feature level 9.
+  // preference spreads the owners evenly. They move in the background.
   Result<std::monostate> SetPreference(const OwnerPreference& preference,
                                        CallOptions options = {}) const;
 

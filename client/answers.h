@@ -216,7 +216,7 @@ struct NodeLoad {
   bool ignores_file_access = false;  // Its file has other rules or users than the cluster holds.
 
   // The estimated bytes that the node has yet to receive, and how fast they shrink. 0: it has
-  // caught up, or its release does not count them.
+  // caught up.
   uint64_t catch_up_bytes = 0;
   uint64_t catch_up_bytes_per_second = 0;
 
@@ -224,7 +224,7 @@ struct NodeLoad {
 
   uint32_t standby_revision = 0;  // That the node enforces and has on disk.
 
-  // With `disk_stalled`: what is too slow, for display. Empty: the node's release does not say.
+  // With `disk_stalled`: what is too slow, for display.
   std::string stall_cause = {};
 
   // "systemd", "kubernetes", "container", "background" or "shell". Empty: not reported.

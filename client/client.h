@@ -22,8 +22,8 @@
 // Keys and values are byte strings. A key has 1 byte to limits.max_key_bytes (4 KiB). A value has
 // at most limits.max_value_bytes (1 MiB by default; the cluster file can raise it to 4 MiB).
 //
-// Expiry, `if_value`, `if_exists`, Touch, Check, scans and transactions are refused with
-// NODE_TOO_OLD until every node of the cluster runs a release that supports them.
+// The client sends no request to a node below feature level 10, the level of release 0.13.0. If it
+// finds no other node, an operation fails with NODE_TOO_OLD.
 #pragma once
 
 #include <any>

@@ -42,7 +42,6 @@ struct MirrorOptions {
   std::function<void(const Error& error)> on_error{};
 
   // Shows only states that the prefix has had, each later than the one before. It may skip some.
-  // NODE_TOO_OLD below feature level 10.
   bool atomic = false;
 
   // Called once after each update, also of the first state, with the keys whose value or existence

@@ -11,8 +11,7 @@
 // When its node fails or falls silent, a watcher goes on at another endpoint, and neither repeats
 // nor skips an event. client/guide.md says what is promised about order and slow readers.
 //
-// A watcher needs read permission for all its keys. It is refused with NODE_TOO_OLD until every
-// node runs a release that has watches. It may outlive its Client.
+// A watcher needs read permission for all its keys. It may outlive its Client.
 //
 // Threading: confined to one thread at a time. It has no thread of its own.
 #pragma once
@@ -58,12 +57,10 @@ struct WatchOptions {
   std::optional<Duration> timeout{};
 
   // Fail with HISTORY_LOST instead of restarting, if the cluster may lack changes that the watcher
-  // has seen: it was started from old copies of its data, or is another cluster. NODE_TOO_OLD
-  // below feature level 7.
+  // has seen: it was started from old copies of its data, or is another cluster.
   bool strict = false;
 
   // Each update ends at a state that the keys have had, so a transaction is never in two updates.
-  // NODE_TOO_OLD below feature level 10.
   bool atomic = false;
 };
 

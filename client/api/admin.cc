@@ -6,10 +6,8 @@
 
 #include "client/codec/from_proto.h"
 #include "client/codec/own_errors.h"
-#include "client/codec/translate.h"
 #include "client/engine/core.h"
 #include "common/bytes.h"
-#include "common/features.h"
 #include "common/standby_message.h"
 #include "config/access_message.h"
 #include "config/units.h"
@@ -97,39 +95,6 @@ Result<Job> Abort(Core& core, const v1::AbortJobRequest& request, const CallOpti
                          {.persistent = true, .timeout = options.timeout}));
 }
 
-struct NeededFeature {
-  Feature feature;
-  const char* lack;  // Completes "the cluster ...".
-};
-constexpr NeededFeature kNeedsClaims{Feature::kCopyClaims, "keeps no claims of copies"};
-constexpr NeededFeature kNeedsStandby{Feature::kStandby, "cannot be a standby"};
-constexpr NeededFeature kNeedsAccess{Feature::kAccess, "has its access rules only in files"};
-constexpr NeededFeature kNeedsChecks{Feature::kReplicaChecks, "cannot verify its replicas"};
-constexpr NeededFeature kNeedsMaintenance{Feature::kMaintenance, "cannot plan maintenance"};
-constexpr NeededFeature kNeedsPreference{Feature::kOwnerPreference, "cannot prefer owners"};
-constexpr NeededFeature kNeedsReplicas{Feature::kReplicationJobs, "has a fixed number of replicas"};
-
-// Asks for the feature level first, because a call that a node lacks costs the connection to it.
-template <typename Request, typename Message>
-Result<Reply<Message>> CallWithFeature(Core& core, const NeededFeature& needed,
-                                       Core::Method<v1::Admin::Stub, Request, Message> method,
-                                       const Request& request, const ClaimOptions& options) {
-  Caller::Plan plan{.timeout = options.timeout, .stop = options.stop};
-  const auto ping = core.Call(&v1::Cluster::Stub::Ping, {}, plan);
-  if (!ping.ok()) return ping.error();
-  if (!Includes(ping->response.feature_level(), needed.feature)) {
-    return Error{
-        .kind = ErrorKind::kRefused,
-        .reason = Reason::kNodeTooOld,
-        .message = fmt::format(
-            "the cluster of {} {}; upgrade all its nodes, and finish an upgrade that is held open",
-            ping->answered.endpoint, needed.lack),
-        .endpoint = ping->answered.endpoint};
-  }
-  plan.persistent = true;
-  return core.Call(method, request, plan);
-}
-
 Result<std::monostate> SendPreference(Core& core, const OwnerPreference& preference,
                                       bool validate_only, CallOptions options) {
   if (!IsUtf8(preference.node) || !IsUtf8(preference.zone)) {
@@ -140,8 +105,8 @@ Result<std::monostate> SendPreference(Core& core, const OwnerPreference& prefere
   request.set_node(preference.node);
   request.set_zone(preference.zone);
   request.set_validate_only(validate_only);
-  const auto reply = CallWithFeature(core, kNeedsPreference, &v1::Admin::Stub::SetPreference,
-                                     request, {.timeout = options.timeout});
+  const auto reply = core.Call(&v1::Admin::Stub::SetPreference, request,
+                               {.persistent = true, .timeout = options.timeout});
   if (!reply.ok()) return reply.error();
   return std::monostate();
 }
@@ -160,7 +125,8 @@ Result<std::monostate> SendCopyClaim(Core& core, const CopyClaim& claim, bool re
     written.set_prefix(upstream.prefix);
   }
   const auto reply =
-      CallWithFeature(core, kNeedsClaims, &v1::Admin::Stub::ClaimCopy, request, options);
+      core.Call(&v1::Admin::Stub::ClaimCopy, request,
+                {.persistent = true, .timeout = options.timeout, .stop = options.stop});
   if (!reply.ok()) return reply.error();
   return std::monostate();
 }
@@ -212,16 +178,15 @@ Result<Job> Admin::StartChange(const Change& change, const ChangeOptions& option
 }
 
 Result<Plan> Admin::PlanReplicas(const SetReplicas& change, CallOptions options) const {
-  return ChangePlanOf(CallWithFeature(*core_, kNeedsReplicas, &v1::Admin::Stub::PlanChange,
-                                      ReplicasRequest(change, /*asked_by=*/""),
-                                      {.timeout = options.timeout}));
+  return ChangePlanOf(core_->Call(&v1::Admin::Stub::PlanChange,
+                                  ReplicasRequest(change, /*asked_by=*/""),
+                                  {.persistent = true, .timeout = options.timeout}));
 }
 
 Result<Job> Admin::StartReplicas(const SetReplicas& change, const ChangeOptions& options) const {
   if (auto bad = BadAsker(options.asked_by)) return *std::move(bad);
-  return JobOf(CallWithFeature(*core_, kNeedsReplicas, &v1::Admin::Stub::StartChange,
-                               ReplicasRequest(change, options.asked_by),
-                               {.timeout = options.timeout}));
+  return JobOf(core_->Call(&v1::Admin::Stub::StartChange, ReplicasRequest(change, options.asked_by),
+                           {.persistent = true, .timeout = options.timeout}));
 }
 
 Result<Job> Admin::AbortJob(uint64_t job, CallOptions options) const {
@@ -293,13 +258,13 @@ Result<std::monostate> Admin::AnnounceRestore(const RestoreNotice& notice,
   request.set_deletes(notice.deletes);
   const auto reply =
       core_->Call(&v1::Admin::Stub::AnnounceRestore, request, {.timeout = options.timeout});
-  if (!reply.ok()) return ExplainUnimplemented(reply.error());
+  if (!reply.ok()) return reply.error();
   return std::monostate();
 }
 
 Result<Activity> Admin::GetActivity(CallOptions options) const {
   const auto reply = core_->Call(&v1::Admin::Stub::GetActivity, {}, {.timeout = options.timeout});
-  if (!reply.ok()) return ExplainUnimplemented(reply.error());
+  if (!reply.ok()) return reply.error();
   const v1::GetActivityResponse& in = reply->response;
   Activity activity{.node = in.node(),
                     .total = ActivityRatesOf(in.total()),
@@ -328,7 +293,8 @@ Result<std::vector<CopyClaim>> Admin::ListCopyClaims(const std::string& prefix,
   v1::ListCopyClaimsRequest request;
   request.set_prefix(prefix);
   const auto reply =
-      CallWithFeature(*core_, kNeedsClaims, &v1::Admin::Stub::ListCopyClaims, request, options);
+      core_->Call(&v1::Admin::Stub::ListCopyClaims, request,
+                  {.persistent = true, .timeout = options.timeout, .stop = options.stop});
   if (!reply.ok()) return reply.error();
   auto claims = FromProto(reply->response);
   if (!claims) return Nonsense("a list of claims", reply->answered.endpoint);
@@ -339,7 +305,8 @@ Result<uint32_t> Admin::SetStandby(const Standby& standby, const ClaimOptions& o
   v1::SetStandbyRequest request;
   StandbyToMessage(standby, request);
   const auto reply =
-      CallWithFeature(*core_, kNeedsStandby, &v1::Admin::Stub::SetStandby, request, options);
+      core_->Call(&v1::Admin::Stub::SetStandby, request,
+                  {.persistent = true, .timeout = options.timeout, .stop = options.stop});
   if (!reply.ok()) return reply.error();
   return reply->response.revision();
 }
@@ -351,7 +318,8 @@ Result<UnixMillis> Admin::StandbyProgress(const Standby& standby, std::optional<
   request.set_copy_id(standby.copy_id);
   if (report) request.set_complete_at_ms(*report);
   const auto reply =
-      CallWithFeature(*core_, kNeedsStandby, &v1::Admin::Stub::StandbyProgress, request, options);
+      core_->Call(&v1::Admin::Stub::StandbyProgress, request,
+                  {.persistent = true, .timeout = options.timeout, .stop = options.stop});
   if (!reply.ok()) return reply.error();
   return reply->response.complete_at_ms();
 }
@@ -361,8 +329,8 @@ Result<Verification> Admin::VerifyPartition(PartitionId partition, uint64_t run,
   v1::VerifyPartitionRequest request;
   request.set_partition(partition.value);
   request.set_run(run);
-  const auto reply = CallWithFeature(*core_, kNeedsChecks, &v1::Admin::Stub::VerifyPartition,
-                                     request, {.timeout = options.timeout});
+  const auto reply = core_->Call(&v1::Admin::Stub::VerifyPartition, request,
+                                 {.persistent = true, .timeout = options.timeout});
   if (!reply.ok()) return reply.error();
   auto verification = FromProto(reply->response);
   if (!verification) return Nonsense("a list of replicas", reply->answered.endpoint);
@@ -370,8 +338,8 @@ Result<Verification> Admin::VerifyPartition(PartitionId partition, uint64_t run,
 }
 
 Result<NodeAccess> Admin::GetAccess(CallOptions options) const {
-  const auto reply = CallWithFeature(*core_, kNeedsAccess, &v1::Admin::Stub::GetAccess,
-                                     v1::GetAccessRequest(), {.timeout = options.timeout});
+  const auto reply = core_->Call(&v1::Admin::Stub::GetAccess, {},
+                                 {.persistent = true, .timeout = options.timeout});
   if (!reply.ok()) return reply.error();
   const v1::GetAccessResponse& in = reply->response;
   auto policy = config::PolicyFromMessage(in.policy());
@@ -390,8 +358,8 @@ Result<uint32_t> Admin::SetAccess(const config::AccessPolicy& policy, uint32_t i
   v1::SetAccessRequest request;
   request.set_if_revision(if_revision);
   config::PolicyToMessage(policy, *request.mutable_policy());
-  const auto reply = CallWithFeature(*core_, kNeedsAccess, &v1::Admin::Stub::SetAccess, request,
-                                     {.timeout = options.timeout});
+  const auto reply = core_->Call(&v1::Admin::Stub::SetAccess, request,
+                                 {.persistent = true, .timeout = options.timeout});
   if (!reply.ok()) return reply.error();
   return reply->response.revision();
 }
@@ -404,8 +372,8 @@ Result<std::monostate> Admin::SetMaintenance(const std::string& node, Duration d
   request.set_node(node);
   request.set_duration_ms(
       static_cast<uint64_t>(std::chrono::ceil<std::chrono::milliseconds>(duration).count()));
-  const auto reply = CallWithFeature(*core_, kNeedsMaintenance, &v1::Admin::Stub::SetMaintenance,
-                                     request, {.timeout = options.timeout});
+  const auto reply = core_->Call(&v1::Admin::Stub::SetMaintenance, request,
+                                 {.persistent = true, .timeout = options.timeout});
   if (!reply.ok()) return reply.error();
   return std::monostate();
 }

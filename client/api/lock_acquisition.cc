@@ -134,9 +134,7 @@ class Acquisition {
     }
     const auto next = watcher_->NextWithin(wait);
     if (!next.ok()) {
-      const std::optional<Reason> why = next.error().reason;
-      polls_ =
-          why == Reason::kNodeTooOld || why == Reason::kOverloaded || IsPartsRefusal(next.error());
+      polls_ = next.error().reason == Reason::kOverloaded || IsPartsRefusal(next.error());
       return polls_ ? Result<bool>(false) : next.error();
     }
     if (const std::optional<WatchUpdate>& update = *next) {
@@ -197,7 +195,7 @@ class Acquisition {
   std::optional<Error> outage_;  // Set if the latest call failed because of an outage.
   Random random_{DrawClientNumber()};
   bool is_ttl_too_short_ = false;
-  bool polls_ = false;  // The cluster has no watches yet, or too many, or the key has parts.
+  bool polls_ = false;  // The cluster has too many watches, or the key has parts.
   std::optional<Watcher> watcher_;
   std::optional<WatchEvent> holder_;      // The lock's key, as the watcher knows it.
   std::optional<Duration> cluster_time_;  // The cluster's Unix time minus TimeSinceBoot().

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "client/codec/own_errors.h"
-#include "client/codec/translate.h"
 #include "client/engine/core.h"
 #include "common/hash.h"
 
@@ -45,7 +44,7 @@ Result<std::vector<std::string>> PartitionReader::TakeCut(const Client& client,
 Result<StampedCut> PartitionReader::TakeStampedCut(const Client& client, CallOptions options) {
   const auto reply = client.core_->Call(
       &v1::KV::Stub::Cut, {}, {.persistent = true, .timeout = options.timeout, .scans = true});
-  if (!reply.ok()) return ExplainUnimplemented(reply.error());
+  if (!reply.ok()) return reply.error();
   const auto& tokens = reply->response.tokens();
   StampedCut cut;
   cut.tokens.assign(tokens.begin(), tokens.end());
@@ -69,7 +68,7 @@ Result<std::optional<PartitionPage>> PartitionReader::NextPage() {
   auto reply = core_->Call(
       &v1::KV::Stub::ReadPartition, request,
       {.persistent = true, .timeout = options_.timeout, .scans = true, .stop = options_.stop});
-  if (!reply.ok()) return ExplainUnimplemented(reply.error());
+  if (!reply.ok()) return reply.error();
 
   v1::ReadPartitionResponse& response = reply->response;
   PartitionPage page{.index = response.index(), .has_transactions = response.has_transactions()};

@@ -5,7 +5,6 @@
 
 #include "client/codec/op.h"
 #include "client/codec/own_errors.h"
-#include "client/codec/translate.h"
 #include "client/engine/core.h"
 #include "common/check.h"
 
@@ -54,7 +53,7 @@ Result<PartsPage> PartsReader::NextPage() {
   if (options_.cut.empty()) request.set_index(options_.index);
   auto reply = core_->Call(&v1::KV::Stub::ReadParts, request,
                            {.persistent = true, .timeout = options_.timeout, .scans = true});
-  if (!reply.ok()) return ExplainUnimplemented(reply.error());
+  if (!reply.ok()) return reply.error();
 
   PartsPage page = TakePartsPage(reply->response);
   page.is_first = after_.empty();

@@ -26,8 +26,7 @@ Result<std::vector<GetAnswer>> Reservation::Reserve(const Keys& keys) {
   op->request->mutable_read()->set_reservation(token_);
   auto read = core_.Execute<ReservedRead>(op);
   if (!read.ok()) return read.error();
-  is_ignored_ = read->reservation.empty();
-  if (!is_ignored_) token_ = std::move(read->reservation);
+  token_ = std::move(read->reservation);
   if (read->contended) {
     core_.hot_keys().Add(keys, std::chrono::steady_clock::now());
   } else {

@@ -31,8 +31,8 @@ class Reservation {
   // Empty until a read has reserved.
   [[nodiscard]] const std::string& token() const { return token_; }
 
-  // False once it is known that the cluster has no reservations, or the client may not make them.
-  [[nodiscard]] bool is_possible() const { return !is_denied_ && !is_ignored_; }
+  // False once it is known that the client may not make reservations.
+  [[nodiscard]] bool is_possible() const { return !is_denied_; }
 
  private:
   Result<std::vector<GetAnswer>> Reserve(const Keys& keys);
@@ -42,7 +42,6 @@ class Reservation {
   std::string token_;
   bool has_conflicted_ = false;
   bool is_denied_ = false;
-  bool is_ignored_ = false;
 };
 
 }  // namespace kvd::client

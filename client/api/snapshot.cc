@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "client/codec/own_errors.h"
-#include "client/codec/translate.h"
 #include "client/engine/core.h"
 
 namespace kvd::client {
@@ -36,7 +35,7 @@ Result<Snapshot> Client::Snapshot(const std::vector<KeyRange>& ranges, CallOptio
   }
   const auto reply = core_->Call(&v1::KV::Stub::Snapshot, request,
                                  {.persistent = true, .timeout = options.timeout, .scans = true});
-  if (!reply.ok()) return ExplainUnimplemented(reply.error());
+  if (!reply.ok()) return reply.error();
   const std::string& token = reply->response.token();
   if (token.empty()) return Nonsense("a snapshot", reply->answered.endpoint);
   client::Snapshot snapshot(core_, token, ranges.size() == 1 ? ranges.front() : KeyRange());

@@ -51,8 +51,7 @@ Result<Duration> Client::WaitReady(CallOptions options) const {
   bool may_scan = true;
   std::optional<Error> cause;
   while (auto error = (may_scan ? ProbeByScan : ProbeByRing)(*this, limit.left())) {
-    if (may_scan &&
-        (error->reason == Reason::kPermissionDenied || error->reason == Reason::kNodeTooOld)) {
+    if (may_scan && error->reason == Reason::kPermissionDenied) {
       may_scan = false;
       continue;
     }

@@ -42,11 +42,6 @@ bool IsSoundPage(const v1::ScanRequest& request, const v1::ScanResponse& page) {
   return true;
 }
 
-bool IgnoresAnOption(const v1::ScanRequest& request, const v1::ScanResponse& page) {
-  return (request.reverse() && !page.reverse()) || (request.want_stamp() && page.stamp().empty()) ||
-         (!request.snapshot().empty() && !page.of_snapshot());
-}
-
 void DecodeGet(v1::GetResponse& get, const Response& response, GetAnswer& answer) {
   answer.stale_by = StaleBy(get);
   answer.served = ServedOf({&get.served()}, response);
@@ -88,8 +83,6 @@ std::optional<Error> Misfit(const Op& op, const Response& response) {
   if (op.request->read().keys_size() != response.message.read().values_size()) {
     return Nonsense("an atomic read", response.endpoint);
   }
-  if (IgnoresAnOption(op.request->scan(), response.message.scan()))
-    return TooOld(response.endpoint);
   if (!op.scans() || IsSoundPage(op.request->scan(), response.message.scan())) return std::nullopt;
   return Nonsense("a page", response.endpoint);
 }

@@ -44,8 +44,7 @@ struct StampedPage : ScanPage {
   std::string stamp{};
 };
 
-// Returns kFault if the response does not match `op` or contradicts itself. Returns NODE_TOO_OLD if
-// the node has ignored an option of a scan.
+// Returns kFault if the response does not match `op` or contradicts itself.
 [[nodiscard]] std::optional<Error> Misfit(const Op& op, const Response& response);
 
 [[nodiscard]] Served ServedOf(const Summary& summary, const Response& response);

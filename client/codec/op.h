@@ -1,9 +1,7 @@
 // One operation on keys, validated and encoded, for either a unary call or a stream.
 //
-// Nodes of earlier releases would silently ignore an expiry, or a condition other than if_version,
-// as an unknown field. A write that has one is therefore sent as a KeyWrite message, which those
-// nodes refuse. All other writes use the messages that every release understands. Only this file
-// knows the difference.
+// A write with an expiry, or with a condition other than if_version, is sent as a KeyWrite message.
+// All other writes use the plain messages, such as PutRequest. Only this file knows the difference.
 //
 // Pure. Threading: no shared state.
 #pragma once

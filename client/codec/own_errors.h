@@ -22,13 +22,4 @@ namespace kvd::client {
           .endpoint = endpoint};
 }
 
-[[nodiscard]] inline Error TooOld(const std::string& endpoint) {
-  return {.kind = ErrorKind::kRefused,
-          .reason = Reason::kNodeTooOld,
-          .message = endpoint +
-                     " runs a release that does not know this operation or its options, and "
-                     "nothing was written; upgrade kvd on every node",
-          .endpoint = endpoint};
-}
-
 }  // namespace kvd::client

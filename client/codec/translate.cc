@@ -8,7 +8,6 @@
 #include <optional>
 #include <utility>
 
-#include "client/codec/own_errors.h"
 #include "common/check.h"
 #include "google/rpc/error_details.pb.h"
 #include "google/rpc/status.pb.h"
@@ -24,15 +23,14 @@ constexpr const char* kShed = "shed";
 // The start of the error message that a client gets if it connects to a node's peer port.
 constexpr std::string_view kPortOfNodes = "this port is for the nodes of the cluster";
 
-constexpr std::string_view kUnimplemented =
-    " does not know this operation: it is another version of kvd, or not kvd";
-
-// Nodes up to release 0.9.0 say it only in their message.
-bool IsUnknownToNode(const Error& error) {
-  return error.reason == Reason::kBadRequest &&
-         (error.metadata.contains(kUnknownToNode) || error.message.ends_with(" this node knows") ||
-          error.message.ends_with(" later version than this node") ||
-          error.message.ends_with("a batch has no increments; send it by itself"));
+// The error for a request with an action or an option of a later release than the node's.
+Error UnknownToNode(const std::string& endpoint) {
+  return {.kind = ErrorKind::kRefused,
+          .reason = Reason::kNodeTooOld,
+          .message = endpoint +
+                     " runs a release that does not know this operation or its options, and "
+                     "nothing was written; upgrade kvd on every node",
+          .endpoint = endpoint};
 }
 
 struct Details {
@@ -88,8 +86,8 @@ Error FromTransport(const grpc::Status& status, const SentCall& call) {
                            "below it"};
       }
       return {.kind = ErrorKind::kFault,
-              .message = call.endpoint + std::string(kUnimplemented),
-              .metadata = {{kUnknownToNode, "true"}}};
+              .message = call.endpoint +
+                         " does not know this operation: it is another version of kvd, or not kvd"};
     case grpc::StatusCode::UNAUTHENTICATED:
     case grpc::StatusCode::PERMISSION_DENIED: {
       const bool who = status.error_code() == grpc::StatusCode::UNAUTHENTICATED;
@@ -129,7 +127,9 @@ Error Translate(const grpc::Status& status, const SentCall& call) {
   KVD_CHECK(!status.ok(), "only failures are translated");
   const Details details = Unpack(status);
   Error error = details.info ? FromInfo(status, details) : FromTransport(status, call);
-  if (IsUnknownToNode(error)) return TooOld(call.endpoint);
+  if (error.reason == Reason::kBadRequest && error.metadata.contains(kUnknownToNode)) {
+    return UnknownToNode(call.endpoint);
+  }
   error.endpoint = call.endpoint;
   // A read changes nothing, so an unknown outcome is reported as a timeout.
   if (!call.writes && error.kind == ErrorKind::kOutcomeUnknown) {
@@ -164,11 +164,6 @@ std::optional<RequestId> IdToRepeat(const Error& error) {
 
 bool WasShed(const Error& error) {
   return error.metadata.contains(kShed);
-}
-
-Error ExplainUnimplemented(Error error) {
-  if (error.kind != ErrorKind::kFault || !error.metadata.contains(kUnknownToNode)) return error;
-  return TooOld(error.endpoint);
 }
 
 }  // namespace kvd::client

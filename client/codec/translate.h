@@ -42,8 +42,4 @@ struct SentCall {
 // Whether the node's gRPC has cancelled the call to free memory. A write may have been applied.
 [[nodiscard]] bool WasShed(const Error& error);
 
-// Use after an RPC that nodes of earlier releases do not have. Turns the error for gRPC's
-// UNIMPLEMENTED into a NODE_TOO_OLD refusal, and returns any other error unchanged.
-[[nodiscard]] Error ExplainUnimplemented(Error error);
-
 }  // namespace kvd::client

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "client/codec/own_errors.h"
-#include "client/codec/translate.h"
 #include "common/standby.h"
 #include "config/host_port.h"
 
@@ -144,10 +143,7 @@ Result<Caller::Answered> Core::Send(const Op& op, v1::PipelineResponse::Answer& 
                     }
                     return CallUnary(*at.kv, &context, *op.request, message);
                   });
-  if (!answered.ok()) {
-    const bool first_release_lacks_it = op.request->request_case() >= Op::Request::kWrite;
-    return first_release_lacks_it ? ExplainUnimplemented(answered.error()) : answered.error();
-  }
+  if (!answered.ok()) return answered;
   if (op.scans()) NoteSizeOf(message.scan());
   if (op.writes()) {
     const Summary summary = SummaryOf(message);

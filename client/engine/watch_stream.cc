@@ -26,21 +26,10 @@ std::optional<WatchEvent::Kind> EventKindOf(v1::WatchResponse::Event::Kind kind)
   }
 }
 
-Error LacksWatches(const std::string& endpoint, const std::string& kind) {
-  return {
-      .kind = ErrorKind::kRefused,
-      .reason = Reason::kNodeTooOld,
-      .message = "the release of " + endpoint + " has no " + kind + " watches; upgrade the cluster",
-      .endpoint = endpoint};
-}
-
 }  // namespace
 
 WatchStream::WatchStream(std::shared_ptr<Connection> at, const v1::WatchRequest& request)
-    : at_(std::move(at)),
-      is_strict_(request.strict()),
-      is_atomic_(request.atomic()),
-      reader_(at_->kv->AsyncWatch(&context_, request, &queue_, this)) {}
+    : at_(std::move(at)), reader_(at_->kv->AsyncWatch(&context_, request, &queue_, this)) {}
 
 WatchStream::~WatchStream() {
   context_.TryCancel();
@@ -75,8 +64,6 @@ Result<std::optional<WatchUpdate>> WatchStream::Next(Deadline until) {
       silence_ = {};
       if (!TakeResponse()) return Nonsense("an update", at_->name);
       if (response_.more()) continue;
-      if (is_strict_ && !response_.strict()) return LacksWatches(at_->name, "strict");
-      if (is_atomic_ && !response_.atomic()) return LacksWatches(at_->name, "atomic");
       return std::optional(std::exchange(update_, {}));
     }
   }
@@ -113,7 +100,7 @@ bool WatchStream::TakeResponse() {
 // A watch has no end, so a proxy that closes it with OK has broken it.
 Error WatchStream::WhyEnded() const {
   const grpc::Status closed(grpc::StatusCode::UNAVAILABLE, "the watch was closed");
-  return ExplainUnimplemented(Translate(status_.ok() ? closed : status_, {.endpoint = at_->name}));
+  return Translate(status_.ok() ? closed : status_, {.endpoint = at_->name});
 }
 
 }  // namespace kvd::client

@@ -42,8 +42,6 @@ class WatchStream {
   [[nodiscard]] Error WhyEnded() const;
 
   const std::shared_ptr<Connection> at_;
-  const bool is_strict_;
-  const bool is_atomic_;
   grpc::CompletionQueue queue_;
   grpc::ClientContext context_;
   std::unique_ptr<grpc::ClientAsyncReader<v1::WatchResponse>> reader_;

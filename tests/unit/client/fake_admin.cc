@@ -127,6 +127,12 @@ class FakeAdmin::Service final : public v1::Admin::Service {
     return {grpc::StatusCode::UNIMPLEMENTED, ""};
   }
 
+  grpc::Status AnnounceRestore(grpc::ServerContext* /*context*/,
+                               const v1::AnnounceRestoreRequest* /*request*/,
+                               v1::AnnounceRestoreResponse* /*response*/) override {
+    return grpc::Status::OK;
+  }
+
   grpc::Status GetActivity(grpc::ServerContext* /*context*/, const v1::GetActivityRequest* request,
                            v1::GetActivityResponse* /*response*/) override {
     if (auto refused = Arrived("GetActivity", *request)) return *refused;

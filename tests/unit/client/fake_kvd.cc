@@ -11,6 +11,7 @@ namespace kvd::client {
 
 FakeKvd::Services::Services(Options options) : options_(std::move(options)) {
   store_ = options_.store ? options_.store : MakeStore();
+  feature_level_ = options_.feature_level;
   grpc::ServerBuilder builder;
   int port = 0;
   builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);

@@ -106,14 +106,14 @@ class FakeKvd {
   // From now on a page of a scan ends after it has looked at `keys` keys, of whichever partition.
   void ShortenPages(size_t keys);
 
-  // From now on it knows neither Write nor Scan, and says so as the earlier releases do.
+  // From now on it refuses Write, Scan and ReadPartition as requests of a later release.
   void ActAsOldRelease();
 
   // Replaces Options::feature_level, as an upgrade does.
   void SetFeatureLevel(uint32_t level);
 
   // How it answers reads that reserve. They get the token "T", but keep nobody waiting.
-  enum class Reserving : uint8_t { kContended, kAlone, kIgnored, kDenied };
+  enum class Reserving : uint8_t { kContended, kAlone, kDenied };
   void SetReserving(Reserving how);
 
   // The atomic reads and transactions since the last call: "read", "reserve", "versions" or

@@ -135,7 +135,7 @@ TEST_P(KeyWriteTest, MistakesAreRefusedBeforeAnythingIsSent) {
   EXPECT_EQ(node_.calls(), 0);
 }
 
-TEST_P(KeyWriteTest, OldNodeServesWhatItKnowsAndRefusesTheRest) {
+TEST_P(KeyWriteTest, ARequestThatIsUnknownToTheNodeFailsAsNodeTooOld) {
   node_.ActAsOldRelease();
   const auto page = GetParam() ? pipeline_.Scan({}).get() : client_.Scan({});
   for (const Error& error :

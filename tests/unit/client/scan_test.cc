@@ -193,10 +193,6 @@ TEST_F(ClientScanTest, AnIteratorEndsAtItsTotal) {
   EXPECT_EQ(keys, (Keys{"k100", "k101", "k102"}));
 }
 
-TEST_F(ClientScanTest, ANodeThatIgnoresTheDirectionIsTooOld) {
-  EXPECT_EQ(client_.Scan({}, {.reverse = true}).error().reason, Reason::kNodeTooOld);
-}
-
 TEST_F(ClientScanTest, APrefixIsDeletedUnlessItIsEmpty) {
   Fill("a", 5);
   Fill("b", 1);

@@ -64,12 +64,6 @@ TEST_F(SharedCallTest, PagesShareTheStreamUntilOneIsLarge) {
   EXPECT_EQ(node_.pipeline_messages(), before + 2);
 }
 
-TEST_F(SharedCallTest, ANodeWithoutScansIsNamedAsTooOld) {
-  Share();
-  node_.ActAsOldRelease();
-  EXPECT_EQ(client_->Scan({}).error().reason, Reason::kNodeTooOld);
-}
-
 TEST_F(SharedCallTest, ARetryCountsOnceAndIsReportedOnTheCallersThread) {
   std::vector<std::thread::id> threads;
   options_.on_attempt = [&](const AttemptInfo&) { threads.push_back(std::this_thread::get_id()); };

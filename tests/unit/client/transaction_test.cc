@@ -140,12 +140,10 @@ TEST_F(ClientTransactionTest, TheCommitReleasesKeysThatOnlyTheRunBeforeHasRead) 
   EXPECT_EQ(node_.TakeSteps().back(), "commit b a T");
 }
 
-TEST_F(ClientTransactionTest, ItCommitsWhereReservingIsDeniedOrIgnored) {
+TEST_F(ClientTransactionTest, ItCommitsWhereReservingIsDenied) {
   node_.SetReserving(FakeKvd::Reserving::kDenied);
   EXPECT_THAT(Copy(2), ElementsAre("read a", "read b", "commit b a", "reserve a b", "read a b",
                                    "commit b a", "read a", "read b", "commit b a"));
-  node_.SetReserving(FakeKvd::Reserving::kIgnored);
-  EXPECT_EQ(Copy(2).back(), "commit b a");
 }
 
 TEST_F(ClientTransactionTest, IncrementsAddUpAndReadOnlyForAGet) {
@@ -174,13 +172,6 @@ TEST_F(ClientTransactionTest, AnIncrementOfTextOrBeyond64BitsWritesNothing) {
     EXPECT_EQ(done.error().reason, Reason::kBadRequest);
   }
   EXPECT_EQ(node_.calls(), 0);
-}
-
-TEST_F(ClientTransactionTest, AReleaseWithoutIncrementsInBatchesIsTooOld) {
-  node_.Refuse(
-      {Reason::kBadRequest, "item 0 of the batch: a batch has no increments; send it by itself"});
-  EXPECT_EQ(client_.Batch({{.key = "n", .action = BatchItem::Action::kIncrement}}).error().reason,
-            Reason::kNodeTooOld);
 }
 
 TEST_F(ClientTransactionTest, ARenewalIsNoLossEvenIfTheLocksKeyWasRead) {

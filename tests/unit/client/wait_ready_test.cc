@@ -37,10 +37,11 @@ TEST_F(WaitReadyTest, WaitsThroughRefusedConnectionsUntilTheTimeout) {
 TEST_F(WaitReadyTest, AClientThatCannotScanGoesByTheRing) {
   node_.RefuseNext(1, {Reason::kPermissionDenied, "only one prefix"});
   EXPECT_TRUE(client_.WaitReady().ok());
-  node_.ActAsOldRelease();
   node_.SetDown("n2");
-  EXPECT_TRUE(kvd::testing::Eventually(
-      [&] { return client_.WaitReady({100ms}).error().reason == Reason::kNoMajority; }));
+  EXPECT_TRUE(kvd::testing::Eventually([&] {
+    node_.RefuseNext(1, {Reason::kPermissionDenied, "only one prefix"});
+    return client_.WaitReady({100ms}).error().reason == Reason::kNoMajority;
+  }));
 }
 
 TEST_F(WaitReadyTest, WrongCredentialsEndItAtOnce) {

@@ -36,7 +36,7 @@ grpc::Status FakeKvd::Services::Ping(grpc::ServerContext* context,
 grpc::Status FakeKvd::Services::GetStatus(grpc::ServerContext* /*context*/,
                                           const v1::GetStatusRequest* request,
                                           v1::GetStatusResponse* response) {
-  if (Includes(options_.feature_level, Feature::kReadPartition)) {
+  {
     const std::lock_guard lock(store_->mu);
     response->set_clock_ms(store_->now() + options_.clock_ahead_ms);
   }

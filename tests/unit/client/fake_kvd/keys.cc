@@ -98,7 +98,7 @@ grpc::Status FakeKvd::Services::Batch(grpc::ServerContext* context, const v1::Ba
                                       v1::BatchResponse* response) {
   if (is_old_ && std::any_of(request->items().begin(), request->items().end(),
                              [](const v1::BatchItem& item) { return item.has_write(); })) {
-    return Unknown("items", "item 0 of the batch has no action this node knows");
+    return Unknown();
   }
   return WriteOnce(context, *request, request->items(0).key(), response, [&] {
     store_->Batch(*request, *response);
@@ -136,7 +136,7 @@ grpc::Status FakeKvd::Services::Read(grpc::ServerContext* context, const v1::Rea
     if (auto status = Get(context, &get, response->add_values()); !status.ok()) return status;
   }
   NoteStep(step, request->reservation());
-  if (!request->reserve() || reserving_ == Reserving::kIgnored) return grpc::Status::OK;
+  if (!request->reserve()) return grpc::Status::OK;
   if (reserving_ == Reserving::kDenied) return ToStatus({Reason::kPermissionDenied, "no"});
   response->set_reservation("T");
   response->set_contended(reserving_ == Reserving::kContended);
@@ -145,7 +145,7 @@ grpc::Status FakeKvd::Services::Read(grpc::ServerContext* context, const v1::Rea
 
 grpc::Status FakeKvd::Services::Write(grpc::ServerContext* context, const v1::WriteRequest* request,
                                       v1::WriteResponse* response) {
-  if (is_old_) return {grpc::StatusCode::UNIMPLEMENTED, ""};
+  if (is_old_) return Unknown();
   return WriteOnce(context, *request, request->key(), response, [&] {
     return StatusOf(store_->Write(request->key(), request->write(), *response));
   });
@@ -153,7 +153,7 @@ grpc::Status FakeKvd::Services::Write(grpc::ServerContext* context, const v1::Wr
 
 grpc::Status FakeKvd::Services::Scan(grpc::ServerContext* context, const v1::ScanRequest* request,
                                      v1::ScanResponse* response) {
-  if (is_old_) return {grpc::StatusCode::UNIMPLEMENTED, ""};
+  if (is_old_) return Unknown();
   if (auto scripted = Scripted(context)) return *scripted;
   const std::lock_guard lock(store_->mu);
   return StatusOf(store_->Scan(*request, placement(), page_keys_, *response));
@@ -162,9 +162,6 @@ grpc::Status FakeKvd::Services::Scan(grpc::ServerContext* context, const v1::Sca
 // The cut keeps no state: ReadPartition() ignores its tokens.
 grpc::Status FakeKvd::Services::Cut(grpc::ServerContext* context, const v1::CutRequest* /*request*/,
                                     v1::CutResponse* response) {
-  if (!Includes(options_.feature_level, Feature::kTransactions)) {
-    return {grpc::StatusCode::UNIMPLEMENTED, ""};
-  }
   if (auto scripted = Scripted(context)) return *scripted;
   for (uint32_t partition = 0; partition < kPartitions; ++partition) response->add_tokens("cut");
   return grpc::Status::OK;
@@ -173,7 +170,7 @@ grpc::Status FakeKvd::Services::Cut(grpc::ServerContext* context, const v1::CutR
 grpc::Status FakeKvd::Services::ReadPartition(grpc::ServerContext* context,
                                               const v1::ReadPartitionRequest* request,
                                               v1::ReadPartitionResponse* response) {
-  if (is_old_) return {grpc::StatusCode::UNIMPLEMENTED, ""};
+  if (is_old_) return Unknown();
   if (auto scripted = Scripted(context)) return *scripted;
   const std::lock_guard lock(store_->mu);
   store_->ReadPartition(*request, placement(), *response);
@@ -184,7 +181,7 @@ grpc::Status FakeKvd::Services::Watch(grpc::ServerContext* /*context*/,
                                       const v1::WatchRequest* /*request*/,
                                       grpc::ServerWriter<v1::WatchResponse>* /*writer*/) {
   ++watches_;
-  return {grpc::StatusCode::UNIMPLEMENTED, ""};
+  return ToStatus({.reason = Reason::kOverloaded, .message = "too many watches"});
 }
 
 void FakeKvd::Services::NoteStep(const std::string& step, const std::string& token) {

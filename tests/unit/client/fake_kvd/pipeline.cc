@@ -48,9 +48,7 @@ grpc::Status FakeKvd::Services::AnswerOne(grpc::ServerContext* context,
   using Operation = v1::PipelineRequest::Operation;
   answer.set_tag(asked.tag());
   if (is_old_ && (asked.has_write() || asked.has_scan())) {
-    const grpc::Status unknown =
-        Unknown("request", "the operation has no request that this node knows");
-    (void)answer.mutable_refusal()->ParseFromString(unknown.error_details());
+    (void)answer.mutable_refusal()->ParseFromString(Unknown().error_details());
     return grpc::Status::OK;
   }
   switch (asked.request_case()) {

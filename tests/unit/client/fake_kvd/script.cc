@@ -41,9 +41,10 @@ Duration FakeKvd::Services::PauseNow() {
   return pause_;
 }
 
-grpc::Status FakeKvd::Services::Unknown(const std::string& field, const std::string& message) {
-  return ToStatus(
-      {.reason = Reason::kBadRequest, .message = message, .metadata = {{"field", field}}});
+grpc::Status FakeKvd::Services::Unknown() {
+  return ToStatus({.reason = Reason::kBadRequest,
+                   .message = "the request is of a later release",
+                   .metadata = {{kUnknownToNode, "true"}}});
 }
 
 }  // namespace kvd::client

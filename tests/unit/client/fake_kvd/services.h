@@ -85,7 +85,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
   std::atomic<int> pipeline_messages_ = 0;
   std::atomic<Reserving> reserving_ = Reserving::kContended;
   std::atomic<bool> is_old_ = false;
-  std::atomic<uint32_t> feature_level_ = options_.feature_level;
+  std::atomic<uint32_t> feature_level_ = 0;
   std::atomic<size_t> page_keys_ = std::numeric_limits<size_t>::max();
 
   // Guarded by mu_; set through Script().
@@ -107,8 +107,8 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
   std::vector<SeenId> ids_;
 
  private:
-  // The refusal of a release that does not know the field.
-  static grpc::Status Unknown(const std::string& field, const std::string& message);
+  // The refusal of a release that does not know the request.
+  static grpc::Status Unknown();
 
   void NoteStep(const std::string& step, const std::string& token);
 
