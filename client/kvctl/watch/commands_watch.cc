@@ -79,7 +79,6 @@ class WatchRun {
       : session_(session),
         style_(EventStyleOf(session, line)),
         command_(line.Value("exec")),
-        asks_for_restarts_(line.Has("restarts")),
         accepts_parts_(line.Has("accept-parts")),
         is_atomic_(options.atomic),
         omits_renewals_(line.Has("changes-only")),
@@ -88,8 +87,7 @@ class WatchRun {
         told_({.keys = keys,
                .has_values = !options.omit_values,
                .remembers_keys = command_ != nullptr,
-               .tells_restarts = command_ == nullptr || asks_for_restarts_,
-               .handles_restarts = command_ != nullptr && MentionsRestartEvent(*command_),
+               .tells_restarts = command_ == nullptr || line.Has("restarts"),
                .begins_with_state = !options.from_now && options.resume.empty(),
                .has_token = !options.resume.empty()}),
         watch_(session, std::move(keys), std::move(options), outage_) {}
@@ -207,11 +205,11 @@ class WatchRun {
       }
     }
     if (told_.may_have_missed_deletions() && !std::exchange(has_warned_of_deletions_, true)) {
-      session_.Warn("DELETIONS_UNKNOWN",
-                    "the watch had to read its keys anew, and does not remember all that the "
-                    "command has, so a command that does not handle the event restart may have "
-                    "missed deletions; compare with kvctl keys. If the command handles restart, "
-                    "add --restarts");
+      session_.Warn(
+          "DELETIONS_UNKNOWN",
+          "the watch had to read its keys anew, and does not remember all keys that the "
+          "command has, so the command may have missed deletions; compare with kvctl keys. "
+          "To avoid this, let the command handle the event restart, and add --restarts");
     }
     return Ok();
   }
@@ -267,13 +265,8 @@ class WatchRun {
     return RunCommandWith(event);
   }
 
-  // A command that has not asked for restarts may not know them. Its failure at a restart must not
-  // end the watch, because every later run would fail at the same event.
   Result<> RunCommandWith(const client::WatchEvent& event) {
-    Result<> ran = RunForEvent(*command_, event, [&] { return TimeForCommand(); });
-    const bool may_fail = event.kind == client::WatchEvent::Kind::kRestart && !asks_for_restarts_;
-    if (!ran.ok() && may_fail && !MustEnd() && ran.status().reason == "COMMAND_FAILED") return Ok();
-    return ran;
+    return RunForEvent(*command_, event, [&] { return TimeForCommand(); });
   }
 
   // A key that an outage keeps from being read stays in doubt, until a later update.
@@ -336,7 +329,6 @@ class WatchRun {
   Session& session_;
   const EventStyle style_;
   const std::string* const command_;  // That of --exec, or null.
-  const bool asks_for_restarts_;
   const bool accepts_parts_;
   const bool is_atomic_;
   const bool omits_renewals_;

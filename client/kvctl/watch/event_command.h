@@ -22,9 +22,4 @@ Result<> RunForEvent(const std::string& command, const client::WatchEvent& event
 Result<> RunForUpdate(const std::string& command, const std::string& lines,
                       const TimeToRun& time_to_run);
 
-// Whether `command`, or a script that it names, compares the event with "restart". Commands for
-// 0.9.0 and 0.11.0 may handle that event without --restarts. Those for 0.10.0 never get it, and may
-// take it for the deletion of the whole prefix.
-[[nodiscard]] bool MentionsRestartEvent(const std::string& command);
-
 }  // namespace kvd::kvctl

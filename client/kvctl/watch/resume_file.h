@@ -1,7 +1,6 @@
 // The file of `watch --resume`. Its first line has the token behind the last update that was
-// handled completely. A second line may have what the reader was told (told_keys.h). Releases
-// before 0.10.0 ignore that line. They refuse the file if it has "-" for a token, as it does until
-// the first update is handled completely.
+// handled completely. A second line may have what the reader was told (told_keys.h). The token is
+// "-" until the first update is handled completely.
 //
 // Threading: confined to the main thread.
 #pragma once

@@ -130,11 +130,9 @@ std::vector<WatchEvent> ToldKeys::NewsOfRestart(const WatchEvent& restart,
   news.reserve(gone.size() + 1);
   for (const std::string& key : gone) news.push_back(DeletionAt(restart.partition, key));
   const bool knows_names = knows_all_ || list_ == List::kComplete;
-  if (knows_names || can_name_key || has_the_key || options_.tells_restarts) return news;
-  may_have_missed_deletions_ = true;
-  const bool has_changed_cluster = !former_cluster_.is_nil();
-  if (!options_.handles_restarts || has_changed_cluster) return news;
-  if (!restarts_.contains(DigestOfEvent(restart))) news.push_back(restart);
+  if (!knows_names && !can_name_key && !has_the_key && !options_.tells_restarts) {
+    may_have_missed_deletions_ = true;
+  }
   return news;
 }
 

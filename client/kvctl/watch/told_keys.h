@@ -3,7 +3,7 @@
 //
 // - A restart becomes what has happened to keys. A known key that does not follow it was deleted,
 //   and a put that the reader knows is left out. If the reader may have keys that are not known
-//   here, and handles restarts, it gets the restart too: nothing else can tell it of a deletion.
+//   here, it may miss their deletion; see may_have_missed_deletions().
 // - A watch that did not begin with the state is given a *list* of the keys that exist, because the
 //   reader may have them from elsewhere.
 // - A run that ends within an update resumes before that update. What the reader was told of it is
@@ -11,8 +11,7 @@
 //   first state lacks a key that was deleted meanwhile, and a cluster can lose history. Such a key
 //   is *in doubt* when the watch has caught up, and has to be read.
 // - That another cluster lacks a key is no deletion. The key is *stranded*: the reader still has
-// it,
-//   until an event names it or the watch returns to its cluster.
+//   it, until an event names it or the watch returns to its cluster.
 //
 // Events are compared by a digest of version, expiry time and value, because after lost history a
 // version can come again with another value.
@@ -47,7 +46,6 @@ class ToldKeys {
     bool has_values = true;
     bool remembers_keys = true;     // Otherwise only what is ahead of the token.
     bool tells_restarts = false;    // The reader gets restarts, and all puts that follow them.
-    bool handles_restarts = false;  // It gets those that may hide a deletion.
     bool begins_with_state = true;  // Otherwise there may be keys that it was never told of.
     bool has_token = false;         // Only Decode() can tell of which cluster that is.
   };
@@ -105,7 +103,7 @@ class ToldKeys {
  private:
   using Place = std::pair<PartitionId, std::string>;
 
-  // Stored in place of `knows_all_`, whose value 1 is all that 0.10.0 and 0.11.0 look for.
+  // Stored in the same byte as `knows_all_`, which has the value 1.
   enum class List : uint8_t { kMissing = 0, kComplete = 2, kTooLong = 3 };
 
   struct Ahead {

@@ -155,8 +155,8 @@ TEST_F(KvctlWatchTest, ARunThatEndsAtAFullPipeGetsFurther) {
 }
 
 // The token of another cluster restarts all partitions, as a long absence does.
-TEST_F(KvctlWatchTest, ACommandGetsARestartOnlyIfItAsksForItOrNeedsAndHandlesIt) {
-  std::string tell = R"sh(echo "$KVCTL_WATCH_EVENT $KVCTL_WATCH_KEY $(cat)")sh";
+TEST_F(KvctlWatchTest, ACommandGetsARestartOnlyIfItAsksForIt) {
+  const std::string tell = R"sh(echo "$KVCTL_WATCH_EVENT $KVCTL_WATCH_KEY $(cat)")sh";
   Put("k", "v");
   EXPECT_EQ(UntilCaughtUp(Command({"watch", "--resume", token_, "--exec", tell})), "put k v\n");
   const std::string saved = ReadWholeFile(token_);
@@ -176,16 +176,10 @@ TEST_F(KvctlWatchTest, ACommandGetsARestartOnlyIfItAsksForItOrNeedsAndHandlesIt)
   EXPECT_THAT(UntilCaughtUp(resume(saved, {"--restarts"})), HasSubstr("restart"));
 
   const std::string without_names = saved.substr(0, saved.find('\n') + 1);
-  EXPECT_EQ(UntilCaughtUp(resume(without_names, {})), "put new w\n");
-
-  // The script's failure at a restart does not end the watch.
-  WriteWholeFile(token_ + ".sh", tell + "; [ $KVCTL_WATCH_EVENT != restart ]");
-  tell = "sh " + token_ + ".sh";
-  const Process of_old_release(resume(without_names, {}));
-  ASSERT_TRUE(Says(of_old_release, "caught up")) << of_old_release.err();
-  EXPECT_THAT(of_old_release.err(), HasSubstr("may have missed deletions"));
-  EXPECT_THAT(of_old_release.out(), HasSubstr("restart"));
-  EXPECT_THAT(of_old_release.out(), HasSubstr("put new w\n"));
+  const Process unaware(resume(without_names, {}));
+  ASSERT_TRUE(Says(unaware, "caught up")) << unaware.err();
+  EXPECT_THAT(unaware.err(), HasSubstr("may have missed deletions"));
+  EXPECT_EQ(unaware.out(), "put new w\n");
 }
 
 TEST_F(KvctlWatchTest, ACommandFromNowOnKnowsTheNamesOfTheKeysThatExist) {

@@ -10,7 +10,6 @@
 #include <utility>
 #include <vector>
 
-#include "client/kvctl/watch/event_command.h"
 #include "client/kvctl/watch/render_event.h"
 
 namespace kvd::kvctl {
@@ -126,20 +125,14 @@ TEST_F(ToldKeysTest, WithoutMemoryOnlyTheDeletionOfOneWatchedKeyIsKnown) {
   EXPECT_EQ(Update({Restart("k"), Put("k", 1)}), "put k=v;");
 }
 
-TEST_F(ToldKeysTest, AReaderThatMayHaveUnknownKeysGetsTheRestartOnlyIfItHandlesIt) {
+TEST_F(ToldKeysTest, AReaderThatMayHaveUnknownKeysMayMissDeletionsAtARestart) {
   Use({.begins_with_state = false});
   EXPECT_EQ(Update({Restart(), Put("k", 1)}), "put k=v;");
   EXPECT_TRUE(told_.may_have_missed_deletions());
-
-  Use({.handles_restarts = true, .begins_with_state = false});
-  Update({Put("gone", 1), Put("same", 2)});
-  std::string said;
-  for (int run = 0; run < 3; ++run) said += Update({Restart(), Put("same", 2)}, 1);
-  EXPECT_EQ(said, "deleted gone=;restart =;put same=v;");
 }
 
 TEST_F(ToldKeysTest, WithAListOfTheKeysARestartBecomesTheirDeletions) {
-  Use({.handles_restarts = true, .begins_with_state = false});
+  Use({.begins_with_state = false});
   told_.OnListed({.entries = {{"gone"}}, .next = "more"}, {});
   ASSERT_TRUE(told_.needs_list());
   told_.OnListed({.entries = {{"stays"}}}, {});
@@ -159,27 +152,6 @@ TEST_F(ToldKeysTest, AListThatIsTooLongIsDroppedForGood) {
   RunAgain();
   EXPECT_FALSE(told_.needs_list());
   EXPECT_EQ(Update({Restart()}), "deleted told=;");
-  EXPECT_TRUE(told_.may_have_missed_deletions());
-}
-
-TEST(EventCommandTest, OnlyACommandThatComparesTheEventWithRestartHandlesIt) {
-  for (const std::string rest :
-       {"case $e in restart) a ;; esac", "case $e in\n  'restart' | x) a", "[ $e = restart ] && a",
-        "if e=='restart':", "case \"restart\":"}) {
-    EXPECT_TRUE(MentionsRestartEvent("e=$KVCTL_WATCH_EVENT; " + rest)) << rest;
-  }
-  for (const std::string rest :
-       {"systemctl restart app", "out=$(service app restart)", "ACTION=restart ./a", "# restart: x",
-        "run(['systemctl', 'restart'])", "a; restart"}) {
-    EXPECT_FALSE(MentionsRestartEvent("e=$KVCTL_WATCH_EVENT; " + rest)) << rest;
-  }
-}
-
-TEST_F(ToldKeysTest, AnotherClusterCausesNoRestartThatWasNotAskedFor) {
-  Use({.handles_restarts = true, .begins_with_state = false});
-  told_.OnCluster(ClusterId('a'));
-  told_.OnCluster(ClusterId('b'));
-  EXPECT_EQ(Update({Restart()}), "");
   EXPECT_TRUE(told_.may_have_missed_deletions());
 }
 
@@ -214,11 +186,11 @@ TEST_F(ToldKeysTest, BackAtItsClusterTheWatchTellsWhatHasHappenedThere) {
 
 TEST_F(ToldKeysTest, ATokenOfAnUnknownClusterDeletesNoWatchedKey) {
   Use({.keys = {.key = "k"},
-       .handles_restarts = true,
+
        .begins_with_state = false,
        .has_token = true});
   told_.OnCluster(ClusterId('b'));
-  EXPECT_EQ(Update({Restart("k")}), "restart k=;");
+  EXPECT_EQ(Update({Restart("k")}), "");
   EXPECT_TRUE(told_.may_have_missed_deletions());
 }
 
