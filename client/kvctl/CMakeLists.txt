@@ -8,7 +8,7 @@ kvd_module(client/kvctl
           cert/render_cert.cc cert/renewal.cc cert/x509.cc
           cli/arguments.cc cli/command_line.cc cli/contexts.cc cli/exit_code.cc cli/failure.cc
           cli/grammar.cc cli/help.cc cli/live_line.cc cli/render_entry.cc cli/replace_file.cc
-          cli/cluster_traces.cc cli/kept_tls.cc cli/session.cc cli/settings.cc cli/ttl.cc
+          cli/cluster_traces.cc cli/session.cc cli/settings.cc cli/ttl.cc
           jobs/commands_change.cc jobs/commands_jobs.cc jobs/follow.cc jobs/progress.cc
           jobs/commands_maintenance.cc jobs/refresh.cc jobs/render_jobs.cc jobs/render_plan.cc
           jobs/rollout.cc

@@ -12,7 +12,6 @@
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/grammar.h"
 #include "client/kvctl/cli/help.h"
-#include "client/kvctl/cli/kept_tls.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/cli/settings.h"
@@ -132,7 +131,6 @@ ExitCode RunIn(ShellState* shell, const std::vector<std::string>& words, const W
   };
   Session session(*std::move(settings), console, shell, launch);
   for (const std::string& warning : path_warnings) session.Warn("PATH_IS_LOCAL", warning);
-  CheckKeptTls(session, *line, shell);
   const ExitCode code = session.Report(work ? work(session) : Dispatch(session, *line));
   // The cluster may have come up while the command ran. If this fails, the next command asks.
   if (code == ExitCode::kDone) (void)session.PinShell().ok();

@@ -50,24 +50,6 @@ class BackgroundTest(HomeTest):
         (line,) = re.findall("has founded.*", (self.home / "log").read_text())
         self.assertIn(f"{self.home.resolve()}/relative", line)
 
-    def test_a_context_gives_up_kept_tls_files_only_until_a_cluster_has_accepted_them(self):
-        file = self.home / "cluster.yaml"
-        plain = file.read_text()
-        tls = self.home / "kvd-certs/node/n1/tls"
-        file.write_text(f"{plain}tls: {{ mode: mutual, ca_file: {tls}/ca.pem, "
-                        f"cert_file: {tls}/n1.pem, key_file: {tls}/n1.key }}\n")
-        add = f"kvctl context add demo -e {self.cluster.endpoints()}"
-        self.out(f"kvctl cert init cluster.yaml && {add}")
-        self.out(f"{NODE} --background && kvctl --context demo -t 1m ping && {NODE} --stop")
-
-        file.write_text(plain)
-        self.out(f"{NODE} --background")
-        self.assertIn("does not speak TLS", self.sh("kvctl --context demo ping").stderr)
-        self.out(f"{NODE} --stop && {add}")
-        said = self.out(f"kvctl --context demo wait --ready -t 1m 2>&1 & {NODE} --background; "
-                        "wait $!")
-        self.assertIn("uses no TLS", said)
-
     def test_the_error_and_the_exit_code_are_the_nodes(self):
         (self.home / "file").touch()
         for options in ("--data-dir file/data", "--node nosuch"):

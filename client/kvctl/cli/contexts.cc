@@ -33,6 +33,7 @@ std::optional<Contexts> Parse(const std::string& text) {
           if (!text_of.is_string()) return std::nullopt;
           saved[option] = text_of;
         }
+        saved.erase("kept");  // Releases up to 0.13.0 stored this field, which is not an option.
       }
     } else {
       return std::nullopt;

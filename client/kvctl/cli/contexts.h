@@ -19,10 +19,6 @@ namespace kvd::kvctl {
 inline constexpr std::array<std::string_view, 6> kContextOptions = {
     "endpoints", "cluster-file", "cacert", "cert", "key", "insecure"};
 
-// An entry beside the options. It names those that `context add` has kept from an earlier context
-// of this name, until a cluster has accepted them. See kept_tls.h.
-inline constexpr const char* kKeptOptions = "kept";
-
 struct Contexts {
   // The options of one context: value by option name (no dashes). "insecure" has an empty value.
   using Options = std::map<std::string, std::string, std::less<>>;

@@ -46,11 +46,6 @@ Session::Session(Settings settings, Console& console, ShellState* shell, Launche
       shell_(shell),
       launcher_(std::move(launcher)) {}
 
-void Session::LeaveOut(const KeptTls& kept) {
-  (kept.is_target ? *settings_.target : settings_.client).tls = kept.without;
-  access_ = settings_.client;
-}
-
 Result<> Session::Connect() {
   if (client_ != nullptr) return Ok();
   KVD_RETURN_IF_ERROR(ConnectWithoutAsking());

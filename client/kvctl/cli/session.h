@@ -8,7 +8,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -58,8 +57,6 @@ struct ShellState {
   std::map<std::vector<std::string>, Uuid> clusters;
   std::function<void()> on_new_cluster;  // May be empty. Called when `clusters` has grown.
 
-  std::set<std::string> without_kept_tls;  // Contexts whose kept TLS files are left out.
-
   // Whether the last output was a value without a final newline. The next output then adds one.
   bool is_after_value = false;
 
@@ -96,9 +93,6 @@ class Session {
   [[nodiscard]] Console& console() { return console_; }
   [[nodiscard]] const Launcher& launcher() const { return launcher_; }
   [[nodiscard]] bool json() const { return settings_.output == Format::kJson; }
-
-  // Takes the kept TLS files out of the settings. REQUIRES: the session has not connected.
-  void LeaveOut(const KeptTls& kept);
 
   // Opens cluster() for the endpoints of the settings, unless it is open. Sends nothing, except
   // that a shell asks for the id of its cluster until it knows it.

@@ -24,7 +24,6 @@ struct Given {
   std::string value;
   std::string source;  // "--timeout" or "KVCTL_TIMEOUT".
   bool by_flag = false;
-  bool by_context = false;
 };
 
 std::optional<Given> Find(std::string_view option, const CommandLine& line,
@@ -117,7 +116,7 @@ class SettingsMaker {
     if (said && (said->by_flag || !is_context_named_)) return said;
     const auto saved = context_.find(option);
     if (saved == context_.end()) return std::nullopt;
-    return Given{saved->second, fmt::format("{} of the context", option), false, true};
+    return Given{saved->second, fmt::format("{} of the context", option)};
   }
 
   // Resolves a path, where - means standard input. Returns "" after a failure.
@@ -148,7 +147,6 @@ class SettingsMaker {
     const std::string& name = named ? named->value : contexts->current;
     const auto it = contexts->saved.find(name);
     if (it != contexts->saved.end()) {
-      context_name_ = name;
       context_ = it->second;
     } else if (named) {
       Fail(fmt::format("{}: there is no context {}; kvctl context list shows them", named->source,
@@ -247,34 +245,16 @@ class SettingsMaker {
         {"cert", &client::Tls::cert_file},
         {"key", &client::Tls::key_file},
     }};
-    KeptTls kept{.context = context_name_,
-                 .without = settings_.client.tls,
-                 .has_own_endpoints = !line_.Has("endpoints") && !line_.Has("cluster-file")};
-    bool uses_kept = false;
     for (const auto& [option, member] : files) {
       const auto given = Find(option);
       if (!given) continue;
       if (!settings_.client.tls) settings_.client.tls.emplace();
       (*settings_.client.tls).*member = FileOf(*given);
-      if (given->by_context && IsKept(option)) {
-        uses_kept = true;
-        continue;
-      }
-      if (!kept.without) kept.without.emplace();
-      (*kept.without).*member = (*settings_.client.tls).*member;
     }
-    if (uses_kept) settings_.kept_tls.push_back(std::move(kept));
-  }
-
-  [[nodiscard]] bool IsKept(std::string_view option) const {
-    const auto kept = context_.find(kKeptOptions);
-    return kept != context_.end() &&
-           kept->second.find(fmt::format("--{}", option)) != std::string::npos;
   }
 
   const CommandLine& line_;
   const Surroundings& around_;
-  std::string context_name_;
   Contexts::Options context_;
   bool is_context_named_ = false;
   Settings settings_;
@@ -312,8 +292,6 @@ Result<Settings> MakeSettings(const CommandLine& line, const Surroundings& aroun
     settings.target = target.client;
     settings.knows_of_cluster = true;
     settings.unread_cluster_file.clear();  // It may be the target that does not answer.
-    for (const KeptTls& kept : target.kept_tls)
-      settings.kept_tls.emplace_back(kept).is_target = true;
   }
   return settings;
 }

@@ -21,21 +21,12 @@ namespace kvd::kvctl {
 
 enum class Format : uint8_t { kText, kJson, kTable, kRaw, kHex, kBase64 };
 
-// A context whose TLS files may be those of another cluster; see kept_tls.h.
-struct KeptTls {
-  std::string context;
-  std::optional<client::Tls> without{};  // The TLS settings without those files.
-  bool has_own_endpoints = true;         // No option overrides those of the context.
-  bool is_target = false;                // It is for Settings::target.
-};
-
 struct Settings {
   // Connection options. The timeout covers the whole command. Each command that reads values must
   // check client::Entry::has_parts.
   client::Options client{.accepts_parts = true};
   bool timeout_given = false;  // The user set a timeout; only then does it limit long commands.
   std::optional<client::Options> target;  // Of replicate: the cluster that its --to options name.
-  std::vector<KeptTls> kept_tls;
   bool knows_of_cluster = true;     // The user has named one, or this machine has traces of one.
   std::string unread_cluster_file;  // One that kvd would find, if the user has named no cluster.
   Format output = Format::kText;

@@ -32,7 +32,6 @@ Contexts::Options OptionsOf(const CommandLine& line) {
 std::string AsTyped(const Contexts::Options& options) {
   std::string text;
   for (const auto& [name, value] : options) {
-    if (name == kKeptOptions) continue;
     text +=
         fmt::format("{}--{}{}{}", text.empty() ? "" : " ", name, value.empty() ? "" : " ", value);
   }
@@ -66,7 +65,6 @@ std::string ListJson(const Contexts& contexts) {
     nlohmann::ordered_json object = {{"name", Visible(name)},
                                      {"current", name == contexts.current}};
     for (const auto& [option, value] : options) object[Visible(option)] = Visible(value);
-    object.erase(kKeptOptions);
     out += object.dump() + "\n";
   }
   return out;
@@ -121,7 +119,6 @@ class Editor {
     }
     const Contexts::Options kept = KeptTlsFiles(contexts_.saved[name], options);
     options.insert(kept.begin(), kept.end());
-    for (const auto& [option, file] : kept) options[kKeptOptions] += "--" + option + " ";
     if (!kept.empty()) {
       session_.Note(fmt::format("{0} keeps {1}; to drop that, first run kvctl context rm {0}", name,
                                 AsTyped(kept)));
@@ -178,8 +175,8 @@ CommandSpec ContextCommand() {
               "options nor variables name endpoints or a cluster file. The other four override\n"
               "only their part of it. --context NAME is for one command. Contexts are in\n"
               "$XDG_CONFIG_HOME/kvctl/contexts.json. add with a saved name keeps the TLS files\n"
-              "that the line does not replace, unless it has --insecure. If the new cluster\n"
-              "answers only without them, commands warn and leave them out.",
+              "that the line does not replace, unless it has --insecure. To drop them, run rm\n"
+              "before add.",
           .examples = {"kvctl context add prod -e 10.0.0.1:7400 --cacert ca.pem",
                        "kvctl context use prod", "kvctl --context prod status"},
           .min_arguments = 1,

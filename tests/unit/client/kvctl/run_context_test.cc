@@ -10,6 +10,7 @@
 #include "client/kvctl/cli/cluster_traces.h"
 #include "client/kvctl/cli/contexts.h"
 #include "client/kvctl/cli/session.h"
+#include "tests/support/files.h"
 #include "tests/unit/client/kvctl/run_world.h"
 
 namespace kvd::kvctl {
@@ -115,23 +116,22 @@ TEST_F(RunContextTest, ANewEndpointKeepsTheTlsFilesThatAreNotReplaced) {
   EXPECT_THAT(Out({"context", "list"}), HasSubstr("  --endpoints b:1 --insecure\n"));
 }
 
-TEST_F(RunContextTest, KeptTlsFilesGiveWayToAClusterThatAnswersOnlyWithoutThem) {
-  Out({"context", "add", "p", "-e", node_.address(), "--cacert", "/ca"});
-  EXPECT_THAT(Err(ExitCode::kUsage, {"--context", "p", "ping"}), HasSubstr("/ca"));
+TEST_F(RunContextTest, KeptTlsFilesAreUsedUntilTheContextIsRemoved) {
+  Out({"context", "add", "p", "-e", "a:1", "--cacert", "/ca"});
   Out({"context", "add", "p", "-e", node_.address()});
-  for (int run = 0; run < 2; ++run) {
-    Out({"--context", "p", "-q", "-o", "json", "put", "k", "v"});
-    EXPECT_THAT(console_.err, HasSubstr("TLS_FILES_UNUSED"));
-  }
+  EXPECT_THAT(console_.err, HasSubstr("keeps --cacert /ca; to drop that, first run"));
+  EXPECT_THAT(Err(ExitCode::kUsage, {"--context", "p", "ping"}), HasSubstr("/ca"));
+  Out({"context", "rm", "p"});
+  Out({"context", "add", "p", "-e", node_.address()});
+  Out({"--context", "p", "ping"});
 }
 
-TEST_F(RunContextTest, KeptTlsFilesGiveWayToPlaintextOffLoopbackOnlyIfThatIsAllowed) {
-  Out({"context", "add", "p", "-e", "a:1", "--cacert", "/ca"});
-  // This address leads to the node, but does not count as loopback.
-  const std::string remote = "0.0.0.0" + node_.address().substr(node_.address().rfind(':'));
-  Out({"context", "add", "p", "-e", remote});
-  EXPECT_THAT(Err(ExitCode::kUsage, {"--context", "p", "ping"}), HasSubstr("/ca"));
-  Out({"--context", "p", "--insecure", "ping"});
+TEST_F(RunContextTest, TheFieldKeptOfAStoredContextIsIgnored) {
+  std::filesystem::create_directories(folder_ + "/kvctl");
+  testing::WriteWholeFile(
+      folder_ + "/kvctl/contexts.json",
+      R"({"contexts":{"p":{"cacert":"/ca","endpoints":"a:1","kept":"--cacert "}},"current":"p"})");
+  EXPECT_THAT(Out({"context", "list"}), HasSubstr("  --cacert /ca --endpoints a:1\n"));
 }
 
 TEST_F(RunContextTest, ARelativeXdgFolderCountsForContextsButNotForState) {
