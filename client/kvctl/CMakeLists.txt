@@ -18,7 +18,7 @@ kvd_module(client/kvctl
           health/placement_checks.cc health/preference.cc health/reach_checks.cc
           health/service_hints.cc health/settings_checks.cc health/survey.cc health/time_checks.cc
           bulk/bulk.cc bulk/bulk_writer.cc bulk/collection_writer.cc bulk/impact.cc
-          bulk/level_check.cc bulk/undo_journal.cc bulk/undo_record.cc bulk/undo_recorder.cc
+          bulk/undo_journal.cc bulk/undo_record.cc bulk/undo_recorder.cc
           bulk/whole_key.cc bulk/large_string.cc
           keys/commands_batch.cc keys/commands_data.cc keys/commands_read.cc
           keys/commands_scan.cc keys/delete_prefix.cc keys/lock_guard.cc

@@ -56,13 +56,6 @@ KeyContent BulkWriter::Write::after() const {
 
 Result<> BulkWriter::Put(formats::Record record, Before before, Done done) {
   if (is_stopped_) return result_;
-  if (policy_.patience == nullptr && !record.part) {
-    if (const auto error = level_.Refuse(record.value, session_, BulkTimeout(session_))) {
-      (void)AwaitAll().ok();
-      Fail(record, *error);
-      return result_;
-    }
-  }
   if (record.is_whole_key()) {
     return Add({.record = std::move(record), .done = std::move(done)}, std::move(before));
   }

@@ -26,7 +26,6 @@
 #include "absl/functional/function_ref.h"
 #include "client/formats/record.h"
 #include "client/kvctl/bulk/collection_writer.h"
-#include "client/kvctl/bulk/level_check.h"
 #include "client/kvctl/bulk/undo_recorder.h"
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/jobs/follow.h"
@@ -55,7 +54,7 @@ class BulkWriter {
     bool keeps_others = false;
     bool skips_too_large = false;  // Such a key fails only AwaitAll().
     UndoRecorder* recorder = nullptr;
-    Patience* patience = nullptr;  // The caller then does the LevelCheck.
+    Patience* patience = nullptr;
     uint64_t first_line = 0;
   };
 
@@ -139,7 +138,6 @@ class BulkWriter {
   const Policy policy_;
   uint64_t next_line_ = policy_.first_line;
   CollectionWriter collections_{session_};
-  LevelCheck level_;
   std::optional<KeyPlacement> placement_;  // Without it, each write is sent alone.
 
   // A write is in `pending_` until it and all before it have answers. Until it has its own, it is

@@ -67,14 +67,11 @@ Result<> CollectionCopier::CopyTogether(const std::vector<WholeKeyReader::Reques
 }
 
 Result<> CollectionCopier::SendAll(std::vector<Transfer>& transfers) {
-  for (Transfer& transfer : transfers) {
-    KVD_RETURN_IF_ERROR(CheckTargetLevel(monitor_, transfer.key, transfer.root.value));
-    KVD_RETURN_IF_ERROR(Save(transfer));
-  }
-  KVD_ASSIGN_OR_RETURN(const bool is_confirmed, ConfirmSource());
+  for (Transfer& transfer : transfers) KVD_RETURN_IF_ERROR(Save(transfer));
+  KVD_RETURN_IF_ERROR(ConfirmSource());
   KVD_RETURN_IF_ERROR(claim_.AwaitTurn());
   for (Transfer& transfer : transfers) {
-    if (!is_confirmed || transfer.is_void || transfer.root.parts == 0) continue;
+    if (transfer.is_void || transfer.root.parts == 0) continue;
     transfer.sent =
         std::async(std::launch::async, Send, std::ref(transfer), monitor_.CallTimeout());
   }
@@ -155,10 +152,10 @@ Result<> CollectionCopier::UpdateOthersIfDue() {
   if (since_others_updated_.Elapsed() < std::max(kUpdateOthersEvery, others_took_)) return Ok();
   const Stopwatch round;
   // This also keeps short the confirmation before the commit, which follows all events up to then.
-  KVD_ASSIGN_OR_RETURN(const bool is_confirmed, ConfirmSource());
+  KVD_RETURN_IF_ERROR(ConfirmSource());
   std::vector<std::string> keys;
   for (const auto& [key, known] : equal_at_) {
-    if (is_confirmed && known.parts >= kPartsOfLongCollection) keys.push_back(key);
+    if (known.parts >= kPartsOfLongCollection) keys.push_back(key);
   }
   for (const std::string& key : keys) {
     if (round.Elapsed() < kLongestUpdateOfOthers) KVD_RETURN_IF_ERROR(TryUpdate(key));
@@ -231,19 +228,16 @@ Result<bool> CollectionCopier::Take(client::PartsPage& page, Transfer& transfer)
 }
 
 // The source may have gone back in time since the event, and the target then has the better data.
-Result<bool> CollectionCopier::ConfirmSource() {
-  if (since_confirmed_ && since_confirmed_->Elapsed() < kConfirmationLasts) return true;
-  KVD_ASSIGN_OR_RETURN(const bool is_confirmed, watch_.Confirm());
-  if (is_confirmed) since_confirmed_.emplace();
-  return is_confirmed;
+Result<> CollectionCopier::ConfirmSource() {
+  if (since_confirmed_ && since_confirmed_->Elapsed() < kConfirmationLasts) return Ok();
+  KVD_RETURN_IF_ERROR(watch_.Confirm());
+  since_confirmed_.emplace();
+  return Ok();
 }
 
 Result<> CollectionCopier::Commit(Transfer& transfer) {
-  KVD_RETURN_IF_ERROR(CheckTargetLevel(monitor_, transfer.key, transfer.root.value));
   if (!transfer.sent.valid()) KVD_RETURN_IF_ERROR(Save(transfer));
-  KVD_ASSIGN_OR_RETURN(const bool is_confirmed, ConfirmSource());
-  transfer.is_void = !is_confirmed && !transfer.sent.valid();
-  if (transfer.is_void) return Ok();
+  KVD_RETURN_IF_ERROR(ConfirmSource());
   const client::KeyRoot& root = transfer.root;
   if (root.parts == 0) {
     const KeyChange change =

@@ -80,7 +80,7 @@ class CollectionCopier {
   Result<> Fill(Transfer& transfer);
   Result<> CatchUp(Transfer& transfer);
   Result<bool> Take(client::PartsPage& page, Transfer& transfer);
-  Result<bool> ConfirmSource();
+  Result<> ConfirmSource();
   Result<> Commit(Transfer& transfer);
 
   // Repeats `write` until it succeeds. Returns nullopt if its draft is lost.

@@ -138,7 +138,6 @@ std::optional<Answer> CopyClaimKeeper::Ask(Side& side, const Call& call) {
   lock.lock();
   side.error.reset();
   if (answer.ok()) return *std::move(answer);
-  if (answer.error().reason == Reason::kNodeTooOld) return Answer();
   side.error = answer.error();
   return std::nullopt;
 }

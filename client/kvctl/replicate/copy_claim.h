@@ -2,7 +2,7 @@
 // its own makes the calls, so that they neither delay the copy nor wait for it.
 //
 // The claim is released when the object is destroyed, and before SIGINT or SIGTERM ends the
-// process. A cluster below feature level 7 counts as one without claims that accepts any.
+// process.
 //
 // Threading: the methods are confined to the main thread. REQUIRES: no Interruption exists.
 #pragma once

@@ -10,7 +10,6 @@
 #include <string_view>
 #include <utility>
 
-#include "client/kvctl/bulk/level_check.h"
 #include "client/kvctl/bulk/whole_key.h"
 #include "client/kvctl/cli/live_line.h"
 #include "client/kvctl/cli/result.h"
@@ -28,7 +27,6 @@ namespace kvd::kvctl {
 struct CopySide {
   Session& session;
   OutageNotes outage;
-  LevelCheck level{};
 };
 
 class CopyMonitor {

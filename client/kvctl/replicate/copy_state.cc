@@ -43,7 +43,6 @@ std::string CopyStateText(const CopyState& state) {
                                 {"as_of_ms", state.as_of_ms},
                                 {"needs_sweep", state.needs_sweep},
                                 {"needs_repair", state.needs_repair},
-                                {"was_strict", state.was_strict},
                                 {"token", formats::ToBase64(state.token)},
                                 {"target_token", formats::ToBase64(state.target_token)}};
   if (state.copy_id != 0) {
@@ -63,7 +62,6 @@ std::optional<CopyState> ParseCopyState(std::string_view text) {
   if (TextOfField(object, "format") != format) return std::nullopt;
   // Files of earlier releases lack these.
   object.emplace("needs_repair", false);
-  object.emplace("was_strict", false);
   object.emplace("target_token", "");
   object.emplace("undo_record", "");
   const auto source = Uuid::Parse(TextOfField(object, "source"));
@@ -74,7 +72,7 @@ std::optional<CopyState> ParseCopyState(std::string_view text) {
   if (!source || !target || !prefix.ok() || !token.ok() || !target_token.ok()) return std::nullopt;
   const auto undo_record = formats::FromBase64(TextOfField(object, "undo_record"));
   if (!undo_record.ok() || !object["as_of_ms"].is_number_unsigned()) return std::nullopt;
-  for (const char* flag : {"needs_sweep", "needs_repair", "was_strict"}) {
+  for (const char* flag : {"needs_sweep", "needs_repair"}) {
     if (!object[flag].is_boolean()) return std::nullopt;
   }
   return CopyState{.source = *source,
@@ -84,7 +82,6 @@ std::optional<CopyState> ParseCopyState(std::string_view text) {
                    .as_of_ms = object["as_of_ms"].get<UnixMillis>(),
                    .needs_sweep = object["needs_sweep"].get<bool>(),
                    .needs_repair = object["needs_repair"].get<bool>(),
-                   .was_strict = object["was_strict"].get<bool>(),
                    .target_token = *target_token,
                    .copy_id = copy_id,
                    .undo_record = *undo_record};

@@ -22,7 +22,6 @@ struct CopyState {
   UnixMillis as_of_ms = 0;     // The source's time at `token`. 0: the copy is not complete.
   bool needs_sweep = true;     // The target may have keys whose deletion no event will report.
   bool needs_repair = false;   // The target may lack changes from before `token`.
-  bool was_strict = false;     // The source has served a strict watch.
   std::string target_token{};  // The mark behind the writes up to `token` (target_history.h).
   uint64_t copy_id = 0;        // Of its standby (common/standby.h). 0: the target is none.
   std::string undo_record{};   // The path of its record, as long as it saves what it displaces.

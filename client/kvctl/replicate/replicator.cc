@@ -137,7 +137,6 @@ Result<Replicator::Arrived> Replicator::Gather(Duration wait) {
 Result<> Replicator::Apply(const Arrived& arrived) {
   KVD_RETURN_IF_ERROR(Write(arrived.changes));
   place_.state.token = arrived.token;
-  place_.state.was_strict = watch_.was_strict();
   place_.state.needs_sweep |= arrived.has_restart;
   place_.sweeps_again |= arrived.has_restart && place_.swept_to.has_value();
   if (arrived.as_of_ms != 0) place_.as_of_ms = arrived.as_of_ms;
@@ -159,8 +158,7 @@ Result<> Replicator::SweepOnePage() {
   }
   if (const KeyChanges mends = MendsOf(merged, place_.repairs); !mends.empty()) {
     // The source may have gone back in time since the last update.
-    KVD_ASSIGN_OR_RETURN(const bool is_confirmed, watch_.Confirm());
-    if (!is_confirmed) return Ok();
+    KVD_RETURN_IF_ERROR(watch_.Confirm());
     KVD_RETURN_IF_ERROR(Write(mends));
     KVD_RETURN_IF_ERROR(clocks_.ReadBack(mends));
   }
@@ -203,11 +201,6 @@ Result<> Replicator::Checkpoint() {
   KVD_ASSIGN_OR_RETURN(TargetMark mark,
                        MarkTarget(monitor_, place_.state.prefix, place_.state.target_token));
   clocks_.OnTargetTime(mark.time);
-  if (mark.token.empty() && !std::exchange(has_warned_of_target_, true)) {
-    monitor_.Warn("HISTORY_UNCHECKED",
-                  "the target is below feature level 7. If it returns from old snapshots, only "
-                  "replicate --once and compare notice that; upgrade the target");
-  }
   const std::optional<Stopwatch> unconfirmed = std::exchange(since_unconfirmed_, std::nullopt);
   const bool has_restarted = unconfirmed && mark.least_uptime < unconfirmed->Elapsed();
   collections_.OnCheckpoint(/*is_confirmed=*/!mark.has_lost && !has_restarted);
@@ -222,8 +215,7 @@ Result<> Replicator::Checkpoint() {
   confirmed_ = place_;
   since_checkpoint_ = {};
   const CopyState& state = confirmed_.state;
-  const bool is_urgent = unconfirmed || mark.has_lost || state.needs_sweep != saved_.needs_sweep ||
-                         state.was_strict != saved_.was_strict;
+  const bool is_urgent = unconfirmed || mark.has_lost || state.needs_sweep != saved_.needs_sweep;
   return is_urgent || file_.IsDue(/*had_events=*/false) ? Save(state) : Ok();
 }
 
@@ -247,7 +239,8 @@ Result<> Replicator::Save(CopyState state) {
 
 // Saves what can be saved after a failure. Succeeds if --timeout has ended a complete copy.
 Result<> Replicator::End(const Failure& failure) {
-  if (HasReason(failure, Reason::kHistoryLost)) {
+  // A feature level never falls, so a cluster that has become too old has lost history too.
+  if (HasReason(failure, Reason::kHistoryLost) || HasReason(failure, Reason::kNodeTooOld)) {
     // An older token may be from before the loss, and the next start would then go on.
     CopyState newest = place_.state;
     if (since_unconfirmed_) newest.needs_sweep = newest.needs_repair = true;

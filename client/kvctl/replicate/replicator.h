@@ -98,8 +98,7 @@ class Replicator {
   TargetWriter writer_{monitor_, recorder_, claim_};
   CollectionCopier collections_{monitor_, recorder_, claim_, watch_, writer_};
   ClockCheck clocks_{monitor_};
-  UnixMillis swept_at_ = 0;  // The source's time at the end of the last sweep.
-  bool has_warned_of_target_ = false;
+  UnixMillis swept_at_ = 0;                     // The source's time at the end of the last sweep.
   std::optional<Stopwatch> since_unconfirmed_;  // Since the first write behind the last checkpoint.
   Stopwatch since_checkpoint_;
   std::optional<Stopwatch> since_refresh_;

@@ -82,9 +82,7 @@ Result<Standby> BeginStandby(CopyMonitor& monitor, UndoRecorder& recorder, State
     const Failure& failure = revision.status();
     const bool is_refused = ParseReason(failure.reason) && !failure.metadata.contains(kBarredCopy);
     if (is_new && is_refused) KVD_RETURN_IF_ERROR(SaveCopyId(file, state, 0));
-    const bool cannot_be_standby =
-        HasReason(failure, Reason::kNodeTooOld) || HasReason(failure, Reason::kBadRequest);
-    if (!is_new || !cannot_be_standby) return failure;
+    if (!is_new || !HasReason(failure, Reason::kBadRequest)) return failure;
     return WithSuffix(failure, ". To copy without a standby, use --writable");
   }
   KVD_RETURN_IF_ERROR(AwaitStandbyEnforced(monitor, *revision));

@@ -5,7 +5,6 @@
 
 #include "client/kvctl/transfer/cluster_clock.h"
 #include "client/kvctl/watch/patient_watch.h"
-#include "common/features.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -23,28 +22,8 @@ Result<> WatchForMark(CopyMonitor& monitor, const std::string& prefix, const std
   return Ok();
 }
 
-// Without strict watches there is no token, and a scan shows that the partitions serve.
-Result<> TakeFirstMark(CopyMonitor& monitor, const std::string& prefix, TargetMark& mark) {
-  CopySide& target = monitor.target();
-  const auto ask = [&] { return target.session.cluster().Ping({.timeout = monitor.AskTimeout()}); };
-  KVD_ASSIGN_OR_RETURN(const auto ping, monitor.Persist<client::PingAnswer>(target, ask));
-  if (Includes(ping.feature_level, Feature::kReigns)) {
-    Result<> taken = WatchForMark(monitor, prefix, "", mark);
-    if (taken.ok() || !HasReason(taken.status(), Reason::kNodeTooOld)) return taken;
-  }
-  const auto scan = [&] {
-    return target.session.cluster().Scan(
-        {.prefix = prefix},
-        {.timeout = monitor.CallTimeout(), .want = client::Want::kKeys, .limit = 1});
-  };
-  const auto page = monitor.Persist<client::ScanPage>(target, scan);
-  return page.ok() ? Ok() : page.status();
-}
-
-// A feature level never falls, so a target that has given a token and is too old has gone back.
 bool ShowsLostHistory(const Failure& failure) {
-  return HasReason(failure, Reason::kHistoryLost) || HasReason(failure, Reason::kNodeTooOld) ||
-         IsRefusedToken(failure);
+  return HasReason(failure, Reason::kHistoryLost) || IsRefusedToken(failure);
 }
 
 Duration LeastUptime(const client::ClusterStatus& status) {
@@ -66,7 +45,7 @@ Result<TargetMark> MarkTarget(CopyMonitor& monitor, const std::string& prefix,
     if (!resumed.ok() && !ShowsLostHistory(resumed.status())) return resumed;
     mark.has_lost = !resumed.ok();
   }
-  if (mark.token.empty()) KVD_RETURN_IF_ERROR(TakeFirstMark(monitor, prefix, mark));
+  if (mark.token.empty()) KVD_RETURN_IF_ERROR(WatchForMark(monitor, prefix, "", mark));
 
   KVD_ASSIGN_OR_RETURN(const auto status, monitor.StatusOf(monitor.target()));
   monitor.target().outage.OnSuccess();

@@ -19,7 +19,7 @@
 namespace kvd::kvctl {
 
 struct TargetMark {
-  std::string token{};      // Empty: the target is below feature level 7.
+  std::string token{};
   bool has_lost = false;    // The target lacks writes from before the last mark, or cannot tell.
   Duration least_uptime{};  // Of the nodes that run, after the mark was taken.
   UnixMillis time = 0;      // The time by which the target's keys expire. 0: not known.

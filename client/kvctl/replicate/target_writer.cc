@@ -23,18 +23,7 @@ client::Error WithKeyAndAdvice(client::Error error, const std::string& key) {
   return error;
 }
 
-Result<> CheckTargetLevel(CopyMonitor& monitor, const std::string& key, const std::string& value) {
-  CopySide& target = monitor.target();
-  while (auto error = target.level.Refuse(value, target.session, monitor.AskTimeout())) {
-    KVD_RETURN_IF_ERROR(monitor.OnError(target, WithKeyAndAdvice(*std::move(error), key)));
-  }
-  return Ok();
-}
-
 Result<> TargetWriter::Write(const KeyChanges& changes) {
-  for (const auto& [key, change] : changes) {
-    if (change.value) KVD_RETURN_IF_ERROR(CheckTargetLevel(monitor_, key, *change.value));
-  }
   bool has_written = false;
   for (const auto& [key, change] : changes) {
     if (change.has_parts) continue;

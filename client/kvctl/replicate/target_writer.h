@@ -27,9 +27,6 @@ using KeyChanges = std::map<std::string, KeyChange>;
 // The error of a write to the target, as the user gets it.
 [[nodiscard]] client::Error WithKeyAndAdvice(client::Error error, const std::string& key);
 
-// Fails if the target's feature level is too low for `value`, which may be a root.
-Result<> CheckTargetLevel(CopyMonitor& monitor, const std::string& key, const std::string& value);
-
 class TargetWriter : private Patience {
  public:
   TargetWriter(CopyMonitor& monitor, UndoRecorder& recorder, CopyClaimKeeper& claim)

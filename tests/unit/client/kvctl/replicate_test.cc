@@ -100,7 +100,6 @@ TEST(CopyStateTest, AStateIsReadAsItWasWrittenAndNothingElseIs) {
                         .as_of_ms = 3,
                         .needs_sweep = false,
                         .needs_repair = true,
-                        .was_strict = true,
                         .target_token = "mark"};
   const std::string text = CopyStateText(state);
   EXPECT_EQ(ParseCopyState(text), state);
@@ -123,6 +122,9 @@ TEST(CopyStateTest, TheStateOfAnEarlierReleaseIsRead) {
   EXPECT_EQ(
       ParseCopyState(ids + R"(","prefix":"YS8=","as_of_ms":3,"needs_sweep":true,"token":"dA=="})"),
       state);
+  EXPECT_EQ(ParseCopyState(ids + R"(","prefix":"YS8=","as_of_ms":3,"needs_sweep":true,)" +
+                           R"("was_strict":true,"token":"dA=="})"),
+            state);
 }
 
 TEST(CopyStateTest, AnUnknownHistoryIsNotCalledLost) {
