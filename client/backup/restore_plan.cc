@@ -6,7 +6,6 @@
 
 #include "common/bytes.h"
 #include "common/clock_index.h"
-#include "common/features.h"
 
 namespace kvd::backup {
 namespace {
@@ -97,8 +96,7 @@ Index FirstIndexFor(const Manifest& manifest, UnixMillis now) {
   return std::max(manifest.highest_index() + kIndexGap, IndexOfTime(now));
 }
 
-std::optional<Misfit> FindMisfit(const RestorePlan& plan, const client::ClusterStatus& target,
-                                 uint32_t feature_level) {
+std::optional<Misfit> FindMisfit(const RestorePlan& plan, const client::ClusterStatus& target) {
   using Kind = Misfit::Kind;
   if (auto key = CheckLimit(Kind::kKeyTooLarge, "key", plan.largest_key, target.max_key_bytes)) {
     return key;
@@ -107,15 +105,10 @@ std::optional<Misfit> FindMisfit(const RestorePlan& plan, const client::ClusterS
           CheckLimit(Kind::kValueTooLarge, "value", plan.largest_value, target.max_value_bytes)) {
     return value;
   }
-  if (plan.expiring > 0 && !Includes(feature_level, Feature::kExpiry)) {
-    return Misfit{Kind::kNoExpiry,
-                  "the backup has keys that expire, and a node's release has no expiry; "
-                  "upgrade every node"};
-  }
   if (plan.has_parts && !target.allows_parts) {
     return Misfit{Kind::kNoParts,
-                  "the backup has large collections, and the cluster takes none; upgrade every "
-                  "node, and set limits.large_collections: true"};
+                  "the backup has large collections, and the cluster takes none; set "
+                  "limits.large_collections: true on every node"};
   }
   return FindSmallNode(plan.keys, plan.stored_bytes, target);
 }

@@ -47,15 +47,14 @@ struct RestorePlan {
 [[nodiscard]] Index FirstIndexFor(const Manifest& manifest, UnixMillis now);
 
 struct Misfit {
-  enum class Kind : uint8_t { kKeyTooLarge, kValueTooLarge, kNoExpiry, kNoParts, kTooSmall };
+  enum class Kind : uint8_t { kKeyTooLarge, kValueTooLarge, kNoParts, kTooSmall };
   Kind kind = Kind::kTooSmall;
   std::string message{};
 };
 
 // Returns why the restore cannot succeed, if so. Ignores limits that the cluster does not report.
 [[nodiscard]] std::optional<Misfit> FindMisfit(const RestorePlan& plan,
-                                               const client::ClusterStatus& target,
-                                               uint32_t feature_level);
+                                               const client::ClusterStatus& target);
 
 // Whether the data fits only if the nodes compress it or already have a part of it.
 [[nodiscard]] bool IsTight(const RestorePlan& plan, const client::ClusterStatus& target);

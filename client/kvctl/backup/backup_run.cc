@@ -33,7 +33,9 @@ client::Result<BackupRun::SharedCut> BackupRun::TakeCut(Duration timeout) const 
   if (cut.ok()) return std::make_shared<const BackupCut>(cluster, *std::move(cut));
   const std::string& prefix = head_.series.prefix;
   if (prefix.empty() || cut.error().reason != Reason::kPermissionDenied) return cut.error();
-  if (!Includes(options_.feature_level, Feature::kPrefixBackups)) {
+  const auto ping = cluster.Ping({timeout});
+  if (!ping.ok()) return ping.error();
+  if (!Includes(ping->feature_level, Feature::kPrefixBackups)) {
     return client::Error{
         .kind = client::ErrorKind::kRefused,
         .reason = Reason::kNodeTooOld,

@@ -24,9 +24,8 @@ class BackupRun {
   using SharedCut = std::shared_ptr<const BackupCut>;
 
   struct Options {
-    uint64_t rate = 0;           // In bytes per second; 0: no limit.
-    bool is_one_state = true;    // If false, each partition is read at its own moment.
-    uint32_t feature_level = 0;  // The cluster's.
+    uint64_t rate = 0;         // In bytes per second; 0: no limit.
+    bool is_one_state = true;  // If false, each partition is read at its own moment.
   };
 
   struct Amount {

@@ -32,13 +32,8 @@ Result<> PinOrUnpin(Session& session, const CommandLine& line);
 // Checks the last argument, DIR or -, of a command that reads a backup.
 Result<> CheckBackupInput(Session& session, const CommandLine& line);
 
-struct ReachedCluster {
-  client::ClusterStatus status;
-  uint32_t feature_level = 0;
-};
-
 // Returns the status of a founded cluster, and adds all its nodes to the session's endpoints.
 // REQUIRES: the session is connected.
-Result<ReachedCluster> ReachAllNodes(Session& session);
+Result<client::ClusterStatus> ReachAllNodes(Session& session);
 
 }  // namespace kvd::kvctl

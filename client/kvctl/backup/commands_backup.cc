@@ -32,7 +32,6 @@
 #include "client/kvctl/term/interrupt.h"
 #include "client/kvctl/term/layout.h"
 #include "client/kvctl/transfer/cluster_clock.h"
-#include "common/features.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
@@ -102,17 +101,6 @@ bool HasBackupOf(const backup::Folder& folder, const backup::Series& series) {
   });
 }
 
-// While the cluster can still go back to an earlier release, that one must be able to read the
-// folder.
-backup::Cadence CadenceOf(Session& session, const CommandLine& line, uint32_t feature_level) {
-  if (!line.Has("frequent")) return backup::Cadence::kOrdinary;
-  if (Includes(feature_level, Feature::kFrequentBackups)) return backup::Cadence::kFrequent;
-  session.Warn(
-      "NODE_TOO_OLD",
-      "this is an ordinary backup, because --frequent needs feature level 8; finish the upgrade");
-  return backup::Cadence::kOrdinary;
-}
-
 // Backups get their times from this machine. If those are too early, a backup that holds a mistake
 // seems to precede it. If they are too late, the earlier backups seem old.
 void WarnIfClocksAreApart(Session& session, const CommandLine& line, UnixMillis here,
@@ -141,34 +129,25 @@ Result<backup::Created> BackUpCluster(Session& session, const CommandLine& line,
   const std::string& place = line.arguments[1];
   const std::string advice = place == "-" ? "the backup is incomplete" : "run it again to resume";
   const LastWords words(InterruptedText(session, advice));
-  KVD_ASSIGN_OR_RETURN(const ReachedCluster reached, ReachAllNodes(session));
-  const auto& [cluster, feature_level] = reached;
-  // Old nodes would refuse the reads too, but by then the backup folder would have been created.
-  if (!Includes(feature_level, Feature::kReadPartition)) {
-    return Failure{
-        ExitCode::kRefused, "NODE_TOO_OLD",
-        "backups are refused until every node runs a release that has them; finish the upgrade"};
-  }
+  KVD_ASSIGN_OR_RETURN(const client::ClusterStatus cluster, ReachAllNodes(session));
   KVD_RETURN_IF_ERROR(CheckPrefixIsNotElsewhere(session, line, prefix));
   backup::Manifest head{.series = {cluster.cluster_id.value_or(Uuid{}), prefix},
                         .cluster = cluster.cluster,
                         .started_at = WallClockNow(),
                         .partition_count = cluster.partitions};
   const UnixMillis cluster_time = TimeOfCluster(cluster).value_or(head.started_at);
-  if (Includes(feature_level, Feature::kAccessInBackups)) {
-    head.access = AccessForBackup(session, cluster);
-  }
+  head.access = AccessForBackup(session, cluster);
   backup::Folder folder(place);
   const Status opened = place == "-" ? OkStatus() : folder.Open(FolderAccess::kCreate);
   if (!opened.ok()) return BackupFailure(opened);
-  const backup::Cadence cadence = CadenceOf(session, line, feature_level);
+  const auto cadence =
+      line.Has("frequent") ? backup::Cadence::kFrequent : backup::Cadence::kOrdinary;
   const bool is_one_state = !line.Has("no-cut");
   if (is_one_state && prefix.empty()) {
     const auto why = WhyRateIsTooLow(cluster, rate, HasBackupOf(folder, head.series));
     if (why) session.Warn("RATE_TOO_LOW", *why);
   }
-  BackupRun run(session, head,
-                {.rate = rate, .is_one_state = is_one_state, .feature_level = feature_level});
+  BackupRun run(session, head, {.rate = rate, .is_one_state = is_one_state});
   auto created = place == "-" ? BackUpToOutput(session, run)
                               : BackUpToFolder(folder, run, cadence, cluster_time);
   if (created.ok() && place != "-")
@@ -411,11 +390,9 @@ backup::Progress ShownBy(const Session& session, BulkProgress& shown) {
   };
 }
 
-Result<ReachedCluster> ReachAllNodes(Session& session) {
-  const auto timeout = [&] {
-    return std::min(session.TimeLeft().value_or(kReachTimeout), kReachTimeout);
-  };
-  auto status = session.cluster().GetStatus({.timeout = timeout()});
+Result<client::ClusterStatus> ReachAllNodes(Session& session) {
+  const Duration timeout = std::min(session.TimeLeft().value_or(kReachTimeout), kReachTimeout);
+  auto status = session.cluster().GetStatus({.timeout = timeout});
   if (!status.ok()) return BulkFailure(session, status.error());
   if (status->epoch.value == 0 || status->partitions == 0) {
     return Failure{ExitCode::kRefused, "NODE_JOINING",
@@ -423,9 +400,7 @@ Result<ReachedCluster> ReachAllNodes(Session& session) {
   }
   session.Widen(*status);
   if (status->cluster_id) session.Pin(*status->cluster_id);
-  const auto ping = session.cluster().Ping({.timeout = timeout()});
-  if (!ping.ok()) return BulkFailure(session, ping.error());
-  return ReachedCluster{*std::move(status), ping->feature_level};
+  return *std::move(status);
 }
 
 }  // namespace kvd::kvctl

@@ -49,7 +49,7 @@ class Restoration {
     KVD_RETURN_IF_ERROR(CheckCoverage());
     KVD_RETURN_IF_ERROR(session_.Connect());
     const Result<> reached = AskTarget();
-    if (line_.Has("plan")) return ShowPlan(reached.ok());
+    if (line_.Has("plan")) return ShowPlan(reached);
     KVD_RETURN_IF_ERROR(reached);
     if (request_.is_dry_run) return ShowDryRun();
     KVD_RETURN_IF_ERROR(impact_.ConfirmEmptyPrefix());
@@ -81,9 +81,7 @@ class Restoration {
   }
 
   Result<> AskTarget() {
-    KVD_ASSIGN_OR_RETURN(ReachedCluster cluster, ReachAllNodes(session_));
-    target_ = std::move(cluster.status);
-    feature_level_ = cluster.feature_level;
+    KVD_ASSIGN_OR_RETURN(target_, ReachAllNodes(session_));
     clock_ = ClusterClock(target_);
     return Ok();
   }
@@ -187,7 +185,7 @@ class Restoration {
   }
 
   [[nodiscard]] std::optional<backup::Misfit> MisfitOf(const backup::RestorePlan& plan) const {
-    auto misfit = FindMisfit(plan, target_, feature_level_);
+    auto misfit = FindMisfit(plan, target_);
     if (misfit && misfit->kind == backup::Misfit::Kind::kKeyTooLarge &&
         !request_.scope.into.empty()) {
       misfit->message = fmt::format(
@@ -255,7 +253,8 @@ class Restoration {
     return plan;
   }
 
-  Result<> ShowPlan(bool is_reached) {
+  Result<> ShowPlan(const Result<>& reached) {
+    const bool is_reached = reached.ok();
     const auto plan = MakePlan();
     if (!plan.ok()) return FaultFailure({plan.status()});
     source_.NoteWhatIsAbsent(*plan, clock_.Now());
@@ -268,14 +267,14 @@ class Restoration {
         fmt::format("cluster {} {} take it", target_.cluster, misfit ? "cannot" : "can");
     if (!misfit && IsTight(*plan, target_))
       verdict += ", if the data compresses or is partly there";
-    if (!misfit && target_.max_value_bytes == 0)
-      verdict += "; its release does not tell its limits on keys and values";
     if (!is_reached) verdict = "not checked, because no founded cluster told its status";
     const ExitCode printed = session_.Report(session_.Print(
         RenderRestorePlan({source_.chosen(), *plan,
                            FirstIndexFor(source_.manifest(), WallClockNow()), is_reached, verdict},
                           session_.json())));
     if (misfit) return MisfitFailure(*misfit);
+    // A plan needs no cluster, but one that is too old would refuse the restore.
+    if (!is_reached && HasReason(reached.status(), Reason::kNodeTooOld)) return reached;
     return printed == ExitCode::kDone ? source_.ReportDamage() : ExitWith(printed);
   }
 
@@ -412,7 +411,6 @@ class Restoration {
   const RestoreRequest request_;
   RestoreSource source_{session_, line_, request_};
   client::ClusterStatus target_;
-  uint32_t feature_level_ = 0;
   ClusterClock clock_;
   RestoreImpact impact_{session_, line_, request_, source_, target_};
   UndoRecorder recorder_{session_, line_, BulkKeyReader(session_)};

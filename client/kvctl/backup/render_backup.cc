@@ -87,8 +87,6 @@ Failure MisfitFailure(const backup::Misfit& misfit) {
       return {ExitCode::kLimit, "KEY_TOO_LARGE", misfit.message};
     case backup::Misfit::Kind::kValueTooLarge:
       return {ExitCode::kLimit, "VALUE_TOO_LARGE", misfit.message};
-    case backup::Misfit::Kind::kNoExpiry:
-      return {ExitCode::kRefused, "NODE_TOO_OLD", misfit.message};
     case backup::Misfit::Kind::kNoParts:
       return {ExitCode::kError, "LARGE_COLLECTION", misfit.message};
     case backup::Misfit::Kind::kTooSmall:

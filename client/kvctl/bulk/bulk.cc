@@ -129,7 +129,7 @@ Result<uint64_t> CountRange(Session& session, RangeQuery query) {
 void AnnounceToAuditLog(Session& session, const client::RestoreNotice& notice) {
   const auto told =
       client::Admin(session.cluster()).AnnounceRestore(notice, {.timeout = BulkTimeout(session)});
-  if (told.ok() || told.error().reason == Reason::kNodeTooOld) return;
+  if (told.ok()) return;
   session.Warn("NOT_AUDITED", "the audit log may lack this command: " + told.error().message);
 }
 

@@ -58,7 +58,7 @@ Result<> TakeConditions(const CommandLine& line, client::WriteOptions& options) 
       return UsageFailure(fmt::format("--if-absent and --{} are two conditions; give one", other));
     }
   }
-  // Version 0 means absent. Older nodes understand this, but would refuse if_exists = false.
+  // Version 0 means absent.
   if (line.Has("if-absent")) options.if_version = 0;
   if (line.Has("if-exists")) options.if_exists = true;
   if (const std::string* value = line.Value("if-value")) options.if_value = *value;

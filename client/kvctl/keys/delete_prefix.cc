@@ -18,14 +18,10 @@
 #include "client/kvctl/keys/other_databases.h"
 #include "client/kvctl/term/interrupt.h"
 #include "common/database_prefix.h"
-#include "common/features.h"
 #include "common/text.h"
 
 namespace kvd::kvctl {
 namespace {
-
-// Nodes below this feature level would log the announcement as that of a restore.
-constexpr Feature kAnnouncedDeletions = Feature::kJobTimes;
 
 class PrefixDeletion {
  public:
@@ -51,9 +47,7 @@ class PrefixDeletion {
     if (impact.deletes == 0) return Report(Ok());
     BeginRecord(impact);
     KVD_RETURN_IF_ERROR(AnnounceImpact(session_, impact, consent));
-    if (Includes(ping->feature_level, kAnnouncedDeletions)) {
-      AnnounceToAuditLog(session_, {.prefix = prefix(), .deletes = true});
-    }
+    AnnounceToAuditLog(session_, {.prefix = prefix(), .deletes = true});
     return recorder_.Conclude(Report(line_.Has("atomic") ? DeleteAtomically() : Delete()));
   }
 

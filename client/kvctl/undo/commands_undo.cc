@@ -250,8 +250,7 @@ Result<> Undo(Session& session, const CommandLine& line) {
   if (line.Has("list")) return ListUndo(session, folder);
   KVD_RETURN_IF_ERROR(session.Connect());
   session.LiftDefaultTimeout();
-  KVD_ASSIGN_OR_RETURN(const ReachedCluster reached, ReachAllNodes(session));
-  const client::ClusterStatus& status = reached.status;
+  KVD_ASSIGN_OR_RETURN(const client::ClusterStatus status, ReachAllNodes(session));
   auto records = ListLiveUndoRecords(folder, ClusterClock(status).Now());
   if (!records.ok()) return LocalFailure(records.status());
   KVD_ASSIGN_OR_RETURN(UndoRecord record,

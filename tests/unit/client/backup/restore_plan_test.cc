@@ -5,7 +5,6 @@
 #include <string>
 #include <vector>
 
-#include "common/features.h"
 #include "common/random.h"
 
 namespace kvd::backup {
@@ -55,17 +54,17 @@ TEST(RestorePlanTest, TheFirstIndexIsFarAboveTheBackupAndGrowsWithTheTime) {
 TEST(RestorePlanTest, EveryNodeNeedsRoomForItsShare) {
   const RestorePlan compressible{.keys = 10, .bytes = 9000, .stored_bytes = 2000};
   client::ClusterStatus target = SmallTarget();
-  EXPECT_FALSE(FindMisfit(compressible, target, kFeatureLevel));
+  EXPECT_FALSE(FindMisfit(compressible, target));
   EXPECT_TRUE(IsTight(compressible, target));
-  EXPECT_TRUE(FindMisfit({.keys = 10, .stored_bytes = 2002}, target, kFeatureLevel));
+  EXPECT_TRUE(FindMisfit({.keys = 10, .stored_bytes = 2002}, target));
   target.nodes[0].load->disk_full = true;
-  EXPECT_TRUE(FindMisfit(compressible, target, kFeatureLevel));
+  EXPECT_TRUE(FindMisfit(compressible, target));
 }
 
 TEST(RestorePlanTest, WhatAnInterruptedRestoreWroteNeedsNoMoreRoom) {
   client::ClusterStatus target = SmallTarget();
   target.nodes[0].load->keys = 3;
-  EXPECT_FALSE(FindMisfit({.keys = 10, .stored_bytes = 4000}, target, kFeatureLevel));
+  EXPECT_FALSE(FindMisfit({.keys = 10, .stored_bytes = 4000}, target));
   EXPECT_TRUE(IsTight({.keys = 10, .bytes = 4000}, target));  // They may be other keys.
 }
 
@@ -73,13 +72,9 @@ TEST(RestorePlanTest, TheTargetMustTakeEveryKey) {
   client::ClusterStatus target;
   target.max_key_bytes = 10;
   target.max_value_bytes = 20;
-  EXPECT_FALSE(FindMisfit({.largest_key = 10, .largest_value = 20}, target, kFeatureLevel));
-  EXPECT_EQ(FindMisfit({.largest_key = 11}, target, kFeatureLevel).value().kind,
-            Misfit::Kind::kKeyTooLarge);
-  EXPECT_EQ(FindMisfit({.largest_value = 21}, target, kFeatureLevel).value().kind,
-            Misfit::Kind::kValueTooLarge);
-  EXPECT_FALSE(FindMisfit({.expiring = 1}, target, 3));
-  EXPECT_EQ(FindMisfit({.expiring = 1}, target, 2).value().kind, Misfit::Kind::kNoExpiry);
+  EXPECT_FALSE(FindMisfit({.largest_key = 10, .largest_value = 20}, target));
+  EXPECT_EQ(FindMisfit({.largest_key = 11}, target).value().kind, Misfit::Kind::kKeyTooLarge);
+  EXPECT_EQ(FindMisfit({.largest_value = 21}, target).value().kind, Misfit::Kind::kValueTooLarge);
 }
 
 }  // namespace

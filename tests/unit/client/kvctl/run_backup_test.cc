@@ -181,16 +181,12 @@ TEST_F(RunBackupTest, AnotherClusterWithLowerVersionsIsRefusedUnlessTheyAreAllow
 }
 
 TEST_F(RunBackupTest, AClusterThatCannotKeepOneStateIsBackedUpOnlyWithNoCut) {
-  const client::FakeKvd old({.feature_level = 5});
-  endpoints_ = old.address();
-  EXPECT_THAT(Err(ExitCode::kRefused, {"backup", "create", dir_}), HasSubstr("add --no-cut"));
-  Out({"backup", "create", dir_, "--no-cut"});
-
   client::FakeKvd without_snapshots({.feature_level = 10});
   endpoints_ = without_snapshots.address();
-  without_snapshots.Refuse({.reason = Reason::kPermissionDenied, .message = "no"});
+  without_snapshots.RefuseNext(1, {.reason = Reason::kPermissionDenied, .message = "no"});
   EXPECT_THAT(Err(ExitCode::kRefused, {"backup", "create", dir_, "--prefix", "a"}),
               HasSubstr("add --no-cut"));
+  Out({"backup", "create", dir_, "--prefix", "a", "--no-cut"});
 }
 
 TEST_F(RunBackupTest, APlanWritesNothingAndNeedsNoCluster) {
@@ -220,36 +216,6 @@ TEST_F(RunBackupTest, ALowValueLimitIsRefusedBeforeTheFirstWrite) {
   BackUpAndTurnTo(strict);
   EXPECT_THAT(Err(ExitCode::kLimit, {"restore", dir_, "-q"}), HasSubstr("limits.max_value_bytes"));
   EXPECT_TRUE(strict.ids().empty());
-}
-
-TEST_F(RunBackupTest, AClusterThatIsNotUpgradedIsRefusedBeforeTheFolderIsMade) {
-  const client::FakeKvd old({.feature_level = 3});
-  endpoints_ = old.address();
-  EXPECT_THAT(Err(ExitCode::kRefused, {"backup", "create", dir_}), HasSubstr("finish the upgrade"));
-  EXPECT_FALSE(std::filesystem::exists(dir_));
-}
-
-TEST_F(RunBackupTest, BelowFeatureLevelEightAFrequentBackupHasTheOldFormat) {
-  const client::FakeKvd old({.feature_level = 7});
-  endpoints_ = old.address();
-  const auto made =
-      nlohmann::json::parse(Out({"backup", "create", dir_, "--frequent", "-o", "json"}));
-  const std::string manifest = dir_ + "/" + made["name"].get<std::string>() + ".manifest";
-  EXPECT_EQ(testing::ReadWholeFile(manifest).substr(0, 9), "KVDBACK\n\x02");
-}
-
-TEST_F(RunBackupTest, KeysThatExpireAreRestoredFromFeatureLevelThreeOn) {
-  Out({"put", "far", "1", "--ttl", "800000h"});  // An old node leaves the time to kvctl's clock.
-  const client::FakeKvd without_expiry({.feature_level = 2});
-  BackUpAndTurnTo(without_expiry);
-  EXPECT_THAT(Err(ExitCode::kRefused, {"restore", dir_, "-q"}), HasSubstr("has no expiry"));
-  EXPECT_TRUE(without_expiry.ids().empty());
-
-  const client::FakeKvd with_expiry({.feature_level = 3});
-  endpoints_ = with_expiry.address();
-  EXPECT_THAT(Out({"restore", dir_, "--plan"}), HasSubstr("does not tell its limits"));
-  Out({"restore", dir_});
-  EXPECT_EQ(Out({"get", "far"}), "1");
 }
 
 TEST_F(RunBackupTest, APipeIsRestoredAndATruncatedOneIsAnError) {
