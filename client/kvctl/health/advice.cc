@@ -32,10 +32,6 @@ std::string HowToGetThreeReplicas(const client::ClusterStatus& status) {
   return fmt::format("three nodes and three replicas bear the loss of any one: {}", steps);
 }
 
-std::string StallCause(const client::NodeLoad& load) {
-  return load.stall_cause.empty() ? "writes to its log take too long" : load.stall_cause;
-}
-
 std::string Listed(const std::vector<std::string>& names) {
   constexpr size_t kShown = 3;
   if (names.size() == 1) return names[0];

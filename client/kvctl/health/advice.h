@@ -20,9 +20,6 @@ namespace kvd::kvctl {
 // The next step of a cluster that has fewer than three replicas.
 [[nodiscard]] std::string HowToGetThreeReplicas(const client::ClusterStatus& status);
 
-// What is too slow at a node with `disk_stalled`.
-[[nodiscard]] std::string StallCause(const client::NodeLoad& load);
-
 // "n1", "n1 and n2", "n1, n2, n3 and 4 others". REQUIRES: `names` is not empty.
 [[nodiscard]] std::string Listed(const std::vector<std::string>& names);
 

@@ -60,7 +60,7 @@ void ExplainUnavailable(const Survey& survey, Health& health) {
 // Marks the nodes that catch up as suspect, so that no majority counts them.
 client::Ring WithoutLaggingNodes(client::Ring ring, const client::ClusterStatus& status) {
   for (const client::NodeStatus& node : status.nodes) {
-    if (!IsCatchingUp(node, status)) continue;
+    if (!IsCatchingUp(node)) continue;
     for (auto& each : ring.nodes) {
       if (each.name == node.name) each.state = client::NodeState::kSuspect;
     }
@@ -72,24 +72,15 @@ client::Ring WithoutLaggingNodes(client::Ring ring, const client::ClusterStatus&
 void ExplainStalledWrites(const Survey& survey, Health& health) {
   const ClusterStatus& status = survey.status;
   // In a healthy cluster, only a change of voters stalls a partition, and only for a moment.
-  if (health.state() == Health::State::kHealthy) return;
+  if (health.state() == Health::State::kHealthy || status.stalled_partitions == 0) return;
   const std::vector<std::string> lagging = health.NodesWith(Cause::kCatchingUp);
   const std::string until =
       fmt::format("until {} {} caught up", lagging.empty() ? "a replica" : Listed(lagging),
                   lagging.size() > 1 ? "have" : "has");
-  if (status.stalled_partitions > 0) {
-    return health.AddAdvice(
-        {.cause = Cause::kStalledWrites,
-         .meaning = fmt::format("writes to {} of {} partitions fail {}; reads there may fail too",
-                                status.stalled_partitions, status.partitions, until)});
-  }
-  // Owners of earlier releases do not report stalled partitions.
-  if (lagging.empty() || health.nodes_up == status.nodes.size()) return;
-  const auto& ring = survey.ring;
-  if (ring && LookAhead(WithoutLaggingNodes(*ring, status)).served >= LookAhead(*ring).served)
-    return;
   health.AddAdvice(
-      {.cause = Cause::kStalledWrites, .meaning = "writes to some partitions may fail " + until});
+      {.cause = Cause::kStalledWrites,
+       .meaning = fmt::format("writes to {} of {} partitions fail {}; reads there may fail too",
+                              status.stalled_partitions, status.partitions, until)});
 }
 
 std::string WhatOneMoreFailureDoes(const Survey& survey) {

@@ -26,7 +26,7 @@ using Cause = Finding::Cause;
 // The answering node knows nothing of the state of the cluster, which may well serve.
 void CheckAdmission(const Survey& survey, Health& health) {
   const ClusterStatus& status = survey.status;
-  if (status.waiting_for.empty() || !AwaitsAdmission(status)) return;
+  if (status.waiting_for.empty() || !status.awaits_admission) return;
   const std::string& self = status.answered_by;
   const auto other = std::ranges::find_if(status.nodes, [&](const NodeStatus& node) {
     return node.name != self && node.state != NodeState::kDown;
@@ -178,7 +178,7 @@ bool AreOnlyMovingReplicasBehind(const Survey& survey) {
 }
 
 void CheckCatchingUp(const Survey& survey, const NodeStatus& node, Health& health) {
-  if (!IsCatchingUp(node, survey.status)) return;
+  if (!IsCatchingUp(node)) return;
   const client::NodeLoad& load = *node.load;
   std::string text = fmt::format("{} has yet to get {}", node.name,
                                  load.awaited_snapshots > 0
@@ -223,7 +223,7 @@ void CheckStall(const Survey& survey, const NodeStatus& node, Health& health) {
   const std::string log = HintsFor(survey.status, node.name).log;
   health.AddWrong(
       {.node = node.name,
-       .what = fmt::format("{} is stalled: {}{}", node.name, StallCause(*node.load),
+       .what = fmt::format("{} is stalled: {}{}", node.name, node.load->stall_cause,
                            is_stuck ? "" : "; it gives its partitions to other nodes"),
        .next = is_stuck
                    ? fmt::format("restart {}, with kill -9 if it does not stop, and keep its "

@@ -46,12 +46,6 @@ bool HasStuckShard(const Survey& survey, const client::NodeStatus& node) {
          PresenceOf(survey, node) == Presence::kRuns;
 }
 
-// Releases before 0.12.0 say it only in words.
-bool AwaitsAdmission(const client::ClusterStatus& status) {
-  return status.awaits_admission || (status.waiting_for.starts_with("waiting for cluster ") &&
-                                     status.waiting_for.find(" is in use") != std::string::npos);
-}
-
 bool WaitsForDamagedNode(const client::Job& job, const std::string& node) {
   return job.state == client::JobState::kWaiting &&
          job.reason.starts_with(node + phrases::kIsDamaged);

@@ -1,4 +1,4 @@
-// The only place where kvctl decides by a text that a node has sent. Released nodes have no codes
+// The only place where kvctl decides by a text that a node has sent. The protocol has no codes
 // for these facts. Nodes write the texts from the constants of common/link_failure.h and
 // common/phrases.h, so that a better message cannot change the advice.
 //
@@ -29,9 +29,6 @@ struct LinkFailure {
 
 // Whether the node runs but for one shard. It soon reads no link, and then seems to be cut off.
 [[nodiscard]] bool HasStuckShard(const Survey& survey, const client::NodeStatus& node);
-
-// Whether the answering node is no member of its cluster, and knows that the cluster exists.
-[[nodiscard]] bool AwaitsAdmission(const client::ClusterStatus& status);
 
 [[nodiscard]] bool WaitsForDamagedNode(const client::Job& job, const std::string& node);
 [[nodiscard]] bool SaysNothingCanChange(const client::Error& error);

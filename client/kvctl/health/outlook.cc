@@ -34,9 +34,7 @@ Outlook LookAhead(const Ring& ring) {
   // For each node, the number of partitions that would lose their majority if the node failed.
   std::vector<uint32_t> stops(ring.nodes.size());
   for (const RingPartition& partition : ring.partitions) {
-    const int spare = Spare(ring, partition);
-    if (spare >= 0) ++outlook.served;
-    if (spare != 0) continue;
+    if (Spare(ring, partition) != 0) continue;
     for (const uint32_t node : partition.replicas) {
       if (IsUp(ring, node)) ++stops[node];
     }

@@ -17,7 +17,6 @@ namespace kvd::kvctl {
 
 struct Outlook {
   uint32_t partitions = 0;
-  uint32_t served = 0;  // The number of partitions with a majority of their replicas up.
 
   // The node whose failure would cost the most partitions their majority, and their number.
   // `weakest` is empty if no single failure would cost any partition its majority.

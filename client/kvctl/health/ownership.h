@@ -2,8 +2,7 @@
 // cannot disagree.
 //
 // The ring that a node reports is not enough. It lists the replicas that should exist, which differ
-// from the voters during a job. A node before 0.12.0 also names an owner that is long dead, unless
-// it has a replica of the partition.
+// from the voters during a job. A node that is cut off from an owner may also not know who that is.
 //
 // Pure. Threading: no shared state.
 #pragma once

@@ -10,7 +10,6 @@
 
 #include "client/kvctl/health/checks.h"
 #include "client/kvctl/term/escape.h"
-#include "common/features.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -49,7 +48,6 @@ bool IsWorthPreferring(const OwnerPreference& place, const Survey& survey) {
   for (const client::NodeStatus& node : survey.status.nodes) {
     const auto accesses = survey.activity.accesses.find(node.name);
     if (accesses == survey.activity.accesses.end() || !WhyUnfitToOwn(node).empty()) return false;
-    if (!Includes(node.feature_level, Feature::kOwnerPreference)) return false;
     all += accesses->second;
     if (!place.Matches(node)) continue;
     there += accesses->second;

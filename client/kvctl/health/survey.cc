@@ -54,12 +54,8 @@ bool IsDiskLow(const client::NodeLoad& load) {
   return load.disk_free_percent().value_or(100) < kLowPercent;
 }
 
-bool IsCatchingUp(const client::NodeStatus& node, const client::ClusterStatus& status) {
-  constexpr uint64_t kInFlightEntries = 1000;
-  if (node.state != client::NodeState::kUp || !node.load) return false;
-  if (node.load->awaited_snapshots > 0 || node.load->catch_up_bytes > 0) return true;
-  // Earlier releases count only entries. A busy node lacks many too, so an owner has to agree.
-  return status.weakened_partitions > 0 && node.behind.value_or(0) > kInFlightEntries;
+bool IsCatchingUp(const client::NodeStatus& node) {
+  return Reports(node) && (node.load->awaited_snapshots > 0 || node.load->catch_up_bytes > 0);
 }
 
 std::optional<Duration> TimeToCatchUp(const client::NodeLoad& load) {

@@ -72,13 +72,12 @@ struct Survey {
 [[nodiscard]] bool ReportsDamage(const client::NodeStatus& node);
 [[nodiscard]] std::map<PartitionId, size_t> CountHaltedReplicas(
     const client::ClusterStatus& status);
-// The running peers without `large_ago`. Empty if the cluster cannot check its paths.
+// The running peers without `large_ago`. Empty until the answering node has a cluster.
 [[nodiscard]] std::vector<std::string> UnprovenPeers(const client::ClusterStatus& status);
 [[nodiscard]] bool IsDiskLow(const client::NodeLoad& load);
 
 // Whether `node` is up, and lacks more than the writes that are in flight.
-[[nodiscard]] bool IsCatchingUp(const client::NodeStatus& node,
-                                const client::ClusterStatus& status);
+[[nodiscard]] bool IsCatchingUp(const client::NodeStatus& node);
 
 // At the present rate, and at most a year. nullopt if the node makes no progress.
 [[nodiscard]] std::optional<Duration> TimeToCatchUp(const client::NodeLoad& load);

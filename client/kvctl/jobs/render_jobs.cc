@@ -50,13 +50,8 @@ std::string RateOf(const Job& job) {
   return FormatBytes(job.bytes_per_second) + "/s";
 }
 
-// Nodes before 0.12.0 estimate a time for a blocked job too.
-bool HasTimeLeft(const Job& job) {
-  return job.left && job.reason.empty();
-}
-
 std::string LeftOf(const Job& job) {
-  return job.has_ended() || !HasTimeLeft(job) ? std::string() : FormatClock(*job.left);
+  return job.has_ended() || !job.left ? std::string() : FormatClock(*job.left);
 }
 
 // Of a job that has ended, how long it ran.
@@ -192,8 +187,7 @@ std::string JobJson(const Job& job) {
   object["bytes_total"] = job.bytes_total();
   object["bytes_per_second"] = job.bytes_per_second;
   object["age_ms"] = Milliseconds(job.age);
-  object["left_ms"] =
-      HasTimeLeft(job) ? ordered_json(Milliseconds(*job.left)) : ordered_json(nullptr);
+  object["left_ms"] = job.left ? ordered_json(Milliseconds(*job.left)) : ordered_json(nullptr);
   object["reason"] = Visible(job.reason);
   object["asked_by"] = Visible(job.asked_by);
   if (job.replicas != 0) object["replicas"] = job.replicas;

@@ -12,7 +12,6 @@
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/health/advice.h"
-#include "client/kvctl/health/node_texts.h"
 #include "client/kvctl/health/ownership.h"
 #include "client/kvctl/jobs/commands.h"
 #include "client/kvctl/jobs/follow.h"
@@ -138,7 +137,7 @@ Result<> ShowNodes(Session& session, const CommandLine& /*line*/) {
 // A node without a ring can still show whom it waits for to found the cluster.
 void ShowFounders(Session& session) {
   const auto status = session.cluster().GetStatus({.timeout = session.TimeLeft()});
-  if (!status.ok() || AwaitsAdmission(*status)) return;
+  if (!status.ok() || status->awaits_admission) return;
   session.Report(
       session.PrintPage(NodesTable(*status, session.settings().out_colour, session.columns())));
 }

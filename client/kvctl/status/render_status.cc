@@ -7,7 +7,6 @@
 
 #include "absl/strings/ascii.h"
 #include "client/kvctl/health/advice.h"
-#include "client/kvctl/health/node_texts.h"
 #include "client/kvctl/health/preference.h"
 #include "client/kvctl/status/render_standby.h"
 #include "common/bytes.h"
@@ -26,7 +25,7 @@ std::string JobsText(JobCount jobs) {
 }
 
 std::string Summary(const ClusterStatus& status, const Health& health, JobCount jobs, bool colour) {
-  if (AwaitsAdmission(status)) {
+  if (status.awaits_admission) {
     return fmt::format(
         "cluster {}   exists   {}\n", Visible(status.cluster),
         Paint(Visible(status.answered_by) + " is NO MEMBER yet", Tint::kYellow, colour));
@@ -110,7 +109,7 @@ std::string RenderStatus(const ClusterStatus& status, const Health& health, JobC
   for (const std::string& meaning : health.meanings()) out += Line("  ", meaning);
   for (const std::string& next : health.next_steps()) out += Line("  next: ", next);
   // A node that is no member knows the others only from its cluster file.
-  return AwaitsAdmission(status) ? out : out + NodesTable(status, colour, columns);
+  return status.awaits_admission ? out : out + NodesTable(status, colour, columns);
 }
 
 std::string StatusJson(const ClusterStatus& status, const Health& health, JobCount jobs) {
@@ -127,7 +126,7 @@ std::string StatusJson(const ClusterStatus& status, const Health& health, JobCou
   object["partitions_unavailable"] = health.partitions_unavailable;
   if (status.stalled_partitions > 0) object["partitions_stalled"] = status.stalled_partitions;
   for (const NodeStatus& node : status.nodes) {
-    if (IsCatchingUp(node, status)) object["catching_up"].push_back(CatchUpJson(node));
+    if (IsCatchingUp(node)) object["catching_up"].push_back(CatchUpJson(node));
     if (node.load && node.load->held_feature_level != 0) {
       object["upgrade_held"].push_back(
           {{"node", Visible(node.name)}, {"feature_level", node.load->held_feature_level}});
@@ -138,7 +137,7 @@ std::string StatusJson(const ClusterStatus& status, const Health& health, JobCou
     }
     if (Reports(node) && node.load->disk_stalled) {
       object["stalled"].push_back(
-          {{"node", Visible(node.name)}, {"cause", Visible(StallCause(*node.load))}});
+          {{"node", Visible(node.name)}, {"cause", Visible(node.load->stall_cause)}});
     }
     if (node.maintenance_left == Duration::zero()) continue;
     object["maintenance"].push_back(
@@ -148,7 +147,7 @@ std::string StatusJson(const ClusterStatus& status, const Health& health, JobCou
     if (!standby.is_promoted) object["standbys"].push_back(StandbyObject(standby));
   }
   AddPreference(status.preference, object);
-  if (AwaitsAdmission(status)) object["awaits_admission"] = true;
+  if (status.awaits_admission) object["awaits_admission"] = true;
   object["answered_by"] = Visible(status.answered_by);
   object["problems"] = ordered_json::array();
   for (const Finding& problem : health.problems()) {
@@ -234,7 +233,7 @@ std::string NodesJson(const ClusterStatus& status) {
       object["disk_capacity_bytes"] = node.load->disk_capacity_bytes;
       object["disk_full"] = node.load->disk_full;
       object["disk_stalled"] = node.load->disk_stalled;
-      if (node.load->disk_stalled) object["stall_cause"] = Visible(StallCause(*node.load));
+      if (node.load->disk_stalled) object["stall_cause"] = Visible(node.load->stall_cause);
       if (!node.load->started_by.empty()) object["started_by"] = Visible(node.load->started_by);
       object["damaged"] = node.load->damaged;
       object["damaged_partitions"] = PartitionListJson(node.load->damaged_partitions);

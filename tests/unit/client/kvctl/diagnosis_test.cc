@@ -7,7 +7,6 @@
 
 #include "client/kvctl/health/health.h"
 #include "client/kvctl/status/render_status.h"
-#include "common/features.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -93,10 +92,10 @@ TEST_F(DiagnosisTest, AFailedReloadIsWrongWhileTheNodeIsUp) {
 }
 
 TEST_F(DiagnosisTest, AHeldUpgradeNamesItsNodesAndHowToFinishIt) {
-  found_.status.nodes[0].load->held_feature_level = 7;
-  found_.status.nodes[2].load->held_feature_level = 6;
+  found_.status.nodes[0].load->held_feature_level = 11;
+  found_.status.nodes[2].load->held_feature_level = 10;
   EXPECT_EQ(On("upgrade").grade, Grade::kAdvice);
-  EXPECT_EQ(On("upgrade").what, "the upgrade is held at feature level 6 by n1, n3");
+  EXPECT_EQ(On("upgrade").what, "the upgrade is held at feature level 10 by n1, n3");
   EXPECT_THAT(On("upgrade").next, HasSubstr("without KVD_MAX_FEATURE_LEVEL"));
 }
 
@@ -140,7 +139,6 @@ TEST_F(DiagnosisTest, SettingsBeyondAMemoryLimitGetAdvice) {
 
 TEST_F(DiagnosisTest, SmallCachesAreNamedWithOneSizeThatSuitsAll) {
   found_.activity.caches["n1"] = {.size_bytes = 256U << 20U, .for_filters_bytes = 256U << 20U};
-  found_.activity.caches["of an earlier release"] = {};
   EXPECT_THAT(Diagnose(found_), Each(::testing::Field(&Finding::grade, Grade::kFine)));
   found_.activity.caches["n2"] = {.size_bytes = 256U << 20U, .for_filters_bytes = 1900U << 20U};
   found_.activity.caches["n3"] = {.size_bytes = 256U << 20U, .for_reads_bytes = 300U << 20U};
@@ -275,7 +273,6 @@ TEST_F(DiagnosisTest, WithACutLinkNoFailureIsPromisedToBeSurvived) {
 
 TEST_F(DiagnosisTest, APreferenceIsSuggestedWhereMostOperationsArrive) {
   for (client::NodeStatus& node : found_.status.nodes) {
-    node.feature_level = kFeatureLevel;
     node.replicas = 4;
     node.owned = 1;
   }

@@ -214,6 +214,7 @@ TEST_F(HealthTest, FullDiskIsAProblemEvenIfNobodyFeelsIt) {
 TEST_F(HealthTest, StalledDiskIsAProblemOfTheCluster) {
   Build(3, {});
   status_.nodes[1].load.emplace().disk_stalled = true;
+  status_.nodes[1].load->stall_cause = "writes to its log take too long";
   const Health health = Judged();
   EXPECT_EQ(health.state(), Health::State::kDegraded);
   EXPECT_THAT(health.problems(), ElementsAre(Says("n2 is stalled: writes to its log take "
@@ -409,8 +410,6 @@ TEST_F(HealthTest, WithoutTheRingNothingIsForetold) {
 TEST_F(HealthTest, NotEveryKeyIsServedWhileAMajorityNeedsANodeThatCatchesUp) {
   Build(3, {1});
   status_.nodes[2].load.emplace().awaited_snapshots = 1;
-  EXPECT_EQ(Judged().meanings().front(),
-            "writes to some partitions may fail until n3 has caught up");
   status_.stalled_partitions = 1;
   EXPECT_EQ(Judged().meanings().front(),
             "writes to 1 of 3 partitions fail until n3 has caught up; reads there may fail too");
@@ -453,7 +452,7 @@ TEST_F(HealthTest, AnOwnerThatIsDownGivesWayToTheOneThatAnotherNodeKnows) {
   Build(4, {1});
   Probe other{.address = "", .ring = ring_};
   other.ring->partitions[1].term = 2;
-  ring_.partitions[1].owner = 1;  // As a node before 0.12.0 reports it, which has no replica.
+  ring_.partitions[1].owner = 1;  // The answering node has not heard of the new owner.
   EXPECT_TRUE(HasUnknownOwner(ring_, CurrentRing(Surveyed())->partitions[1]));
   EXPECT_EQ(Judged().partitions_unavailable, 0U);
   EXPECT_EQ(WithCurrentOwners(Surveyed()).nodes[1].owned, 0U);
@@ -527,15 +526,15 @@ TEST_F(HealthTest, ANodeIsStartedAsBeforeOrElseLikeTheOthers) {
 
 TEST_F(HealthTest, AnUpgradeIsHeldAlsoByANodeThatIsDown) {
   Build(3, {2});
-  for (client::NodeStatus& node : status_.nodes) node.feature_level = 9;
+  for (client::NodeStatus& node : status_.nodes) node.feature_level = 11;
   const auto says = [&] { return CheckHealth(Surveyed(), CheckScope::kStatus).meanings().back(); };
   EXPECT_THAT(says(), ::testing::Not(HasSubstr("feature level")));
-  status_.nodes[2].feature_level = 8;
-  EXPECT_THAT(says(), StartsWith("n3 keeps the cluster at feature level 8"));
+  status_.nodes[2].feature_level = 10;
+  EXPECT_THAT(says(), StartsWith("n3 keeps the cluster at feature level 10"));
   status_.nodes[2].load.emplace();  // It was heard, and runs an older release.
   EXPECT_THAT(says(), ::testing::Not(HasSubstr("feature level")));
-  status_.nodes[2].load->held_feature_level = 8;
-  EXPECT_THAT(says(), StartsWith("the upgrade is held at feature level 8 by n3"));
+  status_.nodes[2].load->held_feature_level = 10;
+  EXPECT_THAT(says(), StartsWith("the upgrade is held at feature level 10 by n3"));
 }
 
 }  // namespace

@@ -93,7 +93,7 @@ TEST_F(IncidentChecksTest, NonsenseAgesDoNotOverflow) {
   EXPECT_EQ(Incident::FromMessage(sent).last_ago, 365 * 24h);
 }
 
-TEST_F(IncidentChecksTest, LargePacketsAreBlamedOnlyForARunningPeerOfAClusterThatChecks) {
+TEST_F(IncidentChecksTest, LargePacketsAreBlamedOnlyForARunningPeerOfAFoundedCluster) {
   client::ClusterStatus& checked = survey_.after_path_check.emplace(survey_.status);
   checked.nodes[1].large_ago = 1ms;
   EXPECT_THAT(Said(), IsEmpty());

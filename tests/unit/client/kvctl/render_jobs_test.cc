@@ -64,13 +64,6 @@ TEST(RenderJobsTest, AnEndedJobSaysWhenItRanAndWhatAskedForIt) {
                                       R"("ended_at_ms":1800000042000})"));
 }
 
-TEST(RenderJobsTest, ABlockedJobShowsNoTimeLeft) {
-  Job job = WaitingJob();
-  job.left = seconds(45);
-  EXPECT_THAT(JobsTable({job}, /*colour=*/false), Not(HasSubstr("0:45")));
-  EXPECT_THAT(JobJson(job), HasSubstr(R"("left_ms":null,)"));
-}
-
 TEST(RenderJobsTest, NoneAreSaidInWordsAndAreNothingForPrograms) {
   EXPECT_EQ(JobsTable({}, /*colour=*/true), "no jobs\n");
   EXPECT_EQ(JobsJson({}), "");

@@ -147,8 +147,6 @@ TEST(RenderStatusTest, ANodeThatWaitsToBeTakenInPointsToAMember) {
   status.awaits_admission = true;
   EXPECT_THAT(Text(status, /*jobs=*/0), HasSubstr("cluster demo   exists   n1 is NO MEMBER yet\n"));
   EXPECT_THAT(Text(status, /*jobs=*/0), ::testing::EndsWith(": kvctl -e 10.0.0.1:7400 status\n"));
-  status.awaits_admission = false;  // As before 0.12.0.
-  status.waiting_for += "; name n1 is in use by another node";
   EXPECT_THAT(StatusJson(status, CheckHealth({.status = status}), /*jobs=*/0),
               HasSubstr("awaits_admission"));
 }
