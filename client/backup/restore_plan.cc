@@ -84,7 +84,6 @@ std::vector<Record> RestorePlan::Add(const std::vector<Record>& records, UnixMil
     has_parts = has_parts || record.part.has_value();
     if (record.part) continue;
     ++keys;
-    if (record.expires_at != 0) ++expiring;
     bytes += record.key.size();
     largest_key = std::max<uint64_t>(largest_key, record.key.size());
     largest_value = std::max<uint64_t>(largest_value, record.value.size());

@@ -28,7 +28,6 @@ class SizeSampler {
 
 struct RestorePlan {
   uint64_t keys = 0;
-  uint64_t expiring = 0;      // Keys with an expiry time; included in `keys`.
   uint64_t expired = 0;       // Expired keys, which are not restored.
   uint64_t bytes = 0;         // The size of keys and values.
   uint64_t stored_bytes = 0;  // The minimum space that the records take on disk.
