@@ -50,7 +50,7 @@ kvd_test(kvctl_test EXCEPTIONS
           kvctl/run_bench_test.cc kvctl/run_change_test.cc kvctl/run_context_test.cc
           kvctl/run_folder_test.cc
           kvctl/run_backup_test.cc kvctl/run_jobs_test.cc kvctl/run_shell_test.cc kvctl/run_test.cc
-          kvctl/policy_restore_test.cc kvctl/run_restore_test.cc
+          kvctl/policy_restore_test.cc kvctl/run_old_node_test.cc kvctl/run_restore_test.cc
           kvctl/run_range_test.cc kvctl/run_transfer_test.cc kvctl/run_write_test.cc
           kvctl/settings_test.cc kvctl/ttl_test.cc kvctl/render_event_test.cc kvctl/replicate_test.cc
           kvctl/told_keys_test.cc kvctl/comparison_test.cc kvctl/run_verify_test.cc

@@ -48,7 +48,7 @@ TEST_F(RunTransferTest, AnotherClusterGetsTheSameBytesAndEnds) {
 TEST_F(RunTransferTest, AFailedExportLeavesTheEarlierOne) {
   testing::WriteWholeFile(file_, "earlier");
   EXPECT_THAT(Err(ExitCode::kError, {"export", file_, "--resume"}), HasSubstr("cannot resume"));
-  node_.ActAsOldRelease();
+  node_.Refuse({.reason = Reason::kNodeTooOld, .message = "too old"});
   Err(ExitCode::kRefused, {"export", file_});
   EXPECT_EQ(testing::ReadWholeFile(file_), "earlier");
   EXPECT_FALSE(std::filesystem::exists(file_ + ".partial"));
@@ -107,7 +107,7 @@ TEST_F(RunTransferTest, AFailedExportToAStreamSaysThatItIsIncomplete) {
   Out({"put", "a", "1"});
   console_.full = true;
   EXPECT_THAT(Err(ExitCode::kError, {"export"}), HasSubstr("incomplete"));
-  node_.ActAsOldRelease();
+  node_.Refuse({.reason = Reason::kNodeTooOld, .message = "too old"});
   EXPECT_THAT(Err(ExitCode::kRefused, {"export"}), HasSubstr("incomplete"));
 }
 

@@ -104,12 +104,5 @@ TEST_F(RunVerifyTest, AnErrorDoesNotHideEarlierDamage) {
   EXPECT_THAT(console_.out, HasSubstr("n3 cannot read"));
 }
 
-TEST_F(RunVerifyTest, AnOlderClusterIsNotAsked) {
-  client::FakeKvd old(client::FakeKvd::Options{.feature_level = 6});
-  endpoints_ = old.address();
-  EXPECT_THAT(Err(ExitCode::kRefused, {"verify"}), HasSubstr("upgrade all its nodes"));
-  EXPECT_THAT(old.admin().asked(), IsEmpty());
-}
-
 }  // namespace
 }  // namespace kvd::kvctl

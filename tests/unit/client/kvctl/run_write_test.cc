@@ -113,14 +113,6 @@ TEST_F(RunWriteTest, AnItemOfABatchQuotesJson) {
   EXPECT_EQ(Out({"get", "{u7}:cart"}), R"({"item": "book"})");
 }
 
-TEST_F(RunWriteTest, AnOldClusterRefusesOnlyWhatIsNew) {
-  tagged_.ActAsOldRelease();
-  Err(ExitCode::kRefused, {"put", "k", "v", "--ttl", "1m"});
-  Err(ExitCode::kRefused, {"count"});
-  Out({"put", "k", "1", "--if-absent"});
-  EXPECT_EQ(Out({"incr", "k"}), "2\n");
-}
-
 TEST_F(RunWriteTest, ABatchWritesAllOrNothing) {
   Out({"batch", "put {u}a 'two words'", "put {u}b -5 --ttl 30s", "put {u}c --empty"});
   EXPECT_THAT(Err(ExitCode::kNotWritten, {"batch", "del {u}a", "check {u}b --if-value 6"}),
