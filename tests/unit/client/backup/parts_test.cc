@@ -146,9 +146,9 @@ TEST_F(BackupPartsTest, APlanCountsOneKeyAndNeedsAClusterThatAllowsParts) {
   EXPECT_EQ(plan.keys, 1U);
   EXPECT_EQ(plan.bytes, 4U);
   client::ClusterStatus target;
-  EXPECT_EQ(FindMisfit(plan, target, 7).value_or(Misfit{}).kind, Misfit::Kind::kNoParts);
+  EXPECT_EQ(FindMisfit(plan, target).value_or(Misfit{}).kind, Misfit::Kind::kNoParts);
   target.allows_parts = true;
-  EXPECT_FALSE(FindMisfit(plan, target, 7));
+  EXPECT_FALSE(FindMisfit(plan, target));
 }
 
 }  // namespace

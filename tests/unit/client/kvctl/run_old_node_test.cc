@@ -29,7 +29,7 @@ class RunOldNodeTest : public RunWorld {
 
   const client::FakeKvd old_{{.feature_level = kLowestLevel - 1, .cluster_id = 7}};
   const testing::TempFolder folder_;
-  const std::string file_ = folder_.path() + "/file";
+  const std::string file_ = folder_.path() / "file";
 };
 
 TEST_F(RunOldNodeTest, ACommandEndsAtOnceWithOneMessage) {

@@ -13,7 +13,6 @@ namespace {
 
 using client::FakeAdmin;
 using ::testing::HasSubstr;
-using ::testing::IsEmpty;
 using ::testing::Not;
 using ::testing::StartsWith;
 
