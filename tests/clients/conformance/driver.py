@@ -161,6 +161,7 @@ class Driver(Program):
         self._numbers = itertools.count(1)
         self._lock = threading.Lock()
         self._open: dict[int, Request] = {}
+        self._closed_sessions: dict[int, Request] = {}
         self._broken = ""
         self._lines: queue.SimpleQueue[bytes] = queue.SimpleQueue()
         for work in (self._read, self._write):
@@ -195,13 +196,21 @@ class Driver(Program):
             try:
                 message = json.loads(line)
                 with self._lock:
-                    self._open[message["id"]].receive(message)
-                    if "note" not in message:
-                        del self._open[message["id"]]
+                    self._deliver(message)
             except (ValueError, KeyError, TypeError, Failure) as error:
                 self._break(f"the driver wrote {short(line)} ({error!r})")
                 return
         self._break(f"the driver ended with {self.process.wait()}")
+
+    def _deliver(self, message: Json) -> None:
+        if "note" not in message:
+            request = self._open.pop(message["id"])
+            if request.op == "session":
+                self._closed_sessions[request.id] = request
+        else:
+            # Closing a session does not wait for a callback that has already started.
+            request = self._closed_sessions.get(message["id"]) or self._open[message["id"]]
+        request.receive(message)
 
     def _break(self, why: str) -> None:
         with self._lock:
