@@ -18,15 +18,18 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 
 namespace kvd {
 
 // The highest feature level that this build supports. Each release raises it by at most one.
 inline constexpr uint32_t kFeatureLevel = 11;
 
-// The lowest feature level that this build works with: that of 0.13.0. Nodes and clients refuse a
-// node below it. Stored data of every earlier level still opens.
+// The lowest feature level that this build works with, and the release that brought it. Nodes and
+// clients refuse a node below it. Stored data of every earlier level still opens, after a cold
+// start (server/daemon/data/cold_start.h).
 inline constexpr uint32_t kLowestLevel = 10;
+inline constexpr std::string_view kLowestRelease = "0.13.0";
 
 // The feature level of the first release. Its nodes report their level, but do not check others'.
 inline constexpr uint32_t kFirstFeatureLevel = 1;

@@ -1,7 +1,7 @@
 kvd_module(server/daemon EXCEPTIONS
   SOURCES background.cc instance.cc run.cc stop.cc
           data/data_claim.cc data/disk_monitor.cc data/fitness.cc data/node_data.cc
-          data/cache_advisor.cc data/renewal.cc data/verify_records.cc
+          data/cache_advisor.cc data/cold_start.cc data/renewal.cc data/verify_records.cc
           observation/checks.cc observation/node_metrics.cc observation/node_probe.cc
           observation/observation.cc
           process/heap_trimmer.cc process/help.cc process/lock_holder.cc

@@ -189,6 +189,13 @@ StatusOr<std::optional<NodeIdentity>> PeekIdentity(const std::string& path) {
   return ReadIdentity(path, DataDir::Condemned::kTaken);
 }
 
+StatusOr<std::optional<std::string>> PeekRecord(const std::string& path, KeptRecord which) {
+  auto record = ReadFile(In(path, FileOf(which)));
+  if (record.ok()) return *std::move(record);
+  if (record.status().code() == StatusCode::kNotFound) return std::nullopt;
+  return AsDataDirError(record.status(), path);
+}
+
 std::optional<int> SignerOfLock(const std::string& path) {
   std::istringstream words(ReadFile(LockFileOf(path)).value_or(""));
   std::string first;
@@ -231,10 +238,7 @@ Status DataDir::SetIdentity(const NodeIdentity& identity) {
 }
 
 StatusOr<std::optional<std::string>> DataDir::Read(KeptRecord which) const {
-  auto record = ReadFile(PathOf(which));
-  if (record.ok()) return *std::move(record);
-  if (record.status().code() == StatusCode::kNotFound) return std::nullopt;
-  return AsDataDirError(record.status(), path_);
+  return PeekRecord(path_, which);
 }
 
 Status DataDir::Keep(KeptRecord which, std::string_view record) {

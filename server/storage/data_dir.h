@@ -58,15 +58,17 @@ struct NodeIdentity {
 [[nodiscard]] Status CheckBelongsTo(const NodeIdentity& identity, std::string_view node_name,
                                     std::string_view cluster_name);
 
+// Opaque records that DataDir stores for other modules, which add their own checksums.
+enum class KeptRecord : uint8_t { kTopology, kIncarnations, kOutvoted };
+
 // These look at a data directory that another process may have open. They change nothing.
 [[nodiscard]] std::string LockFileOf(const std::string& path);
 [[nodiscard]] StatusOr<std::optional<NodeIdentity>> PeekIdentity(const std::string& path);
+[[nodiscard]] StatusOr<std::optional<std::string>> PeekRecord(const std::string& path,
+                                                              KeptRecord which);
 
 // The pid that the last kvd wrote into the lock file; nullopt if its disk had no room for it.
 [[nodiscard]] std::optional<int> SignerOfLock(const std::string& path);
-
-// Opaque records that DataDir stores for other modules, which add their own checksums.
-enum class KeptRecord : uint8_t { kTopology, kIncarnations, kOutvoted };
 
 class DataDir {
  public:

@@ -51,7 +51,7 @@ Decision Begin(const Topology& now, Topology next, Job job) {
 
 NodeId Admit(Topology& topology, const NodeCard& card) {
   const NodeId id = topology.next_node;
-  topology.members.push_back({id, topology.AsKept(card), MemberState::kJoining});
+  topology.members.push_back({id, card, MemberState::kJoining});
   ++topology.next_node.value;
   return id;
 }
@@ -216,9 +216,7 @@ Decision Apply(const Topology& now, Index at, const ReplaceWiped& command) {
 }
 
 Decision Apply(const Topology& now, Index at, const StartRenewal& command) {
-  if (command.epoch != now.epoch || !now.Permits(Feature::kReplicaChecks)) {
-    return Rejection{.why = Rejection::Why::kNothingToDo};
-  }
+  if (command.epoch != now.epoch) return Rejection{.why = Rejection::Why::kNothingToDo};
   if (const auto rejection = CheckIdle(now, command.node)) return *rejection;
   const auto other = std::ranges::find_if_not(now.jobs, &Job::HasEnded);
   if (other != now.jobs.end()) {
@@ -263,7 +261,6 @@ Decision Apply(const Topology& now, Index at, const StartRebalance& command) {
 
 std::optional<Rejection> CheckReplication(const Topology& now, const StartReplication& command) {
   const uint32_t replicas = command.replicas;
-  if (!now.Permits(Feature::kReplicationJobs)) return Rejection{.why = Rejection::Why::kTooOld};
   if (replicas < 1 || replicas > kMaxReplication) {
     return Rejection{.why = Rejection::Why::kBadReplication};
   }
@@ -303,10 +300,9 @@ Decision Apply(const Topology& now, Index /*at*/, const NoteCard& command) {
   if (command.card.feature_level < now.feature_level) {
     return Rejection{.why = Rejection::Why::kTooOld};
   }
-  NodeCard card = now.AsKept(command.card);
-  if (card == member->card) return Rejection{.why = Rejection::Why::kNothingToDo};
+  if (command.card == member->card) return Rejection{.why = Rejection::Why::kNothingToDo};
   Topology next = NextOf(now);
-  MemberOf(next, command.node).card = std::move(card);
+  MemberOf(next, command.node).card = command.card;
   return next;
 }
 
@@ -444,21 +440,18 @@ Decision Apply(const Topology& now, Index /*at*/, const RaiseLevel& command) {
 }
 
 Decision Apply(const Topology& now, Index /*at*/, const ChangeAccess& command) {
-  if (!now.Permits(Feature::kAccess)) return Rejection{.why = Rejection::Why::kTooOld};
   Topology next = NextOf(now);
   next.access = {now.access.revision + 1, command.policy};
   return next;
 }
 
 Decision Apply(const Topology& now, Index /*at*/, const ChangeStandbys& command) {
-  if (!now.Permits(Feature::kStandby)) return Rejection{.why = Rejection::Why::kTooOld};
   Topology next = NextOf(now);
   next.standbys = command.standbys;
   return next;
 }
 
 Decision Apply(const Topology& now, Index /*at*/, const ChangeMaintenance& command) {
-  if (!now.Permits(Feature::kMaintenance)) return Rejection{.why = Rejection::Why::kTooOld};
   const Member* member = now.Find(command.node);
   if (member == nullptr) return Rejection{.why = Rejection::Why::kNoSuchNode, .node = command.node};
   const Job* job = now.FindJobOf(command.node);
@@ -471,7 +464,6 @@ Decision Apply(const Topology& now, Index /*at*/, const ChangeMaintenance& comma
 }
 
 Decision Apply(const Topology& now, Index /*at*/, const ChangePreference& command) {
-  if (!now.Permits(Feature::kOwnerPreference)) return Rejection{.why = Rejection::Why::kTooOld};
   Topology next = NextOf(now);
   next.preference = command.preference;
   return next;
@@ -484,7 +476,6 @@ Decision Decide(const Topology& now, Index at, const Command& command) {
 }
 
 Topology WithJobTimes(const Topology& now, Topology next, UnixMillis time) {
-  if (!next.Permits(Feature::kJobTimes)) return next;
   for (Job& job : next.jobs) {
     const Job* before = now.FindJob(job.id);
     if (before == nullptr) job.started_at = time;

@@ -61,7 +61,7 @@ using Decision = std::variant<Topology, Rejection>;
 // the decision. If the command starts a job, `at` is recorded in Job::asked_at.
 [[nodiscard]] Decision Decide(const Topology& now, Index at, const Command& command);
 
-// Records `time` in the jobs that `next` starts or ends, if Feature::kJobTimes is permitted.
+// Records `time` in the jobs that `next` starts or ends.
 [[nodiscard]] Topology WithJobTimes(const Topology& now, Topology next, UnixMillis time);
 
 // Turns a rejection into a refusal for users. `now` is the topology that was passed to Decide().

@@ -48,8 +48,7 @@ bool Founding::HandsOn() const {
 }
 
 uint32_t Founding::feature_level() const {
-  uint32_t needed = kFirstFeatureLevel;
-  if (options_.terms.first_index != 0) needed = static_cast<uint32_t>(Feature::kFirstIndex);
+  uint32_t needed = kLowestLevel;
   if (seen_) needed = seen_->feature_level;
   if (topology_) needed = topology_->feature_level;
   return std::min(options_.self.feature_level, std::max(options_.max_feature_level, needed));
@@ -75,7 +74,8 @@ std::vector<Addressee> Founding::Addressees() const {
   return AddresseesOf(known_, seen_ ? &*seen_ : nullptr, options_.self.uuid);
 }
 
-// The request asks to join only after this node has durably given up founding its own cluster.
+// The request asks to join only after this node has durably given up founding its own cluster, and
+// has seen a topology that it accepts. A cluster that is too old would admit it, and wait for it.
 HelloRequest Founding::MakeHello(const Addressee& to) const {
   const auto known = bound_.find(to.label);
   return {.envelope = MakeEnvelope(known == bound_.end() ? Uuid{} : known->second.uuid),
@@ -84,7 +84,7 @@ HelloRequest Founding::MakeHello(const Addressee& to) const {
           .terms = options_.terms,
           .found = IsFounder() && !topology_ && !binding_.cluster_id.is_nil(),
           .topology = topology_ ? EncodeTopology(*topology_) : std::string(),
-          .join = asks_ && !topology_ && binding_.founder != options_.self.uuid};
+          .join = AwaitsAdmission() && binding_.founder != options_.self.uuid};
 }
 
 void Founding::SendHello(const Addressee& to) {
@@ -121,6 +121,10 @@ Instant Founding::NextWakeAt() const {
 
 void Founding::OnHelloAnswer(const std::string& name, const HelloResponse& response) {
   heard_.insert(name);
+  if (const auto old = RefuseTooOld(response.envelope, response.from)) {
+    bound_.erase(name);
+    return SetObstacle(name, old->message);
+  }
   if (topology_) return OnAnswerToMember(name, response);
   // Use the topology even if the call was refused. This is how a founder whose disk was wiped
   // learns that its cluster already exists.
@@ -130,8 +134,11 @@ void Founding::OnHelloAnswer(const std::string& name, const HelloResponse& respo
   if (storing_) return;
   // Forget the peer's earlier answer: if it was wiped since, its old UUID must not become a member.
   bound_.erase(name);
-  if (response.refused) return SetObstacle(name, response.refused->message);
-  if (const auto old = RefuseOldFounder(response.from)) return SetObstacle(name, old->message);
+  // The peer is still founding, and cannot know yet that this node only wants to join. Their files
+  // may differ, and this node checks its own when it gets a topology.
+  const bool is_too_early =
+      asks_ && response.refused && response.refused->metadata.contains("field");
+  if (response.refused && !is_too_early) return SetObstacle(name, response.refused->message);
   if (!IsFounder()) return (void)obstacles_.erase(name);
   if (response.bound != binding_) {
     SetObstacle(
@@ -179,9 +186,7 @@ void Founding::FoundIfComplete() {
       fmt::format("founding cluster {}{}", options_.terms.name,
                   cards.size() == 1 ? "" : fmt::format(", all {} nodes answered", cards.size())));
   Topology founded = FoundTopology(binding_.cluster_id, options_.terms, std::move(cards));
-  if (founded.first_index == 0 && founded.Permits(Feature::kFirstIndex)) {
-    founded.first_index = options_.default_first_index;
-  }
+  if (founded.first_index == 0) founded.first_index = options_.default_first_index;
   Store(std::move(founded));
 }
 
@@ -222,7 +227,7 @@ void Founding::OnStored() {
 // it. That can happen when a clone of this node has announced itself.
 void Founding::AnnounceIfMisplaced() {
   const Member* self = topology_->Find(options_.self.uuid);
-  if (self == nullptr || self->card == topology_->AsKept(MakeCard())) return;
+  if (self == nullptr || self->card == MakeCard()) return;
   if (topology_->members.size() < 2) return;
   if (!std::exchange(announcing_, true)) hello_at_ = Instant::min();
 }

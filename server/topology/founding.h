@@ -135,7 +135,7 @@ class Founding {
   [[nodiscard]] const Binding& binding() const { return binding_; }
 
   // The level that this node tells others: that of its release, capped by `max_feature_level`. The
-  // cap yields to the level that the cluster has already, so it never shuts the node out.
+  // cap yields to kLowestLevel and to the cluster's level, so it never shuts the node out.
   [[nodiscard]] uint32_t feature_level() const;
 
   // Whether the cap is in effect.
@@ -167,7 +167,8 @@ class Founding {
   [[nodiscard]] std::optional<Refusal> Refuse(const HelloRequest& request) const;
   [[nodiscard]] std::optional<Refusal> RefuseFounder(const HelloRequest& request) const;
   [[nodiscard]] std::optional<Refusal> RefuseTerms(const HelloRequest& request) const;
-  [[nodiscard]] std::optional<Refusal> RefuseOldFounder(const NodeCard& card) const;
+  [[nodiscard]] static std::optional<Refusal> RefuseTooOld(const Envelope& envelope,
+                                                           const NodeCard& card);
   [[nodiscard]] std::optional<Refusal> RefuseRemoved(const HelloRequest& request) const;
   void Announce(const HelloRequest& request);
 

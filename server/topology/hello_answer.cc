@@ -5,6 +5,7 @@
 
 #include <utility>
 
+#include "common/release.h"
 #include "server/topology/decision.h"
 #include "server/topology/founding.h"
 
@@ -51,8 +52,7 @@ void Founding::OnHello(HelloId id, const HelloRequest& request) {
 void Founding::Announce(const HelloRequest& request) {
   if (!topology_) return;
   const Member* member = topology_->Find(request.from.uuid);
-  const bool is_news =
-      member != nullptr ? member->card != topology_->AsKept(request.from) : request.join;
+  const bool is_news = member != nullptr ? member->card != request.from : request.join;
   if (is_news) effects_.announced.push_back(request.from);
 }
 
@@ -86,7 +86,8 @@ std::optional<Refusal> Founding::Refuse(const HelloRequest& request) const {
   // changes the cluster id, and such a node should be told that it was removed.
   if (auto refusal = RefuseRemoved(request)) return refusal;
   if (auto refusal = CheckEnvelope(request.envelope, ours, options_.self)) return refusal;
-  if (!topology_ || request.envelope.feature_level >= topology_->feature_level) return std::nullopt;
+  if (!topology_) return RefuseTooOld(request.envelope, request.from);
+  if (request.envelope.feature_level >= topology_->feature_level) return std::nullopt;
   return Explain({.why = Rejection::Why::kTooOld}, *topology_);
 }
 
@@ -127,34 +128,31 @@ std::optional<Refusal> Founding::RefuseTerms(const HelloRequest& request) const 
                     fmt::to_string(theirs.partitions));
   }
   const bool founding = !topology_ && !asks_ && request.topology.empty() && !request.join;
-  const bool is_fixed = founding || (topology_ && !topology_->Permits(Feature::kReplicationJobs));
-  if (is_fixed && ours.replication != theirs.replication) {
+  // Afterwards the replication can change, and the listed nodes are merely addresses to call.
+  if (!founding) return std::nullopt;
+  if (ours.replication != theirs.replication) {
     return disagree("cluster.replication", fmt::to_string(ours.replication),
                     fmt::to_string(theirs.replication));
   }
-  // Node lists must match only during founding. Later they are merely addresses to call.
-  if (founding && ours.node_names != theirs.node_names) {
+  if (ours.node_names != theirs.node_names) {
     return disagree("nodes", fmt::format("{}", fmt::join(ours.node_names, ", ")),
                     fmt::format("{}", fmt::join(theirs.node_names, ", ")));
   }
-  if (!founding || ours.first_index == theirs.first_index) return std::nullopt;
-  if (auto refusal = RefuseOldFounder(request.from)) return refusal;
+  if (ours.first_index == theirs.first_index) return std::nullopt;
   return disagree("cluster.first_index", fmt::to_string(ours.first_index),
                   fmt::to_string(theirs.first_index));
 }
 
-// If `first_index` is configured, refuses a node whose release does not know that setting. Such a
-// node would ignore the setting, and so appear to agree to any value.
-std::optional<Refusal> Founding::RefuseOldFounder(const NodeCard& card) const {
-  if (options_.terms.first_index == 0 || Includes(card.feature_level, Feature::kFirstIndex)) {
-    return std::nullopt;
-  }
+// Older releases do not refuse newer ones, so this node must refuse their calls and their answers.
+std::optional<Refusal> Founding::RefuseTooOld(const Envelope& envelope, const NodeCard& card) {
+  if (envelope.feature_level >= kLowestLevel) return std::nullopt;
   return Refusal{
       .reason = Reason::kNodeTooOld,
       .message = fmt::format(
-          "{0} runs a release that does not know cluster.first_index; upgrade kvd on {0}",
-          card.name),
-      .metadata = {{"node", card.name}}};
+          "{0} is at feature level {1}, but kvd {2} needs {3}, the level of {4}; "
+          "upgrade {0} first, as manual/upgrade.md says",
+          card.name, envelope.feature_level, ReleaseVersion(), kLowestLevel, kLowestRelease),
+      .metadata = {{"node", card.name}, {"expected", fmt::to_string(kLowestLevel)}}};
 }
 
 }  // namespace kvd::topology

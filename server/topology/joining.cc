@@ -29,7 +29,7 @@ void Founding::ConsiderTopology(const std::string& record, const std::string& fr
   if (topology_ || storing_ || binding_in_flight_) return;
   auto topology = DecodeTopology(record);
   if (!topology.ok()) {
-    return SetObstacle(from, fmt::format("{} sent a topology that cannot be read: {}", from,
+    return SetObstacle(from, fmt::format("{} sent a topology that cannot be used: {}", from,
                                          Message(topology.status())));
   }
   if (const Status agree = CheckTerms(options_.terms, *topology); !agree.ok()) {
@@ -124,8 +124,7 @@ void Founding::OnAnswerToMember(const std::string& from, const HelloResponse& re
     SetObstacle(from, response.refused->message);
   }
   // Keep announcing until a member's topology has this node's current card.
-  announcing_ = announcing_ && self != nullptr &&
-                (response.refused || self->card != topology->AsKept(MakeCard()));
+  announcing_ = announcing_ && self != nullptr && (response.refused || self->card != MakeCard());
   const bool concerns = self != nullptr || topology->FindRemoved(options_.self.uuid) != nullptr;
   if (concerns && topology->epoch > topology_->epoch) effects_.newer = *std::move(topology);
 }

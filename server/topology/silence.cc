@@ -114,7 +114,7 @@ ReturnDecision DecideReturn(const Topology& topology, const NodeCard& card,
     if (card.feature_level < topology.feature_level) {
       return Explain({.why = Rejection::Why::kTooOld}, topology);
     }
-    if (same->card == topology.AsKept(card)) return Known{same->id};
+    if (same->card == card) return Known{same->id};
     return NoteCard{same->id, card};
   }
   if (namesake == nullptr) {

@@ -84,11 +84,6 @@ bool Topology::IsDesiredOn(NodeId node) const {
   return is_there(system_voters) || std::ranges::any_of(ring, is_there);
 }
 
-NodeCard Topology::AsKept(NodeCard card) const {
-  if (!Permits(Feature::kLevelInCards)) card.feature_level = kFirstFeatureLevel;
-  return card;
-}
-
 bool Job::Concerns(NodeId node) const {
   return std::ranges::find(nodes, node) != nodes.end();
 }
@@ -101,12 +96,12 @@ Topology FoundTopology(const Uuid& cluster_id, const ClusterTerms& terms,
   topology.cluster_name = terms.name;
   topology.epoch = kFoundingEpoch;
   topology.feature_level = std::ranges::min(cards, {}, &NodeCard::feature_level).feature_level;
-  if (topology.Permits(Feature::kFoundingLevel)) topology.founding_level = topology.feature_level;
-  topology.key_tags = topology.Permits(Feature::kKeyTags);
+  topology.founding_level = topology.feature_level;
+  topology.key_tags = true;
   topology.first_index = terms.first_index;
   topology.desired_replication = terms.replication;
   for (NodeCard& card : cards) {
-    topology.members.push_back({topology.next_node, topology.AsKept(std::move(card))});
+    topology.members.push_back({topology.next_node, std::move(card)});
     ++topology.next_node.value;
   }
   topology.ring.resize(terms.partitions);
@@ -126,10 +121,6 @@ Status CheckTerms(const ClusterTerms& terms, const Topology& topology) {
   }
   if (terms.partitions != topology.partitions()) {
     return differs("partitions", terms.partitions, topology.partitions());
-  }
-  if (terms.replication != topology.desired_replication &&
-      !topology.Permits(Feature::kReplicationJobs)) {
-    return differs("replication", terms.replication, topology.desired_replication);
   }
   if (terms.first_index != 0 && terms.first_index != topology.first_index) {
     return differs("first_index", terms.first_index, topology.first_index);

@@ -144,10 +144,10 @@ struct Topology {
   std::string cluster_name;
   Epoch epoch;
 
-  // The feature level that every member supports. Test it with Permits().
+  // The feature level that every member supports, at least kLowestLevel. Test it with Permits().
   uint32_t feature_level = kFeatureLevel;
 
-  // The feature level at founding, which a recovery keeps. 0 if it lacked Feature::kFoundingLevel.
+  // The feature level at founding, which a recovery keeps. 0 if it was below 7.
   uint32_t founding_level = 0;
 
   // The number of replicas that the founders' file or the latest job has asked for, and the number
@@ -156,7 +156,7 @@ struct Topology {
   uint32_t replication = 0;
 
   // Whether a key with a tag, like `cart:{u42}`, is placed by the tag alone
-  // (common/key_placement.h). Fixed at founding: true if all founding nodes support tags.
+  // (common/key_placement.h). It is false in clusters that were founded below feature level 3.
   bool key_tags = false;
 
   // The log index (in term 0) at which a new, empty replica of a partition starts. Fixed at
@@ -199,10 +199,6 @@ struct Topology {
   [[nodiscard]] bool WasFoundedWith(Feature feature) const {
     return Includes(founding_level, feature);
   }
-
-  // Returns `card` as this topology would store it, for comparison with a member's card. Until the
-  // cluster permits Feature::kLevelInCards, every stored card has kFirstFeatureLevel.
-  [[nodiscard]] NodeCard AsKept(NodeCard card) const;
 
   // The nodes of a partition, the best owner first: the ring's order with `preference` applied.
   // It only says who campaigns first, so nodes may disagree. REQUIRES: partition < partitions().
@@ -248,28 +244,41 @@ struct Topology {
 
 // Builds the topology of epoch 1: assigns node ids in order of name, places the replicas and
 // chooses the voters of the system group. Its feature level is the lowest among the cards.
-// REQUIRES: names are unique, `terms.partitions` is a power of two, and all cards support
-// Feature::kFirstIndex if `terms.first_index` is set.
+// REQUIRES: names are unique, `terms.partitions` is a power of two, and no card is below
+// kLowestLevel.
 [[nodiscard]] Topology FoundTopology(const Uuid& cluster_id, const ClusterTerms& terms,
                                      std::vector<NodeCard> cards);
 
 // The encoding of a topology on disk and on the wire: a format byte, the fields, a checksum.
 // Decoding fails with DATA_LOSS for damage or inconsistency, and with FAILED_PRECONDITION for a
 // format or feature level newer than this build. Format 2 is the oldest that is read. Format 3 adds
-// the cards' feature levels, and is written once all members can read it. Format 4 has the same
-// fields, and means that the cluster has key tags. Format 5 adds a nonzero first index. Format 6
-// has any first index, and the founding level. Format 7 adds whether there are key tags, and the
-// access, once that has changed. Format 8 adds each member's maintenance, while there is any.
+// the cards' feature levels. Format 4 has the same fields, and means that the cluster has key tags.
+// Format 5 adds a nonzero first index. Format 6 has any first index, and the founding level.
+// Format 7 adds whether there are key tags, and the access, once that has changed.
+// Format 8 adds each member's maintenance, while there is any.
 // A job of the kind kReplication has two more fields, and needs at least format 8.
 // Format 9 adds the standbys, once there has been one. Format 10 adds each job's times, while any
 // job has one. Format 11 adds the preferred node and zone, while there is a preference.
 // Format 12 has the removed members with varints, once there is one. Its preference may be empty.
 [[nodiscard]] std::string EncodeTopology(const Topology& topology);
+
+// Decodes a record that a peer has sent. A level below kLowestLevel is FAILED_PRECONDITION, because
+// that cluster may have members that cannot read what this build writes.
 [[nodiscard]] StatusOr<Topology> DecodeTopology(std::string_view bytes);
 
+// Decodes a record of any release from this node's disk or from the system group, and lifts it.
+[[nodiscard]] StatusOr<Topology> DecodeStoredTopology(std::string_view bytes);
+
+// Decodes a record of any release, and leaves its feature levels as they are.
+[[nodiscard]] StatusOr<Topology> DecodeAsStored(std::string_view bytes);
+
+// Raises the cluster and every card to at least kLowestLevel. The epoch stays, so all nodes get the
+// same bytes without a decision, which a cluster with a lost member could not make. This is safe
+// only once no node of an older release runs; see server/daemon/data/cold_start.h.
+[[nodiscard]] Topology Lifted(Topology topology);
+
 // FAILED_PRECONDITION, naming both values, unless a cluster file's `terms` match what was fixed at
-// founding: name, partitions, the first index if the file sets one, and the replication until
-// Feature::kReplicationJobs lets it change.
+// founding: name, partitions, and the first index if the file sets one.
 [[nodiscard]] Status CheckTerms(const ClusterTerms& terms, const Topology& topology);
 
 }  // namespace kvd::topology

@@ -1,4 +1,4 @@
-// Implements EncodeTopology() and DecodeTopology() of topology.h.
+// Implements the encoding and decoding of topology.h.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -26,6 +26,7 @@ constexpr uint8_t kFormatWithoutFirstIndex = 4;
 constexpr uint8_t kFormatWithoutTags = 3;
 // The first release's format. Its NodeCards have no feature levels.
 constexpr uint8_t kFormatWithoutLevels = 2;
+constexpr uint32_t kLevelOfFirstRelease = 1;
 
 // Marks the record as malformed, by reading beyond its end.
 void Reject(ByteReader& in) {
@@ -56,12 +57,11 @@ std::vector<raft::ReplicaDescriptor> ReadReplicas(ByteReader& in) {
   return ReadEach(in, in.U8().value_or(0), ReadReplica);
 }
 
-void WriteMember(ByteWriter& out, const Member& member, uint8_t format) {
+void WriteMember(ByteWriter& out, const Member& member) {
   const NodeCard& card = member.card;
   out.U32(member.id.value).Raw(card.uuid.ToBytes()).String(card.name);
   out.String(card.address).String(card.peer_address).String(card.zone);
-  if (format > kFormatWithoutLevels) out.U32(card.feature_level);
-  out.U8(static_cast<uint8_t>(member.state));
+  out.U32(card.feature_level).U8(static_cast<uint8_t>(member.state));
 }
 
 Member ReadMember(ByteReader& in, uint8_t format) {
@@ -73,7 +73,7 @@ Member ReadMember(ByteReader& in, uint8_t format) {
       .address = ReadText(in),
       .peer_address = ReadText(in),
       .zone = ReadText(in),
-      .feature_level = format > kFormatWithoutLevels ? in.U32().value_or(0) : kFirstFeatureLevel};
+      .feature_level = format > kFormatWithoutLevels ? in.U32().value_or(0) : kLevelOfFirstRelease};
   return {id, std::move(card), static_cast<MemberState>(Within(in, in.U8(), 1, 3))};
 }
 
@@ -93,10 +93,6 @@ Removed ReadRemoved(ByteReader& in) {
   if (!std::in_range<uint32_t>(id)) Reject(in);
   return {NodeId{static_cast<uint32_t>(id)}, uuid, std::string(in.Raw(ReadVarint(in)).value_or("")),
           at};
-}
-
-void WriteFixedRemoved(ByteWriter& out, const Removed& removed) {
-  out.U32(removed.id.value).Raw(removed.uuid.ToBytes()).String(removed.name).U64(removed.at.value);
 }
 
 Removed ReadFixedRemoved(ByteReader& in) {
@@ -222,7 +218,7 @@ bool IdsAreConsistent(const Topology& topology) {
 }
 
 bool LevelsAreConsistent(const Topology& topology) {
-  return topology.feature_level >= kFirstFeatureLevel &&
+  return topology.feature_level >= kLevelOfFirstRelease &&
          std::ranges::all_of(topology.members, [&](const Member& member) {
            return member.card.feature_level >= topology.feature_level;
          });
@@ -236,37 +232,23 @@ bool IsConsistent(const Topology& topology) {
          RingIsConsistent(topology);
 }
 
+// The oldest format that holds all of `topology`. 0.13.0 takes a newer one for damage.
 uint8_t FormatOf(const Topology& topology) {
-  if (!topology.removed.empty() && topology.Permits(Feature::kCompactRemovals)) {
-    return kTopologyFormat;
-  }
-  if (topology.preference.is_set() && topology.Permits(Feature::kOwnerPreference)) {
-    return kFormatWithoutVarints;
-  }
+  if (!topology.removed.empty()) return kTopologyFormat;
+  if (topology.preference.is_set()) return kFormatWithoutVarints;
   const bool has_job_times = std::ranges::any_of(
       topology.jobs, [](const Job& job) { return job.started_at != 0 || job.ended_at != 0; });
-  if (has_job_times && topology.Permits(Feature::kJobTimes)) return kFormatWithoutPreference;
-  if (topology.standbys.revision > 0 && topology.Permits(Feature::kStandby))
-    return kFormatWithoutJobTimes;
+  if (has_job_times) return kFormatWithoutPreference;
+  if (topology.standbys.revision > 0) return kFormatWithoutJobTimes;
   const bool has_maintenance = std::ranges::any_of(
       topology.members, [](const Member& member) { return member.maintenance_until != 0; });
-  if (has_maintenance && topology.Permits(Feature::kMaintenance)) return kFormatWithoutStandbys;
-  // In an older format, earlier releases would take such a job for damage.
-  if (std::ranges::count(topology.jobs, JobKind::kReplication, &Job::kind) > 0 &&
-      topology.Permits(Feature::kReplicationJobs)) {
+  if (has_maintenance || std::ranges::count(topology.jobs, JobKind::kReplication, &Job::kind) > 0) {
     return kFormatWithoutStandbys;
   }
-  if (topology.access.revision > 1 && topology.Permits(Feature::kAccess)) {
-    return kFormatWithoutMaintenance;
-  }
-  if (topology.founding_level != 0 && topology.Permits(Feature::kFoundingLevel)) {
-    return kFormatWithoutAccess;
-  }
-  if (topology.first_index != 0 && topology.Permits(Feature::kFirstIndex)) {
-    return kFormatWithoutFoundingLevel;
-  }
-  if (topology.key_tags && topology.Permits(Feature::kKeyTags)) return kFormatWithoutFirstIndex;
-  return topology.Permits(Feature::kLevelInCards) ? kFormatWithoutTags : kFormatWithoutLevels;
+  if (topology.access.revision > 1) return kFormatWithoutMaintenance;
+  if (topology.founding_level != 0) return kFormatWithoutAccess;
+  if (topology.first_index != 0) return kFormatWithoutFoundingLevel;
+  return topology.key_tags ? kFormatWithoutFirstIndex : kFormatWithoutTags;
 }
 
 }  // namespace
@@ -277,12 +259,10 @@ std::string EncodeTopology(const Topology& topology) {
   out.U8(format).Raw(topology.cluster_id.ToBytes()).String(topology.cluster_name);
   out.U64(topology.epoch.value).U32(topology.feature_level);
   out.U32(topology.desired_replication).U32(topology.replication);
-  WriteCounted(out, topology.members,
-               [format](ByteWriter& to, const Member& member) { WriteMember(to, member, format); });
+  WriteCounted(out, topology.members, WriteMember);
   WriteCounted(out, topology.ring, WriteReplicas);
   WriteCounted(out, topology.system_voters, WriteReplica);
-  WriteCounted(out, topology.removed,
-               format > kFormatWithoutVarints ? WriteRemoved : WriteFixedRemoved);
+  WriteCounted(out, topology.removed, WriteRemoved);
   WriteCounted(out, topology.jobs, WriteJob);
   out.U32(topology.next_node.value).U64(topology.next_replica.value).U64(topology.next_job.value);
   if (format > kFormatWithoutFirstIndex) out.U64(topology.first_index);
@@ -309,7 +289,7 @@ std::string EncodeTopology(const Topology& topology) {
   return out.Take();
 }
 
-StatusOr<Topology> DecodeTopology(std::string_view bytes) {
+StatusOr<Topology> DecodeAsStored(std::string_view bytes) {
   const auto damaged = [](std::string_view what) {
     return MakeStatus(StatusCode::kDataLoss, fmt::format("topology record: {}", what));
   };
@@ -335,10 +315,33 @@ StatusOr<Topology> DecodeTopology(std::string_view bytes) {
                                   "knows {}; run a newer kvd",
                                   topology.feature_level, kFeatureLevel));
   }
-  if (format > FormatOf(topology)) return damaged("its format is newer than its feature level");
+  if (format > FormatOf(topology)) return damaged("its format is newer than its content needs");
   if (!IsConsistent(topology)) return damaged("members and ring contradict each other");
   if (!IdsAreConsistent(topology)) return damaged("ids contradict each other");
   return topology;
+}
+
+Topology Lifted(Topology topology) {
+  topology.feature_level = std::max(topology.feature_level, kLowestLevel);
+  for (Member& member : topology.members) {
+    member.card.feature_level = std::max(member.card.feature_level, kLowestLevel);
+  }
+  return topology;
+}
+
+StatusOr<Topology> DecodeStoredTopology(std::string_view bytes) {
+  KVD_ASSIGN_OR_RETURN(Topology topology, DecodeAsStored(bytes));
+  return Lifted(std::move(topology));
+}
+
+StatusOr<Topology> DecodeTopology(std::string_view bytes) {
+  KVD_ASSIGN_OR_RETURN(Topology topology, DecodeAsStored(bytes));
+  if (topology.feature_level >= kLowestLevel) return topology;
+  return MakeStatus(
+      StatusCode::kFailedPrecondition,
+      fmt::format("cluster {} is at feature level {}, and this kvd needs {}; finish the cluster's "
+                  "upgrade to {} first, as manual/upgrade.md says",
+                  topology.cluster_name, topology.feature_level, kLowestLevel, kLowestRelease));
 }
 
 }  // namespace kvd::topology

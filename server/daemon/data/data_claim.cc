@@ -21,7 +21,7 @@ namespace {
 StatusOr<bool> WasRemoved(const storage::DataDir& dir, const Setup& setup) {
   KVD_ASSIGN_OR_RETURN(const auto kept, dir.Read(storage::KeptRecord::kTopology));
   if (!kept || !dir.identity()) return false;
-  KVD_ASSIGN_OR_RETURN(const auto topology, topology::DecodeTopology(*kept));
+  KVD_ASSIGN_OR_RETURN(const auto topology, topology::DecodeStoredTopology(*kept));
   const storage::NodeIdentity& self = *dir.identity();
   if (!CheckIsOurs(self, setup).ok()) return false;  // Keep the data; Claim() will refuse it.
   return self.cluster_id == topology.cluster_id && topology.FindRemoved(self.node_uuid) != nullptr;

@@ -11,6 +11,7 @@
 
 #include "absl/time/clock.h"
 #include "common/machine/cpus.h"
+#include "server/daemon/data/cold_start.h"
 #include "server/daemon/data/data_claim.h"
 #include "server/daemon/data/fitness.h"
 #include "server/daemon/data/verify_records.h"
@@ -85,12 +86,13 @@ std::optional<topology::Topology> NodeData::ReadTopology() const {
   if (dir_ == nullptr) return std::nullopt;
   const auto kept = dir_->Read(storage::KeptRecord::kTopology);
   if (!kept.ok() || !*kept) return std::nullopt;
-  auto topology = topology::DecodeTopology(**kept);
+  auto topology = topology::DecodeStoredTopology(**kept);
   if (!topology.ok()) return std::nullopt;
   return *std::move(topology);
 }
 
 StatusOr<node::Recovery> NodeData::OpenAll() {
+  KVD_RETURN_IF_ERROR(CheckColdStart(setup_));
   KVD_ASSIGN_OR_RETURN(dir_, OpenDataDir(setup_, logger_));
   const TimeoutExtender extender(manager_, "reading the log", WorkOfProcess);
   const bool was_clean = dir_->was_clean();
@@ -99,6 +101,7 @@ StatusOr<node::Recovery> NodeData::OpenAll() {
   // Keep this order, so that a directory that Renewal or Claim() refuses is not modified later.
   KVD_ASSIGN_OR_RETURN(renewal_, Renewal::Open(*dir_, logger_));
   KVD_ASSIGN_OR_RETURN(identity_, Claim(*dir_, setup_));
+  KVD_RETURN_IF_ERROR(LiftStoredTopology(*dir_, setup_, logger_));
   CloseToOthers(*dir_, logger_);
   if (const auto line = ExamineClock(clock_)) logger_.Write(*line);
   if (const auto line = ExamineFolder(dir_->path())) logger_.Write(*line);
@@ -164,7 +167,6 @@ bool NodeData::CanRunWithout(const Status& store) const {
   if (store.code() != StatusCode::kDataLoss) return false;
   const auto topology = ReadTopology();
   return topology && topology->AssuredReplication() >= node::kReplicasToRenew &&
-         topology->Permits(Feature::kReplicaChecks) &&
          access((dir_->data_path() + "/CURRENT").c_str(), F_OK) == 0;
 }
 

@@ -55,7 +55,7 @@ StatusOr<std::unique_ptr<Renewal>> Renewal::Open(const storage::DataDir& dir, Lo
   std::unique_ptr<Renewal> renewal(new Renewal(dir, logger));
   const auto record = dir.ReadSetAside();
   if (record.ok() && !*record) return renewal;
-  auto before = record.ok() ? topology::DecodeTopology(**record) : record.status();
+  auto before = record.ok() ? topology::DecodeStoredTopology(**record) : record.status();
   if (!before.ok()) {
     return MakeStatus(StatusCode::kFailedPrecondition,
                       fmt::format("{}/DAMAGED is not what kvd has set aside: {}; move it away",

@@ -32,9 +32,9 @@ Status VerifyRecords(const storage::DataDir& dir, const storage::Log& log) {
   KVD_RETURN_IF_ERROR(DecodeFromDisk(dir.identity_path(), storage::DecodeIdentity).status());
   // The topology is stored before the first replica is created.
   KVD_ASSIGN_OR_RETURN(const auto groups, log.Groups());
-  if (groups.empty()) return VerifyIfPresent(dir.PathOf(kTopology), topology::DecodeTopology);
+  if (groups.empty()) return VerifyIfPresent(dir.PathOf(kTopology), topology::DecodeStoredTopology);
   KVD_ASSIGN_OR_RETURN(const auto stored,
-                       DecodeFromDisk(dir.PathOf(kTopology), topology::DecodeTopology));
+                       DecodeFromDisk(dir.PathOf(kTopology), topology::DecodeStoredTopology));
   const auto decode_incarnations = [&](std::string_view bytes) {
     return topology::IncarnationTable::Decode(bytes, stored.cluster_id);
   };

@@ -47,7 +47,6 @@ HttpResponse Observation::Answer(const HttpRequest& request) {
     return Report("serving", CheckService(Together(probe_.Facts()), probe_.timeout()), verbose);
   }
   if (request.path == "/readyz") {
-    // A parameter and not a path, so that a probe with it also works with older releases.
     const auto check = request.Has("startup") ? CheckStartup : CheckReadiness;
     return Report("ready", check(Together(probe_.Facts()), probe_.timeout()), verbose);
   }

@@ -50,7 +50,7 @@ std::string DaemonPage(std::string_view date) {
   page.Text(
       "Where the option is not given: KVD_CONFIG, KVD_NODE, KVD_DATA_DIR, KVD_LISTEN,\n"
       "KVD_PEER_LISTEN, KVD_HTTP_LISTEN, KVD_RESP_LISTEN, KVD_LOG_LEVEL, KVD_LOG_FORMAT,\n"
-      "KVD_MAX_FEATURE_LEVEL.");
+      "KVD_MAX_FEATURE_LEVEL, KVD_ALL_NODES_STOPPED=1.");
   page.Section("SIGNALS");
   page.Item(
       "TERM, INT",

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "common/machine/user_path.h"
 #include "common/version/commit.h"
@@ -41,7 +42,7 @@ constexpr std::string_view kFooter = R"(More examples:
 
 Environment, where the flag is not given: KVD_CONFIG, KVD_NODE, KVD_DATA_DIR,
 KVD_LISTEN, KVD_PEER_LISTEN, KVD_HTTP_LISTEN, KVD_RESP_LISTEN, KVD_LOG_LEVEL,
-KVD_LOG_FORMAT, KVD_MAX_FEATURE_LEVEL.
+KVD_LOG_FORMAT, KVD_MAX_FEATURE_LEVEL, KVD_ALL_NODES_STOPPED=1.
 
 Signals: TERM and INT stop cleanly (a second one stops at once), HUP reads the
 file again.
@@ -122,6 +123,10 @@ void Describe(CLI::App& app, Texts& texts, NodeCommandLine& line) {
   app.add_flag("--stay", line.stays,
                "For Kubernetes: a node that left waits to be stopped, and joins anew when started "
                "again");
+  app.add_flag("--all-nodes-stopped", line.all_nodes_stopped,
+               fmt::format("Open the data of a release before {}. Stop every node of that release "
+                           "first; there is no way back",
+                           kLowestRelease));
   app.add_flag("--check-config", texts.check_config,
                "Check the cluster file, with --node also what that node needs, and stop");
   auto* access =
@@ -201,12 +206,21 @@ std::optional<std::string> ReadOverrides(const Texts& texts, config::Overrides& 
 std::optional<std::string> ReadMaxFeatureLevel(const Typed& typed, uint32_t& out) {
   if (!typed.given()) return std::nullopt;
   const auto level = config::ParseNumber(typed.text);
-  if (!level.ok() || *level < kFirstFeatureLevel) {
+  if (!level.ok() || *level == 0) {
     return fmt::format("{}: {} is no feature level; kvctl ping -o json shows the cluster's",
                        typed.source, config::InQuotes(typed.text));
   }
   out = static_cast<uint32_t>(std::min<uint64_t>(*level, kFeatureLevel));
   return std::nullopt;
+}
+
+std::optional<std::string> ReadAllNodesStopped(const CLI::App& app, bool& out) {
+  const char* value = std::getenv("KVD_ALL_NODES_STOPPED");
+  if (app.count("--all-nodes-stopped") > 0 || value == nullptr || *value == '\0') {
+    return std::nullopt;
+  }
+  if (absl::SimpleAtob(value, &out)) return std::nullopt;
+  return fmt::format("KVD_ALL_NODES_STOPPED: {} is neither 1 nor 0", config::InQuotes(value));
 }
 
 // Parses the addresses of --join. Returns the first error, if any.
@@ -332,6 +346,9 @@ std::variant<NodeCommandLine, Ended> ParseCommandLine(int argc, const char* cons
   }
   if (const auto wrong = ReadOverrides(texts, line.overrides)) return UsageError(*wrong);
   if (const auto wrong = ReadMaxFeatureLevel(texts.max_feature_level, line.max_feature_level)) {
+    return UsageError(*wrong);
+  }
+  if (const auto wrong = ReadAllNodesStopped(app, line.all_nodes_stopped)) {
     return UsageError(*wrong);
   }
   if (app.count("--join") > 0) {

@@ -31,6 +31,7 @@ struct NodeCommandLine {
   std::vector<config::HostPort> join;  // The peer addresses of --join; empty: not given.
   bool stays = false;  // --stay: a removed node idles instead of exiting, and rejoins on restart.
   uint32_t max_feature_level = kFeatureLevel;  // At most kFeatureLevel.
+  bool all_nodes_stopped = false;              // See data/cold_start.h.
   int dev_nodes = 1;
   bool starts_with_all = false;  // All nodes are being started together, as with --dev.
   bool in_background = false;

@@ -113,7 +113,7 @@ std::string DescribeSalvage(const topology::Salvage& salvage, const topology::To
       salvage.Count(Loss::kEverything), newest.epoch.value);
   out += Lost(salvage) + AtRisk(salvage, newest);
   if (!given.outdated.empty()) out += "\nAn old copy does not count as a voter.\n";
-  if (!salvage.LosesNothing() && newest.Permits(Feature::kTransactions)) {
+  if (!salvage.LosesNothing()) {
     out +=
         "\nA transaction may be left half done if one of its partitions loses writes. If programs\n"
         "use transactions, only the restore of a backup gives a consistent state.\n";

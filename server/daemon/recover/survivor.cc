@@ -137,7 +137,7 @@ OrFailure<std::unique_ptr<Survivor>> Survivor::Open(const std::string& path, boo
 Status Survivor::Read(bool rescues) {
   KVD_ASSIGN_OR_RETURN(const auto kept, dir_->Read(storage::KeptRecord::kTopology));
   if (!dir_->identity() || !kept) return NoMember("its node never was a member of a cluster");
-  KVD_ASSIGN_OR_RETURN(const topology::Topology topology, topology::DecodeTopology(*kept));
+  KVD_ASSIGN_OR_RETURN(const topology::Topology topology, topology::DecodeStoredTopology(*kept));
   if (const auto* removed = topology.FindRemoved(identity().node_uuid)) {
     return NoMember(
         fmt::format("{} was removed from cluster {} at epoch {}: nothing of it is of "

@@ -139,6 +139,7 @@ OrFailure<Setup> MakeSetup(const NodeCommandLine& line, std::optional<uint64_t> 
               .stays = line.stays,
               .warnings = loaded.warnings,
               .max_feature_level = line.max_feature_level,
+              .all_nodes_stopped = line.all_nodes_stopped,
               .started_by = std::string(StartedBy(Origin::OfThisProcess(line.in_background)))};
   if (line.log_file) setup.file.log.file = *line.log_file;
   setup.memory = ShrinkDefaults(setup.file, loaded.text, memory_limit.value_or(0));

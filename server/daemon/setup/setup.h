@@ -26,6 +26,7 @@ struct Setup {
   MemoryFit memory = {};
   ThreadCounts threads = {};
   uint32_t max_feature_level = kFeatureLevel;
+  bool all_nodes_stopped = false;
   std::string started_by = {};  // As in kvd.v1.NodeLoad.
 };
 

@@ -44,11 +44,14 @@ void SystemGroup::OnRead(uint64_t number, const Result& result, const Topology& 
     topology_ = own;
     version_ = 0;
   } else if (const auto* found = std::get_if<Found>(&result)) {
-    auto held = topology::DecodeTopology(found->value);
+    auto held = topology::DecodeStoredTopology(found->value);
     KVD_CHECK(held.ok(), "the system group holds a topology: " + Message(held.status()));
     topology_ = *std::move(held);
     version_ = found->version;
     if (topology_->epoch > own.epoch) effects_.decided = topology_;
+    // After a cold start the group holds the level of an older release. A leader that runs
+    // kLowestRelease would not lift it, and would lower the cluster's level with its next write.
+    if (topology::EncodeTopology(*topology_) != found->value) Propose(*topology_);
   } else {
     effects_.read = ++number_;  // The read failed or timed out: retry.
     return;

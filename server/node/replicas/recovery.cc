@@ -62,7 +62,7 @@ StatusOr<Recovery> Recover(storage::Log& log, std::span<partition::StateMachines
   KVD_RETURN_IF_ERROR(OpenShards(shards, extents));
   Recovery recovery;
   if (topology) {
-    auto decoded = topology::DecodeTopology(*topology);
+    auto decoded = topology::DecodeStoredTopology(*topology);
     if (!decoded.ok()) return Annotate(decoded.status(), "the topology kept here");
     recovery.topology = *std::move(decoded);
   }

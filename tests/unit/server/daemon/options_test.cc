@@ -25,9 +25,9 @@ class OptionsTest : public ::testing::Test {
   ~OptionsTest() override { ForgetEnvironment(); }
 
   static void ForgetEnvironment() {
-    for (const char* name :
-         {"KVD_CONFIG", "KVD_NODE", "KVD_DATA_DIR", "KVD_LISTEN", "KVD_PEER_LISTEN",
-          "KVD_HTTP_LISTEN", "KVD_LOG_LEVEL", "KVD_LOG_FORMAT", "KVD_MAX_FEATURE_LEVEL"}) {
+    for (const char* name : {"KVD_CONFIG", "KVD_NODE", "KVD_DATA_DIR", "KVD_LISTEN",
+                             "KVD_PEER_LISTEN", "KVD_HTTP_LISTEN", "KVD_LOG_LEVEL",
+                             "KVD_LOG_FORMAT", "KVD_MAX_FEATURE_LEVEL", "KVD_ALL_NODES_STOPPED"}) {
       unsetenv(name);
     }
   }
@@ -236,6 +236,17 @@ TEST_F(OptionsTest, TheFeatureLevelIsCappedByAPositiveNumber) {
   for (const char* wrong : {"0", "0.10.0", "true"}) {
     EXPECT_THAT(Refused({"--max-feature-level", wrong}), HasSubstr("is no feature level"));
   }
+}
+
+TEST_F(OptionsTest, ThatAllNodesAreStoppedIsSaidByTheFlagOrByAClearValueOfTheVariable) {
+  EXPECT_FALSE(Accepted({}).all_nodes_stopped);
+  setenv("KVD_ALL_NODES_STOPPED", "1", 1);
+  EXPECT_TRUE(Accepted({}).all_nodes_stopped);
+  setenv("KVD_ALL_NODES_STOPPED", "0", 1);
+  EXPECT_FALSE(Accepted({}).all_nodes_stopped);
+  EXPECT_TRUE(Accepted({"--all-nodes-stopped"}).all_nodes_stopped);
+  setenv("KVD_ALL_NODES_STOPPED", "soon", 1);
+  EXPECT_THAT(Refused({}), HasSubstr("is neither 1 nor 0"));
 }
 
 }  // namespace

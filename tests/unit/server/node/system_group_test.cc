@@ -39,6 +39,16 @@ TEST_F(SystemGroupTest, WhatTheGroupHoldsIsInForceForItsLeader) {
   EXPECT_EQ(group_.TakeEffects().decided, newer);
 }
 
+TEST_F(SystemGroupTest, ALeaderAtOnceStoresTheLevelThatAColdStartHasLifted) {
+  Topology old = founded_;
+  old.feature_level = kLowestLevel - 1;
+  const Topology lifted = topology::Lifted(old);
+  group_.OnLeading(6);
+  group_.OnRead(group_.TakeEffects().read.value(),
+                Found{.value = topology::EncodeTopology(old), .version = version_}, lifted, now_);
+  EXPECT_EQ(Written(Wanted()), lifted);
+}
+
 TEST_F(SystemGroupOfAFoundingTest, NothingIsDecidedBeforeAllHoldTheFirstTopology) {
   group_.OnAnnounced(topology::CardOf(4), now_);
   ReportLiveness(kN1);

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "absl/strings/escaping.h"
 #include "server/topology/topology.h"
 #include "tests/unit/server/storage/record_bytes.h"
 #include "tests/unit/server/topology/cards.h"
@@ -21,11 +22,11 @@ Topology Small() {
   topology.cluster_id = UuidOf(0xcc);
   topology.cluster_name = "demo";
   topology.epoch = Epoch{7};
-  topology.feature_level = 1;
+  topology.feature_level = kLowestLevel;
   topology.desired_replication = 3;
   topology.replication = 1;
-  topology.members = {{NodeId{1}, topology.AsKept(CardOf(1)), MemberState::kActive},
-                      {NodeId{2}, topology.AsKept(CardOf(2)), MemberState::kLeaving}};
+  topology.members = {{NodeId{1}, CardOf(1), MemberState::kActive},
+                      {NodeId{2}, CardOf(2), MemberState::kLeaving}};
   topology.ring = {{{ReplicaId{10}, NodeId{2}}}, {{ReplicaId{11}, NodeId{1}}}};
   topology.system_voters = {{ReplicaId{12}, NodeId{1}}};
   topology.removed = {{NodeId{3}, UuidOf(3), "n3", Epoch{6}}};
@@ -42,12 +43,16 @@ Topology Small() {
   return topology;
 }
 
-// The same cluster after its last node was upgraded.
-Topology SmallAtLevelTwo() {
+Topology SmallWithoutRemoved() {
   Topology topology = Small();
-  topology.feature_level = 2;
-  topology.members[0].card.feature_level = 2;
-  topology.members[1].card.feature_level = 3;
+  topology.removed.clear();
+  return topology;
+}
+
+Topology WithLevels(Topology topology, uint32_t level, uint32_t of_n1, uint32_t of_n2) {
+  topology.feature_level = level;
+  topology.members[0].card.feature_level = of_n1;
+  topology.members[1].card.feature_level = of_n2;
   return topology;
 }
 
@@ -62,19 +67,9 @@ StatusCode CodeOf(std::string_view bytes) {
 
 TEST(TopologyCodecTest, DecodingGivesBackWhatWasEncoded) {
   EXPECT_EQ(DecodeTopology(EncodeTopology(Small())).value(), Small());
-  EXPECT_EQ(DecodeTopology(EncodeTopology(SmallAtLevelTwo())).value(), SmallAtLevelTwo());
   const Topology founded = FoundTopology(UuidOf(0xcc), TermsOf(5), CardsOf(5));
   EXPECT_EQ(DecodeTopology(EncodeTopology(founded)).value(), founded);
 }
-
-// The fields of Small() that both formats begin with.
-constexpr std::string_view kTerms =
-    "cccccccccccccccccccccccccccccccc"  // cluster id
-    "0400000064656d6f"                  // name
-    "0700000000000000"                  // epoch
-    "01000000"                          // feature level
-    "03000000"                          // replicas desired
-    "01000000";                         // replicas
 
 constexpr std::string_view kCard1 =
     "01010101010101010101010101010101"      // uuid
@@ -104,49 +99,83 @@ std::string Joined(std::initializer_list<std::string_view> parts) {
   return all;
 }
 
-// Contracts with every disk there is: change the format byte, never these.
-TEST(TopologyCodecTest, AtTheFirstLevelBytesAreThoseOfTheFirstRelease) {
-  EXPECT_EQ(Hex(BodyOf(Small())), Joined({"02",
-                                          kTerms,
-                                          "02000000",  // members
-                                          "01000000",
-                                          kCard1,
-                                          "02",  // id, card, active
-                                          "02000000",
-                                          kCard2,
-                                          "03",                                // leaving
-                                          kRing,                               //
-                                          "01000000",                          // voters
-                                          "0c0000000000000001000000",          // replica id, node
-                                          "01000000",                          // removed
-                                          "03000000",                          // id
-                                          "03030303030303030303030303030303",  // uuid
-                                          "020000006e33",                      // name
-                                          "0600000000000000",                  // at epoch
-                                          "01000000",                          // jobs
-                                          "0400000000000000",                  // id
-                                          "02",                                // leave
-                                          "01",                                // running
-                                          "030000006f7073",                    // asked by
-                                          "0900000000000000",                  // at index
-                                          "0100000002000000",                  // nodes
-                                          "0100000000000000",                  // replicas to add
-                                          "04000000",                          // next node
-                                          "0d00000000000000",                  // next replica
-                                          "0500000000000000"}));               // next job
+// Small() as releases have stored it. The arguments are in hex.
+std::string OldRecord(std::string_view format, std::string_view level, std::string_view of_n1,
+                      std::string_view of_n2) {
+  const std::string hex = Joined({format,
+                                  "cccccccccccccccccccccccccccccccc",  // cluster id
+                                  "0400000064656d6f",                  // name
+                                  "0700000000000000",                  // epoch
+                                  level,
+                                  "03000000",  // replicas desired
+                                  "01000000",  // replicas
+                                  "02000000",  // members
+                                  "01000000",  // id
+                                  kCard1,
+                                  of_n1,
+                                  "02",        // active
+                                  "02000000",  // id
+                                  kCard2,
+                                  of_n2,
+                                  "03",                                // leaving
+                                  kRing,                               //
+                                  "01000000",                          // voters
+                                  "0c0000000000000001000000",          // replica id, node
+                                  "01000000",                          // removed
+                                  "03000000",                          // id
+                                  "03030303030303030303030303030303",  // uuid
+                                  "020000006e33",                      // name
+                                  "0600000000000000",                  // at epoch
+                                  "01000000",                          // jobs
+                                  "0400000000000000",                  // id
+                                  "02",                                // leave
+                                  "01",                                // running
+                                  "030000006f7073",                    // asked by
+                                  "0900000000000000",                  // at index
+                                  "0100000002000000",                  // nodes
+                                  "0100000000000000",                  // replicas to add
+                                  "04000000",                          // next node
+                                  "0d00000000000000",                  // next replica
+                                  "0500000000000000"});                // next job
+  return Sealed(absl::HexStringToBytes(hex));
 }
 
-TEST(TopologyCodecTest, FromLevelTwoOnTheCardsHaveTheirLevels) {
-  const std::string old = Hex(BodyOf(Small()));
-  std::string expected = old;
-  const auto replace = [&](std::string_view from, const std::string& to) {
-    expected.replace(expected.find(from), from.size(), to);
+TEST(TopologyCodecTest, RecordsOfOlderReleasesAreReadAsTheyWereStored) {
+  EXPECT_EQ(DecodeAsStored(OldRecord("02", "01000000", "", "")).value(),
+            WithLevels(Small(), 1, 1, 1));
+  EXPECT_EQ(DecodeAsStored(OldRecord("03", "02000000", "02000000", "03000000")).value(),
+            WithLevels(Small(), 2, 2, 3));
+  EXPECT_TRUE(DecodeAsStored(OldRecord("04", "03000000", "03000000", "03000000"))->key_tags);
+}
+
+TEST(TopologyCodecTest, AStoredRecordIsLiftedAndKeepsEverythingElse) {
+  const Topology lifted = DecodeStoredTopology(OldRecord("02", "01000000", "", "")).value();
+  EXPECT_EQ(lifted, WithLevels(Small(), kLowestLevel, kLowestLevel, kLowestLevel));
+  EXPECT_EQ(DecodeTopology(EncodeTopology(lifted)).value(), lifted);
+  EXPECT_EQ(Lifted(FoundedBy(3)), FoundedBy(3)) << "no level falls";
+}
+
+TEST(TopologyCodecTest, ARecordOfAPeerIsRefusedBelowTheLowestLevel) {
+  const Status status = DecodeTopology(OldRecord("02", "01000000", "", "")).status();
+  EXPECT_EQ(status.code(), StatusCode::kFailedPrecondition);
+  EXPECT_THAT(Message(status), HasSubstr("cluster demo is at feature level 1"));
+}
+
+TEST(TopologyCodecTest, ARecordHasTheOldestFormatThatHoldsIt) {
+  Topology topology = SmallWithoutRemoved();
+  const auto format = [&] {
+    EXPECT_EQ(DecodeTopology(EncodeTopology(topology)).value(), topology);
+    return int{BodyOf(topology)[0]};
   };
-  replace("02", "03");                                                           // The format.
-  replace("070000000000000001000000", "070000000000000002000000");               // Epoch, level.
-  replace(std::string(kCard1) + "02", std::string(kCard1) + "02000000" + "02");  // State.
-  replace(std::string(kCard2) + "03", std::string(kCard2) + "03000000" + "03");
-  EXPECT_EQ(Hex(BodyOf(SmallAtLevelTwo())), expected);
+  EXPECT_EQ(format(), 3);
+  topology.key_tags = true;
+  EXPECT_EQ(format(), 4);
+  topology.first_index = 5;
+  EXPECT_EQ(format(), 5);
+  topology.founding_level = 7;
+  EXPECT_EQ(format(), 6);
+  topology.access.revision = 2;
+  EXPECT_EQ(format(), 7);
 }
 
 TEST(TopologyCodecTest, DamageOfAnyByteIsRefused) {
@@ -184,10 +213,7 @@ TEST(TopologyCodecTest, NewerFormatIsRefusedNamingBoth) {
 }
 
 TEST(TopologyCodecTest, OnlyAPreferenceMakesARecordOfFormatEleven) {
-  Topology topology = SmallAtLevelTwo();
-  topology.removed.clear();
-  topology.feature_level = kFeatureLevel;
-  for (Member& member : topology.members) member.card.feature_level = kFeatureLevel;
+  Topology topology = SmallWithoutRemoved();
   EXPECT_LT(EncodeTopology(topology)[0], 11);
   topology.preference = {.zone = "east"};
   EXPECT_EQ(EncodeTopology(topology)[0], 11);
@@ -196,13 +222,9 @@ TEST(TopologyCodecTest, OnlyAPreferenceMakesARecordOfFormatEleven) {
   EXPECT_EQ(DecodeTopology(EncodeTopology(topology)).status().code(), StatusCode::kDataLoss);
 }
 
-TEST(TopologyCodecTest, RemovedMembersAreCompactInFormatTwelveWhichNeedsLevelNine) {
-  Topology topology = SmallAtLevelTwo();
-  for (Member& member : topology.members) member.card.feature_level = 9;
+TEST(TopologyCodecTest, RemovedMembersAreCompactInFormatTwelve) {
+  Topology topology = SmallWithoutRemoved();
   topology.removed = {{NodeId{3}, UuidOf(3), "n3", Epoch{300}}};
-  topology.feature_level = 8;
-  EXPECT_LT(BodyOf(topology)[0], 10);
-  topology.feature_level = 9;
   EXPECT_EQ(BodyOf(topology)[0], 12);
   EXPECT_THAT(Hex(BodyOf(topology)),
               HasSubstr("01000000" + Hex(UuidOf(3).ToBytes()) + "03ac0202" + Hex("n3")));
@@ -210,9 +232,7 @@ TEST(TopologyCodecTest, RemovedMembersAreCompactInFormatTwelveWhichNeedsLevelNin
 }
 
 TEST(TopologyCodecTest, FormatTwelveKeepsTheLargestNumbersAndAPreference) {
-  Topology topology = SmallAtLevelTwo();
-  topology.feature_level = 9;
-  for (Member& member : topology.members) member.card.feature_level = 9;
+  Topology topology = SmallWithoutRemoved();
   topology.removed.push_back(
       {NodeId{UINT32_MAX}, UuidOf(4), std::string(200, 'n'), Epoch{UINT64_MAX}});
   topology.preference = {.node = "n1"};
@@ -226,7 +246,7 @@ TEST(TopologyCodecTest, FormatTwelveKeepsTheLargestNumbersAndAPreference) {
 
 // Its directory may hold anything that this build cannot read.
 TEST(TopologyCodecTest, ClusterAtALevelThatThisBuildDoesNotKnowIsRefused) {
-  Topology topology = SmallAtLevelTwo();
+  Topology topology = SmallWithoutRemoved();
   topology.feature_level = kFeatureLevel + 1;
   for (Member& member : topology.members) member.card.feature_level = kFeatureLevel + 1;
   const Status status = DecodeTopology(EncodeTopology(topology)).status();
@@ -277,21 +297,9 @@ TEST(TopologyCodecTest, ContradictionsAreRefused) {
 }
 
 TEST(TopologyCodecTest, MemberBelowTheLevelOfItsClusterIsRefused) {
-  Topology topology = SmallAtLevelTwo();
+  Topology topology = SmallWithoutRemoved();
   topology.members[0].card.feature_level = 1;
   EXPECT_THAT(Contradiction(topology), HasSubstr("contradict"));
-  std::string body = BodyOf(Small());
-  body[0] = 3;
-  EXPECT_EQ(CodeOf(Sealed(body)), StatusCode::kDataLoss) << "a format that the level forbids";
-}
-
-TEST(TopologyCodecTest, KeyTagsHaveAFormatThatEarlierLevelsForbid) {
-  NodeCard card = CardOf(1);
-  card.feature_level = 6;
-  EXPECT_EQ(BodyOf(FoundTopology(UuidOf(0xcc), TermsOf(1), {card}))[0], 4);
-  std::string body = BodyOf(SmallAtLevelTwo());
-  body[0] = 4;
-  EXPECT_EQ(CodeOf(Sealed(body)), StatusCode::kDataLoss);
 }
 
 TEST(TopologyCodecTest, IdsNeverAllottedOrUsedTwiceAreRefused) {
@@ -336,15 +344,10 @@ TEST(HeldAccessTest, ItsFormatKeepsWhatAClusterOfAnyAgeWasFoundedWith) {
   }
 }
 
-TEST(TopologyCodecTest, JobTimesEndARecordOfFormatTenAndNeedLevelNine) {
-  Topology topology = SmallAtLevelTwo();
-  topology.removed.clear();
-  for (Member& member : topology.members) member.card.feature_level = 9;
+TEST(TopologyCodecTest, JobTimesEndARecordOfFormatTen) {
+  Topology topology = SmallWithoutRemoved();
   topology.jobs.at(0).started_at = 0x1234;
   topology.jobs.at(0).ended_at = 0x5678;
-  topology.feature_level = 8;
-  EXPECT_LT(BodyOf(topology)[0], 10);
-  topology.feature_level = 9;
   const std::string body = BodyOf(topology);
   EXPECT_EQ(body[0], 10);
   EXPECT_THAT(Hex(body), ::testing::EndsWith("34120000000000007856000000000000"));
@@ -353,9 +356,7 @@ TEST(TopologyCodecTest, JobTimesEndARecordOfFormatTenAndNeedLevelNine) {
 }
 
 TEST(TopologyCodecTest, StandbysEndARecordOfFormatNine) {
-  Topology topology = SmallAtLevelTwo();
-  topology.feature_level = 8;
-  for (Member& member : topology.members) member.card.feature_level = 8;
+  Topology topology = SmallWithoutRemoved();
   topology.standbys = {
       .revision = 2, .entries = {Standby{"a", 7, Uuid{{9}}, "b", true}}, .barred = {7}};
   const std::string body = BodyOf(topology);
@@ -368,9 +369,7 @@ TEST(TopologyCodecTest, StandbysEndARecordOfFormatNine) {
 }
 
 TEST(TopologyCodecTest, ARecordWithStandbysKeepsAChangeOfTheReplicas) {
-  Topology topology = SmallAtLevelTwo();
-  topology.feature_level = 8;
-  for (Member& member : topology.members) member.card.feature_level = 8;
+  Topology topology = SmallWithoutRemoved();
   topology.standbys.revision = 1;
   Job& job = topology.jobs.at(0);
   job.kind = JobKind::kReplication;
@@ -380,9 +379,7 @@ TEST(TopologyCodecTest, ARecordWithStandbysKeepsAChangeOfTheReplicas) {
 }
 
 TEST(TopologyCodecTest, MaintenanceEndsARecordOfFormatEight) {
-  Topology topology = SmallAtLevelTwo();
-  topology.feature_level = 8;
-  for (Member& member : topology.members) member.card.feature_level = 8;
+  Topology topology = SmallWithoutRemoved();
   topology.members.back().maintenance_until = 0x1234;
   const std::string body = BodyOf(topology);
   EXPECT_EQ(body[0], 8);

@@ -19,7 +19,7 @@ namespace {
 NodeCard DrawCard(Random& random) {
   const auto number = static_cast<uint8_t>(random.Between(1, 40));
   NodeCard card = CardOf(number);
-  if (random.Chance(100'000)) card.feature_level = kFirstFeatureLevel;
+  if (random.Chance(100'000)) card.feature_level = kLowestLevel;
   card.zone = random.Chance(500'000) ? "" : "z" + std::to_string(random.Below(4));
   if (random.Chance(200'000)) card.uuid = UuidOf(static_cast<uint8_t>(random.Between(41, 250)));
   return card;

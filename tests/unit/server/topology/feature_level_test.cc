@@ -19,10 +19,10 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Optional;
 
-// The node runs the first release.
+// The node runs the oldest release that this build works with.
 NodeCard OldCardOf(uint8_t number) {
   NodeCard card = CardOf(number);
-  card.feature_level = kFirstFeatureLevel;
+  card.feature_level = kLowestLevel;
   return card;
 }
 
@@ -36,28 +36,29 @@ Topology FoundedByOldNodes(uint8_t nodes) {
 TEST(FeatureLevelTest, ClusterIsFoundedAtTheLevelThatAllFoundersKnow) {
   EXPECT_EQ(FoundedBy(3).feature_level, kFeatureLevel);
   const Topology mixed = FoundedByOldNodes(3);
-  EXPECT_EQ(mixed.feature_level, kFirstFeatureLevel);
+  EXPECT_EQ(mixed.feature_level, kLowestLevel);
   EXPECT_EQ(DecodeTopology(EncodeTopology(mixed)).value(), mixed);
 }
 
 TEST(FeatureLevelTest, RisesWhenEveryMemberHasSaidThatItKnowsMore) {
   const Topology topology = FoundedByOldNodes(3);
-  std::map<NodeId, uint32_t> told = {{NodeId{1}, 2}, {NodeId{2}, 2}};
+  std::map<NodeId, uint32_t> told = {{NodeId{1}, kFeatureLevel}, {NodeId{2}, kFeatureLevel}};
   EXPECT_EQ(RiseDue(topology, told), std::nullopt) << "n3 said nothing";
-  told[NodeId{3}] = 1;
+  told[NodeId{3}] = kLowestLevel;
   EXPECT_EQ(RiseDue(topology, told), std::nullopt) << "n3 is old";
-  told[NodeId{3}] = 2;
-  EXPECT_EQ(RiseDue(topology, told), RaiseLevel{2});
+  told[NodeId{3}] = kFeatureLevel;
+  EXPECT_EQ(RiseDue(topology, told), RaiseLevel{kFeatureLevel});
   Decided cluster(topology);
-  EXPECT_EQ(RiseDue(cluster.Accept(RaiseLevel{2}), told), std::nullopt);
+  EXPECT_EQ(RiseDue(cluster.Accept(RaiseLevel{kFeatureLevel}), told), std::nullopt);
 }
 
 TEST(FeatureLevelTest, OnceRisenItIsInEveryCardAndNeverFalls) {
   Decided cluster(FoundedByOldNodes(3));
-  const Topology& risen = cluster.Accept(RaiseLevel{2});
-  EXPECT_EQ(risen.feature_level, 2U);
-  EXPECT_THAT(risen.members, Each(Field(&Member::card, Field(&NodeCard::feature_level, 2U))));
-  EXPECT_EQ(cluster.Reject(RaiseLevel{1}).why, Rejection::Why::kNothingToDo);
+  const Topology& risen = cluster.Accept(RaiseLevel{kFeatureLevel});
+  EXPECT_EQ(risen.feature_level, kFeatureLevel);
+  EXPECT_THAT(risen.members,
+              Each(Field(&Member::card, Field(&NodeCard::feature_level, kFeatureLevel))));
+  EXPECT_EQ(cluster.Reject(RaiseLevel{kLowestLevel}).why, Rejection::Why::kNothingToDo);
   EXPECT_EQ(cluster.Reject(RaiseLevel{kFeatureLevel + 1}).why, Rejection::Why::kNothingToDo)
       << "this build cannot write it";
 }
@@ -65,7 +66,7 @@ TEST(FeatureLevelTest, OnceRisenItIsInEveryCardAndNeverFalls) {
 TEST(FeatureLevelTest, OldNodesJoinUntilItRisesAndNotAfterwards) {
   Decided cluster(FoundedByOldNodes(3));
   cluster.Accept(AddMembers{{OldCardOf(4)}, "ops"});
-  cluster.Accept(RaiseLevel{2});
+  cluster.Accept(RaiseLevel{kFeatureLevel});
   EXPECT_THAT(cluster.WhyNot(AddMembers{{OldCardOf(5)}, "ops"}),
               HasSubstr("start it with the release of the others"));
   const auto stranger = std::get<Refusal>(DecideReturn(cluster.now(), OldCardOf(5), {}));
@@ -75,19 +76,11 @@ TEST(FeatureLevelTest, OldNodesJoinUntilItRisesAndNotAfterwards) {
   cluster.Accept(AddMembers{{CardOf(5)}, "ops"});
 }
 
-// Below level 2 a topology has no place for the levels of cards.
-TEST(FeatureLevelTest, UpgradedMemberIsKnownWithoutANewTopology) {
-  const Topology topology = FoundedByOldNodes(3);
-  EXPECT_TRUE(std::holds_alternative<Known>(DecideReturn(topology, CardOf(2), {})));
-  Decided cluster(topology);
-  EXPECT_EQ(cluster.Reject(NoteCard{NodeId{2}, CardOf(2)}).why, Rejection::Why::kNothingToDo);
-}
-
 TEST(FeatureLevelTest, RecoveredClusterKeepsIt) {
   EXPECT_EQ(PlanSalvage(FoundedBy(3), {NodeId{1}}, {}, UuidOf(0xdd)).topology.feature_level,
             kFeatureLevel);
   const Topology old = PlanSalvage(FoundedByOldNodes(3), {NodeId{1}}, {}, UuidOf(0xdd)).topology;
-  EXPECT_EQ(old.feature_level, kFirstFeatureLevel);
+  EXPECT_EQ(old.feature_level, kLowestLevel);
   EXPECT_TRUE(DecodeTopology(EncodeTopology(old)).ok());
 }
 
@@ -104,21 +97,16 @@ TEST(FeatureLevelTest, TheFirstIndexIsFixedAtFoundingAndARecoveryGoesBeyondIt) {
   EXPECT_GT(salvage.groups.back().index, terms.first_index);
 }
 
-TEST(FeatureLevelTest, AtLevelThreeTheRecordHasTheFormatOfThatRelease) {
-  auto cards = CardsOf(3);
-  cards.back().feature_level = 3;
-  EXPECT_EQ(EncodeTopology(FoundTopology(kCluster, TermsOf(3), cards)).front(), 4);
-}
-
 TEST(FeatureLevelTest, KeyTagsAreFixedAtFounding) {
   const auto has_tags_after_recovery = [](const Topology& topology) {
     const Topology stored = DecodeTopology(EncodeTopology(topology)).value();
     return PlanSalvage(stored, {NodeId{1}}, {}, UuidOf(0xdd)).topology.key_tags;
   };
   EXPECT_TRUE(has_tags_after_recovery(FoundedBy(3)));
-  std::vector<NodeCard> cards = CardsOf(3);
-  cards.back().feature_level = 2;
-  Decided upgraded(FoundTopology(kCluster, TermsOf(3), cards));
+  Topology without_tags = FoundedByOldNodes(3);
+  without_tags.founding_level = 0;
+  without_tags.key_tags = false;
+  Decided upgraded(without_tags);
   EXPECT_FALSE(has_tags_after_recovery(upgraded.Accept(RaiseLevel{kFeatureLevel})));
 }
 
@@ -141,9 +129,11 @@ class HelloOfTwoReleasesTest : public ::testing::Test {
   FoundingWorld world_{3};
 };
 
-TEST_F(HelloOfTwoReleasesTest, UpgradedMemberAnnouncesItselfOnce) {
+TEST_F(HelloOfTwoReleasesTest, UpgradedMemberAnnouncesItselfUntilItsCardIsNoted) {
   StartAgain("n3", CardOf(3));
-  EXPECT_THAT(world_.AnnouncedTo("n1"), IsEmpty()) << "nothing of it is news";
+  EXPECT_THAT(world_.AnnouncedTo("n1"), ::testing::Contains(CardOf(3)));
+  world_.Decide(NoteCard{NodeId{3}, CardOf(3)});
+  world_.Run(10);
   EXPECT_EQ(world_.at("n3").NextWakeAt(), Instant::max());
 }
 
@@ -157,6 +147,77 @@ TEST_F(HelloOfTwoReleasesTest, OldMemberIsToldWhyItIsNotLetIn) {
   EXPECT_THAT(world_.AnnouncedTo("n1"), IsEmpty());
   StartAgain("n3", CardOf(3));
   EXPECT_THAT(world_.LaterShownTo("n3"), Optional(Field(&Topology::feature_level, kFeatureLevel)));
+}
+
+// Calls and answers of a node whose release, or whose cluster, is below the lowest level.
+class TooOldPeerTest : public ::testing::Test {
+ protected:
+  static constexpr uint32_t kTooOld = kLowestLevel - 1;
+
+  static HelloResponse AnswerOfN2(uint32_t level, const Topology* topology = nullptr) {
+    HelloResponse answer;
+    answer.envelope.feature_level = level;
+    answer.from = CardOf(2);
+    answer.bound = {.cluster_id = kN1sCluster, .founder = UuidOf(1)};
+    if (topology != nullptr) answer.topology = EncodeTopology(*topology);
+    return answer;
+  }
+
+  static Topology TooOldCluster() {
+    Topology topology = FoundedBy(2);
+    topology.feature_level = kTooOld;
+    return topology;
+  }
+
+  FoundingWorld world_{2};
+};
+
+TEST_F(TooOldPeerTest, ItsAgreementFoundsNoCluster) {
+  world_.Start("n1");
+  world_.at("n1").OnHelloAnswer("n2", AnswerOfN2(kTooOld));
+  world_.Run();
+  EXPECT_EQ(world_.TopologyOf("n1"), nullptr);
+  EXPECT_THAT(world_.WaitingFor("n1"), HasSubstr("upgrade n2 first"));
+  world_.at("n1").OnHelloAnswer("n2", AnswerOfN2(kLowestLevel));
+  world_.Run();
+  EXPECT_NE(world_.TopologyOf("n1"), nullptr);
+}
+
+TEST_F(TooOldPeerTest, ABlankNodeDoesNotBindItselfToItsFounding) {
+  world_.Start("n2");
+  HelloRequest hello;
+  hello.envelope.cluster_id = kN1sCluster;
+  hello.envelope.feature_level = kTooOld;
+  hello.from = CardOf(1);
+  hello.terms = TermsOf(2);
+  hello.found = true;
+  EXPECT_THAT(world_.SendHello("n2", hello).value().refused,
+              Optional(Field(&Refusal::reason, Reason::kNodeTooOld)));
+  EXPECT_EQ(world_.DiskBindingOf("n2"), Binding{});
+}
+
+// The node that answers is new enough, but another member of its cluster may not be.
+TEST_F(TooOldPeerTest, ItsTopologyIsNotTakenFromAnUpgradedMember) {
+  world_.Start("n1");
+  const Topology old = TooOldCluster();
+  world_.at("n1").OnHelloAnswer("n2", AnswerOfN2(kLowestLevel, &old));
+  world_.Run();
+  EXPECT_EQ(world_.TopologyOf("n1"), nullptr);
+  EXPECT_THAT(world_.WaitingFor("n1"), HasSubstr("finish the cluster's upgrade to 0.13.0"));
+}
+
+TEST_F(TooOldPeerTest, ItsClusterIsNeverAskedToAdmitANewNode) {
+  world_.Add(3, {});
+  world_.options("n3").join = {CardOf(2).peer_address};
+  Founding joiner(world_.options("n3"));
+  const Topology old = TooOldCluster();
+  for (int second = 0; second < 3; ++second) {
+    joiner.Advance(Instant{} + std::chrono::seconds(second));
+    const FoundingEffects effects = joiner.TakeEffects();
+    ASSERT_EQ(effects.hellos.size(), 1U);
+    EXPECT_FALSE(effects.hellos[0].request.join);
+    joiner.OnHelloAnswer(effects.hellos[0].name, AnswerOfN2(kLowestLevel, &old));
+  }
 }
 
 }  // namespace

@@ -274,15 +274,6 @@ TEST_F(FilesThatDifferTest, FirstIndexIsRefused) {
   EXPECT_THAT(Said(), HasSubstr("cluster.first_index is 7 on n2 and 0 on n1"));
 }
 
-TEST_F(FilesThatDifferTest, AnOldNodeThatAgreesToAFirstIndexIsNoFounder) {
-  for (const char* name : {"n1", "n2", "n3"}) world_.options(name).terms.first_index = 7;
-  world_.options("n2").self.feature_level = 3;
-  for (const char* name : {"n1", "n2", "n3"}) world_.Start(name);
-  world_.Run();
-  EXPECT_THAT(world_.TopologyOf("n1"), IsNull());
-  EXPECT_THAT(world_.WaitingFor("n1"), HasSubstr("cluster.first_index; upgrade kvd on n2"));
-}
-
 TEST_F(FilesThatDifferTest, ListOfNodesIsRefused) {
   terms().node_names = {"n1", "n2", "n3", "n4"};
   EXPECT_THAT(Said(), HasSubstr("nodes is n1, n2, n3, n4 on n2 and n1, n2, n3 on n1"));

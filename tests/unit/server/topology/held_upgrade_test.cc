@@ -70,21 +70,19 @@ TEST_F(HeldUpgradeTest, WithoutAFirstIndexAllNodesGetThatOfTheFoundersClock) {
   EXPECT_EQ(world_.TopologyOf("n2")->first_index, 1000U);
 }
 
-TEST_F(HeldUpgradeTest, TheFoundersClockDoesNotLiftTheCap) {
-  world_.options("n1").default_first_index = 1000;
-  world_.options("n2").max_feature_level = kFirstFeatureLevel;
-  Found();
-  ASSERT_NE(world_.TopologyOf("n1"), nullptr);
-  EXPECT_EQ(world_.TopologyOf("n1")->first_index, 0U);
-}
-
-TEST_F(HeldUpgradeTest, AFirstIndexIsNotLostToTheCap) {
+TEST_F(HeldUpgradeTest, AConfiguredFirstIndexOverridesTheFoundersClock) {
   world_.options("n1").default_first_index = 1000;
   for (const char* name : {"n1", "n2", "n3"}) world_.options(name).terms.first_index = 7;
-  world_.options("n1").max_feature_level = kFirstFeatureLevel;
   Found();
   ASSERT_NE(world_.TopologyOf("n2"), nullptr);
   EXPECT_EQ(world_.TopologyOf("n2")->first_index, 7U);
+}
+
+TEST_F(HeldUpgradeTest, NoCapFoundsAClusterBelowTheLowestLevel) {
+  world_.options("n2").max_feature_level = 1;
+  Found();
+  ASSERT_NE(world_.TopologyOf("n1"), nullptr);
+  EXPECT_EQ(world_.TopologyOf("n1")->feature_level, kLowestLevel);
 }
 
 }  // namespace

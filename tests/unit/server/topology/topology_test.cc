@@ -138,15 +138,10 @@ TEST(CheckTermsTest, DifferencesAreRefusedNamingBothValues) {
               AllOf(HasSubstr("cluster.partitions"), HasSubstr("64"), HasSubstr("16")));
 }
 
-TEST(CheckTermsTest, ReplicationMustMatchOnlyWhileItCannotChange) {
+TEST(CheckTermsTest, ReplicationMayDifferBecauseItCanChange) {
   ClusterTerms terms = TermsOf(3);
   terms.replication = 5;
-  Topology topology = Founded(3);
-  EXPECT_TRUE(CheckTerms(terms, topology).ok());
-  topology.feature_level = 7;
-  EXPECT_EQ(Message(CheckTerms(terms, topology)),
-            "cluster.replication is 5 in the cluster file and 3 in the founded cluster; it is "
-            "fixed at founding: correct the file");
+  EXPECT_TRUE(CheckTerms(terms, Founded(3)).ok());
 }
 
 }  // namespace
