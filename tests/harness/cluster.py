@@ -100,6 +100,9 @@ class Cluster:
         """As kvctl's --endpoints: of these nodes, or of all."""
         return ",".join(self._ports[node][0].address for node in nodes or self.nodes)
 
+    def peer_address(self, node: str) -> str:
+        return self._ports[node][1].address
+
     def http(self, node: str) -> str:
         return self._ports[node][2].address
 

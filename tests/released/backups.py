@@ -1,4 +1,4 @@
-"""Backups that a release has made, and those of a cluster during and after its upgrade."""
+"""Backups that a release has made, and those of a cluster after its upgrade."""
 
 import subprocess
 import sys
@@ -6,27 +6,7 @@ from pathlib import Path
 
 from features import read_kept
 from harness import Cluster, await_that
-from release import PARTITIONS, ask, compare, expected_of, run, unpack
-
-BACKUP_LEVEL = 4
-
-
-def check_refused(kvctl: Path, cluster: Cluster, backup: Path) -> None:
-    """Whichever node is asked, nothing is written to a folder or a pipe."""
-    for node in cluster.nodes:
-        for place in (str(backup), "-"):
-            ran = run(kvctl, cluster.endpoints(node), "backup", "create", place)
-            if ran.returncode != 6 or "NODE_TOO_OLD" not in ran.stderr:
-                sys.exit(f"{node}, backup create {place}: rc {ran.returncode}, {ran.stderr}")
-            if ran.stdout or backup.exists():
-                sys.exit(f"{node}: a refused backup has written to {place}")
-
-
-def check_served(kvctl: Path, cluster: Cluster, backup: Path) -> None:
-    await_that("every node serves backups", lambda: all(
-        (ask(kvctl, cluster.endpoints(node), "ping") or {})["feature_level"] >= BACKUP_LEVEL
-        for node in cluster.nodes))
-    ask(kvctl, cluster.endpoints(), "backup", "create", str(backup))
+from release import PARTITIONS, ask, compare, expected_of, unpack
 
 
 def check_restored(kvctl: Path, source: Cluster, backup: Path, kvd: Path, folder: Path) -> None:

@@ -3,11 +3,11 @@
 Of every release kept beside this file: its data, backups and exports open, whole, and a program
 written against its C++ library runs.
 
-With the programs of a release: an aged cluster of it is upgraded node by node under writes, and one
-node goes back meanwhile; new features wait for the last node; a backup of the upgraded cluster
-restores into both releases; its kvctl works on a cluster with key tags; a copy that it has begun
-goes on; its Redis clients get the same replies; everything that people and programs see of it is
-still there. All nodes go back to the last release from an upgrade that is held open.
+With the programs of the last release: an aged cluster of it is upgraded node by node under writes,
+and one node goes back meanwhile; a backup of the upgraded cluster restores into both releases; all
+nodes go back from an upgrade that is held open; a copy that it has begun goes on; its Redis clients
+get the same replies; everything that people and programs see of it is still there. A cluster that
+it holds below the lowest feature level is refused.
 
 Ends with 0, or says what was not so.
 """
@@ -23,41 +23,18 @@ from typing import Callable
 
 import backups
 import features
+import stored_data
 import surface
 from copies import check_copies
 from harness import Cluster, await_that
 from held_upgrade import check_held_upgrade
-from key_tags import check_key_tags
+from old_cluster import check_old_cluster
 from programs import programs_of
 from redis_port import check_redis_port
-from release import (CLUSTERS, PARTITIONS, all_releases, ask, compare, expected_of,
-                     last_of_each_level, run, unpack)
+from release import PARTITIONS, all_releases, ask, run
 from writer import Writer
 
 UPGRADED = ("n1", "n2", "n3")
-
-
-def check_data(release: Path, binaries: Path, folder: Path) -> None:
-    """Every key as it was, with the ports of today; then the nodes write and stop."""
-    kvctl = binaries / "kvctl"
-    for archive, (name, nodes) in zip(("cluster", "single"), CLUSTERS.items()):
-        unpack(release / f"{archive}.tar.xz", folder)
-        cluster = Cluster(folder, nodes, name, PARTITIONS)
-        try:
-            for node in nodes:
-                cluster.start(node, binaries / "kvd")
-            await_that(f"the data of {name} opens", cluster.is_ready)
-            keys = expected_of(release, name)
-            compare(kvctl, cluster.endpoints(), keys)
-            print(f"{name}: {len(keys)} keys as they were")
-            ask(kvctl, cluster.endpoints(), "put", "k1", "written by a later release")
-            for node in nodes:
-                cluster.stop(node)
-        except SystemExit:
-            cluster.show_logs()
-            raise
-        finally:
-            cluster.end()
 
 
 def is_healthy(kvctl: Path, endpoints: str) -> bool:
@@ -93,7 +70,7 @@ def age(kvctl: Path, cluster: Cluster) -> None:
         run(kvctl, cluster.endpoints(), "del", key).check_returncode()
 
 
-def upgrade(cluster: Cluster, old: Path, new: Path, backup: Path, writer: Writer) -> int:
+def upgrade(cluster: Cluster, old: Path, new: Path, backup: Path) -> int:
     """Node by node, with a change of mind and a lost disk on the way.
 
     Answers how often the clients have added 1 to the key `both`.
@@ -104,19 +81,11 @@ def upgrade(cluster: Cluster, old: Path, new: Path, backup: Path, writer: Writer
         return cluster.is_ready() and all(
             is_healthy(kvctl, cluster.endpoints()) for kvctl in clients)
 
-    gains_features = not features.has_command(old / "kvctl", "scan")
-    gains_backups = not features.has_command(old / "kvctl", "backup")
     features.put_braced(old / "kvctl", cluster)
-    if not gains_features:
-        features.put_expiring(old / "kvctl", cluster)
+    features.put_expiring(old / "kvctl", cluster)
     kept = features.read_kept(old / "kvctl", cluster.endpoints(), "version", "partition")
     for node in UPGRADED:
-        if gains_features:
-            features.check_refused(new / "kvctl", cluster)
-        else:
-            features.check_served(new / "kvctl", cluster)
-        if gains_backups:
-            backups.check_refused(new / "kvctl", cluster, backup)
+        features.check_served(new / "kvctl", cluster)
         cluster.stop(node)
         cluster.start(node, new / "kvd")
         await_that(f"whole after the upgrade of {node}", is_whole)
@@ -128,32 +97,25 @@ def upgrade(cluster: Cluster, old: Path, new: Path, backup: Path, writer: Writer
             cluster.start(node, new / "kvd")
             await_that(f"{node} is upgraded again", is_whole)
         if node == "n2":
-            # Below feature level 5, the first write of a client does not outlive a crash of its
-            # owner if the partition has forgotten clients.
-            writer.may_be_unknown = not gains_backups
             cluster.wipe("n3")
             cluster.start("n3", old / "kvd")
             await_that("n3, not upgraded yet, has a new disk", is_whole)
-            writer.may_be_unknown = False
         check_stable(new / "kvctl", cluster.endpoints(node))
         check_both_clients(clients, cluster.endpoints(node))
         found = features.read_kept(new / "kvctl", cluster.endpoints(node), "version", "partition")
         if found != kept:
             sys.exit(f"after the upgrade of {node}: expected {kept}, found {found}")
-    backups.check_served(new / "kvctl", cluster, backup)
+    ask(new / "kvctl", cluster.endpoints(), "backup", "create", str(backup))
     features.check_served(new / "kvctl", cluster)
-    if gains_features:
-        features.check_without_tags(new / "kvctl", cluster)
-    else:
-        features.check_with_tags(new / "kvctl", cluster)
+    features.check_with_tags(new / "kvctl", cluster)
     return len(UPGRADED) * len(clients)
 
 
 def check_upgrade(old: Path, new: Path, folder: Path) -> None:
     """No write fails, and none is lost."""
     clients = (old / "kvctl", new / "kvctl")
-    # Partitions treat request ids of before their first index as forgotten. It came with backups.
-    first_index = 1_000_000 if features.has_command(old / "kvctl", "backup") else 0
+    # Partitions treat request ids of before their first index as forgotten.
+    first_index = 1_000_000
     cluster = Cluster(folder, UPGRADED, "upgraded", PARTITIONS, first_index,
                       "storage: { write_buffer: 1MiB }")
     try:
@@ -163,7 +125,7 @@ def check_upgrade(old: Path, new: Path, folder: Path) -> None:
         age(old / "kvctl", cluster)
         writer = Writer(clients, cluster.endpoints())
         try:
-            both = upgrade(cluster, old, new, folder / "backup", writer)
+            both = upgrade(cluster, old, new, folder / "backup")
         finally:
             writer.end()
         if writer.failed:
@@ -239,30 +201,26 @@ def main() -> None:
                         help="has a folder COMMIT with kvd and kvctl, or with both in bin.tar.xz "
                              "($KVD_RELEASES). A release that is not there is built from its "
                              "commit, once, into ~/.cache/kvd/releases")
-    parser.add_argument("--upgrades", choices=("all", "levels", "last", "none"), default="levels",
-                        help="the releases whose own programs are run; by default the last one "
-                             "of each feature level")
+    parser.add_argument("--only", choices=("stored", "upgrade"),
+                        help="only what all releases have stored, or only what needs the last "
+                             "release's programs")
     arguments = parser.parse_args()
     if arguments.programs is not None and not arguments.programs.is_dir():
         parser.error(f"--programs {arguments.programs}: there is no such folder")
     binaries = arguments.binaries.resolve()
     releases = all_releases()
-    upgraded = {"all": releases, "levels": last_of_each_level(), "last": releases[-1:],
-                "none": releases[:0]}[arguments.upgrades]
-    for release in releases:
+    for release in releases if arguments.only != "upgrade" else ():
         print(f"== {release.name}", flush=True)
-        for check in (check_data, backups.check_kept, check_program):
+        for check in (*stored_data.CHECKS, backups.check_kept, check_program):
             run_in_folder(check, release, binaries)
-        if release not in upgraded:
-            continue
-        with programs_of(release.name, arguments.programs) as old:
-            run_in_folder(check_upgrade, old, binaries)
-            if release == releases[-1]:
-                run_in_folder(check_held_upgrade, old, binaries)
-            run_in_folder(check_key_tags, old, binaries)
-            run_in_folder(check_copies, old, binaries)
-            run_in_folder(check_redis_port, old, binaries)
-            run_in_folder(check_surface, release, old, binaries)
+    if arguments.only == "stored":
+        return
+    print(f"== the upgrade from {releases[-1].name}", flush=True)
+    with programs_of(releases[-1].name, arguments.programs) as old:
+        for check in (check_upgrade, check_held_upgrade, check_copies, check_redis_port,
+                      check_old_cluster):
+            run_in_folder(check, old, binaries)
+        run_in_folder(check_surface, releases[-1], old, binaries)
 
 
 if __name__ == "__main__":

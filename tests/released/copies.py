@@ -2,13 +2,11 @@
 the source then returns to its data and its program from before the upgrade, the copy stops.
 """
 
-import json
 import shutil
 import subprocess
 import sys
 from pathlib import Path
 
-from features import has_command
 from harness import Cluster, await_that
 from release import PARTITIONS, ask, run
 
@@ -40,27 +38,26 @@ class Copy:
         if ran.returncode != 10 or "--writable" not in ran.stderr:
             sys.exit(f"a copy without a standby ended with {ran.returncode}\n{ran.stderr}")
 
+    def await_copied(self, kvctl: Path, key: str) -> None:
+        ask(kvctl, self.source.endpoints(), "put", key, "v")
+        await_that(f"{key} is copied", lambda: ask(kvctl, self.target.endpoints(), "get", key))
+
     def upgrade_source(self, new: Path, snapshot: Path) -> None:
         """Beside a running copy."""
         command = [str(new / "kvctl"), "-q", "-e", self.source.endpoints(), *self.words,
                    "--writable"]
         with subprocess.Popen(command, stderr=subprocess.DEVNULL) as copier:
             try:
-                ask(new / "kvctl", self.source.endpoints(), "put", "a/before", "v")
-                await_that("the copy follows",
-                           lambda: ask(new / "kvctl", self.target.endpoints(), "get", "a/before"))
+                self.await_copied(new / "kvctl", "a/before")
                 self.source.stop("n1")
                 shutil.copytree(self.source.data_dir("n1"), snapshot)
                 self.start_source(new / "kvd")
-                await_that("the copy watches strictly",
-                           lambda: json.loads(self.state.read_bytes()).get("was_strict"))
+                self.await_copied(new / "kvctl", "a/after")
             finally:
                 copier.kill()
 
 
 def check_copies(old: Path, new: Path, folder: Path) -> None:
-    if not has_command(old / "kvctl", "replicate"):
-        return
     copy = Copy(folder)
     try:
         copy.target.start("n1", old / "kvd")

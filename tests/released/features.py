@@ -1,6 +1,5 @@
-"""Expiry, scans and key tags in a cluster that is upgraded from a release with or without them."""
+"""Expiry, scans and key tags in a cluster that is upgraded."""
 
-import subprocess
 import sys
 from pathlib import Path
 from typing import Any
@@ -15,10 +14,6 @@ WRITES = (("put", "new", "1", "--ttl", "1h"), ("incr", "new", "--ttl-if-new", "1
           ("lock", "new-lock", "--", "true"))
 SCANS = (("keys", "new"), ("count",))
 IMPORTED = '{"key":"new","value":"4","ttl_ms":3600000}\n'
-
-
-def has_command(kvctl: Path, name: str) -> bool:
-    return subprocess.run([kvctl, "help", name], capture_output=True, check=False).returncode == 0
 
 
 def put_braced(kvctl: Path, cluster: Cluster) -> None:
@@ -39,28 +34,20 @@ def read_kept(kvctl: Path, endpoints: str, *more: str) -> dict[str, list[Any]]:
             for key in BRACED + EXPIRING if (found := ask(kvctl, endpoints, "get", key))}
 
 
-def check_refused(kvctl: Path, cluster: Cluster) -> None:
-    """Old and upgraded nodes refuse alike, and write nothing."""
-    for node in cluster.nodes:
-        for words in WRITES + SCANS:
-            ran = run(kvctl, cluster.endpoints(node), *words, stdin=IMPORTED)
-            if ran.returncode != 6 or "NODE_TOO_OLD" not in ran.stderr:
-                sys.exit(f"{node}, {' '.join(words)}: rc {ran.returncode}, {ran.stderr}")
-    for key in ("new", "new-lock"):
-        if ask(kvctl, cluster.endpoints(), "get", key) is not None:
-            sys.exit(f"a refused write has created the key {key}")
-
-
 def check_served(kvctl: Path, cluster: Cluster) -> None:
-    await_that("every node serves scans", lambda: all(
-        run(kvctl, cluster.endpoints(node), "count").returncode == 0 for node in cluster.nodes))
     for words in WRITES + SCANS:
         ran = run(kvctl, cluster.endpoints(), *words, stdin=IMPORTED)
         if ran.returncode != 0:
-            sys.exit(f"after the upgrade, {' '.join(words)}: {ran.stderr}")
+            sys.exit(f"{' '.join(words)}: {ran.stderr}")
     if ask(kvctl, cluster.endpoints(), "ttl", "new", "--set", "50ms") is None:
         sys.exit("a key with a TTL of an hour is gone")
     await_that("a key expires", lambda: ask(kvctl, cluster.endpoints(), "get", "new") is None)
+
+
+def check_key_tags(kvctl: Path, cluster: Cluster, has_tags: bool) -> None:
+    """A cluster places keys as the release that founded it did."""
+    put_braced(kvctl, cluster)
+    (check_with_tags if has_tags else check_without_tags)(kvctl, cluster)
 
 
 def check_with_tags(kvctl: Path, cluster: Cluster) -> None:

@@ -25,7 +25,9 @@ def write_while_held(cluster: Machines) -> None:
 
 
 def drill(cluster: Machines) -> None:
-    (hold,), (go_back,), (finish,) = procedures("deploy/manual/upgrade.md").values()
+    recipes = procedures("deploy/manual/upgrade.md")
+    (hold,), (go_back,), (finish,) = (
+        recipes[heading] for heading in ("Hold an upgrade open", "Go back", "Finish the upgrade"))
     level = level_of(cluster)
     workload = Workload()
 

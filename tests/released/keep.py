@@ -15,7 +15,7 @@ from pathlib import Path
 
 import backups
 from harness import Cluster, await_that
-from release import CLUSTERS, HERE, PARTITIONS, ROOT, answer_of, ask
+from release import CLUSTERS, HERE, PARTITIONS, ROOT, all_releases, answers_of, ask
 from writer import Writer
 
 VALUES = {b"big": b"z" * 300_000, b"bytes": b"\x00\xff\n\x80", b"empty": b"",
@@ -69,8 +69,8 @@ def store(binaries: Path, folder: Path, out: Path) -> None:
             for node in nodes:
                 cluster.start(node, binaries / "kvd")
             await_that(f"{name} is founded", cluster.is_ready)
-            for key in fill(kvctl, cluster.endpoints()):
-                found = answer_of(kvctl, cluster.endpoints(), b64encode(key).decode())
+            keys = [b64encode(key).decode() for key in fill(kvctl, cluster.endpoints())]
+            for found in answers_of(kvctl, cluster.endpoints(), keys):
                 lines.append(json.dumps({"cluster": name, **found}))
             if len(nodes) == 1:
                 cluster.stop(nodes[0])
@@ -101,6 +101,9 @@ def main() -> None:
     for file in (ROOT / "config/examples").glob("*.yaml"):
         shutil.copy(file, out / "files")
     pack_package("HEAD", out)
+    before = all_releases()[-1]
+    shutil.rmtree(before / "files")
+    (before / "package.tar.xz").unlink()
     built = ROOT / "build/release/bin"
     (out / "files/sample.yaml").write_bytes(
         subprocess.check_output([built / "kvd", "--print-config=sample"]))

@@ -37,8 +37,8 @@ def build(commit: str) -> Path:
         ran = subprocess.run(["bash", "-c", BUILD, "build", ROOT, commit], cwd=sources, check=False)
         if ran.returncode != 0:
             sys.exit(f"release {commit} cannot be built; see above. It needs the history of git "
-                     "(git fetch --unshallow), and before 0.2.0 Debian 12. Or name a folder that "
-                     "has its programs: --programs FOLDER")
+                     "(git fetch --unshallow). Or name a folder that has its programs: "
+                     "--programs FOLDER")
         shutil.move(Path(sources, "build/release/bin"), built)
     return built
 

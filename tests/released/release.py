@@ -6,10 +6,13 @@
                    backup "piped", and "export.jsonl"
   expected.jsonl   what each cluster answers: "cluster", "key" (base64), "sha256" of the value,
                    "version" and, if the release has expiry, "expires_at_ms"; null: there is none
-  package.tar.xz   its deploy/debian and deploy/systemd, for tests/package/upgrade_test.py
-  files/           cluster files: its sample and its examples
   program.cc       a program over what the release added to the C++ library, as users write them;
                    absent if it added nothing
+
+Only the last release also has these:
+
+  package.tar.xz   its deploy/debian and deploy/systemd, for tests/package/upgrade_test.py
+  files/           cluster files: its sample and its examples
 """
 
 import hashlib
@@ -18,7 +21,6 @@ import re
 import subprocess
 import tarfile
 from base64 import b64decode
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -26,18 +28,27 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 CLUSTERS = {"released": ("n1", "n2", "n3", "n4"), "single": ("n5",)}
 PARTITIONS = 32
+LOWEST_LEVEL = 10  # As in common/features.h.
+
+
+def levels() -> dict[str, int]:
+    """The feature level of each commit in the changelog and of "this one", the oldest first."""
+    table = (ROOT / "deploy/manual/reference/releases.md").read_text(encoding="utf-8")
+    rows = re.findall(r"\| ([0-9a-f]{7}|this one) \| (\d+) \|", table)
+    return {commit: int(level) for commit, level in rows}
 
 
 def all_releases() -> list[Path]:
     """The oldest first."""
-    table = (ROOT / "deploy/manual/reference/releases.md").read_text(encoding="utf-8")
-    return [HERE / commit for commit in re.findall(r"\| ([0-9a-f]{7}) \|", table)]
+    return [HERE / commit for commit in levels() if commit != "this one"]
 
 
-def last_of_each_level() -> list[Path]:
-    table = (ROOT / "deploy/manual/reference/releases.md").read_text(encoding="utf-8")
-    rows = re.findall(r"\| ([0-9a-f]{7}) \| (\d+) \|", table)
-    return list({level: HERE / commit for commit, level in rows}.values())
+def level_of(release: Path) -> int:
+    return levels()[release.name]
+
+
+def needs_cold_start(release: Path) -> bool:
+    return level_of(release) < LOWEST_LEVEL
 
 
 def unpack(archive: Path, folder: Path) -> Path:
@@ -60,14 +71,24 @@ def ask(kvctl: Path, endpoints: str, *words: str) -> dict[str, Any] | None:
     return json.loads(ran.stdout) if ran.returncode == 0 else None
 
 
-def answer_of(kvctl: Path, endpoints: str, key: str) -> dict[str, Any]:
-    """To a key in base64, as in expected.jsonl."""
-    found = ask(kvctl, endpoints, "get", "--key-encoding", "base64", "--", key)
-    if found is None:
-        return {"key": key, "sha256": None, "version": None, "expires_at_ms": None}
-    value = found["value"].encode() if found["encoding"] == "utf-8" else b64decode(found["value"])
-    return {"key": key, "sha256": hashlib.sha256(value).hexdigest(), "version": found["version"],
-            "expires_at_ms": found.get("expires_at_ms")}
+def bytes_of(answer: dict[str, Any], field: str) -> bytes:
+    return answer[field].encode() if answer["encoding"] == "utf-8" else b64decode(answer[field])
+
+
+def answers_of(kvctl: Path, endpoints: str, keys: list[str]) -> list[dict[str, Any]]:
+    """To keys in base64, as in expected.jsonl."""
+    ran = run(kvctl, endpoints, "get", "--key-encoding", "base64", "--", *keys)
+    if ran.returncode not in (0, 3):
+        raise SystemExit(f"kvctl get: {ran.stderr}")
+    found = {bytes_of(each, "key"): each for each in map(json.loads, ran.stdout.splitlines())}
+
+    def answer_of(key: str) -> dict[str, Any]:
+        entry = found.get(b64decode(key), {})
+        digest = hashlib.sha256(bytes_of(entry, "value")).hexdigest() if entry else None
+        return {"key": key, "sha256": digest, "version": entry.get("version"),
+                "expires_at_ms": entry.get("expires_at_ms")}
+
+    return [answer_of(key) for key in keys]
 
 
 def expected_of(release: Path, cluster: str) -> list[dict[str, Any]]:
@@ -77,8 +98,7 @@ def expected_of(release: Path, cluster: str) -> list[dict[str, Any]]:
 
 def compare(kvctl: Path, endpoints: str, expected: list[dict[str, Any]]) -> None:
     """Ends the check unless each key has the fields that are expected of it."""
-    with ThreadPoolExecutor(4) as pool:
-        answers = list(pool.map(lambda each: answer_of(kvctl, endpoints, each["key"]), expected))
+    answers = answers_of(kvctl, endpoints, [each["key"] for each in expected])
     for each, found in zip(expected, answers):
         if not each.items() <= found.items():
             raise SystemExit(f"expected {each}, found {found}")

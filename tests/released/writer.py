@@ -4,8 +4,6 @@ import subprocess
 import threading
 from pathlib import Path
 
-OUTCOME_UNKNOWN = 7
-
 
 class Writer:
     """Puts one key after the other, with the clients in turn, until it is told to end."""
@@ -13,7 +11,6 @@ class Writer:
     def __init__(self, clients: tuple[Path, ...], endpoints: str) -> None:
         self.written: list[str] = []
         self.failed: list[str] = []
-        self.may_be_unknown = False  # Such an outcome is then no failure.
         self._clients = clients
         self._endpoints = endpoints
         self._ended = threading.Event()
@@ -29,7 +26,7 @@ class Writer:
                                   "put", key, key], capture_output=True, text=True, check=False)
             if ran.returncode == 0:
                 self.written.append(key)
-            elif ran.returncode != OUTCOME_UNKNOWN or not self.may_be_unknown:
+            else:
                 self.failed.append(ran.stderr)
 
     def end(self) -> None:
