@@ -162,6 +162,9 @@ class GuidesTest(unittest.TestCase):
         self.type("ssh root@10.0.0.1 'mkdir old && cp kvd_1.deb old'")
         for heading in ("Hold an upgrade open", "Go back", "Finish the upgrade"):
             self.follow(heading)
+        for step in (0, 1):  # tests/released/stored_data.py does it with old data.
+            self.follow("Upgrade from a release before 0.13.0", step)
+        self.type("kvctl wait --ready --timeout 60s")
 
     def repair(self):
         (self.rack.host(1) / "var/lib/kvd/n1/TOPOLOGY").write_text("damaged")
