@@ -71,6 +71,7 @@ if(KVD_PROGRAMS)
   endif()
   find_package(Iconv REQUIRED)  # Part of glibc, but an environment may have its own.
   pkg_check_modules(EDIT REQUIRED IMPORTED_TARGET libedit)
+  pkg_check_modules(UTF8PROC REQUIRED IMPORTED_TARGET libutf8proc)
   pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
   pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 endif()

@@ -7,5 +7,6 @@ target_compile_definitions(kvd_common PRIVATE KVD_VERSION="${PROJECT_VERSION}")
 
 add_subdirectory(machine)
 if(KVD_PROGRAMS)
+  add_subdirectory(unicode)
   add_subdirectory(version)
 endif()

@@ -9,7 +9,7 @@ kvd_module(config EXCEPTIONS
           load.cc parse.cc print.cc resolve.cc rule_comparison.cc rules.cc sample.cc
           section.cc suggest.cc units.cc which_node.cc yaml_tree.cc
   DEPS kvd::common
-  PRIVATE absl::cleanup absl::strings fmt::fmt yaml-cpp::yaml-cpp Iconv::Iconv)
+  PRIVATE kvd::unicode absl::cleanup absl::strings fmt::fmt yaml-cpp::yaml-cpp)
 target_compile_options(kvd_config PRIVATE ${KVD_COLD})
 
 # Access rules match identities and keys for every operation.

@@ -7,6 +7,8 @@
 #include <tuple>
 
 #include "common/text.h"
+#include "common/unicode/characters.h"
+#include "common/unicode/width.h"
 
 namespace kvd::config {
 namespace {
@@ -18,11 +20,14 @@ bool StartsCharacter(char c) {
   return (static_cast<uint8_t>(c) & 0xc0U) != 0x80U;
 }
 
-// Replaces control characters by spaces, so that the caret stays aligned with the text.
+// Replaces control characters by spaces, and bytes that are not UTF-8 by U+FFFD, so that the line
+// cannot control the terminal and the caret stays aligned with it.
 std::string Printable(std::string_view line) {
-  std::string out(line);
-  for (char& c : out) {
-    if (static_cast<uint8_t>(c) < 0x20 || c == 0x7f) c = ' ';
+  std::string out;
+  while (!line.empty()) {
+    const auto [code, size] = FirstCharacter(line);
+    AppendCharacter(IsControlCharacter(code) ? U' ' : code, out);
+    line.remove_prefix(size);
   }
   return out;
 }
@@ -39,10 +44,11 @@ void AppendSource(std::string& out, const Diagnostic& diagnostic,
   const size_t start = diagnostic.column - size_t{1};
   if (diagnostic.column == 0 || start > line.size()) return;
 
-  const size_t width = std::max<size_t>(1, DisplayWidth(line.substr(start, diagnostic.length)));
+  const size_t indent = DisplayWidth(Printable(line.substr(0, start)));
+  const size_t width = DisplayWidth(Printable(line.substr(start, diagnostic.length)));
   out += fmt::format("{:5} | {}\n", diagnostic.line, Printable(line));
-  out += fmt::format("      | {}^{}\n", std::string(DisplayWidth(line.substr(0, start)), ' '),
-                     std::string(width - 1, '~'));
+  out += fmt::format("      | {}^{}\n", std::string(indent, ' '),
+                     std::string(std::max<size_t>(width, 1) - 1, '~'));
 }
 
 std::string Totals(const std::vector<Diagnostic>& diagnostics) {

@@ -3,14 +3,15 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <iconv.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <system_error>
 
 #include "absl/cleanup/cleanup.h"
+#include "common/unicode/utf16.h"
 #include "config/units.h"
 #include "config/yaml_tree.h"
 
@@ -44,22 +45,13 @@ Status ReadError(const std::string& path, int error) {
                     fmt::format("read {}: {}", path, std::generic_category().message(error)));
 }
 
-// Converts UTF-16, which Windows saves as "Unicode". Returns other or malformed input unchanged.
-std::string InUtf8(std::string text) {
-  if (!text.starts_with("\xff\xfe") && !text.starts_with("\xfe\xff")) return text;
-  const iconv_t conversion = iconv_open("UTF-8", "UTF-16");
-  // NOLINTNEXTLINE(performance-no-int-to-ptr): the error value that POSIX defines.
-  if (conversion == iconv_t(-1)) return text;
-  std::string out(2 * text.size(), '\0');  // A UTF-16 unit becomes at most three bytes.
-  char* from = text.data();
-  char* to = out.data();
-  size_t left = text.size();
-  size_t capacity_left = out.size();
-  const size_t converted = iconv(conversion, &from, &left, &to, &capacity_left);
-  iconv_close(conversion);
-  if (converted == size_t(-1)) return text;
-  out.resize(out.size() - capacity_left);
-  return out;
+StatusOr<std::string> ReadChunk(int fd, const std::string& path) {
+  std::string chunk(size_t{64} * 1024, '\0');
+  while (true) {
+    const ssize_t size = ::read(fd, chunk.data(), chunk.size());
+    if (size >= 0) return chunk.substr(0, static_cast<size_t>(size));
+    if (errno != EINTR) return ReadError(path, errno);
+  }
 }
 
 // YAML takes a lone CR for a line end, but yaml-cpp does not.
@@ -76,14 +68,18 @@ StatusOr<std::string> Load(const std::string& path) {
   const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (fd < 0) return OpenError(path, errno);
   const absl::Cleanup closer = [fd] { ::close(fd); };
+  const ByteSource read = DecodeUtf16IfMarked([&] { return ReadChunk(fd, path); });
   std::string out;
   while (out.size() <= kMaxFileBytes) {
-    std::array<char, size_t{64} * 1024> chunk{};
-    const ssize_t size = ::read(fd, chunk.data(), chunk.size());
-    if (size < 0 && errno == EINTR) continue;
-    if (size < 0) return ReadError(path, errno);
-    if (size == 0) return WithLineFeeds(InUtf8(std::move(out)));
-    out.append(chunk.data(), static_cast<size_t>(size));
+    const auto chunk = read();
+    if (chunk.status().code() == StatusCode::kDataLoss) {
+      const auto line = std::ranges::count(WithLineFeeds(out), '\n') + 1;
+      return MakeStatus(StatusCode::kInvalidArgument,
+                        fmt::format("read {}, line {}: {}", path, line, Message(chunk.status())));
+    }
+    KVD_RETURN_IF_ERROR(chunk.status());
+    if (chunk->empty()) return WithLineFeeds(std::move(out));
+    out += *chunk;
   }
   return MakeStatus(StatusCode::kInvalidArgument,
                     fmt::format("read {}: larger than {}; is it a cluster file?", path,

@@ -16,7 +16,7 @@ inline constexpr std::array<std::string_view, 2> kDefaultPaths = {"cluster.yaml"
                                                                   "/etc/kvd/cluster.yaml"};
 
 // Reads the file or pipe at `path`, converting UTF-16 with a byte order mark to UTF-8. Fails if the
-// file is missing, unreadable, a directory, or larger than kMaxFileBytes.
+// file is missing, unreadable, a directory, invalid UTF-16, or larger than kMaxFileBytes.
 [[nodiscard]] StatusOr<std::string> Load(const std::string& path);
 
 // The first of the default paths that exists; kNotFound, naming them, if none does.

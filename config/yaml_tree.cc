@@ -144,6 +144,11 @@ std::optional<Diagnostic> CheckLine(std::string_view line, uint32_t number, bool
   for (size_t i = 0; i < line.size(); ++i) {
     const auto c = static_cast<uint8_t>(line[i]);
     if ((c >= 0x20 && c != 0x7f) || c == '\t') continue;
+    if (c == 0) {
+      return Error({number, static_cast<uint32_t>(i) + 1}, 1,
+                   "a NUL character, as in UTF-32, or in UTF-16 without a byte order mark; save "
+                   "the file as UTF-8");
+    }
     return Error({number, static_cast<uint32_t>(i) + 1}, 1,
                  fmt::format("control character 0x{:02x}; this does not look like a text file", c));
   }

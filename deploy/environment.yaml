@@ -23,6 +23,7 @@ dependencies:
   - prometheus-cpp
   - fmt
   - libedit
+  - libutf8proc
   - xxhash
   - lua 5.1.*
   - zstd

@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "client/formats/unicode.h"
-
 namespace kvd::formats {
 
 Source SourceOf(std::string bytes) {

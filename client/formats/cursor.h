@@ -7,17 +7,20 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "common/status.h"
 
+#include "common/unicode/utf16.h"
+
 namespace kvd::formats {
 
-// Returns the next bytes; empty at the end. Fails with kDataLoss for damaged content.
-using Source = std::function<StatusOr<std::string>()>;
+// A source fails with kDataLoss for damaged content.
+using Source = ByteSource;
+
+inline constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
 
 [[nodiscard]] Source SourceOf(std::string bytes);
 

@@ -7,8 +7,8 @@
 #include <optional>
 #include <utility>
 
-#include "client/formats/unicode.h"
 #include "common/check.h"
+#include "common/unicode/utf16.h"
 
 namespace kvd::formats {
 namespace {
@@ -101,7 +101,7 @@ std::string Gzip(std::string_view bytes) {
 
 Source SavedText(Source source) {
   const auto file = std::make_shared<GzipSource>(std::move(source));
-  return FromUtf16IfSo([file] { return file->Read(); });
+  return DecodeUtf16IfMarked([file] { return file->Read(); });
 }
 
 }  // namespace kvd::formats

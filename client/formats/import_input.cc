@@ -49,7 +49,8 @@ std::optional<std::string_view> WhyNoText(Cursor& in) {
     if (in.StartsWith(magic)) return why;
   }
   if (in.Buffered().substr(0, 16).find('\0') == std::string_view::npos) return std::nullopt;
-  return "has a NUL character, so it is no text; unpack the file, or save it as UTF-8";
+  return "has a NUL character, as in a packed file, in UTF-32, or in UTF-16 without a byte order "
+         "mark; unpack the file, or save it as UTF-8";
 }
 
 enum class JsonLook : uint8_t { kBlank, kSure, kBracket, kNone };

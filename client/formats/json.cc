@@ -8,13 +8,24 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "client/formats/unicode.h"
 #include "common/bytes.h"
+#include "common/unicode/characters.h"
 
 namespace kvd::formats {
 namespace {
 
 constexpr size_t kMaxJsonDepth = 64;
+
+// Consumes an escape \uXXXX, and returns its UTF-16 code unit.
+std::optional<uint32_t> TakeCodeUnit(Cursor& in) {
+  constexpr size_t kEscapeBytes = 6;
+  if (!in.StartsWith("\\u") || in.Peek(kEscapeBytes - 1) == Cursor::kEnd) return std::nullopt;
+  const char* end = in.Buffered().data() + kEscapeBytes;
+  uint32_t unit = 0;
+  if (std::from_chars(end - 4, end, unit, 16).ptr != end) return std::nullopt;
+  in.Skip(kEscapeBytes);
+  return unit;
+}
 
 bool IsJsonNumber(std::string_view text) {
   const auto take = [&](std::string_view one_of) {
@@ -179,18 +190,17 @@ bool JsonReader::ReadEscape(std::string& out) {
 }
 
 bool JsonReader::ReadUnicodeEscapes(std::string& out) {
-  constexpr size_t kEscapeBytes = 6;
   const Place place = in_.place();
-  Utf16Decoder decoder;
-  do {
-    uint16_t unit = 0;
-    if (!in_.StartsWith("\\u") || in_.Peek(kEscapeBytes - 1) == Cursor::kEnd) break;
-    const char* end = in_.Buffered().data() + kEscapeBytes;
-    if (std::from_chars(end - 4, end, unit, 16).ptr != end || !decoder.Append(unit, out)) break;
-    in_.Skip(kEscapeBytes);
-    if (!decoder.awaits_second_half()) return true;
-  } while (decoder.awaits_second_half());
-  return Fail(place, "this \\u escape is no whole character; write a backslash as \\\\");
+  auto code = TakeCodeUnit(in_);
+  if (code >= 0xD800U && code <= 0xDFFFU) {  // Surrogates are valid only as a high and a low one.
+    const auto low = *code < 0xDC00U ? TakeCodeUnit(in_) : std::nullopt;
+    const bool is_pair = low >= 0xDC00U && low <= 0xDFFFU;
+    code = is_pair ? std::optional(0x10000U + ((*code - 0xD800U) << 10U) + (*low - 0xDC00U))
+                   : std::nullopt;
+  }
+  if (!code) return Fail(place, "this \\u escape is no whole character; write a backslash as \\\\");
+  AppendCharacter(*code, out);
+  return true;
 }
 
 std::optional<Cell> JsonReader::ReadBareWord() {

@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_replace.h"
 #include "client/formats/cell_guard.h"
+#include "client/formats/cursor.h"
 #include "client/formats/encoding.h"
-#include "client/formats/unicode.h"
 #include "common/bytes.h"
 
 namespace kvd::formats {

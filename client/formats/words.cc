@@ -43,7 +43,11 @@ class Splitter {
  private:
   // Returns the next byte, or kEnd at the end of the input or after an unrecoverable parse error.
   int Peek() {
-    if (in_.Peek() == 0) GiveUp("has a NUL character; save the file as UTF-8");
+    if (in_.Peek() == 0) {
+      GiveUp(
+          "has a NUL character, as in UTF-32, or in UTF-16 without a byte order mark; save it as "
+          "UTF-8");
+    }
     if (in_.offset() > limit_ || bytes_ > kMaxCommandBytes) {
       GiveUp("is longer than any command; is a quote open, or a line end missing?");
     }

@@ -57,7 +57,7 @@ kvd_module(client/kvctl
           watch/patient_watch.cc watch/render_event.cc watch/resume_file.cc watch/state_file.cc
           watch/told_keys.cc watch/wait_for_key.cc
   DEPS kvd::backup kvd::client kvd::common kvd::config kvd::files kvd::formats kvd::load
-       absl::synchronization nlohmann_json::nlohmann_json
+       kvd::unicode absl::synchronization nlohmann_json::nlohmann_json
   PRIVATE kvd::machine kvd::version absl::strings absl::time fmt::fmt OpenSSL::Crypto PkgConfig::EDIT)
 target_compile_options(kvd_client_kvctl PRIVATE ${KVD_COOL})
 

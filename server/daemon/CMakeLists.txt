@@ -16,8 +16,8 @@ kvd_module(server/daemon EXCEPTIONS
   DEPS kvd::common kvd::config kvd::machine kvd::node kvd::observability kvd::partition kvd::resp kvd::rpc
        kvd::runtime kvd::rocks kvd::security kvd::storage kvd::topology absl::function_ref
        absl::synchronization
-  PRIVATE kvd::raft kvd::segments kvd::version absl::failure_signal_handler absl::stacktrace
-          absl::symbolize CLI11::CLI11 fmt::fmt)
+  PRIVATE kvd::raft kvd::segments kvd::unicode kvd::version absl::failure_signal_handler
+          absl::stacktrace absl::symbolize CLI11::CLI11 fmt::fmt)
 target_compile_options(kvd_server_daemon PRIVATE ${KVD_COLD})
 
 # What one thread allots another frees, in every put: glibc's allocator takes locks for it. The

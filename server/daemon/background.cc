@@ -20,6 +20,7 @@
 
 #include "common/machine/owner.h"
 #include "common/text.h"
+#include "common/unicode/width.h"
 #include "server/daemon/process/pid_file.h"
 #include "server/daemon/setup/setup.h"
 #include "server/observability/line_writer.h"

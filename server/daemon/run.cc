@@ -18,7 +18,7 @@
 #include <string_view>
 #include <thread>
 
-#include "common/text.h"
+#include "common/unicode/width.h"
 #include "server/daemon/background.h"
 #include "server/daemon/instance.h"
 #include "server/daemon/process/heap_trimmer.h"

@@ -40,6 +40,7 @@ WALLS = (
          only_in=("server/security", "server/resp", "client")),
     Wall("Lua", r"lua\.hpp", r"\bluaL?_\w+\(", only_in=("server/resp/scripts",)),
     Wall("yaml-cpp", r"yaml-cpp/.*", r"\bYAML::", only_in=("config",)),
+    Wall("iconv and utf8proc", r"(iconv|utf8proc)\.h", None, only_in=("common/unicode",)),
     Wall("Prometheus", r"prometheus/.*", r"\bprometheus::", only_in=("server/observability",)),
     Wall("a clock", r"sys/time\.h|absl/time/clock\.h",
          r"\b(system|steady|high_resolution|utc|tai|gps|file)_clock\b"

@@ -9,6 +9,7 @@
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
+#include "common/unicode/width.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {

@@ -11,6 +11,7 @@
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
 #include "common/collection_format.h"
+#include "common/unicode/characters.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -172,8 +173,10 @@ std::string KeyInField(std::string_view key) {
 }
 
 std::string ShowKey(std::string_view key) {
-  const bool plain = KeyOnTerminal(key) == key && key.find('"') == std::string_view::npos &&
-                     DisplayWidth(key) <= 64;
+  // A backslash must be escaped, or the key a\n would look like a key with a line break.
+  const bool plain = KeyOnTerminal(key) == key &&
+                     key.find_first_of("\"\\") == std::string_view::npos &&
+                     CountCharacters(key) <= 64;
   return plain ? fmt::format("\"{}\"", key) : Quoted(key);
 }
 

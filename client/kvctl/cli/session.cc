@@ -8,6 +8,7 @@
 
 #include "absl/strings/ascii.h"
 #include "client/kvctl/term/layout.h"
+#include "common/unicode/width.h"
 
 namespace kvd::kvctl {
 namespace {

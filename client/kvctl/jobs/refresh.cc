@@ -5,6 +5,7 @@
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/jobs/progress.h"
 #include "client/kvctl/term/layout.h"
+#include "common/unicode/width.h"
 
 namespace kvd::kvctl {
 namespace {

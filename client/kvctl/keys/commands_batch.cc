@@ -131,6 +131,11 @@ class BatchReader {
     formats::Cursor in(formats::SavedText(OpenInput(console, file)));
     while (true) {
       const auto item = ReadItem(in);
+      if (in.status().code() == StatusCode::kDataLoss) {
+        const std::string place = fmt::format("{}: {}, line {}", batch_.command->name,
+                                              NameOfInput(file), in.place().line);
+        return LocalFailure(Annotate(in.status(), place));
+      }
       if (!in.status().ok()) return LocalFailure(in.status());
       if (!item) return Ok();
       if (item->flaw) return Unreadable(file, *item);

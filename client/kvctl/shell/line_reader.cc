@@ -30,11 +30,13 @@ bool IsPasted(int within_ms) {
 std::string ListOf(const std::vector<Candidate>& candidates) {
   size_t width = 0;
   for (const Candidate& candidate : candidates) {
-    width = std::max(width, DisplayWidth(candidate.word));
+    width = std::max(width, DisplayWidth(Visible(candidate.word)));
   }
   std::string list = "\n";
   for (const Candidate& candidate : candidates) {
-    list += fmt::format("{:<{}}  {}\n", Visible(candidate.word), width, Visible(candidate.text));
+    const std::string word = Visible(candidate.word);
+    const std::string padding(width - DisplayWidth(word), ' ');
+    list += fmt::format("{}{}  {}\n", word, padding, Visible(candidate.text));
   }
   return list;
 }

@@ -16,7 +16,7 @@
 
 #include "client/files/file.h"
 #include "client/kvctl/term/interrupt.h"
-#include "common/text.h"
+#include "common/unicode/width.h"
 
 namespace kvd::kvctl {
 namespace {

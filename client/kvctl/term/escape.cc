@@ -3,12 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
-#include <bit>
 #include <cctype>
-#include <utility>
 
 #include "common/bytes.h"
+#include "common/unicode/characters.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -27,11 +25,9 @@ void ForEachCharacter(std::string_view text, const Visit& visit) {
   const bool is_utf8 = IsUtf8(text);
   for (size_t at = 0; at < text.size();) {
     const auto lead = static_cast<unsigned char>(text[at]);
-    const size_t size = is_utf8 && lead >= 0x80 ? static_cast<size_t>(std::countl_one(lead)) : 1;
-    char32_t code = size == 1 ? std::min<char32_t>(lead, kControl) : lead & (0x7FU >> size);
-    for (size_t i = 1; i < size; ++i) {
-      code = code << 6U | (static_cast<unsigned char>(text[at + i]) & 0x3FU);
-    }
+    const auto [code, size] = is_utf8 && lead >= 0x80
+                                  ? FirstCharacter(text.substr(at))
+                                  : Utf8Character{std::min<char32_t>(lead, kControl), 1};
     visit(Character{code, text.substr(at, size), text.substr(at + size), at == 0});
     at += size;
   }
@@ -54,7 +50,7 @@ std::string EscapeIf(std::string_view text, const Predicate& needs_escape) {
 }
 
 bool IsControl(const Character& c) {
-  return c.code < 0x20 || (c.code >= 0x7F && c.code < 0xA0);
+  return IsControlCharacter(c.code);
 }
 
 bool PassesForEscape(const Character& c) {
@@ -74,24 +70,11 @@ bool ChangesTerminal(const Character& c) {
          (c.code >= 0x2066 && c.code <= 0x2069);
 }
 
-// Whether `c` is invisible: non-ASCII spaces, combining accents, joiners, bidi marks and the like.
+// Combining accents count too, because "e" with one looks the same as the single character U+00E9.
+// Other combining marks stay, because scripts such as Devanagari and Thai cannot do without them.
 bool HasNoShape(const Character& c) {
-  constexpr auto kRanges = std::to_array<std::pair<char32_t, char32_t>>({{0x00A0, 0x00A0},
-                                                                         {0x00AD, 0x00AD},
-                                                                         {0x0300, 0x036F},
-                                                                         {0x061C, 0x061C},
-                                                                         {0x180E, 0x180E},
-                                                                         {0x2000, 0x200F},
-                                                                         {0x2028, 0x202F},
-                                                                         {0x205F, 0x206F},
-                                                                         {0x3000, 0x3000},
-                                                                         {0x3164, 0x3164},
-                                                                         {0xFE00, 0xFE0F},
-                                                                         {0xFEFF, 0xFEFF},
-                                                                         {0xE0000, 0xE01EF}});
   if (c.code == ' ') return c.is_first || c.following.empty();
-  return std::ranges::any_of(
-      kRanges, [&](const auto& range) { return c.code >= range.first && c.code <= range.second; });
+  return (c.code >= 0x0300 && c.code <= 0x036F) || IsInvisible(c.code);
 }
 
 }  // namespace

@@ -21,17 +21,6 @@ std::string Bar(uint64_t percent, size_t cells) {
   return bar;
 }
 
-// Truncates `text` to `columns`. REQUIRES: UTF-8.
-std::string Clip(std::string text, size_t columns) {
-  size_t end = text.size();
-  for (size_t width = DisplayWidth(text); width > columns; --width) {
-    do --end;
-    while ((static_cast<unsigned char>(text[end]) & 0xC0U) == 0x80U);
-  }
-  text.resize(end);
-  return text;
-}
-
 }  // namespace
 
 std::string Paint(std::string_view text, Tint tint, bool colour) {

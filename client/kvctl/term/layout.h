@@ -12,6 +12,7 @@
 #include "client/kvctl/term/escape.h"
 #include "common/clock.h"
 #include "common/text.h"
+#include "common/unicode/width.h"
 
 namespace kvd::kvctl {
 

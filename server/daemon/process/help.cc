@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_replace.h"
-#include "common/text.h"
+#include "common/unicode/width.h"
 
 namespace kvd::daemon {
 

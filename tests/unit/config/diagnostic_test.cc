@@ -91,5 +91,11 @@ TEST(DiagnosticTest, ErrorsComeBeforeWarningsEachInFileOrder) {
   EXPECT_EQ(some[0].message + some[1].message + some[2].message, "abw");
 }
 
+TEST(DiagnosticTest, TheCaretStandsBelowItsTextAfterWideAndUnprintableCharacters) {
+  const Diagnostic at_word = {Severity::kError, 1, 12, 3, "wrong"};
+  EXPECT_THAT(Render({at_word}, "東京\t\u009b\xe4 李\n", "f"),
+              HasSubstr("    1 | 東京  \uFFFD 李\n      |         ^~\n"));
+}
+
 }  // namespace
 }  // namespace kvd::config

@@ -52,11 +52,11 @@ TEST_F(LoadTest, WhatWindowsCallsUnicodeIsRead) {
                                     "\0a\0\n",
                                     6))),
             "a\n");
-  const std::string torn(
-      "\xff\xfe"
-      "a\0b",
-      5);
-  EXPECT_EQ(*Load(Write(torn)), torn);
+}
+
+TEST_F(LoadTest, AnIncompleteCharacterOfUtf16IsReportedWithItsLine) {
+  EXPECT_THAT(Message(Load(Write(std::string("\xff\xfex\0\r\0y", 7))).status()),
+              HasSubstr("line 2: the UTF-16 has an incomplete character; save it as UTF-8"));
 }
 
 TEST_F(LoadTest, ALoneCarriageReturnEndsALine) {

@@ -404,6 +404,7 @@ TEST(ParseTest, BrokenYamlHasItsPlace) {
               ElementsAre("3:1: error: a tab is used for indentation; use spaces"));
   EXPECT_THAT(Said("version: 1\n\x01\n"),
               ElementsAre(HasSubstr("2:1: error: control character 0x01")));
+  EXPECT_THAT(Said(std::string("v\0e\0", 4)), ElementsAre(HasSubstr("save the file as UTF-8")));
   EXPECT_THAT(Said("version: 1\nname: \xff\n\xff\n"),
               ElementsAre(HasSubstr("2:1: error: this line is not UTF-8")));
   EXPECT_THAT(Said("```yaml\nversion: 1\n```\n"), ElementsAre(HasSubstr("remove this line")));

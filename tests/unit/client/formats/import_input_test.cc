@@ -101,13 +101,32 @@ TEST(ImportInputTest, EveryFormatIsToldFromItsContentHoweverItIsSaved) {
   for (const auto& [text, description] : formats) {
     for (const std::string& saved :
          {text, "\xEF\xBB\xBF" + text, WithLineEnds(text, "\r\n"), WithLineEnds(text, "\r"),
-          InUtf16(text, true), InUtf16(text, false), InUtf16(text, false).substr(2),
+          InUtf16(text, true), InUtf16(text, false), Gzip(InUtf16(text, false)),
           Gzip(text) + "\0\0"s, Gzip(text.substr(0, 9)) + Gzip(text.substr(9))}) {
       const Imported all = Import(saved);
       EXPECT_THAT(all.flaws, IsEmpty()) << text;
       EXPECT_THAT(all.pairs, ElementsAre(Pair("a", "1.50"), Pair("b", "ä x"))) << text;
       EXPECT_EQ(all.description, description);
     }
+  }
+}
+
+TEST(ImportInputTest, Utf16WithoutAMarkOrWithAnIncompleteCharacterIsRefused) {
+  for (const bool is_big : {false, true}) {
+    const std::string text = InUtf16("key,value\na,1\nb,2", is_big);
+    EXPECT_THAT(FirstFlaw(text.substr(2)), HasSubstr("UTF-16 without a byte order mark"));
+    EXPECT_THAT(FirstFlaw(text + "3"), HasSubstr("the UTF-16 has an incomplete character"));
+  }
+}
+
+TEST(ImportInputTest, SurrogatesInJsonEscapesCountOnlyInPairs) {
+  const auto record = [](const std::string& value) {
+    return R"({"key":"k","value":")" + value + "\"}";
+  };
+  EXPECT_THAT(Import(record(R"(\ud83d\ude00\udbff\udfff\ue000\u0000)")).pairs,
+              ElementsAre(Pair("k", "\U0001F600\U0010FFFF\uE000\0"s)));
+  for (const char* value : {R"(\ud83d)", R"(\ude00\ude00)", R"(\ud83d\u0041)", R"(\u12g4)"}) {
+    EXPECT_THAT(FirstFlaw(record(value)), HasSubstr("column 21: this \\u escape")) << value;
   }
 }
 

@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "client/kvctl/cli/render_entry.h"
+
 namespace kvd::kvctl {
 namespace {
 
@@ -21,10 +23,25 @@ TEST(EscapeTest, NoTwoKeysAreEscapedAlike) {
   EXPECT_EQ(EscapedKey(R"(C:\dir\x)"), R"(C:\dir\x)") << "other backslashes stay";
 }
 
+TEST(EscapeTest, NoTwoKeysLookAlikeInAMessage) {
+  std::vector<std::string> keys = {""};
+  for (size_t i = 0; keys[i].size() < 4; ++i) {
+    for (const char c : std::string("\\nx0\n\x01\"' ")) keys.push_back(keys[i] + c);
+  }
+  std::set<std::string> shown;
+  for (const std::string& key : keys) shown.insert(ShowKey(key));
+  EXPECT_EQ(shown.size(), keys.size());
+}
+
 TEST(EscapeTest, ATerminalShowsWhatHasNoShape) {
   EXPECT_EQ(KeyOnTerminal("a b 李 é"), "a b 李 é");
   EXPECT_EQ(KeyOnTerminal("a\u200b "), R"(a\xe2\x80\x8b\x20)");
   EXPECT_EQ(KeyOnTerminal("e\u0301"), R"(e\xcc\x81)");
+  for (const char* invisible : {"\u00a0", "\u115f", "\u1680", "\u2028", "\u2065", "\u3164",
+                                "\ufe0f", "\uffa0", "\U000e0001", "\U000e0080"}) {
+    EXPECT_TRUE(KeyOnTerminal(invisible).starts_with("\\x")) << KeyOnTerminal(invisible);
+  }
+  EXPECT_EQ(KeyOnTerminal("हिन्दी น้ำ"), "हिन्दी น้ำ") << "these scripts need their combining marks";
 }
 
 TEST(EscapeTest, TextKeepsItsLinesAndCannotOverwriteThem) {

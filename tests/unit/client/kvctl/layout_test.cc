@@ -8,6 +8,14 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
+TEST(LayoutTest, ColumnsLineUpAfterWideCharacters) {
+  Table table;
+  table.AddColumns({"KEY", "N"});
+  table.AddRow({{"東京都"}, {"1"}});
+  table.AddRow({{"Köln"}, {"2"}});
+  EXPECT_EQ(table.Render(/*colour=*/false), "KEY     N\n東京都  1\nKöln    2\n");
+}
+
 TEST(LayoutTest, ColumnsAreAsWideAsTheirWidestCell) {
   Table table;
   table.AddColumns({"NODE"});
