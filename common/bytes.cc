@@ -5,6 +5,8 @@
 #include <array>
 #include <limits>
 
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_replace.h"
 #include "common/check.h"
 
 namespace kvd {
@@ -34,20 +36,10 @@ size_t Utf8SequenceLength(std::string_view bytes) {
 }  // namespace
 
 std::string Quoted(std::string_view bytes, size_t max_bytes) {
-  std::string out = "\"";
-  for (const char c : bytes.substr(0, max_bytes)) {
-    if (c == '"' || c == '\\') {
-      out += '\\';
-      out += c;
-    } else if (c >= 0x20 && c < 0x7f) {
-      out += c;
-    } else {
-      out += fmt::format("\\x{:02x}", static_cast<uint8_t>(c));
-    }
-  }
-  out += '"';
-  if (bytes.size() > max_bytes) out += "...";
-  return out;
+  const std::string escaped = absl::CHexEscape(std::string(bytes.substr(0, max_bytes)));
+  // Single quotes need no escape here, and the messages that log lines quote are full of them.
+  return fmt::format("\"{}\"{}", absl::StrReplaceAll(escaped, {{"\\'", "'"}}),
+                     bytes.size() > max_bytes ? "..." : "");
 }
 
 bool IsUtf8(std::string_view bytes) {

@@ -18,8 +18,8 @@
 
 namespace kvd {
 
-// Quotes `bytes` for a log line or terminal. Bytes other than printable ASCII become \xNN. Input
-// longer than `max_bytes` is truncated, with an ellipsis.
+// Quotes `bytes` for a log line or terminal. Bytes other than printable ASCII are escaped as in C:
+// \n, \r, \t or \xNN. Input longer than `max_bytes` is truncated, with an ellipsis.
 [[nodiscard]] std::string Quoted(std::string_view bytes, size_t max_bytes = 64);
 
 // True if `bytes` is well-formed UTF-8 (Unicode 15, table 3-7: no surrogates, no overlong forms).

@@ -1,24 +1,13 @@
 #include "common/uuid.h"
 
 #include <algorithm>
+#include <charconv>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_replace.h"
 
 namespace kvd {
-namespace {
-
-constexpr std::string_view kHexDigits = "0123456789abcdef";
-
-bool HyphenBefore(size_t byte) {
-  return byte == 4 || byte == 6 || byte == 8 || byte == 10;
-}
-
-std::optional<uint8_t> HexValue(char c) {
-  if (c >= '0' && c <= '9') return static_cast<uint8_t>(c - '0');
-  if (c >= 'a' && c <= 'f') return static_cast<uint8_t>(c - 'a' + 10);
-  if (c >= 'A' && c <= 'F') return static_cast<uint8_t>(c - 'A' + 10);
-  return std::nullopt;
-}
-
-}  // namespace
 
 Uuid Uuid::Draw(Random& random) {
   Uuid id;
@@ -32,16 +21,14 @@ Uuid Uuid::Draw(Random& random) {
 }
 
 std::optional<Uuid> Uuid::Parse(std::string_view text) {
-  if (text.size() != 36) return std::nullopt;
+  const std::string hex = absl::StrReplaceAll(std::string(text), {{"-", ""}});
   Uuid id;
-  size_t at = 0;
+  if (hex.size() != 2 * id.bytes.size()) return std::nullopt;
   for (size_t i = 0; i < id.bytes.size(); ++i) {
-    if (HyphenBefore(i) && text[at++] != '-') return std::nullopt;
-    const auto high = HexValue(text[at++]);
-    const auto low = HexValue(text[at++]);
-    if (!high || !low) return std::nullopt;
-    id.bytes[i] = static_cast<uint8_t>(*high << 4U | *low);
+    std::from_chars(&hex[2 * i], &hex[2 * i + 2], id.bytes[i], 16);
   }
+  // An invalid digit or a misplaced hyphen makes the two texts differ.
+  if (!absl::EqualsIgnoreCase(id.ToString(), std::string(text))) return std::nullopt;
   return id;
 }
 
@@ -53,13 +40,8 @@ std::optional<Uuid> Uuid::FromBytes(std::string_view raw) {
 }
 
 std::string Uuid::ToString() const {
-  std::string text;
-  text.reserve(36);
-  for (size_t i = 0; i < bytes.size(); ++i) {
-    if (HyphenBefore(i)) text += '-';
-    text += kHexDigits[bytes[i] >> 4U];
-    text += kHexDigits[bytes[i] & 0x0fU];
-  }
+  std::string text = absl::BytesToHexString(ToBytes());
+  for (const size_t at : {8, 13, 18, 23}) text.insert(at, 1, '-');
   return text;
 }
 

@@ -1,5 +1,8 @@
 #include "config/units.h"
 
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_replace.h"
+
 #include <fmt/format.h>
 
 #include <array>
@@ -132,16 +135,11 @@ std::string FormatDuration(Duration duration) {
 
 std::string InQuotes(std::string_view text) {
   constexpr size_t kMaxBytes = 64;
-  std::string out = "'";
-  for (const char c : text.substr(0, kMaxBytes)) {
-    if (c >= 0x20 && c < 0x7f) {
-      out += c;
-    } else {
-      out += fmt::format("\\x{:02x}", static_cast<uint8_t>(c));
-    }
-  }
-  if (text.size() > kMaxBytes) out += "...";
-  return out + "'";
+  const std::string escaped = absl::CHexEscape(std::string(text.substr(0, kMaxBytes)));
+  // Quotes and backslashes stay as they were typed, because advice repeats arguments in this form.
+  return fmt::format("'{}{}'",
+                     absl::StrReplaceAll(escaped, {{"\\\\", "\\"}, {"\\'", "'"}, {"\\\"", "\""}}),
+                     text.size() > kMaxBytes ? "..." : "");
 }
 
 Status Refused(std::string_view text, std::string_view why) {

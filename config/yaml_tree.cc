@@ -11,6 +11,8 @@
 #include <sstream>
 #include <utility>
 
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_replace.h"
 #include "common/bytes.h"
 #include "config/units.h"
 
@@ -224,18 +226,10 @@ YamlTree ReadYaml(std::string_view text) {
 }
 
 std::string YamlText(std::string_view text) {
-  std::string out = "\"";
-  for (const char c : text) {
-    if (c == '"' || c == '\\') {
-      out += '\\';
-      out += c;
-    } else if (static_cast<uint8_t>(c) < 0x20 || c == 0x7f) {
-      out += fmt::format("\\x{:02x}", static_cast<uint8_t>(c));
-    } else {
-      out += c;
-    }
-  }
-  return out + "\"";
+  // YAML has the escapes of C, except for \'. The emitter of yaml-cpp would change the text: it
+  // replaces noncharacters such as U+FFFF, and writes DEL unescaped, which ReadYaml() refuses.
+  const std::string escaped = absl::Utf8SafeCHexEscape(std::string(text));
+  return fmt::format("\"{}\"", absl::StrReplaceAll(escaped, {{"\\'", "'"}}));
 }
 
 std::string ListText(const std::vector<std::string>& texts, std::string_view separator) {

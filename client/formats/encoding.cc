@@ -15,11 +15,9 @@ Status NotEncoded(std::string_view text, std::string_view what, std::string_view
                     fmt::format("{} is not {}: {}", Quoted(text), what, why));
 }
 
-// Checks that the first `count` characters are digits of the encoding. Abseil's decoders skip or
-// misread some invalid characters, and do not report where they are.
-Status CheckDigits(std::string_view text, size_t count, std::string_view what,
-                   bool (*is_digit)(unsigned char)) {
-  for (size_t i = 0; i < count; ++i) {
+// Names the first character that the encoding does not have, which abseil does not report.
+Status CheckDigits(std::string_view text, std::string_view what, bool (*is_digit)(unsigned char)) {
+  for (size_t i = 0; i < text.size(); ++i) {
     if (is_digit(static_cast<unsigned char>(text[i]))) continue;
     return NotEncoded(text, what, fmt::format("character {} is no digit", i + 1));
   }
@@ -27,7 +25,7 @@ Status CheckDigits(std::string_view text, size_t count, std::string_view what,
 }
 
 bool IsBase64Digit(unsigned char c) {
-  return absl::ascii_isalnum(c) || c == '+' || c == '/';
+  return absl::ascii_isalnum(c) || c == '+' || c == '/' || c == '=';
 }
 
 }  // namespace
@@ -38,7 +36,7 @@ std::string ToHex(std::string_view bytes) {
 
 StatusOr<std::string> FromHex(std::string_view text) {
   if (text.size() % 2 != 0) return NotEncoded(text, "hex", "an odd number of digits");
-  KVD_RETURN_IF_ERROR(CheckDigits(text, text.size(), "hex", absl::ascii_isxdigit));
+  KVD_RETURN_IF_ERROR(CheckDigits(text, "hex", absl::ascii_isxdigit));
   return compat::HexToBytes(std::string(text));
 }
 
@@ -47,19 +45,14 @@ std::string ToBase64(std::string_view bytes) {
 }
 
 StatusOr<std::string> FromBase64(std::string_view text) {
-  std::string_view digits = text;
-  for (int i = 0; i < 2 && text.size() % 4 == 0 && digits.ends_with('='); ++i) {
-    digits.remove_suffix(1);
-  }
-  if (digits.size() % 4 == 1) return NotEncoded(text, "base64", "it is cut short");
-  KVD_RETURN_IF_ERROR(CheckDigits(text, digits.size(), "base64", IsBase64Digit));
-  // The last digit's unused bits must be 0. Abseil ignores them, so check by encoding again.
   std::string bytes;
-  if (absl::Base64Unescape({digits.data(), digits.size()}, &bytes) &&
-      ToBase64(bytes).starts_with(digits)) {
-    return bytes;
+  if (absl::Base64Unescape({text.data(), text.size()}, &bytes)) {
+    // Abseil skips blanks and unused bits, so it would take "two words" or " " for base64.
+    const std::string canonical = ToBase64(bytes);
+    if (text == canonical || text == canonical.substr(0, canonical.find('='))) return bytes;
   }
-  return NotEncoded(text, "base64", "bits are left over");
+  KVD_RETURN_IF_ERROR(CheckDigits(text, "base64", IsBase64Digit));
+  return NotEncoded(text, "base64", "it is cut short, or its padding is wrong");
 }
 
 }  // namespace kvd::formats

@@ -70,5 +70,9 @@ TEST(PrintTest, MissingReplicationIsExplainedAndStaysMissing) {
   EXPECT_THAT(PrintEffective(file, Resolve(file, 0)), HasSubstr("# replication: 3"));
 }
 
+TEST(PrintTest, TextWithUnusualCharactersIsReadBackUnchanged) {
+  ExpectRoundTrip(Accepted(kMinimal), 1, {.data_dir = "/it's \\'\t\001a\x7f\u00a0\uFFFF李"});
+}
+
 }  // namespace
 }  // namespace kvd::config

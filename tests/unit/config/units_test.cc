@@ -79,7 +79,9 @@ TEST(UnitsTest, FormattingTakesTheLargestUnitThatLosesNothing) {
 }
 
 TEST(UnitsTest, QuotedTextIsSafeOnATerminal) {
-  EXPECT_EQ(InQuotes("a\x1b[31m\n"), "'a\\x1b[31m\\x0a'");
+  EXPECT_EQ(InQuotes("a\x1b[31m\n"), "'a\\x1b[31m\\n'");
+  const std::string typed = R"(App\Models\'s "x")";
+  EXPECT_EQ(InQuotes(typed), "'" + typed + "'");
   EXPECT_EQ(InQuotes(std::string(100, 'x')), "'" + std::string(64, 'x') + "...'");
 }
 

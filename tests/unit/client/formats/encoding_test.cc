@@ -34,7 +34,7 @@ TEST(EncodingTest, HexIsReadInEitherCase) {
 
 TEST(EncodingTest, WhatIsNotEncodedIsRefused) {
   for (const char* text : {"0", "0g", "xx", "0x00"}) EXPECT_FALSE(FromHex(text).ok()) << text;
-  for (const char* text : {"Z", "Zh==", "Zm9v=", "Z===", "Zm9v Zg", "Zm-_"}) {
+  for (const char* text : {"Z", "Zh==", "Zm9v=", "Z===", "Zm9v Zg", "Zm-_", " ", "Zg..", "Zg="}) {
     EXPECT_FALSE(FromBase64(text).ok()) << text;
   }
 }

@@ -105,7 +105,7 @@ TEST(RecoverReportTest, ListsTheKeysOfOpenTransactionsWhoseHomeHasLostWrites) {
                           .items = {{.key = "of\n" + std::to_string(home)}}});
   }
   EXPECT_THAT(DescribeTorn(salvage, {{PartitionId{0}, std::make_shared<decltype(open)>(open)}}),
-              ::testing::EndsWith("not complete:\n  \"of\\x0a1\"\n"));
+              ::testing::EndsWith("not complete:\n  \"of\\n1\"\n"));
   EXPECT_EQ(DescribeTorn(salvage, {}), "");
 }
 

@@ -94,7 +94,7 @@ TEST(FormatLineTest, ValuesThatWouldBreakTheLineApartAreQuoted) {
   EXPECT_EQ(FieldAsText(""), R"(k="")");
   EXPECT_EQ(FieldAsText("two words"), R"(k="two words")");
   EXPECT_EQ(FieldAsText("a=b"), R"(k="a=b")");
-  EXPECT_EQ(FieldAsText("a\nb"), R"(k="a\x0ab")");
+  EXPECT_EQ(FieldAsText("a\nb"), R"(k="a\nb")");
   EXPECT_EQ(FieldAsText("\0"s), R"(k="\x00")");
 }
 

@@ -254,9 +254,8 @@ TEST(RulesTest, ARefusalNamesWhoAndWhatIsNeeded) {
   EXPECT_EQ(refusal->metadata.at("identity"), "kvd://demo/client/alice");
   EXPECT_EQ(refusal->metadata.at("needs"), "admin");
   const Rules nothing({{"x", {Permission::kRead}, ""}}, kPrefix);
-  EXPECT_EQ(
-      nothing.WhyNot(kAlice, {"increment", kBoth, "a\n"})->message,
-      "permission denied: client 'alice' may not increment \"a\\x0a\" (needs read and write)");
+  EXPECT_EQ(nothing.WhyNot(kAlice, {"increment", kBoth, "a\n"})->message,
+            "permission denied: client 'alice' may not increment \"a\\n\" (needs read and write)");
 }
 
 TEST(RulesTest, WhoIsNobodyIsToldWhatACertificateNeeds) {
