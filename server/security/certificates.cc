@@ -1,6 +1,6 @@
 #include "server/security/certificates.h"
 
-#include <fmt/chrono.h>
+#include <fmt/format.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/time/time.h"
 #include "server/security/pem.h"
 
 namespace kvd::security {
@@ -229,8 +230,9 @@ bool IsValidFor(const Certificates& certificates, const std::string& host) {
 }
 
 std::string FormatTime(sys_seconds time) {
-  return fmt::format("{:%Y-%m-%d %H:%M} UTC",
-                     fmt::gmtime(std::time_t{time.time_since_epoch().count()}));
+  return absl::FormatTime("%Y-%m-%d %H:%M UTC",
+                          absl::FromUnixSeconds(time.time_since_epoch().count()),
+                          absl::UTCTimeZone());
 }
 
 }  // namespace kvd::security

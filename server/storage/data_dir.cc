@@ -9,7 +9,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <ctime>
+#include <chrono>
 #include <filesystem>
 #include <sstream>
 #include <system_error>
@@ -18,6 +18,7 @@
 
 #include "common/bytes.h"
 #include "common/machine/owner.h"
+#include "common/text.h"
 #include "server/storage/files.h"
 
 namespace kvd::storage {
@@ -153,11 +154,8 @@ std::string HostName() {
 // module needs no clock.
 std::string WrittenAt(int fd) {
   struct stat info {};
-  std::tm utc{};
-  if (fstat(fd, &info) != 0 || gmtime_r(&info.st_mtime, &utc) == nullptr) return "unknown";
-  std::array<char, 32> text{};
-  const size_t size = std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%SZ", &utc);
-  return {text.data(), size};
+  if (fstat(fd, &info) != 0) return "unknown";
+  return FormatRfc3339(std::chrono::sys_seconds(std::chrono::seconds(info.st_mtime)));
 }
 
 // Writes pid, host and time into the lock file, to describe its holder. flock() does the locking.

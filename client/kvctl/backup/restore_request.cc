@@ -4,10 +4,12 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "absl/time/time.h"
 #include "client/kvctl/backup/commands.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/ttl.h"
@@ -41,12 +43,16 @@ Result<> CheckRestoreOptions(const CommandLine& line) {
   return Ok();
 }
 
-// Gives "000007-20300131T020000Z" and "2030-01-31T02:00Z" the form "2030-01-31T02:00:00Z".
-std::string AsFullTimestamp(std::string text) {
-  if (text.size() > 16 && text[13] == ':' && text[16] != ':') return text.insert(16, ":00");
-  text.erase(0, text.find('-') + 1);
-  if (text.size() != 16 || text[8] != 'T') return "";
-  return text.insert(13, ":").insert(11, ":").insert(6, "-").insert(4, "-");
+// Returns the time in the name of a backup, "000007-20300131T020000Z", whose number is optional.
+std::optional<UnixMillis> TimeInBackupName(const std::string& name) {
+  const std::string text = name.substr(name.find('-') + 1);
+  // Abseil accepts fields with one digit, so it would misread a name that lacks a character.
+  if (text.size() != 16 || !text.ends_with('Z')) return std::nullopt;
+  absl::Time time;
+  if (!absl::ParseTime("%E4Y%m%dT%H%M%SZ", text, &time, nullptr) || time <= absl::UnixEpoch()) {
+    return std::nullopt;
+  }
+  return static_cast<UnixMillis>(absl::ToUnixMillis(time));
 }
 
 StatusOr<UnixMillis> ParsePastTime(const std::string& text, UnixMillis now) {
@@ -54,8 +60,8 @@ StatusOr<UnixMillis> ParsePastTime(const std::string& text, UnixMillis now) {
     KVD_ASSIGN_OR_RETURN(const auto age, ParseAge(text.substr(0, text.rfind(' '))));
     return now - std::min(now, static_cast<UnixMillis>(age.count()));
   }
-  const auto time = ParseTimestamp(AsFullTimestamp(text));
-  return time.ok() ? time : ParseTimestamp(text);
+  if (const auto time = TimeInBackupName(text)) return *time;
+  return ParseTimestamp(text);
 }
 
 // A time in the future is mostly of the wrong zone, and would choose a backup of the mistake.

@@ -1,24 +1,18 @@
 #include "client/kvctl/cert/render_cert.h"
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 
-#include <ctime>
 #include <nlohmann/json.hpp>
 #include <string_view>
 
 #include "client/kvctl/term/escape.h"
+#include "common/text.h"
 
 namespace kvd::kvctl {
 namespace {
 
-std::string Rfc3339Of(std::chrono::sys_seconds time) {
-  const std::time_t seconds = time.time_since_epoch().count();
-  return fmt::format("{:%Y-%m-%dT%H:%M:%S}Z", fmt::gmtime(seconds));
-}
-
 std::string ValidityAt(const CertificateFacts& facts, std::chrono::sys_seconds now) {
-  if (now < facts.valid_from) return "NOT VALID before " + Rfc3339Of(facts.valid_from);
+  if (now < facts.valid_from) return "NOT VALID before " + FormatRfc3339(facts.valid_from);
   if (now > facts.valid_until) return "EXPIRED";
   const auto days = std::chrono::round<std::chrono::days>(facts.valid_until - now).count();
   return days <= 1 ? "in about a day or less" : fmt::format("in {} days", days);
@@ -37,7 +31,7 @@ std::string RenderCertificate(const std::string& path, const CertificateFacts& f
   for (const std::string& uri : facts.uris) add(facts.is_authority ? "for" : "identity", uri);
   for (const std::string& host : facts.hosts) add("host", host);
   add("issuer", facts.issuer);
-  add("expires", Rfc3339Of(facts.valid_until) + ", " +
+  add("expires", FormatRfc3339(facts.valid_until) + ", " +
                      ValidityAt(facts, std::chrono::floor<std::chrono::seconds>(now)));
   add("key", facts.key);
   const bool is_node = !facts.uris.empty() && facts.uris[0].find("/node/") != std::string::npos;
@@ -53,8 +47,8 @@ std::string CertificateJson(const std::string& path, const CertificateFacts& fac
                  {"uris", Json::array()},
                  {"hosts", Json::array()},
                  {"issuer", Visible(facts.issuer)},
-                 {"valid_from", Rfc3339Of(facts.valid_from)},
-                 {"valid_until", Rfc3339Of(facts.valid_until)},
+                 {"valid_from", FormatRfc3339(facts.valid_from)},
+                 {"valid_until", FormatRfc3339(facts.valid_until)},
                  {"key", facts.key}};
   for (const std::string& uri : facts.uris) object["uris"].push_back(EscapedKey(uri));
   for (const std::string& host : facts.hosts) object["hosts"].push_back(EscapedKey(host));
@@ -62,7 +56,7 @@ std::string CertificateJson(const std::string& path, const CertificateFacts& fac
 }
 
 std::string ExpiryDateOf(const CertificateFacts& facts) {
-  const std::string time = Rfc3339Of(facts.valid_until);
+  const std::string time = FormatRfc3339(facts.valid_until);
   return time.substr(0, time.find('T'));
 }
 

@@ -1,16 +1,15 @@
 #include "client/kvctl/cli/ttl.h"
 
-#include <fmt/chrono.h>
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
 #include <charconv>
 #include <cmath>
-#include <ctime>
 #include <optional>
 
+#include "absl/strings/str_replace.h"
+#include "absl/time/time.h"
 #include "client/expiry.h"
+#include "common/text.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
@@ -48,17 +47,13 @@ std::optional<double> TakeTtlPart(std::string_view& text) {
   return number * static_cast<double>(unit->length.count());
 }
 
-// Skips a fraction of a second such as ".25", if any, and returns it in whole milliseconds.
-UnixMillis TakeFractionOfSecond(const char*& text) {
-  const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
-  if ((text[0] != '.' && text[0] != ',') || !is_digit(text[1])) return 0;
-  ++text;
-  UnixMillis millis = 0;
-  for (UnixMillis unit = 100; is_digit(*text); unit /= 10, ++text) {
-    millis += unit * static_cast<UnixMillis>(*text - '0');
-  }
-  return millis;
-}
+// In these formats a space matches any number of blanks or none, and %Ez matches Z or an offset.
+constexpr auto kTimestampFormats = std::to_array<const char*>({
+    "%E4Y-%m-%dT%H:%M:%E*S %Ez",
+    "%E4Y-%m-%d %H:%M:%E*S %Ez",
+    "%E4Y-%m-%dT%H:%M %Ez",
+    "%E4Y-%m-%d %H:%M %Ez",
+});
 
 }  // namespace
 
@@ -82,25 +77,21 @@ StatusOr<std::chrono::milliseconds> ParseTtl(std::string_view text) {
 }
 
 StatusOr<UnixMillis> ParseTimestamp(const std::string& text) {
-  std::tm given{};
-  const char* end = strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &given);
-  if (end == nullptr) end = strptime(text.c_str(), "%Y-%m-%d %H:%M:%S", &given);
-  UnixMillis fraction = 0;
-  if (end != nullptr) {
-    fraction = TakeFractionOfSecond(end);
-    end = strptime(end, text.ends_with("UTC") ? " UTC" : "%z", &given);
+  const std::string normal = absl::StrReplaceAll(text, {{",", "."}, {"UTC", "Z"}});
+  for (const char* format : kTimestampFormats) {
+    absl::Time time;
+    // Abseil accepts the words infinite-past and infinite-future in every format.
+    if (absl::ParseTime(format, normal, &time, nullptr) && time >= absl::FromUnixSeconds(1) &&
+        time != absl::InfiniteFuture()) {
+      return static_cast<UnixMillis>(absl::ToUnixMillis(time));
+    }
   }
-  std::tm normal = given;  // timegm() turns February 30 into a day of March.
-  const int64_t seconds = timegm(&normal) - given.tm_gmtoff;
-  if (end == nullptr || *end != '\0' || normal.tm_mday != given.tm_mday || seconds <= 0) {
-    return config::Refused(
-        text, "is not a time (examples: 2030-01-31T12:00:00Z, 2030-01-31T13:00:00+01:00)");
-  }
-  return static_cast<UnixMillis>(seconds) * 1000 + fraction;
+  return config::Refused(
+      text, "is not a time (examples: 2030-01-31T12:00:00Z, 2030-01-31T13:00:00+01:00)");
 }
 
 std::string FormatTimestamp(UnixMillis at) {
-  return fmt::format("{:%Y-%m-%dT%H:%M:%S}Z", fmt::gmtime(static_cast<std::time_t>(at / 1000)));
+  return FormatRfc3339(std::chrono::sys_seconds(std::chrono::seconds(at / 1000)));
 }
 
 }  // namespace kvd::kvctl

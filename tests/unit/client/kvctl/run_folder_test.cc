@@ -123,7 +123,8 @@ TEST_F(RunFolderTest, BeforeTakesTheTimesThatPeopleHaveAtHand) {
   }
   EXPECT_THAT(Out({"restore", dir_, "--plan", "--before", "10m ago"}), HasSubstr("000002-"));
   EXPECT_THAT(Out({"restore", dir_, "--plan", "--before", BackUp()}), HasSubstr(third));
-  for (const char* time : {"2020-01-01T12:05", "10 ago", "-", ""}) {
+  for (const char* time : {"2020-01-01T12:05", "10 ago", "-", "", "2020011T120500Z",
+                           "20200230T120500Z", "1-infinite-past"}) {
     Err(ExitCode::kUsage, {"restore", dir_, "--before", time});
   }
 }

@@ -36,7 +36,9 @@ TEST(TtlTest, ATimeIsARealDateWithAZone) {
   EXPECT_EQ(*ParseTimestamp("2030-01-31T13:00:00+01:00"), 1'896'091'200'000U);
   EXPECT_EQ(FormatTimestamp(1'896'091'200'999), "2030-01-31T12:00:00Z");
   for (const char* text :
-       {"", "1896091200", "2030-01-31T12:00:00", "2030-02-30T12:00:00Z", "30-01-31T12:00:00Z"}) {
+       {"", "1896091200", "2030-01-31T12:00:00", "2030-02-30T12:00:00Z", "30-01-31T12:00:00Z",
+        "2100-02-29T12:00:00Z", "2030-01-31T24:00:00Z", "12030-01-31T12:00:00Z",
+        "1970-01-01T00:00:00Z", "infinite-future", "infinite-past"}) {
     EXPECT_FALSE(ParseTimestamp(text).ok()) << text;
   }
 }
