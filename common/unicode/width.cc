@@ -10,7 +10,10 @@ namespace kvd {
 namespace {
 
 size_t WidthOf(Utf8Character character) {
-  return static_cast<size_t>(utf8proc_charwidth(static_cast<utf8proc_int32_t>(character.code)));
+  const auto code = static_cast<utf8proc_int32_t>(character.code);
+  // Unlike utf8proc, terminals give a column to a spacing mark, such as a vowel sign of Hindi.
+  if (utf8proc_category(code) == UTF8PROC_CATEGORY_MC) return 1;
+  return static_cast<size_t>(utf8proc_charwidth(code));
 }
 
 // Returns the offset at which to break `line` so that it fits in `columns`. Prefers the last run of

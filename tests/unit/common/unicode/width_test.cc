@@ -9,6 +9,7 @@ TEST(WidthTest, WideCharactersTakeTwoColumnsAndCombiningMarksNone) {
   EXPECT_EQ(DisplayWidth("Käse"), 4U);
   EXPECT_EQ(DisplayWidth("東京\U0001F600"), 6U);
   EXPECT_EQ(DisplayWidth("e\u0301"), 1U);
+  EXPECT_EQ(DisplayWidth("\u0939\u093f"), 2U) << "a spacing mark has its own column";
 }
 
 TEST(WidthTest, AByteThatIsNotUtf8TakesOneColumn) {
